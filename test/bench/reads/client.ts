@@ -1,10 +1,11 @@
 /**
  * Sends requests to one server over persistent connections, one at a time on each. Runs in a
- * separate process, on plain sockets, so that the client is not the bottleneck.
+ * separate process, which takes all samples, so that its code is compiled only once.
  */
 
-import { connect } from 'node:net';
-import { ACL_ROWS, REMOTE_ROWS, type Request, ROWS, type Row } from './rows.ts';
+import type { Socket } from 'node:net';
+import { openConnection, requestText } from './connection.ts';
+import { ACL_ROWS, REMOTE_ROWS, ROWS, type Row } from './rows.ts';
 
 export interface Load {
   readonly host: string;
@@ -15,7 +16,7 @@ export interface Load {
   readonly measureMs: number;
 }
 
-export type Message = 'measuring' | LoadResult;
+export type Message = 'measuring' | 'measured' | LoadResult;
 
 export interface LoadResult {
   readonly answers: number;
@@ -23,46 +24,8 @@ export interface LoadResult {
   readonly p99Ms: number;
 }
 
-const PORT = 8500;
 /** Pause between two background writes. */
 const BESIDE_MS = 10;
-const LENGTH = /\r\ncontent-length: *(\d+)/i;
-/** The end of a chunked response. */
-const LAST_CHUNK = '\r\n0\r\n\r\n';
-
-/** Finds the end of a response; parses only its head. */
-class AnswerEnd {
-  #left = 0;
-  #tail: string | null = null;
-
-  /** Returns whether the response ends with these bytes; throws unless it is a success. */
-  take(bytes: Buffer): boolean {
-    if (this.#left === 0 && this.#tail === null) this.#begin(bytes);
-    if (this.#tail === null) {
-      this.#left -= bytes.length;
-      return this.#left === 0;
-    }
-    const last = bytes.toString('latin1', Math.max(0, bytes.length - LAST_CHUNK.length));
-    this.#tail = (this.#tail + last).slice(-LAST_CHUNK.length);
-    if (this.#tail !== LAST_CHUNK) return false;
-    this.#tail = null;
-    return true;
-  }
-
-  #begin(bytes: Buffer): void {
-    const text = bytes.toString('latin1', 0, Math.min(bytes.length, 2048));
-    const end = text.indexOf('\r\n\r\n');
-    if (!text.startsWith('HTTP/1.1 200') || end < 0) throw new Error(`answered: ${text}`);
-    const length = LENGTH.exec(text.slice(0, end + 2))?.[1];
-    if (length === undefined) this.#tail = '';
-    else this.#left = end + 4 + Number(length);
-  }
-}
-
-function bytesOf({ method, path, body = '' }: Request, host: string): string {
-  const length = method === 'GET' ? '' : `Content-Length: ${body.length}\r\n`;
-  return `${method} ${path} HTTP/1.1\r\nHost: ${host}:${PORT}\r\n${length}\r\n${body}`;
-}
 
 async function run(load: Load): Promise<void> {
   const row = [...ROWS, ...REMOTE_ROWS, ...ACL_ROWS].find(({ title }) => title === load.row);
@@ -72,22 +35,20 @@ async function run(load: Load): Promise<void> {
   let tookMs: number[] = [];
   const client = (): Promise<void> =>
     new Promise((resolve, reject) => {
-      const socket = connect({ host: load.host, port: PORT, noDelay: true });
-      const end = new AnswerEnd();
-      let sentAtMs = 0;
+      const socket = openConnection(load.host, () => {
+        if (over) socket.destroy();
+        else ask();
+      });
+      let sentAtMs: number | undefined;
       const ask = (): void => {
-        sentAtMs = performance.now();
-        socket.write(bytesOf(row.request(asked++, load.run), load.host));
+        const nowMs = performance.now();
+        if (sentAtMs !== undefined) tookMs.push(nowMs - sentAtMs);
+        sentAtMs = nowMs;
+        socket.write(requestText(row.request(asked++, load.run), load.host), 'latin1');
       };
       socket.on('connect', ask);
       socket.on('error', reject);
       socket.on('close', () => (over ? resolve() : reject(new Error('closed by the server'))));
-      socket.on('data', (bytes) => {
-        if (!end.take(bytes)) return;
-        tookMs.push(performance.now() - sentAtMs);
-        if (over) socket.destroy();
-        else ask();
-      });
     });
   const { beside } = row;
   const endBeside = beside && writeBeside(load.host, beside);
@@ -97,26 +58,37 @@ async function run(load: Load): Promise<void> {
   tookMs = [];
   const beganAtMs = performance.now();
   await Promise.race([all, pause(load.measureMs)]);
-  const sorted = tookMs.toSorted((a, b) => a - b);
-  await tell({
-    answers: sorted.length,
-    tookMs: performance.now() - beganAtMs,
-    p99Ms: sorted[Math.floor(sorted.length * 0.99)] ?? 0,
-  });
+  const measuredMs = performance.now() - beganAtMs;
   over = true;
-  endBeside?.();
-  await all;
+  await tell('measured');
+  await Promise.all([all, endBeside?.()]);
+  const sorted = Float64Array.from(tookMs).sort();
+  const p99Ms = sorted[Math.floor(sorted.length * 0.99)] ?? 0;
+  await tell({ answers: sorted.length, tookMs: measuredMs, p99Ms });
 }
 
-/** Writes in the background; returns a function that stops it. */
-function writeBeside(host: string, request: NonNullable<Row['beside']>): () => void {
-  const socket = connect({ host, port: PORT, noDelay: true });
-  socket.resume();
+/**
+ * Writes in the background, on as many connections as it takes to keep the rate. Returns a function
+ * that stops it and waits for the last responses.
+ */
+function writeBeside(host: string, request: NonNullable<Row['beside']>): () => Promise<void> {
+  const idle: Socket[] = [];
+  let opened = 0;
+  const open = (): Socket => {
+    opened += 1;
+    const socket = openConnection(host, () => idle.push(socket));
+    return socket;
+  };
+  const beganAtMs = performance.now();
   let sent = 0;
-  const timer = setInterval(() => socket.write(bytesOf(request(sent++), host)), BESIDE_MS);
-  return () => {
+  const timer = setInterval(() => {
+    const due = (performance.now() - beganAtMs) / BESIDE_MS;
+    while (sent + 1 <= due) (idle.pop() ?? open()).write(requestText(request(sent++), host));
+  }, BESIDE_MS / 2);
+  return async () => {
     clearInterval(timer);
-    socket.destroy();
+    while (idle.length < opened) await pause(BESIDE_MS);
+    for (const socket of idle) socket.destroy();
   };
 }
 
@@ -128,12 +100,9 @@ function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-process.once('message', (load: Load) => {
-  run(load).then(
-    () => process.exit(0),
-    (error: unknown) => {
-      process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
-      process.exit(1);
-    },
-  );
+process.on('message', (load: Load) => {
+  run(load).catch((error: unknown) => {
+    process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
+    process.exit(1);
+  });
 });

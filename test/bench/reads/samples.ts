@@ -1,6 +1,6 @@
 /** Measures rows in turns for several programs, and shows the medians as a table. */
 
-import { fork } from 'node:child_process';
+import { type ChildProcess, fork } from 'node:child_process';
 import { loadavg } from 'node:os';
 import { cpuNs } from '../gossip/usage.ts';
 import type { Load, LoadResult, Message } from './client.ts';
@@ -30,19 +30,20 @@ interface Figures {
 let runs = 0;
 
 /** Rejects when any response is not a success. */
-function sample({ title }: Row, { host, pids }: Measured): Promise<Figures> {
-  const client = fork(new URL('client.ts', import.meta.url), { execArgv: process.execArgv });
+function sample(client: ChildProcess, { title }: Row, { host, pids }: Measured): Promise<Figures> {
   const usedNs = (): number => pids.reduce((sum, pid) => sum + cpuNs(pid), 0);
-  let cpuBefore = 0;
+  const cpu = { measuring: 0, measured: 0 };
   return new Promise((resolve, reject) => {
-    client.on('message', (message: Message) => {
-      if (message === 'measuring') cpuBefore = usedNs();
-      else resolve(figures(message, usedNs() - cpuBefore));
-    });
-    client.once('error', reject);
-    client.once('exit', (code) => {
-      if (code !== 0) reject(new Error(`the client has ended with ${code}`));
-    });
+    const ended = (code: number): void => reject(new Error(`the client has ended with ${code}`));
+    const received = (message: Message): void => {
+      if (typeof message === 'string') {
+        cpu[message] = usedNs();
+        return;
+      }
+      client.off('message', received).off('exit', ended);
+      resolve(figures(message, cpu.measured - cpu.measuring));
+    };
+    client.on('message', received).on('exit', ended);
     const load = { row: title, run: runs++, warmUpMs: WARM_UP_MS, measureMs: MEASURE_MS };
     client.send({ ...load, host } satisfies Load);
   });
@@ -53,13 +54,13 @@ function figures({ answers, tookMs, p99Ms }: LoadResult, cpuUsedNs: number): Fig
 }
 
 /** Medians for each program, which are measured in turns. */
-async function measure(row: Row, programs: readonly Measured[]): Promise<readonly Figures[]> {
+async function measure(client: ChildProcess, row: Row, programs: readonly Measured[]): Promise<readonly Figures[]> {
   const found = programs.map((): Figures[] => []);
   for (let round = 0; round < SAMPLES + WARM_UP_SAMPLES; round++) {
     // Alternates the direction, so that no program always follows the same one.
     const order = [...programs.keys()];
     for (const at of round % 2 === 0 ? order : order.reverse()) {
-      const measured = await sample(row, programs[at] as Measured);
+      const measured = await sample(client, row, programs[at] as Measured);
       if (round >= WARM_UP_SAMPLES) found[at]?.push(measured);
     }
   }
@@ -99,5 +100,12 @@ export async function printTable(
   process.stdout.write(`${SAMPLES} samples of ${MEASURE_MS} ms in turns, `);
   process.stdout.write(`load of the machine before: ${load.toFixed(1)}\n\n`);
   process.stdout.write(`| ${heads.join(' | ')} |\n|${heads.map(() => '---|').join('')}\n`);
-  for (const row of rows) process.stdout.write(`${line(row, await measure(row, programs))}\n`);
+  const client = fork(new URL('client.ts', import.meta.url), { execArgv: process.execArgv });
+  try {
+    for (const row of rows) {
+      process.stdout.write(`${line(row, await measure(client, row, programs))}\n`);
+    }
+  } finally {
+    client.kill();
+  }
 }
