@@ -69,8 +69,11 @@ const CATALOG_CALLS: ReadonlyMap<string, string> = new Map([
   ['/v1/catalog/gateway-services/', 'catalog_gateway_services'],
 ]);
 
-/** Maximum number of prepared recorders. Each is for one method and route. */
-const RECORDERS_MAX = 1_000;
+/** Methods of a route whose recorders are cached. Clients may send any number of methods. */
+const METHODS_MAX = 8;
+
+/** Called when a request begins. The returned function is called when its response is ready. */
+type RequestTimer = () => () => void;
 
 /**
  * Measures the duration of HTTP API requests. `oldNames`: also under the names of Consul 1.8, which
@@ -81,7 +84,6 @@ export function timedRequests(
   clock: Clock,
   { oldNames, node }: { readonly oldNames: boolean; readonly node: string },
 ) {
-  const recorders = new Map<string, (ms: number) => void>();
   const recorderOf = (method: string, route: string): ((ms: number) => void) => {
     const path = route.slice(1).replaceAll('/', '_');
     const newName = metrics.recorder('samples', 'api.http', { method, path });
@@ -93,18 +95,24 @@ export function timedRequests(
       oldName(ms);
     };
   };
-  return (method: string, route: string): (() => void) => {
-    const beganAt = clock.monotonic();
+  const timerOf = (method: string, route: string): RequestTimer => {
+    const recordMs = recorderOf(method, route);
     const call = CATALOG_CALLS.get(route);
-    if (call !== undefined) metrics.count(`client.api.${call}`, { node });
-    const key = `${method} ${route}`;
-    let record = recorders.get(key);
-    if (record === undefined) {
-      record = recorderOf(method, route);
-      // Clients choose the method, so there may be any number of them.
-      if (recorders.size < RECORDERS_MAX) recorders.set(key, record);
-    }
-    const recordMs = record;
-    return () => recordMs(clock.monotonic() - beganAt);
+    const count =
+      call === undefined ? undefined : metrics.recorder('counters', `client.api.${call}`, { node });
+    return () => {
+      const beganAt = clock.monotonic();
+      count?.(1);
+      return () => recordMs(clock.monotonic() - beganAt);
+    };
+  };
+  const byRoute = new Map<string, Map<string, RequestTimer>>();
+  return (method: string, route: string): (() => void) => {
+    const known = byRoute.get(route)?.get(method);
+    if (known !== undefined) return known();
+    const timer = timerOf(method, route);
+    const byMethod = byRoute.get(route) ?? new Map<string, RequestTimer>();
+    if (byMethod.size < METHODS_MAX) byRoute.set(route, byMethod.set(method, timer));
+    return timer();
   };
 }

@@ -6,6 +6,7 @@
 import type { Writable } from 'node:stream';
 import { constants, createGzip } from 'node:zlib';
 import { gzipped } from '../wire/gzip.ts';
+import { after } from '../world/maybe-promise.ts';
 import { WritePace } from '../world/write-pace.ts';
 import {
   type AnswerStream,
@@ -82,7 +83,7 @@ export function respond(
     outgoing.send(answer, body, 'plain');
     return undefined;
   }
-  return packedBodies.pack(body).then((packed) => outgoing.send(answer, packed, 'gzip'));
+  return after(packedBodies.pack(body), (packed) => void outgoing.send(answer, packed, 'gzip'));
 }
 
 export function byteLength(body: string | Uint8Array): number {

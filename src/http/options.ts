@@ -188,6 +188,8 @@ export const FAILED_META_HEADERS = {
 
 /** Whether an `Accept-Encoding` header allows gzip. */
 export function isGzipAccepted(accepted: string | readonly string[] = ''): boolean {
+  // Nearly all clients send no such header, or that of Go.
+  if (accepted === '' || accepted === 'gzip') return accepted !== '';
   const one = /^\s*gzip\s*(;\s*q=(?!0(\.0*)?\s*$)|$)/;
   return String(accepted)
     .split(',')

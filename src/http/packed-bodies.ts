@@ -18,10 +18,11 @@ const gzipAsync = promisify<string | Uint8Array, ZlibOptions, Buffer>(gzip);
 
 export class PackedBodies {
   /** Texts are keys by value, byte arrays by identity. The most recently used entry is last. */
-  readonly #packed = new Map<string | Uint8Array, Promise<Buffer>>();
+  readonly #packed = new Map<string | Uint8Array, Buffer | Promise<Buffer>>();
   #kept = 0;
 
-  pack(body: string | Uint8Array): Promise<Buffer> {
+  /** Returns without a promise if the body has been compressed before. */
+  pack(body: string | Uint8Array): Buffer | Promise<Buffer> {
     const known = this.#packed.get(body);
     if (known !== undefined) {
       this.#packed.delete(body);
@@ -36,6 +37,11 @@ export class PackedBodies {
   #keep(body: string | Uint8Array, packed: Promise<Buffer>): void {
     this.#packed.set(body, packed);
     this.#kept += body.length;
+    const done = (bytes: Buffer): void => {
+      if (this.#packed.get(body) === packed) this.#packed.set(body, bytes);
+    };
+    // An error goes to the callers of `pack`.
+    packed.then(done, () => {});
     for (const oldest of this.#packed.keys()) {
       if (this.#kept <= KEPT_MAX) return;
       this.#packed.delete(oldest);

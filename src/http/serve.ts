@@ -106,12 +106,11 @@ function withSettings(answer: HttpAnswer, { guards }: ServeOptions): HttpAnswer 
 
 function withApiHeaders(answer: HttpAnswer, options: ServeOptions): HttpAnswer {
   const headers = {
-    ...options.guards?.responseHeaders,
     Vary: 'Accept-Encoding',
     'X-Consul-Default-Acl-Policy': options.aclDefaultPolicy,
     ...answer.headers,
   };
-  return { ...answer, headers };
+  return withSettings({ ...answer, headers }, options);
 }
 
 function answerApi<Context>(

@@ -12,6 +12,7 @@ import type { Endpoint, TlsServerOptions } from '../world/world.ts';
 import { ClientConnections } from './client-connections.ts';
 import type { Serve } from './exchange.ts';
 import { Http1Connection } from './http1/connection.ts';
+import { RequestBatch } from './http1/request-batch.ts';
 import { exchangeHttp2 } from './http2.ts';
 
 /** A unix socket with its owner and mode; an empty text leaves the system's default. */
@@ -56,7 +57,7 @@ const LATE_HEAD_MS = 30_000;
 export async function openServer(options: ServerOptions, serve: Serve): Promise<OpenServer> {
   const clients = new ClientConnections(options);
   const connections = new Set<Http1Connection>();
-  const settings = { headerBytesMax: options.headerBytesMax, dateLine: createDateLine() };
+  const settings = { headerBytesMax: options.headerBytesMax, dateLine: createDateLine(), batch: new RequestBatch(setImmediate) };
   const speakHttp1 = (socket: Socket): void => {
     const connection = new Http1Connection(socket, serve, settings);
     connections.add(connection);

@@ -49,12 +49,27 @@ export type GaugeReader = () => number | null;
 type Kind = 'counters' | 'samples';
 type Book = Record<Kind, Map<string, AggregateValue>>;
 
+/** A series with its aggregates, which are looked up once for each interval and filter. */
+interface Recorded {
+  readonly kind: Kind;
+  readonly series: Series;
+  epoch: number;
+  /** Of the totals and of the current interval; `null` if the filter blocks the series. */
+  aggregates: readonly Aggregate[] | null;
+}
+
 export class Metrics {
   readonly #clock: Clock;
   readonly #naming: GaugeNaming;
   readonly #prefix: string;
   readonly #gauges = new Map<string, Series & { readonly read: GaugeReader }>();
   readonly #totals: Book = emptyBook();
+  readonly #recordedByKey: Record<Kind, Map<string, Recorded>> = {
+    counters: new Map(),
+    samples: new Map(),
+  };
+  /** Changes with each interval and each filter. */
+  #epoch = 0;
   #startMs: number;
   #current: Book = emptyBook();
   #filter: MetricFilter = ALL_METRICS;
@@ -75,28 +90,28 @@ export class Metrics {
     this.#gauges.set(keyOf(full, labels), { name: full, labels, read });
   }
 
-  count(name: string, labels: Labels = {}): void {
-    this.recorder('counters', name, labels)(1);
+  count(name: string, labels?: Labels): void {
+    this.#note(this.#recorded('counters', name, labels), 1);
   }
 
   /** `ms` is a duration. */
-  sample(name: string, ms: number, labels: Labels = {}): void {
-    this.recorder('samples', name, labels)(ms);
+  sample(name: string, ms: number, labels?: Labels): void {
+    this.#note(this.#recorded('samples', name, labels), ms);
   }
 
   /**
    * Returns a function that records one value. For metrics of each request: the name and its labels
    * are joined only once.
    */
-  recorder(kind: Kind, name: string, labels: Labels = {}): (value: number) => void {
-    const series = { name: this.#prefix + name, labels };
-    const key = keyOf(series.name, labels);
-    return (value) => this.#note(kind, series, key, value);
+  recorder(kind: Kind, name: string, labels?: Labels): (value: number) => void {
+    const recorded = this.#recorded(kind, name, labels);
+    return (value) => this.#note(recorded, value);
   }
 
   /** From now on, records, returns and sends only these metrics. */
   only(filter: MetricFilter): void {
     this.#filter = filter;
+    this.#epoch += 1;
     for (const book of [this.#totals, this.#current]) {
       for (const series of [book.counters, book.samples]) {
         for (const [key, { name }] of series) if (!isAllowed(name, filter)) series.delete(key);
@@ -128,28 +143,48 @@ export class Metrics {
     return { ...view, gauges };
   }
 
-  #note(kind: Kind, series: Series, key: string, value: number): void {
+  #recorded(kind: Kind, name: string, labels?: Labels): Recorded {
+    const key = labels === undefined ? name : keyOf(name, labels);
+    const all = this.#recordedByKey[kind];
+    let recorded = all.get(key);
+    if (recorded === undefined) {
+      const series = { name: this.#prefix + name, labels: labels ?? {} };
+      recorded = { kind, series, epoch: -1, aggregates: null };
+      if (all.size < SERIES_MAX) all.set(key, recorded);
+    }
+    return recorded;
+  }
+
+  #note(recorded: Recorded, value: number): void {
     this.#turn();
-    const { rules, byDefault } = this.#filter;
-    if (rules.length > 0 || byDefault === 'blocked') {
-      if (!isAllowed(series.name, this.#filter)) return;
+    if (recorded.epoch !== this.#epoch) {
+      recorded.epoch = this.#epoch;
+      recorded.aggregates = this.#aggregatesOf(recorded);
     }
+    if (recorded.aggregates === null) return;
+    for (const aggregate of recorded.aggregates) aggregate.add(value);
+    if (this.#followers.size === 0) return;
     for (const follower of this.#followers) {
-      follower(kind === 'counters' ? 'counter' : 'sample', series, value);
+      follower(recorded.kind === 'counters' ? 'counter' : 'sample', recorded.series, value);
     }
-    aggregateOf(this.#totals[kind], series, key)?.add(value);
-    aggregateOf(this.#current[kind], series, key)?.add(value);
+  }
+
+  #aggregatesOf({ kind, series }: Recorded): Recorded['aggregates'] {
+    if (!isAllowed(series.name, this.#filter)) return null;
+    return [this.#totals, this.#current].flatMap((book) => aggregateOf(book[kind], series) ?? []);
   }
 
   #turn(): void {
-    const startMs = intervalStart(this.#clock.now());
-    if (startMs === this.#startMs) return;
+    const nowMs = this.#clock.now();
+    if (nowMs >= this.#startMs && nowMs < this.#startMs + INTERVAL_MS) return;
+    const startMs = intervalStart(nowMs);
     const justOver = startMs === this.#startMs + INTERVAL_MS;
     this.#finished = justOver
       ? { startMs: this.#startMs, book: this.#current }
       : { startMs: startMs - INTERVAL_MS, book: emptyBook() };
     this.#startMs = startMs;
     this.#current = emptyBook();
+    this.#epoch += 1;
   }
 
   #viewOf(startMs: number, book: Book): MetricsView {
@@ -165,8 +200,8 @@ export class Metrics {
 function aggregateOf(
   all: Map<string, AggregateValue>,
   { name, labels }: Series,
-  key: string,
 ): Aggregate | undefined {
+  const key = keyOf(name, labels);
   const known = all.get(key);
   if (known !== undefined) return known.aggregate;
   if (all.size >= SERIES_MAX) return undefined;

@@ -53,13 +53,34 @@ export class Turns {
  * reason of `signal` when it is aborted.
  */
 export async function inTurns<T>(steps: Steps<T>, clock: Clock, signal?: AbortSignal): Promise<T> {
+  return atOnceOrInTurns(steps, clock, signal);
+}
+
+/** The same, but work that takes only one turn returns or throws without a promise. */
+export function atOnceOrInTurns<T>(
+  steps: Steps<T>,
+  clock: Clock,
+  signal?: AbortSignal,
+): T | Promise<T> {
   const turns = new Turns(clock);
+  const step = runTurn(steps, turns);
+  return step.done === true ? step.value : inLaterTurns(steps, turns, signal);
+}
+
+async function inLaterTurns<T>(steps: Steps<T>, turns: Turns, signal?: AbortSignal): Promise<T> {
   for (;;) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
-    if (!turns.over) continue;
     await turns.next();
     signal?.throwIfAborted();
+    const step = runTurn(steps, turns);
+    if (step.done === true) return step.value;
+  }
+}
+
+/** Returns the last step of this turn. */
+function runTurn<T>(steps: Steps<T>, turns: Turns): IteratorResult<undefined, T> {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true || turns.over) return step;
   }
 }
 

@@ -6,7 +6,8 @@ import { HEALTH_PASSING } from '../../model/health-check.ts';
 import { keepMade, madeOf } from '../../rpc/made-of.ts';
 import * as method from '../../rpc/methods/health.ts';
 import type { Sequence } from '../../wire/msgpack/sequence.ts';
-import { inTurns, type Steps } from '../../world/turns.ts';
+import { after } from '../../world/maybe-promise.ts';
+import { atOnceOrInTurns, type Steps } from '../../world/turns.ts';
 import type { Clock } from '../../world/world.ts';
 import type { HttpContext } from '../context.ts';
 import { healthCheckJson, serviceEntryJson } from '../json/objects.ts';
@@ -19,6 +20,8 @@ import type { Route } from '../router.ts';
 import { reachable, wanInstance } from '../wan-addresses.ts';
 import { serviceRequest } from './catalog.ts';
 import { rest } from './path.ts';
+
+type Entries = Sequence<CheckServiceNode>;
 
 const REFERENCE_BYTES = 8;
 
@@ -36,7 +39,7 @@ export const HEALTH_ROUTES: readonly Route<HttpContext>[] = [
   { path: '/v1/health/ingress/', methods: ['GET'], handler: instances('ingress') },
 ];
 
-async function nodeChecks(http: HttpRequest, context: HttpContext) {
+function nodeChecks(http: HttpRequest, context: HttpContext) {
   refuseNamespace(http);
   const node = rest(http.path, '/v1/health/node/');
   return answerRead(http, context, {
@@ -50,7 +53,7 @@ async function nodeChecks(http: HttpRequest, context: HttpContext) {
   });
 }
 
-async function serviceChecks(http: HttpRequest, context: HttpContext) {
+function serviceChecks(http: HttpRequest, context: HttpContext) {
   refuseNamespace(http);
   const name = rest(http.path, '/v1/health/checks/');
   return answerRead(http, context, {
@@ -64,7 +67,7 @@ async function serviceChecks(http: HttpRequest, context: HttpContext) {
   });
 }
 
-async function checksInState(http: HttpRequest, context: HttpContext) {
+function checksInState(http: HttpRequest, context: HttpContext) {
   refuseNamespace(http);
   const state = rest(http.path, '/v1/health/state/');
   return answerRead(http, context, {
@@ -98,11 +101,11 @@ function instances(kind: 'plain' | 'connect' | 'ingress') {
         if (name === '') throw badRequest('Missing service name');
         return serviceRequest(http, context, read, name, kind);
       },
-      answer: async (reply, headers, clock) => {
+      answer: (reply, headers, clock) => {
         const nodes = reply.Nodes ?? [];
-        const shown = wantsPassing(http, headers) ? await passing(nodes, clock) : nodes;
-        const entries = reachable(http, context, shown, wanInstance);
-        return longAnswer(entriesJson, entries, headers, clock);
+        return after(wantsPassing(http, headers) ? passing(nodes, clock) : nodes, (shown) =>
+          longAnswer(entriesJson, reachable(http, context, shown, wanInstance), headers, clock),
+        );
       },
     });
   };
@@ -118,15 +121,13 @@ function wantsPassing(http: HttpRequest, headers: Readonly<Record<string, string
 }
 
 /** The entries whose checks all pass. For a cached response they are filtered only once. */
-async function passing(
-  nodes: Sequence<CheckServiceNode>,
-  clock: Clock,
-): Promise<readonly CheckServiceNode[]> {
-  const known = madeOf(nodes, passingOnly) as readonly CheckServiceNode[] | undefined;
+function passing(nodes: Entries, clock: Clock): Entries | Promise<Entries> {
+  const known = madeOf(nodes, passingOnly) as Entries | undefined;
   if (known !== undefined) return known;
-  const found = await inTurns(passingOnly(nodes), clock);
-  keepMade(nodes, passingOnly, found, found.length * REFERENCE_BYTES);
-  return found;
+  return after(atOnceOrInTurns(passingOnly(nodes), clock), (found) => {
+    keepMade(nodes, passingOnly, found, found.length * REFERENCE_BYTES);
+    return found;
+  });
 }
 
 /** Keeps entries whose checks all pass. Like Consul, it fills a gap with the last entry. */

@@ -10,7 +10,7 @@ import type { Http1Request } from './request.ts';
 import { StreamedBody } from './streamed-body.ts';
 
 /** A larger body is not copied into one buffer with its head, but written separately. */
-const COPIED_BYTES_MAX = 16 * 1024;
+const COPIED_BYTES_MAX = 2 * 1024;
 
 export class AnswerWriter implements Outgoing {
   /** Whether the connection stays open after the latest response. */

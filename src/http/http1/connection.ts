@@ -13,6 +13,7 @@ import { ClientSignal } from './client-signal.ts';
 import { HeadParser, type RequestHead } from './head.ts';
 import { HeadReader } from './head-reader.ts';
 import { Http1Request, type RequestConnection } from './request.ts';
+import type { BatchedConnection, RequestBatch } from './request-batch.ts';
 
 /** Bytes that may wait for their turn before reading from the client is paused. */
 const AHEAD_BYTES_MAX = 64 * 1024;
@@ -34,13 +35,18 @@ export interface Http1Settings {
   readonly headerBytesMax: number;
   /** Returns the `Date` header line. */
   readonly dateLine: () => string;
+  /** Shared by the connections of a server; absent: each request is handled when it arrives. */
+  readonly batch?: RequestBatch;
 }
 
-export class Http1Connection implements RequestConnection {
+export class Http1Connection implements RequestConnection, BatchedConnection {
   readonly remoteAddress: string;
   readonly closing: AbortSignal;
   readonly #socket: Socket;
   readonly #serve: Serve;
+  readonly #batch: RequestBatch | undefined;
+  /** The bytes in `#ahead` wait for their batch, or are being read in it. */
+  #isBatched = false;
   readonly #heads: HeadReader;
   readonly #parser = new HeadParser();
   readonly #writer: AnswerWriter;
@@ -69,11 +75,15 @@ export class Http1Connection implements RequestConnection {
     this.closing = serve.closing;
     this.#socket = socket;
     this.#serve = serve;
+    this.#batch = settings.batch;
     this.#heads = new HeadReader(settings.headerBytesMax);
     this.#writer = new AnswerWriter(socket, settings.dateLine, () => this.#answered());
-    socket.on('data', (bytes: Buffer) => this.#read(bytes));
+    socket.on('data', (bytes: Buffer) => this.#received(bytes));
     socket.on('drain', () => this.#goOn());
-    socket.on('end', () => this.#clientEnded());
+    socket.on('end', () => {
+      this.#leaveBatch();
+      this.#clientEnded();
+    });
     // A socket closes after an error, and `close` is handled below.
     socket.on('error', () => {});
     socket.on('close', () => this.#closed());
@@ -92,6 +102,7 @@ export class Http1Connection implements RequestConnection {
    * the last response.
    */
   closeIdle(): void {
+    this.#leaveBatch();
     if (this.#request === null && !this.#heads.begun) this.#end();
   }
 
@@ -109,6 +120,33 @@ export class Http1Connection implements RequestConnection {
     if (this.#aheadBytes < AHEAD_BYTES_MAX) this.#socket.resume();
   }
 
+  readBatched(): void {
+    if (!this.#isBatched) return;
+    this.#goOn();
+    this.#isBatched = false;
+  }
+
+  /** Sends the responses that were held back, in one write. */
+  sendHeld(): void {
+    if (!this.#isHolding) return;
+    this.#isHolding = false;
+    this.#socket.uncork();
+  }
+
+  /** Requests that have arrived are handled before their connection ends. */
+  #leaveBatch(): void {
+    this.readBatched();
+    this.sendHeld();
+  }
+
+  #received(bytes: Buffer): void {
+    this.#leaveBatch();
+    const isIdle = this.#request === null && this.#ahead.length === 0 && !this.#isOver;
+    this.#isBatched = isIdle && this.#batch?.join(this) === true;
+    if (this.#isBatched) this.#keepAhead(bytes);
+    else this.#read(bytes);
+  }
+
   #read(bytes: Buffer): void {
     let at = 0;
     this.#isReading = true;
@@ -120,14 +158,7 @@ export class Http1Connection implements RequestConnection {
       } else at = this.#readHead(bytes, at);
     }
     this.#isReading = false;
-    this.#sendHeld();
-  }
-
-  /** Sends the responses to pipelined requests in one write. */
-  #sendHeld(): void {
-    if (!this.#isHolding) return;
-    this.#isHolding = false;
-    this.#socket.uncork();
+    if (!this.#isBatched) this.sendHeld();
   }
 
   #keepAhead(bytes: Buffer): void {
@@ -160,8 +191,8 @@ export class Http1Connection implements RequestConnection {
     }
     // Most bodies arrive with their head, and can be read before the handler starts.
     const end = this.#body === null ? at : this.#readBody(this.#body, bytes, at);
-    if (request.method !== 'GET') this.#sendHeld();
-    else if (end < bytes.length && !this.#isHolding) {
+    if (request.method !== 'GET') this.sendHeld();
+    else if ((this.#isBatched || end < bytes.length) && !this.#isHolding) {
       this.#isHolding = true;
       this.#socket.cork();
     }

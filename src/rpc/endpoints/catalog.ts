@@ -52,17 +52,17 @@ function catalogLists(deps: EndpointDeps): readonly ServedMethod[] {
   return [
     serve(method.CATALOG_LIST_DATACENTERS, async () => deps.datacenters()),
 
-    serve(method.CATALOG_LIST_NODES, async (request, origin) =>
+    serve(method.CATALOG_LIST_NODES, (request, origin) =>
       answerList(deps, request, origin, {
         as: 'Nodes',
         fields: NODE_FIELDS,
         nodeOf: ({ Node }) => Node,
-        of: ['nodes', request.NodeMetaFilters],
+        question: questionOf('nodes', request.NodeMetaFilters),
         rows: (reader) => listNodes(reader, { nodeMeta: request.NodeMetaFilters }),
       }),
     ),
 
-    serve(method.CATALOG_LIST_SERVICES, async (request, origin) => {
+    serve(method.CATALOG_LIST_SERVICES, (request, origin) => {
       const { NodeMetaFilters: nodeMeta } = request;
       const read = (reader: StoreReader) => {
         const { index, result } = listServices(reader, { nodeMeta });
@@ -84,7 +84,7 @@ function catalogLists(deps: EndpointDeps): readonly ServedMethod[] {
       }),
     ),
 
-    serve(method.CATALOG_SERVICE_NODES, async (request, origin) => {
+    serve(method.CATALOG_SERVICE_NODES, (request, origin) => {
       if (request.ServiceName === '' && request.ServiceAddress === '') {
         throw new RpcError('Must provide service name');
       }
@@ -92,7 +92,7 @@ function catalogLists(deps: EndpointDeps): readonly ServedMethod[] {
         as: 'ServiceNodes',
         fields: SERVICE_NODE_FIELDS,
         nodeOf: ({ Node }) => Node,
-        of: ['merged instances', ...instancesAsked(request)],
+        question: instancesQuestion('merged instances', request),
         rows: (reader) => instancesFor(reader, request),
       });
     }),
@@ -146,18 +146,18 @@ function catalogNodeReads(deps: EndpointDeps): readonly ServedMethod[] {
   ];
 }
 
-/** The fields of a request that its instances depend on. */
-export function instancesAsked(request: ServiceSpecificRequest): readonly unknown[] {
+/** The cache key of a list of instances: `list`, and all in the request that it depends on. */
+export function instancesQuestion(
+  list: 'instances' | 'merged instances',
+  request: ServiceSpecificRequest,
+): string {
   const { ServiceName, ServiceAddress, NodeMetaFilters, Connect, Ingress, TagFilter } = request;
-  return [
-    ServiceName,
-    ServiceAddress,
-    NodeMetaFilters,
-    Connect,
-    Ingress,
-    TagFilter,
-    wantedTags(request),
-  ];
+  // Most requests give only a name. JSON would take a tenth of the time of their responses.
+  if (ServiceAddress === '' && NodeMetaFilters === null && !Connect && !Ingress && !TagFilter) {
+    return `${list} ${ServiceName}`;
+  }
+  const kinds = [Connect, Ingress, TagFilter];
+  return questionOf(list, ServiceName, ServiceAddress, NodeMetaFilters, kinds, wantedTags(request));
 }
 
 /** Tags that must all match. Clients before 1.3 send a single one. */

@@ -13,41 +13,42 @@ import {
 } from '../../store/index.ts';
 import { RpcError, type ServedMethod, serve } from '../method.ts';
 import * as method from '../methods/health.ts';
-import { instancesAsked, wantedTags } from './catalog.ts';
+import { instancesQuestion, wantedTags } from './catalog.ts';
 import type { EndpointDeps } from './deps.ts';
 import { answerList } from './list.ts';
+import { questionOf } from './read.ts';
 
 export function healthEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
   const checks = { as: 'HealthChecks', fields: HEALTH_CHECK_FIELDS } as const;
   const nodeOf = (check: HealthCheck): string => check.Node;
   return [
-    serve(method.HEALTH_CHECKS_IN_STATE, async (request, origin) => {
+    serve(method.HEALTH_CHECKS_IN_STATE, (request, origin) => {
       const { State, NodeMetaFilters: nodeMeta } = request;
       const rows = (reader: StoreReader) => checksInState(reader, State, { nodeMeta });
-      const of = ['checks in state', State, nodeMeta];
-      return answerList(deps, request, origin, { ...checks, nodeOf, of, rows });
+      const question = questionOf('checks in state', State, nodeMeta);
+      return answerList(deps, request, origin, { ...checks, nodeOf, question, rows });
     }),
 
-    serve(method.HEALTH_NODE_CHECKS, async (request, origin) => {
+    serve(method.HEALTH_NODE_CHECKS, (request, origin) => {
       const rows = (reader: StoreReader) => nodeChecks(reader, request.Node);
-      const of = ['checks on', request.Node];
-      return answerList(deps, request, origin, { ...checks, of, rows });
+      const question = questionOf('checks on', request.Node);
+      return answerList(deps, request, origin, { ...checks, question, rows });
     }),
 
-    serve(method.HEALTH_SERVICE_CHECKS, async (request, origin) => {
+    serve(method.HEALTH_SERVICE_CHECKS, (request, origin) => {
       const { ServiceName, NodeMetaFilters: nodeMeta } = request;
       const rows = (reader: StoreReader) => serviceChecks(reader, ServiceName, { nodeMeta });
-      const of = ['checks of', ServiceName, nodeMeta];
-      return answerList(deps, request, origin, { ...checks, nodeOf, of, rows });
+      const question = questionOf('checks of', ServiceName, nodeMeta);
+      return answerList(deps, request, origin, { ...checks, nodeOf, question, rows });
     }),
 
-    serve(method.HEALTH_SERVICE_NODES, async (request, origin) => {
+    serve(method.HEALTH_SERVICE_NODES, (request, origin) => {
       if (request.ServiceName === '') throw new RpcError('Must provide service name');
       return answerList(deps, request, origin, {
         as: 'Nodes',
         fields: CHECK_SERVICE_NODE_FIELDS,
         nodeOf: (entry) => entry.Node?.Node ?? '',
-        of: ['instances', ...instancesAsked(request)],
+        question: instancesQuestion('instances', request),
         rows: (reader) => instancesFor(reader, request),
       });
     }),

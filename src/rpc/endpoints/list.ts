@@ -21,8 +21,8 @@ export interface ListRead<Name extends string, Row> {
   readonly fields: ObjectShape;
   /** The node of a row, if the list can be sorted by distance. */
   readonly nodeOf?: (row: Row) => string;
-  /** All that the rows depend on except the filter; absent: responses are not cached. */
-  readonly of?: readonly unknown[];
+  /** The cache key of the rows before they are filtered; absent: responses are not cached. */
+  readonly question?: string;
   /**
    * Must be cheap for any number of rows: they are iterated only after a blocking query has ended.
    */
@@ -31,12 +31,12 @@ export interface ListRead<Name extends string, Row> {
 
 type ListReply<Name extends string, Row> = { readonly [N in Name]: readonly Row[] };
 
-export async function answerList<Name extends string, Row>(
+export function answerList<Name extends string, Row>(
   deps: EndpointDeps,
   request: QueryOptions & { readonly Source?: QuerySource },
   origin: RpcOrigin,
   list: ListRead<Name, Row>,
-): Promise<ListReply<Name, Row> & QueryMeta> {
+): (ListReply<Name, Row> & QueryMeta) | Promise<ListReply<Name, Row> & QueryMeta> {
   const passes = request.Filter === '' ? null : compileFilter<Row>(request.Filter, list.fields);
   const read = (reader: StoreReader): Indexed<Steps<ListReply<Name, Row>>> => {
     const { index, result } = list.rows(reader);
@@ -62,12 +62,12 @@ const ROW_BYTES = 256;
 /** Distances change at any time, so lists that are sorted by them are not cached. */
 function keepingOf<Name extends string, Row>(
   { Filter, Source }: QueryOptions & { readonly Source?: QuerySource },
-  { as, of, nodeOf }: ListRead<Name, Row>,
+  { as, question, nodeOf }: ListRead<Name, Row>,
 ): Keeping<ListReply<Name, Row>> | undefined {
   const sorted = nodeOf !== undefined && Source !== undefined && Source.Node !== '';
-  if (of === undefined || sorted) return undefined;
+  if (question === undefined || sorted) return undefined;
   return {
-    question: questionOf(of, Filter),
+    question: Filter === '' ? question : questionOf('filtered', question, Filter),
     bytesOf: (reply) => reply[as].length * ROW_BYTES,
   };
 }

@@ -12,7 +12,7 @@ import {
 } from '../../store/blocking-query.ts';
 import { after } from '../../world/maybe-promise.ts';
 import { pause } from '../../world/pause.ts';
-import { inTurns, type Steps } from '../../world/turns.ts';
+import { atOnceOrInTurns, type Steps } from '../../world/turns.ts';
 import { type KeptRead, keptAnswers } from '../kept-answers.ts';
 import { RpcError, type RpcOrigin } from '../method.ts';
 import type { ConsensusFacts, EndpointDeps } from './deps.ts';
@@ -146,7 +146,7 @@ function finished<T extends object>(
   { clock }: EndpointDeps,
   origin?: RpcOrigin,
 ): T | Promise<T> {
-  return isSteps(found) ? inTurns(found, clock, origin?.signal) : found;
+  return isSteps(found) ? atOnceOrInTurns(found, clock, origin?.signal) : found;
 }
 
 function waitOf(

@@ -63,6 +63,7 @@ const puts = WRITERS.map(
   }),
 );
 
+/** Each is a new service: Consul becomes slower with each instance of the same one. */
 const registrations = WRITERS.map(
   (connections): Row => ({
     title: `register, c=${connections}`,
@@ -70,7 +71,7 @@ const registrations = WRITERS.map(
     request: (n, run) => ({
       method: 'PUT',
       path: '/v1/catalog/register',
-      body: instance(`node-${n % 100}`, 'written', `written-${run}-${n}`),
+      body: instance(`node-${n % 100}`, `written-${run}-${n}`, `written-${run}-${n}`),
     }),
   }),
 );

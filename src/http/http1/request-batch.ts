@@ -1,0 +1,52 @@
+/**
+ * Requests that arrive on several connections in one turn of the event loop are handled together,
+ * and then their responses are sent together. Handlers that alternate with system calls take about
+ * twice the CPU time, and the calls that they forward to another server would each be a packet.
+ */
+
+/** A larger batch saves no more time, and its first client would wait longer. */
+export const BATCH_MAX = 32;
+
+export interface BatchedConnection {
+  /** Handles the requests that have arrived, and holds back their responses. */
+  readBatched(): void;
+  sendHeld(): void;
+}
+
+export class RequestBatch {
+  readonly #afterTurn: (run: () => void) => void;
+  #connections: BatchedConnection[] = [];
+  #isOpen = false;
+
+  /** `afterTurn` calls back when all sockets with data have been read. */
+  constructor(afterTurn: (run: () => void) => void) {
+    this.#afterTurn = afterTurn;
+  }
+
+  /**
+   * Returns whether the connection must wait for its batch. The first one of a turn does not, so
+   * that a single client is not delayed.
+   */
+  join(connection: BatchedConnection): boolean {
+    if (!this.#isOpen) {
+      this.#isOpen = true;
+      this.#afterTurn(this.#close);
+      return false;
+    }
+    if (this.#connections.length === BATCH_MAX) this.#run();
+    this.#connections.push(connection);
+    return true;
+  }
+
+  readonly #close = (): void => {
+    this.#isOpen = false;
+    if (this.#connections.length > 0) this.#run();
+  };
+
+  #run(): void {
+    const connections = this.#connections;
+    this.#connections = [];
+    for (const connection of connections) connection.readBatched();
+    for (const connection of connections) connection.sendHeld();
+  }
+}
