@@ -57,7 +57,11 @@ const LATE_HEAD_MS = 30_000;
 export async function openServer(options: ServerOptions, serve: Serve): Promise<OpenServer> {
   const clients = new ClientConnections(options);
   const connections = new Set<Http1Connection>();
-  const settings = { headerBytesMax: options.headerBytesMax, dateLine: createDateLine(), batch: new RequestBatch(setImmediate) };
+  const settings = {
+    headerBytesMax: options.headerBytesMax,
+    dateLine: createDateLine(),
+    batch: new RequestBatch(setImmediate),
+  };
   const speakHttp1 = (socket: Socket): void => {
     const connection = new Http1Connection(socket, serve, settings);
     connections.add(connection);

@@ -6,31 +6,24 @@ import { QueryMeta, QueryOptions, RaftIndex, raftIndex, WriteRequest } from './b
 import { optional, record } from './record.ts';
 
 /** `Flags` uses all 64 bits; `Session` is the lock holder. */
-export const DirEntry = record(
-  'DirEntry',
-  {
-    LockIndex: raftIndex,
-    Key: str,
-    Flags: bigU64,
-    Value: bytes,
-    Session: optional(str),
-    ...RaftIndex.fields,
-  },
-  { copy: (record) => ({ ...record }) },
-);
+export const DirEntry = record('DirEntry', {
+  LockIndex: raftIndex,
+  Key: str,
+  Flags: bigU64,
+  Value: bytes,
+  Session: optional(str),
+  ...RaftIndex.fields,
+});
 export type DirEntry = TypeOf<typeof DirEntry>;
 
 export type KVOp = 'set' | 'delete' | 'delete-cas' | 'delete-tree' | 'cas' | 'lock' | 'unlock';
 
-export const KVSRequest = struct(
-  {
-    Datacenter: str,
-    Op: str,
-    DirEnt: DirEntry,
-    ...WriteRequest.fields,
-  },
-  { copy: (record) => ({ ...record }) },
-);
+export const KVSRequest = struct({
+  Datacenter: str,
+  Op: str,
+  DirEnt: DirEntry,
+  ...WriteRequest.fields,
+});
 export type KVSRequest = TypeOf<typeof KVSRequest>;
 
 export const KeyRequest = struct({ Datacenter: str, Key: str, ...QueryOptions.fields });

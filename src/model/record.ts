@@ -104,13 +104,13 @@ export function record<F extends FieldCodecs>(
   fields: F,
   notes: RecordNotes & StructOptions<F> = {},
 ): RecordCodec<StructOf<F>> {
-  const { copy, omitEmpty = [], ...others } = notes;
+  const { omitEmpty = [], ...others } = notes;
   const described = Object.entries(fields).map(([field, codec]) => describedField(field, codec));
   const plain = Object.fromEntries(described.map(({ name, codec }) => [name, codec])) as F;
   const later = described.filter(({ notes }) => notes.since !== undefined);
   const omitted = [...omitEmpty, ...later.map(({ name }) => name as keyof F & string)];
   return {
-    ...struct(plain, { omitEmpty: omitted, ...(copy && { copy }) }),
+    ...struct(plain, { omitEmpty: omitted }),
     // Other records may take over fields of this one, with their notes.
     fields: fields as unknown as StructCodec<StructOf<F>>['fields'],
     shape: { kind: 'record' },

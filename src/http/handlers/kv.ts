@@ -1,6 +1,7 @@
 /** `/v1/kv/…` */
 
 import type { DirEntry, IndexedDirEntries, KeyRequest, KVOp } from '../../model/kv.ts';
+import { askBy } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/kvs.ts';
 import { isEmpty } from '../../wire/msgpack/sequence.ts';
 import type { HttpContext } from '../context.ts';
@@ -112,23 +113,15 @@ async function put(http: HttpRequest, context: HttpContext, key: string): Promis
   const { op, index, session } = putOperation(http);
   const limit = { bytesMax: context.kvValueBytesMax, setting: 'kv_max_value_size' } as const;
   const value = await http.body(limit);
-  const applied = await context.rpc.call(
-    method.KVS_APPLY,
-    {
-      ...writeFields(http, context),
-      Op: op,
-      DirEnt: {
-        LockIndex: 0,
-        Key: key,
-        Flags: flags,
-        Value: value,
-        Session: session,
-        CreateIndex: 0,
-        ModifyIndex: index,
-      },
-    },
-    http.signal,
-  );
+  const applied = await apply(http, context, op, {
+    LockIndex: 0,
+    Key: key,
+    Flags: flags,
+    Value: value,
+    Session: session,
+    CreateIndex: 0,
+    ModifyIndex: index,
+  });
   return jsonAnswer(op === 'set' || applied ? 'true' : 'false');
 }
 
@@ -152,31 +145,22 @@ async function remove(http: HttpRequest, context: HttpContext, key: string): Pro
   if (key === '' && !tree) throw badRequest('Missing key name');
   const op: KVOp = tree ? 'delete-tree' : query.has('cas') ? 'delete-cas' : 'delete';
   const index = op === 'delete-cas' ? casIndex(query.get('cas')) : 0;
-  const applied = await context.rpc.call(
-    method.KVS_APPLY,
-    {
-      ...writeFields(http, context),
-      Op: op,
-      DirEnt: {
-        LockIndex: 0,
-        Key: key,
-        Flags: 0n,
-        Value: null,
-        Session: '',
-        CreateIndex: 0,
-        ModifyIndex: index,
-      },
-    },
-    http.signal,
-  );
+  const applied = await apply(http, context, op, {
+    LockIndex: 0,
+    Key: key,
+    Flags: 0n,
+    Value: null,
+    Session: '',
+    CreateIndex: 0,
+    ModifyIndex: index,
+  });
   return jsonAnswer(op !== 'delete-cas' || applied ? 'true' : 'false');
 }
 
-function writeFields(http: HttpRequest, context: HttpContext) {
-  return {
-    Datacenter: http.query.get('dc') || context.agent.own.datacenter,
-    Token: requestToken(http) || context.agent.defaultToken(),
-  };
+function apply(http: HttpRequest, { agent, rpc }: HttpContext, Op: KVOp, DirEnt: DirEntry) {
+  const Datacenter = http.query.get('dc') || agent.own.datacenter;
+  const Token = requestToken(http) || agent.defaultToken();
+  return askBy(rpc, method.KVS_APPLY, { Datacenter, Token, Op, DirEnt }, http);
 }
 
 /** Refuses more than one of the parameters. The text lists all given ones, sorted as in Go. */

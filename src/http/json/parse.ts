@@ -44,6 +44,7 @@ const BACKSLASH = 0x5c;
 const BLANK_CODE = 0x20;
 
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
+const SPACE = 0x20;
 const BLANK = /[ \t\r\n]*/y;
 /** Parses the first value of `text`; throws a JsonDecodeError. */
 export function parseJson(text: string, valuesMax: number = VALUES_MAX): JsonValue {
@@ -219,6 +220,8 @@ class Parser {
   }
 
   #skipBlanks(): void {
+    // Programs send JSON without blanks, and all blanks sort before the other characters.
+    if (this.#text.charCodeAt(this.#at) > SPACE) return;
     BLANK.lastIndex = this.#at;
     BLANK.exec(this.#text);
     this.#at = BLANK.lastIndex;

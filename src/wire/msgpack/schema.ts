@@ -8,6 +8,14 @@
 import { textOf } from '../../errors/text.ts';
 import type { Codec, CodecSteps } from './codec.ts';
 import { MalformedError, type MsgpackAny, MsgpackReader } from './reader.ts';
+import {
+  type Fields,
+  type FieldsDecoder,
+  type FieldsEncoder,
+  generatedDecoder,
+  generatedEncoder,
+  USES_BEFORE_CODE,
+} from './struct-code.ts';
 import { type StructField, structSteps } from './struct-steps.ts';
 import { type MsgpackWriter, written } from './writer.ts';
 
@@ -328,14 +336,7 @@ export interface StructCodec<T> extends Codec<T> {
 export interface StructOptions<F extends FieldCodecs> {
   /** Fields that are left out when empty. */
   readonly omitEmpty?: readonly (keyof F & string)[];
-  /**
-   * Copies a record: `{ ...record }`. V8 does this an order of magnitude faster in a function that
-   * only sees records of one shape, so the structs that make up most messages pass their own.
-   */
-  readonly copy?: <T extends object>(record: T) => T;
 }
-
-const copyOfAny = <T extends object>(record: T): T => ({ ...record });
 
 /**
  * A struct: fields in order of their Go declaration (which matters only for values that arrive as
@@ -351,7 +352,7 @@ export function struct<F extends FieldCodecs>(
   const sorted = [...names]
     .sort(bytewise)
     .map((name) => structField(name, fields[name] as Codec<unknown>, omitted.has(name)));
-  const zero = zeroStruct(fields, options.copy ?? copyOfAny) as () => T;
+  const zero = zeroStruct(fields) as () => T;
   const whole: StructCodec<T> = {
     fields: fields as unknown as StructCodec<T>['fields'],
     zero,
@@ -364,8 +365,6 @@ export function struct<F extends FieldCodecs>(
   return { ...whole, steps: structSteps(sorted, whole) as CodecSteps<T> };
 }
 
-type Fields = Record<string, unknown>;
-
 function structField(name: string, codec: Codec<unknown>, omitEmpty: boolean): StructField {
   // The functions of all codecs are in objects of one shape, which V8 reads faster.
   const { encode: encodeField, decode: decodeField, isEmpty } = codec;
@@ -374,10 +373,7 @@ function structField(name: string, codec: Codec<unknown>, omitEmpty: boolean): S
 }
 
 /** Copying one zero value is fast. All copies share its field values, which are therefore frozen. */
-function zeroStruct(
-  fields: FieldCodecs,
-  copy: <T extends object>(record: T) => T,
-): () => Readonly<Fields> {
+function zeroStruct(fields: FieldCodecs): () => Readonly<Fields> {
   let template: Readonly<Fields> | undefined;
   const makeTemplate = (): Readonly<Fields> =>
     Object.fromEntries(
@@ -385,13 +381,16 @@ function zeroStruct(
     );
   return () => {
     template ??= makeTemplate();
-    return copy(template);
+    return { ...template };
   };
 }
 
-function structEncoder(sorted: readonly StructField[]): Codec<Readonly<Fields>>['encode'] {
+function structEncoder(sorted: readonly StructField[]): FieldsEncoder {
   const omittable = sorted.filter(({ omitEmpty }) => omitEmpty);
-  return (writer, record) => {
+  let uses = 0;
+  let encodeFields: FieldsEncoder = (writer, record) => {
+    uses += 1;
+    if (uses === USES_BEFORE_CODE) encodeFields = generatedEncoder(sorted);
     let left = sorted.length;
     for (const { name, isEmpty } of omittable) if (isEmpty(record[name])) left -= 1;
     writer.mapHeader(left);
@@ -402,6 +401,7 @@ function structEncoder(sorted: readonly StructField[]): Codec<Readonly<Fields>>[
       encode(writer, field);
     }
   };
+  return (writer, record) => encodeFields(writer, record);
 }
 
 function structDecoder(
@@ -421,13 +421,9 @@ function structDecoder(
     }
     return value;
   };
-  return (reader) => {
-    reader.charge(weight);
-    const value = zero();
-    if (reader.tryNil()) return value;
-    if (reader.peek() === 'array') return decodeArray(reader, value);
+  const decodeEntries = (reader: MsgpackReader, count: number, value: Fields): Fields => {
     let next = 0;
-    for (let left = reader.mapHeader(); left > 0; left--) {
+    for (let left = count; left > 0; left--) {
       // Senders sort their keys, so the next field is the most likely one. Comparing its encoded
       // name avoids decoding a string.
       const likely = sorted[next];
@@ -445,6 +441,18 @@ function structDecoder(
       }
     }
     return value;
+  };
+  let uses = 0;
+  let decodeFields: FieldsDecoder = (reader, count) => {
+    uses += 1;
+    if (uses === USES_BEFORE_CODE) decodeFields = generatedDecoder(sorted, zero(), decodeEntries);
+    return decodeEntries(reader, count, zero());
+  };
+  return (reader) => {
+    reader.charge(weight);
+    if (reader.tryNil()) return zero();
+    if (reader.peek() === 'array') return decodeArray(reader, zero());
+    return decodeFields(reader, reader.mapHeader());
   };
 }
 

@@ -42,7 +42,7 @@ export const LogEntry = struct(
     /** Leader's clock at append; library 1.3.0 and newer. */
     AppendedAt: optional(time),
   },
-  { omitEmpty: ['AppendedAt'], copy: (record) => ({ ...record }) },
+  { omitEmpty: ['AppendedAt'] },
 );
 export type LogEntry = TypeOf<typeof LogEntry>;
 

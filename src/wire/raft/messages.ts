@@ -48,7 +48,7 @@ export const AppendEntriesRequest = struct(
     Entries: slice(LogEntry),
     LeaderCommitIndex: u64,
   },
-  { omitEmpty, copy: (record) => ({ ...record }) },
+  { omitEmpty },
 );
 export type AppendEntriesRequest = TypeOf<typeof AppendEntriesRequest>;
 
@@ -62,7 +62,7 @@ export const AppendEntriesResponse = struct(
     /** The previous entry did not match: the leader retries at once, from an earlier index. */
     NoRetryBackoff: bool,
   },
-  { omitEmpty, copy: (record) => ({ ...record }) },
+  { omitEmpty },
 );
 export type AppendEntriesResponse = TypeOf<typeof AppendEntriesResponse>;
 
