@@ -9,6 +9,7 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Script } from 'node:vm';
+import { tuneForRequests, tuneForStart } from './engine.ts';
 
 /** Digest of the bundle, for the name of the cache file: V8 itself only compares source lengths. */
 declare const BUNDLE_DIGEST: string;
@@ -18,13 +19,6 @@ declare const BUNDLE_DIGEST: string;
  * then; later V8 drops what is no longer used.
  */
 const STARTED_MS = 5_000;
-
-/**
- * V8 collects garbage each time that its space for new objects is full, and then enlarges it by
- * this factor, from 1 to 16 MiB. With the default of 2 this happens eight times during the start of
- * an agent, with 16 twice.
- */
-const NEW_SPACE_GROWTH = 16;
 
 const word = firstWord();
 const short = join(__dirname, 'commands', `${word}.cjs`);
@@ -42,9 +36,7 @@ function firstWord(): string {
 }
 
 function startWhole(): void {
-  // Loaded only here, because short commands would wait 3 ms for it in vain.
-  const { setFlagsFromString } = process.getBuiltinModule('node:v8');
-  setFlagsFromString(`--semi-space-growth-factor=${NEW_SPACE_GROWTH}`);
+  tuneForStart();
   const bundle = join(__dirname, 'mobius.cjs');
   const name = `${word}-${process.version}-${process.arch}-${BUNDLE_DIGEST}.cache`;
   const places = cacheFolders().map((place) => join(place, name));
@@ -57,6 +49,8 @@ function startWhole(): void {
     ...(cachedData && { cachedData }),
   });
   if (cachedData === undefined || script.cachedDataRejected === true) keepLater(script, places);
+  // Runs after the timer of `keepLater`: a cache file is valid only with the flags of the start.
+  setTimeout(tuneForRequests, STARTED_MS).unref();
   script.runInThisContext()(module.exports, require, module);
 }
 

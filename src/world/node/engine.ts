@@ -1,0 +1,49 @@
+/** Settings of V8 for processes that run for long. They affect only speed. */
+
+/**
+ * Node ships its own modules compiled, but V8 rejects that code once any flag has changed. Those
+ * that every agent needs are therefore loaded first, which saves a tenth of the start.
+ */
+const NODE_MODULES = [
+  'assert',
+  'child_process',
+  'crypto',
+  'dgram',
+  'dns/promises',
+  'fs/promises',
+  'http',
+  'os',
+  'perf_hooks',
+  'tls',
+  'worker_threads',
+  'zlib',
+];
+
+/**
+ * V8 collects garbage each time that its space for new objects is full, and then enlarges it by
+ * this factor, from 1 to 16 MiB. With the default of 2 this happens eight times during the start of
+ * an agent, with 16 twice.
+ */
+const NEW_SPACE_GROWTH = 16;
+
+/**
+ * Bytes of bytecode that a function runs before V8 considers optimizing it. With the default of
+ * 67,584, the first thousands of requests of each kind take two to three times the CPU time, and a
+ * quiet datacenter stays that slow for hours.
+ */
+const INTERRUPT_BUDGET = 8_000;
+
+export function tuneForStart(): void {
+  for (const name of NODE_MODULES) process.getBuiltinModule(name);
+  const { setFlagsFromString } = process.getBuiltinModule('node:v8');
+  setFlagsFromString(`--semi-space-growth-factor=${NEW_SPACE_GROWTH}`);
+}
+
+/** Called after the start, which would take twice as long if its code were optimized, too. */
+export function tuneForRequests(): void {
+  const { setFlagsFromString } = process.getBuiltinModule('node:v8');
+  // Later versions of Node do not have this flag, and would print an error.
+  if (process.versions.node.startsWith('20.')) {
+    setFlagsFromString(`--interrupt-budget=${INTERRUPT_BUDGET}`);
+  }
+}
