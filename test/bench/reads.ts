@@ -8,7 +8,8 @@
  * Rates depend on other load of the machine; CPU per request (all threads) varies less.
  * `MOBIUS_BENCH_ROWS=kv` (a regular expression) selects rows, with `MOBIUS_BENCH_SAMPLES` (default
  * 5) samples of `MOBIUS_BENCH_SAMPLE_MS` (default 1000) each; `MOBIUS_BENCH_OTHER=…/dist/main.js`
- * is another build to compare with.
+ * is another build to compare with. Unless rows are selected, the benchmarks `waits` and `remote`
+ * follow.
  */
 
 import { setup as build } from '../interop/build.ts';
@@ -25,5 +26,9 @@ try {
   await printTable(rows, programs);
 } finally {
   await end();
+}
+if (process.env['MOBIUS_BENCH_ROWS'] === undefined) {
+  await import('./waits.ts');
+  await import('./remote.ts');
 }
 process.exit();

@@ -1,6 +1,7 @@
 /**
  * Cost of requests for another datacenter: reads and writes of a key through two gateways. Consul
- * (`CONSUL_BIN`) and this program run behind the same kind of gateways, and are measured in turns.
+ * (`CONSUL_BIN`, `CONSUL_BIN_NEW`) and this program run behind the same kind of gateways, and are
+ * measured in turns.
  *
  *     npm run bench -- remote
  *
@@ -34,6 +35,8 @@ try {
   const consul = pathOr("Consul's figures", consulPeer());
   const programs = [await start('mobius', null)];
   if (consul !== null) programs.push(await start('Consul', consul));
+  const newer = process.env['CONSUL_BIN_NEW'];
+  if (newer) programs.push(await start('newer Consul', newer));
   await printTable(REMOTE_ROWS, programs);
 } finally {
   await Promise.all(federations.map((federation) => federation.stop()));

@@ -1,7 +1,7 @@
 /**
  * How long clients of one server wait because of others: a write that wakes many watchers, and a
- * read of a single key while a large catalog is listed. With `CONSUL_BIN` Consul is measured too,
- * in turns.
+ * read of a single key while a large catalog is listed. Also the memory that this catalog takes. The
+ * programs are those of the benchmark `reads`, and are measured in turns.
  *
  *     npm run bench -- waits
  *
@@ -12,21 +12,19 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { setup as build } from '../interop/build.ts';
-import { consulPeer, pathOr } from '../interop/peers/find.ts';
-import { pause, temporaryFolder } from '../interop/program.ts';
-import { leaderOf } from '../interop/raft-group.ts';
-import { consulServer, type HttpServer, ourServer, serverName } from '../interop/raft-server.ts';
+import { pause } from '../interop/program.ts';
 import { cpuNs, residentMib } from './gossip/usage.ts';
 import { fillCatalog } from './lists/catalog.ts';
-import { askOn } from './lists/clients.ts';
-import { Watchers } from './waits/watchers.ts';
+import { type MeasuredServer, NODES, startPrograms } from './reads/programs.ts';
+import { instance } from './reads/rows.ts';
+import { median } from './reads/samples.ts';
+import { Clients } from './waits/clients.ts';
+import { untilQuiet, WATCHED, wakeWatchers } from './waits/watchers.ts';
 
 const SERVICES = Number(process.env['MOBIUS_BENCH_SERVICES'] ?? 50_000);
 const WATCHERS = Number(process.env['MOBIUS_BENCH_WATCHERS'] ?? 2_000);
 const SAMPLES = Number(process.env['MOBIUS_BENCH_SAMPLES'] ?? 5);
-const NODES = 100;
 const KEYS = 20_000;
-const GROUP = 34;
 const LISTS = [
   '/v1/catalog/services',
   '/v1/catalog/nodes',
@@ -39,32 +37,34 @@ const LISTS = [
 ];
 /** Clients that disconnect during their lists. */
 const IMPATIENT = 8;
-const LEADER_LIMIT_MS = 60_000;
 const OPERATIONS_MAX = 64;
-const PAUSE_MS = 50;
+/** Pause between two reads of the key. */
+const PAUSE_MS = 2;
 /** Width of a row's title in characters. */
 const TITLE = 72;
-const ANSWERS = 30;
 
 const run = promisify(execFile);
 
-interface Contestant {
-  readonly title: string;
-  readonly server: HttpServer;
+interface Contestant extends MeasuredServer {
   /** Samples by row. */
   readonly rows: Map<string, number[]>;
 }
 
-async function fill(server: HttpServer): Promise<void> {
-  await leaderOf([server], LEADER_LIMIT_MS);
-  await fillCatalog(server, NODES, SERVICES);
+async function fill(contestant: Contestant): Promise<void> {
+  const { server, pid } = contestant;
+  let filled = 0;
+  for (const services of [Math.ceil(SERVICES / 5), SERVICES]) {
+    await fillCatalog(server, NODES, services, filled);
+    filled = services;
+    await untilQuiet(pid);
+    note(contestant, `resident with ${services} services, MiB`, residentMib(pid));
+  }
   for (let from = 0; from < KEYS; from += OPERATIONS_MAX) {
     const keys = Array.from({ length: OPERATIONS_MAX }, (_, at) => ({
       KV: { Verb: 'set', Key: `many/${from + at}`, Value: 'dmFsdWU=' },
     }));
     await server.ask('/v1/txn', JSON.stringify(keys));
   }
-  await server.put('probe', 'x');
 }
 
 function note({ rows }: Contestant, row: string, value: number): void {
@@ -81,44 +81,47 @@ async function curl(host: string, path: string, ...options: readonly string[]): 
   return 1_000 * Number(stdout);
 }
 
-/** A server reads received requests before it answers others: after some answers all are read. */
-async function allWaiting(server: HttpServer): Promise<void> {
-  for (let answers = 0; answers < ANSWERS; answers += 1) {
-    await server.ask('/v1/kv/probe');
-    await pause(PAUSE_MS);
+/** The first round does not count, because code is still being compiled. */
+async function wakeMany(contestants: readonly Contestant[]): Promise<void> {
+  const counts = [Math.ceil(WATCHERS / 4), WATCHERS];
+  const rows = WATCHED.flatMap((watched) => counts.map((count) => ({ watched, count })));
+  for (let round = 0; round <= SAMPLES; round += 1) {
+    for (const { watched, count } of rows) {
+      for (const contestant of contestants) {
+        const { writeMs, lastMs } = await wakeWatchers(contestant, watched, count);
+        if (round === 0) continue;
+        note(contestant, `${count} watchers of ${watched.title}, the write, ms`, writeMs);
+        note(contestant, `${count} watchers of ${watched.title}, the last of them, ms`, lastMs);
+      }
+    }
   }
 }
 
-async function wakeMany(contestant: Contestant): Promise<void> {
-  const { host } = contestant.server.name;
-  const key = '/v1/kv/watched';
-  await contestant.server.put('watched', 'x');
-  const watchers = await Watchers.open(host, key, WATCHERS);
-  const index = Number((await fetch(`http://${host}:8500${key}`)).headers.get('x-consul-index'));
-  const { answered } = watchers.wait(index);
-  await allWaiting(contestant.server);
-  const beganAt = performance.now();
-  const put = contestant.server
-    .put('watched', `${beganAt}`)
-    .then(() => performance.now() - beganAt);
-  const all = await answered;
-  note(contestant, `PUT that wakes ${WATCHERS} watchers, ms`, await put);
-  note(contestant, 'the last of them has it after, ms', Math.max(...all) - beganAt);
-  watchers.close();
-  await pause(500);
-}
+let lists = 0;
 
 async function readDuring(contestant: Contestant, path: string): Promise<void> {
-  const { name, pid } = contestant.server;
-  let over = false;
-  const reader = askOn([{ host: name.host, path: '/v1/kv/probe?stale' }], 2, () => over);
-  const cpuBefore = cpuNs(pid as number);
-  const tookMs = await curl(name.host, path);
-  over = true;
-  const waits = (await reader).tookMs.toSorted((a, b) => a - b);
-  note(contestant, `${path}, ms`, tookMs);
-  note(contestant, `${path}, CPU of the server, ms`, (cpuNs(pid as number) - cpuBefore) / 1e6);
-  note(contestant, `${path}, longest wait for a key meanwhile, ms`, waits.at(-1) ?? Number.NaN);
+  const { server, host, pid } = contestant;
+  // After this change no list of the catalog is cached.
+  lists += 1;
+  await server.ask('/v1/catalog/register', instance(`new-${lists}`, `new-${lists}`, 'new'));
+  await untilQuiet(pid);
+  const reader = await Clients.open(host, 1);
+  const cpuBefore = cpuNs(pid);
+  let isOver = false;
+  const listed = curl(host, path).finally(() => {
+    isOver = true;
+  });
+  let longestMs = 0;
+  while (!isOver) {
+    const beganAt = performance.now();
+    const answeredAt = await reader.ask({ method: 'GET', path: '/v1/kv/small' });
+    longestMs = Math.max(longestMs, answeredAt - beganAt);
+    await pause(PAUSE_MS);
+  }
+  reader.close();
+  note(contestant, `${path}, ms`, await listed);
+  note(contestant, `${path}, CPU of the server, ms`, (cpuNs(pid) - cpuBefore) / 1e6);
+  note(contestant, `${path}, longest wait for a key meanwhile, ms`, longestMs);
 }
 
 async function hangUp(contestant: Contestant): Promise<void> {
@@ -136,10 +139,6 @@ function tell(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-function median(samples: readonly number[]): number {
-  return samples.toSorted((a, b) => a - b)[Math.floor(samples.length / 2)] ?? Number.NaN;
-}
-
 function tellAll(contestants: readonly Contestant[]): void {
   tell(`${''.padEnd(TITLE)}${contestants.map(({ title }) => title.padStart(24)).join('')}`);
   for (const row of contestants[0]?.rows.keys() ?? []) {
@@ -153,39 +152,20 @@ function tellAll(contestants: readonly Contestant[]): void {
 }
 
 build();
-const temporary = temporaryFolder();
-const more = {
-  bootstrap: true,
-  limits: { http_max_conns_per_client: 2 * WATCHERS + 100 },
-  performance: { raft_multiplier: 1 },
-};
-const contestants: Contestant[] = [
-  {
-    title: 'mobius',
-    server: ourServer(temporary.path, serverName(GROUP, 1), more),
-    rows: new Map(),
-  },
-];
-const consul = pathOr("Consul's figures", consulPeer());
-if (consul !== null) {
-  const server = consulServer(consul, temporary.path, serverName(GROUP, 2), more);
-  contestants.push({ title: 'Consul', server, rows: new Map() });
-}
+const { programs, end } = await startPrograms(2 * WATCHERS + 100);
+const contestants = programs.map((program): Contestant => ({ ...program, rows: new Map() }));
 try {
-  for (const { server } of contestants) {
-    server.up();
-    await fill(server);
-  }
+  // Before the watchers, whose connections would count as memory of the catalog.
+  for (const contestant of contestants) await fill(contestant);
+  await wakeMany(contestants);
   for (let sample = 0; sample < SAMPLES; sample += 1) {
-    for (const contestant of contestants) await wakeMany(contestant);
     for (const path of LISTS) {
       for (const contestant of contestants) await readDuring(contestant, path);
     }
     for (const contestant of contestants) await hangUp(contestant);
   }
-  for (const one of contestants) note(one, 'resident, MiB', residentMib(one.server.pid as number));
+  for (const one of contestants) note(one, 'resident at the end, MiB', residentMib(one.pid));
   tellAll(contestants);
 } finally {
-  await Promise.all(contestants.map(({ server }) => server.kill()));
-  temporary.remove();
+  await end();
 }

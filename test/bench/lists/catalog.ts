@@ -8,11 +8,15 @@ const WRITERS = 8;
 /** Instances in one transaction: each needs an operation, and one for its check. */
 const INSTANCES = OPERATIONS_MAX / 2;
 
-/** Registers `services` services with one instance each on `nodes` nodes, with passing checks. */
+/**
+ * Registers `services` services with one instance each on `nodes` nodes, with passing checks. Those
+ * before `first` are there already.
+ */
 export async function fillCatalog(
   server: HttpServer,
   nodes: number,
   services: number,
+  first = 0,
 ): Promise<void> {
   await writeAll(
     server,
@@ -20,7 +24,7 @@ export async function fillCatalog(
   );
   await writeAll(
     server,
-    inGroups(services, INSTANCES, (at) => instanceOperations(at, nodes)),
+    inGroups(services - first, INSTANCES, (at) => instanceOperations(first + at, nodes)),
   );
 }
 

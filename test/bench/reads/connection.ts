@@ -24,7 +24,12 @@ export function openConnection(host: string, answered: () => void): Socket {
     }
     return true;
   };
-  const socket = connect({ host, port: PORT, noDelay: true, onread: { buffer: RECEIVED, callback } });
+  const socket = connect({
+    host,
+    port: PORT,
+    noDelay: true,
+    onread: { buffer: RECEIVED, callback },
+  });
   return socket;
 }
 

@@ -10,11 +10,16 @@ import type { Measured } from './samples.ts';
 
 const GROUP = 91;
 const LEADER_LIMIT_MS = 60_000;
-const NODES = 100;
+export const NODES = 100;
+
+export interface MeasuredServer extends Measured {
+  readonly server: HttpServer;
+  readonly pid: number;
+}
 
 /** Starts the servers and waits until they answer. `end` stops them and deletes their files. */
-export async function startPrograms(): Promise<{
-  readonly programs: readonly Measured[];
+export async function startPrograms(connectionsMax = 1_000): Promise<{
+  readonly programs: readonly MeasuredServer[];
   end(): Promise<void>;
 }> {
   const folder = temporaryFolder();
@@ -22,7 +27,7 @@ export async function startPrograms(): Promise<{
     bootstrap: true,
     log_level: 'warn',
     performance: { raft_multiplier: 1 },
-    limits: { http_max_conns_per_client: 1_000 },
+    limits: { http_max_conns_per_client: connectionsMax },
   };
   const programs: { readonly title: string; readonly server: HttpServer }[] = [
     { title: 'mobius', server: ourServer(folder.path, serverName(GROUP, 1), settings) },
@@ -47,6 +52,8 @@ export async function startPrograms(): Promise<{
     programs: programs.map(({ title, server }) => ({
       title,
       host: server.name.host,
+      server,
+      pid: server.pid as number,
       pids: [server.pid as number],
     })),
     end: async () => {

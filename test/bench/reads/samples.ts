@@ -54,7 +54,11 @@ function figures({ answers, tookMs, p99Ms }: LoadResult, cpuUsedNs: number): Fig
 }
 
 /** Medians for each program, which are measured in turns. */
-async function measure(client: ChildProcess, row: Row, programs: readonly Measured[]): Promise<readonly Figures[]> {
+async function measure(
+  client: ChildProcess,
+  row: Row,
+  programs: readonly Measured[],
+): Promise<readonly Figures[]> {
   const found = programs.map((): Figures[] => []);
   for (let round = 0; round < SAMPLES + WARM_UP_SAMPLES; round++) {
     // Alternates the direction, so that no program always follows the same one.
@@ -71,7 +75,7 @@ async function measure(client: ChildProcess, row: Row, programs: readonly Measur
   }));
 }
 
-function median(values: readonly number[]): number {
+export function median(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;
 }
 

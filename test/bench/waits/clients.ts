@@ -1,52 +1,51 @@
-/** Many clients that watch one key, each on its own connection. */
+/** Clients that send the same request at the same time, each on its own connection. */
 
-import { connect, type Socket } from 'node:net';
+import { once } from 'node:events';
+import type { Socket } from 'node:net';
+import { openConnection, requestText } from '../reads/connection.ts';
+import type { Request } from '../reads/rows.ts';
 
 /** Connections opened at the same time: a listener drops those beyond its backlog. */
 const AT_ONCE = 100;
 
-export class Watchers {
-  readonly #sockets: readonly Socket[];
-  readonly #path: string;
+export class Clients {
+  readonly #host: string;
+  readonly #sockets: Socket[] = [];
+  #answered = (): void => {};
 
-  private constructor(sockets: readonly Socket[], path: string) {
-    this.#sockets = sockets;
-    this.#path = path;
+  private constructor(host: string) {
+    this.#host = host;
   }
 
-  static async open(host: string, path: string, count: number): Promise<Watchers> {
-    const sockets: Socket[] = [];
-    while (sockets.length < count) {
-      const length = Math.min(AT_ONCE, count - sockets.length);
-      sockets.push(...(await Promise.all(Array.from({ length }, () => connected(host)))));
+  static async open(host: string, count: number): Promise<Clients> {
+    const clients = new Clients(host);
+    for (let left = count; left > 0; left -= AT_ONCE) {
+      await Promise.all(Array.from({ length: Math.min(AT_ONCE, left) }, () => clients.#connect()));
     }
-    return new Watchers(sockets, path);
+    return clients;
   }
 
-  /** Sends all blocking queries with `index`; returns the milliseconds until each response. */
-  wait(index: number): { readonly answered: Promise<readonly number[]> } {
-    const request = `GET ${this.#path}?index=${index}&wait=60s HTTP/1.1\r\nHost: x\r\n\r\n`;
-    const answered = Promise.all(
-      this.#sockets.map(
-        (socket) =>
-          new Promise<number>((resolve, reject) => {
-            socket.once('data', () => resolve(performance.now()));
-            socket.once('close', () => reject(new Error('a watcher was cut off')));
-            socket.write(request);
-          }),
-      ),
-    );
-    return { answered };
+  /** Resolves with the time at which the last response was complete. */
+  ask(request: Request): Promise<number> {
+    const text = requestText(request, this.#host);
+    let left = this.#sockets.length;
+    return new Promise((resolve) => {
+      this.#answered = () => {
+        left -= 1;
+        if (left === 0) resolve(performance.now());
+      };
+      for (const socket of this.#sockets) socket.write(text);
+    });
   }
 
   close(): void {
-    for (const socket of this.#sockets) socket.removeAllListeners('close').destroy();
+    for (const socket of this.#sockets) socket.destroy();
   }
-}
 
-function connected(host: string): Promise<Socket> {
-  return new Promise((resolve, reject) => {
-    const socket = connect(8500, host, () => resolve(socket));
-    socket.setNoDelay(true).setMaxListeners(0).once('error', reject);
-  });
+  async #connect(): Promise<void> {
+    const socket = openConnection(this.#host, () => this.#answered());
+    socket.once('end', () => socket.destroy(new Error('closed by the server')));
+    this.#sockets.push(socket);
+    await once(socket, 'connect');
+  }
 }

@@ -1,0 +1,70 @@
+/** A write that wakes many blocking queries. */
+
+import { pause } from '../../interop/program.ts';
+import { cpuNs } from '../gossip/usage.ts';
+import { instance, type Request } from '../reads/rows.ts';
+import { Clients } from './clients.ts';
+
+export interface Watched {
+  readonly title: string;
+  readonly path: string;
+  /** A write that changes the response; `n` is a different number each time. */
+  readonly change: (n: number) => Request;
+}
+
+export const WATCHED: readonly Watched[] = [
+  {
+    title: 'a key',
+    path: '/v1/kv/small',
+    change: (n) => ({ method: 'PUT', path: '/v1/kv/small', body: `${n}`.padEnd(100, 'x') }),
+  },
+  {
+    title: '10 instances',
+    path: '/v1/health/service/ten',
+    change: (n) => ({
+      method: 'PUT',
+      path: '/v1/catalog/register',
+      body: instance('ten-0', 'ten', 'ten-0', `change-${n}`),
+    }),
+  },
+];
+
+/** Milliseconds from the request that writes. */
+export interface Waking {
+  readonly writeMs: number;
+  readonly lastMs: number;
+}
+
+/** A server has read all requests when it uses less than a tenth of a core for this long. */
+const QUIET_MS = 100;
+
+let changes = 0;
+
+export async function wakeWatchers(
+  { host, pid }: { readonly host: string; readonly pid: number },
+  { path, change }: Watched,
+  count: number,
+): Promise<Waking> {
+  const [writer, watchers] = [await Clients.open(host, 1), await Clients.open(host, count)];
+  await writer.ask(change(changes++));
+  const current = await fetch(`http://${host}:8500${path}`);
+  await current.arrayBuffer();
+  const index = current.headers.get('x-consul-index');
+  const woken = watchers.ask({ method: 'GET', path: `${path}?index=${index}&wait=60s` });
+  await untilQuiet(pid);
+  const beganAt = performance.now();
+  const [writtenAt, lastAt] = await Promise.all([writer.ask(change(changes++)), woken]);
+  if (lastAt < beganAt) throw new Error(`watchers of ${path} were answered before the change`);
+  writer.close();
+  watchers.close();
+  await untilQuiet(pid);
+  return { writeMs: writtenAt - beganAt, lastMs: lastAt - beganAt };
+}
+
+export async function untilQuiet(pid: number): Promise<void> {
+  for (;;) {
+    const before = cpuNs(pid);
+    await pause(QUIET_MS);
+    if ((cpuNs(pid) - before) / 1e6 < QUIET_MS / 10) return;
+  }
+}
