@@ -9,7 +9,8 @@ import {
   CONSUL_SERVICE,
   SERF_CHECK_ID,
 } from '../../src/reconcile/catalog-difference.ts';
-import { checksOf, listNodes, nodeByName, nodeServices, sessions } from '../../src/store/index.ts';
+import { checksOf, listNodes, nodeByName, sessions } from '../../src/store/index.ts';
+import { serviceOn } from '../../src/store/read/on-node.ts';
 import type { Store } from '../../src/store/store.ts';
 import { barrierOf } from '../agent/acls.ts';
 import { createLeaderDutiesActor } from '../leader/leader-duties.ts';
@@ -50,6 +51,7 @@ export function storeDuties(base: Foundation, raft: ConsensusParts): readonly Ch
     log: log.child('member-reconciler'),
     datacenter,
     node: plan.node.name,
+    clock: base.world.clock,
     consensus,
     catalogNodes: () => listNodes(store.view()).result.map(({ Node }) => Node),
     lookup: catalogLookup(store),
@@ -75,11 +77,10 @@ export function storeDuties(base: Foundation, raft: ConsensusParts): readonly Ch
 function catalogLookup(store: Store): CatalogLookup {
   return (name) => {
     const view = store.view();
-    const services = nodeServices(view, name).result?.Services ?? {};
     return {
       node: nodeByName(view, name),
       serfCheck: checksOf(view, name, '').find((check) => check.CheckID === SERF_CHECK_ID),
-      consulService: services[CONSUL_SERVICE],
+      consulService: serviceOn(view, name, CONSUL_SERVICE),
     };
   };
 }

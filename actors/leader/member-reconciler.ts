@@ -23,9 +23,12 @@ import {
   type RaftChange,
   type RaftDifference,
 } from '../../src/reconcile/raft-difference.ts';
+import { Turns } from '../../src/world/turns.ts';
+import type { Clock } from '../../src/world/world.ts';
 
 export interface MemberReconcilerDeps {
   readonly log: Log;
+  readonly clock: Clock;
   readonly datacenter: string;
   readonly node: string;
   readonly consensus: Pick<Consensus, 'view' | 'addVoter' | 'addNonvoter' | 'removeServer'>;
@@ -54,7 +57,9 @@ async function runPass(
 ): Promise<void> {
   if (pass.view === undefined) return;
   const pool = serversOf(pass.view);
+  const turns = new Turns(deps.clock);
   for (const member of pass.view.members.values()) {
+    if (turns.over) await turns.next();
     if (signal.aborted) return;
     await reconcileRaft(deps, member, pool);
     await write(deps, catalogDifference(member, deps.lookup, deps));
@@ -72,7 +77,9 @@ async function removeForgotten(
   signal: AbortSignal,
 ): Promise<void> {
   const known = new Set([...view.members.keys()].map((name) => name.toLowerCase()));
+  const turns = new Turns(deps.clock);
   for (const node of deps.catalogNodes()) {
+    if (turns.over) await turns.next();
     if (known.has(node.toLowerCase())) continue;
     if (signal.aborted) return;
     await write(deps, forgottenDifference(node, deps.lookup(node), deps));

@@ -12,6 +12,7 @@ import type { Member, MemberStatus } from '../../../src/model/member.ts';
 import type { CatalogFacts } from '../../../src/reconcile/catalog-difference.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { MEMBER_VERSIONS } from '../../support/member-versions.ts';
+import { WorkingClock } from '../../support/working-clock.ts';
 
 function server(name: string, id: string, status: MemberStatus = 'alive'): Member {
   const tags = { role: 'consul', dc: 'dc1', id, port: '8300', build: '1.9.1:', vsn: '2' };
@@ -33,8 +34,11 @@ function known(node: string, checked: 'by gossip' | 'by others'): CatalogFacts {
 }
 
 /** A leader with two voters, `1` and `2`, and the content of its catalog. */
-function lead(members: readonly Member[], catalog = new Map<string, CatalogFacts>()) {
-  const clock = new ManualClock();
+function lead(
+  members: readonly Member[],
+  catalog = new Map<string, CatalogFacts>(),
+  clock = new ManualClock(),
+) {
   const raft: string[] = [];
   const written: string[] = [];
   const servers = ['1', '2'].map(
@@ -42,6 +46,7 @@ function lead(members: readonly Member[], catalog = new Map<string, CatalogFacts
   );
   const logic = createMemberReconcilerActor({
     log: silentLog,
+    clock,
     datacenter: 'dc1',
     node: 's1',
     consensus: {
@@ -101,6 +106,15 @@ test('after a restart the pool must fill first', async () => {
   expect(written).toEqual([]);
   await clock.advance(1);
   expect(written).toEqual(['deregister n1']);
+});
+
+test('a pass over many members lets other tasks run in between', async () => {
+  const clock = new WorkingClock();
+  const members = Array.from({ length: 100 }, (_, at) => client(`n${at}`, 'alive'));
+  const { written } = lead(members, new Map(), clock);
+  await clock.advance(FULL_PASS_MS);
+  await expect.poll(() => new Set(written).size).toBe(members.length);
+  expect(clock.turns).toBeGreaterThan(members.length / 4);
 });
 
 test('a node that was never in gossip is left alone', async () => {
