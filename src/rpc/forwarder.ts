@@ -181,16 +181,17 @@ export class RpcForwarder implements RpcCaller {
   }
 
   /** Answers a request that came in over the wire. */
-  dispatch(served: ServedMethod, request: unknown, origin: RpcOrigin): Promise<unknown> {
-    return this.#take(served.method, request, origin, (from) => served.handle(request, from));
+  async dispatch(served: ServedMethod, request: unknown, origin: RpcOrigin): Promise<unknown> {
+    return await this.#take(served.method, request, origin, (from) => served.handle(request, from));
   }
 
-  async #take<Request, Reply>(
+  /** May throw. It is not `async`, which would add three microtasks to each call. */
+  #take<Request, Reply>(
     method: RpcMethod<Request, Reply>,
     request: Request,
     origin: RpcOrigin,
     local: (from: RpcOrigin) => Reply | Promise<Reply>,
-  ): Promise<Reply> {
+  ): Reply | Promise<Reply> {
     if (this.#options.role === 'client') return this.#toServer(method, request, origin);
     const route = routeOf(method, request);
     if (route.to === 'here') return local(origin);
@@ -214,7 +215,7 @@ export class RpcForwarder implements RpcCaller {
   /**
    * Calls one server of a remote datacenter, without retries, and returns its response unchanged.
    */
-  async #toDatacenter<Request, Reply>(
+  #toDatacenter<Request, Reply>(
     name: string,
     view: RouterView,
     method: RpcMethod<Request, Reply>,

@@ -38,3 +38,8 @@ export function keepMade(part: object, maker: object, made: unknown, bytes: numb
   known.made.set(maker, made);
   if (made !== part) keepPart(made, known.grow);
 }
+
+/** Counts more memory for a value that was cached before it was complete. */
+export function countMade(part: object, bytes: number): void {
+  PARTS.get(part)?.grow(bytes);
+}

@@ -16,6 +16,7 @@ import { ValueSplitter } from '../../wire/rpc/values.ts';
 import type { ByteStream, Clock, Endpoint, TlsFacts } from '../../world/world.ts';
 import { WritePace } from '../../world/write-pace.ts';
 import { hopsOf } from '../hops.ts';
+import { withKeptEncodings } from '../kept-encoding.ts';
 import { encodedInTurns } from '../long-values.ts';
 import { type RpcOrigin, routeOf, type ServedMethod } from '../method.ts';
 import type { RpcRegistry } from './registry.ts';
@@ -187,7 +188,7 @@ class Conversation {
     const { steps } = found.served.method.reply;
     const say = (): void => {
       if (steps === undefined) this.#reply(header, found.served, reply);
-      else void this.#replyInTurns(header, steps, reply);
+      else void this.#replyInTurns(header, found.served, steps, reply);
     };
     // Many large responses that are not read by the peer would fill the memory.
     if (whenRoom === undefined || this.#over) say();
@@ -208,12 +209,15 @@ class Conversation {
   /** A response that may be very long is encoded while it is sent, at the pace of the peer. */
   async #replyInTurns(
     header: RequestHeader,
+    { method }: ServedMethod,
     steps: CodecSteps<unknown>,
     reply: unknown,
   ): Promise<void> {
+    const { clock } = this.#options;
     let begun = false;
     try {
-      for await (const slice of encodedInTurns(steps, reply, this.#options.clock)) {
+      const value = await withKeptEncodings(method.reply, reply, clock);
+      for await (const slice of encodedInTurns(steps, value, clock)) {
         const takesMore = begun ? this.#stream.write(slice) : this.#respond(header, '', slice);
         begun = true;
         if (!takesMore) await this.#pace.room();

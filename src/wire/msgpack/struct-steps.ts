@@ -1,6 +1,7 @@
 /** A struct with a field that is encoded and decoded step by step. */
 
 import type { Codec, CodecSteps } from './codec.ts';
+import type { MsgpackWriter } from './writer.ts';
 
 export interface StructField extends Pick<Codec<unknown>, 'encode' | 'decode' | 'isEmpty'> {
   readonly name: string;
@@ -8,6 +9,22 @@ export interface StructField extends Pick<Codec<unknown>, 'encode' | 'decode' | 
   readonly header: Uint8Array;
   readonly codec: Codec<unknown>;
   readonly omitEmpty: boolean;
+}
+
+/** Stands for the value of a field that is not empty and has been encoded before. */
+export class EncodedField {
+  readonly #slices: readonly Uint8Array[];
+
+  constructor(slices: readonly Uint8Array[]) {
+    this.#slices = slices;
+  }
+
+  *writeTo(writer: MsgpackWriter): Generator<undefined> {
+    for (const slice of this.#slices) {
+      writer.bytes(slice);
+      yield;
+    }
+  }
 }
 
 type Record = { [name: string]: unknown };
@@ -21,13 +38,16 @@ export function structSteps(
     *encode(writer, value) {
       const record = value as Readonly<Record>;
       const written = fields.filter(
-        ({ name, codec, omitEmpty }) => !(omitEmpty && codec.isEmpty(record[name])),
+        ({ name, codec, omitEmpty }) =>
+          !omitEmpty || record[name] instanceof EncodedField || !codec.isEmpty(record[name]),
       );
       writer.mapHeader(written.length);
       for (const { name, header, codec } of written) {
         writer.bytes(header);
-        if (codec.steps === undefined) codec.encode(writer, record[name]);
-        else yield* codec.steps.encode(writer, record[name]);
+        const field = record[name];
+        if (codec.steps === undefined) codec.encode(writer, field);
+        else if (field instanceof EncodedField) yield* field.writeTo(writer);
+        else yield* codec.steps.encode(writer, field);
       }
     },
     *decode(reader) {
