@@ -10,6 +10,7 @@ const PLAIN = /^[ !#-%'-;=?-[\]-\u2027\u202a-\ud7ff\ue000-\uffff]*$/;
 
 /** A JSON string literal, quotes included. */
 export function jsonString(value: string): string {
+  if (value === '') return '""';
   // Nearly all texts are plain, and `JSON.stringify` is slower.
   if (PLAIN.test(value)) return `"${value}"`;
   if (!NEEDS_CARE.test(value)) return JSON.stringify(value);

@@ -1,17 +1,17 @@
 /**
- * Splits long work into turns of a few milliseconds, so that other tasks on the event loop run in
+ * Splits long work into turns of about a millisecond, so that other tasks on the event loop run in
  * between. A snapshot of a million keys is encoded and decoded without delaying heartbeats.
  */
 
 import type { Clock } from './world.ts';
 
 /** Length of one turn, after which other tasks run. */
-export const TURN_MS = 2;
+export const TURN_MS = 1;
 /**
  * Length of the first turn while other long work is waiting. Without this limit, twenty clients
  * that request long lists at the same time would block the loop for twenty turns.
  */
-const SHORT_TURN_MS = 0.25;
+const SHORT_TURN_MS = TURN_MS / 8;
 /**
  * Bytes that are processed between two checks of the clock: a small part of a turn, even in cold
  * code.

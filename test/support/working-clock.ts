@@ -1,15 +1,16 @@
 /** A clock that counts its calls instead of time, for work that yields to the event loop. */
 
+import { TURN_MS } from '../../src/world/turns.ts';
 import type { TimerId } from '../../src/world/world.ts';
 import { ManualClock } from './manual-clock.ts';
 
-/** Each call of `monotonic` advances it by 1 ms. Counts how often the work has yielded. */
+/** Each call of `monotonic` advances it by half a turn. Counts how often the work has yielded. */
 export class WorkingClock extends ManualClock {
   turns = 0;
   #worked = 0;
 
   override monotonic(): number {
-    this.#worked += 1;
+    this.#worked += TURN_MS / 2;
     return this.#worked;
   }
 

@@ -108,7 +108,12 @@ export function list<T>(
   nil: 'null' | '[]' = '[]',
 ): JsonOutput<readonly T[] | null> {
   return {
-    text: (value) => (value === null ? nil : `[${value.map((one) => item.text(one)).join(',')}]`),
+    text(value) {
+      if (value === null) return nil;
+      let text = '';
+      for (const one of value) text += (text === '' ? '[' : ',') + item.text(one);
+      return text === '' ? '[]' : `${text}]`;
+    },
     isEmpty: (value) => value === null || value.length === 0,
   };
 }
@@ -200,11 +205,18 @@ function* entryPieces<T>(
   of: (key: string) => T,
 ): Generator<string> {
   let before = '{';
+  let text = '';
   for (const key of yield* asPieces(sortedByBytes(keys))) {
-    yield* behind(`${before}${jsonString(key)}:`, item, of(key));
+    text += `${before}${jsonString(key)}:`;
     before = ',';
+    if (item.pieces === undefined && text.length < PIECE_CHARACTERS) {
+      text += item.text(of(key));
+      continue;
+    }
+    yield* behind(text, item, of(key));
+    text = '';
   }
-  yield before === '{' ? '{}' : '}';
+  yield before === '{' ? '{}' : `${text}}`;
 }
 
 /** `before` and the text of a value, in as few pieces as possible. */
@@ -313,20 +325,21 @@ export function object<T>(fields: { readonly [K in keyof T]?: ObjectField<T[K]> 
  * code that sees only one record than in a loop that is shared by all of them.
  */
 function compiled<T>(fields: readonly WrittenField<T>[]): (value: T) => string {
-  const steps = fields.map(({ name, omit }, at) => {
-    const add = `text += (text === '' ? '{' : ',') + head${at} + text${at}(member);`;
+  const steps = fields.map(({ name, head, omit }, at) => {
+    const [first, later] = [JSON.stringify(`{${head}`), JSON.stringify(`,${head}`)];
+    const add = `text += (text === '' ? ${first} : ${later}) + text${at}(member);`;
     const step = omit ? `if (!isEmpty${at}(member)) ${add}` : add;
     return `member = value[${JSON.stringify(name)}]; ${step}`;
   });
   const make = new Function(
-    ...fields.flatMap((_, at) => [`head${at}`, `text${at}`, `isEmpty${at}`]),
+    ...fields.flatMap((_, at) => [`text${at}`, `isEmpty${at}`]),
     `return (value) => {
       let text = '', member;
       ${steps.join('\n')}
       return text === '' ? '{}' : text + '}';
     };`,
   );
-  return make(...fields.flatMap(({ head, out }) => [head, out.text, out.isEmpty]));
+  return make(...fields.flatMap(({ out }) => [out.text, out.isEmpty]));
 }
 
 function* objectPieces<T>(fields: readonly WrittenField<T>[], value: T): Generator<string> {
