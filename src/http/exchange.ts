@@ -79,7 +79,7 @@ export function respond(
     return undefined;
   }
   const body = answer.body ?? '';
-  if (byteLength(body) < GZIP_BYTES_MIN || !outgoing.acceptsGzip) {
+  if (!outgoing.acceptsGzip || byteLength(body) < GZIP_BYTES_MIN) {
     outgoing.send(answer, body, 'plain');
     return undefined;
   }

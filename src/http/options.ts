@@ -174,7 +174,7 @@ export function nodeMetaFilters(request: HttpRequest): Readonly<Record<string, s
 export function metaHeaders(meta: QueryMeta): Readonly<Record<string, string>> {
   return {
     'X-Consul-Index': String(Math.max(meta.Index, 1)),
-    'X-Consul-Knownleader': String(meta.KnownLeader),
+    'X-Consul-Knownleader': meta.KnownLeader ? 'true' : 'false',
     'X-Consul-Lastcontact': String(Math.trunc(meta.LastContact / NS_PER_MS)),
   };
 }

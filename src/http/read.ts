@@ -55,16 +55,15 @@ export function answerRead<Request extends QueryOptions, Reply extends QueryMeta
   const options = settledOptions(http, context);
   const request = read.request(options, http);
   const isCached = read.cached === 'always' || (options.cache !== null && read.cached !== 'none');
-  return caught(
-    () =>
-      isCached
-        ? answerCached(http, context, read, request, options)
-        : answerFresh(http, context, read, request),
-    (error) => {
-      if (read.failedMeta === 'none' || isOwnError(error)) throw error;
-      throw withErrorHeaders(error, FAILED_META_HEADERS);
-    },
-  );
+  const answer = () =>
+    isCached
+      ? answerCached(http, context, read, request, options)
+      : answerFresh(http, context, read, request);
+  return read.failedMeta === 'none' ? answer() : caught(answer, failWithMeta);
+}
+
+function failWithMeta(error: unknown): never {
+  throw isOwnError(error) ? error : withErrorHeaders(error, FAILED_META_HEADERS);
 }
 
 function answerFresh<Request extends QueryOptions, Reply extends QueryMeta>(

@@ -10,12 +10,14 @@
 import type { Authorizer } from '../acl/authorizer.ts';
 import type { QueryMeta, QueryOptions } from '../model/blocks.ts';
 import { askBy, type RpcCaller, type RpcMethod } from '../rpc/method.ts';
+import { pause } from '../world/pause.ts';
+import { Turns } from '../world/turns.ts';
 import type { Clock, TimerId } from '../world/world.ts';
 import type { HttpRequest } from './message.ts';
 import { onClosing, onDisconnect } from './wait.ts';
 
-/** Clients that are answered in one turn of the event loop; together they take 1 ms or less. */
-const ANSWERED_PER_TURN = 20;
+/** Clients that are answered in one turn of the event loop; together they take 2 to 3 ms. */
+export const ANSWERED_PER_TURN = 100;
 /** A query has timed out if it took this part of its time: timers may fire a little early. */
 const TIMED_OUT_PART = 0.99;
 const NS_PER_MS = 1e6;
@@ -125,8 +127,7 @@ class SharedWait<Request extends QueryOptions, Reply extends QueryMeta> {
       const member = new Member(resolve, reject);
       this.#members.add(member);
       member.timer = this.#deps.clock.setTimeout(() => {
-        this.#remove(member);
-        this.#answer([member]);
+        if (this.#remove(member)) this.#answer([member]);
       }, timeMs);
       member.stopWatching = onDisconnect(http, () => {
         this.#remove(member);
@@ -149,7 +150,7 @@ class SharedWait<Request extends QueryOptions, Reply extends QueryMeta> {
       if (!closing.aborted && first !== undefined && this.#remove(first)) first.reject(error);
     }
     stopWatching();
-    this.#answerAll();
+    await this.#answerAll();
   }
 
   /**
@@ -169,15 +170,19 @@ class SharedWait<Request extends QueryOptions, Reply extends QueryMeta> {
     }
   }
 
-  #answerAll(): void {
-    const members: Member<Reply>[] = [];
-    for (const member of this.#members) {
-      if (members.length === ANSWERED_PER_TURN) break;
-      this.#remove(member);
-      members.push(member);
+  /** Timers are cleared after the last response, because no client waits for that. */
+  async #answerAll(): Promise<void> {
+    const members = [...this.#members];
+    this.#members.clear();
+    for (let from = 0; from < members.length; from += ANSWERED_PER_TURN) {
+      this.#answer(members.slice(from, from + ANSWERED_PER_TURN));
+      await pause(this.#deps.clock, 0);
     }
-    if (this.#members.size > 0) this.#deps.clock.setTimeout(() => this.#answerAll(), 0);
-    if (members.length > 0) this.#answer(members);
+    const turns = new Turns(this.#deps.clock);
+    for (const member of members) {
+      this.#release(member);
+      if (turns.over) await turns.next();
+    }
   }
 
   /** Answers with what is read now. */
@@ -194,13 +199,17 @@ class SharedWait<Request extends QueryOptions, Reply extends QueryMeta> {
   /** Returns false if the member was removed before. */
   #remove(member: Member<Reply>): boolean {
     if (!this.#members.delete(member)) return false;
-    this.#deps.clock.clearTimeout(member.timer as TimerId);
-    member.stopWatching();
+    this.#release(member);
     if (this.#members.size === 0 && !this.#isOver) {
       this.#end();
       this.#over.abort();
     }
     return true;
+  }
+
+  #release(member: Member<Reply>): void {
+    this.#deps.clock.clearTimeout(member.timer as TimerId);
+    member.stopWatching();
   }
 
   #end(): void {

@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Authorizer } from '../../src/acl/authorizer.ts';
 import type { HttpRequest } from '../../src/http/message.ts';
-import { SharedWaits } from '../../src/http/shared-waits.ts';
+import { ANSWERED_PER_TURN, SharedWaits } from '../../src/http/shared-waits.ts';
 import { KeyRequest } from '../../src/model/kv.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { KVS_GET } from '../../src/rpc/methods/kvs.ts';
@@ -80,7 +80,7 @@ const clientsOf = (fixture: Fixture, count: number) =>
 describe('clients that wait for the same change', () => {
   it('share one query, and are all answered after the change', async () => {
     const fixture = new Fixture();
-    const clients = clientsOf(fixture, 50);
+    const clients = clientsOf(fixture, 2.5 * ANSWERED_PER_TURN);
     await fixture.clock.advance(1_000);
     expect(fixture.sent.length).toBe(1);
     await fixture.change(6);

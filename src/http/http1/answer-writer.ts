@@ -6,11 +6,14 @@ import { byteLength, type Outgoing, type Packing } from '../exchange.ts';
 import type { HttpAnswer } from '../message.ts';
 import { isGzipAccepted } from '../options.ts';
 import { closesConnection, headText, unusualHeadText } from './answer-head.ts';
+import { joined, LatestResponse, type ResponseParts } from './latest-response.ts';
 import type { Http1Request } from './request.ts';
 import { StreamedBody } from './streamed-body.ts';
 
 /** A larger body is not copied into one buffer with its head, but written separately. */
 const COPIED_BYTES_MAX = 2 * 1024;
+
+const latest = new LatestResponse();
 
 export class AnswerWriter implements Outgoing {
   /** Whether the connection stays open after the latest response. */
@@ -42,23 +45,23 @@ export class AnswerWriter implements Outgoing {
   }
 
   send(answer: HttpAnswer, body: string | Uint8Array, packing: Packing): void {
-    const length = byteLength(body);
-    const line = `Content-Length: ${length}\r\n`;
-    const head =
-      packing === 'plain'
-        ? this.#head(answer, line, '')
-        : this.#head(answer, 'Content-Encoding: gzip\r\n', line);
-    this.#write(head, this.#request?.method === 'HEAD' ? '' : body, length);
+    this.begun = true;
+    const parts = { answer, body, packing, date: this.#dateLine() };
+    const repeated = this.#isUsual() ? latest.repeated(parts) : undefined;
+    if (repeated === undefined) this.#compose(parts);
+    else this.#socket.write(repeated);
     this.#done();
   }
 
   open(answer: HttpAnswer, packing: Packing): Writable {
+    this.begun = true;
     const before = packing === 'plain' ? '' : 'Content-Encoding: gzip\r\n';
     const { method, version } = this.#request as Http1Request;
     // In HTTP/1.0 the end of the connection marks the end of the body.
     if (version === '1.0') this.keepsAlive = false;
     const isChunked = version === '1.1' && method !== 'HEAD';
-    const head = this.#head(answer, before, isChunked ? 'Transfer-Encoding: chunked\r\n' : '');
+    const after = isChunked ? 'Transfer-Encoding: chunked\r\n' : '';
+    const head = this.#head(answer, this.#dateLine(), before, after);
     this.#socket.write(head, 'latin1');
     const framing = method === 'HEAD' ? 'none' : isChunked ? 'chunked' : 'plain';
     const body = new StreamedBody(this.#socket, framing);
@@ -84,11 +87,27 @@ export class AnswerWriter implements Outgoing {
     this.#streamed?.destroy();
   }
 
-  #head(answer: HttpAnswer, before: string, after: string): string {
-    this.begun = true;
+  /** Whether the response has its body, and leaves the connection open. */
+  #isUsual(): boolean {
+    return this.keepsAlive && this.#request?.method !== 'HEAD';
+  }
+
+  #compose(parts: ResponseParts): void {
+    const { answer, body, packing, date } = parts;
+    const length = byteLength(body);
+    const line = `Content-Length: ${length}\r\n`;
+    const head =
+      packing === 'plain'
+        ? this.#head(answer, date, line, '')
+        : this.#head(answer, date, 'Content-Encoding: gzip\r\n', line);
+    if (this.#isUsual()) latest.remember(parts, head);
+    this.#write(head, this.#request?.method === 'HEAD' ? '' : body, length);
+  }
+
+  #head(answer: HttpAnswer, date: string, before: string, after: string): string {
     const framing = { before, after };
     const common = {
-      date: this.#dateLine(),
+      date,
       connection: this.keepsAlive ? 'Connection: keep-alive\r\n' : 'Connection: close\r\n',
     } as const;
     const usual = headText(answer, framing, common);
@@ -111,10 +130,6 @@ export class AnswerWriter implements Outgoing {
       socket.uncork();
       return;
     }
-    const bytes = Buffer.allocUnsafe(head.length + length);
-    bytes.write(head, 'latin1');
-    if (typeof body === 'string') bytes.write(body, head.length);
-    else bytes.set(body, head.length);
-    socket.write(bytes);
+    socket.write(joined(head, body));
   }
 }
