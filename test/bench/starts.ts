@@ -47,6 +47,8 @@ async function measure(row: Row, programs: readonly Started[]): Promise<string> 
   return `| ${[row.title, ...found.map(shown)].join(' | ')} |\n`;
 }
 
+// With this variable Node parses a file of certificates before it runs any program.
+delete process.env['NODE_EXTRA_CA_CERTS'];
 build();
 const consul = pathOr("Consul's figures", consulPeer());
 const programs: readonly Started[] = [

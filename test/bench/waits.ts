@@ -19,7 +19,7 @@ import { type MeasuredServer, NODES, startPrograms } from './reads/programs.ts';
 import { instance } from './reads/rows.ts';
 import { median } from './reads/samples.ts';
 import { Clients } from './waits/clients.ts';
-import { untilQuiet, WATCHED, wakeWatchers } from './waits/watchers.ts';
+import { openWatchers, untilQuiet, WATCHED, type Watched } from './waits/watchers.ts';
 
 const SERVICES = Number(process.env['MOBIUS_BENCH_SERVICES'] ?? 50_000);
 const WATCHERS = Number(process.env['MOBIUS_BENCH_WATCHERS'] ?? 2_000);
@@ -82,19 +82,19 @@ async function curl(host: string, path: string, ...options: readonly string[]): 
 }
 
 /** The first round does not count, because code is still being compiled. */
-async function wakeMany(contestants: readonly Contestant[]): Promise<void> {
-  const counts = [Math.ceil(WATCHERS / 4), WATCHERS];
-  const rows = WATCHED.flatMap((watched) => counts.map((count) => ({ watched, count })));
+async function wakeMany(contestants: readonly Contestant[], watched: Watched, count: number) {
+  const all = await Promise.all(
+    contestants.map(async (one) => [one, await openWatchers(one, watched, count)] as const),
+  );
   for (let round = 0; round <= SAMPLES; round += 1) {
-    for (const { watched, count } of rows) {
-      for (const contestant of contestants) {
-        const { writeMs, lastMs } = await wakeWatchers(contestant, watched, count);
-        if (round === 0) continue;
-        note(contestant, `${count} watchers of ${watched.title}, the write, ms`, writeMs);
-        note(contestant, `${count} watchers of ${watched.title}, the last of them, ms`, lastMs);
-      }
+    for (const [contestant, watchers] of all) {
+      const { writeMs, lastMs } = await watchers.wake();
+      if (round === 0) continue;
+      note(contestant, `${count} watchers of ${watched.title}, the write, ms`, writeMs);
+      note(contestant, `${count} watchers of ${watched.title}, the last of them, ms`, lastMs);
     }
   }
+  for (const [, watchers] of all) watchers.close();
 }
 
 let lists = 0;
@@ -157,7 +157,10 @@ const contestants = programs.map((program): Contestant => ({ ...program, rows: n
 try {
   // Before the watchers, whose connections would count as memory of the catalog.
   for (const contestant of contestants) await fill(contestant);
-  await wakeMany(contestants);
+  for (const watched of WATCHED) {
+    await wakeMany(contestants, watched, WATCHERS);
+    await wakeMany(contestants, watched, Math.ceil(WATCHERS / 4));
+  }
   for (let sample = 0; sample < SAMPLES; sample += 1) {
     for (const path of LISTS) {
       for (const contestant of contestants) await readDuring(contestant, path);

@@ -39,7 +39,7 @@ function nodeOperation(at: number): object {
 
 function instanceOperations(at: number, nodes: number): readonly object[] {
   const Node = nodeName(at % nodes);
-  const name = `service-${String(at).padStart(6, '0')}`;
+  const name = serviceName(at);
   const Service = {
     ID: `${name}-1`,
     Service: name,
@@ -55,6 +55,10 @@ function instanceOperations(at: number, nodes: number): readonly object[] {
     ServiceID: Service.ID,
   };
   return [{ Service: { Verb: 'set', Node, Service } }, { Check: { Verb: 'set', Check } }];
+}
+
+export function serviceName(at: number): string {
+  return `service-${String(at).padStart(6, '0')}`;
 }
 
 function nodeName(at: number): string {

@@ -1,5 +1,7 @@
 /** The measured requests, with the number of parallel clients. To add a row, add an entry. */
 
+import { serviceName } from '../lists/catalog.ts';
+
 export interface Request {
   readonly method: 'GET' | 'PUT';
   readonly path: string;
@@ -55,6 +57,16 @@ const changing = Object.entries(INSTANCES).flatMap(([name, count]) =>
   ),
 );
 
+/** No response equals the one before it. */
+const various: Row = {
+  title: 'health, a different service each time',
+  connections: READERS,
+  request: (n) => ({
+    method: 'GET',
+    path: `/v1/health/service/${serviceName(n % (SERVICES / 2))}?passing`,
+  }),
+};
+
 const puts = WRITERS.map(
   (connections): Row => ({
     title: `KV PUT, c=${connections}`,
@@ -80,6 +92,7 @@ export const ROWS: readonly Row[] = [
   ...kv,
   ...health,
   ...changing,
+  various,
   read(`catalog, ${SERVICES} services`, '/v1/catalog/services'),
   ...puts,
   ...registrations,

@@ -37,32 +37,40 @@ export interface Waking {
 
 /** A server has read all requests when it uses less than a tenth of a core for this long. */
 const QUIET_MS = 100;
+/** A server that stays busy, for example with a snapshot, is measured all the same. */
+const QUIET_LIMIT_MS = 2_000;
 
 let changes = 0;
 
-export async function wakeWatchers(
+/** Watchers keep their connections from one change to the next, as Consul's clients do. */
+export async function openWatchers(
   { host, pid }: { readonly host: string; readonly pid: number },
   { path, change }: Watched,
   count: number,
-): Promise<Waking> {
+): Promise<{ wake(): Promise<Waking>; close(): void }> {
   const [writer, watchers] = [await Clients.open(host, 1), await Clients.open(host, count)];
-  await writer.ask(change(changes++));
-  const current = await fetch(`http://${host}:8500${path}`);
-  await current.arrayBuffer();
-  const index = current.headers.get('x-consul-index');
-  const woken = watchers.ask({ method: 'GET', path: `${path}?index=${index}&wait=60s` });
-  await untilQuiet(pid);
-  const beganAt = performance.now();
-  const [writtenAt, lastAt] = await Promise.all([writer.ask(change(changes++)), woken]);
-  if (lastAt < beganAt) throw new Error(`watchers of ${path} were answered before the change`);
-  writer.close();
-  watchers.close();
-  await untilQuiet(pid);
-  return { writeMs: writtenAt - beganAt, lastMs: lastAt - beganAt };
+  return {
+    async wake() {
+      const current = await fetch(`http://${host}:8500${path}`);
+      await current.arrayBuffer();
+      const index = current.headers.get('x-consul-index');
+      const woken = watchers.ask({ method: 'GET', path: `${path}?index=${index}&wait=60s` });
+      await untilQuiet(pid);
+      const beganAt = performance.now();
+      const [writtenAt, lastAt] = await Promise.all([writer.ask(change(changes++)), woken]);
+      if (lastAt < beganAt) throw new Error(`watchers of ${path} were answered before the change`);
+      await untilQuiet(pid);
+      return { writeMs: writtenAt - beganAt, lastMs: lastAt - beganAt };
+    },
+    close() {
+      writer.close();
+      watchers.close();
+    },
+  };
 }
 
 export async function untilQuiet(pid: number): Promise<void> {
-  for (;;) {
+  for (let waitedMs = 0; waitedMs < QUIET_LIMIT_MS; waitedMs += QUIET_MS) {
     const before = cpuNs(pid);
     await pause(QUIET_MS);
     if ((cpuNs(pid) - before) / 1e6 < QUIET_MS / 10) return;
