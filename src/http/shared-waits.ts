@@ -10,6 +10,7 @@
 import type { Authorizer } from '../acl/authorizer.ts';
 import type { QueryMeta, QueryOptions } from '../model/blocks.ts';
 import { askBy, type RpcCaller, type RpcMethod } from '../rpc/method.ts';
+import { after, caught } from '../world/maybe-promise.ts';
 import { pause } from '../world/pause.ts';
 import { Turns } from '../world/turns.ts';
 import type { Clock, TimerId } from '../world/world.ts';
@@ -95,7 +96,7 @@ export class SharedWaits {
 
 /** A client that waits. */
 class Member<Reply> {
-  readonly resolve: (reply: Reply | Promise<Reply>) => void;
+  readonly resolve: (reply: Reply) => void;
   readonly reject: (error: unknown) => void;
   timer: TimerId | undefined;
   stopWatching = (): void => {};
@@ -188,12 +189,14 @@ class SharedWait<Request extends QueryOptions, Reply extends QueryMeta> {
   /** Answers with what is read now. */
   #answer(members: readonly Member<Reply>[]): void {
     const { method, request } = this.#question;
-    try {
-      const reply = askBy(this.#deps.rpc, method, { ...request, MinQueryIndex: 0 });
+    const resolve = (reply: Reply): void => {
       for (const member of members) member.resolve(reply);
-    } catch (error) {
+    };
+    const reject = (error: unknown): void => {
       for (const member of members) member.reject(error);
-    }
+    };
+    const current = { ...request, MinQueryIndex: 0 };
+    void caught(() => after(askBy(this.#deps.rpc, method, current), resolve), reject);
   }
 
   /** Returns false if the member was removed before. */

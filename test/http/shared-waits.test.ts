@@ -32,6 +32,7 @@ class Fixture {
   readonly clock = new ManualClock();
   readonly closing = new AbortController();
   index = 5;
+  read = (): unknown => ({ Index: this.index });
   /** The blocking queries that were sent. */
   readonly sent: {
     readonly over: AbortSignal;
@@ -44,7 +45,7 @@ class Fixture {
         over.addEventListener('abort', () => reject(over.reason));
         this.sent.push({ over, end: (Index) => resolve({ Index }), fail: reject });
       }),
-    ask: () => ({ Index: this.index }),
+    ask: () => this.read(),
   } as unknown as RpcCaller;
   readonly waits = new SharedWaits({
     rpc: this.#rpc,
@@ -86,6 +87,18 @@ describe('clients that wait for the same change', () => {
     await fixture.change(6);
     expect(clients.map(({ got }) => got)).toEqual(clients.map(() => 6));
     expect([fixture.waits.size, fixture.clock.armed]).toEqual([0, 0]);
+  });
+
+  it('may disconnect before their turn, even if its read then fails', async () => {
+    const fixture = new Fixture();
+    const clients = clientsOf(fixture, ANSWERED_PER_TURN + 2);
+    fixture.read = () => {
+      clients.at(-1)?.gone.abort();
+      return Promise.reject(new Error('no leader'));
+    };
+    await fixture.change(6);
+    expect(clients.slice(-2).map(({ got }) => got)).toEqual(['no leader', 'client disconnected']);
+    expect(fixture.clock.armed).toBe(0);
   });
 
   it('see everything that was written before their request', async () => {
