@@ -17,6 +17,7 @@ export class RequestBatch {
   readonly #afterTurn: (run: () => void) => void;
   #connections: BatchedConnection[] = [];
   #isOpen = false;
+  #latest: BatchedConnection | undefined;
 
   /** `afterTurn` calls back when all sockets with data have been read. */
   constructor(afterTurn: (run: () => void) => void) {
@@ -28,7 +29,11 @@ export class RequestBatch {
    * that a single client is not delayed.
    */
   join(connection: BatchedConnection): boolean {
+    const isAlone = connection === this.#latest;
+    this.#latest = connection;
     if (!this.#isOpen) {
+      // While only one client sends requests, the end of the turn is of no interest.
+      if (isAlone) return false;
       this.#isOpen = true;
       this.#afterTurn(this.#close);
       return false;

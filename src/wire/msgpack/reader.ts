@@ -120,7 +120,7 @@ export class MsgpackReader {
       case 0xce:
         return this.#u32();
       case 0xcf:
-        return narrow(this.bytes.readBigUInt64BE(this.#take(8)));
+        return this.#u64();
       case 0xd0:
         return this.bytes.readInt8(this.#take(1));
       case 0xd1:
@@ -346,6 +346,13 @@ export class MsgpackReader {
 
   #u32(): number {
     return this.bytes.readUInt32BE(this.#take(4));
+  }
+
+  /** Durations in nanoseconds need these eight bytes, but hardly ever a bigint, which is slow. */
+  #u64(): number | bigint {
+    const at = this.#take(8);
+    const value = this.bytes.readUInt32BE(at) * 2 ** 32 + this.bytes.readUInt32BE(at + 4);
+    return value <= Number.MAX_SAFE_INTEGER ? value : this.bytes.readBigUInt64BE(at);
   }
 
   #take(size: number): number {

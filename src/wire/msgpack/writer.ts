@@ -16,7 +16,8 @@ const POOLED_BYTES_MAX = POOL_BYTES / 2;
  * buffer in memory.
  */
 const KEPT_BYTES_MAX = 16 * 1024;
-const MAX_SAFE = Number.MAX_SAFE_INTEGER;
+const MIN_SAFE = BigInt(Number.MIN_SAFE_INTEGER);
+const MAX_SAFE = BigInt(Number.MAX_SAFE_INTEGER);
 
 /** A growing buffer of msgpack values. Reusable after `reset`. */
 export class MsgpackWriter {
@@ -76,7 +77,7 @@ export class MsgpackWriter {
 
   /** Any 64-bit integer, signed or unsigned. */
   bigint(value: bigint): void {
-    if (value >= -BigInt(MAX_SAFE) && value <= BigInt(MAX_SAFE)) {
+    if (value >= MIN_SAFE && value <= MAX_SAFE) {
       this.int(Number(value));
       return;
     }

@@ -7,6 +7,7 @@
  * of a stream before they accept the next one.
  */
 
+import { soon } from '../../world/microtask.ts';
 import type { ByteStream, Clock, Endpoint, TimerId, TlsFacts } from '../../world/world.ts';
 import { encodeHeader, FLAG, FRAME, FrameParser, GO_AWAY, type YamuxHeader } from './frames.ts';
 import { type StreamPort, YamuxStream } from './stream.ts';
@@ -346,7 +347,7 @@ export class YamuxSession implements StreamPort {
   #scheduleFlush(): void {
     if (this.#flushing || this.#blocked || this.#over) return;
     this.#flushing = true;
-    queueMicrotask(() => {
+    soon(() => {
       this.#flushing = false;
       this.#flush();
     });

@@ -1,5 +1,6 @@
 /** The machine's disk. */
 
+import { write } from 'node:fs';
 import {
   constants,
   type FileHandle,
@@ -112,6 +113,8 @@ class NodeFile implements DiskFile {
   /** A second handle with `O_DSYNC` for durable writes, opened by the first of them. */
   #durable: FileHandle | undefined;
   #opening: Promise<FileHandle> | undefined;
+  /** Durable writes in progress. They use the descriptor, which must stay open until they end. */
+  readonly #writing = new Set<Promise<number>>();
 
   constructor(path: string, handle: FileHandle) {
     this.path = path;
@@ -145,7 +148,15 @@ class NodeFile implements DiskFile {
       // If the handle is already open, the write starts before this function returns, in parallel
       // to what the caller does next.
       const handle = this.#durable ?? (await this.#openDurable());
-      await writeAll(handle, offset, [chunk]);
+      for (let at = 0; at < chunk.length; ) {
+        const writing = writePart(handle, offset + at, at === 0 ? chunk : chunk.subarray(at));
+        this.#writing.add(writing);
+        try {
+          at += await writing;
+        } finally {
+          this.#writing.delete(writing);
+        }
+      }
     });
   }
 
@@ -160,7 +171,9 @@ class NodeFile implements DiskFile {
   close(): Promise<void> {
     return attempt(`close ${this.path}`, async () => {
       await this.#handle.close();
-      await (await this.#opening)?.close();
+      const durable = await this.#opening;
+      while (this.#writing.size > 0) await Promise.allSettled(this.#writing);
+      await durable?.close();
     });
   }
 
@@ -175,6 +188,15 @@ class NodeFile implements DiskFile {
       throw error;
     }
   }
+}
+
+/** Resolves with the number of bytes written. The methods of a handle take more CPU time. */
+function writePart({ fd }: FileHandle, offset: number, bytes: Uint8Array): Promise<number> {
+  return new Promise((resolve, reject) => {
+    write(fd, bytes, 0, bytes.length, offset, (error, written) =>
+      error === null ? resolve(written) : reject(error),
+    );
+  });
 }
 
 async function writeAll(
