@@ -23,7 +23,8 @@ export const INSTANCES = { ten: 10, hundred: 100 } as const;
 export const VALUES = { small: 'x'.repeat(100), large: 'x'.repeat(10_000) } as const;
 
 const READERS = 64;
-const WRITERS = [1, 16, 64];
+/** Many connections come first: one alone takes ten seconds to get a server's code optimized. */
+const WRITERS = [64, 16, 1];
 const CONSISTENCIES = ['default', 'stale', 'consistent'];
 
 function read(title: string, path: string): Row {
@@ -94,12 +95,12 @@ export const ROWS: readonly Row[] = [
   ...changing,
   various,
   read(`catalog, ${SERVICES} services`, '/v1/catalog/services'),
+  ...cold(puts),
   ...puts,
   ...registrations,
 ];
 
-/** Requests for another datacenter of a federation. */
-export const REMOTE_ROWS: readonly Row[] = [1, 32].flatMap((connections) => [
+const remote: readonly Row[] = [32, 1].flatMap((connections) => [
   {
     title: `GET from dc2, c=${connections}`,
     connections,
@@ -115,6 +116,16 @@ export const REMOTE_ROWS: readonly Row[] = [1, 32].flatMap((connections) => [
     }),
   },
 ]);
+
+/** Requests for another datacenter of a federation. */
+export const REMOTE_ROWS: readonly Row[] = [...cold(remote), ...remote];
+
+/** The rows with one connection, to measure them before the others: on code that has hardly run. */
+function cold(rows: readonly Row[]): readonly Row[] {
+  return rows
+    .filter(({ connections }) => connections === 1)
+    .map((row) => ({ ...row, title: `${row.title}, cold` }));
+}
 
 /** The token of the requests whose rights are measured. */
 export const TOKEN = '5ec2e700-0000-4000-8000-00000000000a';
