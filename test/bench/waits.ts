@@ -130,7 +130,8 @@ async function hangUp(contestant: Contestant): Promise<void> {
     curl(name.host, '/v1/internal/ui/services', '-m', '0.1').catch(() => null);
   const cpuBefore = cpuNs(pid as number);
   await Promise.all(Array.from({ length: IMPATIENT }, cut));
-  await pause(2_000);
+  // Consul completes these lists, which must not take the cores of the next measurement.
+  await untilQuiet(pid);
   const cpuMs = (cpuNs(pid as number) - cpuBefore) / 1e6;
   note(contestant, `${IMPATIENT} clients hang up after 0.1 s, CPU ms`, cpuMs);
 }

@@ -38,7 +38,7 @@ export interface Waking {
 /** A server has read all requests when it uses less than a tenth of a core for this long. */
 const QUIET_MS = 100;
 /** A server that stays busy, for example with a snapshot, is measured all the same. */
-const QUIET_LIMIT_MS = 2_000;
+const QUIET_LIMIT_MS = 15_000;
 
 let changes = 0;
 
