@@ -125,14 +125,14 @@ async function readDuring(contestant: Contestant, path: string): Promise<void> {
 }
 
 async function hangUp(contestant: Contestant): Promise<void> {
-  const { name, pid } = contestant.server;
+  const { host, pid } = contestant;
   const cut = (): Promise<unknown> =>
-    curl(name.host, '/v1/internal/ui/services', '-m', '0.1').catch(() => null);
-  const cpuBefore = cpuNs(pid as number);
+    curl(host, '/v1/internal/ui/services', '-m', '0.1').catch(() => null);
+  const cpuBefore = cpuNs(pid);
   await Promise.all(Array.from({ length: IMPATIENT }, cut));
   // Consul completes these lists, which must not take the cores of the next measurement.
   await untilQuiet(pid);
-  const cpuMs = (cpuNs(pid as number) - cpuBefore) / 1e6;
+  const cpuMs = (cpuNs(pid) - cpuBefore) / 1e6;
   note(contestant, `${IMPATIENT} clients hang up after 0.1 s, CPU ms`, cpuMs);
 }
 
