@@ -2,10 +2,10 @@
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { reservePort } from '../support/reserved-port.ts';
 import { sendRequest } from './client.ts';
 import type { Target } from './replay.ts';
 
@@ -200,7 +200,7 @@ async function startAgent(
   number: number,
   more: Readonly<Record<string, unknown>>,
 ): Promise<Agent> {
-  const ports = await freePorts();
+  const ports = await reservePorts();
   const folder = mkdtempSync(join(tmpdir(), 'mobius-replay-'));
   mkdirSync(join(folder, 'data'));
   const config = {
@@ -263,16 +263,7 @@ async function stopAgent({ child, folder }: Agent): Promise<void> {
   rmSync(folder, { recursive: true, force: true });
 }
 
-/** Ports that are free now; another process could still take them before the agent does. */
-async function freePorts(): Promise<Ports> {
-  const servers = await Promise.all(
-    PORT_NAMES.map(async () => {
-      const server = createServer();
-      await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-      return server;
-    }),
-  );
-  const ports = servers.map((server) => (server.address() as { readonly port: number }).port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
+async function reservePorts(): Promise<Ports> {
+  const ports = await Promise.all(PORT_NAMES.map(reservePort));
   return Object.fromEntries(PORT_NAMES.map((name, at) => [name, ports[at]])) as Ports;
 }

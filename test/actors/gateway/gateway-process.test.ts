@@ -9,6 +9,7 @@ import { createMemoryLog, type MemoryLog } from '../../../src/log/log.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import { TestAgent } from '../../support/agent-client.ts';
 import { gateway, server } from '../../support/instances.ts';
+import { reservePort } from '../../support/reserved-port.ts';
 import { createMemoryTerminal, readRecordedRun } from '../../support/terminal.ts';
 import { testCa, testCertificate } from '../../support/tls-files.ts';
 
@@ -24,12 +25,6 @@ async function testAgent(datacenter: string): Promise<TestAgent> {
   await agent.listen();
   cleanups.push(() => agent.close());
   return agent;
-}
-
-async function freePort(): Promise<number> {
-  const listener = await world.network.listenTcp({ address: '127.0.0.1', port: 0 }, () => {});
-  await listener.close();
-  return listener.endpoint.port;
 }
 
 interface RunningCommand {
@@ -100,7 +95,7 @@ const registered = (agent: TestAgent) =>
 describe('connect gateway', () => {
   it('connects two datacenters, and follows the changes that their agents report', async () => {
     const [one, two] = [await testAgent('dc1'), await testAgent('dc2')];
-    const [port1, port2] = [await freePort(), await freePort()];
+    const [port1, port2] = [await reservePort(), await reservePort()];
     const target = await tlsEcho();
     one.set('/v1/health/service/consul', [server({ node: 's9', port: 1 })]);
     two.set('/v1/health/service/consul', [
@@ -127,7 +122,7 @@ describe('connect gateway', () => {
 
   it('listens and registers only when a server is known', async () => {
     const agent = await testAgent('dc1');
-    const port = await freePort();
+    const port = await reservePort();
     const { log } = runGateway(agent, port);
     expect(await ask(port, 's1.server.dc2.consul')).toContain('ECONNREFUSED');
     expect(agent.services.size).toBe(0);
@@ -147,7 +142,7 @@ describe('connect gateway', () => {
     const agent = await testAgent('dc1');
     agent.set('/v1/health/service/consul', [server({ port: 1 })]);
     agent.outage = { status: 500, body: 'No cluster leader' };
-    const { log } = runGateway(agent, await freePort());
+    const { log } = runGateway(agent, await reservePort());
     await expect.poll(() => log.lines.length).toBeGreaterThan(0);
     agent.outage = undefined;
     await registered(agent).toBe(true);
@@ -159,7 +154,7 @@ describe('connect gateway', () => {
 
   it('runs a gateway that another program registered, and leaves it registered', async () => {
     const agent = await testAgent('dc2');
-    const [port, target] = [await freePort(), await tlsEcho()];
+    const [port, target] = [await reservePort(), await tlsEcho()];
     agent.set('/v1/health/service/consul', [
       server({ node: 's1', address: '127.0.0.1', port: target }),
     ]);

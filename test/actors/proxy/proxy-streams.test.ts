@@ -1,6 +1,6 @@
 /** Goal: the xDS port is open as long as its actor runs, also after a restart. */
 
-import { connect, createServer } from 'node:net';
+import { connect } from 'node:net';
 import { expect, it } from 'vitest';
 import { createActor } from 'xstate';
 import { proxyStreamsSpec } from '../../../actors/proxy/proxy-streams.ts';
@@ -8,17 +8,9 @@ import { AgentTokens } from '../../../src/acl/agent-tokens.ts';
 import type { LocalServices } from '../../../src/http/local-services.ts';
 import { silentLog } from '../../../src/log/log.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
+import { reservePort } from '../../support/reserved-port.ts';
 
 const HOST = '127.0.0.1';
-
-function freePort(): Promise<number> {
-  return new Promise((resolve) => {
-    const server = createServer().listen(0, HOST, () => {
-      const address = server.address();
-      server.close(() => resolve(typeof address === 'object' ? (address?.port ?? 0) : 0));
-    });
-  });
-}
 
 function isOpen(port: number): Promise<boolean> {
   return new Promise((resolve) => {
@@ -33,7 +25,7 @@ function isOpen(port: number): Promise<boolean> {
 it('opens its port again after a restart', async () => {
   // The first connection loads these modules, and the test could end before they are loaded.
   await import('../../../actors/proxy/served-proxies.ts');
-  const port = await freePort();
+  const port = await reservePort();
   const services = { view: () => ({ services: new Map() }), onChange: () => () => {} };
   const { logic } = await proxyStreamsSpec({
     addresses: [HOST],
