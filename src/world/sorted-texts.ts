@@ -8,16 +8,23 @@ const STEP = 1_024;
 /** Below 0 if `a` comes first, above 0 if `b` does. */
 export type TextOrder = (a: string, b: string) => number;
 
+type IsBefore = (a: string, b: string) => boolean;
+
 /** In order of UTF-16 code units, like `Array.sort`, or in another order. */
 export function* sortedTexts(texts: Iterable<string>, order?: TextOrder): Steps<readonly string[]> {
-  const all = [...texts];
-  let runs: (readonly string[])[] = [];
-  for (let from = 0; from < all.length; from += STEP) {
-    runs.push(all.slice(from, from + STEP).sort(order));
-    yield;
-  }
   const isBefore = (a: string, b: string): boolean =>
     order === undefined ? a < b : order(a, b) < 0;
+  const sorted: string[][] = [];
+  let part: string[] = [];
+  for (const text of texts) {
+    if (part.push(text) < STEP) continue;
+    addRun(sorted, part.sort(order), isBefore);
+    part = [];
+    yield;
+  }
+  addRun(sorted, part.sort(order), isBefore);
+  yield;
+  let runs: (readonly string[])[] = sorted;
   while (runs.length > 1) {
     const longer: (readonly string[])[] = [];
     for (let at = 0; at < runs.length; at += 2) {
@@ -28,17 +35,20 @@ export function* sortedTexts(texts: Iterable<string>, order?: TextOrder): Steps<
   return runs[0] ?? [];
 }
 
+/** Most texts come from a sorted table. They form one run, and need no merging. */
+function addRun(runs: string[][], run: string[], isBefore: IsBefore): void {
+  const [latest, first] = [runs.at(-1), run[0]];
+  if (first === undefined) return;
+  if (latest === undefined || isBefore(first, latest.at(-1) as string)) runs.push(run);
+  else latest.push(...run);
+}
+
 function* merged(
   left: readonly string[],
   right: readonly string[],
-  isBefore: (a: string, b: string) => boolean,
+  isBefore: IsBefore,
 ): Steps<readonly string[]> {
-  const [last, first] = [left.at(-1), right[0]];
-  // Most texts come from a sorted table.
-  if (last === undefined || first === undefined || !isBefore(first, last)) {
-    yield;
-    return left.concat(right);
-  }
+  if (right.length === 0) return left;
   const result: string[] = [];
   let [fromLeft, fromRight] = [0, 0];
   while (fromLeft < left.length && fromRight < right.length) {
