@@ -53,7 +53,7 @@ export function storeDuties(base: Foundation, raft: ConsensusParts): readonly Ch
     node: plan.node.name,
     clock: base.world.clock,
     consensus,
-    catalogNodes: () => listNodes(store.view()).result.map(({ Node }) => Node),
+    catalogNodes: () => Array.from(listNodes(store.view()).result, ({ Node }) => Node),
     lookup: catalogLookup(store),
     register: async (request) => {
       await raftApply(COMMAND_TYPES.Register, RegisterRequest, request);

@@ -12,8 +12,8 @@ import type { WatchSet } from './watch.ts';
 export interface StoreReader {
   /** The row with this primary key. */
   first<Row>(table: Table<Row>, key: string): Row | undefined;
-  /** Whether there is a row whose primary key starts with `prefix`. */
-  hasUnder<Row>(table: Table<Row>, prefix: string): boolean;
+  /** Whether a table or lookup has a key that starts with `prefix`. */
+  hasUnder<Row>(from: Table<Row> | TableIndex<Row>, prefix: string): boolean;
   /** All rows whose primary key starts with `prefix`, in order of keys. */
   scan<Row>(table: Table<Row>, prefix: string): Row[];
   /** The same rows, read lazily. */
@@ -47,8 +47,8 @@ export class TreeReader<Tree extends Rows<unknown> = Rows<unknown>> implements S
     return this.#rows<Row>(table.slot).get(key);
   }
 
-  hasUnder<Row>(table: Table<Row>, prefix: string): boolean {
-    return this.#rows<Row>(table.slot).hasUnder(prefix);
+  hasUnder<Row>(from: Table<Row> | TableIndex<Row>, prefix: string): boolean {
+    return this.#rows<Row>(from.slot).hasUnder(prefix);
   }
 
   scan<Row>(table: Table<Row>, prefix: string): Row[] {
@@ -119,9 +119,9 @@ export class WatchingReader implements StoreReader {
     return this.unwatched.first(table, key);
   }
 
-  hasUnder<Row>(table: Table<Row>, prefix: string): boolean {
-    this.#watches.prefix(table.slot, prefix);
-    return this.unwatched.hasUnder(table, prefix);
+  hasUnder<Row>(from: Table<Row> | TableIndex<Row>, prefix: string): boolean {
+    this.#watches.prefix(from.slot, prefix);
+    return this.unwatched.hasUnder(from, prefix);
   }
 
   scan<Row>(table: Table<Row>, prefix: string): Row[] {

@@ -13,17 +13,26 @@ import { INTERNAL_UI_SERVICE_ROUTES } from '../../src/http/handlers/internal-ui-
 import type { HttpAnswer } from '../../src/http/message.ts';
 import { RouteTable } from '../../src/http/router.ts';
 import { type RawRequest, serveRequest } from '../../src/http/serve.ts';
+import {
+  ConnectProxyConfig,
+  ServiceDumpRequest,
+  ServiceSpecificRequest,
+  Upstream,
+} from '../../src/model/catalog.ts';
 import { catalogEndpoints } from '../../src/rpc/endpoints/catalog.ts';
 import type { EndpointDeps } from '../../src/rpc/endpoints/deps.ts';
 import { healthEndpoints } from '../../src/rpc/endpoints/health.ts';
 import { internalEndpoints } from '../../src/rpc/endpoints/internal.ts';
 import { OwnCall, type RpcCaller } from '../../src/rpc/method.ts';
+import { CATALOG_SERVICE_NODES } from '../../src/rpc/methods/catalog.ts';
+import { INTERNAL_SERVICE_DUMP } from '../../src/rpc/methods/internal.ts';
 import { CountedStore } from '../support/counted-rows.ts';
 import { StoreHarness } from '../support/store-harness.ts';
 import { WorkingClock } from '../support/working-clock.ts';
 
 const NODES = 50;
 const SERVICES = 2_000;
+const WIDE_NODES = 2_000;
 /** A small part of the catalog: a slice of JSON, or two nodes with their services and checks. */
 const ROWS_MAX = 400;
 
@@ -40,6 +49,7 @@ const LISTS = [
   '/v1/catalog/services?node-meta=odd:yes',
   '/v1/health/state/any',
   '/v1/health/state/any?node-meta=odd:yes',
+  '/v1/health/state/any?node-meta=odd:never',
   '/v1/health/state/passing',
   '/v1/health/state/any?filter=Status!=critical',
   '/v1/internal/ui/services',
@@ -47,6 +57,37 @@ const LISTS = [
   '/v1/internal/ui/catalog-overview',
   '/v1/operator/usage',
 ];
+
+/** Lists of one service with an instance on each node, with their lengths. */
+const WIDE_LISTS = [
+  ['/v1/catalog/nodes', WIDE_NODES],
+  ['/v1/catalog/nodes?node-meta=last:yes', 1],
+  ['/v1/catalog/service/web', WIDE_NODES],
+  ['/v1/catalog/service/web?tag=last', 1],
+  ['/v1/catalog/service/web?node-meta=last:yes', 1],
+  ['/v1/health/service/web', WIDE_NODES],
+  ['/v1/health/service/web?passing', WIDE_NODES],
+  ['/v1/health/service/web?tag=last', 1],
+  ['/v1/health/service/web?node-meta=last:yes', 1],
+  ['/v1/health/checks/web', WIDE_NODES],
+  ['/v1/health/checks/web?node-meta=last:yes', 1],
+  ['/v1/internal/ui/nodes', WIDE_NODES],
+] as const;
+
+function wide(): StoreHarness {
+  const store = new StoreHarness();
+  for (let at = 1; at <= WIDE_NODES; at++) {
+    const [node, isLast] = [`n${10_000 + at}`, at === WIDE_NODES];
+    store.node(node, { NodeMeta: { last: isLast ? 'yes' : 'no' } });
+    const Address = isLast ? '10.1.1.1' : '';
+    store.service(node, { Service: 'web', Address, Tags: isLast ? ['last'] : [] });
+    store.check(node, { CheckID: 'alive', ServiceID: 'web', ServiceName: 'web' });
+  }
+  const Upstreams = [Upstream.of({ DestinationName: 'web', LocalBindPort: 9_000 })];
+  const proxy = ConnectProxyConfig.of({ DestinationServiceName: 'shop', Upstreams });
+  store.service('n10001', { Service: 'shop-proxy', Kind: 'connect-proxy', Proxy: proxy });
+  return store;
+}
 
 function filled(): StoreHarness {
   const store = new StoreHarness();
@@ -108,5 +149,40 @@ describe('a list of the whole catalog', () => {
     // The second response is cached for some of them, and must be the same.
     expect(await ask(target, context)).toEqual(first);
     expect(counted.mostInTurn).toBeLessThan(ROWS_MAX);
+  });
+});
+
+describe('a list of a service with many instances reads few rows in a turn', () => {
+  const { store } = wide();
+
+  async function inShortTurns<T>(read: (context: HttpContext) => Promise<T>): Promise<T> {
+    const clock = new WorkingClock();
+    const counted = new CountedStore(store, clock);
+    const result = await read(contextOf(counted, clock));
+    expect(counted.mostInTurn).toBeLessThan(ROWS_MAX);
+    return result;
+  }
+
+  it.each(WIDE_LISTS)('%s', async (target, length) => {
+    expect(await inShortTurns((context) => ask(target, context))).toHaveLength(length);
+  });
+
+  it('as the upstream in a topology', async () => {
+    const target = '/v1/internal/ui/service-topology/shop?kind=';
+    expect(await inShortTurns((context) => ask(target, context))).toMatchObject({
+      Upstreams: [{ Name: 'web', InstanceCount: WIDE_NODES, ChecksPassing: WIDE_NODES }],
+    });
+  });
+
+  it('by address, for a reverse lookup in DNS', async () => {
+    const request = ServiceSpecificRequest.of({ ServiceAddress: '10.1.1.1' });
+    const reply = await inShortTurns(({ rpc }) => rpc.call(CATALOG_SERVICE_NODES, request));
+    expect([...(reply.ServiceNodes ?? [])].map(({ Node }) => Node)).toEqual(['n12000']);
+  });
+
+  it('by kind', async () => {
+    const request = ServiceDumpRequest.of({ UseServiceKind: true, ServiceKind: '' });
+    const reply = await inShortTurns(({ rpc }) => rpc.call(INTERNAL_SERVICE_DUMP, request));
+    expect(reply.Nodes).toHaveLength(WIDE_NODES);
   });
 });

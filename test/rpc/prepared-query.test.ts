@@ -17,6 +17,7 @@ import type { EndpointDeps } from '../../src/rpc/endpoints/deps.ts';
 import { preparedQueryEndpoints } from '../../src/rpc/endpoints/prepared-query.ts';
 import { RpcError, type RpcMethod } from '../../src/rpc/method.ts';
 import * as method from '../../src/rpc/methods/prepared-query.ts';
+import { ManualClock } from '../support/manual-clock.ts';
 import { StoreHarness, sessionId } from '../support/store-harness.ts';
 
 const ORIGIN = { remote: null, signal: new AbortController().signal };
@@ -45,6 +46,7 @@ function deps(): EndpointDeps {
     datacenter: 'dc1',
     acls: null,
     store: store.store,
+    clock: new ManualClock(),
     random: { float: () => chance, bytes: (n: number) => new Uint8Array(n).fill(++drawn) },
     log: silentLog,
     consensus: {

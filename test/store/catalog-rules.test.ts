@@ -43,7 +43,7 @@ describe('node IDs', () => {
     });
     store.check('n1', { CheckID: 'serfHealth', Status: 'critical' });
     expect(store.node('n1', { ID: B })).toBeNull();
-    expect(listNodes(store.view).result.map((node) => node.ID)).toEqual([B]);
+    expect([...listNodes(store.view).result].map((node) => node.ID)).toEqual([B]);
   });
 
   it('removes the ID if a registration has none, and allows another ID to take the name', () => {

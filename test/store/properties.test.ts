@@ -121,7 +121,7 @@ function contentOf(view: StoreView): unknown {
         modify: entry.ModifyIndex,
       },
     ]),
-    nodes: listNodes(view).result.map((row) => row.Node),
+    nodes: [...listNodes(view).result].map((row) => row.Node),
     services: ['db', 'web'].flatMap((name) =>
       [...serviceNodes(view, { service: name }).result].map(
         (row) => `${row.Node}/${row.ServiceName}`,

@@ -8,7 +8,7 @@ import type {
 import { IntentionQueryRequest } from '../../model/intention.ts';
 import { IntentionDecisionSummary } from '../../model/topology.ts';
 import * as method from '../../rpc/methods/internal.ts';
-import { atOnce, inTurns } from '../../world/turns.ts';
+import { inTurns, type Steps } from '../../world/turns.ts';
 import type { HttpContext } from '../context.ts';
 import { intentionJson } from '../json/intention.ts';
 import { sequence } from '../json/output.ts';
@@ -147,20 +147,25 @@ async function topology(http: HttpRequest, context: HttpContext): Promise<HttpAn
     ...UI_READ,
     method: method.INTERNAL_SERVICE_TOPOLOGY,
     request: (read) => serviceRequest(http, context, read, name, kind),
-    answer: shown(topologyJson, ({ ServiceTopology, FilteredByACLs }) => ({
-      Protocol: ServiceTopology?.MetricsProtocol ?? '',
-      Upstreams: linkedOf(ServiceTopology?.Upstreams, ServiceTopology?.UpstreamDecisions),
-      Downstreams: linkedOf(ServiceTopology?.Downstreams, ServiceTopology?.DownstreamDecisions),
-      FilteredByACLs,
-    })),
+    answer: async ({ ServiceTopology: found, FilteredByACLs }, headers, clock) => {
+      const linked = (...side: Parameters<typeof linkedOf>) =>
+        inTurns(linkedOf(...side), clock, http.signal);
+      const services = {
+        Protocol: found?.MetricsProtocol ?? '',
+        Upstreams: await linked(found?.Upstreams, found?.UpstreamDecisions),
+        Downstreams: await linked(found?.Downstreams, found?.DownstreamDecisions),
+        FilteredByACLs,
+      };
+      return longAnswer(topologyJson, services, headers, clock);
+    },
   });
 }
 
-function linkedOf(
+function* linkedOf(
   nodes: readonly CheckServiceNode[] | null | undefined,
   decisions: Readonly<Record<string, IntentionDecisionSummary>> | null | undefined,
-): readonly LinkedService[] {
-  return [...atOnce(summarize(nodes ?? []))].filter(isShownInTopology).map((summary) => ({
+): Steps<readonly LinkedService[]> {
+  return [...(yield* summarize(nodes ?? []))].filter(isShownInTopology).map((summary) => ({
     ...summary,
     Intention: decisions?.[summary.Name] ?? IntentionDecisionSummary.zero(),
   }));

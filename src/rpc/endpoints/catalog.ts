@@ -16,10 +16,13 @@ import {
   listServices,
   nodeServiceList,
   nodeServices,
+  Selection,
   type StoreReader,
   serviceNodes,
   serviceNodesAt,
 } from '../../store/index.ts';
+import { sortedTexts } from '../../world/sorted-texts.ts';
+import type { Steps } from '../../world/turns.ts';
 import { RpcError, type ServedMethod, serve } from '../method.ts';
 import * as method from '../methods/catalog.ts';
 import { preparedRegistration } from './catalog-write.ts';
@@ -77,10 +80,7 @@ function catalogLists(deps: EndpointDeps): readonly ServedMethod[] {
     serve(method.CATALOG_SERVICE_LIST, async (request, origin) =>
       answerRead(deps, request, origin, (reader) => {
         const { index, result } = listServices(reader, { nodeMeta: request.NodeMetaFilters });
-        const named = (services: ReadonlyMap<string, unknown>) => ({
-          Services: [...services.keys()].sort().map((Name) => ({ Name })),
-        });
-        return { index, result: withSteps(result, named) };
+        return { index, result: namesOf(result) };
       }),
     ),
 
@@ -105,6 +105,12 @@ function catalogLists(deps: EndpointDeps): readonly ServedMethod[] {
       });
     }),
   ];
+}
+
+function* namesOf(services: Steps<ReadonlyMap<string, unknown>>) {
+  const names = yield* sortedTexts((yield* services).keys());
+  const named = Selection.of(names).map((Name) => ({ Name }));
+  return { Services: yield* named.collect() };
 }
 
 /** An address takes precedence over the service name, except for Connect. */

@@ -11,17 +11,18 @@ import type {
 } from '../../model/catalog.ts';
 import type { CoordinateUpdateRequest } from '../../model/coordinate.ts';
 import type { EventFireRequest, EventFireResponse } from '../../model/event.ts';
+import type { ServiceTopology } from '../../model/topology.ts';
 import {
   coordinates,
   gatewayIntentions,
   gatewayServiceDump,
   gatewayServices,
   INGRESS_GATEWAY,
+  instancesOfKind,
   nodeCoordinates,
   nodeDump,
   nodeInfo,
   serviceDump,
-  serviceDumpByKind,
   serviceTopology,
 } from '../../store/index.ts';
 import { RpcError, type RpcOrigin, type ServedMethod, serve } from '../method.ts';
@@ -64,7 +65,11 @@ export function internalEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
           ServiceKind,
           deps.acls?.defaultPolicy ?? 'allow',
         );
-        return { index, result: { ServiceTopology: result, FilteredByACLs: false } };
+        const reply = (found: ServiceTopology) => ({
+          ServiceTopology: found,
+          FilteredByACLs: false,
+        });
+        return { index, result: withSteps(result, reply) };
       });
     }),
 
@@ -105,7 +110,7 @@ async function answerServiceDump(
   type Found = Pick<IndexedNodesWithGateways, 'Nodes' | 'Gateways'>;
   return answerRead<Found>(deps, request, origin, (reader) => {
     const { index, result } = request.UseServiceKind
-      ? serviceDumpByKind(reader, request.ServiceKind)
+      ? instancesOfKind(reader, request.ServiceKind)
       : serviceDump(reader);
     const gateways = gatewayServices(reader);
     const Gateways = gateways.result.length === 0 ? null : gateways.result;

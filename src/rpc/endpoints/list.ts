@@ -7,6 +7,7 @@ import type { ObjectShape } from '../../filter/fields.ts';
 import { compileFilter, type Predicate } from '../../filter/filter.ts';
 import type { QueryMeta, QueryOptions, QuerySource } from '../../model/blocks.ts';
 import type { Indexed } from '../../store/blocking-query.ts';
+import { Selection } from '../../store/selection.ts';
 import type { StoreReader } from '../../store/view.ts';
 import type { Steps } from '../../world/turns.ts';
 import type { RpcOrigin } from '../method.ts';
@@ -25,6 +26,7 @@ export interface ListRead<Name extends string, Row> {
   readonly question?: string;
   /**
    * Must be cheap for any number of rows: they are iterated only after a blocking query has ended.
+   * A list that leaves rows out must be a `Selection`.
    */
   rows(reader: StoreReader): Indexed<Iterable<Row>>;
 }
@@ -78,10 +80,6 @@ export function* collected<T>(
   passes: Predicate<T> | null,
 ): Steps<readonly T[]> {
   if (passes === null && Array.isArray(items)) return items;
-  const kept: T[] = [];
-  for (const item of items) {
-    if (passes === null || passes(item)) kept.push(item);
-    yield;
-  }
-  return kept;
+  const all = Selection.of(items);
+  return yield* (passes === null ? all : all.filter(passes)).collect();
 }

@@ -37,8 +37,15 @@ export function* sortNear<T>(
     else there.push(row);
     yield;
   }
-  const order = (a: number, b: number): number => (a === b ? 0 : a < b ? -1 : 1);
-  return [...rowsAt.keys()].sort(order).flatMap((seconds) => rowsAt.get(seconds) ?? []);
+  const sorted: T[] = [];
+  // A typed array is sorted without a call for each comparison.
+  for (const seconds of Float64Array.from(rowsAt.keys()).sort()) {
+    for (const row of rowsAt.get(seconds) ?? []) {
+      sorted.push(row);
+      yield;
+    }
+  }
+  return sorted;
 }
 
 function coordinateOf(reader: StoreReader, node: string): NetworkCoordinate | null {

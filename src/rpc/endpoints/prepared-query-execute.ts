@@ -12,7 +12,7 @@ import {
 import { failoverDatacenters } from '../../prepared-query/failover.ts';
 import { listNodes } from '../../store/index.ts';
 import { queryInstances } from '../../store/read/query-instances.ts';
-import { atOnce } from '../../world/turns.ts';
+import { inTurns } from '../../world/turns.ts';
 import type { RpcOrigin } from '../method.ts';
 import { PREPARED_QUERY_EXECUTE_REMOTE } from '../methods/prepared-query.ts';
 import { seesInstance } from '../visible.ts';
@@ -42,14 +42,14 @@ export async function executeHere(
 
 /** Instances that the query's token may see, or the caller's token if the query has none. */
 async function visibleInstances(
-  { acls, store }: EndpointDeps,
+  { acls, store, clock }: EndpointDeps,
   query: PreparedQuery,
   { Connect, Token }: Wish,
 ): Promise<readonly CheckServiceNode[]> {
   const found = queryInstances(store.view(), query.Service, Connect);
-  if (acls === null) return found;
-  const may = await acls.resolve(query.Token || Token);
-  return found.filter((one) => seesInstance(may, one));
+  const may = acls === null ? null : await acls.resolve(query.Token || Token);
+  const visible = may === null ? found : found.filter((one) => seesInstance(may, one));
+  return inTurns(visible.collect(), clock);
 }
 
 /** The same, sorted by distance. If there are no instances, the result of a remote datacenter. */
@@ -62,7 +62,7 @@ export async function executeWithFailover(
   const view = deps.store.view();
   const found = shuffled(deps, await visibleInstances(deps, query, request));
   const source = sortSource(deps, query, request);
-  const near = atOnce(sortNear(view, source, deps.datacenter, found, nodeOf));
+  const near = await inTurns(sortNear(view, source, deps.datacenter, found, nodeOf), deps.clock);
   const own = source.Datacenter === deps.datacenter ? ownFirst(near, source.Node) : near;
   const here = answered(deps, query, limited(own, request.Limit));
   return own.length > 0 ? here : failedOver(deps, query, request, here, origin);
@@ -119,8 +119,10 @@ function sortSource(
 /** The node with this address; `''` when none has it. */
 function nodeAt(deps: EndpointDeps, address: string): string {
   if (address === '') return '';
-  const { result } = listNodes(deps.store.view());
-  return result.find((node) => node.Address === address)?.Node ?? '';
+  for (const node of listNodes(deps.store.view()).result) {
+    if (node.Address === address) return node.Node;
+  }
+  return '';
 }
 
 /**

@@ -9,8 +9,9 @@ import {
 } from '../../model/catalog.ts';
 import type { Steps } from '../../world/turns.ts';
 import type { Indexed } from '../blocking-query.ts';
-import { maxIndex, onNode, serviceIndex } from '../index-rows.ts';
-import { nameKey } from '../table.ts';
+import { type MissingServiceTables, maxIndex, onNode, serviceIndex } from '../index-rows.ts';
+import { Selection } from '../selection.ts';
+import { compoundKey, nameKey } from '../table.ts';
 import { nodesTable, type ServiceRow, servicesTable } from '../tables.ts';
 import type { StoreReader } from '../view.ts';
 import { gatewaysBefore, TERMINATING_GATEWAY } from './gateways.ts';
@@ -44,13 +45,13 @@ export function nodeById(reader: StoreReader, id: string): Node | undefined {
   return reader.lookup(nodesTable.by.uuid, nameKey(id))[0];
 }
 
-/** All nodes, or those with the given meta pairs. */
+/** All nodes, or those with the given meta pairs, read lazily. */
 export function listNodes(
   reader: StoreReader,
   options: { readonly nodeMeta?: TextMap | null } = {},
-): Indexed<readonly Node[]> {
+): Indexed<Selection<Node>> {
   const index = maxIndex(reader, nodesTable.name);
-  const nodes = reader.unwatched.scan(nodesTable, '');
+  const nodes = Selection.of(reader.unwatched.rows(nodesTable));
   return { index, result: nodes.filter((node) => hasMeta(node.Meta, options.nodeMeta)) };
 }
 
@@ -144,7 +145,7 @@ export interface ServiceNodesOptions {
 export function serviceNodes(
   reader: StoreReader,
   options: ServiceNodesOptions,
-): Indexed<Iterable<ServiceNode>> {
+): Indexed<Selection<ServiceNode>> {
   const { index, rows } = serviceRows(reader, options, 'catalog');
   return { index, result: merged(reader.unwatched, rows, options.nodeMeta) };
 }
@@ -154,30 +155,32 @@ export function serviceNodesAt(
   reader: StoreReader,
   address: string,
   nodeMeta?: TextMap | null,
-): Indexed<Iterable<ServiceNode>> {
-  const rows = rowsAt(reader.rows(servicesTable), address);
+): Indexed<Selection<ServiceNode>> {
+  const rows = Selection.of(reader.rows(servicesTable)).filter((row) => isAt(row, address));
   // Consul returns no index here, so clients cannot block on this query.
   return { index: 0, result: merged(reader.unwatched, rows, nodeMeta) };
 }
 
-function* rowsAt(rows: Iterable<ServiceRow>, address: string): IterableIterator<ServiceRow> {
-  for (const row of rows) {
-    const { Address, TaggedAddresses } = row.service;
-    const tagged = Object.values(TaggedAddresses ?? {});
-    if (Address === address || tagged.some((one) => one.Address === address)) yield row;
-  }
+function isAt({ service }: ServiceRow, address: string): boolean {
+  if (service.Address === address) return true;
+  return Object.values(service.TaggedAddresses ?? {}).some((one) => one.Address === address);
 }
 
-function* merged(
+function merged(
   reader: StoreReader,
-  rows: Iterable<ServiceRow>,
+  rows: Selection<ServiceRow>,
   nodeMeta: TextMap | null | undefined,
-): IterableIterator<ServiceNode> {
-  for (const row of rows) {
+): Selection<ServiceNode> {
+  return rows.map((row) => {
     const node = nodeByName(reader, row.node);
-    if (node === undefined || !hasMeta(node.Meta, nodeMeta)) continue;
-    yield serviceNode(node, row.service);
-  }
+    if (node === undefined || !hasMeta(node.Meta, nodeMeta)) return undefined;
+    return serviceNode(node, row.service);
+  });
+}
+
+interface ServiceRows {
+  readonly index: number;
+  readonly rows: Selection<ServiceRow>;
 }
 
 /**
@@ -187,27 +190,36 @@ function* merged(
 export function serviceRows(
   reader: StoreReader,
   options: ServiceNodesOptions,
-  tables: 'catalog' | 'health',
-): { readonly index: number; readonly rows: readonly ServiceRow[] } {
-  const key = nameKey(options.service);
+  tables: MissingServiceTables,
+): ServiceRows {
+  if (options.connect === true) return connectRows(reader, options.service, tables);
+  const prefix = compoundKey(nameKey(options.service), '');
+  const exists = reader.unwatched.hasUnder(servicesTable.by.name, prefix);
+  const rows = Selection.of(reader.unwatched.rows(servicesTable.by.name, prefix));
   const tags = options.tags ?? [];
-  const select = (rows: readonly ServiceRow[]): readonly ServiceRow[] =>
-    tags.length === 0 ? rows : rows.filter((row) => hasTags(row.service.Tags, tags));
-  if (options.connect !== true) {
-    const rows = reader.unwatched.lookup(servicesTable.by.name, key);
-    const index = serviceIndex(reader, options.service, rows.length > 0, tables);
-    return { index, rows: select(rows) };
-  }
+  return {
+    index: serviceIndex(reader, options.service, exists, tables),
+    rows: tags.length === 0 ? rows : rows.filter((row) => hasTags(row.service.Tags, tags)),
+  };
+}
+
+/** The rows are looked up at once: the index depends on the names of all proxies. */
+function connectRows(
+  reader: StoreReader,
+  service: string,
+  tables: MissingServiceTables,
+): ServiceRows {
   // In the mesh, terminating gateways take the place of the services behind them.
-  const gateways = gatewaysBefore(reader, options.service, TERMINATING_GATEWAY, tables);
-  const rows = [...reader.lookup(servicesTable.by.connect, key), ...gateways.rows];
-  const names = new Set(rows.map((row) => nameKey(row.service.Service)));
+  const gateways = gatewaysBefore(reader, service, TERMINATING_GATEWAY, tables);
+  const rows = reader.lookup(servicesTable.by.connect, nameKey(service)).concat(gateways.rows);
+  const names = new Set(rows.map((row) => row.service.Service));
   let index = gateways.index;
   for (const name of names) index = Math.max(index, serviceIndex(reader, name, true, tables));
-  if (names.size > 0) return { index, rows };
-  // The lookup above already watches for a first proxy.
-  const missing = serviceIndex(reader.unwatched, options.service, false, tables);
-  return { index: Math.max(index, missing), rows };
+  if (names.size === 0) {
+    // The lookup above already watches for a first proxy.
+    index = Math.max(index, serviceIndex(reader.unwatched, service, false, tables));
+  }
+  return { index, rows: Selection.of(rows) };
 }
 
 /** A node and its instances; `nameOrId` may also be a prefix that exactly one node ID has. */

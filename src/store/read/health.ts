@@ -4,6 +4,7 @@ import type { CheckServiceNode, Node, NodeInfo } from '../../model/catalog.ts';
 import { HEALTH_ANY, type HealthCheck } from '../../model/health-check.ts';
 import type { Indexed } from '../blocking-query.ts';
 import { kindRowName, maxIndex, onNode, serviceIndex } from '../index-rows.ts';
+import { Selection } from '../selection.ts';
 import { compoundKey, nameKey } from '../table.ts';
 import { checksTable, nodesTable, type ServiceRow, servicesTable } from '../tables.ts';
 import type { StoreReader } from '../view.ts';
@@ -31,7 +32,7 @@ export function checkServiceNodes(
 export function serviceInstances(
   reader: StoreReader,
   options: ServiceNodesOptions,
-): Indexed<Iterable<CheckServiceNode>> {
+): Indexed<Selection<CheckServiceNode>> {
   const { index, rows } = serviceRows(reader, options, 'health');
   return { index, result: joined(reader.unwatched, rows, options.nodeMeta) };
 }
@@ -41,32 +42,32 @@ export function ingressInstances(
   reader: StoreReader,
   service: string,
   nodeMeta?: TextMap | null,
-): Indexed<Iterable<CheckServiceNode>> {
+): Indexed<Selection<CheckServiceNode>> {
   const { index, rows } = gatewaysBefore(reader, service, INGRESS_GATEWAY, 'health');
   return { index, result: joined(reader.unwatched, rows, nodeMeta) };
 }
 
 /** Rows with their nodes and checks: checks of the node first, then those of the instance. */
-function* joined(
+function joined(
   reader: StoreReader,
   rows: Iterable<ServiceRow>,
   nodeMeta?: TextMap | null,
-): IterableIterator<CheckServiceNode> {
+): Selection<CheckServiceNode> {
   let name: string | undefined;
   let node: Node | undefined;
   let nodeChecks: readonly HealthCheck[] = [];
-  for (const row of rows) {
+  return Selection.of(rows).map((row) => {
     // The instances of a node follow each other in the table.
     if (row.node !== name) {
       name = row.node;
       node = nodeByName(reader, name);
       nodeChecks = checksOf(reader, name, '');
     }
-    if (node === undefined || !hasMeta(node.Meta, nodeMeta)) continue;
+    if (node === undefined || !hasMeta(node.Meta, nodeMeta)) return undefined;
     const checks = checksOf(reader, row.node, row.service.ID);
     const all = nodeChecks.length === 0 ? checks : [...nodeChecks, ...checks];
-    yield { Node: node, Service: row.service, Checks: all };
-  }
+    return { Node: node, Service: row.service, Checks: all };
+  });
 }
 
 /** Checks of one instance, or of the node itself when `serviceId` is empty. */
@@ -81,17 +82,17 @@ export function nodeChecks(reader: StoreReader, node: string): Indexed<readonly 
   return { index: maxIndex(reader.unwatched, checksTable.name), result };
 }
 
-/** Checks of a service's instances. */
+/** Checks of a service's instances, read lazily. */
 export function serviceChecks(
   reader: StoreReader,
   service: string,
   options: { readonly nodeMeta?: TextMap | null } = {},
-): Indexed<readonly HealthCheck[]> {
+): Indexed<Iterable<HealthCheck>> {
   const filtered = options.nodeMeta && Object.keys(options.nodeMeta).length > 0;
-  const checks = reader.lookup(checksTable.by.service, nameKey(service));
+  const checks = reader.rows(checksTable.by.service, compoundKey(nameKey(service), ''));
   if (!filtered) return { index: maxIndex(reader.unwatched, checksTable.name), result: checks };
   const index = serviceIndex(reader, service, true, 'health');
-  return { index, result: [...ofNodesWith(reader.unwatched, checks, options.nodeMeta)] };
+  return { index, result: ofNodesWith(reader.unwatched, checks, options.nodeMeta) };
 }
 
 /** Checks with this status, read lazily; `any` matches all. */
@@ -123,12 +124,9 @@ export function nodeInfo(reader: StoreReader, node: string): Indexed<readonly No
 /** All nodes with their services and checks, joined lazily. */
 export function nodeDump(reader: StoreReader): Indexed<Iterable<NodeInfo>> {
   const index = maxIndex(reader, nodesTable.name, servicesTable.name, checksTable.name);
-  const nodes = reader.unwatched.scan(nodesTable, '');
-  return { index, result: infosOf(reader.unwatched, nodes) };
-}
-
-function* infosOf(reader: StoreReader, nodes: readonly Node[]): IterableIterator<NodeInfo> {
-  for (const node of nodes) yield infoOf(reader, node.Node);
+  const quiet = reader.unwatched;
+  const nodes = Selection.of(quiet.rows(nodesTable));
+  return { index, result: nodes.map(({ Node }) => infoOf(quiet, Node)) };
 }
 
 function infoOf(reader: StoreReader, name: string): NodeInfo {
@@ -148,8 +146,8 @@ function infoOf(reader: StoreReader, name: string): NodeInfo {
 export function serviceDump(reader: StoreReader): Indexed<Iterable<CheckServiceNode>> {
   const index = maxIndex(reader, nodesTable.name, servicesTable.name, checksTable.name);
   const quiet = reader.unwatched;
-  const result = { [Symbol.iterator]: () => joined(quiet, quiet.rows(servicesTable)) };
-  return { index, result };
+  const rows = { [Symbol.iterator]: () => quiet.rows(servicesTable)[Symbol.iterator]() };
+  return { index, result: joined(quiet, rows) };
 }
 
 /** Every instance of a kind (`''` is a typical service) with its node and checks. */
@@ -157,16 +155,25 @@ export function serviceDumpByKind(
   reader: StoreReader,
   kind: string,
 ): Indexed<readonly CheckServiceNode[]> {
-  const index = maxIndex(reader, kindRowName(kind));
-  const rows = reader.unwatched.lookup(servicesTable.by.kind, kind);
-  return { index, result: [...joined(reader.unwatched, rows)] };
+  const { index, result } = instancesOfKind(reader, kind);
+  return { index, result: [...result] };
 }
 
-function* ofNodesWith(
+/** The same, joined lazily. */
+export function instancesOfKind(
+  reader: StoreReader,
+  kind: string,
+): Indexed<Selection<CheckServiceNode>> {
+  const index = maxIndex(reader, kindRowName(kind));
+  const rows = reader.unwatched.rows(servicesTable.by.kind, compoundKey(kind, ''));
+  return { index, result: joined(reader.unwatched, rows) };
+}
+
+function ofNodesWith(
   reader: StoreReader,
   checks: Iterable<HealthCheck>,
   nodeMeta: TextMap | null | undefined,
-): IterableIterator<HealthCheck> {
+): Selection<HealthCheck> {
   const isWanted = onNodesWith(reader, nodeMeta);
-  for (const check of checks) if (isWanted(check.Node)) yield check;
+  return Selection.of(checks).filter((check) => isWanted(check.Node));
 }

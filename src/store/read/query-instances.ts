@@ -3,7 +3,7 @@
 import type { CheckServiceNode } from '../../model/catalog.ts';
 import { HEALTH_CRITICAL, HEALTH_PASSING } from '../../model/health-check.ts';
 import type { ServiceQuery } from '../../model/prepared-query.ts';
-import { checkServiceNodes, hasMeta } from '../index.ts';
+import { hasMeta, type Selection, serviceInstances } from '../index.ts';
 import type { StoreReader } from '../view.ts';
 
 /** Instances that match the query and are healthy enough, in the order of the catalog. */
@@ -11,8 +11,8 @@ export function queryInstances(
   reader: StoreReader,
   query: ServiceQuery,
   connect: boolean,
-): readonly CheckServiceNode[] {
-  const { result } = checkServiceNodes(reader, {
+): Selection<CheckServiceNode> {
+  const { result } = serviceInstances(reader, {
     service: query.Service,
     connect: connect || query.Connect,
     nodeMeta: query.NodeMeta,

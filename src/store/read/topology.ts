@@ -6,6 +6,7 @@ import type { Intention } from '../../model/intention.ts';
 import { ANY_SERVICE } from '../../model/intention-rules.ts';
 import { IntentionDecisionSummary, type ServiceTopology } from '../../model/topology.ts';
 import { decode } from '../../wire/msgpack/schema.ts';
+import type { Steps } from '../../world/turns.ts';
 import type { Indexed } from '../blocking-query.ts';
 import { kindRowName, maxIndex } from '../index-rows.ts';
 import { nameKey } from '../table.ts';
@@ -13,7 +14,7 @@ import { servicesTable } from '../tables.ts';
 import type { StoreReader } from '../view.ts';
 import { protocolOfService } from './discovery-chain.ts';
 import { gatewayServices, INGRESS_GATEWAY } from './gateways.ts';
-import { checkServiceNodes } from './health.ts';
+import { checkServiceNodes, serviceInstances } from './health.ts';
 import { decidingIntention, matchingIntentions } from './intentions.ts';
 import { configEntry } from './small-tables.ts';
 
@@ -31,30 +32,24 @@ export function serviceTopology(
   kind: string,
   /** Applies where no intention matches. */
   otherwise: 'allow' | 'deny',
-): Indexed<ServiceTopology> {
-  const links = meshLinks(reader);
-  const key = nameKey(name);
-  const above = links.result.filter(({ downstream }) => nameKey(downstream) === key);
-  const below = links.result.filter(({ upstream }) => nameKey(upstream) === key);
-  const upstreams = unique(above.map(({ upstream }) => upstream));
-  const downstreams = unique(below.map(({ downstream }) => downstream));
+): Indexed<Steps<ServiceTopology>> {
+  const links = meshLinks(reader, name);
+  const { upstreams, downstreams } = links.result;
   const up = instancesOf(reader, upstreams);
   const down = instancesOf(reader, downstreams);
   const isIngress = kind === INGRESS_GATEWAY;
-  return {
-    index: Math.max(links.index, up.index, down.index),
-    result: {
-      Upstreams: up.result,
-      Downstreams: down.result,
-      UpstreamDecisions: decisions(upstreams, (other) =>
-        decisionOn(reader, name, other, otherwise),
-      ),
-      DownstreamDecisions: decisions(downstreams, (other) =>
-        decisionOn(reader, other, name, otherwise),
-      ),
-      MetricsProtocol: isIngress ? ingressProtocol(reader, name) : protocolOfService(reader, name),
-    },
+  // Read at once, so that a blocking query watches the intentions and the protocol.
+  const rest = {
+    UpstreamDecisions: decisions(upstreams, (other) => decisionOn(reader, name, other, otherwise)),
+    DownstreamDecisions: decisions(downstreams, (other) =>
+      decisionOn(reader, other, name, otherwise),
+    ),
+    MetricsProtocol: isIngress ? ingressProtocol(reader, name) : protocolOfService(reader, name),
   };
+  function* topology(): Steps<ServiceTopology> {
+    return { Upstreams: yield* up.result, Downstreams: yield* down.result, ...rest };
+  }
+  return { index: Math.max(links.index, up.index, down.index), result: topology() };
 }
 
 /** Instances behind a gateway, each with its link. A link without instances is returned alone. */
@@ -93,43 +88,55 @@ export function gatewayIntentions(
   return { index, result: [...found.values()] };
 }
 
-interface MeshLink {
-  readonly upstream: string;
-  readonly downstream: string;
+interface MeshLinks {
+  readonly upstreams: readonly string[];
+  readonly downstreams: readonly string[];
 }
 
-/** All connections, from the upstreams of proxies and the services of ingress gateways. */
-function meshLinks(reader: StoreReader): Indexed<readonly MeshLink[]> {
-  const proxies = reader.unwatched.lookup(servicesTable.by.kind, CONNECT_PROXY);
-  const registered = proxies.flatMap(({ service }) =>
-    (service.Proxy.Upstreams ?? [])
-      .filter(({ DestinationType }) => DestinationType !== PREPARED_QUERY)
-      .map(({ DestinationName }) => ({
-        upstream: DestinationName,
-        downstream: service.Proxy.DestinationServiceName,
-      })),
-  );
+/** Connections of a service, from the upstreams of proxies and the services of ingress gateways. */
+function meshLinks(reader: StoreReader, name: string): Indexed<MeshLinks> {
+  const key = nameKey(name);
+  const [upstreams, downstreams] = [new Set<string>(), new Set<string>()];
+  const link = (downstream: string, upstream: string): void => {
+    if (nameKey(downstream) === key) upstreams.add(upstream);
+    if (nameKey(upstream) === key) downstreams.add(downstream);
+  };
+  for (const { service } of reader.unwatched.lookup(servicesTable.by.kind, CONNECT_PROXY)) {
+    const { DestinationServiceName, Upstreams } = service.Proxy;
+    for (const { DestinationType, DestinationName } of Upstreams ?? []) {
+      if (DestinationType !== PREPARED_QUERY) link(DestinationServiceName, DestinationName);
+    }
+  }
   const gateways = gatewayServices(reader);
-  const ingress = gateways.result
-    .filter(({ GatewayKind }) => GatewayKind === INGRESS_GATEWAY)
-    .map(({ Gateway, Service }) => ({ upstream: Service.Name, downstream: Gateway.Name }));
-  const index = Math.max(gateways.index, maxIndex(reader, kindRowName(CONNECT_PROXY)));
-  return { index, result: [...registered, ...ingress] };
+  for (const { GatewayKind, Gateway, Service } of gateways.result) {
+    if (GatewayKind === INGRESS_GATEWAY) link(Gateway.Name, Service.Name);
+  }
+  return {
+    index: Math.max(gateways.index, maxIndex(reader, kindRowName(CONNECT_PROXY))),
+    result: { upstreams: [...upstreams].sort(), downstreams: [...downstreams].sort() },
+  };
 }
 
 /** For each service its typical instances, then its proxies. */
 function instancesOf(
   reader: StoreReader,
   names: readonly string[],
-): Indexed<readonly CheckServiceNode[]> {
+): Indexed<Steps<readonly CheckServiceNode[]>> {
   const found = names.flatMap((service) => [
-    checkServiceNodes(reader, { service }),
-    checkServiceNodes(reader, { service, connect: true }),
+    serviceInstances(reader, { service }),
+    serviceInstances(reader, { service, connect: true }),
   ]);
-  return {
-    index: Math.max(0, ...found.map(({ index }) => index)),
-    result: found.flatMap(({ result }) => result),
-  };
+  function* all(): Steps<readonly CheckServiceNode[]> {
+    const instances: CheckServiceNode[] = [];
+    for (const { result } of found) {
+      for (const instance of result) {
+        instances.push(instance);
+        yield;
+      }
+    }
+    return instances;
+  }
+  return { index: Math.max(0, ...found.map(({ index }) => index)), result: all() };
 }
 
 function decisions(
@@ -164,8 +171,4 @@ function ingressProtocol(reader: StoreReader, name: string): string {
   const isHttp = ({ Protocol }: { readonly Protocol: string }): boolean =>
     ['http', 'http2', 'grpc'].includes(Protocol.toLowerCase());
   return listeners.length > 0 && listeners.every(isHttp) ? 'http' : 'tcp';
-}
-
-function unique(names: readonly string[]): readonly string[] {
-  return [...new Set(names)].toSorted();
 }

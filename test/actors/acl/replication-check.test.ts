@@ -23,8 +23,8 @@ async function datacenters() {
   const [primary, secondary] = await simulation.settle(aclDatacenters(simulation));
   await simulation.settle(registerServer(secondary, secondary.node));
   const checks = () => serviceChecks(secondary.fsm.store.view(), 'consul');
-  const shown = () => checks().result.map(({ Node, Status }) => `${Node} ${Status}`);
-  const output = () => checks().result.map(({ Output }) => Output)[0] ?? '';
+  const shown = () => [...checks().result].map(({ Node, Status }) => `${Node} ${Status}`);
+  const output = () => [...checks().result].map(({ Output }) => Output)[0] ?? '';
   return { simulation, primary, secondary, checks, shown, output };
 }
 
