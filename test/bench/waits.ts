@@ -30,6 +30,8 @@ const LISTS = [
   '/v1/catalog/nodes',
   '/v1/health/state/any',
   '/v1/health/state/passing',
+  '/v1/health/state/any?near=_agent',
+  '/v1/health/state/any?node-meta=rack:none',
   '/v1/internal/ui/services',
   '/v1/internal/ui/nodes',
   '/v1/kv/many/?recurse',
@@ -41,7 +43,7 @@ const OPERATIONS_MAX = 64;
 /** Pause between two reads of the key. */
 const PAUSE_MS = 2;
 /** Width of a row's title in characters. */
-const TITLE = 72;
+const TITLE = 80;
 
 const run = promisify(execFile);
 
