@@ -7,7 +7,7 @@ import type { Packing } from '../exchange.ts';
 import type { HttpAnswer } from '../message.ts';
 
 /** A longer body would take more time to copy than its head takes to compose. */
-export const REPEATED_BYTES_MAX = 32 * 1024;
+const REPEATED_BYTES_MAX = 32 * 1024;
 
 /** All that the bytes of a response on a persistent connection depend on. */
 export interface ResponseParts {

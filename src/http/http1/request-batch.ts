@@ -1,7 +1,7 @@
 /**
  * Requests that arrive on several connections in one turn of the event loop are handled together,
- * and then their responses are sent together. Handlers that alternate with system calls take about
- * twice the CPU time, and the calls that they forward to another server would each be a packet.
+ * and then their responses are sent together. Handlers that alternate with system calls take 1.5 to
+ * 2 times the CPU time, and the calls that they forward to another server would each be a packet.
  */
 
 /** A larger batch saves no more time, and its first client would wait longer. */

@@ -29,7 +29,7 @@ const NEW_SPACE_GROWTH = 16;
 /**
  * Bytes of bytecode that a function runs before V8 considers optimizing it. With the default of
  * 67,584, the first thousands of requests of each kind take two to three times the CPU time, and a
- * quiet datacenter stays that slow for hours.
+ * quiet datacenter takes long to get that many.
  */
 const INTERRUPT_BUDGET = 8_000;
 
