@@ -114,6 +114,8 @@ export const nodeServer: Server<NodeConversation> = async (pieces) => {
   };
   const server = createServer({ maxHeaderSize: HEADER_BYTES_MAX, keepAliveTimeout: 0 }, answer);
   server.on('checkContinue', answer);
+  // By default Node drops all headers after the first thousand; Consul does not.
+  server.maxHeadersCount = 0;
   Object.assign(server, { httpAllowHalfOpen: true });
   const sent = await play(pieces, (socket) => server.emit('connection', socket));
   return { requests, heads, sent };

@@ -24,8 +24,12 @@ export interface RequestHead extends HeaderBlock {
 }
 
 const TOKEN = "[!#$%&'*+\\-.^`|~\\w]+";
+/** The characters of user, host and port in a URL (RFC 3986 3.2). */
+const AUTHORITY_PART = "[\\w\\-.~%!$&'()*+,;=:[\\]]*";
+/** The beginning of a target that is a whole URL, as clients send it to proxies. */
+const ORIGIN = `[A-Za-z]+://${AUTHORITY_PART}(?:@${AUTHORITY_PART})?(?=[/? ])`;
 const REQUEST_LINE = new RegExp(
-  `^(${TOKEN}) ((?:/|[A-Za-z]+://)[!-~\\x80-\\xff]*|\\*) HTTP/1\\.([01])\\r\\n`,
+  `^(${TOKEN}) ((?:/|${ORIGIN})[!-~\\x80-\\xff]*|\\*) HTTP/1\\.([01])\\r\\n`,
 );
 /**
  * Spaces around the value are removed later: a pattern for them would be retried at each space of a

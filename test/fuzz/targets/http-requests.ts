@@ -29,6 +29,7 @@ export const requests: Target = {
     '0',
     'GET / HTTP/1.1\r\n',
     'HTTP/1.0',
+    'http://u@x:1',
     HOST,
     'Content-Length: ',
     'Content-Length: 0\r\n',
@@ -58,14 +59,21 @@ export const requests: Target = {
 const STRICTER: readonly (readonly [RegExp, string])[] = [
   [/(^|\n)\S+ +\S+\r?\n/, 'HTTP/0.9, which has no headers'],
   [/ HTTP\/(0\.9|2\.0)\r\n/, 'versions that are spoken otherwise'],
+  [/\nContent-Length:[ \t]*\d{16}/i, 'lengths of more than 15 digits'],
   [/ (RTSP|ICE)\/1/, 'other protocols'],
   [/(^|\n)\S+ ( |\S+ {2})/, 'more than one blank between the words of the first line'],
   [/\nHost:[\s\S]*\nHost:/i, 'two hosts'],
+  [/ HTTP\/1\.1\r\n((?!Host:)[^\r]+\r\n)*\r\n/i, 'requests after one that has no host'],
+  [/:\/\/[^/? ]*@[^/? ]*@/, 'two users in a URL'],
   [/\nTransfer-Encoding:(?![ \t]*chunked[ \t]*\r\n)/i, 'codings other than chunks'],
   [/ HTTP\/1\.0\r\n[\s\S]*\nTransfer-Encoding:/i, 'chunks before they were invented'],
 ];
 
+/** Node reads a tab after these values as a part of them; RFC 9110 5.5 and Consul do not. */
+const TAB_AFTER_VALUE = /\n(Content-Length|Transfer-Encoding|Connection):[^\r]*[^\s] *\t/i;
+
 function compare(ours: Conversation, node: NodeConversation, input: Buffer): void {
+  if (TAB_AFTER_VALUE.test(input.toString('latin1'))) return;
   for (const [at, request] of ours.requests.entries()) {
     const { body, ...head } = request;
     const theirs = node.heads[at];

@@ -18,6 +18,8 @@ describe('what Node accepts has the same response', () => {
     `HEAD / HTTP/1.1\r\n${HOST}\r\n`,
     `OPTIONS * HTTP/1.1\r\n${HOST}\r\n`,
     `GET http://x/v1/kv/a HTTP/1.1\r\n${HOST}\r\n`,
+    `GET http://u:p@[::1]:8500/v1/kv/a@b HTTP/1.1\r\n${HOST}\r\n`,
+    `GET http://x?a HTTP/1.1\r\n${HOST}\r\n`,
     `\r\nGET / HTTP/1.1\r\n${HOST}\r\n`,
     `GET / HTTP/1.1\r\n${HOST}Accept: a\r\nACCEPT:  b\t\r\nUser-Agent: a\r\nUser-Agent: b\r\n\r\n`,
     `GET / HTTP/1.1\r\n${HOST}Cookie: a\r\nCookie: b\r\nX-Empty:\r\nX: \u00e9\u00a0\r\n\r\n`,
@@ -40,6 +42,9 @@ const refused = ({ sent }: Conversation): boolean => /HTTP\/1\.1 4\d\d /.test(se
 describe('what Node rejects is rejected', () => {
   it.each([
     'GET / HTTP/1.1\n\n',
+    `GET http://x#/v1/kv/a HTTP/1.1\r\n${HOST}\r\n`,
+    `GET http://x\\y/v1/kv/a HTTP/1.1\r\n${HOST}\r\n`,
+    `GET http://x@@y/v1/kv/a HTTP/1.1\r\n${HOST}\r\n`,
     `GET / HTTP/1.1\r\n${HOST}A: b\n\r\n`,
     'GET / HTTP/1.1\r\n\r\n',
     `GET / HTTP/1.1\r\n ${HOST}\r\n`,
@@ -92,6 +97,14 @@ describe('like Consul, unlike Node', () => {
     const text = `LOOK /v1/kv/\u00c3\u00a4 HTTP/1.1\r\n${HOST}\r\n`;
     const { requests } = await ourServer([said(text)]);
     expect(requests).toMatchObject([{ method: 'LOOK', target: '/v1/kv/%c3%a4' }]);
+  });
+
+  it.each([
+    'Content-Length: 1\t\r\n\r\na',
+    'Transfer-Encoding: chunked\t\r\n\r\n1\r\na\r\n0\r\n\r\n',
+  ])('accepts a tab after a value: %j', async (rest) => {
+    const { requests } = await ourServer([said(`PUT / HTTP/1.1\r\n${HOST}${rest}`)]);
+    expect(requests).toMatchObject([{ body: 'a' }]);
   });
 });
 
