@@ -19,7 +19,8 @@ const TYPE_OF_CHECK: Unlike = {
 };
 
 const HASH: Unlike = {
-  text: /\b[0-9a-f]{16}\b/g,
+  // Leading zeros are not printed. The last part of a UUID has 12 digits, and must not match.
+  text: /\b[0-9a-f]{13,16}\b/g,
   why: 'the hash of a service is also of the address, which each agent has for itself',
 };
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -115,11 +116,13 @@ var agentSteps = []step{
 		return want(beat != nil && beat.Status == api.HealthCritical && beat.Output == "now fail", beat)
 	}},
 	{"agent checks filtered", func(t *tour) (string, error) {
-		checks, err := t.client.Agent().ChecksWithFilter(`Status == "critical"`)
-		if err != nil {
-			return "", err
-		}
-		return want(checks["beat"] != nil, len(checks))
+		// The alias of the node fails a moment after the node's check.
+		return soon("the check and its alias", func() (bool, error) {
+			checks, err := t.client.Agent().ChecksWithFilter(`Status == "critical"`)
+			alias := checks["web-alias"]
+			follows := alias != nil && strings.Contains(alias.Output, "now fail")
+			return len(checks) == 2 && checks["beat"] != nil && follows, err
+		})
 	}},
 	{"agent health by service name and id", func(t *tour) (string, error) {
 		byName, found, err := t.client.Agent().AgentHealthServiceByName("web")
