@@ -11,6 +11,7 @@ import {
 } from '../../support/http-conversation.ts';
 import { must, OBJECTS, type Target, textBytes, whole } from '../engine/target.ts';
 
+const CONTINUE = 'HTTP/1.1 100 Continue\r\n\r\n';
 const HOST = 'Host: x\r\n';
 
 export const requests: Target = {
@@ -51,7 +52,8 @@ export const requests: Target = {
   async read(pieces) {
     const ours = await ourServer(pieces);
     if (pieces.length === 1) compare(ours, await nodeServer(pieces), whole(pieces));
-    return ours;
+    // An invalid body that arrives with its head is refused without being asked for.
+    return { ...ours, sent: ours.sent.replaceAll(CONTINUE, '') };
   },
 };
 
