@@ -86,7 +86,8 @@ async function underLists(servers: readonly HttpServer[]): Promise<void> {
   tell(`  lists: ${summary(joined(lists))}`);
   const turns = leader.lines.slice(linesBefore).map(turnMs);
   const longest = (at: 0 | 1): string => Math.max(...turns.map((turn) => turn[at])).toFixed(0);
-  if (longest(0) === '0') return;
+  // Consul does not report its turns.
+  if (!turns.some(([ms]) => ms > 0)) return;
   tell(`  longest turn of the leader: ${longest(0)} ms, with a core ${longest(1)} ms`);
 }
 
