@@ -5,6 +5,7 @@
 
 import type { Member, MembersView } from '../../src/model/member.ts';
 import type { DatacenterView, RouterView, RpcServerEntry } from '../../src/rpc/router-view.ts';
+import { splitHostPort } from '../../src/text/host-port.ts';
 import { endpointText } from '../../src/world/errors.ts';
 import { nextRandom } from '../../src/world/mulberry32.ts';
 import type { DatacenterHealth, PingTarget, RouterContext, RouterEvent } from './router.types.ts';
@@ -73,15 +74,59 @@ function mergeOrder(
   return { nodes, random };
 }
 
-function leaderOf(context: RouterContext, own: Servers | undefined): RpcServerEntry | null {
-  const leader = context.raft?.leader;
-  if (leader === undefined || own === undefined) return null;
-  const byAddress = own.alive.find((server) => endpointText(server.address) === leader.address);
-  if (byAddress !== undefined) return byAddress;
-  const named = [...(context.lan?.members.values() ?? [])].find(
-    (member) => leader.id !== '' && member.tags['id'] === leader.id,
-  );
-  return own.alive.find((server) => server.node === named?.name) ?? null;
+interface Leader {
+  readonly server: RpcServerEntry;
+  /** Whether gossip lists it as alive. */
+  readonly alive: boolean;
+}
+
+/** The leader that raft names. If gossip does not know it, its address serves as its name. */
+function leaderOf({ raft, lan, datacenter }: RouterContext): Leader | undefined {
+  if (raft?.leader === undefined) return undefined;
+  const { id, address } = raft.leader;
+  const byAddress: Leader[] = [];
+  const byId: Leader[] = [];
+  for (const member of lan?.members.values() ?? []) {
+    const server = serverOf(member, datacenter);
+    if (server === undefined) continue;
+    const found = { server, alive: member.status === 'alive' };
+    if (endpointText(server.address) === address) byAddress.push(found);
+    else if (id !== '' && member.tags['id'] === id) byId.push(found);
+  }
+  const listed = [...byAddress, ...byId].find(({ alive }) => alive) ?? byAddress[0];
+  if (listed !== undefined) return listed;
+  try {
+    const { host, port } = splitHostPort(address);
+    const server = { node: address, datacenter, address: { address: host, port } };
+    return { server, alive: false };
+  } catch {
+    // The address is what another server has sent. Without a port it cannot be called.
+    return undefined;
+  }
+}
+
+/**
+ * Raft and gossip may disagree about the leader. After a partition, gossip needs up to 30 s longer
+ * to list it as alive again. After its host has failed, raft may notice that later than gossip, and
+ * a write sent there would have an unknown outcome. A ping tells the two cases apart. (Consul
+ * answers `No cluster leader` until gossip agrees.)
+ */
+function callableLeader(context: RouterContext): {
+  readonly leader: RpcServerEntry | null;
+  readonly answeringLeader: string | null;
+} {
+  const found = leaderOf(context);
+  if (found?.alive) return { leader: found.server, answeringLeader: null };
+  if (found?.server.node !== context.answeringLeader)
+    return { leader: null, answeringLeader: null };
+  return { leader: found.server, answeringLeader: found.server.node };
+}
+
+/** The leader to ping: raft follows it, but calls do not go there yet. */
+function doubtfulLeader(context: RouterContext): readonly PingTarget[] {
+  if (context.view.leading || context.view.leader !== null) return [];
+  const found = leaderOf(context);
+  return found === undefined ? [] : [{ datacenter: context.datacenter, servers: [found.server] }];
 }
 
 /**
@@ -116,7 +161,9 @@ function aliveFirst(nodes: readonly string[], servers: Servers): readonly string
   ];
 }
 
-export function viewOf(context: RouterContext): Pick<RouterContext, 'orders' | 'random' | 'view'> {
+export function viewOf(
+  context: RouterContext,
+): Pick<RouterContext, 'orders' | 'random' | 'answeringLeader' | 'view'> {
   const byDatacenter = serversByDatacenter(context);
   const orders: Record<string, readonly string[]> = {};
   let { random } = context;
@@ -137,14 +184,15 @@ export function viewOf(context: RouterContext): Pick<RouterContext, 'orders' | '
     datacenters.push({ name, servers: ordered, unavailable: servers.unavailable, ...health });
   }
   const own = (view: DatacenterView): number => (view.name === context.datacenter ? 0 : 1);
+  const { leader, answeringLeader } = callableLeader(context);
   const view: RouterView = {
     datacenter: context.datacenter,
     datacenters: datacenters.sort((a, b) => own(a) - own(b)),
-    leader: leaderOf(context, byDatacenter.get(context.datacenter)),
+    leader,
     leading: context.raft?.role === 'leader',
     heardFromLeader: context.raft?.role === 'leader' || context.raft?.lastContactMs !== undefined,
   };
-  return { orders, random, view };
+  return { orders, random, answeringLeader, view };
 }
 
 /**
@@ -192,7 +240,13 @@ function finishPings(
   const orders = { ...context.orders };
   const healths = { ...context.healths };
   const asked = event.results.map(({ datacenter }) => datacenter);
+  let { answeringLeader } = context;
   for (const { datacenter, alive, error } of event.results) {
+    // The only local server that a server pings is its leader.
+    if (context.role === 'server' && datacenter === context.datacenter) {
+      answeringLeader = alive;
+      continue;
+    }
     const order = orders[datacenter];
     if (order === undefined) continue;
     const lastError = error === undefined ? {} : { lastError: error };
@@ -207,7 +261,7 @@ function finishPings(
   }
   if (event.round === 'rebalance') return { ...context, orders, healths };
   const underWay = context.underWay.filter((name) => !asked.includes(name));
-  return { ...context, orders, healths, underWay };
+  return { ...context, orders, healths, answeringLeader, underWay };
 }
 
 export function shuffleAll(context: RouterContext): RouterContext {
@@ -279,17 +333,21 @@ function isDoubtful({ health, servers, unavailable }: DatacenterView): boolean {
   return health !== 'reachable';
 }
 
-/** Doubtful datacenters without a ping under way. */
-export function doubtfulTargets(context: RouterContext): readonly PingTarget[] {
+function doubts(context: RouterContext): readonly PingTarget[] {
   const doubtful = context.view.datacenters.filter(isDoubtful).map(({ name }) => name);
-  return pingTargets(context).filter(
-    ({ datacenter }) => doubtful.includes(datacenter) && !context.underWay.includes(datacenter),
+  const datacenters = pingTargets(context).filter(({ datacenter }) =>
+    doubtful.includes(datacenter),
   );
+  return [...doubtfulLeader(context), ...datacenters];
+}
+
+/** What is in doubt and has no ping under way. */
+export function doubtfulTargets(context: RouterContext): readonly PingTarget[] {
+  return doubts(context).filter(({ datacenter }) => !context.underWay.includes(datacenter));
 }
 
 export function hasDoubts(context: RouterContext): boolean {
-  const doubtful = context.view.datacenters.filter(isDoubtful);
-  return pingTargets(context).some((one) => doubtful.some(({ name }) => name === one.datacenter));
+  return doubts(context).length > 0;
 }
 
 /** Remote datacenters that are reachable again. */

@@ -3,8 +3,9 @@
  *
  * Gossip and raft report the servers; failed calls change the order. Every two to three minutes the
  * order is shuffled and the first server is pinged (`Status.Ping`). A datacenter that did not
- * answer is pinged every second until it does; the federation then joins again at once. The result
- * is published as one view, which callers read synchronously for each call.
+ * answer is pinged every second until it does; the federation then joins again at once. So is a
+ * leader that gossip does not list as alive. The result is published as one view, which callers
+ * read synchronously for each call.
  */
 
 import { setup } from 'xstate';
@@ -125,6 +126,7 @@ export const rpcRouterMachine = s.createMachine({
       lan: null,
       wan: null,
       raft: null,
+      answeringLeader: null,
       orders: {},
       healths: {},
       underWay: [],
@@ -169,7 +171,7 @@ export const rpcRouterMachine = s.createMachine({
         },
       },
     },
-    /** Whether remote datacenters are reachable, as far as calls and gossip show. */
+    /** Whether remote datacenters and the leader are reachable, as far as calls and gossip show. */
     reach: {
       initial: 'known',
       states: {

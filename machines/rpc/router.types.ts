@@ -26,6 +26,8 @@ export interface RouterContext extends RouterInput {
   readonly lan: MembersView | null;
   readonly wan: MembersView | null;
   readonly raft: Pick<RaftView, 'role' | 'leader' | 'lastContactMs'> | null;
+  /** Node name of a leader that gossip does not list as alive, once it has answered a ping. */
+  readonly answeringLeader: string | null;
   /** Node names of a datacenter's servers in the order in which they are tried. */
   readonly orders: Readonly<Record<string, readonly string[]>>;
   readonly healths: Readonly<Record<string, DatacenterHealth>>;
@@ -40,7 +42,7 @@ export interface RouterContext extends RouterInput {
 
 /**
  * Why servers are pinged. `rebalance`: at regular intervals; a datacenter that does not answer then
- * counts as offline. `doubt`: to notice soon that a datacenter is reachable again.
+ * counts as offline. `doubt`: to notice soon that a datacenter or the leader is reachable again.
  */
 export type PingRound = 'rebalance' | 'doubt';
 

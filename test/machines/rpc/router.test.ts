@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { rpcRouterMachine } from '../../../machines/rpc/router.ts';
-import type { RouterEvent, RouterInput } from '../../../machines/rpc/router.types.ts';
+import type { PingTarget, RouterEvent, RouterInput } from '../../../machines/rpc/router.types.ts';
 import type { RaftView } from '../../../src/consensus/consensus.ts';
 import { noChoices } from '../../../src/federation/gateway-choices.ts';
 import type { Member, MemberStatus, MembersView } from '../../../src/model/member.ts';
@@ -242,6 +242,51 @@ describe('the RPC router', () => {
       heardFromLeader: true,
     });
     expect(viewAfter(servers, raft({})).heardFromLeader).toBe(false);
+  });
+
+  describe('with a leader that gossip does not list as alive', () => {
+    const B = { id: 'id-b', address: '10.0.0.98:8300' };
+    const following = (leader: typeof B): RouterEvent => raft({ leader, lastContactMs: 5 });
+    const withB = (status: MemberStatus): RouterEvent =>
+      lan(member('a', 'dc1'), member('b', 'dc1', status), member('c', 'dc1', 'failed'));
+
+    function pingsAfter(...events: readonly RouterEvent[]): readonly PingTarget[] {
+      const stepper = createStepper(rpcRouterMachine);
+      let { snapshot } = stepper.start(INPUT);
+      for (const event of events) snapshot = stepper.next(snapshot, event).snapshot;
+      return stepper
+        .next(snapshot, lookAgain)
+        .effects.filter(({ type }) => type === 'ping')
+        .flatMap(({ params }) => (params as { targets: readonly PingTarget[] }).targets);
+    }
+
+    it.each<readonly [string, RouterEvent, string]>([
+      ['failed', withB('failed'), 'b'],
+      ['left', withB('left'), 'b'],
+      ['unknown', lan(member('a', 'dc1')), B.address],
+    ])('pings it, and calls it once it has answered: %s', (_, gossip, node) => {
+      const server = { node, datacenter: 'dc1', address: { address: '10.0.0.98', port: 8300 } };
+      const silent = [gossip, following(B), lookAgain, pinged('doubt', null, 'dc1')];
+      expect(viewAfter(...silent).leader).toBeNull();
+      expect(pingsAfter(...silent)).toEqual([{ datacenter: 'dc1', servers: [server] }]);
+      const answering = [...silent, lookAgain, pinged('doubt', node, 'dc1')];
+      expect(viewAfter(...answering).leader).toEqual(server);
+      expect(pingsAfter(...answering)).toEqual([]);
+    });
+
+    it('does not count an answer for a later failure, or for another leader', () => {
+      const answered = [withB('failed'), following(B), lookAgain, pinged('doubt', 'b', 'dc1')];
+      expect(viewAfter(...answered, withB('alive'), withB('failed')).leader).toBeNull();
+      expect(viewAfter(...answered, raft({}), following(B)).leader).toBeNull();
+      const other = following({ id: 'id-c', address: '10.0.0.99:8300' });
+      expect(viewAfter(...answered, other).leader).toBeNull();
+      expect(viewAfter(withB('failed'), other, pinged('doubt', 'b', 'dc1')).leader).toBeNull();
+    });
+
+    it('pings neither itself nor an address without a port', () => {
+      expect(pingsAfter(raft({ role: 'leader', leader: B }))).toEqual([]);
+      expect(pingsAfter(withB('alive'), following({ id: '', address: 'nowhere' }))).toEqual([]);
+    });
   });
 
   it('publishes nothing when raft changes but the leader stays', () => {
