@@ -7,7 +7,7 @@ import type { Log } from '../../src/log/log.ts';
 import type { RpcPool } from '../../src/rpc/client/pool.ts';
 import { RpcForwarder } from '../../src/rpc/forwarder.ts';
 import { STATUS_PING } from '../../src/rpc/methods/status.ts';
-import type { DatacenterView, RouterView } from '../../src/rpc/router-view.ts';
+import type { DatacenterView, RouterView, RpcServerEntry } from '../../src/rpc/router-view.ts';
 import type { RpcRegistry } from '../../src/rpc/server/registry.ts';
 import type { World } from '../../src/world/world.ts';
 
@@ -63,9 +63,10 @@ export function createRpcRouterActor(deps: RpcRouterDeps): RpcRouter {
         if (before.leader?.node !== view.leader?.node || before.leading !== view.leading) {
           forwarder.leaderChanged();
         }
-        const there = ownServers(view);
-        const lost = ownServers(before).filter((node) => !there.includes(node));
-        if (lost.length > 0) forwarder.serversLost(lost);
+        const there = ownServers(view).map(({ node }) => node);
+        const lost = ownServers(before).filter(({ node }) => !there.includes(node));
+        for (const server of lost) pool.serverLost(server);
+        if (lost.length > 0) forwarder.serversLost(lost.map(({ node }) => node));
         if (deps.role === 'server') openWays(view);
       },
       ping: (_, { round, targets }) => {
@@ -95,9 +96,8 @@ export function createRpcRouterActor(deps: RpcRouterDeps): RpcRouter {
   return { machine, forwarder, view: () => latest };
 }
 
-function ownServers({ datacenter, datacenters }: RouterView): readonly string[] {
-  const own = datacenters.find(({ name }) => name === datacenter);
-  return own?.servers.map(({ node }) => node) ?? [];
+function ownServers({ datacenter, datacenters }: RouterView): readonly RpcServerEntry[] {
+  return datacenters.find(({ name }) => name === datacenter)?.servers ?? [];
 }
 
 /**

@@ -45,17 +45,25 @@ describe('the connection pool', () => {
     ]);
   });
 
-  it('waits for the responses of a server that shuts down, and opens a new session', async () => {
+  it.each<readonly [string, (fixture: ReturnType<typeof rpcFixture>) => void]>([
+    [
+      'shuts down',
+      ({ connections }) =>
+        connections[0]?.write(encodeHeader(FRAME.goAway, FLAG.none, 0, GO_AWAY.normal)),
+    ],
+    ['gossip has lost', ({ pool }) => pool.serverLost(entry('s1'))],
+  ])('waits for the responses of a server that %s, and opens a new session', async (_, happen) => {
     const releases: (() => void)[] = [];
-    const { pool, dials, connections } = rpcFixture([
+    const fixture = rpcFixture([
       serve(ECHO, async (request) => {
         if (request.Text === 'slow') await new Promise<void>((resolve) => releases.push(resolve));
         return { Text: request.Text, Server: 's1' };
       }),
     ]);
+    const { pool, dials, connections } = fixture;
     const slow = pool.call(entry('s1'), ECHO, echo('slow'));
     await settle();
-    connections[0]?.write(encodeHeader(FRAME.goAway, FLAG.none, 0, GO_AWAY.normal));
+    happen(fixture);
     await settle();
     expect((await pool.call(entry('s1'), ECHO, echo('later'))).Text).toBe('later');
     expect(dials).toHaveLength(2);

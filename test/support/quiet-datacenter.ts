@@ -8,6 +8,7 @@ import { loadPlan } from '../../src/config/load.ts';
 import type { RaftView } from '../../src/consensus/consensus.ts';
 import { createMemoryLog, type MemoryLog } from '../../src/log/log.ts';
 import { DirEntry, KVSRequest } from '../../src/model/kv.ts';
+import type { MembersView } from '../../src/model/member.ts';
 import { KVS_APPLY } from '../../src/rpc/methods/kvs.ts';
 import {
   createSimulation,
@@ -27,6 +28,7 @@ export class QuietServer {
   readonly #config: string;
   agent: RunningAgent | undefined;
   raft: RaftView | undefined;
+  members: MembersView | undefined;
   log: MemoryLog = createMemoryLog();
 
   constructor(simulation: Simulation, number: number, expect: number) {
@@ -58,8 +60,11 @@ export class QuietServer {
     const { plan, tls: material } = loaded;
     const agent = await startAgent({ plan, material, world, log: this.log });
     agent.bus.observe(({ message }) => {
-      if (message.type !== 'raft.changed') return;
-      this.raft = (message as typeof message & { readonly view: RaftView }).view;
+      if (message.type === 'raft.changed') {
+        this.raft = (message as typeof message & { readonly view: RaftView }).view;
+      } else if (message.type === 'lan-members.changed') {
+        this.members = (message as typeof message & { readonly view: MembersView }).view;
+      }
     });
     this.agent = agent;
   }
@@ -75,6 +80,7 @@ export class QuietServer {
     if (way !== 'kill -9') await agent.ended;
     this.agent = undefined;
     this.raft = undefined;
+    this.members = undefined;
     this.host.kill();
   }
 }

@@ -155,6 +155,16 @@ export class RpcPool {
     }
   }
 
+  /**
+   * Makes later calls to a server that gossip has lost use a new connection. The old one may hold
+   * unacknowledged data, which TCP sends again only after ever longer pauses, even when the path
+   * works again. Calls in progress may still be answered.
+   */
+  serverLost(server: RpcServerEntry): void {
+    const pooled = this.#sessions.get(keyOf(server));
+    if (pooled !== undefined) this.#retire(pooled);
+  }
+
   close(): void {
     this.#closed = true;
     if (this.#reaper !== undefined) this.#options.clock.clearTimeout(this.#reaper);
