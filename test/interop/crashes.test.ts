@@ -41,14 +41,13 @@ let cluster: CrashCluster;
 
 afterAll(() => calls.close());
 
-/** Plays the fault and waits for recovery; returns the time until a write was acknowledged. */
-async function recovery(fault: Fault, stage: Stage): Promise<number> {
+/** Adds the state of the servers to a failure, because few of them happen again on request. */
+async function explained<T>(when: string, work: () => Promise<T>): Promise<T> {
   try {
-    await fault.play(stage);
-    return await probe.writesGoOn(cluster.nodes);
+    return await work();
   } catch (cause) {
     const said = [
-      `after "${fault.title}": ${textOfError(cause)}`,
+      `${when}: ${textOfError(cause)}`,
       `load of the machine: ${loadavg().map((load) => load.toFixed(1))}`,
       ...(await cluster.standings()),
       ...cluster.fallen(),
@@ -56,6 +55,14 @@ async function recovery(fault: Fault, stage: Stage): Promise<number> {
     ];
     throw new Error(said.join('\n'), { cause });
   }
+}
+
+/** Plays the fault and waits for recovery; returns the time until a write was acknowledged. */
+function recovery(fault: Fault, stage: Stage): Promise<number> {
+  return explained(`after "${fault.title}"`, async () => {
+    await fault.play(stage);
+    return probe.writesGoOn(cluster.nodes);
+  });
 }
 
 /** The value that a read in either mode returns; `null` when there is no answer. */
@@ -106,9 +113,11 @@ describe.each(GROUPS)('three servers with $timers timers', ({ timers, more, kill
       crowd.faultIsOver();
     }
     await crowd.end();
-    await agree(cluster, calls);
-    await crowd.readAll();
-    const lost = await crowd.lost(cluster.nodes[0] as Node);
+    const lost = await explained('after all faults', async () => {
+      await agree(cluster, calls);
+      await crowd.readAll();
+      return crowd.lost(cluster.nodes[0] as Node);
+    });
     const wrong = unexplained(crowd.record.histories, `${SEED}-${timers}`);
 
     figure(
