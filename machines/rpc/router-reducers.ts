@@ -117,9 +117,9 @@ function callableLeader(context: RouterContext): {
 } {
   const found = leaderOf(context);
   if (found?.alive) return { leader: found.server, answeringLeader: null };
-  if (found?.server.node !== context.answeringLeader)
-    return { leader: null, answeringLeader: null };
-  return { leader: found.server, answeringLeader: found.server.node };
+  const { answeringLeader } = context;
+  if (found?.server.node === answeringLeader) return { leader: found.server, answeringLeader };
+  return { leader: null, answeringLeader: null };
 }
 
 /** The leader to ping: raft follows it, but calls do not go there yet. */

@@ -3,9 +3,9 @@
  *
  * Gossip and raft report the servers; failed calls change the order. Every two to three minutes the
  * order is shuffled and the first server is pinged (`Status.Ping`). A datacenter that did not
- * answer is pinged every second until it does; the federation then joins again at once. So is a
- * leader that gossip does not list as alive. The result is published as one view, which callers
- * read synchronously for each call.
+ * answer is pinged every second until it does; the federation then joins again at once. A leader
+ * that gossip does not list as alive is pinged too, and is called once it answers. The result is
+ * published as one view, which callers read synchronously for each call.
  */
 
 import { setup } from 'xstate';
