@@ -87,23 +87,27 @@ describe.skipIf(serfPath === null)('ten serf agents and ten of ours', () => {
     return [await neutral(pool.serf[4]), await neutral(pool.ours[4])];
   };
 
-  /** Waits until all see this status of a member. Runs `order` first, and every few seconds. */
+  /**
+   * Waits until all see this status of a member. Runs `order` first, and every few seconds. An
+   * intent that is not repeated may reach a member only with the next exchange of states.
+   */
   const becomes = async (
     name: string,
     status: string,
-    order: () => Promise<unknown> = async () => {},
+    order?: () => Promise<unknown>,
   ): Promise<void> => {
     let others: readonly string[] = [];
+    const limitMs = order === undefined ? EVENT_LIMIT_MS : ORDER_LIMIT_MS;
     const attempt = (): Promise<void> =>
-      until(`${name} ${status} at all`, ORDER_LIMIT_MS, async () => {
+      until(`${name} ${status} at all`, limitMs, async () => {
         const seen = pool.peers.map(async (peer) => {
           return `${peer.name}: ${(await peer.members()).get(name)?.status ?? 'gone'}`;
         });
         others = (await Promise.all(seen)).filter((view) => !view.endsWith(` ${status}`));
         return others.length === 0;
       });
-    for (let left = ORDERS_MAX; ; left--) {
-      await order();
+    for (let left = order === undefined ? 1 : ORDERS_MAX; ; left--) {
+      await order?.();
       try {
         await attempt();
         return;
