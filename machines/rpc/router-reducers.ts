@@ -106,10 +106,10 @@ function leaderOf({ raft, lan, datacenter }: RouterContext): Leader | undefined 
 }
 
 /**
- * Raft and gossip may disagree about the leader. After a partition, gossip needs up to 30 s longer
- * to list it as alive again. After its host has failed, raft may notice that later than gossip, and
- * a write sent there would have an unknown outcome. A ping tells the two cases apart. (Consul
- * answers `No cluster leader` until gossip agrees.)
+ * Raft and gossip may disagree about the leader. After a partition, gossip may need longer to list
+ * it as alive again. After its host has failed, raft may notice that later than gossip, and a write
+ * sent there would have an unknown outcome. A ping tells the two cases apart. (Consul refuses calls
+ * until gossip agrees.)
  */
 function callableLeader(context: RouterContext): {
   readonly leader: RpcServerEntry | null;
