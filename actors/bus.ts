@@ -11,7 +11,7 @@
 import type { AnyActorRef } from 'xstate';
 import type { Message, MessageType, Reply } from '../machines/messages.ts';
 import type { ActorName, Post, SenderName } from '../machines/routes.ts';
-import type { Log } from '../src/log/log.ts';
+import type { Log } from '../src/world/log/log.ts';
 import { soon } from '../src/world/microtask.ts';
 import type { Clock } from '../src/world/world.ts';
 import type { AnyMessage, Envelope } from './envelope.ts';

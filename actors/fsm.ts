@@ -4,9 +4,9 @@ import { withFastPath } from '../machines/fast-path.ts';
 import { type FsmInternalEvent, fsmFastPath, fsmMachine } from '../machines/fsm.ts';
 import type { Message } from '../machines/messages.ts';
 import type { Post } from '../machines/routes.ts';
-import { toError } from '../src/errors/text.ts';
-import type { Fsm } from '../src/fsm/fsm.ts';
-import type { LockDelays } from '../src/store/lock-delays.ts';
+import { toError } from '../src/base/errors/text.ts';
+import type { Fsm } from '../src/state/fsm/fsm.ts';
+import type { LockDelays } from '../src/state/store/lock-delays.ts';
 import { paced, TURN_MS } from '../src/world/turns.ts';
 import type { Clock } from '../src/world/world.ts';
 

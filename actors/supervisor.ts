@@ -5,7 +5,7 @@
 
 import { type AnyActorLogic, type AnyActorRef, createActor, type InspectionEvent } from 'xstate';
 import { supervisorMachine } from '../machines/supervisor.ts';
-import type { Log } from '../src/log/log.ts';
+import type { Log } from '../src/world/log/log.ts';
 import type { Clock } from '../src/world/world.ts';
 import type { Bus } from './bus.ts';
 

@@ -3,7 +3,7 @@
  * only where they are handled, not in a machine's own events.
  */
 
-import { textOf } from '../src/errors/text.ts';
+import { textOf } from '../src/base/errors/text.ts';
 
 /** Output of the promise that this `onDone` event belongs to. */
 export function outputOf<T>(event: unknown): T {

@@ -1,7 +1,7 @@
 /** Pure decisions of a supervisor: which children to stop and which to start after an event. */
 
-import { FatalError } from '../src/errors/fatal.ts';
-import { textOf } from '../src/errors/text.ts';
+import { FatalError } from '../src/base/errors/fatal.ts';
+import { textOf } from '../src/base/errors/text.ts';
 import type {
   ChildSpec,
   ChildStatus,

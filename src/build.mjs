@@ -111,7 +111,7 @@ async function buildCommands(build, options) {
 async function buildBundle() {
   // Loaded here, because a fresh bundle needs neither esbuild nor the page's plugin, which uses it.
   const { build } = await import('esbuild');
-  const { consolePage } = await import('./console/build-page.mjs');
+  const { consolePage } = await import('./api/inspector/build-page.mjs');
   const common = { absWorkingDir: root, bundle: true, platform: 'node', target: 'node20' };
   const program = {
     ...common,

@@ -1,23 +1,23 @@
 /** The metrics of an agent, under Consul's names where Consul has them. */
 
 import { memoryUsage } from 'node:process';
-import type { RaftView } from '../../src/consensus/consensus.ts';
+import { CONSUL_VERSION } from '../../src/base/version.ts';
 import type { Member } from '../../src/model/member.ts';
 import { askBy, callerBy, type RpcCaller } from '../../src/rpc/method.ts';
-import type { GaugeNaming } from '../../src/telemetry/gauge-names.ts';
-import { Metrics } from '../../src/telemetry/metrics.ts';
-import { CONSUL_VERSION } from '../../src/version.ts';
+import type { RaftView } from '../../src/state/consensus.ts';
 import { caught } from '../../src/world/maybe-promise.ts';
+import type { GaugeNaming } from '../../src/world/metrics/gauge-names.ts';
+import { Metrics } from '../../src/world/metrics/metrics.ts';
 import type { Clock } from '../../src/world/world.ts';
 import type { AgentViews } from '../assembly/views.ts';
 
 /** Gauges that are computed from the latest views at each request. */
 export function createAgentMetrics(
   clock: Clock,
-  { prefix, hostname }: GaugeNaming,
+  telemetry: GaugeNaming,
   views: AgentViews,
 ): Metrics {
-  const metrics = new Metrics(clock, prefix, hostname);
+  const metrics = new Metrics(clock, telemetry.prefix, telemetry.hostname);
   const ofRaft = (name: string, read: (raft: RaftView) => number): void =>
     metrics.gauge(name, () => {
       const raft = views.raft();

@@ -2,12 +2,12 @@
 
 import { arch, cpus, platform } from 'node:os';
 import type { PoolFigures } from '../../machines/routes/gossip.ts';
-import { votersOf } from '../../src/consensus/configuration.ts';
-import type { RaftView } from '../../src/consensus/consensus.ts';
-import type { AgentSelf } from '../../src/http/agent-facts.ts';
-import { CONSUL_VERSION } from '../../src/version.ts';
+import type { AgentSelf } from '../../src/api/http/agent-facts.ts';
+import { debugConfig } from '../../src/api/http/debug-config.ts';
+import { CONSUL_VERSION } from '../../src/base/version.ts';
+import type { RaftView } from '../../src/state/consensus.ts';
+import { votersOf } from '../../src/wire/raft/servers.ts';
 import type { Foundation } from '../assembly/foundation.ts';
-import { debugConfig } from './debug-config.ts';
 
 /** What the gossip pools report about themselves. `wan` is absent on client agents. */
 export interface PoolsFigures {

@@ -4,13 +4,12 @@
  * uses, so that later starts need no server.
  */
 
+import { createAgentRequest } from '../../src/agent/certificate.ts';
+import { textOf } from '../../src/base/errors/text.ts';
 import type { Fragment } from '../../src/config/fragment.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import { fragmentOfSent } from '../../src/config/sent-settings.ts';
-import { createAgentRequest } from '../../src/connect/agent-certificate.ts';
-import { textOf } from '../../src/errors/text.ts';
 import { isDiscovery, withoutSecrets } from '../../src/federation/gateway-address.ts';
-import type { Log } from '../../src/log/log.ts';
 import {
   AutoConfigRequest,
   AutoConfigResponse,
@@ -19,8 +18,9 @@ import {
 import type { IssuedCert } from '../../src/model/connect-ca.ts';
 import { callInsecure } from '../../src/rpc/client/insecure.ts';
 import { AUTO_CONFIG_INITIAL } from '../../src/rpc/methods/auto-encrypt.ts';
-import type { TlsConfigurator, TlsMaterial } from '../../src/tls/configurator.ts';
+import type { TlsConfigurator, TlsMaterial } from '../../src/wire/tls/configurator.ts';
 import { boundNetwork } from '../../src/world/bound-network.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import { pause } from '../../src/world/pause.ts';
 import type { Endpoint, Random, World } from '../../src/world/world.ts';
 import { createAgentTls } from '../assembly/agent-tls.ts';

@@ -13,17 +13,17 @@ import {
   SPREAD_MS,
 } from '../../machines/agent/auto-encrypt.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import { isExpired, renewInMs } from '../../src/connect/agent-certificate.ts';
-import { isSuperseded } from '../../src/connect/signer.ts';
-import { textOf } from '../../src/errors/text.ts';
+import { isExpired, renewInMs } from '../../src/agent/certificate.ts';
+import { textOf } from '../../src/base/errors/text.ts';
 import { isDiscovery } from '../../src/federation/gateway-address.ts';
-import type { Log } from '../../src/log/log.ts';
 import { DCSpecificRequest } from '../../src/model/blocks.ts';
+import { isSuperseded } from '../../src/model/ca/signer.ts';
 import { CASignRequest, type SignedResponse } from '../../src/model/connect-ca.ts';
 import { callInsecure } from '../../src/rpc/client/insecure.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { AUTO_ENCRYPT_SIGN } from '../../src/rpc/methods/auto-encrypt.ts';
 import { CONNECT_CA_ROOTS, CONNECT_CA_SIGN } from '../../src/rpc/methods/connect-ca.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import { pause } from '../../src/world/pause.ts';
 import type { Endpoint } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';

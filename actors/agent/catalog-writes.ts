@@ -1,11 +1,11 @@
 /** Writes changes of this agent's services and checks to the catalog. */
 
 import type { AgentTokens } from '../../src/acl/agent-tokens.ts';
-import { toError } from '../../src/errors/text.ts';
-import type { SyncWrite } from '../../src/local/sync.ts';
-import type { LogFields } from '../../src/log/log.ts';
+import type { SyncWrite } from '../../src/agent/local/sync.ts';
+import { toError } from '../../src/base/errors/text.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { CATALOG_DEREGISTER, CATALOG_REGISTER } from '../../src/rpc/methods/catalog.ts';
+import type { LogFields } from '../../src/world/log/log.ts';
 import { type BlockedCalls, isBlocked } from './blocked-calls.ts';
 
 export interface CatalogWritesDeps {

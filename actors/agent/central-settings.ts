@@ -2,18 +2,22 @@
  * Follows the settings that the servers add to the proxies of this agent, and reports each change.
  */
 
-import { centralRequest } from '../../src/local/central-settings.ts';
-import type { CentralSettings, LocalService, LocalView } from '../../src/local/definitions.ts';
-import type { Log } from '../../src/log/log.ts';
+import { centralRequest } from '../../src/agent/local/central-settings.ts';
+import type {
+  CentralSettings,
+  LocalService,
+  LocalView,
+} from '../../src/agent/local/definitions.ts';
+import { SharedReads } from '../../src/mesh/watch/shared-reads.ts';
 import type { NodeService } from '../../src/model/catalog.ts';
 import type {
   ServiceConfigRequest,
   ServiceConfigResponse,
 } from '../../src/model/config-entry-rpc.ts';
-import { SharedReads } from '../../src/proxy/shared-reads.ts';
 import type { FetchLimit } from '../../src/rpc/fetch-limit.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG } from '../../src/rpc/methods/config-entry.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type { Clock } from '../../src/world/world.ts';
 
 /** A registration waits this long for central settings, then continues without them. */

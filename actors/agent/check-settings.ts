@@ -3,10 +3,10 @@
  * trusted.
  */
 
-import type { CheckSettings } from '../../src/local/definitions.ts';
-import { readSystemRoots } from '../../src/tls/system-roots.ts';
+import type { ProbeTls } from '../../src/agent/checks/probes/connect.ts';
+import type { CheckSettings } from '../../src/agent/local/definitions.ts';
+import { readSystemRoots } from '../../src/wire/tls/system-roots.ts';
 import type { Foundation } from '../assembly/foundation.ts';
-import type { ProbeTls } from './probes/connect.ts';
 
 export function checkSettings({ plan: { checks } }: Pick<Foundation, 'plan'>): CheckSettings {
   return {

@@ -3,10 +3,10 @@
 import { coordinateSenderMachine } from '../../machines/agent/coordinate-sender.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { AgentTokens } from '../../src/acl/agent-tokens.ts';
-import type { Log } from '../../src/log/log.ts';
 import { CoordinateUpdateRequest } from '../../src/model/coordinate.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { COORDINATE_UPDATE } from '../../src/rpc/methods/coordinate.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import { child } from '../assembly/child.ts';
 import type { Foundation } from '../assembly/foundation.ts';
 import { BlockedCalls, isBlocked } from './blocked-calls.ts';

@@ -3,9 +3,9 @@
 import { type AgentEnding, agentMachine } from '../../machines/agent/agent.ts';
 import { type FilteredService, isEventFor } from '../../src/agent/event-filter.ts';
 import type { EventLog } from '../../src/agent/event-log.ts';
-import type { SeenEvent } from '../../src/http/agent-facts.ts';
+import { REMOTE_EXEC_EVENT } from '../../src/agent/exec/protocol.ts';
+import type { SeenEvent } from '../../src/api/http/agent-facts.ts';
 import type { UserEvent } from '../../src/model/member.ts';
-import { REMOTE_EXEC_EVENT } from '../../src/remote-exec/protocol.ts';
 import {
   CONSUL_EVENT_PREFIX,
   NEW_LEADER_EVENT,

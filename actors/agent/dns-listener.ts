@@ -1,16 +1,16 @@
 /** The DNS listeners as an actor: they answer questions on all addresses while it runs. */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { catalogVersion } from '../../src/api/dns/catalog-version.ts';
+import type { DnsContext } from '../../src/api/dns/context.ts';
+import { type DnsListener, listenDns } from '../../src/api/dns/listen.ts';
+import { Recursors } from '../../src/api/dns/recursors.ts';
+import { type Respond, Responder } from '../../src/api/dns/responder.ts';
+import { dnsSettings } from '../../src/api/dns/settings.ts';
+import type { HttpContext } from '../../src/api/http/context.ts';
+import { textOf } from '../../src/base/errors/text.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
-import { catalogVersion } from '../../src/dns/catalog-version.ts';
-import type { DnsContext } from '../../src/dns/context.ts';
-import { type DnsListener, listenDns } from '../../src/dns/listen.ts';
-import { Recursors } from '../../src/dns/recursors.ts';
-import { type Respond, Responder } from '../../src/dns/responder.ts';
-import { dnsSettings } from '../../src/dns/settings.ts';
-import { textOf } from '../../src/errors/text.ts';
-import type { HttpContext } from '../../src/http/context.ts';
-import type { StoreSource } from '../../src/store/store.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
 import type { Foundation } from '../assembly/foundation.ts';
 import { closeAll, listenersSpec } from './listeners.ts';
 

@@ -1,15 +1,15 @@
 /** Opens the HTTP API on all its addresses. */
 
+import type { HttpContext } from '../../src/api/http/context.ts';
+import { httpGuards } from '../../src/api/http/guards.ts';
+import { type HttpListener, type ListenOptions, listenHttp } from '../../src/api/http/listen.ts';
+import { HTTP_ROUTE_TABLE } from '../../src/api/http/routes.ts';
+import { shownTarget } from '../../src/api/http/shown-target.ts';
+import { textOf } from '../../src/base/errors/text.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
-import { textOf } from '../../src/errors/text.ts';
-import type { HttpContext } from '../../src/http/context.ts';
-import { httpGuards } from '../../src/http/guards.ts';
-import { type HttpListener, type ListenOptions, listenHttp } from '../../src/http/listen.ts';
-import { HTTP_ROUTE_TABLE } from '../../src/http/routes.ts';
-import { shownTarget } from '../../src/http/shown-target.ts';
-import type { Log } from '../../src/log/log.ts';
-import { Repeats } from '../../src/log/repeats.ts';
-import type { TlsConfigurator } from '../../src/tls/configurator.ts';
+import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
+import type { Log } from '../../src/world/log/log.ts';
+import { Repeats } from '../../src/world/log/repeats.ts';
 import type { Disk } from '../../src/world/world.ts';
 import { timedRequests } from './agent-metrics.ts';
 import { closeAll } from './listeners.ts';

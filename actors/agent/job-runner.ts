@@ -19,7 +19,7 @@ export function jobRunner(
   };
   return async (event) => {
     // Loaded for the first job: most agents never get one.
-    const { runJob } = await import('../../src/remote-exec/run-job.ts');
+    const { runJob } = await import('../../src/agent/exec/run-job.ts');
     await runJob(event, deps);
   };
 }

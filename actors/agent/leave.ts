@@ -5,8 +5,8 @@
  * configuration; otherwise it would count as a voter that does not answer.
  */
 
-import { votersOf } from '../../src/consensus/configuration.ts';
-import type { Consensus } from '../../src/consensus/consensus.ts';
+import type { Consensus } from '../../src/state/consensus.ts';
+import { votersOf } from '../../src/wire/raft/servers.ts';
 import { pause } from '../../src/world/pause.ts';
 import type { Foundation } from '../assembly/foundation.ts';
 

@@ -6,9 +6,8 @@ import { localServicesMachine } from '../../machines/agent/local-services.ts';
 import type { Reply } from '../../machines/messages.ts';
 import type { Post } from '../../machines/routes.ts';
 import type { AgentTokens } from '../../src/acl/agent-tokens.ts';
-import { toError } from '../../src/errors/text.ts';
-import type { LocalServices } from '../../src/http/local-services.ts';
-import { scriptComplaint } from '../../src/local/check-rules.ts';
+import type { ProbeTls } from '../../src/agent/checks/probes/connect.ts';
+import { scriptComplaint } from '../../src/agent/local/check-rules.ts';
 import {
   type CheckDefinition,
   type CheckSettings,
@@ -16,22 +15,23 @@ import {
   type LocalService,
   type LocalView,
   type Registration,
-} from '../../src/local/definitions.ts';
-import type { NodeFacts, RemoteCopy } from '../../src/local/sync.ts';
-import type { Log } from '../../src/log/log.ts';
+} from '../../src/agent/local/definitions.ts';
+import type { NodeFacts, RemoteCopy } from '../../src/agent/local/sync.ts';
+import type { LocalServices } from '../../src/api/http/local-services.ts';
+import { toError } from '../../src/base/errors/text.ts';
 import { NodeSpecificRequest } from '../../src/model/blocks.ts';
 import { callerWithToken } from '../../src/rpc/caller-with-token.ts';
 import type { FetchLimit } from '../../src/rpc/fetch-limit.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { CATALOG_NODE_SERVICE_LIST } from '../../src/rpc/methods/catalog.ts';
 import { HEALTH_NODE_CHECKS } from '../../src/rpc/methods/health.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type { World } from '../../src/world/world.ts';
 import type { Bus } from '../bus.ts';
 import { BlockedCalls } from './blocked-calls.ts';
 import { writeAll } from './catalog-writes.ts';
 import type { LocalStore } from './local-store.ts';
 import { LocalUpkeep } from './local-upkeep.ts';
-import type { ProbeTls } from './probes/connect.ts';
 
 /** For a comparison the catalog's copy must not be older than this. */
 const REMOTE_STALE_NS = 2e9;

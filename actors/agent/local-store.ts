@@ -11,12 +11,12 @@ import {
   type LocalCheck,
   type LocalService,
   type LocalView,
-} from '../../src/local/definitions.ts';
-import type { CheckResult } from '../../src/local/state.ts';
-import type { Log } from '../../src/log/log.ts';
+} from '../../src/agent/local/definitions.ts';
+import type { CheckResult } from '../../src/agent/local/state.ts';
 import { NodeService } from '../../src/model/catalog.ts';
 import { completed } from '../../src/model/completed.ts';
 import { HealthCheck } from '../../src/model/health-check.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type { Clock, Disk } from '../../src/world/world.ts';
 
 interface StoredCheck {

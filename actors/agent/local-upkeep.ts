@@ -1,16 +1,16 @@
 /** What runs for the agent's services beside their machine: timers, checks and central settings. */
 
 import type { LocalServicesEvent } from '../../machines/agent/local-services.steps.ts';
-import type { CheckSettings, LocalView } from '../../src/local/definitions.ts';
-import type { CheckResult } from '../../src/local/state.ts';
-import type { Log } from '../../src/log/log.ts';
+import type { ProbeTls } from '../../src/agent/checks/probes/connect.ts';
+import { followRemoteAlias } from '../../src/agent/checks/probes/remote-alias.ts';
+import { CheckRunner } from '../../src/agent/checks/runner.ts';
+import type { CheckSettings, LocalView } from '../../src/agent/local/definitions.ts';
+import type { CheckResult } from '../../src/agent/local/state.ts';
 import type { FetchLimit } from '../../src/rpc/fetch-limit.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type { TimerId, World } from '../../src/world/world.ts';
 import { CentralSettingsFollower } from './central-settings.ts';
-import { CheckRunner } from './check-runner.ts';
-import type { ProbeTls } from './probes/connect.ts';
-import { followRemoteAlias } from './probes/remote-alias.ts';
 
 export interface LocalUpkeepDeps {
   readonly world: World;

@@ -6,10 +6,10 @@
 import { fromCallback } from 'xstate';
 import { metricsSenderMachine } from '../../machines/agent/metrics-sender.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import type { Log } from '../../src/log/log.ts';
-import { Repeats } from '../../src/log/repeats.ts';
-import { INTERVAL_MS, type Metrics } from '../../src/telemetry/metrics.ts';
-import { MetricsSender, type MetricsTarget } from '../../src/telemetry/sender.ts';
+import type { Log } from '../../src/world/log/log.ts';
+import { Repeats } from '../../src/world/log/repeats.ts';
+import { INTERVAL_MS, type Metrics } from '../../src/world/metrics/metrics.ts';
+import { MetricsSender, type MetricsTarget } from '../../src/world/metrics/sender.ts';
 import type { World } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 

@@ -3,7 +3,7 @@
 import { type AgentTokenName, AgentTokens, type KeepTokens } from '../../src/acl/agent-tokens.ts';
 import { KEPT_TOKENS_FILE, keptTokensText, readKeptTokens } from '../../src/acl/kept-tokens.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
-import type { Log } from '../../src/log/log.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type { Disk } from '../../src/world/world.ts';
 
 const NONE: ReadonlyMap<AgentTokenName, string> = new Map();

@@ -3,10 +3,10 @@
 import { fromCallback } from 'xstate';
 import { watchesMachine } from '../../machines/agent/watches.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import type { Log } from '../../src/log/log.ts';
-import type { Watch } from '../../src/watch/definition.ts';
-import { type AskApi, followWatch } from '../../src/watch/follow.ts';
-import { handleNews } from '../../src/watch/handle.ts';
+import type { Watch } from '../../src/agent/watch/definition.ts';
+import { type AskApi, followWatch } from '../../src/agent/watch/follow.ts';
+import { handleNews } from '../../src/agent/watch/handle.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type { World } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 

@@ -3,10 +3,10 @@
 import type { AgentEnding } from '../../machines/agent/agent.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { EventLog } from '../../src/agent/event-log.ts';
+import { AgentCache } from '../../src/api/http/agent-cache.ts';
+import type { SeenEvent } from '../../src/api/http/agent-facts.ts';
+import type { HttpContext } from '../../src/api/http/context.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
-import { AgentCache } from '../../src/http/agent-cache.ts';
-import type { SeenEvent } from '../../src/http/agent-facts.ts';
-import type { HttpContext } from '../../src/http/context.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { limitedCaller } from '../../src/rpc/rate-limit.ts';
 import type { RequestLimit } from '../../src/rpc/server/request-limit.ts';

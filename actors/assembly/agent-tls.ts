@@ -1,7 +1,7 @@
 /** The TLS settings of an agent, from its plan. */
 
 import type { AgentPlan } from '../../src/config/plan.ts';
-import { TlsConfigurator, type TlsMaterial } from '../../src/tls/configurator.ts';
+import { TlsConfigurator, type TlsMaterial } from '../../src/wire/tls/configurator.ts';
 
 export function createAgentTls(plan: AgentPlan, material: TlsMaterial): TlsConfigurator {
   const { tls, datacenter, domain } = plan;

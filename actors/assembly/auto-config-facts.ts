@@ -1,13 +1,13 @@
 /** The settings that a server sends to new client agents (`auto_config.authorization`). */
 
-import { goDurationText } from '../../src/go/duration.ts';
+import { goDurationText } from '../../src/base/go/duration.ts';
+import { joinHostPort, splitHostPort } from '../../src/base/text/host-port.ts';
 import type { AclSettings, GossipSettings, TlsSettings } from '../../src/model/auto-config.ts';
 import { serverOfMember } from '../../src/model/consul-tags.ts';
 import { callInsecure } from '../../src/rpc/client/insecure.ts';
-import type { AutoConfigFacts } from '../../src/rpc/endpoints/deps.ts';
 import { AUTO_CONFIG_INITIAL } from '../../src/rpc/methods/auto-encrypt.ts';
-import { joinHostPort, splitHostPort } from '../../src/text/host-port.ts';
-import { cipherNames } from '../../src/tls/ciphers.ts';
+import type { AutoConfigFacts } from '../../src/server/endpoints/deps.ts';
+import { cipherNames } from '../../src/wire/tls/ciphers.ts';
 import type { Foundation } from './foundation.ts';
 
 const NS_PER_MS = 1e6;

@@ -1,13 +1,13 @@
 /** Autopilot of this server; runs while the server leads. */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import { knownServers } from '../../src/autopilot/known-servers.ts';
-import type { KnownServer, ServerStats } from '../../src/autopilot/state.ts';
-import { parseGoDuration } from '../../src/go/duration.ts';
+import { parseGoDuration } from '../../src/base/go/duration.ts';
+import { splitHostPort } from '../../src/base/text/host-port.ts';
 import { AutopilotConfig } from '../../src/model/operator.ts';
 import { STATUS_RAFT_STATS } from '../../src/rpc/methods/status.ts';
-import { nodeById } from '../../src/store/index.ts';
-import { splitHostPort } from '../../src/text/host-port.ts';
+import { knownServers } from '../../src/server/autopilot/known-servers.ts';
+import type { KnownServer, ServerStats } from '../../src/server/autopilot/state.ts';
+import { nodeById } from '../../src/state/store/index.ts';
 import { type AutopilotBoard, createAutopilotActor } from '../leader/autopilot.ts';
 import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';

@@ -4,10 +4,10 @@
  */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import type { HttpContext } from '../../src/api/http/context.ts';
+import { askOwnApi } from '../../src/api/http/own-api.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
-import type { HttpContext } from '../../src/http/context.ts';
-import { askOwnApi } from '../../src/http/own-api.ts';
-import type { StoreSource } from '../../src/store/store.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
 import { dnsListener } from '../agent/dns-listener.ts';
 import { openHttpListener } from '../agent/http-listener.ts';
 import { listenersSpec } from '../agent/listeners.ts';
@@ -77,7 +77,7 @@ async function proxyListener(
   if (grpc === null && grpcTls === null) return [];
   const clientCertificate = plan.tls.verifyIncomingGrpc ? 'require' : 'none';
   // Agents without this port do not need these modules.
-  const { proxyStreamsSpec } = await import('../proxy/proxy-streams.ts');
+  const { proxyStreamsSpec } = await import('../mesh/proxy-streams.ts');
   const spec = await proxyStreamsSpec({
     addresses: plan.addresses.grpc,
     port: grpc,

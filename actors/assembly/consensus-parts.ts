@@ -2,20 +2,20 @@
 
 import { consulSettings, type RaftSettings } from '../../machines/raft/limits.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { joinHostPort, splitHostPort } from '../../src/base/text/host-port.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
-import type { Consensus } from '../../src/consensus/consensus.ts';
-import { COMMAND_TYPES } from '../../src/fsm/command-types.ts';
-import { Fsm } from '../../src/fsm/fsm.ts';
-import { createRaftApply, type RaftApply } from '../../src/fsm/raft-apply.ts';
 import { serverOfMember } from '../../src/model/consul-tags.ts';
 import type { MembersView } from '../../src/model/member.ts';
 import { Session, SessionRequest } from '../../src/model/session.ts';
 import type { Dialer } from '../../src/rpc/dialer.ts';
 import { createSnapshotSpool, type SnapshotSpool } from '../../src/rpc/snapshot-spool.ts';
-import { LockDelays } from '../../src/store/lock-delays.ts';
-import { SessionTimers } from '../../src/store/session-timers.ts';
-import type { Store } from '../../src/store/store.ts';
-import { joinHostPort, splitHostPort } from '../../src/text/host-port.ts';
+import type { Consensus } from '../../src/state/consensus.ts';
+import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
+import { Fsm } from '../../src/state/fsm/fsm.ts';
+import { createRaftApply, type RaftApply } from '../../src/state/fsm/raft-apply.ts';
+import { LockDelays } from '../../src/state/store/lock-delays.ts';
+import { SessionTimers } from '../../src/state/store/session-timers.ts';
+import type { Store } from '../../src/state/store/store.ts';
 import { createMemoryDisk } from '../../src/world/memory-disk.ts';
 import type { Endpoint } from '../../src/world/world.ts';
 import { createFsmActor } from '../fsm.ts';

@@ -2,23 +2,23 @@
 
 import type { Post } from '../../machines/routes.ts';
 import { datacenterMaps, datacenterOrder } from '../../src/agent/datacenter-order.ts';
+import { joinHostPort } from '../../src/base/text/host-port.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
-import type { Consensus, RaftView } from '../../src/consensus/consensus.ts';
-import type { RaftApply } from '../../src/fsm/raft-apply.ts';
 import { serverOfMember } from '../../src/model/consul-tags.ts';
+import type { RpcCaller } from '../../src/rpc/method.ts';
+import type { RouterView } from '../../src/rpc/router-view.ts';
 import type {
   ConsensusView,
   EndpointDeps,
   RaftPeer,
   ReplicationFacts,
   ServerAcls,
-} from '../../src/rpc/endpoints/deps.ts';
-import type { RpcCaller } from '../../src/rpc/method.ts';
-import type { RouterView } from '../../src/rpc/router-view.ts';
-import type { LockDelays } from '../../src/store/lock-delays.ts';
-import type { SessionTimers } from '../../src/store/session-timers.ts';
-import type { StoreSource } from '../../src/store/store.ts';
-import { joinHostPort } from '../../src/text/host-port.ts';
+} from '../../src/server/endpoints/deps.ts';
+import type { Consensus, RaftView } from '../../src/state/consensus.ts';
+import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
+import type { LockDelays } from '../../src/state/store/lock-delays.ts';
+import type { SessionTimers } from '../../src/state/store/session-timers.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
 import { CONSUL_EVENT_PREFIX } from '../../src/wire/gossip/consul-event.ts';
 import type { AutopilotBoard } from '../leader/autopilot.ts';
 import { autoConfigFacts } from './auto-config-facts.ts';

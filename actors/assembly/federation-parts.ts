@@ -1,11 +1,11 @@
 /** Duties of the leader, and on federated servers the connections to other datacenters. */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import { configInFile } from '../../src/connect/provider-config.ts';
+import { AclReplicationState } from '../../src/federation/replication/acl-status.ts';
 import { SupportLatch } from '../../src/federation/support.ts';
-import type { JoinBoard } from '../../src/fsm/primary-join.ts';
-import type { ReplicatedAcls, ReplicationFacts } from '../../src/rpc/endpoints/deps.ts';
-import { AclReplicationState } from '../../src/rpc/tokens/replication-status.ts';
+import { configInFile } from '../../src/model/ca/provider-config.ts';
+import type { ReplicatedAcls, ReplicationFacts } from '../../src/server/endpoints/deps.ts';
+import type { JoinBoard } from '../../src/state/fsm/primary-join.ts';
 import { createFederationSupportActor } from '../federation/federation-support.ts';
 import { createFloodJoinerActor } from '../federation/flood-joiner.ts';
 import { configBootstrapDuty } from '../leader/config-bootstrap.ts';

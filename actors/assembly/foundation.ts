@@ -5,11 +5,11 @@
 
 import type { AgentTokens } from '../../src/acl/agent-tokens.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
-import type { Log } from '../../src/log/log.ts';
 import type { FetchLimit } from '../../src/rpc/fetch-limit.ts';
-import type { Metrics } from '../../src/telemetry/metrics.ts';
-import type { TlsConfigurator } from '../../src/tls/configurator.ts';
+import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import { addressTest, filteredNetwork } from '../../src/world/filtered-network.ts';
+import type { Log } from '../../src/world/log/log.ts';
+import type { Metrics } from '../../src/world/metrics/metrics.ts';
 import type { World } from '../../src/world/world.ts';
 import type { ReadWith } from '../agent/auto-config.ts';
 import type { Bus } from '../bus.ts';

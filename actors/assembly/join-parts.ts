@@ -4,8 +4,8 @@ import type { RetryJoinInput } from '../../machines/federation/retry-join.types.
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { carriesServers } from '../../src/federation/gateway-addresses.ts';
 import { anyServerOf, noDiscovery } from '../../src/federation/join-addresses.ts';
-import { federationStates } from '../../src/store/read/small-tables.ts';
-import type { StoreSource } from '../../src/store/store.ts';
+import { federationStates } from '../../src/state/store/read/small-tables.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
 import { createRetryJoinActor } from '../federation/retry-join.ts';
 import { child } from './child.ts';
 import type { Foundation } from './foundation.ts';

@@ -2,16 +2,15 @@
 
 import { TOMBSTONE_TIMES } from '../../machines/leader/tombstone-gc.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import { COMMAND_TYPES } from '../../src/fsm/command-types.ts';
-import { DeregisterRequest, RegisterRequest } from '../../src/model/catalog.ts';
+import { CONSUL_SERVICE, DeregisterRequest, RegisterRequest } from '../../src/model/catalog.ts';
 import {
   type CatalogLookup,
-  CONSUL_SERVICE,
   SERF_CHECK_ID,
-} from '../../src/reconcile/catalog-difference.ts';
-import { checksOf, listNodes, nodeByName, sessions } from '../../src/store/index.ts';
-import { serviceOn } from '../../src/store/read/on-node.ts';
-import type { Store } from '../../src/store/store.ts';
+} from '../../src/server/reconcile/catalog-difference.ts';
+import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
+import { checksOf, listNodes, nodeByName, sessions } from '../../src/state/store/index.ts';
+import { serviceOn } from '../../src/state/store/read/on-node.ts';
+import type { Store } from '../../src/state/store/store.ts';
 import { barrierOf } from '../agent/acls.ts';
 import { createLeaderDutiesActor } from '../leader/leader-duties.ts';
 import { createMemberReconcilerActor } from '../leader/member-reconciler.ts';

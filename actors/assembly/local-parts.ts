@@ -5,17 +5,21 @@ import {
   startingState,
 } from '../../machines/agent/local-services.steps.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { scriptComplaint } from '../../src/agent/local/check-rules.ts';
+import type {
+  CheckSettings,
+  FileDefinitions,
+  LocalView,
+} from '../../src/agent/local/definitions.ts';
+import { fileDefinitions } from '../../src/agent/local/file-definitions.ts';
+import type { NodeFacts } from '../../src/agent/local/sync.ts';
+import type { LocalServices } from '../../src/api/http/local-services.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
-import type { LocalServices } from '../../src/http/local-services.ts';
-import { scriptComplaint } from '../../src/local/check-rules.ts';
-import type { CheckSettings, FileDefinitions, LocalView } from '../../src/local/definitions.ts';
-import { fileDefinitions } from '../../src/local/file-definitions.ts';
-import type { NodeFacts } from '../../src/local/sync.ts';
-import type { Log } from '../../src/log/log.ts';
-import { ACL_REPLICATION_CHECK_ID } from '../../src/reconcile/replication-check.ts';
+import { ACL_REPLICATION_CHECK_ID } from '../../src/federation/replication/check.ts';
 import { callerWithToken } from '../../src/rpc/caller-with-token.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { familyOf } from '../../src/world/addresses.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type { LocalCounts } from '../agent/agent-self.ts';
 import { withFirstSettings } from '../agent/central-settings.ts';
 import { checkSettings, probeTls } from '../agent/check-settings.ts';

@@ -6,9 +6,9 @@ import {
   type PoolConfig,
   type PoolTiming,
 } from '../../machines/gossip/config.ts';
+import { CONSUL_VERSION } from '../../src/base/version.ts';
 import type { AgentPlan, GossipTuning } from '../../src/config/plan.ts';
 import { clientTags, serverTags } from '../../src/model/consul-tags.ts';
-import { CONSUL_VERSION } from '../../src/version.ts';
 
 /** Consul's `build` tag ends with a commit. This is no build of Consul, so that part is empty. */
 const BUILD = `${CONSUL_VERSION}:`;

@@ -2,7 +2,7 @@
 
 import type { PoolConfig } from '../../machines/gossip/config.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import { textOf } from '../../src/errors/text.ts';
+import { textOf } from '../../src/base/errors/text.ts';
 import { createLanGossipActor, type LanListener } from '../gossip/lan.ts';
 import { loadPoolInput, type PoolFiles } from '../gossip/pool.ts';
 import { createSocketTransportActor, openSocketTransport } from '../gossip/socket-transport.ts';

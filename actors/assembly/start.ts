@@ -6,14 +6,14 @@
 
 import type { AgentEnding } from '../../machines/agent/agent.ts';
 import { nodeIdOf } from '../../src/agent/identity.ts';
+import type { HttpContext } from '../../src/api/http/context.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { ReadAgain } from '../../src/config/reload.ts';
-import type { HttpContext } from '../../src/http/context.ts';
-import type { Log } from '../../src/log/log.ts';
-import { tapLog } from '../../src/log/tap.ts';
 import { FetchLimit } from '../../src/rpc/fetch-limit.ts';
-import type { TlsMaterial } from '../../src/tls/configurator.ts';
+import type { TlsMaterial } from '../../src/wire/tls/configurator.ts';
 import { boundNetwork } from '../../src/world/bound-network.ts';
+import type { Log } from '../../src/world/log/log.ts';
+import { tapLog } from '../../src/world/log/tap.ts';
 import type { Endpoint, World } from '../../src/world/world.ts';
 import { createAgentMetrics } from '../agent/agent-metrics.ts';
 import {
@@ -25,7 +25,7 @@ import {
 import { awaitFirstCertificate } from '../agent/auto-encrypt.ts';
 import { ownTokens } from '../agent/own-tokens.ts';
 import { type Bus, createBus } from '../bus.ts';
-import type { Inspector } from '../console.ts';
+import type { Inspector } from '../inspector.ts';
 import { createSupervisorActor, type Root, startRoot } from '../supervisor.ts';
 import { agentParts } from './agent-parts.ts';
 import { createAgentTls } from './agent-tls.ts';
@@ -109,7 +109,7 @@ async function openInspector(
 ): Promise<Inspector | undefined> {
   if (inspectAt === undefined) return undefined;
   // It loads the charts of all machines: only agents with an inspector need them.
-  const { startInspector } = await import('../console.ts');
+  const { startInspector } = await import('../inspector.ts');
   return startInspector({
     world,
     log: log.child('inspector'),

@@ -1,7 +1,7 @@
 /** The latest views that other actors publish, for synchronous reads. */
 
-import type { RaftView } from '../../src/consensus/consensus.ts';
 import type { CoordinatesView, MembersView } from '../../src/model/member.ts';
+import type { RaftView } from '../../src/state/consensus.ts';
 
 export class AgentViews {
   #lan: MembersView | undefined;

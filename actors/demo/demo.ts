@@ -2,19 +2,19 @@
 
 import { type ActorRefFrom, createActor, type InspectionEvent } from 'xstate';
 import { type DemoEnding, type DemoEvent, demoMachine } from '../../machines/demo/demo.ts';
+import { textOf } from '../../src/base/errors/text.ts';
 import {
   type Check,
   type CheckOutcome,
   demoChecks,
   type Milestone,
   milestonesOf,
-} from '../../src/demo/checks.ts';
-import type { DemoFiles } from '../../src/demo/files.ts';
-import { LogFiles } from '../../src/demo/log-files.ts';
-import { type DemoPlan, demoService } from '../../src/demo/plan.ts';
-import { Children, type ChildSpec } from '../../src/demo/processes.ts';
-import { textOf } from '../../src/errors/text.ts';
-import { HttpClient } from '../../src/http-client/client.ts';
+} from '../../src/federation/demo/checks.ts';
+import type { DemoFiles } from '../../src/federation/demo/files.ts';
+import { LogFiles } from '../../src/federation/demo/log-files.ts';
+import { type DemoPlan, demoService } from '../../src/federation/demo/plan.ts';
+import { Children, type ChildSpec } from '../../src/federation/demo/processes.ts';
+import { HttpClient } from '../../src/wire/http/client.ts';
 import type { World } from '../../src/world/world.ts';
 
 const CHECK_INTERVAL_MS = 100;

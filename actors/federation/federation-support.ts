@@ -5,8 +5,8 @@
 
 import { federationSupportMachine } from '../../machines/federation/federation-support.ts';
 import type { SupportLatch } from '../../src/federation/support.ts';
-import type { Log } from '../../src/log/log.ts';
-import type { StoreSource } from '../../src/store/store.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import { createStoreWatch } from './store-watch.ts';
 
 export interface FederationSupportDeps {

@@ -3,7 +3,7 @@
 import { fromPromise } from 'xstate';
 import { type FloodTarget, floodJoinerMachine } from '../../machines/federation/flood-joiner.ts';
 import type { Post } from '../../machines/routes.ts';
-import type { Log } from '../../src/log/log.ts';
+import type { Log } from '../../src/world/log/log.ts';
 
 /** One join: a dial of up to ten seconds and an exchange of member lists. */
 export const FLOOD_JOIN_TIMEOUT_MS = 30_000;

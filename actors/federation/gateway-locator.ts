@@ -4,8 +4,8 @@ import { gatewayLocatorMachine } from '../../machines/federation/gateway-locator
 import type { LocatorNews } from '../../machines/federation/gateway-locator.types.ts';
 import { type Post, receiversOf } from '../../machines/routes.ts';
 import type { FailoverPicker } from '../../src/federation/gateway-picker.ts';
-import type { Log } from '../../src/log/log.ts';
-import type { StoreSource } from '../../src/store/store.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import { createStoreWatch } from './store-watch.ts';
 
 export interface GatewayLocatorDeps {

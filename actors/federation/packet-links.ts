@@ -9,7 +9,7 @@ import {
 } from '../../machines/federation/packet-link.ts';
 import type { RemotePackets } from '../../machines/federation/wanfed-transport.ts';
 import type { GossipPeer } from '../../machines/routes/gossip.ts';
-import { toError } from '../../src/errors/text.ts';
+import { toError } from '../../src/base/errors/text.ts';
 import type { GatewayChoices } from '../../src/federation/gateway-choices.ts';
 import type { WanName } from '../../src/federation/wan-name.ts';
 import {

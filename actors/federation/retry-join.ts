@@ -7,7 +7,7 @@ import type { JoinOutcome } from '../../machines/routes/gossip.ts';
 import type { Post } from '../../machines/routes.ts';
 import { withoutSecrets } from '../../src/federation/gateway-address.ts';
 import { type Discovery, resolveEntries } from '../../src/federation/join-addresses.ts';
-import type { Log } from '../../src/log/log.ts';
+import type { Log } from '../../src/world/log/log.ts';
 
 /** A join dials several addresses, each of which may take ten seconds or more. */
 export const JOIN_TIMEOUT_MS = 120_000;

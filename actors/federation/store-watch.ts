@@ -3,11 +3,11 @@
 import { fromCallback } from 'xstate';
 import type { FederationStatesChanged } from '../../machines/federation/gateway-locator.types.ts';
 import { GATEWAY_KIND } from '../../src/federation/gateway-addresses.ts';
-import { serviceDumpByKind } from '../../src/store/read/health.ts';
-import { federationStates } from '../../src/store/read/small-tables.ts';
-import type { StoreSource } from '../../src/store/store.ts';
-import { WatchingReader } from '../../src/store/view.ts';
-import { WatchSet } from '../../src/store/watch.ts';
+import { serviceDumpByKind } from '../../src/state/store/read/health.ts';
+import { federationStates } from '../../src/state/store/read/small-tables.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
+import { WatchingReader } from '../../src/state/store/view.ts';
+import { WatchSet } from '../../src/state/store/watch.ts';
 
 /** An actor that sends `federation-states.changed` at once and after each change. */
 export function createStoreWatch(store: StoreSource) {

@@ -9,7 +9,7 @@ import {
 import type { Post } from '../../machines/routes.ts';
 import type { FailoverPicker } from '../../src/federation/gateway-picker.ts';
 import { dialWanfed, STREAM_ALPN } from '../../src/federation/wanfed-dial.ts';
-import type { TlsConfigurator } from '../../src/tls/configurator.ts';
+import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import type { World } from '../../src/world/world.ts';
 import { type LinkCounts, PacketLinks } from './packet-links.ts';
 

@@ -2,11 +2,11 @@
 
 import type { InspectionEvent } from 'xstate';
 import type { SupervisorInput } from '../../machines/supervisor.types.ts';
-import type { AgentClient } from '../../src/gateway/agent-client.ts';
-import type { GatewayCounters } from '../../src/gateway/counters.ts';
-import type { Address } from '../../src/gateway/instances.ts';
-import type { Registration } from '../../src/gateway/registration.ts';
-import type { Log } from '../../src/log/log.ts';
+import type { AgentClient } from '../../src/federation/gateway/agent-client.ts';
+import type { GatewayCounters } from '../../src/federation/gateway/counters.ts';
+import type { Address } from '../../src/federation/gateway/instances.ts';
+import type { Registration } from '../../src/federation/gateway/registration.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type { World } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 import { type Bus, createBus } from '../bus.ts';

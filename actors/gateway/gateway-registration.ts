@@ -5,8 +5,8 @@ import {
   type GatewayRegistrationEvent,
   gatewayRegistrationMachine,
 } from '../../machines/gateway/gateway-registration.ts';
-import { textOf } from '../../src/errors/text.ts';
-import type { Log } from '../../src/log/log.ts';
+import { textOf } from '../../src/base/errors/text.ts';
+import type { Log } from '../../src/world/log/log.ts';
 
 /** The part of `PUT /v1/agent/service/register` that all registrations have. */
 interface Registered {

@@ -3,12 +3,12 @@
 import type { AnyActorRef } from 'xstate';
 import { type GatewayEvent, gatewayMachine } from '../../machines/gateway/gateway.ts';
 import type { Post } from '../../machines/routes.ts';
-import { toError } from '../../src/errors/text.ts';
-import type { GatewayCounters } from '../../src/gateway/counters.ts';
-import type { Address } from '../../src/gateway/instances.ts';
-import { GatewayProxy, isLoopback } from '../../src/gateway/proxy.ts';
-import { buildRoutes, knownNames } from '../../src/gateway/routes.ts';
-import type { Log } from '../../src/log/log.ts';
+import { toError } from '../../src/base/errors/text.ts';
+import type { GatewayCounters } from '../../src/federation/gateway/counters.ts';
+import type { Address } from '../../src/federation/gateway/instances.ts';
+import { GatewayProxy, isLoopback } from '../../src/federation/gateway/proxy.ts';
+import { buildRoutes, knownNames } from '../../src/federation/gateway/routes.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type { Listener, Network, World } from '../../src/world/world.ts';
 
 export interface GatewayDeps {

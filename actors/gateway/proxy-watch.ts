@@ -7,7 +7,7 @@ import {
   proxyWatchMachine,
 } from '../../machines/gateway/proxy-watch.ts';
 import type { Post } from '../../machines/routes.ts';
-import type { AgentClient } from '../../src/gateway/agent-client.ts';
+import type { AgentClient } from '../../src/federation/gateway/agent-client.ts';
 
 export interface ProxyWatchDeps {
   readonly post: Post<'proxy-watch'>;

@@ -1,7 +1,7 @@
 /** Resolves the addresses of a join. */
 
 import type { GossipPeer } from '../../machines/routes/gossip.ts';
-import { textOf } from '../../src/errors/text.ts';
+import { textOf } from '../../src/base/errors/text.ts';
 import { parseJoinAddress } from '../../src/wire/gossip/address.ts';
 import type { Network } from '../../src/world/world.ts';
 

@@ -1,6 +1,5 @@
 /** Key ring files: a JSON array of base64 keys, primary first, readable only by the owner. */
 
-import type { Log } from '../../src/log/log.ts';
 import {
   createKeyRing,
   type KeyRing,
@@ -8,6 +7,7 @@ import {
   parseKeyRing,
   renderKeyRing,
 } from '../../src/wire/gossip/keyring.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type { World } from '../../src/world/world.ts';
 
 const MODE = 0o600;

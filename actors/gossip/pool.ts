@@ -7,7 +7,6 @@ import { type PoolMachineEvent, poolMachine } from '../../machines/gossip/pool.t
 import type { ReceivedQuery } from '../../machines/gossip/serf-requests.ts';
 import type { PoolInput } from '../../machines/gossip/start.ts';
 import type { GossipPeer, OutgoingPacket } from '../../machines/routes/gossip.ts';
-import type { Log } from '../../src/log/log.ts';
 import type { CoordinatesView, MembersView, UserEvent } from '../../src/model/member.ts';
 import type { KeyRing } from '../../src/wire/gossip/keyring.ts';
 import { labelHeader } from '../../src/wire/gossip/packet.ts';
@@ -17,6 +16,7 @@ import {
   type SnapshotFacts,
   type SnapshotLine,
 } from '../../src/wire/gossip/snapshot.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type { TimerId, World } from '../../src/world/world.ts';
 import { timed } from './event-times.ts';
 import { Exchanges } from './exchanges.ts';

@@ -1,6 +1,5 @@
 /** serf's snapshot file. Lines are appended, and the file is rewritten when it is too long. */
 
-import type { Log } from '../../src/log/log.ts';
 import {
   applySnapshotLine,
   EMPTY_SNAPSHOT,
@@ -10,6 +9,7 @@ import {
   type SnapshotFacts,
   type SnapshotLine,
 } from '../../src/wire/gossip/snapshot.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type { DiskFile, TimerId, World } from '../../src/world/world.ts';
 
 const FLUSH_MS = 500;

@@ -7,8 +7,8 @@ import { fromCallback } from 'xstate';
 import type { Message } from '../../machines/messages.ts';
 import type { GossipPeer, IncomingPacket, OutgoingPacket } from '../../machines/routes/gossip.ts';
 import type { Post } from '../../machines/routes.ts';
-import { toError } from '../../src/errors/text.ts';
-import type { Log } from '../../src/log/log.ts';
+import { toError } from '../../src/base/errors/text.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type {
   ByteStream,
   Clock,

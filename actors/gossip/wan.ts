@@ -3,7 +3,7 @@
 import type { PoolConfig } from '../../machines/gossip/config.ts';
 import type { poolMachine } from '../../machines/gossip/pool.ts';
 import type { Post, Route } from '../../machines/routes.ts';
-import type { Log } from '../../src/log/log.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type { World } from '../../src/world/world.ts';
 import { createPoolActor, type PoolFiles } from './pool.ts';
 

@@ -5,9 +5,6 @@
 
 import type { replicatorMachine } from '../../machines/leader/replicator.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import type { RaftApply } from '../../src/fsm/raft-apply.ts';
-import { reasonOf } from '../../src/rpc/errors.ts';
-import type { RpcCaller } from '../../src/rpc/method.ts';
 import {
   type AclKind,
   aclDifference,
@@ -15,8 +12,11 @@ import {
   REPLICATED_POLICIES,
   REPLICATED_ROLES,
   REPLICATED_TOKENS,
-} from '../../src/rpc/tokens/replication.ts';
-import { replicationWrites } from '../../src/rpc/tokens/replication-writes.ts';
+} from '../../src/federation/replication/acl.ts';
+import { replicationWrites } from '../../src/federation/replication/acl-writes.ts';
+import { reasonOf } from '../../src/rpc/errors.ts';
+import type { RpcCaller } from '../../src/rpc/method.ts';
+import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import { child } from '../assembly/child.ts';
 import {
   type AclReplication,

@@ -1,7 +1,7 @@
 /** Writes config entries that may depend on each other. */
 
-import { textOf } from '../../src/errors/text.ts';
-import { StoreError } from '../../src/store/transaction.ts';
+import { textOf } from '../../src/base/errors/text.ts';
+import { StoreError } from '../../src/state/store/transaction.ts';
 
 export interface AnyOrder<Item> {
   readonly write: (item: Item) => Promise<unknown>;

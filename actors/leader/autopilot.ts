@@ -3,24 +3,28 @@
 import { fromPromise } from 'xstate';
 import { autopilotMachine } from '../../machines/leader/autopilot.ts';
 import type { Post } from '../../machines/routes.ts';
-import { deadServerCleanup, promotions, type Removal } from '../../src/autopilot/decisions.ts';
-import {
-  type KnownServer,
-  nextState,
-  type RaftPeerFacts,
-  type ServerStats,
-} from '../../src/autopilot/state.ts';
-import type { Consensus } from '../../src/consensus/consensus.ts';
-import { COMMAND_TYPES } from '../../src/fsm/command-types.ts';
-import type { RaftApply } from '../../src/fsm/raft-apply.ts';
-import type { Log } from '../../src/log/log.ts';
 import {
   type AutopilotConfig,
   AutopilotSetConfigRequest,
   type AutopilotState,
 } from '../../src/model/operator.ts';
-import { autopilotConfiguration } from '../../src/store/index.ts';
-import type { StoreSource } from '../../src/store/store.ts';
+import {
+  deadServerCleanup,
+  promotions,
+  type Removal,
+} from '../../src/server/autopilot/decisions.ts';
+import {
+  type KnownServer,
+  nextState,
+  type RaftPeerFacts,
+  type ServerStats,
+} from '../../src/server/autopilot/state.ts';
+import type { Consensus } from '../../src/state/consensus.ts';
+import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
+import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
+import { autopilotConfiguration } from '../../src/state/store/index.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import { pause } from '../../src/world/pause.ts';
 import type { Clock } from '../../src/world/world.ts';
 

@@ -3,14 +3,14 @@
 import { fromPromise } from 'xstate';
 import { configBootstrapMachine } from '../../machines/leader/config-bootstrap.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import { COMMAND_TYPES } from '../../src/fsm/command-types.ts';
-import { closeOlderIntentions } from '../../src/fsm/intention-format.ts';
-import type { RaftApply } from '../../src/fsm/raft-apply.ts';
-import type { Log } from '../../src/log/log.ts';
 import { ConfigEntryRequest, type ConfigEntryRow } from '../../src/model/config-entry.ts';
-import { SERVICE_INTENTIONS } from '../../src/store/read/intentions.ts';
-import { configEntry } from '../../src/store/read/small-tables.ts';
-import type { StoreSource } from '../../src/store/store.ts';
+import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
+import { closeOlderIntentions } from '../../src/state/fsm/intention-format.ts';
+import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
+import { SERVICE_INTENTIONS } from '../../src/state/store/read/intentions.ts';
+import { configEntry } from '../../src/state/store/read/small-tables.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import { child } from '../assembly/child.ts';
 import { writeInAnyOrder } from './any-order.ts';
 

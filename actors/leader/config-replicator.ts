@@ -3,10 +3,7 @@
  */
 
 import type { replicatorMachine } from '../../machines/leader/replicator.ts';
-import { configReplicationSteps } from '../../src/federation/config-replication.ts';
-import { COMMAND_TYPES } from '../../src/fsm/command-types.ts';
-import { closeOlderIntentions } from '../../src/fsm/intention-format.ts';
-import type { RaftApply } from '../../src/fsm/raft-apply.ts';
+import { configReplicationSteps } from '../../src/federation/replication/config-entries.ts';
 import { RemoteACLAuthorizationRequest } from '../../src/model/acl-rpc.ts';
 import {
   CONFIG_ENTRY_KINDS,
@@ -18,8 +15,11 @@ import { reasonOf } from '../../src/rpc/errors.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { ACL_AUTHORIZE } from '../../src/rpc/methods/acl.ts';
 import { CONFIG_ENTRY_LIST_ALL } from '../../src/rpc/methods/config-entry.ts';
-import { SERVICE_INTENTIONS } from '../../src/store/read/intentions.ts';
-import { configEntries } from '../../src/store/read/small-tables.ts';
+import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
+import { closeOlderIntentions } from '../../src/state/fsm/intention-format.ts';
+import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
+import { SERVICE_INTENTIONS } from '../../src/state/store/read/intentions.ts';
+import { configEntries } from '../../src/state/store/read/small-tables.ts';
 import { writeInAnyOrder } from './any-order.ts';
 import { createReplicatorActor, type ReplicatorDeps, whenReplaceable } from './replicator.ts';
 

@@ -3,10 +3,6 @@
 import { fromPromise } from 'xstate';
 import { connectCaMachine } from '../../machines/leader/connect-ca.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import type { AuthorityDeps, AuthoritySettings } from '../../src/connect/authority.ts';
-import { foundAuthority, maintainAuthority } from '../../src/connect/primary.ts';
-import { adoptRoots } from '../../src/connect/secondary.ts';
-import type { Log } from '../../src/log/log.ts';
 import { DCSpecificRequest } from '../../src/model/blocks.ts';
 import { CASignRequest, type IndexedCARoots } from '../../src/model/connect-ca.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
@@ -14,6 +10,10 @@ import {
   CONNECT_CA_ROOTS,
   CONNECT_CA_SIGN_INTERMEDIATE,
 } from '../../src/rpc/methods/connect-ca.ts';
+import type { AuthorityDeps, AuthoritySettings } from '../../src/server/ca/authority.ts';
+import { foundAuthority, maintainAuthority } from '../../src/server/ca/primary.ts';
+import { adoptRoots } from '../../src/server/ca/secondary.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import { child } from '../assembly/child.ts';
 
 /**

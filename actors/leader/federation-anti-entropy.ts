@@ -5,21 +5,21 @@ import {
   federationAntiEntropyMachine,
   type OwnState,
 } from '../../machines/leader/federation-anti-entropy.ts';
-import { textOf } from '../../src/errors/text.ts';
+import { textOf } from '../../src/base/errors/text.ts';
 import { GATEWAY_KIND } from '../../src/federation/gateway-addresses.ts';
 import type { SupportLatch } from '../../src/federation/support.ts';
-import { COMMAND_TYPES } from '../../src/fsm/command-types.ts';
-import type { RaftApply } from '../../src/fsm/raft-apply.ts';
-import type { Log } from '../../src/log/log.ts';
 import type { CheckServiceNode } from '../../src/model/catalog.ts';
 import { FederationState, FederationStateRequest } from '../../src/model/federation-state.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { FEDERATION_STATE_APPLY } from '../../src/rpc/methods/federation-state.ts';
-import { blockingQuery } from '../../src/store/blocking-query.ts';
-import { serviceDumpByKind } from '../../src/store/read/health.ts';
-import { federationState } from '../../src/store/read/small-tables.ts';
-import type { StoreSource } from '../../src/store/store.ts';
+import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
+import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
+import { blockingQuery } from '../../src/state/store/blocking-query.ts';
+import { serviceDumpByKind } from '../../src/state/store/read/health.ts';
+import { federationState } from '../../src/state/store/read/small-tables.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
 import { goTimeFromUnixMs } from '../../src/wire/msgpack/time.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type { Clock, Random } from '../../src/world/world.ts';
 
 export interface FederationAntiEntropyDeps {

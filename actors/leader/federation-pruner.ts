@@ -2,13 +2,13 @@
 
 import { fromPromise } from 'xstate';
 import { federationPrunerMachine } from '../../machines/leader/federation-pruner.ts';
-import { textOf } from '../../src/errors/text.ts';
-import { COMMAND_TYPES } from '../../src/fsm/command-types.ts';
-import type { RaftApply } from '../../src/fsm/raft-apply.ts';
-import type { Log } from '../../src/log/log.ts';
+import { textOf } from '../../src/base/errors/text.ts';
 import { FederationState, FederationStateRequest } from '../../src/model/federation-state.ts';
-import { federationStates } from '../../src/store/read/small-tables.ts';
-import type { StoreSource } from '../../src/store/store.ts';
+import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
+import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
+import { federationStates } from '../../src/state/store/read/small-tables.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
+import type { Log } from '../../src/world/log/log.ts';
 
 export interface FederationPrunerDeps {
   readonly log: Log;

@@ -2,8 +2,7 @@
 
 import { federationPusherMachine, gatewayText } from '../../machines/leader/federation-pusher.ts';
 import type { PushTarget } from '../../machines/leader/push-targets.ts';
-import { textOf } from '../../src/errors/text.ts';
-import type { Log } from '../../src/log/log.ts';
+import { textOf } from '../../src/base/errors/text.ts';
 import {
   type FederationState,
   FederationStateQuery,
@@ -14,7 +13,8 @@ import {
   FEDERATION_STATE_GET,
   FEDERATION_STATE_PUSH,
 } from '../../src/rpc/methods/federation-state.ts';
-import type { StoreSource } from '../../src/store/store.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import { createStoreWatch } from '../federation/store-watch.ts';
 
 export interface FederationPusherDeps {

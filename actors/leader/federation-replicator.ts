@@ -5,17 +5,20 @@
 
 import type { replicatorMachine } from '../../machines/leader/replicator.ts';
 import type { Post } from '../../machines/routes.ts';
+import {
+  type ReplicationStep,
+  replicationSteps,
+} from '../../src/federation/replication/difference.ts';
 import type { SupportLatch } from '../../src/federation/support.ts';
-import { COMMAND_TYPES } from '../../src/fsm/command-types.ts';
-import type { RaftApply } from '../../src/fsm/raft-apply.ts';
 import { DCSpecificRequest } from '../../src/model/blocks.ts';
 import { type FederationState, FederationStateRequest } from '../../src/model/federation-state.ts';
-import { type ReplicationStep, replicationSteps } from '../../src/reconcile/replication-diff.ts';
 import { reasonOf } from '../../src/rpc/errors.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { FEDERATION_STATE_LIST } from '../../src/rpc/methods/federation-state.ts';
-import { blockingQuery, query } from '../../src/store/blocking-query.ts';
-import { federationStates } from '../../src/store/read/small-tables.ts';
+import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
+import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
+import { blockingQuery, query } from '../../src/state/store/blocking-query.ts';
+import { federationStates } from '../../src/state/store/read/small-tables.ts';
 import {
   createReplicatorActor,
   REPLICATION_PAUSES,

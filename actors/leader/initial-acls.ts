@@ -3,7 +3,7 @@
  * objects that every datacenter needs exist.
  */
 
-import type { Consensus } from '../../src/consensus/consensus.ts';
+import type { Consensus } from '../../src/state/consensus.ts';
 
 export type LeaderBarrier = Pick<Consensus, 'barrier'>;
 

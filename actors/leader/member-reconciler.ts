@@ -5,24 +5,23 @@ import {
   memberReconcilerMachine,
   type ReconcilePass,
 } from '../../machines/leader/member-reconciler.ts';
-import type { Consensus } from '../../src/consensus/consensus.ts';
-import type { Log } from '../../src/log/log.ts';
-import type { DeregisterRequest, RegisterRequest } from '../../src/model/catalog.ts';
+import type { CatalogChange, DeregisterRequest, RegisterRequest } from '../../src/model/catalog.ts';
 import { serverOfMember } from '../../src/model/consul-tags.ts';
 import type { Member, MembersView } from '../../src/model/member.ts';
 import {
-  type CatalogChange,
   type CatalogLookup,
   catalogDifference,
   forgottenDifference,
-} from '../../src/reconcile/catalog-difference.ts';
+} from '../../src/server/reconcile/catalog-difference.ts';
 import {
   type ConfiguredServer,
   joinDifference,
   leaveDifference,
   type RaftChange,
   type RaftDifference,
-} from '../../src/reconcile/raft-difference.ts';
+} from '../../src/server/reconcile/raft-difference.ts';
+import type { Consensus } from '../../src/state/consensus.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import { Turns } from '../../src/world/turns.ts';
 import type { Clock } from '../../src/world/world.ts';
 

@@ -2,7 +2,16 @@
 
 import { fromPromise } from 'xstate';
 import { primaryJoinMachine } from '../../machines/leader/primary-join.ts';
-import { configDifference } from '../../src/federation/config-replication.ts';
+import {
+  type AclKind,
+  aclDifference,
+  REPLICATED_POLICIES,
+  REPLICATED_ROLES,
+  REPLICATED_TOKENS,
+} from '../../src/federation/replication/acl.ts';
+import { configDifference } from '../../src/federation/replication/config-entries.ts';
+import { reasonOf } from '../../src/rpc/errors.ts';
+import type { RpcCaller } from '../../src/rpc/method.ts';
 import {
   hasJoined,
   type JoinBoard,
@@ -10,18 +19,9 @@ import {
   lossText,
   recordJoined,
   whenJoined,
-} from '../../src/fsm/primary-join.ts';
-import type { RaftApply } from '../../src/fsm/raft-apply.ts';
-import { reasonOf } from '../../src/rpc/errors.ts';
-import type { RpcCaller } from '../../src/rpc/method.ts';
-import {
-  type AclKind,
-  aclDifference,
-  REPLICATED_POLICIES,
-  REPLICATED_ROLES,
-  REPLICATED_TOKENS,
-} from '../../src/rpc/tokens/replication.ts';
-import { configEntries } from '../../src/store/read/small-tables.ts';
+} from '../../src/state/fsm/primary-join.ts';
+import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
+import { configEntries } from '../../src/state/store/read/small-tables.ts';
 import { primaryOf } from './acl-replicators.ts';
 import { primaryEntries } from './config-replicator.ts';
 import { type ReplicatorDeps, whenTokenIsSet } from './replicator.ts';

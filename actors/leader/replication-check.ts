@@ -3,15 +3,14 @@
 import { fromPromise } from 'xstate';
 import { periodicDutyMachine } from '../../machines/leader/periodic-duty.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import { COMMAND_TYPES } from '../../src/fsm/command-types.ts';
-import type { RaftApply } from '../../src/fsm/raft-apply.ts';
-import type { Log } from '../../src/log/log.ts';
-import { DeregisterRequest, RegisterRequest } from '../../src/model/catalog.ts';
-import { CONSUL_SERVICE } from '../../src/reconcile/catalog-difference.ts';
-import { replicationCheckChanges } from '../../src/reconcile/replication-check.ts';
-import type { AclReplicationState } from '../../src/rpc/tokens/replication-status.ts';
-import { checkServiceNodes } from '../../src/store/read/health.ts';
-import type { StoreSource } from '../../src/store/store.ts';
+import type { AclReplicationState } from '../../src/federation/replication/acl-status.ts';
+import { replicationCheckChanges } from '../../src/federation/replication/check.ts';
+import { CONSUL_SERVICE, DeregisterRequest, RegisterRequest } from '../../src/model/catalog.ts';
+import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
+import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
+import { checkServiceNodes } from '../../src/state/store/read/health.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import { child } from '../assembly/child.ts';
 
 const LOOK_INTERVAL_MS = 5_000;

@@ -8,10 +8,10 @@ import {
   type ReplicatorInput,
   replicatorMachine,
 } from '../../machines/leader/replicator.ts';
-import { whenJoined } from '../../src/fsm/primary-join.ts';
-import type { Log } from '../../src/log/log.ts';
-import type { AclReplicationState } from '../../src/rpc/tokens/replication-status.ts';
-import type { StoreSource } from '../../src/store/store.ts';
+import type { AclReplicationState } from '../../src/federation/replication/acl-status.ts';
+import { whenJoined } from '../../src/state/fsm/primary-join.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import { pause } from '../../src/world/pause.ts';
 import type { Clock, Random } from '../../src/world/world.ts';
 

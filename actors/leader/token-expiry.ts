@@ -8,12 +8,12 @@ import { periodicDutyMachine } from '../../machines/leader/periodic-duty.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { HIDDEN_SECRET } from '../../src/acl/builtin.ts';
 import { isExpired } from '../../src/acl/expiry.ts';
-import { COMMAND_TYPES } from '../../src/fsm/command-types.ts';
-import type { RaftApply } from '../../src/fsm/raft-apply.ts';
-import type { Log } from '../../src/log/log.ts';
 import { ACLTokenBatchDeleteRequest } from '../../src/model/acl.ts';
-import { expiringTokens, tokenBySecret } from '../../src/store/read/acl.ts';
-import type { StoreSource } from '../../src/store/store.ts';
+import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
+import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
+import { expiringTokens, tokenBySecret } from '../../src/state/store/read/acl.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type { Clock } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 

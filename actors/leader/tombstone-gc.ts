@@ -1,12 +1,12 @@
 /** Binds the removal of tombstones to the store and the raft log. */
 
 import { tombstoneGcMachine } from '../../machines/leader/tombstone-gc.ts';
-import { COMMAND_TYPES } from '../../src/fsm/command-types.ts';
-import type { RaftApply } from '../../src/fsm/raft-apply.ts';
-import type { Log } from '../../src/log/log.ts';
 import { TombstoneRequest } from '../../src/model/kv.ts';
-import { newestTombstone } from '../../src/store/index.ts';
-import type { Store } from '../../src/store/store.ts';
+import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
+import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
+import { newestTombstone } from '../../src/state/store/index.ts';
+import type { Store } from '../../src/state/store/store.ts';
+import type { Log } from '../../src/world/log/log.ts';
 
 export interface TombstoneGcDeps {
   readonly log: Log;

@@ -2,7 +2,7 @@
 
 import { fromCallback } from 'xstate';
 import { type AlpnListenerEvent, alpnListenerMachine } from '../../machines/port/alpn-listener.ts';
-import { FatalError } from '../../src/errors/fatal.ts';
+import { FatalError } from '../../src/base/errors/fatal.ts';
 import type { Endpoint, Listener, World } from '../../src/world/world.ts';
 import { PortConnections, type PortConnectionsOptions } from './connections.ts';
 

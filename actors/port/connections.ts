@@ -12,12 +12,12 @@ import type {
   TlsMode,
 } from '../../machines/port/connection.types.ts';
 import type { Post } from '../../machines/routes.ts';
-import { textOf } from '../../src/errors/text.ts';
-import type { Log } from '../../src/log/log.ts';
-import { receivePackets } from '../../src/port/packet-link.ts';
-import { RefusalLog } from '../../src/port/refusal-log.ts';
-import { WatchedStream } from '../../src/port/watched-stream.ts';
-import type { TlsConfigurator } from '../../src/tls/configurator.ts';
+import { textOf } from '../../src/base/errors/text.ts';
+import { receivePackets } from '../../src/server/port/packet-link.ts';
+import { RefusalLog } from '../../src/server/port/refusal-log.ts';
+import { WatchedStream } from '../../src/server/port/watched-stream.ts';
+import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type {
   ByteStream,
   Clock,

@@ -10,7 +10,6 @@ import type { RaftNode } from '../../machines/raft/node.ts';
 import { viewOf } from '../../machines/raft/step.ts';
 import type { MemberChange, Proposal } from '../../machines/routes/raft.ts';
 import type { Post } from '../../machines/routes.ts';
-import { EMPTY_CONFIGURATION } from '../../src/consensus/configuration.ts';
 import {
   type CommandPiece,
   type Consensus,
@@ -18,7 +17,8 @@ import {
   type MemberChangeOptions,
   type RaftView,
   type StoredSnapshot,
-} from '../../src/consensus/consensus.ts';
+} from '../../src/state/consensus.ts';
+import { EMPTY_CONFIGURATION } from '../../src/wire/raft/servers.ts';
 import type { Clock } from '../../src/world/world.ts';
 
 export interface ConsensusDeps {

@@ -1,6 +1,6 @@
 /** The error for damaged files. */
 
-import { FatalError } from '../../src/errors/fatal.ts';
+import { FatalError } from '../../src/base/errors/fatal.ts';
 
 const WAY_OUT =
   'Move the whole data folder of this server away (its node-id with it; a node_id from the ' +

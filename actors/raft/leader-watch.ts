@@ -4,7 +4,7 @@
  * for many reasons, and a host that is cut off does not answer at all.
  */
 
-import type { RaftLeader } from '../../src/consensus/consensus.ts';
+import type { RaftLeader } from '../../src/state/consensus.ts';
 import { codeOf } from '../../src/world/errors.ts';
 import { pause } from '../../src/world/pause.ts';
 import type { ByteStream, Clock } from '../../src/world/world.ts';

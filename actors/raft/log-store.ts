@@ -8,8 +8,8 @@
  */
 
 import type { LogPoint } from '../../machines/raft/log-view.ts';
-import type { Log } from '../../src/log/log.ts';
 import type { LogEntry } from '../../src/wire/raft/log-entry.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import { Turns } from '../../src/world/turns.ts';
 import type { Clock, Disk, DiskFile, Random } from '../../src/world/world.ts';
 import { DamageError } from './damage.ts';

@@ -8,7 +8,7 @@
  * missing answer: a request in a newer term, or after a timeout, uses a new connection.
  */
 
-import { toError } from '../../src/errors/text.ts';
+import { toError } from '../../src/base/errors/text.ts';
 import type { RaftResponse, RaftRpc } from '../../src/wire/raft/messages.ts';
 import { ResponseParser } from '../../src/wire/raft/transport.ts';
 import type { ByteStream, Clock, TimerId } from '../../src/world/world.ts';

@@ -4,9 +4,8 @@
  */
 
 import type { PeerAnswer, PeerMessage } from '../../machines/raft/node.ts';
-import type { RaftServer } from '../../src/consensus/configuration.ts';
-import type { StoredSnapshot } from '../../src/consensus/consensus.ts';
-import { toError } from '../../src/errors/text.ts';
+import { toError } from '../../src/base/errors/text.ts';
+import type { StoredSnapshot } from '../../src/state/consensus.ts';
 import { encodeConfiguration, encodePeers } from '../../src/wire/raft/configuration.ts';
 import {
   type InstallSnapshotRequest,
@@ -16,6 +15,7 @@ import {
   type RaftResponse,
   SNAPSHOT_VERSION_MAX,
 } from '../../src/wire/raft/messages.ts';
+import type { RaftServer } from '../../src/wire/raft/servers.ts';
 import { encodeRequest, ResponseParser } from '../../src/wire/raft/transport.ts';
 import type { ByteStream, Clock } from '../../src/world/world.ts';
 import { WritePace } from '../../src/world/write-pace.ts';

@@ -3,8 +3,8 @@
  * formats.
  */
 
-import { configurationFault, type RaftConfiguration } from '../../src/consensus/configuration.ts';
-import { textOf } from '../../src/errors/text.ts';
+import { textOf } from '../../src/base/errors/text.ts';
+import { configurationFault, type RaftConfiguration } from '../../src/wire/raft/servers.ts';
 
 /** Text of the file `peers.info`, which explains `peers.json`. It is written once, beside it. */
 export const PEERS_INFO = `About peers.json

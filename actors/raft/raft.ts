@@ -6,7 +6,7 @@ import { raftFastPath } from '../../machines/raft/fast-path.ts';
 import type { RaftNode } from '../../machines/raft/node.ts';
 import { type RaftEvent, raftMachine } from '../../machines/raft/raft.ts';
 import type { Post } from '../../machines/routes.ts';
-import type { Consensus } from '../../src/consensus/consensus.ts';
+import type { Consensus } from '../../src/state/consensus.ts';
 import { type RaftActorDeps, RaftBinding } from './binding.ts';
 import { createConsensus } from './consensus.ts';
 

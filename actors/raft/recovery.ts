@@ -9,11 +9,11 @@
 
 import type { LogView } from '../../machines/raft/log-view.ts';
 import type { PlacedConfiguration, StoredState } from '../../machines/raft/node.ts';
-import type { RaftConfiguration } from '../../src/consensus/configuration.ts';
-import { textOf } from '../../src/errors/text.ts';
-import type { Log } from '../../src/log/log.ts';
+import { textOf } from '../../src/base/errors/text.ts';
 import { configurationOf } from '../../src/wire/raft/configuration.ts';
 import { ENTRY_TYPE } from '../../src/wire/raft/log-entry.ts';
+import type { RaftConfiguration } from '../../src/wire/raft/servers.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type { Disk } from '../../src/world/world.ts';
 import { type LogStore, resetRecord } from './log-store.ts';
 import { PEERS_INFO, parsePeersFile } from './peers-file.ts';

@@ -4,8 +4,8 @@
  */
 
 import type { AnyReply, Effect } from '../../machines/raft/node.ts';
-import { ConsensusError, type ConsensusErrorKind } from '../../src/consensus/consensus.ts';
-import { stackless } from '../../src/errors/stackless.ts';
+import { stackless } from '../../src/base/errors/stackless.ts';
+import { ConsensusError, type ConsensusErrorKind } from '../../src/state/consensus.ts';
 import type { StorageListener } from './storage.ts';
 
 type Refusal = Omit<Extract<Effect, { readonly type: 'refuse' }>, 'type' | 'replies'> & {

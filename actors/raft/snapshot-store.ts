@@ -7,10 +7,10 @@
 import { crc32 } from 'node:zlib';
 import type { LogPoint } from '../../machines/raft/log-view.ts';
 import type { PlacedConfiguration } from '../../machines/raft/node.ts';
-import type { RaftConfiguration } from '../../src/consensus/configuration.ts';
-import type { StoredSnapshot } from '../../src/consensus/consensus.ts';
-import type { Log } from '../../src/log/log.ts';
+import type { StoredSnapshot } from '../../src/state/consensus.ts';
+import type { RaftConfiguration } from '../../src/wire/raft/servers.ts';
 import { FileAppender, PIECE_BYTES } from '../../src/world/file-pieces.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type { Clock, Disk, DiskFile } from '../../src/world/world.ts';
 
 /** Snapshots kept; older ones are removed when a new one is durable. */

@@ -2,7 +2,7 @@
 
 import type { CommittedEntry, StateSnapshot } from '../../machines/routes/raft.ts';
 import type { Post } from '../../machines/routes.ts';
-import type { StoredSnapshot } from '../../src/consensus/consensus.ts';
+import type { StoredSnapshot } from '../../src/state/consensus.ts';
 import type { LogEntry } from '../../src/wire/raft/log-entry.ts';
 import { pause } from '../../src/world/pause.ts';
 import type { Clock } from '../../src/world/world.ts';

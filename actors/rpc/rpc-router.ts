@@ -2,13 +2,13 @@
 
 import { rpcRouterMachine } from '../../machines/rpc/router.ts';
 import type { PingResult, PingTarget, RouterEvent } from '../../machines/rpc/router.types.ts';
-import { textOf } from '../../src/errors/text.ts';
-import type { Log } from '../../src/log/log.ts';
+import { textOf } from '../../src/base/errors/text.ts';
 import type { RpcPool } from '../../src/rpc/client/pool.ts';
 import { RpcForwarder } from '../../src/rpc/forwarder.ts';
 import { STATUS_PING } from '../../src/rpc/methods/status.ts';
 import type { DatacenterView, RouterView, RpcServerEntry } from '../../src/rpc/router-view.ts';
 import type { RpcRegistry } from '../../src/rpc/server/registry.ts';
+import type { Log } from '../../src/world/log/log.ts';
 import type { World } from '../../src/world/world.ts';
 
 /** A server that accepts a connection but answers no ping within this time is skipped. */

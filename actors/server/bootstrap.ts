@@ -5,9 +5,9 @@ import {
   type Candidate,
   type ExistingPeers,
 } from '../../machines/server/bootstrap.ts';
-import type { Consensus } from '../../src/consensus/consensus.ts';
-import { textOf } from '../../src/errors/text.ts';
-import type { Log } from '../../src/log/log.ts';
+import { textOf } from '../../src/base/errors/text.ts';
+import type { Consensus } from '../../src/state/consensus.ts';
+import type { Log } from '../../src/world/log/log.ts';
 
 export interface BootstrapDeps {
   readonly log: Log;

@@ -1,10 +1,10 @@
 /** Binds the coordinate batcher to the raft log. */
 
 import { coordinateBatcherMachine } from '../../machines/server/coordinate-batcher.ts';
-import { COMMAND_TYPES } from '../../src/fsm/command-types.ts';
-import type { RaftApply } from '../../src/fsm/raft-apply.ts';
-import type { Log } from '../../src/log/log.ts';
 import { type Coordinate, Coordinates } from '../../src/model/coordinate.ts';
+import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
+import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
+import type { Log } from '../../src/world/log/log.ts';
 
 export interface CoordinateBatcherDeps {
   readonly log: Log;

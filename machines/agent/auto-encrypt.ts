@@ -5,7 +5,7 @@
  */
 
 import { fromPromise, setup } from 'xstate';
-import { textOf } from '../../src/errors/text.ts';
+import { textOf } from '../../src/base/errors/text.ts';
 
 /** Pause after a failure: doubled each time, up to the maximum. */
 export const PAUSE_FIRST_MS = 1000;

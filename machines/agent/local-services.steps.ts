@@ -7,8 +7,8 @@ import {
   type LocalView,
   outputLimit,
   type PortRange,
-} from '../../src/local/definitions.ts';
-import { withFileDefinitions } from '../../src/local/file-definitions.ts';
+} from '../../src/agent/local/definitions.ts';
+import { withFileDefinitions } from '../../src/agent/local/file-definitions.ts';
 import {
   type CheckResult,
   emptyLocalState,
@@ -24,7 +24,7 @@ import {
   withRegistration,
   withResults,
   withService,
-} from '../../src/local/state.ts';
+} from '../../src/agent/local/state.ts';
 import {
   type NodeFacts,
   type RemoteCopy,
@@ -32,7 +32,7 @@ import {
   withNodeMeta,
   withRemote,
   withWritten,
-} from '../../src/local/sync.ts';
+} from '../../src/agent/local/sync.ts';
 import type { Message } from '../messages.ts';
 
 export interface LocalServicesInput {

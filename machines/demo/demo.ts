@@ -5,8 +5,8 @@
  */
 
 import { setup } from 'xstate';
-import type { CheckOutcome, Milestone } from '../../src/demo/checks.ts';
-import { milestonesOf } from '../../src/demo/checks.ts';
+import type { CheckOutcome, Milestone } from '../../src/federation/demo/checks.ts';
+import { milestonesOf } from '../../src/federation/demo/checks.ts';
 
 export interface DemoInput {
   /** Ids of the checks with their milestones, in order. */

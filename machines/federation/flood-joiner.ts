@@ -4,8 +4,8 @@
  */
 
 import { fromPromise, setup } from 'xstate';
+import { joinHostPort } from '../../src/base/text/host-port.ts';
 import type { Member, MembersView } from '../../src/model/member.ts';
-import { joinHostPort } from '../../src/text/host-port.ts';
 import type { Message } from '../messages.ts';
 
 /** Time between two comparisons of the pools, as in Consul 1.8. */

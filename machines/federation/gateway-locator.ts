@@ -8,7 +8,6 @@
  */
 
 import { fromCallback, setup } from 'xstate';
-import type { RaftView } from '../../src/consensus/consensus.ts';
 import { gatewayLists } from '../../src/federation/gateway-addresses.ts';
 import {
   type GatewayChoices,
@@ -17,6 +16,7 @@ import {
   noChoices,
   type PathMode,
 } from '../../src/federation/gateway-choices.ts';
+import type { RaftView } from '../../src/state/consensus.ts';
 import type {
   FederationStatesChanged,
   LocatorContext,

@@ -5,7 +5,7 @@
  */
 
 import { setup } from 'xstate';
-import { type GatewaySnapshot, isValid } from '../../src/gateway/snapshot.ts';
+import { type GatewaySnapshot, isValid } from '../../src/federation/gateway/snapshot.ts';
 import type { Endpoint } from '../../src/world/world.ts';
 
 export type GatewayEvent =

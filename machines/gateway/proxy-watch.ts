@@ -6,12 +6,12 @@
  */
 
 import { fromCallback, setup } from 'xstate';
-import type { ServiceInstance } from '../../src/gateway/instances.ts';
+import type { ServiceInstance } from '../../src/federation/gateway/instances.ts';
 import {
   type GatewaySnapshot,
   type InstancesByDatacenter,
   isValid,
-} from '../../src/gateway/snapshot.ts';
+} from '../../src/federation/gateway/snapshot.ts';
 
 /** Changes that come within this time are published together (Consul 1.9). */
 export const COALESCE_MS = 200;

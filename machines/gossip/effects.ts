@@ -1,9 +1,9 @@
 /** The effects of a transition of the pool, as data. */
 
-import type { LogFields, LogLevel } from '../../src/log/log.ts';
 import type { CoordinatesView, MembersView, UserEvent } from '../../src/model/member.ts';
 import type { KeyRing } from '../../src/wire/gossip/keyring.ts';
 import type { SnapshotLine } from '../../src/wire/gossip/snapshot.ts';
+import type { LogFields, LogLevel } from '../../src/world/log/log.ts';
 import type { Reply } from '../messages.ts';
 import type { GossipPeer } from '../routes/gossip.ts';
 import type { ReceivedQuery } from './serf-requests.ts';

@@ -8,10 +8,10 @@
  */
 
 import { setup } from 'xstate';
-import type { LogLevel } from '../../src/log/log.ts';
 import type { CoordinatesView, MembersView, UserEvent } from '../../src/model/member.ts';
 import type { KeyRing } from '../../src/wire/gossip/keyring.ts';
 import type { SnapshotLine } from '../../src/wire/gossip/snapshot.ts';
+import type { LogLevel } from '../../src/world/log/log.ts';
 import type { ByteStream } from '../../src/world/world.ts';
 import type { Message, Reply } from '../messages.ts';
 import {

@@ -3,8 +3,8 @@
  * leave intents of the members, which are ordered by a Lamport clock.
  */
 
+import { joinHostPort } from '../../src/base/text/host-port.ts';
 import type { Member, MemberChangeKind, MemberStatus } from '../../src/model/member.ts';
-import { joinHostPort } from '../../src/text/host-port.ts';
 import { encodeUser } from '../../src/wire/gossip/messages.ts';
 import {
   decodeTags,

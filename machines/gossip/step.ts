@@ -1,6 +1,6 @@
 /** Applies one event to the state of a pool. Returns the next state and the effects as data. */
 
-import { joinHostPort } from '../../src/text/host-port.ts';
+import { joinHostPort } from '../../src/base/text/host-port.ts';
 import { KEY_QUERY } from '../../src/wire/gossip/crashing-queries.ts';
 import type { PacketMessage } from '../../src/wire/gossip/messages.ts';
 import { openPacket } from '../../src/wire/gossip/packet.ts';

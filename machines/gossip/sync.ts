@@ -3,8 +3,8 @@
  * pool, and how changes arrive that gossip has missed. Also the stream side of pings.
  */
 
+import { joinHostPort } from '../../src/base/text/host-port.ts';
 import { joinTargetText } from '../../src/federation/join-addresses.ts';
-import { joinHostPort } from '../../src/text/host-port.ts';
 import { bytesToIp, ipToBytes } from '../../src/wire/gossip/address.ts';
 import { NODE_STATE, type PushNodeState } from '../../src/wire/gossip/messages.ts';
 import { decodeTags, encodeSerf, readSerf } from '../../src/wire/gossip/serf.ts';

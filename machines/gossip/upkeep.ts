@@ -3,7 +3,7 @@
  * timer fires once, not as often as it was missed.
  */
 
-import { parseGoDurationMs } from '../../src/go/duration.ts';
+import { parseGoDurationMs } from '../../src/base/go/duration.ts';
 import type { Member } from '../../src/model/member.ts';
 import type { GossipPeer } from '../routes/gossip.ts';
 import { gossipRound, hasBroadcasts } from './gossip-round.ts';

@@ -3,7 +3,6 @@
  * single values are changed in place, and effects are collected. `finish` returns the next state.
  */
 
-import type { LogFields, LogLevel } from '../../src/log/log.ts';
 import type { MemberChange } from '../../src/model/member.ts';
 import {
   COMPOUND_HEADER_BYTES,
@@ -11,6 +10,7 @@ import {
   LABEL_HEADER_BYTES,
 } from '../../src/wire/gossip/packet.ts';
 import { SEAL_OVERHEAD } from '../../src/wire/gossip/seal.ts';
+import type { LogFields, LogLevel } from '../../src/world/log/log.ts';
 import { drawOf, nextState } from '../../src/world/mulberry32.ts';
 import { type BroadcastQueue, enqueue, type QueueChange } from './broadcasts.ts';
 import type { PoolConfig } from './config.ts';

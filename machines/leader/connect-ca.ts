@@ -6,7 +6,7 @@
  */
 
 import { fromPromise, setup } from 'xstate';
-import { textOf } from '../../src/errors/text.ts';
+import { textOf } from '../../src/base/errors/text.ts';
 import type { IndexedCARoots } from '../../src/model/connect-ca.ts';
 
 /** Pause between the polls of a secondary: the rate of Consul's watch of the primary's roots. */

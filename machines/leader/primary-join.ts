@@ -5,7 +5,7 @@
  */
 
 import { fromPromise, setup } from 'xstate';
-import type { Loss } from '../../src/fsm/primary-join.ts';
+import type { Loss } from '../../src/state/fsm/primary-join.ts';
 import { doubledPauseMs } from '../../src/world/token-bucket.ts';
 import { failureOf, outputOf } from '../invoked.ts';
 

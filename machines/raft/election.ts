@@ -1,6 +1,5 @@
 /** Elections: pre-vote, candidacy and votes. (Raft paper 5.2, thesis 9.6) */
 
-import { isVoter } from '../../src/consensus/configuration.ts';
 import type {
   RequestPreVoteRequest,
   RequestPreVoteResponse,
@@ -8,6 +7,7 @@ import type {
   RequestVoteResponse,
   TimeoutNowRequest,
 } from '../../src/wire/raft/messages.ts';
+import { isVoter } from '../../src/wire/raft/servers.ts';
 import type { Election, PeerAnswer, PeerMessage, RaftNode } from './node.ts';
 import { becomeFollower, becomeLeader } from './roles.ts';
 import {

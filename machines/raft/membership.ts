@@ -1,12 +1,12 @@
 /** Changes of the configuration, one at a time (Raft thesis 4.1), and transfer of leadership. */
 
+import { encodeConfiguration } from '../../src/wire/raft/configuration.ts';
+import { ENTRY_TYPE } from '../../src/wire/raft/log-entry.ts';
 import {
   configurationFault,
   type RaftConfiguration,
   type RaftServer,
-} from '../../src/consensus/configuration.ts';
-import { encodeConfiguration } from '../../src/wire/raft/configuration.ts';
-import { ENTRY_TYPE } from '../../src/wire/raft/log-entry.ts';
+} from '../../src/wire/raft/servers.ts';
 import type { Reply } from '../messages.ts';
 import type { MemberChange } from '../routes/raft.ts';
 import { CHANGES_MAX } from './limits.ts';

@@ -6,13 +6,12 @@
  * `after` waits until everything persisted up to that number is durable.
  */
 
-import type { RaftConfiguration, RaftServer } from '../../src/consensus/configuration.ts';
 import type {
   ConsensusErrorKind,
   RaftLeader,
   RaftRole,
   StoredSnapshot,
-} from '../../src/consensus/consensus.ts';
+} from '../../src/state/consensus.ts';
 import type { LogEntry } from '../../src/wire/raft/log-entry.ts';
 import type {
   AppendEntriesRequest,
@@ -23,6 +22,7 @@ import type {
   RequestPreVoteResponse,
   RequestVoteResponse,
 } from '../../src/wire/raft/messages.ts';
+import type { RaftConfiguration, RaftServer } from '../../src/wire/raft/servers.ts';
 import type { Message, Reply } from '../messages.ts';
 import type { MemberChange, Proposal } from '../routes/raft.ts';
 import type { RaftSettings } from './limits.ts';

@@ -1,6 +1,6 @@
 /** The replication state that a leader keeps for each other server. */
 
-import type { RaftServer } from '../../src/consensus/configuration.ts';
+import type { RaftServer } from '../../src/wire/raft/servers.ts';
 import type { Leadership, Progress, RaftNode } from './node.ts';
 import { othersOf, type Step } from './step-base.ts';
 

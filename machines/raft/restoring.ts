@@ -4,7 +4,7 @@
  * replaces the log, so that all other servers have to be sent the snapshot.
  */
 
-import type { StoredSnapshot } from '../../src/consensus/consensus.ts';
+import type { StoredSnapshot } from '../../src/state/consensus.ts';
 import { ENTRY_TYPE } from '../../src/wire/raft/log-entry.ts';
 import type { Message, Reply } from '../messages.ts';
 import type { LogPoint } from './log-view.ts';

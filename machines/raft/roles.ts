@@ -1,8 +1,8 @@
 /** Changes of role, and refusals of requests that this node cannot accept. */
 
-import { votersOf } from '../../src/consensus/configuration.ts';
 import { goTimeFromUnixMs } from '../../src/wire/msgpack/time.ts';
 import { ENTRY_TYPE, type LogEntry } from '../../src/wire/raft/log-entry.ts';
+import { votersOf } from '../../src/wire/raft/servers.ts';
 import type { AnyReply, Leadership, RaftNode } from './node.ts';
 import { followProgress } from './progress.ts';
 import {

@@ -1,13 +1,9 @@
 /** Shared by all parts of the algorithm: a working copy of the node, and the effects of a step. */
 
-import {
-  type RaftConfiguration,
-  type RaftServer,
-  votersOf,
-} from '../../src/consensus/configuration.ts';
 import { configurationOf } from '../../src/wire/raft/configuration.ts';
 import type { LogEntry } from '../../src/wire/raft/log-entry.ts';
 import { PROTOCOL_VERSION } from '../../src/wire/raft/messages.ts';
+import { type RaftConfiguration, type RaftServer, votersOf } from '../../src/wire/raft/servers.ts';
 import { drawOf, nextState } from '../../src/world/mulberry32.ts';
 import { copyOf } from './copy.ts';
 import type { LogPoint } from './log-view.ts';

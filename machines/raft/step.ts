@@ -5,8 +5,7 @@
  * committed and applied, the timer armed) is done once, at the end of every step.
  */
 
-import { isVoter } from '../../src/consensus/configuration.ts';
-import type { RaftView, StoredSnapshot } from '../../src/consensus/consensus.ts';
+import type { RaftView, StoredSnapshot } from '../../src/state/consensus.ts';
 import { configurationOf } from '../../src/wire/raft/configuration.ts';
 import { ENTRY_TYPE, type LogEntry } from '../../src/wire/raft/log-entry.ts';
 import {
@@ -17,6 +16,7 @@ import {
   type RaftResponse,
   UNSUPPORTED_PROTOCOL,
 } from '../../src/wire/raft/messages.ts';
+import { isVoter } from '../../src/wire/raft/servers.ts';
 import type { Reply } from '../messages.ts';
 import {
   countVotes,

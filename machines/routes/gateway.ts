@@ -3,7 +3,7 @@
  * watch, and both report their listeners to their registration.
  */
 
-import type { GatewaySnapshot } from '../../src/gateway/snapshot.ts';
+import type { GatewaySnapshot } from '../../src/federation/gateway/snapshot.ts';
 import type { Endpoint } from '../../src/world/world.ts';
 import type { RouteShape } from './shape.ts';
 

@@ -5,7 +5,7 @@ import type {
   FileDefinitions,
   LocalView,
   Registration,
-} from '../../src/local/definitions.ts';
+} from '../../src/agent/local/definitions.ts';
 import type { Reply } from '../reply.ts';
 import type { RouteShape } from './shape.ts';
 

@@ -6,8 +6,8 @@
  * facade `Consensus` (src/consensus), whose messages are sent under the name `consensus`.
  */
 
-import type { RaftConfiguration } from '../../src/consensus/configuration.ts';
-import type { RaftView, StoredSnapshot } from '../../src/consensus/consensus.ts';
+import type { RaftView, StoredSnapshot } from '../../src/state/consensus.ts';
+import type { RaftConfiguration } from '../../src/wire/raft/servers.ts';
 import type { Reply } from '../reply.ts';
 import type { RouteShape } from './shape.ts';
 

@@ -3,9 +3,9 @@
  * datacenters, and the resulting view. Pure.
  */
 
+import { splitHostPort } from '../../src/base/text/host-port.ts';
 import type { Member, MembersView } from '../../src/model/member.ts';
 import type { DatacenterView, RouterView, RpcServerEntry } from '../../src/rpc/router-view.ts';
-import { splitHostPort } from '../../src/text/host-port.ts';
 import { endpointText } from '../../src/world/errors.ts';
 import { nextRandom } from '../../src/world/mulberry32.ts';
 import type { DatacenterHealth, PingTarget, RouterContext, RouterEvent } from './router.types.ts';

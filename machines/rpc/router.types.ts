@@ -1,10 +1,10 @@
 /** Messages and context of the RPC router. */
 
-import type { RaftView } from '../../src/consensus/consensus.ts';
 import type { GatewayChoices } from '../../src/federation/gateway-choices.ts';
 import type { MembersView } from '../../src/model/member.ts';
 import type { CallFault } from '../../src/rpc/errors.ts';
 import type { DatacenterView, RouterView, RpcServerEntry } from '../../src/rpc/router-view.ts';
+import type { RaftView } from '../../src/state/consensus.ts';
 
 export interface RouterInput {
   readonly datacenter: string;

@@ -7,9 +7,9 @@
  */
 
 import { setup } from 'xstate';
+import { joinHostPort } from '../../src/base/text/host-port.ts';
 import { serverOfMember } from '../../src/model/consul-tags.ts';
 import type { MembersView } from '../../src/model/member.ts';
-import { joinHostPort } from '../../src/text/host-port.ts';
 import type { Message } from '../messages.ts';
 
 /** Attempts to query the other servers before the failure is logged; the pause doubles from 1 s. */

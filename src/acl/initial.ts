@@ -2,7 +2,6 @@
  * Creates the missing built-in ACL objects. A new leader of the primary datacenter does this first.
  */
 
-import { COMMAND_TYPES, type CommandType } from '../fsm/command-types.ts';
 import {
   ACLPolicyBatchSetRequest,
   type ACLToken,
@@ -10,9 +9,10 @@ import {
   ACLTokenBootstrapRequest,
 } from '../model/acl.ts';
 import { randomUuid } from '../model/uuid.ts';
-import { policyById, tokenBySecret } from '../store/read/acl.ts';
-import type { StoreSource } from '../store/store.ts';
-import { ACL_BOOTSTRAP_ROW } from '../store/write/acl.ts';
+import { COMMAND_TYPES, type CommandType } from '../state/fsm/command-types.ts';
+import { policyById, tokenBySecret } from '../state/store/read/acl.ts';
+import type { StoreSource } from '../state/store/store.ts';
+import { ACL_BOOTSTRAP_ROW } from '../state/store/write/acl.ts';
 import type { Codec } from '../wire/msgpack/codec.ts';
 import { goTimeFromUnixMs } from '../wire/msgpack/time.ts';
 import type { Clock, Random } from '../world/world.ts';

@@ -1,7 +1,7 @@
 /** Local tokens are valid in one datacenter only, and must not be sent to others. */
 
-import type { StoreSource } from '../store/store.ts';
-import { aclTokensTable } from '../store/tables.ts';
+import type { StoreSource } from '../state/store/store.ts';
+import { aclTokensTable } from '../state/store/tables.ts';
 
 /** The fields of a request that may contain a token. */
 interface Asking {

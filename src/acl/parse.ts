@@ -1,7 +1,7 @@
 /** Parses the text of a policy, HCL or JSON. Errors have Consul's texts. */
 
-import { toError } from '../errors/text.ts';
-import { type HclObject, parseHcl } from '../text/hcl.ts';
+import { toError } from '../base/errors/text.ts';
+import { type HclObject, parseHcl } from '../base/text/hcl.ts';
 import {
   type Level,
   NAMED_RESOURCES,

@@ -4,11 +4,11 @@
  */
 
 import type { ACLToken } from '../model/acl.ts';
-import { maxIndex } from '../store/index-rows.ts';
-import type { StoreSource } from '../store/store.ts';
-import { nameKey } from '../store/table.ts';
-import { aclPoliciesTable, aclRolesTable, aclTokensTable } from '../store/tables.ts';
-import type { StoreReader } from '../store/view.ts';
+import { maxIndex } from '../state/store/index-rows.ts';
+import type { StoreSource } from '../state/store/store.ts';
+import { nameKey } from '../state/store/table.ts';
+import { aclPoliciesTable, aclRolesTable, aclTokensTable } from '../state/store/tables.ts';
+import type { StoreReader } from '../state/store/view.ts';
 import type { Clock } from '../world/world.ts';
 import { type Authorizer, type DefaultPolicy, PolicyAuthorizer } from './authorizer.ts';
 import { ANONYMOUS_SECRET } from './builtin.ts';

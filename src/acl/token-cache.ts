@@ -3,7 +3,7 @@
  * the rights of the caller.
  */
 
-import { textOf } from '../errors/text.ts';
+import { textOf } from '../base/errors/text.ts';
 import type { Clock } from '../world/world.ts';
 import { type Authorizer, MANAGE_ALL, PolicyAuthorizer } from './authorizer.ts';
 import { ACL_DISABLED, PERMISSION_DENIED } from './errors.ts';

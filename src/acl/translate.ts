@@ -4,8 +4,8 @@
  * reformatted.
  */
 
-import { toError } from '../errors/text.ts';
-import { type HclObject, parseHcl } from '../text/hcl.ts';
+import { toError } from '../base/errors/text.ts';
+import { type HclObject, parseHcl } from '../base/text/hcl.ts';
 import { RulesError } from './parse.ts';
 import { NAMED_RESOURCES } from './rules.ts';
 

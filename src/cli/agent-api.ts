@@ -3,15 +3,15 @@
  * client that they configure.
  */
 
+import { textOf } from '../base/errors/text.ts';
+import { parseGoBool } from '../base/go/bool.ts';
 import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
-import { textOf } from '../errors/text.ts';
-import { parseGoBool } from '../go/bool.ts';
 import {
   type HttpAnswer,
   HttpClient,
   type HttpRequest,
   UnexpectedStatusError,
-} from '../http-client/client.ts';
+} from '../wire/http/client.ts';
 import type { Disk } from '../world/world.ts';
 import { CommandError, type Terminal } from './command.ts';
 

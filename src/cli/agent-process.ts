@@ -2,11 +2,11 @@
 
 import { type RunningAgent, type StartRequest, startAgent } from '../../actors/assembly/start.ts';
 import { bindProcessSignals, type SignalSource } from '../../actors/process-signals.ts';
+import { textOf } from '../base/errors/text.ts';
 import type { AgentPlan } from '../config/plan.ts';
 import type { ReadAgain } from '../config/reload.ts';
-import { textOf } from '../errors/text.ts';
-import type { Log, LogLevel } from '../log/log.ts';
-import type { TlsMaterial } from '../tls/configurator.ts';
+import type { TlsMaterial } from '../wire/tls/configurator.ts';
+import type { Log, LogLevel } from '../world/log/log.ts';
 import { FolderInUseError } from '../world/node/folder-lock.ts';
 import type { Endpoint, World } from '../world/world.ts';
 import { CommandError } from './command.ts';

@@ -2,7 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
-import { fileErrorText } from '../errors/file.ts';
+import { fileErrorText } from '../base/errors/file.ts';
 
 export interface ChildRequest {
   readonly args: readonly string[];

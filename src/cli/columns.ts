@@ -1,4 +1,4 @@
-import { printable } from '../text/printable.ts';
+import { printable } from '../base/text/printable.ts';
 
 /** Text tables as Consul's tools print them: two spaces between columns, no trailing spaces. */
 export function columns(

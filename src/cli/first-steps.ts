@@ -1,8 +1,8 @@
 /** The output of `start`: addresses, commands to try, and remedies for a failed start. */
 
+import { textOf } from '../base/errors/text.ts';
+import { MOBIUS_VERSION } from '../base/version.ts';
 import type { AgentPlan } from '../config/plan.ts';
-import { textOf } from '../errors/text.ts';
-import { MOBIUS_VERSION } from '../version.ts';
 import { codeOf } from '../world/errors.ts';
 import { FolderInUseError } from '../world/node/folder-lock.ts';
 

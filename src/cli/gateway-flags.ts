@@ -3,13 +3,13 @@
  * built-in gateway share them.
  */
 
+import { parseGoDuration } from '../base/go/duration.ts';
 import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
 import {
   GatewayArgumentError,
   makeRegistration,
   type Registration,
-} from '../gateway/registration.ts';
-import { parseGoDuration } from '../go/duration.ts';
+} from '../federation/gateway/registration.ts';
 import type { World } from '../world/world.ts';
 import { CommandError } from './command.ts';
 

@@ -1,7 +1,7 @@
 /** Finds the Envoy binary that a command runs. */
 
 import type { Flags } from '../config/flag-syntax.ts';
-import { findEnvoy } from '../envoy/program.ts';
+import { findEnvoy } from '../mesh/envoy/program.ts';
 import type { Disk } from '../world/world.ts';
 import type { Terminal } from './command.ts';
 import { refusal } from './gateway-flags.ts';

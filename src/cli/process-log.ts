@@ -1,9 +1,9 @@
 /** The log of an agent's process: standard output, and a file and syslog if configured. */
 
-import { lineText } from '../log/line.ts';
-import { createLog, type LogLevel } from '../log/log.ts';
-import { createOutputLog, type LogSettings, type LogStream, RANK } from '../log/output.ts';
-import type { AdjustableLog } from '../log/pino.ts';
+import { lineText } from '../world/log/line.ts';
+import { createLog, type LogLevel } from '../world/log/log.ts';
+import { createOutputLog, type LogSettings, type LogStream, RANK } from '../world/log/output.ts';
+import type { AdjustableLog } from '../world/log/pino.ts';
 import { LogFile, type LogFileSettings } from '../world/node/log-file.ts';
 import { Syslog } from '../world/node/syslog.ts';
 import type { Clock } from '../world/world.ts';

@@ -1,6 +1,6 @@
 /** The standard streams of this process as the `Terminal` of a command. */
 
-import { printableLines } from '../text/printable.ts';
+import { printableLines } from '../base/text/printable.ts';
 import { withColours } from './colours.ts';
 import type { Terminal } from './command.ts';
 

@@ -2,8 +2,8 @@
 
 import { fileURLToPath } from 'node:url';
 import { ROUTES } from '../../machines/routes.ts';
+import { withRoutes } from '../api/inspector/readme.ts';
 import { withKeyTables } from '../config/manual.ts';
-import { withRoutes } from '../console/readme.ts';
 import { createNodeWorld } from '../world/node/node-world.ts';
 
 const { disk } = createNodeWorld();

@@ -3,8 +3,8 @@
  * success, 1 error, 127 missing or unknown command.
  */
 
+import { textOf } from '../base/errors/text.ts';
 import { describeFlags, Flags, parseFlags } from '../config/flag-syntax.ts';
-import { textOf } from '../errors/text.ts';
 import { tinted } from './colours.ts';
 import { type Command, CommandError, type Terminal, UsageError } from './command.ts';
 import { nearest } from './suggest.ts';

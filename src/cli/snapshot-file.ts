@@ -1,7 +1,7 @@
 /** What the snapshot commands share: the file on the command line, and sizes for people. */
 
+import { fileErrorText } from '../base/errors/file.ts';
 import type { Flags } from '../config/flag-syntax.ts';
-import { fileErrorText } from '../errors/file.ts';
 import { filePieces } from '../world/file-pieces.ts';
 import type { Disk, DiskFile } from '../world/world.ts';
 import { CommandError } from './command.ts';

@@ -1,8 +1,13 @@
 /** Computes an agent's addresses: expands templates, applies defaults, reads the interfaces. */
 
 import ipaddr from 'ipaddr.js';
-import { isWithin, networkOf } from './address-template/ip.ts';
-import { expandTemplate, type HostInterface, isPrivate, isPublic } from './address-template.ts';
+import { isWithin, networkOf } from '../world/address-template/ip.ts';
+import {
+  expandTemplate,
+  type HostInterface,
+  isPrivate,
+  isPublic,
+} from '../world/address-template.ts';
 import { buildIssue, type ConfigIssue, valueIssue } from './issues.ts';
 import type { AddressPlan } from './plan.ts';
 import type { Settings } from './settings.ts';

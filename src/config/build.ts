@@ -1,14 +1,18 @@
 /** Builds a plan from merged settings. Pure: facts about the host are an argument. */
 
-import { textOf } from '../errors/text.ts';
+import {
+  readConfiguredWatch,
+  type Watch,
+  type WatchParameters,
+} from '../agent/watch/definition.ts';
+import { textOf } from '../base/errors/text.ts';
+import { decodeGoBase64 } from '../base/go/base64.ts';
+import { goDurationText } from '../base/go/duration.ts';
 import { readGatewayAddress } from '../federation/gateway-address.ts';
-import { decodeGoBase64 } from '../go/base64.ts';
-import { goDurationText } from '../go/duration.ts';
 import type { RequestLimitRules } from '../rpc/server/request-limit.ts';
-import { cipherChoice } from '../tls/ciphers.ts';
-import { readConfiguredWatch, type Watch, type WatchParameters } from '../watch/definition.ts';
+import { cipherChoice } from '../wire/tls/ciphers.ts';
+import type { HostInterface } from '../world/address-template.ts';
 import { aclsOf } from './acl-plan.ts';
-import type { HostInterface } from './address-template.ts';
 import { AddressReader } from './addresses.ts';
 import { autoConfigOf } from './auto-config-plan.ts';
 import { entriesInFiles } from './config-entries.ts';

@@ -5,7 +5,7 @@
  */
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import type { TlsMaterial } from '../tls/configurator.ts';
+import type { TlsMaterial } from '../wire/tls/configurator.ts';
 import { type ConfigIssue, ruleIssue, warning } from './issues.ts';
 import type { AgentPlan } from './plan.ts';
 

@@ -1,10 +1,10 @@
 /** Config entries from files (`config_entries.bootstrap`), in their stored form. */
 
-import { textOf } from '../errors/text.ts';
-import { configEntryOf } from '../http/json/config-entry-input.ts';
-import { parseJson } from '../http/json/parse.ts';
+import { textOf } from '../base/errors/text.ts';
+import { parseJson } from '../base/json/parse.ts';
 import { type ConfigEntryRow, configEntryRow } from '../model/config-entry.ts';
 import { keptEntry } from '../model/config-entry-kinds.ts';
+import { configEntryOf } from '../model/json/config-entry-input.ts';
 import { any, encode } from '../wire/msgpack/schema.ts';
 import { buildIssue, type ConfigIssue } from './issues.ts';
 

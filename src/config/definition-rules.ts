@@ -3,10 +3,10 @@
  * Consul's.
  */
 
-import { joinedErrors } from '../errors/joined.ts';
-import type { ServiceDescription, SidecarDescription } from '../local/described-service.ts';
-import { serviceMetaComplaint } from '../local/metadata.ts';
-import { proxyComplaints, weightsComplaint } from '../local/registration.ts';
+import type { ServiceDescription, SidecarDescription } from '../agent/local/described-service.ts';
+import { proxyComplaints, weightsComplaint } from '../agent/local/registration.ts';
+import { joinedErrors } from '../base/errors/joined.ts';
+import { serviceMetaComplaint } from '../model/metadata.ts';
 import { type ConfigIssue, ruleIssue, valueIssue } from './issues.ts';
 
 const MESH_GATEWAY_MODES: ReadonlySet<string> = new Set(['', 'none', 'local', 'remote']);

@@ -4,11 +4,11 @@
  * case, with and without underscores.
  */
 
-import { durationComplaint, parseGoDuration } from '../go/duration.ts';
-import { checkRegistrationInput, serviceFileInput } from '../http/json/agent-bodies.ts';
-import type { InputOf, InputShape } from '../http/json/input.ts';
-import { JsonNumber, type JsonValue } from '../http/json/parse.ts';
-import type { ServiceDescription, SidecarDescription } from '../local/described-service.ts';
+import { checkRegistrationInput, serviceFileInput } from '../agent/local/bodies.ts';
+import type { ServiceDescription, SidecarDescription } from '../agent/local/described-service.ts';
+import { durationComplaint, parseGoDuration } from '../base/go/duration.ts';
+import { JsonNumber, type JsonValue } from '../base/json/parse.ts';
+import type { InputOf, InputShape } from '../model/json/input.ts';
 import { type ConfigIssue, fileIssue, valueIssue } from './issues.ts';
 import { isObject, notList, notMap, unconvertible } from './type-words.ts';
 

@@ -1,6 +1,6 @@
 /** The DNS settings, with Consul's defaults. */
 
-import { parseGoDurationMs } from '../go/duration.ts';
+import { parseGoDurationMs } from '../base/go/duration.ts';
 import type { AddressReader } from './addresses.ts';
 import { HOUR_MS } from './defaults.ts';
 import type { DnsPlan } from './plan.ts';

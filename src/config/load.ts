@@ -4,7 +4,7 @@
  * reads the certificates that it names.
  */
 
-import type { TlsMaterial } from '../tls/configurator.ts';
+import type { TlsMaterial } from '../wire/tls/configurator.ts';
 import type { World } from '../world/world.ts';
 import { buildPlan, type HostFacts, type Mode } from './build.ts';
 import { checkCertificates } from './certificates.ts';

@@ -1,8 +1,8 @@
 /** Reads the certificates that a plan names, and reports why a file cannot be used. */
 
-import { fileErrorText } from '../errors/file.ts';
-import type { TlsMaterial } from '../tls/configurator.ts';
-import { tlsProblem } from '../tls/material.ts';
+import { fileErrorText } from '../base/errors/file.ts';
+import type { TlsMaterial } from '../wire/tls/configurator.ts';
+import { tlsProblem } from '../wire/tls/material.ts';
 import type { Disk } from '../world/world.ts';
 import { readCertificate } from './certificates.ts';
 import { type ConfigIssue, ruleIssue, warning } from './issues.ts';

@@ -5,12 +5,12 @@
 
 import type { AgentTokenName } from '../acl/agent-tokens.ts';
 import type { AutoConfigAuthorization } from '../acl/login/assertions.ts';
+import type { Watch } from '../agent/watch/definition.ts';
 import type { ConfigEntryRow } from '../model/config-entry.ts';
 import type { RequestLimitRules } from '../rpc/server/request-limit.ts';
 import type { DownPolicy } from '../rpc/tokens/remote-tokens.ts';
-import type { MetricFilter } from '../telemetry/filter.ts';
-import type { MetricsTarget } from '../telemetry/sender.ts';
-import type { Watch } from '../watch/definition.ts';
+import type { MetricFilter } from '../world/metrics/filter.ts';
+import type { MetricsTarget } from '../world/metrics/sender.ts';
 import type { CheckInFile, ServiceInFile } from './definitions.ts';
 
 export interface AgentPlan {

@@ -3,7 +3,7 @@
  * that can change at runtime are applied, and the other changed ones are reported.
  */
 
-import type { TlsMaterial } from '../tls/configurator.ts';
+import type { TlsMaterial } from '../wire/tls/configurator.ts';
 import type { Fragment } from './fragment.ts';
 import { CONFIG_KEYS } from './keys.ts';
 import type { LoadedPlan } from './load.ts';

@@ -3,8 +3,8 @@
  * rejects settings that Consul accepts although they cannot work.
  */
 
-import { authorityComplaint } from '../connect/provider-config.ts';
 import { readGatewayAddress } from '../federation/gateway-address.ts';
+import { authorityComplaint } from '../model/ca/provider-config.ts';
 import { autoConfigRules } from './auto-config-rules.ts';
 import { type ConfigIssue, ruleIssue, valueIssue, warning } from './issues.ts';
 import { checkPage } from './page-rules.ts';

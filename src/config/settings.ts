@@ -1,6 +1,6 @@
 /** Typed access to merged settings. Reading a key as the wrong type is a bug and throws. */
 
-import { parseGoDurationMs } from '../go/duration.ts';
+import { parseGoDurationMs } from '../base/go/duration.ts';
 import type { Fragment } from './fragment.ts';
 import { CONFIG_KEYS, type KeyKind } from './keys.ts';
 

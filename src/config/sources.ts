@@ -1,9 +1,9 @@
 /** Reads the sources of configuration in order: files, folders and HCL on the command line. */
 
-import { fileErrorText } from '../errors/file.ts';
-import { jsonFault } from '../http/json/fault.ts';
-import { textOfFile } from '../text/file.ts';
-import { HclError, parseHcl } from '../text/hcl.ts';
+import { fileErrorText } from '../base/errors/file.ts';
+import { jsonFault } from '../base/json/fault.ts';
+import { textOfFile } from '../base/text/file.ts';
+import { HclError, parseHcl } from '../base/text/hcl.ts';
 import type { Disk } from '../world/world.ts';
 import { checkFragment, type Fragment, type NamedFragment } from './fragment.ts';
 import { type ConfigIssue, fileIssue, warning } from './issues.ts';

@@ -1,8 +1,8 @@
 /** The settings of metrics: names, filter and destinations. */
 
-import type { MetricFilter } from '../telemetry/filter.ts';
-import type { LineForm } from '../telemetry/lines.ts';
-import type { MetricsTarget } from '../telemetry/sender.ts';
+import type { MetricFilter } from '../world/metrics/filter.ts';
+import type { LineForm } from '../world/metrics/lines.ts';
+import type { MetricsTarget } from '../world/metrics/sender.ts';
 import { type ConfigIssue, valueIssue, warning } from './issues.ts';
 import type { TelemetryPlan } from './plan.ts';
 import type { Settings } from './settings.ts';

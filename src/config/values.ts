@@ -3,8 +3,8 @@
  * when the key gets one. The texts are Consul's.
  */
 
-import { durationComplaint, parseGoDuration } from '../go/duration.ts';
-import { cipherChoice } from '../tls/ciphers.ts';
+import { durationComplaint, parseGoDuration } from '../base/go/duration.ts';
+import { cipherChoice } from '../wire/tls/ciphers.ts';
 import type { Fragment } from './fragment.ts';
 import { type ConfigIssue, ruleIssue, valueIssue } from './issues.ts';
 import { CONFIG_KEYS } from './keys.ts';

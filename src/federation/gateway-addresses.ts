@@ -3,10 +3,10 @@
  * the catalog.
  */
 
+import { joinHostPort } from '../base/text/host-port.ts';
 import type { CheckServiceNode } from '../model/catalog.ts';
 import type { FederationState } from '../model/federation-state.ts';
 import { HEALTH_CRITICAL } from '../model/health-check.ts';
-import { joinHostPort } from '../text/host-port.ts';
 
 /** Service metadata key of gateways that forward traffic between servers; its value is `1`. */
 export const FEDERATION_META = 'consul-wan-federation';

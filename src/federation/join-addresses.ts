@@ -1,7 +1,7 @@
 /** The initial addresses for retry-join. */
 
-import { toError } from '../errors/text.ts';
-import { joinHostPort } from '../text/host-port.ts';
+import { toError } from '../base/errors/text.ts';
+import { joinHostPort } from '../base/text/host-port.ts';
 import { isDiscovery } from './gateway-address.ts';
 
 /**

@@ -6,7 +6,7 @@ import {
   type GatewayStream,
   HANDSHAKE_TIMEOUT_MS,
 } from '../rpc/gateway-dial.ts';
-import type { TlsConfigurator } from '../tls/configurator.ts';
+import type { TlsConfigurator } from '../wire/tls/configurator.ts';
 import type { Network } from '../world/world.ts';
 import type { WanName } from './wan-name.ts';
 

@@ -1,6 +1,6 @@
 /** Settings for the access logs of proxies (`proxy-defaults`, Consul 1.15 and later). */
 
-import { textOf } from '../errors/text.ts';
+import { textOf } from '../base/errors/text.ts';
 import { bool, str, type TypeOf } from '../wire/msgpack/schema.ts';
 import { optional, record } from './record.ts';
 

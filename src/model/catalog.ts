@@ -202,3 +202,11 @@ export type IndexedNodeDump = TypeOf<typeof IndexedNodeDump>;
 
 export const IndexedServiceDump = struct({ Dump: sequence(ServiceInfo), ...QueryMeta.fields });
 export type IndexedServiceDump = TypeOf<typeof IndexedServiceDump>;
+
+/** The service under which servers are in the catalog. */
+export const CONSUL_SERVICE = 'consul';
+
+/** A write that the leader makes to the catalog on its own. */
+export type CatalogChange =
+  | { readonly kind: 'register'; readonly request: RegisterRequest }
+  | { readonly kind: 'deregister'; readonly request: DeregisterRequest };

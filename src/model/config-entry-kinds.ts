@@ -1,6 +1,6 @@
 /** All kinds of config entries: their fields, normalization and validation. */
 
-import { joinedErrors } from '../errors/joined.ts';
+import { joinedErrors } from '../base/errors/joined.ts';
 import type { Codec } from '../wire/msgpack/codec.ts';
 import { type MsgpackAny, MsgpackReader } from '../wire/msgpack/reader.ts';
 import { decode, encode } from '../wire/msgpack/schema.ts';

@@ -1,6 +1,6 @@
 /** Validates the metadata of config entries, with the error texts of Consul 1.9. */
 
-import { joinedErrors } from '../errors/joined.ts';
+import { joinedErrors } from '../base/errors/joined.ts';
 
 const PAIRS_MAX = 64;
 const KEY_BYTES_MAX = 128;

@@ -1,6 +1,6 @@
 /** Validates `service-resolver` entries, with the error texts of Consul 1.9. */
 
-import { goDurationText } from '../go/duration.ts';
+import { goDurationText } from '../base/go/duration.ts';
 import { loadBalancerComplaint } from './config-entry-balancer-rules.ts';
 import type {
   ResolverFailover,

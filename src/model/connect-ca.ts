@@ -111,3 +111,6 @@ export type CARequest = TypeOf<typeof CARequest>;
 /** `Op`: `increment-index`. */
 export const CALeafRequest = struct({ Op: str, Datacenter: str, ...WriteRequest.fields });
 export type CALeafRequest = TypeOf<typeof CALeafRequest>;
+
+/** The HTTP API recognizes the error by this text. */
+export const STATE_READ_ONLY = 'CA Provider State is read-only';

@@ -1,6 +1,6 @@
 /** Validates and normalizes intentions, with the error texts of Consul 1.9. */
 
-import { joinedErrors } from '../errors/joined.ts';
+import { joinedErrors } from '../base/errors/joined.ts';
 import { headersComplaint, methodsComplaint } from './http-match-rules.ts';
 import type { Intention, IntentionPermission, SourceIntention } from './intention.ts';
 

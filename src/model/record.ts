@@ -3,9 +3,9 @@
  * is described once, and all its forms are derived from the description:
  *
  * - msgpack for RPC, the Raft log and snapshots: the record itself is the codec, as with `struct`
- * - JSON in both directions: `src/http/json/record-output.ts` and `record-input.ts`
- * - the fields of filters: `src/filter/fields.ts`
- * - protobuf messages for gRPC: `src/grpc/record-message.ts`
+ * - JSON in both directions: `src/model/json/record-output.ts` and `record-input.ts`
+ * - the fields of filters: `src/model/filter/fields.ts`
+ * - protobuf messages for gRPC: `src/server/grpc/record-message.ts`
  *
  * Exceptions for a field are in its notes.
  */

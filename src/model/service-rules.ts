@@ -1,6 +1,6 @@
 /** Validates instances of proxies and gateways, for both the catalog and the agent. */
 
-import { joinHostPort } from '../text/host-port.ts';
+import { joinHostPort } from '../base/text/host-port.ts';
 import type { NodeService, Upstream } from './catalog.ts';
 import type { ExposePath } from './service-parts.ts';
 

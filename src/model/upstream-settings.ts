@@ -3,7 +3,7 @@
  * for all of them, and overrides by name.
  */
 
-import { joinedErrors } from '../errors/joined.ts';
+import { joinedErrors } from '../base/errors/joined.ts';
 import { duration, i64, pointer, slice, str, type TypeOf, u32 } from '../wire/msgpack/schema.ts';
 import type { OpaqueMap } from './opaque.ts';
 import { optional, record } from './record.ts';

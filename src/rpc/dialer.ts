@@ -7,7 +7,7 @@
  * ALPN protocol, and no byte at all.
  */
 
-import type { TlsConfigurator } from '../tls/configurator.ts';
+import type { TlsConfigurator } from '../wire/tls/configurator.ts';
 import type { ByteStream, Endpoint, Network, TlsClientOptions } from '../world/world.ts';
 import {
   DIAL_TIMEOUT_MS,

@@ -3,8 +3,8 @@
  * byte-exact (Consul 1.9).
  */
 
-import { CONSENSUS_TEXTS } from '../consensus/consensus.ts';
-import { textOf } from '../errors/text.ts';
+import { textOf } from '../base/errors/text.ts';
+import { CONSENSUS_TEXTS } from '../state/consensus.ts';
 import { TlsError, type TlsFailure } from '../world/errors.ts';
 
 /**

@@ -3,7 +3,7 @@
  * datacenter. A client agent sends it to one of its servers. The rules are Consul's.
  */
 
-import { textOf } from '../errors/text.ts';
+import { textOf } from '../base/errors/text.ts';
 import type { QueryOptions } from '../model/blocks.ts';
 import { caught } from '../world/maybe-promise.ts';
 import type { Clock, Random } from '../world/world.ts';

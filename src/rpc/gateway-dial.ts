@@ -1,7 +1,7 @@
 /** Connects through a mesh gateway, or through a second one if the first cannot be dialed. */
 
-import { textOf, toError } from '../errors/text.ts';
-import { splitHostPort } from '../text/host-port.ts';
+import { textOf, toError } from '../base/errors/text.ts';
+import { splitHostPort } from '../base/text/host-port.ts';
 import type { ByteStream, Network } from '../world/world.ts';
 import { NO_REMOTE_SERVER, PathError } from './errors.ts';
 

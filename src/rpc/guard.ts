@@ -5,7 +5,7 @@
 
 import type { Authorizer } from '../acl/authorizer.ts';
 import { PERMISSION_DENIED } from '../acl/errors.ts';
-import type { StoreSource } from '../store/store.ts';
+import type { StoreSource } from '../state/store/store.ts';
 import { after } from '../world/maybe-promise.ts';
 import { inTurns, type Steps } from '../world/turns.ts';
 import type { Clock } from '../world/world.ts';

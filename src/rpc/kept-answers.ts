@@ -7,9 +7,9 @@
  * request. `made-of.ts` caches what is derived from these results.
  */
 
-import { type Indexed, query, type StoreQuery } from '../store/blocking-query.ts';
-import { ExactReader } from '../store/exact-reader.ts';
-import type { StoreSource } from '../store/store.ts';
+import { type Indexed, query, type StoreQuery } from '../state/store/blocking-query.ts';
+import { ExactReader } from '../state/store/exact-reader.ts';
+import type { StoreSource } from '../state/store/store.ts';
 import { keepPart } from './made-of.ts';
 
 /**

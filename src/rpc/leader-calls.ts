@@ -5,7 +5,7 @@
  * failure. (Consul waits until yamux misses its keepalive, about 40 s.)
  */
 
-import { CONSENSUS_TEXTS } from '../consensus/consensus.ts';
+import { CONSENSUS_TEXTS } from '../state/consensus.ts';
 import type { Clock } from '../world/world.ts';
 import type { CallControl } from './client/pool.ts';
 import { GETTING_CLIENT, MAKING_CALL, NO_LEADER, STREAM_EOF } from './errors.ts';

@@ -6,7 +6,7 @@
 
 import type { Authorizer, Right } from '../acl/authorizer.ts';
 import { PERMISSION_DENIED } from '../acl/errors.ts';
-import type { StoreReader } from '../store/view.ts';
+import type { StoreReader } from '../state/store/view.ts';
 import type { Sequence } from '../wire/msgpack/sequence.ts';
 import type { Steps } from '../world/turns.ts';
 import { RpcError } from './errors.ts';

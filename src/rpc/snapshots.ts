@@ -3,11 +3,7 @@
  * else by its leader or by a server of the requested datacenter. The rules are Consul's.
  */
 
-import type { Consensus, StoredSnapshot } from '../consensus/consensus.ts';
-import { type ArchiveMeta, checkRestorable } from '../fsm/archive/meta.ts';
-import { packArchive } from '../fsm/archive/pack.ts';
-import { readArchive } from '../fsm/archive/read.ts';
-import { checkState } from '../fsm/restore.ts';
+import { joinHostPort } from '../base/text/host-port.ts';
 import { DCSpecificRequest } from '../model/blocks.ts';
 import {
   SNAPSHOT_RESTORE,
@@ -15,7 +11,11 @@ import {
   type SnapshotRequest,
   SnapshotResponse,
 } from '../model/operator.ts';
-import { joinHostPort } from '../text/host-port.ts';
+import type { Consensus, StoredSnapshot } from '../state/consensus.ts';
+import { type ArchiveMeta, checkRestorable } from '../state/fsm/archive/meta.ts';
+import { packArchive } from '../state/fsm/archive/pack.ts';
+import { readArchive } from '../state/fsm/archive/read.ts';
+import { checkState } from '../state/fsm/restore.ts';
 import { encodePeers } from '../wire/raft/configuration.ts';
 import { paced } from '../world/turns.ts';
 import type { Clock } from '../world/world.ts';

@@ -3,7 +3,7 @@
  * are those of Go's `net` package, because RPC errors carry them to clients unchanged.
  */
 
-import { joinHostPort } from '../text/host-port.ts';
+import { joinHostPort } from '../base/text/host-port.ts';
 import type { Endpoint, SystemError } from './world.ts';
 
 const WORDS: Readonly<Record<string, string>> = {

@@ -1,7 +1,7 @@
 /** Goal: the first token is created once, and again only with access to the disk of the leader. */
 
 import { expect, test } from 'vitest';
-import { createMemoryLog } from '../../src/log/log.ts';
+import { createMemoryLog } from '../../src/world/log/log.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { answerOf, startOn } from '../support/acl-agent.ts';
 

@@ -1,15 +1,15 @@
 import { expect, it } from 'vitest';
 import { PolicyAuthorizer } from '../../src/acl/authorizer.ts';
 import { parseRules } from '../../src/acl/parse.ts';
-import { identityUri } from '../../src/connect/identity.ts';
+import { identityUri } from '../../src/model/ca/identity.ts';
 import { CASignRequest } from '../../src/model/connect-ca.ts';
-import { insecureEndpoints } from '../../src/rpc/endpoints/auto-encrypt.ts';
-import type { EndpointDeps } from '../../src/rpc/endpoints/deps.ts';
 import { maySign } from '../../src/rpc/permits/certificate.ts';
-import { sequence } from '../../src/tls/pki/der.ts';
-import { createKey } from '../../src/tls/pki/keys.ts';
-import { createRequest } from '../../src/tls/pki/request.ts';
-import { attribute, extension, OID, uriName } from '../../src/tls/pki/x509.ts';
+import { insecureEndpoints } from '../../src/server/endpoints/auto-encrypt.ts';
+import type { EndpointDeps } from '../../src/server/endpoints/deps.ts';
+import { sequence } from '../../src/wire/tls/pki/der.ts';
+import { createKey } from '../../src/wire/tls/pki/keys.ts';
+import { createRequest } from '../../src/wire/tls/pki/request.ts';
+import { attribute, extension, OID, uriName } from '../../src/wire/tls/pki/x509.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 
 function requestOf(kind: 'service' | 'agent', name: string): string {

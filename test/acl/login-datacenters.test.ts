@@ -3,7 +3,6 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { SignJWT } from 'jose';
 import { beforeEach, expect, it } from 'vitest';
-import { COMMAND_TYPES } from '../../src/fsm/command-types.ts';
 import {
   ACLAuthMethod,
   ACLAuthMethodBatchSetRequest,
@@ -18,7 +17,8 @@ import {
   ACLTokenSetRequest,
 } from '../../src/model/acl-rpc.ts';
 import * as method from '../../src/rpc/methods/acl.ts';
-import { tokenBySecret } from '../../src/store/read/acl.ts';
+import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
+import { tokenBySecret } from '../../src/state/store/read/acl.ts';
 import { createSimulation, type Simulation } from '../../src/world/simulated/simulation.ts';
 import { type AclDatacenter, aclDatacenters, ROOT } from '../support/acl-datacenters.ts';
 

@@ -5,8 +5,8 @@
  */
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { routeRights } from '../../src/http/needs.ts';
-import { HTTP_ROUTE_TABLE } from '../../src/http/routes.ts';
+import { routeRights } from '../../src/api/http/needs.ts';
+import { HTTP_ROUTE_TABLE } from '../../src/api/http/routes.ts';
 import { type AclAgent, type Answered, ROOT, startAclAgent } from '../support/acl-agent.ts';
 import { inspectAgent } from '../support/inspected.ts';
 import { policyFor } from '../support/policy-text.ts';

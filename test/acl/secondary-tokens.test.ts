@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { GLOBAL_MANAGEMENT_ID } from '../../src/acl/builtin.ts';
 import { tokenStripper } from '../../src/acl/local-token.ts';
 import type { DownPolicy } from '../../src/acl/token-cache.ts';
-import { textOf } from '../../src/errors/text.ts';
+import { textOf } from '../../src/base/errors/text.ts';
 import { ACLPolicy, ACLToken } from '../../src/model/acl.ts';
 import {
   ACLExplainRequest,

@@ -3,8 +3,8 @@
 import { expect, it } from 'vitest';
 import { StoreTokens } from '../../src/acl/store-tokens.ts';
 import { ACLPolicy, ACLToken } from '../../src/model/acl.ts';
-import type { Transaction } from '../../src/store/transaction.ts';
-import { deleteTokens, setPolicies, setTokens } from '../../src/store/write/acl.ts';
+import type { Transaction } from '../../src/state/store/transaction.ts';
+import { deleteTokens, setPolicies, setTokens } from '../../src/state/store/write/acl.ts';
 import { goTimeFromUnixMs } from '../../src/wire/msgpack/time.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { StoreHarness } from '../support/store-harness.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { createActor, fromTransition, setup } from 'xstate';
 import { AskTimeoutError, type Bus, createBus, UndeliveredError } from '../../actors/bus.ts';
 import type { Reply } from '../../machines/messages.ts';
-import { createMemoryLog } from '../../src/log/log.ts';
+import { createMemoryLog } from '../../src/world/log/log.ts';
 import type { Clock } from '../../src/world/world.ts';
 
 interface LooseMessage {

@@ -3,12 +3,12 @@
 import { expect, it } from 'vitest';
 import { createActor } from 'xstate';
 import { createRpcRouterActor } from '../../actors/rpc/rpc-router.ts';
-import { silentLog } from '../../src/log/log.ts';
 import type { Member, MembersView } from '../../src/model/member.ts';
 import { RpcPool } from '../../src/rpc/client/pool.ts';
 import { serve } from '../../src/rpc/method.ts';
 import { STATUS_PING } from '../../src/rpc/methods/status.ts';
 import { RpcServer } from '../../src/rpc/server/server.ts';
+import { silentLog } from '../../src/world/log/log.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { MEMBER_VERSIONS } from '../support/member-versions.ts';
 import { ECHO, echo, WRITE } from '../support/rpc-fixture.ts';

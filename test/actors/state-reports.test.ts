@@ -6,7 +6,7 @@ import { createBus } from '../../actors/bus.ts';
 import { createSupervisorActor, startRoot } from '../../actors/supervisor.ts';
 import type { Message } from '../../machines/messages.ts';
 import type { SupervisorInput } from '../../machines/supervisor.types.ts';
-import { createMemoryLog } from '../../src/log/log.ts';
+import { createMemoryLog } from '../../src/world/log/log.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 
 type Fact = Message<'leadership.gained' | 'leadership.lost'>;

@@ -9,7 +9,7 @@ import type {
   Strategy,
   SupervisorInput,
 } from '../../machines/supervisor.types.ts';
-import { createMemoryLog, type MemoryLog } from '../../src/log/log.ts';
+import { createMemoryLog, type MemoryLog } from '../../src/world/log/log.ts';
 import { createSimulation, type Simulation } from '../../src/world/simulated/simulation.ts';
 
 interface Scene {

@@ -7,9 +7,9 @@
 
 import { connect as connectTcp, createServer as createTcpServer, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { GatewayProxy } from '../../src/gateway/proxy.ts';
-import { buildRoutes } from '../../src/gateway/routes.ts';
-import { silentLog } from '../../src/log/log.ts';
+import { GatewayProxy } from '../../src/federation/gateway/proxy.ts';
+import { buildRoutes } from '../../src/federation/gateway/routes.ts';
+import { silentLog } from '../../src/world/log/log.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { server, snapshot } from '../support/instances.ts';
 

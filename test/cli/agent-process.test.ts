@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { expect, it } from 'vitest';
 import { unlessInterrupted } from '../../src/cli/agent-process.ts';
-import { createMemoryLog } from '../../src/log/log.ts';
+import { createMemoryLog } from '../../src/world/log/log.ts';
 
 it.each(['SIGINT', 'SIGTERM'])('%s ends an agent that is still starting', async (signal) => {
   const signals = new EventEmitter();

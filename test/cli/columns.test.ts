@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { printableLines } from '../../src/base/text/printable.ts';
 import { columns } from '../../src/cli/columns.ts';
-import { printableLines } from '../../src/text/printable.ts';
 
 it('escapes names that would look like two rows, or contain terminal commands', () => {
   expect(columns([['web\nforged', 'x'], ['\u001b[2J']])).toBe('web\\u000aforged  x\n\\u001b[2J');

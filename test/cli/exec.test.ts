@@ -1,10 +1,10 @@
 /** Goal: the nodes' output of a job is printed and counted, and all keys are deleted afterwards. */
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { runJob } from '../../src/agent/exec/run-job.ts';
 import { execCommand } from '../../src/cli/commands/exec.ts';
 import { kvCommands } from '../../src/cli/commands/kv.ts';
-import { silentLog } from '../../src/log/log.ts';
-import { runJob } from '../../src/remote-exec/run-job.ts';
+import { silentLog } from '../../src/world/log/log.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { type BoxedServer, startBoxedServer } from '../replay/in-process.ts';
 import { readRecordedRun, runLine } from '../support/terminal.ts';

@@ -1,12 +1,12 @@
 /** Goal: a mistyped command prints a hint, `-h` prints help, and exit codes equal Consul's. */
 
 import { expect, it } from 'vitest';
+import { printableLines } from '../../src/base/text/printable.ts';
 import { withColours } from '../../src/cli/colours.ts';
 import { type Command, CommandError } from '../../src/cli/command.ts';
 import { completionCommand } from '../../src/cli/commands/completion.ts';
 import { completionRequest, completions } from '../../src/cli/completion.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
-import { printableLines } from '../../src/text/printable.ts';
 import { createFolderDisk } from '../support/folder-disk.ts';
 import { createMemoryTerminal, runLine } from '../support/terminal.ts';
 

@@ -9,7 +9,7 @@ import { startCommand } from '../../src/cli/commands/start.ts';
 import { refusalText } from '../../src/cli/first-steps.ts';
 import { programName } from '../../src/cli/program-name.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
-import { createMemoryLog } from '../../src/log/log.ts';
+import { createMemoryLog } from '../../src/world/log/log.ts';
 import { FolderInUseError, lockFolder } from '../../src/world/node/folder-lock.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { createMemoryTerminal } from '../support/terminal.ts';

@@ -64,7 +64,7 @@ it.each(['connect-envoy-unknown-sidecar', 'version-bad-format', 'unknown-command
 
 it('includes all recorded runs', () => {
   const folder = fileURLToPath(new URL('../', import.meta.url));
-  const tests = ['acl', 'cli', 'config', 'replay', 'tls', 'actors/gateway'].flatMap((name) =>
+  const tests = ['acl', 'cli', 'config', 'replay', 'wire/tls', 'actors/gateway'].flatMap((name) =>
     readdirSync(`${folder}${name}`)
       .filter((file) => file.endsWith('.test.ts'))
       .map((file) => readFileSync(`${folder}${name}/${file}`, 'utf8')),

@@ -1,10 +1,10 @@
 /** Goal: `watch` has the same output as Consul's, and calls its program once for each change. */
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { handlerJson } from '../../src/agent/watch/records.ts';
+import { Indenter } from '../../src/base/json/indent.ts';
 import { watchCommand } from '../../src/cli/commands/watch.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
-import { Indenter } from '../../src/http/json/indent.ts';
-import { handlerJson } from '../../src/watch/records.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { type BoxedServer, startBoxedServer } from '../replay/in-process.ts';
 import { createMemoryTerminal, readRecordedRun } from '../support/terminal.ts';

@@ -1,9 +1,9 @@
 /** Goal: config entries in files are checked at the start, with Consul's error texts. */
 
 import { expect, test } from 'vitest';
+import { parseHcl } from '../../src/base/text/hcl.ts';
 import { entriesInFiles } from '../../src/config/config-entries.ts';
 import type { ConfigIssue } from '../../src/config/issues.ts';
-import { parseHcl } from '../../src/text/hcl.ts';
 
 function issuesOf(hcl: string): readonly string[] {
   const { bootstrap } = parseHcl(hcl);

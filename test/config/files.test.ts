@@ -6,7 +6,7 @@
 import { execFileSync } from 'node:child_process';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type LoadedPlan, loadPlan, requestOfPaths } from '../../src/config/load.ts';
-import { createCa } from '../../src/tls/pki/certificate.ts';
+import { createCa } from '../../src/wire/tls/pki/certificate.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import type { HostAddress } from '../../src/world/world.ts';
 import { createFolderDisk, type FolderDisk } from '../support/folder-disk.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { HCL_DEPTH_MAX, HclError, parseHcl } from '../../src/text/hcl.ts';
+import { HCL_DEPTH_MAX, HclError, parseHcl } from '../../src/base/text/hcl.ts';
 
 describe('HCL', () => {
   it.each([

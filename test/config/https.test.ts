@@ -2,7 +2,7 @@
 
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { loadPlan, requestOfPaths } from '../../src/config/load.ts';
-import { TlsConfigurator } from '../../src/tls/configurator.ts';
+import { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { createFolderDisk, type FolderDisk } from '../support/folder-disk.ts';
 import { testCa, testCertificate } from '../support/tls-files.ts';

@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type LoadedPlan, loadPlan, requestOfPaths } from '../../src/config/load.ts';
 import { type ReadAgain, readAgain } from '../../src/config/reload.ts';
-import { createCa, createCertificate } from '../../src/tls/pki/certificate.ts';
+import { createCa, createCertificate } from '../../src/wire/tls/pki/certificate.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { createFolderDisk, type FolderDisk } from '../support/folder-disk.ts';
 

@@ -5,7 +5,7 @@ import { Flags, parseFlags } from '../../src/config/flag-syntax.ts';
 import { AGENT_FLAGS } from '../../src/config/flags.ts';
 import { type LoadedPlan, loadPlan, requestOfFlags } from '../../src/config/load.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
-import { createCa, createCertificate, type Issued } from '../../src/tls/pki/certificate.ts';
+import { createCa, createCertificate, type Issued } from '../../src/wire/tls/pki/certificate.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import type { World } from '../../src/world/world.ts';
 import { createFolderDisk, type FolderDisk } from '../support/folder-disk.ts';

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { missingInWan } from '../../machines/federation/flood-joiner.ts';
+import { replicationSteps } from '../../src/federation/replication/difference.ts';
 import { sameGateways } from '../../src/federation/same-gateways.ts';
 import { allUnderstand } from '../../src/federation/support.ts';
 import { type CheckServiceNode, Node, NodeService } from '../../src/model/catalog.ts';
 import type { HealthCheck } from '../../src/model/health-check.ts';
-import { replicationSteps } from '../../src/reconcile/replication-diff.ts';
 import { doubledPauseMs, fullBucket, takeToken } from '../../src/world/token-bucket.ts';
 import { gateway, membersView, record, server } from '../support/federation-fixture.ts';
 

@@ -1,5 +1,7 @@
+import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { importsOf, sourcesIn } from './sources.ts';
+import { FOLDERS } from './folders.ts';
+import { importsOf, type Source, sourcesIn } from './sources.ts';
 
 interface Rule {
   /** Files that the rule applies to. */
@@ -45,6 +47,12 @@ const RULES: readonly Rule[] = [
     why: 'nothing imports a program',
   },
   {
+    files: /^src\/api\//,
+    refused: /^src\/server\//,
+    kinds: ['value', 'type'],
+    why: 'client agents serve the API too, so it reaches servers only by RPC',
+  },
+  {
     files: /^(src|actors|machines)\//,
     refused: /^test\//,
     kinds: ['value', 'type'],
@@ -71,6 +79,41 @@ it('imports run one way', () => {
     }
   }
   expect(broken).toEqual([]);
+});
+
+const ORDER = FOLDERS.map(([name]) => name);
+
+function folderInSrc(path: string): string | undefined {
+  return /^src\/([^/]+)\//.exec(path)?.[1];
+}
+
+function importsUpward(source: Source): readonly string[] {
+  const rankOf = (path: string): number => ORDER.indexOf(folderInSrc(path) ?? '');
+  if (folderInSrc(source.path) === undefined) return [];
+  return importsOf(source)
+    .filter(({ target }) => rankOf(target) > rankOf(source.path))
+    .map(({ target }) => `${source.path} → ${target}`);
+}
+
+it('src has the folders of the table, and no others', () => {
+  const found = new Set([...sources.keys()].flatMap((path) => folderInSrc(path) ?? []));
+  expect([...found].sort()).toEqual([...ORDER].sort());
+  expect(ORDER.length).toBeLessThanOrEqual(15);
+});
+
+it('a folder of src imports only from the folders before it', () => {
+  expect([...sources.values()].flatMap(importsUpward)).toEqual([]);
+});
+
+it('an import upward is found, also one of a type', () => {
+  const text = "import type { View } from '../state/store/view.ts';";
+  expect(importsUpward({ path: 'src/model/new.ts', text })).toHaveLength(1);
+  expect(importsUpward({ path: 'src/acl/new.ts', text })).toEqual([]);
+});
+
+it('the architecture page shows the table of folders', () => {
+  const page = readFileSync(new URL('../../docs/architecture.md', import.meta.url), 'utf8');
+  expect(page).toContain(FOLDERS.map(([name, holds]) => `| \`${name}\` | ${holds} |`).join('\n'));
 });
 
 /** Modules of Node and packages without side effects. */
@@ -108,7 +151,7 @@ it('files do not import each other in a circle, not even for types', () => {
 });
 
 it('folders do not import each other in a circle, not even for types', () => {
-  // `src/store` is a folder, all of `machines` is one, and so is all of `actors`.
+  // `src/state/store` is a folder, all of `machines` is one, and so is all of `actors`.
   const folderOf = (path: string): string => /^(src\/[^/]+|[^/]+)/.exec(path)?.[0] ?? path;
   expect(circles(importsBetween(folderOf))).toEqual([]);
 });

@@ -22,9 +22,12 @@ const FORBIDDEN: readonly (readonly [RegExp, string])[] = [
 /** Files with an exception, each with its reason. Keep the list short. */
 const EXCEPTIONS: readonly (readonly [RegExp, string])[] = [
   [/^src\/world\/((node|simulated)\/|world\.ts)/, 'this is the door'],
-  [/^src\/console\/page\//, 'this runs in a browser'],
-  [/^src\/http\/(server|http2)\.ts$/, 'the HTTP API opens its own sockets'],
-  [/^src\/http-client\//, 'the client side of the command line: a process of its own'],
+  [/^src\/api\/inspector\/page\//, 'this runs in a browser'],
+  [/^src\/api\/http\/(server|http2)\.ts$/, 'the HTTP API opens its own sockets'],
+  [
+    /^src\/wire\/http\/(client|watch)\.ts$/,
+    'the client side of the command line: a process of its own',
+  ],
 ];
 
 it('no code bypasses World, the one door to the outside', () => {

@@ -5,7 +5,7 @@
  */
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createKey } from '../../src/tls/pki/keys.ts';
+import { createKey } from '../../src/wire/tls/pki/keys.ts';
 import { createNodeRandom } from '../../src/world/node/random.ts';
 import { leadsTo, readCertificates, readChain } from '../support/certificate-chain.ts';
 import {

@@ -21,7 +21,7 @@ import { KVS_APPLY, KVS_GET } from '../../src/rpc/methods/kvs.ts';
 import { STATUS_LEADER, STATUS_PEERS, STATUS_PING } from '../../src/rpc/methods/status.ts';
 import type { RpcServerEntry } from '../../src/rpc/router-view.ts';
 import { RpcServer } from '../../src/rpc/server/server.ts';
-import { TlsConfigurator, type TlsSettings } from '../../src/tls/configurator.ts';
+import { TlsConfigurator, type TlsSettings } from '../../src/wire/tls/configurator.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { startGossipMember } from '../support/gossip-member.ts';
 import { CA, identity, SETTINGS } from '../support/port-fixture.ts';

@@ -6,7 +6,7 @@
 
 import { loadavg } from 'node:os';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { textOf as textOfError } from '../../src/errors/text.ts';
+import { textOf as textOfError } from '../../src/base/errors/text.ts';
 import { createSeededRandom } from '../../src/world/simulated/random.ts';
 import { HttpCalls } from './crashes/calls.ts';
 import { CrashClients } from './crashes/clients.ts';

@@ -3,8 +3,8 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
-import { encodeCommand } from '../../src/fsm/raft-apply.ts';
 import { KVSRequest } from '../../src/model/kv.ts';
+import { encodeCommand } from '../../src/state/fsm/raft-apply.ts';
 import {
   type RunningFederation,
   type SeenServer,

@@ -7,8 +7,8 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createCa, createCertificate } from '../../src/tls/pki/certificate.ts';
 import { encodePing } from '../../src/wire/gossip/messages.ts';
+import { createCa, createCertificate } from '../../src/wire/tls/pki/certificate.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import {
   figure,

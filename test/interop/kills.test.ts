@@ -2,7 +2,7 @@
 // recovers. MOBIUS_INTEROP_SEED decides the order of kills, MOBIUS_INTEROP_KILLS their number.
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { DemoServer } from '../../src/demo/plan.ts';
+import type { DemoServer } from '../../src/federation/demo/plan.ts';
 import { KeyWriter } from './key-writer.ts';
 import { figure, pause, until } from './program.ts';
 import { RunningFederation } from './running-federation.ts';

@@ -2,7 +2,7 @@
 
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createCa, createCertificate, type Issued } from '../../src/tls/pki/certificate.ts';
+import { createCa, createCertificate, type Issued } from '../../src/wire/tls/pki/certificate.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import {
   type Ending,

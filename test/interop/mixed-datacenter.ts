@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { createCa, createCertificate, type Issued } from '../../src/tls/pki/certificate.ts';
+import { createCa, createCertificate, type Issued } from '../../src/wire/tls/pki/certificate.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { AUTHORIZATION, introToken } from './intro-tokens.ts';
 import { NETWORK, pause, temporaryFolder, until } from './program.ts';

@@ -2,8 +2,8 @@
 
 import { randomBytes } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
-import { createDemoFiles } from '../../src/demo/files.ts';
-import { type DemoPlan, type DemoServer, planDemo } from '../../src/demo/plan.ts';
+import { createDemoFiles } from '../../src/federation/demo/files.ts';
+import { type DemoPlan, type DemoServer, planDemo } from '../../src/federation/demo/plan.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import {
   killProgram,

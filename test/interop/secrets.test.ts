@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
-import { createCa } from '../../src/tls/pki/certificate.ts';
+import { createCa } from '../../src/wire/tls/pki/certificate.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { AclServer } from './acl-server.ts';
 import { runProgram, temporaryFolder, until } from './program.ts';

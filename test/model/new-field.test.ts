@@ -4,10 +4,10 @@
  */
 
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { messageOf } from '../../src/grpc/record-message.ts';
 import { CheckServiceNode, NodeService } from '../../src/model/catalog.ts';
 import { HEALTH_SERVICE_NODES } from '../../src/rpc/methods/health.ts';
-import { serviceInstances } from '../../src/store/index.ts';
+import { messageOf } from '../../src/server/grpc/record-message.ts';
+import { serviceInstances } from '../../src/state/store/index.ts';
 import { decode, encode } from '../../src/wire/msgpack/schema.ts';
 import { encodeProtobuf } from '../../src/wire/protobuf-writer.ts';
 import { sendRequest } from '../replay/client.ts';

@@ -1,15 +1,15 @@
 /** A made-up record: all its forms follow from one description. */
 
 import { expect, it } from 'vitest';
-import { filterFields } from '../../src/filter/fields.ts';
-import { compileFilter } from '../../src/filter/filter.ts';
-import { messageOf } from '../../src/grpc/record-message.ts';
-import { decodeJson } from '../../src/http/json/input.ts';
-import { inputOf } from '../../src/http/json/record-input.ts';
-import { jsonOf } from '../../src/http/json/record-output.ts';
 import { RaftIndex } from '../../src/model/blocks.ts';
 import { completed } from '../../src/model/completed.ts';
+import { filterFields } from '../../src/model/filter/fields.ts';
+import { compileFilter } from '../../src/model/filter/filter.ts';
+import { decodeJson } from '../../src/model/json/input.ts';
+import { inputOf } from '../../src/model/json/record-input.ts';
+import { jsonOf } from '../../src/model/json/record-output.ts';
 import { field, optional, record } from '../../src/model/record.ts';
+import { messageOf } from '../../src/server/grpc/record-message.ts';
 import {
   any,
   bool,

@@ -15,21 +15,17 @@ import { createBus } from '../../actors/bus.ts';
 import { AgentTokens } from '../../src/acl/agent-tokens.ts';
 import { writeInitialAcls } from '../../src/acl/initial.ts';
 import { StoreTokens } from '../../src/acl/store-tokens.ts';
-import { nextState } from '../../src/autopilot/state.ts';
-import { COMMAND_TYPES, typeByte } from '../../src/fsm/command-types.ts';
-import { Fsm } from '../../src/fsm/fsm.ts';
-import type { HttpAcls } from '../../src/http/acls.ts';
-import { AgentCache } from '../../src/http/agent-cache.ts';
-import type { AgentFacts } from '../../src/http/agent-facts.ts';
-import { KV_VALUE_BYTES_DEFAULT_MAX, TXN_BYTES_DEFAULT_MAX } from '../../src/http/context.ts';
-import { type HttpListener, listenHttp } from '../../src/http/listen.ts';
-import { HTTP_ROUTE_TABLE } from '../../src/http/routes.ts';
 import {
   type CheckSettings,
   EMPTY_LOCAL_VIEW,
   NO_FILE_DEFINITIONS,
-} from '../../src/local/definitions.ts';
-import { silentLog } from '../../src/log/log.ts';
+} from '../../src/agent/local/definitions.ts';
+import type { HttpAcls } from '../../src/api/http/acls.ts';
+import { AgentCache } from '../../src/api/http/agent-cache.ts';
+import type { AgentFacts } from '../../src/api/http/agent-facts.ts';
+import { KV_VALUE_BYTES_DEFAULT_MAX, TXN_BYTES_DEFAULT_MAX } from '../../src/api/http/context.ts';
+import { type HttpListener, listenHttp } from '../../src/api/http/listen.ts';
+import { HTTP_ROUTE_TABLE } from '../../src/api/http/routes.ts';
 import { NodeService, RegisterRequest } from '../../src/model/catalog.ts';
 import { FederationState, FederationStateRequest } from '../../src/model/federation-state.ts';
 import { HealthCheck } from '../../src/model/health-check.ts';
@@ -39,14 +35,18 @@ import {
   AutopilotSetConfigRequest,
   type AutopilotState,
 } from '../../src/model/operator.ts';
-import type { RaftApply, ServerAcls } from '../../src/rpc/endpoints/deps.ts';
-import { serverEndpoints } from '../../src/rpc/endpoints/index.ts';
 import { callerBy, OwnCall, type RpcCaller, RpcError, routeOf } from '../../src/rpc/method.ts';
 import { RpcRegistry } from '../../src/rpc/server/registry.ts';
-import { serviceDumpByKind } from '../../src/store/index.ts';
-import { Metrics } from '../../src/telemetry/metrics.ts';
+import { nextState } from '../../src/server/autopilot/state.ts';
+import type { RaftApply, ServerAcls } from '../../src/server/endpoints/deps.ts';
+import { serverEndpoints } from '../../src/server/endpoints/index.ts';
+import { COMMAND_TYPES, typeByte } from '../../src/state/fsm/command-types.ts';
+import { Fsm } from '../../src/state/fsm/fsm.ts';
+import { serviceDumpByKind } from '../../src/state/store/index.ts';
 import { goTimeFromUnixMs } from '../../src/wire/msgpack/time.ts';
 import { MsgpackWriter } from '../../src/wire/msgpack/writer.ts';
+import { silentLog } from '../../src/world/log/log.ts';
+import { Metrics } from '../../src/world/metrics/metrics.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import type { World } from '../../src/world/world.ts';
 import type { Target } from './replay.ts';

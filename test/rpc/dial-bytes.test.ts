@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { SnapshotRequest } from '../../src/model/operator.ts';
 import { createDialer, type DialKind } from '../../src/rpc/dialer.ts';
-import { TlsConfigurator, type TlsSettings } from '../../src/tls/configurator.ts';
 import { encode } from '../../src/wire/msgpack/schema.ts';
+import { TlsConfigurator, type TlsSettings } from '../../src/wire/tls/configurator.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { decodeClientHello } from '../../src/world/simulated/client-hello.ts';
 import type { ByteStream, Listener } from '../../src/world/world.ts';

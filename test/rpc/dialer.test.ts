@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, it } from 'vitest';
+import { splitHostPort } from '../../src/base/text/host-port.ts';
 import { RpcPool } from '../../src/rpc/client/pool.ts';
 import { createDialer, type Dialer } from '../../src/rpc/dialer.ts';
 import type { GatewayPicker } from '../../src/rpc/gateway-dial.ts';
-import { splitHostPort } from '../../src/text/host-port.ts';
-import { TlsConfigurator } from '../../src/tls/configurator.ts';
+import { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import type { ByteStream, Listener } from '../../src/world/world.ts';
 import { CA, identity, type PortFixture, portFixture, SETTINGS } from '../support/port-fixture.ts';
 import { ECHO, echo } from '../support/rpc-fixture.ts';

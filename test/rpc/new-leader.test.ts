@@ -1,7 +1,6 @@
 /** Goal: before it validates writes or answers reads, a new leader applies all earlier entries. */
 
 import { expect, test } from 'vitest';
-import { COMMAND_TYPES } from '../../src/fsm/command-types.ts';
 import { configEntryRow } from '../../src/model/config-entry.ts';
 import {
   Intention,
@@ -11,14 +10,15 @@ import {
 } from '../../src/model/intention.ts';
 import { DirEntry, KVSRequest } from '../../src/model/kv.ts';
 import { TxnKVOp, TxnOp, TxnReadRequest, TxnRequest } from '../../src/model/txn.ts';
-import { configEntryEndpoints } from '../../src/rpc/endpoints/config-entry.ts';
-import type { EndpointDeps } from '../../src/rpc/endpoints/deps.ts';
-import { kvsEndpoints } from '../../src/rpc/endpoints/kvs.ts';
-import { txnEndpoints } from '../../src/rpc/endpoints/txn.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';
 import { CONFIG_ENTRY_APPLY, CONFIG_ENTRY_DELETE } from '../../src/rpc/methods/config-entry.ts';
 import { KVS_APPLY } from '../../src/rpc/methods/kvs.ts';
 import { TXN_APPLY, TXN_READ } from '../../src/rpc/methods/txn.ts';
+import { configEntryEndpoints } from '../../src/server/endpoints/config-entry.ts';
+import type { EndpointDeps } from '../../src/server/endpoints/deps.ts';
+import { kvsEndpoints } from '../../src/server/endpoints/kvs.ts';
+import { txnEndpoints } from '../../src/server/endpoints/txn.ts';
+import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import { encode } from '../../src/wire/msgpack/schema.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { StoreHarness } from '../support/store-harness.ts';

@@ -2,7 +2,6 @@
 
 import { readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { createMemoryLog } from '../../src/log/log.ts';
 import { type RpcMethod, routeOf } from '../../src/rpc/method.ts';
 import {
   RequestLimit,
@@ -10,6 +9,7 @@ import {
   requestKind,
 } from '../../src/rpc/server/request-limit.ts';
 import { decode } from '../../src/wire/msgpack/schema.ts';
+import { createMemoryLog } from '../../src/world/log/log.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
 const METHODS = new URL('../../src/rpc/methods/', import.meta.url);

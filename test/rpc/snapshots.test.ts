@@ -1,7 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import type { StoredSnapshot } from '../../src/consensus/consensus.ts';
-import { Fsm } from '../../src/fsm/fsm.ts';
-import { silentLog } from '../../src/log/log.ts';
 import { SNAPSHOT_RESTORE, SNAPSHOT_SAVE, SnapshotRequest } from '../../src/model/operator.ts';
 import type { Dialer } from '../../src/rpc/dialer.ts';
 import { serve } from '../../src/rpc/method.ts';
@@ -12,7 +9,10 @@ import { serveSnapshot } from '../../src/rpc/server/snapshot-conversation.ts';
 import { createSnapshotSpool } from '../../src/rpc/snapshot-spool.ts';
 import { createSnapshots, NO_ARCHIVE, type SnapshotCaller } from '../../src/rpc/snapshots.ts';
 import { joined } from '../../src/rpc/stream-bytes.ts';
+import type { StoredSnapshot } from '../../src/state/consensus.ts';
+import { Fsm } from '../../src/state/fsm/fsm.ts';
 import { encode } from '../../src/wire/msgpack/schema.ts';
+import { silentLog } from '../../src/world/log/log.ts';
 import { createMemoryDisk } from '../../src/world/memory-disk.ts';
 import { unpacked } from '../support/archives.ts';
 import { ManualClock } from '../support/manual-clock.ts';

@@ -11,7 +11,7 @@ import { ACLPolicy, ACLRole, ACLToken } from '../../src/model/acl.ts';
 import * as requests from '../../src/model/acl-rpc.ts';
 import type { RpcMethod } from '../../src/rpc/method.ts';
 import * as method from '../../src/rpc/methods/acl.ts';
-import { policies, roles, tokens } from '../../src/store/read/acl.ts';
+import { policies, roles, tokens } from '../../src/state/store/read/acl.ts';
 import { createSimulation, type Simulation } from '../../src/world/simulated/simulation.ts';
 import { type AclDatacenter, aclDatacenters, ROOT } from '../support/acl-datacenters.ts';
 

@@ -5,7 +5,7 @@
  */
 
 import { expect, test } from 'vitest';
-import { silentLog } from '../../src/log/log.ts';
+import { silentLog } from '../../src/world/log/log.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { answerOf, ROOT, startOn } from '../support/acl-agent.ts';
 

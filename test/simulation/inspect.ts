@@ -4,9 +4,9 @@
  */
 
 import type { InspectionEvent } from 'xstate';
-import { startInspector } from '../../actors/console.ts';
-import { buildPage } from '../../src/console/build-page.mjs';
-import { silentLog } from '../../src/log/log.ts';
+import { startInspector } from '../../actors/inspector.ts';
+import { buildPage } from '../../src/api/inspector/build-page.mjs';
+import { silentLog } from '../../src/world/log/log.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import type { Onlooker } from './cluster/cluster.ts';
 import type { Plan } from './cluster/plan.ts';

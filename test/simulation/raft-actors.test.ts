@@ -6,8 +6,8 @@
 
 import { describe, expect, it } from 'vitest';
 import { consulSettings } from '../../machines/raft/limits.ts';
-import type { RaftConfiguration } from '../../src/consensus/configuration.ts';
-import { createMemoryLog, type MemoryLog } from '../../src/log/log.ts';
+import type { RaftConfiguration } from '../../src/wire/raft/servers.ts';
+import { createMemoryLog, type MemoryLog } from '../../src/world/log/log.ts';
 import {
   createSimulation,
   type SimulatedHost,

@@ -8,7 +8,7 @@
 import { test, vi } from 'vitest';
 import { CAConfiguration, CARequest } from '../../src/model/connect-ca.ts';
 import { CONNECT_CA_CONFIGURATION_SET } from '../../src/rpc/methods/connect-ca.ts';
-import { createKey } from '../../src/tls/pki/keys.ts';
+import { createKey } from '../../src/wire/tls/pki/keys.ts';
 import { callAt } from '../support/whole/call.ts';
 import {
   leaderCrashes,

@@ -9,17 +9,17 @@ import { createBus } from '../../actors/bus.ts';
 import { createAlpnListenerActor } from '../../actors/port/alpn-listener.ts';
 import { createPortCounts } from '../../actors/port/connections.ts';
 import { createRpcRouterActor, type RpcRouter } from '../../actors/rpc/rpc-router.ts';
-import type { RaftView } from '../../src/consensus/consensus.ts';
 import { noChoices } from '../../src/federation/gateway-choices.ts';
 import { createGatewayPicker } from '../../src/federation/gateway-picker.ts';
-import { createMemoryLog } from '../../src/log/log.ts';
 import type { Member, MembersView } from '../../src/model/member.ts';
 import { RpcPool } from '../../src/rpc/client/pool.ts';
 import { createDialer } from '../../src/rpc/dialer.ts';
 import { serve } from '../../src/rpc/method.ts';
 import { STATUS_PING } from '../../src/rpc/methods/status.ts';
 import { RpcServer } from '../../src/rpc/server/server.ts';
-import { TlsConfigurator } from '../../src/tls/configurator.ts';
+import type { RaftView } from '../../src/state/consensus.ts';
+import { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
+import { createMemoryLog } from '../../src/world/log/log.ts';
 import { simulatedAuthority } from '../../src/world/simulated/certificates.ts';
 import {
   createSimulation,

@@ -21,10 +21,10 @@ import { CONSUL_WAN_DEFAULTS, type PoolConfig } from '../../machines/gossip/conf
 import { noChoices } from '../../src/federation/gateway-choices.ts';
 import { createGatewayPicker } from '../../src/federation/gateway-picker.ts';
 import { anyServerOf } from '../../src/federation/join-addresses.ts';
-import { createMemoryLog } from '../../src/log/log.ts';
 import type { MembersView } from '../../src/model/member.ts';
 import { RpcServer } from '../../src/rpc/server/server.ts';
-import { TlsConfigurator } from '../../src/tls/configurator.ts';
+import { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
+import { createMemoryLog } from '../../src/world/log/log.ts';
 import { simulatedAuthority } from '../../src/world/simulated/certificates.ts';
 import { createSimulation, type Simulation } from '../../src/world/simulated/simulation.ts';
 import { server as memberOf } from '../support/federation-fixture.ts';

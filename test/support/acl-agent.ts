@@ -1,10 +1,10 @@
 /** A whole server with ACLs in a simulated world; its HTTP API is called without sockets. */
 
 import { type RunningAgent, startAgent } from '../../actors/assembly/start.ts';
+import { HTTP_ROUTE_TABLE } from '../../src/api/http/routes.ts';
+import { serveRequest } from '../../src/api/http/serve.ts';
 import { loadPlan } from '../../src/config/load.ts';
-import { HTTP_ROUTE_TABLE } from '../../src/http/routes.ts';
-import { serveRequest } from '../../src/http/serve.ts';
-import { createMemoryLog, type Log, type MemoryLog } from '../../src/log/log.ts';
+import { createMemoryLog, type Log, type MemoryLog } from '../../src/world/log/log.ts';
 import { createSimulation, type Simulation } from '../../src/world/simulated/simulation.ts';
 import type { World } from '../../src/world/world.ts';
 import { once } from './store-harness.ts';

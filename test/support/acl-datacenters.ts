@@ -14,12 +14,7 @@ import { dutiesPlan } from '../../machines/leader/leader-duties.ts';
 import { writeInitialAcls } from '../../src/acl/initial.ts';
 import { StoreTokens } from '../../src/acl/store-tokens.ts';
 import type { DownPolicy } from '../../src/acl/token-cache.ts';
-import { Fsm } from '../../src/fsm/fsm.ts';
-import type { JoinBoard } from '../../src/fsm/primary-join.ts';
-import { createRaftApply } from '../../src/fsm/raft-apply.ts';
-import { createMemoryLog, silentLog } from '../../src/log/log.ts';
-import type { EndpointDeps } from '../../src/rpc/endpoints/deps.ts';
-import { serverEndpoints } from '../../src/rpc/endpoints/index.ts';
+import { AclReplicationState } from '../../src/federation/replication/acl-status.ts';
 import {
   OwnCall,
   type RpcCaller,
@@ -28,8 +23,13 @@ import {
   routeOf,
 } from '../../src/rpc/method.ts';
 import { RpcRegistry } from '../../src/rpc/server/registry.ts';
-import { AclReplicationState } from '../../src/rpc/tokens/replication-status.ts';
 import { SecondaryTokens } from '../../src/rpc/tokens/secondary-tokens.ts';
+import type { EndpointDeps } from '../../src/server/endpoints/deps.ts';
+import { serverEndpoints } from '../../src/server/endpoints/index.ts';
+import { Fsm } from '../../src/state/fsm/fsm.ts';
+import type { JoinBoard } from '../../src/state/fsm/primary-join.ts';
+import { createRaftApply } from '../../src/state/fsm/raft-apply.ts';
+import { createMemoryLog, silentLog } from '../../src/world/log/log.ts';
 import { pause } from '../../src/world/pause.ts';
 import type { Simulation } from '../../src/world/simulated/simulation.ts';
 import type { World } from '../../src/world/world.ts';

@@ -1,8 +1,8 @@
 /** Whole snapshot archives in memory, for tests whose states are small. */
 
-import { type ArchiveMeta, checkRestorable } from '../../src/fsm/archive/meta.ts';
-import { packArchive } from '../../src/fsm/archive/pack.ts';
-import { readArchive } from '../../src/fsm/archive/read.ts';
+import { type ArchiveMeta, checkRestorable } from '../../src/state/fsm/archive/meta.ts';
+import { packArchive } from '../../src/state/fsm/archive/pack.ts';
+import { readArchive } from '../../src/state/fsm/archive/read.ts';
 
 export interface Archive {
   readonly meta: ArchiveMeta;

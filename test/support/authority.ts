@@ -1,16 +1,16 @@
 /** Certificate authorities of datacenters, each over a state machine of its own. */
 
-import type { AuthorityDeps, AuthoritySettings } from '../../src/connect/authority.ts';
-import { identityUri } from '../../src/connect/identity.ts';
-import { foundAuthority, signForSecondary } from '../../src/connect/primary.ts';
-import { adoptRoots } from '../../src/connect/secondary.ts';
+import { identityUri } from '../../src/model/ca/identity.ts';
 import { IndexedCARoots } from '../../src/model/connect-ca.ts';
-import { caConfiguration, caRoots } from '../../src/store/index.ts';
-import { sequence } from '../../src/tls/pki/der.ts';
-import { createKey } from '../../src/tls/pki/keys.ts';
-import { createRequest } from '../../src/tls/pki/request.ts';
-import { attribute, extension, OID, uriName } from '../../src/tls/pki/x509.ts';
+import type { AuthorityDeps, AuthoritySettings } from '../../src/server/ca/authority.ts';
+import { foundAuthority, signForSecondary } from '../../src/server/ca/primary.ts';
+import { adoptRoots } from '../../src/server/ca/secondary.ts';
+import { caConfiguration, caRoots } from '../../src/state/store/index.ts';
 import { ZERO_TIME } from '../../src/wire/msgpack/time.ts';
+import { sequence } from '../../src/wire/tls/pki/der.ts';
+import { createKey } from '../../src/wire/tls/pki/keys.ts';
+import { createRequest } from '../../src/wire/tls/pki/request.ts';
+import { attribute, extension, OID, uriName } from '../../src/wire/tls/pki/x509.ts';
 import { createNodeRandom } from '../../src/world/node/random.ts';
 import { StoreHarness } from './store-harness.ts';
 

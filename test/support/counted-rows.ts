@@ -1,8 +1,8 @@
 /** A store that counts the rows that are read between two yields to the event loop. */
 
-import type { LongRows, RowRange, Rows } from '../../src/store/rows.ts';
-import type { StoreSource } from '../../src/store/store.ts';
-import { StoreView } from '../../src/store/view.ts';
+import type { LongRows, RowRange, Rows } from '../../src/state/store/rows.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
+import { StoreView } from '../../src/state/store/view.ts';
 import type { WorkingClock } from './working-clock.ts';
 
 export class CountedStore implements StoreSource {

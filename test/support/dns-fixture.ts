@@ -1,19 +1,19 @@
 /** DNS over the catalog of a store, in a simulated network with a client and another DNS server. */
 
+import { catalogVersion } from '../../src/api/dns/catalog-version.ts';
+import type { DnsContext } from '../../src/api/dns/context.ts';
+import { type DnsListener, listenDns } from '../../src/api/dns/listen.ts';
+import { Recursors } from '../../src/api/dns/recursors.ts';
+import { Responder } from '../../src/api/dns/responder.ts';
+import { dnsSettings } from '../../src/api/dns/settings.ts';
+import { AgentCache } from '../../src/api/http/agent-cache.ts';
 import { buildPlan } from '../../src/config/build.ts';
-import { catalogVersion } from '../../src/dns/catalog-version.ts';
-import type { DnsContext } from '../../src/dns/context.ts';
-import { type DnsListener, listenDns } from '../../src/dns/listen.ts';
-import { Recursors } from '../../src/dns/recursors.ts';
-import { Responder } from '../../src/dns/responder.ts';
-import { dnsSettings } from '../../src/dns/settings.ts';
-import { AgentCache } from '../../src/http/agent-cache.ts';
-import { silentLog } from '../../src/log/log.ts';
-import { catalogEndpoints } from '../../src/rpc/endpoints/catalog.ts';
-import type { EndpointDeps } from '../../src/rpc/endpoints/deps.ts';
-import { healthEndpoints } from '../../src/rpc/endpoints/health.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
-import { Metrics } from '../../src/telemetry/metrics.ts';
+import { catalogEndpoints } from '../../src/server/endpoints/catalog.ts';
+import type { EndpointDeps } from '../../src/server/endpoints/deps.ts';
+import { healthEndpoints } from '../../src/server/endpoints/health.ts';
+import { silentLog } from '../../src/world/log/log.ts';
+import { Metrics } from '../../src/world/metrics/metrics.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import type { World } from '../../src/world/world.ts';
 import { type Asking, questionBytes, type Told, toldBy } from './dns-messages.ts';

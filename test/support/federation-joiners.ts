@@ -5,7 +5,7 @@ import { createRetryJoinActor } from '../../actors/federation/retry-join.ts';
 import type { RetryJoinInput } from '../../machines/federation/retry-join.types.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { anyServerOf } from '../../src/federation/join-addresses.ts';
-import type { Log } from '../../src/log/log.ts';
+import type { Log } from '../../src/world/log/log.ts';
 
 export interface JoinersOptions {
   readonly bus: Bus;

@@ -10,23 +10,23 @@ import { createGatewayLocatorActor } from '../../actors/federation/gateway-locat
 import { createLeaderDutiesActor, federationDuties } from '../../actors/leader/leader-duties.ts';
 import { createSupervisorActor, type Root, startRoot } from '../../actors/supervisor.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import type { RaftView } from '../../src/consensus/consensus.ts';
 import { carriesServers, wanAddress } from '../../src/federation/gateway-addresses.ts';
 import { noChoices } from '../../src/federation/gateway-choices.ts';
 import { createGatewayPicker, type FailoverPicker } from '../../src/federation/gateway-picker.ts';
 import { SupportLatch } from '../../src/federation/support.ts';
-import { COMMAND_TYPES } from '../../src/fsm/command-types.ts';
-import { Fsm } from '../../src/fsm/fsm.ts';
-import { createRaftApply } from '../../src/fsm/raft-apply.ts';
-import { createMemoryLog, type MemoryLog, silentLog } from '../../src/log/log.ts';
 import { type NodeService, RegisterRequest } from '../../src/model/catalog.ts';
 import type { Member } from '../../src/model/member.ts';
-import type { EndpointDeps } from '../../src/rpc/endpoints/deps.ts';
-import { federationStateEndpoints } from '../../src/rpc/endpoints/federation-state.ts';
 import { NO_REMOTE_SERVER } from '../../src/rpc/errors.ts';
 import { OwnCall, type RpcCaller, type ServedMethod } from '../../src/rpc/method.ts';
-import { serviceDumpByKind } from '../../src/store/read/health.ts';
-import { federationState } from '../../src/store/read/small-tables.ts';
+import type { EndpointDeps } from '../../src/server/endpoints/deps.ts';
+import { federationStateEndpoints } from '../../src/server/endpoints/federation-state.ts';
+import type { RaftView } from '../../src/state/consensus.ts';
+import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
+import { Fsm } from '../../src/state/fsm/fsm.ts';
+import { createRaftApply } from '../../src/state/fsm/raft-apply.ts';
+import { serviceDumpByKind } from '../../src/state/store/read/health.ts';
+import { federationState } from '../../src/state/store/read/small-tables.ts';
+import { createMemoryLog, type MemoryLog, silentLog } from '../../src/world/log/log.ts';
 import {
   createSimulation,
   type SimulatedHost,

@@ -1,7 +1,7 @@
 /** A process that locks the given folder on input, prints the outcome, and waits to be killed. */
 
 import { once } from 'node:events';
-import { textOf } from '../../src/errors/text.ts';
+import { textOf } from '../../src/base/errors/text.ts';
 import { lockFolder } from '../../src/world/node/folder-lock.ts';
 
 process.stdout.write('ready');

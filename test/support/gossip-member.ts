@@ -14,8 +14,8 @@ import type { poolMachine } from '../../machines/gossip/pool.ts';
 import type { ReceivedQuery, SerfRequests } from '../../machines/gossip/serf-requests.ts';
 import type { Message, Reply } from '../../machines/messages.ts';
 import type { Post } from '../../machines/routes.ts';
-import { createMemoryLog, type MemoryLog } from '../../src/log/log.ts';
 import type { MemberChange, MembersView, UserEvent } from '../../src/model/member.ts';
+import { createMemoryLog, type MemoryLog } from '../../src/world/log/log.ts';
 import type { World } from '../../src/world/world.ts';
 
 /** A request of serf without its `reply`, which `ask` adds. */

@@ -1,9 +1,9 @@
 /** The gRPC services of a server on a loopback address, and a client like that of client agents. */
 
-import { framed } from '../../src/grpc/frames.ts';
-import { type AdmitCall, GrpcServer } from '../../src/grpc/server.ts';
-import { type GrpcDeps, grpcServices } from '../../src/grpc/services.ts';
-import { statusOf } from '../../src/grpc/status.ts';
+import { type GrpcDeps, grpcServices } from '../../src/server/grpc/services.ts';
+import { framed } from '../../src/wire/grpc/frames.ts';
+import { type AdmitCall, GrpcServer } from '../../src/wire/grpc/server.ts';
+import { statusOf } from '../../src/wire/grpc/status.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import type { ByteStream, Http2Client, Http2Headers } from '../../src/world/world.ts';
 import { StoreHarness } from './store-harness.ts';

@@ -3,9 +3,9 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { Http1Connection } from '../../src/http/http1/connection.ts';
-import { textAnswer } from '../../src/http/message.ts';
-import type { RawRequest } from '../../src/http/serve.ts';
+import { Http1Connection } from '../../src/api/http/http1/connection.ts';
+import { textAnswer } from '../../src/api/http/message.ts';
+import type { RawRequest } from '../../src/api/http/serve.ts';
 
 /** A request head as the handler received it. */
 export interface SeenHead {

@@ -3,8 +3,8 @@
 import type { AnyActorRef } from 'xstate';
 import type { RunningAgent } from '../../actors/assembly/start.ts';
 import { ROUTES } from '../../machines/routes.ts';
-import { Reader } from '../../src/console/reader.ts';
-import { Recorder } from '../../src/console/recorder.ts';
+import { Reader } from '../../src/api/inspector/reader.ts';
+import { Recorder } from '../../src/api/inspector/recorder.ts';
 
 /** Starts to record. The returned function returns what a new viewer would get, as JSON. */
 export function inspectAgent({ bus, root }: RunningAgent): () => string {

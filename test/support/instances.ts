@@ -1,7 +1,7 @@
 /** Minimal service instances as the gateway reads them. */
 
-import type { ServiceInstance } from '../../src/gateway/instances.ts';
-import type { GatewaySnapshot } from '../../src/gateway/snapshot.ts';
+import type { ServiceInstance } from '../../src/federation/gateway/instances.ts';
+import type { GatewaySnapshot } from '../../src/federation/gateway/snapshot.ts';
 
 export interface InstanceOptions {
   readonly node?: string;

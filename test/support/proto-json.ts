@@ -1,7 +1,7 @@
 /** Decodes Envoy messages to the JSON that Envoy prints for them, without default values. */
 
 import protobuf from 'protobufjs';
-import { typeOf } from '../../src/xds/codec.ts';
+import { typeOf } from '../../src/mesh/xds/codec.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 

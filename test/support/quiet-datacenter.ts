@@ -5,11 +5,11 @@
 
 import { type RunningAgent, startAgent } from '../../actors/assembly/start.ts';
 import { loadPlan } from '../../src/config/load.ts';
-import type { RaftView } from '../../src/consensus/consensus.ts';
-import { createMemoryLog, type MemoryLog } from '../../src/log/log.ts';
 import { DirEntry, KVSRequest } from '../../src/model/kv.ts';
 import type { MembersView } from '../../src/model/member.ts';
 import { KVS_APPLY } from '../../src/rpc/methods/kvs.ts';
+import type { RaftView } from '../../src/state/consensus.ts';
+import { createMemoryLog, type MemoryLog } from '../../src/world/log/log.ts';
 import {
   createSimulation,
   type SimulatedHost,

@@ -1,20 +1,20 @@
 /** A state machine that applies commands at consecutive indexes. */
 
-import type { CommandType } from '../../src/fsm/command-types.ts';
-import { COMMAND_TYPES } from '../../src/fsm/command-types.ts';
-import type { FsmResponse } from '../../src/fsm/commands.ts';
-import { Fsm } from '../../src/fsm/fsm.ts';
-import { encodeCommand } from '../../src/fsm/raft-apply.ts';
-import { silentLog } from '../../src/log/log.ts';
 import { DeregisterRequest, NodeService, RegisterRequest } from '../../src/model/catalog.ts';
 import { FederationState, FederationStateRequest } from '../../src/model/federation-state.ts';
 import { HealthCheck } from '../../src/model/health-check.ts';
 import { DirEntry, KVSRequest, TombstoneRequest } from '../../src/model/kv.ts';
 import { Session, SessionRequest } from '../../src/model/session.ts';
-import type { Store } from '../../src/store/store.ts';
-import type { Effects } from '../../src/store/transaction.ts';
-import type { StoreView } from '../../src/store/view.ts';
+import type { CommandType } from '../../src/state/fsm/command-types.ts';
+import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
+import type { FsmResponse } from '../../src/state/fsm/commands.ts';
+import { Fsm } from '../../src/state/fsm/fsm.ts';
+import { encodeCommand } from '../../src/state/fsm/raft-apply.ts';
+import type { Store } from '../../src/state/store/store.ts';
+import type { Effects } from '../../src/state/store/transaction.ts';
+import type { StoreView } from '../../src/state/store/view.ts';
 import type { Codec } from '../../src/wire/msgpack/codec.ts';
+import { silentLog } from '../../src/world/log/log.ts';
 
 export class StoreHarness {
   readonly fsm = new Fsm({ log: silentLog });

@@ -1,6 +1,6 @@
 /** Certificates for tests with real TLS, created once per process. */
 
-import { createCa, createCertificate, type Issued } from '../../src/tls/pki/certificate.ts';
+import { createCa, createCertificate, type Issued } from '../../src/wire/tls/pki/certificate.ts';
 import { createNodeRandom } from '../../src/world/node/random.ts';
 
 const making = { random: createNodeRandom(), nowMs: Date.now() };

@@ -6,7 +6,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { ClientHelloReader } from '../../src/gateway/client-hello.ts';
+import { ClientHelloReader } from '../../src/federation/gateway/client-hello.ts';
 import { SnapshotRequest, SnapshotResponse } from '../../src/model/operator.ts';
 import type { Codec } from '../../src/wire/msgpack/codec.ts';
 import { MsgpackReader } from '../../src/wire/msgpack/reader.ts';
@@ -39,9 +39,9 @@ const RAFT: Readers = {
   configuration: [5, 'test/wire/raft/vectors.test.ts'],
   'log-store-value': [4, 'test/wire/raft/vectors.test.ts'],
   'raft-log-chunk': [2, 'test/wire/raft/vectors.test.ts'],
-  'fsm-command': [43, 'test/fsm/vectors.test.ts'],
-  'snapshot-record': [11, 'test/fsm/vectors.test.ts'],
-  'snapshot-header': [1, 'test/fsm/vectors.test.ts'],
+  'fsm-command': [43, 'test/state/fsm/vectors.test.ts'],
+  'snapshot-record': [11, 'test/state/fsm/vectors.test.ts'],
+  'snapshot-header': [1, 'test/state/fsm/vectors.test.ts'],
   'snapshot-stream': [2, HERE],
 };
 

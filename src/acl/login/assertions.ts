@@ -3,9 +3,9 @@
  * agent's request are filled in first, as in `value.node == "${node}"`.
  */
 
-import { compileFilter, type Predicate } from '../../filter/filter.ts';
-import { FilterError } from '../../filter/parse.ts';
-import { TemplateError } from '../../template/values.ts';
+import { TemplateError } from '../../base/hil/values.ts';
+import { compileFilter, type Predicate } from '../../model/filter/filter.ts';
+import { FilterError } from '../../model/filter/parse.ts';
 import { LoginError, type LoginIdentity } from './auth-method.ts';
 import { JWT_SELECTABLE } from './jwt.ts';
 import { filledTemplate } from './template.ts';

@@ -3,7 +3,7 @@
  * return the identity of its holder. Binding rules turn this identity into rights.
  */
 
-import type { ObjectShape } from '../../filter/fields.ts';
+import type { ObjectShape } from '../../model/filter/fields.ts';
 import type { Clock, World } from '../../world/world.ts';
 
 /** A login or an auth method was rejected. The client gets the message. */

@@ -2,10 +2,10 @@
  * Binding rules: they select the identities and roles that a login gets, by the caller's identity.
  */
 
-import { compileFilter } from '../../filter/filter.ts';
-import { FilterError } from '../../filter/parse.ts';
+import { TemplateError } from '../../base/hil/values.ts';
 import type { ACLBindingRule } from '../../model/acl.ts';
-import { TemplateError } from '../../template/values.ts';
+import { compileFilter } from '../../model/filter/filter.ts';
+import { FilterError } from '../../model/filter/parse.ts';
 import { type AuthMethod, LoginError, type LoginIdentity } from './auth-method.ts';
 import { filledTemplate } from './template.ts';
 

@@ -1,6 +1,6 @@
 /** Reads the free-form settings of an auth method, as leniently as Consul does. */
 
-import { parseGoDuration } from '../../go/duration.ts';
+import { parseGoDuration } from '../../base/go/duration.ts';
 import type { ACLAuthMethod } from '../../model/acl.ts';
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
 import { LoginError } from './auth-method.ts';

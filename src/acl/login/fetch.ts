@@ -1,8 +1,8 @@
 /** One HTTP request to an identity provider. */
 
-import { textOf } from '../../errors/text.ts';
-import { type ProbeAnswer, probeHttp } from '../../local/http-probe.ts';
-import { readSystemRoots } from '../../tls/system-roots.ts';
+import { textOf } from '../../base/errors/text.ts';
+import { type ProbeAnswer, probeHttp } from '../../wire/http/probe.ts';
+import { readSystemRoots } from '../../wire/tls/system-roots.ts';
 import type { ByteStream, TimerId } from '../../world/world.ts';
 import { type LoginDeps, LoginError } from './auth-method.ts';
 

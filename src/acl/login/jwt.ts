@@ -1,7 +1,7 @@
 /** Auth methods of type `jwt`: signed tokens, verified with configured or published keys. */
 
-import type { ObjectShape } from '../../filter/fields.ts';
 import type { ACLAuthMethod } from '../../model/acl.ts';
+import type { ObjectShape } from '../../model/filter/fields.ts';
 import { type AuthMethod, type LoginDeps, LoginError } from './auth-method.ts';
 import {
   type ClaimRules,

@@ -1,7 +1,7 @@
 /** The public keys that verify the signatures of JWTs. */
 
 import { createPublicKey, type JsonWebKey, type KeyObject } from 'node:crypto';
-import { textOf } from '../../errors/text.ts';
+import { textOf } from '../../base/errors/text.ts';
 import { type LoginDeps, LoginError } from './auth-method.ts';
 import { askProvider } from './fetch.ts';
 

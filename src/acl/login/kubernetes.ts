@@ -4,8 +4,8 @@
  */
 
 import { X509Certificate } from 'node:crypto';
-import type { FieldShape, ObjectShape } from '../../filter/fields.ts';
 import type { ACLAuthMethod } from '../../model/acl.ts';
+import type { FieldShape, ObjectShape } from '../../model/filter/fields.ts';
 import { type AuthMethod, type LoginDeps, LoginError, type LoginIdentity } from './auth-method.ts';
 import { readConfig, text } from './config.ts';
 import { askProvider } from './fetch.ts';

@@ -1,7 +1,7 @@
 /** Templates in the settings of logins, such as `web-${value.team}`. */
 
-import { evaluateTemplate } from '../../template/evaluate.ts';
-import { parseTemplate } from '../../template/parse.ts';
+import { evaluateTemplate } from '../../base/hil/evaluate.ts';
+import { parseTemplate } from '../../base/hil/parse.ts';
 
 const NO_FUNCTIONS = new Map();
 

@@ -2,13 +2,13 @@
 
 import type { ReadWith } from '../../../actors/agent/auto-config.ts';
 import type { RunningAgent } from '../../../actors/assembly/start.ts';
+import { CONSUL_VERSION, MOBIUS_VERSION } from '../../base/version.ts';
 import { watchFiles } from '../../config/file-watch.ts';
 import { AGENT_FLAGS } from '../../config/flags.ts';
 import type { Fragment } from '../../config/fragment.ts';
 import { loadPlan, requestOfFlags } from '../../config/load.ts';
 import type { AgentPlan } from '../../config/plan.ts';
 import { type ReadAgain, readAgain } from '../../config/reload.ts';
-import { CONSUL_VERSION, MOBIUS_VERSION } from '../../version.ts';
 import { type AgentSurroundings, logSettingsOf, openLogOf, runAgent } from '../agent-process.ts';
 import { type Command, CommandError } from '../command.ts';
 import { inspectAddress, inspectFlags } from '../inspect-flags.ts';

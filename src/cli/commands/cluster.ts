@@ -1,8 +1,8 @@
 /** `members`, `join`, `leave`, `reload`, `force-leave`, `event`, `info`: an agent and its pools. */
 
+import { textOf } from '../../base/errors/text.ts';
+import { joinHostPort } from '../../base/text/host-port.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
-import { textOf } from '../../errors/text.ts';
-import { joinHostPort } from '../../text/host-port.ts';
 import type { Disk } from '../../world/world.ts';
 import {
   AGENT_FLAGS,

@@ -1,6 +1,6 @@
 /** `completion`: installs shell completion for commands and flags. */
 
-import { fileErrorText } from '../../errors/file.ts';
+import { fileErrorText } from '../../base/errors/file.ts';
 import type { Disk } from '../../world/world.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 

@@ -1,13 +1,13 @@
 /** `config write`, `config read`, `config list` and `config delete`, with Consul's texts. */
 
+import { fileErrorText } from '../../base/errors/file.ts';
+import { textOf } from '../../base/errors/text.ts';
+import { parseJson } from '../../base/json/parse.ts';
+import { textOfFile } from '../../base/text/file.ts';
+import { parseHcl } from '../../base/text/hcl.ts';
+import { htmlSafe } from '../../base/text/json-escape.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
-import { fileErrorText } from '../../errors/file.ts';
-import { textOf } from '../../errors/text.ts';
-import { configEntryOf, type DecodedEntry } from '../../http/json/config-entry-input.ts';
-import { parseJson } from '../../http/json/parse.ts';
-import { textOfFile } from '../../text/file.ts';
-import { parseHcl } from '../../text/hcl.ts';
-import { htmlSafe } from '../../text/json-escape.ts';
+import { configEntryOf, type DecodedEntry } from '../../model/json/config-entry-input.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, attempt, DATACENTER_FLAGS, withAgentApi } from '../agent-api.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';

@@ -1,7 +1,7 @@
 /** `connect ca get-config` and `connect ca set-config`, with Consul's texts. */
 
-import { fileErrorText } from '../../errors/file.ts';
-import { textOf } from '../../errors/text.ts';
+import { fileErrorText } from '../../base/errors/file.ts';
+import { textOf } from '../../base/errors/text.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, attempt, DATACENTER_FLAGS, withAgentApi } from '../agent-api.ts';
 import { type Command, CommandError } from '../command.ts';

@@ -4,13 +4,13 @@
  * Consul's.
  */
 
+import { textOf } from '../../base/errors/text.ts';
+import { splitHostPort } from '../../base/text/host-port.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
-import { makeBootstrap } from '../../envoy/bootstrap.ts';
-import { envoyVersion, runEnvoy } from '../../envoy/program.ts';
-import { OLDEST_ENVOY } from '../../envoy/versions.ts';
-import { textOf } from '../../errors/text.ts';
+import { makeBootstrap } from '../../mesh/envoy/bootstrap.ts';
+import { envoyVersion, runEnvoy } from '../../mesh/envoy/program.ts';
+import { OLDEST_ENVOY } from '../../mesh/envoy/versions.ts';
 import { ipFamily } from '../../model/ip.ts';
-import { splitHostPort } from '../../text/host-port.ts';
 import { pause } from '../../world/pause.ts';
 import type { Network, World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, openAgentApi, tokenOf } from '../agent-api.ts';

@@ -4,15 +4,15 @@
  */
 
 import { createBus } from '../../../actors/bus.ts';
-import { type Inspector, startInspector } from '../../../actors/console.ts';
 import { startGatewayProcess } from '../../../actors/gateway/gateway-process.ts';
+import { type Inspector, startInspector } from '../../../actors/inspector.ts';
+import { textOf } from '../../base/errors/text.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
-import { textOf } from '../../errors/text.ts';
-import { type AgentClient, createAgentClient } from '../../gateway/agent-client.ts';
-import type { Address } from '../../gateway/instances.ts';
-import { listenAddresses, type Registration } from '../../gateway/registration.ts';
-import type { Log } from '../../log/log.ts';
+import { type AgentClient, createAgentClient } from '../../federation/gateway/agent-client.ts';
+import type { Address } from '../../federation/gateway/instances.ts';
+import { listenAddresses, type Registration } from '../../federation/gateway/registration.ts';
 import { checkFreePort } from '../../world/free-port.ts';
+import type { Log } from '../../world/log/log.ts';
 import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, openHttpClient } from '../agent-api.ts';
 import { type Command, CommandError } from '../command.ts';

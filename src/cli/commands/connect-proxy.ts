@@ -3,21 +3,21 @@
  * decides by connection, not by request. Flags are those of Consul.
  */
 
-import { startConnectProxyProcess } from '../../../actors/proxy/connect-proxy-process.ts';
+import { startConnectProxyProcess } from '../../../actors/mesh/connect-proxy-process.ts';
+import { textOf } from '../../base/errors/text.ts';
+import { splitHostPort } from '../../base/text/host-port.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
-import { ProxyAgentClient } from '../../connect-proxy/agent-client.ts';
-import { type ProxyRegistration, proxyRegistration } from '../../connect-proxy/registration.ts';
+import { ProxyAgentClient } from '../../mesh/proxy/agent-client.ts';
+import { type ProxyRegistration, proxyRegistration } from '../../mesh/proxy/registration.ts';
 import {
   type InboundSettings,
   inboundSettings,
   type ProxySettings,
-} from '../../connect-proxy/settings.ts';
-import { parseUpstreamFlag } from '../../connect-proxy/upstream-flag.ts';
-import { textOf } from '../../errors/text.ts';
-import type { HttpClient } from '../../http-client/client.ts';
-import type { Log } from '../../log/log.ts';
-import { splitHostPort } from '../../text/host-port.ts';
+} from '../../mesh/proxy/settings.ts';
+import { parseUpstreamFlag } from '../../mesh/proxy/upstream-flag.ts';
+import type { HttpClient } from '../../wire/http/client.ts';
 import { checkFreePort } from '../../world/free-port.ts';
+import type { Log } from '../../world/log/log.ts';
 import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, openHttpClient } from '../agent-api.ts';
 import { LEVELS } from '../agent-process.ts';

@@ -1,10 +1,10 @@
 /** `debug`: collects diagnostic data of an agent in one archive, with Consul's layout. */
 
 import { basename } from 'node:path';
+import { textOf } from '../../base/errors/text.ts';
+import { goDurationText, parseGoDurationMs } from '../../base/go/duration.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
-import { textOf } from '../../errors/text.ts';
-import { folderHeader, memberHeader, memberPadding, TAR_END } from '../../fsm/archive/tar.ts';
-import { goDurationText, parseGoDurationMs } from '../../go/duration.ts';
+import { folderHeader, memberHeader, memberPadding, TAR_END } from '../../state/fsm/archive/tar.ts';
 import { gzipped } from '../../wire/gzip.ts';
 import { pauseUnless } from '../../world/pause.ts';
 import type { World } from '../../world/world.ts';

@@ -1,10 +1,11 @@
 /** `demo`: starts a federation on this machine and shows a first request across datacenters. */
 
 import { createBus } from '../../../actors/bus.ts';
-import { type Inspector, startInspector } from '../../../actors/console.ts';
 import { startDemo } from '../../../actors/demo/demo.ts';
+import { type Inspector, startInspector } from '../../../actors/inspector.ts';
+import { textOf } from '../../base/errors/text.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
-import { createDemoFiles } from '../../demo/files.ts';
+import { createDemoFiles } from '../../federation/demo/files.ts';
 import {
   DATACENTERS_MAX,
   DEMO_NETWORK,
@@ -13,10 +14,9 @@ import {
   inspectors,
   planDemo,
   SERVERS_MAX,
-} from '../../demo/plan.ts';
-import { jsonReport, textReport } from '../../demo/report.ts';
-import { textOf } from '../../errors/text.ts';
-import { silentLog } from '../../log/log.ts';
+} from '../../federation/demo/plan.ts';
+import { jsonReport, textReport } from '../../federation/demo/report.ts';
+import { silentLog } from '../../world/log/log.ts';
 import type { World } from '../../world/world.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
 import { namedEnvoy } from '../named-envoy.ts';

@@ -1,17 +1,12 @@
 /** `exec`: runs a program on all nodes that allow it, and shows its output. */
 
+import { followJob, type JobCounts, type JobNews } from '../../agent/exec/follow-job.ts';
+import { DEFAULT_PREFIX, JOB_KEY, type Job, REMOTE_EXEC_EVENT } from '../../agent/exec/protocol.ts';
+import { joinKey, KvClient } from '../../agent/locks/kv-client.ts';
+import { openSession, type Session, type SessionWish } from '../../agent/locks/session.ts';
+import { parseGoDuration } from '../../base/go/duration.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
-import { parseGoDuration } from '../../go/duration.ts';
-import { joinKey, KvClient } from '../../locks/kv-client.ts';
-import { openSession, type Session, type SessionWish } from '../../locks/session.ts';
 import { compilePattern } from '../../model/pattern.ts';
-import { followJob, type JobCounts, type JobNews } from '../../remote-exec/follow-job.ts';
-import {
-  DEFAULT_PREFIX,
-  JOB_KEY,
-  type Job,
-  REMOTE_EXEC_EVENT,
-} from '../../remote-exec/protocol.ts';
 import { pauseUnless } from '../../world/pause.ts';
 import type { World } from '../../world/world.ts';
 import {

@@ -1,8 +1,8 @@
 /** `intention …`: which service may connect to which, with Consul's texts. */
 
+import { fileErrorText } from '../../base/errors/file.ts';
+import { textOf } from '../../base/errors/text.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
-import { fileErrorText } from '../../errors/file.ts';
-import { textOf } from '../../errors/text.ts';
 import type { Disk } from '../../world/world.ts';
 import {
   AGENT_FLAGS,

@@ -1,7 +1,7 @@
 /** `keyring`: lists and changes the keys that encrypt gossip. */
 
+import { textOf } from '../../base/errors/text.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
-import { textOf } from '../../errors/text.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, type Query, withAgentApi } from '../agent-api.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';

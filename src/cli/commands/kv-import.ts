@@ -3,9 +3,9 @@
  * checked first, so that an invalid file leaves the store unchanged.
  */
 
-import { decodeGoBase64 } from '../../go/base64.ts';
-import { jsonFault } from '../../http/json/fault.ts';
-import { textOfFile } from '../../text/file.ts';
+import { decodeGoBase64 } from '../../base/go/base64.ts';
+import { jsonFault } from '../../base/json/fault.ts';
+import { textOfFile } from '../../base/text/file.ts';
 import { CommandError } from '../command.ts';
 import { type ExactJson, parseJsonExactly } from '../exact-json.ts';
 

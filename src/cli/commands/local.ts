@@ -1,6 +1,6 @@
 /** `version` and `keygen`: commands that need no agent. */
 
-import { CONSUL_VERSION, MOBIUS_VERSION, PROTOCOL } from '../../version.ts';
+import { CONSUL_VERSION, MOBIUS_VERSION, PROTOCOL } from '../../base/version.ts';
 import type { Random } from '../../world/world.ts';
 import { type Command, CommandError } from '../command.ts';
 

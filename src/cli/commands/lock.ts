@@ -1,12 +1,12 @@
 /** `lock`: runs a program while it holds a lock or a slot of a semaphore. */
 
+import type { Claim, ClaimOptions } from '../../agent/locks/claim.ts';
+import { joinKey } from '../../agent/locks/kv-client.ts';
+import { Lock } from '../../agent/locks/lock.ts';
+import { LOCK_KEY, Semaphore } from '../../agent/locks/semaphore.ts';
+import { textOf } from '../../base/errors/text.ts';
+import { parseGoDurationMs } from '../../base/go/duration.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
-import { textOf } from '../../errors/text.ts';
-import { parseGoDurationMs } from '../../go/duration.ts';
-import type { Claim, ClaimOptions } from '../../locks/claim.ts';
-import { joinKey } from '../../locks/kv-client.ts';
-import { Lock } from '../../locks/lock.ts';
-import { LOCK_KEY, Semaphore } from '../../locks/semaphore.ts';
 import { pauseUnless } from '../../world/pause.ts';
 import type { Clock, World } from '../../world/world.ts';
 import {

@@ -1,6 +1,6 @@
 /** `monitor`: streams the log of a running agent until either side ends. */
 
-import { textOf } from '../../errors/text.ts';
+import { textOf } from '../../base/errors/text.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, withAgentApi } from '../agent-api.ts';
 import { type Colour, tinted } from '../colours.ts';

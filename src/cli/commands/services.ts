@@ -1,8 +1,8 @@
 /** `services register`, `services deregister` and `maint`, with Consul's texts. */
 
+import type { ServiceDescription } from '../../agent/local/described-service.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { loadPlan, requestOfPaths } from '../../config/load.ts';
-import type { ServiceDescription } from '../../local/described-service.ts';
 import type { World } from '../../world/world.ts';
 import {
   AGENT_FLAGS,

@@ -1,10 +1,10 @@
 /** `snapshot inspect`: what a snapshot file contains, by type and by key. */
 
-import { textOf } from '../../errors/text.ts';
-import type { ArchiveMeta } from '../../fsm/archive/meta.ts';
-import { readArchive } from '../../fsm/archive/read.ts';
-import { type RecordCount, RecordCounter } from '../../fsm/inspect.ts';
+import { textOf } from '../../base/errors/text.ts';
 import { DirEntry } from '../../model/kv.ts';
+import type { ArchiveMeta } from '../../state/fsm/archive/meta.ts';
+import { readArchive } from '../../state/fsm/archive/read.ts';
+import { type RecordCount, RecordCounter } from '../../state/fsm/inspect.ts';
 import { decode } from '../../wire/msgpack/schema.ts';
 import type { Disk } from '../../world/world.ts';
 import { type Command, CommandError } from '../command.ts';

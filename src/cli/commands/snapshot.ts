@@ -1,7 +1,7 @@
 /** `snapshot save` and `snapshot restore`. */
 
 import { dirname, extname } from 'node:path';
-import { readArchive } from '../../fsm/archive/read.ts';
+import { readArchive } from '../../state/fsm/archive/read.ts';
 import { FileAppender } from '../../world/file-pieces.ts';
 import type { Disk } from '../../world/world.ts';
 import {

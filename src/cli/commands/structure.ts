@@ -1,8 +1,8 @@
 /** `routes` and `machines`: print the program's routes and state machines as data. */
 
 import type { AnyStateMachine } from 'xstate';
-import { configJson } from '../../console/chart.ts';
-import { mermaidOf } from '../../console/mermaid.ts';
+import { configJson } from '../../api/inspector/chart.ts';
+import { mermaidOf } from '../../api/inspector/mermaid.ts';
 import type { Disk } from '../../world/world.ts';
 import { columns } from '../columns.ts';
 import { type Command, CommandError } from '../command.ts';

@@ -1,8 +1,8 @@
 /** `tls ca create` and `tls cert create`, with Consul's file names, numbering and messages. */
 
+import { fileErrorText } from '../../base/errors/file.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
-import { fileErrorText } from '../../errors/file.ts';
-import type { CertificateRequest, Issued } from '../../tls/pki/certificate.ts';
+import type { CertificateRequest, Issued } from '../../wire/tls/pki/certificate.ts';
 import type { Clock, Disk, Random } from '../../world/world.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
 
@@ -236,6 +236,6 @@ function refuseArguments(flags: Flags): void {
 }
 
 /** Loaded on demand, so that the other commands start faster. */
-function pki(): Promise<typeof import('../../tls/pki/certificate.ts')> {
-  return import('../../tls/pki/certificate.ts');
+function pki(): Promise<typeof import('../../wire/tls/pki/certificate.ts')> {
+  return import('../../wire/tls/pki/certificate.ts');
 }

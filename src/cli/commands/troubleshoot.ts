@@ -3,24 +3,24 @@
  * server; `upstreams` and `proxy` read the administration interface of a sidecar's Envoy.
  */
 
+import { textOf } from '../../base/errors/text.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
-import { textOf } from '../../errors/text.ts';
-import { HttpClient } from '../../http-client/client.ts';
 import {
   type EnvoyConfig,
   parseCertificates,
   parseCounterSum,
   parseEnvoyConfig,
   parseHealthyEndpoints,
-} from '../../troubleshoot/envoy-state.ts';
+} from '../../mesh/troubleshoot/envoy-state.ts';
 import {
   certificateFindings,
   counterFindings,
   type Finding,
   upstreamFindings,
   type WantedUpstream,
-} from '../../troubleshoot/findings.ts';
-import { explicitUpstreams, transparentUpstreams } from '../../troubleshoot/upstreams.ts';
+} from '../../mesh/troubleshoot/findings.ts';
+import { explicitUpstreams, transparentUpstreams } from '../../mesh/troubleshoot/upstreams.ts';
+import { HttpClient } from '../../wire/http/client.ts';
 import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, DATACENTER_FLAGS } from '../agent-api.ts';
 import { columns } from '../columns.ts';

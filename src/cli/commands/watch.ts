@@ -1,11 +1,11 @@
 /** `watch`: prints an API response, or runs a program with it now and after each change. */
 
+import { readWatch, type Watch, type WatchParameters } from '../../agent/watch/definition.ts';
+import { followWatch, type WatchNews } from '../../agent/watch/follow.ts';
+import { textOf } from '../../base/errors/text.ts';
+import { parseGoBool } from '../../base/go/bool.ts';
+import { Indenter } from '../../base/json/indent.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
-import { textOf } from '../../errors/text.ts';
-import { parseGoBool } from '../../go/bool.ts';
-import { Indenter } from '../../http/json/indent.ts';
-import { readWatch, type Watch, type WatchParameters } from '../../watch/definition.ts';
-import { followWatch, type WatchNews } from '../../watch/follow.ts';
 import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, DATACENTER_FLAGS, openAgentApi } from '../agent-api.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';

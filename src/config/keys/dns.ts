@@ -14,7 +14,7 @@ import {
   text,
 } from './description.ts';
 
-const SETTINGS = 'src/dns/settings.ts';
+const SETTINGS = 'src/api/dns/settings.ts';
 
 export const DNS_KEYS: KeyTable = {
   domain: text('consul', atStart(SETTINGS, 'last part of names in DNS and in certificates')),

@@ -16,7 +16,7 @@ const CA = 'actors/assembly/federation-parts.ts';
 const SERVER = 'actors/assembly/server-parts.ts';
 
 export const MESH_KEYS: KeyTable = {
-  'connect.enabled': bool('false', atStart('actors/agent/debug-config.ts', 'turns the mesh on')),
+  'connect.enabled': bool('false', atStart('src/api/http/debug-config.ts', 'turns the mesh on')),
   'connect.enable_mesh_gateway_wan_federation': bool(
     'false',
     atStart(SERVER, 'datacenters reach each other through mesh gateways only'),

@@ -56,7 +56,7 @@ export const NODE_KEYS: KeyTable = {
   ),
   enable_debug: bool(
     'false',
-    atStart('actors/agent/debug-config.ts', 'reported by `/v1/agent/self`; there are no profiles'),
+    atStart('src/api/http/debug-config.ts', 'reported by `/v1/agent/self`; there are no profiles'),
   ),
   protocol: int('2', lacks('mobius speaks protocol 2', 2)),
   snapshot_agent: opaque('', ENTERPRISE),

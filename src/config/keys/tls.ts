@@ -19,7 +19,7 @@ const START = 'actors/assembly/agent-tls.ts';
 const LISTENERS = 'actors/assembly/client-listeners.ts';
 const FILES = 'src/config/material.ts';
 const CONFIG = 'actors/agent/auto-config.ts';
-const AUTHORIZER = 'src/rpc/endpoints/auto-config.ts';
+const AUTHORIZER = 'src/server/endpoints/auto-config.ts';
 
 export const TLS_KEYS: KeyTable = {
   ca_file: text('', live(FILES, 'PEM file with the certificates of authorities')),

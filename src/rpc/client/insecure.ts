@@ -1,7 +1,7 @@
 /** Calls of an agent that has no certificate yet: type byte 7, TLS, one call. */
 
-import { textOf } from '../../errors/text.ts';
-import type { TlsConfigurator } from '../../tls/configurator.ts';
+import { textOf } from '../../base/errors/text.ts';
+import type { TlsConfigurator } from '../../wire/tls/configurator.ts';
 import type { ByteStream, Clock, Endpoint, Network } from '../../world/world.ts';
 import { DIAL_TIMEOUT_MS, HANDSHAKE_TIMEOUT_MS } from '../gateway-dial.ts';
 import { RpcError, type RpcMethod } from '../method.ts';

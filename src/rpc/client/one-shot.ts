@@ -1,6 +1,6 @@
 /** Exchanges on a separate connection: one call, or one snapshot. */
 
-import { textOf } from '../../errors/text.ts';
+import { textOf } from '../../base/errors/text.ts';
 import { SnapshotRequest, SnapshotResponse } from '../../model/operator.ts';
 import { encode, tryDecode } from '../../wire/msgpack/schema.ts';
 import { encodeRequest } from '../../wire/rpc/headers.ts';

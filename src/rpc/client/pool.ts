@@ -3,7 +3,7 @@
  * own stream on the session, which is reused afterwards.
  */
 
-import { textOf, toError } from '../../errors/text.ts';
+import { textOf, toError } from '../../base/errors/text.ts';
 import { encode } from '../../wire/msgpack/schema.ts';
 import { encodeRequest } from '../../wire/rpc/headers.ts';
 import { YamuxSession } from '../../wire/yamux/session.ts';

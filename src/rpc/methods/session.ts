@@ -2,7 +2,7 @@
 
 import { NodeSpecificRequest } from '../../model/blocks.ts';
 import { IndexedSessions, SessionRequest, SessionSpecificRequest } from '../../model/session.ts';
-import { sessionById } from '../../store/read/small-tables.ts';
+import { sessionById } from '../../state/store/read/small-tables.ts';
 import { str } from '../../wire/msgpack/schema.ts';
 import type { RpcMethod } from '../method.ts';
 import { rowsOf } from '../needs.ts';

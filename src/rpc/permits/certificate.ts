@@ -1,7 +1,7 @@
 /** A certificate requires the right to write the service, or the node, that it names. */
 
 import type { Authorizer } from '../../acl/authorizer.ts';
-import { requestedIdentity } from '../../connect/leaf.ts';
+import { requestedIdentity } from '../../model/ca/identity.ts';
 
 /** A request without a name is permitted here: signing rejects it with the reason. */
 export function maySign(csr: string, may: Authorizer): boolean {

@@ -1,8 +1,8 @@
 /** The rights that are required to read and write config entries, by kind. */
 
 import type { Authorizer } from '../../acl/authorizer.ts';
-import { linkedServices } from '../../discovery-chain/links.ts';
 import type { ConfigEntryRow } from '../../model/config-entry.ts';
+import { linkedServices } from '../../model/discovery-chain/links.ts';
 import type { Demand } from '../needs.ts';
 
 /**

@@ -3,8 +3,8 @@
 import type { Authorizer } from '../../acl/authorizer.ts';
 import type { IntentionRequest } from '../../model/intention.ts';
 import { uuidKeyComplaint } from '../../model/uuid.ts';
-import { intentionById } from '../../store/read/intentions.ts';
-import type { StoreReader } from '../../store/view.ts';
+import { intentionById } from '../../state/store/read/intentions.ts';
+import type { StoreReader } from '../../state/store/view.ts';
 
 /**
  * A change by ID is checked against the stored intention. If there is none, this is reported later.

@@ -2,8 +2,8 @@
 
 import type { Authorizer } from '../../acl/authorizer.ts';
 import type { PreparedQueryRequest } from '../../model/prepared-query.ts';
-import { preparedQuery } from '../../store/read/prepared-query.ts';
-import type { StoreReader } from '../../store/view.ts';
+import { preparedQuery } from '../../state/store/read/prepared-query.ts';
+import type { StoreReader } from '../../state/store/view.ts';
 import { ruledName } from '../visible.ts';
 
 /** Queries without a name belong to their session and need no right. */

@@ -6,10 +6,10 @@
 import type { Authorizer } from '../../acl/authorizer.ts';
 import type { DeregisterRequest, Node, RegisterRequest } from '../../model/catalog.ts';
 import type { HealthCheck } from '../../model/health-check.ts';
-import { nodeByName } from '../../store/read/catalog.ts';
-import { checkOn, serviceOn } from '../../store/read/on-node.ts';
-import { same } from '../../store/same.ts';
-import type { StoreReader } from '../../store/view.ts';
+import { nodeByName } from '../../state/store/read/catalog.ts';
+import { checkOn, serviceOn } from '../../state/store/read/on-node.ts';
+import { same } from '../../state/store/same.ts';
+import type { StoreReader } from '../../state/store/view.ts';
 import { RpcError } from '../method.ts';
 
 /** Throws an RpcError for a check of another node or of an unknown service. */

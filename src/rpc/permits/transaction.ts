@@ -15,9 +15,9 @@ import type {
   TxnResult,
   TxnServiceOp,
 } from '../../model/txn.ts';
-import { checkOn, serviceOn } from '../../store/read/on-node.ts';
-import { sessionById } from '../../store/read/small-tables.ts';
-import type { StoreReader } from '../../store/view.ts';
+import { checkOn, serviceOn } from '../../state/store/read/on-node.ts';
+import { sessionById } from '../../state/store/read/small-tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
 import { seesNode, seesService } from '../visible.ts';
 
 /** Errors for the refused operations; empty if all are permitted. */

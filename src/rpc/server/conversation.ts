@@ -3,7 +3,7 @@
  * connection. Requests are answered strictly one after the other.
  */
 
-import { textOf, toError } from '../../errors/text.ts';
+import { textOf, toError } from '../../base/errors/text.ts';
 import type { CodecSteps } from '../../wire/msgpack/codec.ts';
 import { decode, encode } from '../../wire/msgpack/schema.ts';
 import {

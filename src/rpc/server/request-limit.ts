@@ -4,9 +4,9 @@
  * limits.
  */
 
-import type { Log } from '../../log/log.ts';
-import type { Metrics } from '../../telemetry/metrics.ts';
 import { endpointText } from '../../world/errors.ts';
+import type { Log } from '../../world/log/log.ts';
+import type { Metrics } from '../../world/metrics/metrics.ts';
 import { type Bucket, type BucketRules, fullBucket, takeToken } from '../../world/token-bucket.ts';
 import type { Clock, Endpoint } from '../../world/world.ts';
 import { LEADER_RATE_EXCEEDED, RpcError, SERVER_RATE_EXCEEDED } from '../errors.ts';

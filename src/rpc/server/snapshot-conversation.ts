@@ -4,7 +4,7 @@
  * half-closes.
  */
 
-import { textOf } from '../../errors/text.ts';
+import { textOf } from '../../base/errors/text.ts';
 import { SnapshotRequest, SnapshotResponse } from '../../model/operator.ts';
 import { encode, tryDecode } from '../../wire/msgpack/schema.ts';
 import { ValueSplitter } from '../../wire/rpc/values.ts';

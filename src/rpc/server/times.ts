@@ -1,7 +1,7 @@
 /** Measures the duration of RPC methods, under Consul's metric names. */
 
-import type { Metrics } from '../../telemetry/metrics.ts';
 import { caught } from '../../world/maybe-promise.ts';
+import type { Metrics } from '../../world/metrics/metrics.ts';
 import type { Clock } from '../../world/world.ts';
 import type { ServedMethod } from '../method.ts';
 

@@ -10,7 +10,7 @@ import { isExpired } from '../../acl/expiry.ts';
 import { refuseRootNames, TokenError } from '../../acl/store-tokens.ts';
 import { type Answer, type DownPolicy, TokenCache } from '../../acl/token-cache.ts';
 import { rulesOf, tokenParts } from '../../acl/token-rules.ts';
-import { textOf } from '../../errors/text.ts';
+import { textOf } from '../../base/errors/text.ts';
 import type { ACLPolicy, ACLRole, ACLToken } from '../../model/acl.ts';
 import {
   ACLPolicyBatchGetRequest,

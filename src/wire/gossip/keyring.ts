@@ -3,7 +3,7 @@
  * returns a new ring.
  */
 
-import { textOf } from '../../errors/text.ts';
+import { textOf } from '../../base/errors/text.ts';
 import { type Read, refused } from './messages.ts';
 
 /** Limit of keys in a ring; adding one more fails. */

@@ -5,7 +5,7 @@
  * keys skipped, nil = zero, arrays as fields in order of declaration).
  */
 
-import { textOf } from '../../errors/text.ts';
+import { textOf } from '../../base/errors/text.ts';
 import type { Codec, CodecSteps } from './codec.ts';
 import { MalformedError, type MsgpackAny, MsgpackReader } from './reader.ts';
 import {

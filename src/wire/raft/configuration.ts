@@ -1,8 +1,8 @@
 /** Raft configurations and peer lists as bytes: in log entries, snapshots and their metadata. */
 
-import type { RaftConfiguration, Suffrage } from '../../consensus/configuration.ts';
 import { type Decoded, encode, slice, str, struct, tryDecode, u8 } from '../msgpack/schema.ts';
 import { ENTRY_TYPE, type LogEntry } from './log-entry.ts';
+import type { RaftConfiguration, Suffrage } from './servers.ts';
 
 const SUFFRAGES: readonly Suffrage[] = ['voter', 'nonvoter', 'staging'];
 

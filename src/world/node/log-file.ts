@@ -15,7 +15,7 @@ import {
   type WriteStream,
 } from 'node:fs';
 import { basename, dirname, extname, join } from 'node:path';
-import { fileErrorText } from '../../errors/file.ts';
+import { fileErrorText } from '../../base/errors/file.ts';
 import type { Clock } from '../world.ts';
 
 export interface LogFileSettings {

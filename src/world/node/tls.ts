@@ -12,7 +12,7 @@ import {
   type Server,
   type TLSSocket,
 } from 'node:tls';
-import { textOf } from '../../errors/text.ts';
+import { textOf } from '../../base/errors/text.ts';
 import { codeOf, systemErrorFrom, TlsError, type TlsFailure } from '../errors.ts';
 import type {
   ByteStream,

@@ -5,7 +5,7 @@
  * by accident.
  */
 
-import { textOf } from '../../errors/text.ts';
+import { textOf } from '../../base/errors/text.ts';
 import { TlsError, type TlsFailure } from '../errors.ts';
 import type {
   ByteStream,

@@ -2,12 +2,12 @@
 
 import { describe, expect, it } from 'vitest';
 import { FULL_SYNC_MS } from '../../../machines/agent/local-services.ts';
-import { COMMAND_TYPES } from '../../../src/fsm/command-types.ts';
-import { createMemoryLog } from '../../../src/log/log.ts';
+import { ACL_REPLICATION_CHECK_ID } from '../../../src/federation/replication/check.ts';
 import { NodeService, RegisterRequest } from '../../../src/model/catalog.ts';
-import { ACL_REPLICATION_CHECK_ID } from '../../../src/reconcile/replication-check.ts';
 import { GETTING_CLIENT, LEAD_THREAD, RpcError } from '../../../src/rpc/errors.ts';
-import { serviceChecks } from '../../../src/store/read/health.ts';
+import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
+import { serviceChecks } from '../../../src/state/store/read/health.ts';
+import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import { answerOf, startOn } from '../../support/acl-agent.ts';
 import { type AclDatacenter, aclDatacenters, ROOT } from '../../support/acl-datacenters.ts';

@@ -1,7 +1,6 @@
 /** A secondary datacenter becomes a copy of its primary, and deletes nothing without consent. */
 
 import { beforeEach, describe, expect, it } from 'vitest';
-import { COMMAND_TYPES } from '../../../src/fsm/command-types.ts';
 import { ACLPolicy, ACLPolicyBatchSetRequest, ACLRole, ACLToken } from '../../../src/model/acl.ts';
 import {
   ACLPolicySetRequest,
@@ -17,8 +16,9 @@ import {
   OPERATOR_PRIMARY_JOIN,
   OPERATOR_PRIMARY_JOIN_STATUS,
 } from '../../../src/rpc/methods/primary-join.ts';
-import { policyByName, roleByName, tokens } from '../../../src/store/read/acl.ts';
-import { configEntries } from '../../../src/store/read/small-tables.ts';
+import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
+import { policyByName, roleByName, tokens } from '../../../src/state/store/read/acl.ts';
+import { configEntries } from '../../../src/state/store/read/small-tables.ts';
 import { any, encode } from '../../../src/wire/msgpack/schema.ts';
 import { createSimulation, type Simulation } from '../../../src/world/simulated/simulation.ts';
 import { type AclDatacenter, aclDatacenters, ROOT } from '../../support/acl-datacenters.ts';

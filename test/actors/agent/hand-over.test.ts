@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 import { type HandOverConsensus, handOver } from '../../../actors/agent/hand-over.ts';
-import type { RaftView } from '../../../src/consensus/consensus.ts';
-import { createMemoryLog } from '../../../src/log/log.ts';
+import type { RaftView } from '../../../src/state/consensus.ts';
+import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 
 interface Scene {

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { createActor } from 'xstate';
 import { listenersSpec } from '../../../actors/agent/listeners.ts';
 import { DRAIN_LIMIT_MS } from '../../../machines/agent/listeners.ts';
-import type { HttpListener } from '../../../src/http/listen.ts';
+import type { HttpListener } from '../../../src/api/http/listen.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
 /** An HTTP server with one listener per promise, which settles when its connections have ended. */

@@ -4,9 +4,9 @@ import { describe, expect, it } from 'vitest';
 import { type LeaveConsensus, leavePools } from '../../../actors/agent/leave.ts';
 import type { Foundation } from '../../../actors/assembly/foundation.ts';
 import { createBus } from '../../../actors/bus.ts';
-import type { RaftConfiguration } from '../../../src/consensus/configuration.ts';
-import type { RaftView } from '../../../src/consensus/consensus.ts';
-import { createMemoryLog } from '../../../src/log/log.ts';
+import type { RaftView } from '../../../src/state/consensus.ts';
+import type { RaftConfiguration } from '../../../src/wire/raft/servers.ts';
+import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 
 const DRAIN_MS = 1000;

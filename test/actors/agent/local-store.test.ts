@@ -1,16 +1,16 @@
 import { expect, it } from 'vitest';
 import { createLocalStore } from '../../../actors/agent/local-store.ts';
-import { checkRegistrationInput } from '../../../src/http/json/agent-bodies.ts';
-import { checkDefinition } from '../../../src/local/check-rules.ts';
+import { checkRegistrationInput } from '../../../src/agent/local/bodies.ts';
+import { checkDefinition } from '../../../src/agent/local/check-rules.ts';
 import {
   emptyLocalState,
   localView,
   withCheck,
   withResults,
   withService,
-} from '../../../src/local/state.ts';
-import { createMemoryLog, type Log, silentLog } from '../../../src/log/log.ts';
+} from '../../../src/agent/local/state.ts';
 import { NodeService } from '../../../src/model/catalog.ts';
+import { createMemoryLog, type Log, silentLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 
 const DESCRIBED = {

@@ -3,8 +3,8 @@
 import { expect, it } from 'vitest';
 import { startAgent } from '../../../actors/assembly/start.ts';
 import { loadPlan } from '../../../src/config/load.ts';
-import type { RaftView } from '../../../src/consensus/consensus.ts';
-import { createMemoryLog } from '../../../src/log/log.ts';
+import type { RaftView } from '../../../src/state/consensus.ts';
+import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation, type SimulatedHost } from '../../../src/world/simulated/simulation.ts';
 
 const NUMBERS = [1, 2, 3] as const;

@@ -1,10 +1,10 @@
 /** Goal: an alias check of another node follows the catalog, and reports when it cannot. */
 
 import { expect, it } from 'vitest';
-import { followRemoteAlias } from '../../../actors/agent/probes/remote-alias.ts';
-import { checkRegistrationInput } from '../../../src/http/json/agent-bodies.ts';
-import { checkDefinition } from '../../../src/local/check-rules.ts';
-import type { CheckResult } from '../../../src/local/state.ts';
+import { followRemoteAlias } from '../../../src/agent/checks/probes/remote-alias.ts';
+import { checkRegistrationInput } from '../../../src/agent/local/bodies.ts';
+import { checkDefinition } from '../../../src/agent/local/check-rules.ts';
+import type { CheckResult } from '../../../src/agent/local/state.ts';
 import { HealthCheck } from '../../../src/model/health-check.ts';
 import type { RpcCaller } from '../../../src/rpc/method.ts';
 import type { Clock } from '../../../src/world/world.ts';

@@ -11,10 +11,10 @@ import { createWanfedTransportActor } from '../../../actors/federation/wanfed-tr
 import type { Message } from '../../../machines/messages.ts';
 import { type GatewayChoices, noChoices } from '../../../src/federation/gateway-choices.ts';
 import { createGatewayPicker } from '../../../src/federation/gateway-picker.ts';
-import { createMemoryLog } from '../../../src/log/log.ts';
-import { receivePackets } from '../../../src/port/packet-link.ts';
-import { ALPN_SERVER_ORDER, TlsConfigurator } from '../../../src/tls/configurator.ts';
+import { receivePackets } from '../../../src/server/port/packet-link.ts';
+import { ALPN_SERVER_ORDER, TlsConfigurator } from '../../../src/wire/tls/configurator.ts';
 import { encodePacketFrame } from '../../../src/wire/wanfed/packets.ts';
+import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { simulatedAuthority } from '../../../src/world/simulated/certificates.ts';
 import { createSimulation, type Simulation } from '../../../src/world/simulated/simulation.ts';
 import type { ByteStream, World } from '../../../src/world/world.ts';

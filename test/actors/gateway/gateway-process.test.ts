@@ -5,7 +5,7 @@ import tls from 'node:tls';
 import { afterEach, describe, expect, it } from 'vitest';
 import { connectGatewayCommand } from '../../../src/cli/commands/connect-gateway.ts';
 import { runCommandLine } from '../../../src/cli/run.ts';
-import { createMemoryLog, type MemoryLog } from '../../../src/log/log.ts';
+import { createMemoryLog, type MemoryLog } from '../../../src/world/log/log.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import { TestAgent } from '../../support/agent-client.ts';
 import { gateway, server } from '../../support/instances.ts';

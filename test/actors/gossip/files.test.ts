@@ -3,8 +3,8 @@
 import { describe, expect, test } from 'vitest';
 import { loadKeyRing } from '../../../actors/gossip/keyring-file.ts';
 import { loadSnapshot, SnapshotFile } from '../../../actors/gossip/snapshot-file.ts';
-import { createMemoryLog } from '../../../src/log/log.ts';
 import { EMPTY_SNAPSHOT, type SnapshotLine } from '../../../src/wire/gossip/snapshot.ts';
+import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 
 const PATH = '/data/local.snapshot';

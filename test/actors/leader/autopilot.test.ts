@@ -8,9 +8,9 @@ import {
   UPDATES_PER_RECONCILIATION,
 } from '../../../machines/leader/autopilot.ts';
 import type { Post } from '../../../machines/routes.ts';
-import type { KnownServer } from '../../../src/autopilot/state.ts';
-import { silentLog } from '../../../src/log/log.ts';
 import { AutopilotConfig } from '../../../src/model/operator.ts';
+import type { KnownServer } from '../../../src/server/autopilot/state.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { StoreHarness } from '../../support/store-harness.ts';
 

@@ -6,10 +6,10 @@ import { createConfigBootstrapActor } from '../../../actors/leader/config-bootst
 import { configBootstrapMachine } from '../../../machines/leader/config-bootstrap.ts';
 import { entriesInFiles } from '../../../src/config/config-entries.ts';
 import type { ConfigIssue } from '../../../src/config/issues.ts';
-import type { CommandResult } from '../../../src/fsm/commands.ts';
-import { silentLog } from '../../../src/log/log.ts';
 import { configEntryFields } from '../../../src/model/config-entry.ts';
-import { configEntries, configEntry } from '../../../src/store/read/small-tables.ts';
+import type { CommandResult } from '../../../src/state/fsm/commands.ts';
+import { configEntries, configEntry } from '../../../src/state/store/read/small-tables.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
 import { modelTest } from '../../support/model-test.ts';
 import { StoreHarness } from '../../support/store-harness.ts';
 

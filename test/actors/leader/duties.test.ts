@@ -10,16 +10,16 @@ import { createFederationReplicatorActor } from '../../../actors/leader/federati
 import { REPLICATION_PAUSES } from '../../../actors/leader/replicator.ts';
 import type { Message } from '../../../machines/messages.ts';
 import { SupportLatch } from '../../../src/federation/support.ts';
-import { COMMAND_TYPES } from '../../../src/fsm/command-types.ts';
-import { Fsm } from '../../../src/fsm/fsm.ts';
-import { createRaftApply, type RaftApply } from '../../../src/fsm/raft-apply.ts';
-import { createMemoryLog } from '../../../src/log/log.ts';
 import {
   type FederationState,
   FederationStateRequest,
 } from '../../../src/model/federation-state.ts';
 import type { RpcCaller } from '../../../src/rpc/method.ts';
-import { federationStates } from '../../../src/store/read/small-tables.ts';
+import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
+import { Fsm } from '../../../src/state/fsm/fsm.ts';
+import { createRaftApply, type RaftApply } from '../../../src/state/fsm/raft-apply.ts';
+import { federationStates } from '../../../src/state/store/read/small-tables.ts';
+import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import { gateway, membersView, record, server } from '../../support/federation-fixture.ts';
 

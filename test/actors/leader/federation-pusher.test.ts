@@ -3,14 +3,14 @@
 import { expect, test } from 'vitest';
 import { createActor } from 'xstate';
 import { createFederationPusherActor } from '../../../actors/leader/federation-pusher.ts';
-import { COMMAND_TYPES } from '../../../src/fsm/command-types.ts';
-import { silentLog } from '../../../src/log/log.ts';
 import {
   type FederationState,
   FederationStateRequest,
 } from '../../../src/model/federation-state.ts';
 import type { RpcPool } from '../../../src/rpc/client/pool.ts';
 import { RpcError } from '../../../src/rpc/method.ts';
+import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
 import { gateway, membersView, record, server } from '../../support/federation-fixture.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { StoreHarness } from '../../support/store-harness.ts';

@@ -5,13 +5,13 @@ import { createActor } from 'xstate';
 import { leaderBarrier } from '../../../actors/leader/initial-acls.ts';
 import { tokenExpiryDuty } from '../../../actors/leader/token-expiry.ts';
 import { writeInitialAcls } from '../../../src/acl/initial.ts';
-import { COMMAND_TYPES } from '../../../src/fsm/command-types.ts';
-import { Fsm } from '../../../src/fsm/fsm.ts';
-import { createRaftApply } from '../../../src/fsm/raft-apply.ts';
-import { createMemoryLog } from '../../../src/log/log.ts';
 import { ACLToken, ACLTokenBatchSetRequest } from '../../../src/model/acl.ts';
-import { policies, tokens } from '../../../src/store/index.ts';
+import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
+import { Fsm } from '../../../src/state/fsm/fsm.ts';
+import { createRaftApply } from '../../../src/state/fsm/raft-apply.ts';
+import { policies, tokens } from '../../../src/state/store/index.ts';
 import { goTimeFromUnixMs } from '../../../src/wire/msgpack/time.ts';
+import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 
 function setUp() {

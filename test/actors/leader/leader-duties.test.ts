@@ -6,8 +6,8 @@ import { createBus } from '../../../actors/bus.ts';
 import { createLeaderDutiesActor } from '../../../actors/leader/leader-duties.ts';
 import { createSupervisorActor, startRoot } from '../../../actors/supervisor.ts';
 import { DUTIES_PAUSE_MS } from '../../../machines/leader/leader-duties.ts';
-import { FatalError } from '../../../src/errors/fatal.ts';
-import { silentLog } from '../../../src/log/log.ts';
+import { FatalError } from '../../../src/base/errors/fatal.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import { membersView } from '../../support/federation-fixture.ts';
 

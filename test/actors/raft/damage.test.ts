@@ -7,7 +7,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { DamageError } from '../../../actors/raft/damage.ts';
 import { SnapshotStore } from '../../../actors/raft/snapshot-store.ts';
 import { consulSettings } from '../../../machines/raft/limits.ts';
-import { silentLog } from '../../../src/log/log.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import { startRaftNode, type TestNode, until } from '../../support/raft/single.ts';
 

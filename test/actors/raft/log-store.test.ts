@@ -19,8 +19,8 @@ import {
   SEGMENT_HEADER_BYTES,
 } from '../../../actors/raft/log-frame.ts';
 import { LogStore } from '../../../actors/raft/log-store.ts';
-import { createMemoryLog } from '../../../src/log/log.ts';
 import type { LogEntry } from '../../../src/wire/raft/log-entry.ts';
+import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import type { Disk } from '../../../src/world/world.ts';
 

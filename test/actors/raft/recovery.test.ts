@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { parsePeersFile } from '../../../actors/raft/peers-file.ts';
 import { consulSettings } from '../../../machines/raft/limits.ts';
-import { createMemoryLog } from '../../../src/log/log.ts';
+import { createMemoryLog } from '../../../src/world/log/log.ts';
 import {
   createSimulation,
   type SimulatedHost,

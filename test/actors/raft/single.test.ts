@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { RaftConfiguration } from '../../../src/consensus/configuration.ts';
+import type { RaftConfiguration } from '../../../src/wire/raft/servers.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import { startRaftNode, type TestNode, until } from '../../support/raft/single.ts';

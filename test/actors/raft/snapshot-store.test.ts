@@ -2,8 +2,8 @@
 
 import { expect, it } from 'vitest';
 import { SnapshotStore } from '../../../actors/raft/snapshot-store.ts';
-import { EMPTY_CONFIGURATION } from '../../../src/consensus/configuration.ts';
-import { createMemoryLog } from '../../../src/log/log.ts';
+import { EMPTY_CONFIGURATION } from '../../../src/wire/raft/servers.ts';
+import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import type { Disk } from '../../../src/world/world.ts';
 

@@ -6,7 +6,7 @@
  */
 
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { ClientHelloReader } from '../../../src/gateway/client-hello.ts';
+import { ClientHelloReader } from '../../../src/federation/gateway/client-hello.ts';
 import { pause } from '../../interop/program.ts';
 
 const SERVER_PORT = 8300;

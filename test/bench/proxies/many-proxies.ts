@@ -1,8 +1,8 @@
 /** Many proxies, each with its own connection and stream to the agent (xDS, delta). */
 
 import { Client, type ClientDuplexStream, credentials } from '@grpc/grpc-js';
-import { typeOf } from '../../../src/xds/codec.ts';
-import { CLUSTER_TYPE, ENDPOINT_TYPE, LISTENER_TYPE } from '../../../src/xds/envoy.ts';
+import { typeOf } from '../../../src/mesh/xds/codec.ts';
+import { CLUSTER_TYPE, ENDPOINT_TYPE, LISTENER_TYPE } from '../../../src/mesh/xds/envoy.ts';
 
 const METHOD = '/envoy.service.discovery.v3.AggregatedDiscoveryService/DeltaAggregatedResources';
 const REQUEST = typeOf('envoy.service.discovery.v3.DeltaDiscoveryRequest');

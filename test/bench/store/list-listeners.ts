@@ -1,15 +1,15 @@
 /** The HTTP and RPC listeners of a server for lists of keys, without the rest of it. */
 
-import type { HttpContext } from '../../../src/http/context.ts';
-import { KV_ROUTES } from '../../../src/http/handlers/kv.ts';
-import { listenHttp } from '../../../src/http/listen.ts';
-import { RouteTable } from '../../../src/http/router.ts';
+import type { HttpContext } from '../../../src/api/http/context.ts';
+import { KV_ROUTES } from '../../../src/api/http/handlers/kv.ts';
+import { listenHttp } from '../../../src/api/http/listen.ts';
+import { RouteTable } from '../../../src/api/http/router.ts';
 import { RpcPool } from '../../../src/rpc/client/pool.ts';
-import type { EndpointDeps } from '../../../src/rpc/endpoints/deps.ts';
-import { kvsEndpoints } from '../../../src/rpc/endpoints/kvs.ts';
 import { OwnCall, type RpcCaller } from '../../../src/rpc/method.ts';
 import { RpcServer } from '../../../src/rpc/server/server.ts';
-import type { StoreSource } from '../../../src/store/store.ts';
+import type { EndpointDeps } from '../../../src/server/endpoints/deps.ts';
+import { kvsEndpoints } from '../../../src/server/endpoints/kvs.ts';
+import type { StoreSource } from '../../../src/state/store/store.ts';
 import type { World } from '../../../src/world/world.ts';
 
 const HOST = '127.0.0.1';

@@ -3,12 +3,12 @@
 import { buildPlan } from '../../../src/config/build.ts';
 import { mergeFragments } from '../../../src/config/fragment.ts';
 import { parseSource } from '../../../src/config/sources.ts';
-import { intermediateComplaint, rootRecord } from '../../../src/connect/certificates.ts';
-import { parseSigningKey } from '../../../src/tls/pki/keys.ts';
-import { decodePem, encodePem } from '../../../src/tls/pki/pem.ts';
-import { PkiError } from '../../../src/tls/pki/pki-error.ts';
-import { readRequest } from '../../../src/tls/pki/request.ts';
-import { readCa } from '../../../src/tls/pki/x509.ts';
+import { intermediateComplaint, rootRecord } from '../../../src/server/ca/certificates.ts';
+import { parseSigningKey } from '../../../src/wire/tls/pki/keys.ts';
+import { decodePem, encodePem } from '../../../src/wire/tls/pki/pem.ts';
+import { PkiError } from '../../../src/wire/tls/pki/pki-error.ts';
+import { readRequest } from '../../../src/wire/tls/pki/request.ts';
+import { readCa } from '../../../src/wire/tls/pki/x509.ts';
 import { vectorFile, vectorsOf } from '../../support/vectors.ts';
 import { declared, type Target, textBytes, whole } from '../engine/target.ts';
 

@@ -1,6 +1,6 @@
 /** DNS: queries of clients, answers of other servers. */
 
-import { readRequest } from '../../../src/dns/request.ts';
+import { readRequest } from '../../../src/api/dns/request.ts';
 import { addressRecord, pointingRecord, serviceRecord } from '../../../src/wire/dns/message.ts';
 import { nameOf, ROOT } from '../../../src/wire/dns/name.ts';
 import { readHeader, readMessage } from '../../../src/wire/dns/read.ts';

@@ -1,28 +1,32 @@
 /** Decoders of the HTTP API: parameters, JSON bodies, filters, patterns, durations. */
 
 import { isDeepStrictEqual } from 'node:util';
-import {
-  CHECK_SERVICE_NODE_FIELDS,
-  HEALTH_CHECK_FIELDS,
-  NODE_FIELDS,
-  SERVICE_NODE_FIELDS,
-} from '../../../src/filter/fields.ts';
-import { compileFilter } from '../../../src/filter/filter.ts';
-import { FilterError } from '../../../src/filter/parse.ts';
-import { durationComplaint, goDurationText, parseGoDuration } from '../../../src/go/duration.ts';
-import * as agentBodies from '../../../src/http/json/agent-bodies.ts';
-import * as bodies from '../../../src/http/json/bodies.ts';
-import { coordinateUpdateInput } from '../../../src/http/json/coordinate-bodies.ts';
-import { any, decodeJson, type JsonInput } from '../../../src/http/json/input.ts';
-import { JsonDecodeError } from '../../../src/http/json/parse.ts';
-import { HttpError, type HttpRequest } from '../../../src/http/message.ts';
+import * as agentBodies from '../../../src/agent/local/bodies.ts';
+import * as bodies from '../../../src/api/http/json/bodies.ts';
+import { coordinateUpdateInput } from '../../../src/api/http/json/coordinate-bodies.ts';
+import { HttpError, type HttpRequest } from '../../../src/api/http/message.ts';
 import {
   nodeMetaFilters,
   querySource,
   readOptions,
   refuseNamespace,
-} from '../../../src/http/options.ts';
-import { parseQuery } from '../../../src/http/query.ts';
+} from '../../../src/api/http/options.ts';
+import { parseQuery } from '../../../src/api/http/query.ts';
+import {
+  durationComplaint,
+  goDurationText,
+  parseGoDuration,
+} from '../../../src/base/go/duration.ts';
+import { JsonDecodeError } from '../../../src/base/json/parse.ts';
+import {
+  CHECK_SERVICE_NODE_FIELDS,
+  HEALTH_CHECK_FIELDS,
+  NODE_FIELDS,
+  SERVICE_NODE_FIELDS,
+} from '../../../src/model/filter/fields.ts';
+import { compileFilter } from '../../../src/model/filter/filter.ts';
+import { FilterError } from '../../../src/model/filter/parse.ts';
+import { any, decodeJson, type JsonInput } from '../../../src/model/json/input.ts';
 import { patternOrNull } from '../../../src/model/pattern.ts';
 import { NO_ARCHIVE } from '../../../src/rpc/snapshots.ts';
 import { declared, must, OBJECTS, type Target, textBytes, whole } from '../engine/target.ts';

@@ -3,8 +3,11 @@
 import { initialTransition, transition } from 'xstate';
 import { connectionMachine } from '../../../machines/port/connection.ts';
 import type { ConnectionEvent } from '../../../machines/port/connection.types.ts';
-import { ClientHelloReader, HELLO_BYTES_MAX } from '../../../src/gateway/client-hello.ts';
-import { ALPN_SERVER_ORDER } from '../../../src/tls/configurator.ts';
+import {
+  ClientHelloReader,
+  HELLO_BYTES_MAX,
+} from '../../../src/federation/gateway/client-hello.ts';
+import { ALPN_SERVER_ORDER } from '../../../src/wire/tls/configurator.ts';
 import { PacketFrameParser } from '../../../src/wire/wanfed/packets.ts';
 import { vectorsOf } from '../../support/vectors.ts';
 import { BYTES, must, OBJECTS, type Target, whole } from '../engine/target.ts';

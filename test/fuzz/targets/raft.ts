@@ -1,7 +1,7 @@
 /** Decoders of raft: the transport both ways, log entries, configurations, chunks of commands. */
 
-import { decodeChunkInfo, encodeChunkInfo } from '../../../src/fsm/chunking.ts';
-import { DecodeError } from '../../../src/fsm/errors.ts';
+import { decodeChunkInfo, encodeChunkInfo } from '../../../src/state/fsm/chunking.ts';
+import { DecodeError } from '../../../src/state/fsm/errors.ts';
 import type { Codec } from '../../../src/wire/msgpack/codec.ts';
 import {
   decodeConfiguration,

@@ -2,12 +2,12 @@
 
 import { createHash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { DecodeError, FatalCommandError } from '../../../src/fsm/errors.ts';
-import { Fsm } from '../../../src/fsm/fsm.ts';
-import { RecordCounter } from '../../../src/fsm/inspect.ts';
-import { restoreState } from '../../../src/fsm/restore.ts';
-import { writeState } from '../../../src/fsm/snapshot.ts';
-import { silentLog } from '../../../src/log/log.ts';
+import { DecodeError, FatalCommandError } from '../../../src/state/fsm/errors.ts';
+import { Fsm } from '../../../src/state/fsm/fsm.ts';
+import { RecordCounter } from '../../../src/state/fsm/inspect.ts';
+import { restoreState } from '../../../src/state/fsm/restore.ts';
+import { writeState } from '../../../src/state/fsm/snapshot.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
 import { unpacked } from '../../support/archives.ts';
 import { vectorFile, vectorsOf } from '../../support/vectors.ts';
 import { declared, declaredLater, must, type Target, whole } from '../engine/target.ts';

@@ -2,7 +2,7 @@
 
 import { createSocket } from 'node:dgram';
 import { createServer } from 'node:net';
-import { FrameReader, framed } from '../../../src/dns/frames.ts';
+import { FrameReader, framed } from '../../../src/api/dns/frames.ts';
 import { FLAG, RCODE, TYPE } from '../../../src/wire/dns/constants.ts';
 import { addressRecord, type DnsRecord, pointingRecord } from '../../../src/wire/dns/message.ts';
 import { nameOf, ROOT } from '../../../src/wire/dns/name.ts';

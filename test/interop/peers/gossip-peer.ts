@@ -6,7 +6,7 @@ import {
   SERF_TIMING,
   SERF_VERSIONS,
 } from '../../../machines/gossip/config.ts';
-import { joinHostPort } from '../../../src/text/host-port.ts';
+import { joinHostPort } from '../../../src/base/text/host-port.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import {
   type GossipMember,

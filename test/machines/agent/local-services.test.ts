@@ -12,9 +12,9 @@ import {
   SERVER_UP_SPREAD_PER_NODE_MS,
   syncScale,
 } from '../../../machines/agent/local-services.ts';
-import { checkRegistrationInput } from '../../../src/http/json/agent-bodies.ts';
-import { effectiveService } from '../../../src/local/central-settings.ts';
-import { checkDefinition } from '../../../src/local/check-rules.ts';
+import { checkRegistrationInput } from '../../../src/agent/local/bodies.ts';
+import { effectiveService } from '../../../src/agent/local/central-settings.ts';
+import { checkDefinition } from '../../../src/agent/local/check-rules.ts';
 import {
   type CentralSettings,
   type CheckDefinition,
@@ -24,10 +24,10 @@ import {
   type LocalService,
   type LocalView,
   NO_FILE_DEFINITIONS,
-} from '../../../src/local/definitions.ts';
-import { isDirty, localView } from '../../../src/local/state.ts';
-import type { NodeFacts, SyncWrite } from '../../../src/local/sync.ts';
-import { pendingWrites } from '../../../src/local/sync.ts';
+} from '../../../src/agent/local/definitions.ts';
+import { isDirty, localView } from '../../../src/agent/local/state.ts';
+import type { NodeFacts, SyncWrite } from '../../../src/agent/local/sync.ts';
+import { pendingWrites } from '../../../src/agent/local/sync.ts';
 import { Node, NodeService } from '../../../src/model/catalog.ts';
 import { HealthCheck } from '../../../src/model/health-check.ts';
 import type { Member, MembersView } from '../../../src/model/member.ts';

@@ -6,10 +6,10 @@ import { afterEach, expect, it } from 'vitest';
 import { type Actor, type AnyActorLogic, createActor } from 'xstate';
 import { metricsSenderSpecs } from '../../../actors/agent/metrics-sender.ts';
 import { metricsSenderMachine } from '../../../machines/agent/metrics-sender.ts';
-import { silentLog } from '../../../src/log/log.ts';
-import type { LineForm } from '../../../src/telemetry/lines.ts';
-import { Metrics } from '../../../src/telemetry/metrics.ts';
-import type { MetricsTarget } from '../../../src/telemetry/sender.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
+import type { LineForm } from '../../../src/world/metrics/lines.ts';
+import { Metrics } from '../../../src/world/metrics/metrics.ts';
+import type { MetricsTarget } from '../../../src/world/metrics/sender.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import { modelTest } from '../../support/model-test.ts';
 

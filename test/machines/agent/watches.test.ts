@@ -4,8 +4,8 @@ import { expect, it } from 'vitest';
 import { createActor } from 'xstate';
 import { createWatches } from '../../../actors/agent/watches.ts';
 import { watchesMachine } from '../../../machines/agent/watches.ts';
-import { silentLog } from '../../../src/log/log.ts';
-import { readConfiguredWatch } from '../../../src/watch/definition.ts';
+import { readConfiguredWatch } from '../../../src/agent/watch/definition.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import { modelTest } from '../../support/model-test.ts';
 

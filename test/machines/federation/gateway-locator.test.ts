@@ -5,8 +5,8 @@ import type {
   LocatorEvent,
   LocatorNews,
 } from '../../../machines/federation/gateway-locator.types.ts';
-import type { RaftView } from '../../../src/consensus/consensus.ts';
 import { gatewaysToward } from '../../../src/federation/gateway-choices.ts';
+import type { RaftView } from '../../../src/state/consensus.ts';
 import { gateway, record } from '../../support/federation-fixture.ts';
 import { modelTest } from '../../support/model-test.ts';
 import { createStepper } from '../../support/step.ts';

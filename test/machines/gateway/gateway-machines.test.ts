@@ -12,7 +12,7 @@ import {
   type ProxyWatchContext,
   proxyWatchMachine,
 } from '../../../machines/gateway/proxy-watch.ts';
-import type { GatewaySnapshot } from '../../../src/gateway/snapshot.ts';
+import type { GatewaySnapshot } from '../../../src/federation/gateway/snapshot.ts';
 import { gateway, server, snapshot } from '../../support/instances.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { modelTest } from '../../support/model-test.ts';

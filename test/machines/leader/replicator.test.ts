@@ -6,7 +6,7 @@ import {
   type ReplicatorContext,
   replicatorMachine,
 } from '../../../machines/leader/replicator.ts';
-import { configReplicationSteps } from '../../../src/federation/config-replication.ts';
+import { configReplicationSteps } from '../../../src/federation/replication/config-entries.ts';
 import { type ConfigEntryRow, configEntryRow } from '../../../src/model/config-entry.ts';
 import { any, encode } from '../../../src/wire/msgpack/schema.ts';
 import { modelTest } from '../../support/model-test.ts';

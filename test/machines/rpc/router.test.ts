@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { rpcRouterMachine } from '../../../machines/rpc/router.ts';
 import type { PingTarget, RouterEvent, RouterInput } from '../../../machines/rpc/router.types.ts';
-import type { RaftView } from '../../../src/consensus/consensus.ts';
 import { noChoices } from '../../../src/federation/gateway-choices.ts';
 import type { Member, MemberStatus, MembersView } from '../../../src/model/member.ts';
 import type { RouterView } from '../../../src/rpc/router-view.ts';
+import type { RaftView } from '../../../src/state/consensus.ts';
 import { MEMBER_VERSIONS } from '../../support/member-versions.ts';
 import { modelTest } from '../../support/model-test.ts';
 import { createStepper } from '../../support/step.ts';

@@ -9,8 +9,8 @@ import {
   candidatesOf,
   objection,
 } from '../../../machines/server/bootstrap.ts';
-import type { RaftView } from '../../../src/consensus/consensus.ts';
 import type { Member } from '../../../src/model/member.ts';
+import type { RaftView } from '../../../src/state/consensus.ts';
 import { MEMBER_VERSIONS } from '../../support/member-versions.ts';
 import { modelTest } from '../../support/model-test.ts';
 

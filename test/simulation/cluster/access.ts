@@ -7,12 +7,12 @@
 import { createActor } from 'xstate';
 import { createRpcRouterActor, type RpcRouter } from '../../../actors/rpc/rpc-router.ts';
 import type { RouterInput } from '../../../machines/rpc/router.types.ts';
-import { silentLog } from '../../../src/log/log.ts';
 import type { Member, MembersView } from '../../../src/model/member.ts';
 import { RpcPool } from '../../../src/rpc/client/pool.ts';
 import type { DialTarget } from '../../../src/rpc/dialer.ts';
 import type { RpcMethod, ServedMethod } from '../../../src/rpc/method.ts';
 import { RpcServer } from '../../../src/rpc/server/server.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
 import type { Simulation } from '../../../src/world/simulated/simulation.ts';
 import type { World } from '../../../src/world/world.ts';
 import { MEMBER_VERSIONS } from '../../support/member-versions.ts';

@@ -2,7 +2,7 @@
  * A client of the cluster: records random reads, writes and compare-and-swaps with their answers.
  */
 
-import { textOf } from '../../../src/errors/text.ts';
+import { textOf } from '../../../src/base/errors/text.ts';
 import type { SeededRandom } from '../../../src/world/simulated/random.ts';
 import type { Clock } from '../../../src/world/world.ts';
 import type { RegisterAnswer, RegisterCall, RegisterOperation } from '../history/register.ts';

@@ -3,8 +3,8 @@
 import { SEGMENT_BYTES_MAX } from '../../../actors/raft/log-store.ts';
 import { consulSettings, type RaftSettings } from '../../../machines/raft/limits.ts';
 import type { RaftNode } from '../../../machines/raft/node.ts';
-import { type RaftConfiguration, votersOf } from '../../../src/consensus/configuration.ts';
 import type { MembersView } from '../../../src/model/member.ts';
+import { type RaftConfiguration, votersOf } from '../../../src/wire/raft/servers.ts';
 import { DEFAULT_DISK, type DiskSettings } from '../../../src/world/simulated/disk.ts';
 import { DEFAULT_LINK, type LinkSettings } from '../../../src/world/simulated/links.ts';
 import type { SeededRandom } from '../../../src/world/simulated/random.ts';

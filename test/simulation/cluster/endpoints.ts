@@ -1,20 +1,20 @@
 /** The endpoints of a simulated server, and the session timers that they use. */
 
-import type { Consensus } from '../../../src/consensus/consensus.ts';
-import { COMMAND_TYPES } from '../../../src/fsm/command-types.ts';
-import type { Fsm } from '../../../src/fsm/fsm.ts';
-import type { createRaftApply } from '../../../src/fsm/raft-apply.ts';
-import { type MemoryLog, silentLog } from '../../../src/log/log.ts';
 import { Session, SessionRequest } from '../../../src/model/session.ts';
-import { catalogEndpoints } from '../../../src/rpc/endpoints/catalog.ts';
-import type { EndpointDeps } from '../../../src/rpc/endpoints/deps.ts';
-import { kvsEndpoints } from '../../../src/rpc/endpoints/kvs.ts';
-import { sessionEndpoints } from '../../../src/rpc/endpoints/session.ts';
-import { statusEndpoints } from '../../../src/rpc/endpoints/status.ts';
-import { txnEndpoints } from '../../../src/rpc/endpoints/txn.ts';
 import type { ServedMethod } from '../../../src/rpc/method.ts';
-import type { LockDelays } from '../../../src/store/lock-delays.ts';
-import { SessionTimers } from '../../../src/store/session-timers.ts';
+import { catalogEndpoints } from '../../../src/server/endpoints/catalog.ts';
+import type { EndpointDeps } from '../../../src/server/endpoints/deps.ts';
+import { kvsEndpoints } from '../../../src/server/endpoints/kvs.ts';
+import { sessionEndpoints } from '../../../src/server/endpoints/session.ts';
+import { statusEndpoints } from '../../../src/server/endpoints/status.ts';
+import { txnEndpoints } from '../../../src/server/endpoints/txn.ts';
+import type { Consensus } from '../../../src/state/consensus.ts';
+import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
+import type { Fsm } from '../../../src/state/fsm/fsm.ts';
+import type { createRaftApply } from '../../../src/state/fsm/raft-apply.ts';
+import type { LockDelays } from '../../../src/state/store/lock-delays.ts';
+import { SessionTimers } from '../../../src/state/store/session-timers.ts';
+import { type MemoryLog, silentLog } from '../../../src/world/log/log.ts';
 import type { World } from '../../../src/world/world.ts';
 import { DATACENTER } from './datacenter.ts';
 

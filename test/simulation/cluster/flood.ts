@@ -1,8 +1,8 @@
 /** Very many writes at once, so that logs diverge by more entries than fit into one message. */
 
-import { COMMAND_TYPES } from '../../../src/fsm/command-types.ts';
-import { encodeCommand } from '../../../src/fsm/raft-apply.ts';
 import { DirEntry, KVSRequest } from '../../../src/model/kv.ts';
+import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
+import { encodeCommand } from '../../../src/state/fsm/raft-apply.ts';
 import type { SeededRandom } from '../../../src/world/simulated/random.ts';
 import { DATACENTER } from './datacenter.ts';
 import type { SimulatedServer } from './server.ts';

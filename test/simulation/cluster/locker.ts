@@ -3,7 +3,7 @@
  * destroys the session or stops renewing it. Records all answers.
  */
 
-import { textOf } from '../../../src/errors/text.ts';
+import { textOf } from '../../../src/base/errors/text.ts';
 import { RegisterRequest } from '../../../src/model/catalog.ts';
 import { DirEntry, KVSRequest } from '../../../src/model/kv.ts';
 import { Session, SessionRequest, SessionSpecificRequest } from '../../../src/model/session.ts';

@@ -4,10 +4,10 @@
  * than the timeout of any other request. Much of the code runs only under these conditions.
  */
 
-import { textOf } from '../../../src/errors/text.ts';
+import { textOf } from '../../../src/base/errors/text.ts';
 import { DirEntry, KVSRequest } from '../../../src/model/kv.ts';
 import { KVS_APPLY } from '../../../src/rpc/methods/kvs.ts';
-import { kvGet } from '../../../src/store/index.ts';
+import { kvGet } from '../../../src/state/store/index.ts';
 import { pause } from '../../../src/world/pause.ts';
 import { createSeededRandom, type SeededRandom } from '../../../src/world/simulated/random.ts';
 import { Cluster } from './cluster.ts';

@@ -7,12 +7,12 @@
 import { createActor } from 'xstate';
 import { createBus } from '../../../actors/bus.ts';
 import { createAutopilotActor } from '../../../actors/leader/autopilot.ts';
-import type { KnownServer } from '../../../src/autopilot/state.ts';
-import { createRaftApply } from '../../../src/fsm/raft-apply.ts';
-import { parseGoDuration } from '../../../src/go/duration.ts';
-import { silentLog } from '../../../src/log/log.ts';
+import { parseGoDuration } from '../../../src/base/go/duration.ts';
 import { AutopilotConfig } from '../../../src/model/operator.ts';
 import { STATUS_RAFT_STATS } from '../../../src/rpc/methods/status.ts';
+import type { KnownServer } from '../../../src/server/autopilot/state.ts';
+import { createRaftApply } from '../../../src/state/fsm/raft-apply.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
 import type { Cluster } from './cluster.ts';
 import { DATACENTER } from './datacenter.ts';
 import type { SimulatedServer } from './server.ts';

@@ -4,8 +4,8 @@
  */
 
 import { voterIds } from '../../../machines/raft/step-base.ts';
-import { textOf } from '../../../src/errors/text.ts';
-import { sessions } from '../../../src/store/index.ts';
+import { textOf } from '../../../src/base/errors/text.ts';
+import { sessions } from '../../../src/state/store/index.ts';
 import {
   checkLinearizable,
   type Operation,

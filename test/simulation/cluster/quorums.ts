@@ -10,7 +10,7 @@ import {
   type RaftConfiguration,
   type RaftServer,
   votersOf,
-} from '../../../src/consensus/configuration.ts';
+} from '../../../src/wire/raft/servers.ts';
 import { SafetyViolation } from './violation.ts';
 
 interface PendingVote {

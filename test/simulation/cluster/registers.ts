@@ -1,6 +1,6 @@
 /** The registers that callers use: keys, and services of one node of the catalog. */
 
-import { stackless } from '../../../src/errors/stackless.ts';
+import { stackless } from '../../../src/base/errors/stackless.ts';
 import { NodeSpecificRequest } from '../../../src/model/blocks.ts';
 import { DeregisterRequest, NodeService, RegisterRequest } from '../../../src/model/catalog.ts';
 import { DirEntry, KeyRequest, KVSRequest } from '../../../src/model/kv.ts';

@@ -5,7 +5,7 @@
  */
 
 import { inspect, isDeepStrictEqual } from 'node:util';
-import type { StoreView } from '../../../src/store/view.ts';
+import type { StoreView } from '../../../src/state/store/view.ts';
 import type { SimulatedServer } from './server.ts';
 import { SafetyViolation } from './violation.ts';
 

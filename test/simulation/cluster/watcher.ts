@@ -5,7 +5,7 @@
 
 import { KeyRequest } from '../../../src/model/kv.ts';
 import { KVS_GET } from '../../../src/rpc/methods/kvs.ts';
-import { kvGet } from '../../../src/store/index.ts';
+import { kvGet } from '../../../src/state/store/index.ts';
 import type { Clock } from '../../../src/world/world.ts';
 import type { Cluster } from './cluster.ts';
 import { DATACENTER } from './datacenter.ts';

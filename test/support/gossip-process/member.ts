@@ -1,7 +1,7 @@
 /** The program of a member process: one member of a gossip pool, controlled by messages. */
 
 import { LAN_TIMING, SERF_TIMING, SERF_VERSIONS } from '../../../machines/gossip/config.ts';
-import { textOf } from '../../../src/errors/text.ts';
+import { textOf } from '../../../src/base/errors/text.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import { type AgentMessage, type GossipMember, startGossipMember } from '../gossip-member.ts';
 import type { Heard, MemberPlan, Notice, Order } from './messages.ts';

@@ -4,8 +4,8 @@ import { consulSettings } from '../../../machines/raft/limits.ts';
 import { LogView } from '../../../machines/raft/log-view.ts';
 import type { RaftNode } from '../../../machines/raft/node.ts';
 import type { RaftContext, RaftEvent } from '../../../machines/raft/raft.ts';
-import { EMPTY_CONFIGURATION } from '../../../src/consensus/configuration.ts';
 import { encodeConfiguration } from '../../../src/wire/raft/configuration.ts';
+import { EMPTY_CONFIGURATION } from '../../../src/wire/raft/servers.ts';
 
 const reply = { answer: () => {}, refuse: () => {} };
 const server = (id: string) => ({ suffrage: 'voter', id, address: `10.0.0.${id}:8300` }) as const;

@@ -1,7 +1,7 @@
 /** Appends to a write-ahead log until it is killed, and prints each index that is durable. */
 
 import { LogStore } from '../../../actors/raft/log-store.ts';
-import { silentLog } from '../../../src/log/log.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 
 async function write(directory: string): Promise<never> {

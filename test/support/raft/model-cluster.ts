@@ -15,8 +15,8 @@ import type {
 } from '../../../machines/raft/node.ts';
 import { type Stepped, startNode, stepNode } from '../../../machines/raft/step.ts';
 import type { MemberChange } from '../../../machines/routes/raft.ts';
-import { EMPTY_CONFIGURATION, type RaftServer } from '../../../src/consensus/configuration.ts';
 import type { RaftRequest, RaftResponse } from '../../../src/wire/raft/messages.ts';
+import { EMPTY_CONFIGURATION, type RaftServer } from '../../../src/wire/raft/servers.ts';
 import { RaftChecker } from './model-checker.ts';
 import { emptyDisk, type ModelDisk, type Persist, write } from './model-disk.ts';
 import { answerOf, type ModelSnapshot, requestOf } from './model-wire.ts';

@@ -4,10 +4,10 @@ import { consulSettings } from '../../../machines/raft/limits.ts';
 import { LogView } from '../../../machines/raft/log-view.ts';
 import type { Effect, PeerAnswer, RaftNode } from '../../../machines/raft/node.ts';
 import { startNode, stepNode } from '../../../machines/raft/step.ts';
-import { EMPTY_CONFIGURATION } from '../../../src/consensus/configuration.ts';
 import { encodeConfiguration } from '../../../src/wire/raft/configuration.ts';
 import type { LogEntry } from '../../../src/wire/raft/log-entry.ts';
 import type { RaftRequest, RaftResponse } from '../../../src/wire/raft/messages.ts';
+import { EMPTY_CONFIGURATION } from '../../../src/wire/raft/servers.ts';
 import { ModelCluster } from './model-cluster.ts';
 
 export function cluster(size: number, bootstrapped = size): ModelCluster {

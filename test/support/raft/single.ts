@@ -5,8 +5,8 @@ import { createBus } from '../../../actors/bus.ts';
 import { createRaft } from '../../../actors/raft/raft.ts';
 import { consulSettings, type RaftSettings } from '../../../machines/raft/limits.ts';
 import type { CommittedEntry } from '../../../machines/routes/raft.ts';
-import type { Consensus } from '../../../src/consensus/consensus.ts';
-import { type Log, silentLog } from '../../../src/log/log.ts';
+import type { Consensus } from '../../../src/state/consensus.ts';
+import { type Log, silentLog } from '../../../src/world/log/log.ts';
 import type { ByteStream, World } from '../../../src/world/world.ts';
 
 /** Real disks of busy machines are slow. */

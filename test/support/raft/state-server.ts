@@ -7,10 +7,10 @@ import { createRaft } from '../../../actors/raft/raft.ts';
 import { createSupervisorActor, startRoot } from '../../../actors/supervisor.ts';
 import { consulSettings, type RaftSettings } from '../../../machines/raft/limits.ts';
 import type { ChildSpec } from '../../../machines/supervisor.types.ts';
-import type { Consensus } from '../../../src/consensus/consensus.ts';
-import { Fsm } from '../../../src/fsm/fsm.ts';
-import { type Log, silentLog } from '../../../src/log/log.ts';
-import { LockDelays } from '../../../src/store/lock-delays.ts';
+import type { Consensus } from '../../../src/state/consensus.ts';
+import { Fsm } from '../../../src/state/fsm/fsm.ts';
+import { LockDelays } from '../../../src/state/store/lock-delays.ts';
+import { type Log, silentLog } from '../../../src/world/log/log.ts';
 import type { World } from '../../../src/world/world.ts';
 
 const HOST = '127.0.0.1';

@@ -1,10 +1,10 @@
 /** The agent's HTTP API without sockets: an `AgentClient` for an agent that may crash. */
 
-import type { AgentClientOptions } from '../../../src/gateway/agent-client.ts';
-import type { HttpContext } from '../../../src/http/context.ts';
-import { HTTP_ROUTE_TABLE } from '../../../src/http/routes.ts';
-import { serveRequest } from '../../../src/http/serve.ts';
-import { UnexpectedStatusError } from '../../../src/http-client/client.ts';
+import type { HttpContext } from '../../../src/api/http/context.ts';
+import { HTTP_ROUTE_TABLE } from '../../../src/api/http/routes.ts';
+import { serveRequest } from '../../../src/api/http/serve.ts';
+import type { AgentClientOptions } from '../../../src/federation/gateway/agent-client.ts';
+import { UnexpectedStatusError } from '../../../src/wire/http/client.ts';
 import type { Clock } from '../../../src/world/world.ts';
 import { once } from '../store-harness.ts';
 

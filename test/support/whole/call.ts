@@ -1,6 +1,6 @@
 /** A call to an agent, like a client's: it fails when the agent ends, and must not hang. */
 
-import type { HttpContext } from '../../../src/http/context.ts';
+import type { HttpContext } from '../../../src/api/http/context.ts';
 import type { Clock } from '../../../src/world/world.ts';
 import type { WholeServer } from './server.ts';
 

@@ -4,9 +4,9 @@ import {
   type GatewayProcess,
   startGatewayProcess,
 } from '../../../actors/gateway/gateway-process.ts';
-import { createAgentClient } from '../../../src/gateway/agent-client.ts';
-import { makeRegistration } from '../../../src/gateway/registration.ts';
-import { createMemoryLog } from '../../../src/log/log.ts';
+import { createAgentClient } from '../../../src/federation/gateway/agent-client.ts';
+import { makeRegistration } from '../../../src/federation/gateway/registration.ts';
+import { createMemoryLog } from '../../../src/world/log/log.ts';
 import type { SimulatedHost, Simulation } from '../../../src/world/simulated/simulation.ts';
 import { createSimulatedClient } from './agent-client.ts';
 import { type Dc, GATEWAY_PORT, gatewayAddresses, lanSegment } from './plan.ts';

@@ -4,12 +4,12 @@
  */
 
 import type { X509Certificate } from 'node:crypto';
-import { isSuperseded } from '../../../src/connect/signer.ts';
+import { signService, whenDue } from '../../../src/mesh/service-certificate.ts';
 import { DCSpecificRequest } from '../../../src/model/blocks.ts';
+import { isSuperseded } from '../../../src/model/ca/signer.ts';
 import type { IndexedCARoots, IssuedCert } from '../../../src/model/connect-ca.ts';
 import type { RpcCaller } from '../../../src/rpc/method.ts';
 import { CONNECT_CA_ROOTS } from '../../../src/rpc/methods/connect-ca.ts';
-import { signService, whenDue } from '../../../src/rpc/service-certificate.ts';
 import type { SeededRandom } from '../../../src/world/simulated/random.ts';
 import type { Clock } from '../../../src/world/world.ts';
 import { type Chain, leadsTo, readCertificates, readChain } from '../certificate-chain.ts';

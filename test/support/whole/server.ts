@@ -3,8 +3,8 @@
 import { setMaxListeners } from 'node:events';
 import { type RunningAgent, startAgent } from '../../../actors/assembly/start.ts';
 import type { Message } from '../../../machines/messages.ts';
-import type { RaftView } from '../../../src/consensus/consensus.ts';
-import { createMemoryLog, type MemoryLog, silentLog } from '../../../src/log/log.ts';
+import type { RaftView } from '../../../src/state/consensus.ts';
+import { createMemoryLog, type MemoryLog, silentLog } from '../../../src/world/log/log.ts';
 import type { SimulatedAuthority } from '../../../src/world/simulated/certificates.ts';
 import type { SimulatedHost, Simulation } from '../../../src/world/simulated/simulation.ts';
 import type { AgentAtWork } from './agent-client.ts';

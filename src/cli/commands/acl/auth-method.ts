@@ -1,7 +1,7 @@
 /** `acl auth-method …` */
 
+import { wholeJsonFault } from '../../../base/json/parse.ts';
 import type { FlagSpec, Flags } from '../../../config/flag-syntax.ts';
-import { wholeJsonFault } from '../../../http/json/parse.ts';
 import type { Disk } from '../../../world/world.ts';
 import { type AgentApi, attempt, withAgentApi } from '../../agent-api.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../../command.ts';

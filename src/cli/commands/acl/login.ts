@@ -1,7 +1,7 @@
 /** `login` and `logout`. */
 
+import { fileErrorText } from '../../../base/errors/file.ts';
 import { Flags, type FlagValue } from '../../../config/flag-syntax.ts';
-import { fileErrorText } from '../../../errors/file.ts';
 import type { Disk } from '../../../world/world.ts';
 import { AGENT_FLAGS, attempt, openAgentApi, withAgentApi } from '../../agent-api.ts';
 import { type Command, CommandError, type Terminal } from '../../command.ts';

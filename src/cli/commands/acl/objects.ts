@@ -1,8 +1,8 @@
 /** Shared code of the ACL commands: flags, search by ID, and output. */
 
+import { fileErrorText } from '../../../base/errors/file.ts';
+import { htmlSafe } from '../../../base/text/json-escape.ts';
 import type { FlagSpec, Flags } from '../../../config/flag-syntax.ts';
-import { fileErrorText } from '../../../errors/file.ts';
-import { htmlSafe } from '../../../text/json-escape.ts';
 import type { Disk } from '../../../world/world.ts';
 import {
   AGENT_FLAGS,

@@ -1,0 +1,75 @@
+/**
+ * The inspector: shows actors and messages while the process runs. It is not an actor itself, as it
+ * would then record its own events without end.
+ */
+
+import type { InspectionEvent } from 'xstate';
+import { ALL_MACHINES } from '../machines/all.ts';
+import { ROUTES } from '../machines/routes.ts';
+import { chartOf } from '../src/api/inspector/chart.ts';
+import { CONSOLE_PAGE } from '../src/api/inspector/page.ts';
+import { Recorder } from '../src/api/inspector/recorder.ts';
+import { listenConsole } from '../src/api/inspector/server.ts';
+import { MOBIUS_VERSION } from '../src/base/version.ts';
+import type { Log } from '../src/world/log/log.ts';
+import type { Endpoint, World } from '../src/world/world.ts';
+import type { Bus } from './bus.ts';
+
+export interface InspectorDeps {
+  readonly world: Pick<World, 'clock'>;
+  readonly log: Log;
+  readonly bus: Pick<Bus, 'observe' | 'deadLetters'>;
+  /** Name shown for the process: the node name. */
+  readonly name: string;
+  readonly pid: number;
+  /** Loopback address; port 0 picks a free one. */
+  readonly at: Endpoint;
+  /** Inspector pages of other processes, shown as links. */
+  readonly neighbours?: readonly { readonly name: string; readonly url: string }[];
+  /** Replaces the built page, for tests. */
+  readonly page?: string;
+}
+
+export interface Inspector {
+  /** URL of the page; a WebSocket at the same URL serves Stately's inspector. */
+  readonly url: string;
+  /** Pass this to `startRoot`. */
+  readonly inspect: (event: InspectionEvent) => void;
+  close(): Promise<void>;
+}
+
+/**
+ * Starts to listen. Rejects with `NotLoopbackError`, or with the socket's error when the port is in
+ * use. Call it before `startRoot`, so that it records the start of the first actors.
+ */
+export async function startInspector(deps: InspectorDeps): Promise<Inspector> {
+  const { world, log, bus } = deps;
+  const recorder = new Recorder({ now: () => world.clock.now(), routes: ROUTES });
+  const server = await listenConsole({
+    at: deps.at,
+    clock: world.clock,
+    log,
+    recorder,
+    page: deps.page ?? CONSOLE_PAGE,
+    hello: {
+      type: '@mobius.hello',
+      name: deps.name,
+      version: MOBIUS_VERSION,
+      pid: deps.pid,
+      neighbours: deps.neighbours ?? [],
+      routes: ROUTES,
+      charts: ALL_MACHINES.map(chartOf),
+    },
+    deadLetters: () => bus.deadLetters.count,
+  });
+  const endObserving = bus.observe(recorder.observe);
+  log.info('inspector listens', { url: server.url });
+  return {
+    url: server.url,
+    inspect: recorder.inspect,
+    close: () => {
+      endObserving();
+      return server.close();
+    },
+  };
+}

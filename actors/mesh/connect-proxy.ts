@@ -1,0 +1,97 @@
+/** Binds a built-in sidecar proxy to its agent, its listeners and their connections. */
+
+import { type AnyActorRef, type AnyEventObject, fromCallback } from 'xstate';
+import { type ConnectProxyEvent, connectProxyMachine } from '../../machines/mesh/connect-proxy.ts';
+import type { Post } from '../../machines/routes.ts';
+import { WarningLimit } from '../../src/federation/gateway/warning-limit.ts';
+import type { ProxyAgentClient } from '../../src/mesh/proxy/agent-client.ts';
+import type { OpenListener } from '../../src/mesh/proxy/listeners.ts';
+import { ConnectProxy } from '../../src/mesh/proxy/proxy.ts';
+import type { ProxySettings } from '../../src/mesh/proxy/settings.ts';
+import { endpointText } from '../../src/world/errors.ts';
+import type { Log } from '../../src/world/log/log.ts';
+import type { World } from '../../src/world/world.ts';
+
+export interface ConnectProxyDeps {
+  readonly world: Pick<World, 'network' | 'clock' | 'random'>;
+  readonly post: Post<'connect-proxy'>;
+  readonly log: Log;
+  readonly agent: ProxyAgentClient;
+  /** ID of the proxy at the agent, which then has its settings; or the settings themselves. */
+  readonly source: string | ProxySettings;
+  /** Whether a registration waits for the public listener. */
+  readonly registers: boolean;
+}
+
+export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectProxyMachine {
+  const { agent, log, source, world } = deps;
+  const proxy = new ConnectProxy({ world, log, agent });
+  const complaints = new WarningLimit(log);
+  /** The listeners that were logged last, as JSON. */
+  let shown = '';
+  return connectProxyMachine.provide({
+    actors: {
+      settings: fromCallback(({ sendBack }) => {
+        const changed = (settings: ProxySettings): void => {
+          for (const reason of settings.omitted) log.error(`left out: ${reason}`);
+          sendBack({ type: 'settings.read', settings });
+        };
+        if (typeof source === 'string') return agent.watchSettings(source, changed);
+        changed(source);
+        return undefined;
+      }),
+      identity: fromCallback<AnyEventObject, { readonly service: string }>(({ sendBack, input }) =>
+        agent.watchIdentity(input.service, (identity) =>
+          sendBack({ type: 'identity.read', identity }),
+        ),
+      ),
+    },
+    actions: {
+      useIdentity: (_, { identity }) => {
+        log.info('received certificate and roots');
+        proxy.use(identity);
+      },
+      setListeners: ({ self }, { settings }) => {
+        void proxy
+          .follow(settings)
+          .then((opened) => tell(self, { type: 'listeners.set', settings, opened }));
+      },
+      announce: (_, { settings, opened: { open } }) => {
+        const text = JSON.stringify(open);
+        if (text === shown) return;
+        shown = text;
+        log.info(`proxy for ${settings.service} listens`, addressesOf(open));
+        const inbound = open.filter((one) => one.settings.kind === 'inbound');
+        if (inbound.length === 0 || !deps.registers) return;
+        const endpoints = inbound.map(({ endpoint }) => endpoint);
+        deps.post.send('gateway-registration', { type: 'gateway.opened', endpoints });
+      },
+      reportProblems: (_, { opened: { problems } }) => {
+        for (const problem of problems) {
+          complaints.warn(`cannot open ${problem}`, '', {}, world.clock.monotonic());
+        }
+      },
+      close: () => {
+        shown = '';
+        proxy.close();
+      },
+    },
+  });
+}
+
+/** The log fields `public` and `upstreams`, each only if there is one. */
+function addressesOf(open: readonly OpenListener[]): Readonly<Record<string, unknown>> {
+  const inbound = open.find(({ settings }) => settings.kind === 'inbound');
+  const upstreams = open.flatMap(({ settings, endpoint }) =>
+    settings.kind === 'upstream' ? [`${settings.name} at ${endpointText(endpoint)}`] : [],
+  );
+  return {
+    ...(inbound !== undefined && { public: endpointText(inbound.endpoint) }),
+    ...(upstreams.length > 0 && { upstreams }),
+  };
+}
+
+function tell(self: AnyActorRef, event: ConnectProxyEvent): void {
+  // The actor may have ended in the meantime.
+  if (self.getSnapshot().status === 'active') self.send(event);
+}

@@ -1,0 +1,88 @@
+/**
+ * Access control for proxies. The configuration of a proxy contains the private key of its service,
+ * so a stream needs write access to that service. The data for the configuration is read with the
+ * token that the proxy was registered with.
+ */
+
+import type { AgentTokens } from '../../src/acl/agent-tokens.ts';
+import { ACL_NOT_FOUND, PERMISSION_DENIED } from '../../src/acl/errors.ts';
+import type { HttpAcls } from '../../src/api/http/acls.ts';
+import type { LocalServices } from '../../src/api/http/local-services.ts';
+import { textOf } from '../../src/base/errors/text.ts';
+import { SharedReads } from '../../src/mesh/watch/shared-reads.ts';
+import type { WatchDeps } from '../../src/mesh/watch/watch.ts';
+import { callerWithToken } from '../../src/rpc/caller-with-token.ts';
+import type { FetchLimit } from '../../src/rpc/fetch-limit.ts';
+import type { RpcCaller } from '../../src/rpc/method.ts';
+import type { Log } from '../../src/world/log/log.ts';
+import type { Clock } from '../../src/world/world.ts';
+
+/** Maximum number of tokens with shared reads; when it is exceeded, all are evicted. */
+const TOKENS_MAX = 1_024;
+
+/** Why a stream is ended; the codes are those of gRPC. */
+export interface StreamRefusal {
+  readonly code: 'PermissionDenied' | 'Unauthenticated' | 'Unavailable';
+  readonly text: string;
+}
+
+/** `null`: the token allows access to the configuration of the proxy. */
+export type StreamRights = (token: string, proxy: string) => Promise<StreamRefusal | null>;
+
+export function streamRights(
+  acls: Pick<HttpAcls, 'resolve'>,
+  services: Pick<LocalServices, 'view'>,
+): StreamRights {
+  return async (token, proxy) => {
+    const service = services.view().services.get(proxy)?.service;
+    const isSidecar = service?.Kind === 'connect-proxy';
+    const name = isSidecar ? service.Proxy.DestinationServiceName : (service?.Service ?? proxy);
+    try {
+      const may = await acls.resolve(token);
+      if (may.allows('service:write', name)) return null;
+      const lacks = `token lacks permission 'service:write' on ${JSON.stringify(name)}`;
+      return { code: 'PermissionDenied', text: `permission denied: ${lacks}` };
+    } catch (error) {
+      const text = textOf(error);
+      if (text.includes(ACL_NOT_FOUND)) {
+        return { code: 'Unauthenticated', text: `unauthenticated: ${text}` };
+      }
+      const isDenied = text.includes(PERMISSION_DENIED);
+      return isDenied
+        ? { code: 'PermissionDenied', text: `permission denied: ${text}` }
+        : { code: 'Unavailable', text };
+    }
+  };
+}
+
+type Calls = Pick<WatchDeps, 'reads' | 'rpc'>;
+
+export interface ProxyCallsDeps {
+  readonly rpc: RpcCaller;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly tokens: AgentTokens;
+  readonly services: Pick<LocalServices, 'view'>;
+  /** Applies to each distinct read; absent: no limit. */
+  readonly fetches?: FetchLimit;
+}
+
+/**
+ * Proxies with the same token share their reads, so that no proxy gets data that only another token
+ * may read.
+ */
+export function proxyCalls(deps: ProxyCallsDeps): (proxy: string) => Calls {
+  const { clock, log, tokens, services } = deps;
+  const known = new Map<string, Calls>();
+  return (proxy) => {
+    const { token = '', origin = 'client' } = services.view().services.get(proxy) ?? {};
+    const key = `${token === '' ? origin : ''} ${token}`;
+    const before = known.get(key);
+    if (before !== undefined) return before;
+    const rpc = callerWithToken(deps.rpc, () => token || tokens.forDefinition(origin));
+    const calls = { rpc, reads: new SharedReads(rpc, clock, log, deps.fetches) };
+    if (known.size >= TOKENS_MAX) known.clear();
+    known.set(key, calls);
+    return calls;
+  };
+}

@@ -1,0 +1,68 @@
+/** Answers the calls of proxies: each gets its configuration as a stream. */
+
+import type { AnyActorRef } from 'xstate';
+import type { HttpAcls } from '../../src/api/http/acls.ts';
+import type { LocalServices } from '../../src/api/http/local-services.ts';
+import { Proxies } from '../../src/mesh/watch/proxies.ts';
+import { answerXds } from '../../src/mesh/xds/grpc.ts';
+import type { Http2Exchange, Random } from '../../src/world/world.ts';
+import { type ProxyCallsDeps, proxyCalls, streamRights } from './proxy-rights.ts';
+import { ProxyStreams } from './streams.ts';
+
+export interface ServedProxiesDeps extends ProxyCallsDeps {
+  readonly datacenter: string;
+  readonly domain: string;
+  /** The address from which the checks of services connect. */
+  readonly agentAddress: string;
+  readonly services: LocalServices;
+  /** Absent: ACLs are disabled. */
+  readonly acls?: HttpAcls | undefined;
+  readonly random: Random;
+}
+
+export interface ServedProxies {
+  answer(call: Http2Exchange): void;
+  close(): void;
+}
+
+/** `parent` is the actor that the machines of the streams are children of. */
+export function serveProxies(deps: ServedProxiesDeps, parent: AnyActorRef): ServedProxies {
+  const { acls, services, clock, log } = deps;
+  const proxies = new Proxies({
+    ...deps,
+    // Without ACLs, every connection is allowed that no intention denies.
+    intentionsDefault: acls?.defaultPolicy ?? 'allow',
+    callsOf: proxyCalls(deps),
+    registered: (id) => services.view().services.get(id)?.service,
+    exposedChecks: () => services.view().exposed,
+  });
+  const streams = new ProxyStreams({
+    proxies,
+    clock,
+    log,
+    rights: acls === undefined ? null : streamRights(acls, services),
+    listening: (id) => services.proxyListens(id),
+    parent,
+  });
+  const unfollow = followRegistrations(services, () => proxies.registrationsChanged());
+  return {
+    answer: (call) => answerXds(call, (stream) => streams.accept(stream)),
+    close: () => {
+      unfollow();
+      streams.close();
+      proxies.close();
+    },
+  };
+}
+
+function followRegistrations(services: LocalServices, changed: () => void): () => void {
+  let end = (): void => {};
+  const follow = (): void => {
+    end = services.onChange(() => {
+      follow();
+      changed();
+    });
+  };
+  follow();
+  return () => end();
+}

@@ -1,0 +1,134 @@
+/**
+ * The life of a built-in sidecar proxy. It reads its settings, then the certificate of its service,
+ * and opens its listeners only with both. Settings and certificate may change while it runs. A port
+ * that is in use is tried again at intervals; the other listeners work in the meantime.
+ */
+
+import { type AnyEventObject, fromCallback, setup } from 'xstate';
+import type { ProxyIdentity } from '../../src/mesh/proxy/agent-client.ts';
+import type { OpenedListeners } from '../../src/mesh/proxy/listeners.ts';
+import type { ProxySettings } from '../../src/mesh/proxy/settings.ts';
+
+/** Pause before a port that was in use is tried again. */
+export const LISTEN_RETRY_MS = 2_000;
+
+export type ConnectProxyEvent =
+  | { readonly type: 'settings.read'; readonly settings: ProxySettings }
+  | IdentityRead
+  | ListenersSet
+  | { readonly type: 'shutdown' };
+
+interface IdentityRead {
+  readonly type: 'identity.read';
+  readonly identity: ProxyIdentity;
+}
+
+interface ListenersSet {
+  readonly type: 'listeners.set';
+  /** Those that the listeners follow now. */
+  readonly settings: ProxySettings;
+  readonly opened: OpenedListeners;
+}
+
+export interface ConnectProxyContext {
+  readonly settings: ProxySettings;
+}
+
+const NO_SETTINGS: ProxySettings = { service: '', listeners: [], omitted: [] };
+
+const s = setup({
+  types: {
+    context: {} as ConnectProxyContext,
+    events: {} as ConnectProxyEvent,
+  },
+  actors: {
+    /** Reports the settings at once and after each change. */
+    settings: fromCallback(() => {}),
+    /** Reports certificate and roots for a service at once and after each change. */
+    identity: fromCallback<AnyEventObject, { readonly service: string }>(() => {}),
+  },
+  actions: {
+    useIdentity: (_, _params: IdentityRead) => {},
+    /** Opens and closes listeners until they are those of the settings. */
+    setListeners: (_, _params: ConnectProxyContext) => {},
+    announce: (_, _params: ListenersSet) => {},
+    reportProblems: (_, _params: ListenersSet) => {},
+    /** Closes listeners and connections. */
+    close: () => {},
+  },
+  guards: {
+    sameService: ({ context, event }) =>
+      event.type === 'settings.read' && event.settings.service === context.settings.service,
+    outdated: ({ context, event }) =>
+      event.type === 'listeners.set' && event.settings !== context.settings,
+    complete: ({ event }) => event.type === 'listeners.set' && event.opened.problems.length === 0,
+  },
+  delays: { retry: LISTEN_RETRY_MS },
+});
+
+const keepSettings = s.assign(({ context, event }) => ({
+  settings: event.type === 'settings.read' ? event.settings : context.settings,
+}));
+
+const useIdentity = {
+  type: 'useIdentity',
+  params: ({ event }: { readonly event: IdentityRead }) => event,
+} as const;
+const whatWasSet = ({ event }: { readonly event: ListenersSet }) => event;
+const announce = { type: 'announce', params: whatWasSet } as const;
+const reportProblems = { type: 'reportProblems', params: whatWasSet } as const;
+
+/** The listeners follow settings of the same service; another service needs its certificate. */
+const followSettings = {
+  'settings.read': { guard: 'sameService', target: 'opening', actions: keepSettings },
+} as const;
+
+export const connectProxyMachine = s.createMachine({
+  id: 'connect-proxy',
+  context: { settings: NO_SETTINGS },
+  initial: 'running',
+  states: {
+    running: {
+      invoke: { src: 'settings' },
+      initial: 'unconfigured',
+      on: { shutdown: 'closed' },
+      states: {
+        unconfigured: { on: { 'settings.read': { target: 'configured', actions: keepSettings } } },
+        configured: {
+          invoke: {
+            src: 'identity',
+            input: ({ context }) => ({ service: context.settings.service }),
+          },
+          exit: 'close',
+          initial: 'unidentified',
+          on: {
+            'identity.read': { actions: useIdentity },
+            'settings.read': [
+              { guard: 'sameService', actions: keepSettings },
+              { target: 'configured', reenter: true, actions: keepSettings },
+            ],
+          },
+          states: {
+            unidentified: {
+              on: { 'identity.read': { target: 'opening', actions: useIdentity } },
+            },
+            opening: {
+              entry: { type: 'setListeners', params: ({ context }) => context },
+              on: {
+                'listeners.set': [
+                  { guard: 'outdated', target: 'opening', reenter: true },
+                  { guard: 'complete', target: 'open', actions: announce },
+                  { target: 'incomplete', actions: [announce, reportProblems] },
+                ],
+              },
+            },
+            open: { on: followSettings },
+            incomplete: { after: { retry: 'opening' }, on: followSettings },
+          },
+        },
+      },
+    },
+    closed: { type: 'final' },
+  },
+  options: { maxIterations: 1000 },
+});

@@ -1,0 +1,187 @@
+/**
+ * One proxy that gets its configuration from this agent. Its first request names the proxy. The
+ * stream then waits until there is a configuration for that name, and from then on sends the
+ * changes. When the proxy is deregistered, it keeps its configuration; a new registration continues
+ * the stream.
+ */
+
+import { setup } from 'xstate';
+import type { ResourceSet } from '../../src/mesh/xds/encoded.ts';
+import type { ExchangeForm, ProxyRequest, ProxyResponse } from '../../src/mesh/xds/protocol.ts';
+import {
+  type ExchangeState,
+  refusedResources,
+  respond,
+  startExchange,
+  takeRequest,
+} from './exchange.ts';
+
+export type ProxyStreamEvent =
+  | {
+      readonly type: 'request.received';
+      readonly request: ProxyRequest;
+      /** The proxy's ID; '' in later requests that leave it out. */
+      readonly proxy: string;
+    }
+  | { readonly type: 'resources.changed'; readonly resources: ResourceSet }
+  | { readonly type: 'stream.ended' };
+
+export interface ProxyStreamInput {
+  readonly form: ExchangeForm;
+}
+
+/** Resources that Envoy has refused; it keeps the previous ones. */
+export interface Refusal {
+  /** `Cluster`, `Listener`, … */
+  readonly type: string;
+  readonly resources: readonly string[];
+  readonly reason: string;
+}
+
+export interface ProxyStreamContext {
+  readonly proxy: string;
+  /** The refused resources, until Envoy accepts a response of the same type. */
+  readonly refusals: readonly Refusal[];
+  readonly exchange: ExchangeState;
+  readonly resources: ResourceSet;
+  /** Responses to send after the last event. */
+  readonly responses: readonly ProxyResponse[];
+}
+
+const NO_RESOURCES: ResourceSet = new Map();
+
+const s = setup({
+  types: {
+    context: {} as ProxyStreamContext,
+    events: {} as ProxyStreamEvent,
+    input: {} as ProxyStreamInput,
+  },
+  actions: {
+    /**
+     * Send `resources.changed` with every change, and at once if there are resources, while this
+     * stream is open.
+     */
+    follow: (_, _params: { readonly proxy: string }) => {},
+    send: (_, _params: { readonly responses: readonly ProxyResponse[] }) => {},
+    announceRefusal: (_, _params: { readonly proxy: string; readonly refusal: Refusal }) => {},
+    /** End the stream with a status: the request is not valid xDS. */
+    refuse: (_, _params: { readonly reason: string }) => {},
+  },
+  guards: {
+    typeless: (_, params: { readonly request: ProxyRequest }) => params.request.type === '',
+    named: (_, params: { readonly proxy: string }) => params.proxy !== '',
+    refused: (_, params: { readonly request: ProxyRequest }) => params.request.refusal !== '',
+    lacksSomething: ({ context }) => context.refusals.length > 0,
+    lacksNothing: ({ context }) => context.refusals.length === 0,
+  },
+});
+
+/** Requests are recorded in every state; responses wait for a configuration. */
+const noteRequest = s.assign(({ context, event }) => {
+  if (event.type !== 'request.received') return {};
+  const exchange = takeRequest(context.exchange, event.request, context.resources);
+  return { exchange, proxy: event.proxy || context.proxy };
+});
+
+const noteVerdict = s.assign(({ context, event }) => {
+  if (event.type !== 'request.received' || event.request.nonce === '') return {};
+  const { request } = event;
+  const others = context.refusals.filter(({ type }) => type !== nameOf(request.type));
+  if (request.refusal === '') return { refusals: others };
+  return { refusals: [...others, refusalOf(context, request)] };
+});
+
+function refusalOf({ exchange }: ProxyStreamContext, request: ProxyRequest): Refusal {
+  const { type, refusal: reason } = request;
+  return { type: nameOf(type), resources: refusedResources(exchange, request), reason };
+}
+
+function nameOf(url: string): string {
+  return url.slice(url.lastIndexOf('.') + 1);
+}
+
+const answer = s.assign(({ context, event }) => {
+  const resources = event.type === 'resources.changed' ? event.resources : context.resources;
+  const taken =
+    event.type === 'request.received'
+      ? takeRequest(context.exchange, event.request, resources)
+      : context.exchange;
+  const { state, responses } = respond(taken, resources);
+  return { exchange: state, responses, resources };
+});
+
+const send = {
+  type: 'send',
+  params: ({ context }: { readonly context: ProxyStreamContext }) => ({
+    responses: context.responses,
+  }),
+} as const;
+
+export const proxyStreamMachine = s.createMachine({
+  id: 'proxy-stream',
+  options: { maxIterations: 1000 },
+  context: ({ input }) => ({
+    proxy: '',
+    refusals: [],
+    exchange: startExchange(input.form),
+    resources: NO_RESOURCES,
+    responses: [],
+  }),
+  on: { 'stream.ended': '.ended' },
+  initial: 'nameless',
+  states: {
+    nameless: {
+      on: {
+        'request.received': [
+          {
+            guard: { type: 'typeless', params: ({ event }) => ({ request: event.request }) },
+            target: 'ended',
+            actions: { type: 'refuse', params: { reason: 'type URL is required for ADS' } },
+          },
+          {
+            guard: { type: 'named', params: ({ event }) => ({ proxy: event.proxy }) },
+            target: 'waiting',
+            actions: noteRequest,
+          },
+          { actions: noteRequest },
+        ],
+      },
+    },
+    waiting: {
+      entry: { type: 'follow', params: ({ context }) => ({ proxy: context.proxy }) },
+      on: {
+        'request.received': { actions: noteRequest },
+        'resources.changed': { target: 'configured', actions: [answer, send] },
+      },
+    },
+    configured: {
+      initial: 'complete',
+      states: {
+        complete: { always: { guard: 'lacksSomething', target: 'lacking' } },
+        lacking: { always: { guard: 'lacksNothing', target: 'complete' } },
+      },
+      on: {
+        'request.received': [
+          {
+            guard: { type: 'refused', params: ({ event }) => ({ request: event.request }) },
+            actions: [
+              {
+                type: 'announceRefusal',
+                params: ({ context, event }) => ({
+                  proxy: context.proxy,
+                  refusal: refusalOf(context, event.request),
+                }),
+              },
+              noteVerdict,
+              answer,
+              send,
+            ],
+          },
+          { actions: [noteVerdict, answer, send] },
+        ],
+        'resources.changed': { actions: [answer, send] },
+      },
+    },
+    ended: { type: 'final' },
+  },
+});

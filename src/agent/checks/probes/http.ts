@@ -1,0 +1,104 @@
+/** One run of an HTTP check: a request, and the requests that follow redirects. */
+
+import { textOf } from '../../../base/errors/text.ts';
+import { type ProbeAnswer, probeHttp } from '../../../wire/http/probe.ts';
+import type { ByteStream } from '../../../world/world.ts';
+import type { ProbeRun } from '../../local/definitions.ts';
+import { dial, type ProbeWorld, secured, TimeLimit } from './connect.ts';
+import type { ProbeResult } from './result.ts';
+
+type HttpRun = Extract<ProbeRun, { kind: 'http' }>;
+
+const REDIRECTS_MAX = 10;
+const TOO_LATE = 'context deadline exceeded (Client.Timeout exceeded while awaiting headers)';
+
+export async function probeHttpCheck(
+  deps: ProbeWorld,
+  run: HttpRun,
+  outputBytesMax: number,
+): Promise<ProbeResult> {
+  const limit = new TimeLimit(deps.world, run.timeoutMs, TOO_LATE);
+  try {
+    const answer = await Promise.race([follow(deps, run, outputBytesMax, limit), limit.over]);
+    const text = answer.body.toString('utf8');
+    return {
+      status: statusOf(answer.status),
+      output: `HTTP ${run.method} ${run.url}: ${answer.statusText} Output: ${text}`,
+    };
+  } catch (error) {
+    const text = textOf(error).replace(/^tls: handshake: /, 'tls: ');
+    const method = run.method.charAt(0) + run.method.slice(1).toLowerCase();
+    return { status: 'critical', output: `${method} "${shownUrl(run.url)}": ${text}` };
+  } finally {
+    limit.end();
+  }
+}
+
+function statusOf(code: number): ProbeResult['status'] {
+  if (code >= 200 && code < 300) return 'passing';
+  return code === 429 ? 'warning' : 'critical';
+}
+
+/** Without the password, as Go shows it. */
+function shownUrl(url: string): string {
+  return url.replace(/^(\w+:\/\/[^/@:]*):[^/@]*@/, '$1:***@');
+}
+
+async function follow(
+  deps: ProbeWorld,
+  run: HttpRun,
+  outputBytesMax: number,
+  limit: TimeLimit,
+): Promise<ProbeAnswer> {
+  let url = new URL(run.url);
+  let { method, body, header: given } = run;
+  for (let redirects = 0; ; redirects++) {
+    const stream = limit.watch(await connect(deps, run, url));
+    const target = `${url.pathname}${url.search}`;
+    const header = { ...credentialsOf(url), ...given };
+    const request = { method, target, host: url.host, header, body };
+    const answer = await probeHttp(stream, request, outputBytesMax);
+    const redirected = [301, 302, 303, 307, 308].includes(answer.status);
+    if (!redirected || answer.location === null || run.redirects === 'report') return answer;
+    if (redirects >= REDIRECTS_MAX) throw new Error(`stopped after ${REDIRECTS_MAX} redirects`);
+    const next = new URL(answer.location, url);
+    if (!isWithin(next.hostname, url.hostname)) given = withoutSecrets(given);
+    url = next;
+    if (answer.status < 307 && method !== 'GET' && method !== 'HEAD') {
+      method = 'GET';
+      body = '';
+    }
+  }
+}
+
+/** Whether `host` is `first` or a subdomain of it. */
+function isWithin(host: string, first: string): boolean {
+  return host === first || host.endsWith(`.${first}`);
+}
+
+/** Headers that are not sent on when a redirect leads to another domain. */
+const SECRET_HEADERS = ['authorization', 'cookie', 'cookie2', 'www-authenticate'];
+
+function withoutSecrets(header: HttpRun['header']): HttpRun['header'] {
+  const kept = Object.entries(header).filter(
+    ([name]) => !SECRET_HEADERS.includes(name.toLowerCase()),
+  );
+  return Object.fromEntries(kept);
+}
+
+function credentialsOf({ username, password }: URL): Readonly<Record<string, readonly string[]>> {
+  if (username === '' && password === '') return {};
+  const pair = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`;
+  return { Authorization: [`Basic ${Buffer.from(pair).toString('base64')}`] };
+}
+
+async function connect(deps: ProbeWorld, run: HttpRun, url: URL): Promise<ByteStream> {
+  const secure = url.protocol === 'https:';
+  if (!secure && url.protocol !== 'http:') {
+    throw new Error(`unsupported protocol scheme "${url.protocol.replace(/:$/, '')}"`);
+  }
+  const port = Number(url.port) || (secure ? 443 : 80);
+  const stream = await dial(deps.world, `${url.hostname}:${port}`, run.timeoutMs);
+  const host = url.hostname.replace(/^\[|\]$/g, '');
+  return secure ? secured(deps, stream, host, run) : stream;
+}

@@ -1,0 +1,59 @@
+/** An alias check for a service of another node: follows its checks in the catalog. */
+
+import { textOf } from '../../../base/errors/text.ts';
+import { NodeSpecificRequest } from '../../../model/blocks.ts';
+import type { RpcCaller } from '../../../rpc/method.ts';
+import { CATALOG_NODE_SERVICE_LIST } from '../../../rpc/methods/catalog.ts';
+import { HEALTH_NODE_CHECKS } from '../../../rpc/methods/health.ts';
+import { pause } from '../../../world/pause.ts';
+import type { Clock } from '../../../world/world.ts';
+import { remoteAliasResult } from '../../local/alias.ts';
+import type { CheckDefinition, CheckRun } from '../../local/definitions.ts';
+import type { CheckResult } from '../../local/state.ts';
+
+/** A server answers after this time even if nothing has changed. */
+const WAIT_NS = 60e9;
+/** Any server may answer whose data is not older than this. */
+const STALE_NS = 15e9;
+const RETRY_MS = 1_000;
+const RETRY_MAX_MS = 60_000;
+
+export interface AliasDeps {
+  readonly rpc: RpcCaller;
+  readonly clock: Clock;
+  readonly datacenter: string;
+  readonly report: (results: readonly CheckResult[]) => void;
+}
+
+/** Resolves after `signal` was aborted and the last call has ended. */
+export async function followRemoteAlias(
+  { rpc, clock, datacenter, report }: AliasDeps,
+  { id, token }: CheckDefinition,
+  alias: Extract<CheckRun, { kind: 'alias' }>,
+  signal: AbortSignal,
+): Promise<void> {
+  const request = NodeSpecificRequest.of({
+    ...{ Datacenter: datacenter, Node: alias.node, Token: token },
+    ...{ AllowStale: true, MaxStaleDuration: STALE_NS, MaxQueryTime: WAIT_NS },
+  });
+  let MinQueryIndex = request.MinQueryIndex;
+  let retryMs = RETRY_MS;
+  while (!signal.aborted) {
+    try {
+      const known = await rpc.call(HEALTH_NODE_CHECKS, { ...request, MinQueryIndex });
+      const list = await rpc.call(CATALOG_NODE_SERVICE_LIST, request);
+      if (signal.aborted) return;
+      const services = new Set([...(list.NodeServices.Services ?? [])].map(({ ID }) => ID));
+      report([{ id, ...remoteAliasResult(alias, [...(known.HealthChecks ?? [])], services) }]);
+      // Only with an index of at least 1 does the server wait for a change.
+      MinQueryIndex = known.Index || 1;
+      retryMs = RETRY_MS;
+    } catch (error) {
+      if (signal.aborted) return;
+      const output = `Failure checking aliased node or service: ${textOf(error)}`;
+      if (retryMs > RETRY_MS) report([{ id, status: 'critical', output }]);
+      await pause(clock, retryMs);
+      retryMs = Math.min(2 * retryMs, RETRY_MAX_MS);
+    }
+  }
+}

@@ -1,0 +1,193 @@
+/** Services and checks registered with this agent. The catalog has a copy of them. */
+
+import type { NodeService } from '../../model/catalog.ts';
+import type { ServiceConfigResponse } from '../../model/config-entry-rpc.ts';
+import type { HealthCheck } from '../../model/health-check.ts';
+import type { ExposePath } from '../../model/service-parts.ts';
+
+interface Timed {
+  readonly intervalMs: number;
+  readonly timeoutMs: number;
+}
+
+/** The TLS settings of a check's connection. */
+export interface CheckTls {
+  readonly tlsSkipVerify: boolean;
+  /** Empty = the host of the address. */
+  readonly tlsServerName: string;
+}
+
+/** What a check does in each interval. */
+export type ProbeRun = Timed &
+  (
+    | ({
+        readonly kind: 'http';
+        readonly url: string;
+        readonly method: string;
+        readonly body: string;
+        readonly header: Readonly<Record<string, readonly string[]>>;
+        readonly redirects: 'follow' | 'report';
+      } & CheckTls)
+    /** `host:port` */
+    | { readonly kind: 'tcp' | 'udp'; readonly address: string }
+    /** `host:port`, for gRPC also `host:port/service`. */
+    | ({
+        readonly kind: 'grpc' | 'h2ping';
+        readonly address: string;
+        readonly secure: boolean;
+      } & CheckTls)
+    /** A program with its arguments. */
+    | { readonly kind: 'script'; readonly args: readonly string[] }
+  );
+
+/** How the status of a check is determined. */
+export type CheckRun =
+  | ProbeRun
+  | { readonly kind: 'ttl'; readonly ttlMs: number }
+  | {
+      readonly kind: 'alias';
+      /** Empty = this node. */
+      readonly node: string;
+      /** Empty = the node itself. */
+      readonly service: string;
+    }
+  /** Always critical while it exists. */
+  | { readonly kind: 'maintenance' };
+
+/**
+ * The source of a definition. Definitions in files are read at each start, all others are stored on
+ * disk.
+ */
+export type Origin = 'client' | 'file';
+
+export interface CheckDefinition {
+  readonly origin: Origin;
+  readonly id: string;
+  readonly name: string;
+  readonly notes: string;
+  /** Empty = a check of the node. */
+  readonly serviceId: string;
+  readonly token: string;
+  /** Status before the first result. */
+  readonly status: string;
+  readonly run: CheckRun;
+  /** Number of successes in a row before the status is passing; 0 and 1 = the first one. */
+  readonly successBeforePassing: number;
+  /**
+   * Number of failures in a row before the status is warning, if it is below
+   * `failuresBeforeCritical`; 0 = no warning.
+   */
+  readonly failuresBeforeWarning: number;
+  readonly failuresBeforeCritical: number;
+  /** The service is deregistered after the check has been critical for this long; 0 = never. */
+  readonly deregisterServiceAfterMs: number;
+  /** 0 = the agent's limit. */
+  readonly outputBytesMax: number;
+}
+
+/** Settings of a proxy that come from config entries. */
+export type CentralSettings = Pick<
+  ServiceConfigResponse,
+  'ProxyConfig' | 'UpstreamIDConfigs' | 'MeshGateway' | 'Expose'
+>;
+
+export interface ExposedCheck {
+  /** The service to which the check belongs. */
+  readonly serviceId: string;
+  /** The check with the address of the proxy's listener. */
+  readonly run: ProbeRun;
+  /** The path that the proxy exposes for it. */
+  readonly path: ExposePath;
+}
+
+/** By check ID. */
+export type ExposedChecks = ReadonlyMap<string, ExposedCheck>;
+
+export interface LocalService {
+  readonly origin: Origin;
+  readonly service: NodeService;
+  /** Used for writes to the catalog; the API never returns it. */
+  readonly token: string;
+  /** The latest central settings from the servers, for a proxy; see `effectiveService`. */
+  readonly central?: CentralSettings;
+}
+
+/** A service to register, with its checks and its sidecar proxy. */
+export interface Registration {
+  readonly service: LocalService;
+  readonly checks: readonly CheckDefinition[];
+  readonly sidecar: SidecarRegistration | null;
+}
+
+export interface SidecarRegistration {
+  /** If its port is 0, it gets one from `PortRange`. */
+  readonly service: LocalService;
+  /** `null`: the default checks of a sidecar. */
+  readonly checks: readonly CheckDefinition[] | null;
+}
+
+/** All definitions from configuration files. */
+export interface FileDefinitions {
+  readonly services: readonly Registration[];
+  readonly checks: readonly CheckDefinition[];
+}
+
+export const NO_FILE_DEFINITIONS: FileDefinitions = { services: [], checks: [] };
+
+/** Ports for sidecars without a configured one; both ends are included. */
+export interface PortRange {
+  readonly min: number;
+  readonly max: number;
+}
+
+export interface LocalCheck {
+  readonly check: HealthCheck;
+  readonly definition: CheckDefinition;
+}
+
+/** Everything registered with this agent. Immutable: each change creates a new view. */
+export interface LocalView {
+  readonly services: ReadonlyMap<string, LocalService>;
+  readonly checks: ReadonlyMap<string, LocalCheck>;
+  /** Checks that go through the proxy of their service. */
+  readonly exposed: ExposedChecks;
+}
+
+export const EMPTY_LOCAL_VIEW: LocalView = {
+  services: new Map(),
+  checks: new Map(),
+  exposed: new Map(),
+};
+
+/** Maximum number of bytes that this agent keeps of a check's output. */
+export function outputLimit(
+  { outputBytesMax: own }: Pick<CheckDefinition, 'outputBytesMax'>,
+  { outputBytesMax: max }: Pick<CheckSettings, 'outputBytesMax'>,
+): number {
+  return own > 0 ? Math.min(own, max) : max;
+}
+
+/** Shorter intervals are raised to this value. */
+export const CHECK_INTERVAL_MIN_MS = 1000;
+/** A shorter `DeregisterCriticalServiceAfter` is raised to this value. */
+export const DEREGISTER_AFTER_MIN_MS = 60_000;
+export const CHECK_TIMEOUT_DEFAULT_MS = 10_000;
+export const SCRIPT_TIMEOUT_DEFAULT_MS = 30_000;
+
+/** The settings that apply to all checks. */
+export interface CheckSettings {
+  /** Whether checks may run scripts, by the source of their definition. */
+  readonly scripts: Readonly<Record<Origin, boolean>>;
+  readonly outputBytesMax: number;
+  /** `discard`: check outputs are neither returned nor written to the catalog. */
+  readonly outputs: 'keep' | 'discard';
+  /** Delay before a new output is written to the catalog if the status is unchanged; 0 = none. */
+  readonly outputWaitMs: number;
+}
+
+export const NODE_MAINTENANCE_ID = '_node_maintenance';
+const SERVICE_MAINTENANCE_PREFIX = '_service_maintenance:';
+
+export function serviceMaintenanceId(serviceId: string): string {
+  return SERVICE_MAINTENANCE_PREFIX + serviceId;
+}

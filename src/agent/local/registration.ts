@@ -1,0 +1,124 @@
+/** Validates the description of a service from a client, and converts it to a registration. */
+
+import type { Weights } from '../../model/catalog.ts';
+import { serviceMetaComplaint } from '../../model/metadata.ts';
+import { isAnyAddress, serviceComplaints } from '../../model/service-rules.ts';
+import type { Origin, Registration, SidecarRegistration } from './definitions.ts';
+import {
+  addressTagComplaint,
+  checkDefinitions,
+  checksComplaint,
+  describedChecks,
+  describedService,
+  type ServiceDescription,
+  type SidecarDescription,
+  withAddressTags,
+} from './described-service.ts';
+import { sidecarRegistration } from './sidecar.ts';
+
+export type RegisteredService =
+  | ({ readonly ok: true } & Registration)
+  | {
+      readonly ok: false;
+      readonly texts: readonly string[];
+      /** Whether the texts are shown separately or joined into one, or the error is the agent's. */
+      readonly form: 'plain' | 'joined' | 'server error';
+    };
+
+type Refusal = Extract<RegisteredService, { readonly ok: false }>;
+
+const WEIGHT_MAX = 65_535;
+/** Replaces the port of a sidecar during validation, since it is assigned later. */
+const SOME_PORT = 1;
+
+export function registeredService(body: ServiceDescription, token: string): RegisteredService {
+  const plain = plainComplaint(body);
+  if (plain !== null) return refusal(plain);
+  const complaints = proxyComplaints(body);
+  if (complaints.length > 0) return { ok: false, texts: complaints, form: 'joined' };
+  const badCheck = checksComplaint(describedChecks(body), 'Invalid check: ');
+  if (badCheck !== null) return refusal(badCheck);
+  const registration = registrationOf(body, token || body.Token, 'client');
+  const { service, sidecar } = registration;
+  const badSidecar =
+    sidecar === null ? null : sidecarRefusal(body.Connect?.SidecarService, sidecar);
+  if (badSidecar !== null) return badSidecar;
+  const badAddress = addressTagComplaint(service.service);
+  if (badAddress !== null) return { ok: false, texts: [badAddress], form: 'server error' };
+  return { ok: true, ...registration };
+}
+
+/** Converts a valid description to a registration. */
+export function registrationOf(
+  body: ServiceDescription,
+  token: string,
+  origin: Origin,
+): Registration {
+  const service = { service: withAddressTags(describedService(body)), token, origin };
+  const sidecar = body.Connect?.SidecarService ?? null;
+  return {
+    service,
+    checks: checkDefinitions(describedChecks(body), service),
+    sidecar: sidecar === null ? null : sidecarRegistration(sidecar, service),
+  };
+}
+
+function refusal(text: string): Refusal {
+  return { ok: false, texts: [text], form: 'plain' };
+}
+
+/** The errors in a service's settings as a proxy, a gateway, or the parent of a sidecar. */
+export function proxyComplaints(body: ServiceDescription): readonly string[] {
+  const sidecar = body.Connect?.SidecarService ?? null;
+  const row = describedService(body);
+  // The rules only check whether there is a sidecar, not its content.
+  const Connect = { ...row.Connect, SidecarService: sidecar === null ? null : {} };
+  return [...serviceComplaints({ ...row, Connect }), ...nestingComplaints(sidecar)];
+}
+
+function nestingComplaints(sidecar: SidecarDescription | null): readonly string[] {
+  if (sidecar === null) return [];
+  const nested = (sidecar.Connect?.SidecarService ?? null) !== null;
+  return [
+    ...(sidecar.ID === ''
+      ? []
+      : ['A SidecarService cannot specify an ID as this is managed by the agent']),
+    ...(nested ? ['A SidecarService cannot have a nested SidecarService'] : []),
+  ];
+}
+
+function sidecarRefusal(
+  described: SidecarDescription | null | undefined,
+  { service: { service } }: SidecarRegistration,
+): Refusal | null {
+  if (!described) return null;
+  const badCheck = checksComplaint(
+    describedChecks(described),
+    'Invalid check in sidecar_service: ',
+  );
+  if (badCheck !== null) return refusal(badCheck);
+  const badMeta = serviceMetaComplaint(described.Kind, described.Meta);
+  if (badMeta !== null) return refusal(`Invalid SidecarService: ${badMeta}`);
+  const complaints = serviceComplaints({ ...service, Port: service.Port || SOME_PORT });
+  if (complaints.length > 0) return { ok: false, texts: complaints, form: 'joined' };
+  const badAddress = addressTagComplaint(service);
+  return badAddress === null ? null : refusal(badAddress);
+}
+
+function plainComplaint(body: ServiceDescription): string | null {
+  if (body.Name === '') return 'Missing service name';
+  if (isAnyAddress(body.Address)) return 'Invalid service address';
+  const weights = body.Weights === null ? null : weightsComplaint(body.Weights);
+  if (weights !== null) return `Invalid Weights: ${weights}`;
+  const meta = serviceMetaComplaint(body.Kind, body.Meta);
+  return meta === null ? null : `Invalid Service Meta: ${meta}`;
+}
+
+/** The error text for invalid weights; `null` if they are valid. */
+export function weightsComplaint({ Passing, Warning }: Weights): string | null {
+  if (Passing < 1) return 'Passing must be greater than 0';
+  if (Warning < 0) return 'Warning must be greater or equal than 0';
+  return Passing > WEIGHT_MAX || Warning > WEIGHT_MAX
+    ? `DNS Weight must be between 0 and ${WEIGHT_MAX}`
+    : null;
+}

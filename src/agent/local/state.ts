@@ -1,0 +1,269 @@
+/**
+ * The agent's services and checks, with the sync state of their copies in the catalog, and pure
+ * functions that change them. Entries are immutable, so a write can check by identity whether its
+ * entry has changed since.
+ */
+
+import { sameValue } from '../../base/same-value.ts';
+import { HealthCheck } from '../../model/health-check.ts';
+import { aliasResult } from './alias.ts';
+import { effectiveService } from './central-settings.ts';
+import type {
+  CentralSettings,
+  CheckDefinition,
+  ExposedChecks,
+  LocalCheck,
+  LocalService,
+  LocalView,
+  PortRange,
+  Registration,
+} from './definitions.ts';
+import { exposedChecks, NO_EXPOSED_CHECKS } from './exposed-checks.ts';
+import { placedSidecar, type SidecarPortError, sidecarId, sidecarPort } from './sidecar.ts';
+
+/**
+ * `pending`: changed here, must be written to the catalog.
+ * `removed`: removed here, must be removed from the catalog.
+ * `output waits`: only the output has changed; the write is delayed.
+ * `unread`: loaded after a restart; the catalog probably has it.
+ */
+export type SyncState = 'synced' | 'pending' | 'removed' | 'output waits' | 'unread';
+
+export interface ServiceEntry {
+  /** `null` if only the catalog has it. */
+  readonly local: LocalService | null;
+  readonly sync: SyncState;
+  readonly token: string;
+}
+
+export interface CheckEntry {
+  readonly local: LocalCheck | null;
+  readonly sync: SyncState;
+  readonly token: string;
+}
+
+export interface LocalState {
+  readonly node: string;
+  readonly services: ReadonlyMap<string, ServiceEntry>;
+  readonly checks: ReadonlyMap<string, CheckEntry>;
+  readonly nodeSynced: boolean;
+  readonly exposed: ExposedChecks;
+}
+
+export function emptyLocalState(node: string): LocalState {
+  return {
+    node,
+    services: new Map(),
+    checks: new Map(),
+    nodeSynced: false,
+    exposed: NO_EXPOSED_CHECKS,
+  };
+}
+
+/** The state after a restart: nothing is written until the catalog has been read. */
+export function restoredState(state: LocalState): LocalState {
+  const unread = <Entry extends { readonly sync: SyncState }>(
+    entries: ReadonlyMap<string, Entry>,
+  ) => new Map([...entries].map(([id, entry]) => [id, { ...entry, sync: 'unread' as const }]));
+  return { ...state, services: unread(state.services), checks: unread(state.checks) };
+}
+
+/** The services and checks registered here, without those that only the catalog has. */
+export function localView(state: LocalState): LocalView {
+  const services = new Map<string, LocalService>();
+  const checks = new Map<string, LocalCheck>();
+  for (const [id, { local }] of state.services) if (local !== null) services.set(id, local);
+  for (const [id, { local }] of state.checks) if (local !== null) checks.set(id, local);
+  return { services, checks, exposed: state.exposed };
+}
+
+/** Must be called after changes of services, checks or central settings. */
+export function withExposedChecks(state: LocalState, ports: PortRange | null): LocalState {
+  const { services, checks } = localView(state);
+  const exposed =
+    ports === null
+      ? NO_EXPOSED_CHECKS
+      : exposedChecks([...services.values()], [...checks.values()], ports, state.exposed);
+  return exposed === state.exposed ? state : { ...state, exposed };
+}
+
+/** A new status or output of a check. */
+export interface CheckResult {
+  readonly id: string;
+  readonly status: string;
+  readonly output: string;
+}
+
+/** Adds or replaces a service and its sidecar. A port for the sidecar must be available. */
+export function withRegistration(
+  state: LocalState,
+  registration: Registration,
+  others: 'keep' | 'replace',
+  ports: PortRange | null,
+): LocalState {
+  const { service, checks, sidecar } = registration;
+  const next = withService(state, service, checks, others);
+  if (sidecar === null) return next;
+  const port = portForSidecar(state, registration, ports);
+  if (typeof port !== 'number') throw port;
+  const placed = placedSidecar(sidecar, service, port);
+  return withService(next, placed.service, placed.checks, others);
+}
+
+/** Returns 0 if there is no sidecar. */
+export function portForSidecar(
+  state: LocalState,
+  { service, sidecar }: Pick<Registration, 'service' | 'sidecar'>,
+  ports: PortRange | null,
+): number | SidecarPortError {
+  if (sidecar === null) return 0;
+  return sidecarPort(sidecar, service, localView(state).services.values(), ports);
+}
+
+export function withService(
+  state: LocalState,
+  service: LocalService,
+  definitions: readonly CheckDefinition[],
+  others: 'keep' | 'replace',
+): LocalState {
+  const { ID } = service.service;
+  const services = new Map(state.services);
+  // The old central settings apply until the servers return those for the new registration.
+  const before = services.get(ID)?.local;
+  const isSameKind = before?.service.Kind === service.service.Kind;
+  const central = service.central ?? (isSameKind ? before.central : undefined);
+  const local = central === undefined ? service : { ...service, central };
+  services.set(ID, { local, sync: 'pending', token: service.token });
+  let next: LocalState = { ...state, services };
+  for (const definition of definitions) next = withCheck(next, definition);
+  if (others === 'replace') {
+    const kept = new Set(definitions.map((definition) => definition.id));
+    for (const id of checksOfService(next, ID)) if (!kept.has(id)) next = withoutCheck(next, id);
+  }
+  return withAliases(next);
+}
+
+/**
+ * Applies central settings from the servers to a proxy. It is written to the catalog only if its
+ * effective settings change.
+ */
+export function withCentral(state: LocalState, id: string, central: CentralSettings): LocalState {
+  const entry = state.services.get(id);
+  const before = entry?.local ?? null;
+  if (entry === undefined || before === null || sameValue(before.central, central)) return state;
+  const local = { ...before, central };
+  const same = sameValue(effectiveService(before), effectiveService(local));
+  const services = new Map(state.services);
+  services.set(id, { ...entry, local, sync: same ? entry.sync : 'pending' });
+  return { ...state, services };
+}
+
+/**
+ * Removes a service, its checks and its sidecar. Returns the same state if there is no such
+ * service.
+ */
+export function withoutService(state: LocalState, id: string): LocalState {
+  const entry = state.services.get(id);
+  if (entry === undefined || entry.local === null) return state;
+  let next = state;
+  for (const checkId of checksOfService(state, id)) next = withoutCheck(next, checkId);
+  const services = new Map(next.services);
+  services.set(id, { local: null, sync: 'removed', token: entry.token });
+  next = { ...next, services };
+  // A service with this ID may also have been registered separately; only a sidecar is removed.
+  const sidecar = services.get(sidecarId(id))?.local?.service;
+  if (sidecar?.LocallyRegisteredAsSidecar) next = withoutService(next, sidecar.ID);
+  return withAliases(next);
+}
+
+/** IDs of the checks that belong to a service. */
+export function checksOfService(state: LocalState, serviceId: string): readonly string[] {
+  return [...state.checks]
+    .filter(([, { local }]) => local?.definition.serviceId === serviceId)
+    .map(([id]) => id);
+}
+
+/** Adds or replaces a check. If the kind is the same, it keeps its status and output. */
+export function withCheck(state: LocalState, definition: CheckDefinition): LocalState {
+  const before = state.checks.get(definition.id)?.local ?? null;
+  const service = state.services.get(definition.serviceId)?.local?.service;
+  const keeps = before !== null && before.definition.run.kind === definition.run.kind;
+  const check = HealthCheck.of({
+    Node: state.node,
+    CheckID: definition.id,
+    Name: definition.name,
+    Status: keeps ? before.check.Status : definition.status,
+    Notes: definition.notes,
+    Output: keeps ? before.check.Output : '',
+    ServiceID: definition.serviceId,
+    ServiceName: service?.Service ?? '',
+    ServiceTags: service?.Tags ?? null,
+    Type: definition.run.kind,
+  });
+  const checks = new Map(state.checks);
+  const token = definition.token || (state.services.get(definition.serviceId)?.token ?? '');
+  checks.set(definition.id, { local: { check, definition }, sync: 'pending', token });
+  return withAliases({ ...state, checks });
+}
+
+export function withoutCheck(state: LocalState, id: string): LocalState {
+  const entry = state.checks.get(id);
+  if (entry === undefined || entry.local === null) return state;
+  const checks = new Map(state.checks);
+  checks.set(id, { local: null, sync: 'removed', token: entry.token });
+  return withAliases({ ...state, checks });
+}
+
+/** Applies check results. Results of removed checks and unchanged results are ignored. */
+export function withResults(state: LocalState, results: readonly CheckResult[]): LocalState {
+  const next = withOwnResults(state, results);
+  return next === state ? state : withAliases(next);
+}
+
+function withOwnResults(state: LocalState, results: readonly CheckResult[]): LocalState {
+  const checks = new Map(state.checks);
+  let changed = false;
+  for (const { id, status, output } of results) {
+    const entry = checks.get(id);
+    const local = entry?.local;
+    if (entry === undefined || local === null || local === undefined) continue;
+    const { check } = local;
+    if (check.Status === status && check.Output === output) continue;
+    changed = true;
+    const onlyOutput = check.Status === status && entry.sync !== 'pending';
+    checks.set(id, {
+      ...entry,
+      local: { ...local, check: { ...check, Status: status, Output: output } },
+      sync: onlyOutput ? 'output waits' : 'pending',
+    });
+  }
+  return changed ? { ...state, checks } : state;
+}
+
+/** Marks the delayed outputs as `pending`. */
+export function withDueOutputs(state: LocalState): LocalState {
+  const checks = new Map(state.checks);
+  for (const [id, entry] of checks) {
+    if (entry.sync === 'output waits') checks.set(id, { ...entry, sync: 'pending' });
+  }
+  return { ...state, checks };
+}
+
+/** Updates the alias checks from the checks behind them. */
+function withAliases(state: LocalState): LocalState {
+  const results: CheckResult[] = [];
+  for (const [id, { local }] of state.checks) {
+    if (local === null || local.definition.run.kind !== 'alias') continue;
+    if (local.definition.run.node !== '' && local.definition.run.node !== state.node) continue;
+    results.push({ id, ...aliasResult(state, id, local.definition.run.service) });
+  }
+  return results.length === 0 ? state : withOwnResults(state, results);
+}
+
+/** Whether there are entries to write to the catalog. */
+export function isDirty(state: LocalState): boolean {
+  if (!state.nodeSynced) return true;
+  const waits = ({ sync }: { readonly sync: SyncState }): boolean =>
+    sync === 'pending' || sync === 'removed';
+  return [...state.services.values()].some(waits) || [...state.checks.values()].some(waits);
+}

@@ -1,0 +1,83 @@
+/** Selects the address of a node or an instance, and converts addresses to bytes and names. */
+
+import ipaddr from 'ipaddr.js';
+import type { Node, NodeService } from '../../model/catalog.ts';
+import { ipFamily } from '../../model/ip.ts';
+import { TYPE } from '../../wire/dns/constants.ts';
+
+/** What the selection among tagged addresses depends on. */
+export interface Viewpoint {
+  readonly datacenter: string;
+  /** `translate_wan_addrs`: instances of remote datacenters are answered with WAN addresses. */
+  readonly translateWan: boolean;
+  /** Type of the question. */
+  readonly type: number;
+}
+
+/** An IP address or a name; `''` when there is none. */
+export function nodeAddress(node: Node, view: Viewpoint): string {
+  const tagged = node.TaggedAddresses ?? {};
+  return preferred(node.Address, (tag) => tagged[tag], node.Datacenter, view);
+}
+
+/** The same for an instance; `''` when the instance uses the address of its node. */
+export function serviceAddress(service: NodeService, datacenter: string, view: Viewpoint): string {
+  const tagged = service.TaggedAddresses ?? {};
+  return preferred(service.Address, (tag) => tagged[tag]?.Address, datacenter, view);
+}
+
+export function servicePort(service: NodeService, datacenter: string, view: Viewpoint): number {
+  const wan = isFar(datacenter, view) ? service.TaggedAddresses?.['wan']?.Port : undefined;
+  return wan || service.Port;
+}
+
+function isFar(datacenter: string, view: Viewpoint): boolean {
+  return view.translateWan && datacenter !== view.datacenter;
+}
+
+function preferred(
+  plain: string,
+  tagged: (tag: string) => string | undefined,
+  datacenter: string,
+  view: Viewpoint,
+): string {
+  const far = isFar(datacenter, view);
+  const usual = (far ? tagged('wan') : undefined) ?? plain;
+  const ofFamily = (family: 'ipv4' | 'ipv6'): string =>
+    (far ? tagged(`wan_${family}`) : undefined) ?? tagged(`lan_${family}`) ?? '';
+  const ipv6 = view.type === TYPE.A ? '' : ofFamily('ipv6');
+  const ipv4 = view.type === TYPE.AAAA ? '' : ofFamily('ipv4');
+  return ipv6 || ipv4 || usual;
+}
+
+/** 4 or 16 bytes; `null` when the text is a name. */
+export function addressBytes(text: string): Uint8Array | null {
+  if (ipFamily(text) === 0) return null;
+  const parsed = ipaddr.process(text);
+  return Uint8Array.from(parsed.toByteArray());
+}
+
+/** Whether a question of this type can be answered with this address. */
+export function answersWith(type: number, address: Uint8Array): boolean {
+  if (type === TYPE.SRV || type === TYPE.ANY || type === TYPE.NS || type === TYPE.TXT) return true;
+  return type === (address.length === 4 ? TYPE.A : TYPE.AAAA);
+}
+
+const IPV4_REVERSED = /^(\d+)\.(\d+)\.(\d+)\.(\d+)\.in-addr\.arpa\.$/;
+const IPV6_REVERSED = /^((?:[0-9a-f]\.){32})ip6\.arpa\.$/;
+
+/** The address that a reverse name stands for, in Go's text form; `null` when there is none. */
+export function reversedAddress(name: string): string | null {
+  const ipv4 = IPV4_REVERSED.exec(name);
+  if (ipv4 !== null) {
+    const text = ipv4.slice(1).reverse().join('.');
+    return ipFamily(text) === 4 ? text : null;
+  }
+  const digits = IPV6_REVERSED.exec(name)?.[1]?.split('.').reverse().join('');
+  return digits === undefined ? null : addressText(Buffer.from(digits, 'hex'));
+}
+
+/** The canonical text of an address: equal addresses have equal texts. */
+export function addressText(bytes: Uint8Array): string {
+  return ipaddr.fromByteArray([...bytes]).toString();
+}

@@ -1,0 +1,53 @@
+/** Caches answers until the catalog changes, so that frequent questions are read only once. */
+
+import type { Clock } from '../../world/world.ts';
+
+/** Cached answers. A full cache is cleared, and refills with the answers still in demand. */
+export const ANSWERS_MAX = 4096;
+/**
+ * Limits the age of an answer, because ACL rights and the contact to the leader can change without
+ * a change of the catalog.
+ */
+export const ANSWER_AGE_MAX_MS = 1_000;
+
+interface Kept<T> {
+  readonly answer: T;
+  readonly madeAt: number;
+}
+
+export class AnswerMemory<T> {
+  readonly #clock: Clock;
+  readonly #version: () => unknown;
+  readonly #kept = new Map<string, Kept<T>>();
+  #of: unknown;
+
+  /** `version` must return a different value after each change of the data behind the answers. */
+  constructor(clock: Clock, version: () => unknown) {
+    this.#clock = clock;
+    this.#version = version;
+    this.#of = version();
+  }
+
+  get(key: string): T | undefined {
+    const version = this.#version();
+    if (version !== this.#of) {
+      this.#kept.clear();
+      this.#of = version;
+      return undefined;
+    }
+    const kept = this.#kept.get(key);
+    if (kept === undefined) return undefined;
+    return this.#clock.monotonic() - kept.madeAt < ANSWER_AGE_MAX_MS ? kept.answer : undefined;
+  }
+
+  /** Makes an answer and caches it, if `mayKeep` allows it and the data is still the same. */
+  async make(key: string, make: () => Promise<T>, mayKeep: (answer: T) => boolean): Promise<T> {
+    const before = this.#version();
+    const madeAt = this.#clock.monotonic();
+    const answer = await make();
+    if (before !== this.#version() || before !== this.#of || !mayKeep(answer)) return answer;
+    if (this.#kept.size >= ANSWERS_MAX) this.#kept.clear();
+    this.#kept.set(key, { answer, madeAt });
+    return answer;
+  }
+}

@@ -1,0 +1,183 @@
+/** Reads the catalog for DNS, with the RPCs of the HTTP API and the configured consistency. */
+
+import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
+import type { CheckServiceNode, Node, ServiceNode } from '../../model/catalog.ts';
+import type { PreparedQueryExecuteResponse } from '../../model/prepared-query.ts';
+import type { RpcMethod } from '../../rpc/method.ts';
+import {
+  CATALOG_LIST_NODES,
+  CATALOG_NODE_SERVICES,
+  CATALOG_SERVICE_NODES,
+} from '../../rpc/methods/catalog.ts';
+import { HEALTH_SERVICE_NODES } from '../../rpc/methods/health.ts';
+import { PREPARED_QUERY_EXECUTE } from '../../rpc/methods/prepared-query.ts';
+import type { DnsContext } from './context.ts';
+import type { ServiceQuestion } from './question-name.ts';
+import type { DnsSettings } from './settings.ts';
+
+const NS_PER_MS = 1e6;
+/** Older responses are counted as stale. */
+const STALE_COUNTED_MS = 5_000;
+/** How long a blocking query that refreshes the cache waits for a change. */
+const REFRESH_WAIT_MS = 600_000;
+
+const NO_SOURCE = { Datacenter: '', Segment: '', Node: '', Ip: '' };
+const ANY_SERVICE = {
+  NodeMetaFilters: null,
+  ServiceKind: '',
+  ServiceTag: '',
+  ServiceTags: null,
+  ServiceAddress: '',
+  TagFilter: false,
+  Source: NO_SOURCE,
+  Connect: false,
+  Ingress: false,
+} as const;
+
+type Caching = 'kept fresh' | 'asked again' | 'none';
+
+export class CatalogReads {
+  readonly #context: DnsContext;
+  readonly #settings: DnsSettings;
+  readonly #ended = new AbortController();
+
+  constructor(context: DnsContext, settings: DnsSettings) {
+    this.#context = context;
+    this.#settings = settings;
+  }
+
+  /** Aborts reads in progress. */
+  close(): void {
+    this.#ended.abort(new Error('DNS is shutting down'));
+  }
+
+  /** The usable instances, in no particular order. */
+  async instances(asked: Omit<ServiceQuestion, 'kind'>): Promise<readonly CheckServiceNode[]> {
+    const request = {
+      ...this.#options(),
+      ...ANY_SERVICE,
+      Datacenter: asked.datacenter,
+      ServiceName: asked.service,
+      ServiceTags: [asked.tag],
+      TagFilter: asked.tag !== '',
+      Connect: asked.instances === 'connect',
+      Ingress: asked.instances === 'ingress',
+    };
+    const { Nodes } = await this.#read(HEALTH_SERVICE_NODES, request, 'kept fresh');
+    return [...(Nodes ?? [])].filter((entry) => isUsable(entry, this.#settings.onlyPassing));
+  }
+
+  /** `null` when there is no such node. */
+  async node(name: string, datacenter: string): Promise<Node | null> {
+    const request = { ...this.#options(), Datacenter: datacenter, Node: name };
+    const { NodeServices } = await this.#read(CATALOG_NODE_SERVICES, request, 'kept fresh');
+    return NodeServices?.Node ?? null;
+  }
+
+  /** All nodes of the local datacenter. */
+  async nodes(): Promise<Iterable<Node>> {
+    const { datacenter: Datacenter } = this.#settings;
+    const request = { ...this.#options(), Datacenter, NodeMetaFilters: null, Source: NO_SOURCE };
+    const { Nodes } = await this.#read(CATALOG_LIST_NODES, request, 'none');
+    return Nodes ?? [];
+  }
+
+  /** Instances in the local datacenter whose own address is `address`. */
+  async instancesAt(address: string): Promise<Iterable<ServiceNode>> {
+    const request = {
+      ...this.#options(),
+      ...ANY_SERVICE,
+      Datacenter: this.#settings.datacenter,
+      ServiceName: '',
+      ServiceAddress: address,
+    };
+    const { ServiceNodes } = await this.#read(CATALOG_SERVICE_NODES, request, 'none');
+    return ServiceNodes ?? [];
+  }
+
+  /** Runs a prepared query for a client at `ip`. The order of the result must be kept. */
+  execute(query: string, datacenter: string, ip: string): Promise<PreparedQueryExecuteResponse> {
+    const { own } = this.#context;
+    const agent = { Datacenter: own.datacenter, Segment: own.segment, Node: own.node, Ip: '' };
+    const request = {
+      ...this.#options(),
+      Datacenter: datacenter,
+      QueryIDOrName: query,
+      Limit: 0,
+      Connect: false,
+      Source: { ...NO_SOURCE, Ip: ip },
+      Agent: agent,
+    };
+    return this.#read(PREPARED_QUERY_EXECUTE, request, 'asked again');
+  }
+
+  #options(): QueryOptions {
+    return {
+      Token: this.#context.token(),
+      MinQueryIndex: 0,
+      MaxQueryTime: 0,
+      AllowStale: this.#settings.allowStale,
+      RequireConsistent: false,
+      UseCache: false,
+      MaxStaleDuration: 0,
+      MaxAge: 0,
+      MustRevalidate: false,
+      StaleIfError: 0,
+      Filter: '',
+      AllowNotModifiedResponse: false,
+    };
+  }
+
+  /** Repeats the read at the leader when the response is too old. */
+  async #read<Request extends QueryOptions, Reply extends QueryMeta>(
+    method: RpcMethod<Request, Reply>,
+    request: Request,
+    caching: Caching,
+  ): Promise<Reply> {
+    const { rpc, metrics } = this.#context;
+    const { signal } = this.#ended;
+    const cached = caching !== 'none' && this.#settings.useCache;
+    const reply = cached
+      ? await this.#fromCache(method, request, caching)
+      : await rpc.call(method, request, signal);
+    const ageMs = reply.LastContact / NS_PER_MS;
+    if (!request.AllowStale) return reply;
+    if (ageMs > this.#settings.maxStaleMs) {
+      return rpc.call(method, { ...request, AllowStale: false }, signal);
+    }
+    if (ageMs > STALE_COUNTED_MS) metrics.count('dns.stale_queries');
+    return reply;
+  }
+
+  async #fromCache<Request extends QueryOptions, Reply extends QueryMeta>(
+    method: RpcMethod<Request, Reply>,
+    request: Request,
+    caching: Caching,
+  ): Promise<Reply> {
+    const { cache, rpc } = this.#context;
+    const { cacheMaxAgeMs } = this.#settings;
+    // The same key as for `?cached`, so that both share one cache entry.
+    const plain = { ...request, AllowStale: true };
+    const wish = { maxAgeMs: cacheMaxAgeMs === 0 ? null : cacheMaxAgeMs, mustRevalidate: false };
+    const key = `${method.name} ${JSON.stringify(plain)}`;
+    const refresh = caching === 'kept fresh' ? 'blocking' : 'none';
+    const { signal } = this.#ended;
+    const found = await cache.get<Reply>(
+      { key, wish, minIndex: 0, timeoutMs: 0, refresh, signal },
+      async (minIndex, refreshing) => {
+        const waiting = { MinQueryIndex: minIndex, MaxQueryTime: REFRESH_WAIT_MS * NS_PER_MS };
+        const asked = refresh === 'blocking' ? { ...plain, ...waiting } : plain;
+        const value = await rpc.call(method, asked, refreshing);
+        return { value, index: value.Index };
+      },
+    );
+    return found.value;
+  }
+}
+
+/** No check may be critical; with `only_passing` every check must pass. */
+function isUsable({ Checks }: CheckServiceNode, onlyPassing: boolean): boolean {
+  return (Checks ?? []).every(
+    ({ Status }) => Status !== 'critical' && (!onlyPassing || Status === 'passing'),
+  );
+}

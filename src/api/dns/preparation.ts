@@ -1,0 +1,230 @@
+/** Reads the catalog for a parsed question, and turns the result into records. */
+
+import { textOf } from '../../base/errors/text.ts';
+import { parseGoDurationMs } from '../../base/go/duration.ts';
+import type { CheckServiceNode, Node } from '../../model/catalog.ts';
+import { NO_PATH_TO_DATACENTER } from '../../rpc/errors.ts';
+import { QUERY_NOT_FOUND } from '../../rpc/methods/prepared-query.ts';
+import { RCODE, TYPE } from '../../wire/dns/constants.ts';
+import { addressRecord, type DnsRecord, pointingRecord } from '../../wire/dns/message.ts';
+import { nameOf } from '../../wire/dns/name.ts';
+import { addressBytes, addressText, reversedAddress } from './addresses.ts';
+import type { CatalogReads } from './catalog-reads.ts';
+import { type Choice, choiceOf, type InstanceQuestion, nameToResolve } from './instance-records.ts';
+import { nodeRecords } from './node-records.ts';
+import { nodeTexts } from './node-texts.ts';
+import { Draw, type FixedAnswer, fixedAnswer, type NameServer, type Prepared } from './prepared.ts';
+import type { QuestionName, ServiceQuestion } from './question-name.ts';
+import type { DnsSettings } from './settings.ts';
+
+/** The service that all servers are instances of. */
+const SERVERS = 'consul';
+/** Names with other characters are left out of NS records. */
+const HOST_NAME = /^[A-Za-z0-9\\-]+$/;
+const MS_PER_SECOND = 1000;
+
+const NO_SUCH_NAME = fixedAnswer(RCODE.noSuchName, { authority: 'named' });
+
+export interface PreparationDeps {
+  readonly settings: DnsSettings;
+  readonly reads: CatalogReads;
+  /** Resolves a name that the catalog has instead of an address. `depth`: aliases so far. */
+  readonly resolve: (name: string, depth: number) => Promise<readonly DnsRecord[]>;
+  /** Called with each error that a lookup meets. */
+  readonly failed: (error: unknown) => void;
+}
+
+export interface PlainQuestion {
+  /** Lower case, with the final dot. */
+  readonly name: string;
+  readonly type: number;
+  /** Address of the client. */
+  readonly from: string;
+  /** Aliases followed so far. */
+  readonly depth: number;
+  /** Most records that are added for the target of an alias. */
+  readonly behindAliasMax: number;
+}
+
+export async function prepare(
+  deps: PreparationDeps,
+  question: PlainQuestion,
+  asked: QuestionName,
+): Promise<Prepared> {
+  try {
+    return await answerTo(deps, question, asked);
+  } catch (error) {
+    const text = textOf(error);
+    if (text.includes(NO_PATH_TO_DATACENTER) || text.includes(QUERY_NOT_FOUND)) return NO_SUCH_NAME;
+    deps.failed(error);
+    return fixedAnswer(RCODE.failed);
+  }
+}
+
+async function answerTo(
+  deps: PreparationDeps,
+  question: PlainQuestion,
+  asked: QuestionName,
+): Promise<Prepared> {
+  if (asked.kind === 'service') return serviceAnswer(deps, question, asked);
+  if (asked.kind === 'node') return nodeAnswer(deps, question, asked);
+  if (asked.kind === 'query') return queryAnswer(deps, question, asked);
+  if (asked.kind === 'no such name') return NO_SUCH_NAME;
+  if (asked.address === null) return fixedAnswer(RCODE.ok);
+  const { nodeTtl: ttl } = deps.settings;
+  return fixedAnswer(RCODE.ok, { answers: [addressRecord({ ttl }, asked.address)] });
+}
+
+async function serviceAnswer(
+  deps: PreparationDeps,
+  question: PlainQuestion,
+  asked: ServiceQuestion,
+): Promise<Prepared> {
+  const entries = await deps.reads.instances(asked);
+  if (entries.length === 0) return NO_SUCH_NAME;
+  const ttl = deps.settings.serviceTtl(asked.service);
+  const choices = await choicesOf(deps, question, entries, { datacenter: asked.datacenter, ttl });
+  return { kind: 'service', choices: new Draw(choices, 'random'), scope: 'everybody' };
+}
+
+/** The order of the instances is kept: the servers have already selected and sorted them. */
+async function queryAnswer(
+  deps: PreparationDeps,
+  question: PlainQuestion,
+  { query, datacenter }: Extract<QuestionName, { kind: 'query' }>,
+): Promise<Prepared> {
+  const found = await deps.reads.execute(query, datacenter, question.from);
+  const entries = found.Nodes ?? [];
+  if (entries.length === 0) return NO_SUCH_NAME;
+  const own = found.DNS.TTL;
+  const ttl =
+    own === ''
+      ? deps.settings.serviceTtl(found.Service)
+      : Math.trunc((parseGoDurationMs(own) ?? 0) / MS_PER_SECOND);
+  const choices = await choicesOf(deps, question, entries, { datacenter: found.Datacenter, ttl });
+  return { kind: 'service', choices: new Draw(choices, 'given'), scope: 'the subnet' };
+}
+
+async function choicesOf(
+  { settings, resolve }: PreparationDeps,
+  { name, type, depth, behindAliasMax }: PlainQuestion,
+  entries: readonly CheckServiceNode[],
+  { datacenter, ttl }: Pick<InstanceQuestion, 'datacenter' | 'ttl'>,
+): Promise<readonly Choice[]> {
+  const asked: InstanceQuestion = { name, type, datacenter, ttl, settings };
+  const names = new Set(entries.flatMap((entry) => nameToResolve(entry, asked) ?? []));
+  const resolved = new Map<string, readonly DnsRecord[]>();
+  for (const one of names) {
+    const found = await resolve(one, depth);
+    const useful = found.filter((record) => ADDRESSING.has(record.type)).slice(0, behindAliasMax);
+    resolved.set(
+      one,
+      useful.map((record) => ({ ...record, ttl })),
+    );
+  }
+  const choices = new Map<string, Choice>();
+  for (const entry of entries) {
+    const choice = choiceOf(entry, asked, resolved);
+    if (choice !== null && !choices.has(choice.key)) choices.set(choice.key, choice);
+  }
+  return type === TYPE.SRV ? [...choices.values()] : addressesFirst([...choices.values()]);
+}
+
+const ADDRESSING = new Set<number>([TYPE.A, TYPE.AAAA, TYPE.CNAME]);
+
+/** A name with a CNAME may have no other records (RFC 1034, 3.6.2): addresses take precedence. */
+function addressesFirst(choices: readonly Choice[]): readonly Choice[] {
+  const plain = choices.filter(({ answers }) => answers[0]?.type !== TYPE.CNAME);
+  return plain.length > 0 ? plain : choices;
+}
+
+const NODE_TYPES = new Set<number>([TYPE.A, TYPE.AAAA, TYPE.ANY, TYPE.TXT]);
+
+async function nodeAnswer(
+  { settings, reads, resolve }: PreparationDeps,
+  { type, depth }: PlainQuestion,
+  asked: Extract<QuestionName, { kind: 'node' }>,
+): Promise<Prepared> {
+  if (!NODE_TYPES.has(type)) return fixedAnswer(RCODE.ok);
+  const node = await reads.node(asked.node, asked.datacenter);
+  if (node === null) return NO_SUCH_NAME;
+  const owner = { ttl: settings.nodeTtl };
+  const addresses =
+    type === TYPE.TXT
+      ? []
+      : await nodeRecords(node, owner, { settings, type, resolve: (name) => resolve(name, depth) });
+  const texts = nodeTexts(node, owner);
+  if (type === TYPE.TXT || type === TYPE.ANY) {
+    return fixedAnswer(RCODE.ok, { answers: [...addresses, ...texts] });
+  }
+  const additionals = settings.nodeMetaTxt ? texts : [];
+  return fixedAnswer(RCODE.ok, { answers: addresses, additionals });
+}
+
+/** The servers of the local datacenter whose names are valid host names. */
+export async function prepareServers({
+  settings,
+  reads,
+  resolve,
+  failed,
+}: PreparationDeps): Promise<Prepared> {
+  const { datacenter, domain, domainName, nodeTtl: ttl } = settings;
+  const asked = { service: SERVERS, tag: '', datacenter, instances: 'plain' } as const;
+  const servers: NameServer[] = [];
+  try {
+    for (const { Node: node } of await reads.instances(asked)) {
+      if (node === null || !HOST_NAME.test(node.Node)) continue;
+      const name = nameOf(`${node.Node}.node.${node.Datacenter}.${domain}`.toLowerCase());
+      if (name === null) continue;
+      const owner = { ttl, name };
+      servers.push({
+        record: pointingRecord(TYPE.NS, { ttl, name: domainName }, name),
+        addresses: await nodeRecords(node, owner, {
+          settings,
+          type: TYPE.ANY,
+          resolve: (one) => resolve(one, 0),
+        }),
+      });
+    }
+  } catch (error) {
+    failed(error);
+  }
+  return { kind: 'servers', servers: new Draw(servers, 'random') };
+}
+
+/** Finds the node with an address, else an instance with it; `null` when there is neither. */
+export async function preparePointer(
+  { settings, reads }: Pick<PreparationDeps, 'settings' | 'reads'>,
+  name: string,
+  nodesByAddress: () => Promise<ReadonlyMap<string, string>>,
+): Promise<FixedAnswer | null> {
+  const address = reversedAddress(name);
+  if (address === null) return null;
+  const { datacenter, domain } = settings;
+  const node = (await nodesByAddress()).get(address);
+  if (node !== undefined) return pointerTo(`${node}.node.${datacenter}.${domain}`);
+  for (const instance of await reads.instancesAt(address)) {
+    const { ServiceName: service, ServiceAddress: own, Datacenter: where } = instance;
+    // The result also includes instances that have it only as a tagged address.
+    if (own === address) return pointerTo(`${service}.service.${where}.${domain}`);
+  }
+  return null;
+}
+
+function pointerTo(text: string): FixedAnswer | null {
+  const target = nameOf(text);
+  if (target === null) return null;
+  return fixedAnswer(RCODE.ok, { answers: [pointingRecord(TYPE.PTR, { ttl: 0 }, target)] });
+}
+
+/** Names of nodes by address. If several nodes have the same address, the first name is used. */
+export function byAddress(nodes: Iterable<Node>): ReadonlyMap<string, string> {
+  const names = new Map<string, string>();
+  for (const { Node: name, Address } of nodes) {
+    const bytes = addressBytes(Address);
+    if (bytes === null) continue;
+    const address = addressText(bytes);
+    if (!names.has(address)) names.set(address, name);
+  }
+  return names;
+}

@@ -1,0 +1,68 @@
+/** The parts of answers that are the same for all clients, cached until the catalog changes. */
+
+import type { DnsRecord } from '../../wire/dns/message.ts';
+import type { Choice } from './instance-records.ts';
+
+export type Prepared = FixedAnswer | ServiceAnswer | ServersAnswer;
+
+export interface FixedAnswer {
+  readonly kind: 'fixed';
+  readonly code: number;
+  readonly answers: readonly DnsRecord[];
+  readonly additionals: readonly DnsRecord[];
+  /** Whether the answer includes the zone's SOA record, as all negative answers do. */
+  readonly authority: 'named' | 'none';
+}
+
+/** Instances of a service. An answer includes as many as fit. */
+export interface ServiceAnswer {
+  readonly kind: 'service';
+  readonly choices: Draw<Choice>;
+  /** Whether the answer is valid for all clients or only for the client's subnet (EDNS). */
+  readonly scope: 'everybody' | 'the subnet';
+}
+
+/** The servers, which are the name servers of the zone. */
+export interface ServersAnswer {
+  readonly kind: 'servers';
+  readonly servers: Draw<NameServer>;
+}
+
+export interface NameServer {
+  readonly record: DnsRecord;
+  readonly addresses: readonly DnsRecord[];
+}
+
+export function fixedAnswer(code: number, given: Partial<FixedAnswer> = {}): FixedAnswer {
+  return { kind: 'fixed', code, answers: [], additionals: [], authority: 'none', ...given };
+}
+
+/** A list from which each answer takes some items: random ones, or the first ones. */
+export class Draw<T> {
+  readonly #items: T[];
+  readonly #order: 'random' | 'given';
+
+  constructor(items: readonly T[], order: 'random' | 'given') {
+    this.#items = [...items];
+    this.#order = order;
+  }
+
+  get size(): number {
+    return this.#items.length;
+  }
+
+  /** Up to `count` different items. A random selection reorders the list, which does no harm. */
+  take(count: number, random: { uint32(): number }): readonly T[] {
+    const items = this.#items;
+    const taken = Math.min(count, items.length);
+    if (this.#order === 'random') {
+      for (let at = 0; at < taken && at < items.length - 1; at += 1) {
+        const other = at + (random.uint32() % (items.length - at));
+        const kept = items[at] as T;
+        items[at] = items[other] as T;
+        items[other] = kept;
+      }
+    }
+    return items.slice(0, taken);
+  }
+}

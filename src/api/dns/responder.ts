@@ -1,0 +1,270 @@
+/** Answers DNS messages, from the catalog or through the recursors, whatever transport they use. */
+
+import { textOf } from '../../base/errors/text.ts';
+import { CLASS_IN, FLAG, RCODE, TYPE } from '../../wire/dns/constants.ts';
+import { ednsRecord } from '../../wire/dns/edns.ts';
+import type { DnsMessage, DnsRecord } from '../../wire/dns/message.ts';
+import { ASKED_NAME, nameOf } from '../../wire/dns/name.ts';
+import { MessageWriter } from '../../wire/dns/write.ts';
+import { Repeats } from '../../world/log/repeats.ts';
+import { addressText } from './addresses.ts';
+import { AnswerMemory } from './answer-memory.ts';
+import { CatalogReads } from './catalog-reads.ts';
+import { type ComposeDeps, compose } from './compose.ts';
+import type { DnsContext } from './context.ts';
+import {
+  byAddress,
+  type PlainQuestion,
+  type PreparationDeps,
+  prepare,
+  preparePointer,
+  prepareServers,
+} from './preparation.ts';
+import { type FixedAnswer, fixedAnswer, type Prepared } from './prepared.ts';
+import { labelsBelow, parseQuestionName, type QuestionName } from './question-name.ts';
+import type { Recursors, Transport } from './recursors.ts';
+import { type Request, readRequest } from './request.ts';
+import type { DnsSettings } from './settings.ts';
+import { UDP_BYTES_DEFAULT } from './truncate.ts';
+
+/** Longest chain of aliases in this zone that is followed. */
+const ALIASES_MAX = 3;
+/** Most records for the target of an alias, for clients without EDNS. */
+const BEHIND_ALIAS_MAX = 5;
+const REVERSE_ZONE = 'arpa.';
+const SERVERS_KEY = 'servers';
+
+export interface ResponderDeps {
+  readonly context: DnsContext;
+  readonly settings: DnsSettings;
+  readonly recursors: Recursors;
+  /** Returns a different value after each change of the catalog; `null` on client agents. */
+  readonly version: (() => unknown) | null;
+}
+
+export interface Client {
+  readonly address: string;
+  readonly transport: Transport;
+}
+
+/** `null`: no response is sent. */
+export type Answer = Uint8Array | null;
+
+/** Returns a value that equals no other, so that nothing is cached. */
+const ALWAYS_ANOTHER = (): unknown => Symbol();
+
+export type Respond = (question: Uint8Array, client: Client) => Answer | Promise<Answer>;
+
+export class Responder {
+  readonly #context: DnsContext;
+  readonly #settings: DnsSettings;
+  readonly #recursors: Recursors;
+  readonly #reads: CatalogReads;
+  readonly #writer = new MessageWriter();
+  readonly #memory: AnswerMemory<Prepared>;
+  readonly #pointers: AnswerMemory<FixedAnswer | null>;
+  /** The names of all nodes by their addresses, cached under one key. */
+  readonly #nodes: AnswerMemory<ReadonlyMap<string, string>>;
+  readonly #composing: ComposeDeps;
+  readonly #repeats: Repeats;
+
+  constructor({ context, settings, recursors, version }: ResponderDeps) {
+    const { clock, random } = context.world;
+    this.#context = context;
+    this.#settings = settings;
+    this.#recursors = recursors;
+    this.#reads = new CatalogReads(context, settings);
+    // Answers that must come from the leader each time cannot be cached.
+    const changes = (settings.allowStale ? version : null) ?? ALWAYS_ANOTHER;
+    this.#memory = new AnswerMemory(clock, changes);
+    this.#pointers = new AnswerMemory(clock, changes);
+    this.#nodes = new AnswerMemory(clock, changes);
+    this.#repeats = new Repeats(clock);
+    this.#composing = {
+      settings,
+      random,
+      nowSeconds: () => Math.trunc(clock.now() / 1000),
+      sizeOf: (question, records, sharing) =>
+        this.#writer.sizeOf({ id: 0, flags: 0, question, authorities: [], ...records }, sharing),
+    };
+  }
+
+  /** Aborts reads in progress. */
+  close(): void {
+    this.#reads.close();
+  }
+
+  /** Returns a cached answer synchronously; never rejects. */
+  answer(bytes: Uint8Array, client: Client): Answer | Promise<Answer> {
+    const request = readRequest(bytes);
+    if (request === null) return null;
+    if (request.kind === 'refusal') return this.#write(request, NO_RECORDS);
+    const key = keyOf(request);
+    const kept = this.#memory.get(key);
+    if (kept !== undefined) return this.#tell(request, kept, client);
+    return this.#find(request, bytes, client).catch((error) => {
+      this.#failed(error);
+      return this.#write({ ...request, flags: request.flags | RCODE.failed }, NO_RECORDS);
+    });
+  }
+
+  async #find(request: Request, bytes: Uint8Array, client: Client): Promise<Answer> {
+    const { type, name } = request.question;
+    const { recursors, datacenter } = this.#settings;
+    const forwards = recursors.length > 0;
+    // DS records belong to the parent zone, which only recursors can look up (RFC 4035, 3.1.4.1).
+    if (type === TYPE.DS && forwards) return this.#forward(request, bytes, client);
+    if (`.${name.text}`.endsWith(REVERSE_ZONE)) return this.#findPointer(request, bytes, client);
+    const labels = labelsBelow(this.#settings, name.text);
+    if (labels === null) {
+      if (forwards) return this.#forward(request, bytes, client);
+      return this.#write({ ...request, flags: request.flags | RCODE.failed }, NO_RECORDS);
+    }
+    if (type === TYPE.SOA || type === TYPE.NS) {
+      return this.#tell(request, await this.#servers(), client);
+    }
+    if (type === TYPE.AXFR) return this.#tell(request, fixedAnswer(RCODE.notImplemented), client);
+    const asked = parseQuestionName(labels, type, datacenter);
+    return this.#tell(request, await this.#prepare(request, asked, client), client);
+  }
+
+  /** Caches answers that depend only on the catalog of the local datacenter. */
+  #prepare(request: Request, asked: QuestionName, client: Client): Promise<Prepared> {
+    const { question, edns } = request;
+    const subnet = edns?.subnet?.address ?? [];
+    const plain: PlainQuestion = {
+      name: question.name.text,
+      type: question.type,
+      from: subnet.length > 0 ? addressText(Uint8Array.from(subnet)) : client.address,
+      depth: 0,
+      behindAliasMax: edns === null ? BEHIND_ALIAS_MAX : Infinity,
+    };
+    let aliased = false;
+    const resolve = (name: string, depth: number): Promise<readonly DnsRecord[]> => {
+      aliased = true;
+      return this.#resolve(name, depth);
+    };
+    const local =
+      (asked.kind === 'service' || asked.kind === 'node') &&
+      asked.datacenter === this.#settings.datacenter;
+    return this.#memory.make(
+      keyOf(request),
+      () => prepare(this.#preparing(resolve), plain, asked),
+      (made) => local && !aliased && !isFailure(made),
+    );
+  }
+
+  #preparing(resolve: PreparationDeps['resolve']): PreparationDeps {
+    const failed = (error: unknown): void => this.#failed(error);
+    return { settings: this.#settings, reads: this.#reads, resolve, failed };
+  }
+
+  #servers(): Promise<Prepared> {
+    const resolve = (name: string, depth: number) => this.#resolve(name, depth);
+    const kept = this.#memory.get(SERVERS_KEY);
+    if (kept !== undefined) return Promise.resolve(kept);
+    return this.#memory.make(
+      SERVERS_KEY,
+      () => prepareServers(this.#preparing(resolve)),
+      (made) => made.kind === 'servers' && made.servers.size > 0,
+    );
+  }
+
+  async #findPointer(request: Request, bytes: Uint8Array, client: Client): Promise<Answer> {
+    const { name, type } = request.question;
+    const made = this.#pointers.get(name.text);
+    const found = made === undefined ? await this.#pointer(name.text) : made;
+    if (found === null) return this.#forward(request, bytes, client);
+    return this.#tell(
+      request,
+      type === TYPE.SOA ? { ...found, authority: 'named' } : found,
+      client,
+    );
+  }
+
+  #pointer(name: string): Promise<FixedAnswer | null> {
+    const always = (): boolean => true;
+    const nodes = async (): Promise<ReadonlyMap<string, string>> =>
+      this.#nodes.get('') ??
+      this.#nodes.make('', async () => byAddress(await this.#reads.nodes()), always);
+    const deps = { settings: this.#settings, reads: this.#reads };
+    return this.#pointers.make(name, () => preparePointer(deps, name, nodes), always);
+  }
+
+  async #forward(request: Request, bytes: Uint8Array, client: Client): Promise<Answer> {
+    const answer = await this.#recursors.ask(bytes, client.transport, this.#settings);
+    if (answer !== null) return answer;
+    const flags = request.flags | FLAG.recursionAvailable | RCODE.failed;
+    const { edns } = request;
+    const additionals = edns === null ? [] : [ednsRecord(edns, 'everybody')];
+    return this.#write({ ...request, flags }, { ...NO_RECORDS, additionals });
+  }
+
+  /** Resolves a name that the catalog has instead of an address. */
+  async #resolve(text: string, depth: number): Promise<readonly DnsRecord[]> {
+    const name = nameOf(text);
+    if (name === null) return [];
+    const labels = labelsBelow(this.#settings, name.text);
+    if (labels === null) return this.#recursors.addresses(name, this.#settings);
+    if (depth >= ALIASES_MAX) {
+      this.#failed(new Error(`more than ${ALIASES_MAX} aliases lead to ${name.text}`));
+      return [];
+    }
+    const question = { name, type: TYPE.ANY, class: CLASS_IN };
+    const plain: PlainQuestion = {
+      name: name.text,
+      type: TYPE.ANY,
+      from: '',
+      depth: depth + 1,
+      behindAliasMax: BEHIND_ALIAS_MAX,
+    };
+    const deps = this.#preparing((next, so) => this.#resolve(next, so));
+    const asked = parseQuestionName(labels, TYPE.ANY, this.#settings.datacenter);
+    const prepared = await prepare(deps, plain, asked);
+    const reception = { question, datagramBytes: UDP_BYTES_DEFAULT };
+    const { answers } = compose(this.#composing, prepared, reception);
+    return answers.map((one) => (one.name === ASKED_NAME ? { ...one, name } : one));
+  }
+
+  #tell(request: Request, prepared: Prepared, { transport }: Client): Uint8Array {
+    const { question, edns } = request;
+    const datagramBytes = transport === 'udp' ? (edns?.udpBytes ?? UDP_BYTES_DEFAULT) : null;
+    const composed = compose(this.#composing, prepared, { question, datagramBytes });
+    let flags = request.flags | FLAG.authoritative | composed.code;
+    if (this.#settings.recursors.length > 0) flags |= FLAG.recursionAvailable;
+    if (composed.cut) flags |= FLAG.truncated;
+    if (edns === null) return this.#write({ ...request, flags }, composed);
+    const scope =
+      prepared.kind === 'service' && composed.code === RCODE.ok ? prepared.scope : 'everybody';
+    const additionals = [...composed.additionals, ednsRecord(edns, scope)];
+    return this.#write({ ...request, flags }, { ...composed, additionals });
+  }
+
+  #write(
+    { id, flags, question }: Pick<DnsMessage, 'id' | 'flags' | 'question'>,
+    { answers, authorities, additionals }: Sections,
+  ): Uint8Array {
+    const message = { id, flags, question, answers, authorities, additionals };
+    return this.#writer.write(message, this.#settings.sharing);
+  }
+
+  /** Clients retry a failing question again and again: equal errors are logged at intervals. */
+  #failed(error: unknown): void {
+    const text = textOf(error);
+    const times = this.#repeats.happened(text);
+    if (times === undefined) return;
+    this.#context.log.error('question not answered', { error, ...(times > 1 ? { times } : {}) });
+  }
+}
+
+type Sections = Pick<DnsMessage, 'answers' | 'authorities' | 'additionals'>;
+
+const NO_RECORDS: Sections = { answers: [], authorities: [], additionals: [] };
+
+function keyOf({ question }: Request): string {
+  return `${question.type} ${question.name.text}`;
+}
+
+function isFailure(prepared: Prepared): boolean {
+  return prepared.kind === 'fixed' && prepared.code === RCODE.failed;
+}

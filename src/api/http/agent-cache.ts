@@ -1,0 +1,215 @@
+/**
+ * The agent's cache, for reads with `?cached`. The first read waits for the response; then a
+ * blocking query keeps the entry fresh for as long as it is read from time to time.
+ */
+
+import { FetchLimit, type FetchTurn } from '../../rpc/fetch-limit.ts';
+import { pause } from '../../world/pause.ts';
+import type { Clock } from '../../world/world.ts';
+import type { CacheWish } from './options.ts';
+
+/** Cached entries. When the cache is full, further responses are fetched but not cached. */
+export const CACHE_ENTRIES_MAX = 1024;
+/** An entry that was not read for this long is evicted, and its refresh stops. */
+export const CACHE_IDLE_MS = 10 * 60_000;
+/** Pause after a failed refresh; it doubles each time, up to the maximum. */
+const RETRY_MIN_MS = 1000;
+const RETRY_MAX_MS = 60_000;
+/** Age at which an entry that is not refreshed is fetched again. */
+const UNREFRESHED_MAX_AGE_MS = 15_000;
+
+export interface Fetched<T> {
+  readonly value: T;
+  /** Index for the next blocking query; 0 when the response has none. */
+  readonly index: number;
+}
+
+/** Fetches a response with an index above `minIndex`; with 0 it does not block. */
+export type Fetch<T> = (minIndex: number, signal: AbortSignal) => Promise<Fetched<T>>;
+
+export interface CacheRequest {
+  /** Identifies the request: it must include everything that changes the response. */
+  readonly key: string;
+  readonly wish: CacheWish;
+  /** Wait for an answer above this index; 0 = any. */
+  readonly minIndex: number;
+  /** How long to wait for it, milliseconds. */
+  readonly timeoutMs: number;
+  /** Whether a blocking query keeps the entry fresh. */
+  readonly refresh: 'blocking' | 'none';
+  readonly signal: AbortSignal;
+}
+
+export interface Cached<T> extends Fetched<T> {
+  readonly hit: boolean;
+  /** Whole seconds since the answer was known to be current. */
+  readonly ageSeconds: number;
+}
+
+interface Entry {
+  latest: Fetched<unknown>;
+  fetchedAt: number;
+  usedAt: number;
+  /** When the entry was last current, while refreshes fail; else `null`. */
+  failingSince: number | null;
+  /** Stops the current refresh. */
+  stop: AbortController;
+  readonly waiters: Set<() => void>;
+  readonly turn: FetchTurn;
+}
+
+export class AgentCache {
+  readonly #clock: Clock;
+  readonly #limit: FetchLimit;
+  readonly #entries = new Map<string, Entry>();
+  readonly #fetching = new Map<string, Promise<Entry>>();
+
+  /** `limit` applies to each entry. */
+  constructor(clock: Clock, limit = new FetchLimit(clock, null)) {
+    this.#clock = clock;
+    this.#limit = limit;
+  }
+
+  /** Rejects with the error of the first fetch. */
+  async get<T>(request: CacheRequest, fetch: Fetch<T>): Promise<Cached<T>> {
+    const known = this.#entries.get(request.key);
+    const hit = known !== undefined && !this.#tooOld(known, request);
+    const entry = hit ? known : await this.#fetchOnce(request, fetch);
+    entry.usedAt = this.#clock.monotonic();
+    const waits = this.#hasNews(entry, request) && entry.latest.index <= request.minIndex;
+    if (waits) await this.#waitForChange(entry, request);
+    return this.#answer<T>(entry, hit && !waits ? 'hit' : 'miss');
+  }
+
+  /** Stops all refreshes and clears the cache. */
+  close(): void {
+    for (const entry of this.#entries.values()) entry.stop.abort(new Error('cache closed'));
+    this.#entries.clear();
+  }
+
+  /** Whether a change can be expected: an entry that is not refreshed never changes. */
+  #hasNews(entry: Entry, { key, minIndex, refresh }: CacheRequest): boolean {
+    return minIndex > 0 && refresh === 'blocking' && this.#entries.get(key) === entry;
+  }
+
+  #tooOld(entry: Entry, { wish, refresh }: CacheRequest): boolean {
+    const ageMs = this.#ageMs(entry);
+    if (refresh === 'none' && ageMs > UNREFRESHED_MAX_AGE_MS) return true;
+    if (wish.maxAgeMs !== null && ageMs > wish.maxAgeMs) return true;
+    return wish.mustRevalidate && wish.maxAgeMs === 0;
+  }
+
+  #ageMs(entry: Entry): number {
+    return this.#clock.monotonic() - (entry.failingSince ?? entry.fetchedAt);
+  }
+
+  #answer<T>(entry: Entry, kind: 'hit' | 'miss'): Cached<T> {
+    const refreshed = entry.failingSince === null && !entry.stop.signal.aborted;
+    return {
+      ...(entry.latest as Fetched<T>),
+      hit: kind === 'hit',
+      ageSeconds: refreshed ? 0 : Math.trunc(this.#ageMs(entry) / 1000),
+    };
+  }
+
+  #fetchOnce<T>(request: CacheRequest, fetch: Fetch<T>): Promise<Entry> {
+    const under = this.#fetching.get(request.key);
+    if (under !== undefined) return under;
+    const started = this.#fetchFirst(request, fetch).finally(() =>
+      this.#fetching.delete(request.key),
+    );
+    this.#fetching.set(request.key, started);
+    return started;
+  }
+
+  async #fetchFirst<T>(request: CacheRequest, fetch: Fetch<T>): Promise<Entry> {
+    const stop = new AbortController();
+    const turn = this.#entries.get(request.key)?.turn ?? this.#limit.turns();
+    const wait = turn();
+    if (wait !== undefined) await wait;
+    const latest = await fetch(0, stop.signal);
+    const now = this.#clock.monotonic();
+    const known = this.#entries.get(request.key);
+    if (known !== undefined) {
+      // The entry object is kept: other requests may wait for a change of it.
+      known.stop.abort(new Error('fetched again'));
+      known.stop = stop;
+      this.#renew(known, latest);
+    }
+    const entry: Entry = known ?? {
+      latest,
+      fetchedAt: now,
+      usedAt: now,
+      failingSince: null,
+      stop,
+      waiters: new Set(),
+      turn,
+    };
+    if (known === undefined && !this.#hasRoom()) return entry;
+    this.#entries.set(request.key, entry);
+    if (request.refresh === 'blocking') void this.#keepFresh(request.key, entry, fetch);
+    else stop.abort(new Error('not refreshed'));
+    return entry;
+  }
+
+  /** Whether a new entry fits. A full cache first evicts old entries that are not refreshed. */
+  #hasRoom(): boolean {
+    if (this.#entries.size < CACHE_ENTRIES_MAX) return true;
+    for (const [key, entry] of this.#entries) {
+      const refreshed = !entry.stop.signal.aborted;
+      if (!refreshed && this.#ageMs(entry) > UNREFRESHED_MAX_AGE_MS) this.#entries.delete(key);
+    }
+    return this.#entries.size < CACHE_ENTRIES_MAX;
+  }
+
+  async #keepFresh<T>(key: string, entry: Entry, fetch: Fetch<T>): Promise<void> {
+    const { signal } = entry.stop;
+    let retryMs = RETRY_MIN_MS;
+    while (this.#clock.monotonic() - entry.usedAt < CACHE_IDLE_MS) {
+      try {
+        const wait = entry.turn();
+        if (wait !== undefined) await wait;
+        if (signal.aborted) return;
+        const fetched = await fetch(Math.max(entry.latest.index, 1), signal);
+        if (signal.aborted) return;
+        this.#renew(entry, fetched);
+        retryMs = RETRY_MIN_MS;
+      } catch {
+        if (signal.aborted) return;
+        // Readers see the failure by the age of the entry; no request waits for this error.
+        entry.failingSince ??= entry.fetchedAt;
+        await pause(this.#clock, retryMs);
+        if (signal.aborted) return;
+        retryMs = Math.min(retryMs * 2, RETRY_MAX_MS);
+      }
+    }
+    this.#entries.delete(key);
+  }
+
+  #renew(entry: Entry, fetched: Fetched<unknown>): void {
+    const changed = fetched.index !== entry.latest.index;
+    entry.latest = fetched;
+    entry.fetchedAt = this.#clock.monotonic();
+    entry.failingSince = null;
+    if (!changed) return;
+    for (const wake of [...entry.waiters]) wake();
+  }
+
+  #waitForChange(entry: Entry, { timeoutMs, signal, minIndex }: CacheRequest): Promise<void> {
+    return new Promise((resolve) => {
+      const end = (): void => {
+        this.#clock.clearTimeout(timer);
+        signal.removeEventListener('abort', end);
+        entry.waiters.delete(wake);
+        resolve();
+      };
+      const wake = (): void => {
+        if (entry.latest.index > minIndex) end();
+      };
+      const timer = this.#clock.setTimeout(end, timeoutMs);
+      signal.addEventListener('abort', end, { once: true });
+      entry.waiters.add(wake);
+      if (signal.aborted) end();
+    });
+  }
+}

@@ -1,0 +1,50 @@
+/** What handlers can use. */
+
+import type { RpcCaller } from '../../rpc/method.ts';
+import type { SnapshotCaller } from '../../rpc/snapshots.ts';
+import type { QueryTimes } from '../../state/store/blocking-query.ts';
+import type { Metrics } from '../../world/metrics/metrics.ts';
+import type { Clock, Random } from '../../world/world.ts';
+import type { HttpAcls } from './acls.ts';
+import type { AgentCache } from './agent-cache.ts';
+import type { AgentFacts } from './agent-facts.ts';
+import type { LocalServices } from './local-services.ts';
+
+/** Settings of reads. */
+export interface ReadSettings {
+  readonly queryTimes: QueryTimes;
+  /** `discovery_max_stale`: largest staleness of catalog and health reads; 0 = none allowed. */
+  readonly discoveryMaxStaleMs: number;
+  /** `http_config.use_cache`: whether `?cached` is used or ignored. */
+  readonly cache: 'used' | 'unused';
+  /** `translate_wan_addrs`: whether nodes of remote datacenters are shown with WAN addresses. */
+  readonly remoteAddresses: 'wan' | 'lan';
+}
+
+export interface HttpContext {
+  readonly rpc: RpcCaller;
+  readonly snapshots: SnapshotCaller;
+  readonly agent: AgentFacts;
+  readonly local: LocalServices;
+  /** Absent: ACLs are disabled, and every request is allowed. */
+  readonly acls?: HttpAcls;
+  readonly cache: AgentCache;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly metrics: Metrics;
+  /** Whether metrics are also served for Prometheus (`telemetry.prometheus_retention_time`). */
+  readonly prometheus: boolean;
+  /** `disabled` by `disable_coordinates`: the coordinate routes then answer with 401. */
+  readonly coordinates: 'enabled' | 'disabled';
+  /** Absent: Consul's defaults. */
+  readonly reads?: ReadSettings;
+  /** `limits.kv_max_value_size`, bytes. */
+  readonly kvValueBytesMax: number;
+  /** Largest body of a transaction, bytes: the larger of that and `limits.txn_max_req_len`. */
+  readonly txnBytesMax: number;
+}
+
+/** Consul's default of `limits.kv_max_value_size`. */
+export const KV_VALUE_BYTES_DEFAULT_MAX = 512 * 1024;
+/** Consul's default of `limits.txn_max_req_len`. */
+export const TXN_BYTES_DEFAULT_MAX = 512 * 1024;

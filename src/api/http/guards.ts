@@ -1,0 +1,38 @@
+/** What an operator allows over HTTP, besides ACLs: `http_config` and related settings. */
+
+import { addressTest } from '../../world/filtered-network.ts';
+
+export interface HttpGuards {
+  /** Whether `http_config.block_endpoints` blocks a path. */
+  blocks(path: string): boolean;
+  /** Whether `http_config.allow_write_http_from` allows writes from an address. */
+  mayWrite(address: string): boolean;
+  /** `http_config.response_headers`. */
+  readonly responseHeaders?: Readonly<Record<string, string>>;
+  /** Paths with unprintable characters: `disable_http_unprintable_char_filter`. */
+  readonly unprintable: 'refused' | 'taken';
+}
+
+export interface GuardSettings {
+  /** Prefixes of paths. */
+  readonly blockEndpoints: readonly string[];
+  /** CIDRs; empty = any address. */
+  readonly allowWriteFrom: readonly string[];
+  readonly responseHeaders: Readonly<Record<string, string>>;
+  readonly unprintable: HttpGuards['unprintable'];
+}
+
+/** Throws a RangeError for an invalid CIDR. */
+export function httpGuards(settings: GuardSettings): HttpGuards {
+  const { blockEndpoints, allowWriteFrom, responseHeaders, unprintable } = settings;
+  const isWriter = addressTest(allowWriteFrom);
+  return {
+    blocks: (path) => blockEndpoints.some((beginning) => path.startsWith(beginning)),
+    // Clients of a unix socket have no address, and match no CIDR. An IPv6 zone (`%eth0`) is
+    // dropped.
+    mayWrite: (address) =>
+      allowWriteFrom.length === 0 || (address !== '' && isWriter(address.replace(/%.*$/, ''))),
+    ...(Object.keys(responseHeaders).length > 0 && { responseHeaders }),
+    unprintable,
+  };
+}

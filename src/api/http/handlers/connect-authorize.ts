@@ -1,0 +1,76 @@
+/**
+ * `/v1/agent/connect/authorize`: whether a service may connect to another one, by the identity in
+ * its certificate. Services that implement the mesh's TLS themselves call it for each connection.
+ */
+
+import { readIdentity } from '../../../model/ca/identity.ts';
+import { type Intention, IntentionQueryRequest } from '../../../model/intention.ts';
+import { object as objectIn, str as strIn } from '../../../model/json/input.ts';
+import { bool, object, str } from '../../../model/json/output.ts';
+import { INTENTION_MATCH } from '../../../rpc/methods/intention.ts';
+import type { HttpContext } from '../context.ts';
+import { type HttpAnswer, type HttpRequest, jsonAnswer, prefixedBadRequest } from '../message.ts';
+import { requestToken } from '../options.ts';
+import type { Route } from '../router.ts';
+import { prefixedBody } from './body.ts';
+
+export const CONNECT_AUTHORIZE_ROUTES: readonly Route<HttpContext>[] = [
+  { path: '/v1/agent/connect/authorize', methods: ['POST'], handler: authorize },
+];
+
+const question = objectIn(
+  { Target: strIn, ClientCertURI: strIn, ClientCertSerial: strIn },
+  { name: 'ConnectAuthorizeRequest', unknown: 'refuse' },
+);
+
+const answerJson = object<{ readonly Authorized: boolean; readonly Reason: string }>({
+  Authorized: bool,
+  Reason: str,
+});
+
+const ANY = '*';
+
+async function authorize(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
+  const { Target, ClientCertURI } = await prefixedBody(http, question);
+  if (Target === '') throw prefixedBadRequest('Target service must be specified');
+  const source = sourceOf(ClientCertURI);
+  const request = IntentionQueryRequest.of({
+    Datacenter: context.agent.own.datacenter,
+    Token: requestToken(http) || context.agent.defaultToken(),
+    Match: { Type: 'destination', Entries: [{ Namespace: 'default', Name: Target }] },
+  });
+  const { Matches } = await context.rpc.call(INTENTION_MATCH, request, http.signal);
+  const found = Matches?.[0]?.find(({ SourceName }) => SourceName === source || SourceName === ANY);
+  return jsonAnswer(answerJson.text(decisionOf(found, context)), { 'X-Cache': 'MISS' });
+}
+
+/** The service that the certificate identifies. TLS has already checked its trust domain. */
+function sourceOf(uri: string): string {
+  const identity = readIdentity(uri);
+  if (identity?.kind === 'service') return identity.name;
+  if (identity !== null || /^spiffe:\/\/[^/]+\.consul$/.test(uri)) {
+    throw prefixedBadRequest('ClientCertURI not a valid Service identifier');
+  }
+  throw prefixedBadRequest('ClientCertURI not a valid Connect identifier');
+}
+
+/** Permissions apply to HTTP requests, unknown here: an intention with permissions denies. */
+function decisionOf(intention: Intention | undefined, { acls }: HttpContext) {
+  if (intention === undefined) {
+    if (acls !== undefined) {
+      const Reason = 'Default behavior configured by ACLs';
+      return { Authorized: acls.defaultPolicy === 'allow', Reason };
+    }
+    return { Authorized: true, Reason: 'ACLs disabled, access is allowed by default' };
+  }
+  const requests = (intention.Permissions ?? []).length;
+  const { SourceNS, SourceName, DestinationNS, DestinationName, ID, Precedence, Action } =
+    intention;
+  const what = requests > 0 ? `Permissions: ${requests}` : `Action: ${Action.toUpperCase()}`;
+  const id = ID === '' ? '' : `ID: ${ID}, `;
+  const names = `${SourceNS}/${SourceName} => ${DestinationNS}/${DestinationName}`;
+  return {
+    Authorized: requests === 0 && Action === 'allow',
+    Reason: `Matched ${requests > 0 ? 'L7' : 'L4'} intention: ${names} (${id}Precedence: ${Precedence}, ${what})`,
+  };
+}

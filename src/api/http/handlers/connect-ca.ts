@@ -1,0 +1,128 @@
+/** `/v1/connect/ca/roots`, and the same through the agent's cache for local proxies. */
+
+import { textOf } from '../../../base/errors/text.ts';
+import { parseGoBool } from '../../../base/go/bool.ts';
+import {
+  CAConfiguration,
+  CARequest,
+  CARoot,
+  type IndexedCARoots,
+  STATE_READ_ONLY,
+} from '../../../model/connect-ca.ts';
+import { list, object, str } from '../../../model/json/output.ts';
+import { inputOf } from '../../../model/json/record-input.ts';
+import { jsonOf } from '../../../model/json/record-output.ts';
+import {
+  CONNECT_CA_CONFIGURATION_GET,
+  CONNECT_CA_CONFIGURATION_SET,
+  CONNECT_CA_ROOTS,
+} from '../../../rpc/methods/connect-ca.ts';
+import type { HttpContext } from '../context.ts';
+import {
+  emptyAnswer,
+  type HttpAnswer,
+  type HttpRequest,
+  jsonAnswer,
+  prefixedBadRequest,
+} from '../message.ts';
+import { querySource, type ReadOptions, readOptions, requestToken } from '../options.ts';
+import { answerRead, shown, withDefaultToken } from '../read.ts';
+import type { Route } from '../router.ts';
+import { prefixedBody } from './body.ts';
+
+export const CONNECT_CA_ROUTES: readonly Route<HttpContext>[] = [
+  { path: '/v1/connect/ca/roots', methods: ['GET'], handler: roots },
+  {
+    path: '/v1/connect/ca/configuration',
+    methods: ['GET', 'PUT'],
+    handler: (http, context) =>
+      http.method === 'PUT' ? setConfiguration(http, context) : configuration(http, context),
+  },
+  { path: '/v1/agent/connect/ca/roots', methods: ['GET'], handler: agentRoots },
+];
+
+const rootsJson = object<IndexedCARoots>({
+  ActiveRootID: str,
+  TrustDomain: str,
+  Roots: list(jsonOf(CARoot)),
+});
+
+async function roots(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
+  const asPem = http.query.get('pem') === '' ? false : parseGoBool(http.query.get('pem'));
+  if (asPem === null) {
+    throw prefixedBadRequest("The 'pem' query parameter must be a boolean value");
+  }
+  return answerRead(http, context, {
+    ...rootsRead(http, context),
+    failedMeta: 'sent',
+    cached: 'none',
+    answer: asPem ? pemAnswer : shownRoots,
+  });
+}
+
+async function agentRoots(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
+  return answerRead(http, context, {
+    ...rootsRead(http, context),
+    failedMeta: 'none',
+    cached: 'always',
+    answer: shownRoots,
+  });
+}
+
+function rootsRead(http: HttpRequest, context: HttpContext) {
+  return {
+    consistency: 'none',
+    method: CONNECT_CA_ROOTS,
+    request: ({ datacenter, options }: ReadOptions) => ({
+      ...options,
+      Filter: '',
+      Datacenter: datacenter,
+      NodeMetaFilters: null,
+      Source: querySource(http, context.agent.own),
+    }),
+  } as const;
+}
+
+const shownRoots = shown(rootsJson, (reply: IndexedCARoots) => reply);
+
+function pemAnswer({ Roots }: IndexedCARoots): HttpAnswer {
+  return {
+    status: 200,
+    headers: { 'Content-Type': 'application/pem-certificate-chain' },
+    body: (Roots ?? [])
+      .flatMap(({ RootCert, IntermediateCerts }) => [RootCert, ...(IntermediateCerts ?? [])])
+      .map((pem) => `${pem.trim()}\n`)
+      .join(''),
+  };
+}
+
+const configurationJson = jsonOf(CAConfiguration);
+const configurationInput = inputOf(CAConfiguration);
+
+async function configuration(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
+  const { datacenter, options } = withDefaultToken(readOptions(http, context.agent.own), context);
+  const request = {
+    ...options,
+    Datacenter: datacenter,
+    NodeMetaFilters: null,
+    Source: querySource(http, context.agent.own),
+  };
+  const answer = await context.rpc.call(CONNECT_CA_CONFIGURATION_GET, request, http.signal);
+  return jsonAnswer(configurationJson.text(answer));
+}
+
+async function setConfiguration(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
+  const Config = await prefixedBody(http, configurationInput);
+  const { datacenter } = readOptions(http, context.agent.own);
+  const Token = requestToken(http) || context.agent.defaultToken();
+  const request = CARequest.of({ Datacenter: datacenter, Token, Config });
+  try {
+    await context.rpc.call(CONNECT_CA_CONFIGURATION_SET, request, http.signal);
+  } catch (error) {
+    if (textOf(error) !== STATE_READ_ONLY) throw error;
+    throw prefixedBadRequest(
+      'Provider State is read-only. It must be omitted or identical to the current value',
+    );
+  }
+  return emptyAnswer();
+}

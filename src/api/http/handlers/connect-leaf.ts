@@ -1,0 +1,50 @@
+/** `/v1/agent/connect/ca/leaf/<service>`: the certificate and key of a service, renewed in time. */
+
+import { signService, whenDue } from '../../../mesh/service-certificate.ts';
+import { IssuedCert } from '../../../model/connect-ca.ts';
+import { jsonOf } from '../../../model/json/record-output.ts';
+import type { HttpContext } from '../context.ts';
+import { type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
+import { readOptions } from '../options.ts';
+import { waitMs, withDefaultToken } from '../read.ts';
+import type { Route } from '../router.ts';
+import { whileOpen } from '../wait.ts';
+import { rest } from './path.ts';
+
+const LEAF_PATH = '/v1/agent/connect/ca/leaf/';
+
+export const CONNECT_LEAF_ROUTES: readonly Route<HttpContext>[] = [
+  { path: LEAF_PATH, methods: ['GET'], handler: leaf },
+];
+
+const leafJson = jsonOf(IssuedCert);
+
+async function leaf(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
+  const service = rest(http.path, LEAF_PATH);
+  const { options, cache } = withDefaultToken(readOptions(http, context.agent.own), context);
+  const { datacenter } = context.agent.own;
+  const { rpc, clock, random } = context;
+  const deps = { rpc, datacenter, clock, random, token: options.Token };
+  let current: IssuedCert | undefined;
+  const cached = await whileOpen(http, (signal) =>
+    context.cache.get<IssuedCert>(
+      {
+        key: `leaf ${service}`,
+        wish: cache ?? { maxAgeMs: null, mustRevalidate: false },
+        minIndex: options.MinQueryIndex,
+        timeoutMs: waitMs(options.MaxQueryTime, context),
+        refresh: 'blocking',
+        signal,
+      },
+      async (minIndex, refreshing) => {
+        if (minIndex > 0 && current !== undefined) await whenDue(deps, current, refreshing);
+        current = await signService(deps, service, refreshing);
+        return { value: current, index: current.ModifyIndex };
+      },
+    ),
+  );
+  return jsonAnswer(leafJson.text(cached.value), {
+    'X-Cache': cached.hit ? 'HIT' : 'MISS',
+    'X-Consul-Index': String(cached.index),
+  });
+}

@@ -1,0 +1,190 @@
+/** `/v1/kv/…` */
+
+import { list, str } from '../../../model/json/output.ts';
+import type { DirEntry, IndexedDirEntries, KeyRequest, KVOp } from '../../../model/kv.ts';
+import { askBy } from '../../../rpc/method.ts';
+import * as method from '../../../rpc/methods/kvs.ts';
+import { isEmpty } from '../../../wire/msgpack/sequence.ts';
+import type { HttpContext } from '../context.ts';
+import { kvPairJson } from '../json/objects.ts';
+import { listAnswer, longAnswer } from '../long-list.ts';
+import {
+  badRequest,
+  emptyAnswer,
+  type HttpAnswer,
+  type HttpRequest,
+  jsonAnswer,
+} from '../message.ts';
+import { completed, refuseNamespace, requestToken } from '../options.ts';
+import { answerRead, type Read } from '../read.ts';
+import type { Route } from '../router.ts';
+import { sniffedType } from './content-type.ts';
+import { rest } from './path.ts';
+
+const pairsJson = list(kvPairJson);
+
+const KV_READ = { failedMeta: 'none', consistency: 'none', cached: 'none' } as const;
+const UINT64_MAX = 0xffff_ffff_ffff_ffffn;
+
+export const KV_ROUTES: readonly Route<HttpContext>[] = [
+  { path: '/v1/kv/', methods: ['GET', 'PUT', 'DELETE'], handler: kv },
+];
+
+function kv(http: HttpRequest, context: HttpContext): HttpAnswer | Promise<HttpAnswer> {
+  refuseNamespace(http);
+  const key = keyOf(http);
+  if (http.method === 'PUT') return put(http, context, key);
+  if (http.method === 'DELETE') return remove(http, context, key);
+  if (http.query.has('keys')) return keys(http, context, key);
+  return http.query.has('recurse') ? recurse(http, context, key) : answerRead(http, context, GET);
+}
+
+function keyOf({ path }: HttpRequest): string {
+  return rest(path, '/v1/kv/');
+}
+
+/** By far the most frequent read, so this object is not created for each request. */
+const GET: Read<KeyRequest, IndexedDirEntries> = {
+  ...KV_READ,
+  method: method.KVS_GET,
+  request: ({ datacenter, options }, http) => {
+    const key = keyOf(http);
+    if (key === '') throw badRequest('Missing key name');
+    return completed(options, { Filter: '', Datacenter: datacenter, Key: key });
+  },
+  answer: ({ Entries }, headers, clock, http) => {
+    const entry = Entries?.[0];
+    if (entry === undefined) return emptyAnswer(404, headers);
+    if (http.query.has('raw')) return rawAnswer(entry, headers);
+    return longAnswer(pairsJson, Entries, headers, clock);
+  },
+};
+
+function rawAnswer(entry: DirEntry, headers: Readonly<Record<string, string>>): HttpAnswer {
+  const value = entry.Value ?? Buffer.alloc(0);
+  if (value.length === 0) return emptyAnswer(200, headers);
+  return {
+    status: 200,
+    headers: { ...headers, 'Content-Type': sniffedType(value) },
+    body: value,
+  };
+}
+
+function recurse(http: HttpRequest, context: HttpContext, prefix: string) {
+  return answerRead(http, context, {
+    ...KV_READ,
+    method: method.KVS_LIST,
+    request: ({ datacenter, options }) => ({
+      ...options,
+      Filter: '',
+      Datacenter: datacenter,
+      Key: prefix,
+    }),
+    answer: ({ Entries }, headers) => {
+      if (Entries === null || isEmpty(Entries)) return emptyAnswer(404, headers);
+      return listAnswer(kvPairJson, Entries, headers, context.clock);
+    },
+  });
+}
+
+function keys(http: HttpRequest, context: HttpContext, prefix: string) {
+  return answerRead(http, context, {
+    ...KV_READ,
+    method: method.KVS_LIST_KEYS,
+    request: ({ datacenter, options }) => ({
+      ...options,
+      Filter: '',
+      Datacenter: datacenter,
+      Prefix: prefix,
+      Seperator: http.query.get('separator') || http.query.get('seperator'),
+    }),
+    answer: ({ Keys }, headers) => {
+      const found = Keys ?? [];
+      if (isEmpty(found) && prefix !== '') return emptyAnswer(404, headers);
+      return listAnswer(str, found, headers, context.clock);
+    },
+  });
+}
+
+async function put(http: HttpRequest, context: HttpContext, key: string): Promise<HttpAnswer> {
+  if (key === '') throw badRequest('Missing key name');
+  refuseConflicts(http, ['cas', 'acquire', 'release']);
+  const flags = http.query.has('flags') ? parseUint(http.query.get('flags')) : 0n;
+  const { op, index, session } = putOperation(http);
+  const limit = { bytesMax: context.kvValueBytesMax, setting: 'kv_max_value_size' } as const;
+  const value = await http.body(limit);
+  const applied = await apply(http, context, op, {
+    LockIndex: 0,
+    Key: key,
+    Flags: flags,
+    Value: value,
+    Session: session,
+    CreateIndex: 0,
+    ModifyIndex: index,
+  });
+  return jsonAnswer(op === 'set' || applied ? 'true' : 'false');
+}
+
+interface PutOperation {
+  readonly op: KVOp;
+  readonly index: number;
+  readonly session: string;
+}
+
+function putOperation({ query }: HttpRequest): PutOperation {
+  if (query.has('cas')) return { op: 'cas', index: casIndex(query.get('cas')), session: '' };
+  if (query.has('acquire')) return { op: 'lock', index: 0, session: query.get('acquire') };
+  if (query.has('release')) return { op: 'unlock', index: 0, session: query.get('release') };
+  return { op: 'set', index: 0, session: '' };
+}
+
+async function remove(http: HttpRequest, context: HttpContext, key: string): Promise<HttpAnswer> {
+  refuseConflicts(http, ['recurse', 'cas']);
+  const { query } = http;
+  const tree = query.has('recurse');
+  if (key === '' && !tree) throw badRequest('Missing key name');
+  const op: KVOp = tree ? 'delete-tree' : query.has('cas') ? 'delete-cas' : 'delete';
+  const index = op === 'delete-cas' ? casIndex(query.get('cas')) : 0;
+  const applied = await apply(http, context, op, {
+    LockIndex: 0,
+    Key: key,
+    Flags: 0n,
+    Value: null,
+    Session: '',
+    CreateIndex: 0,
+    ModifyIndex: index,
+  });
+  return jsonAnswer(op !== 'delete-cas' || applied ? 'true' : 'false');
+}
+
+function apply(http: HttpRequest, { agent, rpc }: HttpContext, Op: KVOp, DirEnt: DirEntry) {
+  const Datacenter = http.query.get('dc') || agent.own.datacenter;
+  const Token = requestToken(http) || agent.defaultToken();
+  return askBy(rpc, method.KVS_APPLY, { Datacenter, Token, Op, DirEnt }, http);
+}
+
+/** Refuses more than one of the parameters. The text lists all given ones, sorted as in Go. */
+function refuseConflicts(http: HttpRequest, names: readonly string[]): void {
+  const given = names.filter((name) => http.query.has(name)).sort();
+  if (given.length < 2) return;
+  const pairs = given.map((name) => `${name}=${encodeURIComponent(http.query.get(name))}`);
+  throw badRequest(`Conflicting flags: ${pairs.join('&')}`);
+}
+
+/** An index to compare with. Beyond 2^53 it becomes the largest exact number, which equals none. */
+export function casIndex(text: string): number {
+  const index = parseUint(text);
+  return index > BigInt(Number.MAX_SAFE_INTEGER) ? Number.MAX_SAFE_INTEGER : Number(index);
+}
+
+/** An invalid number is a server error (500) here, with the text of Go's library. */
+export function parseUint(text: string): bigint {
+  if (!/^\d+$/.test(text)) {
+    throw new Error(`strconv.ParseUint: parsing ${JSON.stringify(text)}: invalid syntax`);
+  }
+  const value = BigInt(text);
+  if (value > UINT64_MAX) {
+    throw new Error(`strconv.ParseUint: parsing ${JSON.stringify(text)}: value out of range`);
+  }
+  return value;
+}

@@ -1,0 +1,46 @@
+/** Config entries as JSON. */
+
+import { type ConfigEntryRow, configEntryFields } from '../../../model/config-entry.ts';
+import { ProxyDefaultsEntry, ServiceDefaultsEntry } from '../../../model/config-entry-defaults.ts';
+import { laterSettings } from '../../../model/config-entry-kinds.ts';
+import {
+  ServiceResolverEntry,
+  ServiceRouterEntry,
+  ServiceSplitterEntry,
+} from '../../../model/config-entry-routing.ts';
+import { IngressGatewayEntry, TerminatingGatewayEntry } from '../../../model/gateway-entries.ts';
+import { ServiceIntentions } from '../../../model/intention.ts';
+import { any, type JsonOutput } from '../../../model/json/output.ts';
+import { jsonOf } from '../../../model/json/record-output.ts';
+import type { RecordCodec } from '../../../model/record.ts';
+import { decode } from '../../../wire/msgpack/schema.ts';
+import { shownLater } from './later-entries.ts';
+
+type RowText = (row: ConfigEntryRow) => string;
+
+/** The JSON of an entry, with the indexes of its row. */
+function shown<Entry extends object>(codec: RecordCodec<Entry>): RowText {
+  const out = jsonOf(codec);
+  return ({ Kind, Name, CreateIndex, ModifyIndex, body }) =>
+    out.text({ ...decode(codec, body), Kind, Name, CreateIndex, ModifyIndex });
+}
+
+const KINDS: ReadonlyMap<string, RowText> = new Map([
+  ['service-defaults', shown(ServiceDefaultsEntry)],
+  ['proxy-defaults', shown(ProxyDefaultsEntry)],
+  ['service-router', shown(ServiceRouterEntry)],
+  ['service-splitter', shown(ServiceSplitterEntry)],
+  ['service-resolver', shown(ServiceResolverEntry)],
+  ['ingress-gateway', shown(IngressGatewayEntry)],
+  ['terminating-gateway', shown(TerminatingGatewayEntry)],
+  ['service-intentions', shown(ServiceIntentions)],
+]);
+
+export const configEntryJson: JsonOutput<ConfigEntryRow> = {
+  text(row) {
+    const text = KINDS.get(row.Kind);
+    if (text !== undefined && laterSettings(row).length === 0) return text(row);
+    return any.text(shownLater({ ...configEntryFields(row), Kind: row.Kind, Name: row.Name }));
+  },
+  isEmpty: () => false,
+};

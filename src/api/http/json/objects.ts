@@ -1,0 +1,42 @@
+/** Records as JSON, for the answers of the HTTP API. */
+
+import {
+  AgentService,
+  CheckServiceNode,
+  GatewayService,
+  Node,
+  NodeInfo,
+  NodeService,
+  ServiceNode,
+} from '../../../model/catalog.ts';
+import { Coordinate, DatacenterMap } from '../../../model/coordinate.ts';
+import { CompiledDiscoveryChain } from '../../../model/discovery-chain.ts';
+import { FederationState, FederationStateResponse } from '../../../model/federation-state.ts';
+import { HealthCheck } from '../../../model/health-check.ts';
+import { jsonOf } from '../../../model/json/record-output.ts';
+import { DirEntry } from '../../../model/kv.ts';
+import { RaftConfigurationResponse } from '../../../model/operator.ts';
+import { Session } from '../../../model/session.ts';
+
+export const nodeJson = jsonOf(Node);
+export const nodeServiceJson = jsonOf(NodeService);
+export const agentServiceJson = jsonOf(AgentService, 'agent');
+export const catalogServiceJson = jsonOf(ServiceNode);
+export const healthCheckJson = jsonOf(HealthCheck);
+export const serviceEntryJson = jsonOf(CheckServiceNode);
+/** An instance in a federation state, or found by a prepared query. */
+export const storedEntryJson = jsonOf(CheckServiceNode, 'stored');
+/** A node with its services and checks, as the UI lists them. */
+export const nodeInfoJson = jsonOf(NodeInfo, 'stored');
+
+export const gatewayServiceJson = jsonOf(GatewayService);
+export const federationStateJson = jsonOf(FederationState, 'stored');
+/** The only response that embeds the metadata of its query; `LastContact` is in nanoseconds. */
+export const federationStateResponseJson = jsonOf(FederationStateResponse, 'stored');
+
+export const kvPairJson = jsonOf(DirEntry);
+export const sessionJson = jsonOf(Session);
+export const raftConfigurationJson = jsonOf(RaftConfigurationResponse);
+export const coordinateJson = jsonOf(Coordinate);
+export const datacenterMapJson = jsonOf(DatacenterMap);
+export const chainJson = jsonOf(CompiledDiscoveryChain);

@@ -1,0 +1,62 @@
+/**
+ * The HTTP API at one address: turns sockets into requests, and responses into bytes. Everything
+ * else is decided by `serveRequest`.
+ */
+
+import { setMaxListeners } from 'node:events';
+import type { Endpoint, TlsServerOptions } from '../../world/world.ts';
+import type { RouteTable } from './router.ts';
+import { type ServeOptions, serveRequest } from './serve.ts';
+import { type OpenServer, openServer, type SocketFile } from './server.ts';
+
+/** As in Go's server: a larger header block is answered with 431. */
+export const HEADER_BYTES_MAX = 1024 * 1024;
+/** Consul's `limits.http_max_conns_per_client`. */
+export const CONNECTIONS_PER_CLIENT_MAX = 200;
+
+export interface HttpListener extends OpenServer {
+  /**
+   * Stops accepting connections and lets current requests finish; blocking queries return at once.
+   * Resolves when no connection is left.
+   */
+  drain(): Promise<void>;
+}
+
+export interface ListenOptions<Context> extends ServeOptions {
+  readonly table: RouteTable<Context>;
+  readonly context: Context;
+  readonly at: Endpoint | SocketFile;
+  /** Enables HTTPS. Called for each connection. */
+  readonly tls?: () => TlsServerOptions | undefined;
+  /** 0 is no limit. A function is called for each connection. */
+  readonly connectionsPerClientMax?: number | (() => number);
+  readonly headerBytesMax?: number;
+}
+
+/** Rejects when the address cannot be used (`EADDRINUSE`, `EADDRNOTAVAIL`, `EACCES`). */
+export async function listenHttp<Context>(options: ListenOptions<Context>): Promise<HttpListener> {
+  const closing = new AbortController();
+  // Each blocking query adds a listener.
+  setMaxListeners(0, closing.signal);
+  const max = options.connectionsPerClientMax ?? CONNECTIONS_PER_CLIENT_MAX;
+  const server = await openServer(
+    {
+      at: options.at,
+      headerBytesMax: options.headerBytesMax ?? HEADER_BYTES_MAX,
+      connectionsPerClientMax: typeof max === 'function' ? max : () => max,
+      ...(options.tls === undefined ? {} : { tls: options.tls }),
+    },
+    {
+      answer: (request) => serveRequest(request, options.table, options.context, options),
+      closing: closing.signal,
+      failed: (request, error) => options.failed?.(request, error),
+    },
+  );
+  return {
+    ...server,
+    drain: () => {
+      closing.abort(new Error('the agent is shutting down'));
+      return server.drain();
+    },
+  };
+}

@@ -1,0 +1,103 @@
+/** The services and checks of this agent for one caller. Writes need the rights of the catalog. */
+
+import type { Authorizer, Right } from '../../acl/authorizer.ts';
+import { PERMISSION_DENIED } from '../../acl/errors.ts';
+import type {
+  CheckDefinition,
+  LocalService,
+  LocalView,
+  Registration,
+} from '../../agent/local/definitions.ts';
+import type { LocalServices } from './local-services.ts';
+import { HttpError } from './message.ts';
+
+export function guardedLocal(local: LocalServices, may: Authorizer, node: string): LocalServices {
+  const require = (right: Right, name: string, shown = name): void => {
+    if (may.allows(right, name)) return;
+    throw new HttpError(403, `${PERMISSION_DENIED}: Missing ${right} on ${shown}`);
+  };
+  const requireService = ({ service }: LocalService): void => {
+    require('service:write', service.Service);
+    const replaced = local.view().services.get(service.ID);
+    // The refusal does not reveal the name of the service that is registered now.
+    if (replaced !== undefined) {
+      require('service:write', replaced.service.Service, service.Service);
+    }
+    if (service.Kind === 'connect-proxy') {
+      require('service:write', service.Proxy.DestinationServiceName);
+    }
+  };
+  const requireCheck = (serviceId: string): void => {
+    const service = local.view().services.get(serviceId)?.service;
+    if (service === undefined) require('node:write', node);
+    else require('service:write', service.Service);
+  };
+  const requireKnownCheck = (id: string): void => {
+    const known = local.view().checks.get(id);
+    if (known === undefined) throw new HttpError(500, `Unknown check ${JSON.stringify(id)}`);
+    requireCheck(known.check.ServiceID);
+  };
+  return {
+    view: () => local.view(),
+    onChange: (changed) => local.onChange(changed),
+    async registerService(registration: Registration, others) {
+      requireService(registration.service);
+      if (registration.sidecar !== null) requireService(registration.sidecar.service);
+      return local.registerService(registration, others);
+    },
+    async deregisterService(id) {
+      const known = local.view().services.get(id);
+      if (known === undefined) {
+        throw new HttpError(500, `Unknown service {${JSON.stringify(id)} {}}`);
+      }
+      require('service:write', known.service.Service);
+      return local.deregisterService(id);
+    },
+    async registerCheck(definition: CheckDefinition) {
+      requireCheck(definition.serviceId);
+      const replaced = local.view().checks.get(definition.id);
+      if (replaced !== undefined) requireCheck(replaced.check.ServiceID);
+      return local.registerCheck(definition);
+    },
+    async deregisterCheck(id) {
+      requireKnownCheck(id);
+      return local.deregisterCheck(id);
+    },
+    proxyListens: (id) => local.proxyListens(id),
+    async updateTtl(id, status, output) {
+      requireKnownCheck(id);
+      return local.updateTtl(id, status, output);
+    },
+  };
+}
+
+/** Only the services and checks that a token may read. */
+export function visibleLocal(local: LocalServices, may: Authorizer, node: string): LocalServices {
+  const shown = ({ services, checks, exposed }: LocalView): LocalView => ({
+    exposed,
+    services: new Map(
+      [...services].filter(([, { service }]) => may.allows('service:read', service.Service)),
+    ),
+    checks: new Map(
+      [...checks].filter(([, { check }]) =>
+        check.ServiceID === ''
+          ? may.allows('node:read', node)
+          : may.allows('service:read', check.ServiceName),
+      ),
+    ),
+  });
+  return { ...bound(local), view: () => shown(local.view()) };
+}
+
+function bound(local: LocalServices): LocalServices {
+  return {
+    view: () => local.view(),
+    onChange: (changed) => local.onChange(changed),
+    registerService: (registration, others) => local.registerService(registration, others),
+    deregisterService: (id) => local.deregisterService(id),
+    registerCheck: (definition) => local.registerCheck(definition),
+    deregisterCheck: (id) => local.deregisterCheck(id),
+    proxyListens: (id) => local.proxyListens(id),
+    updateTtl: (id, status, output) => local.updateTtl(id, status, output),
+  };
+}

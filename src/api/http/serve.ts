@@ -1,0 +1,283 @@
+/**
+ * From a request to its response: path check, redirect, headers that every response has, method
+ * check, handler, and the response for an error.
+ */
+
+import { isUtf8 } from 'node:buffer';
+import { textOf, toError } from '../../base/errors/text.ts';
+import { Indenter } from '../../base/json/indent.ts';
+import { LEADER_RATE_EXCEEDED, RPC_RATE_EXCEEDED, SERVER_RATE_EXCEEDED } from '../../rpc/errors.ts';
+import type { HttpGuards } from './guards.ts';
+import {
+  type BodyLimit,
+  emptyAnswer,
+  type HttpAnswer,
+  HttpError,
+  type HttpRequest,
+  isJson,
+  jsonAnswer,
+  textAnswer,
+} from './message.ts';
+import { NO_QUERY, parseQuery, percentBytes, percentDecode, type Query } from './query.ts';
+import { cleanPath, type Route, type RouteTable } from './router.ts';
+import { onDisconnect } from './wait.ts';
+
+/** A request as it came in, before its path and query were read. */
+export interface RawRequest extends Omit<HttpRequest, 'path' | 'query'> {
+  /** Path and query as sent. */
+  readonly target: string;
+}
+
+export interface ServeOptions {
+  /** Default policy of the ACL system, sent in a header of each API response. */
+  readonly aclDefaultPolicy: 'allow' | 'deny';
+  /** Settings of the operator; absent: none. */
+  readonly guards?: HttpGuards;
+  /**
+   * Called for each API request with its method and the path of its route. The returned function is
+   * called when the response is ready.
+   */
+  readonly began?: (method: string, route: string) => () => void;
+  /** Called for server errors (500), and for requests that `guards` refuse. */
+  readonly failed?: (request: RawRequest, error: unknown) => void;
+}
+
+/** Never throws or rejects. Returns synchronously if the handler does. */
+export function serveRequest<Context>(
+  raw: RawRequest,
+  table: RouteTable<Context>,
+  context: Context,
+  options: ServeOptions,
+): HttpAnswer | Promise<HttpAnswer> {
+  const { path: written, search } = splitTarget(raw.target);
+  const path = PLAIN_PATH.test(written) ? written : readPath(raw.method, written, search, options);
+  if (typeof path !== 'string') return withSettings(path, options);
+  const match = table.match(path);
+  if (match.kind === 'unknown') return withSettings(emptyAnswer(404), options);
+  if (match.kind === 'redirect') {
+    return withSettings(redirect(raw.method, match.path, search), options);
+  }
+  const { route } = match;
+  const isApi = route.path.startsWith('/v1/');
+  const ended = isApi ? options.began?.(raw.method, route.path) : undefined;
+  const finish = (answer: HttpAnswer): HttpAnswer => {
+    ended?.();
+    return isApi ? withApiHeaders(answer, options) : withSettings(answer, options);
+  };
+  const fail = (error: unknown): HttpAnswer => finish(errorAnswer(raw, error, options));
+  try {
+    const answer = isApi
+      ? answerApi(raw, path, search, route, context, options)
+      : route.handler(new PathRequest(raw, path, NO_QUERY), context);
+    return answer instanceof Promise ? answer.then(finish, fail) : finish(answer);
+  } catch (error) {
+    return fail(error);
+  }
+}
+
+/** Printable ASCII without escapes or segments to remove, like nearly all paths. */
+const PLAIN_PATH = /^(?:\/[!-$&-\-0-~][!-$&-.0-~]*)+\/?$/;
+
+/** The decoded path, or the response for a path that is invalid or needs a redirect. */
+function readPath(
+  method: string,
+  path: string,
+  search: string,
+  { guards }: ServeOptions,
+): string | HttpAnswer {
+  const bytes = percentBytes(path);
+  if (bytes === null) return textAnswer(400, '400 Bad Request');
+  // Keys are stored as text: two that differ only in invalid bytes would become the same key.
+  if (!isUtf8(bytes)) return textAnswer(400, 'Bad request: the path is not UTF-8');
+  const decoded = bytes.toString('utf8');
+  if (guards?.unprintable !== 'taken' && !isPrintable(decoded)) return emptyAnswer(400);
+  // An escaped slash belongs to a name and is kept, except in KV keys, as in Consul.
+  const isKey = decoded.startsWith('/v1/kv/');
+  const written = isKey ? decoded : path;
+  const clean = cleanPath(written);
+  if (clean === written) return decoded;
+  return redirect(method, isKey ? clean : (percentDecode(clean) ?? clean), search);
+}
+
+function withSettings(answer: HttpAnswer, { guards }: ServeOptions): HttpAnswer {
+  const more = guards?.responseHeaders;
+  return more === undefined ? answer : { ...answer, headers: { ...more, ...answer.headers } };
+}
+
+function withApiHeaders(answer: HttpAnswer, options: ServeOptions): HttpAnswer {
+  const headers = {
+    Vary: 'Accept-Encoding',
+    'X-Consul-Default-Acl-Policy': options.aclDefaultPolicy,
+    ...answer.headers,
+  };
+  return withSettings({ ...answer, headers }, options);
+}
+
+function answerApi<Context>(
+  raw: RawRequest,
+  path: string,
+  search: string,
+  route: Route<Context>,
+  context: Context,
+  options: ServeOptions,
+): HttpAnswer | Promise<HttpAnswer> {
+  const query = parseQuery(search);
+  if (query === null) return emptyAnswer(500);
+  const { guards } = options;
+  if (guards?.blocks(path)) {
+    return refused(raw, 'Endpoint is blocked by agent configuration', options);
+  }
+  const methods: readonly string[] = route.methodsAt?.(path) ?? route.methods;
+  if (!methods.includes(raw.method)) return otherMethod(raw.method, methods, route);
+  if (guards !== undefined && raw.method !== 'GET' && !guards.mayWrite(raw.remoteAddress)) {
+    return refused(raw, 'Access is restricted', options);
+  }
+  const answer = route.handler(new PathRequest(raw, path, query), context);
+  return query.has('pretty') ? indented(answer) : answer;
+}
+
+/** The response for `OPTIONS`, or a 405. */
+function otherMethod(
+  method: string,
+  methods: readonly string[],
+  { methodsAt }: Pick<Route<never>, 'methodsAt'>,
+): HttpAnswer {
+  const allow = ['OPTIONS', ...methods].join(',');
+  if (method === 'OPTIONS') {
+    // Consul's handlers answer `OPTIONS` for these routes themselves, with a JSON object.
+    if (methodsAt !== undefined) return jsonAnswer('{}', { Allow: allow });
+    return emptyAnswer(200, { Allow: allow });
+  }
+  const allowed = methodsAt === undefined ? allow : methods.join(',');
+  return textAnswer(405, `method ${method} not allowed`, { Allow: allowed });
+}
+
+/** A refusal by the operator's settings. It is logged, because it may be an attempted attack. */
+function refused(raw: RawRequest, text: string, options: ServeOptions): HttpAnswer {
+  options.failed?.(raw, text);
+  return textAnswer(403, text);
+}
+
+/** Reads a field of the raw request only when a handler uses it, because some are expensive. */
+class PathRequest implements HttpRequest {
+  readonly path: string;
+  readonly query: Query;
+  readonly #raw: RawRequest;
+
+  constructor(raw: RawRequest, path: string, query: Query) {
+    this.path = path;
+    this.query = query;
+    this.#raw = raw;
+  }
+
+  get method(): string {
+    return this.#raw.method;
+  }
+
+  get headers(): HttpRequest['headers'] {
+    return this.#raw.headers;
+  }
+
+  get remoteAddress(): string {
+    return this.#raw.remoteAddress;
+  }
+
+  get signal(): AbortSignal {
+    return this.#raw.signal;
+  }
+
+  get closing(): AbortSignal {
+    return this.#raw.closing;
+  }
+
+  onDisconnect(gone: () => void): () => void {
+    return onDisconnect(this.#raw, gone);
+  }
+
+  get contentLength(): number | null {
+    return this.#raw.contentLength;
+  }
+
+  body(limit?: BodyLimit): Promise<Buffer> {
+    return this.#raw.body(limit);
+  }
+
+  chunks(): AsyncIterable<Uint8Array> {
+    return this.#raw.chunks();
+  }
+}
+
+async function indented(pending: HttpAnswer | Promise<HttpAnswer>): Promise<HttpAnswer> {
+  const answer = await pending;
+  if (!isJson(answer)) return answer;
+  const { chunks, body } = answer;
+  if (chunks !== undefined) return { ...answer, chunks: indentedChunks(chunks) };
+  const text = typeof body === 'string' ? body : Buffer.from(body ?? '').toString();
+  return { ...answer, body: `${new Indenter().indent(text)}\n` };
+}
+
+/** Chunks of generated JSON end after a value, and can be indented one by one. */
+async function* indentedChunks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const indenter = new Indenter();
+  const decoder = new TextDecoder();
+  for await (const chunk of chunks) yield Buffer.from(indenter.indent(decoder.decode(chunk)));
+  yield Buffer.from('\n');
+}
+
+function errorAnswer(raw: RawRequest, error: unknown, options: ServeOptions): HttpAnswer {
+  if (error instanceof HttpError) return textAnswer(error.status, error.message, error.headers);
+  const text = textOf(error);
+  const headers = errorHeaders(error);
+  if (isForbidden(text)) return textAnswer(403, text, headers);
+  if (text.includes(RPC_RATE_EXCEEDED)) return emptyAnswer(429, headers);
+  if (text.includes(SERVER_RATE_EXCEEDED)) return textAnswer(429, text, headers);
+  if (text.includes(LEADER_RATE_EXCEEDED)) return textAnswer(503, text, headers);
+  if (!raw.signal.aborted) options.failed?.(raw, error);
+  return textAnswer(500, text, headers);
+}
+
+/** Whether a server has refused the token. Each RPC hop may have added a prefix to the text. */
+function isForbidden(text: string): boolean {
+  return text.includes('Permission denied') || text.includes('ACL not found');
+}
+
+const ERROR_HEADERS = new WeakMap<Error, Readonly<Record<string, string>>>();
+
+/** Attaches headers to an error; the response for the error will include them. */
+export function withErrorHeaders(error: unknown, headers: Readonly<Record<string, string>>): Error {
+  const carried = toError(error);
+  ERROR_HEADERS.set(carried, headers);
+  return carried;
+}
+
+function errorHeaders(error: unknown): Readonly<Record<string, string>> {
+  return error instanceof Error ? (ERROR_HEADERS.get(error) ?? {}) : {};
+}
+
+function splitTarget(target: string): { readonly path: string; readonly search: string } {
+  const absolute = target.startsWith('/') ? null : /^https?:\/\/[^/?]*/i.exec(target);
+  const local = absolute === null ? target : target.slice(absolute[0].length);
+  const mark = local.indexOf('?');
+  if (mark < 0) return { path: local, search: '' };
+  return { path: local.slice(0, mark), search: local.slice(mark + 1) };
+}
+
+function redirect(method: string, path: string, search: string): HttpAnswer {
+  const location = encodePath(path) + (search === '' ? '' : `?${search}`);
+  if (method !== 'GET') return emptyAnswer(301, { Location: location });
+  const href = location.replaceAll('&', '&amp;').replaceAll('"', '&#34;').replaceAll('<', '&lt;');
+  return {
+    status: 301,
+    headers: { 'Content-Type': 'text/html; charset=utf-8', Location: location },
+    body: `<a href="${href}">Moved Permanently</a>.\n\n`,
+  };
+}
+
+function encodePath(path: string): string {
+  return encodeURI(path).replaceAll('?', '%3F').replaceAll('#', '%23');
+}
+
+/** Go's definition of printable: letters, marks, numbers, punctuation, symbols, ASCII space. */
+function isPrintable(path: string): boolean {
+  return /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]*$/u.test(path);
+}

@@ -1,0 +1,223 @@
+/**
+ * Blocking queries of many clients that wait for the same change. They share one query, so that a
+ * waiting client costs little memory, and a change reaches thousands of them sooner.
+ *
+ * Only the client that began the query gets its reply. The others read again after the change: a
+ * client must find everything that was written before its request, and the reply may be older than
+ * the latest of these requests.
+ */
+
+import type { Authorizer } from '../../acl/authorizer.ts';
+import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
+import { askBy, type RpcCaller, type RpcMethod } from '../../rpc/method.ts';
+import { after, caught } from '../../world/maybe-promise.ts';
+import { pause } from '../../world/pause.ts';
+import { Turns } from '../../world/turns.ts';
+import type { Clock, TimerId } from '../../world/world.ts';
+import type { HttpRequest } from './message.ts';
+import { onClosing, onDisconnect } from './wait.ts';
+
+/** Clients that are answered in one turn of the event loop; together they take 2 to 3 ms. */
+export const ANSWERED_PER_TURN = 100;
+/** A query has timed out if it took this part of its time: timers may fire a little early. */
+const TIMED_OUT_PART = 0.99;
+const NS_PER_MS = 1e6;
+
+interface WaitDeps {
+  readonly rpc: RpcCaller;
+  readonly clock: Clock;
+  /** How long the servers let a query block (`max_query_time`). */
+  readonly timeMsMax: number;
+}
+
+interface Question<Request, Reply> {
+  readonly method: RpcMethod<Request, Reply>;
+  readonly request: Request;
+  /** The current rights of the request's token; `null` without ACLs. */
+  readonly rights: Authorizer | null;
+}
+
+/** Numbers objects, so that a text can identify them. */
+class ObjectNumbers {
+  readonly #numbers = new WeakMap<object, number>();
+  #last = 0;
+
+  of(object: object): number {
+    const known = this.#numbers.get(object);
+    if (known !== undefined) return known;
+    this.#last += 1;
+    this.#numbers.set(object, this.#last);
+    return this.#last;
+  }
+}
+
+export class SharedWaits {
+  readonly #deps: WaitDeps;
+  readonly #numbers = new ObjectNumbers();
+  readonly #waits = new Map<string, SharedWait<QueryOptions, QueryMeta>>();
+
+  constructor(deps: WaitDeps) {
+    this.#deps = deps;
+  }
+
+  /** Number of different queries that wait. */
+  get size(): number {
+    return this.#waits.size;
+  }
+
+  /**
+   * Resolves with the reply after a change, after `timeMs`, or when the server is about to close.
+   * Rejects when the client disconnects.
+   *
+   * A client joins only a query of the same listener, which closes for both, and of the same
+   * rights: with fewer rights than the query began with, it must be refused now.
+   */
+  ask<Request extends QueryOptions, Reply extends QueryMeta>(
+    http: HttpRequest,
+    question: Question<Request, Reply>,
+    timeMs: number,
+  ): Promise<Reply> {
+    const { method, request, rights } = question;
+    const key = [
+      this.#numbers.of(http.closing),
+      rights === null ? 0 : this.#numbers.of(rights),
+      method.name,
+      JSON.stringify({ ...request, MaxQueryTime: 0 }),
+    ].join(' ');
+    const found = this.#waits.get(key) as unknown as SharedWait<Request, Reply> | undefined;
+    if (found !== undefined) return found.join(http, timeMs);
+    const wait = new SharedWait(this.#deps, question, () => this.#waits.delete(key));
+    this.#waits.set(key, wait as unknown as SharedWait<QueryOptions, QueryMeta>);
+    const reply = wait.join(http, timeMs);
+    void wait.run(http.closing);
+    return reply;
+  }
+}
+
+/** A client that waits. */
+class Member<Reply> {
+  readonly resolve: (reply: Reply) => void;
+  readonly reject: (error: unknown) => void;
+  timer: TimerId | undefined;
+  stopWatching = (): void => {};
+
+  constructor(resolve: Member<Reply>['resolve'], reject: Member<Reply>['reject']) {
+    this.resolve = resolve;
+    this.reject = reject;
+  }
+}
+
+/** One query with the clients that wait for it. */
+class SharedWait<Request extends QueryOptions, Reply extends QueryMeta> {
+  readonly #deps: WaitDeps;
+  readonly #question: Question<Request, Reply>;
+  readonly #ended: () => void;
+  readonly #members = new Set<Member<Reply>>();
+  readonly #over = new AbortController();
+  #isOver = false;
+
+  /** `ended` is called before the first member is answered: later requests must not join. */
+  constructor(deps: WaitDeps, question: Question<Request, Reply>, ended: () => void) {
+    this.#deps = deps;
+    this.#question = question;
+    this.#ended = ended;
+  }
+
+  join(http: HttpRequest, timeMs: number): Promise<Reply> {
+    return new Promise((resolve, reject) => {
+      const member = new Member(resolve, reject);
+      this.#members.add(member);
+      member.timer = this.#deps.clock.setTimeout(() => {
+        if (this.#remove(member)) this.#answer([member]);
+      }, timeMs);
+      member.stopWatching = onDisconnect(http, () => {
+        this.#remove(member);
+        reject(new Error('client disconnected'));
+      });
+    });
+  }
+
+  /** Sends the query, and answers all members after a change. */
+  async run(closing: AbortSignal): Promise<void> {
+    const [first] = this.#members;
+    const stopWatching = onClosing(closing, () => this.#over.abort());
+    try {
+      const reply = await this.#changed();
+      this.#end();
+      if (first !== undefined && this.#remove(first)) first.resolve(reply);
+    } catch (error) {
+      this.#end();
+      // The others get the error of their own read, if it fails, too.
+      if (!closing.aborted && first !== undefined && this.#remove(first)) first.reject(error);
+    }
+    stopWatching();
+    await this.#answerAll();
+  }
+
+  /**
+   * Asks again when the time of the query is over: members that came later still have time. An
+   * index that is lower than the client's is reported, because the store may have been replaced.
+   */
+  async #changed(): Promise<Reply> {
+    const { rpc, clock, timeMsMax } = this.#deps;
+    const { method, request } = this.#question;
+    const asked = { ...request, MaxQueryTime: timeMsMax * NS_PER_MS };
+    for (;;) {
+      const beganAt = clock.monotonic();
+      const reply = await rpc.call(method, asked, this.#over.signal);
+      const tookMs = clock.monotonic() - beganAt;
+      const hasTimedOut = tookMs >= timeMsMax * TIMED_OUT_PART;
+      if (reply.Index !== request.MinQueryIndex || !hasTimedOut) return reply;
+    }
+  }
+
+  /** Timers are cleared after the last response, because no client waits for that. */
+  async #answerAll(): Promise<void> {
+    const members = [...this.#members];
+    this.#members.clear();
+    for (let from = 0; from < members.length; from += ANSWERED_PER_TURN) {
+      this.#answer(members.slice(from, from + ANSWERED_PER_TURN));
+      await pause(this.#deps.clock, 0);
+    }
+    const turns = new Turns(this.#deps.clock);
+    for (const member of members) {
+      this.#release(member);
+      if (turns.over) await turns.next();
+    }
+  }
+
+  /** Answers with what is read now. */
+  #answer(members: readonly Member<Reply>[]): void {
+    const { method, request } = this.#question;
+    const resolve = (reply: Reply): void => {
+      for (const member of members) member.resolve(reply);
+    };
+    const reject = (error: unknown): void => {
+      for (const member of members) member.reject(error);
+    };
+    const current = { ...request, MinQueryIndex: 0 };
+    void caught(() => after(askBy(this.#deps.rpc, method, current), resolve), reject);
+  }
+
+  /** Returns false if the member was removed before. */
+  #remove(member: Member<Reply>): boolean {
+    if (!this.#members.delete(member)) return false;
+    this.#release(member);
+    if (this.#members.size === 0 && !this.#isOver) {
+      this.#end();
+      this.#over.abort();
+    }
+    return true;
+  }
+
+  #release(member: Member<Reply>): void {
+    this.#deps.clock.clearTimeout(member.timer as TimerId);
+    member.stopWatching();
+  }
+
+  #end(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#ended();
+  }
+}

@@ -1,0 +1,112 @@
+/**
+ * Maps server names to addresses. The names are those of Consul's server certificates, which peers
+ * send as SNI: `server.<dc>.<domain>` for any server of a datacenter, `<node>.server.<dc>.<domain>`
+ * for a specific one.
+ */
+
+import { joinHostPort } from '../../base/text/host-port.ts';
+import {
+  type Address,
+  isHealthy,
+  lanAddress,
+  preferFederating,
+  type ServiceInstance,
+  wanAddress,
+} from './instances.ts';
+import { type GatewaySnapshot, gatewaysOf, remoteDatacenters } from './snapshot.ts';
+
+/** The destination of connections for one name. */
+export interface Route {
+  /** Consul's name for the cluster: `server.dc2.consul`, `node1.server.dc1.consul`. */
+  readonly name: string;
+  readonly leads: 'to a server' | 'to all servers' | 'to another datacenter';
+  /** Addresses without a critical check. */
+  readonly healthy: readonly Address[];
+  /** Tried if no healthy address responds, since the health information may be outdated. */
+  readonly unhealthy: readonly Address[];
+}
+
+export interface RouteTable {
+  /** By full name, in lower case. */
+  readonly exact: ReadonlyMap<string, Route>;
+  /** By suffix, after one or more labels: `server.dc2.consul` matches `*.server.dc2.consul`. */
+  readonly below: ReadonlyMap<string, Route>;
+}
+
+export const NO_ROUTES: RouteTable = { exact: new Map(), below: new Map() };
+
+/** Builds the table. `own` are the gateway's own addresses, which are omitted to avoid loops. */
+export function buildRoutes(snapshot: GatewaySnapshot, own: readonly Address[]): RouteTable {
+  const exact = new Map<string, Route>();
+  const below = new Map<string, Route>();
+  if (!snapshot.exposesServers) return { exact, below };
+  const ownKeys = new Set(own.map(addressText));
+  const notOwn = (address: Address): boolean => !ownKeys.has(addressText(address));
+
+  const servers = [...snapshot.servers].sort((a, b) => (a.Node.Node < b.Node.Node ? -1 : 1));
+  const ownName = serverName(snapshot.datacenter, snapshot.domain);
+  if (servers.length > 0) {
+    exact.set(ownName, route(ownName, 'to all servers', servers, lanAddress, notOwn));
+  }
+  for (const server of servers) {
+    const name = `${server.Node.Node}.${ownName}`.toLowerCase();
+    exact.set(name, route(name, 'to a server', [server], lanAddress, notOwn));
+  }
+  for (const dc of remoteDatacenters(snapshot)) {
+    const name = serverName(dc, snapshot.domain);
+    const gateways = preferFederating(gatewaysOf(snapshot, dc));
+    const leading = route(name, 'to another datacenter', gateways, wanAddress, notOwn);
+    exact.set(name, leading);
+    below.set(name, leading);
+  }
+  return { exact, below };
+}
+
+/** Finds the route for a name; `undefined` if there is none. */
+export function findRoute(table: RouteTable, serverName: string): Route | undefined {
+  const found = table.exact.get(serverName);
+  if (found !== undefined) return found;
+  for (let dot = serverName.indexOf('.'); dot >= 0; dot = serverName.indexOf('.', dot + 1)) {
+    const route = table.below.get(serverName.slice(dot + 1));
+    if (route !== undefined) return route;
+  }
+  return undefined;
+}
+
+/** The known names, sorted; at most `max` of them. */
+export function knownNames(table: RouteTable, max: number): readonly string[] {
+  const names = [...table.exact.keys(), ...[...table.below.keys()].map((name) => `*.${name}`)];
+  return names.sort().slice(0, max);
+}
+
+/** `host:port`, with brackets around IPv6. */
+export function addressText({ host, port }: Address): string {
+  return joinHostPort(host, port);
+}
+
+function serverName(dc: string, domain: string): string {
+  return `server.${dc}.${domain}`.toLowerCase();
+}
+
+function route(
+  name: string,
+  leads: Route['leads'],
+  instances: readonly ServiceInstance[],
+  addressOf: (instance: ServiceInstance) => Address,
+  usable: (address: Address) => boolean,
+): Route {
+  const addresses = (list: readonly ServiceInstance[]): readonly Address[] => [
+    ...new Map(
+      list
+        .map(addressOf)
+        .filter((address) => address.host !== '' && address.port > 0 && usable(address))
+        .map((address) => [addressText(address), address]),
+    ).values(),
+  ];
+  return {
+    name,
+    leads,
+    healthy: addresses(instances.filter(isHealthy)),
+    unhealthy: addresses(instances.filter((instance) => !isHealthy(instance))),
+  };
+}

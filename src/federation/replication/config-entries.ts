@@ -1,0 +1,52 @@
+/** Computes the writes that make a secondary's config entries equal to those of the primary. */
+
+import { sameValue } from '../../base/same-value.ts';
+import { type ConfigEntryRow, configEntryFields } from '../../model/config-entry.ts';
+import { type Difference, difference } from './difference.ts';
+
+export interface ConfigReplicationStep {
+  readonly op: 'delete' | 'upsert';
+  readonly entry: ConfigEntryRow;
+}
+
+/** Deletions come first. */
+export function configReplicationSteps(
+  remote: readonly ConfigEntryRow[],
+  local: readonly ConfigEntryRow[],
+  lastIndex: number,
+): readonly ConfigReplicationStep[] {
+  const { gone, changed } = configDifference(remote, local, lastIndex);
+  return [
+    ...gone.map((entry) => ({ op: 'delete', entry }) as const),
+    ...changed.map((entry) => ({ op: 'upsert', entry }) as const),
+  ];
+}
+
+/**
+ * An entry that exists in both datacenters is written if the primary changed it after `lastIndex`
+ * and the contents differ. Indexes are not compared, since each datacenter has its own.
+ */
+export function configDifference(
+  remote: readonly ConfigEntryRow[],
+  local: readonly ConfigEntryRow[],
+  lastIndex: number,
+): Difference<ConfigEntryRow, ConfigEntryRow> {
+  return difference({
+    remote,
+    local,
+    remoteKey: configEntryKey,
+    localKey: configEntryKey,
+    differs: (entry, own) => entry.ModifyIndex > lastIndex && !isSame(entry, own),
+  });
+}
+
+export function configEntryKey(entry: ConfigEntryRow): string {
+  return `${entry.Kind}/${entry.Name.toLowerCase()}`;
+}
+
+function isSame(a: ConfigEntryRow, b: ConfigEntryRow): boolean {
+  const content = (row: ConfigEntryRow) => configEntryFields({ ...row, ...NO_INDEX });
+  return sameValue(content(a), content(b));
+}
+
+const NO_INDEX = { CreateIndex: 0, ModifyIndex: 0 } as const;

@@ -1,0 +1,154 @@
+/** What a built-in proxy reads from its local agent, and its registration there. */
+
+import * as z from 'zod/mini';
+import { AgentOutages } from '../../federation/gateway/agent-outages.ts';
+import { WarningLimit } from '../../federation/gateway/warning-limit.ts';
+import { type HttpClient, UnexpectedStatusError } from '../../wire/http/client.ts';
+import { type Outages, watchResource } from '../../wire/http/watch.ts';
+import type { Log } from '../../world/log/log.ts';
+import type { Clock, TlsIdentity } from '../../world/world.ts';
+import { type MeshInstance, parseMeshInstances, parseQueryInstances } from './instances.ts';
+import type { ProxyRegistration } from './registration.ts';
+import { type ProxySettings, parseProxySettings, type UpstreamSettings } from './settings.ts';
+
+const REQUEST_TIMEOUT_MS = 10_000;
+
+/** The certificate of the service, and the roots that sign those of other services. */
+export interface ProxyIdentity {
+  readonly leaf: TlsIdentity;
+  readonly rootsPem: readonly string[];
+}
+
+export interface Decision {
+  readonly Authorized: boolean;
+  readonly Reason: string;
+}
+
+export interface ProxyAgentOptions {
+  readonly client: Pick<HttpClient, 'expectOk'>;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+const leafAnswer = z.object({ CertPEM: z.string(), PrivateKeyPEM: z.string() });
+const rootsAnswer = z.object({ Roots: z.array(z.object({ RootCert: z.string() })) });
+const decisionAnswer = z.object({ Authorized: z.boolean(), Reason: z.string() });
+
+/** A refused request needs a change by the operator; other failures end by themselves. */
+function isRefusal(error: unknown): error is UnexpectedStatusError {
+  return error instanceof UnexpectedStatusError && error.status < 500;
+}
+
+function outagesOf(log: Log, clock: Clock): Outages {
+  const outages = new AgentOutages(log);
+  const complaints = new WarningLimit(log);
+  return {
+    read: (path) => outages.read(path),
+    failed: (path, error) => {
+      if (isRefusal(error)) {
+        const reason = error.message;
+        complaints.warn('the agent refuses a request', path, { path, reason }, clock.monotonic());
+      } else outages.failed(path, error);
+    },
+  };
+}
+
+/** Each watch reports at once and after every change, until the returned function is called. */
+export class ProxyAgentClient {
+  readonly #options: ProxyAgentOptions;
+  readonly #outages: Outages;
+  /** The last known instances, by the path of the request. */
+  readonly #instances = new Map<string, readonly MeshInstance[]>();
+
+  constructor(options: ProxyAgentOptions) {
+    this.#options = options;
+    this.#outages = outagesOf(options.log, options.clock);
+  }
+
+  watchSettings(proxyId: string, changed: (settings: ProxySettings) => void): () => void {
+    return this.#watch(`/v1/agent/service/${encodeURIComponent(proxyId)}`, (body) =>
+      changed(parseProxySettings(body)),
+    );
+  }
+
+  watchIdentity(service: string, changed: (identity: ProxyIdentity) => void): () => void {
+    let leaf: TlsIdentity | undefined;
+    let rootsPem: readonly string[] | undefined;
+    const report = (): void => {
+      if (leaf !== undefined && rootsPem !== undefined) changed({ leaf, rootsPem });
+    };
+    const ends = [
+      this.#watch('/v1/agent/connect/ca/roots', (body) => {
+        rootsPem = rootsAnswer.parse(body).Roots.map(({ RootCert }) => RootCert);
+        report();
+      }),
+      this.#watch(`/v1/agent/connect/ca/leaf/${encodeURIComponent(service)}`, (body) => {
+        const { CertPEM: certPem, PrivateKeyPEM: keyPem } = leafAnswer.parse(body);
+        leaf = { certPem, keyPem };
+        report();
+      }),
+    ];
+    return () => {
+      for (const end of ends) end();
+    };
+  }
+
+  /** Whether the owner of a certificate may connect to `service`. */
+  async authorize(service: string, uri: string, serialNumber: string): Promise<Decision> {
+    const question = { Target: service, ClientCertURI: uri, ClientCertSerial: serialNumber };
+    const body = await this.#send('POST', '/v1/agent/connect/authorize', question);
+    return decisionAnswer.parse(JSON.parse(body));
+  }
+
+  /** Healthy instances of an upstream; the last known ones while the agent does not answer. */
+  async instances({ by, name, datacenter }: UpstreamSettings): Promise<readonly MeshInstance[]> {
+    const dc = datacenter === '' ? '' : `&dc=${encodeURIComponent(datacenter)}`;
+    const id = encodeURIComponent(name);
+    const path =
+      by === 'service'
+        ? `/v1/health/connect/${id}?passing=1&stale${dc}`
+        : `/v1/query/${id}/execute?connect=true&stale${dc}`;
+    const parse = by === 'service' ? parseMeshInstances : parseQueryInstances;
+    try {
+      const found = parse(JSON.parse(await this.#send('GET', path)));
+      this.#instances.set(path, found);
+      return found;
+    } catch (error) {
+      const known = isRefusal(error) ? undefined : this.#instances.get(path);
+      if (known === undefined) throw error;
+      return known;
+    }
+  }
+
+  async register(registration: ProxyRegistration): Promise<void> {
+    await this.#send('PUT', '/v1/agent/service/register', registration);
+  }
+
+  /** Passes the check of a registration; false if the proxy must be registered again. */
+  async keepAlive({ Check: { CheckID: id } }: ProxyRegistration): Promise<boolean> {
+    try {
+      await this.#send('PUT', `/v1/agent/check/pass/${encodeURIComponent(id)}`);
+      return true;
+    } catch (error) {
+      // Usually the agent has lost its data, and does not have the check. If it refuses the request
+      // for another reason, the new registration fails too, and the reason is logged.
+      if (error instanceof UnexpectedStatusError) return false;
+      throw error;
+    }
+  }
+
+  async deregister(id: string): Promise<void> {
+    await this.#send('PUT', `/v1/agent/service/deregister/${encodeURIComponent(id)}`);
+  }
+
+  #watch(path: string, changed: (body: unknown) => void): () => void {
+    const { client, clock } = this.#options;
+    return watchResource({ client, clock, outages: this.#outages, path, changed });
+  }
+
+  async #send(method: 'GET' | 'PUT' | 'POST', path: string, content?: object): Promise<string> {
+    const body = content === undefined ? {} : { body: JSON.stringify(content) };
+    const request = { method, path, timeoutMs: REQUEST_TIMEOUT_MS, ...body };
+    return (await this.#options.client.expectOk(request)).body.toString('utf8');
+  }
+}

@@ -1,0 +1,196 @@
+/**
+ * The data path of a built-in proxy. An inbound connection needs a certificate of the mesh and the
+ * agent's permission, and goes on to the local service without TLS. An outbound one gets TLS, and
+ * the certificate of the other side must be that of the requested service.
+ */
+
+import { textOf } from '../../base/errors/text.ts';
+import { joinHostPort } from '../../base/text/host-port.ts';
+import { splice } from '../../federation/gateway/splice.ts';
+import { WarningLimit } from '../../federation/gateway/warning-limit.ts';
+import { TlsError } from '../../world/errors.ts';
+import type { Log } from '../../world/log/log.ts';
+import type { ByteStream, World } from '../../world/world.ts';
+import type { ProxyAgentClient, ProxyIdentity } from './agent-client.ts';
+import { identityProblem, type MeshInstance } from './instances.ts';
+import type { InboundSettings, ListenerSettings, UpstreamSettings } from './settings.ts';
+
+/** Further connections are closed at once. */
+const CONNECTIONS_MAX = 20_000;
+/** Instances that are tried for one connection. */
+const ATTEMPTS_MAX = 3;
+const MIN_VERSION = 'TLSv1.2';
+
+export interface ConnectionsOptions {
+  readonly world: Pick<World, 'network' | 'clock' | 'random'>;
+  readonly log: Log;
+  readonly agent: Pick<ProxyAgentClient, 'authorize' | 'instances'>;
+}
+
+/** The two streams of one proxied connection: that of the client, and that to the service. */
+type Pair = readonly [near: ByteStream, far: ByteStream];
+
+export class ProxyConnections {
+  readonly #options: ConnectionsOptions;
+  readonly #complaints: WarningLimit;
+  readonly #open = new Set<{ destroy(): void }>();
+  #opening = 0;
+  /** Changes when all connections are closed: those that are still opening are then dropped. */
+  #era = 0;
+
+  constructor(options: ConnectionsOptions) {
+    this.#options = options;
+    this.#complaints = new WarningLimit(options.log);
+  }
+
+  /** Connects an accepted stream with its destination. Failures are logged. */
+  async accept(stream: ByteStream, { service, identity, listener }: Acceptance): Promise<void> {
+    if (this.#open.size + this.#opening >= CONNECTIONS_MAX) {
+      this.#complain('connection refused: too many', '', { limit: CONNECTIONS_MAX });
+      discard(stream);
+      return;
+    }
+    const era = this.#era;
+    this.#opening += 1;
+    try {
+      const pair =
+        listener.kind === 'inbound'
+          ? await this.#inbound(stream, service, identity, listener)
+          : await this.#outbound(stream, identity, listener);
+      if (era === this.#era) this.#join(pair);
+      else for (const one of pair) discard(one);
+    } catch (error) {
+      // TCP checks connect and disconnect at intervals.
+      if (error instanceof TlsError && error.failure === 'closed' && listener.kind === 'inbound') {
+        this.#options.log.debug('a client disconnected before it sent a certificate');
+        return;
+      }
+      const subject = listener.kind === 'inbound' ? service : listener.name;
+      const text =
+        listener.kind === 'inbound' ? 'refused a connection' : `cannot connect to ${subject}`;
+      this.#complain(text, `${subject} ${textOf(error)}`, { reason: textOf(error) });
+    } finally {
+      this.#opening -= 1;
+    }
+  }
+
+  /** Closes all connections. */
+  destroy(): void {
+    this.#era += 1;
+    for (const one of [...this.#open]) one.destroy();
+  }
+
+  #join([near, far]: Pair): void {
+    const joined = splice(near, far, UNCOUNTED, () => this.#open.delete(joined));
+    this.#open.add(joined);
+  }
+
+  async #inbound(
+    stream: ByteStream,
+    service: string,
+    { leaf, rootsPem }: ProxyIdentity,
+    { service: to, connectTimeoutMs, handshakeTimeoutMs }: InboundSettings,
+  ): Promise<Pair> {
+    const { agent, world } = this.#options;
+    const near = await world.network.tlsServer(stream, {
+      caPem: rootsPem,
+      identity: leaf,
+      clientCertificate: 'require',
+      minVersion: MIN_VERSION,
+      handshakeTimeoutMs,
+    });
+    try {
+      const uri = near.tls?.peer?.uris?.[0];
+      if (uri === undefined) throw new Error('the client certificate has no URI');
+      const serial = colonHex(near.tls?.peer?.serialNumber ?? '');
+      const { Authorized: allowed, Reason: reason } = await agent.authorize(service, uri, serial);
+      if (!allowed) throw new Error(`${uri} is denied: ${reason}`);
+      return [near, await world.network.connectTcp({ ...to, timeoutMs: connectTimeoutMs })];
+    } catch (error) {
+      discard(near);
+      throw error;
+    }
+  }
+
+  async #outbound(
+    near: ByteStream,
+    identity: ProxyIdentity,
+    upstream: UpstreamSettings,
+  ): Promise<Pair> {
+    try {
+      const found = await this.#options.agent.instances(upstream);
+      if (found.length === 0) throw new Error('no healthy instances found');
+      const tried = this.#someOf(found);
+      const timeoutMs = Math.ceil(upstream.connectTimeoutMs / tried.length);
+      const problems: string[] = [];
+      for (const instance of tried) {
+        try {
+          return [near, await this.#dial(instance, identity, timeoutMs)];
+        } catch (error) {
+          const { host, port } = instance.address;
+          problems.push(`${joinHostPort(host, port)}: ${textOf(error)}`);
+        }
+      }
+      throw new Error(problems.join('; '));
+    } catch (error) {
+      discard(near);
+      throw error;
+    }
+  }
+
+  /** `timeoutMs` includes the TLS handshake. */
+  async #dial(
+    instance: MeshInstance,
+    { leaf, rootsPem }: ProxyIdentity,
+    timeoutMs: number,
+  ): Promise<ByteStream> {
+    const { clock, network } = this.#options.world;
+    const untilMs = clock.monotonic() + timeoutMs;
+    const plain = await network.connectTcp({ ...instance.address, timeoutMs });
+    const far = await network.tlsClient(plain, {
+      caPem: rootsPem,
+      identity: leaf,
+      verify: 'chain',
+      minVersion: MIN_VERSION,
+      handshakeTimeoutMs: Math.max(1, Math.ceil(untilMs - clock.monotonic())),
+    });
+    const problem = identityProblem(far.tls?.peer?.uris ?? [], instance);
+    if (problem === undefined) return far;
+    discard(far);
+    throw new Error(problem);
+  }
+
+  /** A few random instances, so that the load spreads over all of them. */
+  #someOf(instances: readonly MeshInstance[]): readonly MeshInstance[] {
+    const rest = [...instances];
+    const count = Math.min(ATTEMPTS_MAX, rest.length);
+    return Array.from({ length: count }, () => {
+      const at = Math.floor(this.#options.world.random.float() * rest.length);
+      return rest.splice(at, 1)[0] as MeshInstance;
+    });
+  }
+
+  #complain(text: string, subject: string, fields: Readonly<Record<string, unknown>>): void {
+    this.#complaints.warn(text, subject, fields, this.#options.world.clock.monotonic());
+  }
+}
+
+/** An accepted stream's listener, and the identity of the proxy at that moment. */
+export interface Acceptance {
+  /** The service that the proxy stands for. */
+  readonly service: string;
+  readonly identity: ProxyIdentity;
+  readonly listener: ListenerSettings;
+}
+
+const UNCOUNTED = { forward: () => {}, backward: () => {} } as const;
+
+/** `0a:1b`, as Consul writes serial numbers. */
+function colonHex(hex: string): string {
+  return hex.toLowerCase().match(/../g)?.join(':') ?? '';
+}
+
+function discard(stream: ByteStream): void {
+  stream.listen({ data: () => {} });
+  stream.destroy();
+}

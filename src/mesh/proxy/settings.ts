@@ -1,0 +1,137 @@
+/** Settings of a built-in proxy: its service, where it listens, and the services it connects to. */
+
+import * as z from 'zod/mini';
+import type { Address } from '../../federation/gateway/instances.ts';
+
+/** Consul's defaults. */
+const LOCAL_CONNECT_TIMEOUT_MS = 1_000;
+const HANDSHAKE_TIMEOUT_MS = 10_000;
+export const UPSTREAM_CONNECT_TIMEOUT_MS = 10_000;
+export const UPSTREAM_HOST = '127.0.0.1';
+const ANY_ADDRESS = '0.0.0.0';
+
+/** The listener for other services, which must present a certificate. */
+export interface InboundSettings {
+  readonly kind: 'inbound';
+  readonly at: Address;
+  /** Address of the service that this proxy stands for. */
+  readonly service: Address;
+  readonly connectTimeoutMs: number;
+  readonly handshakeTimeoutMs: number;
+}
+
+/** A local listener whose connections lead to another service. */
+export interface UpstreamSettings {
+  readonly kind: 'upstream';
+  readonly at: Address;
+  readonly by: 'service' | 'prepared query';
+  readonly name: string;
+  /** '' = the agent's own. */
+  readonly datacenter: string;
+  readonly connectTimeoutMs: number;
+}
+
+export type ListenerSettings = InboundSettings | UpstreamSettings;
+
+export interface ProxySettings {
+  /** Name of the service that this proxy stands for. */
+  readonly service: string;
+  readonly listeners: readonly ListenerSettings[];
+  /** Why upstreams of the registration are left out, one text each. */
+  readonly omitted: readonly string[];
+}
+
+/** The settings of an inbound listener, with defaults for what is absent. */
+export function inboundSettings(
+  at: Address,
+  service: Address,
+  timeouts: { readonly connectMs?: number; readonly handshakeMs?: number } = {},
+): InboundSettings {
+  return {
+    kind: 'inbound',
+    at: { host: at.host || ANY_ADDRESS, port: at.port },
+    service: { host: service.host || UPSTREAM_HOST, port: service.port },
+    connectTimeoutMs: timeouts.connectMs || LOCAL_CONNECT_TIMEOUT_MS,
+    handshakeTimeoutMs: timeouts.handshakeMs || HANDSHAKE_TIMEOUT_MS,
+  };
+}
+
+const upstream = z.object({
+  DestinationType: z.optional(z.string()),
+  DestinationName: z.string(),
+  DestinationPeer: z.optional(z.string()),
+  DestinationPartition: z.optional(z.string()),
+  Datacenter: z.optional(z.string()),
+  LocalBindAddress: z.optional(z.string()),
+  LocalBindPort: z.optional(z.number()),
+  Config: z.nullish(z.record(z.string(), z.unknown())),
+});
+
+const registration = z.object({
+  Kind: z.optional(z.string()),
+  Service: z.string(),
+  Address: z.string(),
+  Port: z.number(),
+  Proxy: z.nullish(
+    z.object({
+      DestinationServiceName: z.string(),
+      LocalServiceAddress: z.optional(z.string()),
+      LocalServicePort: z.optional(z.number()),
+      Config: z.nullish(z.record(z.string(), z.unknown())),
+      Upstreams: z.nullish(z.array(upstream)),
+    }),
+  ),
+});
+
+type Upstream = z.infer<typeof upstream>;
+
+/** Parses `/v1/agent/service/<id>`. Throws if the service is not a sidecar proxy. */
+export function parseProxySettings(body: unknown): ProxySettings {
+  const { Kind, Service, Address, Port, Proxy: proxy } = registration.parse(body);
+  if (Kind !== 'connect-proxy' || !proxy) throw new Error(`${Service} is not a connect proxy`);
+  const own = { host: proxy.LocalServiceAddress ?? '', port: proxy.LocalServicePort ?? 0 };
+  const inbound = inboundSettings({ host: Address, port: Port }, own, {
+    connectMs: milliseconds(proxy.Config, 'local_connect_timeout_ms'),
+    handshakeMs: milliseconds(proxy.Config, 'handshake_timeout_ms'),
+  });
+  const upstreams = (proxy.Upstreams ?? []).map((one) => ({ one, reason: reasonToOmit(one) }));
+  return {
+    service: proxy.DestinationServiceName,
+    listeners: [
+      ...(Port > 0 ? [inbound] : []),
+      ...upstreams.filter(({ reason }) => reason === undefined).map(({ one }) => settingsOf(one)),
+    ],
+    omitted: upstreams.flatMap(({ one, reason }) =>
+      reason === undefined ? [] : [`upstream ${one.DestinationName} ${reason}`],
+    ),
+  };
+}
+
+/** A peer or partition must not lead to a local service of the same name. */
+function reasonToOmit(one: Upstream): string | undefined {
+  if (one.DestinationPeer) return `is in the cluster ${one.DestinationPeer}, which needs an Envoy`;
+  if (one.DestinationPartition && one.DestinationPartition !== 'default') {
+    return `is in the partition ${one.DestinationPartition}, which needs an Envoy`;
+  }
+  return one.LocalBindPort ? undefined : 'has no local_bind_port';
+}
+
+function settingsOf(one: Upstream): UpstreamSettings {
+  return {
+    kind: 'upstream',
+    at: { host: one.LocalBindAddress || UPSTREAM_HOST, port: one.LocalBindPort ?? 0 },
+    by: one.DestinationType === 'prepared_query' ? 'prepared query' : 'service',
+    name: one.DestinationName,
+    datacenter: one.Datacenter ?? '',
+    connectTimeoutMs: milliseconds(one.Config, 'connect_timeout_ms') || UPSTREAM_CONNECT_TIMEOUT_MS,
+  };
+}
+
+/** 0 = absent. */
+function milliseconds(
+  config: Readonly<Record<string, unknown>> | null | undefined,
+  key: string,
+): number {
+  const value = config?.[key];
+  return typeof value === 'number' && value > 0 ? value : 0;
+}

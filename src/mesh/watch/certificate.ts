@@ -1,0 +1,37 @@
+/** Renews the certificate of a service in time; all proxies of the service share it. */
+
+import type { IssuedCert } from '../../model/connect-ca.ts';
+import type { Log } from '../../world/log/log.ts';
+import { pause } from '../../world/pause.ts';
+import { type CertificateDeps, signService, whenDue } from '../service-certificate.ts';
+import type { Keep } from './shared-reads.ts';
+
+/** Pause after the first failure. It doubles with each further failure, up to the limit. */
+const RETRY_FIRST_MS = 250;
+const RETRY_MAX_MS = 10_000;
+
+export function keepCertificate(
+  deps: CertificateDeps & { readonly log: Log },
+  service: string,
+): Keep<IssuedCert> {
+  return async (publish, signal) => {
+    let current: IssuedCert | undefined;
+    let retryMs = RETRY_FIRST_MS;
+    while (!signal.aborted) {
+      try {
+        if (current !== undefined) await whenDue(deps, current, signal);
+        const next = await signService(deps, service, signal);
+        if (signal.aborted) return;
+        current = next;
+        publish(current);
+        retryMs = RETRY_FIRST_MS;
+      } catch (error) {
+        if (signal.aborted) return;
+        // Servers are often unavailable for a moment, so only lasting failures are logged.
+        if (retryMs >= RETRY_MAX_MS) deps.log.warn('no new certificate yet', { service, error });
+        await pause(deps.clock, retryMs);
+        retryMs = Math.min(retryMs * 2, RETRY_MAX_MS);
+      }
+    }
+  };
+}

@@ -1,0 +1,186 @@
+/**
+ * Runs one blocking query for each distinct request, however many followers it has. All followers
+ * get the same answer object, so that whatever is derived from it is computed once. Other values
+ * that change and that several proxies need can be shared in the same way.
+ */
+
+import { textOf } from '../../base/errors/text.ts';
+import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
+import { FetchLimit } from '../../rpc/fetch-limit.ts';
+import type { RpcCaller, RpcMethod } from '../../rpc/method.ts';
+import type { Log } from '../../world/log/log.ts';
+import { pause } from '../../world/pause.ts';
+import type { Clock } from '../../world/world.ts';
+
+const NS_PER_MS = 1e6;
+const WAIT_MS = 600_000;
+/**
+ * Pause after the first failure. It doubles with each further failure, up to the limit. The limit
+ * is low, because a recovered gateway is used only after the servers behind it have answered.
+ */
+const RETRY_FIRST_MS = 250;
+const RETRY_MAX_MS = 1_000;
+/**
+ * Servers are often unavailable for a moment. Failures are logged once they have lasted this long.
+ */
+const LOGGED_FROM_MS = 2_000;
+/** Pause between answers, in case a server answers without blocking. */
+const ANSWER_PAUSE_MS = 50;
+/** Pause before the next request when the answer has no index, so that the query cannot block. */
+const POLL_MS = 2_000;
+
+interface Followed {
+  latest: { readonly answer: unknown } | undefined;
+  readonly followers: Set<(answer: never) => void>;
+  readonly stop: AbortController;
+}
+
+/** Publishes answers until the signal is aborted. Never rejects. */
+export type Keep<Answer> = (
+  publish: (answer: Answer) => void,
+  signal: AbortSignal,
+) => Promise<void>;
+
+export class SharedReads {
+  readonly #rpc: RpcCaller;
+  readonly #clock: Clock;
+  readonly #log: Log;
+  readonly #limit: FetchLimit;
+  readonly #followed = new Map<string, Followed>();
+
+  /** `limit` applies to each distinct request. */
+  constructor(rpc: RpcCaller, clock: Clock, log: Log, limit = new FetchLimit(clock, null)) {
+    this.#rpc = rpc;
+    this.#clock = clock;
+    this.#log = log;
+    this.#limit = limit;
+  }
+
+  /**
+   * Calls `changed` at once with the cached answer, if there is one, and with each new answer.
+   * Returns the function that ends this.
+   */
+  follow<Request extends QueryOptions, Reply extends QueryMeta>(
+    method: RpcMethod<Request, Reply>,
+    request: Request,
+    changed: (answer: Reply) => void,
+  ): () => void {
+    return this.share<Reply>(keyOf(method, request), changed, (publish, signal) =>
+      this.#wait(method, request, publish, signal),
+    );
+  }
+
+  /** The same for a request that cannot block: it is repeated every `everyMs` milliseconds. */
+  poll<Request, Reply>(
+    method: RpcMethod<Request, Reply>,
+    request: Request,
+    everyMs: number,
+    changed: (answer: Reply) => void,
+  ): () => void {
+    return this.share<Reply>(keyOf(method, request), changed, (publish, signal) =>
+      this.#ask(method, request, everyMs, publish, signal),
+    );
+  }
+
+  /** The same for anything that `keep` publishes. `keep` runs once for all followers of the key. */
+  share<Answer>(key: string, changed: (answer: Answer) => void, keep: Keep<Answer>): () => void {
+    const known = this.#followed.get(key);
+    const followed = known ?? {
+      latest: undefined,
+      followers: new Set(),
+      stop: new AbortController(),
+    };
+    if (known === undefined) {
+      this.#followed.set(key, followed);
+      void keep((answer) => publish(followed, answer), followed.stop.signal);
+    }
+    // A new function for each follower, because the same `changed` may follow twice.
+    const follower = (answer: Answer): void => changed(answer);
+    followed.followers.add(follower);
+    if (followed.latest !== undefined) changed(followed.latest.answer as Answer);
+    return () => {
+      followed.followers.delete(follower);
+      if (followed.followers.size > 0 || this.#followed.get(key) !== followed) return;
+      this.#followed.delete(key);
+      followed.stop.abort(new Error('no proxy needs this read any more'));
+    };
+  }
+
+  async #wait<Request extends QueryOptions, Reply extends QueryMeta>(
+    method: RpcMethod<Request, Reply>,
+    request: Request,
+    publish: (answer: Reply) => void,
+    signal: AbortSignal,
+  ): Promise<void> {
+    let index = 0;
+    let retryMs = RETRY_FIRST_MS;
+    let failingMs = 0;
+    let logged = '';
+    const turn = this.#limit.turns();
+    while (!signal.aborted) {
+      try {
+        const wait = turn();
+        if (wait !== undefined) await wait;
+        const waiting = { MinQueryIndex: index, MaxQueryTime: WAIT_MS * NS_PER_MS };
+        const answer = await this.#rpc.call(method, { ...request, ...waiting }, signal);
+        if (signal.aborted) return;
+        retryMs = RETRY_FIRST_MS;
+        failingMs = 0;
+        logged = '';
+        if (index === 0 || answer.Index !== index) publish(answer);
+        // A lower index means that the server's store was restored: the next query starts from 0.
+        index = answer.Index >= index ? answer.Index : 0;
+        await pause(this.#clock, index === 0 ? POLL_MS : ANSWER_PAUSE_MS);
+      } catch (error) {
+        // Followers keep the last answer, and the request is repeated.
+        if (signal.aborted) return;
+        const reason = textOf(error);
+        if (failingMs >= LOGGED_FROM_MS && reason !== logged) {
+          logged = reason;
+          this.#log.warn('proxies go on without an answer', {
+            ...subjectOf(method, request),
+            error,
+          });
+        }
+        await pause(this.#clock, retryMs);
+        failingMs += retryMs;
+        retryMs = Math.min(retryMs * 2, RETRY_MAX_MS);
+      }
+    }
+  }
+
+  async #ask<Request, Reply>(
+    method: RpcMethod<Request, Reply>,
+    request: Request,
+    everyMs: number,
+    publish: (answer: Reply) => void,
+    signal: AbortSignal,
+  ): Promise<void> {
+    let latest = '';
+    while (!signal.aborted) {
+      const answer = await this.#rpc.call(method, request, signal).catch(() => undefined);
+      if (signal.aborted) return;
+      const text = JSON.stringify(answer);
+      if (answer !== undefined && text !== latest) {
+        latest = text;
+        publish(answer);
+      }
+      await pause(this.#clock, answer === undefined ? RETRY_FIRST_MS : everyMs);
+    }
+  }
+}
+
+/** Identifies the request in a log line. */
+function subjectOf(method: { readonly name: string }, request: object): object {
+  const { Datacenter, Name, ServiceName } = request as Readonly<Record<string, unknown>>;
+  return { question: method.name, datacenter: Datacenter, of: ServiceName ?? Name };
+}
+
+function keyOf(method: { readonly name: string }, request: unknown): string {
+  return `${method.name} ${JSON.stringify(request)}`;
+}
+
+function publish(followed: Followed, answer: unknown): void {
+  followed.latest = { answer };
+  for (const follower of [...followed.followers]) follower(answer as never);
+}

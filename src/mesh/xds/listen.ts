@@ -1,0 +1,72 @@
+/**
+ * The port on which proxies connect to get their configuration. Most agents have no proxy, so the
+ * modules that answer, with the description of Envoy's messages, are loaded for the first
+ * connection.
+ */
+
+import type {
+  ByteStream,
+  Clock,
+  Endpoint,
+  Http2Exchange,
+  Network,
+  TlsServerOptions,
+} from '../../world/world.ts';
+
+/** Time in which proxies can receive why their streams end, before their connections close. */
+const LAST_STATUS_MS = 100;
+
+export interface XdsListener {
+  readonly endpoint: Endpoint;
+  close(): void;
+}
+
+export interface XdsListenOptions {
+  readonly at: Endpoint;
+  /** The current settings for a new connection, which is closed without any. Absent: no TLS. */
+  readonly tls?: () => TlsServerOptions | undefined;
+  readonly network: Pick<Network, 'listenTcp' | 'tlsServer' | 'http2Server'>;
+  readonly clock: Clock;
+  /** Called for each connection. Resolves to the function that answers its calls. */
+  readonly answering: () => Promise<(call: Http2Exchange) => void>;
+  /** Called with the reason when a connection could not be used. */
+  readonly failed: (from: Endpoint, error: unknown) => void;
+}
+
+/** Rejects if the address cannot be used. */
+export async function listenXds(options: XdsListenOptions): Promise<XdsListener> {
+  const { at, clock, network, failed } = options;
+  const open = new Set<ByteStream>();
+  const listener = await network.listenTcp(at, (connection) => {
+    open.add(connection);
+    serve(connection, options)
+      .catch((error) => failed(connection.remote, error))
+      .finally(() => {
+        open.delete(connection);
+        connection.destroy();
+      });
+  });
+  return {
+    endpoint: listener.endpoint,
+    close: () => {
+      void listener.close();
+      clock.setTimeout(() => {
+        for (const connection of open) connection.destroy();
+      }, LAST_STATUS_MS);
+    },
+  };
+}
+
+/** Resolves when the connection has closed. */
+async function serve(
+  connection: ByteStream,
+  { tls, network, answering }: XdsListenOptions,
+): Promise<void> {
+  let stream = connection;
+  if (tls !== undefined) {
+    const settings = tls();
+    if (settings === undefined) throw new Error('there is no certificate to serve');
+    stream = await network.tlsServer(connection, settings);
+  }
+  await network.http2Server(stream, await answering());
+}

@@ -1,0 +1,44 @@
+/** Converts instances of services to the endpoints of a cluster. */
+
+import type { Address, ServiceInstance } from '../../federation/gateway/instances.ts';
+import { type ClusterLoadAssignment, type LbEndpoint, socketAddress } from './envoy.ts';
+import { SharedValues } from './shared-values.ts';
+
+const ASSIGNMENTS = new SharedValues<readonly LbEndpoint[], ClusterLoadAssignment>();
+
+/** The largest weight that Envoy accepts. */
+const WEIGHT_MAX = 128;
+
+/** An unhealthy instance stays in the list, because Envoy may use it if there is no healthy one. */
+export function weighed(one: ServiceInstance, address: Address, onlyPassing: boolean): LbEndpoint {
+  const states = (one.Checks ?? []).map(({ Status }) => Status);
+  const { Passing, Warning } = one.Service.Weights ?? { Passing: 1, Warning: 1 };
+  const weight = states.includes('warning') ? Warning : Passing;
+  const unusable =
+    states.includes('critical') ||
+    (onlyPassing && states.some((status) => status !== 'passing')) ||
+    weight < 1;
+  return {
+    ...endpointAt(address),
+    healthStatus: unusable ? 'UNHEALTHY' : 'HEALTHY',
+    loadBalancingWeight: { value: Math.min(Math.max(weight, 1), WEIGHT_MAX) },
+  };
+}
+
+export function endpointAt({ host, port }: Address): LbEndpoint {
+  return { endpoint: { address: socketAddress(host, port) } };
+}
+
+/**
+ * An empty assignment is sent, too, because Envoy would wait for a missing one. gRPC clients do not
+ * accept endpoints without a locality; Envoy ignores an empty one.
+ */
+export function assignment(
+  clusterName: string,
+  lbEndpoints: readonly LbEndpoint[],
+): ClusterLoadAssignment {
+  return ASSIGNMENTS.from(lbEndpoints, clusterName, () => ({
+    clusterName,
+    endpoints: [{ locality: {}, lbEndpoints }],
+  }));
+}

@@ -1,0 +1,67 @@
+/** The settings in a gateway's `proxy.config`. */
+
+import type { TaggedAddress } from '../../../federation/gateway/instances.ts';
+import { type OpaqueSettings, recordOf, Settings } from '../settings.ts';
+
+export interface GatewayOptions {
+  readonly connectTimeoutMs: number;
+  /** Omits the listener at the service's own address. */
+  readonly noDefaultBind: boolean;
+  /** Adds a listener at each tagged address. */
+  readonly bindTaggedAddresses: boolean;
+  /** Additional listeners by name. */
+  readonly bindAddresses: Readonly<Record<string, TaggedAddress>>;
+  readonly dnsDiscovery: 'LOGICAL_DNS' | 'STRICT_DNS';
+  /** For connections to remote datacenters; `undefined` = no keepalive. */
+  readonly keepalive: Keepalive | undefined;
+}
+
+/** Seconds, and the number of probes; 0 = the default of the operating system. */
+export interface Keepalive {
+  readonly time: number;
+  readonly interval: number;
+  readonly probes: number;
+}
+
+const CONNECT_TIMEOUT_MS = 5000;
+
+export function readGatewayOptions(config: OpaqueSettings | null | undefined): GatewayOptions {
+  const read = new GatewaySettings(config);
+  return {
+    connectTimeoutMs: read.number('connect_timeout_ms') || CONNECT_TIMEOUT_MS,
+    noDefaultBind: read.flag('envoy_gateway_no_default_bind'),
+    bindTaggedAddresses: read.flag('envoy_gateway_bind_tagged_addresses'),
+    bindAddresses: read.addresses('envoy_gateway_bind_addresses'),
+    dnsDiscovery:
+      read.value('envoy_dns_discovery_type') === 'strict_dns' ? 'STRICT_DNS' : 'LOGICAL_DNS',
+    keepalive: read.flag('envoy_gateway_remote_tcp_enable_keepalive')
+      ? {
+          time: read.number('envoy_gateway_remote_tcp_keepalive_time'),
+          interval: read.number('envoy_gateway_remote_tcp_keepalive_interval'),
+          probes: read.number('envoy_gateway_remote_tcp_keepalive_probes'),
+        }
+      : undefined,
+  };
+}
+
+/** Settings that only mesh gateways had at first are still accepted under their old names. */
+class GatewaySettings extends Settings {
+  override value(key: string): unknown {
+    return super.value(key) ?? super.value(key.replace('envoy_gateway_', 'envoy_mesh_gateway_'));
+  }
+
+  addresses(key: string): Readonly<Record<string, TaggedAddress>> {
+    const found: Record<string, TaggedAddress> = {};
+    for (const [name, entry] of Object.entries(recordOf(this.value(key)))) {
+      const fields = lowerCased(recordOf(entry));
+      const port = Number(fields['port']);
+      if (typeof fields['address'] !== 'string' || !(port > 0 && port < 65_536)) continue;
+      found[name] = { Address: fields['address'], Port: port };
+    }
+    return found;
+  }
+}
+
+function lowerCased(record: OpaqueSettings): OpaqueSettings {
+  return Object.fromEntries(Object.entries(record).map(([key, v]) => [key.toLowerCase(), v]));
+}

@@ -1,0 +1,151 @@
+/**
+ * Converts intentions to Envoy's access rules (RBAC).
+ *
+ * The first intention that matches decides. Envoy's rules have no order: they list the sources to
+ * deny if everything else is allowed, or to allow if everything else is denied. So each intention
+ * excludes what a higher one has decided, and intentions that agree with the default are left out.
+ */
+
+import type { Intention, IntentionPermission } from '../../../model/intention.ts';
+import { ANY_SERVICE } from '../../../model/intention-rules.ts';
+import { type Extension, extension } from '../envoy.ts';
+import { headerMatcher, methodMatcher, regex } from '../matchers.ts';
+import type { IntentionsDefault } from './state.ts';
+
+export interface AccessRules {
+  readonly intentions: readonly Intention[];
+  readonly intentionsDefault: IntentionsDefault;
+  readonly trustDomain: string;
+}
+
+/**
+ * Decides when a connection is opened. Intentions for requests deny it, because there is no request
+ * to check yet.
+ */
+export function connectionAccess(rules: AccessRules): Extension {
+  return extension('envoy.filters.network.rbac', 'envoy.extensions.filters.network.rbac.v3.RBAC', {
+    statPrefix: 'connect_authz',
+    rules: accessRules(rules, 'connections'),
+  });
+}
+
+/** Decides for each request. */
+export function requestAccess(rules: AccessRules): Extension {
+  return extension('envoy.filters.http.rbac', 'envoy.extensions.filters.http.rbac.v3.RBAC', {
+    rules: accessRules(rules, 'requests'),
+  });
+}
+
+interface Policy {
+  readonly permissions: readonly object[];
+  readonly principals: readonly object[];
+}
+
+const EVERYTHING = { any: true };
+
+function accessRules(rules: AccessRules, subject: 'connections' | 'requests'): object {
+  const { intentionsDefault } = rules;
+  const policies: Record<string, Policy> = {};
+  const sources: object[] = [];
+  const deciding = decidingIntentions(rules.intentions);
+  let listedIntentions = 0;
+  for (const intention of deciding) {
+    const principal = principalOf(intention, deciding, rules.trustDomain);
+    const permissions = intention.Permissions ?? [];
+    if (permissions.length > 0 && subject === 'requests') {
+      const listed = listedPermissions(permissions, intentionsDefault);
+      if (listed.length === 0) continue;
+      policies[`consul-intentions-layer7-${listedIntentions}`] = {
+        permissions: listed,
+        principals: [principal],
+      };
+    } else {
+      const action = permissions.length > 0 ? 'deny' : intention.Action;
+      if (action === intentionsDefault) continue;
+      sources.push(principal);
+    }
+    listedIntentions += 1;
+  }
+  if (sources.length > 0) {
+    policies['consul-intentions-layer4'] = { permissions: [EVERYTHING], principals: sources };
+  }
+  const action = intentionsDefault === 'allow' ? 'DENY' : 'ALLOW';
+  return { action, policies };
+}
+
+/**
+ * The highest intention of each source. The search ends at the first one for any source, because
+ * nothing below it can match.
+ */
+function decidingIntentions(intentions: readonly Intention[]): readonly Intention[] {
+  const sorted = [...intentions].sort((a, b) => b.Precedence - a.Precedence);
+  const deciding = new Map<string, Intention>();
+  for (const intention of sorted) {
+    if (!deciding.has(intention.SourceName)) deciding.set(intention.SourceName, intention);
+    if (intention.SourceName === ANY_SERVICE) break;
+  }
+  return [...deciding.values()];
+}
+
+/** The source of an intention. Any source (`*`) excludes those that have their own intention. */
+function principalOf(
+  { SourceName }: Intention,
+  deciding: readonly Intention[],
+  trustDomain: string,
+): object {
+  const source = identity(SourceName, trustDomain);
+  const named = deciding.filter((one) => one.SourceName !== ANY_SERVICE);
+  if (SourceName !== ANY_SERVICE || named.length === 0) return source;
+  const others = named.map((one) => ({ notId: identity(one.SourceName, trustDomain) }));
+  return { andIds: { ids: [source, ...others] } };
+}
+
+/** A service in any datacenter. */
+function identity(service: string, trustDomain: string): object {
+  const name = service === ANY_SERVICE ? '[^/]+' : escaped(encodeURIComponent(service));
+  const pattern = `^spiffe://${trustDomain}/ns/default/dc/[^/]+/svc/${name}$`;
+  return { authenticated: { principalName: { safeRegex: regex(pattern) } } };
+}
+
+/**
+ * The permissions that differ from the default, each without the requests that earlier ones match.
+ */
+function listedPermissions(
+  permissions: readonly IntentionPermission[],
+  intentionsDefault: IntentionsDefault,
+): readonly object[] {
+  const rules = permissions.map(permissionOf);
+  return permissions.flatMap(({ Action }, at) => {
+    if (Action === intentionsDefault) return [];
+    const earlier = rules.slice(0, at).map((notRule) => ({ notRule }));
+    return [allOf([rules[at] ?? EVERYTHING, ...earlier])];
+  });
+}
+
+function permissionOf({ HTTP }: IntentionPermission): object {
+  if (HTTP === null) return EVERYTHING;
+  const path = pathTest(HTTP);
+  const methods = HTTP.Methods ?? [];
+  return allOf([
+    ...(path === undefined ? [] : [{ urlPath: { path } }]),
+    ...(HTTP.Header ?? []).map((test) => ({ header: headerMatcher(test) })),
+    ...(methods.length === 0 ? [] : [{ header: methodMatcher(methods) }]),
+  ]);
+}
+
+function pathTest(http: NonNullable<IntentionPermission['HTTP']>): object | undefined {
+  if (http.PathExact !== '') return { exact: http.PathExact };
+  if (http.PathPrefix !== '') return { prefix: http.PathPrefix };
+  if (http.PathRegex !== '') return { safeRegex: regex(http.PathRegex) };
+  return undefined;
+}
+
+function allOf(rules: readonly object[]): object {
+  const [first = EVERYTHING] = rules;
+  return rules.length > 1 ? { andRules: { rules } } : first;
+}
+
+/** Names of services may contain dots. */
+function escaped(text: string): string {
+  return text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
+}

@@ -1,0 +1,134 @@
+/**
+ * The routes of upstreams with a configured discovery chain: they follow from its `service-router`,
+ * the shares of its `service-splitter`, and the resolvers at the end.
+ */
+
+import type {
+  HttpRouteMatch,
+  QueryParamMatch,
+  RouteDestination,
+} from '../../../model/config-entry-routing.ts';
+import type {
+  CompiledDiscoveryChain,
+  DiscoveryGraphNode,
+  DiscoverySplit,
+} from '../../../model/discovery-chain.ts';
+import {
+  milliseconds,
+  type Route,
+  type RouteAction,
+  type RouteConfiguration,
+  type RouteMatch,
+} from '../envoy.ts';
+import { headerMatcher, methodMatcher, regex } from '../matchers.ts';
+import { hashPolicies } from './balancing.ts';
+import { isHttp } from './options.ts';
+import type { SidecarState } from './state.ts';
+import { clusterOf, isDefaultChain } from './targets.ts';
+
+const NS_PER_MS = 1e6;
+const EVERYTHING: RouteMatch = { prefix: '/' };
+
+export function sidecarRoutes({ upstreams }: SidecarState): readonly RouteConfiguration[] {
+  return upstreams.flatMap((upstream) => {
+    if (upstream.kind !== 'service') return [];
+    const { id, chain } = upstream;
+    if (!isHttp(chain.Protocol) || isDefaultChain(chain)) return [];
+    const virtualHost = { name: id, domains: ['*'], routes: routesOf(chain) };
+    return [{ name: id, virtualHosts: [virtualHost], validateClusters: { value: true } }];
+  });
+}
+
+function routesOf(chain: CompiledDiscoveryChain): readonly Route[] {
+  const start = nodeOf(chain, chain.StartNode);
+  if (start.Type !== 'router') return [{ match: EVERYTHING, route: actionOf(chain, start) }];
+  return (start.Routes ?? []).map(({ Definition, NextNode }) => ({
+    match: matchOf(Definition?.Match?.HTTP ?? null),
+    route: {
+      ...actionOf(chain, nodeOf(chain, NextNode)),
+      ...(Definition?.Destination && treatmentOf(Definition.Destination)),
+    },
+  }));
+}
+
+function nodeOf(chain: CompiledDiscoveryChain, name: string): DiscoveryGraphNode {
+  const node = chain.Nodes?.[name];
+  if (node !== undefined) return node;
+  throw new Error(
+    `the discovery chain of ${chain.ServiceName} has no node ${JSON.stringify(name)}`,
+  );
+}
+
+function actionOf(chain: CompiledDiscoveryChain, node: DiscoveryGraphNode): RouteAction {
+  const policies = hashPolicies(node.LoadBalancer);
+  const hashPolicy = policies.length > 0 && { hashPolicy: policies };
+  if (node.Resolver !== null) {
+    return { cluster: clusterOf(chain, node.Resolver.Target), ...hashPolicy };
+  }
+  return { weightedClusters: { clusters: sharesOf(chain, node.Splits ?? []) }, ...hashPolicy };
+}
+
+/** Shares are percentages in steps of 0.01; the weights of clusters are whole numbers. */
+const WEIGHT_PER_PERCENT = 100;
+
+function sharesOf(
+  chain: CompiledDiscoveryChain,
+  splits: readonly DiscoverySplit[],
+): NonNullable<RouteAction['weightedClusters']>['clusters'] {
+  return splits.map(({ Weight, NextNode }) => ({
+    name: clusterOf(chain, nodeOf(chain, NextNode).Resolver?.Target ?? ''),
+    weight: { value: Math.round(Weight * WEIGHT_PER_PERCENT) },
+  }));
+}
+
+function treatmentOf(destination: RouteDestination): Partial<RouteAction> {
+  const { PrefixRewrite, RequestTimeout } = destination;
+  const retryPolicy = retriesOf(destination);
+  return {
+    ...(PrefixRewrite !== '' && { prefixRewrite: PrefixRewrite }),
+    ...(RequestTimeout > 0 && { timeout: milliseconds(RequestTimeout / NS_PER_MS) }),
+    ...(retryPolicy !== undefined && { retryPolicy }),
+  };
+}
+
+function retriesOf(destination: RouteDestination): RouteAction['retryPolicy'] {
+  const { NumRetries, RetryOnConnectFailure } = destination;
+  const codes = destination.RetryOnStatusCodes ?? [];
+  if (NumRetries === 0 && !RetryOnConnectFailure && codes.length === 0) return undefined;
+  const reasons = [
+    ...(RetryOnConnectFailure ? ['connect-failure'] : []),
+    ...(codes.length > 0 ? ['retriable-status-codes'] : []),
+  ];
+  return {
+    retryOn: reasons.join(','),
+    ...(NumRetries > 0 && { numRetries: { value: NumRetries } }),
+    ...(codes.length > 0 && { retriableStatusCodes: codes }),
+  };
+}
+
+function matchOf(http: HttpRouteMatch | null): RouteMatch {
+  if (http === null) return EVERYTHING;
+  const methods = http.Methods ?? [];
+  const headers = [
+    ...(http.Header ?? []).map(headerMatcher),
+    ...(methods.length > 0 ? [methodMatcher(methods)] : []),
+  ];
+  const queryParameters = (http.QueryParam ?? []).map(parameterMatcher);
+  return {
+    ...pathOf(http),
+    ...(headers.length > 0 && { headers }),
+    ...(queryParameters.length > 0 && { queryParameters }),
+  };
+}
+
+function pathOf({ PathExact, PathPrefix, PathRegex }: HttpRouteMatch): RouteMatch {
+  if (PathExact !== '') return { path: PathExact };
+  if (PathPrefix !== '') return { prefix: PathPrefix };
+  return PathRegex !== '' ? { safeRegex: regex(PathRegex) } : EVERYTHING;
+}
+
+function parameterMatcher({ Name, Exact, Regex }: QueryParamMatch): object {
+  if (Exact !== '') return { name: Name, stringMatch: { exact: Exact } };
+  if (Regex !== '') return { name: Name, stringMatch: { safeRegex: regex(Regex) } };
+  return { name: Name, presentMatch: true };
+}

@@ -1,0 +1,74 @@
+/** The input for the configuration of a sidecar, as one immutable value. */
+
+import type { ServiceInstance } from '../../../federation/gateway/instances.ts';
+import type { AccessLogs } from '../../../model/access-logs.ts';
+import type { CompiledDiscoveryChain } from '../../../model/discovery-chain.ts';
+import type { Intention } from '../../../model/intention.ts';
+import type { OpaqueSettings } from '../settings.ts';
+import type { MeshCertificate } from './tls.ts';
+
+export interface SidecarState {
+  readonly datacenter: string;
+  readonly trustDomain: string;
+  readonly proxy: SidecarProxy;
+  readonly certificate: MeshCertificate;
+  /** All that match the service, in any order. */
+  readonly intentions: readonly Intention[];
+  /** Applies if no intention matches. */
+  readonly intentionsDefault: IntentionsDefault;
+  readonly upstreams: readonly UpstreamState[];
+}
+
+export type IntentionsDefault = 'allow' | 'deny';
+
+/** The registration of the proxy, merged with the central configuration. */
+export interface SidecarProxy {
+  readonly address: string;
+  readonly port: number;
+  readonly localServiceAddress: string;
+  readonly localServicePort: number;
+  readonly config: OpaqueSettings;
+  readonly exposedPaths: readonly ExposedPath[];
+  readonly accessLogs: AccessLogs | null;
+}
+
+/** A path of the service that is exposed outside the mesh, for health checks and metrics. */
+export interface ExposedPath {
+  readonly path: string;
+  readonly listenerPort: number;
+  readonly localPathPort: number;
+  readonly protocol: string;
+  /** Addresses that may connect in addition to the same host; absent: all. */
+  readonly callers?: readonly string[];
+}
+
+export type UpstreamState = ServiceUpstream | QueryUpstream;
+
+interface Upstream {
+  /**
+   * Used in the names of listeners and statistics: `api`, `api?dc=dc2`, `prepared_query:nearest`.
+   */
+  readonly id: string;
+  /** Where the service connects to the upstream; port 0 = no listener. */
+  readonly bind: { readonly address: string; readonly port: number };
+  readonly config: OpaqueSettings;
+}
+
+export interface ServiceUpstream extends Upstream {
+  readonly kind: 'service';
+  readonly chain: CompiledDiscoveryChain;
+  /** By the target's ID. Absent if the remote datacenter has not responded yet. */
+  readonly instances: ReadonlyMap<string, readonly ServiceInstance[]>;
+  /** The mesh gateways that the chain needs, by datacenter. */
+  readonly gateways: ReadonlyMap<string, readonly ServiceInstance[]>;
+}
+
+export interface QueryUpstream extends Upstream {
+  readonly kind: 'prepared query';
+  readonly query: string;
+  readonly datacenter: string;
+  /** Instances that accept mesh traffic. */
+  readonly instances: readonly ServiceInstance[];
+  /** The services behind these instances, without duplicates. */
+  readonly services: readonly { readonly datacenter: string; readonly name: string }[];
+}

@@ -1,0 +1,71 @@
+/**
+ * Discovery chains: how requests to a service are routed, split and sent to instances, compiled
+ * from config entries. A chain may start with a router, followed by splitters, and ends with
+ * resolvers.
+ */
+
+import type { CompiledDiscoveryChain } from '../discovery-chain.ts';
+import { ChainError } from './chain-error.ts';
+import { customized } from './customization.ts';
+import { type ChainDraft, type ChainRequest, NAMESPACE, newDraft } from './draft.ts';
+import type { ChainEntries } from './entries.ts';
+import { flattened } from './flatten.ts';
+import { requireReadableRequests } from './protocol.ts';
+import { firstNode } from './router.ts';
+import { reachable } from './walk.ts';
+
+/** Throws a `ChainError` when the entries do not form a valid chain. */
+export function compileChain(request: ChainRequest, entries: ChainEntries): CompiledDiscoveryChain {
+  const { draft, first, order } = assembled(request, entries);
+  const nodes = flattened(draft.nodes, order);
+  const kept = new Set(reachable(nodes, first));
+  const { protocol, hash } = customized(draft);
+  const { partition = '' } = request;
+  return {
+    ServiceName: request.service,
+    Namespace: NAMESPACE,
+    Partition: partition,
+    Default: partition !== '' && isDefault(draft, first),
+    Datacenter: request.datacenter,
+    CustomizationHash: hash,
+    Protocol: protocol,
+    StartNode: first,
+    Nodes: Object.fromEntries([...nodes].filter(([key]) => kept.has(key))),
+    Targets: Object.fromEntries(draft.targets),
+  };
+}
+
+/** Whether the chain is the same as without any config entry for the service. */
+function isDefault(draft: ChainDraft, first: string): boolean {
+  const resolver = draft.nodes.get(first)?.Resolver;
+  if (!resolver?.Default) return false;
+  return draft.targets.get(resolver.Target)?.Service === draft.request.service;
+}
+
+/** What gateways and intentions that refer to a service are checked against. */
+export interface ChainHead {
+  readonly protocol: string;
+  /** `router`, `splitter` or `resolver`. */
+  readonly startsWith: string;
+}
+
+/** Throws as `compileChain` does, but is cheaper: nested splitters are not merged. */
+export function checkChain(request: ChainRequest, entries: ChainEntries): ChainHead {
+  const { draft, first } = assembled(request, entries);
+  return { protocol: draft.protocol, startsWith: draft.nodes.get(first)?.Type ?? '' };
+}
+
+interface Assembled {
+  readonly draft: ChainDraft;
+  readonly first: string;
+  readonly order: readonly string[];
+}
+
+function assembled(request: ChainRequest, entries: ChainEntries): Assembled {
+  if (request.service === '') throw new ChainError('serviceName is required');
+  const draft = newDraft(request, entries);
+  const first = firstNode(draft);
+  const order = reachable(draft.nodes, first);
+  requireReadableRequests(draft);
+  return { draft, first, order };
+}

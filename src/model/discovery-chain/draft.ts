@@ -1,0 +1,71 @@
+/** A chain that is being compiled: the request, and the result so far. */
+
+import type { DiscoveryGraphNode, DiscoveryTarget } from '../discovery-chain.ts';
+import type { ChainEntries } from './entries.ts';
+
+/** Settings of the caller that override the config entries. Empty values change nothing. */
+export interface Overrides {
+  readonly meshGatewayMode: string;
+  readonly protocol: string;
+  /** Nanoseconds. */
+  readonly connectTimeout: number;
+}
+
+export const NO_OVERRIDES: Overrides = { meshGatewayMode: '', protocol: '', connectTimeout: 0 };
+
+export const NAMESPACE = 'default';
+
+export interface ChainRequest {
+  readonly service: string;
+  /** The datacenter of names that do not include one. */
+  readonly datacenter: string;
+  /** Datacenter of the proxy that uses the chain. Mesh gateways lead from there to all others. */
+  readonly usedIn: string;
+  readonly trustDomain: string;
+  /** Part of all names for callers since Consul 1.11, which parse them; else absent or empty. */
+  readonly partition?: string;
+  readonly overrides: Overrides;
+}
+
+export interface ChainDraft {
+  readonly request: ChainRequest;
+  readonly entries: ChainEntries;
+  /** By key: `<type>:<name>`. */
+  readonly nodes: Map<string, DiscoveryGraphNode>;
+  readonly targets: Map<string, DiscoveryTarget>;
+  /** The protocol of all services in the chain; empty until the first service was added. */
+  protocol: string;
+  /** Whether requests are routed or split, so that proxies must be able to parse them. */
+  readsRequests: boolean;
+  /** Overrides that had an effect. */
+  readonly customizedBy: Set<keyof Overrides>;
+}
+
+export function newDraft(request: ChainRequest, entries: ChainEntries): ChainDraft {
+  return {
+    request,
+    entries,
+    nodes: new Map(),
+    targets: new Map(),
+    protocol: '',
+    readsRequests: false,
+    customizedBy: new Set(),
+  };
+}
+
+/** The name of a router or splitter. */
+export function serviceNodeName({ request }: ChainDraft, service: string): string {
+  const name = `${service}.${NAMESPACE}`;
+  return request.partition ? `${name}.${request.partition}` : name;
+}
+
+export function nodeKey({ Type, Name }: Pick<DiscoveryGraphNode, 'Type' | 'Name'>): string {
+  return `${Type}:${Name}`;
+}
+
+/** Adds a node and returns its key. */
+export function addNode(draft: ChainDraft, node: DiscoveryGraphNode): string {
+  const key = nodeKey(node);
+  draft.nodes.set(key, node);
+  return key;
+}

@@ -1,0 +1,42 @@
+/** Failover: the targets that are tried when none of a target's instances is healthy. */
+
+import type { ResolverFailover } from '../config-entry-routing.ts';
+import type { DiscoveryResolver } from '../discovery-chain.ts';
+import type { ChainDraft } from './draft.ts';
+import { type Resolution, resolve } from './resolution.ts';
+import { retargeted, type TargetName, targetId } from './target.ts';
+
+/** The rule for all subsets that have no rule of their own. */
+const EVERY_SUBSET = '*';
+
+/**
+ * `null` if there is no failover target. Failover targets are resolved like any other name, but
+ * their own failover rules are ignored.
+ */
+export function failoverOf(
+  draft: ChainDraft,
+  { target, resolver }: Resolution,
+): DiscoveryResolver['Failover'] {
+  const rules = resolver?.Failover ?? {};
+  const rule = ruleOf(rules, target.subset) ?? ruleOf(rules, EVERY_SUBSET);
+  if (rule === undefined) return null;
+  const others = wantedTargets(target, rule).filter((one) => targetId(one) !== targetId(target));
+  if (others.length === 0) return null;
+  return { Targets: others.map((one) => resolve(draft, one).id) };
+}
+
+function ruleOf(
+  rules: Readonly<Record<string, ResolverFailover>>,
+  subset: string,
+): ResolverFailover | undefined {
+  return Object.hasOwn(rules, subset) ? rules[subset] : undefined;
+}
+
+/** One target for each datacenter of the rule, in its order. */
+function wantedTargets(target: TargetName, rule: ResolverFailover): readonly TargetName[] {
+  const { Service: service, ServiceSubset: subset, Namespace: namespace } = rule;
+  const datacenters = rule.Datacenters ?? [];
+  return (datacenters.length === 0 ? [''] : datacenters).map((datacenter) =>
+    retargeted(target, { service, subset, namespace, datacenter }),
+  );
+}

@@ -1,0 +1,78 @@
+/** Resolves names to targets: follows redirects and applies default subsets. */
+
+import type { ServiceResolverEntry } from '../config-entry-routing.ts';
+import { ChainError } from './chain-error.ts';
+import type { ChainDraft } from './draft.ts';
+import { requireSameProtocol } from './protocol.ts';
+import { addTarget, retargeted, type TargetName, targetId } from './target.ts';
+
+const CONNECT_TIMEOUT_NS = 5e9;
+
+export interface Resolution {
+  readonly target: TargetName;
+  /** Key of the target in the chain. */
+  readonly id: string;
+  /** The entry of the target's service. */
+  readonly resolver: ServiceResolverEntry | null;
+  /** Nanoseconds. */
+  readonly connectTimeout: number;
+}
+
+/** Resolves a name to its target, and adds the target to the chain. */
+export function resolve(draft: ChainDraft, wanted: TargetName): Resolution {
+  const passed: string[] = [];
+  for (let target = wanted; ; ) {
+    const id = targetId(target);
+    requireSameProtocol(draft, target.service);
+    const resolver = draft.entries.resolver(target.service);
+    const seen = passed.includes(id);
+    passed.push(id);
+    if (seen) {
+      throw new ChainError(`detected circular resolver redirect: [${passed.join(' -> ')}]`);
+    }
+    const next = nextTarget(target, resolver);
+    if (targetId(next) !== id) {
+      target = next;
+      continue;
+    }
+    requireSubset(target, resolver);
+    const connectTimeout = connectTimeoutOf(draft, resolver);
+    return {
+      target,
+      id: addTarget(draft, target, resolver, connectTimeout),
+      resolver,
+      connectTimeout,
+    };
+  }
+}
+
+/** The target of a redirect, else the default subset, else the same target. */
+function nextTarget(target: TargetName, resolver: ServiceResolverEntry | null): TargetName {
+  if (resolver === null) return target;
+  const { Redirect, DefaultSubset } = resolver;
+  if (Redirect !== null) {
+    const redirected = retargeted(target, {
+      service: Redirect.Service,
+      subset: Redirect.ServiceSubset,
+      namespace: Redirect.Namespace,
+      datacenter: Redirect.Datacenter,
+    });
+    if (targetId(redirected) !== targetId(target)) return redirected;
+  }
+  return target.subset === '' ? retargeted(target, { subset: DefaultSubset }) : target;
+}
+
+function requireSubset({ service, subset }: TargetName, resolver: ServiceResolverEntry | null) {
+  if (subset === '' || Object.hasOwn(resolver?.Subsets ?? {}, subset)) return;
+  throw new ChainError(
+    `service ${JSON.stringify(service)} does not have a subset named ${JSON.stringify(subset)}`,
+  );
+}
+
+function connectTimeoutOf(draft: ChainDraft, resolver: ServiceResolverEntry | null): number {
+  const configured = resolver?.ConnectTimeout || CONNECT_TIMEOUT_NS;
+  const wanted = draft.request.overrides.connectTimeout;
+  if (wanted <= 0 || wanted === configured) return configured;
+  draft.customizedBy.add('connectTimeout');
+  return wanted;
+}

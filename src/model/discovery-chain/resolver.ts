@@ -1,0 +1,40 @@
+/** Resolvers: the nodes at which a chain ends, each with a target and its failover targets. */
+
+import type { ServiceResolverEntry } from '../config-entry-routing.ts';
+import { DiscoveryGraphNode } from '../discovery-chain.ts';
+import { addNode, type ChainDraft, nodeKey } from './draft.ts';
+import { failoverOf } from './failover.ts';
+import { resolve } from './resolution.ts';
+import type { TargetName } from './target.ts';
+
+/** The node of a target. Nodes are shared by all routes and splits that lead to them. */
+export function resolverNode(draft: ChainDraft, wanted: TargetName): DiscoveryGraphNode {
+  const resolution = resolve(draft, wanted);
+  const { id, resolver, connectTimeout } = resolution;
+  const known = draft.nodes.get(nodeKey({ Type: 'resolver', Name: id }));
+  if (known !== undefined) return known;
+  const node = DiscoveryGraphNode.of({
+    Type: 'resolver',
+    Name: id,
+    Resolver: {
+      Default: resolver === null || changesNothing(resolver),
+      ConnectTimeout: connectTimeout,
+      Target: id,
+      Failover: failoverOf(draft, resolution),
+    },
+    LoadBalancer: resolver?.LoadBalancer ?? null,
+  });
+  addNode(draft, node);
+  return node;
+}
+
+function changesNothing(entry: ServiceResolverEntry): boolean {
+  return (
+    entry.DefaultSubset === '' &&
+    Object.keys(entry.Subsets ?? {}).length === 0 &&
+    entry.Redirect === null &&
+    Object.keys(entry.Failover ?? {}).length === 0 &&
+    entry.ConnectTimeout === 0 &&
+    entry.LoadBalancer === null
+  );
+}

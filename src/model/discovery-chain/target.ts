@@ -1,0 +1,104 @@
+/** Targets: the instances of a service, or of one of its subsets, in one datacenter. */
+
+import type { ServiceResolverEntry } from '../config-entry-routing.ts';
+import { DiscoveryTarget } from '../discovery-chain.ts';
+import { ChainError } from './chain-error.ts';
+import { type ChainDraft, NAMESPACE } from './draft.ts';
+
+/** The parts that identify a target. An empty subset means all instances. */
+export interface TargetName {
+  readonly service: string;
+  readonly subset: string;
+  readonly namespace: string;
+  readonly datacenter: string;
+}
+
+/** The instances of a service in the datacenter that the chain is evaluated for. */
+export function targetHere(
+  { request }: ChainDraft,
+  service: string,
+  { subset = '', namespace = '' } = {},
+): TargetName {
+  const { datacenter } = request;
+  return { service, subset, namespace: namespace || NAMESPACE, datacenter };
+}
+
+export function targetId({ service, subset, namespace, datacenter }: TargetName): string {
+  const whole = `${service}.${namespace}.${datacenter}`;
+  return subset === '' ? whole : `${subset}.${whole}`;
+}
+
+/** The target with some parts replaced. A subset is only kept if the service stays the same. */
+export function retargeted(target: TargetName, changes: Partial<TargetName>): TargetName {
+  const service = changes.service || target.service;
+  const kept = service === target.service ? target.subset : '';
+  return {
+    service,
+    subset: changes.subset || kept,
+    namespace: changes.namespace || target.namespace,
+    datacenter: changes.datacenter || target.datacenter,
+  };
+}
+
+/** Adds a target to the chain, with the settings to reach it. */
+export function addTarget(
+  draft: ChainDraft,
+  target: TargetName,
+  resolver: ServiceResolverEntry | null,
+  connectTimeout: number,
+): string {
+  const { trustDomain, partition = '' } = draft.request;
+  const wholeName = targetId(target);
+  const ID = partition === '' ? wholeName : targetId(inPartition(target, partition));
+  const sni = draft.entries.serviceDefaults(target.service)?.ExternalSNI ?? '';
+  const external = sni !== '';
+  if (external) refuseForExternal(target.service, resolver);
+  const Name = `${wholeName}.internal.${trustDomain}`;
+  const found = DiscoveryTarget.of({
+    ID,
+    Service: target.service,
+    ServiceSubset: target.subset,
+    Namespace: target.namespace,
+    Partition: partition,
+    ConnectTimeout: partition === '' ? 0 : connectTimeout,
+    Datacenter: target.datacenter,
+    MeshGateway: { Mode: external ? '' : gatewayMode(draft, target) },
+    External: external,
+    SNI: external ? sni : Name,
+    Name,
+  });
+  const subset = resolver?.Subsets?.[target.subset];
+  draft.targets.set(ID, subset === undefined ? found : { ...found, Subset: subset });
+  return ID;
+}
+
+/** The target as Consul 1.11 and later name it: the partition follows the namespace. */
+function inPartition(target: TargetName, partition: string): TargetName {
+  return { ...target, namespace: `${target.namespace}.${partition}` };
+}
+
+/** Mesh gateways are only used for targets in other datacenters. */
+function gatewayMode(draft: ChainDraft, { service, datacenter }: TargetName): string {
+  const { entries, request, customizedBy } = draft;
+  if (datacenter === request.usedIn) return '';
+  const configured =
+    entries.serviceDefaults(service)?.MeshGateway.Mode ||
+    (entries.proxyDefaults()?.MeshGateway.Mode ?? '');
+  const wanted = request.overrides.meshGatewayMode;
+  if (wanted === '' || wanted === configured) return configured;
+  customizedBy.add('meshGatewayMode');
+  return wanted;
+}
+
+/** The catalog has no data on what is behind an external SNI. */
+function refuseForExternal(service: string, resolver: ServiceResolverEntry | null): void {
+  const cannot = (what: string): ChainError =>
+    new ChainError(
+      `service ${JSON.stringify(service)} has an external SNI set; ` +
+        `cannot define ${what} for external services`,
+    );
+  if (resolver === null) return;
+  if (resolver.Redirect !== null) throw cannot('redirects');
+  if (Object.keys(resolver.Subsets ?? {}).length > 0) throw cannot('subsets');
+  if (Object.keys(resolver.Failover ?? {}).length > 0) throw cannot('failover');
+}

@@ -1,0 +1,210 @@
+/** Turns a filter expression into a predicate over values of a known shape. */
+
+import { compilePattern, type Pattern } from '../pattern.ts';
+import type { FieldShape, ObjectShape } from './fields.ts';
+import { FilterError, type FilterTree, type MatchOperator, parseFilter } from './parse.ts';
+
+export type Predicate<T> = (value: T) => boolean;
+
+const PREFIX = 'Failed to create boolean expression evaluator: ';
+
+/** Compiles an expression; an empty one matches all. Throws a FilterError with Consul's message. */
+export function compileFilter<T>(expression: string, shape: ObjectShape): Predicate<T> {
+  if (expression === '') return () => true;
+  try {
+    return compile(parseFilter(expression), shape) as Predicate<T>;
+  } catch (error) {
+    if (!(error instanceof FilterError)) throw error;
+    throw new FilterError(PREFIX + error.message, { cause: error });
+  }
+}
+
+type Test = (value: unknown) => boolean;
+
+function compile(tree: FilterTree, shape: ObjectShape): Test {
+  switch (tree.kind) {
+    case 'and': {
+      const terms = tree.terms.map((term) => compile(term, shape));
+      return (value) => terms.every((term) => term(value));
+    }
+    case 'or': {
+      const terms = tree.terms.map((term) => compile(term, shape));
+      return (value) => terms.some((term) => term(value));
+    }
+    case 'not': {
+      const inner = compile(tree.of, shape);
+      return (value) => !inner(value);
+    }
+    case 'match':
+      return compileMatch(tree, shape);
+  }
+}
+
+type Match = Extract<FilterTree, { kind: 'match' }>;
+
+function compileMatch(match: Match, shape: ObjectShape): Test {
+  return along(match.selector, 0, shape, match);
+}
+
+/** Compiles the selector from step `at` on. The test takes the value at which that step starts. */
+function along(selector: readonly string[], at: number, shape: FieldShape, match: Match): Test {
+  const step = selector[at];
+  if (step === undefined) return leaf(shape, match);
+  switch (shape.kind) {
+    case 'object': {
+      const field = Object.hasOwn(shape.fields, step) ? shape.fields[step] : undefined;
+      if (field === undefined) throw notValid(match, at);
+      const rest = along(selector, at + 1, field, match);
+      return (value) => rest(member(value, step));
+    }
+    case 'map': {
+      const rest = along(selector, at + 1, shape.value, match);
+      const whenMissing = MISSING_KEY_PASSES.has(match.operator);
+      return (value) => {
+        const found = member(value, step);
+        return found === undefined ? whenMissing : rest(found);
+      };
+    }
+    case 'list': {
+      if (shape.item.kind !== 'object') throw notValid(match, at);
+      const rest = along(selector, at, shape.item, match);
+      return (value) => Array.isArray(value) && value.some(rest);
+    }
+    default:
+      throw notValid(match, at);
+  }
+}
+
+/** Operators that match when a map does not have the key; in Consul, `Matches` is one of them. */
+const MISSING_KEY_PASSES: ReadonlySet<MatchOperator> = new Set([
+  'Not Equal',
+  'Not In',
+  'Is Empty',
+  'Matches',
+  'Not Matches',
+]);
+
+function member(value: unknown, name: string): unknown {
+  if (value === null || typeof value !== 'object' || !Object.hasOwn(value, name)) return undefined;
+  return (value as Readonly<Record<string, unknown>>)[name];
+}
+
+function leaf(shape: FieldShape, match: Match): Test {
+  switch (shape.kind) {
+    case 'string':
+      return textTest(match);
+    case 'number':
+    case 'bool':
+      return scalarTest(shape.kind, match);
+    case 'map':
+      return mapTest(match);
+    case 'list':
+      return listTest(shape.item, match);
+    case 'object':
+      throw badOperator(match);
+  }
+}
+
+function textTest(match: Match): Test {
+  const { value: wanted } = match;
+  switch (match.operator) {
+    case 'Equal':
+      return (value) => (value ?? '') === wanted;
+    case 'Not Equal':
+      return (value) => (value ?? '') !== wanted;
+    case 'In':
+      return (value) => typeof value === 'string' && value.includes(wanted);
+    case 'Not In':
+      return (value) => typeof value !== 'string' || !value.includes(wanted);
+    case 'Matches': {
+      const pattern = patternOf(wanted);
+      return (value) => pattern.matches(typeof value === 'string' ? value : '');
+    }
+    case 'Not Matches': {
+      const pattern = patternOf(wanted);
+      return (value) => !pattern.matches(typeof value === 'string' ? value : '');
+    }
+    default:
+      throw badOperator(match);
+  }
+}
+
+function scalarTest(kind: 'number' | 'bool', match: Match): Test {
+  if (match.operator !== 'Equal' && match.operator !== 'Not Equal') throw badOperator(match);
+  const wanted = coerce(kind, match);
+  return match.operator === 'Equal' ? (value) => value === wanted : (value) => value !== wanted;
+}
+
+function mapTest(match: Match): Test {
+  const { value: key } = match;
+  switch (match.operator) {
+    case 'Is Empty':
+      return (value) => isEmptyMap(value);
+    case 'Is Not Empty':
+      return (value) => !isEmptyMap(value);
+    case 'In':
+      return (value) => member(value, key) !== undefined;
+    case 'Not In':
+      return (value) => member(value, key) === undefined;
+    default:
+      throw badOperator(match);
+  }
+}
+
+function isEmptyMap(value: unknown): boolean {
+  return value === null || typeof value !== 'object' || Object.keys(value).length === 0;
+}
+
+function listTest(item: FieldShape, match: Match): Test {
+  const isEmpty: Test = (value) => !Array.isArray(value) || value.length === 0;
+  if (match.operator === 'Is Empty') return isEmpty;
+  if (match.operator === 'Is Not Empty') return (value) => !isEmpty(value);
+  if (item.kind !== 'string' || (match.operator !== 'In' && match.operator !== 'Not In')) {
+    throw badOperator(match);
+  }
+  const has: Test = (value) => Array.isArray(value) && value.includes(match.value);
+  return match.operator === 'In' ? has : (value) => !has(value);
+}
+
+const TRUE_TEXTS = new Set(['1', 't', 'T', 'true', 'TRUE', 'True']);
+const FALSE_TEXTS = new Set(['0', 'f', 'F', 'false', 'FALSE', 'False']);
+
+function coerce(kind: 'number' | 'bool', match: Match): number | boolean {
+  const { value } = match;
+  if (kind === 'bool') {
+    if (TRUE_TEXTS.has(value)) return true;
+    if (FALSE_TEXTS.has(value)) return false;
+    throw notCoercible(match, 'ParseBool');
+  }
+  if (!/^[+-]?\d+$/.test(value)) throw notCoercible(match, 'ParseInt');
+  return Number(value);
+}
+
+function notCoercible(match: Match, parse: string): FilterError {
+  const value = JSON.stringify(match.value);
+  return new FilterError(
+    `Failed to coerce value ${value} for selector "${match.selector.join('.')}": strconv.${parse}: parsing ${value}: invalid syntax`,
+  );
+}
+
+/** Contains the selector up to the first step that is not valid. */
+function notValid({ selector }: Match, at: number): FilterError {
+  return new FilterError(`Selector "${selector.slice(0, at + 1).join('.')}" is not valid`);
+}
+
+function badOperator(match: Match): FilterError {
+  return new FilterError(
+    `Invalid match operator "${match.operator}" for selector "${match.selector.join('.')}"`,
+  );
+}
+
+/** Reports an invalid pattern as an error of the filter. */
+function patternOf(source: string): Pattern {
+  try {
+    return compilePattern(source);
+  } catch (cause) {
+    const quoted = JSON.stringify(source);
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    throw new FilterError(`Failed to compile regular expression ${quoted}: ${reason}`, { cause });
+  }
+}

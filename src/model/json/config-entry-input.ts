@@ -1,0 +1,65 @@
+/** Config entries as people and clients write them, in CamelCase and in snake_case. */
+
+import { joinedErrors } from '../../base/errors/joined.ts';
+import { JsonDecodeError, type JsonValue } from '../../base/json/parse.ts';
+import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
+import { ProxyDefaultsEntry, ServiceDefaultsEntry } from '../config-entry-defaults.ts';
+import {
+  ServiceResolverEntry,
+  ServiceRouterEntry,
+  ServiceSplitterEntry,
+} from '../config-entry-routing.ts';
+import { IngressGatewayEntry, TerminatingGatewayEntry } from '../gateway-entries.ts';
+import * as input from './input.ts';
+import { serviceIntentionsInput } from './intention.ts';
+import { inputOf } from './record-input.ts';
+
+const proxyDefaultsInput = input.into(inputOf(ProxyDefaultsEntry), (entry) => ({
+  ...entry,
+  Name: 'global',
+}));
+
+export type DecodedEntry = Readonly<Record<string, MsgpackAny>> & {
+  readonly Kind: string;
+  readonly Name: string;
+};
+
+const INPUTS: ReadonlyMap<string, input.JsonInput<DecodedEntry>> = new Map<
+  string,
+  input.JsonInput<DecodedEntry>
+>([
+  ['service-defaults', inputOf(ServiceDefaultsEntry)],
+  ['proxy-defaults', proxyDefaultsInput],
+  ['service-router', inputOf(ServiceRouterEntry)],
+  ['service-splitter', inputOf(ServiceSplitterEntry)],
+  ['service-resolver', inputOf(ServiceResolverEntry)],
+  ['ingress-gateway', inputOf(IngressGatewayEntry)],
+  ['terminating-gateway', inputOf(TerminatingGatewayEntry)],
+  ['service-intentions', serviceIntentionsInput],
+]);
+
+/** Throws a `JsonDecodeError` with Consul's text, which lists every unknown setting. */
+export function configEntryOf(body: JsonValue): DecodedEntry {
+  const kind = kindOf(body);
+  const kindInput = INPUTS.get(kind);
+  if (kindInput === undefined) throw new JsonDecodeError(`invalid config entry kind: ${kind}`);
+  const unknown: string[] = [];
+  const entry = input.readLoose(kindInput, body, unknown);
+  if (unknown.length > 0) throw new JsonDecodeError(joinedErrors(unknown.map(invalidKey)));
+  return entry;
+}
+
+function invalidKey(path: string): string {
+  const enterprise = path.toLowerCase().endsWith('namespace');
+  const why = enterprise ? ', namespaces are a consul enterprise feature' : '';
+  return `invalid config key ${JSON.stringify(path)}${why}`;
+}
+
+function kindOf(body: JsonValue): string {
+  const kind = body instanceof Map ? (body.get('Kind') ?? body.get('kind')) : undefined;
+  if (kind === undefined) {
+    throw new JsonDecodeError('Payload does not contain a kind/Kind key at the top level');
+  }
+  if (typeof kind !== 'string') throw new JsonDecodeError('Kind value in payload is not a string');
+  return kind;
+}

@@ -1,0 +1,29 @@
+/** Validates prepared queries. Templates are validated by the store, which compiles them. */
+
+import { durationComplaint, parseGoDuration } from '../../base/go/duration.ts';
+import { nodeMetaComplaint } from '../metadata.ts';
+import type { PreparedQuery } from '../prepared-query.ts';
+import { isTemplate } from './template.ts';
+
+/** Replaces the token in responses to callers that may not read it. */
+export const REDACTED_TOKEN = '<hidden>';
+
+/** Why a query is invalid, in Consul's words; `null` for a valid one. */
+export function queryComplaint(query: PreparedQuery): string | null {
+  const { Name, Session, Token, Service, DNS } = query;
+  if (Name === '' && !isTemplate(query) && Session === '') return 'Must be bound to a session';
+  if (Token === REDACTED_TOKEN) {
+    return `Bad Token '${Token}', it looks like a query definition with a redacted token was submitted`;
+  }
+  if (Service.Service === '') return 'Must provide a Service name to query';
+  const { NearestN } = Service.Failover;
+  if (NearestN < 0) return `Bad NearestN '${NearestN}', must be >= 0`;
+  return nodeMetaComplaint(Service.NodeMeta) ?? ttlComplaint(DNS.TTL);
+}
+
+function ttlComplaint(ttl: string): string | null {
+  if (ttl === '') return null;
+  const nanoseconds = parseGoDuration(ttl);
+  if (nanoseconds === null) return `Bad DNS TTL '${ttl}': ${durationComplaint(ttl)}`;
+  return nanoseconds < 0 ? `DNS TTL '${nanoseconds}', must be >=0` : null;
+}

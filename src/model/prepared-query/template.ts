@@ -1,0 +1,138 @@
+/**
+ * Templates of prepared queries. A query is rendered from a template if its name starts with the
+ * template's name. The texts of a template may use `name.full`, `name.prefix`, `name.suffix`,
+ * `agent.segment` and `match(N)`.
+ */
+
+import { textOf } from '../../base/errors/text.ts';
+import { evaluateTemplate, type Scope } from '../../base/hil/evaluate.ts';
+import { parseTemplate, type Tree } from '../../base/hil/parse.ts';
+import { TemplateError, text, type Value } from '../../base/hil/values.ts';
+import { compilePattern, type Pattern } from '../pattern.ts';
+import type { PreparedQuery, ServiceQuery } from '../prepared-query.ts';
+
+/** The only type of template. */
+const NAME_PREFIX_MATCH = 'name_prefix_match';
+
+export interface QueryTemplate {
+  /** Renders the query for a name that starts with the template's name. Throws a TemplateError. */
+  render(name: string, source: { readonly Segment: string }): PreparedQuery;
+}
+
+export function isTemplate(query: PreparedQuery): boolean {
+  return query.Template.Type !== '';
+}
+
+const compiled = new WeakMap<PreparedQuery, QueryTemplate>();
+
+/** Throws a TemplateError, also if the template cannot be rendered for its own name. */
+export function compileTemplate(query: PreparedQuery): QueryTemplate {
+  const known = compiled.get(query);
+  if (known !== undefined) return known;
+  const { Type, Regexp } = query.Template;
+  if (Type !== NAME_PREFIX_MATCH) throw new TemplateError(`Bad Template.Type '${Type}'`);
+  const trees = new Map<string, Tree>();
+  mapTexts(query.Service, (path, value) => {
+    trees.set(path, parsed(path, value));
+    return value;
+  });
+  const pattern = Regexp === '' ? null : patternOf(Regexp);
+  const template: QueryTemplate = {
+    render(name, { Segment }) {
+      const scope = scopeOf(query, name, Segment, pattern?.groups(name) ?? []);
+      return rendered(query, trees, scope);
+    },
+  };
+  template.render(query.Name, { Segment: '' });
+  compiled.set(query, template);
+  return template;
+}
+
+function parsed(path: string, value: string): Tree {
+  try {
+    return parseTemplate(value);
+  } catch (error) {
+    if (!(error instanceof TemplateError)) throw error;
+    throw new TemplateError(`Bad format '${value}' in Service${path}: ${error.message}`, {
+      cause: error,
+    });
+  }
+}
+
+function patternOf(expression: string): Pattern {
+  try {
+    return compilePattern(expression);
+  } catch (cause) {
+    throw new TemplateError(`Bad Regexp: ${textOf(cause)}`, { cause });
+  }
+}
+
+function rendered(
+  query: PreparedQuery,
+  trees: ReadonlyMap<string, Tree>,
+  scope: Scope,
+): PreparedQuery {
+  const service = mapTexts(query.Service, (path, value) => {
+    const tree = trees.get(path);
+    if (tree === undefined) return value;
+    try {
+      return evaluateTemplate(tree, scope);
+    } catch (error) {
+      if (!(error instanceof TemplateError)) throw error;
+      throw new TemplateError(`Bad evaluation for '${value}' in Service${path}: ${error.message}`, {
+        cause: error,
+      });
+    }
+  });
+  if (!query.Template.RemoveEmptyTags) return { ...query, Service: service };
+  const Tags = (service.Tags ?? []).filter((tag) => tag !== '');
+  return { ...query, Service: { ...service, Tags } };
+}
+
+function scopeOf(
+  query: PreparedQuery,
+  name: string,
+  segment: string,
+  matches: readonly string[],
+): Scope {
+  const suffix = name.startsWith(query.Name) ? name.slice(query.Name.length) : name;
+  const match = ([index]: readonly Value[]): Value => text(matches[Number(index?.value)] ?? '');
+  return {
+    variables: new Map([
+      ['name.full', name],
+      ['name.prefix', query.Name],
+      ['name.suffix', suffix],
+      ['agent.segment', segment],
+    ]),
+    functions: new Map([['match', { takes: ['int'], run: match }]]),
+  };
+}
+
+/** Maps every text of the service part. `path` is the text's location in it. */
+function mapTexts(
+  service: ServiceQuery,
+  map: (path: string, value: string) => string,
+): ServiceQuery {
+  const list = (path: string, values: readonly string[] | null) =>
+    values?.map((value, index) => map(`${path}[${index}]`, value)) ?? null;
+  const pairs = (path: string, values: Readonly<Record<string, string>> | null) =>
+    values === null
+      ? null
+      : Object.fromEntries(
+          Object.entries(values).map(([key, value]) => [key, map(`${path}[${key}]`, value)]),
+        );
+  const { Failover } = service;
+  return {
+    ...service,
+    Service: map('.Service', service.Service),
+    Failover: {
+      ...Failover,
+      Datacenters: list('.Failover.Datacenters', Failover.Datacenters),
+    },
+    IgnoreCheckIDs: list('.IgnoreCheckIDs', service.IgnoreCheckIDs),
+    Near: map('.Near', service.Near),
+    Tags: list('.Tags', service.Tags),
+    NodeMeta: pairs('.NodeMeta', service.NodeMeta),
+    ServiceMeta: pairs('.ServiceMeta', service.ServiceMeta),
+  };
+}

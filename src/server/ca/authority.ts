@@ -1,0 +1,181 @@
+/**
+ * The mesh's certificate authority in the store: configuration, keys and roots, written by the
+ * leader with the commands of Consul's built-in provider. The primary datacenter creates and
+ * rotates it (`primary.ts`); secondaries derive theirs from it (`secondary.ts`).
+ */
+
+import { createHash } from 'node:crypto';
+import {
+  CONFIG_BY_DEFAULT,
+  providerComplaint,
+  readProviderConfig,
+} from '../../model/ca/provider-config.ts';
+import {
+  CAConfiguration,
+  CAConsulProviderState,
+  CARequest,
+  type CARoot,
+} from '../../model/connect-ca.ts';
+import type { OpaqueMap } from '../../model/opaque.ts';
+import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { caConfiguration, caProviderStates, caRoots } from '../../state/store/read/small-tables.ts';
+import type { StoreSource } from '../../state/store/store.ts';
+import type { Codec } from '../../wire/msgpack/codec.ts';
+import { hexPairs } from '../../wire/tls/pki/der.ts';
+import type { Clock, Random } from '../../world/world.ts';
+import { type MadeRoot, validityOf } from './certificates.ts';
+
+export interface AuthorityDeps {
+  readonly store: StoreSource;
+  readonly raftApply: <Request>(
+    type: typeof COMMAND_TYPES.ConnectCA,
+    codec: Codec<Request>,
+    request: Request,
+  ) => Promise<unknown>;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** The CA settings of the agent's configuration, used at the first start of a cluster. */
+export interface AuthoritySettings {
+  readonly provider: string;
+  readonly config: OpaqueMap;
+}
+
+/** Returns the stored configuration; writes it first if it is missing or has no cluster ID. */
+export async function establishConfig(
+  deps: AuthorityDeps,
+  settings: AuthoritySettings,
+  newClusterId: () => string,
+): Promise<CAConfiguration> {
+  const stored = caConfiguration(deps.store.view()).result;
+  const provider = stored?.Provider ?? settings.provider;
+  const complaint = providerComplaint(provider);
+  if (complaint !== undefined) throw new Error(complaint);
+  const clusterId = stored?.ClusterID || newClusterId();
+  if (stored !== null && stored.ClusterID === clusterId) return stored;
+  const made = CAConfiguration.of({
+    ...(stored ?? { Provider: provider, Config: { ...CONFIG_BY_DEFAULT, ...settings.config } }),
+    ClusterID: clusterId,
+    ModifyIndex: 0,
+  });
+  readProviderConfig(made.Config);
+  await write(deps, { Op: 'set-config', Config: made });
+  return caConfiguration(deps.store.view()).result ?? made;
+}
+
+/** Returns the provider's stored state; writes an empty one first if there is none. */
+export async function establishState(
+  deps: AuthorityDeps,
+  config: CAConfiguration,
+  primary: boolean,
+): Promise<CAConsulProviderState> {
+  const stored = stateInUse(deps.store, config, primary);
+  if (stored !== undefined) return stored;
+  const made = CAConsulProviderState.of({ ID: providerIds(config.Config, primary)[0] });
+  await write(deps, { Op: 'set-provider-state', ProviderState: made });
+  return made;
+}
+
+/** Writes one command. Rejects if the data to replace has changed in the meantime. */
+export async function write(deps: AuthorityDeps, request: Partial<CARequest>): Promise<unknown> {
+  const answer = await deps.raftApply(COMMAND_TYPES.ConnectCA, CARequest, CARequest.of(request));
+  if (answer === false) throw new StateChangedError(request.Op ?? '');
+  return answer;
+}
+
+/** Replaces the stored configuration; `wanted` may contain the index that it is based on. */
+export async function replaceConfig(
+  deps: AuthorityDeps,
+  stored: CAConfiguration,
+  wanted: CAConfiguration,
+): Promise<void> {
+  const { ModifyIndex } = wanted;
+  if (ModifyIndex !== 0 && ModifyIndex !== stored.ModifyIndex) {
+    throw new Error(
+      `the CA configuration of index ${ModifyIndex} is out of date, ` +
+        `that of index ${stored.ModifyIndex} is in effect`,
+    );
+  }
+  await write(deps, { Op: 'set-config', Config: wanted });
+}
+
+/** The state machine rejected a write because the data to replace is missing or has changed. */
+export class StateChangedError extends Error {
+  override readonly name = 'StateChangedError';
+
+  constructor(op: string) {
+    super(`CA state changed while "${op}" was on its way`);
+  }
+}
+
+export async function nextSerial(deps: AuthorityDeps): Promise<number> {
+  return Number(await write(deps, { Op: 'increment-provider-serial' }));
+}
+
+/**
+ * The key that signs leaf certificates: in the primary that of the root, in secondaries that of the
+ * intermediate.
+ */
+export interface SigningMaterial {
+  readonly config: CAConfiguration;
+  readonly signer: MadeRoot;
+  /** PEM texts of the certificates between a leaf and its root. */
+  readonly chain: readonly string[];
+}
+
+/** Throws if there is no authority or no intermediate yet. */
+export function signingMaterial(
+  { store, clock }: AuthorityDeps,
+  primary: boolean,
+): SigningMaterial {
+  const view = store.view();
+  const config = caConfiguration(view).result;
+  const state = config === null ? undefined : stateInUse(store, config, primary);
+  const root = activeRoot(caRoots(view).result);
+  if (config === null || state === undefined) throw new Error('internal error: CA provider is nil');
+  if (root === undefined) throw new Error('internal error: CA root is nil');
+  const certPem = primary ? state.RootCert : state.IntermediateCert;
+  if (certPem === '') throw new Error('the certificate authority has no signing certificate yet');
+  const between = [...(root.IntermediateCerts ?? []), ...(primary ? [] : [certPem])].filter(
+    (pem) => validityOf(pem).untilMs > clock.now(),
+  );
+  const chain = [...new Set(between.map((pem) => `${pem.trim()}\n`))];
+  return { config, signer: { certPem, keyPem: state.PrivateKey }, chain };
+}
+
+export function activeRoot(roots: readonly CARoot[]): CARoot | undefined {
+  return roots.find((root) => root.Active);
+}
+
+/**
+ * The provider state whose key signs at present. In the primary, it is that of the active root. A
+ * rotation thus takes effect with the single write that activates the new root, and a leader that
+ * stops midway leaves a consistent state.
+ */
+export function stateInUse(
+  store: StoreSource,
+  config: CAConfiguration,
+  primary: boolean,
+): CAConsulProviderState | undefined {
+  const states = caProviderStates(store.view()).result;
+  const ids = providerIds(config.Config, primary);
+  const named = states.find(({ ID }) => ids.includes(ID));
+  const active = activeRoot(caRoots(store.view()).result);
+  const ofActive = active && states.find(({ RootCert }) => samePem(RootCert, active.RootCert));
+  return primary ? (ofActive ?? (active === undefined ? named : undefined)) : (named ?? ofActive);
+}
+
+export function samePem(a: string, b: string): boolean {
+  return a.trim() === b.trim();
+}
+
+/** The IDs of a configuration's keys in Consul: that of 1.9, then that of later versions. */
+export function providerIds(config: OpaqueMap | null, primary: boolean): readonly [string, string] {
+  const { privateKey, rootCert, keyKind } = readProviderConfig(config);
+  const hashed = (text: string): string => hexPairs(createHash('sha256').update(text).digest());
+  return [
+    hashed(`${privateKey},${rootCert},${primary}`),
+    hashed(`${privateKey},${rootCert},${keyKind.type},${keyKind.bits},${primary}`),
+  ];
+}

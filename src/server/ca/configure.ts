@@ -1,0 +1,58 @@
+/** Applies an operator's change of the CA configuration, after checks with Consul's error texts. */
+
+import { textOf } from '../../base/errors/text.ts';
+import { sameValue } from '../../base/same-value.ts';
+import {
+  providerComplaint,
+  readProviderConfig,
+  storedNames,
+} from '../../model/ca/provider-config.ts';
+import { CAConfiguration, type IndexedCARoots, STATE_READ_ONLY } from '../../model/connect-ca.ts';
+import { caConfiguration } from '../../state/store/read/small-tables.ts';
+import { changePrimary } from './primary.ts';
+import { changeSecondary, type SecondaryDeps } from './secondary.ts';
+import { inTurn } from './serialized-changes.ts';
+
+export interface ConfigureDeps extends SecondaryDeps {
+  readonly primary: boolean;
+  /** Fetches the roots of the primary datacenter; called only in secondaries. */
+  readonly primaryRoots: () => Promise<IndexedCARoots>;
+}
+
+/** The result of a change; `rotated` means that the root was replaced. */
+export type ConfigurationChange = 'none' | 'updated' | 'rotated';
+
+/** Applies a new configuration. If that is not possible, rejects and changes nothing. */
+export function configureAuthority(
+  deps: ConfigureDeps,
+  request: CAConfiguration,
+): Promise<ConfigurationChange> {
+  return inTurn(deps.store, async () => {
+    const stored = caConfiguration(deps.store.view()).result;
+    if (stored === null) throw new Error('internal error: CA provider is nil');
+    const ownState = Object.keys(request.State ?? {}).length > 0;
+    if (ownState && !sameValue(request.State, stored.State)) throw new Error(STATE_READ_ONLY);
+    const wanted = checked(stored, request);
+    if (sameValue(wanted.Config, stored.Config)) return 'none';
+    if (deps.primary) return changePrimary(deps, stored, wanted);
+    await changeSecondary(deps, stored, wanted, deps.primaryRoots);
+    return 'updated';
+  });
+}
+
+function checked(stored: CAConfiguration, request: CAConfiguration): CAConfiguration {
+  const complaint = providerComplaint(request.Provider);
+  if (complaint !== undefined) throw new Error(`could not initialize provider: ${complaint}`);
+  try {
+    const Config = storedNames(request.Config);
+    readProviderConfig(Config);
+    return CAConfiguration.of({
+      ...request,
+      Config,
+      ClusterID: stored.ClusterID,
+      State: stored.State,
+    });
+  } catch (cause) {
+    throw new Error(`error configuring provider: ${textOf(cause)}`, { cause });
+  }
+}

@@ -1,0 +1,267 @@
+/**
+ * The certificate authority of the primary datacenter. It is created once; its root is replaced if
+ * an operator configures another one, or before it expires. The old root signs the new one, so that
+ * peers accept each other, whichever of the two they trust.
+ */
+
+import { textOf } from '../../base/errors/text.ts';
+import { clusterIdIn, crossSigns, readProviderConfig } from '../../model/ca/provider-config.ts';
+import { type CAConfiguration, CAConsulProviderState, CARoot } from '../../model/connect-ca.ts';
+import { randomUuid } from '../../model/uuid.ts';
+import { caConfiguration, caProviderStates, caRoots } from '../../state/store/read/small-tables.ts';
+import { hexPairs } from '../../wire/tls/pki/der.ts';
+import { createKeyOf } from '../../wire/tls/pki/keys.ts';
+import {
+  type AuthorityDeps,
+  type AuthoritySettings,
+  activeRoot,
+  establishConfig,
+  establishState,
+  nextSerial,
+  providerIds,
+  replaceConfig,
+  StateChangedError,
+  samePem,
+  stateInUse,
+  write,
+} from './authority.ts';
+import {
+  checkRoot,
+  createRoot,
+  crossSign,
+  intermediateComplaint,
+  type MadeRoot,
+  rootRecord,
+  signIntermediate,
+  validityOf,
+} from './certificates.ts';
+import { removable, rotatedOut } from './roots.ts';
+import { inTurn } from './serialized-changes.ts';
+
+const DAY_MS = 86_400_000;
+/** Consul's lifetime of a cross-signed root; extended if leaf certificates live longer. */
+const CROSS_SIGNED_MS = 7 * DAY_MS;
+/**
+ * Share of a root's lifetime after which it is replaced, so that its certificates do not outlive
+ * it.
+ */
+const ROOT_LIFE_PART = 0.9;
+
+const UNIQUE_BYTES = 8;
+
+const NO_CROSS_SIGNING =
+  'The current CA Provider does not support cross-signing. ' +
+  'You can try again with ForceWithoutCrossSigningSet but this may cause ' +
+  'disruption - see documentation for more.';
+
+/**
+ * Creates the missing parts of the primary's authority (cluster ID, configuration, key and root),
+ * and completes the changes that a former leader left unfinished. Rejects for providers other than
+ * the built-in one, and if a write fails.
+ */
+export function foundAuthority(deps: AuthorityDeps, settings: AuthoritySettings): Promise<void> {
+  return inTurn(deps.store, async () => {
+    const newId = (): string => clusterIdIn(settings.config) || randomUuid(deps.random);
+    const config = await establishConfig(deps, settings, newId);
+    const { index, result } = caRoots(deps.store.view());
+    // An existing root is only replaced by a rotation.
+    if (activeRoot(result) !== undefined) return settleState(deps, config);
+    const state = await establishState(deps, config, true);
+    const root = state.RootCert === '' ? await fillState(deps, config, state) : state.RootCert;
+    const made = CARoot.of(rootRecord(root, config.ClusterID));
+    await write(deps, { Op: 'set-roots', Index: index, Roots: [made] });
+  });
+}
+
+/**
+ * Signs a secondary's intermediate with the stored root. Rejects requests of another cluster, and
+ * all requests while there is no root yet.
+ */
+export async function signForSecondary(deps: AuthorityDeps, requestPem: string): Promise<string> {
+  const config = caConfiguration(deps.store.view()).result;
+  const state = config && stateInUse(deps.store, config, true);
+  if (config === null || !state || state.RootCert === '') {
+    throw new Error('internal error: CA provider is nil');
+  }
+  const complaint = intermediateComplaint(requestPem, config.ClusterID);
+  if (complaint !== undefined) throw new Error(complaint);
+  return signIntermediate({
+    requestPem,
+    root: { certPem: state.RootCert, keyPem: state.PrivateKey },
+    clusterId: config.ClusterID,
+    serial: await nextSerial(deps),
+    nowMs: deps.clock.now(),
+    lifetimeMs: readProviderConfig(config.Config).intermediateLifetimeMs,
+  });
+}
+
+/** Applies a checked configuration, and replaces the root if the configuration requires it. */
+export async function changePrimary(
+  deps: AuthorityDeps,
+  stored: CAConfiguration,
+  wanted: CAConfiguration,
+): Promise<'updated' | 'rotated'> {
+  const given = readProviderConfig(wanted.Config).rootCert;
+  const active = activeRoot(caRoots(deps.store.view()).result);
+  const isActive = active !== undefined && samePem(given, active.RootCert);
+  const sameRoot = isActive || rootIdentity(stored) === rootIdentity(wanted);
+  if (sameRoot && active !== undefined) {
+    await replaceConfig(deps, stored, wanted);
+    return 'updated';
+  }
+  await rotate(deps, stored, wanted);
+  return 'rotated';
+}
+
+/** The settings that determine the root: the configured key and root, or the generated key type. */
+function rootIdentity({ Config }: CAConfiguration): string {
+  const { privateKey, rootCert, keyKind } = readProviderConfig(Config);
+  return JSON.stringify(privateKey === '' ? keyKind : [privateKey.trim(), rootCert.trim()]);
+}
+
+/** Replaces a root near the end of its lifetime, and removes old roots that are not needed. */
+export function maintainAuthority(deps: AuthorityDeps): Promise<'rotated' | 'tended'> {
+  return inTurn(deps.store, async () => {
+    const config = caConfiguration(deps.store.view()).result;
+    const active = activeRoot(caRoots(deps.store.view()).result);
+    if (config === null || active === undefined) return 'tended';
+    const due = isRotationDue(config, active, deps.clock.now());
+    if (due) await rotate(deps, config, config);
+    const { leafLifetimeMs } = readProviderConfig(config.Config);
+    const { index, result } = caRoots(deps.store.view());
+    const kept = result.filter((root) => !removable(root, leafLifetimeMs, deps.clock.now()));
+    if (kept.length < result.length) {
+      await write(deps, { Op: 'set-roots', Index: index, Roots: kept });
+    }
+    return due ? 'rotated' : 'tended';
+  });
+}
+
+/** Roots supplied by operators are not replaced automatically. */
+function isRotationDue({ Config }: CAConfiguration, { RootCert }: CARoot, nowMs: number): boolean {
+  const { privateKey, rotationMs } = readProviderConfig(Config);
+  if (privateKey !== '') return false;
+  const { fromMs, untilMs } = validityOf(RootCert);
+  const longestMs = (untilMs - fromMs) * ROOT_LIFE_PART;
+  return nowMs - fromMs >= Math.min(rotationMs ?? longestMs, longestMs);
+}
+
+/**
+ * Replaces the root. The new key is stored under a temporary ID before its root becomes active;
+ * afterwards it gets the ID under which Consul looks for it. The key of the active root is thus
+ * always stored, even if the leader stops midway.
+ */
+async function rotate(
+  deps: AuthorityDeps,
+  stored: CAConfiguration,
+  wanted: CAConfiguration,
+): Promise<void> {
+  const made = await makeRoot(deps, wanted);
+  const crossSigned = await crossSignedBy(deps, stored, wanted, made);
+  const unique = hexPairs(deps.random.bytes(UNIQUE_BYTES));
+  const ID = `${providerIds(wanted.Config, true)[0]}/${unique}`;
+  const ProviderState = CAConsulProviderState.of({
+    ID,
+    PrivateKey: made.keyPem,
+    RootCert: made.certPem,
+  });
+  await write(deps, { Op: 'set-provider-state', ProviderState });
+  const { index, result } = caRoots(deps.store.view());
+  const record = rootRecord(made.certPem, stored.ClusterID);
+  const root = CARoot.of({ ...record, IntermediateCerts: [...crossSigned] });
+  const others = result
+    .filter((old) => old.ID !== root.ID)
+    .map((old) => rotatedOut(old, deps.clock.now()));
+  const Config = { ...wanted, ModifyIndex: stored.ModifyIndex };
+  try {
+    await write(deps, { Op: 'set-roots-config', Index: index, Roots: [...others, root], Config });
+  } catch (error) {
+    // After any other error, the write may still succeed, and then the key is needed.
+    if (error instanceof StateChangedError) {
+      await write(deps, { Op: 'delete-provider-state', ProviderState });
+    }
+    throw error;
+  }
+  // The new root is active. If the leader steps down here, the next leader completes the cleanup.
+  await settleState(deps, wanted).catch(() => {});
+}
+
+/** The new root signed by the old one, and the valid cross-signed certificates of earlier roots. */
+async function crossSignedBy(
+  deps: AuthorityDeps,
+  stored: CAConfiguration,
+  wanted: CAConfiguration,
+  { certPem }: MadeRoot,
+): Promise<readonly string[]> {
+  const active = activeRoot(caRoots(deps.store.view()).result);
+  if (active === undefined || wanted.ForceWithoutCrossSigning) return [];
+  const old = stateInUse(deps.store, stored, true);
+  if (old === undefined || !crossSigns(stored.Config)) throw new Error(NO_CROSS_SIGNING);
+  const nowMs = deps.clock.now();
+  const { leafLifetimeMs } = readProviderConfig(stored.Config);
+  const signed = crossSign({
+    certPem,
+    oldRoot: { certPem: old.RootCert, keyPem: old.PrivateKey },
+    serial: await nextSerial(deps),
+    nowMs,
+    lifetimeMs: Math.max(CROSS_SIGNED_MS, 2 * leafLifetimeMs),
+  });
+  const earlier = active.IntermediateCerts ?? [];
+  return [signed, ...earlier.filter((pem) => validityOf(pem).untilMs > nowMs)];
+}
+
+/** Keeps only the keys of the active root, under an ID that Consul finds. */
+async function settleState(deps: AuthorityDeps, config: CAConfiguration): Promise<void> {
+  const used = stateInUse(deps.store, config, true);
+  if (used === undefined) {
+    throw new Error(
+      'the key of the active CA root is not stored: ' +
+        'set a new PrivateKey with ForceWithoutCrossSigning to replace the root',
+    );
+  }
+  const [first, second] = providerIds(config.Config, true);
+  const ID = used.ID === second ? second : first;
+  if (used.ID !== ID) {
+    await write(deps, { Op: 'set-provider-state', ProviderState: { ...used, ID } });
+  }
+  for (const state of caProviderStates(deps.store.view()).result) {
+    if (state.ID === ID) continue;
+    await write(deps, { Op: 'delete-provider-state', ProviderState: state });
+  }
+}
+
+async function fillState(
+  deps: AuthorityDeps,
+  config: CAConfiguration,
+  state: CAConsulProviderState,
+): Promise<string> {
+  const { certPem, keyPem } = await makeRoot(deps, config);
+  const ProviderState = { ...state, PrivateKey: keyPem, RootCert: certPem };
+  await write(deps, { Op: 'set-provider-state', ProviderState });
+  return certPem;
+}
+
+/** Returns the configured root, or creates one with the configured key or a new one. */
+async function makeRoot(deps: AuthorityDeps, config: CAConfiguration): Promise<MadeRoot> {
+  const { clock, random } = deps;
+  const given = readProviderConfig(config.Config);
+  try {
+    if (given.rootCert !== '') {
+      const root = { certPem: given.rootCert, keyPem: given.privateKey };
+      checkRoot(root, clock.now());
+      return root;
+    }
+    const keyPem = given.privateKey || (await createKeyOf(given.keyKind, random)).pem;
+    const certPem = createRoot({
+      clusterId: config.ClusterID,
+      serial: await nextSerial(deps),
+      keyPem,
+      nowMs: clock.now(),
+      lifetimeMs: given.rootLifetimeMs,
+      random,
+    });
+    return { certPem, keyPem };
+  } catch (cause) {
+    throw new Error(`error generating CA root certificate: ${textOf(cause)}`, { cause });
+  }
+}

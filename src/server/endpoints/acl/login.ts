@@ -1,0 +1,118 @@
+/**
+ * `ACL.Login` and `ACL.Logout`: exchange a token of an identity provider for an ACL token, and
+ * delete that token again.
+ */
+
+import { ACL_NOT_FOUND } from '../../../acl/errors.ts';
+import { LoginError } from '../../../acl/login/auth-method.ts';
+import { type Binding, bindingsOf } from '../../../acl/login/bindings.ts';
+import { htmlSafe } from '../../../base/text/json-escape.ts';
+import { type ACLAuthMethod, ACLToken, ACLTokenBatchDeleteRequest } from '../../../model/acl.ts';
+import type { ACLLoginParams } from '../../../model/acl-rpc.ts';
+import { RpcError, type ServedMethod, serve } from '../../../rpc/method.ts';
+import * as method from '../../../rpc/methods/acl.ts';
+import { denied } from '../../../rpc/needs.ts';
+import { COMMAND_TYPES } from '../../../state/fsm/command-types.ts';
+import {
+  authMethodByName,
+  bindingRules,
+  roleByName,
+  tokenBySecret,
+} from '../../../state/store/index.ts';
+import type { EndpointDeps } from '../deps.ts';
+import type { OpenMethods } from './auth-methods.ts';
+import { isBindName } from './names.ts';
+import { loginToken } from './tokens.ts';
+
+const ONLY_IN_PRIMARY =
+  'creating global tokens via auth methods is only permitted in the primary datacenter';
+
+export function loginEndpoints(deps: EndpointDeps, open: OpenMethods): readonly ServedMethod[] {
+  return [
+    serve(method.ACL_LOGIN, async ({ Auth, Token }) => {
+      if (Auth === null) throw new RpcError('Invalid Login request: Missing auth parameters');
+      if (Token !== '') throw new RpcError('do not provide a token when logging in');
+      return login(deps, open, Auth);
+    }),
+
+    serve(method.ACL_LOGOUT, async (request, origin) => {
+      const { Token } = request;
+      const { result } = tokenBySecret(deps.store.view(), Token);
+      if (Token === '' || result === null) throw new RpcError(ACL_NOT_FOUND);
+      if (result.AuthMethod === '') throw denied();
+      if (!result.Local && deps.replication !== undefined) {
+        // If it were deleted only here, replication would restore it.
+        const passedOn = { ...request, Datacenter: deps.replication.primary };
+        return deps.rpc.call(method.ACL_LOGOUT, passedOn, origin.signal, origin.hops);
+      }
+      await deps.raftApply(COMMAND_TYPES.ACLTokenDelete, ACLTokenBatchDeleteRequest, {
+        TokenIDs: [result.AccessorID],
+      });
+      return true;
+    }),
+  ];
+}
+
+async function login(
+  deps: EndpointDeps,
+  open: OpenMethods,
+  { AuthMethod, BearerToken, Meta }: ACLLoginParams,
+): Promise<ACLToken> {
+  const row = authMethodByName(deps.store.view(), AuthMethod).result;
+  if (row === null) throw new RpcError(ACL_NOT_FOUND);
+  const isGlobal = row.TokenLocality === 'global';
+  // Such a method is from before this datacenter joined its primary. Replication would delete the
+  // token.
+  if (isGlobal && deps.replication !== undefined) throw new RpcError(ONLY_IN_PRIMARY);
+  const bindings = await bindingsFor(deps, open, row, BearerToken);
+  const rights = rightsOf(deps, bindings);
+  if (Object.values(rights).every((some) => some.length === 0)) throw denied();
+  return loginToken(
+    deps,
+    ACLToken.of({
+      ...rights,
+      Description: `token created via login${described(Meta)}`,
+      Local: !isGlobal,
+      AuthMethod: row.Name,
+      ExpirationTTL: row.MaxTokenTTL,
+    }),
+  );
+}
+
+/** Verifies the bearer token, then applies the binding rules that exist at that time. */
+async function bindingsFor(
+  deps: EndpointDeps,
+  open: OpenMethods,
+  row: ACLAuthMethod,
+  bearerToken: string,
+): Promise<readonly Binding[]> {
+  const authMethod = await open(row);
+  try {
+    const identity = await authMethod.verify(bearerToken);
+    const rules = bindingRules(deps.store.view(), row.Name).result;
+    return bindingsOf(rules, authMethod, identity, isBindName);
+  } catch (cause) {
+    throw cause instanceof LoginError ? new RpcError(cause.message, { cause }) : cause;
+  }
+}
+
+/** Roles that do not exist are skipped. */
+function rightsOf(deps: EndpointDeps, bindings: readonly Binding[]) {
+  const named = (type: Binding['type']): readonly string[] =>
+    bindings.filter((one) => one.type === type).map(({ name }) => name);
+  const view = deps.store.view();
+  return {
+    ServiceIdentities: named('service').map((ServiceName) => ({ ServiceName, Datacenters: null })),
+    NodeIdentities: named('node').map((NodeName) => ({ NodeName, Datacenter: deps.datacenter })),
+    Roles: named('role').flatMap((name) => {
+      const role = roleByName(view, name).result;
+      return role === null ? [] : [{ ID: role.ID, Name: '' }];
+    }),
+  };
+}
+
+/** The metadata that the caller sent, as JSON in Go's format. */
+function described(meta: ACLLoginParams['Meta']): string {
+  const entries = Object.entries(meta ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
+  return entries.length === 0 ? '' : `: ${htmlSafe(JSON.stringify(Object.fromEntries(entries)))}`;
+}

@@ -1,0 +1,115 @@
+/** Valid names of ACL objects, and the identities that tokens and roles may have. */
+
+import type { BindType } from '../../../acl/login/bindings.ts';
+import type { ACLToken } from '../../../model/acl.ts';
+import { randomUuid } from '../../../model/uuid.ts';
+import { RpcError } from '../../../rpc/method.ts';
+import type { Random } from '../../../world/world.ts';
+
+const ALLOWED = "Only alphanumeric characters, '-' and '_' are allowed";
+const POLICY_NAME_MAX = 128;
+const ROLE_NAME_MAX = 256;
+const IDENTITY_NAME_MAX = 256;
+const AUTH_METHOD_NAME_MAX = 128;
+
+/** Limits for the lifetime of an expiring token, nanoseconds. */
+export const TTL_MIN_NS = 60e9;
+export const TTL_MAX_NS = 24 * 3600e9;
+
+/** Throws an RpcError for a missing or invalid name. */
+export function requireName(kind: 'Policy' | 'Role', name: string): void {
+  if (name === '') throw new RpcError(`Invalid ${kind}: no Name is set`);
+  if (!isName(name, kind === 'Policy' ? POLICY_NAME_MAX : ROLE_NAME_MAX)) {
+    throw new RpcError(`Invalid ${kind}: invalid Name. ${ALLOWED}`);
+  }
+}
+
+function isName(name: string, lengthMax: number): boolean {
+  return name.length <= lengthMax && /^[A-Za-z0-9_-]+$/.test(name);
+}
+
+export function isAuthMethodName(name: string): boolean {
+  return isName(name, AUTH_METHOD_NAME_MAX);
+}
+
+/** Whether a binding rule may bind to the name. */
+export function isBindName(type: BindType, name: string): boolean {
+  return type === 'role' ? isName(name, ROLE_NAME_MAX) : isIdentityName(name);
+}
+
+export function isIdentityName(name: string): boolean {
+  return name.length <= IDENTITY_NAME_MAX && /^[a-z0-9]([a-z0-9_-]*[a-z0-9])?$/.test(name);
+}
+
+type Identities = Pick<ACLToken, 'ServiceIdentities' | 'NodeIdentities'>;
+
+/** The identities without duplicates. Throws an RpcError for an invalid one. */
+export function preparedIdentities(
+  { ServiceIdentities, NodeIdentities }: Identities,
+  holder: 'token' | 'local token' | 'role',
+): Identities {
+  const of = holder === 'role' ? 'role' : 'token';
+  for (const { ServiceName, Datacenters } of ServiceIdentities ?? []) {
+    const named = `Service identity ${JSON.stringify(ServiceName)}`;
+    if (ServiceName === '') {
+      throw new RpcError(`Service identity is missing the service name field on this ${of}`);
+    }
+    if (holder === 'local token' && (Datacenters ?? []).length > 0) {
+      throw new RpcError(`${named} cannot specify a list of datacenters on a local token`);
+    }
+    if (!isIdentityName(ServiceName))
+      throw new RpcError(`${named} has an invalid name. ${ALLOWED}`);
+  }
+  for (const { NodeName, Datacenter } of NodeIdentities ?? []) {
+    const missing = NodeName === '' ? 'node name' : Datacenter === '' ? 'datacenter' : '';
+    if (missing !== '') {
+      throw new RpcError(`Node identity is missing the ${missing} field on this ${of}`);
+    }
+    if (!isIdentityName(NodeName)) {
+      throw new RpcError(`Node identity has an invalid name. ${ALLOWED}`);
+    }
+  }
+  return {
+    ServiceIdentities: mergedServices(ServiceIdentities),
+    NodeIdentities: each(sorted(NodeIdentities, nodeKey), nodeKey),
+  };
+}
+
+function nodeKey({ NodeName, Datacenter }: { NodeName: string; Datacenter: string }): string {
+  return JSON.stringify([NodeName, Datacenter]);
+}
+
+function sorted<Row>(rows: readonly Row[] | null, key: (row: Row) => string): readonly Row[] {
+  return [...(rows ?? [])].sort((a, b) => (key(a) < key(b) ? -1 : 1));
+}
+
+/** Merges the identities of each service into one with all their datacenters; none means all. */
+function mergedServices(given: Identities['ServiceIdentities']): Identities['ServiceIdentities'] {
+  const byName = new Map<string, readonly string[]>();
+  for (const { ServiceName, Datacenters } of sorted(given, (one) => one.ServiceName)) {
+    const known = byName.get(ServiceName);
+    const here = Datacenters ?? [];
+    const everywhere = here.length === 0 || known?.length === 0;
+    byName.set(ServiceName, everywhere ? [] : [...new Set([...(known ?? []), ...here])].sort());
+  }
+  if (byName.size === 0) return null;
+  return [...byName].map(([ServiceName, names]) => ({
+    ServiceName,
+    Datacenters: names.length === 0 ? null : names,
+  }));
+}
+
+/** The rows without duplicates. An empty list becomes `null`, which is nil in Go. */
+export function each<Row>(
+  rows: readonly Row[] | null,
+  key: (row: Row) => string,
+): readonly Row[] | null {
+  const byKey = new Map((rows ?? []).map((row) => [key(row), row]));
+  return byKey.size === 0 ? null : [...byKey.values()];
+}
+
+export function freshUuid(random: Random, taken: (id: string) => boolean): string {
+  let id = randomUuid(random);
+  while (taken(id)) id = randomUuid(random);
+  return id;
+}

@@ -1,0 +1,258 @@
+/** `ACL.Token…` on a server. */
+
+import { ANONYMOUS_ACCESSOR, RESERVED_PREFIX } from '../../../acl/builtin.ts';
+import { ACL_NOT_FOUND } from '../../../acl/errors.ts';
+import { isExpired } from '../../../acl/expiry.ts';
+import { textOf } from '../../../base/errors/text.ts';
+import { goDurationText } from '../../../base/go/duration.ts';
+import {
+  ACLToken,
+  ACLTokenBatchDeleteRequest,
+  ACLTokenBatchSetRequest,
+} from '../../../model/acl.ts';
+import { tokenHash } from '../../../model/acl-hash.ts';
+import type { ACLTokenListStub } from '../../../model/acl-rpc.ts';
+import { uuidComplaint } from '../../../model/uuid.ts';
+import { RpcError, type ServedMethod, serve } from '../../../rpc/method.ts';
+import * as method from '../../../rpc/methods/acl.ts';
+import { denied } from '../../../rpc/needs.ts';
+import { COMMAND_TYPES } from '../../../state/fsm/command-types.ts';
+import { tokenByAccessor, tokenBySecret, tokens } from '../../../state/store/index.ts';
+import type { StoreReader } from '../../../state/store/view.ts';
+import { NO_PRIVILEGES } from '../../../state/store/write/acl.ts';
+import { type GoTime, goTimeFromUnixMs, isZeroTime } from '../../../wire/msgpack/time.ts';
+import type { EndpointDeps } from '../deps.ts';
+import { answerRead } from '../read.ts';
+import { expandedToken, NOT_EXPANDED } from './expanded.ts';
+import { each, freshUuid, preparedIdentities, TTL_MAX_NS, TTL_MIN_NS } from './names.ts';
+import { policyLinks, roleLinks, written } from './policies.ts';
+
+export function tokenEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+  const { clock } = deps;
+  return [
+    serve(method.ACL_TOKEN_READ, async (request, origin) =>
+      answerRead(deps, request, origin, (reader) => {
+        const read = request.TokenIDType === 'accessor' ? tokenByAccessor : tokenBySecret;
+        const { index, result } = read(reader, request.TokenID);
+        const Token = result === null || isExpired(result, clock) ? null : result;
+        const SourceDatacenter = request.Datacenter || deps.datacenter;
+        const more = request.Expanded && Token !== null ? expandedToken(deps, reader, Token) : {};
+        return {
+          index,
+          result: { ...NOT_EXPANDED, ...more, Token, SourceDatacenter, Redacted: false },
+        };
+      }),
+    ),
+
+    serve(method.ACL_TOKEN_LIST, async (request, origin) =>
+      answerRead(deps, request, origin, (reader) => {
+        const { index, result } = tokens(reader, {
+          local: request.IncludeLocal,
+          global: request.IncludeGlobal,
+          policy: request.Policy,
+          role: request.Role,
+          method: request.AuthMethod,
+        });
+        const alive = result.filter((token) => !isExpired(token, clock));
+        return { index, result: { Tokens: alive.map(stubOf) } };
+      }),
+    ),
+
+    // Includes expired tokens: replication uses this method, and they must be deleted there, too.
+    serve(method.ACL_TOKEN_BATCH_READ, async (request, origin) =>
+      answerRead(deps, request, origin, (reader) => {
+        const found = (request.AccessorIDs ?? []).map((id) => tokenByAccessor(reader, id));
+        const { index } = tokenByAccessor(reader, '');
+        const Tokens = found.flatMap(({ result }) => result ?? []);
+        return { index, result: { Tokens, Redacted: false, Removed: false } };
+      }),
+    ),
+
+    serve(method.ACL_TOKEN_SET, ({ ACLToken: token, Create }) =>
+      setToken(deps, token, token.AccessorID === '' || Create ? 'create' : 'update'),
+    ),
+
+    serve(method.ACL_TOKEN_CLONE, ({ ACLToken: { AccessorID, Description } }) =>
+      cloneToken(deps, AccessorID, Description),
+    ),
+
+    serve(method.ACL_TOKEN_DELETE, ({ TokenID, Token }) => deleteToken(deps, TokenID, Token)),
+  ];
+}
+
+/** Creates a token with the same rights. Without a description it also gets that of its source. */
+async function cloneToken(
+  deps: EndpointDeps,
+  accessor: string,
+  description: string,
+): Promise<ACLToken> {
+  const source = tokenByAccessor(deps.store.view(), accessor).result;
+  if (source === null || isExpired(source, deps.clock)) throw new RpcError(ACL_NOT_FOUND);
+  if (source.AuthMethod !== '') {
+    throw new RpcError('Cannot clone a token created from an auth method');
+  }
+  if (source.Rules !== '') throw new RpcError('Cannot clone a legacy ACL with this endpoint');
+  const { Policies, Roles, ServiceIdentities, NodeIdentities, Local, ExpirationTime } = source;
+  const parts = { Policies, Roles, ServiceIdentities, NodeIdentities, Local, ExpirationTime };
+  const copy = ACLToken.of({ ...parts, Description: description || source.Description });
+  return setToken(deps, copy, 'create');
+}
+
+function stubOf(token: ACLToken): ACLTokenListStub {
+  const { SecretID: _secret, Type: _type, ExpirationTTL: _ttl, Rules, ...shown } = token;
+  return { ...shown, Legacy: Rules !== '' };
+}
+
+async function deleteToken(deps: EndpointDeps, accessor: string, caller: string): Promise<string> {
+  if (uuidComplaint(accessor) !== null) {
+    throw new RpcError('Accessor ID is missing or an invalid UUID');
+  }
+  if (accessor === ANONYMOUS_ACCESSOR) {
+    throw new RpcError('Delete operation not permitted on the anonymous token');
+  }
+  const { result } = tokenByAccessor(deps.store.view(), accessor);
+  if (result === null) return '';
+  if (result.SecretID === caller) {
+    throw new RpcError("Deletion of the request's authorization token is not permitted");
+  }
+  await deps.raftApply(COMMAND_TYPES.ACLTokenDelete, ACLTokenBatchDeleteRequest, {
+    TokenIDs: [accessor],
+  });
+  return result.AccessorID;
+}
+
+/** Writes a token and returns it as stored. Rejects with an RpcError. */
+async function setToken(
+  deps: EndpointDeps,
+  given: ACLToken,
+  how: 'create' | 'update',
+): Promise<ACLToken> {
+  const view = deps.store.view();
+  if (how === 'create' && given.AuthMethod !== '') {
+    throw new RpcError('AuthMethod field is disallowed outside of Login');
+  }
+  const own = how === 'create' ? newToken(deps, view, given) : changedToken(deps, view, given);
+  const linked: ACLToken = {
+    ...own,
+    Policies: policyLinks(view, own.Policies),
+    Roles: roleLinks(view, own.Roles),
+    ...preparedIdentities(own, own.Local ? 'local token' : 'token'),
+  };
+  if (given.Rules !== '') throw new RpcError('Rules cannot be specified for this token');
+  if (given.Type !== '') throw new RpcError('Type cannot be specified for this token');
+  return storedToken(deps, linked);
+}
+
+/**
+ * Writes the token of a login. Rejects with an RpcError, also if the token would have no rights
+ * because its roles were deleted.
+ */
+export async function loginToken(deps: EndpointDeps, given: ACLToken): Promise<ACLToken> {
+  const own = newToken(deps, deps.store.view(), given);
+  const prepared = {
+    ...own,
+    Roles: each(own.Roles, ({ ID }) => ID),
+    ...preparedIdentities(own, own.Local ? 'local token' : 'token'),
+  };
+  try {
+    return await storedToken(deps, prepared, {
+      AllowMissingLinks: true,
+      ProhibitUnprivileged: true,
+    });
+  } catch (cause) {
+    throw textOf(cause) === NO_PRIVILEGES ? denied() : cause;
+  }
+}
+
+/** Writes a token and returns it as stored. */
+export async function storedToken(
+  deps: EndpointDeps,
+  token: ACLToken,
+  rules: { readonly AllowMissingLinks?: boolean; readonly ProhibitUnprivileged?: boolean } = {},
+): Promise<ACLToken> {
+  const Tokens = [{ ...token, Hash: tokenHash(token) }];
+  const request = ACLTokenBatchSetRequest.of({ Tokens, ...rules });
+  await deps.raftApply(COMMAND_TYPES.ACLTokenSet, ACLTokenBatchSetRequest, request);
+  return written(tokenByAccessor(deps.store.view(), token.AccessorID).result, 'token');
+}
+
+/** Adds the IDs and times of a new token. */
+export function newToken(deps: EndpointDeps, view: StoreReader, given: ACLToken): ACLToken {
+  const isTaken = (id: string): boolean =>
+    tokenByAccessor(view, id).result !== null || tokenBySecret(view, id).result !== null;
+  const checked = (name: 'AccessorID' | 'SecretID'): string => {
+    const id = given[name];
+    if (id === '') return freshUuid(deps.random, isTaken);
+    if (uuidComplaint(id) !== null)
+      throw new RpcError(`Invalid Token: ${name} is not a valid UUID`);
+    if (isTaken(id)) throw new RpcError(`Invalid Token: ${name} is already in use`);
+    if (id.startsWith(RESERVED_PREFIX)) {
+      const reserved = `UUIDs with the prefix ${JSON.stringify(RESERVED_PREFIX)} are reserved`;
+      throw new RpcError(`Invalid Token: ${reserved}`);
+    }
+    return id;
+  };
+  const AccessorID = checked('AccessorID');
+  const SecretID = checked('SecretID');
+  const nowMs = deps.clock.now();
+  return {
+    ...given,
+    AccessorID,
+    SecretID,
+    CreateTime: goTimeFromUnixMs(nowMs),
+    ExpirationTime: expiryOf(given, nowMs),
+    ExpirationTTL: 0,
+  };
+}
+
+function expiryOf({ ExpirationTTL, ExpirationTime }: ACLToken, nowMs: number): GoTime | null {
+  const given = ExpirationTime === null || isZeroTime(ExpirationTime) ? null : ExpirationTime;
+  if (ExpirationTTL === 0 && given === null) return null;
+  if (ExpirationTTL < 0) {
+    const ttl = goDurationText(ExpirationTTL);
+    throw new RpcError(`Token Expiration TTL '${ttl}' should be > 0`);
+  }
+  if (ExpirationTTL !== 0 && given !== null) {
+    throw new RpcError('Token Expiration TTL and Expiration Time cannot both be set');
+  }
+  const lastsNs = given === null ? ExpirationTTL : (unixMs(given) - nowMs) * 1e6;
+  if (lastsNs < 0) throw new RpcError('ExpirationTime cannot be before CreateTime');
+  const limit = lastsNs > TTL_MAX_NS ? 'more' : lastsNs < TTL_MIN_NS ? 'less' : null;
+  if (limit !== null) {
+    const [most, was] = [limit === 'more' ? TTL_MAX_NS : TTL_MIN_NS, lastsNs].map(goDurationText);
+    throw new RpcError(`ExpirationTime cannot be ${limit} than ${most} in the future (was ${was})`);
+  }
+  return given ?? goTimeFromUnixMs(nowMs + lastsNs / 1e6);
+}
+
+function changedToken(deps: EndpointDeps, view: StoreReader, given: ACLToken): ACLToken {
+  const { AccessorID } = given;
+  if (uuidComplaint(AccessorID) !== null) throw new RpcError('AccessorID is not a valid UUID');
+  const known = tokenByAccessor(view, AccessorID).result;
+  if (known === null || isExpired(known, deps.clock)) {
+    throw new RpcError(`Cannot find token ${JSON.stringify(AccessorID)}`);
+  }
+  if (given.SecretID !== '' && given.SecretID !== known.SecretID) {
+    throw new RpcError('Changing a tokens SecretID is not permitted');
+  }
+  if (given.Local !== known.Local) {
+    throw new RpcError(`cannot toggle local mode of ${AccessorID}`);
+  }
+  if (given.AuthMethod !== '' && given.AuthMethod !== known.AuthMethod) {
+    throw new RpcError(`Cannot change AuthMethod of ${AccessorID}`);
+  }
+  if (given.ExpirationTTL !== 0 || !keepsExpiry(given, known)) {
+    throw new RpcError(`Cannot change expiration time of ${AccessorID}`);
+  }
+  const { SecretID, AuthMethod, ExpirationTime, CreateTime } = known;
+  return { ...given, SecretID, AuthMethod, ExpirationTime, CreateTime };
+}
+
+function keepsExpiry({ ExpirationTime: given }: ACLToken, known: ACLToken): boolean {
+  if (given === null || isZeroTime(given)) return true;
+  return known.ExpirationTime !== null && unixMs(given) === unixMs(known.ExpirationTime);
+}
+
+function unixMs({ unixSeconds, nanoseconds }: GoTime): number {
+  return unixSeconds * 1000 + nanoseconds / 1e6;
+}

@@ -1,0 +1,40 @@
+/**
+ * Methods for agents without a certificate. The server that receives the call calls its leader by
+ * ordinary RPC, since servers have certificates.
+ */
+
+import { DCSpecificRequest } from '../../model/blocks.ts';
+import { SignedResponse } from '../../model/connect-ca.ts';
+import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
+import { AUTO_ENCRYPT_SIGN } from '../../rpc/methods/auto-encrypt.ts';
+import { CONNECT_CA_ROOTS, CONNECT_CA_SIGN } from '../../rpc/methods/connect-ca.ts';
+import { autoConfigEndpoint } from './auto-config.ts';
+import { requireConnect } from './connect-ca.ts';
+import type { EndpointDeps } from './deps.ts';
+import { guardedAll } from './index.ts';
+
+const NOT_ALLOWED = 'AutoEncrypt.AllowTLS must be enabled in order to use this endpoint';
+const FOREIGN = 'insecure dialing prohibited between datacenters';
+
+export function insecureEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+  return guardedAll(deps, [
+    serve(AUTO_ENCRYPT_SIGN, async (request) => {
+      requireConnect(deps);
+      const { autoEncrypt, datacenter, rpc } = deps;
+      if (autoEncrypt === null) throw new RpcError(NOT_ALLOWED);
+      if (request.Datacenter !== datacenter) throw new RpcError(FOREIGN);
+      const roots = await rpc.call(
+        CONNECT_CA_ROOTS,
+        DCSpecificRequest.of({ Datacenter: datacenter }),
+      );
+      return SignedResponse.of({
+        IssuedCert: await rpc.call(CONNECT_CA_SIGN, request),
+        ConnectCARoots: roots,
+        ManualCARoots: [...autoEncrypt.configuredCaPem()],
+        VerifyServerHostname: autoEncrypt.verifiesServerHostname(),
+      });
+    }),
+
+    autoConfigEndpoint(deps),
+  ]);
+}

@@ -1,0 +1,178 @@
+/** `Catalog.*` on a server. */
+
+import {
+  DeregisterRequest,
+  type NodeService,
+  type NodeServices,
+  RegisterRequest,
+  type ServiceSpecificRequest,
+} from '../../model/catalog.ts';
+import {
+  NODE_FIELDS,
+  NODE_SERVICE_FIELDS,
+  SERVICE_NODE_FIELDS,
+} from '../../model/filter/fields.ts';
+import { compileFilter } from '../../model/filter/filter.ts';
+import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
+import * as method from '../../rpc/methods/catalog.ts';
+import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import {
+  gatewayServices,
+  listNodes,
+  listServices,
+  nodeServiceList,
+  nodeServices,
+  Selection,
+  type StoreReader,
+  serviceNodes,
+  serviceNodesAt,
+} from '../../state/store/index.ts';
+import { sortedTexts } from '../../world/sorted-texts.ts';
+import type { Steps } from '../../world/turns.ts';
+import { preparedRegistration } from './catalog-write.ts';
+import type { EndpointDeps } from './deps.ts';
+import { answerList } from './list.ts';
+import { answerRead, questionOf, withSteps } from './read.ts';
+
+export function catalogEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+  return [...catalogWrites(deps), ...catalogLists(deps), ...catalogNodeReads(deps)];
+}
+
+function catalogWrites(deps: EndpointDeps): readonly ServedMethod[] {
+  return [
+    serve(method.CATALOG_REGISTER, async (request) => {
+      await deps.raftApply(COMMAND_TYPES.Register, RegisterRequest, preparedRegistration(request));
+      return {};
+    }),
+    serve(method.CATALOG_DEREGISTER, async (request) => {
+      if (request.Node === '') throw new RpcError('Must provide node');
+      await deps.raftApply(COMMAND_TYPES.Deregister, DeregisterRequest, request);
+      return {};
+    }),
+  ];
+}
+
+/** Estimated size of a service name with its tags, bytes. */
+const SERVICE_BYTES = 128;
+
+function catalogLists(deps: EndpointDeps): readonly ServedMethod[] {
+  return [
+    serve(method.CATALOG_LIST_DATACENTERS, async () => deps.datacenters()),
+
+    serve(method.CATALOG_LIST_NODES, (request, origin) =>
+      answerList(deps, request, origin, {
+        as: 'Nodes',
+        fields: NODE_FIELDS,
+        nodeOf: ({ Node }) => Node,
+        question: questionOf('nodes', request.NodeMetaFilters),
+        rows: (reader) => listNodes(reader, { nodeMeta: request.NodeMetaFilters }),
+      }),
+    ),
+
+    serve(method.CATALOG_LIST_SERVICES, (request, origin) => {
+      const { NodeMetaFilters: nodeMeta } = request;
+      const read = (reader: StoreReader) => {
+        const { index, result } = listServices(reader, { nodeMeta });
+        return { index, result: withSteps(result, (Services) => ({ Services })) };
+      };
+      return answerRead(deps, request, origin, read, {
+        question: questionOf('services', nodeMeta),
+        bytesOf: ({ Services }) => Services.size * SERVICE_BYTES,
+      });
+    }),
+
+    serve(method.CATALOG_SERVICE_LIST, async (request, origin) =>
+      answerRead(deps, request, origin, (reader) => {
+        const { index, result } = listServices(reader, { nodeMeta: request.NodeMetaFilters });
+        return { index, result: namesOf(result) };
+      }),
+    ),
+
+    serve(method.CATALOG_SERVICE_NODES, (request, origin) => {
+      if (request.ServiceName === '' && request.ServiceAddress === '') {
+        throw new RpcError('Must provide service name');
+      }
+      return answerList(deps, request, origin, {
+        as: 'ServiceNodes',
+        fields: SERVICE_NODE_FIELDS,
+        nodeOf: ({ Node }) => Node,
+        question: instancesQuestion('merged instances', request),
+        rows: (reader) => instancesFor(reader, request),
+      });
+    }),
+
+    serve(method.CATALOG_GATEWAY_SERVICES, async (request, origin) => {
+      if (request.ServiceName === '') throw new RpcError('Must provide gateway name');
+      return answerRead(deps, request, origin, (reader) => {
+        const { index, result } = gatewayServices(reader, request.ServiceName);
+        return { index, result: { Services: result.length === 0 ? null : result } };
+      });
+    }),
+  ];
+}
+
+function* namesOf(services: Steps<ReadonlyMap<string, unknown>>) {
+  const names = yield* sortedTexts((yield* services).keys());
+  const named = Selection.of(names).map((Name) => ({ Name }));
+  return { Services: yield* named.collect() };
+}
+
+/** An address takes precedence over the service name, except for Connect. */
+function instancesFor(reader: StoreReader, request: ServiceSpecificRequest) {
+  const { ServiceName: service, ServiceAddress: address, Connect: connect } = request;
+  const { NodeMetaFilters: nodeMeta } = request;
+  if (address !== '' && !connect) return serviceNodesAt(reader, address, nodeMeta);
+  return serviceNodes(reader, { service, tags: wantedTags(request), connect, nodeMeta });
+}
+
+function catalogNodeReads(deps: EndpointDeps): readonly ServedMethod[] {
+  return [
+    serve(method.CATALOG_NODE_SERVICES, async (request, origin) => {
+      if (request.Node === '') throw new RpcError('Must provide node');
+      const passes = compileFilter<NodeService>(request.Filter, NODE_SERVICE_FIELDS);
+      type Found = { readonly NodeServices: NodeServices | null };
+      return answerRead<Found>(deps, request, origin, (reader) => {
+        const { index, result } = nodeServices(reader, request.Node);
+        if (result === null) return { index, result: { NodeServices: null } };
+        const kept = Object.entries(result.Services ?? {}).filter(([, one]) => passes(one));
+        return {
+          index,
+          result: { NodeServices: { Node: result.Node, Services: Object.fromEntries(kept) } },
+        };
+      });
+    }),
+
+    serve(method.CATALOG_NODE_SERVICE_LIST, async (request, origin) => {
+      if (request.Node === '') throw new RpcError('Must provide node');
+      const passes = compileFilter<NodeService>(request.Filter, NODE_SERVICE_FIELDS);
+      return answerRead(deps, request, origin, (reader) => {
+        const { index, result } = nodeServiceList(reader, request.Node);
+        const kept = [...(result.Services ?? [])].filter(passes);
+        // In Go an empty result is nil, unless a filter has created a new list.
+        const Services = kept.length === 0 && request.Filter === '' ? null : kept;
+        return { index, result: { NodeServices: { Node: result.Node, Services } } };
+      });
+    }),
+  ];
+}
+
+/** The cache key of a list of instances: `list`, and all in the request that it depends on. */
+export function instancesQuestion(
+  list: 'instances' | 'merged instances',
+  request: ServiceSpecificRequest,
+): string {
+  const { ServiceName, ServiceAddress, NodeMetaFilters, Connect, Ingress, TagFilter } = request;
+  // Most requests give only a name. JSON would take a tenth of the time of their responses.
+  if (ServiceAddress === '' && NodeMetaFilters === null && !Connect && !Ingress && !TagFilter) {
+    return `${list} ${ServiceName}`;
+  }
+  const kinds = [Connect, Ingress, TagFilter];
+  return questionOf(list, ServiceName, ServiceAddress, NodeMetaFilters, kinds, wantedTags(request));
+}
+
+/** Tags that must all match. Clients before 1.3 send a single one. */
+export function wantedTags(request: ServiceSpecificRequest): readonly string[] | null {
+  if (!request.TagFilter) return null;
+  if (request.ServiceTags !== null && request.ServiceTags.length > 0) return request.ServiceTags;
+  return request.ServiceTag === '' ? null : [request.ServiceTag];
+}

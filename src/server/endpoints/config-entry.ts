@@ -1,0 +1,96 @@
+/** `ConfigEntry.*` on a server. Writes run in the primary datacenter only. */
+
+import {
+  CONFIG_ENTRY_KINDS,
+  ConfigEntryRequest,
+  isConfigEntryKind,
+  isReadableKind,
+} from '../../model/config-entry.ts';
+import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
+import * as method from '../../rpc/methods/config-entry.ts';
+import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { closeOlderIntentions } from '../../state/fsm/intention-format.ts';
+import {
+  configEntries,
+  configEntry,
+  resolvedServiceConfig,
+  SERVICE_INTENTIONS,
+} from '../../state/store/index.ts';
+import { preparedEntry } from './config-entry-write.ts';
+import type { EndpointDeps } from './deps.ts';
+import { intentionsMayChange } from './intention-write.ts';
+import { answerRead } from './read.ts';
+
+/** Kinds that are returned if the caller names none: those that Consul 1.8 can decode. */
+const KINDS_BY_DEFAULT: ReadonlySet<string> = new Set(
+  CONFIG_ENTRY_KINDS.filter((kind) => kind !== SERVICE_INTENTIONS),
+);
+
+export function configEntryEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+  return [
+    serve(method.CONFIG_ENTRY_APPLY, async (request) => {
+      requireKind(request.Kind);
+      const op = request.Op === 'upsert-cas' ? 'upsert-cas' : 'upsert';
+      const Entry = preparedEntry(request.Entry);
+      if (request.Kind === SERVICE_INTENTIONS) {
+        await intentionsMayChange(deps);
+        await closeOlderIntentions(deps);
+      }
+      const command = { ...request, Op: op, Entry };
+      const response = await deps.raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, command);
+      return response === true;
+    }),
+
+    serve(method.CONFIG_ENTRY_DELETE, async (request) => {
+      requireKind(request.Kind);
+      // Later clients may request a check of the index, but the log of 1.9 has no command for it.
+      if (request.Op === 'delete-cas')
+        throw new RpcError('invalid config entry operation type: delete-cas');
+      if (request.Kind === SERVICE_INTENTIONS) await intentionsMayChange(deps);
+      const command = { ...request, Op: 'delete' };
+      await deps.raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, command);
+      return {};
+    }),
+
+    serve(method.CONFIG_ENTRY_GET, async (request, origin) => {
+      requireReadableKind(request.Kind);
+      return answerRead(deps, request, origin, (reader) => {
+        const { index, result } = configEntry(reader, request.Kind, request.Name);
+        return { index, result: { Entry: result } };
+      });
+    }),
+
+    serve(method.CONFIG_ENTRY_LIST, async (request, origin) => {
+      if (request.Kind !== '') requireReadableKind(request.Kind);
+      return answerRead(deps, request, origin, (reader) => {
+        const { index, result } = configEntries(reader, request.Kind || undefined);
+        return { index, result: { Kind: request.Kind, Entries: result } };
+      });
+    }),
+
+    serve(method.CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG, async (request, origin) =>
+      answerRead(deps, request, origin, (reader) => resolvedServiceConfig(reader, request)),
+    ),
+
+    serve(method.CONFIG_ENTRY_LIST_ALL, async (request, origin) => {
+      const named = request.Kinds ?? [];
+      const kinds = named.length === 0 ? KINDS_BY_DEFAULT : new Set(named);
+      return answerRead(deps, request, origin, (reader) => {
+        const { index, result } = configEntries(reader);
+        return { index, result: { Entries: result.filter((entry) => kinds.has(entry.Kind)) } };
+      });
+    }),
+  ];
+}
+
+function requireKind(kind: string): void {
+  if (!isConfigEntryKind(kind)) throw invalidKind(kind);
+}
+
+function requireReadableKind(kind: string): void {
+  if (!isReadableKind(kind)) throw invalidKind(kind);
+}
+
+function invalidKind(kind: string): RpcError {
+  return new RpcError(`invalid config entry kind: ${kind}`);
+}

@@ -1,0 +1,100 @@
+/** `ConnectCA.*` on a server. Intermediates are signed in the primary datacenter only. */
+
+import { DCSpecificRequest } from '../../model/blocks.ts';
+import { readProviderConfig } from '../../model/ca/provider-config.ts';
+import { CAConfiguration, CASignRequest, type IssuedCert } from '../../model/connect-ca.ts';
+import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
+import {
+  CONNECT_CA_CONFIGURATION_GET,
+  CONNECT_CA_CONFIGURATION_SET,
+  CONNECT_CA_ROOTS,
+  CONNECT_CA_SIGN,
+  CONNECT_CA_SIGN_INTERMEDIATE,
+  PRIMARY_CA_ROOTS,
+  PRIMARY_CA_SIGN_INTERMEDIATE,
+} from '../../rpc/methods/connect-ca.ts';
+import { caConfiguration, caRoots } from '../../state/store/index.ts';
+import { TRUST_DOMAIN } from '../ca/certificates.ts';
+import { configureAuthority } from '../ca/configure.ts';
+import { signLeaf } from '../ca/leaf.ts';
+import { signForSecondary } from '../ca/primary.ts';
+import { RequestLimit } from '../ca/request-limit.ts';
+import type { EndpointDeps } from './deps.ts';
+import { answerRead, readable } from './read.ts';
+
+const NOT_ENABLED = 'Connect must be enabled in order to use this endpoint';
+const NOT_PRIMARY = 'not the primary datacenter';
+
+/** As Consul logs them. */
+const CHANGES = {
+  updated: 'CA provider config updated',
+  rotated: 'CA rotated to new root under provider',
+} as const;
+
+export function connectCaEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+  const { primary } = deps.connect;
+  const signLimited = leafSigner(deps);
+  return [
+    serve(CONNECT_CA_ROOTS, async (request, origin) => {
+      requireConnect(deps);
+      const answer = await answerRead(deps, request, origin, (reader) => {
+        const { index, result } = caRoots(reader);
+        const { ClusterID = '' } = caConfiguration(reader).result ?? {};
+        return {
+          index,
+          result: {
+            ActiveRootID: result.find((root) => root.Active)?.ID ?? '',
+            TrustDomain: ClusterID === '' ? '' : `${ClusterID}.${TRUST_DOMAIN}`,
+            Roots: result.map((root) => ({ ...root, SigningCert: '', SigningKey: '' })),
+          },
+        };
+      });
+      return { ...answer, KnownLeader: false, LastContact: 0 };
+    }),
+
+    serve(CONNECT_CA_SIGN, async (request) => {
+      requireConnect(deps);
+      return signLimited(request.CSR);
+    }),
+
+    serve(CONNECT_CA_CONFIGURATION_GET, async (request) => {
+      requireConnect(deps);
+      await readable(deps, request);
+      return caConfiguration(deps.store.view()).result ?? CAConfiguration.zero();
+    }),
+
+    serve(CONNECT_CA_CONFIGURATION_SET, async ({ Config, Token }) => {
+      requireConnect(deps);
+      const { store, raftApply, clock, random, rpc } = deps;
+      const sign = (CSR: string): Promise<string> =>
+        rpc.call(PRIMARY_CA_SIGN_INTERMEDIATE, CASignRequest.of({ CSR, Token }));
+      const primaryRoots = () => rpc.call(PRIMARY_CA_ROOTS, DCSpecificRequest.of({}));
+      const how = { store, raftApply, clock, random, primary, sign, primaryRoots };
+      const change = await configureAuthority(how, Config ?? CAConfiguration.zero());
+      if (change !== 'none') deps.log.info(CHANGES[change]);
+      return null;
+    }),
+
+    serve(CONNECT_CA_SIGN_INTERMEDIATE, async (request) => {
+      requireConnect(deps);
+      if (!primary) throw new RpcError(NOT_PRIMARY);
+      return signForSecondary(deps, request.CSR);
+    }),
+  ];
+}
+
+/** Signs certificate requests (PEM) at the rate that the settings of the CA allow. */
+export function leafSigner(deps: EndpointDeps): (requestPem: string) => Promise<IssuedCert> {
+  const limit = new RequestLimit(deps.clock);
+  return async (requestPem) => {
+    const { Config = null } = caConfiguration(deps.store.view()).result ?? {};
+    return limit.run(readProviderConfig(Config), () =>
+      signLeaf({ ...deps, primary: deps.connect.primary }, requestPem),
+    );
+  };
+}
+
+/** Throws an RpcError if Connect is disabled. */
+export function requireConnect(deps: EndpointDeps): void {
+  if (!deps.connect.enabled) throw new RpcError(NOT_ENABLED);
+}

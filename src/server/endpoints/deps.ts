@@ -1,0 +1,204 @@
+/**
+ * What the endpoints need from the rest of the server. Each part of the server implements its own
+ * interface.
+ */
+
+import type { AutoConfigAuthorization } from '../../acl/login/assertions.ts';
+import type { DownPolicy } from '../../acl/token-cache.ts';
+import type { AclReplicationState } from '../../federation/replication/acl-status.ts';
+import type { ACLToken } from '../../model/acl.ts';
+import type {
+  AutoConfigRequest,
+  AutoConfigResponse,
+  SentSettings,
+} from '../../model/auto-config.ts';
+import type { Coordinate, DatacenterMap } from '../../model/coordinate.ts';
+import type { AutopilotState } from '../../model/operator.ts';
+import type { Guard } from '../../rpc/guard.ts';
+import type { RpcCaller } from '../../rpc/method.ts';
+import type { CommandType } from '../../state/fsm/command-types.ts';
+import type { JoinBoard } from '../../state/fsm/primary-join.ts';
+import type { QueryTimes } from '../../state/store/blocking-query.ts';
+import type { StoreSource } from '../../state/store/store.ts';
+import type { Codec } from '../../wire/msgpack/codec.ts';
+import type { Log } from '../../world/log/log.ts';
+import type { Clock, Random, World } from '../../world/world.ts';
+
+/**
+ * Writes one command through Raft. Rejects with Raft's error, or with the error that the state
+ * machine returned, so the response is never an error.
+ */
+export type RaftApply = <Request>(
+  type: CommandType,
+  codec: Codec<Request>,
+  request: Request,
+) => Promise<unknown>;
+
+export interface RaftPeer {
+  readonly id: string;
+  /** `ip:port` of the server port. */
+  readonly address: string;
+  readonly voter: boolean;
+}
+
+/** The node's view of consensus, as of now. */
+export interface ConsensusView {
+  readonly leading: boolean;
+  /** Address of the leader; `null` if none is known. */
+  readonly leaderAddress: string | null;
+  /** Milliseconds since the last contact with the leader; 0 on the leader, `null` = never. */
+  readonly lastContactMs: number | null;
+  /** On the leader: whether all entries of earlier terms are applied. */
+  readonly readyForConsistentReads: boolean;
+  readonly peers: readonly RaftPeer[];
+  readonly lastLogTerm: number;
+  readonly lastLogIndex: number;
+}
+
+export interface ConsensusFacts {
+  view(): ConsensusView;
+  /** Whether the state on this server's disk has been loaded into the store. */
+  restored(): boolean;
+  /** Whether this server is the leader, and no other server can have been elected yet. */
+  holdsLease(): boolean;
+  /**
+   * Resolves when everything acknowledged before the call can be read here. Rejects if this server
+   * is no longer the leader.
+   */
+  verifyLeader(): Promise<void>;
+  /** Removes a server from the configuration; rejects with Raft's error. */
+  removeServer(id: string): Promise<void>;
+  /** Resolves when this server is no longer the leader; rejects with Raft's error. */
+  transferLeadership(to: RaftPeer | undefined): Promise<void>;
+}
+
+/** Timers of sessions, which run only on the leader. */
+export interface SessionTimers {
+  /** Starts or restarts the timer of a session with a TTL. */
+  reset(id: string, ttlMs: number): void;
+  clear(id: string): void;
+  /** Resolves when no write that ends the session is in progress. */
+  settled(id: string): Promise<void>;
+}
+
+/** A key operation for all members of a gossip pool. */
+export interface KeyOrder {
+  readonly operation: 'list' | 'install' | 'use' | 'remove';
+  /** Raw key; empty for `list`. */
+  readonly key: Uint8Array;
+  readonly relayFactor: number;
+}
+
+/** The combined responses of the members. */
+export interface KeyAnswers {
+  /** Error texts by member. */
+  readonly messages: Readonly<Record<string, string>>;
+  /** Base64 key → number of members that have it. */
+  readonly keys: Readonly<Record<string, number>>;
+  /** Base64 key → number of members that use it as their primary key. */
+  readonly primaryKeys: Readonly<Record<string, number>>;
+  /** Alive members when the operation began. */
+  readonly nodes: number;
+  /** Empty when all members succeeded. */
+  readonly error: string;
+}
+
+export type KeyChange = (order: KeyOrder) => Promise<KeyAnswers>;
+
+/** Sent to an agent along with its first certificate. */
+export interface AutoEncryptFacts {
+  /** PEM texts of the CAs that this server was configured with. */
+  configuredCaPem(): readonly string[];
+  verifiesServerHostname(): boolean;
+}
+
+/** What a server sends to new client agents, and how it authorizes them. */
+export interface AutoConfigFacts {
+  readonly autoConfig: { readonly authorization: AutoConfigAuthorization };
+  /** The settings that are the same for all clients. */
+  settings(): Partial<SentSettings>;
+  /** PEM texts of the CAs that this server was configured with. */
+  configuredCaPem(): readonly string[];
+  /** Sends a request on to the leader, at `ip:port`. */
+  callLeader(address: string, request: AutoConfigRequest): Promise<AutoConfigResponse>;
+}
+
+/** The index in the file that allows another bootstrap of ACLs. */
+export interface BootstrapReset {
+  /** 0 if the file does not exist or contains no number. */
+  read(): Promise<number>;
+  remove(): Promise<void>;
+}
+
+export interface ServerAcls extends Guard {
+  /** The token of a request with this secret; `null` if it is unknown or has expired. */
+  tokenOf(secret: string): ACLToken | null | Promise<ACLToken | null>;
+  /** Applies to connections that no intention matches. */
+  readonly defaultPolicy: 'allow' | 'deny';
+  /** Applies while the primary datacenter cannot be reached. */
+  readonly downPolicy: DownPolicy;
+  /** Name of this node, which is part of expanded tokens. */
+  readonly node: string;
+  readonly bootstrapReset: BootstrapReset;
+}
+
+export interface ReplicatedAcls {
+  readonly state: AclReplicationState;
+  /** Whether the datacenter may have local tokens: only if global ones are replicated. */
+  localTokens(): boolean;
+}
+
+/** Replication from the primary datacenter to this secondary. */
+export interface ReplicationFacts {
+  readonly primary: string;
+  readonly join: JoinBoard;
+  /** Absent without ACLs. */
+  readonly acls?: ReplicatedAcls | undefined;
+}
+
+export interface EndpointDeps {
+  readonly datacenter: string;
+  /** `null`: ACLs are disabled, and all requests are allowed. */
+  readonly acls: ServerAcls | null;
+  /** Absent in the primary datacenter. */
+  readonly replication?: ReplicationFacts | undefined;
+  /** Whether Connect is enabled, and whether this is the primary datacenter. */
+  readonly connect: { readonly enabled: boolean; readonly primary: boolean };
+  /** Certificates for agents that have none yet; `null` unless `auto_encrypt.allow_tls` is set. */
+  readonly autoEncrypt: AutoEncryptFacts | null;
+  /** Absent unless `auto_config.authorization.enabled` is set. */
+  readonly autoConfig?: AutoConfigFacts | undefined;
+  readonly store: StoreSource;
+  /** Absent: Consul's defaults. */
+  readonly queryTimes?: QueryTimes;
+  /** `session_ttl_min`; absent: 10 s. */
+  readonly sessionTtlMinMs?: number;
+  /** Calls other servers: the leader, and servers of remote datacenters. */
+  readonly rpc: RpcCaller;
+  readonly log: Log;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Access to the identity providers that verify logins. */
+  readonly world: Pick<World, 'network' | 'disk'>;
+  readonly raftApply: RaftApply;
+  readonly consensus: ConsensusFacts;
+  readonly sessionTimers: SessionTimers;
+  /** Autopilot's state of the servers; `null` before its first check, and on followers. */
+  autopilot(): AutopilotState | null;
+  /** The rest of a key's lock delay in milliseconds; 0 = the key can be locked. */
+  lockDelayMs(key: string): number;
+  /** Names of all known datacenters, nearest first, including the local one. */
+  datacenters(): readonly string[];
+  /** Node name of a server by its Raft address, from the LAN pool; `null` = unknown. */
+  serverName(raftAddress: string): string | null;
+  /** Whether all servers of this datacenter support federation states. */
+  federationStatesSupported(): boolean;
+  /** Fires a user event in the LAN pool. `name` is the user's, without prefix. */
+  fireEvent(name: string, payload: Uint8Array): Promise<void>;
+  /** Key operations on the gossip pools; `wan` is `null` on servers without a WAN pool. */
+  readonly keys: { readonly lan: KeyChange; readonly wan: KeyChange | null };
+  /** Coordinates of the servers of all datacenters, as far as they are known. */
+  datacenterMaps(): readonly DatacenterMap[];
+  /** Adds a coordinate to the next batch that is written to the store. */
+  updateCoordinate(coordinate: Coordinate): void;
+}

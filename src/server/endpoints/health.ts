@@ -1,0 +1,65 @@
+/** `Health.*` on a server. */
+
+import type { ServiceSpecificRequest } from '../../model/catalog.ts';
+import { CHECK_SERVICE_NODE_FIELDS, HEALTH_CHECK_FIELDS } from '../../model/filter/fields.ts';
+import type { HealthCheck } from '../../model/health-check.ts';
+import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
+import * as method from '../../rpc/methods/health.ts';
+import {
+  checksInState,
+  ingressInstances,
+  nodeChecks,
+  type StoreReader,
+  serviceChecks,
+  serviceInstances,
+} from '../../state/store/index.ts';
+import { instancesQuestion, wantedTags } from './catalog.ts';
+import type { EndpointDeps } from './deps.ts';
+import { answerList } from './list.ts';
+import { questionOf } from './read.ts';
+
+export function healthEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+  const checks = { as: 'HealthChecks', fields: HEALTH_CHECK_FIELDS } as const;
+  const nodeOf = (check: HealthCheck): string => check.Node;
+  return [
+    serve(method.HEALTH_CHECKS_IN_STATE, (request, origin) => {
+      const { State, NodeMetaFilters: nodeMeta } = request;
+      const rows = (reader: StoreReader) => checksInState(reader, State, { nodeMeta });
+      const question = questionOf('checks in state', State, nodeMeta);
+      return answerList(deps, request, origin, { ...checks, nodeOf, question, rows });
+    }),
+
+    serve(method.HEALTH_NODE_CHECKS, (request, origin) => {
+      const rows = (reader: StoreReader) => nodeChecks(reader, request.Node);
+      const question = questionOf('checks on', request.Node);
+      return answerList(deps, request, origin, { ...checks, question, rows });
+    }),
+
+    serve(method.HEALTH_SERVICE_CHECKS, (request, origin) => {
+      const { ServiceName, NodeMetaFilters: nodeMeta } = request;
+      const rows = (reader: StoreReader) => serviceChecks(reader, ServiceName, { nodeMeta });
+      const question = questionOf('checks of', ServiceName, nodeMeta);
+      return answerList(deps, request, origin, { ...checks, nodeOf, question, rows });
+    }),
+
+    serve(method.HEALTH_SERVICE_NODES, (request, origin) => {
+      if (request.ServiceName === '') throw new RpcError('Must provide service name');
+      return answerList(deps, request, origin, {
+        as: 'Nodes',
+        fields: CHECK_SERVICE_NODE_FIELDS,
+        nodeOf: (entry) => entry.Node?.Node ?? '',
+        question: instancesQuestion('instances', request),
+        rows: (reader) => instancesFor(reader, request),
+      });
+    }),
+  ];
+}
+
+/** Selects the instances. `Connect` takes precedence over tags, and tags over `Ingress`. */
+function instancesFor(reader: StoreReader, request: ServiceSpecificRequest) {
+  const { ServiceName: service, NodeMetaFilters: nodeMeta, Connect: connect } = request;
+  if (request.Ingress && !connect && !request.TagFilter) {
+    return ingressInstances(reader, service, nodeMeta);
+  }
+  return serviceInstances(reader, { service, tags: wantedTags(request), connect, nodeMeta });
+}

@@ -1,0 +1,68 @@
+/** All RPC methods of a server, bound to their dependencies. */
+
+import { guarded } from '../../rpc/guard.ts';
+import type { ServedMethod } from '../../rpc/method.ts';
+import { explainEndpoints } from './acl/explain.ts';
+import { aclEndpoints } from './acl/index.ts';
+import { withPrimary } from './acl-routing.ts';
+import { catalogEndpoints } from './catalog.ts';
+import { configEntryEndpoints } from './config-entry.ts';
+import { connectCaEndpoints } from './connect-ca.ts';
+import type { EndpointDeps } from './deps.ts';
+import { discoveryChainEndpoints } from './discovery-chain.ts';
+import { federationStateEndpoints } from './federation-state.ts';
+import { healthEndpoints } from './health.ts';
+import { intentionEndpoints } from './intention.ts';
+import { coordinateEndpoints, internalEndpoints } from './internal.ts';
+import { keyringEndpoints } from './keyring.ts';
+import { kvsEndpoints } from './kvs.ts';
+import { meshServiceEndpoints } from './mesh-services.ts';
+import { operatorEndpoints } from './operator.ts';
+import { preparedQueryEndpoints } from './prepared-query.ts';
+import { primaryJoinEndpoints } from './primary-join.ts';
+import { untilReadable } from './read.ts';
+import { sessionEndpoints } from './session.ts';
+import { statusEndpoints } from './status.ts';
+import { txnEndpoints } from './txn.ts';
+
+export type { EndpointDeps } from './deps.ts';
+
+export function serverEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+  const methods = [
+    ...aclEndpoints(deps),
+    ...catalogEndpoints(deps),
+    ...healthEndpoints(deps),
+    ...kvsEndpoints(deps),
+    ...sessionEndpoints(deps),
+    ...txnEndpoints(deps),
+    ...preparedQueryEndpoints(deps),
+    ...statusEndpoints(deps),
+    ...operatorEndpoints(deps),
+    ...primaryJoinEndpoints(deps),
+    ...federationStateEndpoints(deps),
+    ...internalEndpoints(deps),
+    ...meshServiceEndpoints(deps),
+    ...keyringEndpoints(deps),
+    ...coordinateEndpoints(deps),
+    ...configEntryEndpoints(deps),
+    ...connectCaEndpoints(deps),
+    ...intentionEndpoints(deps),
+    ...discoveryChainEndpoints(deps),
+  ];
+  const all = [...methods, ...explainEndpoints(deps, methods)];
+  return withPrimary(deps, guardedAll(deps, all));
+}
+
+/** The same methods, with ACL checks of their callers. */
+export function guardedAll(
+  deps: EndpointDeps,
+  methods: readonly ServedMethod[],
+): readonly ServedMethod[] {
+  const { acls, store, clock } = deps;
+  if (acls === null) return methods;
+  const untilCurrent = (request: unknown): Promise<void> | null => {
+    const { AllowStale = false } = (request ?? {}) as { readonly AllowStale?: boolean };
+    return untilReadable(deps, { AllowStale, RequireConsistent: false });
+  };
+  return methods.map((served) => guarded(served, acls, { store, clock, untilCurrent }));
+}

@@ -1,0 +1,99 @@
+/**
+ * `Intention.*` on a server. Secondaries of Consul 1.9 read the legacy table until it is empty, and
+ * only then use the intentions from config entries.
+ */
+
+import { INTENTION_FIELDS } from '../../model/filter/fields.ts';
+import { compileFilter } from '../../model/filter/filter.ts';
+import type { Intention, IntentionQueryRequest } from '../../model/intention.ts';
+import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
+import * as method from '../../rpc/methods/intention.ts';
+import {
+  decidingIntention,
+  exactIntention,
+  intentionById,
+  intentions,
+  legacyIntentions,
+  matchingIntentions,
+  type StoreReader,
+} from '../../state/store/index.ts';
+import { requireConnect } from './connect-ca.ts';
+import type { EndpointDeps } from './deps.ts';
+import { applyIntention } from './intention-write.ts';
+import { collected } from './list.ts';
+import { answerRead, readable, withSteps } from './read.ts';
+
+/** Callers compare the whole text. */
+const NOT_FOUND = 'Intention not found';
+
+export function intentionEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+  return [
+    serve(method.INTENTION_APPLY, async (request) => {
+      requireConnect(deps);
+      return applyIntention(deps, request);
+    }),
+
+    serve(method.INTENTION_GET, async (request, origin) => {
+      requireConnect(deps);
+      return answerRead(deps, request, origin, (reader) => {
+        const { index, result } = wanted(reader, request);
+        if (result === null) throw new RpcError(NOT_FOUND);
+        return { index, result: { Intentions: [result], DataOrigin: '' } };
+      });
+    }),
+
+    serve(method.INTENTION_LIST, async (request, origin) => {
+      requireConnect(deps);
+      const passes = compileFilter<Intention>(request.Filter, INTENTION_FIELDS);
+      return answerRead(deps, request, origin, (reader) => {
+        const legacy = legacyIntentions(reader);
+        const DataOrigin = request.Legacy || legacy.result.length > 0 ? 'legacy' : 'config';
+        const { index, result } = request.Legacy ? legacy : intentions(reader);
+        const kept = collected(result, passes);
+        return { index, result: withSteps(kept, (Intentions) => ({ Intentions, DataOrigin })) };
+      });
+    }),
+
+    serve(method.INTENTION_MATCH, async (request, origin) => {
+      requireConnect(deps);
+      const side = request.Match?.Type ?? '';
+      if (side !== 'source' && side !== 'destination') {
+        throw new RpcError(`invalid intention match type: ${side}`);
+      }
+      const entries = request.Match?.Entries ?? [];
+      return answerRead(deps, request, origin, (reader) => {
+        const matches = entries.map(({ Name }) => matchingIntentions(reader, side, Name));
+        const index = Math.max(1, ...matches.map((match) => match.index));
+        return { index, result: { Matches: matches.map(({ result }) => result) } };
+      });
+    }),
+
+    serve(method.INTENTION_CHECK, async (request) => {
+      requireConnect(deps);
+      const { Check } = request;
+      if (Check === null) throw new RpcError('Check must be specified on args');
+      if (Check.SourceType !== 'consul') {
+        throw new RpcError(`unsupported SourceType: ${JSON.stringify(Check.SourceType)}`);
+      }
+      const pair = { source: Check.SourceName, destination: Check.DestinationName };
+      await readable(deps, request);
+      const { result } = decidingIntention(deps.store.view(), pair);
+      return { Allowed: isAllowed(result, deps.acls?.defaultPolicy ?? 'allow') };
+    }),
+  ];
+}
+
+function wanted(reader: StoreReader, { IntentionID, Exact }: IntentionQueryRequest) {
+  if (IntentionID !== '') return intentionById(reader, IntentionID);
+  if (Exact === null) throw new RpcError('IntentionID or Exact must be specified');
+  const pair = { source: Exact.SourceName, destination: Exact.DestinationName };
+  return exactIntention(reader, pair);
+}
+
+/**
+ * `otherwise` applies if there is no intention. Permissions for single requests count as a denial.
+ */
+function isAllowed(intention: Intention | null, otherwise: 'allow' | 'deny'): boolean {
+  if (intention === null) return otherwise === 'allow';
+  return (intention.Permissions ?? []).length === 0 && intention.Action === 'allow';
+}

@@ -1,0 +1,171 @@
+/** `Internal.*` and `Coordinate.*` on a server. */
+
+import { joinedErrors } from '../../base/errors/joined.ts';
+import { textOf } from '../../base/errors/text.ts';
+import type {
+  CheckServiceNode,
+  IndexedNodesWithGateways,
+  ServiceDumpRequest,
+} from '../../model/catalog.ts';
+import type { CoordinateUpdateRequest } from '../../model/coordinate.ts';
+import type { EventFireRequest, EventFireResponse } from '../../model/event.ts';
+import { CHECK_SERVICE_NODE_FIELDS, NODE_INFO_FIELDS } from '../../model/filter/fields.ts';
+import { compileFilter } from '../../model/filter/filter.ts';
+import type { ServiceTopology } from '../../model/topology.ts';
+import { RpcError, type RpcOrigin, type ServedMethod, serve } from '../../rpc/method.ts';
+import * as coordinate from '../../rpc/methods/coordinate.ts';
+import * as method from '../../rpc/methods/internal.ts';
+import {
+  coordinates,
+  gatewayIntentions,
+  gatewayServiceDump,
+  gatewayServices,
+  INGRESS_GATEWAY,
+  instancesOfKind,
+  nodeCoordinates,
+  nodeDump,
+  nodeInfo,
+  serviceDump,
+  serviceTopology,
+} from '../../state/store/index.ts';
+import type { EndpointDeps } from './deps.ts';
+import { answerList, collected } from './list.ts';
+import { answerRead, queryMeta, withSteps } from './read.ts';
+
+/** Dimensions of a coordinate. */
+const DIMENSIONS = 8;
+
+export function internalEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+  return [
+    serve(method.INTERNAL_NODE_INFO, async (request, origin) =>
+      answerRead(deps, request, origin, (reader) => {
+        const { index, result } = nodeInfo(reader, request.Node);
+        return { index, result: { Dump: result } };
+      }),
+    ),
+
+    serve(method.INTERNAL_NODE_DUMP, async (request, origin) =>
+      answerList(deps, request, origin, { as: 'Dump', fields: NODE_INFO_FIELDS, rows: nodeDump }),
+    ),
+
+    serve(method.INTERNAL_SERVICE_DUMP, (request, origin) =>
+      answerServiceDump(deps, request, origin),
+    ),
+
+    serve(method.INTERNAL_SERVICE_TOPOLOGY, async (request, origin) => {
+      const { ServiceName, ServiceKind } = request;
+      if (ServiceName === '') throw new RpcError('Must provide a service name');
+      if (ServiceKind !== '' && ServiceKind !== INGRESS_GATEWAY) {
+        throw new RpcError(`unsupported kind ${JSON.stringify(ServiceKind)}`);
+      }
+      return answerRead(deps, request, origin, (reader) => {
+        const { index, result } = serviceTopology(
+          reader,
+          ServiceName,
+          ServiceKind,
+          deps.acls?.defaultPolicy ?? 'allow',
+        );
+        const reply = (found: ServiceTopology) => ({
+          ServiceTopology: found,
+          FilteredByACLs: false,
+        });
+        return { index, result: withSteps(result, reply) };
+      });
+    }),
+
+    serve(method.INTERNAL_GATEWAY_SERVICE_DUMP, async (request, origin) => {
+      if (request.ServiceName === '') throw new RpcError('Must provide gateway name');
+      return answerRead(deps, request, origin, (reader) => {
+        const { index, result } = gatewayServiceDump(reader, request.ServiceName);
+        return { index, result: { Dump: result.length === 0 ? null : result } };
+      });
+    }),
+
+    serve(method.INTERNAL_GATEWAY_INTENTIONS, async (request, origin) => {
+      const [gateway, ...more] = request.Match?.Entries ?? [];
+      if (gateway === undefined || more.length > 0) {
+        const count = gateway === undefined ? 0 : more.length + 1;
+        throw new RpcError(`Expected 1 gateway name, got ${count}`);
+      }
+      return answerRead(deps, request, origin, (reader) => {
+        const { index, result } = gatewayIntentions(reader, gateway.Name);
+        return { index, result: { Intentions: result, DataOrigin: '' } };
+      });
+    }),
+
+    serve(method.INTERNAL_EVENT_FIRE, (request) => fireEvent(deps, request)),
+  ];
+}
+
+async function answerServiceDump(
+  deps: EndpointDeps,
+  request: ServiceDumpRequest,
+  origin: RpcOrigin,
+): Promise<IndexedNodesWithGateways> {
+  const passes = compileFilter<CheckServiceNode>(request.Filter, CHECK_SERVICE_NODE_FIELDS);
+  // Instances are joined with their nodes while the response is written: 50,000 joined ones are
+  // much work for the garbage collector. Not for other servers, which need their number first,
+  // nor for watches of gateways, which would keep an old state of the store in memory.
+  const isLazy = request.Filter === '' && !request.UseServiceKind && origin.remote === null;
+  type Found = Pick<IndexedNodesWithGateways, 'Nodes' | 'Gateways'>;
+  return answerRead<Found>(deps, request, origin, (reader) => {
+    const { index, result } = request.UseServiceKind
+      ? instancesOfKind(reader, request.ServiceKind)
+      : serviceDump(reader);
+    const gateways = gatewayServices(reader);
+    const Gateways = gateways.result.length === 0 ? null : gateways.result;
+    return {
+      index: Math.max(index, gateways.index),
+      result: isLazy
+        ? { Nodes: result, Gateways }
+        : withSteps(collected(result, passes), (Nodes) => ({ Nodes, Gateways })),
+    };
+  });
+}
+
+async function fireEvent(
+  deps: EndpointDeps,
+  { Name, Payload }: EventFireRequest,
+): Promise<EventFireResponse> {
+  try {
+    await deps.fireEvent(Name, Payload ?? Buffer.alloc(0));
+  } catch (error) {
+    const text = `error broadcasting event to segment "": ${textOf(error)}`;
+    throw new RpcError(joinedErrors([text]), { cause: error });
+  }
+  return queryMeta(deps, 0);
+}
+
+export function coordinateEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+  return [
+    serve(coordinate.COORDINATE_LIST_DATACENTERS, async () => deps.datacenterMaps()),
+
+    serve(coordinate.COORDINATE_LIST_NODES, async (request, origin) =>
+      answerRead(deps, request, origin, (reader) => {
+        const { index, result } = coordinates(reader);
+        return { index, result: { Coordinates: result } };
+      }),
+    ),
+
+    serve(coordinate.COORDINATE_NODE, async (request, origin) =>
+      answerRead(deps, request, origin, (reader) => {
+        const { index, result } = nodeCoordinates(reader, request.Node);
+        return { index, result: { Coordinates: result } };
+      }),
+    ),
+
+    serve(coordinate.COORDINATE_UPDATE, async (request) => {
+      requireUsable(request);
+      deps.updateCoordinate({ Node: request.Node, Segment: request.Segment, Coord: request.Coord });
+      return {};
+    }),
+  ];
+}
+
+function requireUsable({ Coord }: CoordinateUpdateRequest): void {
+  if (Coord === null || Coord.Vec?.length !== DIMENSIONS) {
+    throw new RpcError('incompatible coordinate');
+  }
+  const numbers = [...Coord.Vec, Coord.Error, Coord.Adjustment, Coord.Height];
+  if (!numbers.every(Number.isFinite)) throw new RpcError('invalid coordinate');
+}

@@ -1,0 +1,71 @@
+/** `KVS.*` on a server. */
+
+import { type DirEntry, type KVOp, KVSRequest } from '../../model/kv.ts';
+import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
+import * as method from '../../rpc/methods/kvs.ts';
+import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { kvGet, kvKeys, kvList, type StoreReader, sessionById } from '../../state/store/index.ts';
+import { isEmpty } from '../../wire/msgpack/sequence.ts';
+import type { EndpointDeps } from './deps.ts';
+import { answerRead, leadingCurrent } from './read.ts';
+import { validSessionId } from './session.ts';
+
+export function kvsEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+  return [
+    serve(method.KVS_APPLY, async (request) => {
+      if (request.Op === 'lock') await leadingCurrent(deps);
+      if (!mayApply(deps, request)) return false;
+      const response = await deps.raftApply(COMMAND_TYPES.KVS, KVSRequest, request);
+      return response === true;
+    }),
+
+    serve(method.KVS_GET, (request, origin) => {
+      const { Key } = request;
+      const read = (reader: StoreReader) => {
+        const { index, result } = kvGet(reader, Key);
+        return { index, result: { Entries: result === null ? null : [ownCopy(result)] } };
+      };
+      const question = `key ${Key}`;
+      return answerRead(deps, request, origin, read, { question, bytesOf: entriesBytes });
+    }),
+
+    serve(method.KVS_LIST, async (request, origin) =>
+      answerRead(deps, request, origin, (reader) => {
+        const { index, result } = kvList(reader, request.Key);
+        return { index, result: { Entries: result.length === 0 ? null : result } };
+      }),
+    ),
+
+    serve(method.KVS_LIST_KEYS, async (request, origin) =>
+      answerRead(deps, request, origin, (reader) => {
+        const { index, result } = kvKeys(reader, request.Prefix, request.Seperator);
+        return { index, result: { Keys: isEmpty(result) ? null : result } };
+      }),
+    ),
+  ];
+}
+
+/** Copies the value: it is part of a large buffer, which a cached response would keep in memory. */
+function ownCopy(entry: DirEntry): DirEntry {
+  return entry.Value === null ? entry : { ...entry, Value: Buffer.from(entry.Value) };
+}
+
+function entriesBytes({ Entries }: { readonly Entries: readonly DirEntry[] | null }): number {
+  return Entries?.[0]?.Value?.length ?? 0;
+}
+
+/**
+ * Checks what only the leader can check. Returns false if a lock is refused because of the key's
+ * lock delay, which is kept in the leader's memory. Throws for requests that would fail anyway.
+ */
+function mayApply(deps: EndpointDeps, { Op, DirEnt }: KVSRequest): boolean {
+  const op = Op as KVOp;
+  if (DirEnt.Key === '' && op !== 'delete-tree') throw new RpcError('Must provide key');
+  if (op !== 'lock') return true;
+  if (deps.lockDelayMs(DirEnt.Key) > 0) return false;
+  if (DirEnt.Session === '') throw new RpcError('missing session');
+  validSessionId(DirEnt.Session);
+  const { result } = sessionById(deps.store.view(), DirEnt.Session);
+  if (result === null) throw new RpcError(`invalid session ${JSON.stringify(DirEnt.Session)}`);
+  return true;
+}

@@ -1,0 +1,85 @@
+/**
+ * Common handling of all lists. What a blocking query has to watch is read at once. Then the rows
+ * are completed, filtered, and sorted by distance if requested, in several turns of the event loop.
+ */
+
+import type { QueryMeta, QueryOptions, QuerySource } from '../../model/blocks.ts';
+import type { ObjectShape } from '../../model/filter/fields.ts';
+import { compileFilter, type Predicate } from '../../model/filter/filter.ts';
+import type { RpcOrigin } from '../../rpc/method.ts';
+import type { Indexed } from '../../state/store/blocking-query.ts';
+import { Selection } from '../../state/store/selection.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import type { Steps } from '../../world/turns.ts';
+import type { EndpointDeps } from './deps.ts';
+import { sortNear } from './near.ts';
+import { answerRead, type Keeping, questionOf } from './read.ts';
+
+export interface ListRead<Name extends string, Row> {
+  /** The field of the response that contains the list. */
+  readonly as: Name;
+  /** The fields that a filter may use. */
+  readonly fields: ObjectShape;
+  /** The node of a row, if the list can be sorted by distance. */
+  readonly nodeOf?: (row: Row) => string;
+  /** The cache key of the rows before they are filtered; absent: responses are not cached. */
+  readonly question?: string;
+  /**
+   * Must be cheap for any number of rows: they are iterated only after a blocking query has ended.
+   * A list that leaves rows out must be a `Selection`.
+   */
+  rows(reader: StoreReader): Indexed<Iterable<Row>>;
+}
+
+type ListReply<Name extends string, Row> = { readonly [N in Name]: readonly Row[] };
+
+export function answerList<Name extends string, Row>(
+  deps: EndpointDeps,
+  request: QueryOptions & { readonly Source?: QuerySource },
+  origin: RpcOrigin,
+  list: ListRead<Name, Row>,
+): (ListReply<Name, Row> & QueryMeta) | Promise<ListReply<Name, Row> & QueryMeta> {
+  const passes = request.Filter === '' ? null : compileFilter<Row>(request.Filter, list.fields);
+  const read = (reader: StoreReader): Indexed<Steps<ListReply<Name, Row>>> => {
+    const { index, result } = list.rows(reader);
+    return { index, result: reply(reader, result) };
+  };
+  return answerRead(deps, request, origin, read, keepingOf(request, list));
+
+  function* reply(reader: StoreReader, rows: Iterable<Row>): Steps<ListReply<Name, Row>> {
+    const kept = yield* collected(rows, passes);
+    const { nodeOf } = list;
+    const { Source } = request;
+    const sorted =
+      nodeOf === undefined || Source === undefined
+        ? kept
+        : yield* sortNear(reader, Source, deps.datacenter, kept, nodeOf);
+    return { [list.as]: sorted } as ListReply<Name, Row>;
+  }
+}
+
+/** Estimated size of a row that is joined from rows of the store, bytes. */
+const ROW_BYTES = 256;
+
+/** Distances change at any time, so lists that are sorted by them are not cached. */
+function keepingOf<Name extends string, Row>(
+  { Filter, Source }: QueryOptions & { readonly Source?: QuerySource },
+  { as, question, nodeOf }: ListRead<Name, Row>,
+): Keeping<ListReply<Name, Row>> | undefined {
+  const sorted = nodeOf !== undefined && Source !== undefined && Source.Node !== '';
+  if (question === undefined || sorted) return undefined;
+  return {
+    question: Filter === '' ? question : questionOf('filtered', question, Filter),
+    bytesOf: (reply) => reply[as].length * ROW_BYTES,
+  };
+}
+
+/** The items that pass; `null` lets all pass. */
+export function* collected<T>(
+  items: Iterable<T>,
+  passes: Predicate<T> | null,
+): Steps<readonly T[]> {
+  if (passes === null && Array.isArray(items)) return items;
+  const all = Selection.of(items);
+  return yield* (passes === null ? all : all.filter(passes)).collect();
+}

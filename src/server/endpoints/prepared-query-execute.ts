@@ -1,0 +1,170 @@
+/** Executes a prepared query: on local instances, nearest first, else in remote datacenters. */
+
+import { textOf } from '../../base/errors/text.ts';
+import type { QuerySource } from '../../model/blocks.ts';
+import type { CheckServiceNode } from '../../model/catalog.ts';
+import { failoverDatacenters } from '../../model/prepared-query/failover.ts';
+import {
+  type PreparedQuery,
+  PreparedQueryExecuteRemoteRequest,
+  type PreparedQueryExecuteRequest,
+  type PreparedQueryExecuteResponse,
+} from '../../model/prepared-query.ts';
+import type { RpcOrigin } from '../../rpc/method.ts';
+import { PREPARED_QUERY_EXECUTE_REMOTE } from '../../rpc/methods/prepared-query.ts';
+import { seesInstance } from '../../rpc/visible.ts';
+import { listNodes } from '../../state/store/index.ts';
+import { queryInstances } from '../../state/store/read/query-instances.ts';
+import { inTurns } from '../../world/turns.ts';
+import type { EndpointDeps } from './deps.ts';
+import { sortNear } from './near.ts';
+import { queryMeta } from './read.ts';
+
+/** The requesting node is moved to the front only if it is among this many nearest instances. */
+const OWN_NODE_DEPTH = 10;
+
+interface Wish {
+  readonly Limit: number;
+  readonly Connect: boolean;
+  readonly Token: string;
+}
+
+/** Instances of this datacenter in random order. */
+export async function executeHere(
+  deps: EndpointDeps,
+  query: PreparedQuery,
+  wish: Wish,
+): Promise<PreparedQueryExecuteResponse> {
+  const { Limit } = wish;
+  const found = await visibleInstances(deps, query, wish);
+  return answered(deps, query, limited(shuffled(deps, found), Limit));
+}
+
+/** Instances that the query's token may see, or the caller's token if the query has none. */
+async function visibleInstances(
+  { acls, store, clock }: EndpointDeps,
+  query: PreparedQuery,
+  { Connect, Token }: Wish,
+): Promise<readonly CheckServiceNode[]> {
+  const found = queryInstances(store.view(), query.Service, Connect);
+  const may = acls === null ? null : await acls.resolve(query.Token || Token);
+  const visible = may === null ? found : found.filter((one) => seesInstance(may, one));
+  return inTurns(visible.collect(), clock);
+}
+
+/** The same, sorted by distance. If there are no instances, the result of a remote datacenter. */
+export async function executeWithFailover(
+  deps: EndpointDeps,
+  query: PreparedQuery,
+  request: PreparedQueryExecuteRequest,
+  origin: RpcOrigin,
+): Promise<PreparedQueryExecuteResponse> {
+  const view = deps.store.view();
+  const found = shuffled(deps, await visibleInstances(deps, query, request));
+  const source = sortSource(deps, query, request);
+  const near = await inTurns(sortNear(view, source, deps.datacenter, found, nodeOf), deps.clock);
+  const own = source.Datacenter === deps.datacenter ? ownFirst(near, source.Node) : near;
+  const here = answered(deps, query, limited(own, request.Limit));
+  return own.length > 0 ? here : failedOver(deps, query, request, here, origin);
+}
+
+function answered(
+  deps: EndpointDeps,
+  query: PreparedQuery,
+  nodes: readonly CheckServiceNode[],
+): PreparedQueryExecuteResponse {
+  return {
+    Service: query.Service.Service,
+    // In Go an empty list of checks is nil.
+    Nodes: nodes.map((one) => (one.Checks?.length === 0 ? { ...one, Checks: null } : one)),
+    DNS: query.DNS,
+    Datacenter: deps.datacenter,
+    Failovers: 0,
+    ...queryMeta(deps, 0),
+  };
+}
+
+function nodeOf(entry: CheckServiceNode): string {
+  return entry.Node?.Node ?? '';
+}
+
+function limited<T>(rows: readonly T[], limit: number): readonly T[] {
+  return limit > 0 ? rows.slice(0, limit) : rows;
+}
+
+/** Fisher–Yates shuffle, which spreads the load over the instances. */
+function shuffled<T>({ random }: EndpointDeps, rows: readonly T[]): readonly T[] {
+  const order = [...rows];
+  for (let at = order.length - 1; at > 0; at--) {
+    const other = Math.floor(random.float() * (at + 1));
+    [order[at], order[other]] = [order[other] as T, order[at] as T];
+  }
+  return order;
+}
+
+/** Where distances are measured from: the source in the request, else `Near` of the query. */
+function sortSource(
+  deps: EndpointDeps,
+  query: PreparedQuery,
+  { Source, Agent }: PreparedQueryExecuteRequest,
+): QuerySource {
+  const node = Source.Node || query.Service.Near;
+  return {
+    ...Source,
+    Datacenter: Source.Datacenter || Agent.Datacenter,
+    Node: node === '_agent' ? Agent.Node : node === '_ip' ? nodeAt(deps, Source.Ip) : node,
+  };
+}
+
+/** The node with this address; `''` when none has it. */
+function nodeAt(deps: EndpointDeps, address: string): string {
+  if (address === '') return '';
+  for (const node of listNodes(deps.store.view()).result) {
+    if (node.Address === address) return node.Node;
+  }
+  return '';
+}
+
+/**
+ * Puts the requesting node first if it is among the nearest, because distances are only estimates.
+ */
+function ownFirst(near: readonly CheckServiceNode[], node: string): readonly CheckServiceNode[] {
+  const at = node === '' ? -1 : near.findIndex((entry) => nodeOf(entry) === node);
+  if (at <= 0 || at >= OWN_NODE_DEPTH) return near;
+  const order = [...near];
+  [order[0], order[at]] = [order[at] as CheckServiceNode, order[0] as CheckServiceNode];
+  return order;
+}
+
+/** Queries one datacenter after the other until one has instances. */
+async function failedOver(
+  deps: EndpointDeps,
+  query: PreparedQuery,
+  request: PreparedQueryExecuteRequest,
+  here: PreparedQueryExecuteResponse,
+  origin: RpcOrigin,
+): Promise<PreparedQueryExecuteResponse> {
+  const others = deps.datacenters().filter((name) => name !== deps.datacenter);
+  let reply = here;
+  let failovers = 0;
+  for (const datacenter of failoverDatacenters(query.Service.Failover, others)) {
+    failovers += 1;
+    const remote = PreparedQueryExecuteRemoteRequest.of({
+      ...request,
+      Datacenter: datacenter,
+      Query: query,
+    });
+    try {
+      reply = await deps.rpc.call(PREPARED_QUERY_EXECUTE_REMOTE, remote, origin.signal);
+    } catch (error) {
+      deps.log.warn('a datacenter could not be asked for the instances of a prepared query', {
+        datacenter,
+        service: query.Service.Service,
+        error: textOf(error),
+      });
+      continue;
+    }
+    if ((reply.Nodes ?? []).length > 0) break;
+  }
+  return { ...reply, Failovers: failovers };
+}

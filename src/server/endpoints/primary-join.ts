@@ -1,0 +1,35 @@
+/** `Operator.PrimaryJoin…` on a server. */
+
+import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
+import {
+  OPERATOR_PRIMARY_JOIN,
+  OPERATOR_PRIMARY_JOIN_STATUS,
+} from '../../rpc/methods/primary-join.ts';
+import { hasJoined, recordJoined } from '../../state/fsm/primary-join.ts';
+import type { EndpointDeps, ReplicationFacts } from './deps.ts';
+
+export function primaryJoinEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+  const replicated = (): ReplicationFacts => {
+    if (deps.replication !== undefined) return deps.replication;
+    throw new RpcError(`${deps.datacenter} is the primary datacenter and joins no other`);
+  };
+  return [
+    serve(OPERATOR_PRIMARY_JOIN_STATUS, async () => {
+      const { primary, join } = replicated();
+      const Losses = join.losses.map(({ kind, name }) => ({ Kind: kind, Name: name }));
+      return { Primary: primary, Joined: hasJoined(deps.store.view(), primary), Losses };
+    }),
+
+    serve(OPERATOR_PRIMARY_JOIN, async ({ Primary }) => {
+      const { primary } = replicated();
+      if (Primary !== primary) {
+        throw new RpcError(`the primary datacenter is ${primary}, not ${JSON.stringify(Primary)}`);
+      }
+      await recordJoined(deps.raftApply, primary);
+      deps.log.warn('an operator has agreed to replace what this datacenter has of its own', {
+        primary,
+      });
+      return {};
+    }),
+  ];
+}

@@ -1,0 +1,36 @@
+/** `Status.*` on a server: the leader, the peers, and the position in the log. */
+
+import { goDurationText } from '../../base/go/duration.ts';
+import { type ServedMethod, serve } from '../../rpc/method.ts';
+import * as method from '../../rpc/methods/status.ts';
+import { pause } from '../../world/pause.ts';
+import type { EndpointDeps } from './deps.ts';
+
+const NS_PER_MS = 1e6;
+
+export function statusEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+  return [
+    serve(method.STATUS_PING, async () => ({})),
+
+    serve(method.STATUS_LEADER, async () => deps.consensus.view().leaderAddress ?? ''),
+
+    serve(method.STATUS_PEERS, async () => deps.consensus.view().peers.map((peer) => peer.address)),
+
+    serve(method.STATUS_RAFT_STATS, async () => {
+      // After a stall of this process, messages from the leader may have arrived but not been read
+      // yet.
+      await pause(deps.clock, 0);
+      const view = deps.consensus.view();
+      return {
+        LastContact: lastContact(view.leading ? 0 : view.lastContactMs),
+        LastTerm: view.lastLogTerm,
+        LastIndex: view.lastLogIndex,
+      };
+    }),
+  ];
+}
+
+function lastContact(ms: number | null): string {
+  if (ms === null) return 'never';
+  return ms === 0 ? '0' : goDurationText(Math.round(ms * NS_PER_MS));
+}

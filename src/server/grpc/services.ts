@@ -1,0 +1,28 @@
+/** The gRPC services of the server port: those that Consul's client agents call. */
+
+import type { GrpcHandler, GrpcServices } from '../../wire/grpc/server.ts';
+import { type PeeringDeps, peeringService } from './peering.ts';
+import type { RemoteCalls } from './remote-calls.ts';
+import { type SubscriptionDeps, Subscriptions } from './subscribe.ts';
+import { askedDatacenter, decodedRequest, subscribeRequest } from './subscribe-request.ts';
+
+export interface GrpcDeps extends SubscriptionDeps, PeeringDeps {
+  readonly datacenter: string;
+  /** Forwards calls to other datacenters. */
+  readonly remote: Pick<RemoteCalls, 'forward'>;
+}
+
+export function grpcServices(deps: GrpcDeps): GrpcServices {
+  const subscriptions = new Subscriptions(deps);
+  const subscribe: GrpcHandler = async (call) => {
+    const message = decodedRequest(call.request);
+    const datacenter = askedDatacenter(message);
+    if (datacenter !== '' && datacenter !== deps.datacenter) {
+      await deps.remote.forward(call, datacenter);
+    } else await subscriptions.serve(call, subscribeRequest(message));
+  };
+  return {
+    'subscribe.StateChangeSubscription': { Subscribe: subscribe },
+    'hashicorp.consul.internal.peering.PeeringService': peeringService(deps),
+  };
+}

@@ -1,0 +1,133 @@
+/**
+ * The replicated state machine: applies committed entries to the store, in order, and returns a
+ * response for each. The same entries give the same state on every server: the state never depends
+ * on time or randomness.
+ */
+
+import { IncompleteError, MalformedError, MsgpackReader } from '../../wire/msgpack/reader.ts';
+import type { Log } from '../../world/log/log.ts';
+import { Store } from '../store/store.ts';
+import type { Effects, StoreError } from '../store/transaction.ts';
+import { TxnFailure } from '../store/write/txn.ts';
+import { ChunkAssembler, decodeChunkInfo, isVerifierCheckpoint } from './chunking.ts';
+import { IGNORE_UNKNOWN_FLAG } from './command-types.ts';
+import { ChunkedResponse, type CommandResult, commandOf, type FsmResponse } from './commands.ts';
+import { FatalCommandError } from './errors.ts';
+import { restoreState } from './restore.ts';
+import { writeState } from './snapshot.ts';
+
+/** A committed command. */
+export interface LogCommand {
+  readonly index: number;
+  readonly term: number;
+  /** Type byte and body. */
+  readonly data: Uint8Array;
+  /** Identifies a piece of a split command; null for a whole command. */
+  readonly extensions: Uint8Array | null;
+}
+
+export interface AppliedBatch {
+  /** One for each entry, in order. */
+  readonly responses: readonly FsmResponse[];
+  readonly effects: Effects;
+}
+
+export class Fsm {
+  readonly store: Store;
+  readonly #log: Log;
+  readonly #chunks = new ChunkAssembler();
+  /** Number of calls of `reset`. */
+  #resets = 0;
+
+  constructor(deps: { readonly log: Log; readonly store?: Store }) {
+    this.store = deps.store ?? new Store();
+    this.#log = deps.log;
+  }
+
+  /**
+   * Applies a batch and publishes one view of the result, the state of `throughIndex`. Throws a
+   * `FatalCommandError` for a command that cannot be decoded, and for one of an unknown type that
+   * must not be skipped.
+   */
+  apply(entries: readonly LogCommand[], throughIndex = 0): AppliedBatch {
+    const responses = entries.map((entry) => this.#applyEntry(entry));
+    return { responses, effects: this.store.publish(throughIndex) };
+  }
+
+  /**
+   * Empties the state before the log, or a snapshot, is applied from its beginning. Readers keep
+   * the current view until as much has been applied again.
+   */
+  reset(): void {
+    this.#resets += 1;
+    this.#chunks.restore(new Map());
+    this.store.startOver();
+  }
+
+  /** All that has been applied, as slices of state.bin. Later commands do not change them. */
+  freeze(): { readonly index: number; readonly chunks: Generator<Uint8Array> } {
+    const view = this.store.applied();
+    return { index: view.appliedIndex, chunks: writeState(view, this.#chunks.pending()) };
+  }
+
+  /**
+   * Replaces the state with the one in `chunks`. If that is invalid, rejects with a `DecodeError`
+   * and changes nothing. The same holds after a `reset` in the meantime: the state begins again.
+   */
+  async restore(chunks: AsyncIterable<Uint8Array>, index: number): Promise<void> {
+    const resets = this.#resets;
+    const restored = await restoreState(chunks);
+    if (resets !== this.#resets) throw new Error('the state was reset during the restore');
+    this.#chunks.restore(restored.pendingChunks);
+    this.store.replace(restored.store, index);
+    if (restored.skippedTypes.size > 0) {
+      this.#log.warn('snapshot holds records of a later version, which are left out', {
+        types: Object.fromEntries(restored.skippedTypes),
+      });
+    }
+  }
+
+  #applyEntry(entry: LogCommand): FsmResponse {
+    const { extensions } = entry;
+    if (extensions === null || extensions.length === 0 || isVerifierCheckpoint(extensions)) {
+      return this.#applyCommand(entry.index, entry.data);
+    }
+    const info = decodeChunkInfo(extensions);
+    const whole = this.#chunks.add(entry.term, entry.data, info);
+    return whole === null ? null : new ChunkedResponse(this.#applyCommand(entry.index, whole));
+  }
+
+  #applyCommand(index: number, data: Uint8Array): CommandResult | StoreError {
+    const typeByte = data[0];
+    if (typeByte === undefined) throw new FatalCommandError(`entry ${index} is an empty command`);
+    const command = commandOf(typeByte & ~IGNORE_UNKNOWN_FLAG);
+    if (command === undefined) return this.#skipUnknown(index, typeByte);
+    const outcome = decodable(index, typeByte, () => {
+      const body = command.body.decode(new MsgpackReader(data, 1));
+      return this.store.apply(index, (tx) => command.apply(tx, body));
+    });
+    return outcome instanceof TxnFailure ? { Results: null, Errors: outcome.errors } : outcome;
+  }
+
+  #skipUnknown(index: number, typeByte: number): null {
+    const type = typeByte & ~IGNORE_UNKNOWN_FLAG;
+    if (type === typeByte) {
+      throw new FatalCommandError(
+        `entry ${index}: failed to apply request of unknown type ${type}. A server of a later version wrote it: install a version of this program that knows the type, then start again with the same data`,
+      );
+    }
+    this.#log.warn('ignoring unknown command type, upgrade to a newer version', { type, index });
+    return null;
+  }
+}
+
+/** Commands with messages inside messages are decoded further while they are applied. */
+function decodable<T>(index: number, type: number, apply: () => T): T {
+  try {
+    return apply();
+  } catch (error) {
+    if (!(error instanceof MalformedError) && !(error instanceof IncompleteError)) throw error;
+    const text = `entry ${index}: failed to decode a command of type ${type}`;
+    throw new FatalCommandError(`${text}: ${error.message}`, { cause: error });
+  }
+}

@@ -1,0 +1,73 @@
+/**
+ * Records whether a datacenter has joined its primary. Replication replaces all config entries,
+ * policies, roles and tokens with those of the primary, and thus deletes local ones. Nothing is
+ * replicated until there is nothing to lose or an operator has agreed. The decision is kept in the
+ * store.
+ */
+
+import { SystemMetadataEntry, SystemMetadataRequest } from '../../model/system-metadata.ts';
+import { type BlockingDeps, blockingQuery } from '../store/blocking-query.ts';
+import { systemMetadata } from '../store/read/small-tables.ts';
+import type { StoreReader } from '../store/view.ts';
+import { COMMAND_TYPES } from './command-types.ts';
+import type { RaftApply } from './raft-apply.ts';
+
+const JOINED_ROW = 'replication-source';
+
+/** A local object that the primary does not have, or has with other content. */
+export interface Loss {
+  readonly kind: 'config entry' | 'policy' | 'role' | 'token';
+  readonly name: string;
+}
+
+export function hasJoined(reader: StoreReader, primary: string): boolean {
+  return systemMetadata(reader, JOINED_ROW).result?.Value === primary;
+}
+
+/** Resolves when the join state in the store equals `joined`. Rejects if aborted. */
+export async function whenJoined(
+  deps: BlockingDeps,
+  primary: string,
+  joined: boolean,
+  signal: AbortSignal,
+): Promise<void> {
+  let minQueryIndex = 0;
+  for (;;) {
+    const read = (reader: StoreReader) => {
+      const { index } = systemMetadata(reader, JOINED_ROW);
+      return { index, result: hasJoined(reader, primary) };
+    };
+    const options = { minQueryIndex, maxQueryTimeMs: 0, signal };
+    const { index, result } = await blockingQuery(deps, options, read);
+    if (result === joined) return;
+    minQueryIndex = index;
+  }
+}
+
+export async function recordJoined(
+  raftApply: (...command: Parameters<RaftApply>) => Promise<unknown>,
+  primary: string,
+): Promise<void> {
+  const Entry = SystemMetadataEntry.of({ Key: JOINED_ROW, Value: primary });
+  const request = SystemMetadataRequest.of({ Op: 'upsert', Entry });
+  await raftApply(COMMAND_TYPES.SystemMetadata, SystemMetadataRequest, request);
+}
+
+/** Maximum number of names in a message; the command lists all of them. */
+const NAMED_MAX = 10;
+
+/** One sentence that includes the remedy. */
+export function lossText(primary: string, losses: readonly Loss[]): string {
+  const named = losses.slice(0, NAMED_MAX).map(({ kind, name }) => `${kind} ${name}`);
+  const more = losses.length - named.length;
+  const all = more > 0 ? [...named, `and ${more} more`] : named;
+  return (
+    `joining ${primary} would delete what this datacenter has of its own: ${all.join(', ')}. ` +
+    `Nothing is replicated before "mobius operator join-primary ${primary}" agrees`
+  );
+}
+
+/** The leader's knowledge of the join, for the API. */
+export interface JoinBoard {
+  losses: readonly Loss[];
+}

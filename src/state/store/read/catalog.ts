@@ -1,0 +1,261 @@
+/** Reads of nodes and services. */
+
+import {
+  type Node,
+  type NodeServiceList,
+  type NodeServices,
+  type ServiceNode,
+  serviceNode,
+} from '../../../model/catalog.ts';
+import type { Steps } from '../../../world/turns.ts';
+import type { Indexed } from '../blocking-query.ts';
+import { type MissingServiceTables, maxIndex, onNode, serviceIndex } from '../index-rows.ts';
+import { Selection } from '../selection.ts';
+import { compoundKey, nameKey } from '../table.ts';
+import { nodesTable, type ServiceRow, servicesTable } from '../tables.ts';
+import type { StoreReader } from '../view.ts';
+import { gatewaysBefore, TERMINATING_GATEWAY } from './gateways.ts';
+
+type TextMap = Readonly<Record<string, string>>;
+
+/** A shorter prefix of a node ID is never looked up. */
+const NODE_ID_PREFIX_MIN = 2;
+
+/** Whether `meta` has all the pairs of `wanted`. */
+export function hasMeta(meta: TextMap | null, wanted: TextMap | null | undefined): boolean {
+  if (wanted === null || wanted === undefined) return true;
+  return Object.entries(wanted).every(
+    ([key, value]) => meta !== null && Object.hasOwn(meta, key) && meta[key] === value,
+  );
+}
+
+/** Whether `tags` has all of `wanted`; case is ignored. */
+export function hasTags(tags: readonly string[] | null, wanted: readonly string[]): boolean {
+  const lower = (tags ?? []).map((tag) => tag.toLowerCase());
+  return wanted.every((tag) => lower.includes(tag.toLowerCase()));
+}
+
+/** The node of this name. */
+export function nodeByName(reader: StoreReader, name: string): Node | undefined {
+  return reader.first(nodesTable, nameKey(name));
+}
+
+/** The node with this ID. */
+export function nodeById(reader: StoreReader, id: string): Node | undefined {
+  return reader.lookup(nodesTable.by.uuid, nameKey(id))[0];
+}
+
+/** All nodes, or those with the given meta pairs, read lazily. */
+export function listNodes(
+  reader: StoreReader,
+  options: { readonly nodeMeta?: TextMap | null } = {},
+): Indexed<Selection<Node>> {
+  const index = maxIndex(reader, nodesTable.name);
+  const nodes = Selection.of(reader.unwatched.rows(nodesTable));
+  return { index, result: nodes.filter((node) => hasMeta(node.Meta, options.nodeMeta)) };
+}
+
+/** Service names, each with its sorted tags; with `nodeMeta`, only from nodes with these pairs. */
+export function listServices(
+  reader: StoreReader,
+  options: { readonly nodeMeta?: TextMap | null } = {},
+): Indexed<Steps<ReadonlyMap<string, readonly string[]>>> {
+  const filtered = options.nodeMeta && Object.keys(options.nodeMeta).length > 0;
+  const index = filtered
+    ? maxIndex(reader, servicesTable.name, nodesTable.name)
+    : maxIndex(reader, servicesTable.name);
+  const quiet = reader.unwatched;
+  const isWanted = onNodesWith(quiet, options.nodeMeta);
+  // Read in order of names, so that a later sort finds them almost sorted.
+  return { index, result: tagsByName(quiet.rows(servicesTable.by.name), isWanted) };
+}
+
+function* tagsByName(
+  rows: Iterable<ServiceRow>,
+  isWanted: (node: string) => boolean,
+): Steps<ReadonlyMap<string, readonly string[]>> {
+  const found = new Map<string, readonly string[]>();
+  let name: string | undefined;
+  // Most instances of a service have the same tags: a set is made only when they differ.
+  let tags: readonly string[] | Set<string> = [];
+  const finish = (): void => {
+    if (name === undefined) return;
+    // Instances of names that differ only in case are mixed.
+    const before = found.get(name);
+    found.set(name, inOrder(before === undefined ? tags : [...before, ...tags]));
+  };
+  for (const { node, service } of rows) {
+    yield;
+    if (!isWanted(node)) continue;
+    const more = service.Tags ?? [];
+    if (service.Service !== name) {
+      finish();
+      name = service.Service;
+      tags = more;
+    } else if (tags instanceof Set) for (const tag of more) tags.add(tag);
+    else if (!isSame(tags, more)) tags = new Set([...tags, ...more]);
+  }
+  finish();
+  return found;
+}
+
+function isSame(some: readonly string[], others: readonly string[]): boolean {
+  return some.length === others.length && some.every((one, at) => one === others[at]);
+}
+
+/** Sorts the tags without duplicates. Most lists are sorted already, and a set for each is slow. */
+function inOrder(tags: readonly string[] | Set<string>): readonly string[] {
+  return !(tags instanceof Set) && isAscending(tags) ? tags : [...new Set(tags)].sort();
+}
+
+function isAscending(tags: readonly string[]): boolean {
+  for (let at = 1; at < tags.length; at++) {
+    if ((tags[at - 1] as string) >= (tags[at] as string)) return false;
+  }
+  return true;
+}
+
+/** Returns a check for the given meta pairs by node name. Each node is looked up only once. */
+export function onNodesWith(
+  reader: StoreReader,
+  nodeMeta: TextMap | null | undefined,
+): (node: string) => boolean {
+  if (!nodeMeta || Object.keys(nodeMeta).length === 0) return () => true;
+  const known = new Map<string, boolean>();
+  return (node) => {
+    const before = known.get(node);
+    if (before !== undefined) return before;
+    const has = hasMeta(nodeByName(reader, node)?.Meta ?? null, nodeMeta);
+    known.set(node, has);
+    return has;
+  };
+}
+
+export interface ServiceNodesOptions {
+  readonly service: string;
+  /** All must match; case is ignored. */
+  readonly tags?: readonly string[] | null;
+  /** Returns proxies of the service and Connect-native instances. */
+  readonly connect?: boolean;
+  /** Only on nodes with these meta pairs. */
+  readonly nodeMeta?: TextMap | null;
+}
+
+/** Instances of a service, merged with their nodes lazily. */
+export function serviceNodes(
+  reader: StoreReader,
+  options: ServiceNodesOptions,
+): Indexed<Selection<ServiceNode>> {
+  const { index, rows } = serviceRows(reader, options, 'catalog');
+  return { index, result: merged(reader.unwatched, rows, options.nodeMeta) };
+}
+
+/** Instances of all services that have this address, or have it as a tagged address. */
+export function serviceNodesAt(
+  reader: StoreReader,
+  address: string,
+  nodeMeta?: TextMap | null,
+): Indexed<Selection<ServiceNode>> {
+  const rows = Selection.of(reader.rows(servicesTable)).filter((row) => isAt(row, address));
+  // Consul returns no index here, so clients cannot block on this query.
+  return { index: 0, result: merged(reader.unwatched, rows, nodeMeta) };
+}
+
+function isAt({ service }: ServiceRow, address: string): boolean {
+  if (service.Address === address) return true;
+  return Object.values(service.TaggedAddresses ?? {}).some((one) => one.Address === address);
+}
+
+function merged(
+  reader: StoreReader,
+  rows: Selection<ServiceRow>,
+  nodeMeta: TextMap | null | undefined,
+): Selection<ServiceNode> {
+  return rows.map((row) => {
+    const node = nodeByName(reader, row.node);
+    if (node === undefined || !hasMeta(node.Meta, nodeMeta)) return undefined;
+    return serviceNode(node, row.service);
+  });
+}
+
+interface ServiceRows {
+  readonly index: number;
+  readonly rows: Selection<ServiceRow>;
+}
+
+/**
+ * The rows of a service and the index of the answer. Whether the service exists is decided before
+ * tags are applied, and proxies are not filtered by tags: Consul does the same.
+ */
+export function serviceRows(
+  reader: StoreReader,
+  options: ServiceNodesOptions,
+  tables: MissingServiceTables,
+): ServiceRows {
+  if (options.connect === true) return connectRows(reader, options.service, tables);
+  const prefix = compoundKey(nameKey(options.service), '');
+  const exists = reader.unwatched.hasUnder(servicesTable.by.name, prefix);
+  const rows = Selection.of(reader.unwatched.rows(servicesTable.by.name, prefix));
+  const tags = options.tags ?? [];
+  return {
+    index: serviceIndex(reader, options.service, exists, tables),
+    rows: tags.length === 0 ? rows : rows.filter((row) => hasTags(row.service.Tags, tags)),
+  };
+}
+
+/** The rows are looked up at once: the index depends on the names of all proxies. */
+function connectRows(
+  reader: StoreReader,
+  service: string,
+  tables: MissingServiceTables,
+): ServiceRows {
+  // In the mesh, terminating gateways take the place of the services behind them.
+  const gateways = gatewaysBefore(reader, service, TERMINATING_GATEWAY, tables);
+  const rows = reader.lookup(servicesTable.by.connect, nameKey(service)).concat(gateways.rows);
+  const names = new Set(rows.map((row) => row.service.Service));
+  let index = gateways.index;
+  for (const name of names) index = Math.max(index, serviceIndex(reader, name, true, tables));
+  if (names.size === 0) {
+    // The lookup above already watches for a first proxy.
+    index = Math.max(index, serviceIndex(reader.unwatched, service, false, tables));
+  }
+  return { index, rows: Selection.of(rows) };
+}
+
+/** A node and its instances; `nameOrId` may also be a prefix that exactly one node ID has. */
+export function nodeServiceList(reader: StoreReader, nameOrId: string): Indexed<NodeServiceList> {
+  const node = nodeByName(reader, nameOrId) ?? nodeByIdPrefix(reader, nameOrId);
+  if (node === undefined) {
+    // Consul returns no index here, and a client that watches a node misses its removal.
+    const index = maxIndex(reader.unwatched, nodesTable.name);
+    return { index, result: { Node: null, Services: null } };
+  }
+  const rows = reader.scan(servicesTable, onNode(node.Node));
+  // Watches the node's row by its own key: when `nameOrId` is an ID, another key was watched above.
+  reader.first(nodesTable, nameKey(node.Node));
+  const index = maxIndex(reader.unwatched, nodesTable.name, servicesTable.name);
+  return { index, result: { Node: node, Services: rows.map((row) => row.service) } };
+}
+
+/** Like `nodeServiceList`, as a map by instance ID; null for an unknown node. */
+export function nodeServices(reader: StoreReader, nameOrId: string): Indexed<NodeServices | null> {
+  const { index, result } = nodeServiceList(reader, nameOrId);
+  if (result.Node === null) return { index, result: null };
+  const Services = Object.fromEntries([...(result.Services ?? [])].map((s) => [s.ID, s]));
+  return { index, result: { Node: result.Node, Services } };
+}
+
+function nodeByIdPrefix(reader: StoreReader, prefix: string): Node | undefined {
+  if (prefix.length < NODE_ID_PREFIX_MIN || !/^[0-9a-f-]+$/i.test(prefix)) return undefined;
+  // Consul compares bytes, two digits each. It drops the last character of a prefix with an odd
+  // length, dashes included, and finds nothing if half a byte is left then.
+  const even = prefix.slice(0, prefix.length - (prefix.length % 2));
+  if (even.replaceAll('-', '').length % 2 === 1) return undefined;
+  const wanted = nameKey(even);
+  // Watches all nodes, because any of them may get this ID.
+  reader.indexRow(nodesTable.name);
+  const found = reader.unwatched
+    .scan(nodesTable, '')
+    .filter((node) => nameKey(node.ID).startsWith(wanted));
+  return found.length === 1 ? found[0] : undefined;
+}

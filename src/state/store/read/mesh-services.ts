@@ -1,0 +1,76 @@
+/** Services that transparent proxies may call without a registered upstream. */
+
+import type { ServiceName } from '../../../model/catalog.ts';
+import { configEntryFields } from '../../../model/config-entry.ts';
+import { ANY_SERVICE } from '../../../model/intention-rules.ts';
+import type { PeeredServiceName } from '../../../model/virtual-ip.ts';
+import type { Indexed } from '../blocking-query.ts';
+import { kindRowName, maxIndex } from '../index-rows.ts';
+import { serviceVirtualIpsTable } from '../later-tables.ts';
+import { servicesTable } from '../tables.ts';
+import type { StoreReader } from '../view.ts';
+import { intentions } from './intentions.ts';
+import { configEntries } from './small-tables.ts';
+
+/** The name under which the servers are registered. */
+const CONSUL = 'consul';
+const TYPICAL = '';
+
+/** The services that `source` may call; `otherwise` applies where no intention matches. */
+export function intentionUpstreams(
+  reader: StoreReader,
+  source: string,
+  otherwise: 'allow' | 'deny',
+): Indexed<readonly ServiceName[]> {
+  const typical = reader
+    .lookup(servicesTable.by.kind, TYPICAL)
+    .map(({ service }) => service.Service);
+  const virtual = reader
+    .scan(serviceVirtualIpsTable, '')
+    .map((row) => row.Service.ServiceName.Name);
+  const allowed = allowedFor(reader, source, otherwise, [...typical, ...virtual]);
+  const own = maxIndex(reader, kindRowName(TYPICAL), serviceVirtualIpsTable.name);
+  return { index: Math.max(allowed.index, own), result: allowed.result };
+}
+
+/** The same for services that represent addresses outside of the mesh. */
+export function intentionDestinations(
+  reader: StoreReader,
+  source: string,
+  otherwise: 'allow' | 'deny',
+): Indexed<readonly ServiceName[]> {
+  const defaults = configEntries(reader, 'service-defaults');
+  const outside = defaults.result.filter((entry) => configEntryFields(entry)['Destination']);
+  const names = outside.map(({ Name }) => Name);
+  const { index, result } = allowedFor(reader, source, otherwise, names);
+  return { index: Math.max(index, defaults.index), result };
+}
+
+/** Intentions with permissions count as allowed: the called service's proxy checks each request. */
+function allowedFor(
+  reader: StoreReader,
+  source: string,
+  otherwise: 'allow' | 'deny',
+  candidates: readonly string[],
+): Indexed<readonly ServiceName[]> {
+  const { index, result } = intentions(reader);
+  const ofSource = result.filter(({ SourceName }) => [source, ANY_SERVICE].includes(SourceName));
+  const isAllowed = (name: string): boolean => {
+    const deciding = ofSource.find(({ DestinationName }) =>
+      [name, ANY_SERVICE].includes(DestinationName),
+    );
+    if (deciding === undefined) return otherwise === 'allow';
+    return deciding.Action === 'allow' || (deciding.Permissions ?? []).length > 0;
+  };
+  const names = [...new Set(candidates)].filter((name) => name !== CONSUL && name !== source);
+  return { index, result: names.filter(isAllowed).map((Name) => ({ Name })) };
+}
+
+/** Services of other clusters that have a virtual address here. */
+export function peeredUpstreams(reader: StoreReader): Indexed<readonly PeeredServiceName[]> {
+  const imported = reader.scan(serviceVirtualIpsTable, '').filter(({ Service }) => Service.Peer);
+  return {
+    index: maxIndex(reader, `${serviceVirtualIpsTable.name}.imported`),
+    result: imported.map(({ Service }) => Service),
+  };
+}

@@ -1,0 +1,172 @@
+/** Refuses config entries that would break discovery chains. */
+
+import type { ConfigEntryRow } from '../../../model/config-entry.ts';
+import { ChainError } from '../../../model/discovery-chain/chain-error.ts';
+import { type ChainHead, checkChain } from '../../../model/discovery-chain/compile.ts';
+import { type ChainRequest, NO_OVERRIDES } from '../../../model/discovery-chain/draft.ts';
+import { linkedServices } from '../../../model/discovery-chain/links.ts';
+import { isHttpLike, protocolOf } from '../../../model/discovery-chain/protocol.ts';
+import type { IngressGatewayEntry } from '../../../model/gateway-entries.ts';
+import type { ServiceIntentions } from '../../../model/intention.ts';
+import { chainEntries, ingressGatewayOf, serviceIntentionsOf } from '../read/chain-entries.ts';
+import { INGRESS_GATEWAY } from '../read/gateways.ts';
+import { SERVICE_INTENTIONS } from '../read/intentions.ts';
+import { configEntries, configEntry } from '../read/small-tables.ts';
+import { nameKey } from '../table.ts';
+import { configEntriesTable } from '../tables.ts';
+import type { Transaction } from '../transaction.ts';
+import { quoted, refuse } from './errors.ts';
+
+const EVERY_SERVICE = '*';
+/** Kinds of config entries that a service's chain can start with. */
+const CHAIN_KINDS = ['service-router', 'service-splitter', 'service-resolver'];
+/** These values do not affect whether a chain is valid. */
+const ANYWHERE = {
+  datacenter: 'dc1',
+  usedIn: 'dc1',
+  trustDomain: 'consul',
+  overrides: NO_OVERRIDES,
+};
+
+/** Objects that a write may have broken. */
+interface Affected {
+  readonly services: ReadonlySet<string>;
+  readonly gateways: readonly IngressGatewayEntry[];
+  readonly intentions: readonly ServiceIntentions[];
+}
+
+/**
+ * Checks the entries after a write or a deletion and refuses the command if a chain is broken.
+ * Every server of a datacenter must refuse the same commands, or their states would diverge. So
+ * this checks exactly the chains that Consul checks.
+ */
+export function refuseBrokenChains(tx: Transaction, kind: string, name: string): void {
+  const { services, gateways, intentions } = affectedBy(tx, kind, name);
+  const heads = new Map<string, ChainHead>();
+  for (const service of services) heads.set(service, headOf(tx, service));
+  const entries = chainEntries(tx);
+  // The chain of any other service is a default resolver, which is always valid.
+  const spoken = (service: string): ChainHead =>
+    heads.get(service) ?? { protocol: protocolOf(entries, service), startsWith: 'resolver' };
+  const rule = kind === INGRESS_GATEWAY ? 'strict' : 'tcp carries all';
+  for (const gateway of gateways) refuseListeners(gateway, spoken, rule);
+  for (const entry of intentions) refusePermissions(entry, spoken);
+}
+
+function headOf(tx: Transaction, service: string): ChainHead {
+  const request: ChainRequest = { ...ANYWHERE, service };
+  try {
+    return checkChain(request, chainEntries(tx));
+  } catch (error) {
+    if (error instanceof ChainError) refuse(error.message);
+    throw error;
+  }
+}
+
+function affectedBy(tx: Transaction, kind: string, name: string): Affected {
+  if (kind === INGRESS_GATEWAY) {
+    const row = configEntry(tx, kind, name).result;
+    const gateways = row === null ? [] : [ingressGatewayOf(row)];
+    return { services: new Set(gateways.flatMap(servicesOf)), gateways, intentions: [] };
+  }
+  if (kind === SERVICE_INTENTIONS) {
+    const intentions = intentionsTo(tx, [name]);
+    return { services: new Set(intentions.map(({ Name }) => Name)), gateways: [], intentions };
+  }
+  return kind === 'proxy-defaults' ? all(tx) : affectedByService(tx, name);
+}
+
+function all(tx: Transaction): Affected {
+  const rows = (kind: string) => configEntries(tx, kind).result;
+  return {
+    services: new Set(CHAIN_KINDS.flatMap(rows).map(({ Name }) => Name)),
+    gateways: rows(INGRESS_GATEWAY).map(ingressGatewayOf),
+    intentions: rows(SERVICE_INTENTIONS).map(serviceIntentionsOf),
+  };
+}
+
+/**
+ * Services that link to this one directly and, if they have intentions, also indirectly. Chains of
+ * services with intentions are checked with every write, so those that do not lead to this service
+ * are still valid.
+ */
+function affectedByService(tx: Transaction, name: string): Affected {
+  const intentions = intentionsTo(tx, leadingTo(tx, name));
+  const linking = linksTo(tx, name).filter((row) => linkedServices(row).includes(name));
+  const gateways = linking.filter(isGateway).map(ingressGatewayOf);
+  const services = [
+    name,
+    ...linking.filter((row) => !isGateway(row)).map(({ Name }) => Name),
+    ...intentions.map(({ Name }) => Name),
+    ...gateways.flatMap(servicesOf),
+  ];
+  return { services: new Set(services), gateways, intentions };
+}
+
+function linksTo(tx: Transaction, name: string): readonly ConfigEntryRow[] {
+  return tx.lookup(configEntriesTable.by.link, nameKey(name));
+}
+
+function isGateway({ Kind }: ConfigEntryRow): boolean {
+  return Kind === INGRESS_GATEWAY;
+}
+
+/** Keys of the services whose chains may pass through this one, itself included. */
+function leadingTo(tx: Transaction, name: string): Iterable<string> {
+  const found = new Set([nameKey(name)]);
+  // The set grows during the loop.
+  for (const one of found) {
+    for (const row of linksTo(tx, one)) if (!isGateway(row)) found.add(nameKey(row.Name));
+  }
+  return found;
+}
+
+function intentionsTo(tx: Transaction, services: Iterable<string>): readonly ServiceIntentions[] {
+  return [...services].flatMap((service) => {
+    const row = configEntry(tx, SERVICE_INTENTIONS, service).result;
+    return row === null ? [] : [serviceIntentionsOf(row)];
+  });
+}
+
+function servicesOf({ Listeners }: IngressGatewayEntry): readonly string[] {
+  const services = (Listeners ?? []).flatMap(({ Services }) => Services ?? []);
+  return services.map(({ Name }) => Name).filter((name) => name !== EVERY_SERVICE);
+}
+
+/**
+ * A TCP listener must match the protocol only when the gateway's own entry is written. Later its
+ * services may get other protocols, but their requests must not be routed or split.
+ */
+function refuseListeners(
+  { Listeners }: IngressGatewayEntry,
+  headOfService: (service: string) => ChainHead,
+  rule: 'strict' | 'tcp carries all',
+): void {
+  for (const { Protocol, Services } of Listeners ?? []) {
+    for (const { Name } of Services ?? []) {
+      if (Name === EVERY_SERVICE) continue;
+      const { protocol, startsWith } = headOfService(Name);
+      if (protocol === Protocol) continue;
+      if (rule !== 'strict' && Protocol === 'tcp' && startsWith === 'resolver') continue;
+      refuse(
+        `service ${quoted(Name)} has protocol ${quoted(protocol)}, ` +
+          `which does not match defined listener protocol ${quoted(Protocol)}`,
+      );
+    }
+  }
+}
+
+/** Permissions match HTTP requests, so the protocol must be based on HTTP. */
+function refusePermissions(
+  { Name, Sources }: ServiceIntentions,
+  headOfService: (service: string) => ChainHead,
+): void {
+  if (Name === EVERY_SERVICE) return;
+  if (!(Sources ?? []).some(({ Permissions }) => (Permissions ?? []).length > 0)) return;
+  const { protocol } = headOfService(Name);
+  if (isHttpLike(protocol)) return;
+  refuse(
+    `service ${quoted(Name)} has protocol ${quoted(protocol)}, ` +
+      'which is incompatible with L7 intentions permissions',
+  );
+}

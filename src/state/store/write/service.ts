@@ -1,0 +1,166 @@
+/** Writes of service instances. */
+
+import { instanceFields, type NodeService } from '../../../model/catalog.ts';
+import { DEFAULT_WEIGHTS, type Weights } from '../../../model/service-parts.ts';
+import { kindRowName, SERVICE_LAST_EXTINCTION, serviceRowName } from '../index-rows.ts';
+import { nodeByName } from '../read/catalog.ts';
+import { checksOf } from '../read/health.ts';
+import { same } from '../same.ts';
+import { nameKey } from '../table.ts';
+import { checksTable, servicesTable } from '../tables.ts';
+import type { Transaction } from '../transaction.ts';
+import { deleteCheck } from './check.ts';
+import { MISSING_KEY, MISSING_NODE, quoted, refuse } from './errors.ts';
+import { serviceKey } from './keys.ts';
+
+/** Pairs of service metadata, and sizes in bytes (limits of the protocol). */
+const META_PAIRS_MAX = 64;
+const META_KEY_BYTES_MAX = 128;
+const META_VALUE_BYTES_MAX = 512;
+/** Reserved for internal use, on gateways for example. These pairs are exempt from the limits. */
+const META_RESERVED_PREFIX = 'consul-';
+
+const WEIGHT_MAX = 65_535;
+
+const PROXY_KIND = 'connect-proxy';
+/** Index row that changes with the upstreams of proxies, from which the topology is computed. */
+const MESH_TOPOLOGY_ROW = 'mesh-topology';
+
+const COMPARED_FIELDS = Object.keys(instanceFields) as (keyof typeof instanceFields)[];
+
+/** The instance as it is stored: with valid weights, without fields that only an agent uses. */
+export function keptService(service: NodeService): NodeService {
+  return {
+    ...service,
+    Weights: areWeights(service.Weights) ? service.Weights : DEFAULT_WEIGHTS,
+    LocallyRegisteredAsSidecar: false,
+  };
+}
+
+/** Invalid weights are replaced by the default, not refused: DNS could not express them. */
+function areWeights(weights: Weights | null): boolean {
+  if (weights === null) return false;
+  const { Passing, Warning } = weights;
+  return Passing >= 1 && Warning >= 0 && Math.max(Passing, Warning) <= WEIGHT_MAX;
+}
+
+/** Inserts or updates an instance; an unchanged one is not written. */
+export function ensureService(tx: Transaction, node: string, given: NodeService): void {
+  const before = tx.first(servicesTable, serviceKey(node, given.ID))?.service;
+  const service = keptService(given);
+  refuseBadMeta(node, service);
+  if (nodeByName(tx, node) === undefined) refuse(MISSING_NODE);
+  if (before !== undefined && sameService(before, service)) return;
+  if (service.ID === '') refuse(`failed inserting service: ${MISSING_KEY}`);
+  const row = {
+    node,
+    service: {
+      ...service,
+      CreateIndex: before?.CreateIndex ?? tx.index,
+      ModifyIndex: tx.index,
+    },
+  };
+  tx.put(servicesTable, row);
+  tx.bump(servicesTable.name, serviceRowName(service.Service), kindRowName(service.Kind));
+  if (service.Kind === PROXY_KIND && (hasUpstreams(service) || hasUpstreams(before))) {
+    tx.bump(MESH_TOPOLOGY_ROW);
+  }
+  if (before === undefined) return;
+  // If the instance has a new name or kind, the old name or kind has lost an instance.
+  if (before.Kind !== service.Kind) tx.bump(kindRowName(before.Kind));
+  if (nameKey(before.Service) !== nameKey(service.Service)) leaveName(tx, before.Service);
+}
+
+export function sameService(a: NodeService, b: NodeService): boolean {
+  return COMPARED_FIELDS.every((field) => same(a[field], b[field]));
+}
+
+/** Deletes an instance and its checks, if it exists. */
+export function deleteService(tx: Transaction, node: string, serviceId: string): void {
+  const key = serviceKey(node, serviceId);
+  const row = tx.first(servicesTable, key);
+  if (row === undefined) return;
+  for (const check of checksOf(tx, node, serviceId)) deleteCheck(tx, node, check.CheckID);
+  tx.remove(servicesTable, key);
+  tx.bump(checksTable.name, servicesTable.name, kindRowName(row.service.Kind));
+  if (row.service.Kind === PROXY_KIND && hasUpstreams(row.service)) tx.bump(MESH_TOPOLOGY_ROW);
+  leaveName(tx, row.service.Service);
+}
+
+function hasUpstreams(service: NodeService | undefined): boolean {
+  return (service?.Proxy.Upstreams ?? []).length > 0;
+}
+
+/** Updates the index row of a name that lost an instance, or removes it after the last one. */
+function leaveName(tx: Transaction, service: string): void {
+  if (tx.lookup(servicesTable.by.name, nameKey(service)).length > 0) {
+    tx.bump(serviceRowName(service));
+    return;
+  }
+  tx.removeIndexRow(serviceRowName(service));
+  tx.bump(SERVICE_LAST_EXTINCTION);
+}
+
+export function ensureServiceCas(
+  tx: Transaction,
+  index: number,
+  node: string,
+  service: NodeService,
+): boolean {
+  const existing = tx.first(servicesTable, serviceKey(node, service.ID))?.service;
+  if ((existing?.ModifyIndex ?? 0) !== index) return false;
+  ensureService(tx, node, service);
+  return true;
+}
+
+export function deleteServiceCas(
+  tx: Transaction,
+  index: number,
+  node: string,
+  serviceId: string,
+): boolean {
+  const existing = tx.first(servicesTable, serviceKey(node, serviceId))?.service;
+  if (existing === undefined || existing.ModifyIndex !== index) return false;
+  deleteService(tx, node, serviceId);
+  return true;
+}
+
+function refuseBadMeta(node: string, service: NodeService): void {
+  const reason = badMeta(service.Meta);
+  if (reason !== null) {
+    refuse(`Invalid Service Meta for node ${node} and serviceID ${service.ID}: ${reason}`);
+  }
+}
+
+function badMeta(meta: NodeService['Meta']): string | null {
+  if (meta === null) return null;
+  const pairs = Object.entries(meta).filter(([key]) => !key.startsWith(META_RESERVED_PREFIX));
+  if (pairs.length > META_PAIRS_MAX) {
+    return `Node metadata cannot contain more than ${META_PAIRS_MAX} key/value pairs`;
+  }
+  for (const [key, value] of pairs) {
+    const reason = badMetaPair(key, value);
+    if (reason !== null) {
+      return `Couldn't load metadata pair ('${key}', '${value}'): ${reason}`;
+    }
+  }
+  return null;
+}
+
+function badMetaPair(key: string, value: string): string | null {
+  if (key === '') return 'Key cannot be blank';
+  if (!/^[A-Za-z0-9_-]+$/.test(key)) return 'Key contains invalid characters';
+  if (key.length > META_KEY_BYTES_MAX) {
+    return `Key is too long (limit: ${META_KEY_BYTES_MAX} characters)`;
+  }
+  if (Buffer.byteLength(value) > META_VALUE_BYTES_MAX) {
+    return `Value is too long (limit: ${META_VALUE_BYTES_MAX} characters)`;
+  }
+  return null;
+}
+
+/** The text for a failed compare-and-set in a transaction. */
+export function staleService(verb: 'set' | 'delete', service: NodeService, node: string): string {
+  const what = `service ${quoted(service.ID)} on node ${quoted(node)}`;
+  return `failed to ${verb} ${what}, index is stale`;
+}

@@ -1,0 +1,152 @@
+import { describe, expect, it } from 'vitest';
+import {
+  AgentCache,
+  CACHE_ENTRIES_MAX,
+  type CacheRequest,
+  type Fetched,
+} from '../../../src/api/http/agent-cache.ts';
+import { FetchLimit } from '../../../src/rpc/fetch-limit.ts';
+import { ManualClock } from '../../support/manual-clock.ts';
+import { settle } from '../../support/stream-pair.ts';
+
+/** A server with one value, which a test can change. */
+class Source {
+  index = 1;
+  readonly #waiting = new Set<() => void>();
+
+  change(): void {
+    this.index += 1;
+    for (const wake of [...this.#waiting]) wake();
+  }
+
+  readonly fetch = (minIndex: number, signal: AbortSignal): Promise<Fetched<string>> =>
+    new Promise((resolve, reject) => {
+      const look = (): void => {
+        if (this.index <= minIndex) return;
+        this.#waiting.delete(look);
+        resolve({ value: `value ${this.index}`, index: this.index });
+      };
+      this.#waiting.add(look);
+      signal.addEventListener('abort', () => {
+        this.#waiting.delete(look);
+        reject(signal.reason as Error);
+      });
+      look();
+    });
+}
+
+const ask = (more: Partial<CacheRequest> = {}): CacheRequest => ({
+  key: 'k',
+  wish: { maxAgeMs: null, mustRevalidate: false },
+  minIndex: 0,
+  timeoutMs: 300_000,
+  refresh: 'blocking',
+  signal: new AbortController().signal,
+  ...more,
+});
+
+describe('the cache of the agent', () => {
+  it('answers waiting requests after a change, also when others requested fresh data', async () => {
+    const clock = new ManualClock();
+    const cache = new AgentCache(clock);
+    const source = new Source();
+    await cache.get(ask(), source.fetch);
+    let news = '';
+    void cache.get<string>(ask({ minIndex: 1 }), source.fetch).then(({ value }) => {
+      news = value;
+    });
+    await clock.advance(20_000);
+    const wish = { maxAgeMs: 10_000, mustRevalidate: false };
+    expect((await cache.get(ask({ wish }), source.fetch)).value).toBe('value 1');
+    source.change();
+    await settle();
+    expect(news).toBe('value 2');
+    cache.close();
+  });
+
+  it('lets callers with the latest index wait, whatever maximum age they accept', async () => {
+    const clock = new ManualClock();
+    const cache = new AgentCache(clock);
+    const source = new Source();
+    const wish = { maxAgeMs: 0, mustRevalidate: false };
+    const heard: string[] = [];
+    for (const more of [{ minIndex: 1 }, { minIndex: 1, wish }]) {
+      void cache.get<string>(ask(more), source.fetch).then(({ value }) => heard.push(value));
+      await clock.advance(1);
+    }
+    expect(heard).toEqual([]);
+    source.change();
+    await settle();
+    expect(heard).toEqual(['value 2', 'value 2']);
+    cache.close();
+  });
+
+  it('does not wait for changes of entries without a refresh', async () => {
+    const clock = new ManualClock();
+    const cache = new AgentCache(clock);
+    const source = new Source();
+    const once = ask({ refresh: 'none', minIndex: 1 });
+    await cache.get(once, source.fetch);
+    let answer: unknown;
+    void cache.get(once, source.fetch).then((cached) => {
+      answer = cached;
+    });
+    await settle();
+    expect(answer).toMatchObject({ value: 'value 1', hit: true });
+  });
+
+  it('answers at once when the signal is already aborted', async () => {
+    const clock = new ManualClock();
+    const cache = new AgentCache(clock);
+    const source = new Source();
+    let answer = '';
+    void cache
+      .get<string>(ask({ minIndex: 1, signal: AbortSignal.abort() }), source.fetch)
+      .then(({ value }) => {
+        answer = value;
+      });
+    await settle();
+    expect(answer).toBe('value 1');
+    cache.close();
+  });
+
+  it('replaces outdated entries without a refresh when it is full', async () => {
+    const clock = new ManualClock();
+    const cache = new AgentCache(clock);
+    const source = new Source();
+    for (let n = 0; n < CACHE_ENTRIES_MAX; n++) {
+      await cache.get(ask({ key: `query ${n}`, refresh: 'none' }), source.fetch);
+    }
+    await clock.advance(60_000);
+    await cache.get(ask(), source.fetch);
+    expect(await cache.get(ask(), source.fetch)).toMatchObject({ hit: true });
+    cache.close();
+  });
+
+  it('fetches an entry that changes often only as often as configured', async () => {
+    const clock = new ManualClock();
+    const limit = new FetchLimit(clock, { rate: 2, burst: 5 });
+    const cache = new AgentCache(clock, limit);
+    const source = new Source();
+    let fetches = 0;
+    const fetch: typeof source.fetch = (...wanted) => {
+      fetches += 1;
+      return source.fetch(...wanted);
+    };
+    const changeFor10s = async (): Promise<number> => {
+      const before = fetches;
+      for (let at = 0; at < 100; at++) {
+        source.change();
+        await clock.advance(100);
+      }
+      return fetches - before;
+    };
+    await cache.get(ask(), fetch);
+    // Two fetches of the first burst have already begun.
+    expect([await changeFor10s(), await changeFor10s()]).toEqual([23, 20]);
+    expect((await cache.get(ask(), fetch)).ageSeconds).toBe(0);
+    limit.set(null);
+    await clock.advance(1_000);
+    expect(await changeFor10s()).toBe(100);
+  });
+});

@@ -1,0 +1,76 @@
+/** The states of one proxy's stream, and of the pool of streams. */
+
+import { expect, it } from 'vitest';
+import { proxyStreamMachine } from '../../../machines/mesh/proxy-stream.ts';
+import { proxyStreamsMachine } from '../../../machines/mesh/proxy-streams.ts';
+import { CLUSTER_TYPE } from '../../../src/mesh/xds/envoy.ts';
+import type { ProxyRequest } from '../../../src/mesh/xds/protocol.ts';
+import { modelTest } from '../../support/model-test.ts';
+import { createStepper } from '../../support/step.ts';
+
+const REQUEST: ProxyRequest = {
+  type: CLUSTER_TYPE,
+  nonce: '',
+  refusal: '',
+  names: [],
+  unsubscribed: [],
+  known: {},
+};
+
+const cluster = { name: 'a', version: '1', bytes: new Uint8Array() };
+const resources = new Map([[CLUSTER_TYPE, new Map([['a', cluster]])]]);
+
+const changed = { type: 'resources.changed', resources } as const;
+
+const request = (change: Partial<ProxyRequest> = {}, proxy = 'web-proxy') =>
+  ({ type: 'request.received', request: { ...REQUEST, ...change }, proxy }) as const;
+
+it('every state and transition is reached; nothing is sent without a configuration', () => {
+  modelTest(proxyStreamMachine, {
+    inputs: [{ form: 'changes' }, { form: 'whole state' }],
+    events: [
+      request(),
+      request({}, ''),
+      request({ type: '' }),
+      request({ nonce: '00000001', refusal: 'no such filter' }),
+      request({ nonce: '00000001' }),
+      changed,
+      { type: 'stream.ended' },
+    ],
+    key: ({ proxy }) => proxy,
+    invariant: ({ before, effects }) => {
+      const sent = effects.some(({ type }) => type === 'send');
+      const configured = typeof before.value === 'object';
+      if (sent) expect(configured || before.value === 'waiting').toBe(true);
+    },
+  });
+  modelTest(proxyStreamsMachine, { events: [] });
+});
+
+it('answers requests that arrived before there was a configuration', () => {
+  const stepper = createStepper(proxyStreamMachine);
+  let { snapshot } = stepper.start({ form: 'changes' });
+  ({ snapshot } = stepper.next(snapshot, request()));
+  const { effects } = stepper.next(snapshot, changed);
+  const sent = effects.find(({ type }) => type === 'send');
+  expect(sent?.params).toEqual({
+    responses: [{ type: CLUSTER_TYPE, nonce: '00000001', resources: [cluster], removed: [] }],
+  });
+});
+
+it('reports what was rejected, and why, until a resource of that type is accepted', () => {
+  const stepper = createStepper(proxyStreamMachine);
+  let { snapshot } = stepper.start({ form: 'changes' });
+  ({ snapshot } = stepper.next(snapshot, request()));
+  ({ snapshot } = stepper.next(snapshot, changed));
+  ({ snapshot } = stepper.next(snapshot, request({ nonce: '00000001', refusal: 'a is bad' })));
+  expect(snapshot.value).toEqual({ configured: 'lacking' });
+  expect(snapshot.context.refusals).toEqual([
+    { type: 'Cluster', resources: ['a'], reason: 'a is bad' },
+  ]);
+  const other = { ...cluster, version: '2' };
+  const better = { ...changed, resources: new Map([[CLUSTER_TYPE, new Map([['a', other]])]]) };
+  ({ snapshot } = stepper.next(snapshot, better));
+  ({ snapshot } = stepper.next(snapshot, request({ nonce: '00000002' })));
+  expect(snapshot.value).toEqual({ configured: 'complete' });
+});

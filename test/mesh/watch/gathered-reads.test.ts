@@ -1,0 +1,72 @@
+import { expect, it } from 'vitest';
+import { GatheredReads } from '../../../src/mesh/watch/gathered-reads.ts';
+import type { SharedReads } from '../../../src/mesh/watch/shared-reads.ts';
+import { ManualClock } from '../../support/manual-clock.ts';
+
+function gathered() {
+  const clock = new ManualClock();
+  const seen: string[] = [];
+  const answers = new Map<string, (answer: string) => void>();
+  const known = new Map<string, string>();
+  const reads = new GatheredReads({
+    reads: {} as SharedReads,
+    clock,
+    waitsFor: (key) => (key.startsWith('remote ') ? 'a while' : 'always'),
+    complete: () => seen.push([...known.values()].join(' ')),
+  });
+  const begin = (key: string, atOnce?: string): void =>
+    reads.begin<string>(
+      key,
+      (answer) => known.set(key, answer),
+      (changed) => {
+        answers.set(key, changed);
+        if (atOnce !== undefined) changed(atOnce);
+        return () => answers.delete(key);
+      },
+    );
+  return {
+    clock,
+    seen,
+    reads,
+    begin,
+    answer: (key: string, text: string) => answers.get(key)?.(text),
+  };
+}
+
+it('waits for all, even if the first is answered before the second is requested', () => {
+  const { reads, begin, answer, seen } = gathered();
+  reads.gather(() => {
+    begin('a', 'one');
+    begin('b');
+  });
+  expect(seen).toEqual([]);
+  answer('b', 'two');
+  answer('a', 'three');
+  expect(seen).toEqual(['one two', 'three two']);
+});
+
+it('waits for other datacenters for at most two seconds after all the rest', async () => {
+  const { clock, reads, begin, answer, seen } = gathered();
+  reads.gather(() => {
+    begin('a');
+    begin('remote b');
+  });
+  await clock.advance(60_000);
+  answer('a', 'one');
+  await clock.advance(1_999);
+  expect(seen).toEqual([]);
+  await clock.advance(1);
+  expect(seen).toEqual(['one']);
+  answer('remote b', 'two');
+  expect(seen).toEqual(['one', 'one two']);
+});
+
+it('drops reads that are not needed any more', () => {
+  const { reads, begin, seen } = gathered();
+  reads.gather(() => {
+    begin('a', 'one');
+    begin('remote b');
+  });
+  reads.gather(() => expect(reads.keepOnly('remote', [])).toEqual(['b']));
+  expect(seen).toEqual(['one']);
+});

@@ -1,0 +1,151 @@
+/** Goal: a sidecar's configuration is published when it is complete, and after each change. */
+
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { NO_EXPOSED_CHECKS } from '../../../src/agent/local/exposed-checks.ts';
+import { Proxies } from '../../../src/mesh/watch/proxies.ts';
+import { SharedReads } from '../../../src/mesh/watch/shared-reads.ts';
+import type { ResourceSet } from '../../../src/mesh/xds/encoded.ts';
+import { CLUSTER_TYPE, ENDPOINT_TYPE } from '../../../src/mesh/xds/envoy.ts';
+import { ConnectProxyConfig, NodeService, Upstream } from '../../../src/model/catalog.ts';
+import { IssuedCert } from '../../../src/model/connect-ca.ts';
+import { CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG } from '../../../src/rpc/methods/config-entry.ts';
+import { CONNECT_CA_ROOTS, CONNECT_CA_SIGN } from '../../../src/rpc/methods/connect-ca.ts';
+import { DISCOVERY_CHAIN_GET } from '../../../src/rpc/methods/discovery-chain.ts';
+import { HEALTH_SERVICE_NODES } from '../../../src/rpc/methods/health.ts';
+import { INTENTION_MATCH } from '../../../src/rpc/methods/intention.ts';
+import { INTERNAL_SERVICE_DUMP } from '../../../src/rpc/methods/internal.ts';
+import { createMemoryLog } from '../../../src/world/log/log.ts';
+import { ManualClock } from '../../support/manual-clock.ts';
+import { chain } from '../xds/sidecar-state.ts';
+import { FakeServers } from './fake-servers.ts';
+
+const recorded = readFileSync(new URL('../../vectors/xds/sidecars.json', import.meta.url), 'utf8');
+const [, quoted = '""'] = /"inlineString":\s*("-----BEGIN CERT[^"]*")/.exec(recorded) ?? [];
+const CertPEM = JSON.parse(quoted) as string;
+
+const random = {
+  float: () => 0.5,
+  uint32: () => 1,
+  bytes: (n: number) => new Uint8Array(n).fill(7),
+};
+
+function sidecarFor(...upstreams: readonly Partial<Upstream>[]): NodeService {
+  const proxy = ConnectProxyConfig.of({
+    DestinationServiceName: 'web',
+    LocalServicePort: 8080,
+    Upstreams: upstreams.map((one) => Upstream.of({ LocalBindPort: 9191, ...one })),
+  });
+  return NodeService.of({ Kind: 'connect-proxy', ID: 'web-proxy', Port: 21_000, Proxy: proxy });
+}
+
+async function started(registration: NodeService, prepare: (rpc: FakeServers) => void = () => {}) {
+  const clock = new ManualClock();
+  const rpc = new FakeServers();
+  const log = createMemoryLog();
+  const registered = { current: registration, exposed: NO_EXPOSED_CHECKS };
+  const seen: ResourceSet[] = [];
+  rpc.set(CONNECT_CA_SIGN, () => IssuedCert.of({ CertPEM }));
+  rpc.set(CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG, () => ({}));
+  rpc.set(INTENTION_MATCH, () => ({ Matches: [[]] }));
+  rpc.set(
+    DISCOVERY_CHAIN_GET,
+    ({ Name, EvaluateInDatacenter: datacenter, OverrideMeshGateway }) => ({
+      Chain: chain(Name, { datacenter, mode: OverrideMeshGateway.Mode }),
+    }),
+  );
+  rpc.set(HEALTH_SERVICE_NODES, ({ Datacenter }) => (Datacenter === 'dc1' ? {} : undefined));
+  rpc.set(INTERNAL_SERVICE_DUMP, () => ({}));
+  prepare(rpc);
+  const calls = { rpc, reads: new SharedReads(rpc, clock, log) };
+  const proxies = new Proxies({
+    callsOf: () => calls,
+    clock,
+    random,
+    log,
+    datacenter: 'dc1',
+    domain: 'consul',
+    intentionsDefault: 'allow',
+    registered: () => registered.current,
+    exposedChecks: () => registered.exposed,
+    agentAddress: '127.0.0.9',
+  });
+  proxies.follow('web-proxy', (resources) => seen.push(resources));
+  await clock.advance(10_000);
+  const names = (type: string) => [...(seen.at(-1)?.get(type)?.keys() ?? [])];
+  return { clock, rpc, log, registered, proxies, seen, names };
+}
+
+const ready = (rpc: FakeServers): void =>
+  rpc.set(CONNECT_CA_ROOTS, () => ({ ActiveRootID: 'r', TrustDomain: 'td.consul', Roots: [] }));
+
+it('waits for the CA, but not for another datacenter that is unreachable', async () => {
+  const remote = { DestinationName: 'far', Datacenter: 'dc2', LocalBindPort: 9192 };
+  const { clock, rpc, seen, names } = await started(sidecarFor({ DestinationName: 'api' }, remote));
+  expect(seen).toEqual([]);
+  ready(rpc);
+  await clock.advance(1_900);
+  expect(seen).toEqual([]);
+  await clock.advance(1_000);
+  const api = 'api.default.dc1.internal.td.consul';
+  expect(names(CLUSTER_TYPE)).toEqual(['local_app', api, 'far.default.dc2.internal.td.consul']);
+  // An Envoy that already runs keeps its addresses.
+  expect(names(ENDPOINT_TYPE)).toEqual([api]);
+});
+
+it('requests chains again when the defaults of all upstreams change', async () => {
+  const remote = { DestinationName: 'api', Datacenter: 'dc2' };
+  const { clock, rpc, names } = await started(sidecarFor(remote));
+  ready(rpc);
+  rpc.set(HEALTH_SERVICE_NODES, () => ({}));
+  await clock.advance(1_000);
+  expect(rpc.asked).not.toContain(INTERNAL_SERVICE_DUMP.name);
+  rpc.set(CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG, () => ({ MeshGateway: { Mode: 'local' } }));
+  await clock.advance(1_000);
+  expect(rpc.asked).toContain(INTERNAL_SERVICE_DUMP.name);
+  expect(names(CLUSTER_TYPE)).toEqual(['local_app', 'api.default.dc2.internal.td.consul']);
+});
+
+it('keeps its certificate when the proxy is registered again', async () => {
+  const { clock, rpc, registered, proxies, names } = await started(sidecarFor());
+  ready(rpc);
+  await clock.advance(1_000);
+  registered.current = sidecarFor({ DestinationName: 'api' });
+  proxies.registrationsChanged();
+  await clock.advance(1_000);
+  expect(names(CLUSTER_TYPE)).toEqual(['local_app', 'api.default.dc1.internal.td.consul']);
+  expect(rpc.asked.filter((name) => name === CONNECT_CA_SIGN.name)).toHaveLength(1);
+});
+
+it('keeps its configuration when a setting is invalid, and logs that', async () => {
+  const { clock, rpc, seen, log } = await started(sidecarFor());
+  ready(rpc);
+  await clock.advance(1_000);
+  rpc.set(CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG, () => ({
+    ProxyConfig: { envoy_local_cluster_json: '{' },
+  }));
+  await clock.advance(1_000);
+  expect(seen).toHaveLength(1);
+  expect(log.lines.map(({ text }) => text)).toEqual([
+    'proxy keeps its configuration: no new one can be made',
+  ]);
+});
+
+it('logs the upstream whose chain cannot be compiled, and configures the others', async () => {
+  const upstreams = [{ DestinationName: 'api' }, { DestinationName: 'bad', LocalBindPort: 9192 }];
+  const { clock, rpc, log, names } = await started(sidecarFor(...upstreams), (servers) =>
+    servers.set(DISCOVERY_CHAIN_GET, ({ Name }) => {
+      if (Name === 'bad') throw new Error('service "bad" does not speak http');
+      return { Chain: chain(Name) };
+    }),
+  );
+  ready(rpc);
+  await clock.advance(10_000);
+  expect(names(CLUSTER_TYPE)).toEqual(['local_app', 'api.default.dc1.internal.td.consul']);
+  expect(log.lines).toMatchObject([
+    {
+      text: 'proxies go on without an answer',
+      fields: { question: 'DiscoveryChain.Get', of: 'bad' },
+    },
+  ]);
+});

@@ -1,0 +1,34 @@
+/** Goal: Envoys log why their stream was refused in readable form. They do not decode the text. */
+
+import { connect } from 'node:http2';
+import { expect, it } from 'vitest';
+import { answerXds } from '../../../src/mesh/xds/grpc.ts';
+import { listenXds } from '../../../src/mesh/xds/listen.ts';
+import { createNodeWorld } from '../../../src/world/node/node-world.ts';
+
+const PATH = '/envoy.service.discovery.v3.AggregatedDiscoveryService/DeltaAggregatedResources';
+
+it('encodes only the characters of a refusal that gRPC does not permit', async () => {
+  const listener = await listenXds({
+    at: { address: '127.0.0.1', port: 0 },
+    ...createNodeWorld(),
+    answering: async () => (call) =>
+      answerXds(call, (stream) => stream.refuse('PermissionDenied', `lacks 'write' on "100 % ü"`)),
+    failed: () => {},
+  });
+  const client = connect(`http://127.0.0.1:${listener.endpoint.port}`);
+  const call = client.request({
+    ':method': 'POST',
+    ':path': PATH,
+    'content-type': 'application/grpc',
+    te: 'trailers',
+  });
+  const headers = await new Promise<Readonly<Record<string, unknown>>>((resolve, reject) => {
+    call.on('response', resolve);
+    call.on('error', reject);
+  });
+  expect(headers['grpc-status']).toBe('7');
+  expect(headers['grpc-message']).toBe(`lacks 'write' on "100 %25 %C3%BC"`);
+  client.destroy();
+  listener.close();
+});

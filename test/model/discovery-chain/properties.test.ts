@@ -1,0 +1,149 @@
+/**
+ * Goal: for any config entries, a chain is either compiled or rejected, and all references in a
+ * compiled chain exist. Method: random entries of a few services that refer to each other in every
+ * way.
+ */
+
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import {
+  ResolverFailover,
+  ResolverRedirect,
+  ResolverSubset,
+  RouteDestination,
+  ServiceRoute,
+  ServiceSplit,
+} from '../../../src/model/config-entry-routing.ts';
+import { ChainError } from '../../../src/model/discovery-chain/chain-error.ts';
+import { checkChain, compileChain } from '../../../src/model/discovery-chain/compile.ts';
+import { type ChainRequest, NO_OVERRIDES } from '../../../src/model/discovery-chain/draft.ts';
+import type { CompiledDiscoveryChain } from '../../../src/model/discovery-chain.ts';
+import { WEIGHT_STEPS, weightOfSteps, weightSteps } from '../../../src/model/split-weights.ts';
+import { chainEntries } from './entries.ts';
+
+const RUNS = 3_000;
+const SERVICES = ['web', 'a', 'b', 'c', 'd'];
+
+const service = fc.constantFrom('', ...SERVICES);
+const subset = fc.constantFrom('', '', '', 'v1');
+const datacenter = fc.constantFrom('', 'dc1', 'dc2');
+const maybe = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined, freq: 2 });
+
+function byService<T>(entry: fc.Arbitrary<T>): fc.Arbitrary<Readonly<Record<string, T>>> {
+  return fc.dictionary(fc.constantFrom(...SERVICES), entry, { noNullPrototype: true });
+}
+
+const route = fc
+  .record({ Service: service, ServiceSubset: subset })
+  .map((to) => ServiceRoute.of({ Destination: RouteDestination.of(to) }));
+
+/** Weights of all sizes that add up to 100. */
+const splits = fc
+  .array(fc.tuple(service, subset, fc.nat(WEIGHT_STEPS)), { minLength: 1, maxLength: 4 })
+  .map((parts) => {
+    let left = WEIGHT_STEPS;
+    return parts.map(([Service, ServiceSubset, wished], at) => {
+      const steps = at === parts.length - 1 ? left : Math.min(left, wished);
+      left -= steps;
+      return ServiceSplit.of({ Service, ServiceSubset, Weight: weightOfSteps(steps) });
+    });
+  });
+
+const redirect = fc
+  .record({ Service: service, ServiceSubset: subset, Datacenter: datacenter })
+  .map((to) => ResolverRedirect.of(to));
+const failover = fc
+  .record({ Service: service, ServiceSubset: subset, Datacenters: fc.array(datacenter) })
+  .map((to) => ({ '*': ResolverFailover.of(to) }));
+const resolver = fc.record({
+  DefaultSubset: subset,
+  Subsets: fc.constantFrom(null, { v1: ResolverSubset.of({ Filter: 'v1' }) }),
+  Redirect: maybe(redirect).map((one) => one ?? null),
+  Failover: maybe(failover).map((one) => one ?? null),
+});
+
+const entries = fc.record({
+  routers: byService(fc.array(route, { maxLength: 3 }).map((Routes) => ({ Routes }))),
+  splitters: byService(splits.map((Splits) => ({ Splits }))),
+  resolvers: byService(resolver),
+  proxies: fc.constant({ Config: { protocol: 'http' }, MeshGateway: { Mode: 'local' } }),
+});
+
+const REQUEST: ChainRequest = {
+  service: 'web',
+  datacenter: 'dc1',
+  usedIn: 'dc1',
+  trustDomain: 'trust.consul',
+  overrides: NO_OVERRIDES,
+};
+
+function orRefusal<T>(make: () => T): T | string {
+  try {
+    return make();
+  } catch (error) {
+    if (error instanceof ChainError) return error.message;
+    throw error;
+  }
+}
+
+/** Each node and target that is referenced exists, and there are no others. */
+function expectWhole({ StartNode, Nodes, Targets }: CompiledDiscoveryChain): void {
+  const nodes = Object.entries(Nodes ?? {});
+  const ways = nodes.flatMap(([, { Routes, Splits }]) => [...(Routes ?? []), ...(Splits ?? [])]);
+  const named = new Set([StartNode, ...ways.map(({ NextNode }) => NextNode)]);
+  expect(new Set(nodes.map(([key]) => key))).toEqual(named);
+  const targets = nodes.flatMap(([, { Resolver }]) =>
+    Resolver === null ? [] : [Resolver.Target, ...(Resolver.Failover?.Targets ?? [])],
+  );
+  expect(new Set(Object.keys(Targets ?? {}))).toEqual(new Set(targets));
+}
+
+test('chains are complete, have one level of splitters, and weights of 100 percent', () => {
+  let compiled = 0;
+  const property = fc.property(entries, (written) => {
+    const chain = orRefusal(() => compileChain(REQUEST, chainEntries(written)));
+    const head = orRefusal(() => checkChain(REQUEST, chainEntries(written)));
+    if (typeof chain === 'string') {
+      expect(head).toBe(chain);
+      return;
+    }
+    compiled += 1;
+    expectWhole(chain);
+    const nodes = chain.Nodes ?? {};
+    expect(head).toEqual({ protocol: 'http', startsWith: nodes[chain.StartNode]?.Type });
+    for (const { Splits } of Object.values(nodes)) {
+      if (Splits === null) continue;
+      expect(Splits.every(({ NextNode }) => nodes[NextNode]?.Type === 'resolver')).toBe(true);
+      expect(Splits.reduce((sum, { Weight }) => sum + weightSteps(Weight), 0)).toBe(WEIGHT_STEPS);
+    }
+  });
+  fc.assert(property, { numRuns: RUNS });
+  expect(compiled).toBeGreaterThan(RUNS / 20);
+});
+
+test('splitters with endless nesting are rejected, at any depth', () => {
+  const level = (Service: string) => ServiceSplit.of({ Service, Weight: 50 });
+  const depth = 20_000;
+  const chain = Object.fromEntries(
+    Array.from({ length: depth }, (_, at) => [
+      at === 0 ? 'web' : `s${at}`,
+      { Splits: [ServiceSplit.of({ Service: `s${at + 1}`, Weight: 100 })] },
+    ]),
+  );
+  const proxies = { Config: { protocol: 'http' } };
+  expect(checkChain(REQUEST, chainEntries({ splitters: chain, proxies })).startsWith).toBe(
+    'splitter',
+  );
+  const doubling = Object.fromEntries(
+    Array.from({ length: 40 }, (_, at) => [
+      ...['x', 'y'].map((side) => [
+        `${side}${at}`,
+        { Splits: [level(`x${at + 1}`), level(`y${at + 1}`)] },
+      ]),
+    ]).flat(),
+  );
+  const splitters = { ...doubling, web: { Splits: [level('x0'), level('y0')] } };
+  expect(() => compileChain(REQUEST, chainEntries({ splitters, proxies }))).toThrow(
+    'splits requests into more than 10000 parts',
+  );
+});

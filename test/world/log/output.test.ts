@@ -1,0 +1,58 @@
+// The log format depends on its reader: text for a terminal, JSON for a pipe.
+
+import { expect, it } from 'vitest';
+import { lineText } from '../../../src/world/log/line.ts';
+import type { LogLine } from '../../../src/world/log/log.ts';
+import { createOutputLog, type LogSettings } from '../../../src/world/log/output.ts';
+
+const NOW_MS = Date.UTC(2026, 11, 20, 10);
+
+function written(isTTY: boolean, settings: LogSettings): readonly string[] {
+  const lines: string[] = [];
+  const stream = { isTTY, writableLength: 0, write: (line: string) => lines.push(line), on() {} };
+  const log = createOutputLog(stream, { now: () => NOW_MS }, settings);
+  log.child('server').info('leading', { term: 2 });
+  log.debug('not shown');
+  return lines;
+}
+
+const TEXT = '2026-12-20T10:00:00.000Z [INFO]  agent.server: leading: term=2\n';
+
+it('is readable on a terminal and JSON in a pipe, unless configured', () => {
+  expect(written(true, { level: 'info' })).toEqual([TEXT]);
+  expect(written(false, { level: 'info', json: false })).toEqual([TEXT]);
+  for (const lines of [
+    written(false, { level: 'info' }),
+    written(true, { level: 'info', json: true }),
+  ]) {
+    expect(lines).toHaveLength(1);
+    const { time, ...line } = JSON.parse(lines[0] ?? '') as { time: number };
+    expect(time).toBeGreaterThan(0);
+    expect(line).toEqual({ level: 30, actor: 'server', term: 2, msg: 'leading' });
+  }
+});
+
+it.each([true, false])('changes its level while it is used (terminal: %s)', (isTTY) => {
+  const lines: string[] = [];
+  const stream = { isTTY, writableLength: 0, write: (line: string) => lines.push(line), on() {} };
+  const log = createOutputLog(stream, { now: () => NOW_MS }, { level: 'info' });
+  const server = log.child('server');
+  server.debug('one');
+  log.setLevel('debug');
+  server.debug('two');
+  log.setLevel('error');
+  server.warn('three');
+  expect(lines.map((line) => /one|two|three/.exec(line)?.[0])).toEqual(['two']);
+});
+
+it('escapes terminal commands in names', () => {
+  const line: LogLine = {
+    level: 'warn',
+    actor: '',
+    text: 'joined: \u001b[2Jx\u202e\n',
+    fields: { name: '\u009b1m' },
+  };
+  expect(lineText(line, NOW_MS, 'text')).toBe(
+    '2026-12-20T10:00:00.000Z [WARN]  agent: joined: \\u001b[2Jx\\u202e\\u000a: name=\\u009b1m\n',
+  );
+});
