@@ -2,6 +2,7 @@
 
 import { FatalError } from '../src/base/errors/fatal.ts';
 import { textOf } from '../src/base/errors/text.ts';
+import { doubledPauseMs } from '../src/base/time.ts';
 import type {
   ChildSpec,
   ChildStatus,
@@ -151,6 +152,5 @@ function comesBack(context: SupervisorContext, id: string): boolean {
 
 /** The pause before the restarts that are planned. */
 export function backoffMs(context: SupervisorContext): number {
-  const [first, most] = context.backoffMs;
-  return Math.min(most, first * 2 ** Math.max(0, context.recentRestarts - 1));
+  return doubledPauseMs(context.recentRestarts, ...context.backoffMs);
 }

@@ -6,6 +6,7 @@
 
 import { createAgentRequest } from '../../src/agent/certificate.ts';
 import { textOf } from '../../src/base/errors/text.ts';
+import { doubledPauseMs } from '../../src/base/time.ts';
 import type { Fragment } from '../../src/config/fragment.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import { fragmentOfSent } from '../../src/config/sent-settings.ts';
@@ -143,7 +144,8 @@ function fragmentOf({ Config }: AutoConfigResponse): Fragment {
 async function firstAnswer(requester: Requester): Promise<AutoConfigResponse> {
   const { world, log } = requester;
   log.info('retrieving initial agent auto configuration remotely');
-  for (let pauseMs = PAUSE_FIRST_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MOST_MS)) {
+  for (let failures = 1; ; failures++) {
+    const pauseMs = doubledPauseMs(failures, PAUSE_FIRST_MS, PAUSE_MOST_MS);
     try {
       return await askAll(requester);
     } catch (error) {

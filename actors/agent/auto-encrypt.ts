@@ -15,6 +15,7 @@ import {
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { isExpired, renewInMs } from '../../src/agent/certificate.ts';
 import { textOf } from '../../src/base/errors/text.ts';
+import { doubledPauseMs } from '../../src/base/time.ts';
 import { isDiscovery } from '../../src/federation/gateway-address.ts';
 import { DCSpecificRequest } from '../../src/model/blocks.ts';
 import { isSuperseded } from '../../src/model/ca/signer.ts';
@@ -45,7 +46,8 @@ interface PollOrder {
  */
 export async function awaitFirstCertificate(base: Foundation): Promise<void> {
   const log = base.log.child('auto-encrypt');
-  for (let pauseMs = PAUSE_FIRST_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MOST_MS)) {
+  for (let failures = 1; ; failures++) {
+    const pauseMs = doubledPauseMs(failures, PAUSE_FIRST_MS, PAUSE_MOST_MS);
     if (await askAll(base, log)) return;
     log.error('No servers successfully responded to the auto-encrypt request', {
       retry_in_ms: pauseMs,

@@ -2,6 +2,7 @@
 
 import { goDurationText } from '../../src/base/go/duration.ts';
 import { joinHostPort, splitHostPort } from '../../src/base/text/host-port.ts';
+import { NS_PER_MS } from '../../src/base/time.ts';
 import type { AclSettings, GossipSettings, TlsSettings } from '../../src/model/auto-config.ts';
 import { serverOfMember } from '../../src/model/consul-tags.ts';
 import { callInsecure } from '../../src/rpc/client/insecure.ts';
@@ -9,8 +10,6 @@ import { AUTO_CONFIG_INITIAL } from '../../src/rpc/methods/auto-encrypt.ts';
 import type { AutoConfigFacts } from '../../src/server/endpoints/deps.ts';
 import { cipherNames } from '../../src/wire/tls/ciphers.ts';
 import type { Foundation } from './foundation.ts';
-
-const NS_PER_MS = 1e6;
 
 /** `undefined` if the server sends no settings. */
 export function autoConfigFacts(base: Foundation): AutoConfigFacts | undefined {

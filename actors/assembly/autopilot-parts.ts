@@ -3,6 +3,7 @@
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { parseGoDuration } from '../../src/base/go/duration.ts';
 import { splitHostPort } from '../../src/base/text/host-port.ts';
+import { NS_PER_MS } from '../../src/base/time.ts';
 import { AutopilotConfig } from '../../src/model/operator.ts';
 import { STATUS_RAFT_STATS } from '../../src/rpc/methods/status.ts';
 import { knownServers } from '../../src/server/autopilot/known-servers.ts';
@@ -13,8 +14,6 @@ import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import type { Foundation } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
-
-const NS_PER_MS = 1e6;
 
 /** A child of `leader-duties`. */
 export function autopilotDuty(

@@ -2,6 +2,7 @@
 
 import type { CommittedEntry, StateSnapshot } from '../../machines/routes/raft.ts';
 import type { Post } from '../../machines/routes.ts';
+import { NS_PER_MS } from '../../src/base/time.ts';
 import type { StoredSnapshot } from '../../src/state/consensus.ts';
 import type { LogEntry } from '../../src/wire/raft/log-entry.ts';
 import { pause } from '../../src/world/pause.ts';
@@ -80,6 +81,6 @@ function committed(entry: LogEntry): CommittedEntry {
     term: entry.Term,
     data: entry.Data ?? NO_BYTES,
     extensions: entry.Extensions,
-    appendedAtMs: at === undefined ? undefined : at.unixSeconds * 1000 + at.nanoseconds / 1e6,
+    appendedAtMs: at === undefined ? undefined : at.unixSeconds * 1000 + at.nanoseconds / NS_PER_MS,
   };
 }

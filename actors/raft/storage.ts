@@ -10,6 +10,7 @@ import { TRAILING_LOGS } from '../../machines/raft/limits.ts';
 import { type LogPoint, LogView } from '../../machines/raft/log-view.ts';
 import type { Effect, HardState, StoredState } from '../../machines/raft/node.ts';
 import { textOf, toError } from '../../src/base/errors/text.ts';
+import { doubledPauseMs } from '../../src/base/time.ts';
 import type { StoredSnapshot } from '../../src/state/consensus.ts';
 import { entryBytes, type LogEntry } from '../../src/wire/raft/log-entry.ts';
 import { EMPTY_CONFIGURATION } from '../../src/wire/raft/servers.ts';
@@ -233,8 +234,8 @@ export class RaftStorage {
   async #writeAgain(batch: readonly Persist[], refusal: unknown): Promise<boolean> {
     const { listener, world } = this.#options;
     listener.failed(toError(refusal));
-    for (let waitMs = RETRY_MIN_MS; !this.#closed; waitMs = Math.min(waitMs * 2, RETRY_MAX_MS)) {
-      await pause(world.clock, waitMs);
+    for (let failures = 1; !this.#closed; failures++) {
+      await pause(world.clock, doubledPauseMs(failures, RETRY_MIN_MS, RETRY_MAX_MS));
       // On a full disk, this may free the space that is needed.
       if (this.#compactThrough > 0) await this.#compactNow();
       try {

@@ -6,6 +6,7 @@
 
 import { fromPromise, setup } from 'xstate';
 import { textOf } from '../../src/base/errors/text.ts';
+import { doubledPauseMs } from '../../src/base/time.ts';
 
 /** Pause after a failure: doubled each time, up to the maximum. */
 export const PAUSE_FIRST_MS = 1000;
@@ -37,7 +38,7 @@ export interface AutoEncryptContext extends AutoEncryptInput {
 export type AutoEncryptEvent = { readonly type: 'signer.replaced' };
 
 const pauseMs = (failures: number): number =>
-  Math.min(PAUSE_FIRST_MS * 2 ** (failures - 1), PAUSE_MOST_MS);
+  doubledPauseMs(failures, PAUSE_FIRST_MS, PAUSE_MOST_MS);
 
 const s = setup({
   types: {

@@ -7,6 +7,7 @@
  */
 
 import { assign, fromPromise, setup } from 'xstate';
+import { doubledPauseMs } from '../../src/base/time.ts';
 import type { MembersView } from '../../src/model/member.ts';
 import { failureOf, outputOf } from '../invoked.ts';
 import type {
@@ -74,7 +75,7 @@ export function pauseMs(
 ): number {
   const { attempt, attemptsMax, intervalMs, joinedOnce } = context;
   if (joinedOnce || attemptsMax > 0 || attempt === 0) return intervalMs;
-  return Math.min(FIRST_PAUSE_MS * 2 ** (attempt - 1), intervalMs);
+  return doubledPauseMs(attempt, FIRST_PAUSE_MS, intervalMs);
 }
 
 const s = setup({

@@ -5,6 +5,7 @@
  */
 
 import { setup } from 'xstate';
+import { doubledPauseMs } from '../../src/base/time.ts';
 
 /** Pause between checks of the registration. */
 export const LOOK_AGAIN_MS = 10_000;
@@ -44,8 +45,7 @@ const s = setup({
   },
   delays: {
     lookAgain: LOOK_AGAIN_MS,
-    retry: ({ context }) =>
-      Math.min(RETRY_FIRST_MS * 2 ** Math.min(context.failures - 1, 10), RETRY_MAX_MS),
+    retry: ({ context }) => doubledPauseMs(context.failures, RETRY_FIRST_MS, RETRY_MAX_MS),
     deregisterLimit: DEREGISTER_MAX_MS,
   },
 });

@@ -3,6 +3,7 @@
  * Consul changes. Durations are in milliseconds.
  */
 
+import { HOUR_MS } from '../../src/base/time.ts';
 import type { PoolKind } from '../../src/model/member.ts';
 import type { Admission } from './admission.ts';
 
@@ -97,8 +98,6 @@ export const CONSUL_WAN_TIMING: PoolTiming = {
   gossipNodes: 3,
   deadNodeReclaimMs: 30_000,
 };
-
-const HOUR_MS = 3_600_000;
 
 export const SERF_TIMING: SerfTiming = {
   reapIntervalMs: 15_000,

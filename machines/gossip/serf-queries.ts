@@ -1,5 +1,6 @@
 /** serf's queries: they are broadcast, and members send acks and answers directly to the source. */
 
+import { NS_PER_MS } from '../../src/base/time.ts';
 import { patternOrNull } from '../../src/model/pattern.ts';
 import { bytesToIp, ipToBytes } from '../../src/wire/gossip/address.ts';
 import {
@@ -33,7 +34,6 @@ const QUERIES_MAX = 256;
 /** Queries of other members that may still be answered. Further ones are only acknowledged. */
 const OPEN_MAX = 1_024;
 const IDS_A_TIME_MAX = 64;
-const NANOSECONDS = 1_000_000;
 /** The relay factor is one byte on the wire, the timeout whole nanoseconds. */
 const RELAYS_MAX = 0xff;
 const TIMEOUT_MS_MAX = 24 * 3_600_000;
@@ -90,7 +90,7 @@ export function startQuery(
     Filters: order.filters.length === 0 ? null : order.filters.map(encodeFilter),
     Flags: order.acks === 'request' ? QUERY_FLAG.ack : 0,
     RelayFactor: order.relayFactor,
-    Timeout: Math.round(timeoutMs * NANOSECONDS),
+    Timeout: Math.round(timeoutMs * NS_PER_MS),
     Name: order.name,
     Payload: order.payload.length === 0 ? null : order.payload,
   };
@@ -183,7 +183,7 @@ function deliver(work: Work, query: Query): void {
   }
   const key = `${queryKey(query)}:${query.SourceNode}`;
   const payload = Buffer.from(query.Payload ?? new Uint8Array(0));
-  work.open.set(key, { query, deadlineMs: work.now + query.Timeout / NANOSECONDS });
+  work.open.set(key, { query, deadlineMs: work.now + query.Timeout / NS_PER_MS });
   work.effects.queries.push({ key, name: query.Name, payload, source: query.SourceNode });
 }
 

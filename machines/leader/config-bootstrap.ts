@@ -5,6 +5,7 @@
  */
 
 import { fromPromise, setup } from 'xstate';
+import { doubledPauseMs } from '../../src/base/time.ts';
 
 /** Pause after a failure: doubled each time, up to the maximum. */
 export const PAUSE_FIRST_MS = 1000;
@@ -18,7 +19,7 @@ const s = setup({
   },
   actions: { announceRetry: (_, _params: { readonly error: unknown }) => {} },
   delays: {
-    backoff: ({ context }) => Math.min(PAUSE_FIRST_MS * 2 ** (context.failures - 1), PAUSE_MOST_MS),
+    backoff: ({ context }) => doubledPauseMs(context.failures, PAUSE_FIRST_MS, PAUSE_MOST_MS),
   },
 });
 

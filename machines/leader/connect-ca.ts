@@ -7,6 +7,7 @@
 
 import { fromPromise, setup } from 'xstate';
 import { textOf } from '../../src/base/errors/text.ts';
+import { doubledPauseMs } from '../../src/base/time.ts';
 import type { IndexedCARoots } from '../../src/model/connect-ca.ts';
 
 /** Pause between the polls of a secondary: the rate of Consul's watch of the primary's roots. */
@@ -52,7 +53,7 @@ const s = setup({
   delays: {
     roundPause: ROUND_PAUSE_MS,
     tendPause: TEND_PAUSE_MS,
-    backoff: ({ context }) => Math.min(PAUSE_FIRST_MS * 2 ** (context.failures - 1), PAUSE_MOST_MS),
+    backoff: ({ context }) => doubledPauseMs(context.failures, PAUSE_FIRST_MS, PAUSE_MOST_MS),
   },
 });
 

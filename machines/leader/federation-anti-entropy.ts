@@ -6,15 +6,11 @@
  */
 
 import { fromPromise, setup } from 'xstate';
+import { doubledPauseMs } from '../../src/base/time.ts';
 import { sameGateways } from '../../src/federation/same-gateways.ts';
 import type { CheckServiceNode } from '../../src/model/catalog.ts';
 import type { FederationState } from '../../src/model/federation-state.ts';
-import {
-  type Bucket,
-  doubledPauseMs,
-  fullBucket,
-  takeToken,
-} from '../../src/world/token-bucket.ts';
+import { type Bucket, fullBucket, takeToken } from '../../src/world/token-bucket.ts';
 import { failureOf, outputOf } from '../invoked.ts';
 
 /** Writes: one in five seconds after a burst of five; fixed, as in Consul 1.8. */

@@ -5,8 +5,8 @@
  */
 
 import { fromPromise, setup } from 'xstate';
+import { doubledPauseMs } from '../../src/base/time.ts';
 import type { Loss } from '../../src/state/fsm/primary-join.ts';
-import { doubledPauseMs } from '../../src/world/token-bucket.ts';
 import { failureOf, outputOf } from '../invoked.ts';
 
 /** Time between comparisons, and between warnings, while no operator has agreed. */

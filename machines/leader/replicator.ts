@@ -5,12 +5,8 @@
  */
 
 import { fromPromise, setup } from 'xstate';
-import {
-  type Bucket,
-  doubledPauseMs,
-  fullBucket,
-  takeToken,
-} from '../../src/world/token-bucket.ts';
+import { doubledPauseMs } from '../../src/base/time.ts';
+import { type Bucket, fullBucket, takeToken } from '../../src/world/token-bucket.ts';
 import { failureOf, outputOf } from '../invoked.ts';
 
 /** Rounds: one a second after a burst of five; fixed, as in Consul. */

@@ -1,5 +1,6 @@
 /** How a leader replicates its log: probing, pipelining, snapshots, heartbeats. */
 
+import { doubledPauseMs } from '../../src/base/time.ts';
 import { type AppendEntriesRequest, PROTOCOL_VERSION } from '../../src/wire/raft/messages.ts';
 import {
   APPEND_BYTES_MAX,
@@ -278,8 +279,7 @@ function backOff(node: RaftNode, peer: Progress, waitMsMax = Number.POSITIVE_INF
 
 /** 10 ms for the first two failures, then doubled with each one, up to 10.24 s. */
 export function backoffMs(failures: number): number {
-  if (failures <= 2) return BACKOFF_BASE_MS;
-  return BACKOFF_BASE_MS * 2 ** (Math.min(failures, BACKOFF_ROUNDS_MAX) - 2);
+  return doubledPauseMs(Math.min(failures, BACKOFF_ROUNDS_MAX) - 1, BACKOFF_BASE_MS);
 }
 
 function heartbeatAnswered(

@@ -8,6 +8,7 @@
 
 import { setup } from 'xstate';
 import { joinHostPort } from '../../src/base/text/host-port.ts';
+import { doubledPauseMs } from '../../src/base/time.ts';
 import { serverOfMember } from '../../src/model/consul-tags.ts';
 import type { MembersView } from '../../src/model/member.ts';
 import type { Message } from '../messages.ts';
@@ -155,7 +156,7 @@ const bootstrapSetup = setup({
     candidatesChanged: ({ context }) => !sameServers(context.asked, context.candidates),
     attemptsLeft: ({ context }) => context.attempts < ASK_ATTEMPTS_MAX,
   },
-  delays: { askAgain: ({ context }) => FIRST_PAUSE_MS * 2 ** (context.attempts - 1) },
+  delays: { askAgain: ({ context }) => doubledPauseMs(context.attempts, FIRST_PAUSE_MS) },
 });
 
 const noteCandidates = bootstrapSetup.assign(({ context, event }) => ({

@@ -1,5 +1,6 @@
 /** Tokens with an expiration time. */
 
+import { NS_PER_MS } from '../base/time.ts';
 import type { ACLToken } from '../model/acl.ts';
 import { isZeroTime } from '../wire/msgpack/time.ts';
 import type { Clock } from '../world/world.ts';
@@ -13,5 +14,5 @@ export function expires({ ExpirationTime }: Expiring): boolean {
 
 export function isExpired({ ExpirationTime }: Expiring, clock: Clock): boolean {
   if (ExpirationTime === null || isZeroTime(ExpirationTime)) return false;
-  return ExpirationTime.unixSeconds * 1000 + ExpirationTime.nanoseconds / 1e6 <= clock.now();
+  return ExpirationTime.unixSeconds * 1000 + ExpirationTime.nanoseconds / NS_PER_MS <= clock.now();
 }

@@ -3,6 +3,7 @@
  */
 
 import { arch, cpus, freemem, hostname, platform, release, totalmem, uptime } from 'node:os';
+import { NS_PER_MS } from '../base/time.ts';
 import type { Disk, DiskSpace } from '../world/world.ts';
 import {
   cpuFacts,
@@ -25,7 +26,6 @@ export interface HostFacts {
   readonly Errors: readonly string[] | null;
 }
 
-const NS_PER_MS = 1_000_000n;
 const PERCENT = 100;
 
 /** Reads the files with these facts; they exist only on Linux. */
@@ -69,7 +69,7 @@ export function hostFacts(nowMs: number, disk: DiskSpace | Error, files: FactTex
       disk instanceof Error
         ? null
         : { ...diskFacts(disk), fstype: fileSystemType(files.mounts, disk.path) },
-    CollectionTime: BigInt(Math.trunc(nowMs)) * NS_PER_MS,
+    CollectionTime: BigInt(Math.trunc(nowMs)) * BigInt(NS_PER_MS),
     Errors: disk instanceof Error ? [disk.message] : null,
   };
 }

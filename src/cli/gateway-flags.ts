@@ -4,6 +4,7 @@
  */
 
 import { parseGoDuration } from '../base/go/duration.ts';
+import { NS_PER_MS } from '../base/time.ts';
 import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
 import {
   GatewayArgumentError,
@@ -14,7 +15,6 @@ import type { World } from '../world/world.ts';
 import { CommandError } from './command.ts';
 
 export const DEFAULT_GATEWAY_SERVICE = 'mesh-gateway';
-const NS_PER_MS = 1e6;
 
 export const GATEWAY_FLAGS: readonly FlagSpec[] = [
   { name: 'gateway', kind: 'string', help: 'Kind of the gateway: `mesh`.' },

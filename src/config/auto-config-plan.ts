@@ -2,13 +2,13 @@
 
 import { isIP } from 'node:net';
 import type { JwtSettings } from '../acl/login/assertions.ts';
+import { NS_PER_MS } from '../base/time.ts';
 import type { AddressReader } from './addresses.ts';
 import { type ConfigIssue, warning } from './issues.ts';
 import type { AutoConfigPlan } from './plan.ts';
 import type { Settings } from './settings.ts';
 
 const AT = 'auto_config.authorization.static';
-const NS_PER_MS = 1e6;
 
 export function autoConfigOf(
   settings: Settings,

@@ -8,6 +8,7 @@ import {
 import { textOf } from '../base/errors/text.ts';
 import { decodeGoBase64 } from '../base/go/base64.ts';
 import { goDurationText } from '../base/go/duration.ts';
+import { HOUR_MS, MINUTE_MS, NS_PER_MS } from '../base/time.ts';
 import { readGatewayAddress } from '../federation/gateway-address.ts';
 import type { RequestLimitRules } from '../rpc/server/request-limit.ts';
 import { cipherChoice } from '../wire/tls/ciphers.ts';
@@ -16,7 +17,7 @@ import { aclsOf } from './acl-plan.ts';
 import { AddressReader } from './addresses.ts';
 import { autoConfigOf } from './auto-config-plan.ts';
 import { entriesInFiles } from './config-entries.ts';
-import { DEFAULT_PORTS, GOSSIP_LAN, GOSSIP_WAN, HOUR_MS, MINUTE_MS } from './defaults.ts';
+import { DEFAULT_PORTS, GOSSIP_LAN, GOSSIP_WAN } from './defaults.ts';
 import { definedIn } from './definitions.ts';
 import { dnsOf } from './dns-plan.ts';
 import type { Fragment } from './fragment.ts';
@@ -38,8 +39,6 @@ import type {
 import { checkRules } from './rules.ts';
 import { Settings } from './settings.ts';
 import { telemetryOf } from './telemetry.ts';
-
-const NS_PER_MS = 1e6;
 
 /** Facts about the host that the plan depends on. */
 export interface HostFacts {

@@ -3,9 +3,6 @@
 import type { Fragment } from './fragment.ts';
 import type { GossipTuning } from './plan.ts';
 
-export const MINUTE_MS = 60_000;
-export const HOUR_MS = 3_600_000;
-
 export const DEFAULT_PORTS = {
   dns: 8600,
   http: 8500,

@@ -1,8 +1,8 @@
 /** The DNS settings, with Consul's defaults. */
 
 import { parseGoDurationMs } from '../base/go/duration.ts';
+import { HOUR_MS } from '../base/time.ts';
 import type { AddressReader } from './addresses.ts';
-import { HOUR_MS } from './defaults.ts';
 import type { DnsPlan } from './plan.ts';
 import type { Settings } from './settings.ts';
 

@@ -4,6 +4,7 @@
  * description.
  */
 
+import { NS_PER_MS } from '../base/time.ts';
 import type { QueryOptions } from '../model/blocks.ts';
 import type { Codec } from '../wire/msgpack/codec.ts';
 import type { Endpoint, TlsFacts } from '../world/world.ts';
@@ -173,7 +174,6 @@ export class OwnCall implements RpcOrigin {
 const DEFAULT_QUERY_TIME_MS = 300_000;
 /** Servers apply their own `max_query_time`, which the caller does not know. */
 const MAX_QUERY_TIME_MS = 24 * 3_600_000;
-const NANOSECONDS_PER_MS = 1e6;
 
 /** Reads the routing facts from the fields that these requests have in common. */
 export function routeOf<Request>(method: RpcMethod<Request, unknown>, request: Request): RpcRoute {
@@ -198,5 +198,5 @@ export function routeOf<Request>(method: RpcMethod<Request, unknown>, request: R
 
 function blockingLimitMs(maxQueryTimeNs: number): number {
   if (!(maxQueryTimeNs > 0)) return DEFAULT_QUERY_TIME_MS;
-  return Math.min(maxQueryTimeNs / NANOSECONDS_PER_MS, MAX_QUERY_TIME_MS);
+  return Math.min(maxQueryTimeNs / NS_PER_MS, MAX_QUERY_TIME_MS);
 }

@@ -4,6 +4,7 @@
  */
 
 import { joinHostPort } from '../base/text/host-port.ts';
+import { NS_PER_MS } from '../base/time.ts';
 import { DCSpecificRequest } from '../model/blocks.ts';
 import {
   SNAPSHOT_RESTORE,
@@ -30,7 +31,6 @@ import type { RouterView, RpcServerEntry } from './router-view.ts';
 import type { SnapshotSpool } from './snapshot-spool.ts';
 import { readToEnd } from './stream-bytes.ts';
 
-const NS_PER_MS = 1e6;
 const SUFFRAGE_NUMBERS = { voter: 0, nonvoter: 1, staging: 2 } as const;
 
 /** A response without an error. */

@@ -29,8 +29,3 @@ export function takeToken(
     waitMs: tokens >= 1 ? 0 : ((1 - tokens) / rules.rate) * 1000,
   };
 }
-
-/** Exponential backoff: the pause after the n-th failure in a row, up to a limit. */
-export function doubledPauseMs(failures: number, firstMs: number, mostMs: number): number {
-  return Math.min(mostMs, firstMs * 2 ** Math.max(0, failures - 1));
-}

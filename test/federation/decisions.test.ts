@@ -1,11 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { missingInWan } from '../../machines/federation/flood-joiner.ts';
+import { doubledPauseMs } from '../../src/base/time.ts';
 import { replicationSteps } from '../../src/federation/replication/difference.ts';
 import { sameGateways } from '../../src/federation/same-gateways.ts';
 import { allUnderstand } from '../../src/federation/support.ts';
 import { type CheckServiceNode, Node, NodeService } from '../../src/model/catalog.ts';
 import type { HealthCheck } from '../../src/model/health-check.ts';
-import { doubledPauseMs, fullBucket, takeToken } from '../../src/world/token-bucket.ts';
+import { fullBucket, takeToken } from '../../src/world/token-bucket.ts';
 import { gateway, membersView, record, server } from '../support/federation-fixture.ts';
 
 describe('replication diff', () => {

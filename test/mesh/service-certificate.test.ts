@@ -2,6 +2,7 @@
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { expect, it } from 'vitest';
+import { DAY_MS } from '../../src/base/time.ts';
 import { signService, whenDue } from '../../src/mesh/service-certificate.ts';
 import { CARoot, IndexedCARoots, IssuedCert } from '../../src/model/connect-ca.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
@@ -13,7 +14,6 @@ import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
 const { random } = createNodeWorld();
-const DAY_MS = 86_400_000;
 
 /** Servers that sign for three days. */
 function servers(clock: ManualClock) {

@@ -1,6 +1,7 @@
 /** Reads the free-form settings of an auth method, as leniently as Consul does. */
 
 import { parseGoDuration } from '../../base/go/duration.ts';
+import { NS_PER_SECOND } from '../../base/time.ts';
 import type { ACLAuthMethod } from '../../model/acl.ts';
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
 import { LoginError } from './auth-method.ts';
@@ -48,7 +49,7 @@ export const seconds: Reader<number> = {
   read(value) {
     const given = textOf(value) ?? '';
     const nanoseconds = /^-?\d+$/.test(given) ? Number(given) : parseGoDuration(given);
-    return nanoseconds === null ? undefined : nanoseconds / 1e9;
+    return nanoseconds === null ? undefined : nanoseconds / NS_PER_SECOND;
   },
 };
 

@@ -2,6 +2,7 @@
 
 import { tmpdir } from 'node:os';
 import { textOf } from '../../base/errors/text.ts';
+import { NS_PER_MS } from '../../base/time.ts';
 import { DirEntry, KeyRequest, KVSRequest } from '../../model/kv.ts';
 import { randomUuid } from '../../model/uuid.ts';
 import type { RpcCaller } from '../../rpc/method.ts';
@@ -26,7 +27,6 @@ export interface JobSurroundings {
 const NOT_STARTED = 255;
 /** Exit code of a program that was killed, as Go reports it. */
 const KILLED = -1;
-const NS_PER_MS = 1e6;
 const SCRIPT_MODE = 0o750;
 
 /** Never rejects: errors are logged, and the caller gets no result from this node. */

@@ -3,6 +3,7 @@
  * run.
  */
 
+import { NS_PER_MS } from '../../base/time.ts';
 import type { CheckDescription } from '../../model/check-description.ts';
 import {
   CHECK_INTERVAL_MIN_MS,
@@ -21,8 +22,6 @@ export interface DescribedCheckOfNode extends CheckDescription {
   readonly ServiceID: string;
   readonly Token: string;
 }
-
-const NS_PER_MS = 1e6;
 
 function isAlias(check: CheckDescription): boolean {
   return check.AliasNode !== '' || check.AliasService !== '';

@@ -4,6 +4,7 @@
  */
 
 import { parseGoDuration } from '../../base/go/duration.ts';
+import { NS_PER_MS } from '../../base/time.ts';
 
 /** Runs a program with the answer on its standard input. */
 export interface ScriptHandler {
@@ -34,7 +35,6 @@ export interface Watch {
 export type WatchParameters = Readonly<Record<string, unknown>>;
 
 const HANDLER_TIMEOUT_MS = 10_000;
-const NS_PER_MS = 1e6;
 
 /** Reads parameters one by one, so that an error can name the unknown ones that are left. */
 class Parameters {

@@ -1,5 +1,6 @@
 /** Reads the catalog for DNS, with the RPCs of the HTTP API and the configured consistency. */
 
+import { NS_PER_MS } from '../../base/time.ts';
 import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
 import type { CheckServiceNode, Node, ServiceNode } from '../../model/catalog.ts';
 import type { PreparedQueryExecuteResponse } from '../../model/prepared-query.ts';
@@ -15,7 +16,6 @@ import type { DnsContext } from './context.ts';
 import type { ServiceQuestion } from './question-name.ts';
 import type { DnsSettings } from './settings.ts';
 
-const NS_PER_MS = 1e6;
 /** Older responses are counted as stale. */
 const STALE_COUNTED_MS = 5_000;
 /** How long a blocking query that refreshes the cache waits for a change. */

@@ -2,6 +2,7 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import { parseGoDurationMs } from '../../base/go/duration.ts';
+import { SECOND_MS } from '../../base/time.ts';
 import type { CheckServiceNode, Node } from '../../model/catalog.ts';
 import { NO_PATH_TO_DATACENTER } from '../../rpc/errors.ts';
 import { QUERY_NOT_FOUND } from '../../rpc/methods/prepared-query.ts';
@@ -21,7 +22,6 @@ import type { DnsSettings } from './settings.ts';
 const SERVERS = 'consul';
 /** Names with other characters are left out of NS records. */
 const HOST_NAME = /^[A-Za-z0-9\\-]+$/;
-const MS_PER_SECOND = 1000;
 
 const NO_SUCH_NAME = fixedAnswer(RCODE.noSuchName, { authority: 'named' });
 
@@ -100,7 +100,7 @@ async function queryAnswer(
   const ttl =
     own === ''
       ? deps.settings.serviceTtl(found.Service)
-      : Math.trunc((parseGoDurationMs(own) ?? 0) / MS_PER_SECOND);
+      : Math.trunc((parseGoDurationMs(own) ?? 0) / SECOND_MS);
   const choices = await choicesOf(deps, question, entries, { datacenter: found.Datacenter, ttl });
   return { kind: 'service', choices: new Draw(choices, 'given'), scope: 'the subnet' };
 }

@@ -6,6 +6,7 @@
 import type { JwtSettings } from '../../acl/login/assertions.ts';
 import { goDurationText } from '../../base/go/duration.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
+import { NS_PER_MS } from '../../base/time.ts';
 import { CONSUL_VERSION, PROTOCOL } from '../../base/version.ts';
 import type { AddressPlan, AgentPlan, GossipTuning } from '../../config/plan.ts';
 import { withoutSecrets } from '../../federation/gateway-address.ts';
@@ -14,7 +15,6 @@ import type { DebugValue } from './agent-facts.ts';
 type Settings = Readonly<Record<string, DebugValue>>;
 
 const HIDDEN = 'hidden';
-const NS_PER_MS = 1e6;
 
 export function debugConfig(plan: AgentPlan, nodeId: string): Settings {
   return {

@@ -1,6 +1,7 @@
 /** Parameters and headers that all reads have in common, and the headers of their answers. */
 
 import { parseGoDuration } from '../../base/go/duration.ts';
+import { NS_PER_MS } from '../../base/time.ts';
 import type { QueryMeta, QueryOptions, QuerySource } from '../../model/blocks.ts';
 import { ipFamily } from '../../model/ip.ts';
 import { badRequest, type HttpRequest, prefixedBadRequest } from './message.ts';
@@ -26,8 +27,6 @@ export interface OwnFacts {
   readonly node: string;
   readonly segment: string;
 }
-
-const NS_PER_MS = 1e6;
 
 /**
  * Adds `more` to the options of a request, in place: a copy by `{ ...options, … }` takes V8 longer

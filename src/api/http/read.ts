@@ -1,6 +1,7 @@
 /** A read over RPC as an HTTP answer: parameters in, index headers and JSON out. */
 
 import type { Authorizer } from '../../acl/authorizer.ts';
+import { NS_PER_MS } from '../../base/time.ts';
 import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
 import type { JsonOutput } from '../../model/json/output.ts';
 import { askBy, type RpcCaller, type RpcMethod } from '../../rpc/method.ts';
@@ -21,7 +22,6 @@ import { withErrorHeaders } from './serve.ts';
 import { SharedWaits } from './shared-waits.ts';
 import { whileOpen } from './wait.ts';
 
-const NS_PER_MS = 1e6;
 const WAIT_MAX_MS = 600_000;
 
 /** Makes the response of a read. Long JSON is generated in turns, which `clock` measures. */

@@ -8,6 +8,7 @@
  */
 
 import type { Authorizer } from '../../acl/authorizer.ts';
+import { NS_PER_MS } from '../../base/time.ts';
 import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
 import { askBy, type RpcCaller, type RpcMethod } from '../../rpc/method.ts';
 import { after, caught } from '../../world/maybe-promise.ts';
@@ -21,7 +22,6 @@ import { onClosing, onDisconnect } from './wait.ts';
 export const ANSWERED_PER_TURN = 100;
 /** A query has timed out if it took this part of its time: timers may fire a little early. */
 const TIMED_OUT_PART = 0.99;
-const NS_PER_MS = 1e6;
 
 interface WaitDeps {
   readonly rpc: RpcCaller;

@@ -1,5 +1,7 @@
 /** Go durations: nanoseconds as a number, and their texts (`1m30s`, `500ms`). */
 
+import { NS_PER_MS } from '../time.ts';
+
 const UNITS: Readonly<Record<string, number>> = {
   ns: 1,
   us: 1e3,
@@ -10,8 +12,6 @@ const UNITS: Readonly<Record<string, number>> = {
   m: 60e9,
   h: 3600e9,
 };
-
-const NS_PER_MS = 1e6;
 
 /** Each digit can match in only one way, so that matching takes linear time. */
 const TERM = /^(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/;

@@ -3,6 +3,7 @@
 import { basename } from 'node:path';
 import { textOf } from '../../base/errors/text.ts';
 import { goDurationText, parseGoDurationMs } from '../../base/go/duration.ts';
+import { NS_PER_MS } from '../../base/time.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import { folderHeader, memberHeader, memberPadding, TAR_END } from '../../state/fsm/archive/tar.ts';
 import { gzipped } from '../../wire/gzip.ts';
@@ -28,7 +29,6 @@ const PROFILES: Readonly<Record<string, string>> = {
 const DURATION_MIN_MS = 10_000;
 const INTERVAL_MIN_MS = 5_000;
 const PROTOCOL = 1;
-const NS_PER_MS = 1e6;
 
 type DebugWorld = Pick<World, 'clock' | 'disk'>;
 

@@ -5,6 +5,7 @@ import { DEFAULT_PREFIX, JOB_KEY, type Job, REMOTE_EXEC_EVENT } from '../../agen
 import { joinKey, KvClient } from '../../agent/locks/kv-client.ts';
 import { openSession, type Session, type SessionWish } from '../../agent/locks/session.ts';
 import { parseGoDuration } from '../../base/go/duration.ts';
+import { NS_PER_MS } from '../../base/time.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import { compilePattern } from '../../model/pattern.ts';
 import { pauseUnless } from '../../world/pause.ts';
@@ -22,7 +23,6 @@ import { type Command, CommandError, type Terminal, UsageError } from '../comman
 /** Exit code if a program failed on some node, or a node stopped responding. */
 const FAILED_SOMEWHERE = 2;
 const SESSION_TTL = '15s';
-const NS_PER_MS = 1e6;
 const FILTERS = ['node', 'service', 'tag'] as const;
 
 type ExecWorld = Pick<World, 'clock' | 'disk'>;

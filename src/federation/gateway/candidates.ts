@@ -3,6 +3,7 @@
  * within each group, those with a recent failure last; otherwise round-robin.
  */
 
+import { doubledPauseMs } from '../../base/time.ts';
 import type { Address } from './instances.ts';
 import { addressText, type Route } from './routes.ts';
 
@@ -40,7 +41,7 @@ export class Candidates {
   failed(address: Address, nowMs: number): void {
     const key = addressText(address);
     const failures = (this.#penalties.get(key)?.failures ?? 0) + 1;
-    const pause = Math.min(PENALTY_FIRST_MS * 2 ** Math.min(failures - 1, 10), PENALTY_MAX_MS);
+    const pause = doubledPauseMs(failures, PENALTY_FIRST_MS, PENALTY_MAX_MS);
     this.#penalties.delete(key);
     this.#penalties.set(key, { failures, until: nowMs + pause });
     const first = this.#penalties.keys().next().value;

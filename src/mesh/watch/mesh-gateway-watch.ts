@@ -3,6 +3,7 @@
  * reports the whole state when it is complete and after each change.
  */
 
+import { NS_PER_MS } from '../../base/time.ts';
 import type { ServiceInstance } from '../../federation/gateway/instances.ts';
 import type { InstancesByDatacenter } from '../../federation/gateway/snapshot.ts';
 import { DatacentersRequest, DCSpecificRequest } from '../../model/blocks.ts';
@@ -204,8 +205,6 @@ function setGroup(
   if (instances.length > 0) groups.set(name, instances);
   else groups.delete(name);
 }
-
-const NS_PER_MS = 1e6;
 
 function resolverOf(row: ConfigEntryRow): Resolver {
   const fields = configEntryFields(row);

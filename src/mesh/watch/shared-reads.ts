@@ -5,6 +5,7 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
+import { NS_PER_MS } from '../../base/time.ts';
 import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
 import { FetchLimit } from '../../rpc/fetch-limit.ts';
 import type { RpcCaller, RpcMethod } from '../../rpc/method.ts';
@@ -12,7 +13,6 @@ import type { Log } from '../../world/log/log.ts';
 import { pause } from '../../world/pause.ts';
 import type { Clock } from '../../world/world.ts';
 
-const NS_PER_MS = 1e6;
 const WAIT_MS = 600_000;
 /**
  * Pause after the first failure. It doubles with each further failure, up to the limit. The limit

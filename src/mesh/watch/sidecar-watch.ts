@@ -4,6 +4,7 @@
  */
 
 import { centralRequest, withCentralSettings } from '../../agent/local/central-settings.ts';
+import { NS_PER_MS } from '../../base/time.ts';
 import type { ServiceInstance } from '../../federation/gateway/instances.ts';
 import type { AccessLogs } from '../../model/access-logs.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
@@ -49,7 +50,6 @@ import { instancesIn, type MakeResources, type ProxyWatch, type WatchDeps } from
 const PREPARED_QUERY = 'prepared_query';
 /** How often prepared queries are executed; they do not support blocking queries. */
 const QUERY_EVERY_MS = 5_000;
-const NS_PER_MS = 1e6;
 const NAMESPACE = 'default';
 const EXPOSED_PROTOCOL = 'http';
 

@@ -4,6 +4,8 @@
  * which Envoy's default applies are left out.
  */
 
+import { NS_PER_MS } from '../../base/time.ts';
+
 const TYPE = 'type.googleapis.com/';
 
 export const CLUSTER_TYPE = `${TYPE}envoy.config.cluster.v3.Cluster`;
@@ -191,7 +193,7 @@ export function socketAddress(address: string, portValue: number): SocketAddress
 
 export function milliseconds(ms: number): Duration {
   const seconds = Math.trunc(ms / 1000);
-  const nanos = Math.round((ms - seconds * 1000) * 1e6);
+  const nanos = Math.round((ms - seconds * 1000) * NS_PER_MS);
   return nanos === 0 ? { seconds } : { seconds, nanos };
 }
 

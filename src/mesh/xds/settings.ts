@@ -6,10 +6,9 @@
 
 import { parseGoBool } from '../../base/go/bool.ts';
 import { parseGoDurationMs } from '../../base/go/duration.ts';
+import { NS_PER_MS } from '../../base/time.ts';
 
 export type OpaqueSettings = Readonly<Record<string, unknown>>;
-
-const NS_PER_MS = 1e6;
 
 export class Settings {
   readonly #values: OpaqueSettings;

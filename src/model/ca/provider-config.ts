@@ -5,12 +5,11 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import { durationComplaint, goDurationText, parseGoDuration } from '../../base/go/duration.ts';
+import { HOUR_MS, NS_PER_MS } from '../../base/time.ts';
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
 import type { KeyKind } from '../../wire/tls/pki/keys.ts';
 import type { OpaqueMap } from '../opaque.ts';
 
-const NS_PER_MS = 1e6;
-const HOUR_MS = 3_600_000;
 const YEAR_MS = 365 * 24 * HOUR_MS;
 /** Intermediates are checked every hour and renewed at half their lifetime. */
 const INTERMEDIATE_HOURS_MIN = 3;

@@ -1,11 +1,10 @@
 /** Autopilot's decisions: which servers are promoted to voters, and which dead ones are removed. */
 
+import { NS_PER_MS, SECOND_MS } from '../../base/time.ts';
 import type { AutopilotConfig, AutopilotState } from '../../model/operator.ts';
 import type { GoTime } from '../../wire/msgpack/time.ts';
 import type { KnownServer, RaftPeerFacts } from './state.ts';
 
-const NS_PER_MS = 1e6;
-const MS_PER_S = 1000;
 /**
  * During `ServerStabilizationTime` times this factor after its start, autopilot has not observed
  * any server for long enough: a server then only has to be healthy.
@@ -31,7 +30,7 @@ export function promotions(
 }
 
 function unixMs(time: GoTime): number {
-  return time.unixSeconds * MS_PER_S + time.nanoseconds / NS_PER_MS;
+  return time.unixSeconds * SECOND_MS + time.nanoseconds / NS_PER_MS;
 }
 
 /** A failed member is forced to leave its pools; a server found only in raft is removed there. */

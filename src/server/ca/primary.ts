@@ -5,6 +5,7 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
+import { DAY_MS } from '../../base/time.ts';
 import { clusterIdIn, crossSigns, readProviderConfig } from '../../model/ca/provider-config.ts';
 import { type CAConfiguration, CAConsulProviderState, CARoot } from '../../model/connect-ca.ts';
 import { randomUuid } from '../../model/uuid.ts';
@@ -38,7 +39,6 @@ import {
 import { removable, rotatedOut } from './roots.ts';
 import { inTurn } from './serialized-changes.ts';
 
-const DAY_MS = 86_400_000;
 /** Consul's lifetime of a cross-signed root; extended if leaf certificates live longer. */
 const CROSS_SIGNED_MS = 7 * DAY_MS;
 /**

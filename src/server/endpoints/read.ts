@@ -2,6 +2,7 @@
  * How a read is answered: first consistency, then the query, which may block, then its metadata.
  */
 
+import { NS_PER_MS } from '../../base/time.ts';
 import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
 import { type KeptRead, keptAnswers } from '../../rpc/kept-answers.ts';
 import { RpcError, type RpcOrigin } from '../../rpc/method.ts';
@@ -25,7 +26,6 @@ const NOT_READY = 'Not ready to serve consistent reads';
  */
 const NOT_RESTORED = 'the state of this server is still being restored';
 const RESTORED_POLL_MS = 20;
-const NS_PER_MS = 1e6;
 /** How long a new leader may take to be ready for consistent reads (`rpc_hold_timeout`). */
 const READY_TIMEOUT_MS = 7000;
 /** Readiness is checked again after a random part of this. */

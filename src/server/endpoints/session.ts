@@ -1,6 +1,7 @@
 /** `Session.*` on a server. */
 
 import { durationComplaint, goDurationText, parseGoDuration } from '../../base/go/duration.ts';
+import { NS_PER_MS } from '../../base/time.ts';
 import { type Session, SessionRequest } from '../../model/session.ts';
 import { randomUuid, uuidKeyComplaint } from '../../model/uuid.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
@@ -13,7 +14,6 @@ import { answerRead } from './read.ts';
 
 const TTL_MIN_MS = 10_000;
 const TTL_MAX_NS = 24 * 3600e9;
-const NS_PER_MS = 1e6;
 
 export function sessionEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
   return [

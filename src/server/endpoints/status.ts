@@ -1,12 +1,11 @@
 /** `Status.*` on a server: the leader, the peers, and the position in the log. */
 
 import { goDurationText } from '../../base/go/duration.ts';
+import { NS_PER_MS } from '../../base/time.ts';
 import { type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/status.ts';
 import { pause } from '../../world/pause.ts';
 import type { EndpointDeps } from './deps.ts';
-
-const NS_PER_MS = 1e6;
 
 export function statusEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
   return [

@@ -3,6 +3,7 @@
  * those that Consul has used since 1.9. Empty messages are written where Consul writes them.
  */
 
+import { NS_PER_SECOND } from '../../base/time.ts';
 import { type RecordCodec, recordOf, shapeOf } from '../../model/record.ts';
 import type { Codec, ScalarKind } from '../../wire/msgpack/codec.ts';
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
@@ -19,8 +20,6 @@ import {
   text,
   texts,
 } from '../../wire/protobuf-writer.ts';
-
-const NS_PER_SECOND = 1e9;
 
 /** A record of any type; its description gives the types of its fields. */
 type AnyRecord = Readonly<Record<string, never>>;

@@ -4,6 +4,7 @@
  */
 
 import { parseGoDurationMs } from '../../base/go/duration.ts';
+import { doubledPauseMs } from '../../base/time.ts';
 import type { Session } from '../../model/session.ts';
 import type { Clock, TimerId } from '../../world/world.ts';
 
@@ -96,7 +97,7 @@ export class SessionTimers {
         // The session was renewed or cleared, or leadership was lost: no retry is needed.
         if (this.#timers.get(id) !== timer) return;
         if (attempt < EXPIRY_ATTEMPTS_MAX) {
-          this.#arm(id, EXPIRY_RETRY_MS * 2 ** (attempt - 1), attempt + 1);
+          this.#arm(id, doubledPauseMs(attempt, EXPIRY_RETRY_MS), attempt + 1);
           return;
         }
         this.#timers.delete(id);

@@ -4,6 +4,7 @@
  * timestamps instead, which are also decoded.
  */
 
+import { NS_PER_MS } from '../../base/time.ts';
 import type { Codec } from './codec.ts';
 import { MalformedError } from './reader.ts';
 
@@ -44,7 +45,7 @@ export function isZeroTime(time: GoTime): boolean {
 /** From milliseconds since the Unix epoch (fractions kept to the nanosecond), in UTC. */
 export function goTimeFromUnixMs(unixMs: number): GoTime {
   const unixSeconds = Math.floor(unixMs / 1000);
-  const nanoseconds = Math.round((unixMs - unixSeconds * 1000) * 1e6);
+  const nanoseconds = Math.round((unixMs - unixSeconds * 1000) * NS_PER_MS);
   return { unixSeconds, nanoseconds, zoneMinutes: UTC };
 }
 

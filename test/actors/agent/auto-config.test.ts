@@ -9,6 +9,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { SignJWT } from 'jose';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type RunningAgent, startAgent } from '../../../actors/assembly/start.ts';
+import { MINUTE_MS } from '../../../src/base/time.ts';
 import type { Fragment } from '../../../src/config/fragment.ts';
 import { loadPlan } from '../../../src/config/load.ts';
 import { AutoConfigResponse } from '../../../src/model/auto-config.ts';
@@ -23,7 +24,6 @@ const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256
 const PUBLIC_KEY = publicKey.export({ format: 'pem', type: 'spki' }).toString();
 const CLOUD_SECRET = 'cloud-secret';
 const FILE = '/data/auto-config.json';
-const MINUTE_MS = 60_000;
 
 const COMMON = `
   ca_file = "/ca.pem"

@@ -1,6 +1,7 @@
 /** Goal: each documented CA setting is read, and all others are rejected with Consul's texts. */
 
 import { expect, it } from 'vitest';
+import { HOUR_MS } from '../../../src/base/time.ts';
 import {
   authorityComplaint,
   configInFile,
@@ -9,8 +10,6 @@ import {
 import type { OpaqueMap } from '../../../src/model/opaque.ts';
 import { RATE_LIMITED, RequestLimit } from '../../../src/server/ca/request-limit.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
-
-const HOUR_MS = 3_600_000;
 
 it('accepts the names of agent files and of the API', () => {
   const inFile = {

@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
+import { HOUR_MS } from '../../../src/base/time.ts';
 import { CAConfiguration } from '../../../src/model/connect-ca.ts';
 import type { OpaqueMap } from '../../../src/model/opaque.ts';
 import { configureAuthority } from '../../../src/server/ca/configure.ts';
@@ -23,7 +24,6 @@ import {
   secondaryOf,
 } from '../../support/authority.ts';
 
-const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const folder = mkdtempSync(join(tmpdir(), 'mobius-roots-'));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -8,6 +8,7 @@ import { createActor } from 'xstate';
 import { createBus } from '../../../actors/bus.ts';
 import { createAutopilotActor } from '../../../actors/leader/autopilot.ts';
 import { parseGoDuration } from '../../../src/base/go/duration.ts';
+import { NS_PER_MS } from '../../../src/base/time.ts';
 import { AutopilotConfig } from '../../../src/model/operator.ts';
 import { STATUS_RAFT_STATS } from '../../../src/rpc/methods/status.ts';
 import type { KnownServer } from '../../../src/server/autopilot/state.ts';
@@ -18,7 +19,6 @@ import { DATACENTER } from './datacenter.ts';
 import type { SimulatedServer } from './server.ts';
 import { SafetyViolation } from './violation.ts';
 
-const NS_PER_MS = 1e6;
 /** An agent's default settings. */
 const CONFIG = AutopilotConfig.of({
   CleanupDeadServers: true,

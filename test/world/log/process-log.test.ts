@@ -4,6 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { HOUR_MS } from '../../../src/base/time.ts';
 import { openProcessLog, type ProcessLogSettings } from '../../../src/cli/process-log.ts';
 
 let folder = '';
@@ -12,7 +13,6 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-const HOUR_MS = 3_600_000;
 let nowMs = 0;
 
 function open(

@@ -2,13 +2,12 @@
 
 import { textOf } from '../../../base/errors/text.ts';
 import { goDurationText } from '../../../base/go/duration.ts';
+import { NS_PER_MS } from '../../../base/time.ts';
 import type { ProgramEnd, World } from '../../../world/world.ts';
 import type { ProbeRun } from '../../local/definitions.ts';
 import type { ProbeResult } from './result.ts';
 
 type ScriptRun = Extract<ProbeRun, { kind: 'script' }>;
-
-const NS_PER_MS = 1e6;
 
 export async function probeScript(
   { programs }: World,

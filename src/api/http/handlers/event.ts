@@ -1,6 +1,7 @@
 /** `/v1/event/…` */
 
 import { textOf } from '../../../base/errors/text.ts';
+import { NS_PER_MS } from '../../../base/time.ts';
 import { list } from '../../../model/json/output.ts';
 import { compilePattern } from '../../../model/pattern.ts';
 import type { SeenEvent } from '../agent-facts.ts';
@@ -14,7 +15,6 @@ import { rest } from './path.ts';
 
 const eventsJson = list(eventJson);
 const EVENT_VERSION = 1;
-const NS_PER_MS = 1e6;
 /** Longest time that an event list waits for a change, and the default. */
 const WAIT_MAX_MS = 600_000;
 

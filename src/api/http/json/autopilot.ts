@@ -1,5 +1,6 @@
 /** Autopilot's configuration, and its state of the servers, as JSON. */
 
+import { NS_PER_SECOND } from '../../../base/time.ts';
 import {
   bool,
   durationText,
@@ -21,8 +22,6 @@ import {
   type AutopilotState,
 } from '../../../model/operator.ts';
 import type { GoTime } from '../../../wire/msgpack/time.ts';
-
-const NANOSECONDS = 1e9;
 
 /** Missing fields become zero, because the whole configuration is replaced. */
 export const autopilotConfigInput = inputOf(AutopilotConfig);
@@ -53,7 +52,7 @@ export const serverHealthJson = object<AutopilotHealthReply>({
 });
 
 function wholeSeconds(moment: GoTime): GoTime {
-  const up = moment.nanoseconds * 2 >= NANOSECONDS ? 1 : 0;
+  const up = moment.nanoseconds * 2 >= NS_PER_SECOND ? 1 : 0;
   return { ...moment, unixSeconds: moment.unixSeconds + up, nanoseconds: 0 };
 }
 

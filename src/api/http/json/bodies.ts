@@ -1,6 +1,7 @@
 /** Request bodies that write to the catalog and to sessions. */
 
 import { JsonNumber } from '../../../base/json/parse.ts';
+import { NS_PER_SECOND } from '../../../base/time.ts';
 import { DeregisterRequest, RegisterRequest } from '../../../model/catalog.ts';
 import {
   duration,
@@ -47,7 +48,7 @@ const lockDelayInput: JsonInput<number> = {
     if (value === null) return LOCK_DELAY_DEFAULT_NS;
     if (value instanceof JsonNumber) {
       const number = Number(value.text);
-      return number < LOCK_DELAY_SECONDS_BELOW ? number * 1e9 : number;
+      return number < LOCK_DELAY_SECONDS_BELOW ? number * NS_PER_SECOND : number;
     }
     return duration.read(value, path);
   },

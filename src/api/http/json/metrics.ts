@@ -1,5 +1,6 @@
 /** `/v1/agent/metrics` in JSON. */
 
+import { SECOND_MS } from '../../../base/time.ts';
 import {
   float,
   int,
@@ -18,8 +19,6 @@ import {
   type MetricsView,
 } from '../../../world/metrics/metrics.ts';
 
-const MS_PER_SECOND = 1000;
-
 const labelsJson: JsonOutput<Labels> = via((labels) => labels, map(str, '{}'));
 
 const gaugesJson = list(
@@ -34,7 +33,7 @@ const aggregatesJson = list(
     ({ name, labels, aggregate }: AggregateValue) => ({
       Name: name,
       Count: aggregate.count,
-      Rate: aggregate.sum / (INTERVAL_MS / MS_PER_SECOND),
+      Rate: aggregate.sum / (INTERVAL_MS / SECOND_MS),
       Sum: aggregate.sum,
       Min: aggregate.min,
       Max: aggregate.max,

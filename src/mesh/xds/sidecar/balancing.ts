@@ -1,5 +1,6 @@
 /** The load balancer of a `service-resolver`, which selects the instance for a request. */
 
+import { NS_PER_MS } from '../../../base/time.ts';
 import type { HashPolicy, LoadBalancer } from '../../../model/config-entry-routing.ts';
 import { type Cluster, milliseconds, type OptionalNumber } from '../envoy.ts';
 
@@ -39,8 +40,6 @@ function sized<Name extends string>(
 ): Partial<Record<Name, OptionalNumber>> {
   return value === 0 ? {} : ({ [name]: { value } } as Record<Name, OptionalNumber>);
 }
-
-const NS_PER_MS = 1e6;
 
 /** The parts of a request whose hash selects the instance. */
 export function hashPolicies(loadBalancer: LoadBalancer | null): readonly object[] {

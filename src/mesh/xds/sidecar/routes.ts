@@ -3,6 +3,7 @@
  * the shares of its `service-splitter`, and the resolvers at the end.
  */
 
+import { NS_PER_MS } from '../../../base/time.ts';
 import type {
   HttpRouteMatch,
   QueryParamMatch,
@@ -26,7 +27,6 @@ import { isHttp } from './options.ts';
 import type { SidecarState } from './state.ts';
 import { clusterOf, isDefaultChain } from './targets.ts';
 
-const NS_PER_MS = 1e6;
 const EVERYTHING: RouteMatch = { prefix: '/' };
 
 export function sidecarRoutes({ upstreams }: SidecarState): readonly RouteConfiguration[] {

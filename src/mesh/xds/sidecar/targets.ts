@@ -4,6 +4,7 @@
  * own certificates and server names.
  */
 
+import { NS_PER_MS } from '../../../base/time.ts';
 import type {
   CompiledDiscoveryChain,
   DiscoveryGraphNode,
@@ -18,8 +19,6 @@ export interface Resolved {
   /** A single one, unless there is a failover. */
   readonly members: readonly { readonly cluster: string; readonly target: DiscoveryTarget }[];
 }
-
-const NS_PER_MS = 1e6;
 
 /** All resolvers of a chain, in a stable order. */
 export function resolvedClusters(chain: CompiledDiscoveryChain): readonly Resolved[] {

@@ -5,6 +5,7 @@ import { ACL_NOT_FOUND } from '../../../acl/errors.ts';
 import { isExpired } from '../../../acl/expiry.ts';
 import { textOf } from '../../../base/errors/text.ts';
 import { goDurationText } from '../../../base/go/duration.ts';
+import { NS_PER_MS } from '../../../base/time.ts';
 import {
   ACLToken,
   ACLTokenBatchDeleteRequest,
@@ -215,14 +216,14 @@ function expiryOf({ ExpirationTTL, ExpirationTime }: ACLToken, nowMs: number): G
   if (ExpirationTTL !== 0 && given !== null) {
     throw new RpcError('Token Expiration TTL and Expiration Time cannot both be set');
   }
-  const lastsNs = given === null ? ExpirationTTL : (unixMs(given) - nowMs) * 1e6;
+  const lastsNs = given === null ? ExpirationTTL : (unixMs(given) - nowMs) * NS_PER_MS;
   if (lastsNs < 0) throw new RpcError('ExpirationTime cannot be before CreateTime');
   const limit = lastsNs > TTL_MAX_NS ? 'more' : lastsNs < TTL_MIN_NS ? 'less' : null;
   if (limit !== null) {
     const [most, was] = [limit === 'more' ? TTL_MAX_NS : TTL_MIN_NS, lastsNs].map(goDurationText);
     throw new RpcError(`ExpirationTime cannot be ${limit} than ${most} in the future (was ${was})`);
   }
-  return given ?? goTimeFromUnixMs(nowMs + lastsNs / 1e6);
+  return given ?? goTimeFromUnixMs(nowMs + lastsNs / NS_PER_MS);
 }
 
 function changedToken(deps: EndpointDeps, view: StoreReader, given: ACLToken): ACLToken {
@@ -254,5 +255,5 @@ function keepsExpiry({ ExpirationTime: given }: ACLToken, known: ACLToken): bool
 }
 
 function unixMs({ unixSeconds, nanoseconds }: GoTime): number {
-  return unixSeconds * 1000 + nanoseconds / 1e6;
+  return unixSeconds * 1000 + nanoseconds / NS_PER_MS;
 }

@@ -1,5 +1,6 @@
 /** Writes of sessions, and what their end does to the keys they hold. */
 
+import { NS_PER_MS } from '../../../base/time.ts';
 import { HEALTH_CRITICAL } from '../../../model/health-check.ts';
 import type { Session } from '../../../model/session.ts';
 import { nodeByName } from '../read/catalog.ts';
@@ -21,8 +22,6 @@ const BEHAVIOR_DELETE = 'delete';
 
 /** Longest time for which a key cannot be locked after its session has ended. */
 export const LOCK_DELAY_MAX_MS = 60_000;
-
-const NANOSECONDS_PER_MS = 1e6;
 
 /** Checks a session is bound to, by ID. */
 export function checkIdsOf(session: Session): readonly string[] {
@@ -73,7 +72,7 @@ export function endSession(tx: Transaction, id: string): void {
   if (session === undefined) return;
   tx.remove(sessionsTable, nameKey(id));
   tx.bump(sessionsTable.name);
-  const delayMs = Math.min(session.LockDelay / NANOSECONDS_PER_MS, LOCK_DELAY_MAX_MS);
+  const delayMs = Math.min(session.LockDelay / NS_PER_MS, LOCK_DELAY_MAX_MS);
   for (const entry of tx.lookup(kvsTable.by.session, session.ID)) {
     if (session.Behavior === BEHAVIOR_DELETE) kvDelete(tx, entry.Key);
     else kvWrite(tx, { ...entry, Session: '' }, entry);

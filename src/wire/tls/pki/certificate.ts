@@ -5,6 +5,7 @@
  */
 
 import { X509Certificate } from 'node:crypto';
+import { DAY_MS } from '../../../base/time.ts';
 import type { Random } from '../../../world/world.ts';
 import { type Der, objectIdentifier, sequence, taggedBytes, truth } from './der.ts';
 import { addressBytes } from './ip-bytes.ts';
@@ -36,7 +37,6 @@ import {
 export { PkiError } from './pki-error.ts';
 export type { Issued, Making } from './x509.ts';
 
-const DAY_MS = 86_400_000;
 const SERIAL_BYTES = 16;
 
 const EXTENDED_USAGE_OID = {
