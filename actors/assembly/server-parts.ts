@@ -24,7 +24,7 @@ import { serverEndpoints } from '../../src/server/endpoints/index.ts';
 import { readable } from '../../src/server/endpoints/read.ts';
 import { RemoteCalls } from '../../src/server/grpc/remote-calls.ts';
 import { grpcServices } from '../../src/server/grpc/services.ts';
-import { RefusalLog } from '../../src/server/port/refusal-log.ts';
+import { refusalLog } from '../../src/server/port/refusal-log.ts';
 import type { Consensus } from '../../src/state/consensus.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import { caRoots } from '../../src/state/store/index.ts';
@@ -320,13 +320,13 @@ function portSpec(base: Foundation, rpc: ServerParts['rpc'], grpc: GrpcServer): 
 }
 
 function snapshotServer({ log, world }: Foundation, snapshots: SnapshotCaller) {
-  const breaks = new RefusalLog(
+  const broken = refusalLog(
     log.child('snapshot'),
     world.clock,
     'a snapshot connection was broken off',
   );
   return (stream: ByteStream): void => {
-    serveSnapshot(stream, snapshots).catch((error) => breaks.refused(stream.remote, textOf(error)));
+    serveSnapshot(stream, snapshots).catch((error) => broken(stream.remote, textOf(error)));
   };
 }
 

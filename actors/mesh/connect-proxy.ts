@@ -3,13 +3,13 @@
 import { type AnyActorRef, type AnyEventObject, fromCallback } from 'xstate';
 import { type ConnectProxyEvent, connectProxyMachine } from '../../machines/mesh/connect-proxy.ts';
 import type { Post } from '../../machines/routes.ts';
-import { WarningLimit } from '../../src/federation/gateway/warning-limit.ts';
 import type { ProxyAgentClient } from '../../src/mesh/proxy/agent-client.ts';
 import type { OpenListener } from '../../src/mesh/proxy/listeners.ts';
 import { ConnectProxy } from '../../src/mesh/proxy/proxy.ts';
 import type { ProxySettings } from '../../src/mesh/proxy/settings.ts';
 import { endpointText } from '../../src/world/errors.ts';
 import type { Log } from '../../src/world/log/log.ts';
+import { limitedWarnings } from '../../src/world/log/repeats.ts';
 import type { World } from '../../src/world/world.ts';
 
 export interface ConnectProxyDeps {
@@ -26,7 +26,7 @@ export interface ConnectProxyDeps {
 export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectProxyMachine {
   const { agent, log, source, world } = deps;
   const proxy = new ConnectProxy({ world, log, agent });
-  const complaints = new WarningLimit(log);
+  const warn = limitedWarnings(log, world.clock);
   /** The listeners that were logged last, as JSON. */
   let shown = '';
   return connectProxyMachine.provide({
@@ -68,7 +68,7 @@ export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectP
       },
       reportProblems: (_, { opened: { problems } }) => {
         for (const problem of problems) {
-          complaints.warn(`cannot open ${problem}`, '', {}, world.clock.monotonic());
+          warn(`cannot open ${problem}`, '', {});
         }
       },
       close: () => {

@@ -14,7 +14,7 @@ import type {
 import type { Post } from '../../machines/routes.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { receivePackets } from '../../src/server/port/packet-link.ts';
-import { RefusalLog } from '../../src/server/port/refusal-log.ts';
+import { refusalLog } from '../../src/server/port/refusal-log.ts';
 import { WatchedStream } from '../../src/server/port/watched-stream.ts';
 import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import type { Log } from '../../src/world/log/log.ts';
@@ -103,7 +103,7 @@ interface Unsorted {
 export class PortConnections {
   readonly #options: PortConnectionsOptions;
   readonly #machine: typeof connectionMachine;
-  readonly #refusals: RefusalLog;
+  readonly #logRefusal: ReturnType<typeof refusalLog>;
   readonly #unsorted = new Map<number, Unsorted>();
   readonly #open = new Set<WatchedStream>();
   readonly #openByClient = new Map<string, number>();
@@ -111,7 +111,7 @@ export class PortConnections {
 
   constructor(options: PortConnectionsOptions) {
     this.#options = options;
-    this.#refusals = new RefusalLog(options.log, options.clock);
+    this.#logRefusal = refusalLog(options.log, options.clock);
     this.#machine = connectionMachine.provide({
       actions: {
         sniff: (_, { id }) => this.#with(id, (connection) => this.#sniff(connection)),
@@ -131,7 +131,7 @@ export class PortConnections {
     counts.accepted += 1;
     if (this.#unsorted.size >= UNSORTED_MAX) {
       counts.refused += 1;
-      this.#refusals.refused(stream.remote, `${UNSORTED_MAX} connections wait to be sorted`);
+      this.#logRefusal(stream.remote, `${UNSORTED_MAX} connections wait to be sorted`);
       stream.destroy();
       return;
     }
@@ -298,7 +298,7 @@ export class PortConnections {
   #serveGrpc(stream: ByteStream, watched: WatchedStream): void {
     this.#options
       .serveGrpc(stream)
-      .catch((error) => this.#refusals.refused(stream.remote, textOf(error)))
+      .catch((error) => this.#logRefusal(stream.remote, textOf(error)))
       .finally(() => watched.destroy());
   }
 
@@ -313,13 +313,13 @@ export class PortConnections {
           type: 'packets.received',
           packets: packets.map((bytes) => ({ from, bytes })),
         }),
-      failed: (text) => this.#refusals.refused(from, text),
+      failed: (text) => this.#logRefusal(from, text),
     });
   }
 
   #refuse(id: number, connection: Unsorted, reason: string): void {
     this.#options.counts.refused += 1;
-    this.#refusals.refused(connection.stream.remote, reason);
+    this.#logRefusal(connection.stream.remote, reason);
     this.#drop(id, connection);
   }
 

@@ -10,7 +10,7 @@ import { contactHasTimedOut } from '../../machines/raft/stall.ts';
 import { viewOf } from '../../machines/raft/step.ts';
 import { type Post, receiversOf } from '../../machines/routes.ts';
 import { toError } from '../../src/base/errors/text.ts';
-import { RefusalLog } from '../../src/server/port/refusal-log.ts';
+import { refusalLog } from '../../src/server/port/refusal-log.ts';
 import { ConsensusError, type StoredSnapshot } from '../../src/state/consensus.ts';
 import type { RaftConfiguration, RaftServer } from '../../src/wire/raft/servers.ts';
 import type { Log } from '../../src/world/log/log.ts';
@@ -91,7 +91,7 @@ export class RaftBinding {
     this.#deps = deps;
     this.#host = host;
     this.#state = new StateMachine(deps.post, deps.world.clock);
-    const losses = new RefusalLog(deps.log, deps.world.clock, 'a raft connection is lost');
+    const logLoss = refusalLog(deps.log, deps.world.clock, 'a raft connection is lost');
     const watch = new LeaderWatch({
       clock: deps.world.clock,
       dial: deps.dial,
@@ -102,7 +102,7 @@ export class RaftBinding {
     this.#inbound = new Inbound(deps.world.clock, {
       requests: (requests) =>
         this.#send({ type: 'requests.received', nowMs: this.#nowMs(), requests }),
-      lost: (stream, reason) => losses.refused(stream.remote, reason),
+      lost: (stream, reason) => logLoss(stream.remote, reason),
       leaderHungUp: (address) => void watch.connectionEnded(address),
     });
   }

@@ -5,6 +5,7 @@
  */
 
 import type { Log } from '../../world/log/log.ts';
+import { type LimitedWarnings, limitedWarnings } from '../../world/log/repeats.ts';
 import type { ByteStream, Clock, Network, TimerId } from '../../world/world.ts';
 import { Candidates } from './candidates.ts';
 import { type ClientHello, ClientHelloReader } from './client-hello.ts';
@@ -25,7 +26,6 @@ import {
   type RouteTable,
 } from './routes.ts';
 import { type Splice, splice } from './splice.ts';
-import { WarningLimit } from './warning-limit.ts';
 
 /** Maximum number of known names in the warning about an unknown one. */
 const NAMES_SHOWN_MAX = 12;
@@ -48,7 +48,7 @@ export class GatewayProxy {
   readonly #limits: GatewayLimits;
   readonly #counters: MutableCounters = createCounters();
   readonly #candidates = new Candidates();
-  readonly #complaints: WarningLimit;
+  readonly #warn: LimitedWarnings;
   readonly #connections = new Set<Connection>();
   #routes: RouteTable = NO_ROUTES;
   #drained: (() => void) | undefined;
@@ -56,7 +56,7 @@ export class GatewayProxy {
   constructor(options: GatewayProxyOptions) {
     this.#options = options;
     this.#limits = options.limits ?? GATEWAY_LIMITS;
-    this.#complaints = new WarningLimit(options.log);
+    this.#warn = limitedWarnings(options.log, options.clock);
   }
 
   get counters(): GatewayCounters {
@@ -132,7 +132,7 @@ export class GatewayProxy {
   }
 
   #complain(text: string, subject: string, fields: Readonly<Record<string, unknown>>): void {
-    this.#complaints.warn(text, subject, fields, this.#options.clock.monotonic());
+    this.#warn(text, subject, fields);
   }
 
   #turnAway(stream: ByteStream, reason: RefusalReason): void {

@@ -2,10 +2,10 @@
 
 import * as z from 'zod/mini';
 import { AgentOutages } from '../../federation/gateway/agent-outages.ts';
-import { WarningLimit } from '../../federation/gateway/warning-limit.ts';
 import { type HttpClient, UnexpectedStatusError } from '../../wire/http/client.ts';
 import { type Outages, watchResource } from '../../wire/http/watch.ts';
 import type { Log } from '../../world/log/log.ts';
+import { limitedWarnings } from '../../world/log/repeats.ts';
 import type { Clock, TlsIdentity } from '../../world/world.ts';
 import { type MeshInstance, parseMeshInstances, parseQueryInstances } from './instances.ts';
 import type { ProxyRegistration } from './registration.ts';
@@ -41,13 +41,13 @@ function isRefusal(error: unknown): error is UnexpectedStatusError {
 
 function outagesOf(log: Log, clock: Clock): Outages {
   const outages = new AgentOutages(log);
-  const complaints = new WarningLimit(log);
+  const warn = limitedWarnings(log, clock);
   return {
     read: (path) => outages.read(path),
     failed: (path, error) => {
       if (isRefusal(error)) {
         const reason = error.message;
-        complaints.warn('the agent refuses a request', path, { path, reason }, clock.monotonic());
+        warn('the agent refuses a request', path, { path, reason });
       } else outages.failed(path, error);
     },
   };

@@ -7,9 +7,9 @@
 import { textOf } from '../../base/errors/text.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { splice } from '../../federation/gateway/splice.ts';
-import { WarningLimit } from '../../federation/gateway/warning-limit.ts';
 import { TlsError } from '../../world/errors.ts';
 import type { Log } from '../../world/log/log.ts';
+import { type LimitedWarnings, limitedWarnings } from '../../world/log/repeats.ts';
 import type { ByteStream, World } from '../../world/world.ts';
 import type { ProxyAgentClient, ProxyIdentity } from './agent-client.ts';
 import { identityProblem, type MeshInstance } from './instances.ts';
@@ -32,7 +32,7 @@ type Pair = readonly [near: ByteStream, far: ByteStream];
 
 export class ProxyConnections {
   readonly #options: ConnectionsOptions;
-  readonly #complaints: WarningLimit;
+  readonly #warn: LimitedWarnings;
   readonly #open = new Set<{ destroy(): void }>();
   #opening = 0;
   /** Changes when all connections are closed: those that are still opening are then dropped. */
@@ -40,7 +40,7 @@ export class ProxyConnections {
 
   constructor(options: ConnectionsOptions) {
     this.#options = options;
-    this.#complaints = new WarningLimit(options.log);
+    this.#warn = limitedWarnings(options.log, options.world.clock);
   }
 
   /** Connects an accepted stream with its destination. Failures are logged. */
@@ -171,7 +171,7 @@ export class ProxyConnections {
   }
 
   #complain(text: string, subject: string, fields: Readonly<Record<string, unknown>>): void {
-    this.#complaints.warn(text, subject, fields, this.#options.world.clock.monotonic());
+    this.#warn(text, subject, fields);
   }
 }
 

@@ -1,46 +1,19 @@
-/**
- * Logs rejected and broken connections, one line each. Lines beyond the rate limit are only
- * counted.
- */
+/** Logs refused and broken connections, ten in a second: a port scan must not fill the disk. */
 
+import { SECOND_MS } from '../../base/time.ts';
 import type { Log } from '../../world/log/log.ts';
+import { Repeats } from '../../world/log/repeats.ts';
 import type { Clock, Endpoint } from '../../world/world.ts';
 
-/** A port scan must not fill the disk. */
-const LINES_PER_SECOND_MAX = 10;
-const SECOND_MS = 1000;
-
-export class RefusalLog {
-  readonly #log: Log;
-  readonly #clock: Clock;
-  readonly #text: string;
-  #second = Number.NEGATIVE_INFINITY;
-  #lines = 0;
-  #suppressed = 0;
-
-  constructor(log: Log, clock: Clock, text = 'connection refused') {
-    this.#log = log;
-    this.#clock = clock;
-    this.#text = text;
-  }
-
-  refused(from: Endpoint, reason: string): void {
-    const now = this.#clock.monotonic();
-    if (now - this.#second >= SECOND_MS) {
-      this.#second = now;
-      this.#lines = 0;
-    }
-    if (this.#lines >= LINES_PER_SECOND_MAX) {
-      this.#suppressed += 1;
-      return;
-    }
-    this.#lines += 1;
-    const suppressed = this.#suppressed;
-    this.#suppressed = 0;
-    this.#log.warn(this.#text, {
-      from: `${from.address}:${from.port}`,
+export function refusalLog(log: Log, clock: Clock, text = 'connection refused') {
+  const repeats = new Repeats(clock, { intervalMs: SECOND_MS, linesMax: 10 });
+  return ({ address, port }: Endpoint, reason: string): void => {
+    const times = repeats.happened(text);
+    if (times === undefined) return;
+    log.warn(text, {
+      from: `${address}:${port}`,
       reason,
-      ...(suppressed > 0 && { suppressed }),
+      ...(times > 1 && { suppressed: times - 1 }),
     });
-  }
+  };
 }

@@ -13,8 +13,8 @@ import {
   type RouteTable,
 } from '../../../src/federation/gateway/routes.ts';
 import { gatewaysOf, isValid } from '../../../src/federation/gateway/snapshot.ts';
-import { WarningLimit } from '../../../src/federation/gateway/warning-limit.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
+import { limitedWarnings } from '../../../src/world/log/repeats.ts';
 import { gateway, server, snapshot } from '../../support/instances.ts';
 
 function addresses(table: RouteTable, name: string): string | undefined {
@@ -208,16 +208,18 @@ describe('candidates', () => {
 describe('log messages', () => {
   it('are limited to one line per subject and minute', () => {
     const log = createMemoryLog();
-    const complaints = new WarningLimit(log);
-    for (let n = 0; n < 100; n += 1) complaints.warn('no', 'x', { n }, n);
-    complaints.warn('no', 'y', {}, 100);
-    complaints.warn('no', 'x', { last: true }, 60_001);
+    let nowMs = 0;
+    const warn = limitedWarnings(log, { monotonic: () => nowMs });
+    for (; nowMs < 100; nowMs += 1) warn('no', 'x', { n: nowMs });
+    warn('no', 'y', {});
+    nowMs = 60_001;
+    warn('no', 'x', { last: true });
     expect(log.lines.map((line) => line.fields)).toEqual([
       { n: 0 },
       {},
       { last: true, repeated: 99 },
     ]);
-    for (let n = 0; n < 10_000; n += 1) complaints.warn('no', `s${n}`, {}, 60_002);
+    for (let n = 0; n < 10_000; n += 1) warn('no', `s${n}`, {});
     expect(log.lines.length).toBeLessThan(300);
   });
 });
