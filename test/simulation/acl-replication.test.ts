@@ -1,8 +1,7 @@
 /**
  * Goal: under all faults, a secondary datacenter ends with exactly the policies, roles and global
  * tokens of its primary, and keeps its local tokens. Random writes to both datacenters continue
- * while the link between them is cut, leaders change and writes are rejected. A failing run prints
- * its seed; `MOBIUS_SEED=<seed>` plays only that seed, `MOBIUS_SEEDS=<count>` plays more of them.
+ * while the link between them is cut, leaders change and writes are rejected.
  */
 
 import { expect, test } from 'vitest';
@@ -14,8 +13,8 @@ import * as method from '../../src/rpc/methods/acl.ts';
 import { policies, roles, tokens } from '../../src/state/store/read/acl.ts';
 import { createSimulation, type Simulation } from '../../src/world/simulated/simulation.ts';
 import { type AclDatacenter, aclDatacenters, ROOT } from '../support/acl-datacenters.ts';
+import { seeds } from '../support/seeds.ts';
 
-const SEEDS = 8;
 const STEPS = 60;
 /** The longest backoff after failures, plus one replication round. */
 const HEALED_MS = 70_000;
@@ -118,21 +117,20 @@ function replicated({ fsm }: AclDatacenter): unknown {
   return rows.map((kind) => kind.map((row) => ({ ...row, CreateIndex: 0, ModifyIndex: 0 })));
 }
 
-const { MOBIUS_SEED: only, MOBIUS_SEEDS: count } = process.env;
-const length = only === undefined ? Number(count ?? SEEDS) : 1;
-const seeds = Array.from({ length }, (_, at) => Number(only ?? 0) + at);
-
-test.each(seeds)('seed %i ends with what the primary has', async (seed) => {
-  const simulation = createSimulation({ seed });
-  const scenario = new Scenario(simulation, await simulation.settle(aclDatacenters(simulation)));
-  const { primary, secondary, local } = scenario;
-  secondary.lead();
-  await simulation.run(1000);
-  for (let step = 0; step < STEPS; step += 1) await scenario.step();
-  secondary.cut = false;
-  secondary.refuses = false;
-  await simulation.run(HEALED_MS);
-  expect(replicated(secondary)).toEqual(replicated(primary));
-  const kept = tokens(secondary.fsm.store.view(), { ...ALL, local: true, global: false }).result;
-  expect(new Set(kept.map(({ SecretID }) => SecretID))).toEqual(local);
-});
+test.each(seeds([0, 1, 2, 3, 4, 5, 6, 7]))(
+  'seed %i ends with what the primary has',
+  async (seed) => {
+    const simulation = createSimulation({ seed });
+    const scenario = new Scenario(simulation, await simulation.settle(aclDatacenters(simulation)));
+    const { primary, secondary, local } = scenario;
+    secondary.lead();
+    await simulation.run(1000);
+    for (let step = 0; step < STEPS; step += 1) await scenario.step();
+    secondary.cut = false;
+    secondary.refuses = false;
+    await simulation.run(HEALED_MS);
+    expect(replicated(secondary)).toEqual(replicated(primary));
+    const kept = tokens(secondary.fsm.store.view(), { ...ALL, local: true, global: false }).result;
+    expect(new Set(kept.map(({ SecretID }) => SecretID))).toEqual(local);
+  },
+);

@@ -8,6 +8,7 @@ import { expect, test } from 'vitest';
 import { silentLog } from '../../src/world/log/log.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { answerOf, ROOT, startOn } from '../support/acl-agent.ts';
+import { seeds } from '../support/seeds.ts';
 
 const ADDRESSES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
 const STEPS = 120;
@@ -49,7 +50,7 @@ interface Use {
   readonly status: number;
 }
 
-test.each([1, 2, 3])(
+test.each(seeds([1, 2, 3]))(
   'seed %i',
   async (seed) => {
     const simulation = createSimulation({ seed });

@@ -5,6 +5,7 @@
 
 import { expect, test, vi } from 'vitest';
 import { simulatedAuthority } from '../../src/world/simulated/certificates.ts';
+import { seeds } from '../support/seeds.ts';
 import { createSimulatedClient } from '../support/whole/agent-client.ts';
 import { WholeFederation } from '../support/whole/federation.ts';
 import { WholeGateway } from '../support/whole/gateway.ts';
@@ -43,38 +44,41 @@ async function untilAnswered(
   return simulation.nowMs - fromMs;
 }
 
-test.each([1, 2])('seed %i: a new datacenter answers and is answered at once', async (seed) => {
-  const federation = new WholeFederation({ seed, servers: 1, gateways: 1, pace: 'default' });
-  const { simulation } = federation;
-  const [first, second] = [one(federation, 'dc1'), one(federation, 'dc2')];
-  first.start();
-  federation.gatewaysOf('dc1')[0]?.start();
-  federation.nameDoor();
-  await simulation.run(SETTLED_MS);
+test.each(seeds([1, 2]))(
+  'seed %i: a new datacenter answers and is answered at once',
+  async (seed) => {
+    const federation = new WholeFederation({ seed, servers: 1, gateways: 1, pace: 'default' });
+    const { simulation } = federation;
+    const [first, second] = [one(federation, 'dc1'), one(federation, 'dc2')];
+    first.start();
+    federation.gatewaysOf('dc1')[0]?.start();
+    federation.nameDoor();
+    await simulation.run(SETTLED_MS);
 
-  second.start();
-  federation.gatewaysOf('dc2')[0]?.start();
-  const pair = [
-    [second, 'dc1'],
-    [first, 'dc2'],
-  ] as const;
-  expect(await untilAnswered(federation, pair)).toBeLessThan(JOIN_LIMIT_MS);
+    second.start();
+    federation.gatewaysOf('dc2')[0]?.start();
+    const pair = [
+      [second, 'dc1'],
+      [first, 'dc2'],
+    ] as const;
+    expect(await untilAnswered(federation, pair)).toBeLessThan(JOIN_LIMIT_MS);
 
-  const authority = simulatedAuthority('federation');
-  const options = { simulation, authority, number: 1, servers: 1, pace: 'default' } as const;
-  const third = new WholeServer({ ...options, dc: 'dc3' });
-  third.start();
-  new WholeGateway({ simulation, dc: 'dc3', slot: 1, agent: third }).start();
-  const all = [
-    [third, 'dc1'],
-    [first, 'dc3'],
-    [third, 'dc2'],
-    [second, 'dc3'],
-  ] as const;
-  expect(await untilAnswered(federation, all)).toBeLessThan(JOIN_LIMIT_MS);
-});
+    const authority = simulatedAuthority('federation');
+    const options = { simulation, authority, number: 1, servers: 1, pace: 'default' } as const;
+    const third = new WholeServer({ ...options, dc: 'dc3' });
+    third.start();
+    new WholeGateway({ simulation, dc: 'dc3', slot: 1, agent: third }).start();
+    const all = [
+      [third, 'dc1'],
+      [first, 'dc3'],
+      [third, 'dc2'],
+      [second, 'dc3'],
+    ] as const;
+    expect(await untilAnswered(federation, all)).toBeLessThan(JOIN_LIMIT_MS);
+  },
+);
 
-test.each([1, 3])(
+test.each(seeds([1, 3]))(
   'seed %i: datacenters that start together are joined soon after both have a leader',
   async (seed) => {
     const federation = new WholeFederation({ seed, servers: 3, gateways: 1, pace: 'default' });

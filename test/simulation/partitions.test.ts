@@ -7,8 +7,8 @@ import { expect, it } from 'vitest';
 import { DirEntry, KVSRequest } from '../../src/model/kv.ts';
 import { KVS_APPLY } from '../../src/rpc/methods/kvs.ts';
 import { QuietDatacenter, type QuietServer } from '../support/quiet-datacenter.ts';
+import { seeds } from '../support/seeds.ts';
 
-const SEED = Number(process.env['MOBIUS_SEED'] ?? 1);
 const SERVERS = 3;
 const PARTITIONS = 8;
 /** Long enough for gossip to report the others as failed, and to stop sending to them. */
@@ -23,22 +23,26 @@ function listsAsAlive(server: QuietServer, other: QuietServer): boolean {
   return server.members?.members.get(other.host.name)?.status === 'alive';
 }
 
-it(`every server takes writes once it follows a leader, seed ${SEED}`, async () => {
-  const datacenter = await QuietDatacenter.start(SEED, SERVERS);
-  const { simulation, servers } = datacenter;
-  let beforeGossip = 0;
-  for (let partition = 0; partition < PARTITIONS; partition += 1) {
-    for (const { host } of servers) simulation.network.isolate(host.name);
-    await simulation.run(APART_MS);
-    simulation.network.heal();
-    const allFollow = (): boolean => servers.every(({ raft }) => raft?.leader !== undefined);
-    await simulation.runUntil(allFollow, ELECTION_LIMIT_MS);
-    const leader = datacenter.leader() as QuietServer;
-    if (!servers.every((server) => listsAsAlive(server, leader))) beforeGossip += 1;
-    const writes = servers.map(({ agent }) => agent?.context.rpc.call(KVS_APPLY, WRITE));
-    await simulation.settle(Promise.all(writes), WRITE_LIMIT_MS);
-    await simulation.run(REST_MS);
-    await datacenter.allVote(ELECTION_LIMIT_MS);
-  }
-  expect(beforeGossip).toBeGreaterThan(0);
-}, 120_000);
+it.each(seeds([1]))(
+  'seed %i: every server takes writes once it follows a leader',
+  async (seed) => {
+    const datacenter = await QuietDatacenter.start(seed, SERVERS);
+    const { simulation, servers } = datacenter;
+    let beforeGossip = 0;
+    for (let partition = 0; partition < PARTITIONS; partition += 1) {
+      for (const { host } of servers) simulation.network.isolate(host.name);
+      await simulation.run(APART_MS);
+      simulation.network.heal();
+      const allFollow = (): boolean => servers.every(({ raft }) => raft?.leader !== undefined);
+      await simulation.runUntil(allFollow, ELECTION_LIMIT_MS);
+      const leader = datacenter.leader() as QuietServer;
+      if (!servers.every((server) => listsAsAlive(server, leader))) beforeGossip += 1;
+      const writes = servers.map(({ agent }) => agent?.context.rpc.call(KVS_APPLY, WRITE));
+      await simulation.settle(Promise.all(writes), WRITE_LIMIT_MS);
+      await simulation.run(REST_MS);
+      await datacenter.allVote(ELECTION_LIMIT_MS);
+    }
+    expect(beforeGossip).toBeGreaterThan(0);
+  },
+  120_000,
+);

@@ -5,8 +5,8 @@
 
 import { describe, expect, it } from 'vitest';
 import { QuietDatacenter, type Way } from '../support/quiet-datacenter.ts';
+import { seeds } from '../support/seeds.ts';
 
-const SEED = Number(process.env['MOBIUS_SEED'] ?? 1);
 const VOTES_LIMIT_MS = 20_000;
 const LIMIT = { timeout: 120_000 };
 
@@ -21,12 +21,14 @@ async function anyMayDie(datacenter: QuietDatacenter): Promise<void> {
   }
 }
 
-describe.each([3, 5])(`%i quiet servers at default settings, seed ${SEED}`, (count) => {
+const CASES = seeds([1]).flatMap((seed) => [3, 5].map((count) => [seed, count] as const));
+
+describe.each(CASES)('seed %i, %i quiet servers at default settings', (seed, count) => {
   it.each<Way>(['leave', 'SIGTERM', 'kill -9'])(
     'all vote after each restart by %s',
     LIMIT,
     async (way) => {
-      const datacenter = await QuietDatacenter.start(SEED, count);
+      const datacenter = await QuietDatacenter.start(seed, count);
       for (const server of datacenter.servers) {
         await datacenter.stop(server, way);
         await datacenter.simulation.run(1_000);
@@ -41,7 +43,7 @@ describe.each([3, 5])(`%i quiet servers at default settings, seed ${SEED}`, (cou
     'a server that is added gets its vote, and so does one that replaces another',
     LIMIT,
     async () => {
-      const datacenter = await QuietDatacenter.start(SEED, count);
+      const datacenter = await QuietDatacenter.start(seed, count);
       await datacenter.startAgain(datacenter.add());
       await datacenter.allVote(VOTES_LIMIT_MS);
       const [old] = datacenter.servers;
@@ -57,7 +59,7 @@ describe.each([3, 5])(`%i quiet servers at default settings, seed ${SEED}`, (cou
     'a server that was down for a minute, and was removed for it, gets its vote back',
     LIMIT,
     async () => {
-      const datacenter = await QuietDatacenter.start(SEED, count);
+      const datacenter = await QuietDatacenter.start(seed, count);
       const [away] = datacenter.servers;
       if (away === undefined) throw new Error('there is no server');
       await datacenter.stop(away, 'kill -9');

@@ -1,14 +1,14 @@
 /**
  * Goal: the root certificate of the mesh is rotated repeatedly while leaders crash and the
  * secondary is cut off. Services of both datacenters accept each other's certificates at every
- * moment, and soon after the last fault all certificates are signed under the last root. A failing
- * run prints its seed; `MOBIUS_SEED=<seed>` runs only that seed, `MOBIUS_SEEDS=<count>` that many.
+ * moment, and soon after the last fault all certificates are signed under the last root.
  */
 
 import { test, vi } from 'vitest';
 import { CAConfiguration, CARequest } from '../../src/model/connect-ca.ts';
 import { CONNECT_CA_CONFIGURATION_SET } from '../../src/rpc/methods/connect-ca.ts';
 import { createKey } from '../../src/wire/tls/pki/keys.ts';
+import { seeds } from '../support/seeds.ts';
 import { callAt } from '../support/whole/call.ts';
 import {
   leaderCrashes,
@@ -26,21 +26,13 @@ vi.mock('node:crypto', async (original) => {
   return { ...crypto, sign: deterministicSign(crypto) };
 });
 
-const FIRST_SEED = 7100;
-const SEEDS = 1;
 const STEPS = 5;
 const LOOK_EVERY_MS = 500;
 const READY_LIMIT_MS = 60_000;
 /** After an outage of the primary, polls resume within 30 s, and certificates follow 30 s later. */
 const SETTLE_LIMIT_MS = 120_000;
 
-function seeds(): readonly number[] {
-  const { MOBIUS_SEED: first, MOBIUS_SEEDS: count } = process.env;
-  const length = Number(count ?? (first === undefined ? SEEDS : 1));
-  return Array.from({ length }, (_, n) => Number(first ?? FIRST_SEED) + n);
-}
-
-test.each(seeds())('seed %i', { timeout: 120_000 }, async (seed) => {
+test.each(seeds([7100]))('seed %i', { timeout: 120_000 }, async (seed) => {
   const run = new Run(seed, 'quick');
   const { federation, simulation, note } = run;
   const random = simulation.random.fork('roots');

@@ -1,12 +1,11 @@
 /**
  * Goal: two datacenters of whole agents and whole gateways, with the same LAN addresses, connected
  * only by the gateways, keep every acknowledged write under faults, and work completely soon after
- * the last fault. Every other seed uses the default settings, every fourth has almost no traffic. A
- * failing run prints its seed; `MOBIUS_SEED=<seed>` runs only that seed, `MOBIUS_SEEDS=<count>`
- * that many from the first on, both together that many from the given seed on.
+ * the last fault. Every other seed uses the default settings, every fourth has almost no traffic.
  */
 
 import { afterAll, describe, expect, test, vi } from 'vitest';
+import { seeds } from '../support/seeds.ts';
 import { FAULTS, type Fault } from '../support/whole/faults.ts';
 import { RARE_FAULTS } from '../support/whole/rare-faults.ts';
 import type { RunResult } from '../support/whole/run.ts';
@@ -18,14 +17,7 @@ vi.mock('node:crypto', async (original) => {
   return { ...crypto, sign: deterministicSign(crypto) };
 });
 
-const FIRST_SEED = 4000;
-const SEEDS = 3;
-
-function seeds(): readonly number[] {
-  const { MOBIUS_SEED: first, MOBIUS_SEEDS: count } = process.env;
-  const length = Number(count ?? (first === undefined ? SEEDS : 1));
-  return Array.from({ length }, (_, n) => Number(first ?? FIRST_SEED) + n);
-}
+const SEEDS = seeds([4000, 4001, 4002]);
 
 /** `MOBIUS_RARE=1` adds faults of disks, of clocks and of the program itself. */
 function faults(): readonly Fault[] {
@@ -39,7 +31,7 @@ describe('a whole federation of two datacenters', () => {
     console.log(`whole again after ${healed.join(' ')} s, simulated`);
   });
 
-  test.each(seeds())(
+  test.each(SEEDS)(
     'seed %i works completely after all faults',
     { timeout: 120_000 },
     async (seed) => {
@@ -51,7 +43,7 @@ describe('a whole federation of two datacenters', () => {
   );
 
   test('the same seed gives the same run', { timeout: 120_000 }, async () => {
-    const seed = seeds()[0] ?? FIRST_SEED;
+    const [seed = 1] = SEEDS;
     const one = results.get(seed) ?? (await runScenario(seed, faults()));
     const two = await runScenario(seed, faults());
     const parts = two.trace.findIndex((line, at) => line !== one.trace[at]);

@@ -1,16 +1,17 @@
 /**
- * The planted bugs beside this file, one per text file: first a description, then for each source
- * file the lines to remove (`-`) and to insert (`+`). Lines are compared without their indentation,
+ * The planted bugs beside this file, one per text file: a description, what finds it, an empty line,
+ * then for each source file the lines to remove (`-`) and to insert (`+`).
+ * Lines are compared without their indentation,
  * and must occur in the file exactly once, so that a bug still applies after changes around it.
  */
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const HERE = fileURLToPath(new URL('.', import.meta.url));
 
-const GROWN = 'grown';
+const NOTE = /^(grown$|seed \d+$|found by |test: )/;
 
 interface Edit {
   /** Path from the root of the repository. */
@@ -25,6 +26,12 @@ export interface PlantedBug {
   readonly edits: readonly Edit[];
   /** Whether it shows at default sizes only: the description is followed by a line `grown`. */
   readonly grown: boolean;
+  /** `found by FILE`: the test file that must find it. Without one, seeds of a raft group must. */
+  readonly file: string | undefined;
+  /** `test: WORDS`: only the tests of that file with these words in their names are run. */
+  readonly test: string | undefined;
+  /** `seed N`: a seed that has found it, and is tried first. */
+  readonly seed: number | undefined;
 }
 
 export function plantedBugs(): readonly PlantedBug[] {
@@ -45,10 +52,20 @@ function bugOf(name: string, text: string): PlantedBug {
     if (sign === '-' && before !== '-') edits.push({ file, from: [], to: [] });
     if (sign === '-') edits.at(-1)?.from.push(content);
     else if (sign === '+') edits.at(-1)?.to.push(content);
-    else if (line !== '' && line !== GROWN) file = line;
+    else if (line !== '' && !NOTE.test(line)) file = line;
     before = sign;
   }
-  return { name, says, edits, grown: lines.includes(GROWN) };
+  const note = (start: string): string | undefined =>
+    lines.find((line) => line.startsWith(start))?.slice(start.length);
+  const seed = note('seed ');
+  const finder = { grown: lines.includes('grown'), file: note('found by '), test: note('test: ') };
+  return { name, says, edits, ...finder, seed: seed === undefined ? undefined : Number(seed) };
+}
+
+export function recordSeed({ name }: PlantedBug, seed: number): void {
+  const path = join(HERE, `${name}.txt`);
+  const text = readFileSync(path, 'utf8').replace(/^seed \d+\n/m, '');
+  writeFileSync(path, text.replace('\n\n', `\nseed ${seed}\n\n`));
 }
 
 /** Returns a source file with the bug in it. Throws unless its lines occur exactly once. */

@@ -1,0 +1,48 @@
+/**
+ * The one way in which simulations of whole agents take their seeds:
+ *
+ *     describe.each(seeds([1, 2]))('seed %i', (seed) => { test('…', …); });
+ *
+ * `test.each` does as well, if the name has `seed %i`. `npm run sim:agents` plays every test file
+ * that imports this one, with seeds that nobody has chosen: such a test must pass with any seed.
+ */
+
+import { afterEach, beforeEach, type RunnerTestCase } from 'vitest';
+
+/**
+ * `usual`: the seeds of `npm test`. `MOBIUS_SEED=7` plays only that seed, `MOBIUS_SEEDS=20` that
+ * many, from `MOBIUS_SEED` or else from the first usual one on.
+ */
+export function seeds(usual: readonly number[]): readonly number[] {
+  const [first, count, seconds] = ['MOBIUS_SEED', 'MOBIUS_SEEDS', 'MOBIUS_SECONDS'].map(numberIn);
+  if (first === undefined && count === undefined) return usual;
+  if (seconds !== undefined) beginNoSeedAfter(seconds * 1000);
+  return Array.from({ length: count ?? 1 }, (_, at) => (first ?? usual[0] ?? 1) + at);
+}
+
+function numberIn(variable: string): number | undefined {
+  const text = process.env[variable];
+  if (text === undefined || text === '') return undefined;
+  if (/^\d+$/.test(text)) return Number(text);
+  throw new Error(`${variable} takes a whole number, not ${JSON.stringify(text)}`);
+}
+
+/** A seed that has begun is played in all tests, so that each test gets at least one. */
+function beginNoSeedAfter(limitMs: number): void {
+  const begun = new Set<string | undefined>();
+  let usedMs = 0;
+  let beganAtMs: number | undefined;
+  beforeEach(({ task, skip }) => {
+    if (usedMs > limitMs && !begun.has(seedOf(task))) skip();
+    begun.add(seedOf(task));
+    beganAtMs = performance.now();
+  });
+  afterEach(() => {
+    if (beganAtMs !== undefined) usedMs += performance.now() - beganAtMs;
+    beganAtMs = undefined;
+  });
+}
+
+function seedOf(task: RunnerTestCase): string | undefined {
+  return /seed (\d+)/.exec(task.fullTestName)?.[1];
+}
