@@ -94,6 +94,10 @@ const GROUPS: readonly CommandGroup[] = [
     load: async () => (await import('./cli/commands/cluster.ts')).clusterCommands(world.disk),
   },
   {
+    words: ['federation'],
+    load: async () => (await import('./cli/commands/federation.ts')).federationCommands(world),
+  },
+  {
     words: ['intention'],
     load: async () => (await import('./cli/commands/intention.ts')).intentionCommands(world.disk),
   },

@@ -1,0 +1,94 @@
+/** What is wrong between two datacenters, as plain data, and the fault behind a failed dial. */
+
+import { textOf } from '../../base/errors/text.ts';
+import { NO_REMOTE_SERVER } from '../../rpc/errors.ts';
+import { codeOf, TlsError } from '../../world/errors.ts';
+import type { Dialed, Fault } from './fault.types.ts';
+import { connectFault, noGatewayFault, traceFault } from './path-faults.ts';
+import { connectResultOf, isUnanswered, TracedError } from './trace.ts';
+
+export type { Dialed, Fault, Hop } from './fault.types.ts';
+
+/** The fault behind the error of a dial or call to another datacenter. */
+export function faultOfDial(error: unknown, dialed: Dialed): Fault {
+  for (let cause = error; cause instanceof Error; cause = cause.cause) {
+    if (cause instanceof TracedError) {
+      return traceFault(cause.trace, cause.failure, { ...dialed, via: cause.via });
+    }
+    if (cause instanceof TlsError) return tlsFault(cause, dialed);
+    const address = /^dial tcp (\S+):/.exec(cause.message)?.[1];
+    if (address !== undefined && codeOf(cause) !== undefined) {
+      return connectFault(connectResultOf(cause), { ...dialed, via: address });
+    }
+  }
+  const text = textOf(error);
+  if (text.includes(NO_REMOTE_SERVER)) return noGatewayFault(dialed);
+  return {
+    id: 'call.failed',
+    hop: 'call',
+    datacenter: dialed.to,
+    cause: `A call from ${dialed.from} to ${dialed.to} failed: ${text}.`,
+    remedy: explainRemedy(dialed),
+  };
+}
+
+function explainRemedy({ from, to }: Dialed): string {
+  return `Run "mobius federation explain ${from} ${to}".`;
+}
+
+function tlsFault({ failure, message }: TlsError, dialed: Dialed): Fault {
+  const { from, to } = dialed;
+  if (isUnanswered(failure)) {
+    return traceFault(
+      { notes: [], end: failure === 'closed' ? 'closed' : 'silent' },
+      failure,
+      dialed,
+    );
+  }
+  const fault = (id: string, datacenter: string, cause: string, remedy: string): Fault => ({
+    id,
+    hop: 'tls',
+    datacenter,
+    cause: `${cause} (${message}).`,
+    remedy,
+  });
+  const renew = (dc: string): string =>
+    `Create one with "mobius tls cert create -server -dc ${dc} -node NODE", then run "mobius reload" on that server.`;
+  switch (failure) {
+    case 'untrusted':
+      return fault(
+        'tls.other-ca',
+        to,
+        `${from} does not trust the CA of the certificate of ${to}`,
+        'Use one ca_file in all datacenters, and certificates from that CA.',
+      );
+    case 'expired':
+      return fault('tls.expired', to, `A server of ${to} has no valid certificate`, renew(to));
+    case 'name-mismatch':
+      return fault('tls.name', to, `The certificate in ${to} has another name`, renew(to));
+    case 'refused':
+    case 'bad-identity':
+      return fault(
+        'tls.refused',
+        from,
+        `${to} refuses the certificate of ${from}`,
+        explainRemedy(dialed),
+      );
+    case 'not-tls':
+      return fault(
+        'tls.not-a-gateway',
+        to,
+        `The address of the gateway of ${to} belongs to another program`,
+        'Correct -wan-address of that gateway, or primary_gateways.',
+      );
+    case 'no-version':
+      return fault(
+        'tls.version',
+        to,
+        `${from} and ${to} share no TLS version or cipher`,
+        'Use the same tls_min_version and tls_cipher_suites in all datacenters.',
+      );
+    default:
+      return fault('tls.failed', to, `TLS from ${from} to ${to} fails`, explainRemedy(dialed));
+  }
+}

@@ -1,0 +1,45 @@
+/** The steps of the way from one datacenter to another, in their order. */
+export const HOPS = [
+  'settings',
+  'certificate',
+  'address',
+  'resolve',
+  'tcp',
+  'gateway',
+  'route',
+  'tls',
+  'call',
+  'large-packet',
+  'gossip',
+  'leader',
+  'agreement',
+  'token',
+  'copy',
+] as const;
+
+export type Hop = (typeof HOPS)[number];
+
+/** Only texts, so that it can cross RPC and be shown as JSON. */
+export interface Fault {
+  /** Stable, for programs: `tcp.refused`. */
+  readonly id: string;
+  /** The first step that fails. */
+  readonly hop: Hop;
+  /** Where the remedy is applied. */
+  readonly datacenter: string;
+  /** Whole sentences. */
+  readonly cause: string;
+  readonly remedy: string;
+}
+
+/** A connection from one datacenter to another, and what the caller knows of its path. */
+export interface Dialed {
+  readonly from: string;
+  readonly to: string;
+  /** `host:port` of the gateway that was dialed. Most errors contain it. */
+  readonly via?: string;
+  /** LAN addresses of the gateways of `from`. */
+  readonly local: readonly string[];
+  /** WAN addresses of the gateways of `to`; empty if they are not known. */
+  readonly remote: readonly string[];
+}

@@ -1,0 +1,285 @@
+/** Faults between a server and the server that it dials: addresses, TCP and gateways. */
+
+import { splitHostPort } from '../../base/text/host-port.ts';
+import {
+  addressTag,
+  type ConnectResult,
+  type GatewayNote,
+  type GatewayTrouble,
+} from '../../wire/wanfed/inquiry.ts';
+import type { Dialed, Fault } from './fault.types.ts';
+import type { Trace } from './trace.ts';
+
+export const GATEWAY_RULES =
+  'service_prefix "" { policy = "read" } node_prefix "" { policy = "read" } ' +
+  'agent_prefix "" { policy = "read" } service "mesh-gateway" { policy = "write" }';
+
+export function startGatewayRemedy(datacenter: string): string {
+  return `Start a gateway in ${datacenter}: "mobius connect gateway -gateway=mesh -register -expose-servers -address=IP:PORT -wan-address=IP:PORT".`;
+}
+
+export function noGatewayFault({ from, to }: Dialed): Fault {
+  return {
+    id: 'gateway.none',
+    hop: 'address',
+    datacenter: from,
+    cause: `${from} has no running gateway that leads to ${to}.`,
+    remedy: startGatewayRemedy(from),
+  };
+}
+
+/** The server could not open a TCP connection to the gateway `via`. */
+export function connectFault(result: ConnectResult, dialed: Dialed): Fault {
+  const { from, to, via = '', local } = dialed;
+  if (!local.includes(via)) return wanFault(result, `a server of ${from}`, via, dialed);
+  if (result === 'unresolved') return unresolvedFault(`a server of ${from}`, via, from);
+  return {
+    id: 'gateway.down',
+    hop: 'tcp',
+    datacenter: from,
+    cause: `The gateway of ${from} at ${via} ${PREDICATES[result]}, so ${to} cannot be reached.`,
+    remedy: `Start that gateway. If it runs, allow TCP from the servers of ${from} to ${via}.`,
+  };
+}
+
+const PREDICATES: Readonly<Record<ConnectResult, string>> = {
+  connected: 'accepts connections',
+  refused: 'refuses connections',
+  timeout: 'does not answer',
+  unreachable: 'is not reachable (no route to host)',
+  unresolved: 'has a name that does not resolve',
+  failed: 'cannot be dialed',
+};
+
+export function predicateOf(result: ConnectResult): string {
+  return PREDICATES[result];
+}
+
+/** `who` could not open a TCP connection to a gateway of the other datacenter. */
+function wanFault(result: ConnectResult, who: string, address: string, dialed: Dialed): Fault {
+  const { from, to } = dialed;
+  const at = address === '' ? `the gateway of ${to}` : `${address}, the gateway of ${to}`;
+  const open = `TCP from ${from} to ${address || `the gateways of ${to}`}`;
+  const fault = (id: string, cause: string, remedy: string): Fault => ({
+    id,
+    hop: 'tcp',
+    datacenter: to,
+    cause: `${cause[0]?.toUpperCase()}${cause.slice(1)}`,
+    remedy,
+  });
+  if (result === 'unresolved') return unresolvedFault(who, address, from);
+  if (result === 'refused') {
+    return fault(
+      'tcp.refused',
+      `${who} is refused at ${at}: the port is closed, or no gateway listens there.`,
+      `Check that the gateway of ${to} runs, and open the port: allow ${open}.`,
+    );
+  }
+  if (result === 'timeout') {
+    return fault(
+      'tcp.silent',
+      `${who} gets no answer from ${at}: a firewall drops the packets, or the host is down.`,
+      `Check that the host runs, and allow ${open}.`,
+    );
+  }
+  return fault(
+    'tcp.unreachable',
+    `${who} has no route to ${at}.`,
+    `Restart the gateway of ${to} with a -wan-address that ${from} can reach, or add a route.`,
+  );
+}
+
+function unresolvedFault(who: string, address: string, datacenter: string): Fault {
+  const name = address === '' ? 'of the gateway' : splitHostPort(address).host;
+  return {
+    id: 'name.unresolved',
+    hop: 'resolve',
+    datacenter,
+    cause: `The name ${name} does not resolve on the host of ${who}.`,
+    remedy: `Make the name ${name} resolve there, or use an IP address instead.`,
+  };
+}
+
+/** A gateway of `datacenter` has no routes, or cannot keep them up to date. */
+export function troubleFault(trouble: GatewayTrouble, datacenter: string): Fault | undefined {
+  const fault = (cause: string, remedy: string): Fault => ({
+    id: `gateway.${trouble}`,
+    hop: 'gateway',
+    datacenter,
+    cause,
+    remedy,
+  });
+  switch (trouble) {
+    case 'none':
+      return undefined;
+    case 'not-exposing':
+      return fault(
+        `The gateway of ${datacenter} forwards to no server.`,
+        'Restart it with -expose-servers.',
+      );
+    case 'no-servers':
+    case 'token-denied':
+      return {
+        ...fault(
+          `The gateway of ${datacenter} sees no servers: its token may not read nodes and services.`,
+          `Give its token these rules: ${GATEWAY_RULES}`,
+        ),
+        id: 'gateway.token-rules',
+      };
+    case 'token-unknown':
+      return fault(
+        `The token of the gateway of ${datacenter} is unknown, so its routes are frozen.`,
+        `Restart it with -token and a new token with these rules: ${GATEWAY_RULES}`,
+      );
+    case 'agent-away':
+      return fault(
+        `The gateway of ${datacenter} cannot read its agent, so its routes are frozen.`,
+        'Start the agent that its -http-addr names.',
+      );
+    default:
+      return trouble satisfies never;
+  }
+}
+
+/** The known addresses that an attempt of a gateway may stand for. */
+export function addressesOf(tag: number, known: readonly string[]): readonly string[] {
+  return known.filter((address) => addressTag(address) === tag);
+}
+
+/** A handshake through `via` got no answer; `failure` is `closed` or `timeout`. */
+export function traceFault(trace: Trace, failure: string, dialed: Dialed): Fault {
+  const last = trace.notes.at(-1);
+  if (last === undefined) return foreignFault(trace, failure, dialed);
+  if (last.place === 'other' || last.route === 'unknown') return routeFault(last, dialed);
+  if (!last.attempts.some(({ result }) => result === 'connected'))
+    return attemptFault(last, dialed);
+  if (last.route === 'to-gateways') return foreignFault(trace, failure, dialed);
+  return serverFault(failure, dialed);
+}
+
+function routeFault(note: GatewayNote, dialed: Dialed): Fault {
+  const { from, to, via = '', local, remote } = dialed;
+  const fault = (id: string, datacenter: string, cause: string, remedy: string): Fault => ({
+    id,
+    hop: 'route',
+    datacenter,
+    cause,
+    remedy,
+  });
+  const [name, ...labels] = note.similar.split('.');
+  const direct = !local.includes(via);
+  if (note.place === 'other' || (note.place === 'source' && direct)) {
+    const address = direct ? via : remote.join(' or ') || `The address that ${from} has for ${to}`;
+    const owner = note.place === 'source' ? from : name || 'another datacenter';
+    return fault(
+      'route.other-datacenter',
+      direct ? from : to,
+      `${address} is a gateway of ${owner}, not of ${to}.`,
+      direct
+        ? `In ${from}, ${name ? `set primary_datacenter = "${name}"` : 'correct primary_datacenter'} or correct primary_gateways, and restart the servers.`
+        : `Restart the gateway of ${to} with its own -wan-address.`,
+    );
+  }
+  if (note.place === 'target' && labels.length > 0) {
+    const domain = labels.join('.');
+    return fault(
+      'agreement.domain',
+      from,
+      `${to} has the domain "${domain}", and ${from} has another.`,
+      `Set domain = "${domain}" in ${from}, create its certificates with -domain ${domain}, and restart its agents.`,
+    );
+  }
+  const trouble = troubleFault(note.trouble, note.place === 'source' ? from : to);
+  if (trouble !== undefined) return trouble;
+  if (note.place === 'target') {
+    return fault(
+      'route.unknown-server',
+      to,
+      `The gateway of ${to} does not know the server that ${from} asks for.`,
+      `If that server is gone, run "mobius force-leave -wan -prune NODE.${to}".`,
+    );
+  }
+  return fault(
+    'route.unknown-datacenter',
+    to,
+    `The gateway of ${from} knows no gateway of ${to}.`,
+    `Run "mobius federation explain ${from} ${to}" in ${to}: it has no gateway, or cannot publish it.`,
+  );
+}
+
+/** A gateway has a route, and none of its addresses connects. */
+function attemptFault(note: GatewayNote, dialed: Dialed): Fault {
+  const { from, to, remote } = dialed;
+  const [first] = note.attempts;
+  if (note.route === 'to-servers') {
+    return {
+      id: 'server.down',
+      hop: 'route',
+      datacenter: to,
+      cause: `The gateway of ${to} runs, but the server behind it ${PREDICATES[first?.result ?? 'failed']}.`,
+      remedy: `Start the servers of ${to}. If they run, allow TCP from their gateway to their server port.`,
+    };
+  }
+  if (first === undefined) return noWanAddressFault(dialed);
+  const addresses = note.attempts
+    .filter(({ result }) => result === first.result)
+    .flatMap(({ tag }) => addressesOf(tag, remote));
+  const outdated = addresses.length === 0 ? troubleFault(note.trouble, from) : undefined;
+  const at = [...new Set(addresses)].sort().join(' and ');
+  return outdated ?? wanFault(first.result, `the gateway of ${from}`, at, dialed);
+}
+
+export function noWanAddressFault({ from, to }: Pick<Dialed, 'from' | 'to'>): Fault {
+  return {
+    id: 'address.no-wan',
+    hop: 'address',
+    datacenter: to,
+    cause: `The gateway of ${to} publishes no address that ${from} can use.`,
+    remedy: `Restart it with -wan-address=IP:PORT, the address at which ${from} reaches it.`,
+  };
+}
+
+/** Small messages reach the server, and a handshake does not. */
+function serverFault(failure: string, { from, to }: Dialed): Fault {
+  if (failure === 'timeout') {
+    return {
+      id: 'server.silent',
+      hop: 'tls',
+      datacenter: to,
+      cause: `The gateways reach a server of ${to}, but its TLS handshake does not arrive: large packets get lost, or the server hangs.`,
+      remedy: `${mtuRemedy({ from, to })} If the server does not answer "mobius info", restart it.`,
+    };
+  }
+  return {
+    id: 'server.closes',
+    hop: 'tls',
+    datacenter: to,
+    cause: `The gateways reach a server of ${to}, which closes the connection without a TLS handshake.`,
+    remedy: `Set ca_file, cert_file, key_file and connect.enable_mesh_gateway_wan_federation = true on the servers of ${to}, and restart them.`,
+  };
+}
+
+export function mtuRemedy({ from, to }: Pick<Dialed, 'from' | 'to'>): string {
+  return `Check the MTU between ${from} and ${to}: lower it on the hosts of the gateways ("ip link set DEVICE mtu 1280"), or let ICMP "fragmentation needed" pass.`;
+}
+
+/** The last proxy that was reached gives no reasons: an Envoy, a load balancer, an older gateway. */
+function foreignFault(trace: Trace, failure: string, dialed: Dialed): Fault {
+  const { from, to, via = '', local, remote } = dialed;
+  if (trace.end === 'tls') return serverFault(failure, dialed);
+  const [connected] = trace.notes.at(-1)?.attempts.filter((a) => a.result === 'connected') ?? [];
+  const own = connected === undefined && local.includes(via);
+  const address = connected === undefined ? via : addressesOf(connected.tag, remote).join(' or ');
+  const gateway = `The gateway of ${own ? from : to}${address && ` at ${address}`}`;
+  const beyond = own ? `the gateway of ${to}` : `a server of ${to}`;
+  const silent = failure === 'timeout';
+  return {
+    id: silent ? 'proxy.silent' : 'proxy.closes',
+    hop: 'route',
+    datacenter: own ? from : to,
+    cause: silent
+      ? `${gateway} accepts the connection, and then nothing answers: it hangs, or gets no answer from ${beyond}.`
+      : `${gateway} accepts the connection and closes it without a reason: it has no route to ${beyond}, or is refused there.`,
+    remedy: `Check that it runs with -expose-servers and can reach ${beyond}. An Envoy lists its destinations at /clusters of its admin port.`,
+  };
+}
