@@ -23,13 +23,13 @@ import { federationPushEndpoint } from '../../src/server/endpoints/federation-pu
 import { serverEndpoints } from '../../src/server/endpoints/index.ts';
 import { readable } from '../../src/server/endpoints/read.ts';
 import { RemoteCalls } from '../../src/server/grpc/remote-calls.ts';
-import { grpcServices } from '../../src/server/grpc/services.ts';
+import { serverPortGrpc } from '../../src/server/grpc/services.ts';
 import { refusalLog } from '../../src/server/port/refusal-log.ts';
 import type { Consensus } from '../../src/state/consensus.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import { caRoots } from '../../src/state/store/index.ts';
 import type { Store } from '../../src/state/store/store.ts';
-import { GrpcServer } from '../../src/wire/grpc/server.ts';
+import type { GrpcServer } from '../../src/wire/grpc/server.ts';
 import { checkFreePort } from '../../src/world/free-port.ts';
 import type { ByteStream, Endpoint } from '../../src/world/world.ts';
 import { restoredGuard, serverAcls, tokenDuties } from '../agent/acls.ts';
@@ -286,8 +286,9 @@ function grpcServer(base: Foundation, rpc: ServerRpcParts, deps: EndpointDeps): 
     view: () => rpc.router.view(),
   });
   const restored = () => readable(deps, { AllowStale: true, RequireConsistent: false });
-  const services = grpcServices({ ...deps, remote, restored });
-  return new GrpcServer(network, services, (method, from) => rpc.limit.admit(method, from));
+  return serverPortGrpc(network, { ...deps, remote, restored }, (method, from) =>
+    rpc.limit.admit(method, from),
+  );
 }
 
 const noGrpc = (): Promise<void> =>

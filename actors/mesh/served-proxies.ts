@@ -5,7 +5,8 @@ import type { HttpAcls } from '../../src/api/http/acls.ts';
 import type { LocalServices } from '../../src/api/http/local-services.ts';
 import { Proxies } from '../../src/mesh/watch/proxies.ts';
 import { answerXds } from '../../src/mesh/xds/grpc.ts';
-import type { Http2Exchange, Random } from '../../src/world/world.ts';
+import type { GrpcStream } from '../../src/wire/grpc/server.ts';
+import type { Random } from '../../src/world/world.ts';
 import { type ProxyCallsDeps, proxyCalls, streamRights } from './proxy-rights.ts';
 import { ProxyStreams } from './streams.ts';
 
@@ -21,7 +22,7 @@ export interface ServedProxiesDeps extends ProxyCallsDeps {
 }
 
 export interface ServedProxies {
-  answer(call: Http2Exchange): void;
+  answer(call: GrpcStream): void;
   close(): void;
 }
 

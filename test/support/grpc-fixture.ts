@@ -1,8 +1,9 @@
 /** The gRPC services of a server on a loopback address, and a client like that of client agents. */
 
-import { type GrpcDeps, grpcServices } from '../../src/server/grpc/services.ts';
+import { type GrpcDeps, serverPortGrpc } from '../../src/server/grpc/services.ts';
 import { framed } from '../../src/wire/grpc/frames.ts';
-import { type AdmitCall, GrpcServer } from '../../src/wire/grpc/server.ts';
+import type { GrpcServer } from '../../src/wire/grpc/server.ts';
+import type { AdmitCall } from '../../src/wire/grpc/services.ts';
 import { statusOf } from '../../src/wire/grpc/status.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import type { ByteStream, Http2Client, Http2Headers } from '../../src/world/world.ts';
@@ -46,7 +47,7 @@ export function grpcFixture(more: Partial<GrpcDeps> = {}, admit?: AdmitCall): Gr
     remote: { forward: () => Promise.reject(new Error('no other datacenter')) },
     ...more,
   };
-  const server = new GrpcServer(network, grpcServices(deps), admit);
+  const server = serverPortGrpc(network, deps, admit);
   const listening = network.listenTcp({ address: '127.0.0.1', port: 0 }, (stream) => {
     void server.serve(stream);
   });

@@ -4,10 +4,9 @@
  * elsewhere.
  */
 
-import { textOf } from '../../base/errors/text.ts';
-import { framed, MessageReader } from '../../wire/grpc/frames.ts';
-import { type GrpcCode, GrpcError, statusHeaders } from '../../wire/grpc/status.ts';
-import type { Http2Exchange } from '../../world/world.ts';
+import { framed } from '../../wire/grpc/frames.ts';
+import type { GrpcStream } from '../../wire/grpc/server.ts';
+import type { GrpcCode } from '../../wire/grpc/status.ts';
 import { typeOf } from './codec.ts';
 import type { ExchangeForm, ProxyRequest, ProxyResponse } from './protocol.ts';
 
@@ -17,9 +16,6 @@ const METHODS: Readonly<Record<string, ExchangeForm>> = {
   [`${SERVICE}DeltaAggregatedResources`]: 'changes',
   [`${SERVICE}StreamAggregatedResources`]: 'whole state',
 };
-const ANSWER = { ':status': '200', 'content-type': 'application/grpc' };
-/** Consul's limit. A proxy that connects again lists all resources that it has. */
-const REQUEST_BYTES_MAX = 50 * 1024 * 1024;
 
 /** The proxy that a request names. Some proxies name themselves only in their first request. */
 export interface NamedProxy {
@@ -44,11 +40,11 @@ export interface XdsStream {
 }
 
 /** Answers a call, or passes it to `accept` as a stream. */
-export function answerXds(call: Http2Exchange, accept: (stream: XdsStream) => void): void {
+export function answerXds(call: GrpcStream, accept: (stream: XdsStream) => void): void {
   const path = call.headers[':path'] ?? '';
   const form = Object.hasOwn(METHODS, path) ? METHODS[path] : undefined;
-  if (form !== undefined) accept(new CallStream(call, form));
-  else call.end({ ...ANSWER, ...statusHeaders('Unimplemented', `unknown method ${path}`) });
+  if (form !== undefined) accept(streamOf(call, form));
+  else call.end('Unimplemented', `unknown method ${path}`);
 }
 
 /** The fields that are read, of both kinds of requests. */
@@ -68,65 +64,21 @@ const REQUESTS: Readonly<Record<ExchangeForm, string>> = {
   'whole state': `${MESSAGES}DiscoveryRequest`,
 };
 
-class CallStream implements XdsStream {
-  readonly form: ExchangeForm;
-  readonly token: string;
-  readonly #exchange: Http2Exchange;
-  readonly #reader = new MessageReader(REQUEST_BYTES_MAX);
-  #listener: StreamListener | undefined;
-  #begun = false;
-  #over = false;
-
-  constructor(exchange: Http2Exchange, form: ExchangeForm) {
-    this.#exchange = exchange;
-    this.form = form;
-    this.token = exchange.headers['x-consul-token'] ?? '';
-  }
-
-  listen(listener: StreamListener): void {
-    this.#listener = listener;
-    this.#exchange.listen({
-      data: (chunk) => this.#read(chunk),
-      end: () => this.#end('OK'),
-      closed: () => this.#ended(),
-    });
-  }
-
-  send(response: ProxyResponse): void {
-    if (this.#over) return;
-    if (!this.#begun) this.#exchange.respond(ANSWER);
-    this.#begun = true;
-    this.#exchange.write(this.form === 'changes' ? encodeDelta(response) : encodeWhole(response));
-  }
-
-  refuse(code: GrpcCode, text: string): void {
-    this.#end(code, text);
-  }
-
-  #read(chunk: Uint8Array): void {
-    if (this.#over) return;
-    try {
-      for (const message of this.#reader.feed(chunk)) {
-        const request = typeOf(REQUESTS[this.form]).decode(message) as unknown as DecodedRequest;
-        this.#listener?.request(requestOf(request), request.node ?? undefined);
-      }
-    } catch (error) {
-      this.#end(error instanceof GrpcError ? error.code : 'Internal', textOf(error));
-    }
-  }
-
-  #end(code: GrpcCode, text = ''): void {
-    if (this.#over) return;
-    const status = statusHeaders(code, text);
-    this.#exchange.end(this.#begun ? status : { ...ANSWER, ...status });
-    this.#ended();
-  }
-
-  #ended(): void {
-    if (this.#over) return;
-    this.#over = true;
-    this.#listener?.ended();
-  }
+function streamOf(call: GrpcStream, form: ExchangeForm): XdsStream {
+  return {
+    form,
+    token: call.headers['x-consul-token'] ?? '',
+    listen(listener) {
+      call.received = (message) => {
+        const request = typeOf(REQUESTS[form]).decode(message) as unknown as DecodedRequest;
+        listener.request(requestOf(request), request.node ?? undefined);
+      };
+      call.requestsEnded = () => call.end('OK');
+      call.signal.addEventListener('abort', () => listener.ended(), { once: true });
+    },
+    send: (response) => void call.send((form === 'changes' ? encodeDelta : encodeWhole)(response)),
+    refuse: (code, text) => call.end(code, text),
+  };
 }
 
 function requestOf(message: DecodedRequest): ProxyRequest {

@@ -4,17 +4,14 @@
  * connection.
  */
 
-import type {
-  ByteStream,
-  Clock,
-  Endpoint,
-  Http2Exchange,
-  Network,
-  TlsServerOptions,
-} from '../../world/world.ts';
+import { type AnswerCall, type GrpcLimits, GrpcServer } from '../../wire/grpc/server.ts';
+import type { ByteStream, Clock, Endpoint, Network, TlsServerOptions } from '../../world/world.ts';
 
 /** Time in which proxies can receive why their streams end, before their connections close. */
 const LAST_STATUS_MS = 100;
+
+/** The size is Consul's: a proxy that connects again lists all resources that it has. */
+const LIMITS: GrpcLimits = { messageBytesMax: 50 * 1024 * 1024 };
 
 export interface XdsListener {
   readonly endpoint: Endpoint;
@@ -28,18 +25,26 @@ export interface XdsListenOptions {
   readonly network: Pick<Network, 'listenTcp' | 'tlsServer' | 'http2Server'>;
   readonly clock: Clock;
   /** Called for each connection. Resolves to the function that answers its calls. */
-  readonly answering: () => Promise<(call: Http2Exchange) => void>;
+  readonly answering: () => Promise<AnswerCall>;
   /** Called with the reason when a connection could not be used. */
   readonly failed: (from: Endpoint, error: unknown) => void;
 }
 
 /** Rejects if the address cannot be used. */
 export async function listenXds(options: XdsListenOptions): Promise<XdsListener> {
-  const { at, clock, network, failed } = options;
+  const { at, tls, clock, network, answering, failed } = options;
+  const secured = async (connection: ByteStream): Promise<ByteStream> => {
+    if (tls === undefined) return connection;
+    const settings = tls();
+    if (settings === undefined) throw new Error('there is no certificate to serve');
+    return network.tlsServer(connection, settings);
+  };
+  const server = new GrpcServer({ network, limits: LIMITS, answering, secured });
   const open = new Set<ByteStream>();
   const listener = await network.listenTcp(at, (connection) => {
     open.add(connection);
-    serve(connection, options)
+    server
+      .serve(connection)
       .catch((error) => failed(connection.remote, error))
       .finally(() => {
         open.delete(connection);
@@ -55,18 +60,4 @@ export async function listenXds(options: XdsListenOptions): Promise<XdsListener>
       }, LAST_STATUS_MS);
     },
   };
-}
-
-/** Resolves when the connection has closed. */
-async function serve(
-  connection: ByteStream,
-  { tls, network, answering }: XdsListenOptions,
-): Promise<void> {
-  let stream = connection;
-  if (tls !== undefined) {
-    const settings = tls();
-    if (settings === undefined) throw new Error('there is no certificate to serve');
-    stream = await network.tlsServer(connection, settings);
-  }
-  await network.http2Server(stream, await answering());
 }

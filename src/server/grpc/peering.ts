@@ -6,7 +6,7 @@
 import { parseGoDurationMs } from '../../base/go/duration.ts';
 import { queryTimeMs } from '../../state/store/blocking-query.ts';
 import { framed } from '../../wire/grpc/frames.ts';
-import type { GrpcCall, GrpcHandler } from '../../wire/grpc/server.ts';
+import type { GrpcCall, GrpcHandler } from '../../wire/grpc/services.ts';
 import { GrpcError } from '../../wire/grpc/status.ts';
 import { encodeProtobuf, integer } from '../../wire/protobuf-writer.ts';
 import type { EndpointDeps } from '../endpoints/deps.ts';

@@ -8,7 +8,7 @@ import type { Dialer } from '../../rpc/dialer.ts';
 import { NO_PATH_TO_DATACENTER, NO_REMOTE_SERVER } from '../../rpc/errors.ts';
 import type { RouterView, RpcServerEntry } from '../../rpc/router-view.ts';
 import { framed } from '../../wire/grpc/frames.ts';
-import type { GrpcCall } from '../../wire/grpc/server.ts';
+import type { GrpcCall } from '../../wire/grpc/services.ts';
 import { GrpcError, statusOf } from '../../wire/grpc/status.ts';
 import { endpointText } from '../../world/errors.ts';
 import { pause } from '../../world/pause.ts';

@@ -1,6 +1,13 @@
 /** The gRPC services of the server port: those that Consul's client agents call. */
 
-import type { GrpcHandler, GrpcServices } from '../../wire/grpc/server.ts';
+import { type GrpcLimits, GrpcServer } from '../../wire/grpc/server.ts';
+import {
+  type AdmitCall,
+  answerWith,
+  type GrpcHandler,
+  type GrpcServices,
+} from '../../wire/grpc/services.ts';
+import type { Network } from '../../world/world.ts';
 import { type PeeringDeps, peeringService } from './peering.ts';
 import type { RemoteCalls } from './remote-calls.ts';
 import { type SubscriptionDeps, Subscriptions } from './subscribe.ts';
@@ -12,7 +19,15 @@ export interface GrpcDeps extends SubscriptionDeps, PeeringDeps {
   readonly remote: Pick<RemoteCalls, 'forward'>;
 }
 
-export function grpcServices(deps: GrpcDeps): GrpcServices {
+/** Requests contain little more than a subject and a token, and are far smaller than 64 KiB. */
+const LIMITS: GrpcLimits = { messageBytesMax: 65_536 };
+
+export function serverPortGrpc(network: Network, deps: GrpcDeps, admit?: AdmitCall): GrpcServer {
+  const answer = answerWith(grpcServices(deps), admit);
+  return new GrpcServer({ network, limits: LIMITS, answering: async () => answer });
+}
+
+function grpcServices(deps: GrpcDeps): GrpcServices {
   const subscriptions = new Subscriptions(deps);
   const subscribe: GrpcHandler = async (call) => {
     const message = decodedRequest(call.request);

@@ -10,7 +10,7 @@ import { nameKey } from '../../state/store/table.ts';
 import { aclPoliciesTable, aclRolesTable, aclTokensTable } from '../../state/store/tables.ts';
 import { WatchingReader } from '../../state/store/view.ts';
 import { WatchSet } from '../../state/store/watch.ts';
-import type { GrpcCall } from '../../wire/grpc/server.ts';
+import type { GrpcCall } from '../../wire/grpc/services.ts';
 import { type FeedDeps, HealthFeed, type HealthSubject } from './health-feed.ts';
 import type { SubscribeRequest } from './subscribe-request.ts';
 import { Subscriber } from './subscriber.ts';

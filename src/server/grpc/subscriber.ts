@@ -3,7 +3,7 @@
 import type { Authorizer } from '../../acl/authorizer.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { seesInstance } from '../../rpc/visible.ts';
-import type { GrpcCall } from '../../wire/grpc/server.ts';
+import type { GrpcCall } from '../../wire/grpc/services.ts';
 import { endOfSnapshot, type HealthUpdate, NEW_SNAPSHOT, updateFrame } from './health-events.ts';
 import type { FeedFollower, HealthChange, HealthFeed } from './health-feed.ts';
 

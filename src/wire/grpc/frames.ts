@@ -3,7 +3,6 @@
 import { GrpcError } from './status.ts';
 
 const HEAD_BYTES = 5;
-const EMPTY = Buffer.alloc(0);
 
 /** Puts the frame header before a message, which may be given in parts. */
 export function framed(...parts: readonly Uint8Array[]): Buffer {
@@ -14,36 +13,7 @@ export function framed(...parts: readonly Uint8Array[]): Buffer {
   return Buffer.concat([head, ...parts], HEAD_BYTES + length);
 }
 
-/** Collects the one message of a request. */
-export class RequestReader {
-  readonly #bytesMax: number;
-  #bytes: Buffer = EMPTY;
-
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
-  }
-
-  /** Throws a `GrpcError` when the message is too long or compressed. */
-  feed(chunk: Uint8Array): void {
-    this.#bytes = Buffer.concat([this.#bytes, chunk]);
-    const length = this.#length();
-    checkFrame(this.#bytes, Math.max(length, this.#bytes.length - HEAD_BYTES), this.#bytesMax);
-  }
-
-  /** The message; `null` until all of it has arrived. */
-  message(): Uint8Array | null {
-    const end = HEAD_BYTES + this.#length();
-    return this.#bytes.length < Math.max(end, HEAD_BYTES)
-      ? null
-      : this.#bytes.subarray(HEAD_BYTES, end);
-  }
-
-  #length(): number {
-    return this.#bytes.length < HEAD_BYTES ? 0 : this.#bytes.readUInt32BE(1);
-  }
-}
-
-/** Reads the messages of a request that may have many. */
+/** Reads the messages of a request. */
 export class MessageReader {
   readonly #bytesMax: number;
   #chunks: Uint8Array[] = [];

@@ -1,7 +1,4 @@
-/**
- * Answers gRPC calls on connections that were accepted elsewhere. All services here take one
- * request message and respond with a stream, even if it has only one message.
- */
+/** Serves gRPC on connections that were accepted elsewhere: the server port and the xDS ports. */
 
 import { textOf } from '../../base/errors/text.ts';
 import type {
@@ -11,20 +8,25 @@ import type {
   Http2Headers,
   Network,
 } from '../../world/world.ts';
-import { RequestReader } from './frames.ts';
+import { MessageReader } from './frames.ts';
 import { type GrpcCode, GrpcError, statusHeaders } from './status.ts';
 
-/** Requests contain little more than a subject and a token, and are far smaller than this. */
-const REQUEST_BYTES_MAX = 65_536;
 const ANSWER = { ':status': '200', 'content-type': 'application/grpc' };
 
-/** A call in progress. */
-export interface GrpcCall {
+export interface GrpcLimits {
+  readonly messageBytesMax: number;
+}
+
+/** A call in progress, with any number of messages in each direction. */
+export interface GrpcStream {
   readonly headers: Http2Headers;
-  /** The request message without its frame header. */
-  readonly request: Uint8Array;
+  readonly remote: Endpoint;
   /** Aborted when the call is over, whichever side has ended it. */
   readonly signal: AbortSignal;
+  /** Gets each message without its frame header. An error that it throws ends the call. */
+  received: (message: Uint8Array) => void;
+  /** Called when the peer has sent its last message. */
+  requestsEnded: () => void;
   /** Called each time that the peer can receive more data after `send` has returned false. */
   drained: () => void;
   /** Sends the response headers. `send` does this too if it has not been done. */
@@ -34,127 +36,60 @@ export interface GrpcCall {
   end(code: GrpcCode, text?: string): void;
 }
 
-/**
- * Answers a call. The handler ends the call itself, or rejects: a `GrpcError` then sets the status
- * code, any other error is reported as `Unknown`.
- */
-export type GrpcHandler = (call: GrpcCall) => Promise<void>;
+/** Takes a new call. It sets `received` before it returns, or loses messages. */
+export type AnswerCall = (call: GrpcStream) => void;
 
-/** Handlers by service and method. */
-export type GrpcServices = Readonly<Record<string, Readonly<Record<string, GrpcHandler>>>>;
-
-/** Called with the path of each call. Throws to reject it, because the server has too many. */
-export type AdmitCall = (path: string, remote: Endpoint) => void;
+export interface GrpcServerOptions {
+  readonly network: Pick<Network, 'http2Server'>;
+  readonly limits: GrpcLimits;
+  /** Called for each connection. Resolves to the function that answers its calls. */
+  readonly answering: () => Promise<AnswerCall>;
+  /** The TLS handshake of a connection, if it is still to be done. */
+  readonly secured?: (connection: ByteStream) => Promise<ByteStream>;
+}
 
 export class GrpcServer {
-  readonly #network: Pick<Network, 'http2Server'>;
-  readonly #services: GrpcServices;
-  readonly #admit: AdmitCall;
+  readonly #options: GrpcServerOptions;
 
-  constructor(
-    network: Pick<Network, 'http2Server'>,
-    services: GrpcServices,
-    admit: AdmitCall = () => {},
-  ) {
-    this.#network = network;
-    this.#services = services;
-    this.#admit = admit;
+  constructor(options: GrpcServerOptions) {
+    this.#options = options;
   }
 
   /** Answers all calls on this connection. Resolves when it has closed. */
-  serve(stream: ByteStream): Promise<void> {
-    return this.#network.http2Server(stream, (exchange) => {
-      this.#accept(exchange, stream.remote);
-    });
-  }
-
-  #accept(exchange: Http2Exchange, remote: Endpoint): void {
-    const over = new AbortController();
-    const reader = new RequestReader(REQUEST_BYTES_MAX);
-    let call: OpenCall | undefined;
-    exchange.listen({
-      data: (chunk) => {
-        if (call !== undefined || over.signal.aborted) return;
-        try {
-          reader.feed(chunk);
-        } catch (error) {
-          refuse(exchange, error);
-          over.abort();
-        }
-      },
-      end: () => {
-        if (call !== undefined || over.signal.aborted) return;
-        const request = reader.message();
-        if (request === null) {
-          refuse(exchange, new GrpcError('Internal', 'the request ended before its message'));
-          return;
-        }
-        call = new OpenCall(exchange, request, over);
-        void this.#answer(call, remote);
-      },
-      drain: () => call?.drained(),
-      closed: () => over.abort(),
-    });
-  }
-
-  async #answer(call: OpenCall, remote: Endpoint): Promise<void> {
-    const path = call.headers[':path'] ?? '';
-    try {
-      const handler = this.#handlerOf(path);
-      this.#checkRate(path, remote);
-      await handler(call);
-    } catch (error) {
-      call.fail(error);
-    }
-  }
-
-  #checkRate(path: string, remote: Endpoint): void {
-    try {
-      this.#admit(path, remote);
-    } catch (error) {
-      throw new GrpcError('ResourceExhausted', textOf(error), { cause: error });
-    }
-  }
-
-  #handlerOf(path: string): GrpcHandler {
-    const [, service = '', method = ''] = path.split('/');
-    const methods = Object.hasOwn(this.#services, service) ? this.#services[service] : undefined;
-    if (methods === undefined) {
-      throw new GrpcError('Unimplemented', `unknown service ${service}`);
-    }
-    const handler = Object.hasOwn(methods, method) ? methods[method] : undefined;
-    if (handler === undefined) {
-      const text = `unknown method ${method} for service ${service}`;
-      throw new GrpcError('Unimplemented', text);
-    }
-    return handler;
+  async serve(connection: ByteStream): Promise<void> {
+    const { network, limits, answering, secured } = this.#options;
+    const { remote } = connection;
+    const stream = (await secured?.(connection)) ?? connection;
+    const answer = await answering();
+    await network.http2Server(stream, (exchange) => answer(new OpenCall(exchange, remote, limits)));
   }
 }
 
-function refuse(exchange: Http2Exchange, error: unknown): void {
-  const code = error instanceof GrpcError ? error.code : 'Unknown';
-  exchange.end({ ...ANSWER, ...statusHeaders(code, textOf(error)) });
-}
-
-class OpenCall implements GrpcCall {
-  readonly request: Uint8Array;
+class OpenCall implements GrpcStream {
+  readonly remote: Endpoint;
+  readonly headers: Http2Headers;
+  received = (_: Uint8Array): void => {};
+  requestsEnded = (): void => {};
   drained = (): void => {};
   readonly #exchange: Http2Exchange;
-  readonly #over: AbortController;
+  readonly #reader: MessageReader;
+  readonly #over = new AbortController();
+  readonly signal = this.#over.signal;
   #begun = false;
 
-  constructor(exchange: Http2Exchange, request: Uint8Array, over: AbortController) {
+  constructor(exchange: Http2Exchange, remote: Endpoint, limits: GrpcLimits) {
     this.#exchange = exchange;
-    this.request = request;
-    this.#over = over;
-  }
-
-  get headers(): Http2Headers {
-    return this.#exchange.headers;
-  }
-
-  get signal(): AbortSignal {
-    return this.#over.signal;
+    this.remote = remote;
+    this.headers = exchange.headers;
+    this.#reader = new MessageReader(limits.messageBytesMax);
+    exchange.listen({
+      data: (chunk) => this.#read(chunk),
+      end: () => {
+        if (!this.signal.aborted) this.requestsEnded();
+      },
+      drain: () => this.drained(),
+      closed: () => this.#over.abort(),
+    });
   }
 
   begin(headers: Http2Headers = {}): void {
@@ -175,7 +110,14 @@ class OpenCall implements GrpcCall {
     this.#over.abort();
   }
 
-  fail(error: unknown): void {
-    this.end(error instanceof GrpcError ? error.code : 'Unknown', textOf(error));
+  #read(chunk: Uint8Array): void {
+    if (this.signal.aborted) return;
+    try {
+      for (const message of this.#reader.feed(chunk)) {
+        if (!this.signal.aborted) this.received(message);
+      }
+    } catch (error) {
+      this.end(error instanceof GrpcError ? error.code : 'Internal', textOf(error));
+    }
   }
 }
