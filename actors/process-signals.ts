@@ -30,7 +30,7 @@ export function bindProcessSignals(deps: {
   const interrupted = stop('SIGINT');
   const terminated = stop('SIGTERM');
   const reload = (): void => {
-    post.send('agent', { type: 'reload.requested', signal: 'SIGHUP' });
+    post.send('reload', { type: 'reload.requested', signal: 'SIGHUP' });
   };
   source.on('SIGINT', interrupted);
   source.on('SIGTERM', terminated);

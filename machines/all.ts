@@ -6,8 +6,7 @@ import { autoEncryptMachine } from './agent/auto-encrypt.ts';
 import { coordinateSenderMachine } from './agent/coordinate-sender.ts';
 import { listenersMachine } from './agent/listeners.ts';
 import { localServicesMachine } from './agent/local-services.ts';
-import { metricsSenderMachine } from './agent/metrics-sender.ts';
-import { watchesMachine } from './agent/watches.ts';
+import { reloadMachine } from './agent/reload.ts';
 import { demoMachine } from './demo/demo.ts';
 import { federationSupportMachine } from './federation/federation-support.ts';
 import { floodJoinerMachine } from './federation/flood-joiner.ts';
@@ -50,8 +49,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   coordinateSenderMachine,
   autoEncryptMachine,
   listenersMachine,
-  watchesMachine,
-  metricsSenderMachine,
+  reloadMachine,
   poolMachine,
   raftMachine,
   fsmMachine,

@@ -13,6 +13,7 @@ import type { GatewayMessages } from './routes/gateway.ts';
 import type { GossipMessages } from './routes/gossip.ts';
 import type { HttpMessages } from './routes/http.ts';
 import type { RaftMessages } from './routes/raft.ts';
+import type { ReloadMessages } from './routes/reload.ts';
 import type { RpcMessages } from './routes/rpc.ts';
 import type { ServerMessages } from './routes/server.ts';
 import type { SupervisionMessages } from './routes/supervision.ts';
@@ -23,6 +24,7 @@ export interface Messages
     GossipMessages,
     HttpMessages,
     RaftMessages,
+    ReloadMessages,
     RpcMessages,
     ServerMessages,
     SupervisionMessages {}

@@ -10,6 +10,7 @@ import { GATEWAY_ROUTES } from './routes/gateway.ts';
 import { GOSSIP_ROUTES } from './routes/gossip.ts';
 import { HTTP_ROUTES } from './routes/http.ts';
 import { RAFT_ROUTES } from './routes/raft.ts';
+import { RELOAD_ROUTES } from './routes/reload.ts';
 import { RPC_ROUTES } from './routes/rpc.ts';
 import { SERVER_ROUTES } from './routes/server.ts';
 import type { RouteShape } from './routes/shape.ts';
@@ -26,6 +27,7 @@ export const ROUTES = [
   ...FEDERATION_ROUTES,
   ...GATEWAY_ROUTES,
   ...HTTP_ROUTES,
+  ...RELOAD_ROUTES,
 ] as const satisfies readonly (RouteShape & { readonly type: MessageType })[];
 
 export type Route = (typeof ROUTES)[number] & RouteShape;

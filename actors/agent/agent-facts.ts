@@ -18,6 +18,7 @@ import type { LogReader } from '../../src/world/log/tap.ts';
 import type { DiskSpace } from '../../src/world/world.ts';
 import type { Foundation } from '../assembly/foundation.ts';
 import { agentSelf, type PoolsFigures, type SelfSources } from './agent-self.ts';
+import { RELOAD_TIMEOUT_MS } from './reload.ts';
 
 const JOIN_TIMEOUT_MS = 60_000;
 const FORCE_LEAVE_TIMEOUT_MS = 10_000;
@@ -32,16 +33,17 @@ export interface AgentFactsDeps {
   readonly onLog: (reader: LogReader) => () => void;
   /** Leaves the pools; resolves when the leave has finished. */
   readonly leave: () => Promise<void>;
-  readonly reload: () => Promise<void>;
+  readonly shown: ShownSettings;
+}
+
+/** Settings that the API shows; a reload replaces them. */
+export interface ShownSettings {
+  meta: Readonly<Record<string, string>>;
 }
 
 export function createAgentFacts(deps: AgentFactsDeps): AgentFacts {
   const { base, events } = deps;
   const post = base.bus.postFor('agent');
-  let { meta } = base.plan.node;
-  base.reloaders.add(({ node }) => {
-    meta = node.meta;
-  });
   return {
     domains: [base.plan.domain, ...(base.plan.altDomain ? [base.plan.altDomain] : [])].map(
       (domain) => `${domain}.`,
@@ -49,7 +51,7 @@ export function createAgentFacts(deps: AgentFactsDeps): AgentFacts {
     own: { datacenter: base.plan.datacenter, node: base.plan.node.name, segment: '' },
     role: base.plan.role,
     defaultToken: () => base.tokens.secret('default'),
-    self: async () => agentSelf(base, deps.self, meta, await figuresOf(base, post)),
+    self: async () => agentSelf(base, deps.self, deps.shown.meta, await figuresOf(base, post)),
     host: async () =>
       hostFacts(base.world.clock.now(), await spaceOf(base), await readFactTexts(base.world.disk)),
     onLog: deps.onLog,
@@ -57,7 +59,10 @@ export function createAgentFacts(deps: AgentFactsDeps): AgentFacts {
     join: (pool, addresses) => join(base, post, pool, addresses),
     leave: deps.leave,
     forceLeave: (node, how, pools) => forceLeave(base, post, node, how, pools),
-    reload: deps.reload,
+    reload: async () => {
+      const question = { type: 'configuration.reload' } as const;
+      await base.bus.postFor('http').ask('reload', question, { timeoutMs: RELOAD_TIMEOUT_MS });
+    },
     events: () => events.events,
     onEvent: (seen) => events.onNext(seen),
     fireEvent: (datacenter, event, token) => fireEvent(deps, datacenter, event, token),

@@ -14,6 +14,7 @@ import {
 } from '../../machines/agent/auto-encrypt.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { isExpired, renewInMs } from '../../src/agent/certificate.ts';
+import { Concealed } from '../../src/base/concealed.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { doubledPauseMs } from '../../src/base/time.ts';
 import { isDiscovery } from '../../src/federation/gateway-address.ts';
@@ -31,6 +32,7 @@ import { child } from '../assembly/child.ts';
 import type { Foundation } from '../assembly/foundation.ts';
 import { resolveJoinAddresses } from '../gossip/join-addresses.ts';
 import { certificateRequest, configureAgain, storeCertificate } from './auto-config.ts';
+import { RELOAD_TIMEOUT_MS } from './reload.ts';
 
 /** How long a server may hold the long poll of the roots. */
 const POLL_NANOSECONDS = 600e9;
@@ -109,10 +111,11 @@ async function renew(
 
 /** Gets a certificate in the same way as the first one. */
 async function replaceExpired(base: Foundation, log: Log): Promise<void> {
-  const { readWith, plan, reloaders } = base;
+  const { readWith, plan, bus } = base;
   if (plan.autoConfig.enabled && readWith !== undefined) {
     const sent = await configureAgain({ ...base, log }, readWith);
-    for (const reload of reloaders) await reload(sent);
+    const question = { type: 'configuration.apply', plan: new Concealed(sent) } as const;
+    await bus.postFor('auto-encrypt').ask('reload', question, { timeoutMs: RELOAD_TIMEOUT_MS });
   } else if (!(await askAll(base, log))) throw new Error('no server gives a certificate');
 }
 

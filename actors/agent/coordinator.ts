@@ -5,6 +5,7 @@ import { type FilteredService, isEventFor } from '../../src/agent/event-filter.t
 import type { EventLog } from '../../src/agent/event-log.ts';
 import { REMOTE_EXEC_EVENT } from '../../src/agent/exec/protocol.ts';
 import type { SeenEvent } from '../../src/api/http/agent-facts.ts';
+import type { AgentPlan } from '../../src/config/plan.ts';
 import type { UserEvent } from '../../src/model/member.ts';
 import {
   CONSUL_EVENT_PREFIX,
@@ -12,6 +13,7 @@ import {
   readConsulEvent,
 } from '../../src/wire/gossip/consul-event.ts';
 import type { Foundation } from '../assembly/foundation.ts';
+import { applyReloaded } from './reload.ts';
 
 export interface CoordinatorDeps {
   readonly base: Foundation;
@@ -24,13 +26,13 @@ export interface CoordinatorDeps {
   readonly leave: () => Promise<void>;
   /** Hands leadership to another server; never rejects. */
   readonly handOver: () => Promise<void>;
-  readonly reload: () => Promise<void>;
+  /** Applies the settings of a reload that belong to no other actor. */
+  readonly reconfigure: (plan: AgentPlan) => void;
   readonly endTree: (ending: AgentEnding) => void;
 }
 
 export function createAgentActor(deps: CoordinatorDeps) {
   const { base } = deps;
-  const { log } = base;
   return agentMachine.provide({
     actions: {
       shareMembers: (_, { view }) => base.views.takeMembers(view),
@@ -38,9 +40,7 @@ export function createAgentActor(deps: CoordinatorDeps) {
       takeEvents: (_, { events }) => {
         for (const event of events) takeEvent(deps, event);
       },
-      reload: () => {
-        deps.reload().catch((error) => log.error('reload failed', { error }));
-      },
+      reconfigure: (_, message) => applyReloaded(message, deps.reconfigure),
       beginLeaving: ({ self }) => {
         void deps.leave().then(() => self.send({ type: 'leave.finished' }));
       },

@@ -45,10 +45,10 @@ export async function dnsListener(
   const responderFor = (latest: AgentPlan): Responder =>
     new Responder({ context, settings: dnsSettings(latest), recursors, version });
   const desk: Desk = { responder: responderFor(plan) };
-  base.reloaders.add(({ dns }) => {
+  const reconfigure = ({ dns }: AgentPlan): void => {
     // Questions under way are still answered by the previous responder.
     desk.responder = responderFor({ ...plan, dns });
-  });
+  };
   const respond = timed(context, (question, client) => desk.responder.answer(question, client));
   const listeners: DnsListener[] = [];
   for (const address of addresses.dns) {
@@ -59,7 +59,7 @@ export async function dnsListener(
       throw new Error(`Error starting DNS server: ${textOf(error)}`, { cause: error });
     }
   }
-  return [listenersSpec('dns-listener', listeners, () => desk.responder.close())];
+  return [listenersSpec('dns-listener', listeners, () => desk.responder.close(), reconfigure)];
 }
 
 /** Measures the duration of questions, under Consul's metric for questions in its domain. */

@@ -2,7 +2,9 @@
 
 import { DRAIN_LIMIT_MS, listenersMachine } from '../../machines/agent/listeners.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import type { AgentPlan } from '../../src/config/plan.ts';
 import { child } from '../assembly/child.ts';
+import { applyReloaded } from './reload.ts';
 
 /** Added to the drain limit, so that the actor ends before the supervisor stops it by force. */
 const SHUTDOWN_SLACK_MS = 500;
@@ -13,14 +15,19 @@ export interface Listener {
   close(): Promise<void>;
 }
 
-/** `end` cancels the work still under way, before the listeners are closed. */
+/**
+ * `end` cancels the work still under way, before the listeners are closed. `reconfigure` receives
+ * the plan of each reload.
+ */
 export function listenersSpec(
   id: string,
   listeners: readonly Listener[],
   end: () => void,
+  reconfigure: (plan: AgentPlan) => void = () => {},
 ): ChildSpec {
   const logic = listenersMachine.provide({
     actions: {
+      reconfigure: (_, message) => applyReloaded(message, reconfigure),
       drain: ({ self }) => {
         void Promise.all(listeners.map((listener) => listener.drain())).then(() => {
           if (self.getSnapshot().status === 'active') self.send({ type: 'drain.finished' });

@@ -4,7 +4,6 @@
  */
 
 import { fromCallback } from 'xstate';
-import { metricsSenderMachine } from '../../machines/agent/metrics-sender.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { Repeats } from '../../src/world/log/repeats.ts';
@@ -23,10 +22,12 @@ export interface MetricsSenderDeps {
 /** No child when no targets are configured. */
 export function metricsSenderSpecs(deps: MetricsSenderDeps): readonly ChildSpec[] {
   if (deps.targets.length === 0) return [];
-  const logic = metricsSenderMachine.provide({
-    actors: { senders: fromCallback(() => start(deps)) },
-  });
-  return [child('metrics-sender', logic)];
+  return [
+    child(
+      'metrics-sender',
+      fromCallback(() => start(deps)),
+    ),
+  ];
 }
 
 /** Returns a function that stops it. */

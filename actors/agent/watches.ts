@@ -1,7 +1,10 @@
-/** Runs the watches of the configuration; a reload keeps the unchanged ones. */
+/**
+ * Runs the watches of the configuration; a reload keeps the unchanged ones. There is no chart: each
+ * watch is a loop of blocking queries, and their list has no states.
+ */
 
 import { fromCallback } from 'xstate';
-import { watchesMachine } from '../../machines/agent/watches.ts';
+import type { Message } from '../../machines/messages.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { Watch } from '../../src/agent/watch/definition.ts';
 import { type AskApi, followWatch } from '../../src/agent/watch/follow.ts';
@@ -9,6 +12,7 @@ import { handleNews } from '../../src/agent/watch/handle.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { World } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
+import { applyReloaded } from './reload.ts';
 
 export interface WatchesDeps {
   readonly world: World;
@@ -16,50 +20,37 @@ export interface WatchesDeps {
   readonly log: Log;
 }
 
-export interface Watches {
-  readonly spec: ChildSpec;
-  /** Follows exactly these watches from now on. */
-  replace(watches: readonly Watch[]): void;
+export function watchesSpec(deps: WatchesDeps, first: readonly Watch[]): ChildSpec {
+  // Outside the actor, so that a restart runs the watches of the latest reload.
+  let wanted = first;
+  const logic = fromCallback<Message<'configuration.reloaded'>>(({ receive }) => {
+    const followers = new Map<string, AbortController>();
+    followExactly(wanted, followers, deps);
+    receive((message) =>
+      applyReloaded(message, ({ definitions }) => {
+        wanted = definitions.watches;
+        followExactly(wanted, followers, deps);
+      }),
+    );
+    return () => followExactly([], followers, deps);
+  });
+  return child('watches', logic);
 }
 
-export function createWatches(deps: WatchesDeps, first: readonly Watch[]): Watches {
-  let wanted = first;
-  const followers = new Map<string, AbortController>();
-  const stopAll = (): void => {
-    for (const follower of followers.values()) follower.abort();
-    followers.clear();
-  };
-  const reconcile = (): void => {
-    const named = new Map(wanted.map((watch) => [JSON.stringify(watch), watch]));
-    for (const [name, follower] of followers) {
-      if (named.has(name)) continue;
-      follower.abort();
-      followers.delete(name);
-    }
-    for (const [name, watch] of named) {
-      if (!followers.has(name)) followers.set(name, start(watch, deps));
-    }
-  };
-  let running = false;
-  const logic = watchesMachine.provide({
-    actors: {
-      followers: fromCallback(() => {
-        running = true;
-        reconcile();
-        return () => {
-          running = false;
-          stopAll();
-        };
-      }),
-    },
-  });
-  return {
-    spec: child('watches', logic),
-    replace(watches) {
-      wanted = watches;
-      if (running) reconcile();
-    },
-  };
+function followExactly(
+  watches: readonly Watch[],
+  followers: Map<string, AbortController>,
+  deps: WatchesDeps,
+): void {
+  const named = new Map(watches.map((watch) => [JSON.stringify(watch), watch]));
+  for (const [name, follower] of followers) {
+    if (named.has(name)) continue;
+    follower.abort();
+    followers.delete(name);
+  }
+  for (const [name, watch] of named) {
+    if (!followers.has(name)) followers.set(name, start(watch, deps));
+  }
 }
 
 /** Aborting the returned controller ends the watch and its handler. */

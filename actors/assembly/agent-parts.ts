@@ -18,6 +18,7 @@ import { createAgentActor } from '../agent/coordinator.ts';
 import { handOver } from '../agent/hand-over.ts';
 import { jobRunner } from '../agent/job-runner.ts';
 import { leavePools } from '../agent/leave.ts';
+import { type ReloadDeps, reloadSpec } from '../agent/reload.ts';
 import { child } from './child.ts';
 import { agentListeners } from './client-listeners.ts';
 import { clientParts } from './client-parts.ts';
@@ -26,10 +27,12 @@ import { joinParts } from './join-parts.ts';
 import { localParts } from './local-parts.ts';
 import { lanParts } from './pools.ts';
 import { serverParts } from './server-parts.ts';
-import type { TreeParts } from './tree.ts';
+import { namesIn, type TreeParts } from './tree.ts';
 
 /** What the API and signals can do with the whole agent. */
-export interface AgentControl extends Pick<AgentFactsDeps, 'onLog' | 'leave' | 'reload'> {
+export interface AgentControl
+  extends Pick<AgentFactsDeps, 'onLog' | 'leave'>,
+    Pick<ReloadDeps, 'readAgain'> {
   /** Stops all actors. */
   readonly endTree: (why: AgentEnding) => void;
 }
@@ -51,10 +54,11 @@ export async function agentParts(base: Foundation, control: AgentControl): Promi
   const local = await localParts(base, caller);
   const events = new EventLog<SeenEvent>();
   const self = { local: () => local.counts(), known: () => knownOf(rpc.router.view()) };
+  const shown = { meta: plan.node.meta };
   const context: HttpContext = {
     rpc: countedCaller(caller, metrics),
     snapshots: rpc.snapshots,
-    agent: createAgentFacts({ ...control, base, rpc: caller, events, self }),
+    agent: createAgentFacts({ ...control, base, rpc: caller, events, self, shown }),
     local: local.services,
     cache: new AgentCache(world.clock, base.fetches),
     clock: world.clock,
@@ -63,7 +67,7 @@ export async function agentParts(base: Foundation, control: AgentControl): Promi
     ...agentAcls(base, caller, server?.acls),
     ...apiSettings(plan),
   };
-  const listeners = await agentListeners(base, context, server?.store);
+  const listeners = await agentListeners(base, context, server?.store, shown);
   const coordinator = createAgentActor({
     base,
     events,
@@ -71,7 +75,13 @@ export async function agentParts(base: Foundation, control: AgentControl): Promi
     runJob: jobRunner(base, caller),
     leave: () => leavePools(base, server?.consensus),
     handOver: () => handOver(base, server?.consensus),
-    reload: control.reload,
+    reconfigure: (read) => {
+      base.tokens.configure(read.acls.tokens);
+      base.fetches.set(fetchRules(read));
+      server?.rpc.limit.set(read.limits.requests);
+      caller.limit(callRules(read));
+      metrics.only(read.telemetry.filter);
+    },
     endTree: control.endTree,
   });
   const parts: TreeParts = {
@@ -83,7 +93,9 @@ export async function agentParts(base: Foundation, control: AgentControl): Promi
     listeners,
     joiners: joinParts(base, server?.store),
   };
-  return { parts, context };
+  const actors = namesIn(Object.values(parts).flat());
+  const reload = reloadSpec({ ...base, readAgain: control.readAgain, actors });
+  return { parts: { ...parts, agent: [...parts.agent, reload] }, context };
 }
 
 /** Settings of the plan for responses of the HTTP API. */
@@ -105,18 +117,22 @@ function apiSettings(plan: AgentPlan) {
 
 /** Makes calls in the name of this agent, within its rate limit and that of the server it is. */
 function ownCaller(
-  { plan, world, reloaders }: Foundation,
+  { plan, world }: Foundation,
   forwarder: RpcCaller,
   limit: RequestLimit | undefined,
-): RpcCaller {
-  const rulesOf = ({ limits: { rpcRate: rate, rpcMaxBurst: burst } }: AgentPlan) =>
-    rate === null ? null : { rate, burst };
-  const caller = limitedCaller(forwarder, rulesOf(plan), {
+): ReturnType<typeof limitedCaller> {
+  return limitedCaller(forwarder, callRules(plan), {
     clock: world.clock,
     ...(limit !== undefined && { admit: (method) => limit.admit(method, null) }),
   });
-  reloaders.add((read) => caller.limit(rulesOf(read)));
-  return caller;
+}
+
+function callRules({ limits: { rpcRate: rate, rpcMaxBurst: burst } }: AgentPlan) {
+  return rate === null ? null : { rate, burst };
+}
+
+export function fetchRules({ limits: { fetchRate: rate, fetchMaxBurst: burst } }: AgentPlan) {
+  return rate === null ? null : { rate, burst };
 }
 
 function agentSpec({ leave }: AgentPlan, logic: ChildSpec['logic']): ChildSpec {

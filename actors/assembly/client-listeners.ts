@@ -8,11 +8,12 @@ import type { HttpContext } from '../../src/api/http/context.ts';
 import { askOwnApi } from '../../src/api/http/own-api.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
+import type { ShownSettings } from '../agent/agent-facts.ts';
 import { dnsListener } from '../agent/dns-listener.ts';
 import { openHttpListener } from '../agent/http-listener.ts';
 import { listenersSpec } from '../agent/listeners.ts';
 import { metricsSenderSpecs } from '../agent/metrics-sender.ts';
-import { createWatches } from '../agent/watches.ts';
+import { watchesSpec } from '../agent/watches.ts';
 import type { Foundation } from './foundation.ts';
 
 /** Rejects when an address or port cannot be bound. `store` is given on servers only. */
@@ -20,9 +21,10 @@ export async function agentListeners(
   base: Foundation,
   context: HttpContext,
   store: StoreSource | undefined,
+  shown: ShownSettings,
 ): Promise<readonly ChildSpec[]> {
   const { plan, world, log, metrics } = base;
-  const watches = createWatches(
+  const watches = watchesSpec(
     {
       world,
       ask: (target, token, signal) => askOwnApi(context, target, token, signal),
@@ -31,17 +33,11 @@ export async function agentListeners(
     plan.definitions.watches,
   );
   metrics.only(plan.telemetry.filter);
-  let { limits } = plan;
-  base.reloaders.add((read) => {
-    limits = read.limits;
-    metrics.only(read.telemetry.filter);
-    watches.replace(read.definitions.watches);
-  });
   return [
-    await httpListener(base, context, () => limits),
+    await httpListener(base, context, shown),
     ...(await dnsListener(base, context, store)),
     ...(await proxyListener(base, context)),
-    watches.spec,
+    watches,
     ...metricsSenderSpecs({
       targets: plan.telemetry.targets,
       metrics,
@@ -54,18 +50,23 @@ export async function agentListeners(
 async function httpListener(
   base: Foundation,
   context: HttpContext,
-  limits: () => AgentPlan['limits'],
+  shown: ShownSettings,
 ): Promise<ChildSpec> {
   const { plan, tls, world, log } = base;
+  let { limits } = plan;
+  const reconfigure = (read: AgentPlan): void => {
+    limits = read.limits;
+    shown.meta = read.node.meta;
+  };
   const listeners = await openHttpListener({
     plan,
-    limits,
+    limits: () => limits,
     tls,
     disk: world.disk,
     context,
     log: log.child('http'),
   });
-  return listenersSpec('http-listener', listeners, () => context.cache.close());
+  return listenersSpec('http-listener', listeners, () => context.cache.close(), reconfigure);
 }
 
 /** The gRPC listener from which Envoys get their configuration. */

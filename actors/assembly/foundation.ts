@@ -32,8 +32,6 @@ export interface Foundation {
   readonly tokens: AgentTokens;
   /** Applies to each answer that the agent keeps for `?cached`, DNS or proxies. */
   readonly fetches: FetchLimit;
-  /** Called in order with the new plan after each reload of the configuration. */
-  readonly reloaders: Set<(plan: AgentPlan) => void | Promise<void>>;
 }
 
 /** The world with a network that accepts only peers in `cidrs`; all peers if the list is empty. */

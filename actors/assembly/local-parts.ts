@@ -6,15 +6,10 @@ import {
 } from '../../machines/agent/local-services.steps.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { scriptComplaint } from '../../src/agent/local/check-rules.ts';
-import type {
-  CheckSettings,
-  FileDefinitions,
-  LocalView,
-} from '../../src/agent/local/definitions.ts';
+import type { CheckSettings, LocalView } from '../../src/agent/local/definitions.ts';
 import { fileDefinitions } from '../../src/agent/local/file-definitions.ts';
-import type { NodeFacts } from '../../src/agent/local/sync.ts';
+import { catalogMeta, type NodeFacts } from '../../src/agent/local/sync.ts';
 import type { LocalServices } from '../../src/api/http/local-services.ts';
-import type { AgentPlan } from '../../src/config/plan.ts';
 import { ACL_REPLICATION_CHECK_ID } from '../../src/federation/replication/check.ts';
 import { callerWithToken } from '../../src/rpc/caller-with-token.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
@@ -26,8 +21,6 @@ import { checkSettings, probeTls } from '../agent/check-settings.ts';
 import { createLocalServicesActor, createLocalServicesFacade } from '../agent/local-services.ts';
 import { createLocalStore, forgetfulStore, type LocalStore } from '../agent/local-store.ts';
 import type { Foundation } from './foundation.ts';
-
-const RELOAD_TIMEOUT_MS = 30_000;
 
 export interface LocalParts {
   readonly services: LocalServices;
@@ -53,14 +46,13 @@ export async function localParts(base: Foundation, rpc: RpcCaller): Promise<Loca
   const services = createLocalServicesFacade(bus, settings, (service) =>
     withFirstSettings(asking, service),
   );
-  const defined = ({ definitions }: AgentPlan): FileDefinitions =>
-    fileDefinitions(definitions.services, definitions.checks, settings);
+  const { definitions } = plan;
   const { fed, ...kept } = await store.load();
   const restored = allowedOf(kept, settings, log);
   const input = {
     ...{ facts, restored, fed, checks: settings, sidecarPorts: plan.ports.sidecar },
     exposedPorts: plan.ports.expose,
-    defined: defined(plan),
+    defined: fileDefinitions(definitions.services, definitions.checks, settings),
   };
   // Reports invalid definitions before any actor starts.
   startingState(input);
@@ -81,7 +73,6 @@ export async function localParts(base: Foundation, rpc: RpcCaller): Promise<Loca
       last = context;
     },
   });
-  base.reloaders.add(async (read) => replaceDefinitions(base, defined(read), read));
   return {
     services,
     counts: () => countsOf(services.view()),
@@ -98,17 +89,6 @@ export async function localParts(base: Foundation, rpc: RpcCaller): Promise<Loca
       },
     ],
   };
-}
-
-/** Replaces the definitions from configuration files, and the metadata of this node. */
-async function replaceDefinitions(
-  { bus }: Foundation,
-  defined: FileDefinitions,
-  { node }: AgentPlan,
-): Promise<void> {
-  const meta = catalogMeta(node.meta);
-  const question = { type: 'local-definitions.replace', defined, meta } as const;
-  await bus.postFor('agent').ask('local-services', question, { timeoutMs: RELOAD_TIMEOUT_MS });
 }
 
 function countsOf({ services, checks }: LocalView): LocalCounts {
@@ -142,11 +122,6 @@ function allowedOf(kept: LocalView, settings: CheckSettings, log: Log): LocalVie
     checks.delete(id);
   }
   return { ...kept, checks };
-}
-
-/** Consul's agents write this key even without a network segment. */
-function catalogMeta(configured: Readonly<Record<string, string>>): Record<string, string> {
-  return { ...configured, 'consul-network-segment': '' };
 }
 
 /** What the agent writes about its node into the catalog. */

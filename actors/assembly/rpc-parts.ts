@@ -65,11 +65,9 @@ export function serverRpcParts(base: Foundation, picker: FailoverPicker): Server
 }
 
 function requestLimit(base: Foundation, leading: () => boolean): RequestLimit {
-  const { plan, world, metrics, log, reloaders } = base;
+  const { plan, world, metrics, log } = base;
   const deps = { clock: world.clock, log: log.child('rpc-rate-limit'), metrics, leading };
-  const limit = new RequestLimit(plan.limits.requests, deps);
-  reloaders.add(({ limits }) => limit.set(limits.requests));
-  return limit;
+  return new RequestLimit(plan.limits.requests, deps);
 }
 
 function poolOf({ plan, world }: Foundation, dialer: Dialer): RpcPool {

@@ -298,9 +298,6 @@ function portSpec(base: Foundation, rpc: ServerParts['rpc'], grpc: GrpcServer): 
   const { plan, bus, log, tls } = base;
   const portLog = log.child('alpn-listener');
   let { limits } = plan;
-  base.reloaders.add((read) => {
-    limits = read.limits;
-  });
   return child(
     'alpn-listener',
     createAlpnListenerActor({
@@ -313,6 +310,9 @@ function portSpec(base: Foundation, rpc: ServerParts['rpc'], grpc: GrpcServer): 
       serveGrpc: plan.limits.streaming ? (stream) => grpc.serve(stream) : noGrpc,
       serveSnapshot: snapshotServer(base, rpc.snapshots),
       gossip: plan.connect.meshGatewayWanFederation ? 'taken' : 'refused',
+      reconfigure: (read) => {
+        limits = read.limits;
+      },
       perClientMax: () => limits.rpcMaxConnsPerClient,
       handshakeTimeoutMs: plan.limits.rpcHandshakeTimeoutMs,
       counts: createPortCounts(),

@@ -27,7 +27,7 @@ import { ownTokens } from '../agent/own-tokens.ts';
 import { type Bus, createBus } from '../bus.ts';
 import type { Inspector } from '../inspector.ts';
 import { createSupervisorActor, type Root, startRoot } from '../supervisor.ts';
-import { agentParts } from './agent-parts.ts';
+import { agentParts, fetchRules } from './agent-parts.ts';
 import { createAgentTls } from './agent-tls.ts';
 import type { Foundation } from './foundation.ts';
 import { agentTree, namesIn } from './tree.ts';
@@ -77,7 +77,7 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
   const { parts, context } = await agentParts(base, {
     onLog: listen,
     leave: () => askToLeave(root),
-    reload: async () => takeOver(base, await request.readAgain?.()),
+    readAgain: request.readAgain,
     endTree: (why) => {
       ending = why;
       const lastAnswerMs = why.kind === 'left' ? LAST_ANSWER_MS : 0;
@@ -150,31 +150,7 @@ async function layFoundation(
     metrics: createAgentMetrics(world.clock, plan.telemetry, views),
     tokens,
     fetches,
-    reloaders: new Set([
-      ({ acls }) => tokens.configure(acls.tokens),
-      (read) => fetches.set(fetchRules(read)),
-    ]),
   };
-}
-
-function fetchRules({ limits: { fetchRate: rate, fetchMaxBurst: burst } }: AgentPlan) {
-  return rate === null ? null : { rate, burst };
-}
-
-/** Applies the settings that can change while the agent runs, and logs those that cannot. */
-async function takeOver(
-  { tls, log, reloaders }: Foundation,
-  read: ReadAgain | undefined,
-): Promise<void> {
-  if (read === undefined) return;
-  tls.update(read.material);
-  for (const reload of reloaders) await reload(read.plan);
-  for (const warning of read.warnings) log.warn(warning);
-  log.info('configuration read again: new connections use the certificates that are there now');
-  if (read.waiting.length === 0) return;
-  log.warn('these settings have changed and count from the next start on', {
-    settings: read.waiting,
-  });
 }
 
 /** Requests a leave; resolves when the pools have been left. */

@@ -3,18 +3,22 @@
 import { fromCallback } from 'xstate';
 import { type AlpnListenerEvent, alpnListenerMachine } from '../../machines/port/alpn-listener.ts';
 import { FatalError } from '../../src/base/errors/fatal.ts';
+import type { AgentPlan } from '../../src/config/plan.ts';
 import type { Endpoint, Listener, World } from '../../src/world/world.ts';
+import { applyReloaded } from '../agent/reload.ts';
 import { PortConnections, type PortConnectionsOptions } from './connections.ts';
 
 export interface AlpnListenerDeps
   extends Omit<PortConnectionsOptions, 'network' | 'clock' | 'parent'> {
   readonly world: World;
   readonly at: Endpoint;
+  /** Receives the plan of each reload. */
+  readonly reconfigure?: (plan: AgentPlan) => void;
 }
 
 /** A port that cannot be bound ends the actor with a `FatalError`, and with it the agent. */
 export function createAlpnListenerActor(deps: AlpnListenerDeps): typeof alpnListenerMachine {
-  const { world, at, ...options } = deps;
+  const { world, at, reconfigure = () => {}, ...options } = deps;
   return alpnListenerMachine.provide({
     actors: {
       connections: fromCallback<AlpnListenerEvent>(({ sendBack, self }) => {
@@ -43,6 +47,7 @@ export function createAlpnListenerActor(deps: AlpnListenerDeps): typeof alpnList
       }),
     },
     actions: {
+      reconfigure: (_, message) => applyReloaded(message, reconfigure),
       announce: (_, { port }) => deps.log.info('server port open', { address: at.address, port }),
       escalate: (_, { error }) => {
         throw new FatalError(`Failed to start RPC layer: ${error.message}`, { cause: error });

@@ -17,7 +17,7 @@ export interface AgentInput {
 
 export type AgentEvent =
   | Message<'shutdown.requested'>
-  | Message<'reload.requested'>
+  | Message<'configuration.reloaded'>
   | Message<'lan-members.changed'>
   | Message<'wan-members.changed'>
   | Message<'coordinates.changed'>
@@ -54,7 +54,8 @@ const agentSetup = setup({
       _,
       _params: { readonly pool: PoolKind; readonly events: readonly UserEvent[] },
     ) => {},
-    reload: () => {},
+    /** Apply the settings that belong to no other actor, and answer. */
+    reconfigure: (_, _params: Message<'configuration.reloaded'>) => {},
     /** Leave all pools; answered by `leave.finished`. */
     beginLeaving: () => {},
     /** Hand leadership to another server; answered by `handover.finished`. */
@@ -90,6 +91,7 @@ export const agentMachine = agentSetup.createMachine({
   initial: 'running',
   options: { maxIterations: 1000 },
   on: {
+    'configuration.reloaded': { actions: { type: 'reconfigure', params: ({ event }) => event } },
     'lan-members.changed': {
       actions: { type: 'shareMembers', params: ({ event }) => ({ view: event.view }) },
     },
@@ -109,7 +111,6 @@ export const agentMachine = agentSetup.createMachine({
             params: ({ event }) => ({ pool: event.pool, events: event.events }),
           },
         },
-        'reload.requested': { actions: 'reload' },
         'shutdown.requested': [
           { guard: 'leavesOnSignal', target: 'leaving' },
           { target: 'handingOver' },

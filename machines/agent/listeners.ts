@@ -5,11 +5,15 @@
  */
 
 import { setup } from 'xstate';
+import type { Message } from '../messages.ts';
 
 /** As long as Consul's HTTP servers wait. DNS clients retry after a few seconds anyway. */
 export const DRAIN_LIMIT_MS = 1_000;
 
-export type ListenersEvent = { readonly type: 'shutdown' } | { readonly type: 'drain.finished' };
+export type ListenersEvent =
+  | { readonly type: 'shutdown' }
+  | { readonly type: 'drain.finished' }
+  | Message<'configuration.reloaded'>;
 
 const listenersSetup = setup({
   types: { events: {} as ListenersEvent },
@@ -17,6 +21,8 @@ const listenersSetup = setup({
     /** Accept no more requests; `drain.finished` is sent when all are answered. */
     drain: () => {},
     close: () => {},
+    /** Apply the new settings, and answer. */
+    reconfigure: (_, _params: Message<'configuration.reloaded'>) => {},
   },
   delays: { drainLimit: DRAIN_LIMIT_MS },
 });
@@ -24,6 +30,9 @@ const listenersSetup = setup({
 export const listenersMachine = listenersSetup.createMachine({
   id: 'listeners',
   initial: 'open',
+  on: {
+    'configuration.reloaded': { actions: { type: 'reconfigure', params: ({ event }) => event } },
+  },
   states: {
     open: { on: { shutdown: 'draining' } },
     draining: {

@@ -8,7 +8,11 @@ import {
   outputLimit,
   type PortRange,
 } from '../../src/agent/local/definitions.ts';
-import { withFileDefinitions } from '../../src/agent/local/file-definitions.ts';
+import {
+  DefinitionError,
+  fileDefinitions,
+  withFileDefinitions,
+} from '../../src/agent/local/file-definitions.ts';
 import {
   type CheckResult,
   emptyLocalState,
@@ -26,6 +30,7 @@ import {
   withService,
 } from '../../src/agent/local/state.ts';
 import {
+  catalogMeta,
   type NodeFacts,
   type RemoteCopy,
   type SyncWrite,
@@ -55,7 +60,7 @@ export interface LocalServicesInput {
 export type LocalServicesEvent =
   | Message<'local-service.register'>
   | Message<'local-service.deregister'>
-  | Message<'local-definitions.replace'>
+  | Message<'configuration.reloaded'>
   | Message<'local-check.register'>
   | Message<'local-check.deregister'>
   | Message<'local-check.feed'>
@@ -166,9 +171,9 @@ function changedState(context: LocalServicesContext, event: LocalServicesEvent):
     case 'local-service.deregister':
     case 'service.doomed':
       return withoutService(state, event.id);
-    case 'local-definitions.replace': {
-      const next = withFileDefinitions(state, event.defined, sidecarPorts);
-      return next instanceof Error ? state : withNodeMeta(next, facts, event.meta);
+    case 'configuration.reloaded': {
+      const next = withReloaded(context, event);
+      return next instanceof Error ? state : withNodeMeta(next, facts, reloadedMeta(event));
     }
     case 'local-check.register':
       return withCheck(state, event.definition);
@@ -200,9 +205,27 @@ export function sidecarRefusal(
 }
 
 export function definitionRefusal(
-  { state, sidecarPorts }: LocalServicesContext,
-  { defined }: Message<'local-definitions.replace'>,
+  context: LocalServicesContext,
+  event: Message<'configuration.reloaded'>,
 ): Error | null {
-  const next = withFileDefinitions(state, defined, sidecarPorts);
+  const next = withReloaded(context, event);
   return next instanceof Error ? next : null;
+}
+
+export function reloadedMeta({ plan }: Message<'configuration.reloaded'>): NodeFacts['meta'] {
+  return catalogMeta(plan.value.node.meta);
+}
+
+/** The definitions of the files are taken as a whole, or not at all. */
+function withReloaded(
+  { state, sidecarPorts, checks: settings }: LocalServicesContext,
+  { plan }: Message<'configuration.reloaded'>,
+): LocalState | DefinitionError {
+  const { services, checks } = plan.value.definitions;
+  try {
+    return withFileDefinitions(state, fileDefinitions(services, checks, settings), sidecarPorts);
+  } catch (error) {
+    if (error instanceof DefinitionError) return error;
+    throw error;
+  }
 }

@@ -17,6 +17,7 @@ import {
   type LocalServicesEvent,
   type LocalServicesInput,
   nextState,
+  reloadedMeta,
   sidecarRefusal,
   start,
 } from './local-services.steps.ts';
@@ -84,7 +85,7 @@ const localSetup = setup({
     sidecarFits: ({ context, event }) =>
       event.type === 'local-service.register' && sidecarRefusal(context, event) === null,
     definitionsFit: ({ context, event }) =>
-      event.type === 'local-definitions.replace' && definitionRefusal(context, event) === null,
+      event.type === 'configuration.reloaded' && definitionRefusal(context, event) === null,
     changesState: ({ context, event }) => nextState(context, event) !== context.state,
     serviceKnown: ({ context, event }) => {
       if (event.type !== 'local-check.register') return false;
@@ -111,7 +112,7 @@ const take = localSetup.assign(({ context, event }) => {
 });
 
 const takeMeta = localSetup.assign(({ context: { facts }, event }) =>
-  event.type === 'local-definitions.replace' ? { facts: { ...facts, meta: event.meta } } : {},
+  event.type === 'configuration.reloaded' ? { facts: { ...facts, meta: reloadedMeta(event) } } : {},
 );
 
 /** Marking entries as written does not change the published view. */
@@ -200,7 +201,7 @@ export const localServicesMachine = localSetup.createMachine({
       },
     ],
     'local-service.deregister': { actions: [take, publish, commit] },
-    'local-definitions.replace': [
+    'configuration.reloaded': [
       { guard: 'definitionsFit', actions: [take, takeMeta, publish, commit] },
       {
         actions: {

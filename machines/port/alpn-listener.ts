@@ -5,6 +5,7 @@
  */
 
 import { fromCallback, setup } from 'xstate';
+import type { Message } from '../messages.ts';
 
 export interface AlpnListenerContext {
   /** The bound port; 0 until then. */
@@ -12,6 +13,7 @@ export interface AlpnListenerContext {
 }
 
 export type AlpnListenerEvent =
+  | Message<'configuration.reloaded'>
   | { readonly type: 'port.opened'; readonly port: number }
   | { readonly type: 'port.failed'; readonly error: Error };
 
@@ -22,6 +24,8 @@ const s = setup({
     connections: fromCallback<AlpnListenerEvent>(() => {}),
   },
   actions: {
+    /** Apply the new settings, and answer. */
+    reconfigure: (_, _params: Message<'configuration.reloaded'>) => {},
     announce: (_, _params: { readonly port: number }) => {},
     /** Throws: a server cannot work without its port. */
     escalate: (_, _params: { readonly error: Error }) => {},
@@ -36,6 +40,9 @@ export const alpnListenerMachine = s.createMachine({
   context: { port: 0 },
   invoke: { src: 'connections', id: 'connections' },
   initial: 'opening',
+  on: {
+    'configuration.reloaded': { actions: { type: 'reconfigure', params: ({ event }) => event } },
+  },
   states: {
     opening: {
       on: {

@@ -2,7 +2,6 @@
 
 import type {
   CheckDefinition,
-  FileDefinitions,
   LocalView,
   Registration,
 } from '../../src/agent/local/definitions.ts';
@@ -18,13 +17,6 @@ export interface HttpMessages {
   };
   /** An unknown ID is not an error. */
   'local-service.deregister': { readonly id: string; readonly reply: Reply<null> };
-  /** Replaces the previous definitions of the configuration files; refused as a whole. */
-  'local-definitions.replace': {
-    readonly defined: FileDefinitions;
-    /** Metadata of the node. */
-    readonly meta: Readonly<Record<string, string>>;
-    readonly reply: Reply<null>;
-  };
   /** Refused when its service does not exist. */
   'local-check.register': { readonly definition: CheckDefinition; readonly reply: Reply<null> };
   'local-check.deregister': { readonly id: string; readonly reply: Reply<null> };
@@ -79,12 +71,6 @@ export const HTTP_ROUTES = [
     type: 'local-view.changed',
     to: 'http',
     why: "the agent's own services and checks, for its API",
-  },
-  {
-    from: 'agent',
-    type: 'local-definitions.replace',
-    to: 'local-services',
-    why: 'the configuration has been reloaded',
   },
   {
     from: 'gossip.lan',

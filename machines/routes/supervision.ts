@@ -5,8 +5,6 @@ import type { RouteShape } from './shape.ts';
 export interface SupervisionMessages {
   /** The operator or the system requests a shutdown. */
   'shutdown.requested': { readonly signal: 'SIGINT' | 'SIGTERM' };
-  /** The operator requests a reload of the configuration (SIGHUP). */
-  'reload.requested': { readonly signal: 'SIGHUP' };
 }
 
 export const SUPERVISION_ROUTES = [
@@ -15,11 +13,5 @@ export const SUPERVISION_ROUTES = [
     type: 'shutdown.requested',
     to: 'agent',
     why: 'a signal starts the shutdown in tree order: leave, flush, close',
-  },
-  {
-    from: 'process',
-    type: 'reload.requested',
-    to: 'agent',
-    why: 'SIGHUP reads the configuration again',
   },
 ] as const satisfies readonly RouteShape[];

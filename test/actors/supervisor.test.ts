@@ -306,7 +306,7 @@ describe('process signals', () => {
     });
     for (const signal of ['SIGHUP', 'SIGTERM', 'SIGINT', 'SIGTERM']) handlers.get(signal)?.();
     expect(sent).toEqual([
-      ['agent', 'reload.requested'],
+      ['reload', 'reload.requested'],
       ['agent', 'shutdown.requested'],
       ['agent', 'shutdown.requested'],
     ]);

@@ -8,6 +8,8 @@ const routes: readonly RouteShape[] = ROUTES;
 
 /** Machines of actors with names of their own; any other actor has the name of its machine. */
 const MACHINE_OF: Readonly<Record<string, string>> = {
+  'dns-listener': 'listeners',
+  'http-listener': 'listeners',
   'federation-replicator': 'replicator',
   'gossip.lan': 'gossip-pool',
   'gossip.wan': 'gossip-pool',
@@ -24,6 +26,7 @@ const WITHOUT_CHART: ReadonlySet<string> = new Set([
   'http',
   'socket-transport.lan',
   'socket-transport.wan',
+  'watches',
 ]);
 
 const eventsByMachine: ReadonlyMap<string, readonly string[]> = new Map(

@@ -240,3 +240,8 @@ export function withWritten(state: LocalState, writes: readonly SyncWrite[]): Lo
   }
   return { ...state, services, checks, nodeSynced };
 }
+
+/** The node's metadata in the catalog. Consul's agents add this key even without a segment. */
+export function catalogMeta(configured: Readonly<Record<string, string>>): Record<string, string> {
+  return { ...configured, 'consul-network-segment': '' };
+}

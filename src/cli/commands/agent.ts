@@ -82,7 +82,7 @@ function reloadOnChange(
   const certificates = [tls.caFile, tls.caPath, tls.certFile, tls.keyFile];
   const paths = [...configured, ...certificates.filter((path) => path !== undefined)];
   const post = agent.bus.postFor('process');
-  const changed = (): void => post.send('agent', { type: 'reload.requested', signal: 'SIGHUP' });
+  const changed = (): void => post.send('reload', { type: 'reload.requested', signal: 'SIGHUP' });
   return watchFiles({ disk, clock, paths, changed });
 }
 

@@ -18,7 +18,6 @@ import {
 } from './description.ts';
 
 const PARTS = 'actors/assembly/agent-parts.ts';
-const START = 'actors/assembly/start.ts';
 const LISTENER = 'actors/agent/http-listener.ts';
 const RPC = 'actors/assembly/rpc-parts.ts';
 const PORT = 'actors/assembly/server-parts.ts';
@@ -58,9 +57,9 @@ export const HTTP_KEYS: KeyTable = {
   ),
   'cache.entry_fetch_rate': float(
     '',
-    live(START, 'how often a second the agent fetches an answer that it keeps; empty: no limit'),
+    live(PARTS, 'how often a second the agent fetches an answer that it keeps; empty: no limit'),
   ),
-  'cache.entry_fetch_max_burst': int('2', live(START, 'fetches of it beyond that rate at once')),
+  'cache.entry_fetch_max_burst': int('2', live(PARTS, 'fetches of it beyond that rate at once')),
   'limits.http_max_conns_per_client': int(
     '200',
     live(LISTENER, 'connections of one address; 0: no limit'),

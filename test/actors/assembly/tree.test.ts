@@ -90,6 +90,7 @@ describe('the tree of an agent', () => {
       mobius  one-for-one, 0
         supervisor.agent  one-for-one, 5
           agent
+          reload
         supervisor.state  one-for-all, 3
           fsm
           raft
@@ -129,6 +130,7 @@ describe('the tree of an agent', () => {
         supervisor.agent  one-for-one, 5
           agent
           rpc-router
+          reload
         supervisor.pools  one-for-one, 5
           socket-transport.lan
           gossip.lan

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { createActor } from 'xstate';
 import { type AgentEvent, agentMachine } from '../../../machines/agent/agent.ts';
 import { modelTest } from '../../support/model-test.ts';
+import { reloaded } from '../../support/reloaded.ts';
 
 const reply = { answer: () => {}, refuse: () => {} };
 
@@ -9,7 +10,7 @@ test('the model reaches every state and transition of an agent', () => {
   const events: readonly AgentEvent[] = [
     { type: 'shutdown.requested', signal: 'SIGINT' },
     { type: 'shutdown.requested', signal: 'SIGTERM' },
-    { type: 'reload.requested', signal: 'SIGHUP' },
+    reloaded(),
     { type: 'lan-members.changed', view: {} } as AgentEvent,
     { type: 'wan-members.changed', view: {} } as AgentEvent,
     { type: 'coordinates.changed', view: {} } as AgentEvent,

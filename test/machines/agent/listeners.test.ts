@@ -1,7 +1,10 @@
 import { test } from 'vitest';
 import { listenersMachine } from '../../../machines/agent/listeners.ts';
 import { modelTest } from '../../support/model-test.ts';
+import { reloaded } from '../../support/reloaded.ts';
 
 test('the model reaches every state and transition of listeners', () => {
-  modelTest(listenersMachine, { events: [{ type: 'shutdown' }, { type: 'drain.finished' }] });
+  modelTest(listenersMachine, {
+    events: [{ type: 'shutdown' }, { type: 'drain.finished' }, reloaded()],
+  });
 });

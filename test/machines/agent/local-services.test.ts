@@ -34,6 +34,7 @@ import type { Member, MembersView } from '../../../src/model/member.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { MEMBER_VERSIONS } from '../../support/member-versions.ts';
 import { modelTest } from '../../support/model-test.ts';
+import { reloaded } from '../../support/reloaded.ts';
 
 const FACTS: NodeFacts = {
   datacenter: 'dc1',
@@ -84,8 +85,11 @@ const CENTRAL: CentralSettings = {
   UpstreamIDConfigs: null,
 };
 
+const RELOADED = reloaded();
 /** The service of this check is not defined. */
-const ORPHAN = ttlCheck('orphan', 'nope');
+const RELOADED_ORPHAN = reloaded({
+  checks: [{ ...checkRegistrationInput.zero(), Name: 'orphan', ServiceID: 'nope', TTL: 10e9 }],
+});
 
 const reply = { answer: () => {}, refuse: () => {} };
 
@@ -148,13 +152,8 @@ it('reaches every state and transition', () => {
         REGISTER,
         REGISTER_WITH_SIDECAR,
         { type: 'local-service.deregister', id: 'web', reply },
-        { type: 'local-definitions.replace', defined: NO_FILE_DEFINITIONS, meta: {}, reply },
-        {
-          type: 'local-definitions.replace',
-          defined: { services: [], checks: [ORPHAN] },
-          meta: {},
-          reply,
-        },
+        RELOADED,
+        RELOADED_ORPHAN,
         { type: 'local-check.register', definition: ttlCheck('ttl', 'web'), reply },
         { type: 'local-check.register', definition: ttlCheck('x', 'nope'), reply },
         { type: 'local-check.deregister', id: 'ttl', reply },

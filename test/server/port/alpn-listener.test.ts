@@ -23,6 +23,7 @@ import {
   SETTINGS,
   until,
 } from '../../support/port-fixture.ts';
+import { reloaded } from '../../support/reloaded.ts';
 import { ECHO, echo } from '../../support/rpc-fixture.ts';
 import { collect } from '../../support/stream-pair.ts';
 
@@ -49,6 +50,7 @@ describe('the server port', () => {
   it('reaches all states and transitions', () => {
     const coverage = modelTest(alpnListenerMachine, {
       events: [
+        reloaded(),
         { type: 'port.opened', port: 1 } as AlpnListenerEvent,
         { type: 'port.failed', error: new Error('in use') } as AlpnListenerEvent,
       ],

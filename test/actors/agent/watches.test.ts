@@ -1,24 +1,19 @@
-/** Goal: watches run as long as their machine, and a reload restarts only changed ones. */
+/** Goal: watches run as long as their actor, and a reload restarts only changed ones. */
 
 import { expect, it } from 'vitest';
 import { createActor } from 'xstate';
-import { createWatches } from '../../../actors/agent/watches.ts';
-import { watchesMachine } from '../../../machines/agent/watches.ts';
+import { watchesSpec } from '../../../actors/agent/watches.ts';
 import { readConfiguredWatch } from '../../../src/agent/watch/definition.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
-import { modelTest } from '../../support/model-test.ts';
+import { reloaded } from '../../support/reloaded.ts';
 
 const watch = (key: string) => readConfiguredWatch({ type: 'key', key, args: ['/bin/true'] });
-
-it('reaches every state', () => {
-  modelTest(watchesMachine, { events: [] });
-});
 
 it('keeps unchanged watches running', () => {
   const running: string[] = [];
   const asked: string[] = [];
-  const watches = createWatches(
+  const watches = watchesSpec(
     {
       world: createNodeWorld(),
       log: silentLog,
@@ -32,9 +27,9 @@ it('keeps unchanged watches running', () => {
     [watch('a'), watch('b')],
   );
   expect(asked).toEqual([]);
-  const actor = createActor(watches.spec.logic).start();
+  const actor = createActor(watches.logic).start();
   expect(running).toEqual(['/v1/kv/a', '/v1/kv/b']);
-  watches.replace([watch('b'), watch('c')]);
+  actor.send(reloaded({ watches: [watch('b'), watch('c')] }));
   expect(running).toEqual(['/v1/kv/b', '/v1/kv/c']);
   expect(asked).toEqual(['/v1/kv/a', '/v1/kv/b', '/v1/kv/c']);
   actor.stop();

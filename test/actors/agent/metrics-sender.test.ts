@@ -5,13 +5,11 @@ import { createServer } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
 import { type Actor, type AnyActorLogic, createActor } from 'xstate';
 import { metricsSenderSpecs } from '../../../actors/agent/metrics-sender.ts';
-import { metricsSenderMachine } from '../../../machines/agent/metrics-sender.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
 import type { LineForm } from '../../../src/world/metrics/lines.ts';
 import { Metrics } from '../../../src/world/metrics/metrics.ts';
 import type { MetricsTarget } from '../../../src/world/metrics/sender.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
-import { modelTest } from '../../support/model-test.ts';
 
 const HOST = '127.0.0.1';
 let ends: (() => void)[] = [];
@@ -37,10 +35,6 @@ async function listen(protocol: MetricsTarget['protocol']) {
   ends.push(() => server.close());
   return { got, port: (server.address() as { port: number }).port };
 }
-
-it('reaches every state', () => {
-  modelTest(metricsSenderMachine, { events: [] });
-});
 
 const prefix = 'consul';
 const FORMS: readonly (readonly [

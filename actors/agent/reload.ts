@@ -1,0 +1,83 @@
+/** Binds a reload to the configuration files, the certificates and the actors that it concerns. */
+
+import { fromPromise } from 'xstate';
+import {
+  type Delivery,
+  type Reading,
+  type ReloadInput,
+  reloadMachine,
+} from '../../machines/agent/reload.ts';
+import type { Message } from '../../machines/messages.ts';
+import { receiversOf } from '../../machines/routes.ts';
+import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { Concealed } from '../../src/base/concealed.ts';
+import { toError } from '../../src/base/errors/text.ts';
+import type { AgentPlan } from '../../src/config/plan.ts';
+import type { ReadAgain } from '../../src/config/reload.ts';
+import type { Log } from '../../src/world/log/log.ts';
+import { child } from '../assembly/child.ts';
+import type { Foundation } from '../assembly/foundation.ts';
+
+/** Time for one receiver; that of the services writes to disk. */
+const DELIVERY_TIMEOUT_MS = 30_000;
+/** Time for a whole reload, which may have to wait for the one before it. */
+export const RELOAD_TIMEOUT_MS = 120_000;
+
+export interface ReloadDeps extends Pick<Foundation, 'bus' | 'log' | 'tls'> {
+  /** Absent: a reload changes nothing. */
+  readonly readAgain: (() => Promise<ReadAgain>) | undefined;
+  /** Names of the actors of this agent. */
+  readonly actors: readonly string[];
+}
+
+export function reloadSpec({ bus, log, tls, readAgain, actors }: ReloadDeps): ChildSpec {
+  const post = bus.postFor('reload');
+  const logic = reloadMachine.provide({
+    actors: {
+      read: fromPromise(async (): Promise<Reading | null> => {
+        if (readAgain === undefined) return null;
+        const { material, plan, warnings, waiting } = await readAgain();
+        tls.update(material);
+        return { plan: new Concealed(plan), warnings, waiting };
+      }),
+      deliver: fromPromise<void, Delivery | undefined>(async ({ input }) => {
+        if (input === undefined) return;
+        const question = { type: 'configuration.reloaded', plan: input.plan } as const;
+        await post.ask(input.to, question, { timeoutMs: DELIVERY_TIMEOUT_MS });
+      }),
+    },
+    actions: {
+      announce: (_, { reading }) => reading && announce(log, reading),
+      announceFailure: (_, { error }) => log.error('reload failed', { error }),
+      settle: (_, { replies, error }) => {
+        for (const reply of replies) {
+          if (error === null) reply.answer(null);
+          else reply.refuse(error);
+        }
+      },
+    },
+  });
+  const receivers = receiversOf('reload', 'configuration.reloaded');
+  const input: ReloadInput = { receivers: receivers.filter((name) => actors.includes(name)) };
+  return child('reload', logic, { input });
+}
+
+function announce(log: Log, { warnings, waiting }: Reading): void {
+  for (const warning of warnings) log.warn(warning);
+  log.info('configuration read again: new connections use the certificates that are there now');
+  if (waiting.length === 0) return;
+  log.warn('these settings have changed and count from the next start on', { settings: waiting });
+}
+
+/** For receivers: applies the plan and answers. An error fails the reload, not the receiver. */
+export function applyReloaded(
+  { plan, reply }: Message<'configuration.reloaded'>,
+  apply: (plan: AgentPlan) => void,
+): void {
+  try {
+    apply(plan.value);
+    reply.answer(null);
+  } catch (error) {
+    reply.refuse(toError(error));
+  }
+}

@@ -1,0 +1,186 @@
+/**
+ * A reload of the configuration: reads the files, then hands the plan to each actor concerned, one
+ * after the other, and answers when the last one has applied it. Reloads never overlap, so an older
+ * plan cannot replace a newer one. Requests that arrive during a reload share the next one, because
+ * the files may have changed since they were read.
+ */
+
+import { fromPromise, setup } from 'xstate';
+import type { Concealed } from '../../src/base/concealed.ts';
+import { toError } from '../../src/base/errors/text.ts';
+import type { AgentPlan } from '../../src/config/plan.ts';
+import { outputOf } from '../invoked.ts';
+import type { Message, Reply } from '../messages.ts';
+import type { ReceiversOf } from '../routes.ts';
+
+export type ReloadReceiver = ReceiversOf<'reload', 'configuration.reloaded'>;
+
+export type ReloadEvent = Message<
+  'reload.requested' | 'configuration.reload' | 'configuration.apply'
+>;
+
+export interface ReloadInput {
+  /** Those that run in this agent, in order. */
+  readonly receivers: readonly ReloadReceiver[];
+}
+
+/** What was read from the files. */
+export interface Reading {
+  readonly plan: Concealed<AgentPlan>;
+  readonly warnings: readonly string[];
+  /** Changed keys that take effect at the next start. */
+  readonly waiting: readonly string[];
+}
+
+export interface Delivery {
+  readonly to: ReloadReceiver;
+  readonly plan: Concealed<AgentPlan>;
+}
+
+export interface ReloadContext extends ReloadInput {
+  /** Requests for a later reload. */
+  readonly queued: readonly ReloadEvent[];
+  /** Requests that the current reload serves. */
+  readonly served: readonly ReloadEvent[];
+  /** `null` if the plan did not come from the files. */
+  readonly reading: Reading | null;
+  /** Not applied yet; the first one is under way. */
+  readonly deliveries: readonly Delivery[];
+  /** Why the latest reload failed. */
+  readonly error: Error | null;
+}
+
+const s = setup({
+  types: { context: {} as ReloadContext, events: {} as ReloadEvent, input: {} as ReloadInput },
+  actors: {
+    /** Resolves with `null` in an agent that has no configuration to read. */
+    read: fromPromise<Reading | null>(async () => null),
+    /** Sends `configuration.reloaded` and waits for the answer. */
+    deliver: fromPromise<void, Delivery | undefined>(async () => {}),
+  },
+  actions: {
+    announce: (_, _params: { readonly reading: Reading | null }) => {},
+    announceFailure: (_, _params: { readonly error: Error | null }) => {},
+    /** Answers the callers, or refuses them with `error`. */
+    settle: (
+      _,
+      _params: { readonly replies: readonly Reply<null>[]; readonly error: Error | null },
+    ) => {},
+  },
+  guards: {
+    planGiven: ({ context }) => context.queued[0]?.type === 'configuration.apply',
+    requested: ({ context }) => context.queued.length > 0,
+    allApplied: ({ context }) => context.deliveries.length === 0,
+    nobodyWaits: ({ context }) => repliesOf(context).length === 0,
+  },
+});
+
+function repliesOf({ served }: ReloadContext): readonly Reply<null>[] {
+  return served.flatMap((request) => ('reply' in request ? [request.reply] : []));
+}
+
+function deliveriesOf({ receivers }: ReloadContext, plan: Concealed<AgentPlan>): Delivery[] {
+  return receivers.map((to) => ({ to, plan }));
+}
+
+const queue = s.assign(({ context, event }) => ({ queued: [...context.queued, event] }));
+
+const takeGiven = s.assign(({ context }) => {
+  const [first, ...queued] = context.queued;
+  if (first?.type !== 'configuration.apply') return {};
+  const deliveries = deliveriesOf(context, first.plan);
+  return { queued, served: [first], reading: null, deliveries, error: null };
+});
+
+const takeRequests = s.assign(({ context: { queued } }) => ({
+  queued: queued.filter(({ type }) => type === 'configuration.apply'),
+  served: queued.filter(({ type }) => type !== 'configuration.apply'),
+  error: null,
+}));
+
+const noteReading = s.assign(({ context, event }) => {
+  const reading = outputOf<Reading | null>(event);
+  return { reading, deliveries: reading === null ? [] : deliveriesOf(context, reading.plan) };
+});
+
+const noteDelivered = s.assign(({ context }) => ({ deliveries: context.deliveries.slice(1) }));
+
+const noteFailure = s.assign(({ event }) => ({
+  error: toError((event as { readonly error?: unknown }).error),
+}));
+
+const settle = {
+  type: 'settle',
+  params: ({ context }: { context: ReloadContext }) => ({
+    replies: repliesOf(context),
+    error: context.error,
+  }),
+} as const;
+
+const announce = {
+  type: 'announce',
+  params: ({ context }: { context: ReloadContext }) => ({ reading: context.reading }),
+} as const;
+
+const announceFailure = {
+  type: 'announceFailure',
+  params: ({ context }: { context: ReloadContext }) => ({ error: context.error }),
+} as const;
+
+export const reloadMachine = s.createMachine({
+  id: 'reload',
+  options: { maxIterations: 1000 },
+  context: ({ input }) => ({
+    ...input,
+    queued: [],
+    served: [],
+    reading: null,
+    deliveries: [],
+    error: null,
+  }),
+  on: {
+    'reload.requested': { actions: queue },
+    'configuration.reload': { actions: queue },
+    'configuration.apply': { actions: queue },
+  },
+  initial: 'idle',
+  states: {
+    idle: {
+      initial: 'asStarted',
+      always: [
+        { guard: 'planGiven', target: 'choosing', actions: takeGiven },
+        { guard: 'requested', target: 'reading', actions: takeRequests },
+      ],
+      states: { asStarted: {}, applied: {}, failed: {} },
+    },
+    reading: {
+      invoke: {
+        id: 'read',
+        src: 'read',
+        onDone: { target: 'choosing', actions: noteReading },
+        onError: { target: 'failing', actions: noteFailure },
+      },
+    },
+    choosing: {
+      always: [
+        { guard: 'allApplied', target: 'idle.applied', actions: [announce, settle] },
+        { target: 'applying' },
+      ],
+    },
+    applying: {
+      invoke: {
+        id: 'deliver',
+        src: 'deliver',
+        input: ({ context }) => context.deliveries[0],
+        onDone: { target: 'choosing', actions: noteDelivered },
+        onError: { target: 'failing', actions: noteFailure },
+      },
+    },
+    failing: {
+      always: [
+        { guard: 'nobodyWaits', target: 'idle.failed', actions: announceFailure },
+        { target: 'idle.failed', actions: settle },
+      ],
+    },
+  },
+});
