@@ -1,7 +1,7 @@
 /** Follows one response of the API with blocking queries, and reports each one that differs. */
 
 import { textOf } from '../../base/errors/text.ts';
-import { pauseUnless } from '../../world/pause.ts';
+import { followQuery, type Mark } from '../../world/follow-query.ts';
 import type { Clock } from '../../world/world.ts';
 import type { Watch } from './definition.ts';
 import { handlerJson } from './records.ts';
@@ -37,30 +37,29 @@ const RETRY_FIRST_MS = 1_000;
 const RETRY_MAX_MS = 180_000;
 
 /** Ends when `signal` is aborted; rejects with what `handle` throws. */
-export async function followWatch(options: FollowOptions, signal: AbortSignal): Promise<void> {
+export function followWatch(options: FollowOptions, signal: AbortSignal): Promise<void> {
   const { watch, ask, clock } = options;
   const seen = new Seen(watch);
-  let retryMs = RETRY_FIRST_MS;
-  while (!signal.aborted) {
-    let news: WatchNews | undefined;
-    try {
-      const answer = await ask(seen.target(), watch.token, signal);
-      news = seen.newsIn(answer);
-      retryMs = RETRY_FIRST_MS;
-    } catch (error) {
-      if (signal.aborted) return;
-      options.failed(textOf(error), retryMs);
-      await pauseUnless(signal, clock, retryMs);
-      retryMs = Math.min(2 * retryMs, RETRY_MAX_MS);
-    }
-    if (news !== undefined && !signal.aborted) await options.handle(news);
-  }
+  const by = watch.type === 'agent_service' ? 'hash' : 'index';
+  const blocking = `${watch.target}${watch.target.includes('?') ? '&' : '?'}${by}=`;
+  let news: WatchNews | undefined;
+  return followQuery<Mark>(clock, signal, {
+    retryMs: [RETRY_FIRST_MS, RETRY_MAX_MS],
+    ask: async (mark) => {
+      const answer = await ask(mark === 0 ? watch.target : blocking + mark, watch.token, signal);
+      const index = answer.headers['x-consul-index'] ?? answer.headers['x-consul-contenthash'] ?? '';
+      news = seen.newsIn(answer, index, mark);
+      // Events have a hash of 64 bits in place of an index.
+      return /^\d{0,15}$/.test(index) ? Number(index) : index;
+    },
+    answered: async () => news && options.handle(news),
+    failed: (error, _, retryMs) => options.failed(textOf(error), retryMs),
+  });
 }
 
-/** What a watch has seen last: index, JSON and event. */
+/** What a watch has seen last: JSON and event. */
 class Seen {
   readonly #watch: Watch;
-  #index = '';
   #json: string | undefined;
   #event = '';
 
@@ -68,25 +67,13 @@ class Seen {
     this.#watch = watch;
   }
 
-  /** Path of the next request, which blocks until the response differs from the last one. */
-  target(): string {
-    const { target, type } = this.#watch;
-    if (this.#index === '') return target;
-    const by = type === 'agent_service' ? 'hash' : 'index';
-    return `${target}${target.includes('?') ? '&' : '?'}${by}=${this.#index}`;
-  }
-
   /** Throws for an error response. */
-  newsIn({ status, headers, body }: WatchAnswer): WatchNews | undefined {
+  newsIn({ status, body }: WatchAnswer, index: string, before: Mark): WatchNews | undefined {
     const text = Buffer.from(body).toString('utf8');
     const missing = status === 404 && this.#watch.target.startsWith('/v1/kv/');
     if (status !== 200 && !missing)
       throw new Error(`Unexpected response code: ${status} (${text})`);
-    const index = headers['x-consul-index'] ?? headers['x-consul-contenthash'] ?? '';
-    // An index that went back means that the server was restored: start again without an index.
-    const before = this.#index;
-    this.#index = /^\d{1,15}$/.test(index) && Number(index) < Number(before) ? '' : index;
-    if (before !== '' && before === index) return undefined;
+    if (before !== 0 && String(before) === index) return undefined;
     const json = missing ? 'null' : this.#shapeOf(text);
     if (json === this.#json) return undefined;
     this.#json = json;

@@ -4,7 +4,7 @@
  */
 
 import { FetchLimit, type FetchTurn } from '../../rpc/fetch-limit.ts';
-import { pause } from '../../world/pause.ts';
+import { followQuery } from '../../world/follow-query.ts';
 import type { Clock } from '../../world/world.ts';
 import type { CacheWish } from './options.ts';
 
@@ -162,28 +162,27 @@ export class AgentCache {
     return this.#entries.size < CACHE_ENTRIES_MAX;
   }
 
-  async #keepFresh<T>(key: string, entry: Entry, fetch: Fetch<T>): Promise<void> {
-    const { signal } = entry.stop;
-    let retryMs = RETRY_MIN_MS;
-    while (this.#clock.monotonic() - entry.usedAt < CACHE_IDLE_MS) {
-      try {
+  #keepFresh<T>(key: string, entry: Entry, fetch: Fetch<T>): Promise<void> {
+    const { stop } = entry;
+    return followQuery<number>(this.#clock, stop.signal, {
+      retryMs: [RETRY_MIN_MS, RETRY_MAX_MS],
+      ask: async () => {
+        if (this.#clock.monotonic() - entry.usedAt >= CACHE_IDLE_MS) {
+          this.#entries.delete(key);
+          stop.abort(new Error('not read any more'));
+        }
         const wait = entry.turn();
         if (wait !== undefined) await wait;
-        if (signal.aborted) return;
-        const fetched = await fetch(Math.max(entry.latest.index, 1), signal);
-        if (signal.aborted) return;
-        this.#renew(entry, fetched);
-        retryMs = RETRY_MIN_MS;
-      } catch {
-        if (signal.aborted) return;
-        // Readers see the failure by the age of the entry; no request waits for this error.
+        stop.signal.throwIfAborted();
+        const fetched = await fetch(Math.max(entry.latest.index, 1), stop.signal);
+        if (!stop.signal.aborted) this.#renew(entry, fetched);
+        return fetched.index;
+      },
+      // Readers see the failure by the age of the entry; no request waits for this error.
+      failed: () => {
         entry.failingSince ??= entry.fetchedAt;
-        await pause(this.#clock, retryMs);
-        if (signal.aborted) return;
-        retryMs = Math.min(retryMs * 2, RETRY_MAX_MS);
-      }
-    }
-    this.#entries.delete(key);
+      },
+    });
   }
 
   #renew(entry: Entry, fetched: Fetched<unknown>): void {

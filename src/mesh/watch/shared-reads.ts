@@ -4,6 +4,7 @@
  * that change and that several proxies need can be shared in the same way.
  */
 
+import { followQuery, paced } from '../../world/follow-query.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
@@ -20,14 +21,8 @@ const WAIT_MS = 600_000;
  */
 const RETRY_FIRST_MS = 250;
 const RETRY_MAX_MS = 1_000;
-/**
- * Servers are often unavailable for a moment. Failures are logged once they have lasted this long.
- */
-const LOGGED_FROM_MS = 2_000;
-/** Pause between answers, in case a server answers without blocking. */
-const ANSWER_PAUSE_MS = 50;
-/** Pause before the next request when the answer has no index, so that the query cannot block. */
-const POLL_MS = 2_000;
+/** Servers are often unavailable for a moment. Failures are logged after about 2 s. */
+const LOGGED_FROM_FAILURE = 5;
 
 interface Followed {
   latest: { readonly answer: unknown } | undefined;
@@ -106,47 +101,33 @@ export class SharedReads {
     };
   }
 
-  async #wait<Request extends QueryOptions, Reply extends QueryMeta>(
+  #wait<Request extends QueryOptions, Reply extends QueryMeta>(
     method: RpcMethod<Request, Reply>,
     request: Request,
     publish: (answer: Reply) => void,
     signal: AbortSignal,
   ): Promise<void> {
-    let index = 0;
-    let retryMs = RETRY_FIRST_MS;
-    let failingMs = 0;
     let logged = '';
     const turn = this.#limit.turns();
-    while (!signal.aborted) {
-      try {
+    return followQuery<number>(this.#clock, signal, {
+      retryMs: [RETRY_FIRST_MS, RETRY_MAX_MS],
+      ask: async (index) => {
         const wait = turn();
         if (wait !== undefined) await wait;
         const waiting = { MinQueryIndex: index, MaxQueryTime: WAIT_MS * NS_PER_MS };
         const answer = await this.#rpc.call(method, { ...request, ...waiting }, signal);
-        if (signal.aborted) return;
-        retryMs = RETRY_FIRST_MS;
-        failingMs = 0;
         logged = '';
-        if (index === 0 || answer.Index !== index) publish(answer);
-        // A lower index means that the server's store was restored: the next query starts from 0.
-        index = answer.Index >= index ? answer.Index : 0;
-        await pause(this.#clock, index === 0 ? POLL_MS : ANSWER_PAUSE_MS);
-      } catch (error) {
-        // Followers keep the last answer, and the request is repeated.
-        if (signal.aborted) return;
-        const reason = textOf(error);
-        if (failingMs >= LOGGED_FROM_MS && reason !== logged) {
-          logged = reason;
-          this.#log.warn('proxies go on without an answer', {
-            ...subjectOf(method, request),
-            error,
-          });
-        }
-        await pause(this.#clock, retryMs);
-        failingMs += retryMs;
-        retryMs = Math.min(retryMs * 2, RETRY_MAX_MS);
-      }
-    }
+        if (!signal.aborted && (index === 0 || answer.Index !== index)) publish(answer);
+        return answer.Index;
+      },
+      answered: paced(this.#clock, signal),
+      // Followers keep the last answer.
+      failed: (error, failures) => {
+        if (failures < LOGGED_FROM_FAILURE || textOf(error) === logged) return;
+        logged = textOf(error);
+        this.#log.warn('proxies go on without an answer', { ...subjectOf(method, request), error });
+      },
+    });
   }
 
   async #ask<Request, Reply>(

@@ -5,7 +5,7 @@ import { NodeSpecificRequest } from '../../../model/blocks.ts';
 import type { RpcCaller } from '../../../rpc/method.ts';
 import { CATALOG_NODE_SERVICE_LIST } from '../../../rpc/methods/catalog.ts';
 import { HEALTH_NODE_CHECKS } from '../../../rpc/methods/health.ts';
-import { pause } from '../../../world/pause.ts';
+import { followQuery } from '../../../world/follow-query.ts';
 import type { Clock } from '../../../world/world.ts';
 import { remoteAliasResult } from '../../local/alias.ts';
 import type { CheckDefinition, CheckRun } from '../../local/definitions.ts';
@@ -26,7 +26,7 @@ export interface AliasDeps {
 }
 
 /** Resolves after `signal` was aborted and the last call has ended. */
-export async function followRemoteAlias(
+export function followRemoteAlias(
   { rpc, clock, datacenter, report }: AliasDeps,
   { id, token }: CheckDefinition,
   alias: Extract<CheckRun, { kind: 'alias' }>,
@@ -36,24 +36,20 @@ export async function followRemoteAlias(
     ...{ Datacenter: datacenter, Node: alias.node, Token: token },
     ...{ AllowStale: true, MaxStaleDuration: STALE_NS, MaxQueryTime: WAIT_NS },
   });
-  let MinQueryIndex = request.MinQueryIndex;
-  let retryMs = RETRY_MS;
-  while (!signal.aborted) {
-    try {
+  return followQuery<number>(clock, signal, {
+    retryMs: [RETRY_MS, RETRY_MAX_MS],
+    ask: async (MinQueryIndex) => {
       const known = await rpc.call(HEALTH_NODE_CHECKS, { ...request, MinQueryIndex });
       const list = await rpc.call(CATALOG_NODE_SERVICE_LIST, request);
-      if (signal.aborted) return;
+      signal.throwIfAborted();
       const services = new Set([...(list.NodeServices.Services ?? [])].map(({ ID }) => ID));
       report([{ id, ...remoteAliasResult(alias, [...(known.HealthChecks ?? [])], services) }]);
       // Only with an index of at least 1 does the server wait for a change.
-      MinQueryIndex = known.Index || 1;
-      retryMs = RETRY_MS;
-    } catch (error) {
-      if (signal.aborted) return;
+      return known.Index || 1;
+    },
+    failed: (error, failures) => {
       const output = `Failure checking aliased node or service: ${textOf(error)}`;
-      if (retryMs > RETRY_MS) report([{ id, status: 'critical', output }]);
-      await pause(clock, retryMs);
-      retryMs = Math.min(2 * retryMs, RETRY_MAX_MS);
-    }
-  }
+      if (failures > 1) report([{ id, status: 'critical', output }]);
+    },
+  });
 }
