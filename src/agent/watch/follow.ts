@@ -47,7 +47,8 @@ export function followWatch(options: FollowOptions, signal: AbortSignal): Promis
     retryMs: [RETRY_FIRST_MS, RETRY_MAX_MS],
     ask: async (mark) => {
       const answer = await ask(mark === 0 ? watch.target : blocking + mark, watch.token, signal);
-      const index = answer.headers['x-consul-index'] ?? answer.headers['x-consul-contenthash'] ?? '';
+      const index =
+        answer.headers['x-consul-index'] ?? answer.headers['x-consul-contenthash'] ?? '';
       news = seen.newsIn(answer, index, mark);
       // Events have a hash of 64 bits in place of an index.
       return /^\d{0,15}$/.test(index) ? Number(index) : index;

@@ -15,7 +15,7 @@ import {
   type ProxySettings,
 } from '../../mesh/proxy/settings.ts';
 import { parseUpstreamFlag } from '../../mesh/proxy/upstream-flag.ts';
-import type { HttpClient } from '../../wire/http/client.ts';
+import { AgentHttp } from '../../wire/http/agent-client.ts';
 import { checkFreePort } from '../../world/free-port.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { World } from '../../world/world.ts';
@@ -25,8 +25,6 @@ import type { Command, Terminal } from '../command.ts';
 import { refusal } from '../gateway-flags.ts';
 import type { ProcessLogSettings } from '../process-log.ts';
 import { type SidecarCandidate, sidecarOf } from '../sidecar.ts';
-
-const LOOKUP_TIMEOUT_MS = 10_000;
 
 export interface ProxySurroundings {
   readonly world: World;
@@ -86,7 +84,7 @@ export function connectProxyCommand(surroundings: ProxySurroundings): Command {
       if (known === undefined) throw refusal(`Invalid log level: ${level}`);
       const client = await openHttpClient(flags, terminal, world.disk);
       try {
-        const setup = await setupOf(flags, terminal, client, world);
+        const setup = await setupOf(flags, terminal, new AgentHttp(client, world.clock), world);
         const json = flags.has('log-json') ? { json: flags.bool('log-json') } : {};
         const log = surroundings.openLog({ level: known, ...json });
         const agent = new ProxyAgentClient({ client, clock: world.clock, log });
@@ -110,14 +108,14 @@ interface Setup {
 async function setupOf(
   flags: Flags,
   { environment }: Terminal,
-  client: HttpClient,
+  agent: AgentHttp,
   world: World,
 ): Promise<Setup> {
   const proxyId = flags.string('proxy-id') || environment['CONNECT_PROXY_ID'];
   const sidecarFor = flags.string('sidecar-for') || environment['CONNECT_SIDECAR_FOR'];
   if ((proxyId || sidecarFor) && flags.bool('register')) throw refusal(REGISTER_NEEDS);
   if (proxyId) return { source: proxyId };
-  if (sidecarFor) return { source: await registeredSidecar(sidecarFor, client) };
+  if (sidecarFor) return { source: await registeredSidecar(sidecarFor, agent) };
   const service = flags.string('service') ?? '';
   if (service === '') {
     throw refusal(
@@ -153,17 +151,10 @@ const PREPARING = 'Error preparing configuration: ';
 const REGISTER_NEEDS =
   'Failed initializing registration: -register may only be specified with -service and -listen';
 
-async function registeredSidecar(service: string, client: HttpClient): Promise<string> {
+async function registeredSidecar(service: string, agent: AgentHttp): Promise<string> {
   try {
-    const { body } = await client.expectOk({
-      method: 'GET',
-      path: '/v1/agent/services',
-      timeoutMs: LOOKUP_TIMEOUT_MS,
-    });
-    const services = JSON.parse(body.toString('utf8')) as Readonly<
-      Record<string, SidecarCandidate>
-    >;
-    return sidecarOf(service, Object.values(services));
+    const services = await agent.json('GET', '/v1/agent/services');
+    return sidecarOf(service, Object.values(services as Record<string, SidecarCandidate>));
   } catch (error) {
     throw refusal(`${PREPARING}${textOf(error).replace(/^==> /, '')}`, error);
   }

@@ -1,7 +1,7 @@
 /** The gateway's client for the HTTP API of its local agent. */
 
+import { AgentHttp } from '../../wire/http/agent-client.ts';
 import { type HttpClient, UnexpectedStatusError } from '../../wire/http/client.ts';
-import { watchResource } from '../../wire/http/watch.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { Clock } from '../../world/world.ts';
 import { AgentOutages } from './agent-outages.ts';
@@ -17,8 +17,6 @@ import {
 import type { ServiceInstance } from './instances.ts';
 import type { Registration } from './registration.ts';
 import type { InstancesByDatacenter } from './snapshot.ts';
-
-const REQUEST_TIMEOUT_MS = 10_000;
 
 /** Calls `changed` immediately and after every change, until the returned function is called. */
 type Watch<Content> = (changed: (content: Content) => void) => () => void;
@@ -53,20 +51,13 @@ function parseServers(body: unknown): readonly ServiceInstance[] {
 }
 
 export function createAgentClient(options: AgentClientOptions): AgentClient {
-  const { client, clock } = options;
+  const agent = new AgentHttp(options.client, options.clock);
   const outages = new AgentOutages(options.log);
   const watch =
     <Content>(path: string, parse: (body: unknown) => Content): Watch<Content> =>
     (changed) =>
-      watchResource({ client, clock, outages, path, changed: (body) => changed(parse(body)) });
-  const get = async (path: string): Promise<unknown> => {
-    const request = { method: 'GET', path, timeoutMs: REQUEST_TIMEOUT_MS } as const;
-    return JSON.parse((await client.expectOk(request)).body.toString('utf8')) as unknown;
-  };
-  const put = async (path: string, body?: string): Promise<void> => {
-    const request = { method: 'PUT', path, timeoutMs: REQUEST_TIMEOUT_MS } as const;
-    await client.expectOk(body === undefined ? request : { ...request, body });
-  };
+      agent.watch(path, outages, (body) => changed(parse(body)));
+  const service = (id: string) => agent.json('GET', `/v1/agent/service/${encodeURIComponent(id)}`);
   return {
     watchAgent: watch('/v1/agent/self', parseSelf),
     // Any server may respond, since the gateway must work without a leader.
@@ -75,23 +66,19 @@ export function createAgentClient(options: AgentClientOptions): AgentClient {
       '/v1/internal/federation-states/mesh-gateways?stale',
       parseInstancesByDatacenter,
     ),
-    register: (registration) => put('/v1/agent/service/register', JSON.stringify(registration)),
-    async knows(id) {
-      const path = `/v1/agent/service/${encodeURIComponent(id)}`;
-      const { status, body } = await client.request({
-        method: 'GET',
-        path,
-        timeoutMs: REQUEST_TIMEOUT_MS,
-      });
-      if (status === 404) return false;
-      if (status === 200) return true;
-      throw new UnexpectedStatusError(status, body.toString('utf8'));
-    },
-    deregister: (id) => put(`/v1/agent/service/deregister/${encodeURIComponent(id)}`),
-    service: async (id) =>
-      parseAgentService(await get(`/v1/agent/service/${encodeURIComponent(id)}`)),
+    register: (registration) => agent.register(registration),
+    knows: (id) =>
+      service(id).then(
+        () => true,
+        (error: unknown) => {
+          if (error instanceof UnexpectedStatusError && error.status === 404) return false;
+          throw error;
+        },
+      ),
+    deregister: (id) => agent.deregister(id),
+    service: async (id) => parseAgentService(await service(id)),
     gateways: async () =>
-      parseAgentServices(await get('/v1/agent/services')).filter(
+      parseAgentServices(await agent.json('GET', '/v1/agent/services')).filter(
         (service) => service.Kind === 'mesh-gateway',
       ),
   };

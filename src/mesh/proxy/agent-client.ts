@@ -2,16 +2,14 @@
 
 import * as z from 'zod/mini';
 import { AgentOutages } from '../../federation/gateway/agent-outages.ts';
+import { AgentHttp, type Outages } from '../../wire/http/agent-client.ts';
 import { type HttpClient, UnexpectedStatusError } from '../../wire/http/client.ts';
-import { type Outages, watchResource } from '../../wire/http/watch.ts';
 import type { Log } from '../../world/log/log.ts';
 import { limitedWarnings } from '../../world/log/repeats.ts';
 import type { Clock, TlsIdentity } from '../../world/world.ts';
 import { type MeshInstance, parseMeshInstances, parseQueryInstances } from './instances.ts';
 import type { ProxyRegistration } from './registration.ts';
 import { type ProxySettings, parseProxySettings, type UpstreamSettings } from './settings.ts';
-
-const REQUEST_TIMEOUT_MS = 10_000;
 
 /** The certificate of the service, and the roots that sign those of other services. */
 export interface ProxyIdentity {
@@ -54,19 +52,18 @@ function outagesOf(log: Log, clock: Clock): Outages {
 }
 
 /** Each watch reports at once and after every change, until the returned function is called. */
-export class ProxyAgentClient {
-  readonly #options: ProxyAgentOptions;
+export class ProxyAgentClient extends AgentHttp {
   readonly #outages: Outages;
   /** The last known instances, by the path of the request. */
   readonly #instances = new Map<string, readonly MeshInstance[]>();
 
   constructor(options: ProxyAgentOptions) {
-    this.#options = options;
+    super(options.client, options.clock);
     this.#outages = outagesOf(options.log, options.clock);
   }
 
   watchSettings(proxyId: string, changed: (settings: ProxySettings) => void): () => void {
-    return this.#watch(`/v1/agent/service/${encodeURIComponent(proxyId)}`, (body) =>
+    return this.watch(`/v1/agent/service/${encodeURIComponent(proxyId)}`, this.#outages, (body) =>
       changed(parseProxySettings(body)),
     );
   }
@@ -78,15 +75,19 @@ export class ProxyAgentClient {
       if (leaf !== undefined && rootsPem !== undefined) changed({ leaf, rootsPem });
     };
     const ends = [
-      this.#watch('/v1/agent/connect/ca/roots', (body) => {
+      this.watch('/v1/agent/connect/ca/roots', this.#outages, (body) => {
         rootsPem = rootsAnswer.parse(body).Roots.map(({ RootCert }) => RootCert);
         report();
       }),
-      this.#watch(`/v1/agent/connect/ca/leaf/${encodeURIComponent(service)}`, (body) => {
-        const { CertPEM: certPem, PrivateKeyPEM: keyPem } = leafAnswer.parse(body);
-        leaf = { certPem, keyPem };
-        report();
-      }),
+      this.watch(
+        `/v1/agent/connect/ca/leaf/${encodeURIComponent(service)}`,
+        this.#outages,
+        (body) => {
+          const { CertPEM: certPem, PrivateKeyPEM: keyPem } = leafAnswer.parse(body);
+          leaf = { certPem, keyPem };
+          report();
+        },
+      ),
     ];
     return () => {
       for (const end of ends) end();
@@ -96,8 +97,8 @@ export class ProxyAgentClient {
   /** Whether the owner of a certificate may connect to `service`. */
   async authorize(service: string, uri: string, serialNumber: string): Promise<Decision> {
     const question = { Target: service, ClientCertURI: uri, ClientCertSerial: serialNumber };
-    const body = await this.#send('POST', '/v1/agent/connect/authorize', question);
-    return decisionAnswer.parse(JSON.parse(body));
+    const body = await this.json('POST', '/v1/agent/connect/authorize', question);
+    return decisionAnswer.parse(body);
   }
 
   /** Healthy instances of an upstream; the last known ones while the agent does not answer. */
@@ -110,7 +111,7 @@ export class ProxyAgentClient {
         : `/v1/query/${id}/execute?connect=true&stale${dc}`;
     const parse = by === 'service' ? parseMeshInstances : parseQueryInstances;
     try {
-      const found = parse(JSON.parse(await this.#send('GET', path)));
+      const found = parse(await this.json('GET', path));
       this.#instances.set(path, found);
       return found;
     } catch (error) {
@@ -120,14 +121,10 @@ export class ProxyAgentClient {
     }
   }
 
-  async register(registration: ProxyRegistration): Promise<void> {
-    await this.#send('PUT', '/v1/agent/service/register', registration);
-  }
-
   /** Passes the check of a registration; false if the proxy must be registered again. */
   async keepAlive({ Check: { CheckID: id } }: ProxyRegistration): Promise<boolean> {
     try {
-      await this.#send('PUT', `/v1/agent/check/pass/${encodeURIComponent(id)}`);
+      await this.json('PUT', `/v1/agent/check/pass/${encodeURIComponent(id)}`);
       return true;
     } catch (error) {
       // Usually the agent has lost its data, and does not have the check. If it refuses the request
@@ -135,20 +132,5 @@ export class ProxyAgentClient {
       if (error instanceof UnexpectedStatusError) return false;
       throw error;
     }
-  }
-
-  async deregister(id: string): Promise<void> {
-    await this.#send('PUT', `/v1/agent/service/deregister/${encodeURIComponent(id)}`);
-  }
-
-  #watch(path: string, changed: (body: unknown) => void): () => void {
-    const { client, clock } = this.#options;
-    return watchResource({ client, clock, outages: this.#outages, path, changed });
-  }
-
-  async #send(method: 'GET' | 'PUT' | 'POST', path: string, content?: object): Promise<string> {
-    const body = content === undefined ? {} : { body: JSON.stringify(content) };
-    const request = { method, path, timeoutMs: REQUEST_TIMEOUT_MS, ...body };
-    return (await this.#options.client.expectOk(request)).body.toString('utf8');
   }
 }

@@ -4,12 +4,12 @@
  * that change and that several proxies need can be shared in the same way.
  */
 
-import { followQuery, paced } from '../../world/follow-query.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
 import { FetchLimit } from '../../rpc/fetch-limit.ts';
 import type { RpcCaller, RpcMethod } from '../../rpc/method.ts';
+import { followQuery, paced } from '../../world/follow-query.ts';
 import type { Log } from '../../world/log/log.ts';
 import { pause } from '../../world/pause.ts';
 import type { Clock } from '../../world/world.ts';

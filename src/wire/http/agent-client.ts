@@ -1,0 +1,83 @@
+/** The client of a program that runs beside its agent: a gateway or a sidecar. */
+
+import { followQuery, type Mark, paced } from '../../world/follow-query.ts';
+import type { Clock } from '../../world/world.ts';
+import type { HttpClient } from './client.ts';
+
+const REQUEST_TIMEOUT_MS = 10_000;
+
+/** Longest time a query may block: the value that Consul's clients use. */
+const WAIT_S = 300;
+/** Timeout of a query: the server adds up to a sixteenth to the wait; 10 s are for the network. */
+const SILENCE_MAX_MS = (WAIT_S + WAIT_S / 16 + 10) * 1000;
+/**
+ * Pause after the first failure; it doubles with each further failure, up to the limit. The limit
+ * is low because the agent is on this host or next to it, and its data is needed as soon as it
+ * starts.
+ */
+const RETRY_FIRST_MS = 250;
+const RETRY_MAX_MS = 1_000;
+
+export interface Outages {
+  failed(path: string, error: unknown): void;
+  read(path: string): void;
+}
+
+export class AgentHttp {
+  readonly #client: Pick<HttpClient, 'expectOk'>;
+  readonly #clock: Clock;
+
+  constructor(client: Pick<HttpClient, 'expectOk'>, clock: Clock) {
+    this.#client = client;
+    this.#clock = clock;
+  }
+
+  /** Sends JSON, and resolves to the JSON of the answer; `null` if it has no body. */
+  async json(method: 'GET' | 'PUT' | 'POST', path: string, content?: object): Promise<unknown> {
+    const body = content === undefined ? {} : { body: JSON.stringify(content) };
+    const request = { method, path, timeoutMs: REQUEST_TIMEOUT_MS, ...body };
+    return JSON.parse((await this.#client.expectOk(request)).body.toString('utf8') || 'null');
+  }
+
+  async register(registration: object): Promise<void> {
+    await this.json('PUT', '/v1/agent/service/register', registration);
+  }
+
+  async deregister(id: string): Promise<void> {
+    await this.json('PUT', `/v1/agent/service/deregister/${encodeURIComponent(id)}`);
+  }
+
+  /**
+   * Calls `changed` with the JSON at `path`, at once and after every change, until the returned
+   * function is called. If `changed` throws, the read counts as failed.
+   */
+  watch(path: string, outages: Outages, changed: (body: unknown) => void): () => void {
+    const stopping = new AbortController();
+    const { signal } = stopping;
+    let latest: string | undefined;
+    void followQuery<Mark>(this.#clock, signal, {
+      retryMs: [RETRY_FIRST_MS, RETRY_MAX_MS],
+      ask: async (mark, failures) => {
+        // After a failure the agent may be another one, with other indexes.
+        const after = failures > 0 ? 0 : mark;
+        const last = typeof after === 'string' ? `hash=${after}` : `index=${after}`;
+        const { body, headers } = await this.#client.expectOk({
+          method: 'GET',
+          path: `${path}${path.includes('?') ? '&' : '?'}${last}&wait=${WAIT_S}s`,
+          signal,
+          timeoutMs: SILENCE_MAX_MS,
+        });
+        const text = body.toString('utf8');
+        if (text !== latest) changed(JSON.parse(text) as unknown);
+        latest = text;
+        outages.read(path);
+        const index = Number(headers['x-consul-index'] ?? 0);
+        // The resources of the agent itself have a content hash in place of an index.
+        return headers['x-consul-contenthash'] || (Number.isSafeInteger(index) ? index : 0);
+      },
+      answered: paced(this.#clock, signal),
+      failed: (error) => outages.failed(path, error),
+    });
+    return () => stopping.abort();
+  }
+}
