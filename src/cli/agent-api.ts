@@ -44,7 +44,7 @@ export const AGENT_FLAGS: readonly FlagSpec[] = [
 
 /** Flags of commands that read or write data of a datacenter. */
 export const DATACENTER_FLAGS: readonly FlagSpec[] = [
-  { name: 'datacenter', kind: 'string', help: 'Datacenter to ask; the agent’s own when absent.' },
+  { name: 'datacenter', kind: 'string', help: 'Datacenter to ask; by default that of the agent.' },
   { name: 'stale', kind: 'bool', help: 'Allow any server to answer, not only the leader.' },
 ];
 

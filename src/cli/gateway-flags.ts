@@ -19,7 +19,11 @@ export const DEFAULT_GATEWAY_SERVICE = 'mesh-gateway';
 export const GATEWAY_FLAGS: readonly FlagSpec[] = [
   { name: 'gateway', kind: 'string', help: 'Kind of the gateway: `mesh`.' },
   { name: 'mesh-gateway', kind: 'bool', help: 'Old form of -gateway=mesh.' },
-  { name: 'register', kind: 'bool', help: 'Register the gateway at the agent, and keep it so.' },
+  {
+    name: 'register',
+    kind: 'bool',
+    help: 'Register the gateway with the agent, and keep it registered.',
+  },
   {
     name: 'expose-servers',
     kind: 'bool',
@@ -31,18 +35,22 @@ export const GATEWAY_FLAGS: readonly FlagSpec[] = [
     help: 'Name of the gateway as a service.',
     fallback: DEFAULT_GATEWAY_SERVICE,
   },
-  { name: 'proxy-id', kind: 'string', help: 'Id of the gateway; the service name when absent.' },
+  {
+    name: 'proxy-id',
+    kind: 'string',
+    help: 'Service ID of the proxy or gateway; by default its service name.',
+  },
   { name: 'address', kind: 'string', help: 'LAN address: ip:port. Templates are expanded.' },
   { name: 'wan-address', kind: 'string', help: 'Address for other datacenters: ip:port.' },
   {
     name: 'bind-address',
     kind: 'list',
-    help: 'name=ip:port to listen on instead. May be repeated.',
+    help: 'Address to listen on in place of -address, as name=ip:port. May be repeated.',
   },
   {
     name: 'deregister-after-critical',
     kind: 'duration',
-    help: 'Time after which the agent forgets a dead gateway.',
+    help: 'Time after which the agent deregisters a dead gateway.',
     fallback: '6h',
   },
 ];

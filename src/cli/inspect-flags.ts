@@ -11,17 +11,17 @@ export type Inspected = keyof typeof DEFAULT_PORTS;
 
 export function inspectFlags(program: Inspected): readonly FlagSpec[] {
   return [
-    { name: 'inspect', kind: 'bool', help: 'Show the actors at a local web page.' },
+    { name: 'inspect', kind: 'bool', help: 'Show the actors on a local web page, the inspector.' },
     {
       name: 'inspect-address',
       kind: 'string',
-      help: 'Loopback address of that page.',
+      help: 'Loopback address of the inspector.',
       fallback: DEFAULT_ADDRESS,
     },
     {
       name: 'inspect-port',
       kind: 'int',
-      help: 'Its port; 0 picks a free one.',
+      help: 'Port of the inspector; 0 picks a free one.',
       fallback: String(DEFAULT_PORTS[program]),
     },
   ];

@@ -4,9 +4,11 @@
  */
 
 import { textOf } from '../base/errors/text.ts';
-import { describeFlags, Flags, parseFlags } from '../config/flag-syntax.ts';
+import { Flags, parseFlags } from '../config/flag-syntax.ts';
 import { tinted } from './colours.ts';
 import { type Command, CommandError, type Terminal, UsageError } from './command.ts';
+import { overview } from './help/overview.ts';
+import { listing, reference, usage } from './help/usage.ts';
 import { nearest } from './suggest.ts';
 
 const UNKNOWN_COMMAND = 127;
@@ -70,19 +72,22 @@ function findCommand(
 
 const HELP = new Set(['-h', '-help', '--help', 'help']);
 
-/** Lists all commands, or those of the group that the first words name. */
-function answerWithoutCommand(
+/** Lists all commands, or those of the group that the first words name; `help kv` is `kv -h`. */
+async function answerWithoutCommand(
   program: string,
   commands: readonly Command[],
   args: readonly string[],
   terminal: Terminal,
-): number {
+): Promise<number> {
   const prefix = groupOf(commands, args);
   const group = commands.filter(({ path }) => prefix.every((word, at) => path[at] === word));
-  const text = listing(program, prefix, group);
+  const text = prefix.length === 0 ? overview(program, group) : listing(program, prefix, group);
   const next = args[prefix.length];
   if (next !== undefined && HELP.has(next)) {
-    terminal.out(`${text}\n`);
+    const topic = args.slice(prefix.length + 1);
+    if (topic[0] === '-all' || topic[0] === '--all') terminal.out(`${reference(program, group)}\n`);
+    else if (topic.length === 0 || HELP.has(topic[0] ?? '')) terminal.out(`${text}\n`);
+    else return runCommandLine(program, commands, [...prefix, ...topic, '-h'], terminal);
     return 0;
   }
   if (next !== undefined) {
@@ -105,17 +110,6 @@ function groupOf(commands: readonly Command[], args: readonly string[]): readonl
   return args.slice(0, length);
 }
 
-function listing(program: string, prefix: readonly string[], commands: readonly Command[]): string {
-  const names = commands.map(({ path }) => path.slice(prefix.length).join(' '));
-  const width = Math.max(...names.map((name) => name.length));
-  const lines = commands
-    .map((command, position) => ({ name: names[position] as string, text: command.synopsis }))
-    .sort((a, b) => (a.name < b.name ? -1 : 1))
-    .map(({ name, text }) => `    ${name.padEnd(width)}    ${text}`);
-  const line = [program, ...prefix].join(' ');
-  return `Usage: ${line} <command> [flags] [arguments]\n\nCommands:\n${lines.join('\n')}`;
-}
-
 /** Go's error text, with a similar flag as a suggestion. */
 function flagHint(command: Command, text: string): string {
   const unknown = /^flag provided but not defined: -(.*)$/.exec(text)?.[1];
@@ -125,10 +119,4 @@ function flagHint(command: Command, text: string): string {
     command.flags.map(({ name }) => name),
   );
   return meant === undefined ? text : `${text}\nDid you mean: -${meant}`;
-}
-
-function usage(program: string, command: Command): string {
-  const line = [program, ...command.path, '[flags]', command.parameters].filter(Boolean).join(' ');
-  const flags = command.flags.length === 0 ? '' : `\n\nFlags:\n\n${describeFlags(command.flags)}`;
-  return `Usage: ${line}\n\n  ${command.synopsis}${flags}`;
 }

@@ -25,13 +25,29 @@ it.each([
   ['kv -h', 0, 'stdout'],
   ['operator -help', 0, 'stdout'],
   ['operator raft', 1, 'stderr'],
-  ['--help', 0, 'stdout'],
-  ['', 127, 'stderr'],
+  ['help kv', 0, 'stdout'],
 ] as const)('%j lists its commands', async (line, exit, stream) => {
   const seen = await run(line);
   expect(seen.exit).toBe(exit);
   expect(seen[stream]).toMatch(/^Usage: consul.* <command>.*\n\nCommands:\n {4}\w/);
   expect(seen[stream === 'stdout' ? 'stderr' : 'stdout']).toBe('');
+});
+
+it.each([
+  ['--help', 0, 'stdout'],
+  ['', 127, 'stderr'],
+] as const)('%j lists the first words by subject', async (line, exit, stream) => {
+  const seen = await run(line);
+  expect(seen.exit).toBe(exit);
+  expect(seen[stream]).toMatch(/^Usage: consul <command>.*\n\nExamples:\n/);
+  expect(seen[stream]).toMatch(
+    /Commands:\n +Federation +members\n +Data +kv\n +Operate +operator\n/,
+  );
+  expect(seen[stream === 'stdout' ? 'stderr' : 'stdout']).toBe('');
+});
+
+it('takes `help COMMAND` for `COMMAND -h`', async () => {
+  expect(await run('help kv get')).toEqual(await run('kv get -h'));
 });
 
 it.each([

@@ -21,7 +21,7 @@ export function agentCommand(
 ): Command {
   return {
     path: ['agent'],
-    synopsis: 'Runs an agent',
+    synopsis: 'Runs a server or a client agent, with the flags and files of Consul',
     parameters: '',
     flags: [...AGENT_FLAGS, ...inspectFlags('agent')],
     async run(flags, terminal) {

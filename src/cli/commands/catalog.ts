@@ -53,7 +53,7 @@ function nodes(disk: Disk): Command {
     flags: [
       ...COMMON,
       { name: 'detailed', kind: 'bool', help: 'Print tagged addresses and meta too.' },
-      { name: 'filter', kind: 'string', help: 'Filter expression.' },
+      { name: 'filter', kind: 'string', help: 'Show only what matches this filter expression.' },
       { name: 'near', kind: 'string', help: 'Sort by round-trip time from this node.' },
       { name: 'node-meta', kind: 'list', help: 'Only nodes with this key=value.' },
       { name: 'service', kind: 'string', help: 'Only nodes with this service.' },

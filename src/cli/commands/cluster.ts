@@ -35,7 +35,7 @@ interface Member {
 const MEMBERS_FLAGS: readonly FlagSpec[] = [
   ...AGENT_FLAGS,
   { name: 'detailed', kind: 'bool', help: 'Print all tags.' },
-  { name: 'filter', kind: 'string', help: 'Only members for which this expression holds.' },
+  { name: 'filter', kind: 'string', help: 'List only members that match this filter expression.' },
   { name: 'segment', kind: 'string', help: 'Only this segment.', fallback: '_all' },
   {
     name: 'status',
@@ -43,7 +43,7 @@ const MEMBERS_FLAGS: readonly FlagSpec[] = [
     help: 'Regular expression on the status.',
     fallback: '.*',
   },
-  { name: 'wan', kind: 'bool', help: 'Servers of all datacenters.' },
+  { name: 'wan', kind: 'bool', help: 'List the servers of all datacenters.' },
 ];
 
 /** The commands for the agent's membership in its pools. */
@@ -65,7 +65,7 @@ function poolCommands(withApi: WithApi): readonly Command[] {
     },
     {
       path: ['join'],
-      synopsis: 'Makes the agent join the pool of another one',
+      synopsis: 'Joins the agent to the cluster of another agent',
       parameters: 'ADDRESS...',
       flags: [...AGENT_FLAGS, { name: 'wan', kind: 'bool', help: 'Join the WAN pool.' }],
       run: (flags, terminal) => {
@@ -77,7 +77,7 @@ function poolCommands(withApi: WithApi): readonly Command[] {
     },
     {
       path: ['leave'],
-      synopsis: 'Makes the agent leave its pools and stop',
+      synopsis: 'Makes the agent leave its cluster and stop',
       parameters: '',
       flags: AGENT_FLAGS,
       run: withApi(async (api, _flags, terminal) => {
@@ -88,12 +88,12 @@ function poolCommands(withApi: WithApi): readonly Command[] {
     },
     {
       path: ['force-leave'],
-      synopsis: 'Declares a failed member to have left',
+      synopsis: 'Marks a failed member as left',
       parameters: 'NODE',
       flags: [
         ...AGENT_FLAGS,
-        { name: 'prune', kind: 'bool', help: 'Forget it altogether.' },
-        { name: 'wan', kind: 'bool', help: 'Only in the WAN pool.' },
+        { name: 'prune', kind: 'bool', help: 'Also remove the node from the list of members.' },
+        { name: 'wan', kind: 'bool', help: 'Act on the WAN pool only.' },
       ],
       run: (flags, terminal) => {
         if (flags.rest.length !== 1) {
@@ -137,7 +137,7 @@ function agentCommands(withApi: WithApi): readonly Command[] {
     },
     {
       path: ['info'],
-      synopsis: 'Prints the agent’s figures',
+      synopsis: 'Prints statistics of the agent, its gossip pools and raft',
       parameters: '',
       flags: AGENT_FLAGS,
       run: withApi(info),

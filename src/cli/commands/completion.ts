@@ -23,11 +23,19 @@ type Line = (call: string) => string;
 export function completionCommand(disk: Disk, call: string): Command {
   return {
     path: ['completion'],
-    synopsis: 'Prints or installs what makes a shell complete commands',
+    synopsis: 'Prints or installs shell completion',
     parameters: 'bash | zsh | fish',
     flags: [
-      { name: 'install', kind: 'bool', help: 'Add it to the settings of your shells.' },
-      { name: 'uninstall', kind: 'bool', help: 'Take it out of them again.' },
+      {
+        name: 'install',
+        kind: 'bool',
+        help: 'Add completion to the startup files of your shells.',
+      },
+      {
+        name: 'uninstall',
+        kind: 'bool',
+        help: 'Remove completion from the startup files of your shells.',
+      },
     ],
     async run(flags, terminal) {
       if (flags.bool('install') || flags.bool('uninstall')) {

@@ -73,7 +73,11 @@ function writeCommand(disk: Disk, flags: readonly FlagSpec[]): Command {
     flags: [
       ...flags,
       { name: 'cas', kind: 'bool', help: 'Write only if the entry is at -modify-index.' },
-      { name: 'modify-index', kind: 'int', help: 'Index for -cas; 0 if there must be none yet.' },
+      {
+        name: 'modify-index',
+        kind: 'int',
+        help: 'Index for -cas; 0 if the entry must not exist yet.',
+      },
     ],
     run: withAgentApi(disk, async (api, given, terminal) => {
       const [source, ...others] = given.rest;

@@ -28,7 +28,7 @@ export function connectCaCommands(disk: Disk): readonly Command[] {
     },
     {
       path: ['connect', 'ca', 'set-config'],
-      synopsis: 'Changes the configuration of the certificate authority, and so its root',
+      synopsis: 'Changes the configuration of the certificate authority; may replace its root',
       parameters: '',
       flags: [
         ...flags,

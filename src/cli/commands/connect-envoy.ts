@@ -29,19 +29,19 @@ const FLAGS: readonly FlagSpec[] = [
   {
     name: 'sidecar-for',
     kind: 'string',
-    help: 'ID of the service at the local agent that the proxy stands for.',
+    help: 'ID of the local service whose sidecar this is.',
   },
-  { name: 'bootstrap', kind: 'bool', help: 'Print the configuration to start with, and end.' },
+  { name: 'bootstrap', kind: 'bool', help: 'Print Envoy’s bootstrap configuration, and exit.' },
   {
     name: 'admin-bind',
     kind: 'string',
-    help: 'Address of Envoy’s administration. Whoever reaches it controls the proxy.',
+    help: 'Address of Envoy’s admin interface. Any client of it controls the proxy.',
     fallback: DEFAULT_ADMIN,
   },
   {
     name: 'admin-access-log-path',
     kind: 'string',
-    help: 'Where Envoy writes who used its administration.',
+    help: 'File for the access log of Envoy’s admin interface.',
     fallback: '/dev/null',
   },
   {
@@ -59,7 +59,7 @@ const FLAGS: readonly FlagSpec[] = [
   {
     name: 'ignore-envoy-compatibility',
     kind: 'bool',
-    help: 'Run an Envoy that is too old all the same.',
+    help: 'Run Envoy even if its version is too old.',
   },
   { name: 'no-central-config', kind: 'bool', help: 'Without effect; kept for old scripts.' },
   {

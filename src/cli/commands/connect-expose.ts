@@ -52,7 +52,12 @@ export function connectExposeCommand(disk: Disk): Command {
       { name: 'ingress-gateway', kind: 'string', help: 'Name of the gateway (required).' },
       { name: 'service', kind: 'string', help: 'Name of the service (required).' },
       { name: 'port', kind: 'int', help: 'Port of the gateway for the service (required).' },
-      { name: 'protocol', kind: 'string', help: 'Protocol of that port.', fallback: 'tcp' },
+      {
+        name: 'protocol',
+        kind: 'string',
+        help: 'Protocol of the gateway’s listener.',
+        fallback: 'tcp',
+      },
       { name: 'host', kind: 'list', help: 'Host name of the service; may be repeated.' },
     ],
     run: async (flags, terminal) => {

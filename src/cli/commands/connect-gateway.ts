@@ -42,7 +42,7 @@ const FLAGS: readonly FlagSpec[] = [
   {
     name: 'drain-time',
     kind: 'duration',
-    help: 'How long open connections may go on when the gateway ends.',
+    help: 'Time that open connections get to finish when the gateway stops.',
     fallback: DEFAULT_DRAIN,
   },
   ...inspectFlags('gateway'),

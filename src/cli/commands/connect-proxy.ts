@@ -53,7 +53,11 @@ const FLAGS: readonly FlagSpec[] = [
     help: 'name:port or name:host:port: a local port that leads to a service; may be repeated. name.query names a prepared query.',
   },
   { name: 'register', kind: 'bool', help: 'Register the proxy while it runs; needs -listen.' },
-  { name: 'register-id', kind: 'string', help: 'Suffix of its ID, if a service has several.' },
+  {
+    name: 'register-id',
+    kind: 'string',
+    help: 'Suffix of the proxy’s ID, if a service has several proxies.',
+  },
   {
     name: 'datacenter',
     kind: 'string',
@@ -62,10 +66,10 @@ const FLAGS: readonly FlagSpec[] = [
   {
     name: 'log-level',
     kind: 'string',
-    help: 'trace, debug, info, warn or err.',
+    help: 'Log level: trace, debug, info, warn or err.',
     fallback: 'INFO',
   },
-  { name: 'log-json', kind: 'bool', help: 'Lines in JSON.' },
+  { name: 'log-json', kind: 'bool', help: 'Write the log as JSON lines.' },
   { name: 'stale', kind: 'bool', help: 'Without effect: any server may answer.' },
   { name: 'pprof-addr', kind: 'string', help: 'Without effect; kept for old scripts.' },
 ];

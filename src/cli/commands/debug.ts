@@ -36,7 +36,7 @@ type DebugWorld = Pick<World, 'clock' | 'disk'>;
 export function debugCommand(world: DebugWorld, onInterrupt: (stop: () => void) => void): Command {
   return {
     path: ['debug'],
-    synopsis: 'Collects settings, figures and logs of an agent into an archive',
+    synopsis: 'Collects settings, metrics and logs of an agent into an archive',
     parameters: '',
     flags: [
       ...AGENT_FLAGS,
@@ -45,10 +45,15 @@ export function debugCommand(world: DebugWorld, onInterrupt: (stop: () => void) 
         kind: 'list',
         help: `What to collect, may be repeated: ${TARGETS.join(', ')}; all when absent.`,
       },
-      { name: 'interval', kind: 'duration', help: 'Time between two looks.', fallback: '30s' },
-      { name: 'duration', kind: 'duration', help: 'Time in all.', fallback: '2m' },
+      { name: 'interval', kind: 'duration', help: 'Time between two samples.', fallback: '30s' },
+      { name: 'duration', kind: 'duration', help: 'How long to collect.', fallback: '2m' },
       { name: 'output', kind: 'string', help: 'Folder, and name of the archive.' },
-      { name: 'archive', kind: 'bool', help: 'Make one file of it.', fallback: 'true' },
+      {
+        name: 'archive',
+        kind: 'bool',
+        help: 'Pack the collected files into one archive.',
+        fallback: 'true',
+      },
     ],
     run: withAgentApi(world.disk, async (api, flags, terminal) => {
       if (flags.rest.length > 0) {

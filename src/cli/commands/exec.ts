@@ -39,16 +39,26 @@ export function execCommand(world: ExecWorld, onInterrupt: (stop: () => void) =>
       { name: 'node', kind: 'string', help: 'Regular expression on node names.' },
       { name: 'service', kind: 'string', help: 'Regular expression on service IDs.' },
       { name: 'tag', kind: 'string', help: 'Regular expression on tags; needs -service.' },
-      { name: 'prefix', kind: 'string', help: 'Keys of the job.', fallback: DEFAULT_PREFIX },
+      {
+        name: 'prefix',
+        kind: 'string',
+        help: 'Key prefix under which the job is stored.',
+        fallback: DEFAULT_PREFIX,
+      },
       { name: 'shell', kind: 'bool', help: 'Run the program by a shell.', fallback: 'true' },
-      { name: 'wait', kind: 'duration', help: 'Silence that ends the command.', fallback: '2s' },
+      {
+        name: 'wait',
+        kind: 'duration',
+        help: 'Stop when no node has answered for this time.',
+        fallback: '2s',
+      },
       {
         name: 'wait-repl',
         kind: 'duration',
         help: 'Time for the job to reach all servers.',
         fallback: '200ms',
       },
-      { name: 'verbose', kind: 'bool', help: 'Say what is done.' },
+      { name: 'verbose', kind: 'bool', help: 'Print each step.' },
     ],
     async run(flags, terminal) {
       const wish = { ...waitsOf(flags), job: await jobOf(flags, terminal) };

@@ -94,7 +94,11 @@ function createCommand(disk: Disk): Command {
       { name: 'deny', kind: 'bool', help: 'Deny the connections.' },
       { name: 'file', kind: 'bool', help: 'Read intentions as JSON from files; - is the input.' },
       { name: 'replace', kind: 'bool', help: 'Replace the intention of these services.' },
-      { name: 'meta', kind: 'list', help: 'key=value to keep with it; may be repeated.' },
+      {
+        name: 'meta',
+        kind: 'list',
+        help: 'Metadata of the intention, as key=value; may be repeated.',
+      },
     ],
     run: withAgentApi(disk, async (api, flags, terminal) => {
       if (flags.bool('allow') && flags.bool('deny')) {

@@ -39,11 +39,19 @@ export function keyringCommand(disk: Disk): Command {
       ...AGENT_FLAGS,
       { name: 'list', kind: 'bool', help: 'List the keys of all pools.' },
       { name: 'list-primary', kind: 'bool', help: 'List the primary keys of all pools.' },
-      { name: 'install', kind: 'string', help: 'Give this key to all members.' },
-      { name: 'use', kind: 'string', help: 'Make all members seal with this key.' },
-      { name: 'remove', kind: 'string', help: 'Take this key from all members.' },
-      { name: 'relay-factor', kind: 'int', help: 'Members that pass answers on, 0 to 5.' },
-      { name: 'local-only', kind: 'bool', help: 'Only the own LAN pool; with -list.' },
+      { name: 'install', kind: 'string', help: 'Install this key on all members.' },
+      { name: 'use', kind: 'string', help: 'Make all members encrypt with this key.' },
+      { name: 'remove', kind: 'string', help: 'Remove this key from all members.' },
+      {
+        name: 'relay-factor',
+        kind: 'int',
+        help: 'Number of members that relay each answer, 0 to 5.',
+      },
+      {
+        name: 'local-only',
+        kind: 'bool',
+        help: 'With -list: ask only the LAN pool of this datacenter.',
+      },
     ],
     run: (flags, terminal) => {
       const action = wantedAction(flags);

@@ -51,8 +51,13 @@ function getCommand(disk: Disk): Command {
       { name: 'base64', kind: 'bool', help: 'Print the value in base64.' },
       { name: 'detailed', kind: 'bool', help: 'Print indexes, flags and session too.' },
       { name: 'keys', kind: 'bool', help: 'List keys only.' },
-      { name: 'recurse', kind: 'bool', help: 'All keys that begin with the prefix.' },
-      { name: 'separator', kind: 'string', help: 'Where -keys stops.', fallback: '/' },
+      { name: 'recurse', kind: 'bool', help: 'Act on all keys that begin with the prefix.' },
+      {
+        name: 'separator',
+        kind: 'string',
+        help: 'With -keys: cut each key after this separator.',
+        fallback: '/',
+      },
     ],
     async run(flags, terminal) {
       const key = keyArgument(flags, flags.bool('keys') || flags.bool('recurse'));
@@ -77,10 +82,15 @@ function putCommand(disk: Disk): Command {
       ...COMMON,
       { name: 'acquire', kind: 'bool', help: 'Take the lock on the key; needs -session.' },
       { name: 'base64', kind: 'bool', help: 'DATA is base64.' },
-      { name: 'cas', kind: 'bool', help: 'Write only if -modify-index still holds.' },
-      { name: 'flags', kind: 'string', help: 'Unsigned 64-bit flags.', fallback: '0' },
+      { name: 'cas', kind: 'bool', help: 'Write only if the key is still at -modify-index.' },
+      {
+        name: 'flags',
+        kind: 'string',
+        help: 'Unsigned 64-bit number that is stored with the key.',
+        fallback: '0',
+      },
       { name: 'modify-index', kind: 'string', help: 'Index for -cas.', fallback: '0' },
-      { name: 'release', kind: 'bool', help: 'Give the lock back; needs -session.' },
+      { name: 'release', kind: 'bool', help: 'Release the lock on the key; needs -session.' },
       { name: 'session', kind: 'string', help: 'Session of the lock.' },
     ],
     async run(flags, terminal) {
@@ -121,9 +131,9 @@ function deleteCommand(disk: Disk): Command {
     parameters: 'KEY_OR_PREFIX',
     flags: [
       ...COMMON,
-      { name: 'cas', kind: 'bool', help: 'Delete only if -modify-index still holds.' },
+      { name: 'cas', kind: 'bool', help: 'Delete only if the key is still at -modify-index.' },
       { name: 'modify-index', kind: 'string', help: 'Index for -cas.', fallback: '0' },
-      { name: 'recurse', kind: 'bool', help: 'All keys that begin with the prefix.' },
+      { name: 'recurse', kind: 'bool', help: 'Act on all keys that begin with the prefix.' },
     ],
     async run(flags, terminal) {
       const key = keyArgument(flags, flags.bool('recurse'));
@@ -194,7 +204,10 @@ function importCommand(disk: Disk): Command {
     path: ['kv', 'import'],
     synopsis: 'Writes the keys of an exported tree',
     parameters: '[DATA | @FILE | -]',
-    flags: [...COMMON, { name: 'prefix', kind: 'string', help: 'Put before every key.' }],
+    flags: [
+      ...COMMON,
+      { name: 'prefix', kind: 'string', help: 'Prefix that is added to every imported key.' },
+    ],
     async run(flags, terminal) {
       const text = await argumentOrFile(flags.rest[0], terminal, disk);
       if (text === undefined) throw new CommandError('Error! Missing DATA argument');

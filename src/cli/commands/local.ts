@@ -13,7 +13,14 @@ export function localCommands(random: Random): readonly Command[] {
       path: ['version'],
       synopsis: 'Prints the version',
       parameters: '',
-      flags: [{ name: 'format', kind: 'string', help: '`pretty` or `json`.', fallback: 'pretty' }],
+      flags: [
+        {
+          name: 'format',
+          kind: 'string',
+          help: 'Output format: pretty or json.',
+          fallback: 'pretty',
+        },
+      ],
       run: async (flags, terminal) => {
         const format = flags.string('format') ?? 'pretty';
         if (format !== 'pretty' && format !== 'json') {

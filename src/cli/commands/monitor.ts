@@ -19,10 +19,10 @@ export function monitorCommand(disk: Disk, onInterrupt: (stop: () => void) => vo
       {
         name: 'log-level',
         kind: 'string',
-        help: 'Least level: trace, debug, info, warn, err.',
+        help: 'Lowest level to show: trace, debug, info, warn or err.',
         fallback: 'INFO',
       },
-      { name: 'log-json', kind: 'bool', help: 'Lines in JSON.' },
+      { name: 'log-json', kind: 'bool', help: 'Write the log as JSON lines.' },
     ],
     run: withAgentApi(disk, async (api, flags, terminal) => {
       const level = encodeURIComponent(flags.string('log-level') ?? 'INFO');

@@ -20,9 +20,17 @@ export function usageCommand(disk: Disk): Command {
     flags: [
       ...AGENT_FLAGS,
       ...DATACENTER_FLAGS,
-      { name: 'all-datacenters', kind: 'bool', help: 'Of all datacenters.' },
-      { name: 'billable', kind: 'bool', help: 'Only services that run for themselves, and nodes.' },
-      { name: 'connect', kind: 'bool', help: 'Only proxies, gateways and native services.' },
+      { name: 'all-datacenters', kind: 'bool', help: 'Count in all datacenters.' },
+      {
+        name: 'billable',
+        kind: 'bool',
+        help: 'Count only nodes and services that are not proxies or gateways.',
+      },
+      {
+        name: 'connect',
+        kind: 'bool',
+        help: 'Count only proxies, gateways and mesh-native services.',
+      },
     ],
     run: withAgentApi(disk, async (api, flags, terminal) => {
       if (flags.rest.length > 0) {

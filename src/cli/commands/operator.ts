@@ -30,15 +30,41 @@ const CONFIG_PATH = '/v1/operator/autopilot/configuration';
 const CONFIG_FLAGS: readonly (readonly [FlagSpec, string])[] = [
   [flag('cleanup-dead-servers', 'bool', 'Remove dead servers.'), 'CleanupDeadServers'],
   [
-    flag('last-contact-threshold', 'string', 'Longest silence of the healthy.'),
+    flag(
+      'last-contact-threshold',
+      'string',
+      'A server without contact to the leader for this time is unhealthy.',
+    ),
     'LastContactThreshold',
   ],
-  [flag('max-trailing-logs', 'int', 'Entries that the healthy may lag.'), 'MaxTrailingLogs'],
-  [flag('min-quorum', 'int', 'Voters to keep at least.'), 'MinQuorum'],
-  [flag('server-stabilization-time', 'string', 'Health before a vote.'), 'ServerStabilizationTime'],
-  [flag('redundancy-zone-tag', 'string', 'No effect here.'), 'RedundancyZoneTag'],
-  [flag('disable-upgrade-migration', 'bool', 'No effect here.'), 'DisableUpgradeMigration'],
-  [flag('upgrade-version-tag', 'string', 'No effect here.'), 'UpgradeVersionTag'],
+  [
+    flag('max-trailing-logs', 'int', 'A server that lags by more log entries is unhealthy.'),
+    'MaxTrailingLogs',
+  ],
+  [
+    flag('min-quorum', 'int', 'Dead servers are not removed below this number of voters.'),
+    'MinQuorum',
+  ],
+  [
+    flag(
+      'server-stabilization-time',
+      'string',
+      'How long a new server must be healthy before it becomes a voter.',
+    ),
+    'ServerStabilizationTime',
+  ],
+  [
+    flag('redundancy-zone-tag', 'string', 'Without effect: Consul Enterprise only.'),
+    'RedundancyZoneTag',
+  ],
+  [
+    flag('disable-upgrade-migration', 'bool', 'Without effect: Consul Enterprise only.'),
+    'DisableUpgradeMigration',
+  ],
+  [
+    flag('upgrade-version-tag', 'string', 'Without effect: Consul Enterprise only.'),
+    'UpgradeVersionTag',
+  ],
 ];
 
 function flag(name: string, kind: FlagSpec['kind'], help: string): FlagSpec {
@@ -87,9 +113,12 @@ function raftCommands(withApi: WithApi): readonly Command[] {
     },
     {
       path: ['operator', 'raft', 'transfer-leader'],
-      synopsis: 'Lets another server lead',
+      synopsis: 'Transfers leadership to another server',
       parameters: '',
-      flags: [...FLAGS, flag('id', 'string', 'ID of that server; the best one when absent.')],
+      flags: [
+        ...FLAGS,
+        flag('id', 'string', 'ID of the next leader; by default the most up-to-date server.'),
+      ],
       run: withApi(async (api, given, terminal) => {
         await attempt('Error transfering leadership: Failed to transfer leadership', () =>
           api.post('/v1/operator/raft/transfer-leader', { id: given.string('id') }),
@@ -105,7 +134,7 @@ function autopilotCommands(withApi: WithApi): readonly Command[] {
     {
       ...COMMON,
       path: ['operator', 'autopilot', 'get-config'],
-      synopsis: 'Prints what autopilot follows',
+      synopsis: 'Prints the settings of autopilot',
       run: withApi(async (api, _flags, terminal) => {
         for (const [name, value] of Object.entries(await config(api))) {
           if (name.endsWith('Index')) continue;
@@ -116,16 +145,19 @@ function autopilotCommands(withApi: WithApi): readonly Command[] {
     },
     {
       path: ['operator', 'autopilot', 'set-config'],
-      synopsis: 'Changes what autopilot follows',
+      synopsis: 'Changes the settings of autopilot',
       parameters: '',
       flags: [...FLAGS, ...CONFIG_FLAGS.map(([spec]) => spec)],
       run: withApi(setConfig),
     },
     {
       path: ['operator', 'autopilot', 'state'],
-      synopsis: 'Prints how the servers are',
+      synopsis: 'Prints the health and role of each server',
       parameters: '',
-      flags: [...FLAGS, { ...flag('format', 'string', 'pretty or json.'), fallback: 'pretty' }],
+      flags: [
+        ...FLAGS,
+        { ...flag('format', 'string', 'Output format: pretty or json.'), fallback: 'pretty' },
+      ],
       run: withApi(state),
     },
   ];

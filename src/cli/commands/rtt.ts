@@ -28,7 +28,11 @@ export function rttCommand(disk: Disk): Command {
     parameters: 'NODE [NODE]',
     flags: [
       ...AGENT_FLAGS,
-      { name: 'wan', kind: 'bool', help: 'Between servers, named NODE.DATACENTER.' },
+      {
+        name: 'wan',
+        kind: 'bool',
+        help: 'Estimate between servers of the WAN pool, named NODE.DATACENTER.',
+      },
     ],
     async run(flags, terminal) {
       if (flags.rest.length < 1 || flags.rest.length > 2) {

@@ -61,7 +61,11 @@ const REGISTER_FLAGS: readonly FlagSpec[] = [
   { name: 'port', kind: 'int', help: 'Port of the service.' },
   { name: 'meta', kind: 'list', help: 'Metadata as `key=value`; may be repeated.' },
   { name: 'tag', kind: 'list', help: 'Tag; may be repeated.' },
-  { name: 'tagged-address', kind: 'list', help: 'As `tag=address:port`; may be repeated.' },
+  {
+    name: 'tagged-address',
+    kind: 'list',
+    help: 'Further address of the service, as `tag=address:port`; may be repeated.',
+  },
   { name: 'kind', kind: 'string', help: 'Kind of the service, such as `connect-proxy`.' },
 ];
 
@@ -187,13 +191,13 @@ async function deregister(
 function maintCommand({ disk }: FileWorld): Command {
   return {
     path: ['maint'],
-    synopsis: 'Puts the node or a service into maintenance, or shows what is in it',
+    synopsis: 'Turns maintenance mode of the node or a service on or off, or shows it',
     parameters: '',
     flags: [
       ...AGENT_FLAGS,
       { name: 'enable', kind: 'bool', help: 'Begin maintenance.' },
       { name: 'disable', kind: 'bool', help: 'End maintenance.' },
-      { name: 'reason', kind: 'string', help: 'Why, for people who see the check.' },
+      { name: 'reason', kind: 'string', help: 'Reason that is shown in the maintenance check.' },
       { name: 'service', kind: 'string', help: 'ID of a service; the node when absent.' },
     ],
     run: withAgentApi(disk, async (api, flags, terminal) => {

@@ -20,9 +20,23 @@ export function snapshotInspectCommand(disk: Disk): Command {
     synopsis: 'Shows what a snapshot file holds',
     parameters: 'FILE',
     flags: [
-      { name: 'format', kind: 'string', help: 'pretty or json.', fallback: 'pretty' },
-      { name: 'kvdetails', kind: 'bool', help: 'Also count the keys by their first parts.' },
-      { name: 'kvdepth', kind: 'int', help: 'Number of these parts.', fallback: '2' },
+      {
+        name: 'format',
+        kind: 'string',
+        help: 'Output format: pretty or json.',
+        fallback: 'pretty',
+      },
+      {
+        name: 'kvdetails',
+        kind: 'bool',
+        help: 'Also count the keys, grouped by the beginning of their path.',
+      },
+      {
+        name: 'kvdepth',
+        kind: 'int',
+        help: 'With -kvdetails: number of path segments to group keys by.',
+        fallback: '2',
+      },
       { name: 'kvfilter', kind: 'string', help: 'Count only keys that begin with this.' },
     ],
     async run(flags, terminal) {

@@ -25,13 +25,13 @@ export function structureCommands(plan: ProgramStructure, disk: Disk): readonly 
 function routesCommand(plan: ProgramStructure): Command {
   return {
     path: ['routes'],
-    synopsis: 'Prints which actor may send what to whom, and why',
+    synopsis: 'Prints the messages between actors, each with its reason',
     parameters: '[ACTOR]',
     flags: [
       {
         name: 'format',
         kind: 'string',
-        help: '`pretty`, `json` or `mermaid`.',
+        help: 'Output format: pretty, json or mermaid.',
         fallback: 'pretty',
       },
     ],

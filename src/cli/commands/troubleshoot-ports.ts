@@ -13,7 +13,11 @@ export function troubleshootPortsCommand({ network }: Pick<World, 'network'>): C
     synopsis: 'Shows which ports of a server are open',
     parameters: '',
     flags: [
-      { name: 'host', kind: 'string', help: 'Name or address. Also CONSUL_HTTP_ADDR.' },
+      {
+        name: 'host',
+        kind: 'string',
+        help: 'Host name or address of the server. Also CONSUL_HTTP_ADDR.',
+      },
       { name: 'ports', kind: 'string', help: 'Ports to try.', fallback: SERVER_PORTS },
     ],
     run: async (flags, terminal) => {

@@ -34,7 +34,7 @@ const ENVOY_FLAGS: readonly FlagSpec[] = [
   {
     name: 'envoy-admin-endpoint',
     kind: 'string',
-    help: 'Address of Envoy’s administration. Also ENVOY_ADMIN_ENDPOINT.',
+    help: 'Address of Envoy’s admin interface. Also ENVOY_ADMIN_ENDPOINT.',
     fallback: DEFAULT_ADMIN,
   },
   ...[...AGENT_FLAGS, ...DATACENTER_FLAGS].map(({ name, kind }) => ({

@@ -15,7 +15,7 @@ export function validateCommand(
     synopsis: 'Checks configuration files and folders',
     parameters: 'FILE_OR_DIRECTORY...',
     flags: [
-      { name: 'quiet', kind: 'bool', help: 'Say nothing when all is well.' },
+      { name: 'quiet', kind: 'bool', help: 'Print nothing if the configuration is valid.' },
       { name: 'plan', kind: 'bool', help: 'Print what each setting does.' },
       { name: 'config-format', kind: 'string', help: '`hcl` or `json`: read every file as this.' },
     ],

@@ -61,18 +61,29 @@ const NAME = flag('name', 'string', 'Name of the auth method. Required.');
 /** Flags, and the setting that each one sets. */
 const KUBERNETES: readonly (readonly [FlagSpec, string])[] = [
   [flag('kubernetes-host', 'string', 'Address of the API server of Kubernetes.'), 'Host'],
-  [flag('kubernetes-ca-cert', 'string', 'Its CA as PEM text, or as @file.'), 'CACert'],
+  [
+    flag(
+      'kubernetes-ca-cert',
+      'string',
+      'CA of the Kubernetes API server as PEM text, or as @file.',
+    ),
+    'CACert',
+  ],
   [
     flag('kubernetes-service-account-jwt', 'string', 'Token that may review other tokens.'),
     'ServiceAccountJWT',
   ],
 ];
 const CONTENT: readonly FlagSpec[] = [
-  flag('display-name', 'string', 'Name for people.'),
+  flag('display-name', 'string', 'Name that is shown in place of the technical one.'),
   flag('description', 'string', 'What the method is for.'),
-  flag('max-token-ttl', 'duration', 'How long tokens made by it last.'),
-  flag('token-locality', 'string', 'Which tokens it makes: local (default) or global.'),
-  flag('config', 'string', 'Its settings as JSON, as @file, or - for standard input.'),
+  flag('max-token-ttl', 'duration', 'Lifetime of the tokens that a login creates.'),
+  flag(
+    'token-locality',
+    'string',
+    'Kind of tokens that a login creates: local (default) or global.',
+  ),
+  flag('config', 'string', 'Settings of the method as JSON, as @file, or - for standard input.'),
   ...KUBERNETES.map(([spec]) => spec),
 ];
 
@@ -127,11 +138,11 @@ function unknown(name: string): CommandError {
 function createCommand(disk: Disk): Command {
   return {
     path: ['acl', 'auth-method', 'create'],
-    synopsis: 'Creates an auth method, by which others can log in',
+    synopsis: 'Creates an auth method, which exchanges a JWT for an ACL token',
     parameters: '',
     flags: [
       ...ACL_FLAGS,
-      flag('type', 'string', 'jwt or kubernetes. Required.'),
+      flag('type', 'string', 'Type of the method: jwt or kubernetes. Required.'),
       NAME,
       ...CONTENT,
       META,
@@ -158,13 +169,13 @@ function createCommand(disk: Disk): Command {
 function updateCommand(disk: Disk, path: (name: string) => string): Command {
   return {
     path: ['acl', 'auth-method', 'update'],
-    synopsis: 'Changes an auth method; what no flag names stays as it is',
+    synopsis: 'Changes the given settings of an auth method',
     parameters: '',
     flags: [
       ...ACL_FLAGS,
       NAME,
       ...CONTENT,
-      flag('no-merge', 'bool', 'Replace the whole method by what the flags say.'),
+      flag('no-merge', 'bool', 'Reset the settings of the method that are not given.'),
       META,
       FORMAT,
     ],

@@ -48,9 +48,26 @@ const ID = flag('id', 'string', 'ID of the rule, or its unique beginning. Requir
 /** Flags, and the field that each one sets. */
 const CONTENT: readonly (readonly [FlagSpec, string])[] = [
   [flag('description', 'string', 'What the rule is for.'), 'Description'],
-  [flag('selector', 'string', 'Whom it is for: a filter over what the method knows.'), 'Selector'],
-  [flag('bind-type', 'string', 'service (default), node or role.'), 'BindType'],
-  [flag('bind-name', 'string', 'Its name; may have variables of the method in it.'), 'BindName'],
+  [
+    flag(
+      'selector',
+      'string',
+      'Filter over the claims of a login; the rule applies if it matches.',
+    ),
+    'Selector',
+  ],
+  [
+    flag('bind-type', 'string', 'What a token is bound to: service (default), node or role.'),
+    'BindType',
+  ],
+  [
+    flag(
+      'bind-name',
+      'string',
+      'Name of the service, node or role; may contain variables of the method.',
+    ),
+    'BindName',
+  ],
 ];
 const CONTENT_FLAGS = CONTENT.map(([spec]) => spec);
 
@@ -74,7 +91,12 @@ export function bindingRuleCommands(disk: Disk): readonly Command[] {
       path: ['acl', 'binding-rule', 'list'],
       synopsis: 'Lists the binding rules',
       parameters: '',
-      flags: [...ACL_FLAGS, flag('method', 'string', 'Only those of this method.'), META, FORMAT],
+      flags: [
+        ...ACL_FLAGS,
+        flag('method', 'string', 'List only the rules of this auth method.'),
+        META,
+        FORMAT,
+      ],
       run: withAgentApi(disk, async (api, flags, terminal) => {
         const authmethod = flags.string('method');
         const rows = await attempt('Failed to retrieve the binding rule list', () =>
@@ -86,7 +108,7 @@ export function bindingRuleCommands(disk: Disk): readonly Command[] {
     },
     {
       path: ['acl', 'binding-rule', 'delete'],
-      synopsis: 'Deletes a binding rule; tokens made by it stay',
+      synopsis: 'Deletes a binding rule; existing tokens keep their rights',
       parameters: '',
       flags: [...ACL_FLAGS, ID],
       run: withAgentApi(disk, async (api, flags, terminal) => {
@@ -117,7 +139,7 @@ function said(flags: Flags): Row {
 function createCommand(disk: Disk): Command {
   return {
     path: ['acl', 'binding-rule', 'create'],
-    synopsis: 'Creates a binding rule: what a login by a method gives',
+    synopsis: 'Creates a binding rule, which gives rights to the tokens of a login',
     parameters: '',
     flags: [
       ...ACL_FLAGS,
@@ -144,13 +166,13 @@ function createCommand(disk: Disk): Command {
 function updateCommand(disk: Disk): Command {
   return {
     path: ['acl', 'binding-rule', 'update'],
-    synopsis: 'Changes a binding rule; what no flag names stays as it is',
+    synopsis: 'Changes the given settings of a binding rule',
     parameters: '',
     flags: [
       ...ACL_FLAGS,
       ID,
       ...CONTENT_FLAGS,
-      flag('no-merge', 'bool', 'Replace the whole rule by what the flags say.'),
+      flag('no-merge', 'bool', 'Reset the settings of the rule that are not given.'),
       META,
       FORMAT,
     ],

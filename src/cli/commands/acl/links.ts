@@ -14,8 +14,12 @@ export const ROLE_LINKS: readonly FlagSpec[] = [
   flag('role-name', 'list', 'Name of a role to link. Repeatable.'),
 ];
 export const IDENTITIES: readonly FlagSpec[] = [
-  flag('service-identity', 'list', 'SERVICE or SERVICE:DC1,DC2. Repeatable.'),
-  flag('node-identity', 'list', 'NODE:DC. Repeatable.'),
+  flag(
+    'service-identity',
+    'list',
+    'Rights of a service, as SERVICE or SERVICE:DC1,DC2. Repeatable.',
+  ),
+  flag('node-identity', 'list', 'Rights of a node, as NODE:DC. Repeatable.'),
 ];
 
 /** The links given by flags, under their API field names. Fields without a flag are omitted. */

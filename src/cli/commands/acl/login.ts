@@ -15,13 +15,13 @@ export function loginCommands(disk: Disk): readonly Command[] {
   return [
     {
       path: ['login'],
-      synopsis: 'Exchanges a token from outside for one of ours',
+      synopsis: 'Exchanges a JWT or Kubernetes token for an ACL token',
       parameters: '',
       flags: [
         ...ACL_FLAGS,
         flag('method', 'string', 'Name of the auth method. Required.'),
-        flag('type', 'string', 'Its type; no effect.'),
-        flag('bearer-token-file', 'string', 'File with the token from outside. Required.'),
+        flag('type', 'string', 'Type of the auth method; without effect.'),
+        flag('bearer-token-file', 'string', 'File with the JWT or Kubernetes token. Required.'),
         flag('token-sink-file', 'string', 'File that the new secret is written to. Required.'),
         flag('meta', 'list', 'KEY=VALUE, kept in the description of the token. Repeatable.'),
       ],
@@ -29,7 +29,7 @@ export function loginCommands(disk: Disk): readonly Command[] {
     },
     {
       path: ['logout'],
-      synopsis: 'Deletes the token that a login gave',
+      synopsis: 'Deletes an ACL token that was created by a login',
       parameters: '',
       flags: ACL_FLAGS,
       run: async (flags, terminal) => {

@@ -63,7 +63,11 @@ const NAMED: readonly FlagSpec[] = [
 ];
 const CONTENT: readonly FlagSpec[] = [
   flag('description', 'string', 'What the policy is for.'),
-  flag('valid-datacenter', 'list', 'Datacenter in which it holds; all without one. Repeatable.'),
+  flag(
+    'valid-datacenter',
+    'list',
+    'Datacenter in which the policy applies; by default all. Repeatable.',
+  ),
   flag('rules', 'string', 'The rules as text, as @file, or - for standard input.'),
 ];
 
@@ -131,7 +135,7 @@ function createCommand(disk: Disk): Command {
       flag('name', 'string', 'Name of the new policy. Required.'),
       ...CONTENT,
       flag('from-token', 'string', 'Take the rules of this token, made before Consul 1.4.'),
-      flag('token-secret', 'bool', 'What -from-token names is a secret, not an accessor.'),
+      flag('token-secret', 'bool', 'Read -from-token as a secret, not as an accessor ID.'),
       META,
       FORMAT,
     ],
@@ -161,13 +165,13 @@ function createCommand(disk: Disk): Command {
 function updateCommand(disk: Disk): Command {
   return {
     path: ['acl', 'policy', 'update'],
-    synopsis: 'Changes a policy; what no flag names stays as it is',
+    synopsis: 'Changes the given settings of a policy',
     parameters: '',
     flags: [
       ...ACL_FLAGS,
       ...NAMED,
       ...CONTENT,
-      flag('no-merge', 'bool', 'Replace the whole policy by what the flags say.'),
+      flag('no-merge', 'bool', 'Reset the settings of the policy that are not given.'),
       META,
       FORMAT,
     ],

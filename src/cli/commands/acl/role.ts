@@ -146,15 +146,15 @@ function createCommand(disk: Disk): Command {
 function updateCommand(disk: Disk): Command {
   return {
     path: ['acl', 'role', 'update'],
-    synopsis: 'Changes a role; policies and identities are added to those that it has',
+    synopsis: 'Changes a role, and adds the given policies and identities to it',
     parameters: '',
     flags: [
       ...ACL_FLAGS,
       flag('id', 'string', 'ID of the role, or its unique beginning. Required.'),
-      flag('name', 'string', 'New name.'),
+      flag('name', 'string', 'New name of the role.'),
       DESCRIPTION,
       ...LINK_FLAGS,
-      flag('no-merge', 'bool', 'Replace the whole role by what the flags say.'),
+      flag('no-merge', 'bool', 'Reset the settings of the role that are not given.'),
       META,
       FORMAT,
     ],

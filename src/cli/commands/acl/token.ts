@@ -117,7 +117,7 @@ function withWholePolicies(row: Row): Row {
 
 const NAMED: readonly FlagSpec[] = [
   flag('accessor-id', 'string', 'Accessor of the token, or its unique beginning.'),
-  flag('id', 'string', 'The same, as Consul called it until 1.14.'),
+  flag('id', 'string', 'Old name of -accessor-id.'),
 ];
 const LINK_FLAGS = [...POLICY_LINKS, ...ROLE_LINKS, ...IDENTITIES];
 
@@ -135,7 +135,12 @@ export function tokenCommands(disk: Disk): readonly Command[] {
       path: ['acl', 'token', 'clone'],
       synopsis: 'Creates a token with the rights of another one',
       parameters: '',
-      flags: [...ACL_FLAGS, ...NAMED, flag('description', 'string', 'Of the new token.'), FORMAT],
+      flags: [
+        ...ACL_FLAGS,
+        ...NAMED,
+        flag('description', 'string', 'Description of the new token.'),
+        FORMAT,
+      ],
       run: withAgentApi(disk, async (api, flags, terminal) => {
         const refusal = 'Cannot update a token without specifying the -id parameter';
         const id = await tokenId(api, flags, refusal);
@@ -163,7 +168,7 @@ export function tokenCommands(disk: Disk): readonly Command[] {
     },
     {
       path: ['acl', 'token', 'delete'],
-      synopsis: 'Deletes a token; it works no more at once',
+      synopsis: 'Deletes a token, which stops working at once',
       parameters: '',
       flags: [...ACL_FLAGS, ...NAMED],
       run: withAgentApi(disk, async (api, flags, terminal) => {
@@ -210,11 +215,15 @@ function createCommand(disk: Disk): Command {
     parameters: '',
     flags: [
       ...ACL_FLAGS,
-      flag('accessor', 'string', 'UUID that names the token; random without it.'),
-      flag('secret', 'string', 'UUID that gives its rights; random without it.'),
+      flag('accessor', 'string', 'Accessor ID of the token, a UUID; random by default.'),
+      flag('secret', 'string', 'Secret of the token, a UUID; random by default.'),
       flag('description', 'string', 'What the token is for.'),
-      flag('local', 'bool', 'It holds in this datacenter only.'),
-      flag('expires-ttl', 'duration', 'How long it lasts, 1m to 24h; without it for ever.'),
+      flag('local', 'bool', 'Make the token valid in this datacenter only.'),
+      flag(
+        'expires-ttl',
+        'duration',
+        'Lifetime of the token, 1m to 24h; by default it does not expire.',
+      ),
       ...LINK_FLAGS,
       META,
       FORMAT,
@@ -254,18 +263,18 @@ const MERGING: Readonly<Record<keyof Links, string>> = {
 function updateCommand(disk: Disk): Command {
   return {
     path: ['acl', 'token', 'update'],
-    synopsis: 'Changes a token; what no flag names stays as it is',
+    synopsis: 'Changes the given settings of a token',
     parameters: '',
     flags: [
       ...ACL_FLAGS,
       ...NAMED,
       flag('description', 'string', 'What the token is for.'),
       ...LINK_FLAGS,
-      ...LINK_FLAGS.map(({ name, kind, help }) =>
-        flag(`append-${name}`, kind, `Added to what is there. ${help}`),
+      ...LINK_FLAGS.map(({ name, kind }) =>
+        flag(`append-${name}`, kind, `Like -${name}, but keeps the existing links.`),
       ),
       ...Object.values(MERGING).map((name) =>
-        flag(name, 'bool', 'Add those that are named to those that are there.'),
+        flag(name, 'bool', 'Keep the existing links of this kind, and add the given ones.'),
       ),
       flag('upgrade-legacy', 'bool', 'Replace the rules of a token made before Consul 1.4.'),
       META,

@@ -22,11 +22,15 @@ const VERBS = ['GET', 'PUT', 'POST', 'DELETE'];
 export function whyCommand(disk: Disk): Command {
   return {
     path: ['acl', 'why'],
-    synopsis: 'Explains what the rules of a token say to a request',
+    synopsis: 'Explains why a token may or may not make a request',
     parameters: '[GET|PUT|POST|DELETE] ROUTE|RPC-METHOD [NAME]',
     flags: [
       ...ACL_FLAGS,
-      flag('accessor-id', 'string', 'Ask about this token; without it about that of -token.'),
+      flag(
+        'accessor-id',
+        'string',
+        'Token to explain; by default the one that the command is called with.',
+      ),
       flag('data', 'string', 'Body of the request as text, as @file, or - for standard input.'),
       FORMAT,
     ],

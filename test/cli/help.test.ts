@@ -1,0 +1,69 @@
+/** Goal: the help of the built program fits a screen, and each command has examples that parse. */
+
+import { execFileSync } from 'node:child_process';
+import { beforeAll, expect, it } from 'vitest';
+import { EXAMPLES } from '../../src/cli/help/examples.ts';
+import { type FlagKind, parseFlags } from '../../src/config/flag-syntax.ts';
+import { buildProgram } from '../replay/agents.ts';
+import { ROOT } from '../support/bundle.ts';
+
+const printed = (...args: string[]): string =>
+  execFileSync(process.execPath, [`${ROOT}/dist/main.js`, ...args], { encoding: 'utf8' });
+
+interface Help {
+  readonly command: string;
+  readonly flags: readonly { name: string; kind: FlagKind; help: string }[];
+}
+
+let helps: readonly Help[];
+
+beforeAll(async () => {
+  await buildProgram();
+  helps = printed('help', '-all')
+    .split(/^Usage: mobius /m)
+    .slice(1)
+    .map((text) => ({
+      command: text.slice(0, text.indexOf(' [flags]')),
+      flags: [...text.matchAll(/^ {2}-([\w-]+)(?:=<(\w+)>)?\n +(.*)/gm)].map(
+        ([, name = '', kind = 'bool', help = '']) => ({
+          name,
+          kind: (kind === 'value' ? 'list' : kind) as FlagKind,
+          help,
+        }),
+      ),
+    }));
+}, 60_000);
+
+it('--help fits 24 lines of 80 columns, and has every first word under a subject', () => {
+  const lines = printed('--help').trimEnd().split('\n');
+  expect(lines.length).toBeLessThan(24);
+  expect(lines.filter((line) => line.length > 80)).toEqual([]);
+  const groups = lines.flatMap((line) => /^ {2}([A-Z]\w+) +(.*)/.exec(line)?.slice(1) ?? []);
+  const subjects = groups.filter((_, at) => at % 2 === 0);
+  const words = groups.filter((_, at) => at % 2 === 1).flatMap((text) => text.split(', '));
+  expect(subjects).toEqual(['Start', 'Federation', 'Services', 'Data', 'Security', 'Operate']);
+  expect(new Set(words)).toEqual(new Set(helps.map(({ command }) => command.split(' ')[0])));
+});
+
+it('every command has an example, and every example a command', () => {
+  expect(Object.keys(EXAMPLES).sort()).toEqual(helps.map(({ command }) => command).sort());
+  expect(printed('kv', 'put', '-h')).toContain('Examples:\n\n  mobius kv put shop/price 12\n');
+});
+
+it('the examples use only flags that their commands have', () => {
+  const refused = helps.flatMap(({ command, flags }) =>
+    (EXAMPLES[command] ?? []).filter(
+      (line) => !parseFlags(flags, line.match(/(?:'[^']*'|"[^"]*"|\S)+/g) ?? []).ok,
+    ),
+  );
+  expect(refused).toEqual([]);
+});
+
+it('no description of a flag leans on the flag before it', () => {
+  const leaning = helps.flatMap(({ command, flags }) =>
+    flags
+      .filter(({ help }) => /^(The same|Its|Their|Of)\b/.test(help))
+      .map(({ name }) => `${command} -${name}`),
+  );
+  expect(leaning).toEqual([]);
+});
