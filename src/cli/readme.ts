@@ -15,4 +15,4 @@ async function rewrite(name: string, change: (text: string) => string): Promise<
 }
 
 await rewrite('README.md', (text) => withRoutes(text, ROUTES));
-await rewrite('docs/configuration.md', withKeyTables);
+await rewrite('docs/configuration-keys.md', withKeyTables);

@@ -1,6 +1,7 @@
-/** Generates the tables of all keys in docs/configuration.md, between two markers. */
+/** Generates the tables of all keys in docs/configuration-keys.md, between two markers. */
 
-import { KEY_GROUPS, type KeyDescription } from './keys.ts';
+import type { KeyTable } from './keys/description.ts';
+import { CONFIG_KEYS, KEY_GROUPS, type KeyDescription } from './keys.ts';
 
 const BEGIN = '<!-- keys: made by `npm run readme` -->';
 const END = '<!-- /keys -->';
@@ -9,12 +10,27 @@ const END = '<!-- /keys -->';
 export function withKeyTables(page: string): string {
   const begin = page.indexOf(BEGIN);
   const end = page.indexOf(END);
-  if (begin < 0 || end < begin) throw new Error(`docs/configuration.md needs ${BEGIN} and ${END}`);
-  const tables = Object.entries(KEY_GROUPS).map(([title, table]) => {
-    const rows = Object.entries(table).map(([key, description]) => row(key, description));
-    return `### ${title}\n\n| Key | Type | Default | Effect |\n| --- | --- | --- | --- |\n${rows.join('\n')}`;
-  });
-  return `${page.slice(0, begin + BEGIN.length)}\n\n${tables.join('\n\n')}\n\n${page.slice(end)}`;
+  if (begin < 0 || end < begin)
+    throw new Error(`docs/configuration-keys.md needs ${BEGIN} and ${END}`);
+  const sections = [...Object.entries(KEY_GROUPS).map(table), withoutEffect()];
+  return `${page.slice(0, begin + BEGIN.length)}\n\n${sections.join('\n\n')}\n\n${page.slice(end)}`;
+}
+
+function table([title, keys]: readonly [string, KeyTable]): string {
+  const rows = Object.entries(keys)
+    .filter(([, description]) => lackOf(description) === undefined)
+    .map(([key, description]) => row(key, description));
+  return `## ${title}\n\n| Key | Type | Default | Effect |\n| --- | --- | --- | --- |\n${rows.join('\n')}`;
+}
+
+function withoutEffect(): string {
+  const byReason = new Map<string, string[]>();
+  for (const [key, description] of CONFIG_KEYS) {
+    const reason = lackOf(description);
+    if (reason !== undefined) byReason.set(reason, [...(byReason.get(reason) ?? []), `\`${key}\``]);
+  }
+  const rows = [...byReason].map(([reason, keys]) => `| ${reason} | ${keys.join(', ')} |`);
+  return `## Keys without effect\n\n| Reason | Keys |\n| --- | --- |\n${rows.join('\n')}`;
 }
 
 function row(key: string, description: KeyDescription): string {
@@ -26,20 +42,17 @@ function row(key: string, description: KeyDescription): string {
   return `| \`${key}\`${version} | ${type} | ${standard} | ${effectOf(description)}${live} |`;
 }
 
+/** Why a key has no effect; `undefined` if it has one, or is refused. */
+function lackOf({ use }: KeyDescription): string | undefined {
+  if (use.kind === 'lacking') return use.lack;
+  if (use.kind === 'enterprise') return 'Consul Enterprise only';
+  return use.kind === 'dropped' ? 'Consul has dropped it; remove it' : undefined;
+}
+
 /** Describes the effect of a key in one phrase. */
-export function effectOf({ use }: KeyDescription): string {
-  switch (use.kind) {
-    case 'read':
-      return use.effect;
-    case 'lacking':
-      return `**none**: ${use.lack}`;
-    case 'enterprise':
-      return '**none**: Consul Enterprise only';
-    case 'renamed':
-      return `old name of \`${use.name}\``;
-    case 'refused':
-      return `refused: ${use.text}`;
-    case 'dropped':
-      return '**none**: remove it';
-  }
+export function effectOf(description: KeyDescription): string {
+  const { use } = description;
+  if (use.kind === 'read') return use.effect;
+  if (use.kind === 'renamed') return `old name of \`${use.name}\``;
+  return use.kind === 'refused' ? `refused: ${use.text}` : `none: ${lackOf(description)}`;
 }

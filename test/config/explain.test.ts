@@ -36,7 +36,7 @@ it('prints source, effect and reload behaviour of each setting, and hides secret
       '(hidden)',
       'b.hcl',
       'restart',
-      'gossip key in base64; counts until there is a keyring file',
+      'gossip key in base64; used only until there is a keyring file',
     ],
     ['log_level', '"warn"', 'b.hcl', 'reload', 'trace, debug, info, warn or err'],
     ['protocol', '3', 'b.hcl', '-', 'none: mobius speaks protocol 2'],

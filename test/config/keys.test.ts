@@ -10,7 +10,7 @@ import { buildPlan } from '../../src/config/build.ts';
 import type { Fragment } from '../../src/config/fragment.ts';
 import { ineffectiveSettings } from '../../src/config/ineffective-settings.ts';
 import { CONFIG_KEYS, type KeyDescription, type KeyKind } from '../../src/config/keys.ts';
-import { withKeyTables } from '../../src/config/manual.ts';
+import { effectOf, withKeyTables } from '../../src/config/manual.ts';
 import { checkValues } from '../../src/config/values.ts';
 
 const HOST = {
@@ -158,6 +158,12 @@ it('includes all keys of Consul 1.9 and those added until 1.16, with their types
 });
 
 it('is listed correctly in the manual (npm run readme writes it)', () => {
-  const page = readFileSync('docs/configuration.md', 'utf8');
+  const page = readFileSync('docs/configuration-keys.md', 'utf8');
   expect(withKeyTables(page)).toBe(page);
+});
+
+it('describes each key without pointing to the row before it', () => {
+  const leaning = /^(the same|its|their|several of them)\b|\b(same way|for them|such files)$/;
+  const found = described.filter(({ description }) => leaning.test(effectOf(description)));
+  expect(found.map(({ key }) => key)).toEqual([]);
 });

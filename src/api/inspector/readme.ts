@@ -15,6 +15,8 @@ const DRAWN: ReadonlySet<string> = new Set([
   'consensus → raft',
   'raft → fsm',
   'raft → leader-duties',
+  'retry-join.primary-gateways → gateway-locator',
+  'gateway-locator → retry-join.wan',
   'federation-replicator → gateway-locator',
   'gateway-locator → wanfed-transport',
   'gateway-locator → rpc-router',

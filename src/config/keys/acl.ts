@@ -22,15 +22,15 @@ const FIXED = 'the program sets it itself, as in Consul';
 const MANAGEMENT = 'a token with all rights, made by the first leader of the primary datacenter';
 
 export const ACL_KEYS: KeyTable = {
-  'acl.enabled': bool('false', atStart(ACLS, 'requests need tokens; on all agents')),
+  'acl.enabled': bool('false', atStart(ACLS, 'turns access control on; set it on all agents')),
   'acl.default_policy': text('allow', atStart(ACLS, '`allow` or `deny` where no rule decides')),
   'acl.down_policy': text(
     'extend-cache',
     atStart(ACLS, 'what tokens may do on client agents while no server can be asked'),
   ),
-  'acl.token_ttl': duration('30s', atStart(ACLS, 'how long client agents remember a token')),
-  'acl.policy_ttl': duration('30s', atStart(ACLS, 'the same for policies')),
-  'acl.role_ttl': duration('0s', atStart(ACLS, 'the same for roles; 0: 30 s')),
+  'acl.token_ttl': duration('30s', atStart(ACLS, 'how long client agents cache a token')),
+  'acl.policy_ttl': duration('30s', atStart(ACLS, 'how long client agents cache a policy')),
+  'acl.role_ttl': duration('0s', atStart(ACLS, 'how long client agents cache a role; 0: 30 s')),
   'acl.disabled_ttl': duration('2m', lacks(FIXED, '2m', '120s')),
   'acl.enable_token_replication': bool(
     'false',
@@ -38,13 +38,22 @@ export const ACL_KEYS: KeyTable = {
   ),
   'acl.enable_token_persistence': bool(
     'false',
-    atStart(TOKENS, 'tokens set by the API count after a restart, over those of the files'),
+    atStart(
+      TOKENS,
+      'tokens that were set by the API are kept over a restart, and replace those of the files',
+    ),
   ),
   'acl.enable_key_list_policy': bool('false', atStart(ACLS, 'lists of keys need `key:list`')),
   'acl.msp_disable_bootstrap': bool('false', ENTERPRISE),
-  'acl.tokens.default': text('', live(TOKENS, 'stands for requests without a token')),
-  'acl.tokens.agent': text('', live(TOKENS, "the agent's own calls; if empty the default one")),
-  'acl.tokens.replication': text('', live(TOKENS, 'calls of secondary datacenters to the primary')),
+  'acl.tokens.default': text('', live(TOKENS, 'token for requests that have none')),
+  'acl.tokens.agent': text(
+    '',
+    live(TOKENS, 'token for the calls of the agent itself; `default` if empty'),
+  ),
+  'acl.tokens.replication': text(
+    '',
+    live(TOKENS, 'token with which a secondary datacenter copies from the primary'),
+  ),
   'acl.tokens.managed_service_provider': opaque('', ENTERPRISE),
   'acl.tokens.master': text('', atStart(ACLS, MANAGEMENT)),
   'acl.tokens.agent_master': text('', live(TOKENS, RECOVERY)),
@@ -68,10 +77,10 @@ export const ACL_KEYS: KeyTable = {
   ...since('1.15', {
     'acl.tokens.config_file_service_registration': text(
       '',
-      live(TOKENS, 'registers services and checks of files that have no token'),
+      live(TOKENS, 'token that registers services and checks of files, unless they have their own'),
     ),
   }),
   ...since('1.17', {
-    'acl.tokens.dns': text('', live(TOKENS, 'answers DNS questions; if empty the default one')),
+    'acl.tokens.dns': text('', live(TOKENS, 'token for DNS queries; `default` if empty')),
   }),
 };

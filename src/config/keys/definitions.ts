@@ -8,9 +8,9 @@ const FIXED = 'the program sets it itself, as in Consul';
 
 export const DEFINITION_KEYS: KeyTable = {
   service: opaque('', live(LOCAL, 'a service that runs on this node')),
-  services: opaque('', live(LOCAL, 'several of them')),
+  services: opaque('', live(LOCAL, 'list of services that run on this node')),
   check: opaque('', live(LOCAL, 'a check of this node, or of a service')),
-  checks: opaque('', live(LOCAL, 'several of them')),
+  checks: opaque('', live(LOCAL, 'list of checks of this node or its services')),
   watches: opaque(
     '',
     live('actors/assembly/client-listeners.ts', 'calls programs or servers when data change'),
@@ -19,10 +19,19 @@ export const DEFINITION_KEYS: KeyTable = {
     '5m',
     atStart(CHECKS, 'how long a new output of an unchanged status may wait for the catalog'),
   ),
-  check_output_max_size: int('4096', atStart(CHECKS, 'bytes that are kept of an output')),
-  discard_check_output: bool('false', atStart(CHECKS, 'keeps no outputs')),
-  enable_script_checks: bool('false', atStart(CHECKS, 'runs programs for whoever uses the API')),
-  enable_local_script_checks: bool('false', atStart(CHECKS, 'runs programs that files name')),
+  check_output_max_size: int(
+    '4096',
+    atStart(CHECKS, 'bytes that are kept of the output of a check'),
+  ),
+  discard_check_output: bool('false', atStart(CHECKS, 'the output of checks is not stored')),
+  enable_script_checks: bool(
+    'false',
+    atStart(CHECKS, 'allows checks that run programs, also from any client of the API'),
+  ),
+  enable_local_script_checks: bool(
+    'false',
+    atStart(CHECKS, 'allows checks that run programs, in configuration files only'),
+  ),
   enable_agent_tls_for_checks: bool(
     'false',
     atStart(CHECKS, "checks show the agent's certificate, and trust its CAs only"),

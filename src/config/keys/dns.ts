@@ -19,7 +19,7 @@ const SETTINGS = 'src/api/dns/settings.ts';
 export const DNS_KEYS: KeyTable = {
   domain: text('consul', atStart(SETTINGS, 'last part of names in DNS and in certificates')),
   alt_domain: text('', atStart(SETTINGS, 'a second domain that DNS answers for')),
-  recursors: list('', live(SETTINGS, 'servers that are asked for all other names')),
+  recursors: list('', live(SETTINGS, 'DNS servers that are asked for names outside `domain`')),
   'dns_config.allow_stale': bool(
     'true',
     live(SETTINGS, 'any server may answer, not only the leader'),
@@ -30,45 +30,54 @@ export const DNS_KEYS: KeyTable = {
   ),
   'dns_config.cache_max_age': duration(
     '0s',
-    live(SETTINGS, 'how old what `use_cache` answers may be; 0 is any age'),
+    live(SETTINGS, 'oldest cached answer that `use_cache` may give; 0: no limit'),
   ),
   'dns_config.disable_compression': bool(
     'false',
-    live(SETTINGS, 'names are written out each time'),
+    live(SETTINGS, 'names in DNS answers are not compressed'),
   ),
   'dns_config.enable_additional_node_meta_txt': bool(
     'true',
-    live(SETTINGS, 'metadata of nodes beside their addresses'),
+    live(SETTINGS, 'adds the metadata of nodes to answers, as TXT records'),
   ),
   'dns_config.enable_truncate': bool(
     'false',
-    live(SETTINGS, 'answers that were cut say so, clients ask again over TCP'),
+    live(SETTINGS, 'marks shortened UDP answers as truncated, so that clients ask again over TCP'),
   ),
   'dns_config.max_stale': duration(
     '87600h',
-    live(SETTINGS, 'what is older is asked of the leader'),
+    live(SETTINGS, 'the leader is asked if the answering server lags by more than this time'),
   ),
-  'dns_config.node_ttl': duration(
-    '0s',
-    live(SETTINGS, 'how long clients may keep the address of a node'),
-  ),
+  'dns_config.node_ttl': duration('0s', live(SETTINGS, 'TTL of DNS records of nodes')),
   'dns_config.only_passing': bool(
     'false',
-    live(SETTINGS, 'instances with warnings are left out too'),
+    live(SETTINGS, 'instances with a warning are left out of answers, like critical ones'),
   ),
   'dns_config.prefer_namespace': bool('false', ENTERPRISE),
-  'dns_config.recursor_timeout': duration('2s', live(SETTINGS, 'time for each recursor')),
+  'dns_config.recursor_timeout': duration(
+    '2s',
+    live(SETTINGS, 'how long to wait for each recursor'),
+  ),
   'dns_config.service_ttl': map(
     '',
-    live(SETTINGS, 'the same for instances, by service; `web*` and `*` are allowed'),
+    live(SETTINGS, 'TTL of DNS records by service name; `web*` and `*` are allowed'),
   ),
-  'dns_config.soa.expire': int('86400', live(SETTINGS, 'field of the SOA record')),
+  'dns_config.soa.expire': int(
+    '86400',
+    live(SETTINGS, 'expire time in the SOA record, in seconds'),
+  ),
   'dns_config.soa.min_ttl': int(
     '0',
-    live(SETTINGS, 'the same: how long clients may keep that a name is not there'),
+    live(SETTINGS, 'seconds for which clients may cache that a name does not exist'),
   ),
-  'dns_config.soa.refresh': int('3600', live(SETTINGS, 'field of the SOA record')),
-  'dns_config.soa.retry': int('600', live(SETTINGS, 'field of the SOA record')),
+  'dns_config.soa.refresh': int(
+    '3600',
+    live(SETTINGS, 'refresh interval in the SOA record, in seconds'),
+  ),
+  'dns_config.soa.retry': int(
+    '600',
+    live(SETTINGS, 'retry interval in the SOA record, in seconds'),
+  ),
   'dns_config.udp_answer_limit': int(
     '3',
     live(SETTINGS, 'most answers in a datagram of 512 bytes, up to 8'),
@@ -77,7 +86,7 @@ export const DNS_KEYS: KeyTable = {
   ...since('1.11', {
     'dns_config.recursor_strategy': text(
       'sequential',
-      live(SETTINGS, '`random` asks them in another order each time'),
+      live(SETTINGS, 'order in which recursors are asked: `sequential` or `random`'),
     ),
   }),
 };

@@ -24,27 +24,36 @@ const PORT = 'actors/assembly/server-parts.ts';
 const NO_PAGE = 'mobius has no web page yet';
 
 export const HTTP_KEYS: KeyTable = {
-  'http_config.block_endpoints': list('', atStart(LISTENER, 'beginnings of paths that answer 403')),
+  'http_config.block_endpoints': list(
+    '',
+    atStart(LISTENER, 'path prefixes that are refused with status 403'),
+  ),
   'http_config.allow_write_http_from': list(
     '',
-    atStart(LISTENER, 'networks that may write; all if empty'),
+    atStart(LISTENER, 'networks that may write to the HTTP API; all if empty'),
   ),
-  'http_config.response_headers': map('', atStart(LISTENER, 'headers that every answer has')),
-  'http_config.use_cache': bool('true', atStart(PARTS, 'whether `?cached` counts')),
+  'http_config.response_headers': map(
+    '',
+    atStart(LISTENER, 'headers that are added to every HTTP response'),
+  ),
+  'http_config.use_cache': bool(
+    'true',
+    atStart(PARTS, 'requests with `?cached` are answered from the cache of the agent'),
+  ),
   disable_http_unprintable_char_filter: bool(
     'false',
     atStart(LISTENER, 'allows paths that cannot be printed, to remove old keys'),
   ),
   default_query_time: duration(
     '5m',
-    atStart(PARTS, 'how long a blocking query waits when it does not say'),
+    atStart(PARTS, 'wait time of a blocking query that names none'),
   ),
-  max_query_time: duration('10m', atStart(PARTS, 'how long it may wait')),
+  max_query_time: duration('10m', atStart(PARTS, 'longest wait time of a blocking query')),
   discovery_max_stale: duration(
     '0s',
     atStart(
       PARTS,
-      'above 0: catalog and health are read from any server that is no further behind',
+      'above 0: any server that lags by at most this time answers catalog and health reads',
     ),
   ),
   session_ttl_min: duration(
@@ -57,23 +66,38 @@ export const HTTP_KEYS: KeyTable = {
   ),
   'cache.entry_fetch_rate': float(
     '',
-    live(PARTS, 'how often a second the agent fetches an answer that it keeps; empty: no limit'),
+    live(PARTS, 'how often a second the agent may refresh one cached answer; empty: no limit'),
   ),
-  'cache.entry_fetch_max_burst': int('2', live(PARTS, 'fetches of it beyond that rate at once')),
+  'cache.entry_fetch_max_burst': int(
+    '2',
+    live(PARTS, 'refreshes of one cached answer that may exceed `entry_fetch_rate` at once'),
+  ),
   'limits.http_max_conns_per_client': int(
     '200',
-    live(LISTENER, 'connections of one address; 0: no limit'),
+    live(LISTENER, 'HTTP connections that one client address may have; 0: no limit'),
   ),
   'limits.https_handshake_timeout': duration(
     '5s',
-    atStart(LISTENER, 'time for TLS on the HTTPS port'),
+    atStart(LISTENER, 'time limit of the TLS handshake on the HTTPS port'),
   ),
-  'limits.kv_max_value_size': int('524288', atStart(PARTS, 'bytes of a value')),
-  'limits.txn_max_req_len': int('524288', atStart(PARTS, 'bytes of a transaction')),
-  'limits.rpc_handshake_timeout': duration('5s', atStart(PORT, 'time for TLS on the server port')),
-  'limits.rpc_max_conns_per_client': int('100', live(PORT, 'the same for the server port')),
-  'limits.rpc_rate': float('-1', live(PARTS, 'calls a second to servers; -1: no limit')),
-  'limits.rpc_max_burst': int('1000', live(PARTS, 'calls beyond that rate at once')),
+  'limits.kv_max_value_size': int('524288', atStart(PARTS, 'largest value of a key, in bytes')),
+  'limits.txn_max_req_len': int(
+    '524288',
+    atStart(PARTS, 'largest request of a transaction, in bytes'),
+  ),
+  'limits.rpc_handshake_timeout': duration(
+    '5s',
+    atStart(PORT, 'time limit of the handshake on the server port'),
+  ),
+  'limits.rpc_max_conns_per_client': int(
+    '100',
+    live(PORT, 'connections to the server port that one client address may have'),
+  ),
+  'limits.rpc_rate': float(
+    '-1',
+    live(PARTS, 'calls a second that the agent may make to servers; -1: no limit'),
+  ),
+  'limits.rpc_max_burst': int('1000', live(PARTS, 'calls that may exceed `rpc_rate` at once')),
   'performance.rpc_hold_timeout': duration('7s', atStart(RPC, 'how long calls wait for a leader')),
   server_allowed_cidrs: list(
     '',
@@ -111,14 +135,23 @@ export const HTTP_KEYS: KeyTable = {
       'disabled',
       live(
         RPC,
-        'what a server does with requests beyond the next two: `permissive` logs, `enforcing` rejects them',
+        'what a server does with requests above `read_rate` and `write_rate`: `permissive` logs them, `enforcing` rejects them',
       ),
     ),
     'limits.request_limits.read_rate': float(
       '-1',
-      live(RPC, 'reads a second that a server takes; ten times as many at once; -1: no limit'),
+      live(
+        RPC,
+        'reads a second that a server accepts, with bursts of ten times as many; -1: no limit',
+      ),
     ),
-    'limits.request_limits.write_rate': float('-1', live(RPC, 'the same for writes')),
+    'limits.request_limits.write_rate': float(
+      '-1',
+      live(
+        RPC,
+        'writes a second that a server accepts, with bursts of ten times as many; -1: no limit',
+      ),
+    ),
   }),
   ...since('1.16', {
     'performance.grpc_keepalive_interval': duration('30s', lacks('the pace of gRPC is fixed')),

@@ -27,22 +27,31 @@ const CIRCONUS = `api_app api_token api_url broker_id broker_select_tag check_di
 
 export const LOG_KEYS: KeyTable = {
   log_level: text('INFO', live(PROCESS, '`trace`, `debug`, `info`, `warn` or `err`')),
-  log_json: bool('', atStart(PROCESS, 'JSON lines; by default wherever no terminal reads them')),
+  log_json: bool(
+    '',
+    atStart(PROCESS, 'writes the log as JSON lines; on by default unless the output is a terminal'),
+  ),
   log_file: text(
     '',
     atStart(
       PROCESS,
-      'writes the log there too, as `<name>-<time>.log`; `<name>.log` leads to the newest',
+      'also writes the log to `<name>-<time>.log`; `<name>.log` links to the newest file',
     ),
   ),
-  log_rotate_bytes: int('0', atStart(PROCESS, 'size that begins a new file; 0: any')),
-  log_rotate_duration: duration('24h', atStart(PROCESS, 'time that begins a new file')),
-  log_rotate_max_files: int('0', atStart(PROCESS, 'older files that are kept; 0: all, -1: none')),
+  log_rotate_bytes: int('0', atStart(PROCESS, 'size at which a new log file begins; 0: no limit')),
+  log_rotate_duration: duration('24h', atStart(PROCESS, 'age at which a new log file begins')),
+  log_rotate_max_files: int(
+    '0',
+    atStart(PROCESS, 'number of old log files to keep; 0: all, -1: none'),
+  ),
   enable_syslog: bool(
     'false',
     atStart(PROCESS, 'writes the log to syslog too, by the program `logger`'),
   ),
-  syslog_facility: text('LOCAL0', atStart(PROCESS, 'its facility')),
+  syslog_facility: text(
+    'LOCAL0',
+    atStart(PROCESS, 'facility of the lines that are sent to syslog'),
+  ),
   'telemetry.metrics_prefix': text(
     'consul',
     atStart('actors/agent/agent-metrics.ts', 'first part of names of metrics'),
@@ -64,16 +73,28 @@ export const LOG_KEYS: KeyTable = {
   ),
   'telemetry.filter_default': bool(
     'true',
-    live(LISTENERS, 'whether there are metrics that no filter names'),
+    live(LISTENERS, 'metrics that `prefix_filter` does not name are kept'),
   ),
   'telemetry.prefix_filter': list(
     '',
-    live(LISTENERS, '`+consul.raft` keeps metrics that begin so, `-consul.raft` drops them'),
+    live(LISTENERS, '`+consul.raft` keeps the metrics with this prefix, `-consul.raft` drops them'),
   ),
-  'telemetry.statsd_address': text('', atStart(LISTENERS, 'sends metrics there, by UDP')),
-  'telemetry.statsite_address': text('', atStart(LISTENERS, 'the same by TCP')),
-  'telemetry.dogstatsd_addr': text('', atStart(LISTENERS, 'the same by UDP, with tags')),
-  'telemetry.dogstatsd_tags': list('', atStart(LISTENERS, 'further tags')),
+  'telemetry.statsd_address': text(
+    '',
+    atStart(LISTENERS, 'statsd server that metrics are sent to, over UDP'),
+  ),
+  'telemetry.statsite_address': text(
+    '',
+    atStart(LISTENERS, 'statsite server that metrics are sent to, over TCP'),
+  ),
+  'telemetry.dogstatsd_addr': text(
+    '',
+    atStart(LISTENERS, 'DogStatsD server that metrics are sent to with tags, over UDP'),
+  ),
+  'telemetry.dogstatsd_tags': list(
+    '',
+    atStart(LISTENERS, 'tags that are added to all metrics for DogStatsD'),
+  ),
   ...Object.fromEntries(
     CIRCONUS.split(/\s+/).map((name) => [`telemetry.circonus_${name}`, text('', lacks(NO_SENDER))]),
   ),

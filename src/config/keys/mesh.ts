@@ -22,7 +22,10 @@ export const MESH_KEYS: KeyTable = {
     atStart(SERVER, 'datacenters reach each other through mesh gateways only'),
   ),
   'connect.ca_provider': text('consul', atStart(CA, 'what signs certificates of the mesh')),
-  'connect.ca_config': opaque('', atStart(CA, 'settings of that provider')),
+  'connect.ca_config': opaque(
+    '',
+    atStart(CA, 'settings of the provider that signs certificates of the mesh'),
+  ),
   'connect.test_ca_leaf_root_change_spread': duration('0s', lacks('it is for tests of Consul')),
   'config_entries.bootstrap': opaque(
     '',

@@ -17,38 +17,80 @@ export const NETWORK_KEYS: KeyTable = {
   'addresses.grpc': text('', atStart(CLIENTS, 'addresses of gRPC; `client_addr` if absent')),
   'addresses.https': text('', atStart(LISTENER, 'addresses of HTTPS; `client_addr` if absent')),
   'addresses.dns': text('', atStart(DNS, 'addresses of DNS; `client_addr` if absent')),
-  advertise_addr: text('', atStart(POOLS, 'where the datacenter reaches the agent')),
-  advertise_addr_ipv4: text('', atStart(POOLS, 'the same, when `bind_addr` is any IPv4 address')),
-  advertise_addr_ipv6: text('', atStart(POOLS, 'the same, when `bind_addr` is any IPv6 address')),
-  advertise_addr_wan: text('', atStart(POOLS, 'where other datacenters reach the agent')),
-  advertise_addr_wan_ipv4: text('', atStart(POOLS, 'the same, when that is absent')),
+  advertise_addr: text(
+    '',
+    atStart(POOLS, 'address at which other nodes of the datacenter reach the agent'),
+  ),
+  advertise_addr_ipv4: text(
+    '',
+    atStart(POOLS, 'stands in for `advertise_addr`, unless `bind_addr` is `::`'),
+  ),
+  advertise_addr_ipv6: text(
+    '',
+    atStart(POOLS, 'stands in for `advertise_addr` if `bind_addr` is `::`'),
+  ),
+  advertise_addr_wan: text(
+    '',
+    atStart(POOLS, 'address at which other datacenters reach the agent'),
+  ),
+  advertise_addr_wan_ipv4: text(
+    '',
+    atStart(POOLS, 'stands in for `advertise_addr_wan` if the LAN address is IPv4'),
+  ),
   tagged_addresses: map('', atStart(LOCAL, 'further addresses of the node in the catalog')),
-  serf_lan: text('', atStart(LISTENERS, 'address of the LAN pool; `bind_addr` if absent')),
-  serf_wan: text('', atStart(LISTENERS, 'address of the WAN pool; `bind_addr` if absent')),
+  serf_lan: text(
+    '',
+    atStart(LISTENERS, 'address for gossip in the datacenter; `bind_addr` if absent'),
+  ),
+  serf_wan: text(
+    '',
+    atStart(LISTENERS, 'address for gossip between datacenters; `bind_addr` if absent'),
+  ),
   'ports.http': int('8500', atStart(CLIENTS, 'port of the HTTP API')),
   'ports.https': int('-1', atStart(LISTENER, 'port of the HTTP API with TLS')),
-  'ports.grpc': int('-1', atStart(CLIENTS, 'Envoys take their configuration here, usually 8502')),
+  'ports.grpc': int(
+    '-1',
+    atStart(CLIENTS, 'port at which Envoys get their configuration, usually 8502'),
+  ),
   'ports.dns': int('8600', atStart(DNS, 'port of DNS, UDP and TCP; -1 is off')),
   'ports.server': int('8300', atStart(POOLS, 'port for RPC and raft')),
   'ports.serf_lan': int('8301', atStart(POOLS, 'port for gossip in the datacenter')),
   'ports.serf_wan': int('8302', atStart(POOLS, 'port for gossip between datacenters')),
   'ports.proxy_min_port': int('20000', lacks('Consul itself does not use it any more')),
   'ports.proxy_max_port': int('20255', lacks('Consul itself does not use it any more')),
-  'ports.sidecar_min_port': int('21000', atStart(LOCAL, 'first port for sidecars that name none')),
-  'ports.sidecar_max_port': int('21255', atStart(LOCAL, 'last port for them')),
+  'ports.sidecar_min_port': int(
+    '21000',
+    atStart(LOCAL, 'first port that is assigned to sidecars without a port'),
+  ),
+  'ports.sidecar_max_port': int(
+    '21255',
+    atStart(LOCAL, 'last port that is assigned to sidecars without a port'),
+  ),
   'ports.expose_min_port': int(
     '21500',
-    atStart(LOCAL, 'first port of proxies for the checks of their services'),
+    atStart(LOCAL, 'first port at which proxies expose the checks of their services'),
   ),
-  'ports.expose_max_port': int('21755', atStart(LOCAL, 'last port for them')),
+  'ports.expose_max_port': int(
+    '21755',
+    atStart(LOCAL, 'last port at which proxies expose the checks of their services'),
+  ),
   'unix_sockets.user': text('', atStart(LISTENER, 'owner of unix sockets, by name or number')),
-  'unix_sockets.group': text('', atStart(LISTENER, 'their group')),
-  'unix_sockets.mode': text('', atStart(LISTENER, 'their mode, as in `chmod`')),
+  'unix_sockets.group': text('', atStart(LISTENER, 'group of unix sockets, by name or number')),
+  'unix_sockets.mode': text('', atStart(LISTENER, 'mode of unix sockets, as in `chmod`')),
   ...since('1.10', {
-    advertise_addr_wan_ipv6: text('', atStart(POOLS, 'the same, on an IPv6 host')),
+    advertise_addr_wan_ipv6: text(
+      '',
+      atStart(POOLS, 'stands in for `advertise_addr_wan` if the LAN address is IPv6'),
+    ),
   }),
   ...since('1.14', {
-    'ports.grpc_tls': int('-1', atStart(CLIENTS, 'the same with TLS, usually 8503')),
-    'addresses.grpc_tls': text('', atStart(CLIENTS, 'its addresses; `client_addr` if absent')),
+    'ports.grpc_tls': int(
+      '-1',
+      atStart(CLIENTS, 'port at which Envoys get their configuration over TLS, usually 8503'),
+    ),
+    'addresses.grpc_tls': text(
+      '',
+      atStart(CLIENTS, 'addresses of gRPC over TLS; `client_addr` if absent'),
+    ),
   }),
 };

@@ -25,20 +25,35 @@ const NO_SEGMENTS = refused('Network segments are not supported in this version 
 const FIXED = 'the program sets it itself, as in Consul';
 
 export const NODE_KEYS: KeyTable = {
-  server: bool('false', atStart(START, 'server or client agent')),
-  bootstrap: bool('false', atStart(SERVER, 'elects itself at once: for a single server')),
-  bootstrap_expect: int('0', atStart(SERVER, 'founds a group when so many servers are there')),
+  server: bool('false', atStart(START, '`true` runs a server, `false` a client agent')),
+  bootstrap: bool(
+    'false',
+    atStart(SERVER, 'the server elects itself without waiting for others; for a single server'),
+  ),
+  bootstrap_expect: int(
+    '0',
+    atStart(SERVER, 'number of servers to wait for before the first election'),
+  ),
   datacenter: text('dc1', atStart(SERVER, 'datacenter of the agent')),
-  primary_datacenter: text('', atStart(SERVER, 'holds the mesh CA; the own datacenter if absent')),
+  primary_datacenter: text(
+    '',
+    atStart(
+      SERVER,
+      'datacenter whose ACLs, config entries and mesh CA the others copy; by default the local one',
+    ),
+  ),
   node_name: text('', atStart(LOCAL, 'name of the agent; the host name if absent')),
   node_id: text('', atStart(START, 'UUID of the agent; kept in `data_dir` if absent')),
   node_meta: map('', live(LOCAL, 'metadata of the node in the catalog')),
   data_dir: text('', atStart(START, 'folder for state; needed except with `-dev`')),
   leave_on_terminate: bool(
     '',
-    atStart(PARTS, 'SIGTERM leaves the pools; on by default on clients'),
+    atStart(PARTS, 'SIGTERM makes the agent leave the cluster; on by default on client agents'),
   ),
-  skip_leave_on_interrupt: bool('', atStart(PARTS, 'Ctrl-C only stops; on by default on servers')),
+  skip_leave_on_interrupt: bool(
+    '',
+    atStart(PARTS, 'Ctrl-C stops the agent without leaving the cluster; on by default on servers'),
+  ),
   'performance.leave_drain_time': duration(
     '5s',
     atStart('actors/agent/leave.ts', 'pause between leaving and stopping, for requests under way'),
@@ -50,10 +65,7 @@ export const NODE_KEYS: KeyTable = {
     'true',
     atStart('actors/agent/job-runner.ts', 'with `false`, `exec` runs programs on this host'),
   ),
-  pid_file: text(
-    '',
-    atStart('src/cli/agent-process.ts', 'file that holds the number of the process'),
-  ),
+  pid_file: text('', atStart('src/cli/agent-process.ts', 'file that the process ID is written to')),
   enable_debug: bool(
     'false',
     atStart('src/api/http/debug-config.ts', 'reported by `/v1/agent/self`; there are no profiles'),

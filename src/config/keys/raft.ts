@@ -21,17 +21,41 @@ const OWN_LOG = 'mobius keeps its raft log in files of its own';
 
 export const RAFT_KEYS: KeyTable = {
   raft_protocol: int('3', lacks('mobius speaks protocol 3', 3)),
-  'performance.raft_multiplier': int('5', atStart(RAFT, '1 to 10: patience of elections')),
-  raft_snapshot_threshold: int('16384', atStart(RAFT, 'entries between snapshots')),
-  raft_snapshot_interval: duration('30s', atStart(RAFT, 'how often a snapshot is considered')),
-  raft_trailing_logs: int('10240', atStart(RAFT, 'entries kept behind a snapshot')),
-  'autopilot.cleanup_dead_servers': bool('true', atStart(AUTOPILOT, 'removes replaced servers')),
-  'autopilot.last_contact_threshold': duration('200ms', atStart(AUTOPILOT, 'longer is unhealthy')),
-  'autopilot.max_trailing_logs': int('250', atStart(AUTOPILOT, 'further behind is unhealthy')),
-  'autopilot.min_quorum': int('0', atStart(AUTOPILOT, 'servers that are never cleaned up')),
+  'performance.raft_multiplier': int(
+    '5',
+    atStart(RAFT, 'factor for election timeouts, 1 to 10; 1 suits fast and reliable hosts'),
+  ),
+  raft_snapshot_threshold: int(
+    '16384',
+    atStart(RAFT, 'number of new log entries after which a snapshot is taken'),
+  ),
+  raft_snapshot_interval: duration(
+    '30s',
+    atStart(RAFT, 'how often `raft_snapshot_threshold` is checked'),
+  ),
+  raft_trailing_logs: int(
+    '10240',
+    atStart(RAFT, 'number of log entries that are kept after a snapshot, for slow followers'),
+  ),
+  'autopilot.cleanup_dead_servers': bool(
+    'true',
+    atStart(AUTOPILOT, 'removes dead servers from the raft configuration'),
+  ),
+  'autopilot.last_contact_threshold': duration(
+    '200ms',
+    atStart(AUTOPILOT, 'a server without contact to the leader for this time is unhealthy'),
+  ),
+  'autopilot.max_trailing_logs': int(
+    '250',
+    atStart(AUTOPILOT, 'a server that lags by more log entries is unhealthy'),
+  ),
+  'autopilot.min_quorum': int(
+    '0',
+    atStart(AUTOPILOT, 'dead servers are not removed below this number of voters'),
+  ),
   'autopilot.server_stabilization_time': duration(
     '10s',
-    atStart(AUTOPILOT, 'a new server must be healthy for so long before it votes'),
+    atStart(AUTOPILOT, 'how long a new server must be healthy before it becomes a voter'),
   ),
   'autopilot.redundancy_zone_tag': text('', ENTERPRISE),
   'autopilot.upgrade_version_tag': text('', ENTERPRISE),

@@ -23,40 +23,73 @@ const AUTHORIZER = 'src/server/endpoints/auto-config.ts';
 
 export const TLS_KEYS: KeyTable = {
   ca_file: text('', live(FILES, 'PEM file with the certificates of authorities')),
-  ca_path: text('', live(FILES, 'folder of such files')),
+  ca_path: text('', live(FILES, 'folder of PEM files with the certificates of authorities')),
   cert_file: text('', live(FILES, 'PEM file with the certificate of the agent')),
-  key_file: text('', live(FILES, 'PEM file with its key')),
+  key_file: text('', live(FILES, 'PEM file with the private key of the agent')),
   server_name: text('', lacks('certificates are checked by the names of nodes and datacenters')),
-  verify_incoming: bool('false', atStart(START, 'demands a certificate of every client')),
-  verify_incoming_rpc: bool('false', atStart(START, 'the same for the server port only')),
-  verify_incoming_https: bool('false', atStart(START, 'the same for HTTPS only')),
+  verify_incoming: bool(
+    'false',
+    atStart(START, 'clients of the server port and of HTTPS need a certificate'),
+  ),
+  verify_incoming_rpc: bool(
+    'false',
+    atStart(START, 'clients of the server port need a certificate'),
+  ),
+  verify_incoming_https: bool('false', atStart(START, 'clients of HTTPS need a certificate')),
   verify_outgoing: bool('false', atStart(START, 'uses TLS toward servers')),
-  verify_server_hostname: bool('false', atStart(START, 'servers must show `server.<dc>.<domain>`')),
+  verify_server_hostname: bool(
+    'false',
+    atStart(START, 'certificates of servers must have the name `server.<dc>.<domain>`'),
+  ),
   tls_min_version: text('tls12', atStart(START, 'oldest version of TLS, `tls12` or `tls13`')),
-  tls_cipher_suites: text('', atStart(START, 'allowed suites of TLS 1.2, parted by commas')),
+  tls_cipher_suites: text(
+    '',
+    atStart(START, 'allowed cipher suites of TLS 1.2, separated by commas'),
+  ),
   tls_prefer_server_cipher_suites: bool(
     'false',
     lacks('servers always decide on the cipher', true),
   ),
   'auto_encrypt.tls': bool(
     'false',
-    atStart('actors/assembly/start.ts', 'a client takes its certificate from servers'),
+    atStart('actors/assembly/start.ts', 'a client agent gets its certificate from the servers'),
   ),
   'auto_encrypt.allow_tls': bool(
     'false',
-    atStart('actors/assembly/server-parts.ts', 'a server gives certificates to clients'),
+    atStart('actors/assembly/server-parts.ts', 'a server issues certificates to client agents'),
   ),
-  'auto_encrypt.dns_san': list('', atStart(CONFIG, 'further names in that certificate')),
-  'auto_encrypt.ip_san': list('', atStart(CONFIG, 'further addresses in that certificate')),
+  'auto_encrypt.dns_san': list(
+    '',
+    atStart(CONFIG, 'further DNS names in the certificate of `auto_encrypt`'),
+  ),
+  'auto_encrypt.ip_san': list(
+    '',
+    atStart(CONFIG, 'further IP addresses in the certificate of `auto_encrypt`'),
+  ),
   'auto_config.enabled': bool(
     'false',
     atStart(CONFIG, 'a client takes settings, a token and its certificate from servers'),
   ),
-  'auto_config.intro_token': text('', atStart(CONFIG, 'JWT that the servers check')),
-  'auto_config.intro_token_file': text('', atStart(CONFIG, 'file with this JWT')),
-  'auto_config.server_addresses': list('', atStart(CONFIG, 'the servers, with or without port')),
-  'auto_config.dns_sans': list('', atStart(CONFIG, 'further names in the certificate')),
-  'auto_config.ip_sans': list('', atStart(CONFIG, 'further addresses in the certificate')),
+  'auto_config.intro_token': text(
+    '',
+    atStart(CONFIG, 'JWT with which a client agent asks for its settings'),
+  ),
+  'auto_config.intro_token_file': text(
+    '',
+    atStart(CONFIG, 'file with the JWT with which a client agent asks for its settings'),
+  ),
+  'auto_config.server_addresses': list(
+    '',
+    atStart(CONFIG, 'servers to ask for settings, with or without port'),
+  ),
+  'auto_config.dns_sans': list(
+    '',
+    atStart(CONFIG, 'further DNS names in the certificate of `auto_config`'),
+  ),
+  'auto_config.ip_sans': list(
+    '',
+    atStart(CONFIG, 'further IP addresses in the certificate of `auto_config`'),
+  ),
   'auto_config.authorization.enabled': bool(
     'false',
     atStart(AUTHORIZER, 'a server sends settings to clients with a valid JWT'),
@@ -79,13 +112,13 @@ export const TLS_KEYS: KeyTable = {
 function authorizer(): KeyTable {
   const texts = {
     jwks_url: 'address of the published keys (JWKS)',
-    jwks_ca_cert: 'PEM text of the CA of that address',
+    jwks_ca_cert: 'CA that `jwks_url` is verified with, as PEM text',
     oidc_discovery_url: 'address of an OpenID provider, which names its keys',
     oidc_discovery_ca_cert: 'PEM text of the CA of the provider',
     bound_issuer: 'required issuer (`iss`)',
   };
   const lists = {
-    jwt_validation_pub_keys: 'keys as PEM texts',
+    jwt_validation_pub_keys: 'public keys that JWTs are verified with, as PEM texts',
     jwt_supported_algs: 'accepted signature algorithms',
     bound_audiences: 'accepted audiences (`aud`)',
     claim_assertions: 'filters that the claims must match; they may name the node',
