@@ -1,26 +1,27 @@
 /**
  * Protobuf messages that are read and written, by RPC and as JSON in files. Each is described once,
  * by the numbers and types of its fields. Unknown fields are skipped, so that later versions may
- * add some. This is not for frequent messages: see `protobuf-writer.ts`.
+ * add some. As in proto3, fields with their default value are left out.
  */
 
 import type { Codec } from './msgpack/codec.ts';
 import { MalformedError } from './msgpack/reader.ts';
 import { type GoTime, goTimeToRfc3339 } from './msgpack/time.ts';
-import { decodeMessage, encodeMessage, type Field } from './protobuf.ts';
+import { decodeMessage, type Field } from './protobuf.ts';
+import { encodeProtobuf, type ProtobufWriter } from './protobuf-writer.ts';
 
-const VARINT = 0;
-const LENGTH = 2;
 const UTC = -1;
 
 /** A number as a bigint, everything else as bytes. */
 type WireValue = Field['value'];
 
+/** Writes one value as field `number`, unless it is the default value. */
+export type WriteField<T> = FieldType<T>['write'];
+
 /** The type of a field, in both of its forms. */
 export interface FieldType<T> {
   readonly zero: T;
-  /** Returns no value for the default value. */
-  toWire(value: T): readonly WireValue[];
+  write(writer: ProtobufWriter, number: number, value: T): void;
   /** `values`: all values of the field, at least one. Throws `MalformedError`. */
   fromWire(values: readonly WireValue[]): T;
   /** `undefined`: the field is left out. */
@@ -63,14 +64,13 @@ export function message<F extends Fields>(fields: F): Message<ValueOf<F>> {
     described.map((field) => ({ ...field, value: value[field.name as keyof T] as unknown }));
   return {
     of: (given) => ({ ...made(({ type }) => type.zero), ...given }),
-    encode(value) {
-      const written = valuesOf(value).flatMap(({ number, type, value }) =>
-        type.toWire(value).map((one) => ({ number, wire: wireOf(one), value: one })),
-      );
-      return encodeMessage(written.sort((a, b) => a.number - b.number));
-    },
-    decode(bytes) {
-      const read = decodeMessage(bytes);
+    encode: (whole) =>
+      encodeProtobuf((writer) => {
+        const ordered = valuesOf(whole).sort((a, b) => a.number - b.number);
+        for (const { number, type, value } of ordered) type.write(writer, number, value);
+      }, null),
+    decode(encoded) {
+      const read = decodeMessage(encoded);
       return made(({ number, type }) => {
         const values = read.filter((field) => field.number === number).map(({ value }) => value);
         return values.length === 0 ? type.zero : type.fromWire(values);
@@ -92,10 +92,6 @@ export function message<F extends Fields>(fields: F): Message<ValueOf<F>> {
   };
 }
 
-function wireOf(value: WireValue): number {
-  return typeof value === 'bigint' ? VARINT : LENGTH;
-}
-
 /** A message as the body of an RPC request or reply: bytes in one raw value. */
 export function rawMessageOf<T>(described: Message<T>): Codec<T> {
   return {
@@ -109,7 +105,9 @@ export function rawMessageOf<T>(described: Message<T>): Codec<T> {
 
 export const text: FieldType<string> = {
   zero: '',
-  toWire: (value) => (value === '' ? [] : [Buffer.from(value)]),
+  write(writer, number, value) {
+    if (value !== '') writer.text(number, value);
+  },
   fromWire: (values) => Buffer.from(bytesOf(values.at(-1))).toString('utf8'),
   toJson: (value) => value || undefined,
   fromJson(json) {
@@ -118,9 +116,22 @@ export const text: FieldType<string> = {
   },
 };
 
+/** `null`: absent. In JSON it is base64. */
+export const bytes: FieldType<Uint8Array | null> = {
+  zero: null,
+  write(writer, number, value) {
+    if (value?.length) writer.encoded(number, value);
+  },
+  fromWire: (values) => bytesOf(values.at(-1)),
+  toJson: (value) => (value?.length ? Buffer.from(value).toString('base64') : undefined),
+  fromJson: (json) => Buffer.from(text.fromJson(json), 'base64'),
+};
+
 export const texts: FieldType<readonly string[]> = {
   zero: [],
-  toWire: (values) => values.map((value) => Buffer.from(value)),
+  write(writer, number, values) {
+    for (const value of values) writer.text(number, value);
+  },
   fromWire: (values) => values.map((value) => text.fromWire([value])),
   toJson: (values) => (values.length === 0 ? undefined : values),
   fromJson: (json) => listOf(json).map(text.fromJson),
@@ -128,7 +139,7 @@ export const texts: FieldType<readonly string[]> = {
 
 export const flag: FieldType<boolean> = {
   zero: false,
-  toWire: (value) => (value ? [1n] : []),
+  write: (writer, number, value) => int32.write(writer, number, value ? 1 : 0),
   fromWire: (values) => numberOf(values.at(-1)) !== 0n,
   toJson: (value) => value || undefined,
   fromJson: (json) => json === true,
@@ -137,7 +148,9 @@ export const flag: FieldType<boolean> = {
 /** A number of 64 bits; in JSON it is a text, as JavaScript would round it. */
 export const uint64: FieldType<bigint> = {
   zero: 0n,
-  toWire: (value) => (value === 0n ? [] : [value]),
+  write(writer, number, value) {
+    if (value !== 0n) writer.integer(number, value);
+  },
   fromWire: (values) => numberOf(values.at(-1)),
   toJson: (value) => (value === 0n ? undefined : String(value)),
   fromJson(json) {
@@ -149,8 +162,10 @@ export const uint64: FieldType<bigint> = {
 
 export const int32: FieldType<number> = {
   zero: 0,
-  toWire: (value) => uint64.toWire(BigInt(value)),
-  fromWire: (values) => Number(numberOf(values.at(-1))),
+  write(writer, number, value) {
+    if (value !== 0) writer.integer(number, value);
+  },
+  fromWire: (values) => Number(BigInt.asIntN(32, numberOf(values.at(-1)))),
   toJson: (value) => value || undefined,
   fromJson: (json) => Number(uint64.fromJson(json)),
 };
@@ -158,11 +173,11 @@ export const int32: FieldType<number> = {
 /** Seconds and nanoseconds since the Unix epoch. `null`: not set. */
 export const timestamp: FieldType<GoTime | null> = {
   zero: null,
-  toWire(time) {
-    if (time === null) return [];
+  write(writer, number, time) {
+    if (time === null) return;
     const { unixSeconds, nanoseconds } = time;
     const seconds = BigInt.asUintN(64, BigInt(unixSeconds));
-    return [TIMESTAMP.encode({ seconds, nanos: nanoseconds })];
+    writer.encoded(number, TIMESTAMP.encode({ seconds, nanos: nanoseconds }));
   },
   fromWire(values) {
     const { seconds, nanos } = TIMESTAMP.decode(bytesOf(values.at(-1)));
@@ -186,7 +201,9 @@ const TIMESTAMP = message({ seconds: [1, uint64], nanos: [2, int32] });
 export function nested<T>(inner: Message<T>): FieldType<T | null> {
   return {
     zero: null,
-    toWire: (value) => (value === null ? [] : [inner.encode(value)]),
+    write(writer, number, value) {
+      if (value !== null) writer.encoded(number, inner.encode(value));
+    },
     fromWire: (values) => inner.decode(bytesOf(values.at(-1))),
     toJson: (value) => (value === null ? undefined : inner.toJson(value)),
     fromJson: (json) => inner.fromJson(json),
@@ -196,7 +213,9 @@ export function nested<T>(inner: Message<T>): FieldType<T | null> {
 export function repeated<T>(inner: Message<T>): FieldType<readonly T[]> {
   return {
     zero: [],
-    toWire: (values) => values.map((value) => inner.encode(value)),
+    write(writer, number, values) {
+      for (const value of values) writer.encoded(number, inner.encode(value));
+    },
     fromWire: (values) => values.map((value) => inner.decode(bytesOf(value))),
     toJson: (values) => (values.length === 0 ? undefined : values.map(inner.toJson)),
     fromJson: (json) => listOf(json).map(inner.fromJson),

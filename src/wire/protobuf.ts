@@ -5,11 +5,8 @@
 
 import type { Codec } from './msgpack/codec.ts';
 import { MalformedError } from './msgpack/reader.ts';
+import { encodeProtobuf, FIXED32, FIXED64, LENGTH, VARINT } from './protobuf-writer.ts';
 
-const VARINT = 0;
-const FIXED64 = 1;
-const LENGTH = 2;
-const FIXED32 = 5;
 const WIRE_BITS = 3n;
 
 export interface Field {
@@ -57,28 +54,12 @@ export function decodeMessage(bytes: Uint8Array): Message {
 }
 
 export function encodeMessage(message: Message): Buffer {
-  const pieces: Uint8Array[] = [];
-  for (const { number, wire, value } of message) {
-    pieces.push(varintBytes((BigInt(number) << WIRE_BITS) | BigInt(wire)));
-    if (typeof value === 'bigint') {
-      pieces.push(varintBytes(value));
-    } else {
-      if (wire === LENGTH) pieces.push(varintBytes(BigInt(value.length)));
-      pieces.push(value);
+  return encodeProtobuf((writer) => {
+    for (const { number, wire, value } of message) {
+      if (typeof value === 'bigint') writer.integer(number, value);
+      else writer.encoded(number, value, wire);
     }
-  }
-  return Buffer.concat(pieces);
-}
-
-function varintBytes(value: bigint): Uint8Array {
-  const bytes: number[] = [];
-  let rest = value;
-  while (rest > 0x7fn) {
-    bytes.push(Number(rest & 0x7fn) | 0x80);
-    rest >>= 7n;
-  }
-  bytes.push(Number(rest));
-  return Uint8Array.from(bytes);
+  }, null);
 }
 
 /** The values of a repeated text field. */

@@ -8,7 +8,7 @@ import { queryTimeMs } from '../../state/store/blocking-query.ts';
 import { framed } from '../../wire/grpc/frames.ts';
 import type { GrpcCall, GrpcHandler } from '../../wire/grpc/services.ts';
 import { GrpcError } from '../../wire/grpc/status.ts';
-import { encodeProtobuf, integer } from '../../wire/protobuf-writer.ts';
+import { encodeProtobuf } from '../../wire/protobuf-writer.ts';
 import type { EndpointDeps } from '../endpoints/deps.ts';
 
 /** The index of a list that has always been empty. */
@@ -17,7 +17,7 @@ const INDEX = 1;
 const DISABLED = 'peering must be enabled to use this endpoint';
 
 const EMPTY = framed();
-const EMPTY_AT_INDEX = framed(encodeProtobuf((writer) => integer(writer, 1, INDEX), null));
+const EMPTY_AT_INDEX = framed(encodeProtobuf((writer) => writer.integer(1, INDEX), null));
 
 export interface PeeringDeps extends Pick<EndpointDeps, 'clock' | 'random' | 'queryTimes'> {
   readonly consensus: Pick<EndpointDeps['consensus'], 'view'>;

@@ -5,6 +5,8 @@
  * term are dropped, because that write has failed.
  */
 
+import { textOf } from '../../base/errors/text.ts';
+import { bytes, int32, message, uint64 } from '../../wire/protobuf-message.ts';
 import { DecodeError } from './errors.ts';
 
 /** Bytes of a piece: Raft's suggested size of an entry. */
@@ -25,44 +27,15 @@ export interface Chunk extends ChunkInfo {
   readonly data: Uint8Array;
 }
 
-const FIELD_OP_NUM = 1;
-const FIELD_SEQUENCE_NUM = 2;
-const FIELD_NUM_CHUNKS = 3;
-const FIELD_NEXT_EXTENSIONS = 4;
+const CHUNK_INFO = message({
+  opNum: [1, uint64],
+  sequenceNum: [2, int32],
+  numChunks: [3, int32],
+  nextExtensions: [4, bytes],
+});
 
-const WIRE_VARINT = 0;
-const WIRE_FIXED64 = 1;
-const WIRE_LENGTH = 2;
-const WIRE_FIXED32 = 5;
-const TAG_TYPE_BITS = 3;
-
-/** The extensions of one piece; fields that are zero are left out. */
-export function encodeChunkInfo(info: ChunkInfo): Uint8Array {
-  const bytes: number[] = [];
-  const field = (number: number, value: bigint): void => {
-    if (value === 0n) return;
-    bytes.push((number << TAG_TYPE_BITS) | WIRE_VARINT);
-    pushVarint(bytes, value);
-  };
-  field(FIELD_OP_NUM, info.opNum);
-  field(FIELD_SEQUENCE_NUM, BigInt(info.sequenceNum));
-  field(FIELD_NUM_CHUNKS, BigInt(info.numChunks));
-  if (info.nextExtensions !== null && info.nextExtensions.length > 0) {
-    bytes.push((FIELD_NEXT_EXTENSIONS << TAG_TYPE_BITS) | WIRE_LENGTH);
-    pushVarint(bytes, BigInt(info.nextExtensions.length));
-    bytes.push(...info.nextExtensions);
-  }
-  return Uint8Array.from(bytes);
-}
-
-function pushVarint(bytes: number[], value: bigint): void {
-  let rest = value;
-  while (rest > 0x7fn) {
-    bytes.push(Number(rest & 0x7fn) | 0x80);
-    rest >>= 7n;
-  }
-  bytes.push(Number(rest));
-}
+/** The extensions of one piece. */
+export const encodeChunkInfo: (info: ChunkInfo) => Uint8Array = CHUNK_INFO.encode;
 
 /** Start of the extensions that `raft_logstore.verification` of Consul 1.15 and later writes. */
 const VERIFIER_MAGIC = Buffer.from('03a59203d6f9d1af', 'hex');
@@ -73,66 +46,11 @@ export function isVerifierCheckpoint(extensions: Uint8Array): boolean {
 }
 
 /** Throws a `DecodeError` if the bytes are no ChunkInfo. */
-export function decodeChunkInfo(bytes: Uint8Array): ChunkInfo {
-  const cursor = new Cursor(bytes);
-  let opNum = 0n;
-  let sequenceNum = 0;
-  let numChunks = 0;
-  let nextExtensions: Uint8Array | null = null;
-  while (!cursor.atEnd) {
-    const tag = Number(cursor.varint());
-    const number = Math.floor(tag / (1 << TAG_TYPE_BITS));
-    const type = tag % (1 << TAG_TYPE_BITS);
-    if (number === FIELD_OP_NUM && type === WIRE_VARINT) opNum = cursor.varint();
-    else if (number === FIELD_SEQUENCE_NUM && type === WIRE_VARINT) sequenceNum = cursor.u32();
-    else if (number === FIELD_NUM_CHUNKS && type === WIRE_VARINT) numChunks = cursor.u32();
-    else if (number === FIELD_NEXT_EXTENSIONS && type === WIRE_LENGTH) {
-      nextExtensions = cursor.take(Number(cursor.varint()));
-    } else cursor.skip(type);
-  }
-  return { opNum, sequenceNum, numChunks, nextExtensions };
-}
-
-class Cursor {
-  #offset = 0;
-  readonly #bytes: Uint8Array;
-
-  constructor(bytes: Uint8Array) {
-    this.#bytes = bytes;
-  }
-
-  get atEnd(): boolean {
-    return this.#offset >= this.#bytes.length;
-  }
-
-  varint(): bigint {
-    let value = 0n;
-    for (let shift = 0n; shift < 70n; shift += 7n) {
-      const byte = this.take(1)[0] ?? 0;
-      value |= BigInt(byte & 0x7f) << shift;
-      if (byte < 0x80) return BigInt.asUintN(64, value);
-    }
-    throw new DecodeError('chunk info: varint of more than 10 bytes');
-  }
-
-  u32(): number {
-    return Number(BigInt.asUintN(32, this.varint()));
-  }
-
-  take(length: number): Uint8Array {
-    const end = this.#offset + length;
-    if (end > this.#bytes.length) throw new DecodeError('chunk info ends early');
-    const taken = this.#bytes.subarray(this.#offset, end);
-    this.#offset = end;
-    return taken;
-  }
-
-  skip(wireType: number): void {
-    if (wireType === WIRE_VARINT) this.varint();
-    else if (wireType === WIRE_FIXED64) this.take(8);
-    else if (wireType === WIRE_LENGTH) this.take(Number(this.varint()));
-    else if (wireType === WIRE_FIXED32) this.take(4);
-    else throw new DecodeError(`chunk info: wire type ${wireType}`);
+export function decodeChunkInfo(extensions: Uint8Array): ChunkInfo {
+  try {
+    return CHUNK_INFO.decode(extensions);
+  } catch (cause) {
+    throw new DecodeError(`chunk info: ${textOf(cause)}`, { cause });
   }
 }
 

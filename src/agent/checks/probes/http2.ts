@@ -1,7 +1,9 @@
 /** One run of a check that uses HTTP/2: gRPC's health service, or a ping. */
 
 import { textOf } from '../../../base/errors/text.ts';
+import { framed } from '../../../wire/grpc/frames.ts';
 import { GRPC_CODES, GrpcError } from '../../../wire/grpc/status.ts';
+import { message, text } from '../../../wire/protobuf-message.ts';
 import type { Http2Answer, Http2Client } from '../../../world/world.ts';
 import type { ProbeRun } from '../../local/definitions.ts';
 import { dial, type ProbeWorld, secured, splitAddress, TimeLimit } from './connect.ts';
@@ -22,6 +24,8 @@ export async function probePing(deps: ProbeWorld, run: Http2Run): Promise<ProbeR
   }
 }
 
+const HEALTH_REQUEST = message({ service: [1, text] });
+
 /** Answers of `grpc.health.v1.Health/Check`, by number. */
 const SERVING_STATUS = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'];
 
@@ -31,7 +35,7 @@ export async function probeGrpc(deps: ProbeWorld, run: Http2Run): Promise<ProbeR
   const service = slash < 0 ? '' : run.address.slice(slash + 1);
   try {
     const answer = await withClient(deps, run, server, (client) =>
-      client.request(healthHeaders(server, run.secure), healthRequest(service)),
+      client.request(healthHeaders(server, run.secure), framed(HEALTH_REQUEST.encode({ service }))),
     );
     const status = servingStatus(answer);
     return status === 'SERVING'
@@ -74,16 +78,6 @@ function healthHeaders(server: string, secure: boolean): Readonly<Record<string,
     'content-type': 'application/grpc',
     te: 'trailers',
   };
-}
-
-/** One gRPC message: uncompressed flag, length, and the service name as field 1. */
-function healthRequest(service: string): Uint8Array {
-  const name = Buffer.from(service);
-  const size = name.length < 128 ? [name.length] : [(name.length & 127) | 128, name.length >> 7];
-  const message = name.length === 0 ? name : Buffer.concat([Buffer.from([0x0a, ...size]), name]);
-  const head = Buffer.alloc(5);
-  head.writeUInt32BE(message.length, 1);
-  return Buffer.concat([head, message]);
 }
 
 /** Throws when the call has failed. */
