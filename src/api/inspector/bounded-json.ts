@@ -18,6 +18,17 @@ const CUT = '…';
 const SECRET =
   /(secret|token|password|passphrase|encrypt|private)|(^|[a-z._-])key(s|ring|Pem|s?Bytes)?$/i;
 
+/** What a check sends or runs: headers, bodies and arguments often carry credentials. */
+const SENT = /^(header|headers|body|args|authorization|cookie)$/i;
+
+/** Secrets inside a text: the user and password of a URL, and the values of its query. */
+const URL_USER = /(:\/\/)[^/?#\s]*@/g;
+const URL_QUERY = /([?&][^=&?\s]*=)[^&\s]+/g;
+/** `secret_access_key=…` in an address for a cloud provider. */
+const SECRET_SETTING = /((?:secret|token|password|key)\w*=)\S+/gi;
+/** Only the beginning of a text is shown, so only that is searched. */
+const SEARCHED_MAX = 4096;
+
 /** Fields that end in `key` but only contain names. */
 const PLAIN_KEYS = /^(key|primaryKey|indexKey|sortKey)$/;
 
@@ -49,7 +60,7 @@ function convert(value: unknown, depth: number, budget: Budget): Json {
   budget.left -= 1;
   switch (typeof value) {
     case 'string':
-      return value.length > TEXT_MAX ? `${value.slice(0, TEXT_MAX)}${CUT}` : value;
+      return shownText(value);
     case 'number':
       return Number.isFinite(value) ? value : String(value);
     case 'boolean':
@@ -66,9 +77,18 @@ function convert(value: unknown, depth: number, budget: Budget): Json {
   }
 }
 
+function shownText(value: string): string {
+  const text = value
+    .slice(0, SEARCHED_MAX)
+    .replace(URL_USER, `$1${HIDDEN}@`)
+    .replace(URL_QUERY, `$1${HIDDEN}`)
+    .replace(SECRET_SETTING, `$1${HIDDEN}`);
+  return text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX)}${CUT}` : text;
+}
+
 function convertObject(value: object, depth: number, budget: Budget): Json {
   if (ArrayBuffer.isView(value)) return `${value.constructor.name} of ${value.byteLength} bytes`;
-  if (value instanceof Error) return `${value.name}: ${value.message}`;
+  if (value instanceof Error) return shownText(`${value.name}: ${value.message}`);
   if (value instanceof Date) return value.toISOString();
   if (value instanceof Promise) return 'Promise';
   if (isActor(value)) return `actor ${value.id}`;
@@ -129,7 +149,7 @@ function convertFields(
   let count = 0;
   for (const [key, value] of entries) {
     if (count >= ENTRIES_MAX || budget.left <= 0) break;
-    const name = typeof key === 'string' ? key : String(convert(key, 1, budget));
+    const name = typeof key === 'string' ? shownText(key) : String(convert(key, 1, budget));
     fields[name] = isSecret(name, value) ? HIDDEN : convert(value, depth - 1, budget);
     count += 1;
   }
@@ -140,7 +160,7 @@ function convertFields(
 function isSecret(name: string, value: unknown): boolean {
   if (value === null || value === undefined) return false;
   if (typeof value === 'number' || typeof value === 'boolean') return false;
-  return SECRET.test(name) && !PLAIN_KEYS.test(name);
+  return SENT.test(name) || (SECRET.test(name) && !PLAIN_KEYS.test(name));
 }
 
 function isActor(value: object): value is { readonly id: string } {

@@ -20,6 +20,7 @@ import {
   type MessageSent,
   PROTOCOL_VERSION,
   type SnapshotChanged,
+  type StateEntered,
   type Supervision,
   type Traffic,
 } from './stream.ts';
@@ -78,10 +79,10 @@ export class Reader {
   #takeEntries(news: ForPage[]): void {
     const happened = this.#recorder.entries - this.#lastEntry;
     // The first batch contains all recorded entries.
-    const max = this.#lastEntry === 0 ? 2 * EVENTS_MAX : BATCH_EVENTS_MAX;
+    const max = this.#lastEntry === 0 ? 3 * EVENTS_MAX : BATCH_EVENTS_MAX;
     const entries = happened === 0 ? [] : this.#recorder.entriesAfter(this.#lastEntry, max);
     for (const entry of entries) {
-      const told = entry.letter ? messageSent(entry) : eventReceived(entry, entry.source);
+      const told = messageSent(entry) ?? stateEntered(entry) ?? eventReceived(entry, entry.source);
       if (told) news.push(told);
     }
     if (this.#lastEntry > 0) this.dropped += happened - entries.length;
@@ -209,6 +210,19 @@ function messageSent(entry: Entry): MessageSent | undefined {
     to: entry.letter.to,
     event: eventJson(entry.letter.message),
     sessionId: entry.actor?.sessionId ?? null,
+  };
+}
+
+function stateEntered({ actor, entered, event, number, at }: Entry): StateEntered | undefined {
+  if (actor === null || entered === null) return undefined;
+  return {
+    type: '@mobius.state',
+    id: `e${number}`,
+    createdAt: String(at),
+    sessionId: actor.sessionId,
+    name: actor.systemId ?? actor.id,
+    state: entered,
+    cause: event?.type ?? '',
   };
 }
 

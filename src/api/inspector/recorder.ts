@@ -4,17 +4,29 @@
  * connected.
  */
 
-import { type AnyStateMachine, type InspectionEvent, StateMachine } from 'xstate';
+import {
+  type AnyStateMachine,
+  type AnyStateNode,
+  type InspectionEvent,
+  StateMachine,
+} from 'xstate';
 import type { RouteLine } from './stream.ts';
 
 /**
- * Maximum number of recorded messages, and of events inside the actor system; the oldest are
- * overwritten. They have separate buffers, since the ticks of one actor would displace all
- * messages.
+ * Maximum number of recorded messages, of changes of state, and of events inside the actor system;
+ * the oldest are overwritten. They have separate buffers, since the ticks of one actor would
+ * displace all messages.
  */
 export const EVENTS_MAX = 1000;
-/** Maximum number of tracked actors; further ones are only counted. */
+/** Maximum number of tracked actors; further children of pools are only counted. */
 export const ACTORS_MAX = 5000;
+/** While the table is full, ended actors are looked for once in this many new ones. */
+const SWEEP_EVERY = 100;
+/**
+ * Tag of states that an actor enters again and again while nothing happens, such as the pause
+ * between two runs of a check. Entering them is not recorded: a pool would displace all else.
+ */
+const ROUTINE_TAG = 'routine';
 
 /** A message on the bus. */
 export interface Letter {
@@ -29,6 +41,8 @@ export interface ActorSnapshotLike {
   readonly context?: unknown;
   readonly output?: unknown;
   readonly error?: unknown;
+  /** The active states of a machine, at all levels. */
+  readonly _nodes?: readonly AnyStateNode[];
 }
 
 /** The parts of an actor that the recorder reads. */
@@ -36,6 +50,8 @@ export interface ActorLike {
   readonly id: string;
   readonly sessionId: string;
   readonly systemId?: string | undefined;
+  /** Has the `systemId` already while the actor is being created. */
+  readonly options?: { readonly systemId?: string | undefined };
   readonly _parent?: ActorLike | undefined;
   readonly logic?: unknown;
   /** Its name in the parent machine, or its logic. */
@@ -51,6 +67,8 @@ export interface ActorRecord {
   changed: number;
   /** Type of the latest event that it received. */
   lastEvent: string;
+  /** Its active states at its latest change. */
+  nodes: readonly AnyStateNode[] | undefined;
 }
 
 /** A recorded event or message. Entries are reused, so they must be read immediately. */
@@ -65,6 +83,8 @@ export interface Entry {
   actor: ActorLike | null;
   source: ActorLike | null;
   event: { readonly type: string } | null;
+  /** For a change of state: the states that `actor` has entered because of `event`. */
+  entered: string | null;
 }
 
 export interface RouteCounter {
@@ -73,12 +93,17 @@ export interface RouteCounter {
   count: number;
 }
 
+interface Ring {
+  readonly entries: Entry[];
+  count: number;
+}
+
 export class Recorder {
   readonly actors = new Map<string, ActorRecord>();
   readonly counters: readonly RouteCounter[];
   /** Increases with every change of an actor. */
   moment = 0;
-  /** Total number of events and messages, and of messages alone. */
+  /** Total number of entries, and of messages alone. */
   entries = 0;
   messages = 0;
   untracked = 0;
@@ -86,8 +111,9 @@ export class Recorder {
 
   /** Wall clock, ms. */
   readonly now: () => number;
-  readonly #messageRing: Entry[] = [];
-  readonly #eventRing: Entry[] = [];
+  readonly #messageRing: Ring = { entries: [], count: 0 };
+  readonly #stateRing: Ring = { entries: [], count: 0 };
+  readonly #eventRing: Ring = { entries: [], count: 0 };
   readonly #countersByType = new Map<string, RouteCounter[]>();
   /** The message being delivered. The next event with the same object is its arrival. */
   #delivered: Entry | null = null;
@@ -118,6 +144,7 @@ export class Recorder {
         break;
       case '@xstate.snapshot':
         this.#change(happened.actorRef.sessionId, happened.event.type);
+        this.#noteStates(happened.actorRef.sessionId, happened.snapshot, happened.event);
         break;
     }
   };
@@ -126,16 +153,20 @@ export class Recorder {
   readonly observe = (letter: Letter): void => {
     this.messages += 1;
     this.#count(letter);
-    this.#delivered = this.#add(letter, null, null, letter.message);
+    this.#delivered = this.#add(this.#messageRing, null, letter.message);
+    this.#delivered.letter = letter;
   };
 
-  /** Recorded entries after number `after`, oldest first; at most the newest `max`. */
+  /**
+   * Recorded entries after number `after`, oldest first. Of more than `max`, the newest are kept,
+   * and events inside the actor system only if room is left.
+   */
   entriesAfter(after: number, max: number): readonly Entry[] {
-    const found: Entry[] = [];
-    for (const ring of [this.#messageRing, this.#eventRing]) {
-      for (const entry of ring) if (entry.number > after) found.push(entry);
-    }
-    return found.sort((a, b) => a.number - b.number).slice(-max);
+    const byNumber = (a: Entry, b: Entry): number => a.number - b.number;
+    const newIn = (...rings: Ring[]): Entry[] =>
+      rings.flatMap(({ entries }) => entries.filter(({ number }) => number > after)).sort(byNumber);
+    const found = [...newIn(this.#eventRing), ...newIn(this.#messageRing, this.#stateRing)];
+    return found.slice(-max).sort(byNumber);
   }
 
   /** Removes the actors that have ended. */
@@ -146,15 +177,16 @@ export class Recorder {
   }
 
   #appear(actor: ActorLike, rootId: string): void {
-    if (this.actors.size >= ACTORS_MAX) this.sweep();
-    if (this.actors.size >= ACTORS_MAX) {
+    if (this.actors.size >= ACTORS_MAX && this.untracked % SWEEP_EVERY === 0) this.sweep();
+    if (this.actors.size >= ACTORS_MAX && actor.options?.systemId === undefined) {
       this.untracked += 1;
       return;
     }
     this.moment += 1;
     const machine = actor.logic instanceof StateMachine ? (actor.logic as AnyStateMachine) : null;
     const changed = this.moment;
-    this.actors.set(actor.sessionId, { actor, rootId, machine, changed, lastEvent: '' });
+    const record = { actor, rootId, machine, changed, lastEvent: '', nodes: undefined };
+    this.actors.set(actor.sessionId, record);
   }
 
   #receive(actor: ActorLike, source: ActorLike | null, event: { readonly type: string }): void {
@@ -164,7 +196,7 @@ export class Recorder {
       delivered.actor = actor;
       return;
     }
-    this.#add(null, actor, source, event);
+    this.#add(this.#eventRing, actor, event).source = source;
     // A failed actor emits no snapshot event; only its parent receives an error event.
     if (source !== null && event.type.startsWith('xstate.error.actor.')) {
       this.#change(source.sessionId, event.type);
@@ -179,6 +211,20 @@ export class Recorder {
     record.lastEvent = eventType;
   }
 
+  /** Viewers get snapshots only at intervals, and would miss the states in between. */
+  #noteStates(sessionId: string, snapshot: ActorSnapshotLike, event: Letter['message']): void {
+    const record = this.actors.get(sessionId);
+    const { _nodes: nodes } = snapshot;
+    if (record === undefined || nodes === undefined || nodes === record.nodes) return;
+    const before = record.nodes;
+    record.nodes = nodes;
+    if (before === undefined) return;
+    const entered = nodes.filter((node) => !before.includes(node) && isNotable(node));
+    if (entered.length === 0) return;
+    const text = entered.map(({ path }) => path.join('.')).join(' | ');
+    this.#add(this.#stateRing, record.actor, event).entered = text;
+  }
+
   #count(letter: Letter): void {
     for (const counter of this.#countersByType.get(letter.message.type) ?? []) {
       if (counter.line.from !== letter.from || counter.line.to !== letter.to) continue;
@@ -188,26 +234,27 @@ export class Recorder {
     this.unlisted += 1;
   }
 
-  #add(
-    letter: Letter | null,
-    actor: ActorLike | null,
-    source: ActorLike | null,
-    event: { readonly type: string },
-  ): Entry {
+  #add(ring: Ring, actor: ActorLike | null, event: { readonly type: string }): Entry {
     this.entries += 1;
-    const ring = letter ? this.#messageRing : this.#eventRing;
     // The index begins at 0, so that the ring has no holes while it fills.
-    const place = ((letter ? this.messages : this.entries - this.messages) - 1) % EVENTS_MAX;
-    const entry = ring[place] ?? { number: 0, at: 0, letter, actor, source, event };
-    ring[place] = entry;
+    const place = ring.count % EVENTS_MAX;
+    ring.count += 1;
+    const entry = ring.entries[place] ?? unusedEntry();
+    ring.entries[place] = entry;
     entry.number = this.entries;
     entry.at = this.now();
-    entry.letter = letter;
     entry.actor = actor;
-    entry.source = source;
     entry.event = event;
     return entry;
   }
+}
+
+function unusedEntry(): Entry {
+  return { number: 0, at: 0, letter: null, actor: null, source: null, event: null, entered: null };
+}
+
+function isNotable({ type, tags }: AnyStateNode): boolean {
+  return (type === 'atomic' || type === 'final') && !tags.includes(ROUTINE_TAG);
 }
 
 /** XState's type for inspected actors lacks some of their fields. */

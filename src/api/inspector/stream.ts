@@ -72,6 +72,20 @@ export interface MessageSent {
   readonly sessionId: string | null;
 }
 
+/** An actor has entered states; snapshots, which are sent at intervals, may never show them. */
+export interface StateEntered {
+  readonly type: '@mobius.state';
+  readonly id: string;
+  readonly createdAt: string;
+  readonly sessionId: string;
+  /** The actor's name; the actor may have ended by now. */
+  readonly name: string;
+  /** Paths, joined by ` | `: `health.critical`. */
+  readonly state: string;
+  /** Type of the event that caused it. */
+  readonly cause: string;
+}
+
 export interface RouteLine {
   readonly from: string;
   readonly type: string;
@@ -140,6 +154,7 @@ export type ForStately = ActorAppeared | EventReceived | SnapshotChanged;
 export type ForPage =
   | ForStately
   | MessageSent
+  | StateEntered
   | Hello
   | Supervision
   | ActorEnded

@@ -9,6 +9,7 @@ import type {
   Json,
   MessageSent,
   SnapshotChanged,
+  StateEntered,
   SupervisedChild,
   Supervision,
   Totals,
@@ -16,7 +17,7 @@ import type {
 
 /** Maximum number of messages that the page keeps, and of events inside the actor system. */
 export const SHOWN_EVENTS_MAX = 1000;
-/** Children beyond this number are only counted, unless they are supervised. */
+/** Of a larger pool, the children whose state changed last are listed, the others counted. */
 export const LISTED_CHILDREN_MAX = 12;
 
 export interface KnownActor {
@@ -28,6 +29,8 @@ export interface KnownActor {
   readonly machine: string | null;
   readonly snapshot: ActorSnapshot;
   readonly lastEvent: string;
+  /** Number of its latest change of state; 0 if the page has seen none. */
+  readonly movedAt: number;
 }
 
 export interface SeenEvent {
@@ -36,8 +39,8 @@ export interface SeenEvent {
   readonly number: number;
   /** Wall clock of the process, in ms. */
   readonly at: number;
-  /** A message of the route table, or an event within the actor system. */
-  readonly kind: 'message' | 'event';
+  /** A message of the route table, a change of state, or an event within the actor system. */
+  readonly kind: 'message' | 'state' | 'event';
   readonly from: string;
   readonly to: string;
   readonly type: string;
@@ -66,6 +69,7 @@ export class ProcessModel {
   traffic: RouteTraffic[] = [];
   /** Oldest first. */
   messages: SeenEvent[] = [];
+  states: SeenEvent[] = [];
   innerEvents: SeenEvent[] = [];
   /** Messages per second on all routes. */
   rate = 0;
@@ -78,6 +82,7 @@ export class ProcessModel {
     }
     this.rate = this.traffic.reduce((sum, route) => sum + route.rate, 0);
     this.messages = this.messages.slice(-SHOWN_EVENTS_MAX);
+    this.states = this.states.slice(-SHOWN_EVENTS_MAX);
     this.innerEvents = this.innerEvents.slice(-SHOWN_EVENTS_MAX);
   }
 
@@ -110,6 +115,9 @@ export class ProcessModel {
       case '@mobius.message':
         this.messages.push(seenMessage(one));
         break;
+      case '@mobius.state':
+        this.#enter(one);
+        break;
       case '@mobius.supervision':
         this.supervisions.set(one.sessionId, one);
         break;
@@ -133,6 +141,7 @@ export class ProcessModel {
     this.actors.clear();
     this.supervisions.clear();
     this.messages = [];
+    this.states = [];
     this.innerEvents = [];
     this.traffic = hello.routes.map(() => ({ count: 0, recent: 0, rate: 0 }));
   }
@@ -140,6 +149,12 @@ export class ProcessModel {
   #change({ sessionId, snapshot, event }: SnapshotChanged): void {
     const actor = this.actors.get(sessionId);
     if (actor) this.actors.set(sessionId, { ...actor, snapshot, lastEvent: event.type });
+  }
+
+  #enter(one: StateEntered): void {
+    const actor = this.actors.get(one.sessionId);
+    if (actor) this.actors.set(one.sessionId, { ...actor, movedAt: numberOf(one.id) });
+    this.states.push(seenState(one));
   }
 
   #count(index: number, count: number): void {
@@ -161,6 +176,7 @@ function knownActor(one: ActorAppeared): KnownActor {
     machine,
     snapshot,
     lastEvent: '',
+    movedAt: 0,
   };
 }
 
@@ -195,6 +211,20 @@ function seenMessage({ id, createdAt, from, to, event }: MessageSent): SeenEvent
     type: event.type,
     body: event,
     text: `${from} ${event.type} ${to}`.toLowerCase(),
+  };
+}
+
+function seenState({ id, createdAt, name, state, cause }: StateEntered): SeenEvent {
+  return {
+    id,
+    number: numberOf(id),
+    at: Number(createdAt),
+    kind: 'state',
+    from: name,
+    to: state,
+    type: eventName(cause),
+    body: { state, cause },
+    text: `${name} ${eventName(cause)} ${state}`.toLowerCase(),
   };
 }
 
@@ -277,9 +307,10 @@ export function treeRows(model: ProcessModel): readonly TreeRow[] {
       else rows.push(ghostRow(actor.sessionId, spec, depth + 1));
     }
     const others = below.filter(({ name }) => !supervised.some(({ id }) => id === name));
+    if (others.length > LISTED_CHILDREN_MAX) others.sort((a, b) => b.movedAt - a.movedAt);
     for (const other of others.slice(0, LISTED_CHILDREN_MAX)) add(other, depth + 1, undefined);
-    const hidden = others.length - LISTED_CHILDREN_MAX;
-    if (hidden > 0) rows.push(moreRow(actor.sessionId, hidden, depth + 1));
+    const hidden = others.slice(LISTED_CHILDREN_MAX);
+    if (hidden.length > 0) rows.push(moreRow(actor.sessionId, hidden, depth + 1));
   };
   for (const root of children.get(null) ?? []) add(root, 0, undefined);
   return rows;
@@ -320,16 +351,28 @@ function ghostRow(parent: string, child: SupervisedChild, depth: number): TreeRo
   };
 }
 
-function moreRow(parent: string, hidden: number, depth: number): TreeRow {
+function moreRow(parent: string, hidden: readonly KnownActor[], depth: number): TreeRow {
   return {
     id: `${parent}/…`,
     depth,
-    name: `… ${hidden} more`,
-    state: '',
+    name: `… ${hidden.length} more`,
+    state: stateCounts(hidden),
     tone: 'quiet',
     restarts: 0,
     note: '',
   };
+}
+
+/** `2 health.critical, 986 health.passing`: the rarest first, as they tell the most. */
+function stateCounts(actors: readonly KnownActor[]): string {
+  const counts = new Map<string, number>();
+  for (const { snapshot } of actors) {
+    for (const state of stateText(snapshot.value).split(' | ')) {
+      if (state !== '') counts.set(state, (counts.get(state) ?? 0) + 1);
+    }
+  }
+  const sorted = [...counts].sort(([, a], [, b]) => a - b);
+  return sorted.map(([state, count]) => `${count} ${state}`).join(', ');
 }
 
 /** Shortens a count for the drawing: 1234 → `1.2k`. */

@@ -12,6 +12,7 @@ import { byId, dataAt, inputById, movedChoice, show } from './dom.ts';
 
 const ROW_HEIGHT = 20;
 const ROWS_AROUND = 8;
+const ROW_CLASSES = { message: 'message', state: 'event-state', event: 'event-inner' } as const;
 
 export class EventView {
   readonly #list = byId('events');
@@ -67,9 +68,9 @@ export class EventView {
   }
 
   #listed(): readonly SeenEvent[] {
-    const { messages, innerEvents } = this.#model;
-    if (!this.#inner.checked) return messages;
-    return [...messages, ...innerEvents].sort((a, b) => a.number - b.number);
+    const { messages, states, innerEvents } = this.#model;
+    const inner = this.#inner.checked ? innerEvents : [];
+    return [...messages, ...states, ...inner].sort((a, b) => a.number - b.number);
   }
 
   #key(event: KeyboardEvent): void {
@@ -115,9 +116,10 @@ function rowHtml({ event, times }: EventRow, place: number, chosen: boolean): st
   const { id, at, kind, from, to, type } = event;
   const again = times > 1 ? ` <b>×${times}</b>` : '';
   return (
-    `<div class="event ${kind === 'message' ? 'message' : 'event-inner'}" role="option" ` +
+    `<div class="event ${ROW_CLASSES[kind]}" role="option" ` +
     `aria-selected="${chosen}" data-event="${escapeText(id)}" style="top:${place * ROW_HEIGHT}px">` +
-    `<time>${timeText(at)}</time><span>${escapeText(from)}</span><span class="to-sign">→</span>` +
+    `<time>${timeText(at)}</time><span>${escapeText(from)}</span>` +
+    `<span class="to-sign">${kind === 'state' ? 'is' : '→'}</span>` +
     `<span>${escapeText(to)}</span><span class="type">${escapeText(type)}${again}</span></div>`
   );
 }
