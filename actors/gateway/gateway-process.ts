@@ -6,14 +6,16 @@ import type { AgentClient } from '../../src/federation/gateway/agent-client.ts';
 import type { GatewayCounters } from '../../src/federation/gateway/counters.ts';
 import type { Address } from '../../src/federation/gateway/instances.ts';
 import type { Registration } from '../../src/federation/gateway/registration.ts';
+import type { GatewaySnapshot } from '../../src/federation/gateway/snapshot.ts';
+import { watchGateway } from '../../src/mesh/watch/gateway-watch.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { World } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 import { type Bus, createBus } from '../bus.ts';
+import { createProxyWatchActor } from '../mesh/proxy-watch.ts';
 import { createSupervisorActor, type Root, startRoot } from '../supervisor.ts';
 import { createGatewayActor } from './gateway.ts';
 import { createGatewayRegistrationActor } from './gateway-registration.ts';
-import { createProxyWatchActor } from './proxy-watch.ts';
 
 /** Time beyond the drain limit in which the gateway can close its connections. */
 const SHUTDOWN_SLACK_MS = 2_000;
@@ -50,7 +52,14 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
     listenAt: deps.listenAt,
     own: deps.own,
   });
-  const watch = createProxyWatchActor({ agent, post: bus.postFor('proxy-watch') });
+  const post = bus.postFor('proxy-watch');
+  const watch = createProxyWatchActor<GatewaySnapshot>({
+    clock: world.clock,
+    log,
+    watch: (_, listener) =>
+      watchGateway({ exposesServers: deps.exposesServers, reads: agent }, listener),
+    publish: (_, snapshot) => post.send('gateway', { type: 'gateway-snapshot.changed', snapshot }),
+  });
   const input: SupervisorInput = {
     // The gateway comes first: a restart of it also restarts the watch, which then sends a new
     // snapshot.
@@ -61,7 +70,7 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
         shutdownMs: deps.drainMs + SHUTDOWN_SLACK_MS,
       }),
       child('proxy-watch', watch, {
-        input: { exposesServers: deps.exposesServers },
+        input: { proxy: registration?.ID ?? 'mesh-gateway', kind: 'mesh-gateway' },
         restart: 'transient',
         shutdownMs: 1_000,
       }),

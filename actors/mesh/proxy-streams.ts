@@ -4,15 +4,16 @@
  */
 
 import { type AnyActorRef, fromCallback } from 'xstate';
-import { proxyStreamsMachine } from '../../machines/mesh/proxy-streams.ts';
+import { type ProxyStreamsEvent, proxyStreamsMachine } from '../../machines/mesh/proxy-streams.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { listenXds, type XdsListener, type XdsListenOptions } from '../../src/mesh/xds/listen.ts';
+import type { AnswerCall } from '../../src/wire/grpc/server.ts';
 import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import { endpointText } from '../../src/world/errors.ts';
 import type { Network, TlsServerOptions } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
-import type { ServedProxies, ServedProxiesDeps } from './served-proxies.ts';
+import type { ServedProxiesDeps, serveProxies } from './served-proxies.ts';
 
 /** Limit of a TLS handshake with a proxy. */
 const HANDSHAKE_MS_MAX = 10_000;
@@ -35,48 +36,77 @@ export interface ProxyStreamsDeps extends ServedProxiesDeps {
 
 /** Opens the port before the agent's tree starts. Rejects when an address cannot be used. */
 export async function proxyStreamsSpec(deps: ProxyStreamsDeps): Promise<ChildSpec> {
-  const { log } = deps;
-  let answering = notReady;
-  const open = (): Promise<readonly XdsListener[]> => openAll(deps, () => answering());
+  let owner: AnyActorRef | undefined;
+  let serve: typeof serveProxies | undefined;
+  let answer: AnswerCall | undefined;
+  let waiting: ((answer: AnswerCall | Promise<never>) => void)[] = [];
+  const release = (outcome: () => AnswerCall | Promise<never>): void => {
+    for (const resolve of waiting) resolve(outcome());
+    waiting = [];
+  };
+  const tell = (event: ProxyStreamsEvent): void => {
+    if (owner?.getSnapshot().status === 'active') owner.send(event);
+  };
+  const open = (): Promise<readonly XdsListener[]> =>
+    openAll(deps, () => {
+      if (answer !== undefined) return Promise.resolve(answer);
+      if (owner === undefined) return notReady();
+      return new Promise((resolve) => {
+        waiting.push(resolve);
+        tell({ type: 'connection.accepted' });
+      });
+    });
   let first: readonly XdsListener[] | undefined = await open();
   const logic = proxyStreamsMachine.provide({
     actors: {
-      streams: fromCallback(({ self }) => {
-        // After a restart of this actor the port has been closed: open it again.
+      ports: fromCallback(({ self }) => {
+        owner = self._parent;
+        // After a restart of this actor the ports have been closed.
         const opened = first === undefined ? open() : Promise.resolve(first);
         first = undefined;
-        opened.catch((error) => log.error('proxies cannot connect', { error }));
-        let served: Promise<ServedProxies> | undefined;
-        answering = async () => {
-          served ??= loadServed(deps, self);
-          const { answer } = await served;
-          return answer;
-        };
+        opened.then(
+          () => tell({ type: 'ports.opened' }),
+          (error: unknown) => tell({ type: 'ports.failed', reason: textOf(error) }),
+        );
         return () => {
-          answering = notReady;
-          void served?.then(
-            ({ close }) => close(),
-            () => {
-              // There is nothing to close; each connection has reported the error.
-            },
-          );
+          owner = undefined;
+          release(notReady);
           opened.then(closeAll, () => {
-            // There is nothing to close; the error was logged.
+            // There is nothing to close; the chart has the error.
           });
         };
       }),
+      pools: fromCallback(({ self }) => {
+        if (serve === undefined) throw new Error('the modules for proxies are not loaded');
+        const served = serve(deps, self);
+        answer = served.answer;
+        release(() => served.answer);
+        return () => {
+          answer = undefined;
+          served.close();
+        };
+      }),
+    },
+    actions: {
+      load: () => {
+        import('./served-proxies.ts').then(
+          (loaded) => {
+            serve = loaded.serveProxies;
+            tell({ type: 'modules.loaded' });
+          },
+          (error: unknown) => tell({ type: 'modules.failed', reason: textOf(error) }),
+        );
+      },
+      dropWaiting: () => release(notReady),
+      report: (_, { reason }) => deps.log.error('proxies cannot connect', { error: reason }),
     },
   });
   return child('proxy-streams', logic);
 }
 
 /** The connection is closed, and the proxy connects again after a pause. */
-const notReady: XdsListenOptions['answering'] = () =>
-  Promise.reject(new Error('the agent is not ready'));
-
-async function loadServed(deps: ServedProxiesDeps, parent: AnyActorRef): Promise<ServedProxies> {
-  const { serveProxies } = await import('./served-proxies.ts');
-  return serveProxies(deps, parent);
+function notReady(): Promise<never> {
+  return Promise.reject(new Error('the agent is not ready'));
 }
 
 /** Opens all listeners. If one cannot be opened, closes the others and rejects. */

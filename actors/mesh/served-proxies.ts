@@ -3,10 +3,10 @@
 import type { AnyActorRef } from 'xstate';
 import type { HttpAcls } from '../../src/api/http/acls.ts';
 import type { LocalServices } from '../../src/api/http/local-services.ts';
-import { Proxies } from '../../src/mesh/watch/proxies.ts';
 import { answerXds } from '../../src/mesh/xds/grpc.ts';
 import type { GrpcStream } from '../../src/wire/grpc/server.ts';
 import type { Random } from '../../src/world/world.ts';
+import { Proxies } from './proxies.ts';
 import { type ProxyCallsDeps, proxyCalls, streamRights } from './proxy-rights.ts';
 import { ProxyStreams } from './streams.ts';
 
@@ -26,11 +26,12 @@ export interface ServedProxies {
   close(): void;
 }
 
-/** `parent` is the actor that the machines of the streams are children of. */
+/** `parent` is the actor that the machines of streams and watches are children of. */
 export function serveProxies(deps: ServedProxiesDeps, parent: AnyActorRef): ServedProxies {
   const { acls, services, clock, log } = deps;
   const proxies = new Proxies({
     ...deps,
+    parent,
     // Without ACLs, every connection is allowed that no intention denies.
     intentionsDefault: acls?.defaultPolicy ?? 'allow',
     callsOf: proxyCalls(deps),

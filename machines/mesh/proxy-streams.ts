@@ -1,21 +1,84 @@
 /**
- * The proxies that get their configuration from this agent. Each has a `proxy-stream` machine;
- * these run in a pool that the actor keeps while this machine runs.
+ * The ports on which proxies get their configuration from this agent. Most agents have no proxy, so
+ * the modules that answer are loaded for the first connection. While they serve, each stream has a
+ * `proxy-stream` and each proxy a `proxy-watch`, in pools below this actor.
  */
 
 import { fromCallback, setup } from 'xstate';
 
+/** Pause before ports that could not be opened are tried again. */
+export const REOPEN_MS = 2_000;
+
+export type ProxyStreamsEvent =
+  | { readonly type: 'ports.opened' }
+  | { readonly type: 'ports.failed'; readonly reason: string }
+  | { readonly type: 'connection.accepted' }
+  | { readonly type: 'modules.loaded' }
+  | { readonly type: 'modules.failed'; readonly reason: string };
+
 const s = setup({
+  types: { context: {} as { readonly problem: string }, events: {} as ProxyStreamsEvent },
   actors: {
-    /** Accepts streams until it is stopped. */
-    streams: fromCallback(() => {}),
+    /** Opens the ports and keeps them open. Connections wait until `pools` runs. */
+    ports: fromCallback(() => {}),
+    /** Answers the connections until it is stopped. */
+    pools: fromCallback(() => {}),
   },
+  actions: {
+    load: () => {},
+    /** Closes the connections that wait; their proxies connect again after a pause. */
+    dropWaiting: () => {},
+    report: (_, _params: { readonly reason: string }) => {},
+  },
+  guards: {
+    sameProblem: ({ context, event }) => 'reason' in event && event.reason === context.problem,
+  },
+  delays: { reopen: REOPEN_MS },
 });
+
+const noteProblem = s.assign(({ event }) => ({ problem: 'reason' in event ? event.reason : '' }));
+const report = {
+  type: 'report',
+  params: ({ event }: { readonly event: { readonly reason: string } }) => event,
+} as const;
 
 export const proxyStreamsMachine = s.createMachine({
   id: 'proxy-streams',
   options: { maxIterations: 1000 },
-  invoke: { src: 'streams', id: 'streams' },
-  initial: 'open',
-  states: { open: {} },
+  context: { problem: '' },
+  initial: 'bound',
+  states: {
+    bound: {
+      invoke: { src: 'ports', id: 'ports' },
+      on: {
+        'ports.failed': [
+          { guard: 'sameProblem', target: 'unbound' },
+          { target: 'unbound', actions: [report, noteProblem] },
+        ],
+      },
+      initial: 'opening',
+      states: {
+        opening: {
+          on: {
+            'ports.opened': { target: 'idle', actions: noteProblem },
+            'connection.accepted': 'loading',
+          },
+        },
+        idle: { on: { 'connection.accepted': 'loading' } },
+        loading: {
+          entry: 'load',
+          on: {
+            'modules.loaded': { target: 'serving', actions: noteProblem },
+            'modules.failed': [
+              { guard: 'sameProblem', target: 'idle', actions: 'dropWaiting' },
+              { target: 'idle', actions: [report, noteProblem, 'dropWaiting'] },
+            ],
+          },
+        },
+        serving: { invoke: { src: 'pools', id: 'pools' } },
+      },
+    },
+    /** After a restart of this actor, another program may have taken a port. */
+    unbound: { after: { reopen: 'bound' } },
+  },
 });

@@ -1,7 +1,7 @@
 /** Minimal service instances as the gateway reads them. */
 
 import type { ServiceInstance } from '../../src/federation/gateway/instances.ts';
-import type { GatewaySnapshot } from '../../src/federation/gateway/snapshot.ts';
+import { type GatewaySnapshot, NO_SERVICES } from '../../src/federation/gateway/snapshot.ts';
 
 export interface InstanceOptions {
   readonly node?: string;
@@ -40,6 +40,7 @@ export function gateway(options: InstanceOptions): ServiceInstance {
 
 export function snapshot(parts: Partial<GatewaySnapshot> = {}): GatewaySnapshot {
   return {
+    ...NO_SERVICES,
     datacenter: 'dc1',
     domain: 'consul',
     exposesServers: true,

@@ -7,7 +7,43 @@ import { newestIndex, type ServiceInstance } from './instances.ts';
 
 export type InstancesByDatacenter = ReadonlyMap<string, readonly ServiceInstance[]>;
 
-export interface GatewaySnapshot {
+/** The fields of a `service-resolver` that gateways use. */
+export interface Resolver {
+  readonly defaultSubset: string;
+  readonly subsets: Readonly<Record<string, Subset>>;
+  /** 0 = the value in the gateway's configuration. */
+  readonly connectTimeoutMs: number;
+  /**
+   * `ring_hash` and `maglev` have no effect: they depend on requests, which a gateway never sees.
+   */
+  readonly loadBalancer: { readonly policy: string; readonly choiceCount: number };
+}
+
+export interface Subset {
+  readonly filter: string;
+  readonly onlyPassing: boolean;
+}
+
+/** What a gateway needs to carry the traffic of services. */
+interface ServiceParts {
+  /** '' while the datacenter has no certificate authority. */
+  readonly trustDomain: string;
+  /** Instances that accept mesh traffic, by the name of the service behind them. */
+  readonly services: ReadonlyMap<string, readonly ServiceInstance[]>;
+  readonly resolvers: ReadonlyMap<string, Resolver>;
+  /** The `Config` of `proxy-defaults`. */
+  readonly proxyDefaults: Readonly<Record<string, unknown>>;
+}
+
+/** The parts of a gateway that carries only the traffic of servers. */
+export const NO_SERVICES: ServiceParts = {
+  trustDomain: '',
+  services: new Map(),
+  resolvers: new Map(),
+  proxyDefaults: {},
+};
+
+export interface GatewaySnapshot extends ServiceParts {
   /** The gateway's datacenter, in lower case. */
   readonly datacenter: string;
   /** DNS domain without the trailing dot. */
@@ -22,12 +58,14 @@ export interface GatewaySnapshot {
   readonly remoteGateways: InstancesByDatacenter;
 }
 
+type KnownGateways = Pick<GatewaySnapshot, 'datacenter' | 'federationGateways' | 'remoteGateways'>;
+
 /**
  * The gateways of a datacenter. If both sources have some, the one with the newer change is used;
  * at equal indexes, the remote catalog. After a gateway has moved, the remote catalog has the
  * change first if it can be reached; otherwise only the federation states have it.
  */
-export function gatewaysOf(snapshot: GatewaySnapshot, dc: string): readonly ServiceInstance[] {
+export function gatewaysOf(snapshot: KnownGateways, dc: string): readonly ServiceInstance[] {
   const federation = snapshot.federationGateways.get(dc) ?? [];
   const asked = snapshot.remoteGateways.get(dc) ?? [];
   if (asked.length === 0) return federation;
@@ -36,7 +74,7 @@ export function gatewaysOf(snapshot: GatewaySnapshot, dc: string): readonly Serv
 }
 
 /** Other datacenters with a known gateway, sorted. */
-export function remoteDatacenters(snapshot: GatewaySnapshot): readonly string[] {
+export function remoteDatacenters(snapshot: KnownGateways): readonly string[] {
   const all = new Set([...snapshot.federationGateways.keys(), ...snapshot.remoteGateways.keys()]);
   all.delete(snapshot.datacenter);
   return [...all].filter((dc) => gatewaysOf(snapshot, dc).length > 0).sort();

@@ -1,76 +1,75 @@
 /**
- * The reads that the configuration of one proxy is made from, each under its own key. A
- * configuration is made when all have an answer, and again with each new answer. If the first one
- * after a restart of the agent were incomplete, the proxy would lose the resources missing in it.
+ * The reads that the configuration of one proxy is made from, each under its own key. After each
+ * answer the listener learns which are still missing, or gets the value that they make together.
  */
 
-import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
-import type { RpcMethod } from '../../rpc/method.ts';
-import type { Clock, TimerId } from '../../world/world.ts';
-import type { SharedReads } from './shared-reads.ts';
-
-/** How long a configuration waits for answers that are waited for `a while`. */
-const WHILE_MS = 2_000;
+/** Most keys of each kind in a report; a gateway may wait for thousands of services. */
+const MISSING_MAX = 10;
 
 /** How long a configuration waits for an answer. */
 export type Waiting = 'always' | 'a while' | 'never';
 
+/** Keys of reads without an answer: those that are waited for always, and for a while. */
+export interface Missing {
+  readonly needed: readonly string[];
+  readonly slow: readonly string[];
+}
+
+export interface WatchListener<Value> {
+  incomplete(missing: Missing): void;
+  complete(value: Value): void;
+}
+
+export interface Watch {
+  /** Stops waiting for the answers that are waited for a while and are missing now. */
+  skipSlow(): void;
+  stop(): void;
+}
+
 export interface GatheredReadsOptions {
-  readonly reads: SharedReads;
-  readonly clock: Clock;
   readonly waitsFor: (key: string) => Waiting;
   /** Called with the key of each answer, before `complete`. */
   readonly answered?: (key: string) => void;
+  readonly incomplete: (missing: Missing) => void;
   /** Called when all answers have arrived, and after each later change. */
   readonly complete: () => void;
 }
 
-/** Starts a watch; returns the function that ends it. */
+/** Calls `changed` with the first answer and after each change, until the result is called. */
 export type Follow<Reply> = (changed: (answer: Reply) => void) => () => void;
 
-export class GatheredReads {
+export class GatheredReads implements Watch {
   readonly #options: GatheredReadsOptions;
   /** Functions that end the reads, by key: `roots`, `service web`, `gateways dc2`. */
   readonly #ends = new Map<string, () => void>();
+  /** Keys without an answer, except for those that were skipped. */
   readonly #unanswered = new Set<string>();
-  /** Keys that still have no answer, but are no longer waited for. */
-  readonly #late = new Set<string>();
-  #timer: TimerId | undefined;
   #gathering = 0;
 
   constructor(options: GatheredReadsOptions) {
     this.#options = options;
   }
 
-  /** Starts a blocking query under this key, unless there is one already. */
-  follow<Request extends QueryOptions, Reply extends QueryMeta>(
-    key: string,
-    method: RpcMethod<Request, Reply>,
-    request: Request,
-    take: (answer: Reply) => void,
-  ): void {
-    this.begin(key, take, (changed) => this.#options.reads.follow(method, request, changed));
-  }
-
-  /** The same for any other watch. */
-  begin<Reply>(key: string, take: (answer: Reply) => void, follow: Follow<Reply>): void {
+  /** Starts a read under this key, unless there is one already. */
+  begin<Reply>(key: string, follow: Follow<Reply>, take: (answer: Reply) => void): void {
     if (this.#ends.has(key)) return;
     this.#unanswered.add(key);
     this.#ends.set(key, () => {});
-    const end = follow((answer) =>
+    const end = follow((answer) => {
+      // An answer may reach its other followers after one of them has ended this read.
+      if (!this.#ends.has(key)) return;
       this.gather(() => {
         take(answer);
         this.#options.answered?.(key);
         this.#unanswered.delete(key);
-        this.#late.delete(key);
-      }),
-    );
+      });
+    });
     this.#ends.set(key, end);
   }
 
   /**
-   * Runs `work`, which starts reads. Some of them answer at once, so `complete` is not called
-   * before `work` has returned.
+   * Runs `work`, which starts reads. Some of them answer at once, so nothing is reported before
+   * `work` has returned.
    */
   gather(work: () => void): void {
     this.#gathering += 1;
@@ -79,7 +78,7 @@ export class GatheredReads {
     } finally {
       this.#gathering -= 1;
     }
-    this.#publish();
+    if (this.#gathering === 0) this.#report();
   }
 
   /** Ends all reads of a kind except those for these names. Returns the names of the ended ones. */
@@ -92,33 +91,31 @@ export class GatheredReads {
       this.#ends.get(key)?.();
       this.#ends.delete(key);
       this.#unanswered.delete(key);
-      this.#late.delete(key);
     }
     return gone.map((key) => key.slice(kind.length + 1));
   }
 
+  skipSlow(): void {
+    for (const key of this.#unanswered) {
+      if (this.#options.waitsFor(key) === 'a while') this.#unanswered.delete(key);
+    }
+    this.#report();
+  }
+
   stop(): void {
-    if (this.#timer !== undefined) this.#options.clock.clearTimeout(this.#timer);
     for (const end of this.#ends.values()) end();
     this.#ends.clear();
   }
 
-  #publish(): void {
-    if (this.#gathering > 0) return;
-    const { clock, waitsFor, complete } = this.#options;
-    const missing = [...this.#unanswered].filter(
-      (key) => !this.#late.has(key) && waitsFor(key) !== 'never',
-    );
-    if (missing.length === 0) {
-      complete();
-      return;
+  #report(): void {
+    const needed: string[] = [];
+    const slow: string[] = [];
+    for (const key of this.#unanswered) {
+      const waiting = this.#options.waitsFor(key);
+      if (waiting === 'a while' && slow.length < MISSING_MAX) slow.push(key);
+      if (waiting === 'always' && needed.push(key) === MISSING_MAX) break;
     }
-    const isEnough = missing.every((key) => waitsFor(key) === 'a while');
-    if (this.#timer !== undefined || !isEnough) return;
-    this.#timer = clock.setTimeout(() => {
-      this.#timer = undefined;
-      for (const key of this.#unanswered) if (waitsFor(key) === 'a while') this.#late.add(key);
-      this.#publish();
-    }, WHILE_MS);
+    if (needed.length + slow.length === 0) this.#options.complete();
+    else this.#options.incomplete({ needed, slow });
   }
 }

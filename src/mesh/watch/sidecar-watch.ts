@@ -7,13 +7,8 @@ import { centralRequest, withCentralSettings } from '../../agent/local/central-s
 import { NS_PER_MS } from '../../base/time.ts';
 import type { ServiceInstance } from '../../federation/gateway/instances.ts';
 import type { AccessLogs } from '../../model/access-logs.ts';
-import { DCSpecificRequest } from '../../model/blocks.ts';
-import {
-  type NodeService,
-  ServiceDumpRequest,
-  ServiceSpecificRequest,
-  type Upstream,
-} from '../../model/catalog.ts';
+import type { DCSpecificRequest, QueryMeta, QueryOptions } from '../../model/blocks.ts';
+import { type NodeService, ServiceSpecificRequest, type Upstream } from '../../model/catalog.ts';
 import type { IssuedCert } from '../../model/connect-ca.ts';
 import {
   type CompiledDiscoveryChain,
@@ -23,12 +18,12 @@ import {
 import { type Intention, IntentionQueryRequest } from '../../model/intention.ts';
 import { PreparedQueryExecuteRequest } from '../../model/prepared-query.ts';
 import type { ExposePath } from '../../model/service-parts.ts';
+import type { RpcMethod } from '../../rpc/method.ts';
 import { CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG } from '../../rpc/methods/config-entry.ts';
 import { CONNECT_CA_ROOTS } from '../../rpc/methods/connect-ca.ts';
 import { DISCOVERY_CHAIN_GET } from '../../rpc/methods/discovery-chain.ts';
 import { HEALTH_SERVICE_NODES } from '../../rpc/methods/health.ts';
 import { INTENTION_MATCH } from '../../rpc/methods/intention.ts';
-import { INTERNAL_SERVICE_DUMP } from '../../rpc/methods/internal.ts';
 import { PREPARED_QUERY_EXECUTE } from '../../rpc/methods/prepared-query.ts';
 import { Settings } from '../xds/settings.ts';
 import { gatewayDatacenter } from '../xds/sidecar/endpoints.ts';
@@ -44,8 +39,15 @@ import type {
   UpstreamState,
 } from '../xds/sidecar/state.ts';
 import { keepCertificate } from './certificate.ts';
-import { GatheredReads } from './gathered-reads.ts';
-import { instancesIn, type MakeResources, type ProxyWatch, type WatchDeps } from './watch.ts';
+import { GatheredReads, type Watch, type WatchListener } from './gathered-reads.ts';
+import {
+  instancesIn,
+  localRead,
+  type MakeResources,
+  meshGatewaysOf,
+  type ProxyWatch,
+  type WatchDeps,
+} from './watch.ts';
 
 const PREPARED_QUERY = 'prepared_query';
 /** How often prepared queries are executed; they do not support blocking queries. */
@@ -53,18 +55,16 @@ const QUERY_EVERY_MS = 5_000;
 const NAMESPACE = 'default';
 const EXPOSED_PROTOCOL = 'http';
 
-export const watchSidecar: ProxyWatch = (sidecar, deps, changed) => {
-  const watch = new SidecarWatch(sidecar, deps, changed);
-  watch.start();
-  return () => watch.stop();
-};
+export const watchSidecar: ProxyWatch = (sidecar, deps, listener) =>
+  new SidecarWatch(sidecar, deps, listener).start();
 
 type Query = Pick<QueryUpstream, 'instances' | 'services'>;
 
 class SidecarWatch {
   readonly #sidecar: NodeService;
   readonly #deps: WatchDeps;
-  readonly #changed: (make: MakeResources) => void;
+  readonly #listener: WatchListener<MakeResources>;
+  readonly #read: DCSpecificRequest;
   readonly #reads: GatheredReads;
 
   /**
@@ -86,31 +86,29 @@ class SidecarWatch {
   /** By datacenter. */
   readonly #gateways = new Map<string, readonly ServiceInstance[]>();
 
-  constructor(sidecar: NodeService, deps: WatchDeps, changed: (make: MakeResources) => void) {
+  constructor(sidecar: NodeService, deps: WatchDeps, listener: WatchListener<MakeResources>) {
     this.#sidecar = sidecar;
     this.#deps = deps;
-    this.#changed = changed;
+    this.#listener = listener;
+    this.#read = localRead(deps);
     this.#reads = new GatheredReads({
-      ...deps,
       // An upstream that is unreachable or has an invalid chain must not delay the others.
       waitsFor: (key) => (/^(chain|instances|gateways|query) /.test(key) ? 'a while' : 'always'),
       answered: (key) => {
         if (!/^(instances|gateways) /.test(key)) this.#lasting = undefined;
       },
+      incomplete: (missing) => listener.incomplete(missing),
       complete: () => this.#publish(),
     });
   }
 
-  start(): void {
+  start(): Watch {
     this.#reads.gather(() => {
       this.#followIdentity();
       this.#followIntentions();
       this.#followDefaults();
     });
-  }
-
-  stop(): void {
-    this.#reads.stop();
+    return this.#reads;
   }
 
   /** The service behind the sidecar. */
@@ -118,14 +116,18 @@ class SidecarWatch {
     return this.#sidecar.Proxy.DestinationServiceName;
   }
 
-  /** The base of all reads. Stale answers are allowed, since each change arrives soon after. */
-  get #read(): DCSpecificRequest {
-    return { ...DCSpecificRequest.zero(), Datacenter: this.#deps.datacenter, AllowStale: true };
+  #follow<Request extends QueryOptions, Reply extends QueryMeta>(
+    key: string,
+    method: RpcMethod<Request, Reply>,
+    request: Request,
+    take: (answer: Reply) => void,
+  ): void {
+    this.#reads.begin(key, (changed) => this.#deps.reads.follow(method, request, changed), take);
   }
 
   #followIdentity(): void {
     const { reads } = this.#deps;
-    this.#reads.follow('roots', CONNECT_CA_ROOTS, this.#read, (answer) => {
+    this.#follow('roots', CONNECT_CA_ROOTS, this.#read, (answer) => {
       this.#trustDomain = answer.TrustDomain;
       this.#rootsPem = (answer.Roots ?? []).map(({ RootCert }) => withNewline(RootCert)).join('');
       // A new datacenter has no certificate authority for a while.
@@ -133,13 +135,9 @@ class SidecarWatch {
       const take = (certificate: IssuedCert): void => {
         this.#certificate = certificate;
       };
-      this.#reads.begin('certificate', take, (changed) =>
-        reads.share(
-          `certificate ${this.#service}`,
-          changed,
-          keepCertificate(this.#deps, this.#service),
-        ),
-      );
+      const keep = keepCertificate(this.#deps, this.#service);
+      const key = `certificate ${this.#service}`;
+      this.#reads.begin('certificate', (changed) => reads.share(key, changed, keep), take);
     });
   }
 
@@ -150,7 +148,7 @@ class SidecarWatch {
       ...this.#read,
       Match: { Type: 'destination', Entries },
     };
-    this.#reads.follow('intentions', INTENTION_MATCH, request, ({ Matches }) => {
+    this.#follow('intentions', INTENTION_MATCH, request, ({ Matches }) => {
       this.#intentions = Matches?.[0] ?? [];
     });
   }
@@ -159,7 +157,7 @@ class SidecarWatch {
   #followDefaults(): void {
     const request = centralRequest(this.#sidecar, this.#deps.datacenter);
     if (request === null) return;
-    this.#reads.follow('defaults', CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG, request, (answer) => {
+    this.#follow('defaults', CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG, request, (answer) => {
       this.#merged = withCentralSettings(this.#sidecar, answer).Proxy;
       this.#accessLogs = answer.AccessLogs;
       this.#followUpstreams();
@@ -178,7 +176,7 @@ class SidecarWatch {
     this.#reads.keepOnly('chain', chains.map(keyOf));
     for (const chain of chains) {
       const key = `chain ${keyOf(chain)}`;
-      this.#reads.follow(key, DISCOVERY_CHAIN_GET, chain.request, ({ Chain }) => {
+      this.#follow(key, DISCOVERY_CHAIN_GET, chain.request, ({ Chain }) => {
         if (Chain !== null) this.#chains.set(chain.id, Chain);
         this.#followTargets();
       });
@@ -222,7 +220,7 @@ class SidecarWatch {
         ServiceName: Service,
         Connect: true,
       };
-      this.#reads.follow(`instances ${key}`, HEALTH_SERVICE_NODES, request, ({ Nodes }) => {
+      this.#follow(`instances ${key}`, HEALTH_SERVICE_NODES, request, ({ Nodes }) => {
         this.#instances.set(key, instancesIn(Nodes));
       });
     }
@@ -233,16 +231,9 @@ class SidecarWatch {
 
   #followGateways(datacenters: ReadonlySet<string>): void {
     for (const gone of this.#reads.keepOnly('gateways', datacenters)) this.#gateways.delete(gone);
-    for (const Datacenter of datacenters) {
-      const request = {
-        ...ServiceDumpRequest.zero(),
-        AllowStale: true,
-        Datacenter,
-        ServiceKind: 'mesh-gateway',
-        UseServiceKind: true,
-      };
-      this.#reads.follow(`gateways ${Datacenter}`, INTERNAL_SERVICE_DUMP, request, ({ Nodes }) => {
-        this.#gateways.set(Datacenter, instancesIn(Nodes));
+    for (const name of datacenters) {
+      this.#reads.begin(`gateways ${name}`, meshGatewaysOf(this.#deps, name), (gateways) => {
+        this.#gateways.set(name, gateways);
       });
     }
   }
@@ -260,15 +251,20 @@ class SidecarWatch {
     const take = ({ Nodes }: { readonly Nodes: Parameters<typeof instancesIn>[0] }): void => {
       this.#queries.set(id, queryAnswer(instancesIn(Nodes), datacenter));
     };
-    this.#reads.begin(`query ${id}`, take, (changed) =>
-      reads.poll(PREPARED_QUERY_EXECUTE, request, QUERY_EVERY_MS, changed),
+    this.#reads.begin(
+      `query ${id}`,
+      (changed) => reads.poll(PREPARED_QUERY_EXECUTE, request, QUERY_EVERY_MS, changed),
+      take,
     );
   }
 
   #publish(): void {
     const state = this.#state();
-    if (state === undefined) return;
-    this.#changed(() => {
+    if (state === undefined) {
+      this.#listener.incomplete({ needed: ['certificate'], slow: [] });
+      return;
+    }
+    this.#listener.complete(() => {
       this.#lasting ??= lastingResources(state);
       return sidecarResources(state, this.#lasting);
     });

@@ -6,14 +6,7 @@ import {
   gatewayRegistrationMachine,
   RETRY_MAX_MS,
 } from '../../../machines/gateway/gateway-registration.ts';
-import {
-  COALESCE_MS,
-  type PartEvent,
-  type ProxyWatchContext,
-  proxyWatchMachine,
-} from '../../../machines/gateway/proxy-watch.ts';
-import type { GatewaySnapshot } from '../../../src/federation/gateway/snapshot.ts';
-import { gateway, server, snapshot } from '../../support/instances.ts';
+import { snapshot } from '../../support/instances.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { modelTest } from '../../support/model-test.ts';
 import { createStepper } from '../../support/step.ts';
@@ -21,71 +14,6 @@ import { createStepper } from '../../support/step.ts';
 /** Events with any payload. */
 const all = (...events: readonly Loose[]): readonly EventObject[] => events;
 type Loose = { readonly type: string; readonly [field: string]: unknown };
-
-const agentRead: PartEvent = {
-  type: 'part.read',
-  part: 'agent',
-  datacenter: 'dc1',
-  domain: 'consul',
-};
-const serversRead: PartEvent = {
-  type: 'part.read',
-  part: 'servers',
-  servers: [server({ port: 8300 })],
-};
-const noServers: PartEvent = { type: 'part.read', part: 'servers', servers: [] };
-const statesRead: PartEvent = {
-  type: 'part.read',
-  part: 'federation-states',
-  gateways: new Map([['dc2', [gateway({ port: 443 })]]]),
-};
-
-describe('proxy-watch', () => {
-  it('reaches all states and transitions, and never publishes an incomplete configuration', () => {
-    modelTest(proxyWatchMachine, {
-      inputs: [{ exposesServers: true }, { exposesServers: false }],
-      events: [agentRead, noServers, serversRead, statesRead, { type: 'shutdown' }],
-      key: (context: ProxyWatchContext) => [
-        context.exposesServers,
-        context.agent !== undefined,
-        context.servers?.length,
-        context.federationGateways !== undefined,
-      ],
-      invariant: ({ effects }) => {
-        for (const effect of effects.filter(({ type }) => type === 'publish')) {
-          expect((effect.params as { snapshot?: unknown }).snapshot).toBeDefined();
-        }
-      },
-    });
-  });
-
-  it('publishes at once when a server is known, then groups simultaneous changes', async () => {
-    const published: GatewaySnapshot[] = [];
-    const clock = new ManualClock();
-    const actor = createActor(
-      proxyWatchMachine.provide({
-        actions: { publish: (_, { snapshot }) => void (snapshot && published.push(snapshot)) },
-      }),
-      { clock, input: { exposesServers: true } },
-    );
-    actor.start();
-    actor.send(statesRead);
-    actor.send(agentRead);
-    actor.send(noServers);
-    expect(published).toEqual([]);
-    actor.send(serversRead);
-    expect(published).toHaveLength(1);
-    actor.send({ ...serversRead, servers: [] });
-    actor.send({ ...statesRead, gateways: new Map() });
-    await clock.advance(COALESCE_MS - 1);
-    expect(published).toHaveLength(1);
-    await clock.advance(1);
-    expect(published).toHaveLength(2);
-    expect(published[1]).toEqual(snapshot());
-    actor.send({ type: 'shutdown' });
-    expect(actor.getSnapshot().status).toBe('done');
-  });
-});
 
 const known = { type: 'gateway-snapshot.changed', snapshot: snapshot({ exposesServers: false }) };
 const nobody = { type: 'gateway-snapshot.changed', snapshot: snapshot() };

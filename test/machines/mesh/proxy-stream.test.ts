@@ -44,7 +44,20 @@ it('every state and transition is reached; nothing is sent without a configurati
       if (sent) expect(configured || before.value === 'waiting').toBe(true);
     },
   });
-  modelTest(proxyStreamsMachine, { events: [] });
+});
+
+it('the ports reach all states, and report a lasting failure once', () => {
+  const reason = 'address already in use';
+  modelTest(proxyStreamsMachine, {
+    events: [
+      ...['ports.opened', 'connection.accepted', 'modules.loaded'].map((type) => ({ type })),
+      ...['ports.failed', 'modules.failed'].map((type) => ({ type, reason })),
+    ],
+    key: ({ problem }) => problem,
+    invariant: ({ before, effects }) => {
+      if (effects.some(({ type }) => type === 'report')) expect(before.context.problem).toBe('');
+    },
+  });
 });
 
 it('answers requests that arrived before there was a configuration', () => {

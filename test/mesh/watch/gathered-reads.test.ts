@@ -1,28 +1,44 @@
 import { expect, it } from 'vitest';
-import { GatheredReads } from '../../../src/mesh/watch/gathered-reads.ts';
-import type { SharedReads } from '../../../src/mesh/watch/shared-reads.ts';
+import { createActor } from 'xstate';
+import { createProxyWatchActor } from '../../../actors/mesh/proxy-watch.ts';
+import { GatheredReads, type WatchListener } from '../../../src/mesh/watch/gathered-reads.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
+/** Reads under the chart, which decides how long the slow ones are waited for. */
 function gathered() {
   const clock = new ManualClock();
   const seen: string[] = [];
   const answers = new Map<string, (answer: string) => void>();
   const known = new Map<string, string>();
+  let chart: WatchListener<string> | undefined;
   const reads = new GatheredReads({
-    reads: {} as SharedReads,
-    clock,
     waitsFor: (key) => (key.startsWith('remote ') ? 'a while' : 'always'),
-    complete: () => seen.push([...known.values()].join(' ')),
+    incomplete: (missing) => chart?.incomplete(missing),
+    complete: () => {
+      seen.push([...known.values()].join(' '));
+      chart?.complete('');
+    },
   });
+  const logic = createProxyWatchActor<string>({
+    clock,
+    log: silentLog,
+    watch: (_, listener) => {
+      chart = listener;
+      return reads;
+    },
+    publish: () => {},
+  });
+  createActor(logic, { input: { proxy: 'web', kind: 'connect-proxy' } }).start();
   const begin = (key: string, atOnce?: string): void =>
     reads.begin<string>(
       key,
-      (answer) => known.set(key, answer),
       (changed) => {
         answers.set(key, changed);
         if (atOnce !== undefined) changed(atOnce);
         return () => answers.delete(key);
       },
+      (answer) => known.set(key, answer),
     );
   return {
     clock,

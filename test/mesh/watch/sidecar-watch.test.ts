@@ -2,8 +2,8 @@
 
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { Proxies } from '../../../actors/mesh/proxies.ts';
 import { NO_EXPOSED_CHECKS } from '../../../src/agent/local/exposed-checks.ts';
-import { Proxies } from '../../../src/mesh/watch/proxies.ts';
 import { SharedReads } from '../../../src/mesh/watch/shared-reads.ts';
 import type { ResourceSet } from '../../../src/mesh/xds/encoded.ts';
 import { CLUSTER_TYPE, ENDPOINT_TYPE } from '../../../src/mesh/xds/envoy.ts';

@@ -9,10 +9,11 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { parseGoDurationMs } from '../../../src/base/go/duration.ts';
 import type { ServiceInstance, TaggedAddress } from '../../../src/federation/gateway/instances.ts';
+import type { Resolver } from '../../../src/federation/gateway/snapshot.ts';
 import { encodeResource } from '../../../src/mesh/xds/codec.ts';
 import { CLUSTER_TYPE, ENDPOINT_TYPE, LISTENER_TYPE } from '../../../src/mesh/xds/envoy.ts';
 import { meshGatewayResources } from '../../../src/mesh/xds/mesh-gateway/resources.ts';
-import type { MeshGatewayState, Resolver } from '../../../src/mesh/xds/mesh-gateway/state.ts';
+import type { MeshGatewayState } from '../../../src/mesh/xds/mesh-gateway/state.ts';
 import { resourceJson } from '../../support/proto-json.ts';
 import { asConsul } from './as-consul.ts';
 

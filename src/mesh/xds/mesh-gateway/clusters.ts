@@ -1,13 +1,14 @@
 /** The clusters of a mesh gateway: remote datacenters, and the local servers and services. */
 
 import { preferFederating, type ServiceInstance } from '../../../federation/gateway/instances.ts';
+import type { Resolver } from '../../../federation/gateway/snapshot.ts';
 import { remoteDatacenters } from '../../../federation/gateway/snapshot.ts';
 import { type Cluster, EDS_BY_ADS, milliseconds, type TcpKeepalive } from '../envoy.ts';
 import { assignment } from '../load-assignment.ts';
 import { datacenterName, serverName, serversName, serviceName } from '../names.ts';
 import { namedGateways, remoteEndpoint } from './endpoints.ts';
 import type { GatewayOptions, Keepalive } from './options.ts';
-import { type MeshGatewayState, type Resolver, serviceNames } from './state.ts';
+import { type MeshGatewayState, serviceNames } from './state.ts';
 
 const DNS_REFRESH_MS = 10_000;
 

@@ -1,0 +1,120 @@
+/**
+ * The pool of watches: one `proxy-watch` for each proxy that has a stream. All streams of a proxy
+ * share its configuration.
+ */
+
+import { type Actor, type AnyActorRef, createActor } from 'xstate';
+import type { proxyWatchMachine } from '../../machines/mesh/proxy-watch.ts';
+import type { ExposedChecks } from '../../src/agent/local/definitions.ts';
+import { checkPaths } from '../../src/agent/local/exposed-checks.ts';
+import { sameValue } from '../../src/base/same-value.ts';
+import { watchEnvoyGateway } from '../../src/mesh/watch/envoy-gateway.ts';
+import { watchSidecar } from '../../src/mesh/watch/sidecar-watch.ts';
+import type { MakeResources, ProxyWatch, WatchDeps } from '../../src/mesh/watch/watch.ts';
+import { encodeResources, type ResourceSet } from '../../src/mesh/xds/encoded.ts';
+import type { NodeService } from '../../src/model/catalog.ts';
+import type { ExposePath } from '../../src/model/service-parts.ts';
+import { createProxyWatchActor } from './proxy-watch.ts';
+
+const WATCHES: ReadonlyMap<string, ProxyWatch> = new Map([
+  ['mesh-gateway', watchEnvoyGateway],
+  ['connect-proxy', watchSidecar],
+]);
+
+export interface ProxiesDeps extends Omit<WatchDeps, 'checkPaths' | 'reads' | 'rpc'> {
+  /** Reads and calls that are made with the rights of a proxy. */
+  readonly callsOf: (id: string) => Pick<WatchDeps, 'reads' | 'rpc'>;
+  /** The registration of a proxy with this agent, if there is one. */
+  readonly registered: (id: string) => NodeService | undefined;
+  /** The checks of this agent that reach services through proxies. */
+  readonly exposedChecks: () => ExposedChecks;
+  /** The actor that the watches are children of. */
+  readonly parent?: AnyActorRef;
+}
+
+type Follower = (resources: ResourceSet) => void;
+
+interface Proxy {
+  readonly actor: Actor<typeof proxyWatchMachine>;
+  readonly followers: Set<Follower>;
+  registration: NodeService | undefined;
+  checkPaths: readonly ExposePath[];
+  resources: ResourceSet | undefined;
+}
+
+export class Proxies {
+  readonly #deps: ProxiesDeps;
+  readonly #logic: typeof proxyWatchMachine;
+  readonly #proxies = new Map<string, Proxy>();
+
+  constructor(deps: ProxiesDeps) {
+    this.#deps = deps;
+    this.#logic = createProxyWatchActor<MakeResources>({
+      clock: deps.clock,
+      log: deps.log,
+      watch: (id, listener) => {
+        const { registration, checkPaths = [] } = this.#proxies.get(id) ?? {};
+        const watch = WATCHES.get(registration?.Kind ?? '');
+        if (registration === undefined || watch === undefined) throw new Error(`no proxy ${id}`);
+        return watch(registration, { ...deps, ...deps.callsOf(id), checkPaths }, listener);
+      },
+      publish: (id, make) => {
+        const proxy = this.#proxies.get(id);
+        if (proxy === undefined) return;
+        const resources = encodeResources(make(), proxy.resources);
+        proxy.resources = resources;
+        for (const follower of [...proxy.followers]) follower(resources);
+      },
+    });
+  }
+
+  /** Calls `changed` when there is a configuration, and with each new one. */
+  follow(id: string, changed: Follower): () => void {
+    const proxy = this.#proxies.get(id) ?? this.#start(id);
+    const follower: Follower = (resources) => changed(resources);
+    proxy.followers.add(follower);
+    if (proxy.resources !== undefined) changed(proxy.resources);
+    return () => {
+      if (!proxy.followers.delete(follower) || proxy.followers.size > 0) return;
+      if (this.#proxies.delete(id)) proxy.actor.send({ type: 'shutdown' });
+    };
+  }
+
+  /** Must be called when services were registered or deregistered with this agent. */
+  registrationsChanged(): void {
+    for (const [id, proxy] of this.#proxies) this.#readRegistration(id, proxy);
+  }
+
+  close(): void {
+    for (const { actor } of this.#proxies.values()) actor.send({ type: 'shutdown' });
+    this.#proxies.clear();
+  }
+
+  #start(id: string): Proxy {
+    const { parent } = this.#deps;
+    const input = { proxy: id, kind: '' };
+    const proxy: Proxy = {
+      actor: createActor(this.#logic, { input, id: `proxy-watch ${id}`, ...(parent && { parent }) }),
+      followers: new Set(),
+      registration: undefined,
+      checkPaths: [],
+      resources: undefined,
+    };
+    this.#proxies.set(id, proxy);
+    proxy.actor.start();
+    this.#readRegistration(id, proxy);
+    return proxy;
+  }
+
+  #readRegistration(id: string, proxy: Proxy): void {
+    const registration = this.#deps.registered(id);
+    const opened = registration?.Proxy.DestinationServiceID ?? '';
+    const paths = checkPaths(this.#deps.exposedChecks(), opened);
+    if (registration === proxy.registration && sameValue(paths, proxy.checkPaths)) return;
+    proxy.registration = registration;
+    proxy.checkPaths = paths;
+    const kind =
+      registration !== undefined && WATCHES.has(registration.Kind) ? registration.Kind : '';
+    proxy.actor.send({ type: 'registration.changed', kind });
+  }
+}

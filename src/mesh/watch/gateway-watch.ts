@@ -1,0 +1,137 @@
+/**
+ * What a mesh gateway must know, and the snapshot made from it. An Envoy's reads are calls inside
+ * its agent (`envoy-gateway.ts`); the built-in gateway makes them over the agent's HTTP API.
+ */
+
+import type { AgentFacts } from '../../federation/gateway/answers.ts';
+import type { ServiceInstance } from '../../federation/gateway/instances.ts';
+import {
+  type GatewaySnapshot,
+  type InstancesByDatacenter,
+  NO_SERVICES,
+} from '../../federation/gateway/snapshot.ts';
+import {
+  type Follow,
+  GatheredReads,
+  type Waiting,
+  type Watch,
+  type WatchListener,
+} from './gathered-reads.ts';
+
+type Instances = readonly ServiceInstance[];
+
+/** The reads of every gateway; those of servers and gateways only if it exposes servers. */
+export interface GatewayReads {
+  readonly watchAgent: Follow<AgentFacts>;
+  readonly watchServers: Follow<Instances>;
+  /** The gateways in the federation states. */
+  readonly watchGateways: Follow<InstancesByDatacenter>;
+}
+
+/** The further reads of a gateway that carries the traffic of services. */
+export interface ServiceReads {
+  readonly trustDomain: Follow<string>;
+  readonly resolvers: Follow<GatewaySnapshot['resolvers']>;
+  readonly proxyDefaults: Follow<GatewaySnapshot['proxyDefaults']>;
+  readonly serviceNames: Follow<readonly string[]>;
+  /** The instances that accept mesh traffic for a service. */
+  readonly instancesOf: (service: string) => Follow<Instances>;
+  readonly remoteDatacenters: Follow<readonly string[]>;
+  /** The gateways of a remote datacenter, by a query to that datacenter. */
+  readonly gatewaysOf: (datacenter: string) => Follow<Instances>;
+}
+
+export interface GatewayWatchOptions {
+  readonly exposesServers: boolean;
+  readonly reads: GatewayReads;
+  /** Absent: the gateway carries only the traffic of servers. */
+  readonly services?: ServiceReads;
+}
+
+export function watchGateway(
+  options: GatewayWatchOptions,
+  listener: WatchListener<GatewaySnapshot>,
+): Watch {
+  return new GatewayWatch(options, listener).reads;
+}
+
+class GatewayWatch {
+  readonly reads: GatheredReads;
+  readonly #known: { -readonly [Part in keyof GatewaySnapshot]: GatewaySnapshot[Part] };
+  readonly #services = new Map<string, Instances>();
+  readonly #remoteGateways = new Map<string, Instances>();
+
+  constructor(options: GatewayWatchOptions, listener: WatchListener<GatewaySnapshot>) {
+    const { exposesServers, reads, services } = options;
+    this.#known = {
+      ...NO_SERVICES,
+      datacenter: '',
+      domain: '',
+      exposesServers,
+      servers: [],
+      federationGateways: new Map(),
+      remoteGateways: new Map(),
+    };
+    this.reads = new GatheredReads({
+      waitsFor: (key) => this.#waitsFor(key),
+      incomplete: (missing) => listener.incomplete(missing),
+      complete: () =>
+        listener.complete({
+          ...this.#known,
+          services: new Map(this.#services),
+          remoteGateways: new Map(this.#remoteGateways),
+        }),
+    });
+    this.reads.gather(() => {
+      this.reads.begin('agent', reads.watchAgent, (facts) => Object.assign(this.#known, facts));
+      if (services !== undefined) this.#followServices(services);
+      if (!exposesServers) return;
+      this.#follow('servers', reads.watchServers);
+      this.#follow('federationGateways', reads.watchGateways);
+    });
+  }
+
+  /** Remote datacenters may be reachable only through this gateway, so it must not wait for them. */
+  #waitsFor(key: string): Waiting {
+    const [, datacenter] = /^gateways (.*)/.exec(key) ?? [];
+    if (datacenter === undefined) return 'always';
+    return this.#known.federationGateways.has(datacenter) ? 'never' : 'a while';
+  }
+
+  #followServices(reads: ServiceReads): void {
+    this.#follow('trustDomain', reads.trustDomain);
+    this.#follow('resolvers', reads.resolvers);
+    this.#follow('proxyDefaults', reads.proxyDefaults);
+    this.reads.begin('services', reads.serviceNames, (names) =>
+      this.#followEach('service', names, reads.instancesOf, this.#services),
+    );
+    this.reads.begin('datacenters', reads.remoteDatacenters, (names) =>
+      this.#followEach('gateways', names, reads.gatewaysOf, this.#remoteGateways),
+    );
+  }
+
+  #follow<Part extends keyof GatewaySnapshot>(
+    part: Part,
+    follow: Follow<GatewaySnapshot[Part]>,
+  ): void {
+    this.reads.begin(part, follow, (value) => {
+      this.#known[part] = value;
+    });
+  }
+
+  /** A service or datacenter without instances is treated like an unknown one. */
+  #followEach(
+    kind: string,
+    names: readonly string[],
+    followOf: (name: string) => Follow<Instances>,
+    groups: Map<string, Instances>,
+  ): void {
+    for (const gone of this.reads.keepOnly(kind, names)) groups.delete(gone);
+    for (const name of names) {
+      this.reads.begin(`${kind} ${name}`, followOf(name), (instances) => {
+        if (instances.length > 0) groups.set(name, instances);
+        else groups.delete(name);
+      });
+    }
+  }
+}
