@@ -15,21 +15,32 @@ export interface WholeFederationOptions {
   readonly gateways: number;
   readonly pace: Pace;
   readonly traceLinesMax?: number;
+  /** The first is the primary. */
+  readonly datacenters?: readonly Dc[];
 }
 
 export class WholeFederation {
   readonly simulation: Simulation;
+  readonly datacenters: readonly Dc[];
   servers: readonly WholeServer[] = [];
   readonly gateways: readonly WholeGateway[];
 
   readonly #addServer: (dc: Dc) => WholeServer;
 
-  constructor({ seed, servers, gateways, pace, traceLinesMax }: WholeFederationOptions) {
+  constructor({
+    seed,
+    servers,
+    gateways,
+    pace,
+    traceLinesMax,
+    datacenters = DATACENTERS,
+  }: WholeFederationOptions) {
     const simulation = createSimulation({
       seed,
       ...(traceLinesMax === undefined ? {} : { traceLinesMax }),
     });
     this.simulation = simulation;
+    this.datacenters = datacenters;
     const authority = simulatedAuthority('federation');
     this.#addServer = (dc) => {
       const number = this.serversOf(dc).length + 1;
@@ -37,10 +48,10 @@ export class WholeFederation {
       this.servers = [...this.servers, server];
       return server;
     };
-    for (const dc of DATACENTERS) for (const _ of numbers(servers)) this.#addServer(dc);
-    this.gateways = DATACENTERS.flatMap((dc) =>
+    for (const dc of datacenters) for (const _ of numbers(servers)) this.#addServer(dc);
+    this.gateways = datacenters.flatMap((dc) =>
       numbers(gateways).map((slot) => {
-        const agent = this.serversOf(dc)[slot - 1] as WholeServer;
+        const agent = this.serversOf(dc)[(slot - 1) % servers] as WholeServer;
         return new WholeGateway({ simulation, dc, slot, agent });
       }),
     );

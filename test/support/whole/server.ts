@@ -3,6 +3,7 @@
 import { setMaxListeners } from 'node:events';
 import { type RunningAgent, startAgent } from '../../../actors/assembly/start.ts';
 import type { Message } from '../../../machines/messages.ts';
+import type { GatewayChoices } from '../../../src/federation/gateway-choices.ts';
 import type { RaftView } from '../../../src/state/consensus.ts';
 import { createMemoryLog, type MemoryLog, silentLog } from '../../../src/world/log/log.ts';
 import type { SimulatedAuthority } from '../../../src/world/simulated/certificates.ts';
@@ -50,6 +51,8 @@ export class WholeServer {
   readonly deaths: Death[] = [];
   /** Actors that a fault made to fail. */
   readonly expectedFailures = new Set<string>();
+  /** The gateways that its locator has published last. */
+  choices: GatewayChoices | undefined;
   readonly #options: WholeServerOptions;
   #run = 0;
   #starting = false;
@@ -131,6 +134,8 @@ export class WholeServer {
         raft: undefined,
       };
       agent.bus.observe(({ to, message }) => {
+        if (message.type === 'gateways.changed')
+          this.choices = (message as Message<'gateways.changed'>).choices;
         // Member changes are sent to many actors, always including the agent: count them once.
         if (to === 'agent' || message.type === 'raft.changed') {
           this.#watch(running, message as Watched);
@@ -166,6 +171,7 @@ export class WholeServer {
     this.#run += 1;
     this.#starting = false;
     this.#running = undefined;
+    this.choices = undefined;
     this.#gone.abort();
   }
 }

@@ -1,13 +1,12 @@
 import { DCSpecificRequest } from '../../../../src/model/blocks.ts';
 import { CATALOG_LIST_NODES } from '../../../../src/rpc/methods/catalog.ts';
 import type { WholeFederation } from '../federation.ts';
-import { DATACENTERS } from '../plan.ts';
 
 /** Each server answers for each datacenter. */
 export async function callsAnswered(federation: WholeFederation): Promise<string[]> {
   const faults: string[] = [];
   for (const { name, atWork } of federation.servers) {
-    for (const dc of DATACENTERS) {
+    for (const dc of federation.datacenters) {
       const request = DCSpecificRequest.of({ Datacenter: dc });
       const answer = await atWork?.context.rpc.call(CATALOG_LIST_NODES, request).then(
         ({ Nodes }) => `${Nodes?.length} nodes`,

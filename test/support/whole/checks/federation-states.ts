@@ -1,6 +1,5 @@
 import { wanAddress } from '../../../../src/federation/gateway-addresses.ts';
 import type { WholeFederation } from '../federation.ts';
-import { DATACENTERS } from '../plan.ts';
 import { federationStatesOf } from './stale-read.ts';
 
 /** Every server has every datacenter's federation state, with the current gateway addresses. */
@@ -9,7 +8,7 @@ export async function federationStatesTrue(federation: WholeFederation): Promise
   for (const { name, atWork } of federation.servers) {
     if (atWork === undefined) continue;
     const states = await federationStatesOf(atWork);
-    for (const dc of DATACENTERS) {
+    for (const dc of federation.datacenters) {
       const state = states.find(({ Datacenter }) => Datacenter === dc);
       const known = (state?.MeshGateways ?? []).map(wanAddress).sort().join();
       const truth = federation
