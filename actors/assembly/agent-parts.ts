@@ -93,7 +93,7 @@ export async function agentParts(base: Foundation, control: AgentControl): Promi
     listeners,
     joiners: joinParts(base, server?.store),
   };
-  const actors = namesIn(Object.values(parts).flat());
+  const actors = [...namesIn(Object.values(parts).flat()), ...(server ? ['replicators'] : [])];
   const reload = reloadSpec({ ...base, readAgain: control.readAgain, actors });
   return { parts: { ...parts, agent: [...parts.agent, reload] }, context };
 }

@@ -2,6 +2,9 @@
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { AclReplicationState } from '../../src/federation/replication/acl-status.ts';
+import { identityConflict } from '../../src/federation/replication/conflict.ts';
+import { Copies } from '../../src/federation/replication/copies.ts';
+import { knownPrimary } from '../../src/federation/replication/identity.ts';
 import { SupportLatch } from '../../src/federation/support.ts';
 import { configInFile } from '../../src/model/ca/provider-config.ts';
 import type { ReplicatedAcls, ReplicationFacts } from '../../src/server/endpoints/deps.ts';
@@ -37,7 +40,14 @@ export function federationParts(
   const join: JoinBoard = { losses: [] };
   const token = (): string => base.tokens.secret('replication');
   const acls = replicatedAcls(base);
+  const copies = publishedCopies(base);
+  base.views.primary = () => {
+    const conflict = identityConflict(raft.store.view(), plan);
+    const identity = knownPrimary(raft.store.view(), plan);
+    return { identity, conflicts: conflict === null ? [] : [conflict] };
+  };
   const federation = federationDuties({
+    copies,
     post: bus.postFor('federation-replicator'),
     log: dutyLog.child('federation'),
     clock: world.clock,
@@ -55,7 +65,7 @@ export function federationParts(
     acls: acls && { state: acls.state, tokens: plan.acls.tokenReplication },
     board: join,
   });
-  const authority = plan.connect.enabled ? [authorityDuty(base, raft, rpc)] : [];
+  const authority = plan.connect.enabled ? [authorityDuty(base, raft, rpc, copies)] : [];
   const entries = plan.definitions.configEntries;
   const configured =
     entries.length > 0 && datacenter === primaryDatacenter
@@ -84,12 +94,27 @@ export function federationParts(
   };
 }
 
+/** The pauses of copying end when the primary answers again, and when a setting has changed. */
+function publishedCopies({ plan, world, bus, views, tokens }: Foundation): Copies {
+  const copies = new Copies(world.clock);
+  views.copies = () => copies.view();
+  bus.receive<'datacenter.recovered' | 'configuration.reloaded'>('replicators', (message) => {
+    if (message.type === 'configuration.reloaded') message.reply.answer(null);
+    else if (message.datacenter !== plan.primaryDatacenter) return;
+    copies.wake();
+  });
+  tokens.onChange(() => copies.wake());
+  return copies;
+}
+
 function authorityDuty(
   { plan, world, log, tokens }: Foundation,
   raft: ConsensusParts,
   rpc: ServerRpcParts,
+  copies: Copies,
 ): ChildSpec {
   return connectCaDuty({
+    copies,
     log: log.child('leader-duties').child('connect-ca'),
     clock: world.clock,
     random: world.random,

@@ -53,13 +53,13 @@ export function serverRpcParts(base: Foundation, picker: FailoverPicker): Server
   const router = createRpcRouterActor({
     ...routerDeps(base, pool),
     registry: server.registry,
-    ...(base.plan.connect.meshGatewayWanFederation && {
-      recovered: (datacenter: string) => {
-        const message = { type: 'datacenter.recovered', datacenter } as const;
-        post.send('retry-join.wan', message);
-        post.send('federation-pusher', message);
-      },
-    }),
+    recovered: (datacenter: string) => {
+      const message = { type: 'datacenter.recovered', datacenter } as const;
+      post.send('replicators', message);
+      if (!base.plan.connect.meshGatewayWanFederation) return;
+      post.send('retry-join.wan', message);
+      post.send('federation-pusher', message);
+    },
   });
   return { dialer, pool, router, server, limit };
 }

@@ -1,5 +1,7 @@
 /** The latest views that other actors publish, for synchronous reads. */
 
+import type { PrimaryView } from '../../src/federation/replication/conflict.ts';
+import type { CopyStatus } from '../../src/federation/replication/copies.ts';
 import type { CoordinatesView, MembersView } from '../../src/model/member.ts';
 import type { RaftView } from '../../src/state/consensus.ts';
 
@@ -10,6 +12,10 @@ export class AgentViews {
   #wanCoordinates: CoordinatesView | undefined;
   /** The current raft node; `undefined` on client agents. Cheap. */
   raft: () => RaftView | undefined = () => undefined;
+  /** Each kind that this server copies from the primary; empty unless it leads a secondary. */
+  copies: () => readonly CopyStatus[] = () => [];
+  /** The primary as this server knows it, and disagreements about it. */
+  primary: () => PrimaryView = () => ({ identity: null, conflicts: [] });
   /** Keys of the LAN pool, the primary one first; empty without encryption. */
   lanKeys: readonly Uint8Array[] = [];
   /** Whether this server leads and has applied everything that former leaders committed. */

@@ -59,10 +59,9 @@ export function createAclReplicatorActor<Listed extends Version, Row extends Ver
   deps: AclReplicatorDeps,
   kind: AclKind<Listed, Row>,
 ): typeof replicatorMachine {
-  const { log, acls } = deps;
-  const { state } = acls;
+  const { state } = deps.acls;
   return createReplicatorActor<Listed>(deps, {
-    kind: kind.one,
+    kind: kind.many,
     permitted: (signal) => whenReplaceable(deps, signal),
     fetch: (minIndex, signal) =>
       trying(`failed to retrieve remote ACL ${kind.many}`, () =>
@@ -71,10 +70,7 @@ export function createAclReplicatorActor<Listed extends Version, Row extends Ver
     apply: (rows, lastIndex, signal) => apply(deps, kind, { rows, lastIndex, signal }),
     started: () => state.begun(kind.many),
     succeeded: (index) => state.replicated(kind.many, index),
-    failed: (error) => {
-      state.failed(error, kind.many);
-      log.warn('ACL replication error (will retry if still leader)', { kind: kind.one, error });
-    },
+    failed: (error) => state.failed(error, kind.many),
   });
 }
 

@@ -31,11 +31,10 @@ export interface ConfigReplicatorDeps extends ReplicatorDeps {
 
 export function createConfigReplicatorActor(deps: ConfigReplicatorDeps): typeof replicatorMachine {
   return createReplicatorActor<ConfigEntryRow>(deps, {
-    kind: 'config entry',
+    kind: 'config entries',
     permitted: (signal) => whenReplaceable(deps, signal),
     fetch: (minIndex, signal) => primaryEntries(deps, minIndex, signal),
     apply: (rows, lastIndex, signal) => apply(deps, rows, lastIndex, signal),
-    failed: (error) => deps.log.warn('replication error (will retry if still leader)', { error }),
   });
 }
 

@@ -3,6 +3,8 @@
 import { fromPromise } from 'xstate';
 import { connectCaMachine } from '../../machines/leader/connect-ca.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import type { Copies } from '../../src/federation/replication/copies.ts';
+import { FailureLog } from '../../src/federation/replication/failures.ts';
 import { DCSpecificRequest } from '../../src/model/blocks.ts';
 import { CASignRequest, type IndexedCARoots } from '../../src/model/connect-ca.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
@@ -15,6 +17,7 @@ import { foundAuthority, maintainAuthority } from '../../src/server/ca/primary.t
 import { adoptRoots } from '../../src/server/ca/secondary.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { child } from '../assembly/child.ts';
+import { publishedCopy } from './replicator.ts';
 
 /**
  * How long the primary may hold the poll of its roots; certificate lifetimes are checked between
@@ -25,6 +28,7 @@ const POLL_NANOSECONDS = 600e9;
 export interface ConnectCaDeps extends AuthorityDeps {
   readonly log: Log;
   readonly rpc: RpcCaller;
+  readonly copies: Copies;
   readonly datacenter: string;
   readonly primaryDatacenter: string;
   readonly settings: AuthoritySettings;
@@ -33,9 +37,18 @@ export interface ConnectCaDeps extends AuthorityDeps {
 }
 
 export function createConnectCaActor(deps: ConnectCaDeps): typeof connectCaMachine {
-  const { log } = deps;
+  const { log, copies } = deps;
+  const isPrimary = deps.datacenter === deps.primaryDatacenter;
+  const what = isPrimary ? 'CA initialization failed' : 'cannot follow the CA of the primary';
+  const failures = new FailureLog(deps, `${what} (will retry if still leader)`);
+  let wakes = 0;
   return connectCaMachine.provide({
     actors: {
+      ...(!isPrimary && { published: publishedCopy(copies, 'CA roots') }),
+      retryEarlier: fromPromise(async ({ signal }) => {
+        await copies.whenWoken(wakes, signal);
+        wakes = copies.wakes;
+      }),
       found: fromPromise(() => foundAuthority(deps, deps.settings)),
       tend: fromPromise(() => maintainAuthority(deps)),
       fetch: fromPromise(
@@ -50,8 +63,14 @@ export function createConnectCaActor(deps: ConnectCaDeps): typeof connectCaMachi
     actions: {
       announceFounded: () => log.info('initialized primary datacenter CA with provider'),
       announceRotated: () => log.info('CA rotated to new root as the old one has served its time'),
-      announceRetry: (_, { error }) =>
-        log.warn('CA initialization failed (will retry if still leader)', { error }),
+      reportAdopted: (_, { index }) => {
+        copies.succeeded('CA roots', index);
+        failures.succeeded();
+      },
+      announceRetry: (_, { error }) => {
+        copies.failed('CA roots', error);
+        failures.failed(error);
+      },
     },
   });
 }

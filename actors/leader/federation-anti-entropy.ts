@@ -7,6 +7,8 @@ import {
 } from '../../machines/leader/federation-anti-entropy.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { GATEWAY_KIND } from '../../src/federation/gateway-addresses.ts';
+import type { Copies } from '../../src/federation/replication/copies.ts';
+import { FailureLog } from '../../src/federation/replication/failures.ts';
 import type { SupportLatch } from '../../src/federation/support.ts';
 import type { CheckServiceNode } from '../../src/model/catalog.ts';
 import { FederationState, FederationStateRequest } from '../../src/model/federation-state.ts';
@@ -32,6 +34,7 @@ export interface FederationAntiEntropyDeps {
   readonly verifyLeader: () => Promise<void>;
   readonly store: StoreSource;
   readonly support: SupportLatch;
+  readonly copies: Pick<Copies, 'wakes' | 'whenWoken'>;
   readonly datacenter: string;
   readonly primaryDatacenter: string;
   /** Replication token; empty without ACLs. */
@@ -41,9 +44,15 @@ export interface FederationAntiEntropyDeps {
 export function createFederationAntiEntropyActor(
   deps: FederationAntiEntropyDeps,
 ): typeof federationAntiEntropyMachine {
-  const { log } = deps;
+  const { log, copies } = deps;
+  const failures = new FailureLog(deps, 'error performing anti-entropy sync of federation state');
+  let wakes = 0;
   return federationAntiEntropyMachine.provide({
     actors: {
+      retryEarlier: fromPromise(async ({ signal }) => {
+        await copies.whenWoken(wakes, signal);
+        wakes = copies.wakes;
+      }),
       read: fromPromise(({ input, signal }: { input: { minIndex: number }; signal: AbortSignal }) =>
         readOwn(deps, input.minIndex, signal),
       ),
@@ -54,9 +63,11 @@ export function createFederationAntiEntropyActor(
     actions: {
       announceSkipped: () =>
         log.debug('federation state anti-entropy sync skipped; already up to date'),
-      announceSynced: () => log.info('federation state anti-entropy synced'),
-      announceFailure: (_, { error }) =>
-        log.error('error performing anti-entropy sync of federation state', { error }),
+      announceSynced: () => {
+        failures.succeeded();
+        log.info('federation state anti-entropy synced');
+      },
+      announceFailure: (_, { error }) => failures.failed(error),
     },
   });
 }

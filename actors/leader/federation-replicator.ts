@@ -41,9 +41,9 @@ export interface FederationReplicatorDeps extends ReplicatorDeps {
 export function createFederationReplicatorActor(
   deps: FederationReplicatorDeps,
 ): typeof replicatorMachine {
-  const { post, log, clock, store } = deps;
+  const { post, clock, store } = deps;
   return createReplicatorActor<FederationState>(deps, {
-    kind: 'federation state',
+    kind: 'federation states',
     permitted: () => deps.support.whenLatched,
     fetch: (minIndex, signal) => primaryStates(deps, minIndex, signal),
     apply: async (remote, lastIndex, signal) => {
@@ -54,7 +54,6 @@ export function createFederationReplicatorActor(
     retryEarlier: (signal) => whenRecordsChange(deps, signal),
     reached: (index) => post.send('gateway-locator', { type: 'replication.succeeded', index }),
     unreachable: (error) => post.send('gateway-locator', { type: 'replication.failed', error }),
-    failed: (error) => log.warn('replication error (will retry if still leader)', { error }),
   });
 }
 

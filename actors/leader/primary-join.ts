@@ -10,6 +10,7 @@ import {
   REPLICATED_TOKENS,
 } from '../../src/federation/replication/acl.ts';
 import { configDifference } from '../../src/federation/replication/config-entries.ts';
+import { FailureLog } from '../../src/federation/replication/failures.ts';
 import { reasonOf } from '../../src/rpc/errors.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import {
@@ -33,11 +34,16 @@ export interface PrimaryJoinDeps extends ReplicatorDeps {
 }
 
 export function createPrimaryJoinActor(deps: PrimaryJoinDeps): typeof primaryJoinMachine {
-  const { log, primaryDatacenter: primary, board } = deps;
+  const { log, primaryDatacenter: primary, board, copies } = deps;
+  const text = 'failed to compare with the primary datacenter (will retry if still leader)';
+  const failures = new FailureLog(deps, text);
+  let wakes = 0;
   const state = deps.acls?.state;
   return primaryJoinMachine.provide({
     actors: {
+      retryEarlier: fromPromise(({ signal }) => copies.whenWoken(wakes, signal)),
       compare: fromPromise(async ({ signal }) => {
+        wakes = copies.wakes;
         if (hasJoined(deps.store.view(), primary)) return 'joined';
         await whenTokenIsSet(deps, signal);
         return losses(deps, signal);
@@ -51,17 +57,22 @@ export function createPrimaryJoinActor(deps: PrimaryJoinDeps): typeof primaryJoi
         const text = lossText(primary, own);
         board.losses = own;
         state?.held(text);
+        copies.stopped({ reason: 'consent', text });
         log.warn(text);
       },
       announceJoined: () => {
         board.losses = [];
         state?.goesOn();
+        copies.released('consent');
+        failures.succeeded();
       },
       announceRetry: (_, { error }) => {
         state?.failed(error);
-        log.warn('failed to compare with the primary datacenter (will retry if still leader)', {
-          error,
-        });
+        for (const { kind, state: now } of copies.view()) {
+          const waitsForJoin = kind !== 'federation states' && kind !== 'CA roots';
+          if (waitsForJoin && now !== 'current') copies.failed(kind, error);
+        }
+        failures.failed(error);
       },
     },
   });

@@ -1,6 +1,6 @@
 /** Binds a replicator to the kind of record that it copies. */
 
-import { fromPromise } from 'xstate';
+import { fromCallback, fromPromise } from 'xstate';
 import {
   type ApplyInput,
   backoffMs,
@@ -9,6 +9,8 @@ import {
   replicatorMachine,
 } from '../../machines/leader/replicator.ts';
 import type { AclReplicationState } from '../../src/federation/replication/acl-status.ts';
+import type { Copies, CopyKind } from '../../src/federation/replication/copies.ts';
+import { FailureLog } from '../../src/federation/replication/failures.ts';
 import { whenJoined } from '../../src/state/fsm/primary-join.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { Log } from '../../src/world/log/log.ts';
@@ -21,14 +23,13 @@ export const REPLICATION_PAUSES: ReplicatorInput = { pauseFirstMs: 1000, pauseMo
 const RANDOM_PART = 0.1;
 /** Pause after each command: 100 a second, as in Consul. */
 const WRITE_PAUSE_MS = 10;
-/** Pause between checks for a replication token. */
-const TOKEN_PAUSE_MS = 1000;
 
 export interface ReplicatorDeps {
   readonly log: Log;
   readonly clock: Clock;
   readonly random: Random;
   readonly store: StoreSource;
+  readonly copies: Copies;
   readonly primaryDatacenter: string;
   /** Replication token; empty without ACLs. */
   readonly token: () => string;
@@ -44,8 +45,7 @@ export interface AclReplication {
 
 /** How records of one kind are fetched and written. */
 export interface Replicated<Row> {
-  /** Name of one record, for the log. */
-  readonly kind: string;
+  readonly kind: CopyKind;
   /** Resolves when the records of the primary may replace those of this datacenter. */
   readonly permitted: (signal: AbortSignal) => Promise<void>;
   /** Long poll of the primary's rows for a change after `minIndex`. */
@@ -64,17 +64,25 @@ export interface Replicated<Row> {
   /** All rows up to this index of the primary are written here. */
   readonly succeeded?: (index: number) => void;
   /** The primary did not answer, or its rows could not be written. */
-  readonly failed: (error: string) => void;
+  readonly failed?: (error: string) => void;
 }
 
 export function createReplicatorActor<Row>(
-  { log, clock, random }: Pick<ReplicatorDeps, 'log' | 'clock' | 'random'>,
+  deps: Pick<ReplicatorDeps, 'log' | 'clock' | 'random' | 'copies'>,
   replicated: Replicated<Row>,
 ): typeof replicatorMachine {
   const { kind, permitted, fetch, apply, retryEarlier } = replicated;
+  const { log, clock, random, copies } = deps;
+  const failures = new FailureLog(deps, 'replication error (will retry if still leader)');
+  let wakes = 0;
   return replicatorMachine.provide({
     actors: {
-      permitted: fromPromise(({ signal }) => permitted(signal)),
+      published: publishedCopy(copies, kind),
+      permitted: fromPromise(async ({ signal }) => {
+        wakes = copies.wakes;
+        await permitted(signal);
+        wakes = copies.wakes;
+      }),
       fetch: fromPromise<FetchedRows, { readonly minIndex: number }>(async ({ input, signal }) => {
         const found = await fetch(input.minIndex, signal);
         return { ...found, nowMs: clock.monotonic() };
@@ -82,7 +90,10 @@ export function createReplicatorActor<Row>(
       apply: fromPromise(({ input, signal }: { input: ApplyInput; signal: AbortSignal }) =>
         apply(input.rows as readonly Row[], input.lastIndex, signal),
       ),
-      ...(retryEarlier && { retryEarlier: fromPromise(({ signal }) => retryEarlier(signal)) }),
+      retryEarlier: fromPromise(({ signal }) => {
+        const woken = copies.whenWoken(wakes, signal);
+        return retryEarlier === undefined ? woken : Promise.race([woken, retryEarlier(signal)]);
+      }),
     },
     actions: {
       reportStart: () => replicated.started?.(),
@@ -90,12 +101,28 @@ export function createReplicatorActor<Row>(
       reportUnreachable: (_, { error }) => replicated.unreachable?.(error),
       announceFullSync: () =>
         log.warn('replication remote index moved backwards, forcing a full sync', { kind }),
-      reportSuccess: (_, { index }) => replicated.succeeded?.(index),
-      announceRetry: (_, { error }) => replicated.failed(error),
+      reportSuccess: (_, { index }) => {
+        copies.succeeded(kind, index);
+        failures.succeeded({ kind });
+        replicated.succeeded?.(index);
+      },
+      announceRetry: (_, { error }) => {
+        copies.failed(kind, error);
+        failures.failed(error, { kind });
+        replicated.failed?.(error);
+      },
     },
     delays: {
       backoff: ({ context }) => backoffMs(context) * (1 + random.float() * RANDOM_PART),
     },
+  });
+}
+
+/** An actor that lists a kind among the copies of this server for as long as it runs. */
+export function publishedCopy(copies: Copies, kind: CopyKind) {
+  return fromCallback(() => {
+    copies.begun(kind);
+    return () => copies.ended(kind);
   });
 }
 
@@ -118,20 +145,24 @@ export async function whenReplaceable(deps: ReplicatorDeps, signal: AbortSignal)
   await whenJoined(deps, deps.primaryDatacenter, true, signal);
 }
 
-const NO_TOKEN = 'acl.tokens.replication is not set';
+const NO_TOKEN =
+  'acl.tokens.replication is not set. Set it in the configuration, or with ' +
+  '"mobius acl set-agent-token replication TOKEN"';
 
 /**
  * Waits for a replication token. With ACLs, the primary answers a request without a token with an
  * empty list, and all records here would be deleted.
  */
 export async function whenTokenIsSet(
-  { acls, token, clock }: Pick<ReplicatorDeps, 'acls' | 'token' | 'clock'>,
+  { acls, token, copies }: Pick<ReplicatorDeps, 'acls' | 'token' | 'copies'>,
   signal: AbortSignal,
 ): Promise<void> {
-  if (acls === undefined || token() !== '') return;
-  acls.state.failed(NO_TOKEN);
+  if (acls === undefined) return;
   while (token() === '') {
-    await pause(clock, TOKEN_PAUSE_MS);
+    acls.state.failed(NO_TOKEN);
+    copies.stopped({ reason: 'token', text: NO_TOKEN });
+    await copies.whenWoken(copies.wakes, signal);
     signal.throwIfAborted();
   }
+  copies.released('token');
 }

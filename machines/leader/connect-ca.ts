@@ -5,7 +5,7 @@
  * A primary that does not answer only causes a retry, never a loss of leadership.
  */
 
-import { fromPromise, setup } from 'xstate';
+import { fromCallback, fromPromise, setup } from 'xstate';
 import { textOf } from '../../src/base/errors/text.ts';
 import { doubledPauseMs } from '../../src/base/time.ts';
 import type { IndexedCARoots } from '../../src/model/connect-ca.ts';
@@ -33,6 +33,10 @@ export interface ConnectCaContext extends ConnectCaInput {
 const s = setup({
   types: { context: {} as ConnectCaContext, input: {} as ConnectCaInput },
   actors: {
+    /** Publishes the state of a secondary's copy while the authority runs. */
+    published: fromCallback(() => {}),
+    /** Resolves when another attempt may succeed before the pause after a failure is over. */
+    retryEarlier: fromPromise<void>(() => new Promise(() => {})),
     /** Creates the missing parts of the primary's authority. */
     found: fromPromise<void>(async () => {}),
     /** Replaces and removes roots that are due. */
@@ -47,6 +51,7 @@ const s = setup({
   actions: {
     announceFounded: () => {},
     announceRotated: () => {},
+    reportAdopted: (_, _params: { readonly index: number }) => {},
     announceRetry: (_, _params: { readonly error: string }) => {},
   },
   guards: { isPrimary: ({ context }) => context.role === 'primary' },
@@ -80,6 +85,7 @@ export const connectCaMachine = s.createMachine({
   id: 'connect-ca',
   options: { maxIterations: 1000 },
   context: ({ input }) => ({ ...input, lastIndex: 0, fetched: null, failures: 0, error: '' }),
+  invoke: { src: 'published' },
   initial: 'choosing',
   states: {
     choosing: { always: [{ guard: 'isPrimary', target: 'founding' }, { target: 'fetching' }] },
@@ -120,13 +126,20 @@ export const connectCaMachine = s.createMachine({
       invoke: {
         src: 'adopt',
         input: ({ context }) => ({ roots: context.fetched }),
-        onDone: { target: 'pacing', actions: noteAdopted },
+        onDone: {
+          target: 'pacing',
+          actions: [
+            noteAdopted,
+            { type: 'reportAdopted', params: ({ context }) => ({ index: context.lastIndex }) },
+          ],
+        },
         onError: { target: 'backingOff', actions: noteFailure },
       },
     },
     pacing: { after: { roundPause: 'fetching' } },
     backingOff: {
       entry: { type: 'announceRetry', params: ({ context }) => ({ error: context.error }) },
+      invoke: { src: 'retryEarlier', onDone: 'choosing' },
       after: { backoff: 'choosing' },
     },
   },

@@ -46,6 +46,8 @@ const s = setup({
     context: {} as AntiEntropyContext,
   },
   actors: {
+    /** Resolves when another attempt may succeed before the pause after a failure is over. */
+    retryEarlier: fromPromise<void>(() => new Promise(() => {})),
     /**
      * Waits until all servers support federation states, and then until the local record or the
      * local gateways change after `minIndex`; 0 = reads at once.
@@ -128,6 +130,7 @@ export const federationAntiEntropyMachine = s.createMachine({
     },
     backingOff: {
       entry: { type: 'announceFailure', params: ({ context }) => ({ error: context.error }) },
+      invoke: { src: 'retryEarlier', onDone: 'reading' },
       after: { backoff: 'reading' },
     },
   },

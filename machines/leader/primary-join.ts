@@ -25,6 +25,8 @@ export interface PrimaryJoinContext {
 const s = setup({
   types: { context: {} as PrimaryJoinContext },
   actors: {
+    /** Resolves when another attempt may succeed before the pause after a failure is over. */
+    retryEarlier: fromPromise<void>(() => new Promise(() => {})),
     /**
      * Resolves with `joined` if the store records that this datacenter has joined, else with the
      * data that would be lost.
@@ -111,6 +113,7 @@ export const primaryJoinMachine = s.createMachine({
     },
     backingOff: {
       entry: { type: 'announceRetry', params: ({ context }) => ({ error: context.error }) },
+      invoke: { src: 'retryEarlier', onDone: 'comparing' },
       after: { backoff: 'comparing' },
     },
   },

@@ -4,7 +4,7 @@
  * machine for each kind: federation states, config entries, policies, roles and tokens.
  */
 
-import { fromPromise, setup } from 'xstate';
+import { fromCallback, fromPromise, setup } from 'xstate';
 import { doubledPauseMs } from '../../src/base/time.ts';
 import { type Bucket, fullBucket, takeToken } from '../../src/world/token-bucket.ts';
 import { failureOf, outputOf } from '../invoked.ts';
@@ -48,6 +48,8 @@ export interface ReplicatorContext {
 const s = setup({
   types: { context: {} as ReplicatorContext, input: {} as ReplicatorInput },
   actors: {
+    /** Publishes the state of the copy while the replicator runs. */
+    published: fromCallback(() => {}),
     /** Resolves when the records of the primary may replace those of this datacenter. */
     permitted: fromPromise<void>(async () => {}),
     /** Long poll of the primary's list for a change after `minIndex`. */
@@ -129,6 +131,7 @@ export const replicatorMachine = s.createMachine({
     waitMs: 0,
     error: '',
   }),
+  invoke: { src: 'published' },
   initial: 'waiting',
   states: {
     waiting: {

@@ -74,6 +74,12 @@ export const FEDERATION_ROUTES = [
     why: "it may have restarted with outdated addresses of the primary's gateways",
   },
   {
+    from: 'rpc-router',
+    type: 'datacenter.recovered',
+    to: 'replicators',
+    why: 'the primary answers again: copy at once instead of after the pause',
+  },
+  {
     from: 'gossip.wan',
     type: 'wan-members.changed',
     to: 'federation-pusher',

@@ -24,6 +24,7 @@ const WITHOUT_CHART: ReadonlySet<string> = new Set([
   'consensus',
   'gateway-picker',
   'http',
+  'replicators',
   'socket-transport.lan',
   'socket-transport.wan',
   'watches',

@@ -15,6 +15,7 @@ import { writeInitialAcls } from '../../src/acl/initial.ts';
 import { StoreTokens } from '../../src/acl/store-tokens.ts';
 import type { DownPolicy } from '../../src/acl/token-cache.ts';
 import { AclReplicationState } from '../../src/federation/replication/acl-status.ts';
+import { Copies } from '../../src/federation/replication/copies.ts';
 import {
   OwnCall,
   type RpcCaller,
@@ -67,7 +68,8 @@ export class AclDatacenter {
   cutError = new RpcError('Remote DC has no server currently reachable');
   /** Set to make writes of this datacenter fail. */
   refuses = false;
-  replicationToken = ROOT;
+  #replicationToken = ROOT;
+  readonly copies: Copies;
   readonly #settings: AclSettings;
   readonly #registry = new RpcRegistry();
   readonly #others: ReadonlyMap<string, AclDatacenter>;
@@ -88,6 +90,7 @@ export class AclDatacenter {
     this.#others = others;
     others.set(name, this);
     const { clock, random } = this.world;
+    this.copies = new Copies(clock);
     this.state = new AclReplicationState(clock);
     this.raftApply = createRaftApply({
       consensus: {
@@ -105,6 +108,11 @@ export class AclDatacenter {
       call: (method, request, by) => this.#call(method, request, new OwnCall(by).signal),
     };
     for (const served of serverEndpoints(this.#endpointDeps())) this.#registry.add(served);
+  }
+
+  set replicationToken(secret: string) {
+    this.#replicationToken = secret;
+    this.copies.wake();
   }
 
   #endpointDeps(): EndpointDeps {
@@ -172,7 +180,8 @@ export class AclDatacenter {
       datacenter: this.name,
       node: this.node,
       primaryDatacenter: PRIMARY,
-      token: () => this.replicationToken,
+      token: () => this.#replicationToken,
+      copies: this.copies,
       acls: { state: this.state, tokens: this.#settings.replicatesTokens },
       board: this.board,
     };

@@ -1,7 +1,7 @@
 /** The status of ACL replication from the primary datacenter, as `acl/replication` returns it. */
 
 import { ACLReplicationStatus } from '../../model/acl-rpc.ts';
-import { type GoTime, goTimeFromUnixMs } from '../../wire/msgpack/time.ts';
+import { type GoTime, goTimeFromUnixMs, ZERO_TIME } from '../../wire/msgpack/time.ts';
 import type { Clock } from '../../world/world.ts';
 import type { AclKindName } from './acl.ts';
 import type { ReplicationHealth } from './check.ts';
@@ -18,6 +18,7 @@ const FAILING_AFTER_MS = 30_000;
 export class AclReplicationState {
   readonly #clock: Clock;
   #status = ACLReplicationStatus.zero();
+  #wasCurrent = false;
   /**
    * Since when the copy of a kind may be outdated, on the monotonic clock; `null` if it is up to
    * date.
@@ -48,6 +49,11 @@ export class AclReplicationState {
     this.#behindSinceMs.set(kind, null);
     const LastSuccess = this.#seconds();
     this.#status = { ...this.#status, LastSuccess, [INDEX_FIELDS[kind]]: index };
+    if ([...this.#behindSinceMs.values()].some((sinceMs) => sinceMs !== null)) return;
+    // Errors before the first complete copy are those of the start.
+    const LastError = this.#wasCurrent ? this.#status.LastError : ZERO_TIME;
+    this.#wasCurrent = true;
+    this.#status = { ...this.#status, LastError, LastErrorMessage: '' };
   }
 
   /** An error without a kind prevents all replication. */

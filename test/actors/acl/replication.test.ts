@@ -97,10 +97,13 @@ describe('a new secondary', () => {
     await simulation.run(5000);
     const text = 'Remote DC has no server currently reachable';
     expect((await status()).LastErrorMessage).toContain(text);
-    expect(secondary.log.lines.at(-1)).toMatchObject({
-      level: 'warn',
-      text: 'ACL replication error (will retry if still leader)',
-    });
+    expect(secondary.copies.view().find(({ kind }) => kind === 'tokens')?.state).toBe('failing');
+    expect(secondary.log.lines.filter(({ level }) => level === 'warn')).toEqual([]);
+
+    secondary.cut = false;
+    secondary.copies.wake();
+    await simulation.run(1000);
+    expect((await status()).LastErrorMessage).toBe('');
   });
 
   it('writes global tokens in the primary, and local ones itself', async () => {

@@ -9,6 +9,7 @@ import { createFederationPrunerActor } from '../../../actors/leader/federation-p
 import { createFederationReplicatorActor } from '../../../actors/leader/federation-replicator.ts';
 import { REPLICATION_PAUSES } from '../../../actors/leader/replicator.ts';
 import type { Message } from '../../../machines/messages.ts';
+import { Copies } from '../../../src/federation/replication/copies.ts';
 import { SupportLatch } from '../../../src/federation/support.ts';
 import {
   type FederationState,
@@ -57,7 +58,8 @@ function setUp(seed: number) {
     actor.start();
     return actor;
   };
-  return { simulation, world, log, bus, fsm, raftApply, refusals, put, names, start };
+  const copies = new Copies(world.clock);
+  return { simulation, world, log, copies, bus, fsm, raftApply, refusals, put, names, start };
 }
 
 function latched(): SupportLatch {
@@ -127,6 +129,7 @@ describe('federation replicator', () => {
     };
     const deps = {
       post: t.bus.postFor('federation-replicator'),
+      copies: t.copies,
       log: t.log,
       clock: t.world.clock,
       random: t.world.random,
@@ -151,18 +154,30 @@ describe('federation replicator', () => {
     return { call } as unknown as RpcCaller;
   }
 
-  test('an unreachable primary is reported to the locator each time, and logged in full', async () => {
+  test('an unreachable primary is reported to the locator each time, without a warning', async () => {
     const t = setUp(3);
     const { reported } = replicate(t, unreachable);
     await t.simulation.run(8000);
     const text =
       'failed to retrieve federation states: Remote DC has no server currently reachable';
     expect(reported).toEqual(Array(4).fill({ type: 'replication.failed', error: text }));
-    expect(t.log.lines[0]).toMatchObject({
-      level: 'warn',
-      text: 'replication error (will retry if still leader)',
-      fields: { error: text },
-    });
+    expect(t.log.lines.filter(({ level }) => level !== 'debug')).toEqual([]);
+    expect(t.copies.view()).toMatchObject([
+      { kind: 'federation states', state: 'failing', lagMs: 8000, lastError: text },
+    ]);
+  });
+
+  test('any other failure is logged once, and a wake ends the pause', async () => {
+    const t = setUp(3);
+    const { reported } = replicate(t, { call: () => Promise.reject(new Error('ACL not found')) });
+    await t.simulation.run(200_000);
+    expect(t.log.lines.filter(({ level }) => level === 'warn')).toMatchObject([
+      { fields: { error: 'failed to retrieve federation states: ACL not found' } },
+    ]);
+    const attempts = reported.length;
+    t.copies.wake();
+    await t.simulation.run(10);
+    expect(reported).toHaveLength(attempts + 1);
   });
 
   test('a round: fetch, compare, then one write after the other, deletions first', async () => {
@@ -211,6 +226,7 @@ describe('federation anti-entropy', () => {
     clock: t.world.clock,
     random: t.world.random,
     rpc: unreachable,
+    copies: t.copies,
     raftApply: t.raftApply,
     verifyLeader: async () => {},
     store: t.fsm.store,
@@ -229,13 +245,13 @@ describe('federation anti-entropy', () => {
     expect(t.fsm.store.view().appliedIndex).toBe(1);
   });
 
-  test('an unreachable primary is logged with details, at growing intervals', async () => {
+  test('an unreachable primary is tried again without a warning, at growing intervals', async () => {
     const t = setUp(5);
     t.start(createFederationAntiEntropyActor(deps(t, 'dc2')));
     await t.simulation.run(15_000);
     expect(t.log.lines).toHaveLength(4);
     expect(t.log.lines[0]).toMatchObject({
-      level: 'error',
+      level: 'debug',
       text: 'error performing anti-entropy sync of federation state',
       fields: {
         error:

@@ -23,6 +23,7 @@ it('reaches every state and transition', () => {
         return [done('tending', 'tended'), done('tending', 'rotated'), failed('tending')];
       }
       if (value === 'adopting') return [done('adopting'), failed('adopting')];
+      if (value === 'backingOff') return [done('backingOff')];
       if (value !== 'fetching') return [];
       return [done('fetching', IndexedCARoots.of({ Index: 7 })), failed('fetching')];
     },

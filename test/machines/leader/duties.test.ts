@@ -52,6 +52,7 @@ describe('federation anti-entropy', () => {
         if (snapshot.matches('reading')) {
           return [own(null), own(stored), failed(READ)];
         }
+        if (snapshot.matches('backingOff')) return [done(WRITE.replace('writing', 'backingOff'))];
         return snapshot.matches('writing') ? [done(WRITE), failed(WRITE)] : [];
       },
       key: ({ index, failures }: AntiEntropyContext) => [index, Math.min(failures, 3)],

@@ -112,7 +112,7 @@ it('joining the primary reaches every state and transition', () => {
       if (value === 'comparing') {
         return [...['joined', [], own].map((found) => done(value, found)), failed(value)];
       }
-      return value === 'backingOff' ? [] : [done(String(value)), failed(String(value))];
+      return value === 'backingOff' ? [done(value)] : [done(String(value)), failed(String(value))];
     },
   });
 });

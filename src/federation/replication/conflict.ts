@@ -1,0 +1,68 @@
+/** Disagreements about the primary of a federation, each with its cause and its remedy. */
+
+import type { StoreReader } from '../../state/store/view.ts';
+import {
+  type DatacenterNames,
+  type Followed,
+  followedOf,
+  type PrimaryIdentity,
+  type Refused,
+} from './identity.ts';
+
+export interface PrimaryConflict {
+  /**
+   * `other-cluster`: the primary has lost its data, or another cluster has its name.
+   * `rolled-back`: it runs on an old copy of its data. `two-primaries`: datacenters name different
+   * primaries.
+   */
+  readonly kind: Refused['why'] | 'two-primaries';
+  /** The other datacenter of the disagreement. */
+  readonly datacenter: string;
+  readonly cause: string;
+  readonly remedy: string;
+}
+
+/** What a server knows about the primary. */
+export interface PrimaryView {
+  /** `null` in a secondary that has never reached its primary. */
+  readonly identity: PrimaryIdentity | null;
+  /** Empty if all is well. */
+  readonly conflicts: readonly PrimaryConflict[];
+}
+
+/** Why this secondary copies nothing; `null` if its primary is the known one. */
+export function identityConflict(
+  reader: StoreReader,
+  { datacenter, primaryDatacenter: primary }: DatacenterNames,
+): PrimaryConflict | null {
+  const followed = datacenter === primary ? null : followedOf(reader, primary);
+  if (followed?.refused === undefined) return null;
+  return {
+    kind: followed.refused.why,
+    datacenter: primary,
+    cause: `${causeOf(followed, followed.refused, datacenter)}. ${datacenter} copies nothing`,
+    remedy: restoreRemedy(primary, datacenter),
+  };
+}
+
+function causeOf({ name, clusterId }: Followed, refused: Refused, secondary: string): string {
+  if (refused.why === 'rolled-back') {
+    return `${name} lacks writes that ${secondary} has copied from it: it runs on an old copy of its data, or on a new disk`;
+  }
+  const now = refused.clusterId === '' ? 'no cluster ID' : `the cluster ID ${refused.clusterId}`;
+  return `${name} has ${now}, but ${secondary} is a copy of ${clusterId}: it has lost its data, or another cluster has its name`;
+}
+
+export function restoreRemedy(primary: string, secondary: string): string {
+  return (
+    `To restore ${primary} from ${secondary}, run "mobius snapshot save ${secondary}.snap" in ` +
+    `${secondary}, then "mobius snapshot restore ${secondary}.snap" in ${primary}; a recent ` +
+    `snapshot of ${primary} itself works too. To give up the data of ${secondary} instead, run ` +
+    `"mobius operator join-primary ${primary}" there`
+  );
+}
+
+/** Cause and remedy in one text. */
+export function conflictText({ cause, remedy }: PrimaryConflict): string {
+  return `${cause}. ${remedy}`;
+}

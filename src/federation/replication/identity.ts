@@ -1,0 +1,113 @@
+/**
+ * Which datacenter is the primary of a federation, as the store records it. A name is not enough: a
+ * primary that starts on an empty disk, or on an old copy of it, has the same name and other data.
+ *
+ * The records are rows of system metadata, which Consul's servers and earlier versions keep without
+ * reading them.
+ */
+
+import { SystemMetadataEntry, SystemMetadataRequest } from '../../model/system-metadata.ts';
+import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import type { RaftApply } from '../../state/fsm/raft-apply.ts';
+import { caConfiguration, systemMetadata } from '../../state/store/read/small-tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+
+export interface PrimaryIdentity {
+  readonly name: string;
+  /** That of the mesh's CA, if there is one. Empty if the primary does not report any. */
+  readonly clusterId: string;
+  /** Grows at each change of primary. 0 for Consul and earlier versions, which have none. */
+  readonly generation: number;
+}
+
+/** A point in the history of a primary. */
+export interface Position extends PrimaryIdentity {
+  /** Random ID of a leader's term of office; empty if the primary does not report any. */
+  readonly epoch: string;
+  readonly index: number;
+  /** Unix time on the primary's clock; 0 if the primary does not report it. */
+  readonly atMs: number;
+}
+
+/** The record of a secondary: the newest point of its primary that it has copied from. */
+export interface Followed extends Position {
+  /** Present while copying is stopped. */
+  readonly refused?: Refused;
+}
+
+/** What answers under the primary's name instead. */
+export interface Refused extends Position {
+  readonly why: 'other-cluster' | 'rolled-back';
+  /** Unix time on the local clock. */
+  readonly sinceMs: number;
+}
+
+/** The record of a primary. */
+export interface Lineage extends PrimaryIdentity {
+  /** Random ID of the latest term of office, and its raft term. */
+  readonly epoch: string;
+  readonly term: number;
+  /** Earlier epochs, oldest first, each with the last index that it has in this history. */
+  readonly earlier: readonly (readonly [epoch: string, lastIndex: number])[];
+  /** Unix time at which an operator last restored a snapshot; 0 = never. */
+  readonly restoredAtMs: number;
+}
+
+export const FOLLOWED_ROW = 'primary-followed';
+export const LINEAGE_ROW = 'primary-lineage';
+
+export interface DatacenterNames {
+  readonly datacenter: string;
+  readonly primaryDatacenter: string;
+}
+
+/** `null` if this datacenter has never copied from a primary with this version. */
+export function followedIn(reader: StoreReader): Followed | null {
+  return recordIn(reader, FOLLOWED_ROW) as Followed | null;
+}
+
+/** The same, if the record is about the primary with this name. */
+export function followedOf(reader: StoreReader, primary: string): Followed | null {
+  const followed = followedIn(reader);
+  return followed?.name === primary ? followed : null;
+}
+
+/** `null` if no secondary has asked this datacenter yet. */
+export function lineageIn(reader: StoreReader): Lineage | null {
+  return recordIn(reader, LINEAGE_ROW) as Lineage | null;
+}
+
+/** The primary as this datacenter knows it; `null` in a secondary that has never reached it. */
+export function knownPrimary(reader: StoreReader, names: DatacenterNames): PrimaryIdentity | null {
+  const name = names.primaryDatacenter;
+  if (names.datacenter !== name) {
+    const followed = followedOf(reader, name);
+    return followed && { name, clusterId: followed.clusterId, generation: followed.generation };
+  }
+  const lineage = lineageIn(reader);
+  const clusterId = caConfiguration(reader).result?.ClusterID || lineage?.clusterId || '';
+  return { name, clusterId, generation: lineage?.generation ?? 1 };
+}
+
+/** Rows are immutable, so each is parsed once. */
+const PARSED = new WeakMap<SystemMetadataEntry, unknown>();
+
+function recordIn(reader: StoreReader, key: string): unknown {
+  const row = systemMetadata(reader, key).result;
+  if (row === null) return null;
+  if (!PARSED.has(row)) PARSED.set(row, JSON.parse(row.Value));
+  return PARSED.get(row);
+}
+
+export type WriteCommand = (...command: Parameters<RaftApply>) => Promise<unknown>;
+
+/** Writes one of the records; `null` deletes it. */
+export async function writeRecord(
+  raftApply: WriteCommand,
+  Key: string,
+  record: Followed | Lineage | null,
+): Promise<void> {
+  const Entry = SystemMetadataEntry.of({ Key, Value: JSON.stringify(record) });
+  const request = SystemMetadataRequest.of({ Op: record === null ? 'delete' : 'upsert', Entry });
+  await raftApply(COMMAND_TYPES.SystemMetadata, SystemMetadataRequest, request);
+}
