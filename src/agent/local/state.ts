@@ -40,6 +40,8 @@ export interface CheckEntry {
   readonly local: LocalCheck | null;
   readonly sync: SyncState;
   readonly token: string;
+  /** The catalog has this ID under another owner, whose check the token may not replace. */
+  readonly moved?: boolean;
 }
 
 export interface LocalState {

@@ -119,6 +119,9 @@ function comparedChecks(
 /** While the write of an output is delayed, outputs are not compared. */
 function comparedCheck(entry: CheckEntry, copy: HealthCheck): CheckEntry {
   const check = entry.local?.check;
+  if (check !== undefined && check.ServiceID !== copy.ServiceID) {
+    return { ...entry, sync: 'pending', moved: true };
+  }
   if (check === undefined || entry.sync === 'pending') return entry;
   const waits = entry.sync === 'output waits';
   const shown = waits ? { ...copy, Output: check.Output } : copy;
@@ -158,6 +161,11 @@ export function pendingWrites(state: LocalState, facts: NodeFacts): readonly Syn
   const left = new Map([...state.checks].filter(([, entry]) => entry.sync === 'pending'));
   const register = registrar(state, facts);
   if (!state.nodeSynced) writes.push(register(null, []));
+  for (const [id, { moved }] of left) {
+    if (moved !== true) continue;
+    const where = { Datacenter: facts.datacenter, Node: facts.name, CheckID: id };
+    writes.push({ kind: 'deregister check', id, request: DeregisterRequest.of(where) });
+  }
   for (const [id, entry] of state.services) {
     if (entry.sync !== 'pending' || entry.local === null) continue;
     const own = [...left].filter(
@@ -230,7 +238,8 @@ export function withWritten(state: LocalState, writes: readonly SyncWrite[]): Lo
         services.set(service.id, { ...service.entry, sync: 'synced' });
       }
       for (const { id, entry } of write.checks) {
-        if (checks.get(id) === entry) checks.set(id, { ...entry, sync: 'synced' });
+        const { moved: _settled, ...rest } = entry;
+        if (checks.get(id) === entry) checks.set(id, { ...rest, sync: 'synced' });
       }
     } else {
       const entries: Map<string, ServiceEntry | CheckEntry> =

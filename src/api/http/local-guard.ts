@@ -2,14 +2,19 @@
 
 import type { Authorizer, Right } from '../../acl/authorizer.ts';
 import { PERMISSION_DENIED } from '../../acl/errors.ts';
-import type {
-  CheckDefinition,
-  LocalService,
-  LocalView,
-  Registration,
+import {
+  type CheckDefinition,
+  type LocalService,
+  type LocalView,
+  NODE_MAINTENANCE_ID,
+  type Registration,
+  serviceMaintenanceId,
 } from '../../agent/local/definitions.ts';
+import { SERF_HEALTH_CHECK_ID } from '../../model/health-check.ts';
 import type { LocalServices } from './local-services.ts';
 import { HttpError } from './message.ts';
+
+const SERVICE_MAINTENANCE = serviceMaintenanceId('');
 
 export function guardedLocal(local: LocalServices, may: Authorizer, node: string): LocalServices {
   const require = (right: Right, name: string, shown = name): void => {
@@ -32,6 +37,13 @@ export function guardedLocal(local: LocalServices, may: Authorizer, node: string
     if (service === undefined) require('node:write', node);
     else require('service:write', service.Service);
   };
+  /** The ID of a check may be in use, or be reserved for the node or for another service. */
+  const requireCheckId = ({ id }: CheckDefinition): void => {
+    const replaced = local.view().checks.get(id);
+    if (replaced !== undefined) requireCheck(replaced.check.ServiceID);
+    if (id === SERF_HEALTH_CHECK_ID || id === NODE_MAINTENANCE_ID) require('node:write', node);
+    if (id.startsWith(SERVICE_MAINTENANCE)) requireCheck(id.slice(SERVICE_MAINTENANCE.length));
+  };
   const requireKnownCheck = (id: string): void => {
     const known = local.view().checks.get(id);
     if (known === undefined) throw new HttpError(500, `Unknown check ${JSON.stringify(id)}`);
@@ -41,8 +53,11 @@ export function guardedLocal(local: LocalServices, may: Authorizer, node: string
     view: () => local.view(),
     onChange: (changed) => local.onChange(changed),
     async registerService(registration: Registration, others) {
-      requireService(registration.service);
-      if (registration.sidecar !== null) requireService(registration.sidecar.service);
+      for (const one of [registration, registration.sidecar]) {
+        if (one === null) continue;
+        requireService(one.service);
+        for (const check of one.checks ?? []) requireCheckId(check);
+      }
       return local.registerService(registration, others);
     },
     async deregisterService(id) {
@@ -55,8 +70,7 @@ export function guardedLocal(local: LocalServices, may: Authorizer, node: string
     },
     async registerCheck(definition: CheckDefinition) {
       requireCheck(definition.serviceId);
-      const replaced = local.view().checks.get(definition.id);
-      if (replaced !== undefined) requireCheck(replaced.check.ServiceID);
+      requireCheckId(definition);
       return local.registerCheck(definition);
     },
     async deregisterCheck(id) {

@@ -11,6 +11,7 @@ import { checkOn, serviceOn } from '../../state/store/read/on-node.ts';
 import { same } from '../../state/store/same.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { RpcError } from '../method.ts';
+import { mayReplaceCheck, mayUseNodeId, mayWriteNode, mayWriteService } from './catalog-rows.ts';
 
 /** Throws an RpcError for a check of another node or of an unknown service. */
 export function mayRegister(
@@ -21,15 +22,9 @@ export function mayRegister(
   const { Service, SkipNodeUpdate } = request;
   const node = nodeByName(stored, request.Node);
   const changes = node === undefined || (!SkipNodeUpdate && changesNode(request, node));
-  if (changes && !may.allows('node:write', request.Node)) return false;
-  if (Service !== null) {
-    const names = [Service.Service];
-    const { DestinationServiceName } = Service.Proxy;
-    if (Service.Kind === 'connect-proxy') names.push(DestinationServiceName);
-    const replaced = serviceOn(stored, request.Node, Service.ID || Service.Service);
-    if (replaced !== undefined) names.push(replaced.Service);
-    if (!names.every((name) => may.allows('service:write', name))) return false;
-  }
+  if (changes && !mayWriteNode(request.Node, may, stored)) return false;
+  if (changes && !mayUseNodeId(request.ID, may, stored)) return false;
+  if (Service !== null && !mayWriteService(request.Node, Service, may, stored)) return false;
   const checks = [...(request.Checks ?? []), ...(request.Check === null ? [] : [request.Check])];
   return checks.every((check) => mayRegisterCheck(request, check, may, stored));
 }
@@ -59,7 +54,8 @@ function mayRegisterCheck(
     const place = `doesn't match register request node '${node}'`;
     throw new RpcError(`Node '${check.Node}' for check '${id}' ${place}`);
   }
-  if (check.ServiceID === '') return may.allows('node:write', node);
+  if (!mayReplaceCheck(node, id, may, stored)) return false;
+  if (check.ServiceID === '') return mayWriteNode(node, may, stored);
   if (Service !== null && (Service.ID || Service.Service) === check.ServiceID) return true;
   const other = serviceOn(stored, node, check.ServiceID);
   if (other === undefined) {
@@ -77,7 +73,7 @@ export function mayDeregister(
   may: Authorizer,
   stored: StoreReader,
 ): boolean {
-  if (may.allows('node:write', node)) return true;
+  if (mayWriteNode(node, may, stored)) return true;
   if (ServiceID !== '') {
     const service = serviceOn(stored, node, ServiceID);
     if (service === undefined) throw new RpcError(`Unknown service '${ServiceID}'`);
@@ -86,5 +82,5 @@ export function mayDeregister(
   if (CheckID === '') return false;
   const check = checkOn(stored, node, CheckID);
   if (check === undefined) throw new RpcError(`Unknown check '${CheckID}'`);
-  return check.ServiceID !== '' && may.allows('service:write', check.ServiceName);
+  return mayReplaceCheck(node, CheckID, may, stored);
 }

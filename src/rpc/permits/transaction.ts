@@ -10,15 +10,17 @@ import type {
   TxnCheckOp,
   TxnError,
   TxnKVOp,
+  TxnNodeOp,
   TxnOp,
   TxnResponse,
   TxnResult,
   TxnServiceOp,
 } from '../../model/txn.ts';
-import { checkOn, serviceOn } from '../../state/store/read/on-node.ts';
+import { serviceOn } from '../../state/store/read/on-node.ts';
 import { sessionById } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { seesNode, seesService } from '../visible.ts';
+import { mayReplaceCheck, mayUseNodeId, mayWriteNode, mayWriteService } from './catalog-rows.ts';
 
 /** Errors for the refused operations; empty if all are permitted. */
 export function refusedOps(
@@ -33,9 +35,7 @@ export function refusedOps(
 
 function mayDo(op: TxnOp, may: Authorizer, stored: StoreReader): boolean {
   if (op.KV !== null) return mayDoKV(op.KV, may);
-  if (op.Node !== null) {
-    return op.Node.Verb === 'get' || may.allows('node:write', op.Node.Node.Node);
-  }
+  if (op.Node !== null) return mayDoNode(op.Node, may, stored);
   if (op.Service !== null) return mayDoService(op.Service, may, stored);
   if (op.Check !== null) return mayDoCheck(op.Check, may, stored);
   if (op.Session !== null) {
@@ -66,24 +66,21 @@ function mayDoService(
   may: Authorizer,
   stored: StoreReader,
 ): boolean {
+  return Verb === 'get' || mayWriteService(Node, Service, may, stored);
+}
+
+function mayDoNode({ Verb, Node }: TxnNodeOp, may: Authorizer, stored: StoreReader): boolean {
   if (Verb === 'get') return true;
-  const known = serviceOn(stored, Node, Service.ID || Service.Service);
-  const names = known === undefined ? [Service.Service] : [Service.Service, known.Service];
-  return names.every((name) => may.allows('service:write', name));
+  return mayWriteNode(Node.Node, may, stored) && mayUseNodeId(Node.ID, may, stored);
 }
 
 function mayDoCheck({ Verb, Check }: TxnCheckOp, may: Authorizer, stored: StoreReader): boolean {
   if (Verb === 'get') return true;
-  const known = checkOn(stored, Check.Node, Check.CheckID || Check.Name);
+  if (!mayReplaceCheck(Check.Node, Check.CheckID || Check.Name, may, stored)) return false;
+  if (Check.ServiceID === '') return mayWriteNode(Check.Node, may, stored);
   const service = serviceOn(stored, Check.Node, Check.ServiceID);
-  const owners = [
-    { ...Check, Node: Check.Node },
-    ...(known === undefined ? [] : [known]),
-    ...(service === undefined ? [] : [{ ...Check, ServiceName: service.Service }]),
-  ];
-  return owners.every(({ ServiceID, ServiceName, Node }) =>
-    ServiceID === '' ? may.allows('node:write', Node) : may.allows('service:write', ServiceName),
-  );
+  const names = service === undefined ? [Check.ServiceName] : [Check.ServiceName, service.Service];
+  return names.every((name) => may.allows('service:write', name));
 }
 
 /** The answer without the results that the token may not read. */

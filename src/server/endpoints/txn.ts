@@ -57,6 +57,10 @@ function preparedOps(deps: EndpointDeps, ops: readonly TxnOp[]): PreparedOps {
 }
 
 function preparedOp(deps: EndpointDeps, op: TxnOp): TxnOp {
+  const kinds = Object.entries(op).flatMap(([kind, given]) => (given === null ? [] : [kind]));
+  if (kinds.length > 1) {
+    throw new RpcError(`an operation has ${kinds.join(' and ')}: give each its own operation`);
+  }
   if (op.KV !== null) {
     refuseKV(deps, op.KV);
   } else if (op.Node !== null) {

@@ -1,0 +1,55 @@
+/**
+ * The rights to write one row of the catalog, for registrations and transactions alike. The store
+ * finds rows by ID, and by name in any letter case. A write therefore needs rights to the row that
+ * it replaces, and not only to the names in the request.
+ */
+
+import type { Authorizer } from '../../acl/authorizer.ts';
+import type { NodeService } from '../../model/catalog.ts';
+import { SERF_HEALTH_CHECK_ID } from '../../model/health-check.ts';
+import { uuidComplaint } from '../../model/uuid.ts';
+import { nodeById, nodeByName } from '../../state/store/read/catalog.ts';
+import { checkOn, serviceOn } from '../../state/store/read/on-node.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+
+export function mayWriteNode(name: string, may: Authorizer, stored: StoreReader): boolean {
+  if (!may.allows('node:write', name)) return false;
+  const known = nodeByName(stored, name);
+  return known === undefined || may.allows('node:write', known.Node);
+}
+
+/** A known ID under another name renames that node, which removes everything on it. */
+export function mayUseNodeId(id: string, may: Authorizer, stored: StoreReader): boolean {
+  const known = id === '' || uuidComplaint(id) !== null ? undefined : nodeById(stored, id);
+  return known === undefined || may.allows('node:write', known.Node);
+}
+
+/** A proxy gets the traffic of its destination, so it needs the right to that service too. */
+export function mayWriteService(
+  node: string,
+  service: NodeService,
+  may: Authorizer,
+  stored: StoreReader,
+): boolean {
+  const names = [service.Service];
+  if (service.Kind === 'connect-proxy') names.push(service.Proxy.DestinationServiceName);
+  const replaced = serviceOn(stored, node, service.ID || service.Service);
+  if (replaced !== undefined) names.push(replaced.Service);
+  return names.every((name) => may.allows('service:write', name));
+}
+
+/** Whether the stored check with this ID, if there is one, may be replaced or removed. */
+export function mayReplaceCheck(
+  node: string,
+  id: string,
+  may: Authorizer,
+  stored: StoreReader,
+): boolean {
+  const known = checkOn(stored, node, id);
+  if (known === undefined && id !== SERF_HEALTH_CHECK_ID) return true;
+  // The right to write a node includes removing everything on it.
+  if (mayWriteNode(node, may, stored)) return true;
+  if (known === undefined || known.ServiceID === '') return false;
+  const owner = serviceOn(stored, node, known.ServiceID)?.Service ?? known.ServiceName;
+  return may.allows('service:write', owner);
+}
