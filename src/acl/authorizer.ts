@@ -3,7 +3,7 @@
  * Neither the policies nor other authorizers compiled from them are modified.
  */
 
-import { type RuleTree, ruleTree } from './rule-tree.ts';
+import { type Merge, RuleTree } from './rule-tree.ts';
 import {
   type Level,
   NAMED_RESOURCES,
@@ -80,20 +80,58 @@ export interface Authorizer {
   readonly allowsByDefault: boolean;
 }
 
+type Trees = Readonly<Record<NamedKind, RuleTree>>;
+
+/** A policy with this many rules is compiled once for all tokens that have it. */
+const SHARED_RULES_MIN = 64;
+/** Each shared policy of a token adds a lookup to its checks. Smaller ones beyond this are copied. */
+const SHARED_POLICIES_MAX = 8;
+
+/** The trees of some large policies, and those with one more policy. */
+interface Shared {
+  readonly trees: Trees | undefined;
+  readonly next: WeakMap<PolicyRules, Shared>;
+}
+
+const NOTHING_SHARED: Shared = { trees: undefined, next: new WeakMap() };
+
+function compiled(policies: readonly PolicyRules[]): Trees {
+  const bySize = [...policies].sort((a, b) => b.named.length - a.named.length);
+  const large = bySize
+    .slice(0, SHARED_POLICIES_MAX)
+    .filter(({ named }) => named.length >= SHARED_RULES_MIN);
+  let shared = NOTHING_SHARED;
+  for (const policy of large) {
+    const next = shared.next.get(policy) ?? {
+      trees: treesOf(policy.named, shared.trees),
+      next: new WeakMap(),
+    };
+    shared.next.set(policy, next);
+    shared = next;
+  }
+  const others = bySize.slice(large.length).flatMap(({ named }) => named);
+  return treesOf(others, shared.trees);
+}
+
+function treesOf(rules: readonly NamedRule[], base: Trees | undefined): Trees {
+  const tree = (kind: NamedKind, resource: NamedResource, merge: Merge) => {
+    const own = rules.filter((rule) => rule.resource === resource);
+    const shared = base?.[kind];
+    return [kind, own.length === 0 && shared ? shared : new RuleTree(own, merge, shared)];
+  };
+  return Object.fromEntries([
+    ...NAMED_RESOURCES.map((one) => tree(one, one, strongestLevel)),
+    tree('intention', 'service', intentionLevel),
+  ]) as Trees;
+}
+
 export class PolicyAuthorizer implements Authorizer {
-  readonly #named: Readonly<Record<NamedKind, RuleTree>>;
+  readonly #named: Trees;
   readonly #plain: Readonly<Partial<Record<PlainResource, Level>>>;
   readonly #default: DefaultPolicy;
 
   constructor(policies: readonly PolicyRules[], defaultPolicy: DefaultPolicy) {
-    const rules = policies.flatMap((policy) => policy.named);
-    const of = (resource: NamedResource): readonly NamedRule[] =>
-      rules.filter((rule) => rule.resource === resource);
-    const trees = NAMED_RESOURCES.map((one) => [one, ruleTree(of(one), strongestLevel)]);
-    this.#named = {
-      ...(Object.fromEntries(trees) as Record<NamedResource, RuleTree>),
-      intention: ruleTree(of('service'), intentionLevel),
-    };
+    this.#named = compiled(policies);
     this.#plain = plainLevels(policies);
     this.#default = defaultPolicy;
   }

@@ -37,20 +37,50 @@ const GO_RULES: Readonly<Record<NamedResource, readonly [type: string, nameField
 };
 const ENTERPRISE_RULES: ReadonlySet<NamedResource> = new Set(['key', 'node', 'service']);
 
-/** Keys that are not rules are ignored, as in Consul. Throws a `RulesError`. */
+/** Rules of Consul 1.17 to 1.19 for a catalog that was given up. They apply to nothing here. */
+const WITHOUT_RESOURCE = ['identity', 'identity_prefix'];
+
+/**
+ * Parses rules that are stored already. Keys match in any letter case, as in Consul. Throws a
+ * `RulesError`.
+ */
 export function parseRules(text: string, syntax: RulesSyntax = 'current'): PolicyRules {
-  const file = parsedFile(text);
-  const named: NamedRule[] = [];
-  for (const resource of NAMED_RESOURCES) {
-    const inLegacy = syntax === 'legacy' ? 'prefix' : 'exact';
-    named.push(...rulesUnder(file, { key: resource, resource, match: inLegacy }));
-    if (syntax === 'legacy') continue;
-    named.push(...rulesUnder(file, { key: `${resource}_prefix`, resource, match: 'prefix' }));
+  return rulesIn(text, syntax, []);
+}
+
+/** The parts of valid rules that have no effect, or no clear one. Throws a `RulesError`. */
+export function doubtsAbout(text: string, syntax: RulesSyntax = 'current'): readonly string[] {
+  const doubts: string[] = [];
+  rulesIn(text, syntax, doubts);
+  return [...new Set(doubts)];
+}
+
+/** Throws a `RulesError` unless all of the text is understood: a skipped part might deny access. */
+export function checkNewRules(text: string, syntax: RulesSyntax = 'current'): void {
+  const [doubt] = doubtsAbout(text, syntax);
+  if (doubt !== undefined) throw new RulesError(`Failed to parse ACL rules: ${doubt}`);
+}
+
+function rulesIn(text: string, syntax: RulesSyntax, doubts: string[]): PolicyRules {
+  const places = NAMED_RESOURCES.flatMap((resource): readonly Place[] =>
+    syntax === 'legacy'
+      ? [{ key: resource, resource, match: 'prefix' }]
+      : [
+          { key: resource, resource, match: 'exact' },
+          { key: `${resource}_prefix`, resource, match: 'prefix' },
+        ],
+  );
+  const known = [...places.map(({ key }) => key), ...PLAIN_RESOURCES];
+  const file = byKey(parsedFile(text));
+  for (const key of file.keys()) {
+    if (known.includes(key) || WITHOUT_RESOURCE.includes(key)) continue;
+    doubts.push(`unknown rule ${JSON.stringify(key)}: the rules are ${known.join(', ')}`);
   }
+  const named = places.flatMap((place) => rulesUnder(file.get(place.key) ?? [], place, doubts));
   const plain: PlainRule[] = [];
   for (const resource of PLAIN_RESOURCES) {
-    const given = file[resource];
-    if (given === undefined || given === '') continue;
+    const given = oneOf(file.get(resource), resource, doubts);
+    if (given === '') continue;
     const level = levelOf(given, resource);
     if (level === undefined) {
       throw new RulesError(`Invalid ${resource} policy: ${JSON.stringify(given)}`);
@@ -62,11 +92,28 @@ export function parseRules(text: string, syntax: RulesSyntax = 'current'): Polic
 
 function parsedFile(text: string): HclObject {
   try {
-    return parseHcl(text);
+    return parseHcl(text, 'listed');
   } catch (error) {
     const cause = toError(error);
     throw new RulesError(`Failed to parse ACL rules: ${cause.message}`, { cause });
   }
+}
+
+/** All values of each key, by the key in lower case. */
+function byKey(object: HclObject): ReadonlyMap<string, readonly unknown[]> {
+  const values = new Map<string, readonly unknown[]>();
+  for (const [written, value] of Object.entries(object)) {
+    const key = written.toLowerCase();
+    values.set(key, [...(values.get(key) ?? []), ...listed(value)]);
+  }
+  return values;
+}
+
+/** The value of a key that takes one. Of several, `deny` applies, else the last one. */
+function oneOf(values: readonly unknown[] | undefined, what: string, doubts: string[]): unknown {
+  if (values === undefined) return '';
+  if (values.length > 1) doubts.push(`${what} is set more than once: keep one value`);
+  return values.find((value) => levelOf(value, 'key') === 'deny') ?? values.at(-1);
 }
 
 interface Place {
@@ -75,22 +122,39 @@ interface Place {
   readonly match: NamedRule['match'];
 }
 
-/** Blocks of one kind: an object by name, or several of them in a list. */
-function rulesUnder(file: HclObject, place: Place): readonly NamedRule[] {
-  const given = file[place.key];
-  if (given === undefined) return [];
-  return listed(given).flatMap((blocks) => {
+/** Blocks of one kind: objects by name. */
+function rulesUnder(
+  given: readonly unknown[],
+  place: Place,
+  doubts: string[],
+): readonly NamedRule[] {
+  return given.flatMap((blocks) => {
     if (!isObject(blocks)) {
       throw new RulesError(`Failed to parse ACL rules: '${place.key}' needs blocks with names`);
     }
     return Object.entries(blocks).flatMap(([name, bodies]) =>
-      listed(bodies).map((body) => ruleOf(place, name, body)),
+      listed(bodies).map((body) => ruleOf(place, name, body, doubts)),
     );
   });
 }
 
-function ruleOf({ key, resource, match }: Place, name: string, body: unknown): NamedRule {
-  const { policy = '', intentions = '' } = isObject(body) ? body : {};
+function ruleOf(
+  { key, resource, match }: Place,
+  name: string,
+  body: unknown,
+  doubts: string[],
+): NamedRule {
+  const settings = byKey(isObject(body) ? body : {});
+  const rule = `${key} ${JSON.stringify(name)}`;
+  const known = resource === 'service' ? ['policy', 'intentions'] : ['policy'];
+  for (const setting of settings.keys()) {
+    if (known.includes(setting)) continue;
+    doubts.push(
+      `unknown key ${JSON.stringify(setting)} in ${rule}: it takes ${known.join(' and ')}`,
+    );
+  }
+  const policy = oneOf(settings.get('policy'), `policy of ${rule}`, doubts);
+  const intentions = oneOf(settings.get('intentions'), `intentions of ${rule}`, doubts);
   const level = levelOf(policy, resource);
   const refused = (what: string): RulesError =>
     new RulesError(`Invalid ${what} policy: ${inGo(resource, name, [policy, intentions])}`);

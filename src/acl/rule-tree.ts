@@ -15,24 +15,34 @@ interface Entry {
 
 export type LevelTest = (level: Level) => boolean;
 
-export class RuleTree {
-  readonly #exact: ReadonlyMap<string, Level>;
-  readonly #exactNames: readonly string[];
-  readonly #prefixes: readonly Entry[];
+/** The level that follows from all rules for one name. */
+export type Merge = (rules: readonly NamedRule[]) => Level;
 
-  constructor(exact: ReadonlyMap<string, Level>, prefixes: ReadonlyMap<string, Level>) {
-    this.#exact = exact;
-    this.#exactNames = [...exact.keys()].sort(byCodeUnits);
+type RulesByName = ReadonlyMap<string, readonly NamedRule[]>;
+
+export class RuleTree {
+  readonly #rules: Readonly<Record<NamedRule['match'], RulesByName>>;
+  readonly #exact: ReadonlyMap<string, Level>;
+  readonly #prefixes: readonly Entry[];
+  readonly #base: RuleTree | undefined;
+
+  /**
+   * `base` has further rules, which are shared and not copied. A name with rules in both trees has
+   * the merged level in this one.
+   */
+  constructor(rules: readonly NamedRule[], merge: Merge, base?: RuleTree) {
+    this.#base = base;
+    this.#rules = { exact: this.#byName(rules, 'exact'), prefix: this.#byName(rules, 'prefix') };
+    this.#exact = new Map([...this.#rules.exact].map(([name, same]) => [name, merge(same)]));
     const entries: Entry[] = [];
-    for (const name of [...prefixes.keys()].sort(byCodeUnits)) {
-      const parent = covering(entries.at(-1), name);
-      entries.push({ name, level: prefixes.get(name) as Level, parent });
+    for (const [name, same] of [...this.#rules.prefix].sort(([a], [b]) => byCodeUnits(a, b))) {
+      entries.push({ name, level: merge(same), parent: covering(entries.at(-1), name) });
     }
     this.#prefixes = entries;
   }
 
   levelOf(name: string): Level | undefined {
-    return this.#exact.get(name) ?? this.prefixLevelOf(name);
+    return this.#exactLevelOf(name) ?? this.prefixLevelOf(name);
   }
 
   /**
@@ -40,42 +50,55 @@ export class RuleTree {
    * ignored.
    */
   prefixLevelOf(name: string): Level | undefined {
-    // Entries between a prefix of `name` and `name` itself also begin with that prefix.
-    const last = this.#prefixes[firstAbove(this.#prefixes, name) - 1];
-    return covering(last, name)?.level;
+    return this.#longestPrefix(name)?.level;
   }
 
   /** Whether all rules for names that begin with `prefix` pass, both exact and prefix rules. */
   everyUnder(prefix: string, passes: LevelTest): boolean {
-    const prefixes = this.#prefixes;
-    for (let at = firstFrom(prefixes, prefix); at < prefixes.length; at += 1) {
-      const entry = prefixes[at] as Entry;
-      if (!entry.name.startsWith(prefix)) break;
-      if (!passes(entry.level)) return false;
-    }
-    for (const name of this.#exactNames) {
-      if (name.startsWith(prefix) && !passes(this.#exact.get(name) as Level)) return false;
+    // Levels are looked up from this tree, because it may override those of a base.
+    for (let tree: RuleTree | undefined = this; tree !== undefined; tree = tree.#base) {
+      const prefixes = tree.#prefixes;
+      for (let at = firstFrom(prefixes, prefix); at < prefixes.length; at += 1) {
+        const { name, level } = prefixes[at] as Entry;
+        if (!name.startsWith(prefix)) break;
+        if (!passes(tree === this ? level : (this.prefixLevelOf(name) as Level))) return false;
+      }
+      for (const name of tree.#exact.keys()) {
+        if (name.startsWith(prefix) && !passes(this.#exactLevelOf(name) as Level)) return false;
+      }
     }
     return true;
   }
-}
 
-/** Merges the rules of several policies. Among rules for the same name the strongest applies. */
-export function ruleTree(
-  rules: readonly NamedRule[],
-  strongest: (rules: readonly NamedRule[]) => Level,
-): RuleTree {
-  const levels = (match: NamedRule['match']): ReadonlyMap<string, Level> => {
+  #exactLevelOf(name: string): Level | undefined {
+    const level = this.#exact.get(name);
+    return level !== undefined || this.#base === undefined ? level : this.#base.#exactLevelOf(name);
+  }
+
+  #longestPrefix(name: string): Entry | undefined {
+    // Entries between a prefix of `name` and `name` itself also begin with that prefix.
+    const own = covering(this.#prefixes[firstAbove(this.#prefixes, name) - 1], name);
+    if (this.#base === undefined) return own;
+    const shared = this.#base.#longestPrefix(name);
+    return (shared?.name.length ?? -1) > (own?.name.length ?? -1) ? shared : own;
+  }
+
+  #byName(rules: readonly NamedRule[], match: NamedRule['match']): RulesByName {
     const byName = new Map<string, NamedRule[]>();
     for (const rule of rules) {
       if (rule.match !== match) continue;
       const same = byName.get(rule.name);
-      if (same === undefined) byName.set(rule.name, [rule]);
+      if (same === undefined) byName.set(rule.name, [...this.#sharedRules(rule), rule]);
       else same.push(rule);
     }
-    return new Map([...byName].map(([name, same]) => [name, strongest(same)]));
-  };
-  return new RuleTree(levels('exact'), levels('prefix'));
+    return byName;
+  }
+
+  #sharedRules(like: NamedRule): readonly NamedRule[] {
+    const base = this.#base;
+    if (base === undefined) return [];
+    return base.#rules[like.match].get(like.name) ?? base.#sharedRules(like);
+  }
 }
 
 function covering(from: Entry | undefined, name: string): Entry | undefined {

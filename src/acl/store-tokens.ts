@@ -105,7 +105,7 @@ export class StoreTokens {
       policy: (id) => reader.first(aclPoliciesTable, nameKey(id)),
       role: (id) => reader.first(aclRolesTable, nameKey(id)),
     });
-    return this.#compile(parts, setKey(parts));
+    return this.#compile(parts, setKey(parts, token));
   }
 
   #compile(parts: TokenParts, key: string): Authorizer {
@@ -128,10 +128,25 @@ export function refuseRootNames(secret: string): void {
   if (isRootName(secret)) throw new TokenError(ROOT_ACL);
 }
 
-/** A cache key: two sets of parts with the same key have the same rules. */
-function setKey({ policies, services, nodes, legacy }: TokenParts): string {
-  const versions = policies.map((policy) => [policy.ID, policy.ModifyIndex, policy.Rules]);
-  return JSON.stringify([versions, services, nodes, legacy]);
+/**
+ * A cache key: two sets of parts with the same key have the same rules. It has no rules in it,
+ * because V8 gives all long texts of one length the same hash.
+ */
+function setKey({ policies, services, nodes, legacy }: TokenParts, token: ACLToken): string {
+  const texts = legacy === '' ? policies : [...policies, token];
+  return JSON.stringify([texts.map(numberOf), services, nodes]);
+}
+
+/** Rows of the store are immutable, so the same object has the same rules. */
+const NUMBERS = new WeakMap<object, number>();
+let numbered = 0;
+
+function numberOf(row: object): number {
+  const known = NUMBERS.get(row);
+  if (known !== undefined) return known;
+  numbered += 1;
+  NUMBERS.set(row, numbered);
+  return numbered;
 }
 
 function remember<Value>(map: Map<string, Value>, key: string, value: Value): void {

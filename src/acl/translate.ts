@@ -45,7 +45,7 @@ export function translateRules(text: string): string {
 
 function renamed(item: Item): Item {
   const [first = '', ...labels] = item.names;
-  const resource = first.replace(/^"|"$/g, '');
+  const resource = first.replace(/^"|"$/g, '').toLowerCase();
   const isNamed = (NAMED_RESOURCES as readonly string[]).includes(resource);
   return isNamed ? { ...item, names: [`${resource}_prefix`, ...labels] } : item;
 }

@@ -80,3 +80,27 @@ it('decides as documented, for random policies and every question about their na
     { numRuns: 300 },
   );
 });
+
+it('decides the same when some of the policies are large, and shared with other tokens', () => {
+  const filler = parseRules(
+    Array.from({ length: 64 }, (_, at) => `event "z${at}" { policy = "read" }`).join('\n'),
+  ).named;
+  fc.assert(
+    fc.property(fc.array(fc.tuple(policy, fc.boolean()), { maxLength: 4 }), (given) => {
+      const parsed = given.map(([one, isLarge]) => {
+        const rules = parseRules(textOf(one));
+        return isLarge ? { ...rules, named: [...rules.named, ...filler] } : rules;
+      });
+      // Fewer policies each time: what an earlier token added must not stay in the shared part.
+      for (let count = given.length; count > 0; count -= 1) {
+        const authorizer = new PolicyAuthorizer(parsed.slice(0, count), 'deny');
+        const policies = given.slice(0, count).map(([one]) => one);
+        const wrong = QUESTIONS.filter(
+          (one) => authorizer.allows(one.right, one.name) !== reference(policies, one),
+        );
+        expect(wrong).toEqual([]);
+      }
+    }),
+    { numRuns: 100, seed: 25 },
+  );
+});

@@ -49,3 +49,33 @@ it('applies each change of a token or its policies to the next request', async (
   await clock.advance(1_000);
   expect(mayWrite).toThrow('ACL not found');
 });
+
+it('costs tokens with a large shared policy about as much as tokens with a small one', () => {
+  const cpuMs = (rules: number): number => {
+    const { store } = new StoreHarness();
+    const lines = Array.from({ length: rules }, (_, at) => `service "s${at}" { policy = "write" }`);
+    const all = Array.from({ length: 1000 }, (_, at) =>
+      ACLToken.of({
+        ...{ AccessorID: `t${at}`, SecretID: `s${at}`, Policies: [{ ID: 'p', Name: 'p' }] },
+        NodeIdentities: [{ NodeName: `n${at}`, Datacenter: 'dc1' }],
+      }),
+    );
+    store.apply(101, (tx) => {
+      setPolicies(tx, [ACLPolicy.of({ ID: 'p', Name: 'p', Rules: lines.join('\n') })]);
+      setTokens(tx, all);
+    });
+    store.publish();
+    const clock = new ManualClock();
+    const tokens = new StoreTokens({ store, clock, datacenter: 'dc1', defaultPolicy: 'deny' });
+    const before = process.cpuUsage();
+    const allowed = all.filter(({ SecretID }) =>
+      tokens.resolve(SecretID).allows('service:write', 's0'),
+    );
+    const { user, system } = process.cpuUsage(before);
+    expect(allowed).toHaveLength(all.length);
+    return (user + system) / 1000;
+  };
+  const small = cpuMs(1);
+  // Compiled for each token, 2,000 rules take a hundred times as long.
+  expect(cpuMs(2000)).toBeLessThan(10 * small + 300);
+});

@@ -24,9 +24,12 @@ export class HclError extends Error {
 /** Maximum nesting of objects and lists. */
 export const HCL_DEPTH_MAX = 64;
 
+/** A key that is assigned several values keeps the last one, or has a list of them all. */
+type Repeats = 'last' | 'listed';
+
 /** Throws an `HclError`. */
-export function parseHcl(text: string): HclObject {
-  return new Parser(text).file();
+export function parseHcl(text: string, repeats: Repeats = 'last'): HclObject {
+  return new Parser(text, repeats).file();
 }
 
 const IDENTIFIER = /[\p{L}_][\p{L}\p{N}_.-]*/uy;
@@ -49,10 +52,12 @@ const ESCAPES: Readonly<Record<string, string>> = {
 
 class Parser {
   readonly #text: string;
+  readonly #repeats: Repeats;
   #at = 0;
   #depth = 0;
 
-  constructor(text: string) {
+  constructor(text: string, repeats: Repeats) {
+    this.#repeats = repeats;
     this.#text = text.replace(/^\ufeff/, '');
   }
 
@@ -88,7 +93,8 @@ class Parser {
         this.#at += 1;
         const value = this.#value();
         if (isObject(value)) addBlock(object, name, value);
-        else object[name] = value;
+        else if (this.#repeats === 'last' || !(name in object)) object[name] = value;
+        else for (const one of [value].flat()) append(object, name, one);
         return;
       }
       if (next === '{') {
@@ -247,9 +253,15 @@ class Parser {
 
 function addBlock(object: Record<string, unknown>, name: string, block: HclObject): void {
   const before = object[name];
-  if (Array.isArray(before)) object[name] = [...before, block];
-  else if (isObject(before)) object[name] = [before, block];
+  if (Array.isArray(before) || isObject(before)) append(object, name, block);
   else object[name] = block;
+}
+
+/** In place: a copy for each block would make the cost grow with the square of their number. */
+function append(object: Record<string, unknown>, name: string, value: unknown): void {
+  const before = object[name];
+  if (Array.isArray(before)) before.push(value);
+  else object[name] = [before, value];
 }
 
 function unindented(lines: readonly string[]): readonly string[] {

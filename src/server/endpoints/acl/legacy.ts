@@ -3,7 +3,7 @@
 import { ANONYMOUS_SECRET, GLOBAL_MANAGEMENT_ID } from '../../../acl/builtin.ts';
 import { PERMISSION_DENIED } from '../../../acl/errors.ts';
 import { isExpired } from '../../../acl/expiry.ts';
-import { parseRules } from '../../../acl/parse.ts';
+import { checkNewRules } from '../../../acl/parse.ts';
 import { isRootName } from '../../../acl/store-tokens.ts';
 import { textOf } from '../../../base/errors/text.ts';
 import { ACLToken, ACLTokenBatchDeleteRequest } from '../../../model/acl.ts';
@@ -64,7 +64,7 @@ async function setToken(deps: EndpointDeps, given: LegacyACLRequest['ACL']): Pro
   }
   if (isRootName(SecretID)) throw new RpcError(`${PERMISSION_DENIED}: Cannot modify root ACL`);
   try {
-    parseRules(Rules, 'legacy');
+    checkNewRules(Rules, 'legacy');
   } catch (cause) {
     throw new RpcError(`ACL rule compilation failed: ${textOf(cause)}`, { cause });
   }

@@ -1,7 +1,7 @@
 /** `ACL.Policy…` and `ACL.Role…` on a server. */
 
 import { GLOBAL_MANAGEMENT_ID } from '../../../acl/builtin.ts';
-import { parseRules } from '../../../acl/parse.ts';
+import { checkNewRules } from '../../../acl/parse.ts';
 import {
   type ACLPolicy,
   ACLPolicyBatchDeleteRequest,
@@ -87,7 +87,8 @@ async function setPolicy(deps: EndpointDeps, given: ACLPolicy): Promise<ACLPolic
     if (given.Datacenters !== null) throw fixed('Datacenters of');
     if (given.Rules !== policyById(view, ID).result?.Rules) throw fixed('Rules for');
   }
-  parseRules(given.Rules);
+  // A policy that was stored with doubtful rules can still be renamed.
+  if (given.Rules !== policyById(view, ID).result?.Rules) checkNewRules(given.Rules);
   const policy = { ...given, ID };
   await deps.raftApply(COMMAND_TYPES.ACLPolicySet, ACLPolicyBatchSetRequest, {
     Policies: [{ ...policy, Hash: policyHash(policy) }],
