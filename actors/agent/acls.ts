@@ -12,10 +12,12 @@ import type { HttpAcls } from '../../src/api/http/acls.ts';
 import type { RpcForwarder } from '../../src/rpc/forwarder.ts';
 import type { Guard } from '../../src/rpc/guard.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
+import { withNewTokens } from '../../src/rpc/tokens/new-tokens.ts';
 import { RemoteTokens } from '../../src/rpc/tokens/remote-tokens.ts';
 import { SecondaryTokens } from '../../src/rpc/tokens/secondary-tokens.ts';
 import type { BootstrapReset, EndpointDeps, ServerAcls } from '../../src/server/endpoints/deps.ts';
 import { readable } from '../../src/server/endpoints/read.ts';
+import { hasJoined } from '../../src/state/fsm/primary-join.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import { pause } from '../../src/world/pause.ts';
 import type { ConsensusParts } from '../assembly/consensus-parts.ts';
@@ -53,8 +55,12 @@ export function serverAcls(
           tokenTtlMs: plan.acls.tokenTtlMs,
           replicatesTokens: plan.acls.tokenReplication,
         });
+  const fresh = { ...common, rpc: forwarder, ahead: () => datacentersAhead(base, store) };
   return {
-    resolve: onceCaughtUp(base, (secret) => tokens.resolve(secret)),
+    resolve: onceCaughtUp(
+      base,
+      withNewTokens(fresh, (secret) => tokens.resolve(secret)),
+    ),
     tokenOf: (secret) => tokens.tokenOf(secret),
     settings: { keyListPolicy },
     defaultPolicy,
@@ -62,6 +68,16 @@ export function serverAcls(
     node: plan.node.name,
     bootstrapReset: bootstrapReset(base),
   };
+}
+
+/** Where a token may exist before this server has it. */
+function datacentersAhead({ plan, views }: Foundation, store: StoreSource): readonly string[] {
+  const { datacenter, primaryDatacenter: primary } = plan;
+  const raft = views.raft();
+  const follows = raft?.leader !== undefined && raft.role !== 'leader';
+  const copies =
+    datacenter !== primary && plan.acls.tokenReplication && hasJoined(store.view(), primary);
+  return [...(follows ? [datacenter] : []), ...(copies ? [primary] : [])];
 }
 
 /**

@@ -31,6 +31,8 @@ export interface TokenCacheOptions<Kept extends Answer> {
   readonly extendedMs: number;
   /** Whether this agent stops its own checks if the servers have no ACLs. */
   readonly whenDisabled: 'follow' | 'go on';
+  /** Whether an answer says that there is no such token. It is not cached: the token may be new. */
+  readonly isUnknown: (answer: Kept) => boolean;
   /** `before`: the last answer, parts of which may still be fresh. */
   readonly ask: (secret: string, before: Kept | undefined) => Promise<Kept>;
 }
@@ -83,6 +85,7 @@ export class TokenCache<Kept extends Answer> {
 
   #keep(secret: string, answer: Kept): Kept {
     this.#kept.delete(secret);
+    if (this.#options.isUnknown(answer)) return answer;
     this.#kept.set(secret, answer);
     const [oldest] = this.#kept.keys();
     if (this.#kept.size > this.#options.keptMax && oldest !== undefined) this.#kept.delete(oldest);

@@ -57,13 +57,11 @@ it('has the rights of policies and roles, and sends one request for parallel cal
   expect(asked).toEqual(['ACL.TokenRead', 'ACL.RoleResolve', 'ACL.PolicyResolve']);
 });
 
-it('caches for a while that a token is unknown, or that it exists', async () => {
+it('caches that a token exists, but not that it is unknown', async () => {
   const remote = tokens();
   token = null;
   await expect(remote.resolve('s')).rejects.toThrow('ACL not found');
   token = ACLToken.of({ AccessorID: 'a', SecretID: 's' });
-  await expect(remote.resolve('s')).rejects.toThrow('ACL not found');
-  await clock.advance(TTL_MS);
   await remote.resolve('s');
   token = null;
   await remote.resolve('s');

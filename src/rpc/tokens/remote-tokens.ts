@@ -1,6 +1,6 @@
 /**
  * Resolves tokens by calls to a server, for agents without a store. Tokens, roles and policies are
- * cached, each for its own time. That a token does not exist is cached as well.
+ * cached, each for its own time.
  */
 
 import { type Authorizer, PolicyAuthorizer } from '../../acl/authorizer.ts';
@@ -16,9 +16,11 @@ import {
   ACLPolicyBatchGetRequest,
   ACLRoleBatchGetRequest,
   ACLTokenGetRequest,
+  type ACLTokenResponse,
 } from '../../model/acl-rpc.ts';
+import type { QueryOptions } from '../../model/blocks.ts';
 import type { Clock } from '../../world/world.ts';
-import type { RpcCaller } from '../method.ts';
+import type { RpcCaller, RpcMethod } from '../method.ts';
 import { ACL_POLICY_RESOLVE, ACL_ROLE_RESOLVE, ACL_TOKEN_READ } from '../methods/acl.ts';
 
 export type { DownPolicy } from '../../acl/token-cache.ts';
@@ -55,6 +57,8 @@ interface Rights extends Answer {
 export class RemoteTokens {
   readonly #options: RemoteTokensOptions;
   readonly #rights: TokenCache<Rights>;
+  /** By ID. Tokens share one object for each policy, so that its rules are compiled once. */
+  readonly #shared = new Map<string, ACLPolicy>();
 
   constructor(options: RemoteTokensOptions) {
     this.#options = options;
@@ -63,6 +67,7 @@ export class RemoteTokens {
       keptMax: REMEMBERED_MAX,
       extendedMs: options.tokenTtlMs,
       whenDisabled: 'follow',
+      isUnknown: ({ token }) => token.value === null,
       ask: (secret, before) => this.#read(secret, before),
     });
   }
@@ -101,12 +106,12 @@ export class RemoteTokens {
     const roles = await this.#part(isSame ? before?.roles : undefined, roleTtlMs, () =>
       this.#roles(secret, token.value),
     );
-    const linked = [token.value, ...roles.value].map((holder) => holder?.Policies ?? null);
+    const links = [token.value, ...roles.value].map((holder) => holder?.Policies ?? null);
     const isLinkedSame = isSame && roles === before?.roles;
     const policies = await this.#part(
       isLinkedSame ? before?.policies : undefined,
       policyTtlMs,
-      () => this.#policies(secret, idsOf(linked)),
+      () => this.#policies(secret, idsOf(links)),
     );
     const parts = { token, roles, policies };
     const freshUntilMs = Math.min(...Object.values(parts).map(({ untilMs }) => untilMs));
@@ -141,14 +146,37 @@ export class RemoteTokens {
     if (RoleIDs.length === 0) return [];
     const { rpc, datacenter } = this.#options;
     const request = ACLRoleBatchGetRequest.of({ ...asking(secret, datacenter), RoleIDs });
-    return (await rpc.call(ACL_ROLE_RESOLVE, request)).Roles ?? [];
+    return (await linked(rpc, ACL_ROLE_RESOLVE, request)).Roles ?? [];
   }
 
   async #policies(secret: string, PolicyIDs: readonly string[]): Promise<readonly ACLPolicy[]> {
     if (PolicyIDs.length === 0) return [];
     const { rpc, datacenter } = this.#options;
     const request = ACLPolicyBatchGetRequest.of({ ...asking(secret, datacenter), PolicyIDs });
-    return (await rpc.call(ACL_POLICY_RESOLVE, request)).Policies ?? [];
+    const { Policies } = await linked(rpc, ACL_POLICY_RESOLVE, request);
+    return (Policies ?? []).map((policy) => this.#share(policy));
+  }
+
+  #share(policy: ACLPolicy): ACLPolicy {
+    const known = this.#shared.get(policy.ID);
+    if (known?.ModifyIndex === policy.ModifyIndex && known.Rules === policy.Rules) return known;
+    if (this.#shared.size >= REMEMBERED_MAX) this.#shared.clear();
+    this.#shared.set(policy.ID, policy);
+    return policy;
+  }
+}
+
+/** Reads what a token links to from any server, or from the leader if that one lacks the token. */
+async function linked<Request extends QueryOptions, Reply>(
+  rpc: RpcCaller,
+  method: RpcMethod<Request, Reply>,
+  request: Request,
+): Promise<Reply> {
+  try {
+    return await rpc.call(method, request);
+  } catch (error) {
+    if (!textOf(error).includes(ACL_NOT_FOUND)) throw error;
+    return rpc.call(method, { ...request, AllowStale: false });
   }
 }
 
@@ -169,16 +197,25 @@ export async function readToken(
 ): Promise<ACLToken | null> {
   const which = { TokenID: secret, TokenIDType: 'secret' };
   const request = ACLTokenGetRequest.of({ ...asking(secret, from), ...which });
-  const unknown = (error: unknown) => {
-    if (textOf(error).includes(ACL_NOT_FOUND)) return { Token: null, SourceDatacenter: from };
-    throw error;
-  };
-  const { Token, SourceDatacenter } = await rpc.call(ACL_TOKEN_READ, request).catch(unknown);
+  const { Token, SourceDatacenter } = await latestToken(rpc, request);
   if (Token?.Local && SourceDatacenter !== datacenter) {
     const where = JSON.stringify(SourceDatacenter);
     throw new TokenError(`${PERMISSION_DENIED}: This is a local token in datacenter ${where}`);
   }
   return Token;
+}
+
+type TokenAnswer = Pick<ACLTokenResponse, 'Token' | 'SourceDatacenter' | 'KnownLeader'>;
+
+/** A follower may not have a new token yet, so only the leader can say that there is none. */
+async function latestToken(rpc: RpcCaller, request: ACLTokenGetRequest): Promise<TokenAnswer> {
+  const stale = await rpc.call(ACL_TOKEN_READ, request).catch((error: unknown): TokenAnswer => {
+    if (!textOf(error).includes(ACL_NOT_FOUND)) throw error;
+    return { Token: null, SourceDatacenter: request.Datacenter, KnownLeader: true };
+  });
+  if (stale.Token !== null || !stale.KnownLeader) return stale;
+  // If the leader does not answer, the token stays unknown: `down_policy` must not let it in.
+  return rpc.call(ACL_TOKEN_READ, { ...request, AllowStale: false }).catch(() => stale);
 }
 
 function asking(Token: string, Datacenter: string) {

@@ -58,6 +58,7 @@ export class SecondaryTokens {
       extendedMs: options.tokenTtlMs,
       // A server with ACLs keeps enforcing them, even if others report that they have none.
       whenDisabled: 'go on',
+      isUnknown: ({ token }) => token === null,
       ask: (secret) => this.#ask(secret),
     });
   }
