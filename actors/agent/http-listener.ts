@@ -37,6 +37,7 @@ export async function openHttpListener(deps: HttpListenerDeps): Promise<readonly
     guards: httpGuards({
       blockEndpoints: plan.http.blockEndpoints,
       allowWriteFrom: plan.http.allowWriteFrom,
+      hosts: [...plan.http.allowedHosts, context.agent.own.node, '*.consul'],
       unprintable: plan.http.unprintable,
       responseHeaders: {
         ...plan.http.responseHeaders,

@@ -395,6 +395,7 @@ function httpOf(settings: Settings): HttpPlan {
     blockEndpoints: settings.list('http_config.block_endpoints'),
     responseHeaders: settings.map('http_config.response_headers'),
     allowWriteFrom: settings.list('http_config.allow_write_http_from'),
+    allowedHosts: settings.list('http_config.allowed_hosts'),
     useCache: settings.bool('http_config.use_cache') ?? true,
     headerBytesMax: positive(settings.int('http_config.max_header_bytes')) ?? 1024 * 1024,
     unprintable: settings.bool('disable_http_unprintable_char_filter') ? 'taken' : 'refused',

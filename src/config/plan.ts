@@ -281,6 +281,8 @@ export interface HttpPlan {
   readonly responseHeaders: Readonly<Record<string, string>>;
   /** Networks from which writes are allowed; empty = all. */
   readonly allowWriteFrom: readonly string[];
+  /** Host names under which browsers may use the API. */
+  readonly allowedHosts: readonly string[];
   readonly useCache: boolean;
   readonly headerBytesMax: number;
   /** What happens to paths with unprintable characters. */

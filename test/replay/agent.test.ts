@@ -79,6 +79,13 @@ const OPEN: Readonly<Record<string, readonly string[]>> = {
 /** Later versions of Consul also return the last error, if the first attempts failed. */
 const LATER_FIELD = '$.LastErrorMessage is not expected';
 
+/** Consul 1.9.1 guessed the type of raw values, and answered refused keyring calls with 500. */
+function isMended(exchange: string, difference: string): boolean {
+  if (exchange.startsWith('keyring ')) return difference === 'status 403, expected 500';
+  const isRaw = /^get (raw|empty value raw|chunked)|^sound/.test(exchange);
+  return isRaw && /^header content-type: text\/plain(,| is not)/.test(difference);
+}
+
 /**
  * Exchanges that read the catalog right after a change of the agent's checks: the change arrives
  * there soon, and clients poll (http-api.md 5.2). They may be repeated for this time.
@@ -139,7 +146,9 @@ describe('a real agent', () => {
         .filter((exchange) => !open.includes(exchange.name))
         .map((exchange) => ({
           ...exchange,
-          differences: exchange.differences.filter((one) => one !== LATER_FIELD),
+          differences: exchange.differences.filter(
+            (one) => one !== LATER_FIELD && !isMended(exchange.name, one),
+          ),
         }));
       expect(replayFailures({ ...result, exchanges: rest })).toBe('');
       const met = result.exchanges.filter(

@@ -1,12 +1,14 @@
 /** What an operator allows over HTTP, besides ACLs: `http_config` and related settings. */
 
 import { addressTest } from '../../world/filtered-network.ts';
+import { type PageTest, pageTest } from './foreign-pages.ts';
 
 export interface HttpGuards {
   /** Whether `http_config.block_endpoints` blocks a path. */
   blocks(path: string): boolean;
   /** Whether `http_config.allow_write_http_from` allows writes from an address. */
   mayWrite(address: string): boolean;
+  readonly refusesPage: PageTest;
   /** `http_config.response_headers`. */
   readonly responseHeaders?: Readonly<Record<string, string>>;
   /** Paths with unprintable characters: `disable_http_unprintable_char_filter`. */
@@ -18,6 +20,8 @@ export interface GuardSettings {
   readonly blockEndpoints: readonly string[];
   /** CIDRs; empty = any address. */
   readonly allowWriteFrom: readonly string[];
+  /** Host names under which browsers may use the API, besides addresses and `localhost`. */
+  readonly hosts?: readonly string[];
   readonly responseHeaders: Readonly<Record<string, string>>;
   readonly unprintable: HttpGuards['unprintable'];
 }
@@ -26,7 +30,11 @@ export interface GuardSettings {
 export function httpGuards(settings: GuardSettings): HttpGuards {
   const { blockEndpoints, allowWriteFrom, responseHeaders, unprintable } = settings;
   const isWriter = addressTest(allowWriteFrom);
+  const [, corsOrigin = ''] =
+    Object.entries(responseHeaders).find(([name]) => /^access-control-allow-origin$/i.test(name)) ??
+    [];
   return {
+    refusesPage: pageTest({ hosts: settings.hosts ?? [], corsOrigin }),
     blocks: (path) => blockEndpoints.some((beginning) => path.startsWith(beginning)),
     // Clients of a unix socket have no address, and match no CIDR. An IPv6 zone (`%eth0`) is
     // dropped.

@@ -33,6 +33,8 @@ export interface ServeOptions {
   readonly aclDefaultPolicy: 'allow' | 'deny';
   /** Settings of the operator; absent: none. */
   readonly guards?: HttpGuards;
+  /** Set if the listener uses TLS. */
+  readonly tls?: unknown;
   /**
    * Called for each API request with its method and the path of its route. The returned function is
    * called when the response is ready.
@@ -49,6 +51,8 @@ export function serveRequest<Context>(
   context: Context,
   options: ServeOptions,
 ): HttpAnswer | Promise<HttpAnswer> {
+  const foreign = options.guards?.refusesPage(raw, options.tls ? 'verified' : 'claimed') ?? null;
+  if (foreign !== null) return withSettings(refused(raw, foreign, options), options);
   const { path: written, search } = splitTarget(raw.target);
   const path = PLAIN_PATH.test(written) ? written : readPath(raw.method, written, search, options);
   if (typeof path !== 'string') return withSettings(path, options);
@@ -238,7 +242,7 @@ function errorAnswer(raw: RawRequest, error: unknown, options: ServeOptions): Ht
 
 /** Whether a server has refused the token. Each RPC hop may have added a prefix to the text. */
 function isForbidden(text: string): boolean {
-  return text.includes('Permission denied') || text.includes('ACL not found');
+  return /Permission denied|ACL not found|keyring denied (by|due to) ACLs/.test(text);
 }
 
 const ERROR_HEADERS = new WeakMap<Error, Readonly<Record<string, string>>>();

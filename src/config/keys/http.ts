@@ -40,6 +40,13 @@ export const HTTP_KEYS: KeyTable = {
     'true',
     atStart(PARTS, 'requests with `?cached` are answered from the cache of the agent'),
   ),
+  'http_config.allowed_hosts': list(
+    '',
+    atStart(
+      LISTENER,
+      'host names under which browsers may use the API, as `a.example` or `*.example`; mobius only',
+    ),
+  ),
   disable_http_unprintable_char_filter: bool(
     'false',
     atStart(LISTENER, 'allows paths that cannot be printed, to remove old keys'),

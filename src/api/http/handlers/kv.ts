@@ -18,7 +18,6 @@ import {
 import { completed, refuseNamespace, requestToken } from '../options.ts';
 import { answerRead, type Read } from '../read.ts';
 import type { Route } from '../router.ts';
-import { sniffedType } from './content-type.ts';
 import { rest } from './path.ts';
 
 const pairsJson = list(kvPairJson);
@@ -60,14 +59,15 @@ const GET: Read<KeyRequest, IndexedDirEntries> = {
   },
 };
 
+/** A value is data of a user: no browser may run it as a page of this agent. */
+const RAW_HEADERS = {
+  'Content-Type': 'text/plain',
+  'X-Content-Type-Options': 'nosniff',
+  'Content-Security-Policy': 'sandbox',
+} as const;
+
 function rawAnswer(entry: DirEntry, headers: Readonly<Record<string, string>>): HttpAnswer {
-  const value = entry.Value ?? Buffer.alloc(0);
-  if (value.length === 0) return emptyAnswer(200, headers);
-  return {
-    status: 200,
-    headers: { ...headers, 'Content-Type': sniffedType(value) },
-    body: value,
-  };
+  return { status: 200, headers: { ...headers, ...RAW_HEADERS }, body: entry.Value };
 }
 
 function recurse(http: HttpRequest, context: HttpContext, prefix: string) {

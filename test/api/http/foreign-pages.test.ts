@@ -1,0 +1,83 @@
+/** Goal: pages of other sites cannot use the API, while all other clients can. */
+
+import { expect, it } from 'vitest';
+import { type PageSettings, pageTest } from '../../../src/api/http/foreign-pages.ts';
+
+type Headers = Readonly<Record<string, string>>;
+
+const AGENT = { host: '127.0.0.1:8500' };
+const BROWSER = {
+  'user-agent': 'Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140',
+  'accept-language': 'en',
+};
+const from = (site: string, dest: string) => ({
+  ...BROWSER,
+  ...AGENT,
+  'sec-fetch-site': site,
+  'sec-fetch-dest': dest,
+});
+const NAMED = { host: 'consul.example:8500' };
+
+function refusal(method: string, headers: Headers, settings: Partial<PageSettings> = {}) {
+  return pageTest({ hosts: [], corsOrigin: '', ...settings })({ method, headers }, 'claimed');
+}
+
+it.each<[string, string, Headers]>([
+  ['a form of another site', 'POST', { ...AGENT, origin: 'http://other.example' }],
+  ['a page on another port', 'POST', { ...AGENT, origin: 'http://127.0.0.1:3000' }],
+  ['a sandboxed page', 'POST', { ...AGENT, origin: 'null' }],
+  ['a preflight', 'OPTIONS', { ...AGENT, origin: 'http://other.example' }],
+  ['a frame', 'GET', from('cross-site', 'iframe')],
+  ['a script tag', 'GET', from('same-site', 'script')],
+  ['a write under a foreign name', 'PUT', { ...NAMED, origin: 'http://consul.example:8500' }],
+  ['a read under a foreign name', 'GET', { ...NAMED, ...BROWSER }],
+  ['the same with another user agent', 'GET', { ...NAMED, ...BROWSER, 'user-agent': 'curl/8' }],
+  ['a name that only begins like ours', 'GET', { ...BROWSER, host: 'localhost.example' }],
+])('refuses %s, and names the setting', (_, method, headers) => {
+  expect(refusal(method, headers)).toMatch(/^Refused: .*http_config\./);
+});
+
+it.each<[string, string, Headers]>([
+  ['curl under any name', 'PUT', { ...NAMED, 'user-agent': 'curl/8.5.0' }],
+  ["Node's fetch", 'PUT', { ...NAMED, 'accept-language': '*', 'sec-fetch-mode': 'cors' }],
+  ['PowerShell', 'PUT', { ...NAMED, 'user-agent': 'Mozilla/5.0 (Windows NT 10.0) PowerShell/7.4' }],
+  ['a typed address', 'GET', from('none', 'document')],
+  ['a followed link', 'GET', from('cross-site', 'document')],
+  [
+    'a page of the agent',
+    'PUT',
+    { ...from('same-origin', 'empty'), origin: 'http://127.0.0.1:8500' },
+  ],
+  ['localhost', 'GET', { ...BROWSER, host: 'LocalHost:8500' }],
+  ['an IPv6 address', 'PUT', { host: '[::1]:8500', origin: 'http://[::1]:8500' }],
+])('allows %s', (_, method, headers) => {
+  expect(refusal(method, headers)).toBeNull();
+});
+
+it('allows the host names of the configuration, but not the sites under them', () => {
+  const read = { ...NAMED, ...BROWSER };
+  for (const host of ['Consul.Example', 'consul.example:8500', '*.example', '*']) {
+    expect(refusal('GET', read, { hosts: [host] })).toBeNull();
+    expect(
+      refusal('PUT', { ...read, origin: 'http://b.example' }, { hosts: [host] }),
+    ).not.toBeNull();
+  }
+  expect(refusal('GET', read, { hosts: ['*.consul.example', 'example'] })).not.toBeNull();
+  const proxied = { ...from('same-origin', 'empty'), origin: 'https://consul.example' };
+  expect(refusal('PUT', proxied, { hosts: ['consul.example'] })).toBeNull();
+});
+
+it('allows the site that the configured CORS header allows', () => {
+  const write = { ...NAMED, origin: 'https://app.example' };
+  expect(refusal('PUT', write, { corsOrigin: '*' })).toBeNull();
+  expect(refusal('PUT', write, { corsOrigin: 'https://app.example' })).toBeNull();
+  expect(refusal('PUT', write, { corsOrigin: 'https://b.example' })).not.toBeNull();
+});
+
+it('leaves the host name to the certificate over TLS', () => {
+  const test = pageTest({ hosts: [], corsOrigin: '' });
+  const headers = { ':authority': 'consul.example', origin: 'https://consul.example' };
+  expect(test({ method: 'PUT', headers }, 'verified')).toBeNull();
+  const other = { ...headers, origin: 'https://b.example' };
+  expect(test({ method: 'PUT', headers: other }, 'verified')).not.toBeNull();
+});
