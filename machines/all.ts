@@ -11,6 +11,8 @@ import { demoMachine } from './demo/demo.ts';
 import { federationSupportMachine } from './federation/federation-support.ts';
 import { floodJoinerMachine } from './federation/flood-joiner.ts';
 import { gatewayLocatorMachine } from './federation/gateway-locator.ts';
+import { linkMachine } from './federation/link.ts';
+import { linksMachine } from './federation/links.ts';
 import { packetLinkMachine } from './federation/packet-link.ts';
 import { retryJoinMachine } from './federation/retry-join.ts';
 import { wanfedTransportMachine } from './federation/wanfed-transport.ts';
@@ -70,6 +72,8 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   gatewayLocatorMachine,
   wanfedTransportMachine,
   packetLinkMachine,
+  linksMachine,
+  linkMachine,
   retryJoinMachine,
   floodJoinerMachine,
   federationSupportMachine,

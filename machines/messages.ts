@@ -45,6 +45,7 @@ export const STANDING_FACTS: ReadonlySet<string> = new Set([
   'lan-members.changed',
   'leadership.gained',
   'leadership.lost',
+  'links.changed',
   'local-view.changed',
   'primary-path.changed',
   'raft.changed',

@@ -53,13 +53,7 @@ export function serverRpcParts(base: Foundation, picker: FailoverPicker): Server
   const router = createRpcRouterActor({
     ...routerDeps(base, pool),
     registry: server.registry,
-    recovered: (datacenter: string) => {
-      const message = { type: 'datacenter.recovered', datacenter } as const;
-      post.send('replicators', message);
-      if (!base.plan.connect.meshGatewayWanFederation) return;
-      post.send('retry-join.wan', message);
-      post.send('federation-pusher', message);
-    },
+    doubted: (datacenter) => post.send('links', { type: 'link.doubted', datacenter }),
   });
   return { dialer, pool, router, server, limit };
 }

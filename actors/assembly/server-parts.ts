@@ -50,6 +50,7 @@ import { endpointDeps } from './endpoint-deps.ts';
 import { federationParts } from './federation-parts.ts';
 import { type Foundation, worldAccepting } from './foundation.ts';
 import { leaderSpec, storeDuties } from './leader-parts.ts';
+import { linksSpec } from './link-parts.ts';
 import { wanParts } from './pools.ts';
 import { type RpcParts, type ServerRpcParts, serverRpcParts } from './rpc-parts.ts';
 
@@ -114,6 +115,7 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
     children: [
       ...(federated ? [locatorSpec(base, raft.store, picker)] : []),
       routerSpec(base, rpc),
+      ...(wan === undefined ? [] : [linksSpec(base, raft.store, rpc, picker)]),
       ...writerSpecs(base, raft, rpc),
       ...federation.children,
       leaderSpec(base, raft, [
@@ -197,8 +199,10 @@ function gatewayPicker(base: Foundation): FailoverPicker {
       primary: [],
       fallback: [],
     },
-    failed: (address, error) =>
-      post.send('gateway-locator', { type: 'gateway.unreachable', address, error: error.message }),
+    failed: (address, error, datacenter) => {
+      post.send('gateway-locator', { type: 'gateway.unreachable', address, error: error.message });
+      if (datacenter !== undefined) post.send('links', { type: 'link.doubted', datacenter });
+    },
   });
 }
 

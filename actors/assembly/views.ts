@@ -1,5 +1,6 @@
 /** The latest views that other actors publish, for synchronous reads. */
 
+import { LinkBoard } from '../../src/federation/links/view.ts';
 import type { PrimaryView } from '../../src/federation/replication/conflict.ts';
 import type { CopyStatus } from '../../src/federation/replication/copies.ts';
 import type { CoordinatesView, MembersView } from '../../src/model/member.ts';
@@ -16,6 +17,8 @@ export class AgentViews {
   copies: () => readonly CopyStatus[] = () => [];
   /** The primary as this server knows it, and disagreements about it. */
   primary: () => PrimaryView = () => ({ identity: null, conflicts: [] });
+  /** The links to other datacenters; none on client agents. */
+  readonly links = new LinkBoard();
   /** Keys of the LAN pool, the primary one first; empty without encryption. */
   lanKeys: readonly Uint8Array[] = [];
   /** Whether this server leads and has applied everything that former leaders committed. */

@@ -71,7 +71,8 @@ function tell({ post, log, picker }: GatewayLocatorDeps, news: LocatorNews): voi
       return;
     }
     case 'fault':
-      log.warn('mesh gateway cannot be dialed', { address: news.address, ...news.fault });
+      // The gateway may be healthy and have no way on. The link names the hop that fails.
+      log.debug('dial through a mesh gateway failed', { address: news.address, ...news.fault });
       return;
     default:
       news satisfies never;

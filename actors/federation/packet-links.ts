@@ -98,6 +98,13 @@ export class PacketLinks {
     }
   }
 
+  /** Ends the links to a datacenter: a peer never writes to them, so a dead one goes unnoticed. */
+  renew(datacenter: string): void {
+    for (const link of [...this.#links.values()]) {
+      if (link.target.datacenter === datacenter) link.send({ type: 'path.ended' });
+    }
+  }
+
   /** Ends every link; packets still waiting are reported. */
   close(): void {
     this.#closed = true;

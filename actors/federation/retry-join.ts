@@ -3,6 +3,7 @@
 import { fromPromise } from 'xstate';
 import { retryJoinMachine } from '../../machines/federation/retry-join.ts';
 import type { RetryJoinVariant } from '../../machines/federation/retry-join.types.ts';
+import type { Message } from '../../machines/messages.ts';
 import type { JoinOutcome } from '../../machines/routes/gossip.ts';
 import type { Post } from '../../machines/routes.ts';
 import { withoutSecrets } from '../../src/federation/gateway-address.ts';
@@ -62,9 +63,15 @@ export type RetryJoinDeps = CommonDeps &
     | { readonly variant: 'primary-gateways'; readonly post: Post<'retry-join.primary-gateways'> }
   );
 
+/** The route that all three instances have. */
+interface ToAgent {
+  send(to: 'agent', message: Message<'retry-join.exhausted'>): void;
+}
+
 export function createRetryJoinActor(deps: RetryJoinDeps): typeof retryJoinMachine {
   const { log, discovery } = deps;
   const words = wordsOf(deps.variant);
+  const toAgent: ToAgent = deps.post;
   return retryJoinMachine.provide({
     actors: {
       discover: fromPromise(async ({ input }: { input: { addresses: readonly string[] } }) => {
@@ -109,20 +116,11 @@ export function createRetryJoinActor(deps: RetryJoinDeps): typeof retryJoinMachi
         log.warn('the other datacenter is unreachable, joining again', {
           cluster: CLUSTER[deps.variant],
         }),
-      giveUp: () => {
-        const error = EXHAUSTED[deps.variant];
-        tellAgent(deps, error);
-      },
+      // The agent logs the error and ends.
+      giveUp: () =>
+        toAgent.send('agent', { type: 'retry-join.exhausted', error: EXHAUSTED[deps.variant] }),
     },
   });
-}
-
-/** The agent logs the error and ends. */
-function tellAgent(deps: RetryJoinDeps, error: string): void {
-  const message = { type: 'retry-join.exhausted', error } as const;
-  if (deps.variant === 'lan') deps.post.send('agent', message);
-  else if (deps.variant === 'wan') deps.post.send('agent', message);
-  else deps.post.send('agent', message);
 }
 
 async function join(deps: RetryJoinDeps, addresses: readonly string[]): Promise<number> {

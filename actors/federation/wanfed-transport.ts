@@ -67,6 +67,8 @@ function createLinks(deps: WanfedTransportDeps) {
           return deliverSorted(deps, links, command.sorted);
         case 'remote-stream.open':
           return streams.open(command);
+        case 'links.renew':
+          return links.renew(command.datacenter);
         case 'choices.updated':
           return links.update(command.choices);
         default:

@@ -25,8 +25,8 @@ export interface RpcRouterDeps {
   /** Methods of this server; a client agent has none. */
   readonly registry?: RpcRegistry;
   readonly holdTimeoutMs?: number;
-  /** Called when a remote datacenter is reachable again. */
-  readonly recovered?: (datacenter: string) => void;
+  /** Called when a call has not reached a server of a remote datacenter. */
+  readonly doubted?: (datacenter: string) => void;
 }
 
 export interface RpcRouter {
@@ -50,9 +50,6 @@ export function createRpcRouterActor(deps: RpcRouterDeps): RpcRouter {
   // Calls may be made before the actor starts and after it ends; their reports are then ignored.
   let tell: (event: RouterEvent) => void = () => {};
 
-  const openWays = wayOpener(pool, world.clock, (datacenter) =>
-    tell({ type: 'call.succeeded', datacenter }),
-  );
   const machine = rpcRouterMachine.provide({
     actions: {
       publish: ({ self }, { view }) => {
@@ -67,7 +64,6 @@ export function createRpcRouterActor(deps: RpcRouterDeps): RpcRouter {
         const lost = ownServers(before).filter(({ node }) => !there.includes(node));
         for (const server of lost) pool.serverLost(server);
         if (lost.length > 0) forwarder.serversLost(lost.map(({ node }) => node));
-        if (deps.role === 'server') openWays(view);
       },
       ping: (_, { round, targets }) => {
         for (const target of targets) {
@@ -75,9 +71,6 @@ export function createRpcRouterActor(deps: RpcRouterDeps): RpcRouter {
             tell({ type: 'pings.finished', round, results: [result] }),
           );
         }
-      },
-      announceRecovery: (_, { datacenters }) => {
-        for (const datacenter of datacenters) deps.recovered?.(datacenter);
       },
     },
   });
@@ -88,7 +81,10 @@ export function createRpcRouterActor(deps: RpcRouterDeps): RpcRouter {
     pool,
     ...(deps.registry !== undefined && { registry: deps.registry }),
     view: () => latest,
-    report: (report) => tell(report),
+    report: (report) => {
+      tell(report);
+      if (report.datacenter !== deps.datacenter) deps.doubted?.(report.datacenter);
+    },
     clock: world.clock,
     random: world.random,
     ...(deps.holdTimeoutMs !== undefined && { holdTimeoutMs: deps.holdTimeoutMs }),
@@ -98,30 +94,6 @@ export function createRpcRouterActor(deps: RpcRouterDeps): RpcRouter {
 
 function ownServers({ datacenter, datacenters }: RouterView): readonly RpcServerEntry[] {
   return datacenters.find(({ name }) => name === datacenter)?.servers ?? [];
-}
-
-/**
- * Opens a connection to each datacenter that was not called yet. Through two gateways that takes
- * several round trips, and no client should have to wait for them. A failed attempt is repeated
- * with the next view: when members, leader or gateways change.
- */
-function wayOpener(
-  pool: RpcPool,
-  clock: World['clock'],
-  answered: (datacenter: string) => void,
-): (view: RouterView) => void {
-  const opening = new Set<string>();
-  return ({ datacenter, datacenters }) => {
-    for (const { name, health, servers } of datacenters) {
-      const isNew = name !== datacenter && health === 'unknown' && servers.length > 0;
-      if (!isNew || opening.has(name)) continue;
-      opening.add(name);
-      void pingFirst(pool, clock, { datacenter: name, servers }).then(({ alive }) => {
-        opening.delete(name);
-        if (alive !== null) answered(name);
-      });
-    }
-  };
 }
 
 /** Pings servers in turn until one answers. */
@@ -146,13 +118,15 @@ async function pingFirst(
   return { datacenter: target.datacenter, alive: null, error };
 }
 
+/** Only the local datacenter: links log the others. */
 function logChanges(log: Log, before: RouterView, after: RouterView): void {
-  for (const view of after.datacenters) {
-    const known = before.datacenters.find(({ name }) => name === view.name);
-    if (known?.health !== view.health) logHealth(log, view);
-    else if (hasAlive(known) && !hasAlive(view)) {
-      log.warn('gossip has lost all servers of the datacenter', { datacenter: view.name });
-    }
+  const [known, view] = [before, after].map(({ datacenter, datacenters }) =>
+    datacenters.find(({ name }) => name === datacenter),
+  );
+  if (view === undefined) return;
+  if (known?.health !== view.health) logHealth(log, view);
+  else if (hasAlive(known) && !hasAlive(view)) {
+    log.warn('gossip has lost all servers of the datacenter', { datacenter: view.name });
   }
 }
 

@@ -14,6 +14,7 @@ import type { Message } from '../messages.ts';
 import type { GossipPeer, OutgoingPacket } from '../routes/gossip.ts';
 
 export type WanfedEvent = Message<
+  | 'datacenter.recovered'
   | 'gateways.changed'
   | 'packets.received'
   | 'packets.send'
@@ -39,6 +40,7 @@ export type LinksCommand =
       readonly target: WanName;
       readonly timeoutMs: number;
     }
+  | { readonly type: 'links.renew'; readonly datacenter: string }
   | { readonly type: 'choices.updated'; readonly choices: GatewayChoices };
 
 export interface SortedPackets {
@@ -160,6 +162,12 @@ export const wanfedTransportMachine = s.createMachine({
       actions: sendTo('links', ({ event }) => ({
         type: 'choices.updated',
         choices: event.choices,
+      })),
+    },
+    'datacenter.recovered': {
+      actions: sendTo('links', ({ event }) => ({
+        type: 'links.renew',
+        datacenter: event.datacenter,
       })),
     },
     'wan-members.changed': {

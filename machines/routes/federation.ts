@@ -4,6 +4,7 @@
  */
 
 import type { GatewayChoices } from '../../src/federation/gateway-choices.ts';
+import type { LinksView } from '../../src/federation/links/view.ts';
 import type { RouteShape } from './shape.ts';
 
 export interface FederationMessages {
@@ -18,6 +19,12 @@ export interface FederationMessages {
   'primary-path.changed': { readonly path: 'working' | 'broken' };
   /** A server of a remote datacenter answered a call, after a time in which none did. */
   'datacenter.recovered': { readonly datacenter: string };
+  /** A link has changed its state or its fault. */
+  'links.changed': { readonly links: LinksView };
+  /** This server of a remote datacenter was the first to answer a probe. */
+  'link.answered': { readonly datacenter: string; readonly node: string };
+  /** A call or a dial to a remote datacenter has failed. */
+  'link.doubted': { readonly datacenter: string };
   /** A gateway could not be dialed. */
   'gateway.unreachable': { readonly address: string; readonly error: string };
   /** A fetch of the primary's federation states succeeded. */
@@ -32,6 +39,7 @@ const WHY = {
   path: 'gossip may still arrive while calls fail: discover the gateways and join again then too',
   outcome: 'shows whether the local gateways lead to the primary',
   unreachable: 'a gateway could not be dialed',
+  doubted: 'the link tries a new connection',
   exhausted: 'retry_max is used up: the agent ends',
 } as const;
 
@@ -62,19 +70,19 @@ export const FEDERATION_ROUTES = [
     why: WHY.path,
   },
   {
-    from: 'rpc-router',
+    from: 'links',
     type: 'datacenter.recovered',
     to: 'retry-join.wan',
     why: 'calls succeed again, so a join will too: join at once instead of at the next interval',
   },
   {
-    from: 'rpc-router',
+    from: 'links',
     type: 'datacenter.recovered',
     to: 'federation-pusher',
     why: "it may have restarted with outdated addresses of the primary's gateways",
   },
   {
-    from: 'rpc-router',
+    from: 'links',
     type: 'datacenter.recovered',
     to: 'replicators',
     why: 'the primary answers again: copy at once instead of after the pause',
@@ -86,7 +94,28 @@ export const FEDERATION_ROUTES = [
     why: 'which servers of secondaries can receive the gateways of the primary',
   },
   { from: 'gateway-locator', type: 'gateways.changed', to: 'wanfed-transport', why: WHY.choices },
-  { from: 'gateway-locator', type: 'gateways.changed', to: 'rpc-router', why: WHY.choices },
+  { from: 'gateway-locator', type: 'gateways.changed', to: 'links', why: WHY.choices },
+  {
+    from: 'gossip.wan',
+    type: 'wan-members.changed',
+    to: 'links',
+    why: 'one link for each datacenter',
+  },
+  { from: 'rpc-router', type: 'link.doubted', to: 'links', why: WHY.doubted },
+  { from: 'gateway-picker', type: 'link.doubted', to: 'links', why: WHY.doubted },
+  {
+    from: 'links',
+    type: 'links.changed',
+    to: 'rpc-router',
+    why: 'calls on a link that is down fail at once',
+  },
+  { from: 'links', type: 'link.answered', to: 'rpc-router', why: 'calls go to this server first' },
+  {
+    from: 'links',
+    type: 'datacenter.recovered',
+    to: 'wanfed-transport',
+    why: 'the connections of gossip may be dead too: dial them again',
+  },
   {
     from: 'gateway-picker',
     type: 'gateway.unreachable',

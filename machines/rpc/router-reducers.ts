@@ -4,7 +4,9 @@
  */
 
 import { splitHostPort } from '../../src/base/text/host-port.ts';
-import type { Member, MembersView } from '../../src/model/member.ts';
+import { timeText } from '../../src/federation/links/faults.ts';
+import type { LinksView } from '../../src/federation/links/view.ts';
+import type { Member } from '../../src/model/member.ts';
 import type { DatacenterView, RouterView, RpcServerEntry } from '../../src/rpc/router-view.ts';
 import { endpointText } from '../../src/world/errors.ts';
 import { nextRandom } from '../../src/world/mulberry32.ts';
@@ -188,6 +190,7 @@ export function viewOf(
   const view: RouterView = {
     datacenter: context.datacenter,
     datacenters: datacenters.sort((a, b) => own(a) - own(b)),
+    down: context.down,
     leader,
     leading: context.raft?.role === 'leader',
     heardFromLeader: context.raft?.role === 'leader' || context.raft?.lastContactMs !== undefined,
@@ -195,35 +198,12 @@ export function viewOf(
   return { orders, random, answeringLeader, view };
 }
 
-/**
- * A change in gossip can invalidate the result of earlier calls: an offline datacenter is retried
- * when one of its servers joins or returns, and a reachable one is in doubt when its last server
- * has failed.
- */
-function heardOfServers(context: RouterContext, view: MembersView): RouterContext['healths'] {
-  const healths = { ...context.healths };
-  for (const { kind, member } of view.changes) {
-    const name = member.tags['dc'];
-    if (name === undefined) continue;
-    const { health } = healths[name] ?? {};
-    if ((kind === 'join' || kind === 'update') && health === 'offline') delete healths[name];
-    if (kind === 'failed' && health === 'reachable') delete healths[name];
-  }
-  return healths;
-}
-
-/** A new gateway may lead to datacenters that were unreachable: all of them are retried. */
-function forgetOffline(context: RouterContext): RouterContext['healths'] {
-  const hopeful = Object.entries(context.healths).filter(([, { health }]) => health !== 'offline');
-  return Object.fromEntries(hopeful);
-}
-
 function withHealth(
   context: RouterContext,
   datacenter: string,
   health: DatacenterHealth,
 ): RouterContext['healths'] {
-  return { ...context.healths, [datacenter]: health };
+  return datacenter === context.datacenter ? { [datacenter]: health } : context.healths;
 }
 
 /** Moves the failed server to the end if it is still first: another call may have moved it. */
@@ -264,15 +244,21 @@ function finishPings(
   return { ...context, orders, healths, answeringLeader, underWay };
 }
 
-export function shuffleAll(context: RouterContext): RouterContext {
-  const orders: Record<string, readonly string[]> = {};
-  let { random } = context;
-  for (const [datacenter, nodes] of Object.entries(context.orders)) {
-    const result = shuffled(nodes, random);
-    orders[datacenter] = result.nodes;
-    random = result.random;
+/** A remote datacenter keeps its order: another first server would need a new connection. */
+export function shuffleLocal(context: RouterContext): RouterContext {
+  const { datacenter, orders } = context;
+  const { nodes, random } = shuffled(orders[datacenter] ?? [], context.random);
+  return { ...context, orders: { ...orders, [datacenter]: nodes }, random: nextRandom(random) };
+}
+
+/** The time comes last: callers would retry an error that ends with `EOF`. */
+function causesOf(links: LinksView): ReadonlyMap<string, string> {
+  const causes = new Map<string, string>();
+  for (const { datacenter, state, fault, sinceMs } of links.values()) {
+    if (state === 'down')
+      causes.set(datacenter, `${fault?.cause} Down since ${timeText(sinceMs)}.`);
   }
-  return { ...context, orders, random: nextRandom(random) };
+  return causes;
 }
 
 export function reduce(context: RouterContext, event: RouterEvent): RouterContext {
@@ -280,11 +266,18 @@ export function reduce(context: RouterContext, event: RouterEvent): RouterContex
     case 'lan-members.changed':
       return { ...context, lan: event.view };
     case 'wan-members.changed':
-      return { ...context, wan: event.view, healths: heardOfServers(context, event.view) };
+      return { ...context, wan: event.view };
     case 'raft.changed':
       return { ...context, raft: event.view };
-    case 'gateways.changed':
-      return { ...context, healths: forgetOffline(context) };
+    case 'links.changed':
+      return { ...context, down: causesOf(event.links) };
+    case 'link.answered': {
+      const others = (context.orders[event.datacenter] ?? []).filter((node) => node !== event.node);
+      return {
+        ...context,
+        orders: { ...context.orders, [event.datacenter]: [event.node, ...others] },
+      };
+    }
     case 'call.failed':
       return {
         ...context,
@@ -313,13 +306,10 @@ export function reduce(context: RouterContext, event: RouterEvent): RouterContex
   }
 }
 
-/**
- * The servers to ping: a client agent pings local servers, a server pings those of other
- * datacenters.
- */
+/** The servers to ping: a client agent pings the local ones. */
 export function pingTargets(context: RouterContext): readonly PingTarget[] {
   return context.view.datacenters
-    .filter(({ name }) => (name === context.datacenter) === (context.role === 'client'))
+    .filter(({ name }) => name === context.datacenter && context.role === 'client')
     .filter(({ servers }) => servers.length > 0)
     .map(({ name, servers }) => ({ datacenter: name, servers }));
 }
@@ -348,17 +338,6 @@ export function doubtfulTargets(context: RouterContext): readonly PingTarget[] {
 
 export function hasDoubts(context: RouterContext): boolean {
   return doubts(context).length > 0;
-}
-
-/** Remote datacenters that are reachable again. */
-export function recovered(before: RouterView, after: RouterView): readonly string[] {
-  return after.datacenters
-    .filter(({ name, health }) => name !== after.datacenter && health === 'reachable')
-    .filter(({ name }) => {
-      const known = before.datacenters.find((view) => view.name === name);
-      return known !== undefined && isDoubtful(known);
-    })
-    .map(({ name }) => name);
 }
 
 export function sameLeadership(context: RouterContext, event: RouterEvent): boolean {

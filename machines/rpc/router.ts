@@ -2,10 +2,10 @@
  * Knows the servers of each datacenter, the order in which they are tried, and the local leader.
  *
  * Gossip and raft report the servers; failed calls change the order. Every two to three minutes the
- * order is shuffled and the first server is pinged (`Status.Ping`). A datacenter that did not
- * answer is pinged every second until it does; the federation then joins again at once. A leader
- * that gossip does not list as alive is pinged too, and is called once it answers. The result is
- * published as one view, which callers read synchronously for each call.
+ * order of the local servers is shuffled, and a client agent pings the first (`Status.Ping`). A
+ * leader that gossip does not list as alive is pinged, and is called once it answers. Links report
+ * which remote datacenters are down, and which of their servers answer. The result is published as
+ * one view, which callers read synchronously for each call.
  */
 
 import { setup } from 'xstate';
@@ -22,10 +22,9 @@ import {
   doubtfulTargets,
   hasDoubts,
   pingTargets,
-  recovered,
   reduce,
   sameLeadership,
-  shuffleAll,
+  shuffleLocal,
   viewOf,
 } from './router-reducers.ts';
 
@@ -34,7 +33,7 @@ const REBALANCE_MS = 120_000;
 const REBALANCE_JITTER_MS = 60_000;
 /** In large clusters the pause grows, so that servers see 64 pings a second at most (Consul). */
 const REBALANCE_PER_NODE_MS = 15.625;
-/** Pause between pings to a remote datacenter that did not answer: one dial a second. */
+/** Pause between pings to a leader that gossip has lost. */
 const DOUBT_MS = 1_000;
 /** Client agents are many, and a failed call tries another server anyway. */
 const CLIENT_DOUBT_MS = 5_000;
@@ -53,7 +52,6 @@ const s = setup({
       _,
       _params: { readonly round: PingRound; readonly targets: readonly PingTarget[] },
     ) => {},
-    announceRecovery: (_, _params: { readonly datacenters: readonly string[] }) => {},
   },
   guards: {
     /** Raft reports every index; only a change of the leader matters here. */
@@ -76,24 +74,17 @@ const s = setup({
 
 const absorb = s.assign(({ context, event }) => {
   const changed = reduce(context, event);
-  const next = viewOf(changed);
-  return { ...changed, ...next, recovered: recovered(context.view, next.view) };
+  return { ...changed, ...viewOf(changed) };
 });
 const shuffle = s.assign(({ context }) => {
-  const changed = shuffleAll(context);
+  const changed = shuffleLocal(context);
   return { ...changed, ...viewOf(changed) };
 });
 const publish = {
   type: 'publish',
   params: ({ context }: { readonly context: RouterContext }) => ({ view: context.view }),
 } as const;
-const announceRecovery = {
-  type: 'announceRecovery',
-  params: ({ context }: { readonly context: RouterContext }) => ({
-    datacenters: context.recovered,
-  }),
-} as const;
-const news = [absorb, publish, announceRecovery];
+const news = [absorb, publish];
 const askDoubtful = [
   {
     type: 'ping',
@@ -130,7 +121,7 @@ export const rpcRouterMachine = s.createMachine({
       orders: {},
       healths: {},
       underWay: [],
-      recovered: [],
+      down: new Map(),
       random: nextRandom(input.seed),
       view: empty,
     };
@@ -140,7 +131,8 @@ export const rpcRouterMachine = s.createMachine({
     'lan-members.changed': { actions: news },
     'wan-members.changed': { actions: news },
     'raft.changed': { guard: 'leadershipChanged', actions: news },
-    'gateways.changed': { actions: news },
+    'links.changed': { actions: news },
+    'link.answered': { actions: news },
     'call.failed': { actions: news },
     'call.succeeded': { actions: news },
     'pings.finished': { actions: news },
@@ -171,20 +163,12 @@ export const rpcRouterMachine = s.createMachine({
         },
       },
     },
-    /** Whether remote datacenters and the leader are reachable, as far as calls and gossip show. */
+    /** Whether the local servers and the leader are reachable, as far as calls and gossip show. */
     reach: {
       initial: 'known',
       states: {
         known: { always: { guard: 'hasDoubts', target: 'doubted' } },
         doubted: {
-          /** New gateways may lead to datacenters that were unreachable. */
-          on: {
-            'gateways.changed': {
-              target: 'doubted',
-              reenter: true,
-              actions: [...news, ...askDoubtful],
-            },
-          },
           after: {
             doubt: [
               { guard: 'hasDoubts', target: 'doubted', reenter: true, actions: askDoubtful },

@@ -1,10 +1,10 @@
 /** Messages and context of the RPC router. */
 
-import type { GatewayChoices } from '../../src/federation/gateway-choices.ts';
 import type { MembersView } from '../../src/model/member.ts';
 import type { CallFault } from '../../src/rpc/errors.ts';
 import type { DatacenterView, RouterView, RpcServerEntry } from '../../src/rpc/router-view.ts';
 import type { RaftView } from '../../src/state/consensus.ts';
+import type { Message } from '../messages.ts';
 
 export interface RouterInput {
   readonly datacenter: string;
@@ -16,7 +16,7 @@ export interface RouterInput {
   readonly seed: number;
 }
 
-/** Result of the latest calls to a datacenter. */
+/** Result of the latest calls to the local datacenter. */
 export interface DatacenterHealth {
   readonly health: DatacenterView['health'];
   readonly lastError?: string;
@@ -33,8 +33,8 @@ export interface RouterContext extends RouterInput {
   readonly healths: Readonly<Record<string, DatacenterHealth>>;
   /** Doubtful datacenters with a ping under way. */
   readonly underWay: readonly string[];
-  /** Datacenters that became reachable again with the last event. */
-  readonly recovered: readonly string[];
+  /** Causes of the links that are down, by datacenter. */
+  readonly down: ReadonlyMap<string, string>;
   /** State of the pseudo-random sequence. */
   readonly random: number;
   readonly view: RouterView;
@@ -63,7 +63,7 @@ export type RouterEvent =
   | { readonly type: 'lan-members.changed'; readonly view: MembersView }
   | { readonly type: 'wan-members.changed'; readonly view: MembersView }
   | { readonly type: 'raft.changed'; readonly view: RaftView }
-  | { readonly type: 'gateways.changed'; readonly choices: GatewayChoices }
+  | Message<'links.changed' | 'link.answered'>
   /** A call did not reach a server. */
   | {
       readonly type: 'call.failed';

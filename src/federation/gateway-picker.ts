@@ -23,7 +23,7 @@ export interface PickerOptions {
   readonly random: Random;
   readonly initial: GatewayChoices;
   /** Called for each failure, so that the locator can track the state of its gateways. */
-  readonly failed?: (address: string, error: Error) => void;
+  readonly failed?: (address: string, error: Error, datacenter?: string) => void;
 }
 
 export function createGatewayPicker(options: PickerOptions): FailoverPicker {
@@ -56,12 +56,12 @@ export function createGatewayPicker(options: PickerOptions): FailoverPicker {
       }
       return address === '' ? undefined : address;
     },
-    reportFailure(address, error) {
+    reportFailure(address, error, datacenter) {
       failedAtMs.delete(address);
       failedAtMs.set(address, clock.monotonic());
       const oldest = failedAtMs.keys().next().value;
       if (failedAtMs.size > FAILED_ADDRESSES_MAX && oldest !== undefined) failedAtMs.delete(oldest);
-      options.failed?.(address, error);
+      options.failed?.(address, error, datacenter);
     },
   };
 }

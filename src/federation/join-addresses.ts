@@ -2,6 +2,7 @@
 
 import { toError } from '../base/errors/text.ts';
 import { joinHostPort } from '../base/text/host-port.ts';
+import type { RpcServerEntry } from '../rpc/router-view.ts';
 import { isDiscovery } from './gateway-address.ts';
 
 /**
@@ -13,6 +14,11 @@ const PLACEHOLDER_ADDRESS = '192.0.2.2';
 /** The join address for any server of a datacenter through gateways, whatever its name is. */
 export function anyServerOf(datacenter: string): string {
   return `*.${datacenter}/${PLACEHOLDER_ADDRESS}`;
+}
+
+/** The same for a call. */
+export function anyServerEntry(datacenter: string): RpcServerEntry {
+  return { node: '*', datacenter, address: { address: PLACEHOLDER_ADDRESS, port: 0 } };
 }
 
 /** Describes the joined peer for the log. */

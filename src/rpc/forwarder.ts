@@ -17,7 +17,6 @@ import {
   mayConnectSoon,
   NO_LEADER,
   NO_PATH_TO_DATACENTER,
-  NO_REMOTE_SERVER,
   NO_SERVERS,
   SERVER_RATE_EXCEEDED,
   STREAM_EOF,
@@ -37,7 +36,7 @@ import {
   routeOf,
   type ServedMethod,
 } from './method.ts';
-import type { RouterView, RpcServerEntry } from './router-view.ts';
+import { type RouterView, type RpcServerEntry, remoteServers } from './router-view.ts';
 import type { RpcRegistry } from './server/registry.ts';
 
 /** How long a call may wait for a leader (`performance.rpc_hold_timeout`). */
@@ -222,15 +221,9 @@ export class RpcForwarder implements RpcCaller {
     request: Request,
     origin: RpcOrigin,
   ): Promise<Reply> {
-    const datacenter = view.datacenters.find((known) => known.name === name);
     // Too many hops: servers forward the call in a loop.
-    if (datacenter === undefined || (origin.hops ?? 0) >= HOPS_MAX) {
-      throw new RpcError(NO_PATH_TO_DATACENTER);
-    }
-    const [server] = datacenter.servers;
-    if (server === undefined || datacenter.health === 'offline') {
-      throw new RpcError(NO_REMOTE_SERVER);
-    }
+    if ((origin.hops ?? 0) >= HOPS_MAX) throw new RpcError(NO_PATH_TO_DATACENTER);
+    const [server] = remoteServers(view, name);
     return this.#callServer(server, method, this.leaving(request), origin);
   }
 
@@ -384,10 +377,11 @@ export class RpcForwarder implements RpcCaller {
     }
   }
 
-  /** Reported only if the datacenter was not known to be reachable. */
+  /** Reported only for the local datacenter, and only if it was not known to be reachable. */
   #noteSuccess(name: string): void {
-    const known = this.#options.view().datacenters.find((datacenter) => datacenter.name === name);
-    if (known === undefined || known.health === 'reachable') return;
+    const { datacenter, datacenters } = this.#options.view();
+    const [own] = datacenters;
+    if (name !== datacenter || own?.name !== name || own.health === 'reachable') return;
     this.#options.report({ type: 'call.succeeded', datacenter: name });
   }
 }

@@ -15,7 +15,7 @@ export interface GatewayPicker {
   /** `host:port` of a gateway on the way to `datacenter`; `avoid` is one that just failed. */
   pickGateway(datacenter: string, avoid?: string): string | undefined;
   /** Reports a failed dial to a gateway, so that others are preferred for a while. */
-  reportFailure(address: string, error: Error): void;
+  reportFailure(address: string, error: Error, datacenter?: string): void;
 }
 
 export interface GatewayStream {
@@ -40,7 +40,7 @@ export async function dialThroughGateway(
       const stream = await connectTo(network, via);
       return { stream: await network.tlsClient(stream, tls), via };
     } catch (error) {
-      picker.reportFailure(via, toError(error));
+      picker.reportFailure(via, toError(error), datacenter);
       throw error;
     }
   };

@@ -1,6 +1,7 @@
 /** The view that the RPC router publishes: all known servers, by datacenter. */
 
 import type { Endpoint } from '../world/world.ts';
+import { NO_PATH_TO_DATACENTER, NO_REMOTE_SERVER, RpcError } from './errors.ts';
 
 /** One server, as reported by gossip. */
 export interface RpcServerEntry {
@@ -20,9 +21,7 @@ export interface DatacenterView {
   readonly servers: readonly RpcServerEntry[];
   /** Servers that gossip reports as not alive (failed, leaving). */
   readonly unavailable: readonly RpcServerEntry[];
-  /**
-   * The outcome of recent calls: `unknown` before the first one. If `offline`, no calls are sent.
-   */
+  /** The outcome of recent calls to the local datacenter. For remote ones, links know that. */
   readonly health: 'unknown' | 'reachable' | 'failing' | 'offline';
   /** Text of the last failed call, until one succeeds. */
   readonly lastError?: string;
@@ -32,6 +31,8 @@ export interface RouterView {
   readonly datacenter: string;
   /** The local datacenter first, the others by name. */
   readonly datacenters: readonly DatacenterView[];
+  /** Why calls to these datacenters fail at once: their links are down. */
+  readonly down?: ReadonlyMap<string, string>;
   /** The leader of the local datacenter, if known. Always `null` on a client agent. */
   readonly leader: RpcServerEntry | null;
   readonly leading: boolean;
@@ -39,4 +40,23 @@ export interface RouterView {
    * Whether this server has ever had contact with a leader. Only then may it answer stale reads.
    */
   readonly heardFromLeader: boolean;
+}
+
+/**
+ * The servers of a remote datacenter, the one to call first. Throws Consul's text if there is none
+ * or the link is down, followed by the cause.
+ */
+export function remoteServers(
+  view: RouterView,
+  name: string,
+): readonly [RpcServerEntry, ...RpcServerEntry[]] {
+  const servers = view.datacenters.find((known) => known.name === name)?.servers;
+  const cause = view.down?.get(name);
+  if (cause === undefined && servers !== undefined && isFilled(servers)) return servers;
+  const text = servers === undefined ? NO_PATH_TO_DATACENTER : NO_REMOTE_SERVER;
+  throw new RpcError(cause === undefined ? text : `${text}: ${cause}`);
+}
+
+function isFilled<T>(list: readonly T[]): list is readonly [T, ...T[]] {
+  return list.length > 0;
 }

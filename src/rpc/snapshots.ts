@@ -22,12 +22,12 @@ import { paced } from '../world/turns.ts';
 import type { Clock } from '../world/world.ts';
 import { callOnce, exchangeSnapshot } from './client/one-shot.ts';
 import type { Dialer } from './dialer.ts';
-import { NO_LEADER, NO_PATH_TO_DATACENTER, NO_REMOTE_SERVER, NO_SERVERS } from './errors.ts';
+import { NO_LEADER, NO_SERVERS } from './errors.ts';
 import type { Guard } from './guard.ts';
 import { RpcError } from './method.ts';
 import { STATUS_LEADER } from './methods/status.ts';
 import { denied } from './needs.ts';
-import type { RouterView, RpcServerEntry } from './router-view.ts';
+import { type RouterView, type RpcServerEntry, remoteServers } from './router-view.ts';
 import type { SnapshotSpool } from './snapshot-spool.ts';
 import { readToEnd } from './stream-bytes.ts';
 
@@ -126,11 +126,7 @@ function ownServer(view: RouterView): RpcServerEntry {
 }
 
 function serverOf(view: RouterView, name: string): RpcServerEntry {
-  const datacenter = view.datacenters.find((known) => known.name === name);
-  if (datacenter === undefined) throw new RpcError(NO_PATH_TO_DATACENTER);
-  const [server] = datacenter.servers;
-  if (server === undefined) throw new RpcError(NO_REMOTE_SERVER);
-  return server;
+  return remoteServers(view, name)[0];
 }
 
 async function forward(

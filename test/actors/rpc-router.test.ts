@@ -6,7 +6,6 @@ import { createRpcRouterActor } from '../../actors/rpc/rpc-router.ts';
 import type { Member, MembersView } from '../../src/model/member.ts';
 import { RpcPool } from '../../src/rpc/client/pool.ts';
 import { serve } from '../../src/rpc/method.ts';
-import { STATUS_PING } from '../../src/rpc/methods/status.ts';
 import { RpcServer } from '../../src/rpc/server/server.ts';
 import { silentLog } from '../../src/world/log/log.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
@@ -72,53 +71,5 @@ it('retries a read at another server as soon as its own fails, but never a write
   const { Server } = await simulation.settle(read, 1_000);
   expect(Server).not.toBe(stopped);
   expect(calls).toHaveLength(3);
-  actor.stop();
-});
-
-it('connects to another datacenter before the first call to it', async () => {
-  const simulation = createSimulation({ seed: 1 });
-  const { world } = simulation.host({ name: 'a', addresses: ['10.0.0.1'] });
-  const { clock } = world;
-  const dialed: string[] = [];
-  let isOpen = false;
-  const dialer = {
-    async dial({ node, datacenter }: { readonly node: string; readonly datacenter: string }) {
-      dialed.push(`${node}.${datacenter}`);
-      if (!isOpen) throw new Error('no gateway');
-      const [near, far] = streamPair();
-      new RpcServer({ clock, methods: [serve(STATUS_PING, async () => ({}))] }).serveMulti(far);
-      return near;
-    },
-  };
-  const router = createRpcRouterActor({
-    world,
-    log: silentLog,
-    role: 'server',
-    node: 'a',
-    datacenter: 'dc1',
-    primaryDatacenter: 'dc1',
-    pool: new RpcPool({ dialer, clock, datacenter: 'dc1' }),
-  });
-  const input = { datacenter: 'dc1', role: 'server', node: 'a', seed: 1 } as const;
-  const actor = createActor(router.machine, { clock, input }).start();
-  const remote: Member = {
-    name: 'b.dc2',
-    address: '10.0.0.2',
-    port: 8302,
-    tags: { role: 'consul', dc: 'dc2', port: '8300', id: 'b' },
-    status: 'alive',
-    versions: MEMBER_VERSIONS,
-  };
-  const members = new Map([['b.dc2', remote]]);
-  const view: MembersView = { pool: 'wan', self: 'a.dc1', version: 1, members, changes: [] };
-  actor.send({ type: 'wan-members.changed', view });
-  await simulation.run(100);
-  isOpen = true;
-  actor.send({ type: 'wan-members.changed', view });
-  await simulation.run(100);
-  actor.send({ type: 'wan-members.changed', view });
-  await simulation.run(100);
-  expect(dialed).toEqual(['b.dc2', 'b.dc2']);
-  expect(router.view().datacenters.find(({ name }) => name === 'dc2')?.health).toBe('reachable');
   actor.stop();
 });

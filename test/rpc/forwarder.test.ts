@@ -229,13 +229,13 @@ describe('a call', () => {
     x.view = { ...empty('dc2'), leading: true };
     a.view = { ...empty('dc1'), datacenters: [dc('dc2', [x, y])] };
     expect((await a.forwarder.call(WRITE, write('dc2'))).Server).toBe('x');
-    expect(a.reports).toEqual([{ type: 'call.succeeded', datacenter: 'dc2' }]);
+    expect(a.reports).toEqual([]);
     y.down = true;
     a.view = { ...empty('dc1'), datacenters: [dc('dc2', [y, x], { health: 'reachable' })] };
     expect(await a.forwarder.call(WRITE, write('dc2')).catch(text)).toBe(
       'rpc error getting client: failed to get conn: dial tcp: connect: connection refused',
     );
-    expect(a.reports[1]).toMatchObject({ type: 'call.failed', datacenter: 'dc2', node: 'y' });
+    expect(a.reports[0]).toMatchObject({ type: 'call.failed', datacenter: 'dc2', node: 'y' });
     expect(cluster.calls).toEqual(['x']);
   });
 
@@ -254,12 +254,17 @@ describe('a call', () => {
     const [a, x] = [cluster.add('a'), cluster.add('x', 'dc2')];
     a.view = {
       ...empty('dc1'),
-      datacenters: [dc('dc2', []), dc('dc3', [x], { health: 'offline' })],
+      datacenters: [dc('dc2', []), dc('dc3', [x])],
+      down: new Map([
+        ['dc3', 'Why.'],
+        ['dc5', 'Never joined.'],
+      ]),
     };
     const say = (name: string): Promise<unknown> =>
       a.forwarder.call(WRITE, write(name)).catch(text);
     expect(await say('dc2')).toBe('Remote DC has no server currently reachable');
-    expect(await say('dc3')).toBe('Remote DC has no server currently reachable');
+    expect(await say('dc3')).toBe('Remote DC has no server currently reachable: Why.');
+    expect(await say('dc5')).toBe('No path to datacenter: Never joined.');
     expect(await say('dc4')).toBe('No path to datacenter');
     expect(await say('DC1')).toBe('No path to datacenter');
   });

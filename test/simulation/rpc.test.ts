@@ -259,7 +259,6 @@ describe('calls between datacenters in a simulated world', () => {
     expect(await ask(simulation, x, 'dc1')).toBe('b.dc1');
     expect(await ask(simulation, x, 'dc2')).toBe('b.dc2');
     expect(await ask(simulation, a, 'dc1')).toBe('b.dc1');
-    expect(x.router.view().datacenters[1]).toMatchObject({ name: 'dc1', health: 'reachable' });
   });
 
   it('fail with the texts of Consul while the gateway is down, and recover after', async () => {
@@ -271,15 +270,7 @@ describe('calls between datacenters in a simulated world', () => {
     const refused =
       'rpc error getting client: failed to get conn: dial tcp 10.1.0.9:443: connect: connection refused';
     expect(await ask(simulation, x, 'dc1')).toBe(refused);
-    expect(x.router.view().datacenters[1]).toMatchObject({ health: 'failing', lastError: refused });
-    await simulation.run(200_000);
-    expect(x.router.view().datacenters[1]?.health).toBe('offline');
-    const before = simulation.nowMs;
-    expect(await ask(simulation, x, 'dc1')).toBe('Remote DC has no server currently reachable');
-    expect(simulation.nowMs - before).toBeLessThan(1);
     await simulation.settle(open());
-    await simulation.run(6_000);
-    expect(x.router.view().datacenters[1]?.health).toBe('reachable');
     expect(await ask(simulation, x, 'dc1')).toBe('b.dc1');
   });
 

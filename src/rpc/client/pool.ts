@@ -24,10 +24,7 @@ import { CallStream, decodedAnswer, type RpcAnswer } from './call-stream.ts';
 
 /** A session without calls is closed after this (server agents; Consul). */
 export const IDLE_SESSION_MS = 120_000;
-/**
- * Longer for remote datacenters, because a session may have taken two gateways to open. Routers
- * ping each datacenter every two to three minutes, which then keeps the session open.
- */
+/** Longer for remote datacenters, because a session may have taken two gateways to open. */
 const IDLE_REMOTE_SESSION_MS = 200_000;
 /** Idle streams kept for each session (server agents; Consul). */
 const IDLE_STREAMS_MAX = 64;
@@ -68,6 +65,7 @@ export interface CallOptions {
 
 interface PooledSession {
   readonly key: string;
+  readonly datacenter: string;
   readonly session: YamuxSession;
   readonly idle: CallStream[];
   /** How long the session is kept without calls. */
@@ -165,6 +163,39 @@ export class RpcPool {
     if (pooled !== undefined) this.#retire(pooled);
   }
 
+  /** The connection that calls to this server use, if there is one. It counts as used. */
+  connectionTo(server: RpcServerEntry): YamuxSession | undefined {
+    const pooled = this.#sessions.get(keyOf(server));
+    if (!pooled?.session.open) return undefined;
+    pooled.lastUsed = this.#options.clock.monotonic();
+    return pooled.session;
+  }
+
+  /** All connections to a datacenter, including those that take no new calls. */
+  connectionsTo(datacenter: string): readonly YamuxSession[] {
+    return [...this.#sessions.values(), ...this.#retired]
+      .filter((pooled) => pooled.datacenter === datacenter)
+      .map(({ session }) => session);
+  }
+
+  /**
+   * Dials the server, whatever connections there are. `test` decides whether later calls use the
+   * new connection. Rejects with the error of the dial or of `test`.
+   */
+  async renew(
+    server: RpcServerEntry,
+    test: (session: YamuxSession) => Promise<'use' | 'close'>,
+  ): Promise<void> {
+    const pooled = await this.#dial(server);
+    let verdict = 'close';
+    try {
+      verdict = await test(pooled.session);
+    } finally {
+      if (verdict === 'use' && !this.#closed) this.#adopt(pooled);
+      else pooled.session.close();
+    }
+  }
+
   close(): void {
     this.#closed = true;
     if (this.#reaper !== undefined) this.#options.clock.clearTimeout(this.#reaper);
@@ -251,7 +282,7 @@ export class RpcPool {
         throw new RpcError(`${GETTING_CLIENT}${LEAD_THREAD}`, { cause: error });
       });
     }
-    const dialing = this.#dial(server, key);
+    const dialing = this.#dial(server).then((pooled) => this.#adopt(pooled));
     this.#dialing.set(key, dialing);
     try {
       return await dialing;
@@ -263,7 +294,7 @@ export class RpcPool {
     }
   }
 
-  async #dial(server: RpcServerEntry, key: string): Promise<PooledSession> {
+  async #dial(server: RpcServerEntry): Promise<PooledSession> {
     const { dialer, clock } = this.#options;
     const connection = await dialer.dial({ ...server, kind: 'rpc-multi' });
     if (this.#closed) {
@@ -277,15 +308,22 @@ export class RpcPool {
       closed: () => this.#forget(pooled),
     });
     const pooled: PooledSession = {
-      key,
+      key: keyOf(server),
+      datacenter: server.datacenter,
       session,
       idle: [],
       idleMs: this.#isRemote(server) ? IDLE_REMOTE_SESSION_MS : IDLE_SESSION_MS,
       calls: 0,
       lastUsed: clock.monotonic(),
     };
+    return pooled;
+  }
+
+  #adopt(pooled: PooledSession): PooledSession {
+    const former = this.#sessions.get(pooled.key);
+    if (former !== undefined) this.#retire(former);
     this.#makeRoom();
-    this.#sessions.set(key, pooled);
+    this.#sessions.set(pooled.key, pooled);
     this.#armReaper();
     return pooled;
   }

@@ -45,8 +45,11 @@ export class RemoteCalls {
    * `GrpcError`.
    */
   async forward(call: GrpcCall, datacenter: string): Promise<void> {
-    const known = this.#options.view().datacenters.find(({ name }) => name === datacenter);
+    const { datacenters, down } = this.#options.view();
+    const known = datacenters.find(({ name }) => name === datacenter);
     if (known === undefined) throw new GrpcError('NotFound', NO_PATH_TO_DATACENTER);
+    const cause = down?.get(datacenter);
+    if (cause !== undefined) throw new GrpcError('Unavailable', `${NO_REMOTE_SERVER}: ${cause}`);
     let failure = new GrpcError('Unavailable', NO_REMOTE_SERVER);
     for (const server of known.servers.slice(0, ATTEMPTS_MAX)) {
       try {

@@ -48,15 +48,21 @@ export interface YamuxOptions {
   readonly closed?: (error?: Error) => void;
 }
 
-interface OpenWaiter {
-  readonly resolve: (stream: ByteStream) => void;
+interface Waiter<T> {
+  readonly resolve: (value: T) => void;
   readonly reject: (error: Error) => void;
 }
 
 export class YamuxSession implements StreamPort {
+  #tellEnded = (): void => {};
   readonly local: Endpoint;
   readonly remote: Endpoint;
   readonly tls?: TlsFacts;
+  /** Resolves when the session has ended. */
+  readonly ended = new Promise<void>((resolve) => {
+    this.#tellEnded = resolve;
+  });
+  receivedBytes = 0;
 
   readonly #connection: ByteStream;
   readonly #options: YamuxOptions;
@@ -65,7 +71,7 @@ export class YamuxSession implements StreamPort {
   readonly #ready = new Set<YamuxStream>();
   readonly #unopened = new Set<YamuxStream>();
   readonly #unacknowledged = new Set<number>();
-  readonly #openWaiters: OpenWaiter[] = [];
+  readonly #openWaiters: Waiter<ByteStream>[] = [];
   #nextId: number;
   #out: Uint8Array[] = [];
   #outBytes = 0;
@@ -79,7 +85,9 @@ export class YamuxSession implements StreamPort {
   #wentAway = false;
   #timer: TimerId | undefined;
   #pingId = 0;
-  #pingPending: number | undefined;
+  #sweptAtMs = 0;
+  /** The ping that is not answered yet, and the callers that wait for that. */
+  #pingPending: { readonly id: number; readonly waiters: Waiter<void>[] } | undefined;
   /** The stream that the payload now arriving is for, and whether its frame carried a FIN. */
   #target: YamuxStream | undefined;
   #targetEnds = false;
@@ -95,9 +103,12 @@ export class YamuxSession implements StreamPort {
       frame: (header) => this.#frame(header),
       payload: (part, last) => this.#payload(part, last),
     });
-    this.#timer = options.clock.setTimeout(() => this.#ping(), PING_INTERVAL_MS);
+    this.#timer = options.clock.setTimeout(() => this.#keepAlive(), PING_INTERVAL_MS);
     this.#connection.listen({
-      data: (chunk) => this.#parser.feed(chunk),
+      data: (chunk) => {
+        this.receivedBytes += chunk.length;
+        this.#parser.feed(chunk);
+      },
       end: () => this.close(),
       drain: () => this.#drained(),
       closed: (error) => this.close(error),
@@ -136,6 +147,13 @@ export class YamuxSession implements StreamPort {
     else this.#roomWaiters.set(stream, start);
   }
 
+  /** Resolves when the peer has answered a ping. Rejects when the session ends before. */
+  ping(): Promise<void> {
+    if (this.#over) return Promise.reject(new Error('session shutdown'));
+    if (this.#pingPending === undefined) this.#sendPing();
+    return new Promise((resolve, reject) => this.#pingPending?.waiters.push({ resolve, reject }));
+  }
+
   /** Sends a go-away: the peer must not open more streams. Open streams continue. */
   goAway(): void {
     if (this.#over || this.#wentAway) return;
@@ -151,9 +169,11 @@ export class YamuxSession implements StreamPort {
     if (this.#timer !== undefined) this.#options.clock.clearTimeout(this.#timer);
     const shutdown = new Error('session shutdown', error === undefined ? {} : { cause: error });
     for (const waiter of this.#openWaiters.splice(0)) waiter.reject(shutdown);
+    for (const waiter of this.#pingPending?.waiters ?? []) waiter.reject(shutdown);
     for (const stream of [...this.#streams.values(), ...this.#unopened]) stream.close(shutdown);
     this.#connection.destroy();
     this.#options.closed?.(error);
+    this.#tellEnded();
   }
 
   // Called by the streams.
@@ -246,10 +266,14 @@ export class YamuxSession implements StreamPort {
 
   #pinged(header: YamuxHeader): void {
     if (header.flags & FLAG.syn) this.#control(FRAME.ping, FLAG.ack, 0, header.length);
-    else if (header.length === this.#pingPending) {
+    else if (header.length === this.#pingPending?.id) {
+      for (const waiter of this.#pingPending.waiters) waiter.resolve();
       this.#pingPending = undefined;
-      this.#rearm(PING_INTERVAL_MS);
     }
+    // A peer that pings is alive, and ends the session itself if it gets no answers.
+    if (this.#pingPending !== undefined || this.#over) return;
+    this.#rearm(PING_INTERVAL_MS);
+    this.#resetHalfClosed();
   }
 
   #goneAway(code: number): void {
@@ -419,24 +443,27 @@ export class YamuxSession implements StreamPort {
   #rearm(timeoutMs: number): void {
     const { clock } = this.#options;
     if (this.#timer !== undefined) clock.clearTimeout(this.#timer);
-    this.#timer = clock.setTimeout(() => this.#ping(), timeoutMs);
+    this.#timer = clock.setTimeout(() => this.#keepAlive(), timeoutMs);
   }
 
-  #ping(): void {
-    this.#timer = undefined;
-    if (this.#pingPending !== undefined) {
-      this.close(new Error('keepalive timeout'));
-      return;
-    }
-    this.#resetHalfClosed();
-    this.#pingPending = this.#pingId;
-    this.#pingId = (this.#pingId + 1) % 0x1_0000_0000;
-    this.#control(FRAME.ping, FLAG.syn, 0, this.#pingPending);
-    this.#rearm(PING_TIMEOUT_MS);
+  #keepAlive(): void {
+    if (this.#pingPending === undefined) this.#sendPing();
+    else this.close(new Error('keepalive timeout'));
+  }
+
+  #sendPing(): void {
+    const id = this.#pingId;
+    this.#pingId = (id + 1) % 0x1_0000_0000;
+    this.#pingPending = { id, waiters: [] };
+    this.#control(FRAME.ping, FLAG.syn, 0, id);
+    if (!this.#over) this.#rearm(PING_TIMEOUT_MS);
   }
 
   #resetHalfClosed(): void {
-    const before = this.#options.clock.monotonic() - HALF_CLOSED_MAX_MS;
+    const nowMs = this.#options.clock.monotonic();
+    if (nowMs - this.#sweptAtMs < PING_TIMEOUT_MS) return;
+    this.#sweptAtMs = nowMs;
+    const before = nowMs - HALF_CLOSED_MAX_MS;
     for (const stream of [...this.#streams.values()]) {
       const since = stream.finishedSendingAt;
       if (since !== undefined && since < before) stream.destroy(new Error('stream close timeout'));

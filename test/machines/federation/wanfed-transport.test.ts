@@ -38,6 +38,7 @@ describe('wanfed transport', () => {
     modelTest(wanfedTransportMachine, {
       inputs: [INPUT],
       events: [
+        { type: 'datacenter.recovered', datacenter: 'dc2' } as never,
         { type: 'packets.send', packets: [packet('b.dc2')] } as never,
         ...['a.dc1', 'b.dc2', 'nameless'].map(
           (name) => ({ type: 'stream.open', id: 1, to: to(name), timeoutMs: 1 }) as never,

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { rpcRouterMachine } from '../../../machines/rpc/router.ts';
 import type { PingTarget, RouterEvent, RouterInput } from '../../../machines/rpc/router.types.ts';
-import { noChoices } from '../../../src/federation/gateway-choices.ts';
+import { silenceFault } from '../../../src/federation/links/faults.ts';
+import type { Link } from '../../../src/federation/links/view.ts';
 import type { Member, MemberStatus, MembersView } from '../../../src/model/member.ts';
 import type { RouterView } from '../../../src/rpc/router-view.ts';
 import type { RaftView } from '../../../src/state/consensus.ts';
@@ -44,10 +45,16 @@ const wan = (...list: readonly Member[]): RouterEvent => ({
   type: 'wan-members.changed',
   view: members('wan', ...list),
 });
-const GATEWAYS: RouterEvent = {
-  type: 'gateways.changed',
-  choices: noChoices({ datacenter: 'dc1', primaryDatacenter: 'dc1', directDialing: 'allowed' }),
+const linked = (state: Link['state']): RouterEvent => {
+  const fault = state === 'up' ? null : silenceFault({ from: 'dc1', to: 'dc2' });
+  const link = { datacenter: 'dc2', state, fault, sinceMs: 0 } as Link;
+  return { type: 'links.changed', links: new Map([['dc2', link]]) };
 };
+const answered = (node: string): RouterEvent => ({
+  type: 'link.answered',
+  datacenter: 'dc2',
+  node,
+});
 const failed = (
   datacenter: string,
   node: string,
@@ -62,7 +69,7 @@ const failed = (
 const pinged = (
   round: 'rebalance' | 'doubt',
   alive: string | null,
-  datacenter = 'dc2',
+  datacenter = 'dc1',
 ): RouterEvent => ({
   type: 'pings.finished',
   round,
@@ -89,14 +96,16 @@ describe('the RPC router', () => {
         lan(member('a', 'dc1')),
         wan(member('x.dc2', 'dc2'), member('y.dc2', 'dc2')),
         raft({ role: 'leader' }),
-        GATEWAYS,
-        failed('dc2', 'x'),
-        { type: 'call.succeeded', datacenter: 'dc2' } as RouterEvent,
+        linked('down'),
+        answered('x'),
+        failed('dc1', 'a'),
+        { type: 'call.succeeded', datacenter: 'dc1' } as RouterEvent,
         pinged('doubt', null),
-        pinged('doubt', 'x'),
+        pinged('doubt', 'a'),
         pinged('rebalance', null),
       ],
       key: (context) => [
+        context.role,
         context.raft?.role,
         context.view.datacenters.map((dc: { name: string; health: string }) => [
           dc.name,
@@ -154,12 +163,12 @@ describe('the RPC router', () => {
     const order = nodesOf(viewAfter(servers), 'dc2');
     const view = viewAfter(servers, failed('dc2', order[0] as string, 'path'));
     expect(nodesOf(view, 'dc2')).toEqual(order);
-    expect(view.datacenters[0]?.health).toBe('failing');
   });
 
-  it('calls a datacenter every second after a failed call, and reports when it answers', () => {
+  it('on a client agent, pings the servers after a failed call until one answers', () => {
     const stepper = createStepper(rpcRouterMachine);
-    let step = stepper.next(stepper.start(INPUT).snapshot, wan(member('x.dc2', 'dc2')));
+    const { snapshot } = stepper.start({ ...INPUT, role: 'client' });
+    let step = stepper.next(snapshot, lan(member('x', 'dc1')));
     const pings = (): number =>
       step.effects
         .filter(({ type }) => type === 'ping')
@@ -168,7 +177,7 @@ describe('the RPC router', () => {
     const next = (event: RouterEvent): void => {
       step = stepper.next(step.snapshot, event);
     };
-    next(failed('dc2', 'x'));
+    next(failed('dc1', 'x'));
     expect(pings()).toBe(0);
     next(lookAgain);
     expect(pings()).toBe(1);
@@ -179,31 +188,20 @@ describe('the RPC router', () => {
     expect(pings()).toBe(1);
     expect(step.snapshot.context.view.datacenters[0]?.health).toBe('failing');
     next(pinged('doubt', 'x'));
-    expect(step.effects.at(-1)).toMatchObject({
-      type: 'announceRecovery',
-      params: { datacenters: ['dc2'] },
-    });
     next(lookAgain);
     expect(step.snapshot.value).toMatchObject({ reach: 'known' });
   });
 
-  it('calls a datacenter whose servers have failed in gossip, even without requests for it', () => {
-    const failure: RouterEvent = {
-      type: 'wan-members.changed',
-      view: {
-        ...members('wan', member('x.dc2', 'dc2', 'failed')),
-        changes: [{ kind: 'failed', member: member('x.dc2', 'dc2', 'failed') }],
-      },
-    };
-    const stepper = createStepper(rpcRouterMachine);
-    let { snapshot } = stepper.start(INPUT);
-    const before = [wan(member('x.dc2', 'dc2')), { type: 'call.succeeded', datacenter: 'dc2' }];
-    for (const event of before) snapshot = stepper.next(snapshot, event as RouterEvent).snapshot;
-    expect(snapshot.value).toMatchObject({ reach: 'known' });
-    snapshot = stepper.next(snapshot, failure).snapshot;
-    expect(snapshot.value).toMatchObject({ reach: 'doubted' });
-    snapshot = stepper.next(snapshot, pinged('doubt', 'x')).snapshot;
-    expect(stepper.next(snapshot, lookAgain).snapshot.value).toMatchObject({ reach: 'known' });
+  it('refuses a datacenter while its link is down, and prefers the server that answered', () => {
+    const servers = wan(member('x.dc2', 'dc2'), member('y.dc2', 'dc2'));
+    expect(viewAfter(servers, linked('down')).down?.get('dc2')).toMatch(
+      /^No answer from dc2 .* Down since 1970-01-01T00:00:00Z\.$/,
+    );
+    for (const state of ['unknown', 'up', 'degraded'] as const) {
+      expect(viewAfter(servers, linked('down'), linked(state)).down?.size).toBe(0);
+    }
+    expect(nodesOf(viewAfter(servers, answered('x'), rebalance), 'dc2')).toEqual(['x', 'y']);
+    expect(nodesOf(viewAfter(servers, answered('y'), rebalance), 'dc2')).toEqual(['y', 'x']);
   });
 
   it('moves a server that failed behind the others, once', () => {
@@ -211,16 +209,6 @@ describe('the RPC router', () => {
     const [first, second, third] = nodesOf(viewAfter(...events), 'dc2') as [string, string, string];
     const view = viewAfter(...events, failed('dc2', first), failed('dc2', first));
     expect(nodesOf(view, 'dc2')).toEqual([second, third, first]);
-    expect(view.datacenters[0]).toMatchObject({
-      health: 'failing',
-      lastError: 'rpc error making call: EOF',
-    });
-    const healed = viewAfter(...events, failed('dc2', first), {
-      type: 'call.succeeded',
-      datacenter: 'dc2',
-    });
-    expect(healed.datacenters[0]).toMatchObject({ health: 'reachable' });
-    expect(healed.datacenters[0]?.lastError).toBeUndefined();
   });
 
   it('keeps the order when members join and leave', () => {
@@ -275,11 +263,11 @@ describe('the RPC router', () => {
     });
 
     it('does not count an answer for a later failure, or for another leader', () => {
-      const answered = [withB('failed'), following(B), lookAgain, pinged('doubt', 'b', 'dc1')];
-      expect(viewAfter(...answered, withB('alive'), withB('failed')).leader).toBeNull();
-      expect(viewAfter(...answered, raft({}), following(B)).leader).toBeNull();
+      const pongs = [withB('failed'), following(B), lookAgain, pinged('doubt', 'b', 'dc1')];
+      expect(viewAfter(...pongs, withB('alive'), withB('failed')).leader).toBeNull();
+      expect(viewAfter(...pongs, raft({}), following(B)).leader).toBeNull();
       const other = following({ id: 'id-c', address: '10.0.0.99:8300' });
-      expect(viewAfter(...answered, other).leader).toBeNull();
+      expect(viewAfter(...pongs, other).leader).toBeNull();
       expect(viewAfter(withB('failed'), other, pinged('doubt', 'b', 'dc1')).leader).toBeNull();
     });
 
@@ -299,11 +287,10 @@ describe('the RPC router', () => {
     expect(later.effects.map((effect) => effect.type)).not.toContain('publish');
   });
 
-  it('marks a datacenter offline when no server answered in a round, until one does', () => {
-    const servers = wan(member('x.dc2', 'dc2'), member('y.dc2', 'dc2'));
+  it('on a client agent, marks the servers offline when none answered, until one does', () => {
     const stepper = createStepper(rpcRouterMachine);
-    let { snapshot } = stepper.start(INPUT);
-    snapshot = stepper.next(snapshot, servers).snapshot;
+    let { snapshot } = stepper.start({ ...INPUT, role: 'client' });
+    snapshot = stepper.next(snapshot, lan(member('x', 'dc1'), member('y', 'dc1'))).snapshot;
     const round = stepper.next(snapshot, rebalance);
     const ping = round.effects.find(({ type }) => type === 'ping');
     expect(ping?.params).toMatchObject({ round: 'rebalance' });
@@ -312,14 +299,10 @@ describe('the RPC router', () => {
       health: 'offline',
       lastError: 'refused',
     });
-    const rerouted = stepper.next(snapshot, GATEWAYS).snapshot;
-    expect(rerouted.context.view.datacenters[0]?.health).toBe('unknown');
-    const revived = stepper.next(snapshot, wan(member('x.dc2', 'dc2'))).snapshot;
-    expect(revived.context.view.datacenters[0]?.health).toBe('unknown');
     snapshot = stepper.next(snapshot, pinged('doubt', null)).snapshot;
     expect(snapshot.context.view.datacenters[0]?.health).toBe('offline');
     snapshot = stepper.next(snapshot, pinged('doubt', 'y')).snapshot;
     expect(snapshot.context.view.datacenters[0]?.health).toBe('reachable');
-    expect(nodesOf(snapshot.context.view, 'dc2')[0]).toBe('y');
+    expect(nodesOf(snapshot.context.view, 'dc1')[0]).toBe('y');
   });
 });

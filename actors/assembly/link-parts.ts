@@ -1,0 +1,41 @@
+/** The links of a server to the other datacenters. */
+
+import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import type { Dialed } from '../../src/federation/diagnosis/fault.ts';
+import { wanAddress } from '../../src/federation/gateway-addresses.ts';
+import { mergeSorted } from '../../src/federation/gateway-choices.ts';
+import type { FailoverPicker } from '../../src/federation/gateway-picker.ts';
+import { federationState } from '../../src/state/store/read/small-tables.ts';
+import type { Store } from '../../src/state/store/store.ts';
+import { createLinksActor } from '../federation/links.ts';
+import { child } from './child.ts';
+import type { Foundation } from './foundation.ts';
+import type { ServerRpcParts } from './rpc-parts.ts';
+
+export function linksSpec(
+  { plan, world, bus, log, metrics, views }: Foundation,
+  store: Store,
+  rpc: ServerRpcParts,
+  picker: FailoverPicker,
+): ChildSpec {
+  const { datacenter, primaryDatacenter } = plan;
+  const gateways = (to: string): Dialed => {
+    const { local, fallback } = picker.choices;
+    const published = federationState(store.view(), to).result?.MeshGateways ?? [];
+    const configured = to === primaryDatacenter ? fallback : [];
+    const remote = mergeSorted(published.map(wanAddress), configured);
+    return { from: datacenter, to, local, remote };
+  };
+  const logic = createLinksActor({
+    post: bus.postFor('links'),
+    log: log.child('links'),
+    clock: world.clock,
+    metrics,
+    pool: rpc.pool,
+    router: () => rpc.router.view(),
+    board: views.links,
+    store,
+    ...(plan.connect.meshGatewayWanFederation && { gateways }),
+  });
+  return child('links', logic, { input: { datacenter, primaryDatacenter } });
+}

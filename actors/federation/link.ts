@@ -1,0 +1,188 @@
+/** Binds a link to the connections of the RPC pool, and publishes and logs its state. */
+
+import type { AnyActorRef } from 'xstate';
+import { linkMachine } from '../../machines/federation/link.ts';
+import type { LinkContext, LinkEvent } from '../../machines/federation/link.types.ts';
+import { type Post, receiversOf } from '../../machines/routes.ts';
+import { goDurationText } from '../../src/base/go/duration.ts';
+import { NS_PER_SECOND, SECOND_MS } from '../../src/base/time.ts';
+import { type Dialed, type Fault, faultOfDial } from '../../src/federation/diagnosis/fault.ts';
+import { anyServerEntry } from '../../src/federation/join-addresses.ts';
+import { noServersFault, notJoinedFault } from '../../src/federation/links/faults.ts';
+import { Prober } from '../../src/federation/links/prober.ts';
+import type { Link, LinkBoard } from '../../src/federation/links/view.ts';
+import type { RpcPool } from '../../src/rpc/client/pool.ts';
+import type { RouterView, RpcServerEntry } from '../../src/rpc/router-view.ts';
+import type { Log } from '../../src/world/log/log.ts';
+import type { Metrics } from '../../src/world/metrics/metrics.ts';
+import type { Clock } from '../../src/world/world.ts';
+
+export interface LinkDeps {
+  readonly post: Post<'links'>;
+  readonly log: Log;
+  readonly clock: Clock;
+  readonly metrics: Metrics;
+  readonly pool: RpcPool;
+  readonly router: () => RouterView;
+  readonly board: LinkBoard;
+  /** The gateways on the way to a datacenter; absent in a federation without gateways. */
+  readonly gateways?: (to: string) => Dialed;
+}
+
+const RECOVERY_RECEIVERS = receiversOf('links', 'datacenter.recovered');
+/** While a datacenter answers but is not joined, only every n-th probe makes a handshake. */
+const UNJOINED_PROBES = 5;
+
+type Args = { readonly context: LinkContext; readonly self: AnyActorRef };
+
+/** `forget` must be called when the link to a datacenter was stopped. */
+export function createLinkActor(deps: LinkDeps) {
+  const bindings = new Map<string, LinkBinding>();
+  const bound = ({ context, self }: Args): LinkBinding => {
+    const known = bindings.get(context.to);
+    if (known?.self === self) return known;
+    known?.prober.stop();
+    const binding = new LinkBinding(deps, context, self);
+    bindings.set(context.to, binding);
+    return binding;
+  };
+  const logic = linkMachine.provide({
+    actions: {
+      publish: (args, { link }) => bound(args).publish(link),
+      ping: (args) => bound(args).ping(),
+      lookForBytes: (args) => bound(args).lookForBytes(),
+      probe: (args, { turn }) => void bound(args).probe(turn),
+      audit: (args) => void bound(args).audit(),
+      dropSilent: (args) => bound(args).prober.dropSilent(),
+      announceRecovery: (args) => bound(args).announceRecovery(args.context.answer?.server),
+    },
+  });
+  const forget = (datacenter: string): void => {
+    bindings.get(datacenter)?.prober.stop();
+    bindings.delete(datacenter);
+    deps.board.remove(datacenter);
+    deps.post.send('rpc-router', { type: 'links.changed', links: deps.board.view() });
+  };
+  return { logic, forget };
+}
+
+class LinkBinding {
+  readonly self: AnyActorRef;
+  readonly prober: Prober;
+  readonly #deps: LinkDeps;
+  readonly #ends: Pick<Dialed, 'from' | 'to'>;
+  #answersUnjoined = false;
+
+  constructor(deps: LinkDeps, { from, to }: LinkContext, self: AnyActorRef) {
+    this.self = self;
+    this.#deps = deps;
+    this.#ends = { from, to };
+    this.prober = new Prober({
+      datacenter: to,
+      pool: deps.pool,
+      clock: deps.clock,
+      answered: (answer) => this.#tell({ type: 'answered', answer }),
+      lost: () => this.#tell({ type: 'connection.lost' }),
+    });
+  }
+
+  publish(report: Omit<Link, 'sinceMs'>): void {
+    const { board, clock, post, log, metrics } = this.#deps;
+    const { datacenter, state, fault } = report;
+    const before = board.view().get(datacenter);
+    const link = { ...report, sinceMs: before?.state === state ? before.sinceMs : clock.now() };
+    board.publish(link);
+    if (before?.state === state && before.fault?.cause === fault?.cause) return;
+    post.send('rpc-router', { type: 'links.changed', links: board.view() });
+    if (before?.state === state) return;
+    if (state === 'down') metrics.count('federation.link.failures', { datacenter });
+    logChange(log, before, link);
+  }
+
+  ping(): void {
+    this.prober.ping(this.#servers()[0]);
+  }
+
+  lookForBytes(): void {
+    if (this.prober.busy) this.#tell({ type: 'connection.busy' });
+  }
+
+  async probe(turn: number): Promise<void> {
+    const servers = this.#servers();
+    const server = servers[turn % servers.length];
+    try {
+      if (server === undefined) await this.#probeUnjoined(turn);
+      else await this.prober.probe(server);
+    } catch (error) {
+      this.#answersUnjoined = false;
+      this.#tell({ type: 'probe.failed', fault: this.#faultOf(error) });
+    }
+  }
+
+  async audit(): Promise<void> {
+    let fault: Fault | null = null;
+    for (const server of this.#servers()) {
+      try {
+        await this.prober.tryNew(server);
+        fault = null;
+        break;
+      } catch (error) {
+        fault = this.#faultOf(error);
+      }
+    }
+    this.#tell({ type: 'audit.finished', fault });
+  }
+
+  announceRecovery(node?: string): void {
+    const { post } = this.#deps;
+    const datacenter = this.#ends.to;
+    if (node !== undefined) post.send('rpc-router', { type: 'link.answered', datacenter, node });
+    for (const to of RECOVERY_RECEIVERS)
+      post.send(to, { type: 'datacenter.recovered', datacenter });
+  }
+
+  /** Gateways route to any server of a datacenter. An answer means that a join can succeed now. */
+  async #probeUnjoined(turn: number): Promise<void> {
+    const { gateways, board } = this.#deps;
+    if (gateways === undefined) {
+      this.#tell({ type: 'probe.failed', fault: noServersFault(this.#ends) });
+      return;
+    }
+    if (!this.#answersUnjoined || turn % UNJOINED_PROBES === 0) {
+      await this.prober.tryNew(anyServerEntry(this.#ends.to));
+    }
+    if (!this.#answersUnjoined) this.announceRecovery();
+    this.#answersUnjoined = true;
+    if (this.#servers().length > 0) return;
+    this.#tell({ type: 'probe.failed', fault: board.refusal ?? notJoinedFault(this.#ends) });
+  }
+
+  #faultOf(error: unknown): Fault {
+    const direct = { ...this.#ends, local: [], remote: [] };
+    return faultOfDial(error, this.#deps.gateways?.(this.#ends.to) ?? direct);
+  }
+
+  #servers(): readonly RpcServerEntry[] {
+    const { datacenters } = this.#deps.router();
+    return datacenters.find(({ name }) => name === this.#ends.to)?.servers ?? [];
+  }
+
+  #tell(event: LinkEvent): void {
+    if (this.self.getSnapshot().status === 'active') this.self.send(event);
+  }
+}
+
+function logChange(log: Log, before: Link | undefined, link: Link): void {
+  const { datacenter, state, fault, via } = link;
+  const why = { datacenter, cause: fault?.cause, remedy: fault?.remedy };
+  if (state === 'down') log.error('the link to a datacenter is down', why);
+  else if (state === 'degraded') log.warn('the link to a datacenter is degraded', why);
+  else if (state === 'unknown') return;
+  else if (before === undefined || before.state === 'unknown') {
+    log.info('the link to a datacenter is up', { datacenter, via });
+  } else {
+    const seconds = Math.round((link.sinceMs - before.sinceMs) / SECOND_MS);
+    const after = goDurationText(seconds * NS_PER_SECOND);
+    log.info('the link to a datacenter is up again', { datacenter, via, after });
+  }
+}

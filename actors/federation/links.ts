@@ -1,0 +1,14 @@
+/** Binds the links of a server to the store, and to the receivers of their messages. */
+
+import { linksMachine } from '../../machines/federation/links.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
+import { createLinkActor, type LinkDeps } from './link.ts';
+import { createStoreWatch } from './store-watch.ts';
+
+export function createLinksActor(deps: LinkDeps & { readonly store: StoreSource }) {
+  const { logic, forget } = createLinkActor(deps);
+  return linksMachine.provide({
+    actors: { link: logic, storeWatch: createStoreWatch(deps.store) },
+    actions: { forget: (_, { datacenter }) => forget(datacenter) },
+  });
+}

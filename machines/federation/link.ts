@@ -1,0 +1,292 @@
+/**
+ * The link from this server to one other datacenter: whether it answers, and if not, why.
+ *
+ * A link pings on the connection that calls use. When that breaks or stays silent, it probes all
+ * servers on new connections, and is down only if none of them answers: one lost gateway, server or
+ * packet does not break a link. A link that is down probes every second. An old connection hides
+ * expired certificates and new firewall rules, so a link that is up makes a new one (an audit) now
+ * and then, and after any other dial has failed.
+ */
+
+import { setup } from 'xstate';
+import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
+import type { Fault } from '../../src/federation/diagnosis/fault.types.ts';
+import { lostServersFault, silenceFault } from '../../src/federation/links/faults.ts';
+import type { Answer, Link, LinkState } from '../../src/federation/links/view.ts';
+import type { LinkContext, LinkEvent, LinkInput } from './link.types.ts';
+
+/** These three add up to the time in which a black hole is noticed: less than ten seconds. */
+const PING_EVERY_MS = 6_400;
+/** TCP has sent a lost segment twice more by then. */
+const PING_SLOW_MS = 1_100;
+const VERDICT_MS = 2_000;
+/** On long paths the limits grow: a new connection through two gateways takes five round trips. */
+const SLOW_ROUND_TRIPS = 3;
+const VERDICT_ROUND_TRIPS = 8;
+/** Pause between the probes of a link in doubt. Each may take another server and gateway. */
+const STAGGER_MS = 200;
+/** Failed probes after which no more are started, unless the datacenter has more servers. */
+const FAILURES_MIN = 3;
+/** Probes overlap, because one that hangs would notice the return of the path too late. */
+const RETRY_MS = SECOND_MS;
+/** After a start or a first join, gateways need some seconds to learn their routes. */
+const GRACE_MS = 15 * SECOND_MS;
+/** After a partition, gossip needs some seconds longer than calls. */
+const FLAW_MS = 10 * SECOND_MS;
+/** A handshake costs as many bytes as a hundred pings. */
+const AUDIT_EVERY_MS = 30 * MINUTE_MS;
+const AUDIT_PAUSE_MS = 5 * SECOND_MS;
+/** Probes take different paths, and may fail in turn for different reasons. */
+const DISSENT_MAX = 4;
+const ROUND_TRIPS_KEPT = 3;
+
+/** The median, which one repeated segment does not change. */
+function roundTripOf({ roundTrips }: LinkContext): number | null {
+  return [...roundTrips].sort((a, b) => a - b)[(roundTrips.length - 1) >> 1] ?? null;
+}
+
+function flawOf(context: LinkContext): Fault | null {
+  const { dialFault, gossip } = context;
+  return dialFault ?? (gossip.lost.length > 0 ? lostServersFault(context, gossip.lost) : null);
+}
+
+function withAnswer(context: LinkContext, answer: Answer): Partial<LinkContext> {
+  const roundTrips = [...context.roundTrips, answer.roundTripMs].slice(-ROUND_TRIPS_KEPT);
+  return { answer, roundTrips, fault: null, dissent: 0, started: 0, failed: 0 };
+}
+
+function withFailure(context: LinkContext, fault: Fault): Partial<LinkContext> {
+  const known = context.fault;
+  const stays = known !== null && known.id !== fault.id && context.dissent < DISSENT_MAX;
+  return stays ? { dissent: context.dissent + 1 } : { fault, dissent: 0 };
+}
+
+function reportOf(context: LinkContext, state: LinkState): Omit<Link, 'sinceMs'> {
+  const { to, answer, fault } = context;
+  const faults = {
+    unknown: fault,
+    up: null,
+    degraded: flawOf(context),
+    down: fault ?? silenceFault(context),
+  };
+  return {
+    datacenter: to,
+    state,
+    server: answer?.server ?? '',
+    via: answer?.via ?? '',
+    roundTripMs: state === 'down' ? null : roundTripOf(context),
+    lastSuccessMs: answer?.atMs ?? null,
+    fault: faults[state],
+  };
+}
+
+const failuresMax = ({ gossip }: LinkContext): number => Math.max(FAILURES_MIN, gossip.servers);
+
+const s = setup({
+  types: { context: {} as LinkContext, events: {} as LinkEvent, input: {} as LinkInput },
+  actions: {
+    publish: (_, _params: { readonly link: Omit<Link, 'sinceMs'> }) => {},
+    /** Answered by `answered`, `connection.lost`, or not at all. */
+    ping: () => {},
+    /** Answered by `connection.busy`, or not at all. */
+    lookForBytes: () => {},
+    /** Dials the server at this place in the order of calls: `answered` or `probe.failed`. */
+    probe: (_, _params: { readonly turn: number }) => {},
+    /** Answered by `audit.finished`. */
+    audit: () => {},
+    /** Closes the connections to the datacenter that do not answer. */
+    dropSilent: () => {},
+    announceRecovery: () => {},
+  },
+  guards: {
+    flawed: ({ context }) => flawOf(context) !== null,
+    flawless: ({ context }) => flawOf(context) === null,
+    dialsFail: ({ context }) => context.dialFault !== null,
+    mayProbe: ({ context }) => context.failed < failuresMax(context),
+    lastProbeFailed: ({ context }) =>
+      context.failed + 1 >= Math.max(failuresMax(context), context.started),
+    hasJoined: ({ context, event }) =>
+      event.type === 'gossip.changed' && context.gossip.servers === 0 && event.gossip.servers > 0,
+  },
+  delays: {
+    slow: ({ context }) => Math.max(PING_SLOW_MS, SLOW_ROUND_TRIPS * (roundTripOf(context) ?? 0)),
+    verdict: ({ context }) =>
+      Math.max(VERDICT_MS, VERDICT_ROUND_TRIPS * (roundTripOf(context) ?? 0)),
+    pause: PING_EVERY_MS,
+    stagger: STAGGER_MS,
+    retry: RETRY_MS,
+    grace: GRACE_MS,
+    flaw: FLAW_MS,
+    auditDue: AUDIT_EVERY_MS,
+    auditPause: AUDIT_PAUSE_MS,
+  },
+});
+
+type With = { readonly context: LinkContext };
+
+const publish = (state: LinkState) =>
+  ({
+    type: 'publish',
+    params: ({ context }: With) => ({ link: reportOf(context, state) }),
+  }) as const;
+const probe = [
+  { type: 'probe', params: ({ context }: With) => ({ turn: context.started }) } as const,
+  s.assign(({ context }) => ({ started: context.started + 1 })),
+];
+const note = s.assign(({ context, event }) => {
+  if (event.type === 'gossip.changed') return { gossip: event.gossip };
+  if (event.type === 'answered') return withAnswer(context, event.answer);
+  if (event.type === 'probe.failed') return withFailure(context, event.fault);
+  return event.type === 'audit.finished' ? { dialFault: event.fault } : {};
+});
+const countFailure = s.assign(({ context, event }) =>
+  event.type === 'probe.failed' ? { failed: context.failed + 1, fault: event.fault } : {},
+);
+const forgetProbes = s.assign({ started: 0, failed: 0, fault: null });
+
+/** Probes every second, and at once when gateways change. */
+const probing = {
+  initial: 'probing',
+  states: {
+    probing: {
+      entry: probe,
+      after: { retry: { target: 'probing', reenter: true } },
+      on: { 'gateways.changed': { target: 'probing', reenter: true } },
+    },
+  },
+} as const;
+
+/** Publishes the news that the other regions of `reachable` note. */
+const republish = (state: LinkState) =>
+  ({
+    answered: { actions: publish(state) },
+    'gossip.changed': { actions: [note, publish(state)] },
+  }) as const;
+
+export const linkMachine = s.createMachine({
+  id: 'link',
+  options: { maxIterations: 1000 },
+  context: ({ input }) => ({
+    ...input,
+    answer: null,
+    roundTrips: [],
+    fault: null,
+    dissent: 0,
+    dialFault: null,
+    started: 0,
+    failed: 0,
+  }),
+  initial: 'unknown',
+  states: {
+    unknown: {
+      ...probing,
+      entry: [forgetProbes, publish('unknown')],
+      on: {
+        answered: { target: 'reachable', actions: [note, 'announceRecovery'] },
+        'probe.failed': { actions: [countFailure, publish('unknown')] },
+        'gossip.changed': [
+          { guard: 'hasJoined', target: 'unknown', reenter: true, actions: note },
+          { actions: note },
+        ],
+      },
+      after: { grace: 'down' },
+    },
+    reachable: {
+      type: 'parallel',
+      entry: s.assign({ dialFault: null }),
+      states: {
+        pulse: {
+          initial: 'resting',
+          states: {
+            resting: {
+              on: { 'connection.lost': 'doubting', answered: { actions: note } },
+              after: { pause: 'pinging' },
+            },
+            pinging: {
+              entry: 'ping',
+              on: {
+                answered: { target: 'resting', actions: note },
+                'connection.lost': 'doubting',
+              },
+              after: { slow: { target: 'doubting', actions: 'lookForBytes' } },
+            },
+            doubting: {
+              entry: [forgetProbes, ...probe],
+              on: {
+                answered: { target: 'resting', actions: [note, 'dropSilent', 'announceRecovery'] },
+                'connection.busy': 'resting',
+                'probe.failed': [
+                  { guard: 'lastProbeFailed', target: '#link.down', actions: countFailure },
+                  { actions: countFailure },
+                ],
+              },
+              after: { verdict: '#link.down' },
+              initial: 'probing',
+              states: {
+                probing: {
+                  after: {
+                    stagger: {
+                      guard: 'mayProbe',
+                      target: 'probing',
+                      reenter: true,
+                      actions: probe,
+                    },
+                  },
+                },
+              },
+            },
+          },
+        },
+        health: {
+          initial: 'up',
+          states: {
+            up: {
+              entry: publish('up'),
+              on: republish('up'),
+              initial: 'flawless',
+              states: {
+                flawless: { always: { guard: 'flawed', target: 'flawed' } },
+                flawed: {
+                  always: { guard: 'flawless', target: 'flawless' },
+                  after: { flaw: '#link.reachable.health.degraded' },
+                },
+              },
+            },
+            degraded: {
+              entry: publish('degraded'),
+              on: republish('degraded'),
+              always: { guard: 'flawless', target: 'up' },
+            },
+          },
+        },
+        audit: {
+          initial: 'pausing',
+          states: {
+            pausing: {
+              after: {
+                auditPause: [{ guard: 'dialsFail', target: 'dialing' }, { target: 'waiting' }],
+              },
+            },
+            waiting: { on: { 'link.doubted': 'dialing' }, after: { auditDue: 'dialing' } },
+            dialing: {
+              entry: 'audit',
+              on: { 'audit.finished': { target: 'pausing', actions: note } },
+            },
+          },
+        },
+      },
+    },
+    down: {
+      ...probing,
+      entry: ['dropSilent', publish('down')],
+      on: {
+        answered: { target: 'reachable', actions: [note, 'dropSilent', 'announceRecovery'] },
+        'probe.failed': { actions: [note, publish('down')] },
+        'gossip.changed': [
+          { guard: 'hasJoined', target: 'unknown', actions: note },
+          { actions: note },
+        ],
+      },
+    },
+  },
+});

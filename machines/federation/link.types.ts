@@ -1,0 +1,47 @@
+/** Events and context of the link to one datacenter. */
+
+import type { Fault } from '../../src/federation/diagnosis/fault.types.ts';
+import type { Answer } from '../../src/federation/links/view.ts';
+
+/** What gossip reports of the remote datacenter. */
+export interface GossipFacts {
+  /** Its servers in the WAN pool, alive or not. */
+  readonly servers: number;
+  /** Node names of those that have failed. */
+  readonly lost: readonly string[];
+}
+
+export interface LinkInput {
+  /** The local datacenter. */
+  readonly from: string;
+  readonly to: string;
+  readonly gossip: GossipFacts;
+}
+
+export interface LinkContext extends LinkInput {
+  readonly answer: Answer | null;
+  /** The latest round trips, the newest last. */
+  readonly roundTrips: readonly number[];
+  /** Why the datacenter does not answer. */
+  readonly fault: Fault | null;
+  /** Probes in a row that failed for another reason than `fault`. */
+  readonly dissent: number;
+  /** Why new connections fail while the one in use works. */
+  readonly dialFault: Fault | null;
+  /** Probes since the last answer: started, and failed. */
+  readonly started: number;
+  readonly failed: number;
+}
+
+export type LinkEvent =
+  | { readonly type: 'gossip.changed'; readonly gossip: GossipFacts }
+  | { readonly type: 'gateways.changed' }
+  /** A call or a dial of gossip has failed. */
+  | { readonly type: 'link.doubted' }
+  /** A ping or a probe was answered. All other probes have ended with it. */
+  | { readonly type: 'answered'; readonly answer: Answer }
+  /** Other bytes arrive on the connection; the answer to the ping is behind them. */
+  | { readonly type: 'connection.busy' }
+  | { readonly type: 'connection.lost' }
+  | { readonly type: 'probe.failed'; readonly fault: Fault }
+  | { readonly type: 'audit.finished'; readonly fault: Fault | null };

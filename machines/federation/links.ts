@@ -1,0 +1,125 @@
+/**
+ * Keeps one link for each other datacenter, and passes on what concerns it. There is a link to each
+ * datacenter in the WAN pool, and to each that ought to be there: the primary, and those with a
+ * federation state that this server has not seen since its start.
+ */
+
+import { fromCallback, setup } from 'xstate';
+import { sameValue } from '../../src/base/same-value.ts';
+import { serverOfMember } from '../../src/model/consul-tags.ts';
+import type { MembersView } from '../../src/model/member.ts';
+import type { Message } from '../messages.ts';
+import type { FederationStatesChanged } from './gateway-locator.types.ts';
+import { linkMachine } from './link.ts';
+import type { GossipFacts } from './link.types.ts';
+
+export interface LinksInput {
+  readonly datacenter: string;
+  readonly primaryDatacenter: string;
+}
+
+type ByDatacenter = ReadonlyMap<string, GossipFacts>;
+
+interface LinksContext extends LinksInput {
+  readonly pool: ByDatacenter;
+  /** Datacenters whose federation state has gateways. */
+  readonly recorded: readonly string[];
+  /** Datacenters that were in the pool. The state of a removed one stays for an hour. */
+  readonly seen: ReadonlySet<string>;
+  readonly links: ByDatacenter;
+}
+
+export type LinksEvent =
+  | Message<'gateways.changed' | 'link.doubted' | 'wan-members.changed'>
+  | FederationStatesChanged;
+
+const NOT_IN_POOL: GossipFacts = { servers: 0, lost: [] };
+
+function poolOf(view: MembersView): ByDatacenter {
+  const pool = new Map<string, GossipFacts>();
+  for (const member of view.members.values()) {
+    const server = serverOfMember(member);
+    if (server === null || member.status === 'left') continue;
+    const { servers, lost } = pool.get(server.datacenter) ?? NOT_IN_POOL;
+    const failed = member.status === 'failed' ? [server.shortName] : [];
+    pool.set(server.datacenter, { servers: servers + 1, lost: [...lost, ...failed].sort() });
+  }
+  return pool;
+}
+
+function withNews(context: LinksContext, event: LinksEvent): LinksContext {
+  if (event.type === 'wan-members.changed') {
+    const names = [...event.view.members.values()].map(({ tags }) => tags['dc'] ?? '');
+    return { ...context, pool: poolOf(event.view), seen: new Set([...context.seen, ...names]) };
+  }
+  if (event.type !== 'federation-states.changed') return context;
+  const withGateways = event.records.filter(({ MeshGateways }) => MeshGateways?.length);
+  return { ...context, recorded: withGateways.map(({ Datacenter }) => Datacenter.toLowerCase()) };
+}
+
+function wanted(context: LinksContext): ByDatacenter {
+  const { datacenter, primaryDatacenter, pool, recorded, seen } = context;
+  const names = [primaryDatacenter, ...pool.keys(), ...recorded.filter((name) => !seen.has(name))];
+  return new Map(
+    names
+      .filter((name) => name !== datacenter)
+      .map((name) => [name, pool.get(name) ?? NOT_IN_POOL]),
+  );
+}
+
+const idOf = (datacenter: string): string => `link.${datacenter}`;
+
+const s = setup({
+  types: { context: {} as LinksContext, events: {} as LinksEvent, input: {} as LinksInput },
+  actors: { link: linkMachine, storeWatch: fromCallback(() => {}) },
+  actions: { forget: (_, _params: { readonly datacenter: string }) => {} },
+});
+
+const adjust = s.enqueueActions(({ context, event, enqueue }) => {
+  const next = withNews(context, event);
+  const links = wanted(next);
+  enqueue.assign({ ...next, links });
+  for (const datacenter of context.links.keys()) {
+    if (links.has(datacenter)) continue;
+    enqueue.stopChild(idOf(datacenter));
+    enqueue({ type: 'forget', params: { datacenter } });
+  }
+  for (const [to, gossip] of links) {
+    const known = context.links.get(to);
+    if (known === undefined) {
+      enqueue.spawnChild('link', { id: idOf(to), input: { from: context.datacenter, to, gossip } });
+    } else if (!sameValue(known, gossip)) {
+      enqueue.sendTo(idOf(to), { type: 'gossip.changed', gossip });
+    }
+  }
+});
+
+export const linksMachine = s.createMachine({
+  id: 'links',
+  options: { maxIterations: 1000 },
+  context: ({ input }) => ({
+    ...input,
+    pool: new Map(),
+    recorded: [],
+    seen: new Set(),
+    links: new Map(),
+  }),
+  invoke: { src: 'storeWatch' },
+  on: {
+    'wan-members.changed': { actions: adjust },
+    'federation-states.changed': { actions: adjust },
+    'gateways.changed': {
+      actions: s.enqueueActions(({ context, enqueue }) => {
+        for (const to of context.links.keys()) {
+          enqueue.sendTo(idOf(to), { type: 'gateways.changed' });
+        }
+      }),
+    },
+    'link.doubted': {
+      actions: s.enqueueActions(({ context, event, enqueue }) => {
+        if (event.type !== 'link.doubted' || !context.links.has(event.datacenter)) return;
+        enqueue.sendTo(idOf(event.datacenter), { type: 'link.doubted' });
+      }),
+    },
+  },
+});

@@ -1,0 +1,72 @@
+/** The faults that a link notices by itself, without the error of a dial. */
+
+import type { Dialed, Fault } from '../diagnosis/fault.types.ts';
+
+type Ends = Pick<Dialed, 'from' | 'to'>;
+
+/** `2027-01-01T00:00:00Z`, from Unix milliseconds. */
+export function timeText(unixMs: number): string {
+  return new Date(unixMs).toISOString().replace(/\.\d+Z$/, 'Z');
+}
+
+export function explainRemedy({ from, to }: Ends): string {
+  return `Run "mobius federation explain ${from} ${to}".`;
+}
+
+/** Neither the connection in use nor a new one answers, and no dial has failed yet. */
+export function silenceFault(ends: Ends): Fault {
+  return {
+    id: 'link.silent',
+    hop: 'tcp',
+    datacenter: ends.to,
+    cause: `No answer from ${ends.to} reaches ${ends.from}: a firewall drops packets, or a host is down.`,
+    remedy: explainRemedy(ends),
+  };
+}
+
+export function lostServersFault(ends: Ends, nodes: readonly string[]): Fault {
+  const lost = nodes.join(', ');
+  return {
+    id: 'gossip.servers-lost',
+    hop: 'gossip',
+    datacenter: ends.to,
+    cause: `${ends.to} answers calls, but gossip has lost its servers ${lost}.`,
+    remedy: `Start them, or remove each with "mobius force-leave -wan -prune NODE.${ends.to}". If they run: ${explainRemedy(ends)}`,
+  };
+}
+
+export function notJoinedFault(ends: Ends): Fault {
+  return {
+    id: 'gossip.not-joined',
+    hop: 'gossip',
+    datacenter: ends.to,
+    cause: `${ends.to} answers calls, but none of its servers is in the WAN pool of ${ends.from}.`,
+    remedy: `Use the same gossip key in both. ${explainRemedy(ends)}`,
+  };
+}
+
+/** Without gateways, only gossip has the addresses of servers. */
+export function noServersFault({ from, to }: Ends): Fault {
+  return {
+    id: 'gossip.no-servers',
+    hop: 'address',
+    datacenter: from,
+    cause: `${from} knows no server of ${to}.`,
+    remedy: `Run "mobius join -wan ADDRESS" with a server of ${to}, and add it to retry_join_wan.`,
+  };
+}
+
+/** `first` has the name; `second` uses it too. Both are node names. */
+export function sameNameFault(
+  datacenter: string,
+  first: readonly string[],
+  second: readonly string[],
+): Fault {
+  return {
+    id: 'datacenter.name-taken',
+    hop: 'agreement',
+    datacenter,
+    cause: `Two groups of servers call themselves ${datacenter}: ${first.join(', ')} and ${second.join(', ')}.`,
+    remedy: `Give the new group another "datacenter" and an empty data folder. If its servers belong to ${datacenter}, join them to it with retry_join.`,
+  };
+}

@@ -1,0 +1,59 @@
+/**
+ * The links of a server to the other datacenters, as one immutable view. The link actors publish
+ * it; status, checks, metrics and calls read it synchronously.
+ */
+
+import type { Fault } from '../diagnosis/fault.types.ts';
+
+/**
+ * - `unknown`: no answer yet since the datacenter became known; calls are tried
+ * - `up`: it answers
+ * - `degraded`: it answers, but gossip has lost some of its servers, or new connections fail
+ * - `down`: it does not answer; calls fail at once
+ */
+export type LinkState = 'unknown' | 'up' | 'degraded' | 'down';
+
+/** One direction: from this server to `datacenter`. Times are Unix milliseconds. */
+export interface Link {
+  readonly datacenter: string;
+  readonly state: LinkState;
+  /** When the state began. */
+  readonly sinceMs: number;
+  /** Node name of the server that answered last; `''` before the first answer. */
+  readonly server: string;
+  /** `ip:port` that the connection to it was made to: a gateway, or the server itself. */
+  readonly via: string;
+  readonly roundTripMs: number | null;
+  readonly lastSuccessMs: number | null;
+  /** `null` while the link is up. */
+  readonly fault: Fault | null;
+}
+
+/** The answer to a ping. */
+export interface Answer extends Pick<Link, 'server' | 'via'> {
+  readonly roundTripMs: number;
+  /** Unix milliseconds. */
+  readonly atMs: number;
+}
+
+/** By datacenter. */
+export type LinksView = ReadonlyMap<string, Link>;
+
+/** Holds the latest view. */
+export class LinkBoard {
+  #view: LinksView = new Map();
+  /** Why the primary has refused this datacenter's name; `null` if it has not. */
+  refusal: Fault | null = null;
+
+  view(): LinksView {
+    return this.#view;
+  }
+
+  publish(link: Link): void {
+    this.#view = new Map(this.#view).set(link.datacenter, link);
+  }
+
+  remove(datacenter: string): void {
+    this.#view = new Map([...this.#view].filter(([name]) => name !== datacenter));
+  }
+}
