@@ -9,8 +9,8 @@ import { textOf } from '../../src/base/errors/text.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import type { Log } from '../../src/world/log/log.ts';
-import { Repeats } from '../../src/world/log/repeats.ts';
-import type { Disk } from '../../src/world/world.ts';
+import { limitedWarnings, Repeats } from '../../src/world/log/repeats.ts';
+import type { World } from '../../src/world/world.ts';
 import { timedRequests } from './agent-metrics.ts';
 import { closeAll } from './listeners.ts';
 
@@ -22,15 +22,16 @@ export interface HttpListenerDeps {
   /** The limits of the last reload. */
   readonly limits: () => AgentPlan['limits'];
   readonly tls: Pick<TlsConfigurator, 'incomingHttps'>;
-  readonly disk: Pick<Disk, 'exists'>;
+  readonly world: Pick<World, 'clock' | 'disk' | 'network'>;
   readonly context: HttpContext;
   readonly log: Log;
 }
 
 /** Opens all listeners. If one cannot be opened, closes the others and rejects. */
 export async function openHttpListener(deps: HttpListenerDeps): Promise<readonly HttpListener[]> {
-  const { plan, disk, context, log } = deps;
+  const { plan, world, context, log } = deps;
   const common = {
+    world,
     table: HTTP_ROUTE_TABLE,
     context,
     aclDefaultPolicy: plan.acls.defaultPolicy,
@@ -51,6 +52,7 @@ export async function openHttpListener(deps: HttpListenerDeps): Promise<readonly
     connectionsPerClientMax: () => deps.limits().httpMaxConnsPerClient,
     headerBytesMax: plan.http.headerBytesMax,
     failed: failureLog(deps),
+    refused: refusalLog(deps),
   } as const;
   const opened: HttpListener[] = [];
   if (plan.ports.https !== null && deps.tls.incomingHttps(0) === undefined) {
@@ -58,7 +60,7 @@ export async function openHttpListener(deps: HttpListenerDeps): Promise<readonly
   }
   for (const place of placesOf(deps)) {
     try {
-      if ('path' in place.at && (await disk.exists(place.at.path))) {
+      if ('path' in place.at && (await world.disk.exists(place.at.path))) {
         log.warn('Replacing socket', { path: place.at.path });
       }
       opened.push(await listenHttp({ ...common, ...place }));
@@ -107,6 +109,11 @@ function failureLog({ context, log }: HttpListenerDeps) {
     const repeated = times > 1 ? { times } : {};
     log.error('Request error', { method, url, error, ...repeated });
   };
+}
+
+function refusalLog({ world, log }: HttpListenerDeps) {
+  const warn = limitedWarnings(log, world.clock);
+  return (from: string, why: string): void => warn(`Refused a client: ${why}`, from, { from });
 }
 
 interface Failed {

@@ -62,7 +62,7 @@ async function httpListener(
     plan,
     limits: () => limits,
     tls,
-    disk: world.disk,
+    world,
     context,
     log: log.child('http'),
   });

@@ -11,6 +11,7 @@ export function boundNetwork(network: Network, sourceAddress: string): Network {
   if (isUnspecified(sourceAddress)) return network;
   return {
     listenTcp: (at, accepted) => network.listenTcp(at, accepted),
+    listenApi: (options, acceptor) => network.listenApi(options, acceptor),
     connectTcp: (options) => network.connectTcp({ sourceAddress, ...options }),
     bindUdp: (at, listener) => network.bindUdp(at, listener),
     tlsClient: (stream, options) => network.tlsClient(stream, options),

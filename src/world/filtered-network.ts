@@ -44,6 +44,8 @@ export function filteredNetwork(
     refused(from, kind);
   };
   return {
+    // The API has guards of its own, and its clients are not members of the datacenter.
+    listenApi: (options, acceptor) => network.listenApi(options, acceptor),
     connectTcp: (options) => network.connectTcp(options),
     tlsClient: (stream, options) => network.tlsClient(stream, options),
     tlsServer: (stream, options) => network.tlsServer(stream, options),

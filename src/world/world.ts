@@ -7,6 +7,8 @@
  * with its partitions and torn writes, can then run in one process and be replayed.
  */
 
+import type { ApiAcceptor, SocketFile } from './api-sockets.ts';
+
 /** Opaque handle of an armed timer. */
 export type TimerId = number | object;
 
@@ -160,6 +162,24 @@ export interface Listener {
   close(): Promise<void>;
 }
 
+export interface ApiListenOptions {
+  readonly at: Endpoint | SocketFile;
+  /**
+   * Enables TLS, which also offers HTTP/2. Called for each connection, because certificates are
+   * replaced while the agent runs. Handshakes fail until it has returned options.
+   */
+  readonly tls?: (() => TlsServerOptions | undefined) | undefined;
+  /** Open requests of an HTTP/2 connection. Clients are told, and further streams are refused. */
+  readonly streamsMax: number;
+}
+
+export interface ApiListener {
+  /** For a unix socket, the address is `unix://` with its path. */
+  readonly endpoint: Endpoint;
+  /** Stops accepting connections. Resolves when all accepted ones have closed. */
+  close(): Promise<void>;
+}
+
 export interface UdpSocket {
   readonly endpoint: Endpoint;
   /** Sends one datagram. Failures are reported to `failed`, never thrown. */
@@ -178,8 +198,11 @@ export interface Http2Client {
   readonly usable: boolean;
   ping(): Promise<void>;
   request(headers: Http2Headers, body: Uint8Array): Promise<Http2Answer>;
-  /** Sends a request. Its response is passed to `listener` as it arrives. */
-  open(headers: Http2Headers, body: Uint8Array, listener: Http2Listener): Http2Call;
+  /**
+   * Sends a request. Its response is passed to `listener` as it arrives. A `streamed` body is sent
+   * with the call's `write`.
+   */
+  open(headers: Http2Headers, body: Uint8Array | 'streamed', listener: Http2Listener): Http2Call;
   close(): void;
 }
 
@@ -199,6 +222,8 @@ export interface Http2Listener {
 }
 
 export interface Http2Call {
+  /** Sends more of a streamed body. */
+  write(chunk: Uint8Array): void;
   pause(): void;
   resume(): void;
   cancel(): void;
@@ -221,6 +246,8 @@ export interface Http2Exchange {
 export interface Network {
   /** `port` 0 picks a free one. Rejects with `EADDRINUSE`, `EADDRNOTAVAIL`, `EACCES`. */
   listenTcp(at: Endpoint, accepted: (stream: ByteStream) => void): Promise<Listener>;
+  /** Listens for clients of the HTTP API. Rejects like `listenTcp`. */
+  listenApi(options: ApiListenOptions, acceptor: ApiAcceptor): Promise<ApiListener>;
   connectTcp(options: ConnectOptions): Promise<ByteStream>;
   bindUdp(at: Endpoint, listener: UdpListener): Promise<UdpSocket>;
   /** Runs the client side of a TLS handshake over `stream`, which must not be used afterwards. */

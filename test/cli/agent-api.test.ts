@@ -12,6 +12,7 @@ import type { Command } from '../../src/cli/command.ts';
 import { kvCommands } from '../../src/cli/commands/kv.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
 import { nodeDisk } from '../../src/world/node/disk.ts';
+import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import type { TlsServerOptions } from '../../src/world/world.ts';
 import { createMemoryTerminal } from '../support/terminal.ts';
 import { testCa, testCertificate } from '../support/tls-files.ts';
@@ -56,11 +57,15 @@ beforeAll(async () => {
   });
   const common = { table: TABLE, context: null, aclDefaultPolicy: 'allow' } as const;
   const at = { address: '127.0.0.1', port: 0 };
-  open.http = await listenHttp({ ...common, at });
-  open.https = await listenHttp({ ...common, at, tls: tls('none') });
-  open.mutual = await listenHttp({ ...common, at, tls: tls('require') });
+  open.http = await listenHttp({ world: createNodeWorld(), ...common, at });
+  open.https = await listenHttp({ world: createNodeWorld(), ...common, at, tls: tls('none') });
+  open.mutual = await listenHttp({ world: createNodeWorld(), ...common, at, tls: tls('require') });
   const path = join(folder, 'http.sock');
-  open.unix = await listenHttp({ ...common, at: { path, user: '', group: '', mode: '' } });
+  open.unix = await listenHttp({
+    world: createNodeWorld(),
+    ...common,
+    at: { path, user: '', group: '', mode: '' },
+  });
 });
 afterAll(async () => {
   for (const listener of Object.values(open)) await listener?.close();

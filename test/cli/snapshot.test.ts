@@ -17,6 +17,7 @@ import { SnapshotHeader } from '../../src/state/fsm/records.ts';
 import { encode } from '../../src/wire/msgpack/schema.ts';
 import { silentLog } from '../../src/world/log/log.ts';
 import { createMemoryDisk } from '../../src/world/memory-disk.ts';
+import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import type { Disk } from '../../src/world/world.ts';
 import { packed } from '../support/archives.ts';
 import { createMemoryTerminal } from '../support/terminal.ts';
@@ -59,6 +60,7 @@ beforeEach(async () => {
   await disk.writeFileAtomic('bad.snap', Buffer.from('x\n'));
   const snapshots: SnapshotCaller = { exchange: (...asked) => exchange(...asked) };
   agent = await listenHttp({
+    world: createNodeWorld(),
     at: { address: '127.0.0.1', port: 0 },
     table: new RouteTable([...SNAPSHOT_ROUTES, ...FACTS]),
     context: { agent: { own: {}, defaultToken: () => '' }, snapshots } as unknown as HttpContext,

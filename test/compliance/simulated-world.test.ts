@@ -1,7 +1,9 @@
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
+import { apiCompliance } from './api.ts';
 import type { Bench } from './bench.ts';
 import { clockCompliance } from './clock.ts';
 import { diskCompliance } from './disk.ts';
+import { http2Compliance } from './http2.ts';
 import { tcpCompliance } from './tcp.ts';
 import { tlsCompliance } from './tls.ts';
 import { udpCompliance } from './udp.ts';
@@ -23,3 +25,5 @@ diskCompliance('simulated', open);
 tcpCompliance('simulated', open);
 udpCompliance('simulated', open);
 tlsCompliance('simulated', open);
+http2Compliance('simulated', open);
+apiCompliance('simulated', open);

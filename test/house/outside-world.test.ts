@@ -23,7 +23,6 @@ const FORBIDDEN: readonly (readonly [RegExp, string])[] = [
 const EXCEPTIONS: readonly (readonly [RegExp, string])[] = [
   [/^src\/world\/((node|simulated)\/|world\.ts)/, 'this is the door'],
   [/^src\/api\/inspector\/page\//, 'this runs in a browser'],
-  [/^src\/api\/http\/(server|http2)\.ts$/, 'the HTTP API opens its own sockets'],
   [
     /^src\/wire\/http\/(client|watch)\.ts$/,
     'the client side of the command line: a process of its own',

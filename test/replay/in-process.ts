@@ -178,6 +178,7 @@ export async function startBoxedServer(
   const local = startLocalServices(world, rpc, tokens);
   const cache = new AgentCache(world.clock);
   const listener: HttpListener = await listenHttp({
+    world: createNodeWorld(),
     at: { address: ADDRESS, port: 0 },
     table: HTTP_ROUTE_TABLE,
     aclDefaultPolicy: access === 'open' ? 'allow' : 'deny',

@@ -109,7 +109,7 @@ async function sendChunks(
     body.end();
   } catch (error) {
     // The response is cut off, so that a partial body does not look complete.
-    body.destroy();
+    body.destroy(new Error('the response is incomplete', { cause: error }));
     throw error;
   }
 }

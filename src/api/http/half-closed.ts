@@ -5,7 +5,7 @@
  * any response, so it is sent at growing intervals until the response begins.
  */
 
-import type { Socket } from 'node:net';
+import type { ApiSocket } from '../../world/api-sockets.ts';
 
 /** Most responses take less time. */
 const FIRST_PROBE_MS = 500;
@@ -16,7 +16,7 @@ const SECOND_WRITE_MS = 50;
  * Calls `probe`, which sends data, in pairs at growing intervals until it returns `false`. If the
  * client is gone, the second write fails and the socket closes.
  */
-export function probeHalfClosed(socket: Socket, probe: () => boolean): void {
+export function probeHalfClosed(socket: ApiSocket, probe: () => boolean): void {
   let intervalMs = FIRST_PROBE_MS;
   let isFirst = true;
   const look = (): void => {

@@ -1,6 +1,6 @@
 /** One request over HTTP/2 and its answer. */
 
-import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';
+import type { ApiHeaders, ApiStream } from '../../world/api-sockets.ts';
 import {
   byteLength,
   JSON_BYTES_MAX,
@@ -10,89 +10,105 @@ import {
   type Serve,
   tooLarge,
 } from './exchange.ts';
-import type { BodyLimit, HttpAnswer } from './message.ts';
+import { type BodyLimit, type HttpAnswer, textAnswer } from './message.ts';
 import { isGzipAccepted } from './options.ts';
 import type { RawRequest } from './serve.ts';
 
-export async function exchangeHttp2(
-  incoming: Http2ServerRequest,
-  outgoing: Http2ServerResponse,
-  { answer, closing, failed }: Serve,
-): Promise<void> {
+/** HTTP/2 forbids them (RFC 9113, 8.2.2), but `http_config.response_headers` may have them. */
+const CONNECTION_HEADERS = /^(connection|keep-alive|proxy-connection|transfer-encoding|upgrade)$/;
+
+interface Http2Request {
+  readonly stream: ApiStream;
+  readonly headers: ApiHeaders;
+  readonly remoteAddress: string;
+}
+
+/** Never rejects. */
+export async function exchangeHttp2(request: Http2Request, serve: Serve): Promise<void> {
+  const { stream } = request;
   const gone = new AbortController();
-  outgoing.once('close', () => {
-    if (!outgoing.writableFinished) gone.abort(new Error('client disconnected'));
-  });
-  incoming.on('error', () => gone.abort(new Error('client disconnected')));
-  const raw = toRawRequest(incoming, outgoing, gone.signal, closing);
-  const answered = await answer(raw);
+  const raw = toRawRequest(request, gone.signal, serve.closing);
+  const outgoing = new Http2Outgoing(stream, raw);
+  const disconnected = (): void => {
+    if (!outgoing.isSent) gone.abort(new Error('client disconnected'));
+  };
+  stream.once('aborted', disconnected).once('close', disconnected);
+  const { expect = '100-continue' } = raw.headers;
+  const answered =
+    expect.toLowerCase() === '100-continue'
+      ? await serve.answer(raw)
+      : textAnswer(417, 'Expect: only 100-continue is supported');
   if (gone.signal.aborted && answered.chunks === undefined) return;
   try {
-    await respond(answered, new Http2Outgoing(incoming, outgoing), closing);
+    await respond(answered, outgoing, serve.closing);
   } catch (error) {
-    if (!gone.signal.aborted) failed(raw, error);
+    if (!gone.signal.aborted) serve.failed(raw, error);
+    stream.destroy(new Error('the response is incomplete', { cause: error }));
   }
   // Discards the unread rest of the request.
-  if (!incoming.complete) incoming.resume();
+  stream.resume();
 }
 
 class Http2Outgoing implements Outgoing {
   readonly acceptsGzip: boolean;
-  readonly #isHead: boolean;
-  readonly #outgoing: Http2ServerResponse;
+  /** Whether a complete response has been written. */
+  isSent = false;
+  readonly #stream: ApiStream;
 
-  constructor({ headers, method }: Http2ServerRequest, outgoing: Http2ServerResponse) {
+  constructor(stream: ApiStream, { headers }: RawRequest) {
     this.acceptsGzip = isGzipAccepted(headers['accept-encoding']);
-    this.#isHead = method === 'HEAD';
-    this.#outgoing = outgoing;
+    this.#stream = stream;
   }
 
   send(answer: HttpAnswer, body: string | Uint8Array, packing: Packing): void {
-    this.#setHead(answer, packing);
-    this.#outgoing.setHeader('Content-Length', byteLength(body));
-    if (this.#isHead) this.#outgoing.end();
-    else this.#outgoing.end(body);
+    this.isSent = true;
+    this.#sendHead(answer, packing, { 'content-length': String(byteLength(body)) });
+    // The response to a HEAD has ended with its headers.
+    if (this.#stream.writable) this.#stream.end(body);
   }
 
   open(answer: HttpAnswer, packing: Packing) {
-    this.#setHead(answer, packing);
-    this.#outgoing.writeHead(answer.status);
-    return this.#outgoing.stream;
+    this.#sendHead(answer, packing, {});
+    return this.#stream;
   }
 
   /** Not needed: the stream closes when the client disconnects. */
   onClientEnd(): void {}
 
-  #setHead({ status, headers }: HttpAnswer, packing: Packing): void {
-    this.#outgoing.statusCode = status;
-    for (const [name, value] of Object.entries(headers)) this.#outgoing.setHeader(name, value);
-    if (packing === 'gzip') this.#outgoing.setHeader('Content-Encoding', 'gzip');
+  #sendHead({ status, headers }: HttpAnswer, packing: Packing, more: Record<string, string>): void {
+    if (this.#stream.closed || this.#stream.destroyed) return;
+    const head: Record<string, string> = { ':status': String(status) };
+    for (const [name, value] of Object.entries(headers)) {
+      const lower = name.toLowerCase();
+      if (!CONNECTION_HEADERS.test(lower)) head[lower] = value;
+    }
+    if (packing === 'gzip') head['content-encoding'] = 'gzip';
+    this.#stream.respond(Object.assign(head, more));
   }
 }
 
 function toRawRequest(
-  incoming: Http2ServerRequest,
-  outgoing: Http2ServerResponse,
+  { stream, headers: received, remoteAddress }: Http2Request,
   signal: AbortSignal,
   closing: AbortSignal,
 ): RawRequest {
   const headers: Record<string, string | undefined> = {};
-  for (const [name, value] of Object.entries(incoming.headers)) {
-    headers[name] = Array.isArray(value) ? value.join(', ') : value;
+  for (const [name, value] of Object.entries(received)) {
+    headers[name] = typeof value === 'object' ? value.join(', ') : value;
   }
-  const length = incoming.headers['content-length'];
+  const length = headers['content-length'];
   const contentLength = length === undefined ? null : Number(length);
-  let expected = incoming.headers.expect !== undefined;
+  let expected = headers['expect'] !== undefined;
   const goOn = (): void => {
-    if (expected) outgoing.writeContinue();
+    if (expected && stream.writable) stream.additionalHeaders({ ':status': '100' });
     expected = false;
   };
   let body: Promise<Buffer> | null = null;
   return {
-    method: incoming.method,
-    target: incoming.url,
+    method: headers[':method'] ?? '',
+    target: headers[':path'] ?? '',
     headers,
-    remoteAddress: incoming.socket.remoteAddress ?? '',
+    remoteAddress,
     signal,
     closing,
     contentLength,
@@ -102,28 +118,31 @@ function toRawRequest(
         return Promise.reject(tooLarge(contentLength, limit));
       }
       goOn();
-      body ??= readBody(incoming, bytesMax, limit);
+      body ??= readBody(stream, signal, bytesMax, limit);
       return body;
     },
-    chunks: () => {
+    chunks: async function* () {
       goOn();
       // Leaving the iterator early must not close the stream: the response is still to be sent.
-      return incoming.iterator({ destroyOnReturn: false }) as AsyncIterable<Uint8Array>;
+      yield* stream.iterator({ destroyOnReturn: false }) as AsyncIterable<Uint8Array>;
+      signal.throwIfAborted();
     },
   };
 }
 
-/** Uses events: for a small request, an async iterator costs more than everything else. */
+/**
+ * Uses events: for a small request, an async iterator costs more than everything else. A stream
+ * that is reset may end like a complete one; only `gone` shows that its body is cut off.
+ */
 function readBody(
-  incoming: Http2ServerRequest,
+  stream: ApiStream,
+  gone: AbortSignal,
   bytesMax: number,
   limit: BodyLimit | undefined,
 ): Promise<Buffer> {
   return new Promise((resolve, reject) => {
-    const gone = (): void => {
-      if (!incoming.readableEnded) reject(new Error('client disconnected'));
-    };
-    if (incoming.destroyed) gone();
+    gone.throwIfAborted();
+    gone.addEventListener('abort', () => reject(gone.reason as Error), { once: true });
     const chunks: Buffer[] = [];
     let size = 0;
     const take = (chunk: Buffer): void => {
@@ -132,12 +151,11 @@ function readBody(
         chunks.push(chunk);
         return;
       }
-      incoming.off('data', take).pause();
+      stream.off('data', take).pause();
+      chunks.length = 0;
       reject(tooLarge(null, limit));
     };
-    incoming.on('data', take);
-    incoming.once('end', () => resolve(Buffer.concat(chunks, size)));
-    incoming.once('error', reject);
-    incoming.once('close', gone);
+    stream.on('data', take);
+    stream.once('end', () => resolve(Buffer.concat(chunks)));
   });
 }

@@ -4,10 +4,11 @@
  */
 
 import { setMaxListeners } from 'node:events';
-import type { Endpoint, TlsServerOptions } from '../../world/world.ts';
+import type { SocketFile } from '../../world/api-sockets.ts';
+import type { Endpoint, TlsServerOptions, World } from '../../world/world.ts';
 import type { RouteTable } from './router.ts';
 import { type ServeOptions, serveRequest } from './serve.ts';
-import { type OpenServer, openServer, type SocketFile } from './server.ts';
+import { type OpenServer, openServer } from './server.ts';
 
 /** As in Go's server: a larger header block is answered with 431. */
 export const HEADER_BYTES_MAX = 1024 * 1024;
@@ -23,6 +24,7 @@ export interface HttpListener extends OpenServer {
 }
 
 export interface ListenOptions<Context> extends ServeOptions {
+  readonly world: Pick<World, 'clock' | 'network'>;
   readonly table: RouteTable<Context>;
   readonly context: Context;
   readonly at: Endpoint | SocketFile;
@@ -31,6 +33,8 @@ export interface ListenOptions<Context> extends ServeOptions {
   /** 0 is no limit. A function is called for each connection. */
   readonly connectionsPerClientMax?: number | (() => number);
   readonly headerBytesMax?: number;
+  /** Called for each connection or request that is refused because its client has too many. */
+  readonly refused?: (address: string, why: string) => void;
 }
 
 /** Rejects when the address cannot be used (`EADDRINUSE`, `EADDRNOTAVAIL`, `EACCES`). */
@@ -41,7 +45,9 @@ export async function listenHttp<Context>(options: ListenOptions<Context>): Prom
   const max = options.connectionsPerClientMax ?? CONNECTIONS_PER_CLIENT_MAX;
   const server = await openServer(
     {
+      world: options.world,
       at: options.at,
+      refused: options.refused ?? (() => {}),
       headerBytesMax: options.headerBytesMax ?? HEADER_BYTES_MAX,
       connectionsPerClientMax: typeof max === 'function' ? max : () => max,
       ...(options.tls === undefined ? {} : { tls: options.tls }),

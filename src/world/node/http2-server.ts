@@ -2,6 +2,7 @@
 
 import type { ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
+import { HTTP2_KEEPALIVE_MS, HTTP2_STREAMS_MAX } from '../http2-calls.ts';
 import type { ByteStream, Http2Exchange, Http2Headers, StreamListener } from '../world.ts';
 import { textsOf } from './http2.ts';
 import { plainBytes, takeSocket } from './stream.ts';
@@ -10,12 +11,7 @@ import { plainBytes, takeSocket } from './stream.ts';
  * Memory limit for all requests of a connection, megabytes. Node's default of 10 is used up by
  * 3,600 open requests, and a client agent keeps one open for each service that it watches.
  */
-const SESSION_MEGABYTES_MAX = 1_000;
-/** Limit of open requests per connection. */
-const OPEN_MAX = 65_536;
-
-/** Interval of keepalive pings, and the time that the peer has to answer one. */
-const KEEPALIVE_MS = 30_000;
+export const SESSION_MEGABYTES_MAX = 1_000;
 
 /** The first bytes of every client (RFC 9113, 3.4). */
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
@@ -39,7 +35,7 @@ export async function http2Server(
   }
   const session = performServerHandshake(socket, {
     maxSessionMemory: SESSION_MEGABYTES_MAX,
-    settings: { maxConcurrentStreams: OPEN_MAX },
+    settings: { maxConcurrentStreams: HTTP2_STREAMS_MAX },
   });
   // A connection error ends its requests, which report it.
   session.on('error', () => {});
@@ -55,7 +51,7 @@ export async function http2Server(
     session.ping((error) => {
       answered = error === null;
     });
-  }, KEEPALIVE_MS).unref();
+  }, HTTP2_KEEPALIVE_MS).unref();
   await new Promise<void>((resolve) => {
     if (socket.destroyed) resolve();
     else socket.once('close', () => resolve());

@@ -1,6 +1,7 @@
 /** HTTP/2 over an open stream, as the client. */
 
 import type { ClientHttp2Session } from 'node:http2';
+import { collectedAnswer } from '../http2-calls.ts';
 import type {
   ByteStream,
   Http2Answer,
@@ -11,14 +12,13 @@ import type {
 } from '../world.ts';
 import { plainBytes, takeSocket } from './stream.ts';
 
-/** Size limit of a response that is collected; a streamed one has no limit. */
-const BODY_BYTES_MAX = 1024 * 1024;
-
 /** Loads Node's HTTP/2 module on the first call, because few agents need it. */
 export async function http2Client(stream: ByteStream): Promise<Http2Client> {
   const { connect } = await import('node:http2');
   const scheme = stream.tls === undefined ? 'http' : 'https';
   const socket = takeSocket(stream);
+  // Otherwise calls would stay open after the peer has closed its side.
+  socket.allowHalfOpen = false;
   // Node crashes the process when a session starts on a TLS socket that is still writing.
   while (socket.writableLength > 0 && !socket.destroyed) await nextTurn();
   return new Client(connect(`${scheme}://localhost`, { createConnection: () => socket }));
@@ -66,28 +66,10 @@ class Client implements Http2Client {
   }
 
   request(headers: Http2Headers, body: Uint8Array): Promise<Http2Answer> {
-    return new Promise((resolve, reject) => {
-      const chunks: Uint8Array[] = [];
-      let size = 0;
-      let answer: Http2Headers = {};
-      const call = this.open(headers, body, {
-        headers: (received) => {
-          answer = { ...answer, ...received };
-        },
-        data: (chunk) => {
-          size += chunk.length;
-          if (size <= BODY_BYTES_MAX) chunks.push(chunk);
-          else call.cancel();
-        },
-        ended: (trailers, error) => {
-          if (error !== undefined) reject(error);
-          else resolve({ headers: { ...answer, ...trailers }, body: Buffer.concat(chunks) });
-        },
-      });
-    });
+    return collectedAnswer(this, headers, body);
   }
 
-  open(headers: Http2Headers, body: Uint8Array, listener: Http2Listener): Http2Call {
+  open(headers: Http2Headers, body: Uint8Array | 'streamed', listener: Http2Listener): Http2Call {
     const call = this.#session.request({ ...headers });
     let trailers: Http2Headers = {};
     let failure: Error | undefined;
@@ -100,8 +82,10 @@ class Client implements Http2Client {
       failure = error;
     });
     call.once('close', () => listener.ended(trailers, failure ?? this.#failure));
-    call.end(body);
+    // Node has ended a GET already.
+    if (body !== 'streamed' && call.writable) call.end(body);
     return {
+      write: (chunk) => void (call.writable && call.write(chunk)),
       pause: () => void call.pause(),
       resume: () => void call.resume(),
       cancel: () => call.close(CANCEL),

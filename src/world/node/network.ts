@@ -14,6 +14,7 @@ import type {
   UdpListener,
   UdpSocket,
 } from '../world.ts';
+import { listenApi } from './api-listener.ts';
 import { http2Client } from './http2.ts';
 import { http2Server } from './http2-server.ts';
 import { interfaces } from './interfaces.ts';
@@ -37,6 +38,7 @@ export function createNodeNetwork(): Network {
   const contexts = new TlsContexts();
   return {
     listenTcp,
+    listenApi,
     connectTcp,
     bindUdp,
     tlsClient: (stream, options) => tlsClient(contexts, stream, options),

@@ -42,6 +42,7 @@ function loadedNetwork(): Network {
   };
   return {
     listenTcp: async (...given) => (await network()).listenTcp(...given),
+    listenApi: async (...given) => (await network()).listenApi(...given),
     connectTcp: async (...given) => (await network()).connectTcp(...given),
     bindUdp: async (...given) => (await network()).bindUdp(...given),
     tlsClient: async (...given) => (await network()).tlsClient(...given),

@@ -2,8 +2,10 @@
 
 import { systemError } from '../errors.ts';
 import type { Clock, Network, Programs, TimerId, UdpListener, World } from '../world.ts';
+import { listenApi } from './api-listener.ts';
 import { SimulatedDisk } from './disk.ts';
 import type { Fabric, Placed, Station } from './fabric.ts';
+import { http2Client, http2Server } from './http2.ts';
 import type { SeededRandom } from './random.ts';
 import type { Due, Timeline } from './timeline.ts';
 import { tlsClient, tlsServer } from './tls.ts';
@@ -209,19 +211,16 @@ function createNetwork(
     received: (datagram, from) => whenThawed(() => alive() && listener.received(datagram, from)),
     failed: (error, to) => alive() && listener.failed?.(error, to),
   });
-  return {
+  const network: Network = {
     listenTcp: (at, accepted) =>
       whenAlive(() =>
         fabric.listenTcp(station, at, (stream) => whenThawed(() => alive() && accepted(stream))),
       ),
     connectTcp: (options) => whenAlive(() => fabric.connectTcp(station, options)),
     bindUdp: (at, listener) => whenAlive(() => fabric.bindUdp(station, at, guarded(listener))),
-    http2Client: async () => {
-      throw systemError('ENOTSUP', 'http2');
-    },
-    http2Server: async () => {
-      throw systemError('ENOTSUP', 'http2');
-    },
+    listenApi: (options, acceptor) => listenApi({ ...deps, network }, options, acceptor),
+    http2Client: (stream) => whenAlive(async () => http2Client(deps.clock, stream)),
+    http2Server: (stream, accepted) => whenAlive(() => http2Server(deps.clock, stream, accepted)),
     askUdp: async () => {
       throw systemError('ENOTSUP', 'udp');
     },
@@ -237,4 +236,5 @@ function createNetwork(
       })),
     ],
   };
+  return network;
 }

@@ -13,6 +13,7 @@ import { type HttpListener, listenHttp } from '../../../src/api/http/listen.ts';
 import { jsonAnswer } from '../../../src/api/http/message.ts';
 import { type Route, RouteTable } from '../../../src/api/http/router.ts';
 import type { RpcMethod } from '../../../src/rpc/method.ts';
+import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
 /** Requests that a handler holds until the test releases them. */
@@ -85,6 +86,7 @@ beforeEach(async () => {
   waiting = 0;
   clients = new http.Agent({ keepAlive: true });
   door = await listenHttp({
+    world: createNodeWorld(),
     at: { address: '127.0.0.1', port: 0 },
     table: new RouteTable([
       SLOW,

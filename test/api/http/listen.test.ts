@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type HttpListener, listenHttp } from '../../../src/api/http/listen.ts';
 import { emptyAnswer, HttpError, jsonAnswer } from '../../../src/api/http/message.ts';
 import { type Route, RouteTable } from '../../../src/api/http/router.ts';
+import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import { sendRequest } from '../../replay/client.ts';
 
 const aborted: string[] = [];
@@ -76,6 +77,7 @@ let door: HttpListener;
 
 beforeAll(async () => {
   door = await listenHttp({
+    world: createNodeWorld(),
     at: { address: '127.0.0.1', port: 0 },
     table: new RouteTable(ROUTES),
     context: null,

@@ -6,6 +6,7 @@ import { AGENT_ROUTES } from '../../../src/api/http/handlers/agent.ts';
 import { listenHttp } from '../../../src/api/http/listen.ts';
 import { RouteTable } from '../../../src/api/http/router.ts';
 import type { Member } from '../../../src/model/member.ts';
+import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 
 const member = (name: string, status: Member['status'], role: string): Member => ({
   name,
@@ -26,6 +27,7 @@ const member = (name: string, status: Member['status'], role: string): Member =>
 it('lists the members for which an expression holds', async () => {
   const members = [member('a', 'alive', 'consul'), member('b', 'failed', 'node')];
   const listener = await listenHttp({
+    world: createNodeWorld(),
     at: { address: '127.0.0.1', port: 0 },
     table: new RouteTable(AGENT_ROUTES),
     context: { agent: { own: {}, members: () => members } } as unknown as HttpContext,

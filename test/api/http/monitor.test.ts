@@ -10,6 +10,7 @@ import { RouteTable } from '../../../src/api/http/router.ts';
 import { lineText } from '../../../src/world/log/line.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { tapLog } from '../../../src/world/log/tap.ts';
+import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 
 function deferred() {
   let resolve = (): void => {};
@@ -36,6 +37,7 @@ test('lines are sent as they are logged, from the requested level on', async () 
   };
   const context = { agent: { onLog }, clock: { now: () => NOW_MS } } as unknown as HttpContext;
   const listener = await listenHttp({
+    world: createNodeWorld(),
     at: { address: '127.0.0.1', port: 0 },
     table: new RouteTable(AGENT_INSIGHT_ROUTES),
     context,

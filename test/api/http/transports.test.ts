@@ -11,6 +11,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { type HttpListener, type ListenOptions, listenHttp } from '../../../src/api/http/listen.ts';
 import { jsonAnswer } from '../../../src/api/http/message.ts';
 import { type Route, RouteTable } from '../../../src/api/http/router.ts';
+import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import type { TlsServerOptions } from '../../../src/world/world.ts';
 import { testCa, testCertificate } from '../../support/tls-files.ts';
 
@@ -49,6 +50,7 @@ type Way = Partial<Pick<ListenOptions<null>, 'at' | 'tls' | 'connectionsPerClien
 
 async function listen(way: Way): Promise<HttpListener> {
   server = await listenHttp({
+    world: createNodeWorld(),
     at: { address: '127.0.0.1', port: 0 },
     table: new RouteTable(ROUTES),
     context: null,

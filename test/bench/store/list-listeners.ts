@@ -10,6 +10,7 @@ import { RpcServer } from '../../../src/rpc/server/server.ts';
 import type { EndpointDeps } from '../../../src/server/endpoints/deps.ts';
 import { kvsEndpoints } from '../../../src/server/endpoints/kvs.ts';
 import type { StoreSource } from '../../../src/state/store/store.ts';
+import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import type { World } from '../../../src/world/world.ts';
 
 const HOST = '127.0.0.1';
@@ -56,6 +57,7 @@ export async function openHttp(
 ): Promise<void> {
   const agent = { own: { datacenter: 'dc1' }, defaultToken: () => '' };
   await listenHttp({
+    world: createNodeWorld(),
     at: { address: HOST, port },
     table: new RouteTable(KV_ROUTES),
     context: { rpc, clock, random, agent } as unknown as HttpContext,

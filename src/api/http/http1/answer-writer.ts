@@ -1,7 +1,7 @@
 /** Writes the responses of one connection. A small body is written together with its head. */
 
-import type { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
+import type { ApiSocket } from '../../../world/api-sockets.ts';
 import { byteLength, type Outgoing, type Packing } from '../exchange.ts';
 import type { HttpAnswer } from '../message.ts';
 import { isGzipAccepted } from '../options.ts';
@@ -20,7 +20,7 @@ export class AnswerWriter implements Outgoing {
   keepsAlive = true;
   /** Whether a part of the response to the current request has been sent. */
   begun = false;
-  readonly #socket: Socket;
+  readonly #socket: ApiSocket;
   readonly #dateLine: () => string;
   readonly #done: () => void;
   #request: Http1Request | null = null;
@@ -28,7 +28,7 @@ export class AnswerWriter implements Outgoing {
   #clientEnded: () => void = () => {};
 
   /** `done` is called after each response. */
-  constructor(socket: Socket, dateLine: () => string, done: () => void) {
+  constructor(socket: ApiSocket, dateLine: () => string, done: () => void) {
     this.#socket = socket;
     this.#dateLine = dateLine;
     this.#done = done;

@@ -3,7 +3,7 @@
  * server; pipelined requests wait for their turn.
  */
 
-import type { Socket } from 'node:net';
+import type { ApiSocket } from '../../../world/api-sockets.ts';
 import { respond, type Serve } from '../exchange.ts';
 import { probeHalfClosed } from '../half-closed.ts';
 import type { HttpAnswer } from '../message.ts';
@@ -42,7 +42,7 @@ export interface Http1Settings {
 export class Http1Connection implements RequestConnection, BatchedConnection {
   readonly remoteAddress: string;
   readonly closing: AbortSignal;
-  readonly #socket: Socket;
+  readonly #socket: ApiSocket;
   readonly #serve: Serve;
   readonly #batch: RequestBatch | undefined;
   /** The bytes in `#ahead` wait for their batch, or are being read in it. */
@@ -70,7 +70,7 @@ export class Http1Connection implements RequestConnection, BatchedConnection {
   #isOver = false;
   #isHeadLate = false;
 
-  constructor(socket: Socket, serve: Serve, settings: Http1Settings) {
+  constructor(socket: ApiSocket, serve: Serve, settings: Http1Settings) {
     this.remoteAddress = socket.remoteAddress ?? '';
     this.closing = serve.closing;
     this.#socket = socket;

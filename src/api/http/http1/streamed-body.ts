@@ -1,14 +1,14 @@
 /** The body of an answer whose length is not known when it begins. */
 
-import type { Socket } from 'node:net';
 import { Writable } from 'node:stream';
+import type { ApiSocket } from '../../../world/api-sockets.ts';
 
 export class StreamedBody extends Writable {
-  readonly #socket: Socket;
+  readonly #socket: ApiSocket;
   readonly #framing: 'chunked' | 'plain' | 'none';
 
   /** `none`: the client has requested only the head. */
-  constructor(socket: Socket, framing: 'chunked' | 'plain' | 'none') {
+  constructor(socket: ApiSocket, framing: 'chunked' | 'plain' | 'none') {
     super();
     this.#socket = socket;
     this.#framing = framing;

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type HttpListener, listenHttp } from '../../../../src/api/http/listen.ts';
 import { emptyAnswer, jsonAnswer } from '../../../../src/api/http/message.ts';
 import { RouteTable } from '../../../../src/api/http/router.ts';
+import { createNodeWorld } from '../../../../src/world/node/node-world.ts';
 import { testCa, testCertificate } from '../../../support/tls-files.ts';
 
 const PIECE = Buffer.alloc(100_000, 'x');
@@ -60,8 +61,8 @@ beforeAll(async () => {
     minVersion: 'TLSv1.2',
     handshakeTimeoutMs: 5_000,
   } as const;
-  server = await listenHttp(options);
-  secure = await listenHttp({ ...options, tls: () => tls });
+  server = await listenHttp({ world: createNodeWorld(), ...options });
+  secure = await listenHttp({ world: createNodeWorld(), ...options, tls: () => tls });
 });
 afterAll(() => Promise.all([server.close(), secure.close()]));
 

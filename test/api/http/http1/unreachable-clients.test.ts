@@ -10,6 +10,7 @@ import { Http1Connection } from '../../../../src/api/http/http1/connection.ts';
 import { type HttpListener, listenHttp } from '../../../../src/api/http/listen.ts';
 import { type HttpAnswer, jsonAnswer, textAnswer } from '../../../../src/api/http/message.ts';
 import { RouteTable } from '../../../../src/api/http/router.ts';
+import { createNodeWorld } from '../../../../src/world/node/node-world.ts';
 
 const ADDRESS = '127.0.0.1';
 
@@ -32,6 +33,7 @@ beforeAll(async () => {
   const write = async (): Promise<HttpAnswer> => textAnswer(200, `write ${++written}`);
   const routes = Object.entries({ ...ANSWERS, '/v1/write': write });
   server = await listenHttp({
+    world: createNodeWorld(),
     at: { address: ADDRESS, port: 0 },
     table: new RouteTable(
       routes.map(([path, handler]) => ({ path, methods: ['GET', 'PUT'], handler })),

@@ -1,0 +1,152 @@
+/** The machine's sockets for the HTTP API: a port or a unix socket, in clear text or with TLS. */
+
+import { chmod, chown, lstat, readFile, rm } from 'node:fs/promises';
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
+import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
+import type { ApiAcceptor, SocketFile } from '../api-sockets.ts';
+import { endpointText, systemErrorFrom } from '../errors.ts';
+import type { ApiListener, ApiListenOptions, Endpoint, TlsServerOptions } from '../world.ts';
+import { SESSION_MEGABYTES_MAX } from './http2-server.ts';
+
+/** After this silence of a client, TCP checks whether it is still connected (Consul). */
+const SILENT_CLIENT_MS = 30_000;
+
+const SOCKETS = {
+  keepAlive: true,
+  keepAliveInitialDelay: SILENT_CLIENT_MS,
+  noDelay: true,
+} as const;
+
+export async function listenApi(
+  { at, tls, streamsMax }: ApiListenOptions,
+  acceptor: ApiAcceptor,
+): Promise<ApiListener> {
+  const server =
+    tls === undefined
+      ? createServer({ ...SOCKETS, allowHalfOpen: true })
+      : secure(tls, acceptor, await http2Speaker(streamsMax, acceptor));
+  server.on('connection', (socket: Socket) => {
+    acceptor.connected(socket);
+    if (tls === undefined && !socket.destroyed) acceptor.http1(socket);
+  });
+  return {
+    endpoint: await listen(server, at),
+    close: () => new Promise((resolve) => server.close(() => resolve())),
+  };
+}
+
+async function http2Speaker(streamsMax: number, acceptor: ApiAcceptor) {
+  // Loaded only for TLS, because it makes the start of an agent longer.
+  const { performServerHandshake } = await import('node:http2');
+  return (socket: TLSSocket): void => {
+    const session = performServerHandshake(socket, {
+      maxSessionMemory: SESSION_MEGABYTES_MAX,
+      settings: { maxConcurrentStreams: streamsMax },
+    });
+    // A connection error ends its requests, which report it.
+    session.on('error', () => {});
+    session.on('stream', acceptor.http2(socket, session));
+  };
+}
+
+function secure(
+  tls: () => TlsServerOptions | undefined,
+  acceptor: ApiAcceptor,
+  speakHttp2: (socket: TLSSocket) => void,
+): Server {
+  let used = tls();
+  const server = createTlsServer({
+    ...SOCKETS,
+    ...contextOf(used),
+    ALPNProtocols: ['h2', 'http/1.1'],
+    requestCert: used?.clientCertificate === 'require',
+    rejectUnauthorized: used?.clientCertificate === 'require',
+    ...(used === undefined ? {} : { handshakeTimeout: used.handshakeTimeoutMs }),
+  });
+  // A new certificate must be set before the handshake begins.
+  server.prependListener('connection', () => {
+    const wanted = tls();
+    if (wanted === undefined || sameContext(wanted, used)) return;
+    server.setSecureContext(contextOf(wanted));
+    used = wanted;
+  });
+  server.on('secureConnection', (socket: TLSSocket) => {
+    if (socket.alpnProtocol === 'h2') speakHttp2(socket);
+    else acceptor.http1(socket);
+  });
+  return server;
+}
+
+function contextOf(tls: TlsServerOptions | undefined) {
+  if (tls === undefined) return {};
+  return {
+    ca: [...tls.caPem],
+    cert: tls.identity.certPem,
+    key: tls.identity.keyPem,
+    minVersion: tls.minVersion,
+    ...(tls.ciphers === undefined ? {} : { ciphers: tls.ciphers }),
+  };
+}
+
+function sameContext(a: TlsServerOptions, b: TlsServerOptions | undefined): boolean {
+  return (
+    a.identity.certPem === b?.identity.certPem &&
+    a.identity.keyPem === b.identity.keyPem &&
+    a.caPem.join() === b.caPem.join()
+  );
+}
+
+async function listen(server: Server, at: Endpoint | SocketFile): Promise<Endpoint> {
+  if ('path' in at) await removeOldSocket(at.path);
+  await new Promise<void>((resolve, reject) => {
+    const failed = (error: Error): void =>
+      reject(
+        systemErrorFrom(
+          error,
+          `listen ${'path' in at ? `unix ${at.path}` : `tcp ${endpointText(at)}`}`,
+        ),
+      );
+    // Later errors mean that a connection could not be accepted. The server stays open.
+    server.on('error', failed);
+    server.listen('path' in at ? { path: at.path } : { host: at.address, port: at.port }, resolve);
+  });
+  if (!('path' in at)) {
+    const bound = server.address() as AddressInfo;
+    return { address: bound.address, port: bound.port };
+  }
+  try {
+    await giveSocket(at);
+  } catch (error) {
+    server.close();
+    throw error;
+  }
+  return { address: `unix://${at.path}`, port: 0 };
+}
+
+/** Removes the socket that a killed agent has left. Any other file at the path is kept. */
+async function removeOldSocket(path: string): Promise<void> {
+  const old = await lstat(path).catch(() => undefined);
+  if (old?.isSocket()) await rm(path, { force: true });
+}
+
+/** Sets owner and mode. */
+async function giveSocket({ path, user, group, mode }: SocketFile): Promise<void> {
+  if (user !== '' || group !== '') {
+    const uid = await idOf(user, '/etc/passwd', 'user');
+    const gid = await idOf(group, '/etc/group', 'group');
+    await chown(path, uid ?? process.getuid?.() ?? 0, gid ?? process.getgid?.() ?? 0);
+  }
+  if (mode === '') return;
+  if (!/^[0-7]{1,4}$/.test(mode)) throw new Error(`invalid mode specified: ${mode}`);
+  await chmod(path, Number.parseInt(mode, 8));
+}
+
+/** The ID of a user or group, given as name or number; `undefined` for an empty text. */
+async function idOf(name: string, file: string, kind: string): Promise<number | undefined> {
+  if (name === '') return undefined;
+  if (/^\d+$/.test(name)) return Number(name);
+  const rows = (await readFile(file, 'utf8')).split('\n').map((row) => row.split(':'));
+  const id = rows.find(([known]) => known === name)?.[2];
+  if (id === undefined) throw new Error(`failed to look up ${kind} ${name}`);
+  return Number(id);
+}
