@@ -11,6 +11,7 @@ import type { HttpContext } from '../../src/api/http/context.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
+import { limitedWarnings } from '../../src/world/log/repeats.ts';
 import type { Foundation } from '../assembly/foundation.ts';
 import { closeAll, listenersSpec } from './listeners.ts';
 
@@ -50,10 +51,13 @@ export async function dnsListener(
     desk.responder = responderFor({ ...plan, dns });
   };
   const respond = timed(context, (question, client) => desk.responder.answer(question, client));
+  const warn = limitedWarnings(context.log, world.clock);
+  const refused = (from: string, why: string): void =>
+    warn(`Closed the TCP connection of a client: ${why}`, from, { from });
   const listeners: DnsListener[] = [];
   for (const address of addresses.dns) {
     try {
-      listeners.push(await listenDns({ ...world, respond }, { address, port: ports.dns }));
+      listeners.push(await listenDns({ ...world, respond, refused }, { address, port: ports.dns }));
     } catch (error) {
       await closeAll(listeners);
       throw new Error(`Error starting DNS server: ${textOf(error)}`, { cause: error });

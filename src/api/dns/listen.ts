@@ -27,6 +27,8 @@ export interface ListenDeps {
   readonly network: Network;
   readonly clock: Clock;
   readonly respond: Respond;
+  /** Called when a connection is closed because of a limit: DNS cannot tell the client. */
+  readonly refused?: (address: string, why: string) => void;
 }
 
 /** Port 0 picks a free one. Rejects when the address cannot be used. */
@@ -117,6 +119,10 @@ class Streams {
 
   accept(stream: ByteStream): void {
     if (this.#open.size >= CONNECTIONS_MAX) {
+      this.#deps.refused?.(
+        stream.remote.address,
+        `${CONNECTIONS_MAX} connections are open already`,
+      );
       stream.destroy();
       return;
     }

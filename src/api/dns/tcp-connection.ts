@@ -7,10 +7,13 @@ import type { Respond } from './responder.ts';
 /** Timeouts for the first question and between questions (those of Consul's DNS library). */
 export const FIRST_QUESTION_MS = 2_000;
 export const IDLE_MS = 8_000;
+/** A client that leaves its answers unread for this long is disconnected: places are limited. */
+export const UNREAD_MS = 8_000;
 
 interface ConnectionDeps {
   readonly clock: Clock;
   readonly respond: Respond;
+  readonly refused?: (address: string, why: string) => void;
 }
 
 export class TcpConnection {
@@ -49,15 +52,14 @@ export class TcpConnection {
 
   #receive(chunk: Uint8Array): void {
     this.#frames.push(chunk);
-    this.#answering ??= this.#answerAll().finally(() => {
-      this.#answering = null;
-    });
+    if (this.#answering !== null) return;
+    const [question] = this.#frames.take(1);
+    if (question !== undefined) this.#answering = this.#answerAll(question);
   }
 
   /** The stream is paused meanwhile: further questions wait in the system's buffers. */
-  async #answerAll(): Promise<void> {
-    let [question] = this.#frames.take(1);
-    if (question === undefined) return;
+  async #answerAll(first: Uint8Array): Promise<void> {
+    let question: Uint8Array | undefined = first;
     this.#stream.pause();
     this.#stopTimer();
     while (question !== undefined && this.#open) {
@@ -68,14 +70,22 @@ export class TcpConnection {
       [question] = this.#frames.take(1);
     }
     if (!this.#open) return;
+    // Before the stream is resumed: it may deliver the next question at once.
+    this.#answering = null;
     this.#limit(IDLE_MS);
     this.#stream.resume();
   }
 
-  #drained(): Promise<void> {
-    return new Promise((resolve) => {
+  async #drained(): Promise<void> {
+    this.#timer = this.#deps.clock.setTimeout(() => {
+      const why = `it has not read its answers for ${UNREAD_MS / 1000} s`;
+      this.#deps.refused?.(this.#stream.remote.address, why);
+      this.close();
+    }, UNREAD_MS);
+    await new Promise<void>((resolve) => {
       this.#writable = resolve;
     });
+    this.#stopTimer();
   }
 
   /** The client has closed its side: the connection ends after the last answer. */
