@@ -16,10 +16,15 @@ export function contactHasTimedOut(node: RaftNode, nowMs: number): boolean {
  * Excludes the missed time from the silence of peers: their last contact moves forward, at most to
  * now, and the next election is postponed. Reads stay safe, because the lease for reads counts from
  * the time when the answered request was sent.
+ *
+ * `lateMs` is how late the timer was, and the stall may have begun at any time before it was due.
+ * If that timer was the end of the lease, no time would be left to reach anybody. So after a stall
+ * that is longer than a lease, the timeouts begin again.
  */
-export function missedTime(step: Step, missedMs: number): void {
+export function missedTime(step: Step, lateMs: number): void {
   const { node } = step;
   const { nowMs, leadership, settings } = node;
+  const missedMs = lateMs >= settings.leaderLeaseTimeoutMs ? Number.POSITIVE_INFINITY : lateMs;
   for (const peer of leadership?.progress.values() ?? []) {
     peer.contactAtMs = Math.min(nowMs, peer.contactAtMs + missedMs);
   }

@@ -50,6 +50,13 @@ describe('a leader that was stalled for longer than its lease', () => {
     expect(clock(awake, endMs).role).toBe('follower');
   });
 
+  it('has time to reach them also if the timer that was due was the end of its lease', () => {
+    const nowMs = led.nowMs + 3 * leaderLeaseTimeoutMs;
+    const missedMs = 2 * leaderLeaseTimeoutMs;
+    const { node: late } = stepNode(led, { type: 'time.missed', nowMs, missedMs });
+    expect(clock(late, nowMs + leaderLeaseTimeoutMs / 2).role).toBe('leader');
+  });
+
   it('steps down at once when it received nothing without a stall', () => {
     const nowMs = led.nowMs + leaderLeaseTimeoutMs;
     expect(clock(led, nowMs).role).toBe('follower');
