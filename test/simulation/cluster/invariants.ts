@@ -1,6 +1,6 @@
 /**
  * Invariants that hold at every step of every server, under all faults (Raft paper, figure 3; I1 to
- * I13 are the names in the checklist of raft.md).
+ * I14 are explained in ../mutants/README.md).
  */
 
 import type { LogView } from '../../../machines/raft/log-view.ts';
@@ -50,6 +50,8 @@ export class Invariants {
   readonly #entries: KnownEntry[][] = [];
   readonly #committed = new Map<number, CommittedEntry>();
   readonly #appliedThrough = new Map<string, number>();
+  /** Servers that have lost their disk, with the index that was committed when they came back. */
+  readonly #owed = new Map<string, number | 'away'>();
   #commitMax = 0;
   /** Number of checked steps. */
   steps = 0;
@@ -78,6 +80,7 @@ export class Invariants {
     for (let index = from + 1; index <= after.commitIndex; index++) this.#commit(id, after, index);
     membersAsWritten(id, after);
     this.#oneChange(id, after);
+    this.#wholeAgain(id, after);
   }
 
   /** Checks commands that are sent to the state machine. */
@@ -104,6 +107,21 @@ export class Invariants {
     this.#terms.delete(id);
     this.#durable.delete(id);
     this.#quorums.emptied(id);
+    this.#owed.set(id, 'away');
+  }
+
+  /**
+   * I14: from the step in which a server counts as whole again, it has all that was committed before
+   * it came back. An early vote does harm only in rare runs; this shows it in all.
+   */
+  #wholeAgain(id: string, { catchingUp, persistIndex, log }: RaftNode): void {
+    if (this.#owed.get(id) === 'away') this.#owed.set(id, this.#commitMax);
+    const owed = this.#owed.get(id);
+    if (typeof owed !== 'number' || catchingUp || owed <= log.snapshot.index) return;
+    if (owed <= persistIndex && log.termAt(owed) === this.#committed.get(owed)?.term) return;
+    throw new SafetyViolation(
+      `I14: ${id} counts as whole with ${persistIndex} durable entries of ${owed} committed ones`,
+    );
   }
 
   /**

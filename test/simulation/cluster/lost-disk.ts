@@ -17,6 +17,9 @@ const AWAY_MS = [400, 1_000] as const;
 /** The leader crashes this long after the empty server is back, or has its first entries. */
 const FALLS_MS = [2, 30] as const;
 const FALLEN_MS = [3_000, 6_000] as const;
+/** A new leader reaches only the empty server for this long. */
+const ALONE_MS = [5, 200] as const;
+const CHANGES_MAX = 3;
 
 interface Scene {
   readonly leader: SimulatedServer;
@@ -54,6 +57,14 @@ async function loseDisk(cluster: Cluster, scene: Scene, random: SeededRandom): P
   if (!cluster.mayLoseOne) return;
   empty.loseDisk('same ID');
   cluster.note(`${empty.host.name} loses its disk, and keeps its ID`);
+  if (random.chance(0.5)) restartsHalfWay(cluster, empty, random);
+  if (random.chance(0.4)) {
+    cluster.clock.setTimeout(
+      () => leadersChange(cluster, empty, random),
+      random.between(...AWAY_MS),
+    );
+    return;
+  }
   const atOnce = random.chance(0.7);
   const fallsInMs = random.between(0, FALLS_MS[random.chance(0.5) ? 0 : 1]);
   cluster.clock.setTimeout(
@@ -76,4 +87,55 @@ function leaderFalls(cluster: Cluster, { leader, empty }: Scene, random: SeededR
   cluster.simulation.network.heal();
   cluster.clock.setTimeout(() => leader.start(), cluster.spanMs(random, ...FALLEN_MS));
   cluster.note(`${leader.host.name} loses power while ${empty.host.name} catches up`);
+}
+
+/**
+ * The empty server catches up from leaders that have just restarted and been elected. Until such a
+ * leader commits an entry of its own term, it sends a commit index that is too low.
+ */
+function leadersChange(cluster: Cluster, empty: SimulatedServer, random: SeededRandom): void {
+  const { network } = cluster.simulation;
+  const others = cluster.servers.filter((server) => server !== empty);
+  const restart = (servers: readonly SimulatedServer[]): void => {
+    for (const server of servers) server.end('crash');
+    cluster.clock.setTimeout(
+      () => {
+        for (const server of servers) server.start();
+      },
+      random.between(1, 100),
+    );
+  };
+  empty.start();
+  let left = 1 + (random.uint32() % CHANGES_MAX);
+  cluster.strikeIn(0, () => {
+    network.heal();
+    restart(others);
+    cluster.note(`all others lose power while ${empty.host.name} catches up`);
+    cluster.lieInWait((server, before, after) => {
+      if (after.role !== 'leader' || before.role === 'leader') return false;
+      left -= 1;
+      const falls = left > 0;
+      const rest = others.filter((other) => other !== server).map(({ host }) => host.name);
+      network.partition(server.host.name, rest);
+      cluster.note(`${server.host.name} is elected, and reaches only ${empty.host.name}`);
+      cluster.strikeIn(random.between(...ALONE_MS), () => {
+        if (falls) restart([server]);
+        network.heal();
+      });
+      return !falls;
+    });
+  });
+}
+
+/** With a part of the log, only its own note on disk shows that the server is not whole. */
+function restartsHalfWay(cluster: Cluster, empty: SimulatedServer, random: SeededRandom): void {
+  cluster.lieInWait((server, _before, { catchingUp, persistIndex }) => {
+    if (server !== empty || (catchingUp && persistIndex === 0)) return false;
+    cluster.strikeIn(0, () => {
+      empty.end('kill');
+      cluster.note(`${empty.host.name} is killed while it catches up`);
+      cluster.clock.setTimeout(() => empty.start(), random.between(1, 30));
+    });
+    return true;
+  });
 }
