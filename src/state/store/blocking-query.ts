@@ -7,7 +7,7 @@
 import type { Clock, Random } from '../../world/world.ts';
 import type { StoreSource } from './store.ts';
 import { type StoreReader, WatchingReader } from './view.ts';
-import { wakeInTurn } from './wake-turns.ts';
+import { wakeQueue } from './wake-turns.ts';
 import { WatchSet } from './watch.ts';
 
 /** How long a query blocks if the client sets no time. */
@@ -71,34 +71,55 @@ export async function blockingQuery<T>(
   options: BlockingOptions,
   read: StoreQuery<T>,
 ): Promise<Indexed<T>> {
-  const { store, clock } = deps;
+  const { store } = deps;
   options.signal.throwIfAborted();
   if (options.minQueryIndex <= 0) return query(store.view(), read);
+  const { restores } = store.view();
   const deadline = new Deadline(deps, options);
   try {
     for (;;) {
-      const watches = new WatchSet();
-      const seen = store.view();
-      const current = query(new WatchingReader(seen, watches), read);
-      if (current.index > options.minQueryIndex || deadline.passed) return current;
-      const reason = await deadline.wait((wake) =>
-        store.watch(watches, (why) => wakeInTurn(clock, () => wake(why))),
-      );
-      // The store may also have been replaced between the change and this reader's turn.
-      const restored = store.view().restores !== seen.restores;
-      if (reason !== 'changed' || restored) return query(store.view(), read);
+      const found = newsOrWatches(store, options, read);
+      if (!(found instanceof WatchSet)) return found;
+      await deadline.wait((wake) => watchInTurn(deps, found, wake));
+      if (deadline.passed || store.view().restores !== restores) return query(store.view(), read);
     }
   } finally {
     deadline.clear();
   }
 }
 
-type WaitEnd = 'changed' | 'restored' | 'time is over';
+/**
+ * A function of its own, because a waiting function keeps all its variables: with the view or the
+ * result among them, each query would keep the rows that were replaced since it began.
+ */
+function newsOrWatches<T>(
+  store: StoreSource,
+  { minQueryIndex }: BlockingOptions,
+  read: StoreQuery<T>,
+): Indexed<T> | WatchSet {
+  const watches = new WatchSet();
+  const current = query(new WatchingReader(store.view(), watches), read);
+  return current.index > minQueryIndex ? current : watches;
+}
+
+/** Returns the function that ends the watch, and leaves the queue. */
+function watchInTurn({ store, clock }: BlockingDeps, watches: WatchSet, wake: () => void) {
+  const queue = wakeQueue(clock);
+  const unwatch = store.watch(
+    watches,
+    () => queue.inTurn(wake),
+    () => queue.rationed(wake),
+  );
+  return (): void => {
+    unwatch();
+    queue.cancel(wake);
+  };
+}
 
 /** Ends a query's wait at its timeout or when it is aborted, whichever comes first. */
 class Deadline {
   passed = false;
-  #interrupt: ((end: WaitEnd | Error) => void) | null = null;
+  #interrupt: ((error?: Error) => void) | null = null;
   #aborted: Error | null = null;
   readonly #clear: () => void;
 
@@ -106,7 +127,7 @@ class Deadline {
     const timer = deps.clock.setTimeout(
       () => {
         this.passed = true;
-        this.#interrupt?.('time is over');
+        this.#interrupt?.();
       },
       queryTimeMs(options.maxQueryTimeMs, deps),
     );
@@ -125,12 +146,12 @@ class Deadline {
     this.#clear();
   }
 
-  async wait(watch: (wake: (reason: WaitEnd) => void) => () => void): Promise<WaitEnd> {
+  async wait(watch: (wake: () => void) => () => void): Promise<void> {
     if (this.#aborted !== null) throw this.#aborted;
     let unwatch = (): void => {};
     try {
-      return await new Promise<WaitEnd>((resolve, reject) => {
-        this.#interrupt = (end) => (end instanceof Error ? reject(end) : resolve(end));
+      await new Promise<void>((resolve, reject) => {
+        this.#interrupt = (error) => (error === undefined ? resolve() : reject(error));
         unwatch = watch(resolve);
       });
     } finally {

@@ -30,6 +30,7 @@ export type MissingServiceTables = 'catalog' | 'health';
 /**
  * Index of an answer about one service name. An existing service has its own row. A missing one has
  * the index at which the last service was removed or, if none ever was, the highest of the tables.
+ * Those are not watched for a missing service: its first instance writes its own row.
  */
 export function serviceIndex(
   reader: StoreReader,
@@ -39,11 +40,16 @@ export function serviceIndex(
 ): number {
   const own = reader.indexRow(serviceRowName(service));
   if (exists && own !== undefined) return own;
-  const extinction = reader.indexRow(SERVICE_LAST_EXTINCTION);
+  const registered = reader.unwatched.hasUnder(
+    servicesTable.by.name,
+    compoundKey(nameKey(service), ''),
+  );
+  const others = registered ? reader : reader.unwatched;
+  const extinction = others.indexRow(SERVICE_LAST_EXTINCTION);
   if (extinction !== undefined && !exists) return extinction;
   return tables === 'catalog'
-    ? maxIndex(reader, nodesTable.name, servicesTable.name)
-    : maxIndex(reader, nodesTable.name, servicesTable.name, 'checks');
+    ? maxIndex(others, nodesTable.name, servicesTable.name)
+    : maxIndex(others, nodesTable.name, servicesTable.name, 'checks');
 }
 
 /** Prefix of the keys of everything on a node. */

@@ -17,9 +17,10 @@ export interface StoreSource {
   view(): StoreView;
   /**
    * Calls `wake` once when something in `watches` changes. It is called while the change is
-   * published, so it must return quickly. Returns a function that cancels the watch.
+   * published, so it must return quickly. `near` is called in the same way for `watches.near`, which
+   * does not end the watch. Returns a function that cancels both.
    */
-  watch(watches: WatchSet, wake: Wake): () => void;
+  watch(watches: WatchSet, wake: Wake, near?: Wake): () => void;
   /**
    * Calls `drop` once when something in `watches` changes, before any reader can see the change. It
    * evicts cached answers. Returns a function that cancels the watch.
@@ -40,6 +41,8 @@ export class Store implements StoreSource {
   #hidden = false;
   #restores = 0;
   readonly #waiters = new WaiterMap();
+  /** Without a limit of its own: each of its entries belongs to a waiter. */
+  readonly #near = new WaiterMap(Infinity);
   /** Separate from the waiters, which may wake later: a cached answer must be evicted at once. */
   readonly #kept = new WaiterMap();
 
@@ -52,8 +55,14 @@ export class Store implements StoreSource {
     return this.#hidden ? this.#wholeView() : this.#view;
   }
 
-  watch(watches: WatchSet, wake: Wake): () => void {
-    return this.#waiters.add(watches, wake);
+  watch(watches: WatchSet, wake: Wake, near?: Wake): () => void {
+    const cancel = this.#waiters.add(watches, wake);
+    if (near === undefined || watches.near === undefined) return cancel;
+    const cancelNear = this.#near.add(watches.near, near);
+    return () => {
+      cancel();
+      cancelNear();
+    };
   }
 
   keep(watches: WatchSet, drop: () => void): () => void {
@@ -116,6 +125,7 @@ export class Store implements StoreSource {
     this.#view = new StoreView(trees, this.#appliedIndex, this.#restores);
     this.#kept.wake(keys, deletions);
     this.#waiters.wake(keys, deletions);
+    this.#near.wake(keys, deletions);
     return effects;
   }
 

@@ -6,7 +6,7 @@
 import type { LongRows, RowRange, Rows } from './rows.ts';
 import { type LongTable, nameKey, SEPARATOR, type Table, type TableIndex } from './table.ts';
 import { indexTable } from './tables.ts';
-import type { WatchSet } from './watch.ts';
+import { WatchSet } from './watch.ts';
 
 /** Reads rows; a watching reader also records what was read. */
 export interface StoreReader {
@@ -27,6 +27,8 @@ export interface StoreReader {
   rows<Row>(from: Table<Row> | TableIndex<Row>, prefix?: string): Iterable<Row>;
   /** Value of an index row; undefined when it does not exist. */
   indexRow(name: string): number | undefined;
+  /** Asks to be woken for writes under `prefix` too, as far as that is cheap (`NEAR_WAKES`). */
+  watchNear<Row>(table: Table<Row>, prefix: string): void;
   /** The same reader without watches, for reads that another watch covers already. */
   readonly unwatched: StoreReader;
 }
@@ -71,6 +73,8 @@ export class TreeReader<Tree extends Rows<unknown> = Rows<unknown>> implements S
   rows<Row>(from: Table<Row> | TableIndex<Row>, prefix = ''): IterableIterator<Row> {
     return this.#rows<Row>(from.slot).rows(prefix);
   }
+
+  watchNear(): void {}
 
   count<Row>(table: Table<Row>): number {
     return this.#rows(table.slot).size;
@@ -142,6 +146,11 @@ export class WatchingReader implements StoreReader {
   rows<Row>(from: Table<Row> | TableIndex<Row>, prefix = ''): Iterable<Row> {
     this.#watches.prefix(from.slot, prefix);
     return this.unwatched.rows(from, prefix);
+  }
+
+  watchNear<Row>(table: Table<Row>, prefix: string): void {
+    this.#watches.near ??= new WatchSet();
+    this.#watches.near.prefix(table.slot, prefix);
   }
 
   indexRow(name: string): number | undefined {

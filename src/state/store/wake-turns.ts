@@ -4,31 +4,83 @@
  * served in between.
  */
 
+import { fullBucket, takeToken } from '../../world/token-bucket.ts';
 import type { Clock } from '../../world/world.ts';
 
 /** Readers that are woken in one turn; together they take a few milliseconds. */
 export const WOKEN_PER_TURN = 20;
 
-/** Readers that wait for their turn, by clock. */
-const QUEUES = new WeakMap<Clock, (() => void)[]>();
+/**
+ * Readers of missing keys that are woken for a write near their key: this many at once, then at
+ * this rate in a second. Without the limit, each write would cost a response to each of them.
+ */
+export const NEAR_WAKES = { burst: 1_000, rate: 5 };
 
-/** Calls `wake` soon, in order of the calls, with at most `WOKEN_PER_TURN` of them in one turn. */
-export function wakeInTurn(clock: Clock, wake: () => void): void {
-  const queue = QUEUES.get(clock);
-  if (queue !== undefined) {
-    queue.push(wake);
-    return;
+class WakeQueue {
+  readonly #clock: Clock;
+  /** Sets, so that an entry is gone once it was called or cancelled. */
+  readonly #due = new Set<() => void>();
+  readonly #near = new Set<() => void>();
+  #turning = false;
+  #nearPaused = false;
+  #bucket = fullBucket(NEAR_WAKES);
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
   }
-  const waiting = [wake];
-  QUEUES.set(clock, waiting);
-  let next = 0;
-  const turn = (): void => {
-    const end = Math.min(next + WOKEN_PER_TURN, waiting.length);
+
+  /** Calls `wake` soon, in order of the calls, with at most `WOKEN_PER_TURN` in one turn. */
+  inTurn(wake: () => void): void {
+    this.#due.add(wake);
+    if (this.#turning) return;
+    this.#turning = true;
+    // The writer gets its response one turn after the change of the store. Readers start after it.
+    this.#clock.setTimeout(() => this.#clock.setTimeout(() => this.#turn(), 0), 0);
+  }
+
+  /** The same, once `NEAR_WAKES` permits it. */
+  rationed(wake: () => void): void {
+    this.#near.add(wake);
+    if (!this.#nearPaused) this.#releaseNear();
+  }
+
+  cancel(wake: () => void): void {
+    this.#due.delete(wake);
+    this.#near.delete(wake);
+  }
+
+  #turn(): void {
     // The next turn is scheduled first, because a reader may throw.
-    if (end < waiting.length) clock.setTimeout(turn, 0);
-    else QUEUES.delete(clock);
-    while (next < end) waiting[next++]?.();
-  };
-  // The writer gets its response one turn after the change of the store. Readers start after that.
-  clock.setTimeout(() => clock.setTimeout(turn, 0), 0);
+    this.#turning = this.#due.size > WOKEN_PER_TURN;
+    if (this.#turning) this.#clock.setTimeout(() => this.#turn(), 0);
+    let left = Math.min(WOKEN_PER_TURN, this.#due.size);
+    for (const wake of this.#due) {
+      if (left-- === 0) return;
+      this.#due.delete(wake);
+      wake();
+    }
+  }
+
+  #releaseNear(): void {
+    this.#nearPaused = false;
+    for (const wake of this.#near) {
+      this.#near.delete(wake);
+      this.inTurn(wake);
+      const { bucket, waitMs } = takeToken(this.#bucket, NEAR_WAKES, this.#clock.monotonic());
+      this.#bucket = bucket;
+      if (waitMs === 0) continue;
+      this.#nearPaused = true;
+      this.#clock.setTimeout(() => this.#releaseNear(), waitMs);
+      return;
+    }
+  }
+}
+
+const QUEUES = new WeakMap<Clock, WakeQueue>();
+
+/** The readers of this process that wait for their turn. */
+export function wakeQueue(clock: Clock): WakeQueue {
+  const queue = QUEUES.get(clock) ?? new WakeQueue(clock);
+  QUEUES.set(clock, queue);
+  return queue;
 }

@@ -3,7 +3,7 @@
  * read. A commit reports the keys that it changed and wakes exactly the readers that watch them.
  */
 
-import type { Rows } from './rows.ts';
+import type { LongRows, Rows } from './rows.ts';
 
 /** Most keys or prefixes of one tree in a set; beyond it, the set watches the whole tree. */
 export const WATCHES_PER_TREE_MAX = 8192;
@@ -13,6 +13,8 @@ export const WAITERS_MAX = 262_144;
 
 /** What a reader has read: keys and prefixes of keys, by tree. */
 export class WatchSet {
+  /** Keys whose change does not alter the result, but which clients like to be woken for. */
+  near: WatchSet | undefined;
   readonly #keys = new Map<number, Set<string>>();
   readonly #prefixes = new Map<number, Set<string>>();
 
@@ -61,7 +63,7 @@ export interface Deletion {
   readonly slot: number;
   readonly prefix: string;
   /** The tree before. */
-  readonly before: Rows<unknown>;
+  readonly before: Rows<unknown> | LongRows<unknown>;
 }
 
 /** All waiters of a store, found by the keys they watch. */
@@ -69,6 +71,11 @@ export class WaiterMap {
   readonly #waiters = new Set<Waiter>();
   readonly #byKey: (Map<string, Set<Waiter>> | undefined)[] = [];
   readonly #byPrefix: (PrefixMap | undefined)[] = [];
+  readonly #waitersMax: number;
+
+  constructor(waitersMax = WAITERS_MAX) {
+    this.#waitersMax = waitersMax;
+  }
 
   get size(): number {
     return this.#waiters.size;
@@ -76,8 +83,8 @@ export class WaiterMap {
 
   /** Calls `wake` once when something in `watches` changes. Returns a function that cancels it. */
   add(watches: WatchSet, wake: Wake): () => void {
-    if (this.#waiters.size >= WAITERS_MAX) {
-      throw new RangeError(`more than ${WAITERS_MAX} blocking queries`);
+    if (this.#waiters.size >= this.#waitersMax) {
+      throw new RangeError(`more than ${this.#waitersMax} blocking queries`);
     }
     const waiter: Waiter = { watches, wake };
     this.#waiters.add(waiter);
@@ -99,21 +106,29 @@ export class WaiterMap {
     if (this.#waiters.size === 0) return;
     const woken = new Set<Waiter>();
     touched.forEach((keys, slot) => {
-      if (keys === undefined) return;
-      const byKey = this.#byKey[slot];
-      const byPrefix = this.#byPrefix[slot];
-      if (byKey === undefined && byPrefix === undefined) return;
-      for (const key of keys) {
-        for (const waiter of byKey?.get(key) ?? []) woken.add(waiter);
-        byPrefix?.collect(key, woken);
-      }
+      if (keys !== undefined) this.#collect(slot, keys, woken);
     });
     for (const deletion of deletions) this.#collectDeleted(deletion, woken);
     this.#wakeAll(woken, 'changed');
   }
 
-  /** Goes through the waiters, not the deleted keys: there are fewer of them, or not many more. */
+  #collect(slot: number, keys: Iterable<string>, into: Set<Waiter>): void {
+    const byKey = this.#byKey[slot];
+    const byPrefix = this.#byPrefix[slot];
+    if (byKey === undefined && byPrefix === undefined) return;
+    for (const key of keys) {
+      for (const waiter of byKey?.get(key) ?? []) into.add(waiter);
+      byPrefix?.collect(key, into);
+    }
+  }
+
+  /** Goes through the deleted keys or through the waiters, whichever are fewer. */
   #collectDeleted({ slot, prefix, before }: Deletion, into: Set<Waiter>): void {
+    const deleted = 'range' in before ? before.range(prefix) : undefined;
+    if (deleted !== undefined && deleted.length < this.#waiters.size) {
+      this.#collect(slot, deleted.keys(prefix), into);
+      return;
+    }
     for (const [key, waiters] of this.#byKey[slot] ?? []) {
       if (!key.startsWith(prefix) || before.get(key) === undefined) continue;
       for (const waiter of waiters) into.add(waiter);

@@ -251,11 +251,6 @@ function nodeByIdPrefix(reader: StoreReader, prefix: string): Node | undefined {
   // length, dashes included, and finds nothing if half a byte is left then.
   const even = prefix.slice(0, prefix.length - (prefix.length % 2));
   if (even.replaceAll('-', '').length % 2 === 1) return undefined;
-  const wanted = nameKey(even);
-  // Watches all nodes, because any of them may get this ID.
-  reader.indexRow(nodesTable.name);
-  const found = reader.unwatched
-    .scan(nodesTable, '')
-    .filter((node) => nameKey(node.ID).startsWith(wanted));
-  return found.length === 1 ? found[0] : undefined;
+  const [found, second] = reader.rows(nodesTable.by.uuid, nameKey(even));
+  return second === undefined ? found : undefined;
 }

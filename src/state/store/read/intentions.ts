@@ -15,6 +15,8 @@ import { ANY_SERVICE } from '../../../model/intention-rules.ts';
 import { decode } from '../../../wire/msgpack/schema.ts';
 import { ZERO_TIME } from '../../../wire/msgpack/time.ts';
 import type { Indexed } from '../blocking-query.ts';
+import { maxIndex } from '../index-rows.ts';
+import { configEntriesTable } from '../tables.ts';
 import type { StoreReader } from '../view.ts';
 import { configEntries, configEntry, legacyIntentions } from './small-tables.ts';
 
@@ -31,10 +33,22 @@ export interface IntentionPair {
 
 /** All intentions, highest precedence first. */
 export function intentions(reader: StoreReader): Indexed<readonly Intention[]> {
+  const { index, result } = unsorted(reader);
+  return { index, result: byPrecedence(result) };
+}
+
+/** With `destinations`, only their entries are read, and only a change of these wakes a query. */
+function unsorted(
+  reader: StoreReader,
+  destinations?: readonly string[],
+): Indexed<readonly Intention[]> {
   const legacy = legacyIntentions(reader);
-  if (legacy.result.length > 0) return { ...legacy, result: byPrecedence(legacy.result) };
-  const { index, result } = configEntries(reader, SERVICE_INTENTIONS);
-  return { index, result: byPrecedence(result.flatMap(intentionsOf)) };
+  if (legacy.result.length > 0) return legacy;
+  const rows =
+    destinations?.flatMap((name) => configEntry(reader, SERVICE_INTENTIONS, name).result ?? []) ??
+    configEntries(reader, SERVICE_INTENTIONS).result;
+  const index = maxIndex(reader.unwatched, configEntriesTable.name);
+  return { index, result: [...new Set(rows)].flatMap(intentionsOf) };
 }
 
 export function intentionById(reader: StoreReader, id: string): Indexed<Intention | null> {
@@ -47,7 +61,7 @@ export function exactIntention(
   reader: StoreReader,
   { source, destination }: IntentionPair,
 ): Indexed<Intention | null> {
-  const { index, result } = intentions(reader);
+  const { index, result } = matchingIntentions(reader, 'destination', destination);
   const found = result.find(
     ({ SourceName, DestinationName }) => SourceName === source && DestinationName === destination,
   );
@@ -60,11 +74,11 @@ export function matchingIntentions(
   side: IntentionSide,
   name: string,
 ): Indexed<readonly Intention[]> {
-  const { index, result } = intentions(reader);
   const names = [name, ANY_SERVICE];
+  const { index, result } = unsorted(reader, side === 'destination' ? names : undefined);
   const nameOf = ({ SourceName, DestinationName }: Intention): string =>
     side === 'source' ? SourceName : DestinationName;
-  return { index, result: result.filter((intention) => names.includes(nameOf(intention))) };
+  return { index, result: byPrecedence(result.filter((one) => names.includes(nameOf(one)))) };
 }
 
 /** The intention that decides on a connection; `null` = the default policy applies. */

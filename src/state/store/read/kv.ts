@@ -88,7 +88,7 @@ function indexWithout(reader: StoreReader, key: string): number {
     if (reader.unwatched.hasUnder(kvsTable, key.slice(0, middle))) known = middle;
     else limit = middle;
   }
-  reader.hasUnder(kvsTable, key.slice(0, known));
+  reader.watchNear(kvsTable, key.slice(0, known));
   return tableIndex(reader.unwatched);
 }
 
