@@ -9,8 +9,10 @@ import type { BootstrapInput } from '../../machines/server/bootstrap.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { joinHostPort, splitHostPort } from '../../src/base/text/host-port.ts';
+import { gatewayReasons } from '../../src/federation/diagnosis/reasons.ts';
 import { createGatewayPicker, type FailoverPicker } from '../../src/federation/gateway-picker.ts';
 import { DCSpecificRequest } from '../../src/model/blocks.ts';
+import { faultOf } from '../../src/rpc/errors.ts';
 import type { Guard } from '../../src/rpc/guard.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';
 import { STATUS_PEERS } from '../../src/rpc/methods/status.ts';
@@ -29,6 +31,7 @@ import type { Consensus } from '../../src/state/consensus.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import { caRoots } from '../../src/state/store/index.ts';
 import type { Store } from '../../src/state/store/store.ts';
+import type { StoreReader } from '../../src/state/store/view.ts';
 import type { GrpcServer } from '../../src/wire/grpc/server.ts';
 import { checkFreePort } from '../../src/world/free-port.ts';
 import type { ByteStream, Endpoint } from '../../src/world/world.ts';
@@ -75,9 +78,9 @@ export interface ServerParts {
 /** Rejects when the server port is taken or the WAN pool's sockets cannot be opened. */
 export async function serverParts(base: Foundation): Promise<ServerParts> {
   await checkServerPort(base);
-  const picker = gatewayPicker(base);
+  const picker = gatewayPicker(base, () => raft.store.view());
   const rpc = serverRpcParts(base, picker);
-  const raft = consensusParts(base, rpc.dialer);
+  const raft: ConsensusParts = consensusParts(base, rpc.dialer);
   base.views.raft = () => raft.consensus.view();
   const acls = serverAcls(base, raft.store, rpc.router.forwarder);
   const snapshots = createSnapshots({
@@ -183,10 +186,10 @@ function isOfServer(name: LanListener): boolean {
   return !EVERYWHERE.includes(name);
 }
 
-function gatewayPicker(base: Foundation): FailoverPicker {
+function gatewayPicker(base: Foundation, stored: () => StoreReader): FailoverPicker {
   const { plan, world, bus } = base;
   const post = bus.postFor('gateway-picker');
-  return createGatewayPicker({
+  const picker: FailoverPicker = createGatewayPicker({
     clock: world.clock,
     random: world.random,
     initial: {
@@ -199,11 +202,19 @@ function gatewayPicker(base: Foundation): FailoverPicker {
       primary: [],
       fallback: [],
     },
+    watchHandshake: gatewayReasons({
+      world: base.clusterWorld,
+      choices: () => picker.choices,
+      stored,
+    }),
     failed: (address, error, datacenter) => {
-      post.send('gateway-locator', { type: 'gateway.unreachable', address, error: error.message });
       if (datacenter !== undefined) post.send('links', { type: 'link.doubted', datacenter });
+      // A gateway that accepts the connection is not to blame for what lies behind it.
+      if (faultOf(error) !== 'path') return;
+      post.send('gateway-locator', { type: 'gateway.unreachable', address, error: error.message });
     },
   });
+  return picker;
 }
 
 function locatorSpec(

@@ -5,7 +5,10 @@ import type { SupervisorInput } from '../../machines/supervisor.types.ts';
 import type { AgentClient } from '../../src/federation/gateway/agent-client.ts';
 import type { GatewayCounters } from '../../src/federation/gateway/counters.ts';
 import type { Address } from '../../src/federation/gateway/instances.ts';
-import type { Registration } from '../../src/federation/gateway/registration.ts';
+import {
+  blockedRegistration,
+  type Registration,
+} from '../../src/federation/gateway/registration.ts';
 import type { GatewaySnapshot } from '../../src/federation/gateway/snapshot.ts';
 import { watchGateway } from '../../src/mesh/watch/gateway-watch.ts';
 import type { Log } from '../../src/world/log/log.ts';
@@ -51,6 +54,7 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
     post: bus.postFor('gateway'),
     listenAt: deps.listenAt,
     own: deps.own,
+    trouble: () => agent.trouble(),
   });
   const post = bus.postFor('proxy-watch');
   const watch = createProxyWatchActor<GatewaySnapshot>({
@@ -82,6 +86,7 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
               createGatewayRegistrationActor({
                 agent,
                 registration,
+                blocked: blockedRegistration(registration),
                 log: log.child('gateway-registration'),
               }),
               { restart: 'transient', shutdownMs: DEREGISTER_LIMIT_MS },

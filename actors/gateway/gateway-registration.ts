@@ -23,6 +23,8 @@ export interface GatewayRegistrationDeps<Registration extends Registered> {
   };
   readonly log: Log;
   readonly registration: Registration;
+  /** Registered instead while the gateway cannot start to listen. */
+  readonly blocked?: Registration;
 }
 
 export function createGatewayRegistrationActor<Registration extends Registered>(
@@ -30,10 +32,24 @@ export function createGatewayRegistrationActor<Registration extends Registered>(
 ): typeof gatewayRegistrationMachine {
   const { agent, log, registration } = deps;
   const { ID: id, Name: service } = registration;
+  let blocked: Promise<boolean> | undefined;
   return gatewayRegistrationMachine.provide({
     actions: {
+      registerBlocked: () => {
+        const instead = deps.blocked;
+        if (instead === undefined) return;
+        // A failure is not logged: the watch has reported that the token lacks rights.
+        const write = () =>
+          agent.register(instead).then(
+            () => true,
+            () => false,
+          );
+        blocked = blocked?.then((written) => written || write()) ?? write();
+      },
       register: ({ self }) => {
-        agent.register(registration).then(
+        // The registration of a blocked gateway must not overtake this one.
+        const write = () => agent.register(registration);
+        (blocked?.then(write) ?? write()).then(
           () => tell(self, { type: 'registration.written' }),
           (error: unknown) => tell(self, { type: 'registration.failed', error: textOf(error) }),
         );

@@ -8,6 +8,7 @@ import type { GatewayCounters } from '../../src/federation/gateway/counters.ts';
 import type { Address } from '../../src/federation/gateway/instances.ts';
 import { GatewayProxy, isLoopback } from '../../src/federation/gateway/proxy.ts';
 import { buildRoutes, knownNames } from '../../src/federation/gateway/routes.ts';
+import type { GatewayTrouble } from '../../src/wire/wanfed/inquiry.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { Listener, Network, World } from '../../src/world/world.ts';
 
@@ -18,6 +19,8 @@ export interface GatewayDeps {
   readonly listenAt: readonly Address[];
   /** The gateway's own addresses: a route that leads to one of them is a loop. */
   readonly own: readonly Address[];
+  /** Why the agent cannot be read now. */
+  readonly trouble: () => GatewayTrouble;
 }
 
 /** Maximum number of names in one log line. */
@@ -39,11 +42,16 @@ export function createGatewayActor(deps: GatewayDeps): {
     actions: {
       applyRoutes: (_, { snapshot }) => {
         const routes = buildRoutes(snapshot, deps.own);
-        proxy.update(routes);
+        proxy.update(routes, snapshot);
         const names = knownNames(routes, NAMES_SHOWN_MAX);
         if (names.join() === shown) return;
         shown = names.join();
         log.info('routes changed', { names });
+      },
+      announceWaiting: () => {
+        const trouble = deps.trouble();
+        if (trouble !== 'no-servers' && trouble !== 'token-denied') return;
+        deps.post.send('gateway-registration', { type: 'gateway.blocked' });
       },
       openListeners: ({ self }) => {
         void openAll(deps, world.network, (stream) => proxy.accept(stream)).then((opened) => {
@@ -84,12 +92,13 @@ export function createGatewayActor(deps: GatewayDeps): {
   return { logic, counters: () => proxy.counters };
 }
 
-function createProxy({ world, log, own }: GatewayDeps): GatewayProxy {
+function createProxy({ world, log, own, trouble }: GatewayDeps): GatewayProxy {
   const loopback = own.find(({ host }) => isLoopback(host))?.host;
   return new GatewayProxy({
     network: world.network,
     clock: world.clock,
     log,
+    trouble,
     ...(loopback === undefined ? {} : { loopback }),
   });
 }

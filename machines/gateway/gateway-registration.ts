@@ -17,6 +17,7 @@ export const DEREGISTER_MAX_MS = 3_000;
 
 export type GatewayRegistrationEvent =
   | { readonly type: 'gateway.opened' }
+  | { readonly type: 'gateway.blocked' }
   | { readonly type: 'registration.written' }
   | { readonly type: 'registration.failed'; readonly error: string }
   | { readonly type: 'registration.found' }
@@ -37,6 +38,7 @@ const s = setup({
   },
   actions: {
     register: () => {},
+    registerBlocked: () => {},
     look: () => {},
     deregister: () => {},
     reportRegistered: () => {},
@@ -73,7 +75,16 @@ export const gatewayRegistrationMachine = s.createMachine({
   states: {
     /** Waits until the gateway listens. */
     waiting: {
-      on: { 'gateway.opened': 'registering', shutdown: 'ended' },
+      on: { 'gateway.opened': 'registering', 'gateway.blocked': 'blocked', shutdown: 'ended' },
+    },
+    /** Its token lacks rights. It is registered as critical, if the token allows that. */
+    blocked: {
+      entry: 'registerBlocked',
+      on: {
+        'gateway.blocked': { actions: 'registerBlocked' },
+        'gateway.opened': 'registering',
+        shutdown: 'deregistering',
+      },
     },
     registering: {
       entry: 'register',

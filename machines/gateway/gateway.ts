@@ -8,6 +8,9 @@ import { setup } from 'xstate';
 import { type GatewaySnapshot, isValid } from '../../src/federation/gateway/snapshot.ts';
 import type { Endpoint } from '../../src/world/world.ts';
 
+/** A gateway that still waits after this time says so, since its token may lack rights. */
+export const WAITING_NOTICE_MS = 3_000;
+
 export type GatewayEvent =
   | { readonly type: 'gateway-snapshot.changed'; readonly snapshot: GatewaySnapshot }
   | { readonly type: 'listeners.opened'; readonly endpoints: readonly Endpoint[] }
@@ -32,6 +35,7 @@ const s = setup({
   },
   actions: {
     applyRoutes: (_, _params: { readonly snapshot: GatewaySnapshot }) => {},
+    announceWaiting: () => {},
     openListeners: () => {},
     /** Logs the endpoints, and sends them to the registration. */
     announce: (_, _params: { readonly endpoints: readonly Endpoint[] }) => {},
@@ -40,6 +44,7 @@ const s = setup({
     /** Throws; the supervisor decides what follows. */
     fail: (_, _params: { readonly error: Error }) => {},
   },
+  delays: { notice: WAITING_NOTICE_MS },
   guards: {
     valid: (_, { snapshot }: { readonly snapshot: GatewaySnapshot }) => isValid(snapshot),
   },
@@ -67,6 +72,7 @@ export const gatewayMachine = s.createMachine({
   states: {
     /** No server is known yet: every connection would have to be refused. */
     waiting: {
+      after: { notice: { target: 'waiting', reenter: true, actions: 'announceWaiting' } },
       on: {
         'gateway-snapshot.changed': {
           guard: { type: 'valid', params: ({ event }) => ({ snapshot: event.snapshot }) },

@@ -12,6 +12,8 @@ export interface GatewayMessages {
   'gateway-snapshot.changed': { readonly snapshot: GatewaySnapshot };
   /** The gateway or proxy accepts connections at these endpoints. */
   'gateway.opened': { readonly endpoints: readonly Endpoint[] };
+  /** The gateway does not listen, because its token may not read the servers. */
+  'gateway.blocked': Record<never, never>;
 }
 
 export const GATEWAY_ROUTES = [
@@ -26,6 +28,12 @@ export const GATEWAY_ROUTES = [
     type: 'gateway.opened',
     to: 'gateway-registration',
     why: 'a gateway is registered once it listens, so that its check passes at once',
+  },
+  {
+    from: 'gateway',
+    type: 'gateway.blocked',
+    to: 'gateway-registration',
+    why: 'a gateway whose token lacks rights is registered as critical, so that servers can say why',
   },
   {
     from: 'connect-proxy',

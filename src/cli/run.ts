@@ -4,12 +4,12 @@
  */
 
 import { textOf } from '../base/errors/text.ts';
+import { nearest } from '../base/text/suggest.ts';
 import { Flags, parseFlags } from '../config/flag-syntax.ts';
 import { tinted } from './colours.ts';
 import { type Command, CommandError, type Terminal, UsageError } from './command.ts';
 import { overview } from './help/overview.ts';
 import { listing, reference, usage } from './help/usage.ts';
-import { nearest } from './suggest.ts';
 
 const UNKNOWN_COMMAND = 127;
 

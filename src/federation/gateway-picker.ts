@@ -3,7 +3,7 @@
  * the recent dial failures.
  */
 
-import type { GatewayPicker } from '../rpc/gateway-dial.ts';
+import type { GatewayPicker, HandshakeWatch } from '../rpc/gateway-dial.ts';
 import type { Clock, Random } from '../world/world.ts';
 import { type GatewayChoices, gatewaysAround, pickGateway } from './gateway-choices.ts';
 
@@ -24,6 +24,7 @@ export interface PickerOptions {
   readonly initial: GatewayChoices;
   /** Called for each failure, so that the locator can track the state of its gateways. */
   readonly failed?: (address: string, error: Error, datacenter?: string) => void;
+  readonly watchHandshake?: HandshakeWatch;
 }
 
 export function createGatewayPicker(options: PickerOptions): FailoverPicker {
@@ -44,6 +45,7 @@ export function createGatewayPicker(options: PickerOptions): FailoverPicker {
     get choices() {
       return choices;
     },
+    watchHandshake: options.watchHandshake,
     update(latest) {
       choices = latest;
     },

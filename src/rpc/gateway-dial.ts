@@ -16,7 +16,14 @@ export interface GatewayPicker {
   pickGateway(datacenter: string, avoid?: string): string | undefined;
   /** Reports a failed dial to a gateway, so that others are preferred for a while. */
   reportFailure(address: string, error: Error, datacenter?: string): void;
+  readonly watchHandshake?: HandshakeWatch | undefined;
 }
+
+/** Settles like `handshake`; an error may have the reason that the gateways give for it. */
+export type HandshakeWatch = (
+  dial: { readonly via: string; readonly datacenter: string; readonly serverName: string | null },
+  handshake: Promise<ByteStream>,
+) => Promise<ByteStream>;
 
 export interface GatewayStream {
   readonly stream: ByteStream;
@@ -37,8 +44,9 @@ export async function dialThroughGateway(
 ): Promise<GatewayStream> {
   const dial = async (via: string): Promise<GatewayStream> => {
     try {
-      const stream = await connectTo(network, via);
-      return { stream: await network.tlsClient(stream, tls), via };
+      const handshake = network.tlsClient(await connectTo(network, via), tls);
+      const dialed = { via, datacenter, serverName: tls.servername ?? null };
+      return { stream: await (picker.watchHandshake?.(dialed, handshake) ?? handshake), via };
     } catch (error) {
       picker.reportFailure(via, toError(error), datacenter);
       throw error;

@@ -3,9 +3,10 @@
 import { textOf } from '../../base/errors/text.ts';
 import { NO_REMOTE_SERVER } from '../../rpc/errors.ts';
 import { codeOf, TlsError } from '../../world/errors.ts';
+import { connectResultOf } from '../gateway/connect-result.ts';
 import type { Dialed, Fault } from './fault.types.ts';
 import { connectFault, noGatewayFault, traceFault } from './path-faults.ts';
-import { connectResultOf, isUnanswered, TracedError } from './trace.ts';
+import { isUnanswered, TracedError } from './trace.ts';
 
 export type { Dialed, Fault, Hop } from './fault.types.ts';
 

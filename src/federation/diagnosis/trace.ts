@@ -2,13 +2,12 @@
 
 import { splitHostPort } from '../../base/text/host-port.ts';
 import {
-  type ConnectResult,
   decodeNotes,
   encodeInquiry,
   type GatewayNote,
   NOTES_BYTES_MAX,
 } from '../../wire/wanfed/inquiry.ts';
-import { codeOf, TlsError } from '../../world/errors.ts';
+import { TlsError } from '../../world/errors.ts';
 import type { ByteStream, World } from '../../world/world.ts';
 
 /** Each gateway waits at most 1.5 s for the next hop. */
@@ -103,20 +102,4 @@ export async function traced(
 
 export function isUnanswered(failure: string): boolean {
   return failure === 'closed' || failure === 'timeout';
-}
-
-const RESULTS: Readonly<Record<string, ConnectResult>> = {
-  ECONNREFUSED: 'refused',
-  ECONNRESET: 'refused',
-  ETIMEDOUT: 'timeout',
-  EHOSTUNREACH: 'unreachable',
-  ENETUNREACH: 'unreachable',
-  ENOTFOUND: 'unresolved',
-  EAI_AGAIN: 'unresolved',
-  EAI_FAIL: 'unresolved',
-};
-
-/** How a TCP connection failed. */
-export function connectResultOf(error: unknown): ConnectResult {
-  return RESULTS[codeOf(error) ?? ''] ?? 'failed';
 }

@@ -2,9 +2,10 @@
 
 import { AgentHttp } from '../../wire/http/agent-client.ts';
 import { type HttpClient, UnexpectedStatusError } from '../../wire/http/client.ts';
+import type { GatewayTrouble } from '../../wire/wanfed/inquiry.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { Clock } from '../../world/world.ts';
-import { AgentOutages } from './agent-outages.ts';
+import { AgentOutages, NoServersError } from './agent-outages.ts';
 import {
   type AgentFacts,
   type AgentService,
@@ -25,6 +26,8 @@ export interface AgentClient {
   readonly watchAgent: Watch<AgentFacts>;
   readonly watchServers: Watch<readonly ServiceInstance[]>;
   readonly watchGateways: Watch<InstancesByDatacenter>;
+  /** Why the watches fail now. */
+  trouble(): GatewayTrouble;
   register(registration: Registration): Promise<void>;
   /** Whether the agent has this service. Rejects if the agent cannot be reached. */
   knows(id: string): Promise<boolean>;
@@ -46,7 +49,7 @@ export interface AgentClientOptions {
  */
 function parseServers(body: unknown): readonly ServiceInstance[] {
   const servers = parseInstances(body);
-  if (servers.length === 0) throw new Error('the catalog shows no servers yet');
+  if (servers.length === 0) throw new NoServersError('the catalog shows no servers yet');
   return servers;
 }
 
@@ -66,6 +69,7 @@ export function createAgentClient(options: AgentClientOptions): AgentClient {
       '/v1/internal/federation-states/mesh-gateways?stale',
       parseInstancesByDatacenter,
     ),
+    trouble: () => outages.trouble,
     register: (registration) => agent.register(registration),
     knows: (id) =>
       service(id).then(

@@ -4,11 +4,28 @@
  * which is not worth a warning.
  */
 
+import { ACL_NOT_FOUND } from '../../acl/errors.ts';
+import { UnexpectedStatusError } from '../../wire/http/client.ts';
+import type { GatewayTrouble } from '../../wire/wanfed/inquiry.ts';
 import type { Log } from '../../world/log/log.ts';
+
+/** The agent answers, and shows no server. */
+export class NoServersError extends Error {
+  override readonly name = 'NoServersError';
+}
+
+/** An unknown token also hides the servers, so the more exact causes come first. */
+const BY_PRECISION = ['token-unknown', 'token-denied', 'no-servers', 'agent-away'] as const;
+
+function troubleOf(error: unknown): GatewayTrouble {
+  if (error instanceof NoServersError) return 'no-servers';
+  if (!(error instanceof UnexpectedStatusError) || error.status !== 403) return 'agent-away';
+  return error.body.includes(ACL_NOT_FOUND) ? 'token-unknown' : 'token-denied';
+}
 
 export class AgentOutages {
   readonly #log: Log;
-  readonly #failing = new Set<string>();
+  readonly #failing = new Map<string, GatewayTrouble>();
   /** Paths that the agent has served before. */
   readonly #served = new Set<string>();
   #outage: 'start' | 'failure' = 'start';
@@ -17,9 +34,15 @@ export class AgentOutages {
     this.#log = log;
   }
 
+  /** Why the agent cannot be read now. */
+  get trouble(): GatewayTrouble {
+    const all = [...this.#failing.values()];
+    return BY_PRECISION.find((trouble) => all.includes(trouble)) ?? 'none';
+  }
+
   failed(path: string, error: unknown): void {
     const first = this.#failing.size === 0;
-    this.#failing.add(path);
+    this.#failing.set(path, troubleOf(error));
     if (!first) return;
     this.#outage = this.#served.has(path) ? 'failure' : 'start';
     if (this.#outage === 'failure') this.#log.warn('cannot read the agent', { path, error });

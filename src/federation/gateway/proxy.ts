@@ -1,20 +1,29 @@
 /**
  * The data path of the gateway: reads the server name of a TLS connection, finds its route,
  * connects, and then only forwards bytes. TLS is not terminated here: the gateway has no key and
- * cannot decrypt the traffic.
+ * cannot decrypt the traffic. It also answers inquiries about its routes.
  */
 
+import {
+  addressTag,
+  encodeNote,
+  type GatewayNote,
+  type GatewayTrouble,
+  inquirerOf,
+} from '../../wire/wanfed/inquiry.ts';
 import type { Log } from '../../world/log/log.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../world/log/repeats.ts';
 import type { ByteStream, Clock, Network, TimerId } from '../../world/world.ts';
 import { Candidates } from './candidates.ts';
 import { type ClientHello, ClientHelloReader } from './client-hello.ts';
+import { connectResultOf } from './connect-result.ts';
 import {
   createCounters,
   type GatewayCounters,
   type MutableCounters,
   type RefusalReason,
 } from './counters.ts';
+import { type GatewayIdentity, noteFor, type Question } from './inquiries.ts';
 import type { Address } from './instances.ts';
 import { GATEWAY_LIMITS, type GatewayLimits } from './limits.ts';
 import {
@@ -41,6 +50,8 @@ export interface GatewayProxyOptions {
    * reject the gateway.
    */
   readonly loopback?: string;
+  /** Why the routes cannot be kept up to date. */
+  readonly trouble?: () => GatewayTrouble;
 }
 
 export class GatewayProxy {
@@ -51,6 +62,7 @@ export class GatewayProxy {
   readonly #warn: LimitedWarnings;
   readonly #connections = new Set<Connection>();
   #routes: RouteTable = NO_ROUTES;
+  #identity: GatewayIdentity = { datacenter: '', domain: '', exposesServers: true };
   #drained: (() => void) | undefined;
 
   constructor(options: GatewayProxyOptions) {
@@ -64,7 +76,8 @@ export class GatewayProxy {
   }
 
   /** Replaces the routes for new connections; open connections are not affected. */
-  update(routes: RouteTable): void {
+  update(routes: RouteTable, identity = this.#identity): void {
+    this.#identity = identity;
     this.#routes = routes;
   }
 
@@ -87,6 +100,7 @@ export class GatewayProxy {
       counters: this.#counters,
       candidates: this.#candidates,
       routeFor: (hello) => this.#routeFor(hello, stream),
+      answerTo: (question) => this.#answerTo(question),
       complain: (text, subject, fields) => this.#complain(text, subject, fields),
       finished: () => this.#forget(connection),
     });
@@ -131,6 +145,12 @@ export class GatewayProxy {
     return 'unknown name';
   }
 
+  #answerTo(question: Question): Answer {
+    const route = findRoute(this.#routes, question.serverName ?? '');
+    const trouble = this.#options.trouble?.() ?? 'none';
+    return { route, note: noteFor(question, this.#identity, route, trouble) };
+  }
+
   #complain(text: string, subject: string, fields: Readonly<Record<string, unknown>>): void {
     this.#warn(text, subject, fields);
   }
@@ -147,11 +167,17 @@ export class GatewayProxy {
   }
 }
 
+interface Answer {
+  readonly route: Route | undefined;
+  readonly note: GatewayNote;
+}
+
 interface ConnectionOptions extends GatewayProxyOptions {
   readonly limits: GatewayLimits;
   readonly counters: MutableCounters;
   readonly candidates: Candidates;
   routeFor(hello: ClientHello): Route | RefusalReason;
+  answerTo(question: Question): Answer;
   complain(text: string, subject: string, fields: Readonly<Record<string, unknown>>): void;
   finished(): void;
 }
@@ -198,6 +224,11 @@ class Connection {
       this.#refuse(outcome.reason);
       return;
     }
+    const from = inquirerOf(outcome.hello.alpn);
+    if (from !== undefined) {
+      void this.#answer(this.#options.answerTo({ from, serverName: outcome.hello.serverName }));
+      return;
+    }
     const route = this.#options.routeFor(outcome.hello);
     if (typeof route === 'string') this.#refuse(route);
     else void this.#connect(route);
@@ -229,6 +260,37 @@ class Connection {
     const reason = errors.length === 0 ? 'no address is known' : errors.join('; ');
     complain(`cannot reach ${route.name}`, route.name, { reason, leads: route.leads });
     this.#refuse('unreachable');
+  }
+
+  /** Tries the addresses of the route at once, and passes the inquiry on to the next gateway. */
+  async #answer({ route, note }: Answer): Promise<void> {
+    const { candidates, clock, limits } = this.#options;
+    const order = route === undefined ? [] : candidates.order(route, clock.monotonic());
+    const addresses = order.slice(0, limits.attemptsMax);
+    const ends = await Promise.all(
+      addresses.map((address) => this.#dial(address, limits.connectFirstTimeoutMs)),
+    );
+    const attempts = addresses.map((address, at) => ({
+      tag: addressTag(addressText(address)),
+      result: ends[at] instanceof Error ? connectResultOf(ends[at]) : ('connected' as const),
+    }));
+    const open = ends.filter((end): end is ByteStream => !(end instanceof Error));
+    const next = note.route === 'to-gateways' && !this.#over ? open.shift() : undefined;
+    for (const stream of open) discard(stream);
+    if (this.#over) return;
+    this.#near.write(encodeNote({ ...note, attempts }));
+    if (next !== undefined) {
+      this.#join(next);
+      return;
+    }
+    // The caller closes when it has read the note; closing here could discard it.
+    this.#near.end();
+    this.#near.listen({
+      data: () => this.#close(),
+      end: () => this.#close(),
+      closed: () => this.#close(),
+    });
+    this.#timer = clock.setTimeout(() => this.#close(), limits.helloTimeoutMs);
   }
 
   async #dial(address: Address, timeoutMs: number): Promise<ByteStream | Error> {
@@ -265,10 +327,14 @@ class Connection {
   }
 
   #refuse(reason: RefusalReason): void {
+    if (!this.#over) this.#options.counters.refused[reason] += 1;
+    this.#close();
+  }
+
+  #close(): void {
     this.#stopTimer();
     if (this.#over) return;
     this.#over = true;
-    this.#options.counters.refused[reason] += 1;
     this.#near.destroy();
     this.#options.finished();
   }

@@ -97,6 +97,18 @@ export function makeRegistration(
   };
 }
 
+/** Service metadata key of a gateway that does not listen, because its token lacks rights. */
+export const BLOCKED_META = 'mobius-token-lacks-rights';
+
+/** Its check stays critical while nothing listens, so no traffic is sent to it. */
+export function blockedRegistration(registration: Registration): Registration {
+  return {
+    ...registration,
+    Meta: { ...registration.Meta, [BLOCKED_META]: '1' },
+    Check: { ...registration.Check, Status: 'critical' },
+  };
+}
+
 /** The addresses on which a registered gateway listens, without duplicates. */
 export function listenAddresses(service: {
   readonly Address: string;

@@ -64,6 +64,7 @@ class KnownAgent implements AgentClient {
 
   readonly register: AgentClient['register'] = async ({ ID }) =>
     void this.registered.push(`+${ID}`);
+  readonly trouble: AgentClient['trouble'] = () => 'none';
   readonly knows: AgentClient['knows'] = async () => !this.forgetful;
   readonly deregister: AgentClient['deregister'] = async (id) =>
     void this.registered.push(`-${id}`);

@@ -58,6 +58,7 @@ describe('gateway', () => {
 describe('gateway-registration', () => {
   const events = [
     'gateway.opened',
+    'gateway.blocked',
     'registration.written',
     'registration.found',
     'registration.missing',
