@@ -9,8 +9,10 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { listenXds, type XdsListener, type XdsListenOptions } from '../../src/mesh/xds/listen.ts';
 import type { AnswerCall } from '../../src/wire/grpc/server.ts';
+import { GrpcError } from '../../src/wire/grpc/status.ts';
 import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import { endpointText } from '../../src/world/errors.ts';
+import { limitedWarnings } from '../../src/world/log/repeats.ts';
 import type { Network, TlsServerOptions } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 import type { ServedProxiesDeps, serveProxies } from './served-proxies.ts';
@@ -115,10 +117,14 @@ async function openAll(
   answering: XdsListenOptions['answering'],
 ): Promise<readonly XdsListener[]> {
   const { clock, network, log } = deps;
+  const warn = limitedWarnings(log, clock);
   const listeners: XdsListener[] = [];
   for (const place of placesOf(deps)) {
-    const failed: XdsListenOptions['failed'] = (from, error) =>
-      log.debug('the connection of a proxy failed', { from: endpointText(from), error });
+    const failed: XdsListenOptions['failed'] = (from, error) => {
+      const fields = { from: endpointText(from), error };
+      if (error instanceof GrpcError) warn('the connection of a proxy is refused', '', fields);
+      else log.debug('the connection of a proxy failed', fields);
+    };
     try {
       listeners.push(await listenXds({ ...place, clock, network, answering, failed }));
     } catch (cause) {

@@ -4,14 +4,21 @@
  * connection.
  */
 
-import { type AnswerCall, type GrpcLimits, GrpcServer } from '../../wire/grpc/server.ts';
+import type { GrpcLimits } from '../../wire/grpc/budget.ts';
+import { type AnswerCall, GrpcServer } from '../../wire/grpc/server.ts';
 import type { ByteStream, Clock, Endpoint, Network, TlsServerOptions } from '../../world/world.ts';
 
 /** Time in which proxies can receive why their streams end, before their connections close. */
 const LAST_STATUS_MS = 100;
 
-/** The size is Consul's: a proxy that connects again lists all resources that it has. */
-const LIMITS: GrpcLimits = { messageBytesMax: 50 * 1024 * 1024 };
+/** A proxy has one call. The size is Consul's: on a new call, a proxy lists all its resources. */
+const LIMITS: GrpcLimits = {
+  connectionsMax: 4_096,
+  callsMax: 4_096,
+  callsPerConnectionMax: 256,
+  messageBytesMax: 50 * 1024 * 1024,
+  unfinishedBytesMax: 64 * 1024 * 1024,
+};
 
 export interface XdsListener {
   readonly endpoint: Endpoint;
@@ -39,7 +46,7 @@ export async function listenXds(options: XdsListenOptions): Promise<XdsListener>
     if (settings === undefined) throw new Error('there is no certificate to serve');
     return network.tlsServer(connection, settings);
   };
-  const server = new GrpcServer({ network, limits: LIMITS, answering, secured });
+  const server = new GrpcServer({ network, clock, limits: LIMITS, answering, secured });
   const open = new Set<ByteStream>();
   const listener = await network.listenTcp(at, (connection) => {
     open.add(connection);

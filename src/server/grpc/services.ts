@@ -1,6 +1,7 @@
 /** The gRPC services of the server port: those that Consul's client agents call. */
 
-import { type GrpcLimits, GrpcServer } from '../../wire/grpc/server.ts';
+import type { GrpcLimits } from '../../wire/grpc/budget.ts';
+import { GrpcServer } from '../../wire/grpc/server.ts';
 import {
   type AdmitCall,
   answerWith,
@@ -19,12 +20,26 @@ export interface GrpcDeps extends SubscriptionDeps, PeeringDeps {
   readonly remote: Pick<RemoteCalls, 'forward'>;
 }
 
-/** Requests contain little more than a subject and a token, and are far smaller than 64 KiB. */
-const LIMITS: GrpcLimits = { messageBytesMax: 65_536 };
+/**
+ * A client agent has one connection, with a call for each service that it follows. Requests contain
+ * little more than a subject and a token.
+ */
+const LIMITS: GrpcLimits = {
+  connectionsMax: 16_384,
+  callsMax: 131_072,
+  callsPerConnectionMax: 32_768,
+  messageBytesMax: 65_536,
+  unfinishedBytesMax: 16 * 1024 * 1024,
+};
 
 export function serverPortGrpc(network: Network, deps: GrpcDeps, admit?: AdmitCall): GrpcServer {
   const answer = answerWith(grpcServices(deps), admit);
-  return new GrpcServer({ network, limits: LIMITS, answering: async () => answer });
+  return new GrpcServer({
+    network,
+    clock: deps.clock,
+    limits: LIMITS,
+    answering: async () => answer,
+  });
 }
 
 function grpcServices(deps: GrpcDeps): GrpcServices {

@@ -25,6 +25,16 @@ export class MessageReader {
     this.#bytesMax = bytesMax;
   }
 
+  /** Bytes of a message that has not arrived in full. */
+  get heldBytes(): number {
+    return this.#bytes;
+  }
+
+  discard(): void {
+    this.#chunks = [];
+    this.#bytes = 0;
+  }
+
   /**
    * Returns the messages that this chunk completes. Throws a `GrpcError` when a message is too long
    * or compressed.
@@ -41,7 +51,8 @@ export class MessageReader {
       rest = rest.subarray(this.#wanted);
       this.#wanted = this.#frameBytes(rest);
     }
-    this.#chunks = [rest];
+    // A copy, because a part of a buffer would keep the messages before it in memory.
+    this.#chunks = messages.length === 0 ? [rest] : [Uint8Array.from(rest)];
     this.#bytes = rest.length;
     return messages;
   }

@@ -1,21 +1,24 @@
 /** Serves gRPC on connections that were accepted elsewhere: the server port and the xDS ports. */
 
 import { textOf } from '../../base/errors/text.ts';
+import { SECOND_MS } from '../../base/time.ts';
 import type {
   ByteStream,
+  Clock,
   Endpoint,
   Http2Exchange,
   Http2Headers,
   Network,
+  TimerId,
 } from '../../world/world.ts';
+import { type GrpcLimits, Places, UnfinishedMessages } from './budget.ts';
 import { MessageReader } from './frames.ts';
 import { type GrpcCode, GrpcError, statusHeaders } from './status.ts';
 
 const ANSWER = { ':status': '200', 'content-type': 'application/grpc' };
 
-export interface GrpcLimits {
-  readonly messageBytesMax: number;
-}
+/** Time for the first message of a call. Clients send it at once. */
+export const FIRST_MESSAGE_MS = 30_000;
 
 /** A call in progress, with any number of messages in each direction. */
 export interface GrpcStream {
@@ -41,6 +44,7 @@ export type AnswerCall = (call: GrpcStream) => void;
 
 export interface GrpcServerOptions {
   readonly network: Pick<Network, 'http2Server'>;
+  readonly clock: Clock;
   readonly limits: GrpcLimits;
   /** Called for each connection. Resolves to the function that answers its calls. */
   readonly answering: () => Promise<AnswerCall>;
@@ -50,19 +54,58 @@ export interface GrpcServerOptions {
 
 export class GrpcServer {
   readonly #options: GrpcServerOptions;
+  readonly #connections: Places;
+  readonly #calls: Places;
+  readonly #unfinished: UnfinishedMessages;
 
   constructor(options: GrpcServerOptions) {
+    const { limits } = options;
     this.#options = options;
+    this.#connections = new Places(limits.connectionsMax, 'gRPC connections');
+    this.#calls = new Places(limits.callsMax, 'open gRPC calls');
+    this.#unfinished = new UnfinishedMessages(limits.unfinishedBytesMax);
   }
 
-  /** Answers all calls on this connection. Resolves when it has closed. */
+  /**
+   * Answers all calls on this connection. Resolves when it has closed. Rejects with a `GrpcError`
+   * if there are too many connections; the caller then closes it.
+   */
   async serve(connection: ByteStream): Promise<void> {
-    const { network, limits, answering, secured } = this.#options;
-    const { remote } = connection;
-    const stream = (await secured?.(connection)) ?? connection;
-    const answer = await answering();
-    await network.http2Server(stream, (exchange) => answer(new OpenCall(exchange, remote, limits)));
+    const { network, clock, limits, answering, secured } = this.#options;
+    this.#connections.check();
+    this.#connections.take();
+    try {
+      const own = new Places(limits.callsPerConnectionMax, 'open gRPC calls on one connection');
+      const { remote } = connection;
+      const shared = {
+        remote,
+        clock,
+        limits,
+        places: [own, this.#calls],
+        unfinished: this.#unfinished,
+      };
+      const stream = (await secured?.(connection)) ?? connection;
+      const answer = await answering();
+      await network.http2Server(stream, (exchange) => {
+        try {
+          for (const places of shared.places) places.check();
+        } catch (error) {
+          exchange.end({ ...ANSWER, ...statusHeaders('ResourceExhausted', textOf(error)) });
+          return;
+        }
+        answer(new OpenCall(exchange, shared));
+      });
+    } finally {
+      this.#connections.free();
+    }
   }
+}
+
+/** What the calls of a connection have in common. */
+interface Shared extends Pick<GrpcServerOptions, 'clock' | 'limits'> {
+  readonly remote: Endpoint;
+  readonly places: readonly Places[];
+  readonly unfinished: UnfinishedMessages;
 }
 
 class OpenCall implements GrpcStream {
@@ -72,23 +115,37 @@ class OpenCall implements GrpcStream {
   requestsEnded = (): void => {};
   drained = (): void => {};
   readonly #exchange: Http2Exchange;
+  readonly #shared: Shared;
   readonly #reader: MessageReader;
+  #firstMessage: TimerId | undefined;
   readonly #over = new AbortController();
   readonly signal = this.#over.signal;
   #begun = false;
 
-  constructor(exchange: Http2Exchange, remote: Endpoint, limits: GrpcLimits) {
+  constructor(exchange: Http2Exchange, shared: Shared) {
+    const { remote, limits, clock, places } = shared;
+    this.#shared = shared;
     this.#exchange = exchange;
     this.remote = remote;
     this.headers = exchange.headers;
     this.#reader = new MessageReader(limits.messageBytesMax);
+    for (const one of places) one.take();
+    this.#firstMessage = clock.setTimeout(
+      () =>
+        this.end('DeadlineExceeded', `no message arrived within ${FIRST_MESSAGE_MS / SECOND_MS} s`),
+      FIRST_MESSAGE_MS,
+    );
     exchange.listen({
       data: (chunk) => this.#read(chunk),
       end: () => {
         if (!this.signal.aborted) this.requestsEnded();
       },
       drain: () => this.drained(),
-      closed: () => this.#over.abort(),
+      // Only now: an ended call takes memory until the peer has read all of its response.
+      closed: () => {
+        for (const one of places) one.free();
+        this.#finish();
+      },
     });
   }
 
@@ -107,15 +164,29 @@ class OpenCall implements GrpcStream {
     if (this.signal.aborted) return;
     const status = statusHeaders(code, text);
     this.#exchange.end(this.#begun ? status : { ...ANSWER, ...status });
+    this.#finish();
+  }
+
+  #finish(): void {
+    this.#stopTimer();
+    this.#reader.discard();
+    this.#shared.unfinished.hold(this, 0);
     this.#over.abort();
+  }
+
+  #stopTimer(): void {
+    if (this.#firstMessage !== undefined) this.#shared.clock.clearTimeout(this.#firstMessage);
+    this.#firstMessage = undefined;
   }
 
   #read(chunk: Uint8Array): void {
     if (this.signal.aborted) return;
     try {
       for (const message of this.#reader.feed(chunk)) {
+        this.#stopTimer();
         if (!this.signal.aborted) this.received(message);
       }
+      this.#shared.unfinished.hold(this, this.#reader.heldBytes);
     } catch (error) {
       this.end(error instanceof GrpcError ? error.code : 'Internal', textOf(error));
     }

@@ -13,6 +13,9 @@ import { plainBytes, takeSocket } from './stream.ts';
  */
 export const SESSION_MEGABYTES_MAX = 1_000;
 
+/** Time in which a client can end its side of a request that was answered. */
+const LINGER_MS = 250;
+
 /** The first bytes of every client (RFC 9113, 3.4). */
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 const PREFACE_MS_MAX = 10_000;
@@ -118,10 +121,21 @@ class Exchange implements Http2Exchange {
     if (this.#gone()) return;
     if (!this.#stream.headersSent) {
       this.#stream.respond({ ...trailers }, { endStream: true });
+      this.#closeSoon();
       return;
     }
-    this.#stream.once('wantTrailers', () => this.#stream.sendTrailers({ ...trailers }));
+    this.#stream.once('wantTrailers', () => {
+      this.#stream.sendTrailers({ ...trailers });
+      this.#closeSoon();
+    });
     this.#stream.end();
+  }
+
+  /** A client that never ends its side would keep an answered request open (RFC 9113, 8.1). */
+  #closeSoon(): void {
+    if (this.#stream.readableEnded) return;
+    const timer = setTimeout(() => this.#stream.close(), LINGER_MS).unref();
+    this.#stream.once('close', () => clearTimeout(timer));
   }
 
   #gone(): boolean {
