@@ -3,6 +3,8 @@
 import type { AnyStateMachine } from 'xstate';
 import { agentMachine } from './agent/agent.ts';
 import { autoEncryptMachine } from './agent/auto-encrypt.ts';
+import { checkMachine } from './agent/check.ts';
+import { checksMachine } from './agent/checks.ts';
 import { coordinateSenderMachine } from './agent/coordinate-sender.ts';
 import { listenersMachine } from './agent/listeners.ts';
 import { localServicesMachine } from './agent/local-services.ts';
@@ -48,6 +50,8 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   supervisorMachine,
   agentMachine,
   localServicesMachine,
+  checksMachine,
+  checkMachine,
   coordinateSenderMachine,
   autoEncryptMachine,
   listenersMachine,

@@ -8,6 +8,7 @@
  */
 
 import type { Reply } from './reply.ts';
+import type { ChecksMessages } from './routes/checks.ts';
 import type { FederationMessages } from './routes/federation.ts';
 import type { GatewayMessages } from './routes/gateway.ts';
 import type { GossipMessages } from './routes/gossip.ts';
@@ -19,7 +20,8 @@ import type { ServerMessages } from './routes/server.ts';
 import type { SupervisionMessages } from './routes/supervision.ts';
 
 export interface Messages
-  extends FederationMessages,
+  extends ChecksMessages,
+    FederationMessages,
     GatewayMessages,
     GossipMessages,
     HttpMessages,

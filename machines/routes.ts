@@ -5,6 +5,7 @@
  */
 
 import type { AnswerTo, Message, MessageType, Question, QuestionType } from './messages.ts';
+import { CHECKS_ROUTES } from './routes/checks.ts';
 import { FEDERATION_ROUTES } from './routes/federation.ts';
 import { GATEWAY_ROUTES } from './routes/gateway.ts';
 import { GOSSIP_ROUTES } from './routes/gossip.ts';
@@ -27,6 +28,7 @@ export const ROUTES = [
   ...FEDERATION_ROUTES,
   ...GATEWAY_ROUTES,
   ...HTTP_ROUTES,
+  ...CHECKS_ROUTES,
   ...RELOAD_ROUTES,
 ] as const satisfies readonly (RouteShape & { readonly type: MessageType })[];
 

@@ -6,7 +6,6 @@ import { localServicesMachine } from '../../machines/agent/local-services.ts';
 import type { Reply } from '../../machines/messages.ts';
 import type { Post } from '../../machines/routes.ts';
 import type { AgentTokens } from '../../src/acl/agent-tokens.ts';
-import type { ProbeTls } from '../../src/agent/checks/probes/connect.ts';
 import { scriptComplaint } from '../../src/agent/local/check-rules.ts';
 import {
   type CheckDefinition,
@@ -48,8 +47,6 @@ export interface LocalServicesDeps {
   readonly store: LocalStore;
   /** Applies to each read of central settings; absent: no limit. */
   readonly fetches?: FetchLimit;
-  readonly checks: CheckSettings;
-  readonly probeTls: () => Promise<ProbeTls>;
   /** Whether this server itself maintains the check as the leader. Absent on client agents. */
   readonly maintains?: (checkId: string) => boolean;
   /** Receives the context that a replacement of this actor starts with if this one fails. */
@@ -95,13 +92,14 @@ export function createLocalServicesActor(given: LocalServicesDeps) {
         upkeep.reconcile(view, self);
         deps.remember(context);
         deps.post.send('http', { type: 'local-view.changed', view });
+        deps.post.send('checks', { type: 'local-view.changed', view });
       },
       commit: (_, { view, reply }) => answerAfter(store.save(view), reply),
       keep: (_, { view }) => {
         store.save(view).catch((error) => log.error('cannot keep registrations', { error }));
       },
-      hurryChecks: (_, { id }) => upkeep.hurryChecks(id),
-      restartTtl: (_, { id }) => upkeep.restartTtl(id),
+      restartTtl: (_, { id }) => deps.post.send('checks', { type: 'local-check.fed', id }),
+      answer: (_, { reply }) => reply.answer(null),
       commitFed: (_, { check, reply }) => answerAfter(store.saveFed(check), reply),
       refuse: (_, { reply, error }) => reply.refuse(error),
       announceFailure: (_, { what, error }) => log.error(what, { error: error.message }),
@@ -190,7 +188,7 @@ export function createLocalServicesFacade(
       await post.ask('local-services', { type: 'local-check.deregister', id }, limit);
     },
     proxyListens(id) {
-      post.send('local-services', { type: 'local-proxy.listens', id });
+      post.send('checks', { type: 'local-proxy.listens', id });
     },
     async updateTtl(id, status, output) {
       const question = { type: 'local-check.feed', id, status, output } as const;

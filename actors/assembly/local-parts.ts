@@ -18,8 +18,10 @@ import type { Log } from '../../src/world/log/log.ts';
 import type { LocalCounts } from '../agent/agent-self.ts';
 import { withFirstSettings } from '../agent/central-settings.ts';
 import { checkSettings, probeTls } from '../agent/check-settings.ts';
+import { createChecksActor } from '../agent/checks.ts';
 import { createLocalServicesActor, createLocalServicesFacade } from '../agent/local-services.ts';
 import { createLocalStore, forgetfulStore, type LocalStore } from '../agent/local-store.ts';
+import { child } from './child.ts';
 import type { Foundation } from './foundation.ts';
 
 export interface LocalParts {
@@ -66,17 +68,20 @@ export async function localParts(base: Foundation, rpc: RpcCaller): Promise<Loca
     facts,
     store,
     fetches: base.fetches,
-    checks: settings,
-    probeTls: probeTls(base),
     maintains: (id) => id === ACL_REPLICATION_CHECK_ID && replicatesAcls(base),
     remember: (context) => {
       last = context;
     },
   });
+  const checks = createChecksActor({
+    ...{ world, settings, tls: probeTls(base) },
+    ...{ rpc: asking.rpc, datacenter: plan.datacenter, post: bus.postFor('checks') },
+  });
   return {
     services,
     counts: () => countsOf(services.view()),
     children: [
+      child('checks', checks),
       {
         id: 'local-services',
         logic,

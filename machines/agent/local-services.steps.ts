@@ -64,14 +64,12 @@ export type LocalServicesEvent =
   | Message<'local-check.register'>
   | Message<'local-check.deregister'>
   | Message<'local-check.feed'>
-  | Message<'local-proxy.listens'>
   | Message<'lan-members.changed'>
   | Message<'leader.reported'>
-  | { readonly type: 'checks.resulted'; readonly results: readonly CheckResult[] }
+  | Message<'checks.resulted'>
+  | Message<'service.doomed'>
   /** The settings that the servers add to a proxy have changed. */
   | { readonly type: 'central.changed'; readonly id: string; readonly settings: CentralSettings }
-  /** A check was critical for longer than `deregister_critical_service_after`. */
-  | { readonly type: 'service.doomed'; readonly id: string }
   | { readonly type: 'full-sync.due' }
   | { readonly type: 'outputs.due' }
   | { readonly type: 'remote.read'; readonly copy: RemoteCopy }
@@ -150,7 +148,6 @@ function shown(
 /** Frequent events that neither add nor remove checks. */
 const RESULTS: ReadonlySet<LocalServicesEvent['type']> = new Set([
   'local-check.feed',
-  'local-proxy.listens',
   'checks.resulted',
   'outputs.due',
   'remote.read',

@@ -65,18 +65,17 @@ const localSetup = setup({
     armFullSync: (_, _params: { readonly afterMs: number; readonly spreadMs: number }) => {},
     /** Send `outputs.due` after `afterMs` and up to `spreadMs` more; keeps a running timer. */
     armOutputs: (_, _params: { readonly afterMs: number; readonly spreadMs: number }) => {},
-    /** Publish the view, and run exactly the checks in it. */
+    /** Publish the view, to the API and to the pool of checks. */
     publish: (_, _params: { readonly view: LocalView }) => {},
     /** Store the registrations on disk, then answer. */
     commit: (_, _params: { readonly view: LocalView; readonly reply: Reply<null> }) => {},
     /** Store the registrations on disk; no caller waits for it. */
     keep: (_, _params: { readonly view: LocalView }) => {},
-    /** Run the failing checks of the service now, and at short intervals until they pass. */
-    hurryChecks: (_, _params: { readonly id: string }) => {},
     /** A TTL check received a result: restart its TTL. */
     restartTtl: (_, _params: { readonly id: string }) => {},
     /** Store the result of a TTL check on disk, valid for its TTL, then answer. */
     commitFed: (_, _params: { readonly check: LocalCheck; readonly reply: Reply<null> }) => {},
+    answer: (_, _params: { readonly reply: Reply<null> }) => {},
     refuse: (_, _params: { readonly reply: Reply<null>; readonly error: Error }) => {},
     announceFailure: (_, _params: { readonly what: string; readonly error: Error }) => {},
     announceDoom: (_, _params: { readonly id: string }) => {},
@@ -148,6 +147,11 @@ const commit = {
     view: localView(context.state),
     reply: event.reply,
   }),
+} as const;
+
+const answer = {
+  type: 'answer',
+  params: ({ event }: { event: WithReply }) => ({ reply: event.reply }),
 } as const;
 
 function localCheck(state: LocalState, id: string): LocalCheck {
@@ -255,10 +259,10 @@ export const localServicesMachine = localSetup.createMachine({
         },
       },
     ],
-    'checks.resulted': { guard: 'changesState', actions: [take, publish, armOutputs] },
-    'local-proxy.listens': {
-      actions: { type: 'hurryChecks', params: ({ event }) => ({ id: event.id }) },
-    },
+    'checks.resulted': [
+      { guard: 'changesState', actions: [take, publish, armOutputs, answer] },
+      { actions: answer },
+    ],
     'central.changed': { guard: 'changesState', actions: [take, publish, keep] },
     'service.doomed': {
       guard: 'changesState',

@@ -57,7 +57,7 @@ export const HTTP_ROUTES = [
   {
     from: 'http',
     type: 'local-proxy.listens',
-    to: 'local-services',
+    to: 'checks',
     why: 'the checks of the proxy run now instead of at their next interval',
   },
   {

@@ -6,6 +6,7 @@
 
 import { createActor } from 'xstate';
 import { withFirstSettings } from '../../actors/agent/central-settings.ts';
+import { createChecksActor } from '../../actors/agent/checks.ts';
 import {
   createLocalServicesActor,
   createLocalServicesFacade,
@@ -345,8 +346,6 @@ function startLocalServices(world: World, rpc: RpcCaller, tokens: AgentTokens) {
     facts,
     store: forgetfulStore,
     remember: () => {},
-    checks: CHECKS,
-    probeTls: async () => ({ caPem: [] }),
   });
   const actor = createActor(logic, {
     systemId: 'local-services',
@@ -361,11 +360,23 @@ function startLocalServices(world: World, rpc: RpcCaller, tokens: AgentTokens) {
       checks: CHECKS,
     },
   });
-  bus.attach(actor.system);
+  const post = bus.postFor('checks');
+  const tls = async () => ({ caPem: [] });
+  const pool = createChecksActor({
+    world,
+    tls,
+    rpc,
+    datacenter: DATACENTER,
+    settings: CHECKS,
+    post,
+  });
+  const checks = createActor(pool, { clock: world.clock }).start();
+  bus.attach({ get: (name) => (name === 'checks' ? checks : actor.system.get(name)) });
   actor.start();
   return {
     facade,
     stop: () => {
+      checks.stop();
       actor.stop();
       facade.close();
     },

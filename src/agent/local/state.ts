@@ -223,15 +223,14 @@ export function withResults(state: LocalState, results: readonly CheckResult[]):
 }
 
 function withOwnResults(state: LocalState, results: readonly CheckResult[]): LocalState {
-  const checks = new Map(state.checks);
-  let changed = false;
+  let checks: Map<string, CheckEntry> | undefined;
   for (const { id, status, output } of results) {
-    const entry = checks.get(id);
+    const entry = (checks ?? state.checks).get(id);
     const local = entry?.local;
     if (entry === undefined || local === null || local === undefined) continue;
     const { check } = local;
     if (check.Status === status && check.Output === output) continue;
-    changed = true;
+    checks ??= new Map(state.checks);
     const onlyOutput = check.Status === status && entry.sync !== 'pending';
     checks.set(id, {
       ...entry,
@@ -239,7 +238,7 @@ function withOwnResults(state: LocalState, results: readonly CheckResult[]): Loc
       sync: onlyOutput ? 'output waits' : 'pending',
     });
   }
-  return changed ? { ...state, checks } : state;
+  return checks === undefined ? state : { ...state, checks };
 }
 
 /** Marks the delayed outputs as `pending`. */

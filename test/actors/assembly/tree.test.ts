@@ -108,6 +108,7 @@ describe('the tree of an agent', () => {
           socket-transport.lan
           gossip.lan
         supervisor.local  one-for-one, 5
+          checks
           local-services
           coordinate-sender
         supervisor.listeners  one-for-one, 5
@@ -135,6 +136,7 @@ describe('the tree of an agent', () => {
           socket-transport.lan
           gossip.lan
         supervisor.local  one-for-one, 5
+          checks
           local-services
           coordinate-sender
         supervisor.listeners  one-for-one, 5
@@ -242,7 +244,7 @@ describe('the tree of an agent', () => {
       ?.send({ type: 'lan-members.changed', view: null });
     const supervisor = agent.root.actor.getSnapshot().children['supervisor.local'];
     const restarted = (): boolean => {
-      const [child] = supervisor.getSnapshot().context.view;
+      const [, child] = supervisor.getSnapshot().context.view;
       return child.restarts === 1 && child.status === 'running';
     };
     await at.simulation.runUntil(restarted, 30_000);

@@ -159,8 +159,11 @@ it('reaches every state and transition', () => {
         { type: 'local-check.deregister', id: 'ttl', reply },
         FEED,
         { ...FEED, id: 'nope' },
-        { type: 'checks.resulted', results: [{ id: 'ttl', status: 'critical', output: 'x' }] },
-        { type: 'local-proxy.listens', id: 'web' },
+        {
+          type: 'checks.resulted',
+          results: [{ id: 'ttl', status: 'critical', output: 'x' }],
+          reply,
+        },
         { type: 'central.changed', id: 'web', settings: CENTRAL },
         { type: 'service.doomed', id: 'web' },
         { type: 'outputs.due' },

@@ -1,7 +1,8 @@
 /** Goal: checks run on the world's clock and network, and have the same results as in Consul. */
 
 import { describe, expect, it } from 'vitest';
-import { CheckRunner } from '../../../src/agent/checks/runner.ts';
+import { createActor, fromCallback } from 'xstate';
+import { CheckPool } from '../../../actors/agent/check.ts';
 import type {
   CheckDefinition,
   CheckRun,
@@ -19,28 +20,11 @@ import {
 import { NodeService } from '../../../src/model/catalog.ts';
 import { HealthCheck } from '../../../src/model/health-check.ts';
 import { ExposePath } from '../../../src/model/service-parts.ts';
+import { callerBy } from '../../../src/rpc/method.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
+import { check } from '../../support/check-definition.ts';
 
 const HOST = '10.0.0.1';
-
-function check(run: CheckRun, more: Partial<CheckDefinition> = {}): CheckDefinition {
-  return {
-    origin: 'client',
-    id: 'c',
-    name: 'c',
-    notes: '',
-    serviceId: 'web',
-    token: '',
-    status: 'critical',
-    run,
-    successBeforePassing: 0,
-    failuresBeforeWarning: 0,
-    failuresBeforeCritical: 0,
-    deregisterServiceAfterMs: 0,
-    outputBytesMax: 4096,
-    ...more,
-  };
-}
 
 const INTERVALS = { intervalMs: 10_000, timeoutMs: 5_000 };
 const TCP: CheckRun = { kind: 'tcp', address: `${HOST}:80`, ...INTERVALS };
@@ -61,27 +45,28 @@ function start(definition: CheckDefinition) {
   const simulation = createSimulation({ seed: 'checks' });
   const { world } = simulation.host({ name: 'n1', addresses: [HOST] });
   const results: CheckResult[] = [];
-  const doomed: string[] = [];
   const row = NodeService.of({ ID: 'web', Service: 'web' });
   const service = { service: row, token: '', origin: 'client' } as const;
   let state = withService(emptyLocalState('n1'), service, [], 'keep');
-  const runner = new CheckRunner({
+  const runner: CheckPool = new CheckPool({
     world,
+    parent: createActor(fromCallback(() => {})).start(),
+    rpc: callerBy(() => Promise.reject(new Error('no servers'))),
+    datacenter: 'dc1',
     tls: async () => ({ caPem: [] }),
     settings: { outputBytesMax: 4096 },
-    followRemoteAlias: () => {},
+    withdraw: () => {},
     report(reported) {
-      results.push(...reported);
-      state = withResults(state, reported);
-      runner.reconcile(localView(state));
+      results.push(reported);
+      state = withResults(state, [reported]);
+      runner.reconcile(localView(state), 0);
     },
-    doom: (id) => doomed.push(id),
+    doom: () => {},
   });
   const empty: LocalView = localView(state);
-  runner.reconcile(empty);
   state = withCheck(state, definition);
-  runner.reconcile(localView(state));
-  return { simulation, world, runner, results, doomed, empty };
+  runner.reconcile(localView(state), 0);
+  return { simulation, world, runner, results, empty };
 }
 
 it('uses the proxy of its service as soon as that exposes checks', async () => {
@@ -91,7 +76,7 @@ it('uses the proxy of its service as soon as that exposes checks', async () => {
   const run = { ...HTTP, url: `http://${HOST}:21500/health?x=1` } as ProbeRun;
   const path = ExposePath.of({ ListenerPort: 21_500 });
   const exposed = new Map([['c', { serviceId: 'web', path, run }]]);
-  runner.reconcile({ ...empty, checks: new Map([['c', local]]), exposed });
+  runner.reconcile({ ...empty, checks: new Map([['c', local]]), exposed }, 0);
   await simulation.run(100);
   expect(results[0]?.output).toContain(`dial tcp ${HOST}:80:`);
   expect(results[1]?.output).toContain(`dial tcp ${HOST}:21500:`);
@@ -165,29 +150,10 @@ describe('a TCP check', () => {
     runner.stop();
   });
 
-  it('runs early after a start if there are few checks', async () => {
-    const simulation = createSimulation({ seed: 'boot' });
-    const { world } = simulation.host({ name: 'n1', addresses: [HOST] });
-    const results: CheckResult[] = [];
-    const report = (reported: readonly CheckResult[]) => void results.push(...reported);
-    const runner = new CheckRunner({
-      world,
-      tls: async () => ({ caPem: [] }),
-      settings: { outputBytesMax: 4096 },
-      followRemoteAlias: () => {},
-      report,
-      doom: () => {},
-    });
-    runner.reconcile(localView(withCheck(emptyLocalState('n1'), check(TCP, { serviceId: '' }))));
-    await simulation.run(100);
-    expect(results).toHaveLength(1);
-    runner.stop();
-  });
-
   it('stops when it is removed', async () => {
     const { simulation, results, runner, empty } = start(check(TCP));
     await simulation.run(100);
-    runner.reconcile(empty);
+    runner.reconcile(empty, 0);
     await simulation.run(60_000);
     expect(results).toHaveLength(1);
     runner.stop();
@@ -246,21 +212,11 @@ describe('a TTL check', () => {
   it('expires when it is not updated, and reports the last output', async () => {
     const { simulation, results, runner } = start(check({ kind: 'ttl', ttlMs: 1000 }));
     await simulation.run(900);
-    runner.restartTtl('c');
+    runner.renewTtl('c');
     await simulation.run(900);
     expect(results).toEqual([]);
     await simulation.run(200);
     expect(results).toEqual([{ id: 'c', status: 'critical', output: 'TTL expired' }]);
     runner.stop();
   });
-});
-
-it('removes a service whose check stays critical', async () => {
-  const doomed = check(TCP, { deregisterServiceAfterMs: 60_000 });
-  const started = start(doomed);
-  await started.simulation.run(59_000);
-  expect(started.doomed).toEqual([]);
-  await started.simulation.run(36_000);
-  expect(started.doomed).toContain('web');
-  started.runner.stop();
 });

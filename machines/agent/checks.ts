@@ -1,0 +1,114 @@
+/**
+ * The pool of this agent's checks, each of which has a `check` machine. It runs exactly the checks
+ * of the latest view, hands their new results to `local-services`, and lets them look for services
+ * to deregister.
+ */
+
+import { fromCallback, fromPromise, setup } from 'xstate';
+import type { LocalView } from '../../src/agent/local/definitions.ts';
+import type { Message } from '../messages.ts';
+
+/**
+ * At the start, first runs are spread over this time for each check, up to the check's interval: a
+ * host may have thousands of checks.
+ */
+const START_SPREAD_MS = 10;
+/** How often services are deregistered whose check has stayed critical. */
+export const SWEEP_INTERVAL_MS = 30_000;
+/**
+ * Pause after a report, for each check. Storing a report takes time in proportion to the number of
+ * checks, so that one report for each result would cost the square of it.
+ */
+export const REPORT_PAUSE_MS = 0.02;
+/** Pause after a report that was not stored, because its receiver is being restarted. */
+const REPORT_RETRY_MS = 250;
+
+export type ChecksEvent =
+  | Message<'local-view.changed' | 'local-check.fed' | 'local-proxy.listens'>
+  /** A check has a result that differs from the stored one. */
+  | { readonly type: 'result.waiting' };
+
+export interface ChecksContext {
+  readonly checks: number;
+  /** Whether results have arrived since the latest report began. */
+  readonly waiting: boolean;
+}
+
+const s = setup({
+  types: { context: {} as ChecksContext, events: {} as ChecksEvent },
+  actors: {
+    /** Runs as long as the machine; its cleanup stops all checks. */
+    upkeep: fromCallback(() => {}),
+    /** Sends the waiting results, and resolves when they are stored. */
+    report: fromPromise(async () => {}),
+  },
+  actions: {
+    /** Run exactly the checks of the view. Unchanged ones keep running. */
+    reconcile: (_, _params: { readonly view: LocalView; readonly spreadMs: number }) => {},
+    renewTtl: (_, _params: { readonly id: string }) => {},
+    hurryService: (_, _params: { readonly id: string }) => {},
+    sweep: () => {},
+  },
+  guards: { resultsWait: ({ context }) => context.waiting },
+  delays: {
+    reportPause: ({ context }) => Math.floor(context.checks * REPORT_PAUSE_MS),
+    reportRetry: REPORT_RETRY_MS,
+    sweepInterval: SWEEP_INTERVAL_MS,
+  },
+});
+
+const count = s.assign(({ event }) => ('view' in event ? { checks: event.view.checks.size } : {}));
+const noteWaiting = s.assign({ waiting: true });
+const noteTaken = s.assign({ waiting: false });
+
+function reconcile(spreadEachMs: number) {
+  return {
+    type: 'reconcile',
+    params: ({ event: { view } }: { event: Message<'local-view.changed'> }) => ({
+      view,
+      spreadMs: view.checks.size * spreadEachMs,
+    }),
+  } as const;
+}
+
+export const checksMachine = s.createMachine({
+  id: 'checks',
+  options: { maxIterations: 1000 },
+  context: { checks: 0, waiting: false },
+  invoke: { id: 'upkeep', src: 'upkeep' },
+  initial: 'starting',
+  states: {
+    starting: {
+      on: {
+        'local-view.changed': { target: 'running', actions: [count, reconcile(START_SPREAD_MS)] },
+      },
+    },
+    running: {
+      on: {
+        'local-view.changed': { actions: [count, reconcile(0)] },
+        'local-check.fed': { actions: { type: 'renewTtl', params: ({ event }) => event } },
+        'local-proxy.listens': { actions: { type: 'hurryService', params: ({ event }) => event } },
+        'result.waiting': { actions: noteWaiting },
+      },
+      type: 'parallel',
+      states: {
+        results: {
+          initial: 'stored',
+          states: {
+            stored: { tags: 'routine', always: { guard: 'resultsWait', target: 'reporting' } },
+            reporting: {
+              tags: 'routine',
+              entry: noteTaken,
+              invoke: { id: 'report', src: 'report', onDone: 'pausing', onError: 'backingOff' },
+            },
+            pausing: { tags: 'routine', after: { reportPause: 'stored' } },
+            backingOff: { after: { reportRetry: 'reporting' } },
+          },
+        },
+        sweeping: {
+          after: { sweepInterval: { target: 'sweeping', reenter: true, actions: 'sweep' } },
+        },
+      },
+    },
+  },
+});
