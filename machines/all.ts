@@ -2,6 +2,7 @@
 
 import type { AnyStateMachine } from 'xstate';
 import { agentMachine } from './agent/agent.ts';
+import { autoConfigMachine } from './agent/auto-config.ts';
 import { autoEncryptMachine } from './agent/auto-encrypt.ts';
 import { checkMachine } from './agent/check.ts';
 import { checksMachine } from './agent/checks.ts';
@@ -53,6 +54,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   checksMachine,
   checkMachine,
   coordinateSenderMachine,
+  autoConfigMachine,
   autoEncryptMachine,
   listenersMachine,
   reloadMachine,

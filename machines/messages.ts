@@ -8,6 +8,7 @@
  */
 
 import type { Reply } from './reply.ts';
+import type { AutoConfigMessages } from './routes/auto-config.ts';
 import type { ChecksMessages } from './routes/checks.ts';
 import type { FederationMessages } from './routes/federation.ts';
 import type { GatewayMessages } from './routes/gateway.ts';
@@ -20,7 +21,8 @@ import type { ServerMessages } from './routes/server.ts';
 import type { SupervisionMessages } from './routes/supervision.ts';
 
 export interface Messages
-  extends ChecksMessages,
+  extends AutoConfigMessages,
+    ChecksMessages,
     FederationMessages,
     GatewayMessages,
     GossipMessages,

@@ -5,6 +5,7 @@
  */
 
 import type { AnswerTo, Message, MessageType, Question, QuestionType } from './messages.ts';
+import { AUTO_CONFIG_ROUTES } from './routes/auto-config.ts';
 import { CHECKS_ROUTES } from './routes/checks.ts';
 import { FEDERATION_ROUTES } from './routes/federation.ts';
 import { GATEWAY_ROUTES } from './routes/gateway.ts';
@@ -30,6 +31,7 @@ export const ROUTES = [
   ...HTTP_ROUTES,
   ...CHECKS_ROUTES,
   ...RELOAD_ROUTES,
+  ...AUTO_CONFIG_ROUTES,
 ] as const satisfies readonly (RouteShape & { readonly type: MessageType })[];
 
 export type Route = (typeof ROUTES)[number] & RouteShape;

@@ -1,38 +1,31 @@
-/**
- * A client agent that gets its settings, a token and its certificate from the servers
- * (`auto_config`). They are requested before the agent starts, and stored in the file that Consul
- * uses, so that later starts need no server.
- */
+/** Binds `auto_config` to the servers, the data folder and the agent's configuration. */
 
-import { createAgentRequest } from '../../src/agent/certificate.ts';
+import { createActor, fromPromise, type InspectionEvent, waitFor } from 'xstate';
+import {
+  type Answer,
+  type AutoConfigEvent,
+  type AutoConfigInput,
+  autoConfigMachine,
+} from '../../machines/agent/auto-config.ts';
+import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { Concealed } from '../../src/base/concealed.ts';
 import { textOf } from '../../src/base/errors/text.ts';
-import { doubledPauseMs } from '../../src/base/time.ts';
 import type { Fragment } from '../../src/config/fragment.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import { fragmentOfSent } from '../../src/config/sent-settings.ts';
-import { isDiscovery, withoutSecrets } from '../../src/federation/gateway-address.ts';
-import {
-  AutoConfigRequest,
-  AutoConfigResponse,
-  sentCertificate,
-} from '../../src/model/auto-config.ts';
-import type { IssuedCert } from '../../src/model/connect-ca.ts';
-import { callInsecure } from '../../src/rpc/client/insecure.ts';
-import { AUTO_CONFIG_INITIAL } from '../../src/rpc/methods/auto-encrypt.ts';
+import type { AutoConfigResponse } from '../../src/model/auto-config.ts';
 import type { TlsConfigurator, TlsMaterial } from '../../src/wire/tls/configurator.ts';
-import { boundNetwork } from '../../src/world/bound-network.ts';
-import type { Log } from '../../src/world/log/log.ts';
-import { pause } from '../../src/world/pause.ts';
-import type { Endpoint, Random, World } from '../../src/world/world.ts';
 import { createAgentTls } from '../assembly/agent-tls.ts';
-import { resolveJoinAddresses } from '../gossip/join-addresses.ts';
-
-const FILE = 'auto-config.json';
-/** The file contains a token and keys. */
-const FILE_MODE = 0o600;
-/** Pause after a round in which no server has answered: doubled each time, up to the maximum. */
-const PAUSE_FIRST_MS = 1000;
-const PAUSE_MOST_MS = 30_000;
+import { child } from '../assembly/child.ts';
+import type { Bus } from '../bus.ts';
+import {
+  AUTO_CONFIG_FILE,
+  askServers,
+  type Requester,
+  storeAnswer,
+  storedAnswer,
+} from './auto-config-exchange.ts';
+import { RELOAD_TIMEOUT_MS } from './reload.ts';
 
 export interface LoadedConfiguration {
   readonly plan: AgentPlan;
@@ -42,52 +35,45 @@ export interface LoadedConfiguration {
 /** Reads the configuration again, with the settings from the servers as further defaults. */
 export type ReadWith = (sent: Fragment) => Promise<LoadedConfiguration>;
 
-/** What a request to the servers needs. */
-interface Requester {
-  readonly plan: AgentPlan;
-  readonly world: World;
-  readonly log: Log;
-  readonly tls: TlsConfigurator;
-}
-
 export interface SentConfiguration extends LoadedConfiguration {
   readonly sent: AutoConfigResponse;
 }
 
-interface Beginning extends LoadedConfiguration {
-  readonly world: World;
-  readonly log: Log;
+export interface AutoConfigDeps extends Requester {
+  readonly bus: Bus;
   readonly readWith?: ReadWith;
 }
+
+type Beginning = Omit<AutoConfigDeps, 'tls'> & LoadedConfiguration;
 
 /**
  * The stored answer of the servers, or else a new one: then it retries until a server answers.
  * `undefined` without `auto_config.enabled`. Rejects if the resulting configuration is invalid.
  */
-export async function sentConfiguration(begin: Beginning): Promise<SentConfiguration | undefined> {
-  const { plan, material, world, readWith } = begin;
+export async function sentConfiguration(
+  begin: Beginning,
+  inspect: ((event: InspectionEvent) => void) | undefined,
+): Promise<SentConfiguration | undefined> {
+  const { plan, material, world } = begin;
   if (!plan.autoConfig.enabled) return undefined;
-  if (readWith === undefined) throw new Error('auto_config needs a configuration that can be read');
-  const log = begin.log.child('auto-config');
-  const requester = { plan, world, log, tls: createAgentTls(plan, material) };
-  const stored = await storedAnswer(requester);
-  if (stored !== undefined) log.info('read persisted configuration', { file: FILE });
-  const sent = stored ?? (await firstAnswer(requester));
-  const loaded = await readWith(fragmentOf(sent));
-  if (stored === undefined) await store(requester, sent);
-  return { ...loaded, sent };
+  const { logic, checked } = bind({ ...begin, tls: createAgentTls(plan, material) });
+  const actor = createActor(logic, {
+    id: 'auto-config',
+    input: { agent: 'starting' },
+    clock: world.clock,
+    ...(inspect && { inspect }),
+  }).start();
+  const ended = await waitFor(actor, (now) => now.matches('configured') || now.matches('failed'));
+  actor.stop();
+  if (ended.context.error !== null) throw ended.context.error;
+  return checked();
 }
 
-/**
- * Requests everything again, after the certificate has expired. Rejects if no server answers, or if
- * the new settings are invalid.
- */
-export async function configureAgain(requester: Requester, readWith: ReadWith): Promise<AgentPlan> {
-  const sent = await askAll(requester);
-  const { plan } = await readWith(fragmentOf(sent));
-  useCertificate(requester.tls, sent);
-  await storeRenewed(requester, async () => sent);
-  return plan;
+/** None without `auto_config.enabled`. */
+export function autoConfigSpecs(deps: AutoConfigDeps): readonly ChildSpec[] {
+  if (!deps.plan.autoConfig.enabled) return [];
+  const input: AutoConfigInput = { agent: 'running' };
+  return [child('auto-config', bind(deps).logic, { input })];
 }
 
 /** Connections use the certificate that the servers have sent. */
@@ -103,135 +89,59 @@ export function useCertificate(
   });
 }
 
-/** Replaces the certificate in the file, so that the next start has a valid one. */
-export async function storeCertificate(
-  requester: Requester,
-  issued: IssuedCert,
-  keyPem: string,
-): Promise<void> {
-  await storeRenewed(requester, async () => {
-    const stored = await storedAnswer(requester);
-    return stored && { ...stored, Certificate: sentCertificate(issued, keyPem) };
+/** `checked` returns the configuration that the latest valid answer gives. */
+function bind(given: AutoConfigDeps) {
+  const { readWith, bus, tls } = given;
+  if (readWith === undefined) throw new Error('auto_config needs a configuration that can be read');
+  const log = given.log.child('auto-config');
+  const requester = { ...given, log };
+  let checked: SentConfiguration | undefined;
+  const logic = autoConfigMachine.provide({
+    actors: {
+      load: fromPromise(() => load(requester)),
+      ask: fromPromise<Answer>(async () => new Concealed(await askServers(requester))),
+      check: withAnswer(async (sent) => {
+        const settings = sent.Config === null ? new Map() : fragmentOfSent(sent.Config);
+        checked = { ...(await readWith(settings)), sent };
+      }),
+      store: withAnswer((sent) => storeAnswer(requester, sent)),
+      apply: withAnswer(async (sent) => {
+        if (checked === undefined) throw new Error('the answer of the server was not checked');
+        useCertificate(tls, sent);
+        const question = {
+          type: 'configuration.apply',
+          plan: new Concealed(checked.plan),
+        } as const;
+        await bus.postFor('auto-config').ask('reload', question, { timeoutMs: RELOAD_TIMEOUT_MS });
+      }),
+      amend: fromPromise<Answer, AutoConfigEvent | null>(async ({ input }) => {
+        const stored = await storedAnswer(requester);
+        if (stored === undefined || input?.type !== 'certificate.renewed') return null;
+        return new Concealed({ ...stored, Certificate: input.certificate.value });
+      }),
+    },
+    actions: {
+      announceRetry: (_, { error, inMs }) => log.error(textOf(error), { retry_in_ms: inMs }),
+      announceUnstored: (_, { error }) =>
+        log.error('the renewed certificate could not be stored', { error: textOf(error) }),
+      settle: (_, { reply, error }) => (error ? reply?.refuse(error) : reply?.answer(null)),
+    },
+  });
+  return { logic, checked: () => checked };
+}
+
+function withAnswer(work: (sent: AutoConfigResponse) => Promise<void>) {
+  return fromPromise<void, Answer>(async ({ input }) => {
+    if (input !== null) await work(input.value);
   });
 }
 
-/** Only logs an error: connections use the new certificate already. */
-async function storeRenewed(
-  requester: Requester,
-  renewed: () => Promise<AutoConfigResponse | undefined>,
-): Promise<void> {
-  try {
-    const sent = await renewed();
-    if (sent !== undefined) await store(requester, sent);
-  } catch (error) {
-    requester.log.error('the renewed certificate could not be stored', { error: textOf(error) });
+async function load(requester: Requester): Promise<Answer> {
+  const stored = await storedAnswer(requester);
+  if (stored === undefined) {
+    requester.log.info('retrieving initial agent auto configuration remotely');
+    return null;
   }
-}
-
-/** A new key, and the request for its certificate. */
-export function certificateRequest(
-  { datacenter, node, autoConfig, autoEncrypt }: AgentPlan,
-  random: Random,
-): ReturnType<typeof createAgentRequest> {
-  const { dnsNames, ipAddresses } = autoConfig.enabled ? autoConfig : autoEncrypt;
-  return createAgentRequest({ datacenter, node: node.name, dnsNames, ipAddresses }, random);
-}
-
-function fragmentOf({ Config }: AutoConfigResponse): Fragment {
-  return Config === null ? new Map() : fragmentOfSent(Config);
-}
-
-async function firstAnswer(requester: Requester): Promise<AutoConfigResponse> {
-  const { world, log } = requester;
-  log.info('retrieving initial agent auto configuration remotely');
-  for (let failures = 1; ; failures++) {
-    const pauseMs = doubledPauseMs(failures, PAUSE_FIRST_MS, PAUSE_MOST_MS);
-    try {
-      return await askAll(requester);
-    } catch (error) {
-      log.error(textOf(error), { retry_in_ms: pauseMs });
-    }
-    await pause(world.clock, pauseMs);
-  }
-}
-
-/** The first answer of a server. The errors of the others are logged. */
-async function askAll(requester: Requester): Promise<AutoConfigResponse> {
-  const { plan, world, log } = requester;
-  const JWT = await introToken(requester);
-  const network = boundNetwork(world.network, plan.addresses.bind);
-  const entries = plan.autoConfig.serverAddresses.filter((entry) => {
-    if (!isDiscovery(entry)) return true;
-    log.error('auto_config.server_addresses: cloud providers are not supported', {
-      entry: withoutSecrets(entry),
-    });
-    return false;
-  });
-  const { peers, errors } = await resolveJoinAddresses(network, entries, plan.ports.server);
-  for (const error of errors) log.error('cannot find a server to ask for settings', { error });
-  for (const at of peers) {
-    try {
-      return await ask(requester, { address: at.address, port: at.port }, JWT);
-    } catch (error) {
-      log.error('AutoConfig.InitialConfiguration RPC failed', {
-        addr: at.address,
-        error: textOf(error),
-      });
-    }
-  }
-  throw new Error('No server successfully responded to the auto-config request');
-}
-
-async function ask(requester: Requester, at: Endpoint, JWT: string): Promise<AutoConfigResponse> {
-  const { plan, world, tls } = requester;
-  const { requestPem: CSR, keyPem } = certificateRequest(plan, world.random);
-  const { datacenter, node } = plan;
-  const network = boundNetwork(world.network, plan.addresses.bind);
-  const sent = await callInsecure(
-    { network, clock: world.clock, tls, datacenter },
-    at,
-    AUTO_CONFIG_INITIAL,
-    AutoConfigRequest.of({ Datacenter: datacenter, Node: node.name, JWT, CSR }),
-  );
-  if (sent.Certificate === null) {
-    throw new Error('the server has sent no certificate: its connect.enabled must be true');
-  }
-  return { ...sent, Certificate: { ...sent.Certificate, PrivateKeyPEM: keyPem } };
-}
-
-async function introToken({ plan: { autoConfig }, world }: Requester): Promise<string> {
-  const { introToken: given, introTokenFile } = autoConfig;
-  if (given !== '') return given;
-  const content = await world.disk.readFile(introTokenFile).catch((cause: unknown) => {
-    throw new Error(`Failed to read intro token from file: ${textOf(cause)}`, { cause });
-  });
-  const token = Buffer.from(content).toString('utf8').trim();
-  if (token === '') throw new Error('intro_token_file did not contain any token');
-  return token;
-}
-
-/** Rejects for a file that cannot be read: asking the servers again would hide the problem. */
-async function storedAnswer({
-  plan: { dataDir },
-  world: { disk },
-}: Requester): Promise<AutoConfigResponse | undefined> {
-  const path = `${dataDir}/${FILE}`;
-  if (dataDir === undefined || !(await disk.exists(path))) return undefined;
-  try {
-    const text = Buffer.from(await disk.readFile(path)).toString('utf8');
-    return AutoConfigResponse.fromJson(JSON.parse(text));
-  } catch (cause) {
-    // The text of a JSON error may contain a part of the file, which holds secrets.
-    throw new Error(`failed to decode persisted auto-config data: ${path} is damaged`, { cause });
-  }
-}
-
-async function store(
-  { plan: { dataDir }, world: { disk } }: Requester,
-  sent: AutoConfigResponse,
-): Promise<void> {
-  if (dataDir === undefined) return;
-  await disk.makeDirectory(dataDir);
-  const text = JSON.stringify(AutoConfigResponse.toJson(sent), null, 3);
-  await disk.writeFileAtomic(`${dataDir}/${FILE}`, Buffer.from(text), FILE_MODE);
+  requester.log.info('read persisted configuration', { file: AUTO_CONFIG_FILE });
+  return new Concealed(stored);
 }

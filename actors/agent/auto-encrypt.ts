@@ -18,6 +18,7 @@ import { Concealed } from '../../src/base/concealed.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { doubledPauseMs } from '../../src/base/time.ts';
 import { isDiscovery } from '../../src/federation/gateway-address.ts';
+import { sentCertificate } from '../../src/model/auto-config.ts';
 import { DCSpecificRequest } from '../../src/model/blocks.ts';
 import { isSuperseded } from '../../src/model/ca/signer.ts';
 import { CASignRequest, type SignedResponse } from '../../src/model/connect-ca.ts';
@@ -31,11 +32,13 @@ import type { Endpoint } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 import type { Foundation } from '../assembly/foundation.ts';
 import { resolveJoinAddresses } from '../gossip/join-addresses.ts';
-import { certificateRequest, configureAgain, storeCertificate } from './auto-config.ts';
-import { RELOAD_TIMEOUT_MS } from './reload.ts';
+import { certificateRequest } from './auto-config-exchange.ts';
 
 /** How long a server may hold the long poll of the roots. */
 const POLL_NANOSECONDS = 600e9;
+
+/** Time for `auto-config` to ask all servers, and to apply the answer. */
+const AUTO_CONFIG_LIMIT = { timeoutMs: 600_000 };
 
 interface PollOrder {
   readonly input: { readonly minIndex: number };
@@ -104,18 +107,20 @@ async function renew(
     const request = signRequest(base, requestPem);
     const issued = await rpc.call(CONNECT_CA_SIGN, request, signal);
     tls.give({ identity: { certPem: issued.CertPEM, keyPem } });
-    if (base.plan.autoConfig.enabled) await storeCertificate({ ...base, log }, issued, keyPem);
+    if (base.plan.autoConfig.enabled) {
+      const certificate = new Concealed(sentCertificate(issued, keyPem));
+      const question = { type: 'certificate.renewed', certificate } as const;
+      await base.bus.postFor('auto-encrypt').ask('auto-config', question, AUTO_CONFIG_LIMIT);
+    }
   }
   return { renewInMs: dueIn(base, tls.givenIdentity()?.certPem ?? old) };
 }
 
 /** Gets a certificate in the same way as the first one. */
 async function replaceExpired(base: Foundation, log: Log): Promise<void> {
-  const { readWith, plan, bus } = base;
-  if (plan.autoConfig.enabled && readWith !== undefined) {
-    const sent = await configureAgain({ ...base, log }, readWith);
-    const question = { type: 'configuration.apply', plan: new Concealed(sent) } as const;
-    await bus.postFor('auto-encrypt').ask('reload', question, { timeoutMs: RELOAD_TIMEOUT_MS });
+  if (base.plan.autoConfig.enabled) {
+    const question = { type: 'certificate.expired' } as const;
+    await base.bus.postFor('auto-encrypt').ask('auto-config', question, AUTO_CONFIG_LIMIT);
   } else if (!(await askAll(base, log))) throw new Error('no server gives a certificate');
 }
 

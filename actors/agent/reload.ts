@@ -36,9 +36,17 @@ export function reloadSpec({ bus, log, tls, readAgain, actors }: ReloadDeps): Ch
     actors: {
       read: fromPromise(async (): Promise<Reading | null> => {
         if (readAgain === undefined) return null;
-        const { material, plan, warnings, waiting } = await readAgain();
-        tls.update(material);
-        return { plan: new Concealed(plan), warnings, waiting };
+        const { material, plan, warnings, waiting, accepted } = await readAgain();
+        const accept = (): void => {
+          tls.update(material);
+          accepted?.();
+        };
+        return { plan: new Concealed(plan), warnings, waiting, accept };
+      }),
+      propose: fromPromise<void, Reading | null>(async ({ input }) => {
+        if (input === null) return;
+        const question = { type: 'configuration.proposed', plan: input.plan } as const;
+        await post.ask('local-services', question, { timeoutMs: DELIVERY_TIMEOUT_MS });
       }),
       deliver: fromPromise<void, Delivery | undefined>(async ({ input }) => {
         if (input === undefined) return;
@@ -47,6 +55,7 @@ export function reloadSpec({ bus, log, tls, readAgain, actors }: ReloadDeps): Ch
       }),
     },
     actions: {
+      accept: (_, { reading }) => reading?.accept(),
       announce: (_, { reading }) => reading && announce(log, reading),
       announceFailure: (_, { error }) => log.error('reload failed', { error }),
       settle: (_, { replies, error }) => {

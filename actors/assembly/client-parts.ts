@@ -1,6 +1,7 @@
 /** The parts of a client agent: a router with the servers of the local datacenter. */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { autoConfigSpecs } from '../agent/auto-config.ts';
 import { autoEncryptParts } from '../agent/auto-encrypt.ts';
 import { child } from './child.ts';
 import type { Foundation } from './foundation.ts';
@@ -19,6 +20,7 @@ export function clientParts(base: Foundation): ClientParts {
     rpc,
     lanListeners: [],
     children: [
+      ...autoConfigSpecs(base),
       ...autoEncryptParts(base, rpc.router.forwarder),
       child('rpc-router', rpc.router.machine, {
         input: {

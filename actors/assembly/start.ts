@@ -62,16 +62,23 @@ export interface RunningAgent {
   readonly ended: Promise<AgentEnding>;
 }
 
+type Beginning = StartRequest & Pick<Foundation, 'bus'> & Partial<SentConfiguration>;
+
 /** Time in which the response to a leave request can reach the client. */
 const LAST_ANSWER_MS = 200;
 
 /** Rejects when an address or port cannot be bound, or a file or the node ID cannot be read. */
 export async function startAgent(given: StartRequest): Promise<RunningAgent> {
   const { log, listen } = tapLog(given.log);
-  const request = { ...given, ...(await sentConfiguration({ ...given, log })), log };
-  const { plan, world } = request;
   const housed = new Set<string>();
-  const base = await layFoundation(request, (name) => housed.has(name));
+  const houses = (name: string): boolean => housed.has(name);
+  const bus = createBus({ clock: given.world.clock, log: log.child('bus'), houses });
+  const begin = { ...given, log, bus };
+  // The wait for the settings of the servers may be long, and can be watched too.
+  const early = given.plan.autoConfig.enabled ? await openInspector(begin) : undefined;
+  const request = { ...begin, ...(await sentConfiguration(begin, early?.inspect)) };
+  const { plan, world } = request;
+  const base = await layFoundation(request);
   if (plan.autoEncrypt.tls && plan.role === 'client') await awaitFirstCertificate(base);
   let ending: AgentEnding = { kind: 'stopped' };
   const { parts, context } = await agentParts(base, {
@@ -90,7 +97,7 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
   });
   const tree = agentTree(parts, base);
   for (const id of namesIn(tree.children)) housed.add(id);
-  const inspector = await openInspector(request, base);
+  const inspector = early ?? (await openInspector(request));
   const root = startRoot({
     logic: createSupervisorActor({ log }),
     input: tree,
@@ -103,10 +110,13 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
   return { plan, nodeId: base.nodeId, bus: base.bus, root, inspector, context, ended };
 }
 
-async function openInspector(
-  { inspectAt, plan, world, log }: StartRequest,
-  { bus }: Foundation,
-): Promise<Inspector | undefined> {
+async function openInspector({
+  inspectAt,
+  plan,
+  world,
+  log,
+  bus,
+}: Beginning): Promise<Inspector | undefined> {
   if (inspectAt === undefined) return undefined;
   // It loads the charts of all machines: only agents with an inspector need them.
   const { startInspector } = await import('../inspector.ts');
@@ -120,10 +130,15 @@ async function openInspector(
   });
 }
 
-async function layFoundation(
-  { plan, material, world, log, readWith, sent }: StartRequest & Partial<SentConfiguration>,
-  houses: (name: string) => boolean,
-): Promise<Foundation> {
+async function layFoundation({
+  plan,
+  material,
+  world,
+  log,
+  readWith,
+  sent,
+  bus,
+}: Beginning): Promise<Foundation> {
   const nodeId = await nodeIdOf(
     {
       ...(plan.node.id === undefined ? {} : { configured: plan.node.id }),
@@ -143,7 +158,7 @@ async function layFoundation(
     clusterWorld: { ...world, network: boundNetwork(world.network, plan.addresses.bind) },
     log,
     ...(readWith && { readWith }),
-    bus: createBus({ clock: world.clock, log: log.child('bus'), houses }),
+    bus,
     nodeId,
     tls,
     views,

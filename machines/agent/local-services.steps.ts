@@ -57,10 +57,13 @@ export interface LocalServicesInput {
   readonly last?: LocalServicesContext | undefined;
 }
 
+/** A plan with the definitions of the configuration files. */
+export type Planned = Message<'configuration.proposed' | 'configuration.reloaded'>;
+
 export type LocalServicesEvent =
   | Message<'local-service.register'>
   | Message<'local-service.deregister'>
-  | Message<'configuration.reloaded'>
+  | Planned
   | Message<'local-check.register'>
   | Message<'local-check.deregister'>
   | Message<'local-check.feed'>
@@ -187,7 +190,7 @@ function changedState(context: LocalServicesContext, event: LocalServicesEvent):
     case 'remote.read':
       return withRemote(state, facts, event.copy);
     case 'writes.done':
-      return withWritten(state, event.written);
+      return withWritten(state, facts, event.written);
     default:
       return state;
   }
@@ -201,10 +204,7 @@ export function sidecarRefusal(
   return typeof port === 'number' ? null : port;
 }
 
-export function definitionRefusal(
-  context: LocalServicesContext,
-  event: Message<'configuration.reloaded'>,
-): Error | null {
+export function definitionRefusal(context: LocalServicesContext, event: Planned): Error | null {
   const next = withReloaded(context, event);
   return next instanceof Error ? next : null;
 }
@@ -216,7 +216,7 @@ export function reloadedMeta({ plan }: Message<'configuration.reloaded'>): NodeF
 /** The definitions of the files are taken as a whole, or not at all. */
 function withReloaded(
   { state, sidecarPorts, checks: settings }: LocalServicesContext,
-  { plan }: Message<'configuration.reloaded'>,
+  { plan }: Planned,
 ): LocalState | DefinitionError {
   const { services, checks } = plan.value.definitions;
   try {

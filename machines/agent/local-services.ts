@@ -17,6 +17,7 @@ import {
   type LocalServicesEvent,
   type LocalServicesInput,
   nextState,
+  type Planned,
   reloadedMeta,
   sidecarRefusal,
   start,
@@ -84,7 +85,7 @@ const localSetup = setup({
     sidecarFits: ({ context, event }) =>
       event.type === 'local-service.register' && sidecarRefusal(context, event) === null,
     definitionsFit: ({ context, event }) =>
-      event.type === 'configuration.reloaded' && definitionRefusal(context, event) === null,
+      'plan' in event && definitionRefusal(context, event) === null,
     changesState: ({ context, event }) => nextState(context, event) !== context.state,
     serviceKnown: ({ context, event }) => {
       if (event.type !== 'local-check.register') return false;
@@ -154,6 +155,14 @@ const answer = {
   params: ({ event }: { event: WithReply }) => ({ reply: event.reply }),
 } as const;
 
+const refusePlan = {
+  type: 'refuse',
+  params: ({ context, event }: { context: LocalServicesContext; event: Planned }) => ({
+    reply: event.reply,
+    error: definitionRefusal(context, event) ?? new Error('definitions that do not fit'),
+  }),
+} as const;
+
 function localCheck(state: LocalState, id: string): LocalCheck {
   const local = state.checks.get(id)?.local ?? null;
   if (local === null) throw new Error(`no check ${id} was fed`);
@@ -205,17 +214,13 @@ export const localServicesMachine = localSetup.createMachine({
       },
     ],
     'local-service.deregister': { actions: [take, publish, commit] },
+    'configuration.proposed': [
+      { guard: 'definitionsFit', actions: answer },
+      { actions: refusePlan },
+    ],
     'configuration.reloaded': [
       { guard: 'definitionsFit', actions: [take, takeMeta, publish, commit] },
-      {
-        actions: {
-          type: 'refuse',
-          params: ({ context, event }) => ({
-            reply: event.reply,
-            error: definitionRefusal(context, event) ?? new Error('definitions that do not fit'),
-          }),
-        },
-      },
+      { actions: refusePlan },
     ],
     'local-check.register': [
       { guard: 'serviceKnown', actions: [take, publish, commit] },

@@ -1,8 +1,8 @@
 /**
- * A reload of the configuration: reads the files, then hands the plan to each actor concerned, one
- * after the other, and answers when the last one has applied it. Reloads never overlap, so an older
- * plan cannot replace a newer one. Requests that arrive during a reload share the next one, because
- * the files may have changed since they were read.
+ * A reload of the configuration: reads the files, checks that the plan fits what is registered,
+ * hands it to each actor concerned in turn, and answers when the last one has applied it. Reloads
+ * never overlap, so an older plan cannot replace a newer one. Requests that arrive during a reload
+ * share the next one, because the files may have changed since they were read.
  */
 
 import { fromPromise, setup } from 'xstate';
@@ -30,6 +30,8 @@ export interface Reading {
   readonly warnings: readonly string[];
   /** Changed keys that take effect at the next start. */
   readonly waiting: readonly string[];
+  /** Applies what belongs to no actor: the certificates and the level of the log. */
+  readonly accept: () => void;
 }
 
 export interface Delivery {
@@ -55,10 +57,13 @@ const s = setup({
   actors: {
     /** Resolves with `null` in an agent that has no configuration to read. */
     read: fromPromise<Reading | null>(async () => null),
+    /** Sends `configuration.proposed` and waits for the answer. */
+    propose: fromPromise<void, Reading | null>(async () => {}),
     /** Sends `configuration.reloaded` and waits for the answer. */
     deliver: fromPromise<void, Delivery | undefined>(async () => {}),
   },
   actions: {
+    accept: (_, _params: { readonly reading: Reading | null }) => {},
     announce: (_, _params: { readonly reading: Reading | null }) => {},
     announceFailure: (_, _params: { readonly error: Error | null }) => {},
     /** Answers the callers, or refuses them with `error`. */
@@ -122,6 +127,8 @@ const announce = {
   params: ({ context }: { context: ReloadContext }) => ({ reading: context.reading }),
 } as const;
 
+const accept = { ...announce, type: 'accept' } as const;
+
 const announceFailure = {
   type: 'announceFailure',
   params: ({ context }: { context: ReloadContext }) => ({ error: context.error }),
@@ -157,7 +164,16 @@ export const reloadMachine = s.createMachine({
       invoke: {
         id: 'read',
         src: 'read',
-        onDone: { target: 'choosing', actions: noteReading },
+        onDone: { target: 'checking', actions: noteReading },
+        onError: { target: 'failing', actions: noteFailure },
+      },
+    },
+    checking: {
+      invoke: {
+        id: 'propose',
+        src: 'propose',
+        input: ({ context }) => context.reading,
+        onDone: { target: 'choosing', actions: accept },
         onError: { target: 'failing', actions: noteFailure },
       },
     },

@@ -12,6 +12,8 @@ export interface ReloadMessages {
   'configuration.reload': { readonly reply: Reply<null> };
   /** Apply this plan as a reload does, without reading the files. */
   'configuration.apply': { readonly plan: Concealed<AgentPlan>; readonly reply: Reply<null> };
+  /** Refused if the receiver could not apply this plan. Changes nothing. */
+  'configuration.proposed': { readonly plan: Concealed<AgentPlan>; readonly reply: Reply<null> };
   /** The receiver answers when it has applied its settings. A refusal ends the reload. */
   'configuration.reloaded': { readonly plan: Concealed<AgentPlan>; readonly reply: Reply<null> };
 }
@@ -26,10 +28,16 @@ export const RELOAD_ROUTES = [
   },
   { from: 'http', type: 'configuration.reload', to: 'reload', why: 'a client requests a reload' },
   {
-    from: 'auto-encrypt',
+    from: 'auto-config',
     type: 'configuration.apply',
     to: 'reload',
     why: 'the servers have sent new settings and a new token',
+  },
+  {
+    from: 'reload',
+    type: 'configuration.proposed',
+    to: 'local-services',
+    why: 'definitions that do not fit end the reload before anything has changed',
   },
   {
     from: 'reload',

@@ -49,7 +49,9 @@ export async function startReloadingAgent(
   const simulation = createSimulation({ seed });
   const { world } = simulation.host({ name: 'one', addresses: [AGENT_ADDRESS] });
   const write = (settings: object): Promise<void> =>
-    simulation.settle(world.disk.writeFileAtomic('/conf/a.json', Buffer.from(JSON.stringify(settings))));
+    simulation.settle(
+      world.disk.writeFileAtomic('/conf/a.json', Buffer.from(JSON.stringify(settings))),
+    );
   const given = { paths: ['/conf'], format: undefined, lists: new Map(), others: new Map() };
   const load = () => loadPlan({ mode: 'normal', ...given, pieces: [COMMON] }, world, 'one');
   await simulation.settle(world.disk.makeDirectory('/conf'));

@@ -226,13 +226,17 @@ function removals(state: LocalState, facts: NodeFacts): SyncWrite[] {
 }
 
 /** Marks the written entries as synced, except those that have changed since. */
-export function withWritten(state: LocalState, writes: readonly SyncWrite[]): LocalState {
+export function withWritten(
+  state: LocalState,
+  facts: NodeFacts,
+  writes: readonly SyncWrite[],
+): LocalState {
   const services = new Map(state.services);
   const checks = new Map(state.checks);
   let { nodeSynced } = state;
   for (const write of writes) {
     if (write.kind === 'register') {
-      nodeSynced ||= write.node;
+      nodeSynced ||= write.node && sameValue(write.request.NodeMeta, facts.meta);
       const { service } = write;
       if (service !== null && services.get(service.id) === service.entry) {
         services.set(service.id, { ...service.entry, sync: 'synced' });

@@ -51,8 +51,7 @@ export function agentCommand(
       };
       const reload = async (): Promise<ReadAgain> => {
         const read = await readAgain(() => load(), running);
-        log.setLevel(logSettingsOf(read.plan).level);
-        return read;
+        return { ...read, accepted: () => log.setLevel(logSettingsOf(read.plan).level) };
       };
       let stopWatching = (): void => {};
       await runAgent(surroundings, {

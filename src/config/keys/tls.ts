@@ -18,7 +18,7 @@ import {
 const START = 'actors/assembly/agent-tls.ts';
 const LISTENERS = 'actors/assembly/client-listeners.ts';
 const FILES = 'src/config/material.ts';
-const CONFIG = 'actors/agent/auto-config.ts';
+const CONFIG = 'actors/agent/auto-config-exchange.ts';
 const AUTHORIZER = 'src/server/endpoints/auto-config.ts';
 
 export const TLS_KEYS: KeyTable = {

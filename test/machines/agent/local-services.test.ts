@@ -154,6 +154,8 @@ it('reaches every state and transition', () => {
         { type: 'local-service.deregister', id: 'web', reply },
         RELOADED,
         RELOADED_ORPHAN,
+        { ...RELOADED, type: 'configuration.proposed' },
+        { ...RELOADED_ORPHAN, type: 'configuration.proposed' },
         { type: 'local-check.register', definition: ttlCheck('ttl', 'web'), reply },
         { type: 'local-check.register', definition: ttlCheck('x', 'nope'), reply },
         { type: 'local-check.deregister', id: 'ttl', reply },
@@ -249,6 +251,14 @@ describe('anti-entropy', () => {
     expect(writes[2]?.map((write) => write.request)).toMatchObject([
       { Check: { CheckID: 'ttl', Status: 'passing' } },
     ]);
+  });
+
+  it("writes the node's metadata again if a reload has changed them during their write", () => {
+    const { actor, writes } = start();
+    actor.send({ type: 'remote.read', copy: { ...EMPTY_COPY, node: null } });
+    actor.send(RELOADED);
+    actor.send({ type: 'writes.done', written: writes[0] ?? [], error: null });
+    expect(writes[1]?.[0]?.request).toMatchObject({ NodeMeta: { 'consul-network-segment': '' } });
   });
 
   it('writes a change even if a stale copy of the catalog equals it', () => {

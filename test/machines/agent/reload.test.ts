@@ -12,7 +12,7 @@ import { modelTest } from '../../support/model-test.ts';
 import { reloaded } from '../../support/reloaded.ts';
 
 const { plan, reply } = reloaded();
-const READING: Reading = { plan, warnings: [], waiting: [] };
+const READING: Reading = { plan, warnings: [], waiting: [], accept: () => {} };
 const input = { receivers: ['agent', 'watches'] } as const;
 const SIGHUP = { type: 'reload.requested', signal: 'SIGHUP' } as const;
 
@@ -27,6 +27,8 @@ it('reaches every state and transition', () => {
     { type: 'xstate.done.actor.read', output: READING },
     { type: 'xstate.done.actor.read', output: null },
     { type: 'xstate.error.actor.read', error },
+    { type: 'xstate.done.actor.propose' },
+    { type: 'xstate.error.actor.propose', error },
     { type: 'xstate.done.actor.deliver' },
     { type: 'xstate.error.actor.deliver', error },
   ];
@@ -36,11 +38,9 @@ it('reaches every state and transition', () => {
       [queued, served].map((list) => list.map(({ type }) => type)),
       deliveries.length,
     ],
-    events: ({ context, value }) => [
+    events: ({ context, children }) => [
       ...(context.queued.length < 2 ? requests : []),
-      ...results.filter(({ type }) =>
-        type.endsWith(value === 'reading' ? 'read' : value === 'applying' ? 'deliver' : ' '),
-      ),
+      ...results.filter(({ type }) => Object.keys(children).some((id) => type.endsWith(id))),
     ],
   });
 });
