@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
-import { StateMachine } from 'xstate';
+import { type AnyStateMachine, createMachine, StateMachine } from 'xstate';
 import { ALL_MACHINES } from '../../machines/all.ts';
+import { chartOf } from '../../src/api/inspector/chart.ts';
 import { sourcesIn } from './sources.ts';
 
 interface Found {
@@ -36,6 +37,25 @@ it('every machine is in the list of all machines', async () => {
   const listed = new Set(ALL_MACHINES.map(({ id }) => id));
   const missing = (await machines()).filter(({ machine }) => !listed.has(machine.id));
   expect(missing.map(({ path, name }) => `${path} ${name}`)).toEqual([]);
+});
+
+/** Whether the chart decides anything: it has a change of state, a guard, or child machines. */
+function decides(machine: AnyStateMachine): boolean {
+  const children = Object.values(machine.implementations.actors);
+  if (children.some((child) => child instanceof StateMachine)) return true;
+  return chartOf(machine).transitions.some(
+    ({ source, target, guard }) => guard !== null || (target !== null && target !== source),
+  );
+}
+
+it('every machine has states or decisions: what has neither is a function', () => {
+  const stateless = ALL_MACHINES.filter((machine) => !decides(machine));
+  expect(stateless.map(({ id }) => id)).toEqual([]);
+});
+
+it('a chart of one state is found', () => {
+  const open = { on: { tick: 'open', note: {} } };
+  expect(decides(createMachine({ initial: 'open', states: { open } }))).toBe(false);
 });
 
 it('every machine has a model test', async () => {
