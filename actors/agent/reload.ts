@@ -14,16 +14,20 @@ import { Concealed } from '../../src/base/concealed.ts';
 import { toError } from '../../src/base/errors/text.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { ReadAgain } from '../../src/config/reload.ts';
+import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { child } from '../assembly/child.ts';
-import type { Foundation } from '../assembly/foundation.ts';
+import type { Bus } from '../bus.ts';
 
 /** Time for one receiver; that of the services writes to disk. */
 const DELIVERY_TIMEOUT_MS = 30_000;
 /** Time for a whole reload, which may have to wait for the one before it. */
 export const RELOAD_TIMEOUT_MS = 120_000;
 
-export interface ReloadDeps extends Pick<Foundation, 'bus' | 'log' | 'tls'> {
+export interface ReloadDeps {
+  readonly bus: Bus;
+  readonly log: Log;
+  readonly tls: TlsConfigurator;
   /** Absent: a reload changes nothing. */
   readonly readAgain: (() => Promise<ReadAgain>) | undefined;
   /** Names of the actors of this agent. */
