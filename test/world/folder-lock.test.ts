@@ -1,11 +1,11 @@
 /** Goal: no two processes use the same data folder, and a killed process leaves no lock. */
 
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, readdir, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { FolderInUseError, lockFolder } from '../../src/world/node/folder-lock.ts';
 import { bundleProgram } from '../support/bundle.ts';
 
@@ -30,10 +30,11 @@ interface Rival {
 }
 
 /** Processes that lock the folder at the same moment, report the result, and keep running. */
-async function rivals(count: number): Promise<readonly Rival[]> {
+async function rivals(count: number, wrapper: readonly string[] = []): Promise<readonly Rival[]> {
   const bundle = bundleProgram('test/support/folder-locker.ts');
+  const [program = '', ...args] = [...wrapper, process.execPath, bundle.path, folder];
   const started = Array.from({ length: count }, () =>
-    spawn(process.execPath, [bundle.path, folder], { stdio: ['pipe', 'pipe', 'inherit'] }),
+    spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] }),
   );
   children.push(...started);
   await Promise.all(started.map(({ stdout }) => once(stdout, 'data')));
@@ -91,3 +92,51 @@ test.runIf(process.platform === 'linux')(
     expect(await readdir(folder)).toEqual([]);
   },
 );
+
+test('a path that is too long for the address of a socket is locked too', async () => {
+  const long = join(folder, 'a'.repeat(120), 'data');
+  const weakened = vi.fn();
+  const giveBack = await lockFolder(long, weakened);
+  await removeProcessClaims(long);
+  await expect(lockFolder(long)).rejects.toThrow(FolderInUseError);
+  // Its first 108 bytes are the same.
+  await (await lockFolder(`${long}-2`, weakened))();
+  await giveBack();
+  expect(weakened).not.toHaveBeenCalled();
+  expect([await readdir(folder), await readdir(long)]).toEqual([['a'.repeat(120)], []]);
+});
+
+test('the lock holds without its process ID, also while the process is stopped', async () => {
+  const { child } = await rival();
+  // In another PID namespace, this claim would count as that of an ended process.
+  await removeProcessClaims(folder);
+  child.kill('SIGSTOP');
+  await expect(lockFolder(folder)).rejects.toThrow(`in use by process ${child.pid}:`);
+  child.kill('SIGKILL');
+  await once(child, 'exit');
+  await (await lockFolder(folder))();
+  expect(await readdir(folder)).toEqual([]);
+});
+
+const UNSHARE = ['unshare', '--map-root-user', '--pid', '--fork', '--kill-child', '--mount-proc'];
+const hasNamespaces = spawnSync(UNSHARE[0] ?? '', [...UNSHARE.slice(1), 'true']).status === 0;
+
+test.runIf(hasNamespaces)('of containers that start at once, one gets the folder', async () => {
+  const said = (await rivals(3, UNSHARE)).map((one) => one.said).sort();
+  const refusal = expect.stringContaining('in use by process 1 of another container');
+  expect(said).toEqual([refusal, refusal, 'taken']);
+});
+
+test('earlier releases, which know only process IDs, are kept out and keep out', async () => {
+  const giveBack = await lockFolder(folder);
+  expect(await readdir(folder)).toContainEqual(expect.stringMatching(`^in-use-${process.pid}-`));
+  await giveBack();
+  await symlink('nowhere', join(folder, `in-use-${process.ppid}-0`));
+  await expect(lockFolder(folder)).rejects.toThrow(`in use by process ${process.ppid}:`);
+  expect(await readdir(folder)).toEqual([`in-use-${process.ppid}-0`]);
+});
+
+async function removeProcessClaims(from: string): Promise<void> {
+  for (const name of await readdir(from))
+    if (name.startsWith('in-use-')) await rm(join(from, name));
+}
