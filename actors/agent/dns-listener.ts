@@ -9,11 +9,17 @@ import { type Respond, Responder } from '../../src/api/dns/responder.ts';
 import { dnsSettings } from '../../src/api/dns/settings.ts';
 import type { HttpContext } from '../../src/api/http/context.ts';
 import { textOf } from '../../src/base/errors/text.ts';
+import { DEFAULT_PORTS } from '../../src/config/defaults.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
+import { codeOf } from '../../src/world/errors.ts';
 import { limitedWarnings } from '../../src/world/log/repeats.ts';
 import type { Foundation } from '../assembly/foundation.ts';
 import { closeAll, listenersSpec } from './listeners.ts';
+
+const NO_DNS =
+  'this agent answers no DNS queries, because the default port is in use: ' +
+  'set ports.dns to a free port, or to -1';
 
 /** Holds the current responder; a reload of the configuration replaces it. */
 interface Desk {
@@ -22,7 +28,8 @@ interface Desk {
 
 /**
  * Opens the listeners on all addresses; none when the port is disabled. `store` is given on servers
- * only. If a listener cannot be opened, closes the others and rejects.
+ * only. If a listener cannot be opened, closes the others and rejects. Only if the default port is
+ * in use, the agent runs without DNS: several agents on one address need not choose a port each.
  */
 export async function dnsListener(
   base: Foundation,
@@ -60,6 +67,10 @@ export async function dnsListener(
       listeners.push(await listenDns({ ...world, respond, refused }, { address, port: ports.dns }));
     } catch (error) {
       await closeAll(listeners);
+      if (ports.dns === DEFAULT_PORTS.dns && codeOf(error) === 'EADDRINUSE') {
+        context.log.warn(NO_DNS, { error: textOf(error) });
+        return [];
+      }
       throw new Error(`Error starting DNS server: ${textOf(error)}`, { cause: error });
     }
   }

@@ -21,7 +21,7 @@ import { DEFAULT_PORTS, GOSSIP_LAN, GOSSIP_WAN } from './defaults.ts';
 import { definedIn } from './definitions.ts';
 import { dnsOf } from './dns-plan.ts';
 import type { Fragment } from './fragment.ts';
-import { buildIssue, type ConfigIssue, ruleIssue } from './issues.ts';
+import { buildIssue, type ConfigIssue, ruleIssue, warning } from './issues.ts';
 import type {
   AgentPlan,
   AutopilotPlan,
@@ -187,8 +187,16 @@ function portsOf(settings: Settings, issues: ConfigIssue[]): PortPlan {
     );
     return DEFAULT_PORTS[name];
   };
+  const dns = (): number | null => {
+    const others = ['http', 'https', 'grpc', 'grpc_tls', 'server', 'serf_lan', 'serf_wan'] as const;
+    const taker = others.find((name) => read(name) === DEFAULT_PORTS.dns);
+    if (taker === undefined || settings.int('ports.dns') !== undefined) return read('dns');
+    const text = `DNS is off, since ports.${taker} has its default port: set ports.dns to another`;
+    issues.push(warning('dns.displaced', text));
+    return null;
+  };
   return {
-    dns: read('dns'),
+    dns: dns(),
     http: read('http'),
     https: read('https'),
     grpc: read('grpc'),

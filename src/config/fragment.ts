@@ -99,6 +99,10 @@ function store(
   format: 'hcl' | 'json',
 ): string | undefined {
   if (written === null) return undefined;
+  // The first release wanted a text here. The key has no effect, and causes a warning.
+  if (key === 'non_voting_server' && typeof written === 'string') {
+    return store(fragment, key, kind, written === 'true', format);
+  }
   const given = kind === 'list' || kind === 'map' ? withoutNulls(written) : written;
   const problem = problemOf(key, kind, given, NUMBERS[format]);
   if (problem !== undefined) return problem;

@@ -12,7 +12,7 @@ const BOTH =
 /** Returns the first broken rule. `devMode`: the UI is enabled, whatever the settings say. */
 export function checkPage(settings: Settings, devMode: boolean): readonly ConfigIssue[] {
   const text =
-    pathProblem(settings.string('ui_config.content_path') ?? '/ui/') ??
+    pathProblem(settings.string('ui_config.content_path') || '/ui/') ??
     providerProblem(settings) ??
     proxyProblem(settings) ??
     dashboardProblem(settings.map('ui_config.dashboard_url_templates'));

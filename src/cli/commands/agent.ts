@@ -94,7 +94,8 @@ function banner(agent: RunningAgent): string {
   const { ports, addresses } = plan;
   const port = (value: number | null): string => String(value ?? -1);
   // Ports without a listener are shown as -1, whatever the configuration says.
-  const listeners = `HTTP: ${port(ports.http)}, HTTPS: ${port(ports.https)}, gRPC: ${port(ports.grpc)}, DNS: ${port(ports.dns)}`;
+  const dns = agent.root.actor.system.get('dns-listener') === undefined ? null : ports.dns;
+  const listeners = `HTTP: ${port(ports.http)}, HTTPS: ${port(ports.https)}, gRPC: ${port(ports.grpc)}, DNS: ${port(dns)}`;
   const tlsIn = plan.tls.verifyIncoming || plan.tls.verifyIncomingRpc;
   const rows: readonly (readonly [string, string])[] = [
     ['Version', `'${MOBIUS_VERSION}' (speaks as Consul ${CONSUL_VERSION})`],

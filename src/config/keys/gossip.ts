@@ -1,6 +1,6 @@
 /** Keys for the two gossip pools and for joining them. */
 
-import { atStart, bool, duration, int, type KeyTable, list, text } from './description.ts';
+import { atStart, bool, DROPPED, duration, int, type KeyTable, list, text } from './description.ts';
 
 const POOLS = 'actors/assembly/pools.ts';
 const TIMING = 'actors/assembly/pool-configs.ts';
@@ -68,6 +68,7 @@ export const GOSSIP_KEYS: KeyTable = {
   ),
   ...pool('gossip_lan', ['200ms', '1s', '500ms', '4']),
   ...pool('gossip_wan', ['500ms', '5s', '3s', '6']),
+  serf_lan_interval: duration('', DROPPED),
 };
 
 function pool(

@@ -5,7 +5,6 @@ import {
   bool,
   duration,
   type KeyTable,
-  type KeyUse,
   lacks,
   list,
   live,
@@ -153,8 +152,7 @@ function authorizer(): KeyTable {
 
 /** The keys of one section of `tls`. Without a listener, most are accepted but have no effect. */
 function stanza(part: string, listener: string | undefined): KeyTable {
-  const only = (key: string, where: string): KeyUse =>
-    refused(`${key} is only valid in the tls.${where} stanza`);
+  const misplaced = lacks('servers are verified only by tls.internal_rpc and tls.defaults');
   const none = lacks(`${part === 'grpc' ? 'gRPC' : 'HTTPS'} has the settings of tls.defaults`);
   const file = (effect: string) => (listener ? live(FILES, `${effect} for ${listener}`) : none);
   const rule = (effect: string) => (listener ? atStart(START, `${effect} for ${listener}`) : none);
@@ -173,17 +171,15 @@ function stanza(part: string, listener: string | undefined): KeyTable {
     ),
     [`tls.${part}.verify_outgoing`]: bool(
       '',
-      part === 'grpc'
-        ? refused('verify_outgoing is not valid in the tls.grpc stanza')
-        : rule('`verify_outgoing`'),
+      part === 'grpc' ? misplaced : rule('`verify_outgoing`'),
     ),
     [`tls.${part}.verify_server_hostname`]: bool(
       '',
-      listener ? rule('`verify_server_hostname`') : only('verify_server_hostname', 'internal_rpc'),
+      listener ? rule('`verify_server_hostname`') : misplaced,
     ),
     [`tls.${part}.use_auto_cert`]: bool(
       'false',
-      part === 'grpc' ? none : only('use_auto_cert', 'grpc'),
+      part === 'grpc' ? none : refused('use_auto_cert is only valid in the tls.grpc stanza'),
     ),
   };
 }
