@@ -2,10 +2,12 @@
 
 import type { Post } from '../machines/routes.ts';
 
+type Signal = 'SIGINT' | 'SIGTERM' | 'SIGHUP' | 'SIGUSR1';
+
 /** The part of Node's `process` that is needed. */
 export interface SignalSource {
-  on(signal: 'SIGINT' | 'SIGTERM' | 'SIGHUP', handler: () => void): unknown;
-  off(signal: 'SIGINT' | 'SIGTERM' | 'SIGHUP', handler: () => void): unknown;
+  on(signal: Signal, handler: () => void): unknown;
+  off(signal: Signal, handler: () => void): unknown;
 }
 
 /**
@@ -16,8 +18,10 @@ export function bindProcessSignals(deps: {
   readonly source: SignalSource;
   readonly post: Post<'process'>;
   readonly impatient: (signal: 'SIGINT' | 'SIGTERM') => void;
+  /** Called at SIGUSR1. */
+  readonly showMetrics: () => void;
 }): () => void {
-  const { source, post, impatient } = deps;
+  const { source, post, impatient, showMetrics } = deps;
   const asked = new Set<string>();
   const stop = (signal: 'SIGINT' | 'SIGTERM') => (): void => {
     if (asked.has(signal)) {
@@ -35,7 +39,9 @@ export function bindProcessSignals(deps: {
   source.on('SIGINT', interrupted);
   source.on('SIGTERM', terminated);
   source.on('SIGHUP', reload);
+  source.on('SIGUSR1', showMetrics);
   return () => {
+    source.off('SIGUSR1', showMetrics);
     source.off('SIGINT', interrupted);
     source.off('SIGTERM', terminated);
     source.off('SIGHUP', reload);

@@ -16,6 +16,9 @@ process.on('uncaughtException', (error) => {
   process.exit(1);
 });
 
+// Without a handler, this signal opens Node's debugger to every user of the host.
+process.on('SIGUSR1', () => {});
+
 const world = createNodeWorld();
 
 const terminal = createProcessTerminal(process);
@@ -37,6 +40,7 @@ async function agentSurroundings(): Promise<AgentSurroundings> {
     signals: process,
     pid: process.pid,
     lockFolder,
+    printMetrics: (text) => void process.stderr.write(text),
     openLog: (settings) => openProcessLog(process.stdout, world.clock, settings),
     abort: () => process.exit(1),
   };

@@ -7,7 +7,8 @@ import type { AgentPlan } from '../config/plan.ts';
 import type { ReadAgain } from '../config/reload.ts';
 import type { TlsMaterial } from '../wire/tls/configurator.ts';
 import type { Log, LogLevel } from '../world/log/log.ts';
-import { FolderInUseError } from '../world/node/folder-lock.ts';
+import { metricsDump } from '../world/metrics/dump.ts';
+import { FolderInUseError, type lockFolder } from '../world/node/folder-lock.ts';
 import type { Endpoint, World } from '../world/world.ts';
 import { CommandError } from './command.ts';
 import type { ProcessLog, ProcessLogSettings } from './process-log.ts';
@@ -24,7 +25,9 @@ export interface AgentSurroundings {
   /** Process ID of this process. */
   readonly pid: number;
   /** Locks a folder against other processes until the returned function is called. */
-  readonly lockFolder: (folder: string) => Promise<() => Promise<void>>;
+  readonly lockFolder: typeof lockFolder;
+  /** Writes to standard error. */
+  readonly printMetrics: (text: string) => void;
   readonly openLog: (settings: ProcessLogSettings) => ProcessLog;
   /** Ends the process immediately; called at a second signal during a shutdown. */
   readonly abort: () => void;
@@ -62,10 +65,17 @@ export async function runAgent(surroundings: AgentSurroundings, run: AgentRun): 
     });
     const agent = await unlessInterrupted(starting, signals, log);
     if (folder.problem !== undefined) {
-      log.warn('nothing keeps other agents out of the data folder', { error: folder.problem });
+      log.warn(folder.problem.text, { error: folder.problem.cause });
     }
     const post = agent.bus.postFor('process');
-    const unbind = bindProcessSignals({ source: signals, post, impatient: abort });
+    const { metrics } = agent.context;
+    const unbind = bindProcessSignals({
+      source: signals,
+      post,
+      impatient: abort,
+      showMetrics: () =>
+        surroundings.printMetrics(metricsDump(metrics.answered(metrics.interval()))),
+    });
     run.started(agent);
     const ending = await endingOf(agent).finally(unbind);
     if (ending.kind === 'failed') throw new CommandError(`==> ${ending.text}`);
@@ -94,8 +104,8 @@ async function writePidFile(
 
 interface TakenFolder {
   readonly giveBack: () => Promise<void>;
-  /** Why the folder could not be locked. If it is not writable, the agent itself will fail. */
-  readonly problem?: unknown;
+  /** Why the lock is missing or weak. If the folder is not writable, the agent itself will fail. */
+  readonly problem?: { readonly text: string; readonly cause: unknown } | undefined;
 }
 
 /** Locks the data folder: two servers that write to the same raft log would destroy it. */
@@ -105,10 +115,16 @@ async function takeDataFolder(
 ): Promise<TakenFolder> {
   const nothing = async (): Promise<void> => {};
   if (dataDir === undefined) return { giveBack: nothing };
+  let problem: TakenFolder['problem'];
   try {
-    return { giveBack: await lockFolder(dataDir) };
+    const giveBack = await lockFolder(dataDir, (cause) => {
+      const text = 'the data folder holds no sockets: agents in other containers are not kept out';
+      problem = { text, cause };
+    });
+    return { giveBack, problem };
   } catch (error) {
-    if (!(error instanceof FolderInUseError)) return { giveBack: nothing, problem: error };
+    problem = { text: 'nothing keeps other agents out of the data folder', cause: error };
+    if (!(error instanceof FolderInUseError)) return { giveBack: nothing, problem };
     const text = `==> Error starting agent: data_dir ${error.message}`;
     throw new CommandError(text, { cause: error });
   }

@@ -303,12 +303,15 @@ describe('process signals', () => {
         ask: () => Promise.reject(new Error('no questions')),
       },
       impatient: (signal) => void impatient.push(signal),
+      showMetrics: () => void sent.push('metrics'),
     });
-    for (const signal of ['SIGHUP', 'SIGTERM', 'SIGINT', 'SIGTERM']) handlers.get(signal)?.();
+    for (const signal of ['SIGHUP', 'SIGTERM', 'SIGINT', 'SIGTERM', 'SIGUSR1'])
+      handlers.get(signal)?.();
     expect(sent).toEqual([
       ['reload', 'reload.requested'],
       ['agent', 'shutdown.requested'],
       ['agent', 'shutdown.requested'],
+      'metrics',
     ]);
     expect(impatient).toEqual(['SIGTERM']);
     unbind();

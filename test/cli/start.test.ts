@@ -34,6 +34,7 @@ function start(output: 'terminal' | 'pipe', ...args: readonly string[]) {
     signals,
     pid: 4711,
     lockFolder,
+    printMetrics: () => {},
     openLog: () => ({ ...log, setLevel: () => {}, close: async () => {} }),
     abort: () => {},
     output,

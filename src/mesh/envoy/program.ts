@@ -7,7 +7,8 @@ import type { Disk } from '../../world/world.ts';
 
 /** Added to the signal's number in the exit code, as shells do. */
 const SIGNAL_EXIT = 128;
-const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+/** Passed on. At SIGUSR1, Envoy opens its access logs again. */
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR1'] as const;
 
 /** The first `envoy` in the folders of `path`; `undefined` if there is none. */
 export async function findEnvoy(path: string, disk: Disk): Promise<string | undefined> {

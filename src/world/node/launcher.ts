@@ -20,6 +20,9 @@ declare const BUNDLE_DIGEST: string;
  */
 const STARTED_MS = 5_000;
 
+// As in `main.ts`, but before the time that the bundle takes to compile.
+process.on('SIGUSR1', () => {});
+
 const word = firstWord();
 const short = join(__dirname, 'commands', `${word}.cjs`);
 if (existsSync(short)) require(short);
