@@ -86,10 +86,11 @@ export async function openHttpClient(
   const url = urlOf(flags, terminal);
   const read = (path: string | undefined) => readText(disk, path);
   const token = await tokenOf(flags, terminal, disk);
-  const caFile = await read(flags.string('ca-file') ?? environment['CONSUL_CACERT']);
-  const caFolder = flags.string('ca-path') ?? environment['CONSUL_CAPATH'] ?? '';
-  // A file has precedence over a folder, as in Consul.
-  const caPem = caFile ?? (caFolder === '' ? undefined : await readFolder(disk, caFolder));
+  const caPem = await readCa(
+    disk,
+    flags.string('ca-file') ?? environment['CONSUL_CACERT'],
+    flags.string('ca-path') ?? environment['CONSUL_CAPATH'],
+  );
   const certPem = await read(flags.string('client-cert') ?? environment['CONSUL_CLIENT_CERT']);
   const keyPem = await read(flags.string('client-key') ?? environment['CONSUL_CLIENT_KEY']);
   const serverName = flags.string('tls-server-name') ?? environment['CONSUL_TLS_SERVER_NAME'];
@@ -123,6 +124,15 @@ export async function tokenOf(
     (await inFile(environment['CONSUL_HTTP_TOKEN_FILE'])) ||
     (environment['CONSUL_HTTP_TOKEN'] ?? '')
   );
+}
+
+/** A file has precedence over a folder, as in Consul. `undefined` if neither is named. */
+export async function readCa(
+  disk: Disk,
+  file: string | undefined,
+  folder: string | undefined,
+): Promise<string | undefined> {
+  return (await readText(disk, file)) ?? (folder ? readFolder(disk, folder) : undefined);
 }
 
 async function readText(disk: Disk, path: string | undefined): Promise<string | undefined> {

@@ -12,8 +12,15 @@ import { envoyVersion, runEnvoy } from '../../mesh/envoy/program.ts';
 import { OLDEST_ENVOY } from '../../mesh/envoy/versions.ts';
 import { ipFamily } from '../../model/ip.ts';
 import { pause } from '../../world/pause.ts';
-import type { Network, World } from '../../world/world.ts';
-import { AGENT_FLAGS, type AgentApi, attempt, openAgentApi, tokenOf } from '../agent-api.ts';
+import type { Disk, Network, World } from '../../world/world.ts';
+import {
+  AGENT_FLAGS,
+  type AgentApi,
+  attempt,
+  openAgentApi,
+  readCa,
+  tokenOf,
+} from '../agent-api.ts';
 import type { Command, Terminal } from '../command.ts';
 import { checkGatewayFlags, GATEWAY_FLAGS, refusal, registrationOf } from '../gateway-flags.ts';
 import { namedEnvoy } from '../named-envoy.ts';
@@ -50,6 +57,7 @@ const FLAGS: readonly FlagSpec[] = [
     help: 'Address of the agent’s gRPC port. Also CONSUL_GRPC_ADDR.',
   },
   { name: 'grpc-ca-file', kind: 'string', help: 'CA certificate for gRPC over TLS.' },
+  { name: 'grpc-ca-path', kind: 'string', help: 'Folder of CA certificates for gRPC over TLS.' },
   {
     name: 'envoy-binary',
     kind: 'string',
@@ -189,16 +197,19 @@ async function bootstrapOf(
   const { plain, tls } = grpc === '' ? await proxyPorts(api, terminal) : UNKNOWN_PORTS;
   const secure = grpc === '' ? plain === 0 && tls > 0 : /^https:/i.test(grpc);
   const port = (secure ? tls : plain) || DEFAULT_GRPC_PORT;
-  const agent = await resolved(
-    grpc.replace(/^https?:\/\//i, '') || `localhost:${port}`,
-    'agent',
-    world.network,
-  );
-  const caFile = flags.string('grpc-ca-file') || environment['CONSUL_GRPC_CACERT'];
-  if (secure && !caFile && grpc === '') {
-    throw refusal('The agent serves proxies with TLS only: name its CA with -grpc-ca-file');
+  const agent = /^unix:\/\//i.test(grpc)
+    ? { path: grpc.slice('unix://'.length) }
+    : await resolved(
+        grpc.replace(/^https?:\/\//i, '') || `localhost:${port}`,
+        'agent',
+        world.network,
+      );
+  const agentCaPem = secure ? await grpcCaPem(flags, terminal, world.disk) : '';
+  // Envoy sends the token in its first request, and must not send it without TLS.
+  if (secure && !agentCaPem.includes('-----BEGIN')) {
+    const why = grpc === '' ? 'The agent serves proxies with TLS only' : `${grpc} needs TLS`;
+    throw refusal(`${why}: name its CA with -grpc-ca-file`);
   }
-  const caPem = secure && caFile ? await world.disk.readFile(caFile) : new Uint8Array();
   return makeBootstrap({
     proxyId,
     service: service.Proxy?.DestinationServiceName || service.Service,
@@ -206,10 +217,23 @@ async function bootstrapOf(
     admin,
     adminAccessLogPath: flags.string('admin-access-log-path') || '/dev/null',
     agent,
-    agentCaPem: Buffer.from(caPem).toString('utf8'),
+    agentCaPem,
     token: await tokenOf(flags, terminal, world.disk),
     oldTags: flags.bool('omit-deprecated-tags') ? 'omitted' : 'kept',
   });
+}
+
+/** The CA for gRPC, or else that for HTTPS; '' if neither is named. */
+async function grpcCaPem(flags: Flags, { environment }: Terminal, disk: Disk): Promise<string> {
+  const given = (flag: string, variable: string) => flags.string(flag) || environment[variable];
+  const pem =
+    (await readCa(
+      disk,
+      given('grpc-ca-file', 'CONSUL_GRPC_CACERT'),
+      given('grpc-ca-path', 'CONSUL_GRPC_CAPATH'),
+    )) ??
+    (await readCa(disk, given('ca-file', 'CONSUL_CACERT'), given('ca-path', 'CONSUL_CAPATH')));
+  return pem ?? '';
 }
 
 interface AgentSelf {

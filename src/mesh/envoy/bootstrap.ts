@@ -13,8 +13,8 @@ export interface BootstrapRequest {
   readonly datacenter: string;
   readonly admin: { readonly address: string; readonly port: number };
   readonly adminAccessLogPath: string;
-  /** The agent's gRPC port; Envoy requires an IP address. */
-  readonly agent: { readonly address: string; readonly port: number };
+  /** The agent's gRPC port, for which Envoy requires an IP address; or a unix socket. */
+  readonly agent: { readonly address: string; readonly port: number } | { readonly path: string };
   /** CA certificates that verify the agent's certificate; '' = plain gRPC without TLS. */
   readonly agentCaPem: string;
   readonly token: string;
@@ -28,7 +28,7 @@ function address(at: { readonly address: string; readonly port: number }) {
 }
 
 function agentCluster({ agent, agentCaPem }: BootstrapRequest) {
-  const endpoint = { endpoint: { address: address(agent) } };
+  const endpoint = { endpoint: { address: 'path' in agent ? { pipe: agent } : address(agent) } };
   return {
     name: AGENT_CLUSTER,
     ignore_health_on_host_removal: false,
