@@ -72,6 +72,7 @@ export function endpointDeps(sources: EndpointSources): EndpointDeps {
     lockDelayMs: (key) => lockDelays.remainingMs(key),
     datacenters: () => knownDatacenters(base, sources.router()),
     serverName: (address) => serverNameAt(base, address),
+    lanMembers: () => base.views.lan?.members.values() ?? [],
     federationStatesSupported: sources.federationStatesSupported,
     fireEvent: (name, payload) => fireEvent(post, name, payload),
     keys: keyRings(base.plan, post),

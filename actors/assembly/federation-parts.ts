@@ -64,6 +64,7 @@ export function federationParts(
     token,
     acls: acls && { state: acls.state, tokens: plan.acls.tokenReplication },
     board: join,
+    lanMembers: () => base.views.lan?.members.values() ?? [],
   });
   const authority = plan.connect.enabled ? [authorityDuty(base, raft, rpc, copies)] : [];
   const entries = plan.definitions.configEntries;

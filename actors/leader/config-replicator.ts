@@ -9,8 +9,11 @@ import {
   CONFIG_ENTRY_KINDS,
   ConfigEntryRequest,
   type ConfigEntryRow,
+  MESH,
 } from '../../src/model/config-entry.ts';
 import { ConfigEntryListAllRequest } from '../../src/model/config-entry-rpc.ts';
+import type { Member } from '../../src/model/member.ts';
+import { featureOfEntry, olderServersComplaint } from '../../src/model/server-versions.ts';
 import { reasonOf } from '../../src/rpc/errors.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { ACL_AUTHORIZE } from '../../src/rpc/methods/acl.ts';
@@ -27,6 +30,8 @@ export interface ConfigReplicatorDeps extends ReplicatorDeps {
   readonly rpc: RpcCaller;
   readonly raftApply: RaftApply;
   readonly datacenter: string;
+  /** The members of the LAN pool; absent: this server is alone. */
+  lanMembers?(): Iterable<Member>;
 }
 
 export function createConfigReplicatorActor(deps: ConfigReplicatorDeps): typeof replicatorMachine {
@@ -46,7 +51,7 @@ export async function primaryEntries(
 ): Promise<{ readonly index: number; readonly rows: readonly ConfigEntryRow[] }> {
   const request = ConfigEntryListAllRequest.of({
     Datacenter: primaryDatacenter,
-    Kinds: [...CONFIG_ENTRY_KINDS],
+    Kinds: [...CONFIG_ENTRY_KINDS, MESH],
     AllowStale: true,
     MinQueryIndex: minIndex,
     Token: token(),
@@ -82,6 +87,14 @@ async function requireFullSight(
   );
 }
 
+/** The `mesh` entry waits for older servers; it must not hold up intentions and other entries. */
+function isHarmless(deps: ConfigReplicatorDeps, entry: ConfigEntryRow): boolean {
+  if (entry.Kind !== MESH) return true;
+  const reason = olderServersComplaint(deps.lanMembers?.() ?? [], featureOfEntry(entry));
+  if (reason !== null) deps.log.warn('the mesh entry of the primary is not copied', { reason });
+  return reason === null;
+}
+
 async function apply(
   deps: ConfigReplicatorDeps,
   remote: readonly ConfigEntryRow[],
@@ -91,7 +104,9 @@ async function apply(
   const { store, raftApply, datacenter } = deps;
   if (remote.some(({ Kind }) => Kind === SERVICE_INTENTIONS)) await closeOlderIntentions(deps);
   const local = configEntries(store.view()).result;
-  const steps = configReplicationSteps(remote, local, lastIndex);
+  const steps = configReplicationSteps(remote, local, lastIndex).filter(({ entry }) =>
+    isHarmless(deps, entry),
+  );
   if (steps.some(({ op }) => op === 'delete')) await requireFullSight(deps, signal);
   await writeInAnyOrder(steps, {
     attempt: ({ op }) => `Failed to apply config ${op}`,

@@ -13,7 +13,7 @@ import { child } from '../assembly/child.ts';
 import type { Bus } from '../bus.ts';
 import { createSupervisorActor } from '../supervisor.ts';
 import { aclReplicators } from './acl-replicators.ts';
-import { createConfigReplicatorActor } from './config-replicator.ts';
+import { type ConfigReplicatorDeps, createConfigReplicatorActor } from './config-replicator.ts';
 import {
   createFederationAntiEntropyActor,
   type FederationAntiEntropyDeps,
@@ -83,6 +83,7 @@ export function federationDuties(
   deps: FederationReplicatorDeps &
     FederationAntiEntropyDeps &
     FederationPrunerDeps &
+    ConfigReplicatorDeps &
     PrimaryJoinDeps & { readonly node: string },
 ): readonly ChildSpec[] {
   const { acls } = deps;

@@ -5,8 +5,9 @@ import type { Codec } from '../wire/msgpack/codec.ts';
 import { type MsgpackAny, MsgpackReader } from '../wire/msgpack/reader.ts';
 import { decode, encode } from '../wire/msgpack/schema.ts';
 import { accessLogsComplaint } from './access-logs.ts';
-import { type ConfigEntryRow, configEntryRow } from './config-entry.ts';
+import { type ConfigEntryRow, configEntryRow, MESH } from './config-entry.ts';
 import { ProxyDefaultsEntry, ServiceDefaultsEntry } from './config-entry-defaults.ts';
+import { MeshEntry, meshComplaint } from './config-entry-mesh.ts';
 import { metaComplaint } from './config-entry-meta-rules.ts';
 import { resolverComplaint } from './config-entry-resolver-rules.ts';
 import { normalizedRouter, routerComplaint } from './config-entry-router-rules.ts';
@@ -24,6 +25,7 @@ import {
 } from './gateway-entry-rules.ts';
 import { ServiceIntentions } from './intention.ts';
 import { normalizedSources, sourcesComplaint } from './intention-rules.ts';
+import { BOOKKEEPING, isMap, laterPaths, saysNothing } from './later-fields.ts';
 import { balanceComplaint, normalizedUpstreams, upstreamComplaints } from './upstream-settings.ts';
 
 interface AnyEntry {
@@ -55,8 +57,10 @@ function kind<Entry extends AnyEntry>(
     return { ok: true, body: encode(codec, entry) };
   };
   const unknown = (body: Uint8Array): readonly string[] => {
-    const known = encode(codec, decode(codec, body));
-    return unknownSettings(new MsgpackReader(body).any(), new MsgpackReader(known).any());
+    const entry = decode(codec, body);
+    const known = new MsgpackReader(encode(codec, entry)).any();
+    const kept = Kind === 'service-intentions' ? laterPaths(entry) : [];
+    return [...unknownSettings(new MsgpackReader(body).any(), known), ...kept];
   };
   return [Kind, { prepare, unknown }];
 }
@@ -103,10 +107,8 @@ const KINDS: ReadonlyMap<string, EntryKind> = new Map([
     }),
     ({ Name, Sources }) => sourcesComplaint(Name, Sources ?? [], 'without IDs'),
   ),
+  kind(MESH, MeshEntry, (entry) => ({ ...entry, Name: MESH }), meshComplaint),
 ]);
-
-/** Set by servers of later versions for internal use. */
-const BOOKKEEPING = new Set(['Hash', 'CreateIndex', 'ModifyIndex']);
 
 /** A client's entry in the form in which it is stored, or the reason why it is refused. */
 export function keptEntry(row: ConfigEntryRow): ConfigEntryRow | string {
@@ -135,18 +137,4 @@ function unknownSettings(given: MsgpackAny, known: MsgpackAny, path = ''): reado
     if (Object.hasOwn(known, key)) return unknownSettings(value, known[key] ?? null, at);
     return BOOKKEEPING.has(key) || saysNothing(value) ? [] : [at];
   });
-}
-
-function saysNothing(value: MsgpackAny): boolean {
-  if (Array.isArray(value)) return value.length === 0;
-  return isMap(value) ? Object.values(value).every(saysNothing) : !value;
-}
-
-function isMap(value: MsgpackAny): value is Readonly<Record<string, MsgpackAny>> {
-  return (
-    typeof value === 'object' &&
-    value !== null &&
-    !Array.isArray(value) &&
-    !(value instanceof Uint8Array)
-  );
 }

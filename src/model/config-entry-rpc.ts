@@ -98,7 +98,10 @@ export const IndexedConfigEntries: Codec<IndexedConfigEntries> = {
     inner.int();
     inner.string();
     const { Entries, ...rest } = EntriesBody.decode(inner);
-    return { ...rest, Entries: Entries ?? [] };
+    const rows = (Entries ?? []).map((row) =>
+      row.Kind ? row : configEntryRow(row.body, rest.Kind),
+    );
+    return { ...rest, Entries: rows };
   },
   zero: () => ({ Kind: '', Entries: [], ...QueryMeta.zero() }),
   isEmpty: () => false,
@@ -196,7 +199,7 @@ function writeBody(writer: MsgpackWriter, entry: ConfigEntryRow): void {
 function readEntry(reader: MsgpackReader): ConfigEntryRow | null {
   const kind = reader.string();
   if (kind === '') return null;
-  return { ...configEntryRow(entryBytes(reader)), Kind: kind };
+  return { ...configEntryRow(entryBytes(reader), kind), Kind: kind };
 }
 
 function entryBytes(reader: MsgpackReader): Uint8Array {

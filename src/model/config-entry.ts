@@ -24,11 +24,11 @@ export const CONFIG_ENTRY_KINDS = [
   'service-intentions',
 ] as const;
 
-const MESH = 'mesh';
+/** The kind, and the name of its only entry. */
+export const MESH = 'mesh';
 
 /** Kinds that Consul 1.10 to 1.16 added: agents of these versions request them. */
 const LATER_KINDS: ReadonlySet<string> = new Set([
-  MESH,
   'exported-services',
   'sameness-group',
   'api-gateway',
@@ -44,8 +44,9 @@ export function isReadableKind(kind: string): boolean {
   return isConfigEntryKind(kind) || LATER_KINDS.has(kind);
 }
 
+/** Whether entries of the kind can be written here. */
 export function isConfigEntryKind(kind: string): boolean {
-  return (CONFIG_ENTRY_KINDS as readonly string[]).includes(kind);
+  return kind === MESH || (CONFIG_ENTRY_KINDS as readonly string[]).includes(kind);
 }
 
 /** An entry as it is stored. */
@@ -76,14 +77,18 @@ export function configEntryFields(row: ConfigEntryRow): Readonly<Record<string, 
   return { ...(fields as Readonly<Record<string, MsgpackAny>>), CreateIndex, ModifyIndex };
 }
 
-/** The row of an entry's map. Throws a `MalformedError` if `body` is no map. */
-export function configEntryRow(body: Uint8Array): ConfigEntryRow {
+/**
+ * The row of an entry's map. `kind` applies if the map names none, as Consul's `mesh` entry does.
+ * Throws a `MalformedError` if `body` is no map.
+ */
+export function configEntryRow(body: Uint8Array, kind = ''): ConfigEntryRow {
   const reader = new MsgpackReader(body);
   if (reader.peek() !== 'map') throw new MalformedError('a config entry that is no map');
   const head: EntryHead = EntryHead.decode(reader);
+  const Kind = head.Kind || kind;
   // There is only one entry of this kind, and it has no field for its name.
-  const Name = head.Kind === MESH ? MESH : head.Name;
-  return { ...head, Name, body: configEntryBody({ ...head, body }) };
+  const Name = Kind === MESH ? MESH : head.Name;
+  return { ...head, Kind, Name, body: configEntryBody({ ...head, body }) };
 }
 
 /** An entry's map with the indexes of the row; all other bytes are unchanged. */
@@ -144,11 +149,11 @@ function decodeRequest(reader: MsgpackReader): ConfigEntryRequest {
   for (let left = reader.mapHeader(); left > 0; left--) {
     const key = reader.string();
     if (key === 'Datacenter' || key === 'Op' || key === 'Token') texts[key] = str.decode(reader);
-    else if (key === 'Entry') entry = configEntryRow(entryBytes(reader));
+    else if (key === 'Entry') entry = configEntryRow(entryBytes(reader), kind);
     else reader.skip();
   }
   if (entry === null) throw new MalformedError(`config entry request of kind ${kind} has no entry`);
-  return { Kind: kind, ...texts, Entry: entry.Kind === '' ? { ...entry, Kind: kind } : entry };
+  return { Kind: kind, ...texts, Entry: entry };
 }
 
 function entryBytes(reader: MsgpackReader): Uint8Array {

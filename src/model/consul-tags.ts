@@ -59,6 +59,8 @@ export function serverTags(facts: ServerTagFacts, pool: 'lan' | 'wan'): Tags {
     ft_fs: '1',
     ft_si: '1',
   };
+  // Knows the `mesh` entry and the newer header rules, although its build is that of Consul 1.9.
+  if (pool === 'lan') tags['ft_mesh'] = '1';
   if (pool === 'lan' && facts.wanJoinPort !== null) {
     tags['wan_join_port'] = String(facts.wanJoinPort);
   }

@@ -10,14 +10,26 @@ export interface HeaderRule {
   readonly Prefix: string;
   readonly Suffix: string;
   readonly Regex: string;
+  /** Only intentions have these two. */
+  readonly Contains?: string;
+  readonly IgnoreCase?: boolean;
+}
+
+/** The number of conditions that are set. */
+export function headerConditions(rule: HeaderRule): number {
+  const { Present, Exact, Prefix, Suffix, Contains, Regex } = rule;
+  return [Present, Exact, Prefix, Suffix, Contains, Regex].filter(Boolean).length;
 }
 
 export function headersComplaint(headers: readonly HeaderRule[]): string | null {
-  for (const [at, { Name, Present, Exact, Prefix, Suffix, Regex }] of headers.entries()) {
-    if (Name === '') return `Header[${at}] missing required Name field`;
-    const tests = [Present, Exact !== '', Prefix !== '', Suffix !== '', Regex !== ''];
-    if (tests.filter(Boolean).length !== 1) {
-      return `Header[${at}] should only contain one of Present, Exact, Prefix, Suffix, or Regex`;
+  for (const [at, rule] of headers.entries()) {
+    if (rule.Name === '') return `Header[${at}] missing required Name field`;
+    if (headerConditions(rule) !== 1) {
+      const contains = rule.Contains ? 'Contains, ' : '';
+      return `Header[${at}] should only contain one of Present, Exact, Prefix, Suffix, ${contains}or Regex`;
+    }
+    if (rule.IgnoreCase && (rule.Present || rule.Regex !== '')) {
+      return `Header[${at}] should set one of Exact, Prefix, Suffix, or Contains when using IgnoreCase`;
     }
   }
   return null;

@@ -1,6 +1,6 @@
 /** Changes of single intentions. Each is a source in the config entry of its destination. */
 
-import { ServiceIntentions, type SourceIntention } from './intention.ts';
+import { peerOf, ServiceIntentions, type SourceIntention } from './intention.ts';
 import { normalizedSources, type SourceForm, sourcesComplaint } from './intention-rules.ts';
 
 type Sources = readonly SourceIntention[];
@@ -34,14 +34,19 @@ export function removingId(id: string): SourceChange {
 /** Adds or replaces the intention for a source. */
 export function setting(name: string, source: SourceIntention): SourceChange {
   const apply = (sources: Sources): Sources =>
-    sources.some(({ Name }) => Name === name)
-      ? sources.map((other) => (other.Name === name ? source : other))
+    sources.some((other) => isLocal(other, name))
+      ? sources.map((other) => (isLocal(other, name) ? source : other))
       : [...sources, source];
   return { form: 'without IDs', apply };
 }
 
 export function removingName(name: string): SourceChange {
-  return { form: 'without IDs', apply: (sources) => sources.filter(({ Name }) => Name !== name) };
+  return { form: 'without IDs', apply: (sources) => sources.filter((one) => !isLocal(one, name)) };
+}
+
+/** A peer's service of the same name is another source. */
+function isLocal(source: SourceIntention, name: string): boolean {
+  return source.Name === name && peerOf(source) === '';
 }
 
 /**

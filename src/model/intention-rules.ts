@@ -2,7 +2,12 @@
 
 import { joinedErrors } from '../base/errors/joined.ts';
 import { headersComplaint, methodsComplaint } from './http-match-rules.ts';
-import type { Intention, IntentionPermission, SourceIntention } from './intention.ts';
+import {
+  type Intention,
+  type IntentionPermission,
+  peerOf,
+  type SourceIntention,
+} from './intention.ts';
 
 export const ANY_SERVICE = '*';
 const DESCRIPTION_BYTES_MAX = 512;
@@ -84,10 +89,11 @@ export function sourcesComplaint(
   for (const [at, source] of sources.entries()) {
     const complaint = sourceComplaint(destination, source, form);
     if (complaint !== null) return `Sources[${at}].${complaint}`;
-    if (names.has(source.Name)) {
+    const key = `${peerOf(source)}/${source.Name}`;
+    if (names.has(key)) {
       return `Sources[${at}] defines ${JSON.stringify(source.Name)} more than once`;
     }
-    names.add(source.Name);
+    names.add(key);
   }
   return null;
 }

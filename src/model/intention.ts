@@ -10,86 +10,104 @@ import {
   str,
   struct,
   type TypeOf,
+  tryDecode,
 } from '../wire/msgpack/schema.ts';
 import { sequence } from '../wire/msgpack/sequence.ts';
 import { time } from '../wire/msgpack/time.ts';
 import { QueryMeta, QueryOptions, RaftIndex, WriteRequest } from './blocks.ts';
 import { ServiceName } from './catalog.ts';
+import { keepingLater } from './later-fields.ts';
 import { field, optional, record } from './record.ts';
 
-export const IntentionHTTPHeaderPermission = record('IntentionHTTPHeaderPermission', {
-  Name: str,
-  Present: optional(bool),
-  Exact: optional(str),
-  Prefix: optional(str),
-  Suffix: optional(str),
-  Regex: optional(str),
-  Invert: optional(bool),
-});
+export const IntentionHTTPHeaderPermission = keepingLater(
+  record('IntentionHTTPHeaderPermission', {
+    Name: str,
+    Present: optional(bool),
+    Exact: optional(str),
+    Prefix: optional(str),
+    Suffix: optional(str),
+    Contains: field(str, { since: '1.20' }),
+    Regex: optional(str),
+    Invert: optional(bool),
+    IgnoreCase: field(bool, { since: '1.20' }),
+  }),
+);
 
-export const IntentionHTTPPermission = record('IntentionHTTPPermission', {
-  PathExact: optional(str),
-  PathPrefix: optional(str),
-  PathRegex: optional(str),
-  Header: optional(slice(IntentionHTTPHeaderPermission)),
-  Methods: optional(slice(str)),
-});
+export const IntentionHTTPPermission = keepingLater(
+  record('IntentionHTTPPermission', {
+    PathExact: optional(str),
+    PathPrefix: optional(str),
+    PathRegex: optional(str),
+    Header: optional(slice(IntentionHTTPHeaderPermission)),
+    Methods: optional(slice(str)),
+  }),
+);
 
-export const IntentionPermission = record('IntentionPermission', {
-  Action: str,
-  HTTP: optional(pointer(IntentionHTTPPermission)),
-});
+export const IntentionPermission = keepingLater(
+  record('IntentionPermission', {
+    Action: str,
+    HTTP: optional(pointer(IntentionHTTPPermission)),
+  }),
+);
 export type IntentionPermission = TypeOf<typeof IntentionPermission>;
 
 /** In msgpack, only `DefaultAddr` and `DefaultPort` are omitted when zero. */
-export const Intention = record(
-  'Intention',
-  {
-    ID: optional(str),
-    Description: optional(str),
-    SourceNS: str,
-    SourceName: str,
-    DestinationNS: str,
-    DestinationName: str,
-    SourceType: str,
-    Action: optional(str),
-    Permissions: optional(slice(IntentionPermission), { filter: false }),
-    DefaultAddr: field(str, { internal: true }),
-    DefaultPort: field(i64, { internal: true }),
-    Meta: optional(map(str)),
-    Precedence: i64,
-    CreatedAt: optional(time),
-    UpdatedAt: optional(time),
-    Hash: optional(bytes),
-    ...RaftIndex.fields,
-  },
-  { omitEmpty: ['DefaultAddr', 'DefaultPort'] },
+export const Intention = keepingLater(
+  record(
+    'Intention',
+    {
+      ID: optional(str),
+      Description: optional(str),
+      SourceNS: str,
+      SourceName: str,
+      DestinationNS: str,
+      DestinationName: str,
+      /** Set only by Consul: the source is a service of this peer. */
+      SourcePeer: field(str, { since: '1.13', filter: false }),
+      SourceType: str,
+      Action: optional(str),
+      Permissions: optional(slice(IntentionPermission), { filter: false }),
+      DefaultAddr: field(str, { internal: true }),
+      DefaultPort: field(i64, { internal: true }),
+      Meta: optional(map(str)),
+      Precedence: i64,
+      CreatedAt: optional(time),
+      UpdatedAt: optional(time),
+      Hash: optional(bytes),
+      ...RaftIndex.fields,
+    },
+    { omitEmpty: ['DefaultAddr', 'DefaultPort'] },
+  ),
 );
 export type Intention = TypeOf<typeof Intention>;
 
 /** One source of a `service-intentions` config entry. */
-export const SourceIntention = record('SourceIntention', {
-  Name: str,
-  Action: optional(str),
-  Permissions: optional(slice(IntentionPermission)),
-  Precedence: i64,
-  LegacyID: optional(str),
-  Type: str,
-  Description: optional(str),
-  LegacyMeta: optional(map(str)),
-  LegacyCreateTime: optional(pointer(time)),
-  LegacyUpdateTime: optional(pointer(time)),
-});
+export const SourceIntention = keepingLater(
+  record('SourceIntention', {
+    Name: str,
+    Action: optional(str),
+    Permissions: optional(slice(IntentionPermission)),
+    Precedence: i64,
+    LegacyID: optional(str),
+    Type: str,
+    Description: optional(str),
+    LegacyMeta: optional(map(str)),
+    LegacyCreateTime: optional(pointer(time)),
+    LegacyUpdateTime: optional(pointer(time)),
+  }),
+);
 export type SourceIntention = TypeOf<typeof SourceIntention>;
 
 /** The config entry that holds all intentions to one destination, its `Name`. */
-export const ServiceIntentions = record('ServiceIntentionsConfigEntry', {
-  Kind: str,
-  Name: str,
-  Sources: field(slice(SourceIntention), { neverNull: true }),
-  Meta: optional(map(str)),
-  ...RaftIndex.fields,
-});
+export const ServiceIntentions = keepingLater(
+  record('ServiceIntentionsConfigEntry', {
+    Kind: str,
+    Name: str,
+    Sources: field(slice(SourceIntention), { neverNull: true }),
+    Meta: optional(map(str)),
+    ...RaftIndex.fields,
+  }),
+);
 export type ServiceIntentions = TypeOf<typeof ServiceIntentions>;
 
 export const IntentionMutation = struct({
@@ -155,3 +173,11 @@ export type IndexedIntentionMatches = TypeOf<typeof IndexedIntentionMatches>;
 
 export const IntentionQueryCheckResponse = struct({ Allowed: bool });
 export type IntentionQueryCheckResponse = TypeOf<typeof IntentionQueryCheckResponse>;
+
+/** The peer that a source's service belongs to; '' for a service of this mesh. */
+export function peerOf({ later }: SourceIntention): string {
+  const peer = tryDecode(str, later?.['Peer'] ?? EMPTY_TEXT);
+  return peer.ok ? peer.value : '?';
+}
+
+const EMPTY_TEXT = Uint8Array.of(0xa0);

@@ -197,6 +197,8 @@ function compareObjects(
   }
   const wanted = new Set(Object.keys(expected).map(rules.expand));
   for (const key of Object.keys(actual)) {
+    // Servers announce one feature of their own among Consul's tags.
+    if (key === 'ft_mesh' && at.at(-1) === 'Tags') continue;
     if (!wanted.has(key)) found.push(`${pathText([...at, key])} is not expected`);
   }
   return found;

@@ -1,7 +1,7 @@
 /** Computes the writes that make a secondary's config entries equal to those of the primary. */
 
 import { sameValue } from '../../base/same-value.ts';
-import { type ConfigEntryRow, configEntryFields } from '../../model/config-entry.ts';
+import { type ConfigEntryRow, configEntryFields, MESH } from '../../model/config-entry.ts';
 import { type Difference, difference } from './difference.ts';
 
 export interface ConfigReplicationStep {
@@ -36,7 +36,9 @@ export function configDifference(
     local,
     remoteKey: configEntryKey,
     localKey: configEntryKey,
-    differs: (entry, own) => entry.ModifyIndex > lastIndex && !isSame(entry, own),
+    // The `mesh` entry may have been left out of earlier rounds.
+    differs: (entry, own) =>
+      (entry.ModifyIndex > lastIndex || entry.Kind === MESH) && !isSame(entry, own),
   });
 }
 

@@ -9,6 +9,7 @@ import type { ServiceInstance } from '../../federation/gateway/instances.ts';
 import type { AccessLogs } from '../../model/access-logs.ts';
 import type { DCSpecificRequest, QueryMeta, QueryOptions } from '../../model/blocks.ts';
 import { type NodeService, ServiceSpecificRequest, type Upstream } from '../../model/catalog.ts';
+import type { MeshEntry } from '../../model/config-entry-mesh.ts';
 import type { IssuedCert } from '../../model/connect-ca.ts';
 import {
   type CompiledDiscoveryChain,
@@ -16,6 +17,7 @@ import {
   type DiscoveryTarget,
 } from '../../model/discovery-chain.ts';
 import { type Intention, IntentionQueryRequest } from '../../model/intention.ts';
+import { unknownConditions } from '../../model/intention-enforced.ts';
 import { PreparedQueryExecuteRequest } from '../../model/prepared-query.ts';
 import type { ExposePath } from '../../model/service-parts.ts';
 import type { RpcMethod } from '../../rpc/method.ts';
@@ -40,6 +42,7 @@ import type {
 } from '../xds/sidecar/state.ts';
 import { keepCertificate } from './certificate.ts';
 import { GatheredReads, type Watch, type WatchListener } from './gathered-reads.ts';
+import { meshEntry } from './mesh-entry.ts';
 import {
   instancesIn,
   localRead,
@@ -68,13 +71,17 @@ class SidecarWatch {
   readonly #reads: GatheredReads;
 
   /**
-   * The resources that do not depend on instances and gateways. Any other new answer resets them.
+   * The resources that do not depend on instances and gateways. Any other answer replaces the
+   * holder, so that a configuration which is still due from an older state does not fill it.
    */
-  #lasting: LastingResources | undefined;
+  #lasting: { resources?: LastingResources } = {};
   #trustDomain = '';
   #rootsPem = '';
   #certificate: IssuedCert | undefined;
   #intentions: readonly Intention[] = [];
+  /** The unknown fields of intentions that were logged last. */
+  #unknown = '';
+  #mesh: MeshEntry | undefined;
   /** The registration merged with the central configuration; `undefined` until that has arrived. */
   #merged: NodeService['Proxy'] | undefined;
   #accessLogs: AccessLogs | null = null;
@@ -95,7 +102,7 @@ class SidecarWatch {
       // An upstream that is unreachable or has an invalid chain must not delay the others.
       waitsFor: (key) => (/^(chain|instances|gateways|query) /.test(key) ? 'a while' : 'always'),
       answered: (key) => {
-        if (!/^(instances|gateways) /.test(key)) this.#lasting = undefined;
+        if (!/^(instances|gateways) /.test(key)) this.#lasting = {};
       },
       incomplete: (missing) => listener.incomplete(missing),
       complete: () => this.#publish(),
@@ -107,6 +114,9 @@ class SidecarWatch {
       this.#followIdentity();
       this.#followIntentions();
       this.#followDefaults();
+      this.#reads.begin('mesh', meshEntry(this.#deps), (mesh) => {
+        this.#mesh = mesh;
+      });
     });
     return this.#reads;
   }
@@ -150,6 +160,12 @@ class SidecarWatch {
     };
     this.#follow('intentions', INTENTION_MATCH, request, ({ Matches }) => {
       this.#intentions = Matches?.[0] ?? [];
+      const fields = unknownConditions(this.#intentions);
+      if (fields.length > 0 && fields.join() !== this.#unknown) {
+        const text = 'intentions with unsupported fields deny: remove the fields to allow calls';
+        this.#deps.log.warn(text, { proxy: this.#sidecar.ID, fields });
+      }
+      this.#unknown = fields.join();
     });
   }
 
@@ -264,9 +280,10 @@ class SidecarWatch {
       this.#listener.incomplete({ needed: ['certificate'], slow: [] });
       return;
     }
+    const lasting = this.#lasting;
     this.#listener.complete(() => {
-      this.#lasting ??= lastingResources(state);
-      return sidecarResources(state, this.#lasting);
+      lasting.resources ??= lastingResources(state);
+      return sidecarResources(state, lasting.resources);
     });
   }
 
@@ -298,6 +315,7 @@ class SidecarWatch {
       },
       intentions: this.#intentions,
       intentionsDefault,
+      mesh: this.#mesh,
       upstreams: this.#upstreams.flatMap((upstream) => this.#upstreamState(upstream) ?? []),
     };
   }

@@ -5,7 +5,7 @@ export function regex(pattern: string): object {
   return { regex: pattern };
 }
 
-/** A condition for one header. Exactly one field is set besides `Name` and `Invert`. */
+/** A condition for one header. Exactly one field is set besides `Name`, `Invert` and `IgnoreCase`. */
 export interface HeaderTest {
   readonly Name: string;
   readonly Present: boolean;
@@ -14,6 +14,8 @@ export interface HeaderTest {
   readonly Suffix: string;
   readonly Regex: string;
   readonly Invert: boolean;
+  readonly Contains?: string;
+  readonly IgnoreCase?: boolean;
 }
 
 export function headerMatcher({ Name, Invert, ...test }: HeaderTest): object {
@@ -21,10 +23,12 @@ export function headerMatcher({ Name, Invert, ...test }: HeaderTest): object {
 }
 
 function headerTest(test: Omit<HeaderTest, 'Name' | 'Invert'>): object {
-  if (test.Exact !== '') return { stringMatch: { exact: test.Exact } };
+  const anyCase = test.IgnoreCase === true && { ignoreCase: true };
+  if (test.Exact !== '') return { stringMatch: { exact: test.Exact, ...anyCase } };
   if (test.Regex !== '') return { stringMatch: { safeRegex: regex(test.Regex) } };
-  if (test.Prefix !== '') return { stringMatch: { prefix: test.Prefix } };
-  if (test.Suffix !== '') return { stringMatch: { suffix: test.Suffix } };
+  if (test.Prefix !== '') return { stringMatch: { prefix: test.Prefix, ...anyCase } };
+  if (test.Suffix !== '') return { stringMatch: { suffix: test.Suffix, ...anyCase } };
+  if (test.Contains) return { stringMatch: { contains: test.Contains, ...anyCase } };
   return { presentMatch: true };
 }
 

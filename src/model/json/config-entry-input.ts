@@ -3,7 +3,9 @@
 import { joinedErrors } from '../../base/errors/joined.ts';
 import { JsonDecodeError, type JsonValue } from '../../base/json/parse.ts';
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
+import { MESH } from '../config-entry.ts';
 import { ProxyDefaultsEntry, ServiceDefaultsEntry } from '../config-entry-defaults.ts';
+import { MeshEntry } from '../config-entry-mesh.ts';
 import {
   ServiceResolverEntry,
   ServiceRouterEntry,
@@ -36,6 +38,7 @@ const INPUTS: ReadonlyMap<string, input.JsonInput<DecodedEntry>> = new Map<
   ['ingress-gateway', inputOf(IngressGatewayEntry)],
   ['terminating-gateway', inputOf(TerminatingGatewayEntry)],
   ['service-intentions', serviceIntentionsInput],
+  [MESH, input.into(inputOf(MeshEntry), (entry) => ({ ...entry, Name: MESH }))],
 ]);
 
 /** Throws a `JsonDecodeError` with Consul's text, which lists every unknown setting. */

@@ -5,7 +5,9 @@ import {
   ConfigEntryRequest,
   isConfigEntryKind,
   isReadableKind,
+  MESH,
 } from '../../model/config-entry.ts';
+import { featureOfEntry } from '../../model/server-versions.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/config-entry.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
@@ -16,7 +18,7 @@ import {
   resolvedServiceConfig,
   SERVICE_INTENTIONS,
 } from '../../state/store/index.ts';
-import { preparedEntry } from './config-entry-write.ts';
+import { preparedEntry, requireFeature } from './config-entry-write.ts';
 import type { EndpointDeps } from './deps.ts';
 import { intentionsMayChange } from './intention-write.ts';
 import { answerRead } from './read.ts';
@@ -29,9 +31,10 @@ const KINDS_BY_DEFAULT: ReadonlySet<string> = new Set(
 export function configEntryEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
   return [
     serve(method.CONFIG_ENTRY_APPLY, async (request) => {
-      requireKind(request.Kind);
+      requireKind(request);
       const op = request.Op === 'upsert-cas' ? 'upsert-cas' : 'upsert';
       const Entry = preparedEntry(request.Entry);
+      requireFeature(deps, featureOfEntry(Entry));
       if (request.Kind === SERVICE_INTENTIONS) {
         await intentionsMayChange(deps);
         await closeOlderIntentions(deps);
@@ -42,11 +45,12 @@ export function configEntryEndpoints(deps: EndpointDeps): readonly ServedMethod[
     }),
 
     serve(method.CONFIG_ENTRY_DELETE, async (request) => {
-      requireKind(request.Kind);
+      requireKind(request);
       // Later clients may request a check of the index, but the log of 1.9 has no command for it.
       if (request.Op === 'delete-cas')
         throw new RpcError('invalid config entry operation type: delete-cas');
       if (request.Kind === SERVICE_INTENTIONS) await intentionsMayChange(deps);
+      if (request.Kind === MESH) requireFeature(deps, featureOfEntry(request.Entry));
       const command = { ...request, Op: 'delete' };
       await deps.raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, command);
       return {};
@@ -83,8 +87,10 @@ export function configEntryEndpoints(deps: EndpointDeps): readonly ServedMethod[
   ];
 }
 
-function requireKind(kind: string): void {
-  if (!isConfigEntryKind(kind)) throw invalidKind(kind);
+/** Consul's servers decode the entry by the kind of the request, and ours by its own. */
+function requireKind({ Kind, Entry }: ConfigEntryRequest): void {
+  if (!isConfigEntryKind(Kind)) throw invalidKind(Kind);
+  if (Entry.Kind !== Kind) throw invalidKind(Entry.Kind);
 }
 
 function requireReadableKind(kind: string): void {

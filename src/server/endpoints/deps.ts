@@ -13,6 +13,7 @@ import type {
   SentSettings,
 } from '../../model/auto-config.ts';
 import type { Coordinate, DatacenterMap } from '../../model/coordinate.ts';
+import type { Member } from '../../model/member.ts';
 import type { AutopilotState } from '../../model/operator.ts';
 import type { Guard } from '../../rpc/guard.ts';
 import type { RpcCaller } from '../../rpc/method.ts';
@@ -191,6 +192,8 @@ export interface EndpointDeps {
   datacenters(): readonly string[];
   /** Node name of a server by its Raft address, from the LAN pool; `null` = unknown. */
   serverName(raftAddress: string): string | null;
+  /** The members of the LAN pool; absent: this server is alone. */
+  lanMembers?(): Iterable<Member>;
   /** Whether all servers of this datacenter support federation states. */
   federationStatesSupported(): boolean;
   /** Fires a user event in the LAN pool. `name` is the user's, without prefix. */

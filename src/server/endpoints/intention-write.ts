@@ -11,6 +11,8 @@ import {
   SourceIntention,
 } from '../../model/intention.ts';
 import { legacyComplaint } from '../../model/intention-rules.ts';
+import { laterPaths } from '../../model/later-fields.ts';
+import { featureOfRules } from '../../model/server-versions.ts';
 import { randomUuid, uuidKeyComplaint } from '../../model/uuid.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
@@ -22,6 +24,7 @@ import {
   serviceIntentions,
 } from '../../state/store/index.ts';
 import { goTimeFromUnixMs } from '../../wire/msgpack/time.ts';
+import { requireFeature } from './config-entry-write.ts';
 import type { EndpointDeps } from './deps.ts';
 import { leadingCurrent } from './read.ts';
 
@@ -40,8 +43,14 @@ export async function applyIntention(
   if (request.Mutation !== null) {
     throw new RpcError('Mutation field is internal only and must not be set via RPC');
   }
+  const wish = request.Intention ?? Intention.zero();
+  const unknown = [...(wish.SourcePeer === '' ? [] : ['SourcePeer']), ...laterPaths(wish)];
+  if (unknown.length > 0) {
+    throw new RpcError(`intentions with ${unknown.join(', ')} are not supported`);
+  }
+  requireFeature(deps, featureOfRules(wish.Permissions ?? []));
   await intentionsMayChange(deps);
-  const { mutation, id } = changeOf(deps, request.Op, request.Intention ?? Intention.zero());
+  const { mutation, id } = changeOf(deps, request.Op, wish);
   await closeOlderIntentions(deps);
   const command = IntentionRequest.of({
     Datacenter: deps.datacenter,

@@ -20,6 +20,7 @@ import type { AutopilotConfig } from '../../model/operator.ts';
 import type { PreparedQuery } from '../../model/prepared-query.ts';
 import type { Session } from '../../model/session.ts';
 import type { SystemMetadataEntry } from '../../model/system-metadata.ts';
+import { slice, str, struct, tryDecode } from '../../wire/msgpack/schema.ts';
 import { entryForm } from './packed/entry-form.ts';
 import { tombstoneForm } from './packed/tombstone-form.ts';
 import { compoundKey, Layout, nameKey } from './table.ts';
@@ -104,12 +105,23 @@ export const federationStatesTable = layout.table<FederationState>('federation-s
   nameKey(row.Datacenter),
 );
 
-export const configEntriesTable = layout.table<ConfigEntryRow, 'link'>(
+export const configEntriesTable = layout.table<ConfigEntryRow, 'link' | 'source' | 'intentionId'>(
   'config-entries',
   (row) => compoundKey(row.Kind, nameKey(row.Name)),
-  /** By the services that an entry leads to. */
-  { link: (row) => [...new Set(linkedServices(row).map(nameKey))] },
+  {
+    /** By the services that an entry leads to. */
+    link: (row) => [...new Set(linkedServices(row).map(nameKey))],
+    source: (row) => [...new Set(sourcesIn(row).map(({ Name }) => nameKey(Name)))],
+    intentionId: (row) => [...new Set(sourcesIn(row).flatMap(({ LegacyID }) => LegacyID || []))],
+  },
 );
+
+const SourceNames = struct({ Sources: slice(struct({ Name: str, LegacyID: str })) });
+
+function sourcesIn({ Kind, body }: ConfigEntryRow) {
+  const entry = Kind === 'service-intentions' ? tryDecode(SourceNames, body) : undefined;
+  return (entry?.ok && entry.value.Sources) || [];
+}
 
 export const preparedQueriesTable = layout.table<PreparedQuery, 'name' | 'template' | 'session'>(
   'prepared-queries',

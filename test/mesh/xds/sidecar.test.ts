@@ -104,6 +104,13 @@ function inNewerFields(value: unknown): unknown {
   if (value === null || typeof value !== 'object') return value;
   const entries = Object.entries(value).flatMap(([key, one]): [string, unknown][] => {
     if (key === 'googleRe2') return [];
+    // The recorded version did not normalize the paths of incoming requests.
+    if (key === 'routeConfig' && (one as Json)['name'] === 'public_listener') {
+      return [
+        [key, inNewerFields(one)],
+        ['normalizePath', true],
+      ];
+    }
     if (key === 'safeRegexMatch') return [['stringMatch', { safeRegex: inNewerFields(one) }]];
     if (key === 'matchSubjectAltNames') {
       const names = (one as readonly Json[]).map((matcher) => ({ sanType: 'URI', matcher }));

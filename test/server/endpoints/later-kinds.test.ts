@@ -35,10 +35,10 @@ test('an unknown kind is rejected, and a later one cannot be written here', asyn
   await expect(server.rpc.call(CONFIG_ENTRY_GET, query('moon'))).rejects.toThrow(
     'invalid config entry kind: moon',
   );
-  const Entry = configEntryRow(encode(any, { Kind: 'mesh' }));
-  const request = { Kind: 'mesh', Datacenter: 'dc1', Op: 'upsert', Token: '', Entry };
+  const Entry = configEntryRow(encode(any, { Kind: 'jwt-provider' }));
+  const request = { Kind: 'jwt-provider', Datacenter: 'dc1', Op: 'upsert', Token: '', Entry };
   await expect(server.rpc.call(CONFIG_ENTRY_APPLY, request)).rejects.toThrow(
-    'invalid config entry kind: mesh',
+    'invalid config entry kind: jwt-provider',
   );
 });
 

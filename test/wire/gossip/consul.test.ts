@@ -49,7 +49,9 @@ const facts = {
 
 test.each(['lan', 'wan'] as const)('our %s tags are those of a Consul server', (pool) => {
   const recorded = decodeTags(Buffer.from(vector(`tags-consul-server-${pool}`).hex, 'hex'));
-  expect(serverTags(facts, pool)).toEqual(recorded);
+  // Consul ignores features that it does not know.
+  const own = pool === 'lan' && { ft_mesh: '1' };
+  expect(serverTags(facts, pool)).toEqual({ ...recorded, ...own });
 });
 
 test('our client tags equal those of a Consul client', () => {

@@ -5,6 +5,7 @@
 
 import { readIdentity } from '../../../model/ca/identity.ts';
 import { type Intention, IntentionQueryRequest } from '../../../model/intention.ts';
+import { enforcedIntentions } from '../../../model/intention-enforced.ts';
 import { object as objectIn, str as strIn } from '../../../model/json/input.ts';
 import { bool, object, str } from '../../../model/json/output.ts';
 import { INTENTION_MATCH } from '../../../rpc/methods/intention.ts';
@@ -40,7 +41,8 @@ async function authorize(http: HttpRequest, context: HttpContext): Promise<HttpA
     Match: { Type: 'destination', Entries: [{ Namespace: 'default', Name: Target }] },
   });
   const { Matches } = await context.rpc.call(INTENTION_MATCH, request, http.signal);
-  const found = Matches?.[0]?.find(({ SourceName }) => SourceName === source || SourceName === ANY);
+  const matching = Matches?.[0]?.filter(({ SourceName }) => [source, ANY].includes(SourceName));
+  const [found] = enforcedIntentions(matching ?? []);
   return jsonAnswer(answerJson.text(decisionOf(found, context)), { 'X-Cache': 'MISS' });
 }
 

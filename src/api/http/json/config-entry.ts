@@ -3,6 +3,7 @@
 import { type ConfigEntryRow, configEntryFields } from '../../../model/config-entry.ts';
 import { ProxyDefaultsEntry, ServiceDefaultsEntry } from '../../../model/config-entry-defaults.ts';
 import { laterSettings } from '../../../model/config-entry-kinds.ts';
+import { MeshEntry } from '../../../model/config-entry-mesh.ts';
 import {
   ServiceResolverEntry,
   ServiceRouterEntry,
@@ -34,6 +35,7 @@ const KINDS: ReadonlyMap<string, RowText> = new Map([
   ['ingress-gateway', shown(IngressGatewayEntry)],
   ['terminating-gateway', shown(TerminatingGatewayEntry)],
   ['service-intentions', shown(ServiceIntentions)],
+  ['mesh', shown(MeshEntry)],
 ]);
 
 export const configEntryJson: JsonOutput<ConfigEntryRow> = {

@@ -126,7 +126,7 @@ function clusterOfClusters({ cluster, connectTimeoutMs, members }: Resolved): Cl
 }
 
 function memberClusters(
-  { trustDomain, certificate }: SidecarState,
+  { trustDomain, ...tls }: SidecarState,
   { chain }: ServiceUpstream,
   { node, connectTimeoutMs, members }: Resolved,
   options: UpstreamOptions,
@@ -146,19 +146,19 @@ function memberClusters(
       outlierDetection: outlierDetection(options.passiveHealthCheck),
       ...balancing(node.LoadBalancer),
       ...http2Options(chain.Protocol),
-      transportSocket: upstreamTls(certificate, SNI, [uri]),
+      transportSocket: upstreamTls(tls, SNI, [uri]),
     };
   });
 }
 
 function queryCluster(state: SidecarState, upstream: QueryUpstream): Clusters[number] {
-  const { trustDomain, certificate } = state;
+  const { trustDomain } = state;
   const options = readUpstreamOptions(upstream.config);
   const name = queryName(upstream.query, upstream.datacenter, trustDomain);
   const uris = upstream.services.map((service) =>
     identityUri({ kind: 'service', host: trustDomain, ...service }),
   );
-  const transportSocket = upstreamTls(certificate, name, uris);
+  const transportSocket = upstreamTls(state, name, uris);
   if (options.clusterJson !== '') {
     return { ...readUserResource(CLUSTER_TYPE, options.clusterJson), transportSocket };
   }

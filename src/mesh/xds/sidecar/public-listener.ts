@@ -18,6 +18,7 @@ import { recordOf } from '../settings.ts';
 import { readUserMessage, readUserResource } from '../user-resource.ts';
 import { LOCAL_APP } from './clusters.ts';
 import { CALLER_TO_METADATA, HTTP_FILTER_TYPE, httpFilter, routesTo } from './http.ts';
+import { normalizing } from './normalization.ts';
 import { isHttp, type SidecarOptions } from './options.ts';
 import { connectionAccess, requestAccess } from './rbac.ts';
 import type { SidecarState } from './state.ts';
@@ -41,7 +42,7 @@ export function publicListener(
         filters: isHttp(options.protocol)
           ? [...connectionLimit(options), toServiceByHttp(state, options)]
           : [connectionAccess(state), ...connectionLimit(options), tcpProxy(LOCAL_APP, NAME)],
-        transportSocket: downstreamTls(state.certificate, options.protocol),
+        transportSocket: downstreamTls(state, options.protocol),
       },
     ],
     trafficDirection: 'INBOUND',
@@ -66,8 +67,8 @@ function connectionLimit({ maxInboundConnections }: SidecarOptions): readonly Ex
 
 function toServiceByHttp(state: SidecarState, options: SidecarOptions): Extension {
   const { protocol, localRequestTimeoutMs, localIdleTimeoutMs } = options;
-  const tellsCaller = protocol !== 'grpc';
-  return httpFilter({
+  const tellsCaller = protocol !== 'grpc' && !state.mesh?.HTTP?.SanitizeXForwardedClientCert;
+  const filter = httpFilter({
     protocol,
     statPrefix: NAME,
     routes: routesTo(LOCAL_APP, { routes: NAME, host: NAME }, undefined, {
@@ -78,6 +79,7 @@ function toServiceByHttp(state: SidecarState, options: SidecarOptions): Extensio
     forwardsCertificate: tellsCaller,
     tracing: tracingOf(options),
   });
+  return { ...filter, typedConfig: { ...filter.typedConfig, ...normalizing({}, state.mesh) } };
 }
 
 /** The user's settings for tracing; `undefined` if there are none. */
@@ -87,21 +89,30 @@ export function tracingOf({ tracingJson }: SidecarOptions): object | undefined {
     : readUserMessage(`${HTTP_FILTER_TYPE}.Tracing`, tracingJson);
 }
 
-/** The user's own listener, with the same TLS and intentions as the generated one. */
+/** The user's own listener, with the same TLS, normalization and intentions as the generated one. */
 function guardedUserListener(state: SidecarState, options: SidecarOptions): WrittenByUser {
   const listener = readUserResource(LISTENER_TYPE, options.publicListenerJson);
   const chains = (listener['filterChains'] ?? []) as readonly FilterChain[];
+  const fallback = listener['defaultFilterChain'] as FilterChain | undefined;
   const byRequest =
-    isHttp(options.protocol) && chains.every(({ filters }) => filters?.some(isHttpFilter));
-  const transportSocket = downstreamTls(state.certificate, options.protocol);
-  const filterChains = chains.map(({ filters = [], ...chain }) => ({
+    isHttp(options.protocol) &&
+    [...chains, ...(fallback ? [fallback] : [])].every(({ filters }) =>
+      filters?.some(isHttpFilter),
+    );
+  const transportSocket = downstreamTls(state, options.protocol);
+  const guarded = ({ filters = [], ...chain }: FilterChain): object => ({
     ...chain,
     filters: byRequest
       ? filters.map((filter) => (isHttpFilter(filter) ? guardedFilter(state, filter) : filter))
       : [connectionAccess(state), ...filters],
     transportSocket,
-  }));
-  return { ...listener, filterChains };
+  });
+  return {
+    ...listener,
+    filterChains: chains.map(guarded),
+    // Takes the connections that no other chain matches.
+    ...(fallback && { defaultFilterChain: guarded(fallback) }),
+  };
 }
 
 function isHttpFilter({ typedConfig }: Extension): boolean {
@@ -109,10 +120,14 @@ function isHttpFilter({ typedConfig }: Extension): boolean {
 }
 
 function guardedFilter(state: SidecarState, filter: Extension): Extension {
-  const { httpFilters } = recordOf(filter.typedConfig);
+  const { httpFilters, ...manager } = recordOf(filter.typedConfig);
   const others = Array.isArray(httpFilters) ? httpFilters : [];
   return {
     ...filter,
-    typedConfig: { ...filter.typedConfig, httpFilters: [requestAccess(state), ...others] },
+    typedConfig: {
+      ...filter.typedConfig,
+      ...normalizing(manager, state.mesh),
+      httpFilters: [requestAccess(state), ...others],
+    },
   };
 }

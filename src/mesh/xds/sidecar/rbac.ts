@@ -7,6 +7,7 @@
  */
 
 import type { Intention, IntentionPermission } from '../../../model/intention.ts';
+import { enforcedIntentions } from '../../../model/intention-enforced.ts';
 import { ANY_SERVICE } from '../../../model/intention-rules.ts';
 import { type Extension, extension } from '../envoy.ts';
 import { headerMatcher, methodMatcher, regex } from '../matchers.ts';
@@ -47,7 +48,7 @@ function accessRules(rules: AccessRules, subject: 'connections' | 'requests'): o
   const { intentionsDefault } = rules;
   const policies: Record<string, Policy> = {};
   const sources: object[] = [];
-  const deciding = decidingIntentions(rules.intentions);
+  const deciding = decidingIntentions(enforcedIntentions(rules.intentions));
   let listedIntentions = 0;
   for (const intention of deciding) {
     const principal = principalOf(intention, deciding, rules.trustDomain);

@@ -2,6 +2,7 @@
 
 import type { ServiceInstance } from '../../../federation/gateway/instances.ts';
 import type { AccessLogs } from '../../../model/access-logs.ts';
+import type { MeshEntry } from '../../../model/config-entry-mesh.ts';
 import type { CompiledDiscoveryChain } from '../../../model/discovery-chain.ts';
 import type { Intention } from '../../../model/intention.ts';
 import type { OpaqueSettings } from '../settings.ts';
@@ -16,6 +17,8 @@ export interface SidecarState {
   readonly intentions: readonly Intention[];
   /** Applies if no intention matches. */
   readonly intentionsDefault: IntentionsDefault;
+  /** Absent: the defaults apply. */
+  readonly mesh?: MeshEntry | undefined;
   readonly upstreams: readonly UpstreamState[];
 }
 

@@ -3,6 +3,7 @@
  * of clusters and listeners, so these are sent again with each new certificate.
  */
 
+import { CIPHER_SUITES, type MeshEntry, type MeshTls } from '../../../model/config-entry-mesh.ts';
 import { type Extension, extension } from '../envoy.ts';
 import { isHttp, isHttp2 } from './options.ts';
 
@@ -14,43 +15,68 @@ export interface MeshCertificate {
   readonly rootsPem: string;
 }
 
+interface TlsSource {
+  readonly certificate: MeshCertificate;
+  readonly mesh?: MeshEntry | undefined;
+}
+
+/** An empty list of identities would let Envoy accept every certificate of the mesh. */
+const NOBODY = ['spiffe://nobody.invalid'];
+
 const MESSAGES = 'envoy.extensions.transport_sockets.tls.v3.';
 
 /** For connections to a service: `uris` are the identities that it may have. */
 export function upstreamTls(
-  certificate: MeshCertificate,
+  { certificate, mesh }: TlsSource,
   sni: string,
   uris: readonly string[],
 ): Extension {
-  const matchTypedSubjectAltNames = uris.map((exact) => ({ sanType: 'URI', matcher: { exact } }));
+  const matchTypedSubjectAltNames = (uris.length > 0 ? uris : NOBODY).map((exact) => ({
+    sanType: 'URI',
+    matcher: { exact },
+  }));
   return extension('tls', `${MESSAGES}UpstreamTlsContext`, {
-    commonTlsContext: commonContext(certificate, { matchTypedSubjectAltNames }),
+    commonTlsContext: commonContext(certificate, mesh?.TLS?.Outgoing, {
+      matchTypedSubjectAltNames,
+    }),
     sni,
   });
 }
 
 /** For connections from other services, which must present a certificate. */
-export function downstreamTls(certificate: MeshCertificate, protocol: string): Extension {
+export function downstreamTls({ certificate, mesh }: TlsSource, protocol: string): Extension {
   const alpnProtocols = isHttp2(protocol)
     ? ['h2', 'http/1.1']
     : isHttp(protocol)
       ? ['http/1.1']
       : [];
   return extension('tls', `${MESSAGES}DownstreamTlsContext`, {
-    commonTlsContext: { ...commonContext(certificate, {}), alpnProtocols },
+    commonTlsContext: { ...commonContext(certificate, mesh?.TLS?.Incoming, {}), alpnProtocols },
     requireClientCertificate: { value: true },
   });
 }
 
 function commonContext(
   { chainPem, keyPem, rootsPem }: MeshCertificate,
+  tls: MeshTls | null | undefined,
   validation: object,
 ): object {
   return {
-    tlsParams: {},
+    tlsParams: tls ? parametersOf(tls) : {},
     tlsCertificates: [
       { certificateChain: { inlineString: chainPem }, privateKey: { inlineString: keyPem } },
     ],
     validationContext: { trustedCa: { inlineString: rootsPem }, ...validation },
+  };
+}
+
+function parametersOf({ TLSMinVersion: min, TLSMaxVersion, CipherSuites }: MeshTls): object {
+  // As a client, Envoy goes no higher than TLS 1.2 unless it is told to.
+  const isOpen = TLSMaxVersion === '' || TLSMaxVersion === 'TLS_AUTO';
+  const max = isOpen && min === 'TLSv1_3' ? min : TLSMaxVersion;
+  return {
+    ...(min !== '' && { tlsMinimumProtocolVersion: min }),
+    ...(max !== '' && { tlsMaximumProtocolVersion: max }),
+    cipherSuites: (CipherSuites ?? []).map((name) => CIPHER_SUITES.get(name) ?? name),
   };
 }

@@ -7,15 +7,19 @@
 import type { ConfigEntryRow } from '../../../model/config-entry.ts';
 import {
   type Intention,
+  peerOf,
   ServiceIntentions,
   type SourceIntention,
 } from '../../../model/intention.ts';
+import { enforcedIntentions } from '../../../model/intention-enforced.ts';
 import { intentionHash } from '../../../model/intention-hash.ts';
 import { ANY_SERVICE } from '../../../model/intention-rules.ts';
+import type { LaterFields } from '../../../model/later-fields.ts';
 import { decode } from '../../../wire/msgpack/schema.ts';
 import { ZERO_TIME } from '../../../wire/msgpack/time.ts';
 import type { Indexed } from '../blocking-query.ts';
 import { maxIndex } from '../index-rows.ts';
+import { nameKey } from '../table.ts';
 import { configEntriesTable } from '../tables.ts';
 import type { StoreReader } from '../view.ts';
 import { configEntries, configEntry, legacyIntentions } from './small-tables.ts';
@@ -33,27 +37,16 @@ export interface IntentionPair {
 
 /** All intentions, highest precedence first. */
 export function intentions(reader: StoreReader): Indexed<readonly Intention[]> {
-  const { index, result } = unsorted(reader);
-  return { index, result: byPrecedence(result) };
-}
-
-/** With `destinations`, only their entries are read, and only a change of these wakes a query. */
-function unsorted(
-  reader: StoreReader,
-  destinations?: readonly string[],
-): Indexed<readonly Intention[]> {
   const legacy = legacyIntentions(reader);
-  if (legacy.result.length > 0) return legacy;
-  const rows =
-    destinations?.flatMap((name) => configEntry(reader, SERVICE_INTENTIONS, name).result ?? []) ??
-    configEntries(reader, SERVICE_INTENTIONS).result;
-  const index = maxIndex(reader.unwatched, configEntriesTable.name);
-  return { index, result: [...new Set(rows)].flatMap(intentionsOf) };
+  if (legacy.result.length > 0) return { ...legacy, result: byPrecedence(legacy.result) };
+  const { index, result } = configEntries(reader, SERVICE_INTENTIONS);
+  return { index, result: byPrecedence(result.flatMap(intentionsOf)) };
 }
 
 export function intentionById(reader: StoreReader, id: string): Indexed<Intention | null> {
-  const { index, result } = intentions(reader);
-  return { index, result: result.find(({ ID }) => ID === id) ?? null };
+  const rows = reader.lookup(configEntriesTable.by.intentionId, id);
+  const { index, result } = among(reader, rows, ({ ID }) => ID === id);
+  return { index, result: result[0] ?? null };
 }
 
 /** The intention with exactly these names. */
@@ -61,11 +54,13 @@ export function exactIntention(
   reader: StoreReader,
   { source, destination }: IntentionPair,
 ): Indexed<Intention | null> {
-  const { index, result } = matchingIntentions(reader, 'destination', destination);
-  const found = result.find(
-    ({ SourceName, DestinationName }) => SourceName === source && DestinationName === destination,
+  const { index, result } = among(
+    reader,
+    entriesTo(reader, [destination]),
+    ({ SourceName, SourcePeer, DestinationName }) =>
+      SourceName === source && SourcePeer === '' && DestinationName === destination,
   );
-  return { index, result: found ?? null };
+  return { index, result: result[0] ?? null };
 }
 
 /** The intentions that apply to a service on one side, highest precedence first. */
@@ -74,11 +69,12 @@ export function matchingIntentions(
   side: IntentionSide,
   name: string,
 ): Indexed<readonly Intention[]> {
-  const names = [name, ANY_SERVICE];
-  const { index, result } = unsorted(reader, side === 'destination' ? names : undefined);
-  const nameOf = ({ SourceName, DestinationName }: Intention): string =>
-    side === 'source' ? SourceName : DestinationName;
-  return { index, result: byPrecedence(result.filter((one) => names.includes(nameOf(one)))) };
+  const names = name === ANY_SERVICE ? [name] : [name, ANY_SERVICE];
+  if (side === 'destination') {
+    return among(reader, entriesTo(reader, names), (one) => names.includes(one.DestinationName));
+  }
+  const rows = names.flatMap((one) => reader.lookup(configEntriesTable.by.source, nameKey(one)));
+  return among(reader, rows, (one) => names.includes(one.SourceName) && one.SourcePeer === '');
 }
 
 /** The intention that decides on a connection; `null` = the default policy applies. */
@@ -87,8 +83,30 @@ export function decidingIntention(
   { source, destination }: IntentionPair,
 ): Indexed<Intention | null> {
   const { index, result } = matchingIntentions(reader, 'destination', destination);
-  const found = result.find(({ SourceName }) => [source, ANY_SERVICE].includes(SourceName));
-  return { index, result: found ?? null };
+  const matching = result.filter(({ SourceName }) => [source, ANY_SERVICE].includes(SourceName));
+  return { index, result: enforcedIntentions(matching)[0] ?? null };
+}
+
+function entriesTo(reader: StoreReader, names: readonly string[]): readonly ConfigEntryRow[] {
+  return names.flatMap((name) => configEntry(reader, SERVICE_INTENTIONS, name).result ?? []);
+}
+
+/** The wanted intentions in these entries, or in the older table while that has rows. */
+function among(
+  reader: StoreReader,
+  rows: readonly ConfigEntryRow[],
+  isWanted: (intention: Intention) => boolean,
+): Indexed<readonly Intention[]> {
+  const legacy = legacyIntentions(reader);
+  if (legacy.result.length > 0) {
+    return { ...legacy, result: byPrecedence(legacy.result.filter(isWanted)) };
+  }
+  const entries = new Map(rows.map((row) => [row.Name, row]));
+  const found = [...entries.values()].flatMap((row) => intentionsOf(row).filter(isWanted));
+  return {
+    index: maxIndex(reader.unwatched, configEntriesTable.name),
+    result: byPrecedence(found),
+  };
 }
 
 /** The entry with the intentions to a destination. */
@@ -105,9 +123,27 @@ function entryOf(row: ConfigEntryRow): ServiceIntentions {
   return { ...decode(ServiceIntentions, row.body), Name, CreateIndex, ModifyIndex };
 }
 
+/** An entry is decoded once, since one destination may have thousands of sources. */
+const DECODED = new WeakMap<ConfigEntryRow, readonly Intention[]>();
+
 function intentionsOf(row: ConfigEntryRow): readonly Intention[] {
+  const known = DECODED.get(row);
+  if (known !== undefined) return known;
   const entry = entryOf(row);
-  return (entry.Sources ?? []).map((source) => intentionOf(entry, source));
+  const all = (entry.Sources ?? []).map((source) => intentionOf(entry, source));
+  DECODED.set(row, all);
+  return all;
+}
+
+/** The unknown fields of an entry and of one source, named as Consul names them in an intention. */
+function laterOf(entry: ServiceIntentions, source: SourceIntention): { later?: LaterFields } {
+  const { Peer: _, SamenessGroup, ...others } = source.later ?? {};
+  const later = {
+    ...entry.later,
+    ...others,
+    ...(SamenessGroup && { SourceSamenessGroup: SamenessGroup }),
+  };
+  return Object.keys(later).length === 0 ? {} : { later };
 }
 
 function intentionOf(entry: ServiceIntentions, source: SourceIntention): Intention {
@@ -118,6 +154,7 @@ function intentionOf(entry: ServiceIntentions, source: SourceIntention): Intenti
     SourceName: source.Name,
     DestinationNS: NAMESPACE,
     DestinationName: entry.Name,
+    SourcePeer: peerOf(source),
     SourceType: source.Type,
     Action: source.Action,
     Permissions: source.Permissions,
@@ -129,6 +166,7 @@ function intentionOf(entry: ServiceIntentions, source: SourceIntention): Intenti
     UpdatedAt: source.LegacyUpdateTime ?? ZERO_TIME,
     CreateIndex: entry.CreateIndex,
     ModifyIndex: entry.ModifyIndex,
+    ...laterOf(entry, source),
   };
   return { ...intention, Hash: source.LegacyID === '' ? null : intentionHash(intention) };
 }

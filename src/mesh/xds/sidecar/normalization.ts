@@ -1,0 +1,39 @@
+/**
+ * How a sidecar normalizes incoming requests before intentions are checked. Without it a rule for
+ * `/admin` would not match `/x/../admin`, which most services treat as the same path.
+ */
+
+import {
+  ESCAPED_SLASHES_ACTIONS,
+  type MeshEntry,
+  UNDERSCORES_ACTIONS,
+} from '../../../model/config-entry-mesh.ts';
+import { type OpaqueSettings, recordOf } from '../settings.ts';
+
+/** The settings of an HTTP connection manager, with those that the `mesh` entry asks for. */
+export function normalizing(
+  manager: OpaqueSettings,
+  mesh: MeshEntry | undefined,
+): Readonly<Record<string, unknown>> {
+  const asked = mesh?.HTTP?.Incoming?.RequestNormalization;
+  const slashes = known(asked?.PathWithEscapedSlashesAction, ESCAPED_SLASHES_ACTIONS);
+  const underscores = known(asked?.HeadersWithUnderscoresAction, UNDERSCORES_ACTIONS);
+  return {
+    ...manager,
+    ...(asked?.InsecureDisablePathNormalization !== true && { normalizePath: { value: true } }),
+    ...(asked?.MergeSlashes === true && { mergeSlashes: true }),
+    ...(slashes !== '' && { pathWithEscapedSlashesAction: slashes }),
+    ...(underscores !== '' && {
+      commonHttpProtocolOptions: {
+        ...recordOf(manager['commonHttpProtocolOptions']),
+        headersWithUnderscoresAction: underscores,
+      },
+    }),
+  };
+}
+
+/** An action of a later version is replaced with the strictest one. */
+function known(action: string | undefined, actions: readonly string[]): string {
+  if (!action) return '';
+  return actions.includes(action) ? action : 'REJECT_REQUEST';
+}

@@ -1,0 +1,48 @@
+/**
+ * Intentions as they are enforced. One that was copied or restored from a later Consul may have a
+ * condition that is unknown here, such as a required JWT. Without the condition it would allow
+ * more than its author meant, so it denies.
+ */
+
+import { headerConditions } from './http-match-rules.ts';
+import type { Intention, IntentionPermission } from './intention.ts';
+import { laterPaths } from './later-fields.ts';
+
+const DENY_ALL: IntentionPermission = { Action: 'deny', HTTP: null };
+
+/** Those of a peer's services are left out: they do not mean the local service of that name. */
+export function enforcedIntentions(intentions: readonly Intention[]): readonly Intention[] {
+  return intentions.filter(({ SourcePeer }) => SourcePeer === '').map(enforced);
+}
+
+/** The unknown fields that make intentions deny: `web => api: Permissions[0].JWT`. */
+export function unknownConditions(intentions: readonly Intention[]): readonly string[] {
+  return intentions.flatMap((one) =>
+    laterPaths(one).map((path) => `${one.SourceName} => ${one.DestinationName}: ${path}`),
+  );
+}
+
+/** Permissions before the first unknown one keep their effect, since the first match decides. */
+function enforced(intention: Intention): Intention {
+  const permissions = intention.Permissions ?? [];
+  const isKnown =
+    intention.later === undefined &&
+    ['', 'consul'].includes(intention.SourceType) &&
+    (permissions.length > 0 || isAction(intention.Action));
+  if (!isKnown) return { ...intention, Action: 'deny', Permissions: null };
+  const unknown = permissions.findIndex((one) => !isKnownPermission(one));
+  if (unknown < 0) return intention;
+  return { ...intention, Permissions: [...permissions.slice(0, unknown), DENY_ALL] };
+}
+
+function isKnownPermission(permission: IntentionPermission): boolean {
+  return (
+    isAction(permission.Action) &&
+    laterPaths(permission).length === 0 &&
+    (permission.HTTP?.Header ?? []).every((test) => headerConditions(test) === 1)
+  );
+}
+
+function isAction(action: string): boolean {
+  return action === 'allow' || action === 'deny';
+}
