@@ -94,7 +94,11 @@ export class Proxies {
     const { parent } = this.#deps;
     const input = { proxy: id, kind: '' };
     const proxy: Proxy = {
-      actor: createActor(this.#logic, { input, id: `proxy-watch ${id}`, ...(parent && { parent }) }),
+      actor: createActor(this.#logic, {
+        input,
+        id: `proxy-watch ${id}`,
+        ...(parent && { parent }),
+      }),
       followers: new Set(),
       registration: undefined,
       checkPaths: [],
@@ -111,10 +115,20 @@ export class Proxies {
     const opened = registration?.Proxy.DestinationServiceID ?? '';
     const paths = checkPaths(this.#deps.exposedChecks(), opened);
     if (registration === proxy.registration && sameValue(paths, proxy.checkPaths)) return;
+    // Rights are checked by the registration, so the key of another service must not be handed out.
+    if (identityOf(registration) !== identityOf(proxy.registration)) proxy.resources = undefined;
     proxy.registration = registration;
     proxy.checkPaths = paths;
     const kind =
       registration !== undefined && WATCHES.has(registration.Kind) ? registration.Kind : '';
     proxy.actor.send({ type: 'registration.changed', kind });
   }
+}
+
+function identityOf(registration: NodeService | undefined): string {
+  return JSON.stringify([
+    registration?.Kind,
+    registration?.Service,
+    registration?.Proxy.DestinationServiceName,
+  ]);
 }

@@ -43,6 +43,7 @@ export function serveProxies(deps: ServedProxiesDeps, parent: AnyActorRef): Serv
     clock,
     log,
     rights: acls === undefined ? null : streamRights(acls, services),
+    isRegistered: (id) => services.view().services.has(id),
     listening: (id) => services.proxyListens(id),
     parent,
   });

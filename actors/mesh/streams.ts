@@ -4,7 +4,10 @@ import { type Actor, type AnyActorRef, createActor } from 'xstate';
 import { type ProxyStreamEvent, proxyStreamMachine } from '../../machines/mesh/proxy-stream.ts';
 import { LISTENER_TYPE } from '../../src/mesh/xds/envoy.ts';
 import type { XdsStream } from '../../src/mesh/xds/grpc.ts';
+import type { ProxyRequest } from '../../src/mesh/xds/protocol.ts';
+import { requestComplaint, UnregisteredStreams } from '../../src/mesh/xds/stream-limits.ts';
 import type { Log } from '../../src/world/log/log.ts';
+import { limitedWarnings } from '../../src/world/log/repeats.ts';
 import type { Clock, TimerId } from '../../src/world/world.ts';
 import type { Proxies } from './proxies.ts';
 import type { StreamRights } from './proxy-rights.ts';
@@ -12,12 +15,16 @@ import type { StreamRights } from './proxy-rights.ts';
 /** Consul's interval. */
 const CHECK_INTERVAL_MS = 300_000;
 
+const TOO_MANY_UNREGISTERED =
+  'too much waits for proxies that are not registered with this agent: register the proxy first';
+
 export interface ProxyStreamsOptions {
   readonly proxies: Proxies;
   readonly clock: Clock;
   readonly log: Log;
   /** `null`: ACLs are disabled. */
   readonly rights: StreamRights | null;
+  readonly isRegistered: (proxy: string) => boolean;
   /** Called when a proxy has accepted its listeners. */
   readonly listening: (proxy: string) => void;
   /** The actor that the streams' machines are children of. */
@@ -35,15 +42,21 @@ export class ProxyStreams {
   /** Shared by all streams: providing actions builds the whole chart again. */
   readonly #logic: typeof proxyStreamMachine;
   readonly #open = new Map<AnyActorRef, Open>();
+  readonly #unregistered = new UnregisteredStreams<Open>();
+  readonly #warn: ReturnType<typeof limitedWarnings>;
   #timer: TimerId | undefined;
 
   constructor(options: ProxyStreamsOptions) {
     this.#options = options;
+    this.#warn = limitedWarnings(options.log, options.clock);
     this.#logic = proxyStreamMachine.provide({
       actions: {
         follow: ({ self }, { proxy }) => {
-          const open = this.#open.get(self);
-          if (open !== undefined) this.#follow(open, proxy);
+          // XState does not expect an actor to be created inside an action.
+          queueMicrotask(() => {
+            const open = this.#open.get(self);
+            if (open !== undefined) this.#follow(open, proxy);
+          });
         },
         send: ({ self }, { responses }) => {
           for (const response of responses) this.#open.get(self)?.stream.send(response);
@@ -66,6 +79,7 @@ export class ProxyStreams {
     actor.start();
     stream.listen({
       request: (request, proxy) => {
+        this.#enforceLimits(open, request, proxy?.id ?? '');
         this.#send(open, { type: 'request.received', request, proxy: proxy?.id ?? '' });
         const { type, nonce, refusal } = request;
         const taken = type === LISTENER_TYPE && nonce !== '' && refusal === '';
@@ -74,9 +88,29 @@ export class ProxyStreams {
       ended: () => {
         this.#send(open, { type: 'stream.ended' });
         this.#open.delete(actor);
+        this.#unregistered.forget(open);
         open.unfollow();
       },
     });
+  }
+
+  #enforceLimits(open: Open, request: ProxyRequest, named: string): void {
+    const snapshot = open.actor.getSnapshot();
+    const proxy = snapshot.context.proxy || named;
+    const complaint = requestComplaint(snapshot.context.exchange.types, request, named);
+    if (complaint !== null) this.#refuse(open, complaint);
+    else if (snapshot.matches('configured') || this.#options.isRegistered(proxy)) {
+      this.#unregistered.forget(open);
+    } else {
+      for (const oldest of this.#unregistered.count(open, request, named)) {
+        this.#refuse(oldest, TOO_MANY_UNREGISTERED);
+      }
+    }
+  }
+
+  #refuse({ stream, actor }: Open, reason: string): void {
+    this.#warn('proxy refused', reason, { proxy: actor.getSnapshot().context.proxy, reason });
+    stream.refuse('ResourceExhausted', reason);
   }
 
   #send({ actor }: Open, event: ProxyStreamEvent): void {
@@ -88,6 +122,7 @@ export class ProxyStreams {
     log.info('proxy connected', { proxy });
     let permitted = Promise.resolve();
     open.unfollow = proxies.follow(proxy, (resources) => {
+      this.#unregistered.forget(open);
       const changed = { type: 'resources.changed', resources } as const;
       if (rights === null) this.#send(open, changed);
       // In sequence, so that an older configuration never follows a newer one.

@@ -76,11 +76,14 @@ const s = setup({
   },
 });
 
-/** Requests are recorded in every state; responses wait for a configuration. */
+/**
+ * Requests are recorded in every state; responses wait for a configuration. The first name stays:
+ * rights are checked for the proxy whose configuration is followed.
+ */
 const noteRequest = s.assign(({ context, event }) => {
   if (event.type !== 'request.received') return {};
   const exchange = takeRequest(context.exchange, event.request, context.resources);
-  return { exchange, proxy: event.proxy || context.proxy };
+  return { exchange, proxy: context.proxy || event.proxy };
 });
 
 const noteVerdict = s.assign(({ context, event }) => {

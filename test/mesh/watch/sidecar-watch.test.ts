@@ -9,7 +9,10 @@ import type { ResourceSet } from '../../../src/mesh/xds/encoded.ts';
 import { CLUSTER_TYPE, ENDPOINT_TYPE } from '../../../src/mesh/xds/envoy.ts';
 import { ConnectProxyConfig, NodeService, Upstream } from '../../../src/model/catalog.ts';
 import { IssuedCert } from '../../../src/model/connect-ca.ts';
-import { CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG } from '../../../src/rpc/methods/config-entry.ts';
+import {
+  CONFIG_ENTRY_LIST_ALL,
+  CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG,
+} from '../../../src/rpc/methods/config-entry.ts';
 import { CONNECT_CA_ROOTS, CONNECT_CA_SIGN } from '../../../src/rpc/methods/connect-ca.ts';
 import { DISCOVERY_CHAIN_GET } from '../../../src/rpc/methods/discovery-chain.ts';
 import { HEALTH_SERVICE_NODES } from '../../../src/rpc/methods/health.ts';
@@ -47,6 +50,7 @@ async function started(registration: NodeService, prepare: (rpc: FakeServers) =>
   const seen: ResourceSet[] = [];
   rpc.set(CONNECT_CA_SIGN, () => IssuedCert.of({ CertPEM }));
   rpc.set(CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG, () => ({}));
+  rpc.set(CONFIG_ENTRY_LIST_ALL, () => ({}));
   rpc.set(INTENTION_MATCH, () => ({ Matches: [[]] }));
   rpc.set(
     DISCOVERY_CHAIN_GET,
@@ -148,4 +152,29 @@ it('logs the upstream whose chain cannot be compiled, and configures the others'
       fields: { question: 'DiscoveryChain.Get', of: 'bad' },
     },
   ]);
+});
+
+it('does not keep old clusters when a chain changes while a configuration is due', async () => {
+  const { clock, rpc, names } = await started(sidecarFor({ DestinationName: 'api' }), ready);
+  rpc.set(INTENTION_MATCH, () => ({ Matches: [[]] }));
+  await clock.advance(5);
+  // The instances of the new target answer only after that configuration was made.
+  rpc.set(DISCOVERY_CHAIN_GET, ({ Name }) => ({ Chain: chain(Name, { datacenter: 'dc2' }) }));
+  await clock.advance(500);
+  rpc.set(HEALTH_SERVICE_NODES, () => ({}));
+  await clock.advance(5_000);
+  expect(names(CLUSTER_TYPE)).toEqual(['local_app', 'api.default.dc2.internal.td.consul']);
+});
+
+it('does not give the key of a service to a new stream after the proxy has changed its service', async () => {
+  const { registered, proxies } = await started(sidecarFor(), ready);
+  const { Proxy: before } = registered.current;
+  registered.current = {
+    ...registered.current,
+    Proxy: { ...before, DestinationServiceName: 'db' },
+  };
+  proxies.registrationsChanged();
+  const given: ResourceSet[] = [];
+  proxies.follow('web-proxy', (resources) => given.push(resources));
+  expect(given).toEqual([]);
 });
