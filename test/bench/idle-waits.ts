@@ -99,26 +99,39 @@ async function measure(servers: readonly [HttpServer, HttpServer]): Promise<bool
     await Promise.all(numbers.map((n) => follow(servers[1].name.host, pathOf(n))));
   }
   await writeFor(servers, SECONDS / 20);
-  const firstMib = await liveHeapMib(waited);
-  tell('seconds', 'live heap, MiB', 'resident, MiB', 'answers', 'CPU a write, ms', 'without, ms');
-  tell('0', firstMib.toFixed(0), residentMib(waited).toFixed(0));
-  let [lastMib, withNs, withoutNs] = [firstMib, 0, 0];
+  const memory = async (): Promise<readonly [number, number]> => [
+    await liveHeapMib(waited),
+    await liveHeapMib(without),
+  ];
+  const first = await memory();
+  tell(
+    'seconds',
+    'live heap, MiB',
+    'without',
+    'resident, MiB',
+    'without',
+    'answers',
+    'CPU a write, ms',
+    'without',
+  );
+  const resident = (): readonly number[] => [residentMib(waited), residentMib(without)];
+  tell(...[0, ...first, ...resident()].map((n) => n.toFixed(0)));
+  let [last, withNs, withoutNs] = [first, 0, 0];
   for (let row = 1; row <= ROWS; row++) {
-    await liveHeapMib(without);
     const before = { waited: cpuNs(waited), without: cpuNs(without), answers, writes };
     await writeFor(servers, SECONDS / ROWS);
     const used = [cpuNs(waited) - before.waited, cpuNs(without) - before.without] as const;
     withNs += used[0];
     withoutNs += used[1];
-    lastMib = await liveHeapMib(waited);
+    last = await memory();
     tell(
-      ...[(row * SECONDS) / ROWS, lastMib, residentMib(waited)].map((n) => n.toFixed(0)),
+      ...[(row * SECONDS) / ROWS, ...last, ...resident()].map((n) => n.toFixed(0)),
       String(answers - before.answers),
       ...used.map((ns) => (ns / 1e6 / (writes - before.writes)).toFixed(2)),
     );
   }
   tell(`A write costs ${(withNs / withoutNs).toFixed(2)} times as much with ${WATCHERS} queries.`);
-  return withNs < 2 * withoutNs && lastMib < 1.1 * firstMib;
+  return withNs < 2 * withoutNs && last[0] < 1.1 * first[0];
 }
 
 build();
