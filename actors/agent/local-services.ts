@@ -18,7 +18,7 @@ import {
 import type { NodeFacts, RemoteCopy } from '../../src/agent/local/sync.ts';
 import type { LocalServices } from '../../src/api/http/local-services.ts';
 import { toError } from '../../src/base/errors/text.ts';
-import { NodeSpecificRequest } from '../../src/model/blocks.ts';
+import { NodeServiceListRequest } from '../../src/model/catalog.ts';
 import { callerWithToken } from '../../src/rpc/caller-with-token.ts';
 import type { FetchLimit } from '../../src/rpc/fetch-limit.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
@@ -118,7 +118,7 @@ function answerAfter(stored: Promise<void>, reply: Reply<null>): void {
 
 /** Reads the catalog's copy of this node; any server may answer unless its data is too old. */
 async function readRemote({ rpc, facts, maintains }: LocalServicesDeps): Promise<RemoteCopy> {
-  const request = NodeSpecificRequest.of({
+  const request = NodeServiceListRequest.of({
     Datacenter: facts.datacenter,
     Node: facts.name,
     AllowStale: true,

@@ -11,7 +11,14 @@ import {
   type TypeOf,
 } from '../wire/msgpack/schema.ts';
 import { longMap, sequence, textMap } from '../wire/msgpack/sequence.ts';
-import { QueryMeta, QueryOptions, QuerySource, RaftIndex, WriteRequest } from './blocks.ts';
+import {
+  NodeSpecificRequest,
+  QueryMeta,
+  QueryOptions,
+  QuerySource,
+  RaftIndex,
+  WriteRequest,
+} from './blocks.ts';
 import { HealthCheck } from './health-check.ts';
 import { Node } from './node.ts';
 import { field, optional, record } from './record.ts';
@@ -60,21 +67,39 @@ export const DeregisterRequest = record('DeregisterRequest', {
 });
 export type DeregisterRequest = TypeOf<typeof DeregisterRequest>;
 
-export const ServiceSpecificRequest = struct({
-  Datacenter: str,
-  NodeMetaFilters: map(str),
-  ServiceName: str,
-  ServiceKind: str,
-  ServiceTag: str,
-  ServiceTags: slice(str),
-  ServiceAddress: str,
-  TagFilter: bool,
-  Source: QuerySource,
-  Connect: bool,
-  Ingress: bool,
-  ...QueryOptions.fields,
-});
+/** Values of `HealthFilterType`. Checks of the node count as those of its instances. */
+export const HEALTH_FILTER = { all: 0, notCritical: 1, onlyPassing: 2 } as const;
+
+export const ServiceSpecificRequest = struct(
+  {
+    Datacenter: str,
+    NodeMetaFilters: map(str),
+    ServiceName: str,
+    ServiceKind: str,
+    ServiceTag: str,
+    ServiceTags: slice(str),
+    ServiceAddress: str,
+    TagFilter: bool,
+    Source: QuerySource,
+    Connect: bool,
+    Ingress: bool,
+    /**
+     * Agents since Consul 1.19 leave this filter to the server. Ours filter for themselves, because
+     * older servers ignore the field.
+     */
+    HealthFilterType: i64,
+    MergeCentralConfig: bool,
+    ...QueryOptions.fields,
+  },
+  { omitEmpty: ['HealthFilterType', 'MergeCentralConfig'] },
+);
 export type ServiceSpecificRequest = TypeOf<typeof ServiceSpecificRequest>;
+
+export const NodeServiceListRequest = struct(
+  { ...NodeSpecificRequest.fields, MergeCentralConfig: bool },
+  { omitEmpty: ['MergeCentralConfig'] },
+);
+export type NodeServiceListRequest = TypeOf<typeof NodeServiceListRequest>;
 
 export const ServiceDumpRequest = struct({
   Datacenter: str,

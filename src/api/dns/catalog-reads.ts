@@ -32,6 +32,8 @@ const ANY_SERVICE = {
   Source: NO_SOURCE,
   Connect: false,
   Ingress: false,
+  HealthFilterType: 0,
+  MergeCentralConfig: false,
 } as const;
 
 type Caching = 'kept fresh' | 'asked again' | 'none';

@@ -15,6 +15,7 @@ import {
   IndexedServiceList,
   IndexedServiceNodes,
   IndexedServices,
+  NodeServiceListRequest,
   RegisterRequest,
   ServiceSpecificRequest,
 } from '../../model/catalog.ts';
@@ -105,14 +106,15 @@ export const CATALOG_NODE_SERVICES: RpcMethod<NodeSpecificRequest, IndexedNodeSe
   },
 };
 
-export const CATALOG_NODE_SERVICE_LIST: RpcMethod<NodeSpecificRequest, IndexedNodeServiceList> = {
-  name: 'Catalog.NodeServiceList',
-  request: NodeSpecificRequest,
-  reply: IndexedNodeServiceList,
-  needs: {
-    shown: (reply, may) => ({ ...reply, NodeServices: shownList(reply.NodeServices, may) }),
-  },
-};
+export const CATALOG_NODE_SERVICE_LIST: RpcMethod<NodeServiceListRequest, IndexedNodeServiceList> =
+  {
+    name: 'Catalog.NodeServiceList',
+    request: NodeServiceListRequest,
+    reply: IndexedNodeServiceList,
+    needs: {
+      shown: (reply, may) => ({ ...reply, NodeServices: shownList(reply.NodeServices, may) }),
+    },
+  };
 
 export const CATALOG_GATEWAY_SERVICES: RpcMethod<ServiceSpecificRequest, IndexedGatewayServices> = {
   name: 'Catalog.GatewayServices',

@@ -5,6 +5,7 @@ import {
   type NodeService,
   type NodeServices,
   RegisterRequest,
+  type ServiceNode,
   type ServiceSpecificRequest,
 } from '../../model/catalog.ts';
 import {
@@ -32,6 +33,7 @@ import type { Steps } from '../../world/turns.ts';
 import { preparedRegistration } from './catalog-write.ts';
 import type { EndpointDeps } from './deps.ts';
 import { answerList } from './list.ts';
+import { inCatalogRow, inService, withMergedSettings } from './merged-settings.ts';
 import { answerRead, questionOf, withSteps } from './read.ts';
 
 export function catalogEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
@@ -70,13 +72,14 @@ function catalogLists(deps: EndpointDeps): readonly ServedMethod[] {
     ),
 
     serve(method.CATALOG_LIST_SERVICES, (request, origin) => {
-      const { NodeMetaFilters: nodeMeta } = request;
+      const { NodeMetaFilters: nodeMeta, Filter } = request;
+      const passes = Filter === '' ? null : compileFilter<ServiceNode>(Filter, SERVICE_NODE_FIELDS);
       const read = (reader: StoreReader) => {
-        const { index, result } = listServices(reader, { nodeMeta });
+        const { index, result } = listServices(reader, { nodeMeta, passes });
         return { index, result: withSteps(result, (Services) => ({ Services })) };
       };
       return answerRead(deps, request, origin, read, {
-        question: questionOf('services', nodeMeta),
+        question: questionOf('services', nodeMeta, Filter),
         bytesOf: ({ Services }) => Services.size * SERVICE_BYTES,
       });
     }),
@@ -97,7 +100,12 @@ function catalogLists(deps: EndpointDeps): readonly ServedMethod[] {
         fields: SERVICE_NODE_FIELDS,
         nodeOf: ({ Node }) => Node,
         question: instancesQuestion('merged instances', request),
-        rows: (reader) => instancesFor(reader, request),
+        rows: (reader) => {
+          const found = instancesFor(reader, request);
+          return request.MergeCentralConfig
+            ? withMergedSettings(reader, found, inCatalogRow)
+            : found;
+        },
       });
     }),
 
@@ -146,8 +154,12 @@ function catalogNodeReads(deps: EndpointDeps): readonly ServedMethod[] {
       if (request.Node === '') throw new RpcError('Must provide node');
       const passes = compileFilter<NodeService>(request.Filter, NODE_SERVICE_FIELDS);
       return answerRead(deps, request, origin, (reader) => {
-        const { index, result } = nodeServiceList(reader, request.Node);
-        const kept = [...(result.Services ?? [])].filter(passes);
+        const { index: own, result } = nodeServiceList(reader, request.Node);
+        const found = { index: own, result: result.Services ?? [] };
+        const { index, result: all } = request.MergeCentralConfig
+          ? withMergedSettings(reader, found, inService)
+          : found;
+        const kept = [...all].filter(passes);
         // In Go an empty result is nil, unless a filter has created a new list.
         const Services = kept.length === 0 && request.Filter === '' ? null : kept;
         return { index, result: { NodeServices: { Node: result.Node, Services } } };
@@ -162,11 +174,13 @@ export function instancesQuestion(
   request: ServiceSpecificRequest,
 ): string {
   const { ServiceName, ServiceAddress, NodeMetaFilters, Connect, Ingress, TagFilter } = request;
+  const { HealthFilterType: health, MergeCentralConfig: merged } = request;
+  const plain = !Connect && !Ingress && !TagFilter && !merged;
   // Most requests give only a name. JSON would take a tenth of the time of their responses.
-  if (ServiceAddress === '' && NodeMetaFilters === null && !Connect && !Ingress && !TagFilter) {
-    return `${list} ${ServiceName}`;
+  if (ServiceAddress === '' && NodeMetaFilters === null && plain) {
+    return `${list} ${health} ${ServiceName}`;
   }
-  const kinds = [Connect, Ingress, TagFilter];
+  const kinds = [Connect, Ingress, TagFilter, health, merged];
   return questionOf(list, ServiceName, ServiceAddress, NodeMetaFilters, kinds, wantedTags(request));
 }
 

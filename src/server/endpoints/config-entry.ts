@@ -3,10 +3,14 @@
 import {
   CONFIG_ENTRY_KINDS,
   ConfigEntryRequest,
+  type ConfigEntryRow,
   isConfigEntryKind,
   isReadableKind,
   MESH,
 } from '../../model/config-entry.ts';
+import { ServiceDefaultsEntry } from '../../model/config-entry-defaults.ts';
+import { filterFields } from '../../model/filter/fields.ts';
+import { compileFilter, type Predicate } from '../../model/filter/filter.ts';
 import { featureOfEntry } from '../../model/server-versions.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/config-entry.ts';
@@ -18,6 +22,7 @@ import {
   resolvedServiceConfig,
   SERVICE_INTENTIONS,
 } from '../../state/store/index.ts';
+import { decode } from '../../wire/msgpack/schema.ts';
 import { preparedEntry, requireFeature } from './config-entry-write.ts';
 import type { EndpointDeps } from './deps.ts';
 import { intentionsMayChange } from './intention-write.ts';
@@ -27,6 +32,24 @@ import { answerRead } from './read.ts';
 const KINDS_BY_DEFAULT: ReadonlySet<string> = new Set(
   CONFIG_ENTRY_KINDS.filter((kind) => kind !== SERVICE_INTENTIONS),
 );
+
+const SERVICE_DEFAULTS_FIELDS = filterFields(ServiceDefaultsEntry);
+
+/** As in Consul, only `service-defaults` can be filtered. */
+function entryFilter({
+  Kind,
+  Filter,
+}: {
+  Kind: string;
+  Filter: string;
+}): Predicate<ConfigEntryRow> {
+  if (Filter === '') return () => true;
+  if (Kind !== 'service-defaults') {
+    throw new RpcError(`filtering not supported for config entry kind=${Kind}`);
+  }
+  const passes = compileFilter<ServiceDefaultsEntry>(Filter, SERVICE_DEFAULTS_FIELDS);
+  return ({ body }) => passes(decode(ServiceDefaultsEntry, body));
+}
 
 export function configEntryEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
   return [
@@ -66,9 +89,10 @@ export function configEntryEndpoints(deps: EndpointDeps): readonly ServedMethod[
 
     serve(method.CONFIG_ENTRY_LIST, async (request, origin) => {
       if (request.Kind !== '') requireReadableKind(request.Kind);
+      const passes = entryFilter(request);
       return answerRead(deps, request, origin, (reader) => {
         const { index, result } = configEntries(reader, request.Kind || undefined);
-        return { index, result: { Kind: request.Kind, Entries: result } };
+        return { index, result: { Kind: request.Kind, Entries: result.filter(passes) } };
       });
     }),
 

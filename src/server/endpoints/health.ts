@@ -1,8 +1,12 @@
 /** `Health.*` on a server. */
 
-import type { ServiceSpecificRequest } from '../../model/catalog.ts';
+import {
+  type CheckServiceNode,
+  HEALTH_FILTER,
+  type ServiceSpecificRequest,
+} from '../../model/catalog.ts';
 import { CHECK_SERVICE_NODE_FIELDS, HEALTH_CHECK_FIELDS } from '../../model/filter/fields.ts';
-import type { HealthCheck } from '../../model/health-check.ts';
+import { HEALTH_CRITICAL, HEALTH_PASSING, type HealthCheck } from '../../model/health-check.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/health.ts';
 import {
@@ -16,6 +20,7 @@ import {
 import { instancesQuestion, wantedTags } from './catalog.ts';
 import type { EndpointDeps } from './deps.ts';
 import { answerList } from './list.ts';
+import { inInstance, withMergedSettings } from './merged-settings.ts';
 import { questionOf } from './read.ts';
 
 export function healthEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
@@ -44,15 +49,34 @@ export function healthEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
 
     serve(method.HEALTH_SERVICE_NODES, (request, origin) => {
       if (request.ServiceName === '') throw new RpcError('Must provide service name');
+      const isHealthy = healthFilter(request.HealthFilterType);
       return answerList(deps, request, origin, {
         as: 'Nodes',
         fields: CHECK_SERVICE_NODE_FIELDS,
         nodeOf: (entry) => entry.Node?.Node ?? '',
         question: instancesQuestion('instances', request),
-        rows: (reader) => instancesFor(reader, request),
+        rows: (reader) => {
+          const { index, result } = instancesFor(reader, request);
+          const found = { index, result: isHealthy === null ? result : result.filter(isHealthy) };
+          return request.MergeCentralConfig ? withMergedSettings(reader, found, inInstance) : found;
+        },
       });
     }),
   ];
+}
+
+/** `null` lets all instances pass. */
+function healthFilter(type: number): ((instance: CheckServiceNode) => boolean) | null {
+  switch (type) {
+    case HEALTH_FILTER.all:
+      return null;
+    case HEALTH_FILTER.notCritical:
+      return ({ Checks }) => (Checks ?? []).every(({ Status }) => Status !== HEALTH_CRITICAL);
+    case HEALTH_FILTER.onlyPassing:
+      return ({ Checks }) => (Checks ?? []).every(({ Status }) => Status === HEALTH_PASSING);
+    default:
+      throw new RpcError(`unknown HealthFilterType ${type}: this server knows 0, 1 and 2`);
+  }
 }
 
 /** Selects the instances. `Connect` takes precedence over tags, and tags over `Ingress`. */

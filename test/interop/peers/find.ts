@@ -125,8 +125,17 @@ export function javaPeer(name: string): Peer {
 
 /** A Consul of 1.10 or later, whose behaviour differs: the path is in `CONSUL_BIN_NEW`. */
 export function newerConsulPeer(): Peer {
-  const path = process.env['CONSUL_BIN_NEW'];
-  if (path === undefined) return { missing: 'no consul in CONSUL_BIN_NEW' };
+  return consulIn('CONSUL_BIN_NEW');
+}
+
+/** A Consul of 1.19 or later, which leaves more to its servers: the path is in `CONSUL_BIN_TODAY`. */
+export function todaysConsulPeer(): Peer {
+  return consulIn('CONSUL_BIN_TODAY');
+}
+
+function consulIn(variable: string): Peer {
+  const path = process.env[variable];
+  if (path === undefined) return { missing: `no consul in ${variable}` };
   if (spawnSync(path, ['version']).status === 0) return { path };
   return { missing: `${path} does not run` };
 }

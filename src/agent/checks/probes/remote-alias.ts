@@ -1,7 +1,7 @@
 /** An alias check for a service of another node: follows its checks in the catalog. */
 
 import { textOf } from '../../../base/errors/text.ts';
-import { NodeSpecificRequest } from '../../../model/blocks.ts';
+import { NodeServiceListRequest } from '../../../model/catalog.ts';
 import type { RpcCaller } from '../../../rpc/method.ts';
 import { CATALOG_NODE_SERVICE_LIST } from '../../../rpc/methods/catalog.ts';
 import { HEALTH_NODE_CHECKS } from '../../../rpc/methods/health.ts';
@@ -32,7 +32,7 @@ export function followRemoteAlias(
   alias: Extract<CheckRun, { kind: 'alias' }>,
   signal: AbortSignal,
 ): Promise<void> {
-  const request = NodeSpecificRequest.of({
+  const request = NodeServiceListRequest.of({
     ...{ Datacenter: datacenter, Node: alias.node, Token: token },
     ...{ AllowStale: true, MaxStaleDuration: STALE_NS, MaxQueryTime: WAIT_NS },
   });

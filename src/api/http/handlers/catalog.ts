@@ -53,6 +53,7 @@ const nodeServiceListJson = object<NodeServiceList>({
   Services: sequence(nodeServiceJson, 'null'),
 });
 
+const MERGE = 'merge-central-config';
 const CATALOG_READ = { failedMeta: 'sent', consistency: 'sent' } as const;
 
 export const CATALOG_ROUTES: readonly Route<HttpContext>[] = [
@@ -137,7 +138,6 @@ function services(http: HttpRequest, context: HttpContext) {
     method: method.CATALOG_LIST_SERVICES,
     request: ({ datacenter, options }) => ({
       ...options,
-      Filter: '',
       Datacenter: datacenter,
       NodeMetaFilters: nodeMetaFilters(http),
       Source: querySource(http, context.agent.own),
@@ -186,6 +186,8 @@ export function serviceRequest(
     Source: querySource(http, context.agent.own),
     Connect: kind === 'connect',
     Ingress: kind === 'ingress',
+    HealthFilterType: 0,
+    MergeCentralConfig: http.query.has(MERGE),
   });
 }
 
@@ -221,7 +223,10 @@ async function nodeServiceList(http: HttpRequest, context: HttpContext) {
     ...CATALOG_READ,
     cached: 'none',
     method: method.CATALOG_NODE_SERVICE_LIST,
-    request: (read) => nodeRequest(read, rest(http.path, '/v1/catalog/node-services/')),
+    request: (read) => ({
+      ...nodeRequest(read, rest(http.path, '/v1/catalog/node-services/')),
+      MergeCentralConfig: http.query.has(MERGE),
+    }),
     answer: shown(nodeServiceListJson, ({ NodeServices: found }) => ({
       Node: found.Node && isAbroad(http, context) ? wanNode(found.Node) : found.Node,
       Services: reachable(http, context, found.Services, wanService),

@@ -96,7 +96,6 @@ async function list(http: HttpRequest, context: HttpContext, kind: string): Prom
     method: method.CONFIG_ENTRY_LIST,
     request: ({ datacenter, options }) => ({
       ...options,
-      Filter: '',
       Datacenter: datacenter,
       Kind: kind,
       Name: '',

@@ -192,5 +192,7 @@ function serviceRequest(
     Source: querySource(http, context.agent.own),
     Connect: false,
     Ingress: false,
+    HealthFilterType: 0,
+    MergeCentralConfig: false,
   };
 }

@@ -55,24 +55,39 @@ export function listNodes(
   return { index, result: nodes.filter((node) => hasMeta(node.Meta, options.nodeMeta)) };
 }
 
-/** Service names, each with its sorted tags; with `nodeMeta`, only from nodes with these pairs. */
+/**
+ * Service names, each with its sorted tags. Only instances count that are on nodes with the pairs
+ * of `nodeMeta`, and for which `passes` holds.
+ */
 export function listServices(
   reader: StoreReader,
-  options: { readonly nodeMeta?: TextMap | null } = {},
+  {
+    nodeMeta,
+    passes,
+  }: {
+    readonly nodeMeta?: TextMap | null;
+    readonly passes?: ((instance: ServiceNode) => boolean) | null;
+  } = {},
 ): Indexed<Steps<ReadonlyMap<string, readonly string[]>>> {
-  const filtered = options.nodeMeta && Object.keys(options.nodeMeta).length > 0;
+  const filtered = passes || (nodeMeta && Object.keys(nodeMeta).length > 0);
   const index = filtered
     ? maxIndex(reader, servicesTable.name, nodesTable.name)
     : maxIndex(reader, servicesTable.name);
   const quiet = reader.unwatched;
-  const isWanted = onNodesWith(quiet, options.nodeMeta);
+  const hasPairs = onNodesWith(quiet, nodeMeta);
+  const isWanted = (row: ServiceRow): boolean => {
+    if (!hasPairs(row.node)) return false;
+    if (!passes) return true;
+    const node = nodeByName(quiet, row.node);
+    return node !== undefined && passes(serviceNode(node, row.service));
+  };
   // Read in order of names, so that a later sort finds them almost sorted.
   return { index, result: tagsByName(quiet.rows(servicesTable.by.name), isWanted) };
 }
 
 function* tagsByName(
   rows: Iterable<ServiceRow>,
-  isWanted: (node: string) => boolean,
+  isWanted: (row: ServiceRow) => boolean,
 ): Steps<ReadonlyMap<string, readonly string[]>> {
   const found = new Map<string, readonly string[]>();
   let name: string | undefined;
@@ -84,9 +99,10 @@ function* tagsByName(
     const before = found.get(name);
     found.set(name, inOrder(before === undefined ? tags : [...before, ...tags]));
   };
-  for (const { node, service } of rows) {
+  for (const row of rows) {
     yield;
-    if (!isWanted(node)) continue;
+    if (!isWanted(row)) continue;
+    const { service } = row;
     const more = service.Tags ?? [];
     if (service.Service !== name) {
       finish();
