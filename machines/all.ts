@@ -17,6 +17,7 @@ import { gatewayLocatorMachine } from './federation/gateway-locator.ts';
 import { linkMachine } from './federation/link.ts';
 import { linksMachine } from './federation/links.ts';
 import { packetLinkMachine } from './federation/packet-link.ts';
+import { primaryAnnouncerMachine } from './federation/primary-announcer.ts';
 import { retryJoinMachine } from './federation/retry-join.ts';
 import { wanfedTransportMachine } from './federation/wanfed-transport.ts';
 import { fsmMachine } from './fsm.ts';
@@ -85,6 +86,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   federationSupportMachine,
   leaderDutiesMachine,
   replicatorMachine,
+  primaryAnnouncerMachine,
   primaryJoinMachine,
   federationAntiEntropyMachine,
   federationPrunerMachine,

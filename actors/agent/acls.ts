@@ -184,7 +184,11 @@ export function agentAcls(
 /** The barrier for a new leader. In the primary datacenter it also writes the first ACL objects. */
 export function barrierOf(
   { plan, world }: Foundation,
-  { consensus, store, raftApply }: ConsensusParts,
+  {
+    consensus,
+    store,
+    raftApply,
+  }: Pick<ConsensusParts, 'store' | 'raftApply'> & { readonly consensus: LeaderBarrier },
 ): LeaderBarrier {
   const { enabled, initialManagement } = plan.acls;
   if (!enabled || plan.datacenter !== plan.primaryDatacenter) return consensus;

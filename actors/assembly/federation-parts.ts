@@ -2,11 +2,10 @@
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { AclReplicationState } from '../../src/federation/replication/acl-status.ts';
-import { identityConflict } from '../../src/federation/replication/conflict.ts';
 import { Copies } from '../../src/federation/replication/copies.ts';
-import { knownPrimary } from '../../src/federation/replication/identity.ts';
 import { SupportLatch } from '../../src/federation/support.ts';
 import { configInFile } from '../../src/model/ca/provider-config.ts';
+import type { RpcCaller } from '../../src/rpc/method.ts';
 import type { ReplicatedAcls, ReplicationFacts } from '../../src/server/endpoints/deps.ts';
 import type { JoinBoard } from '../../src/state/fsm/primary-join.ts';
 import { createFederationSupportActor } from '../federation/federation-support.ts';
@@ -17,6 +16,7 @@ import { federationDuties } from '../leader/leader-duties.ts';
 import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import type { Foundation } from './foundation.ts';
+import type { PrimaryParts } from './primary-parts.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
 export interface FederationParts {
@@ -32,6 +32,7 @@ export function federationParts(
   base: Foundation,
   raft: ConsensusParts,
   rpc: ServerRpcParts,
+  primary: PrimaryParts,
 ): FederationParts {
   const { plan, world, bus, log } = base;
   const { datacenter, primaryDatacenter } = plan;
@@ -41,18 +42,15 @@ export function federationParts(
   const token = (): string => base.tokens.secret('replication');
   const acls = replicatedAcls(base);
   const copies = publishedCopies(base);
-  base.views.primary = () => {
-    const conflict = identityConflict(raft.store.view(), plan);
-    const identity = knownPrimary(raft.store.view(), plan);
-    return { identity, conflicts: conflict === null ? [] : [conflict] };
-  };
+  const { checked } = primary;
   const federation = federationDuties({
     copies,
     post: bus.postFor('federation-replicator'),
     log: dutyLog.child('federation'),
     clock: world.clock,
     random: world.random,
-    rpc: rpc.router.forwarder,
+    rpc: checked,
+    unchecked: rpc.router.forwarder,
     raftApply: raft.raftApply,
     store: raft.store,
     support: latch,
@@ -66,13 +64,13 @@ export function federationParts(
     board: join,
     lanMembers: () => base.views.lan?.members.values() ?? [],
   });
-  const authority = plan.connect.enabled ? [authorityDuty(base, raft, rpc, copies)] : [];
+  const authority = plan.connect.enabled ? [authorityDuty(base, raft, checked, copies)] : [];
   const entries = plan.definitions.configEntries;
   const configured =
     entries.length > 0 && datacenter === primaryDatacenter
       ? [configBootstrapDuty({ ...raft, log: dutyLog, entries, datacenter })]
       : [];
-  const duties = [...authority, ...configured, ...federation];
+  const duties = [...authority, ...configured, ...federation, ...primary.duties];
   const support = createFederationSupportActor({
     log: log.child('federation-support'),
     store: raft.store,
@@ -86,11 +84,13 @@ export function federationParts(
   return {
     supported: () => latch.latched,
     replication:
-      datacenter === primaryDatacenter ? undefined : { primary: primaryDatacenter, join, acls },
+      datacenter === primaryDatacenter
+        ? undefined
+        : { primary: primaryDatacenter, join, acls, checked },
     duties,
     children: [
       child('federation-support', support, { input: { datacenter, primaryDatacenter } }),
-      ...(wan ? [child('flood-joiner', flood, { input: { datacenter } })] : []),
+      ...(wan ? [child('flood-joiner', flood, { input: { datacenter } }), primary.announcer] : []),
     ],
   };
 }
@@ -111,7 +111,7 @@ function publishedCopies({ plan, world, bus, views, tokens }: Foundation): Copie
 function authorityDuty(
   { plan, world, log, tokens }: Foundation,
   raft: ConsensusParts,
-  rpc: ServerRpcParts,
+  rpc: RpcCaller,
   copies: Copies,
 ): ChildSpec {
   return connectCaDuty({
@@ -119,7 +119,7 @@ function authorityDuty(
     log: log.child('leader-duties').child('connect-ca'),
     clock: world.clock,
     random: world.random,
-    rpc: rpc.router.forwarder,
+    rpc,
     raftApply: raft.raftApply,
     store: raft.store,
     datacenter: plan.datacenter,

@@ -12,6 +12,7 @@ import { checksOf, listNodes, nodeByName, sessions } from '../../src/state/store
 import { serviceOn } from '../../src/state/store/read/on-node.ts';
 import type { Store } from '../../src/state/store/store.ts';
 import { barrierOf } from '../agent/acls.ts';
+import type { LeaderBarrier } from '../leader/initial-acls.ts';
 import { createLeaderDutiesActor } from '../leader/leader-duties.ts';
 import { createMemberReconcilerActor } from '../leader/member-reconciler.ts';
 import { createTombstoneGcActor } from '../leader/tombstone-gc.ts';
@@ -22,7 +23,7 @@ import type { Foundation } from './foundation.ts';
 /** `duties` run only while this server leads. They start in this order. */
 export function leaderSpec(
   base: Foundation,
-  raft: ConsensusParts,
+  raft: ConsensusParts & LeaderBarrier,
   duties: readonly ChildSpec[],
 ): ChildSpec {
   const { plan, bus, log, views } = base;
@@ -31,7 +32,7 @@ export function leaderSpec(
     bus,
     log: log.child('leader-duties'),
     node: plan.node.name,
-    consensus: barrierOf(base, raft),
+    consensus: barrierOf(base, { ...raft, consensus: raft }),
     readinessChanged: (ready) => {
       views.readyForConsistentReads = ready;
     },

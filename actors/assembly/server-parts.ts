@@ -55,6 +55,7 @@ import { type Foundation, worldAccepting } from './foundation.ts';
 import { leaderSpec, storeDuties } from './leader-parts.ts';
 import { linksSpec } from './link-parts.ts';
 import { wanParts } from './pools.ts';
+import { type PrimaryParts, primaryParts } from './primary-parts.ts';
 import { type RpcParts, type ServerRpcParts, serverRpcParts } from './rpc-parts.ts';
 
 export interface ServerParts {
@@ -83,15 +84,21 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
   const raft: ConsensusParts = consensusParts(base, rpc.dialer);
   base.views.raft = () => raft.consensus.view();
   const acls = serverAcls(base, raft.store, rpc.router.forwarder);
+  const primary = primaryParts(base, raft, rpc);
   const snapshots = createSnapshots({
     dialer: rpc.dialer,
     clock: base.world.clock,
     router: () => rpc.router.view(),
     leaving: (request) => rpc.router.forwarder.leaving(request),
-    local: { consensus: raft.consensus, spool: raft.spool, ...(acls && { acls }) },
+    local: {
+      consensus: raft.consensus,
+      spool: raft.spool,
+      ...(acls && { acls }),
+      ...primary.snapshots,
+    },
   });
   const board: AutopilotBoard = { state: null };
-  const federation = federationParts(base, raft, rpc);
+  const federation = federationParts(base, raft, rpc, primary);
   const deps = endpointDeps({
     ...raft,
     base,
@@ -102,7 +109,7 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
     federationStatesSupported: () => federation.supported(),
     replication: federation.replication,
   });
-  serveMethods(base, raft, rpc, deps);
+  serveMethods(base, raft, rpc, deps, primary);
   const federated = base.plan.connect.meshGatewayWanFederation;
   const wanPort = base.plan.ports.serfWan;
   const wan = wanPort === null ? undefined : await wanParts(base, wanPort, WAN_LISTENERS);
@@ -121,12 +128,12 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
       ...(wan === undefined ? [] : [linksSpec(base, raft.store, rpc, picker)]),
       ...writerSpecs(base, raft, rpc),
       ...federation.children,
-      leaderSpec(base, raft, [
+      leaderSpec(base, { ...raft, barrier: primary.barrier }, [
         ...storeDuties(base, raft),
         ...tokenDuties(base, raft),
         autopilotDuty(base, raft, rpc, board),
         ...federation.duties,
-        ...(federated && !isSecondary(base) ? [pusherSpec(base, raft.store, rpc)] : []),
+        ...(federated && !isSecondary(base) ? [pusherSpec(base, raft.store, rpc, primary)] : []),
       ]),
       portSpec(base, { ...rpc, snapshots }, grpcServer(base, rpc, deps)),
     ],
@@ -148,10 +155,11 @@ function serveMethods(
   raft: ConsensusParts,
   { server }: ServerRpcParts,
   deps: EndpointDeps,
+  primary: PrimaryParts,
 ): void {
   const { plan, metrics, world, tls } = base;
   for (const method of serverEndpoints(deps)) {
-    server.registry.add(timedMethod(method, metrics, world.clock));
+    server.registry.add(timedMethod(primary.stamping(method), metrics, world.clock));
   }
   for (const method of insecureEndpoints(deps)) server.insecureRegistry.add(method);
   if (plan.autoEncrypt.allowTls || plan.autoConfig.authorization.enabled) {
@@ -237,9 +245,15 @@ function locatorSpec(
   });
 }
 
-function pusherSpec({ plan, log }: Foundation, store: Store, { pool }: ServerRpcParts): ChildSpec {
+function pusherSpec(
+  { plan, log }: Foundation,
+  store: Store,
+  { pool }: ServerRpcParts,
+  { stamp }: PrimaryParts,
+): ChildSpec {
   const { datacenter } = plan;
   const logic = createFederationPusherActor({
+    stamp,
     log: log.child('federation-pusher'),
     store,
     pool,

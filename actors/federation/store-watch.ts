@@ -6,31 +6,41 @@ import { GATEWAY_KIND } from '../../src/federation/gateway-addresses.ts';
 import { serviceDumpByKind } from '../../src/state/store/read/health.ts';
 import { federationStates } from '../../src/state/store/read/small-tables.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
-import { WatchingReader } from '../../src/state/store/view.ts';
+import { type StoreReader, WatchingReader } from '../../src/state/store/view.ts';
 import { WatchSet } from '../../src/state/store/watch.ts';
 
 /** An actor that sends `federation-states.changed` at once and after each change. */
 export function createStoreWatch(store: StoreSource) {
-  return fromCallback(({ sendBack }) => {
-    let unwatch = (): void => {};
-    let stopped = false;
-    const read = (): void => {
-      if (stopped) return;
-      const watches = new WatchSet();
-      const reader = new WatchingReader(store.view(), watches);
-      const changed: FederationStatesChanged = {
-        type: 'federation-states.changed',
-        records: federationStates(reader).result,
-        ownGateways: serviceDumpByKind(reader, GATEWAY_KIND).result,
-      };
-      // The store calls its watchers while it publishes; they must read only after that.
-      unwatch = store.watch(watches, () => queueMicrotask(read));
-      sendBack(changed);
-    };
-    read();
-    return () => {
-      stopped = true;
-      unwatch();
-    };
+  const changed = (reader: StoreReader): FederationStatesChanged => ({
+    type: 'federation-states.changed',
+    records: federationStates(reader).result,
+    ownGateways: serviceDumpByKind(reader, GATEWAY_KIND).result,
   });
+  return fromCallback(({ sendBack }) => followStore(store, changed, sendBack));
+}
+
+/**
+ * Passes the result of `read` to `send`, at once and after each change of what it has read. Returns
+ * the function that ends this.
+ */
+export function followStore<Result>(
+  store: StoreSource,
+  read: (reader: StoreReader) => Result,
+  send: (result: Result) => void,
+): () => void {
+  let unwatch = (): void => {};
+  let stopped = false;
+  const look = (): void => {
+    if (stopped) return;
+    const watches = new WatchSet();
+    const result = read(new WatchingReader(store.view(), watches));
+    // The store calls its watchers while it publishes; they must read only after that.
+    unwatch = store.watch(watches, () => queueMicrotask(look));
+    send(result);
+  };
+  look();
+  return () => {
+    stopped = true;
+    unwatch();
+  };
 }

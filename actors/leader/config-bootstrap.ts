@@ -4,6 +4,7 @@ import { fromPromise } from 'xstate';
 import { configBootstrapMachine } from '../../machines/leader/config-bootstrap.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { ConfigEntryRequest, type ConfigEntryRow } from '../../src/model/config-entry.ts';
+import { writeInAnyOrder } from '../../src/state/fsm/any-order.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import { closeOlderIntentions } from '../../src/state/fsm/intention-format.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
@@ -12,7 +13,6 @@ import { configEntry } from '../../src/state/store/read/small-tables.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { child } from '../assembly/child.ts';
-import { writeInAnyOrder } from './any-order.ts';
 
 export interface ConfigBootstrapDeps {
   readonly log: Log;

@@ -3,14 +3,12 @@
  */
 
 import type { replicatorMachine } from '../../machines/leader/replicator.ts';
-import { configReplicationSteps } from '../../src/federation/replication/config-entries.ts';
-import { RemoteACLAuthorizationRequest } from '../../src/model/acl-rpc.ts';
 import {
-  CONFIG_ENTRY_KINDS,
-  ConfigEntryRequest,
-  type ConfigEntryRow,
-  MESH,
-} from '../../src/model/config-entry.ts';
+  configReplicationSteps,
+  writeConfigSteps,
+} from '../../src/federation/replication/config-entries.ts';
+import { RemoteACLAuthorizationRequest } from '../../src/model/acl-rpc.ts';
+import { CONFIG_ENTRY_KINDS, type ConfigEntryRow, MESH } from '../../src/model/config-entry.ts';
 import { ConfigEntryListAllRequest } from '../../src/model/config-entry-rpc.ts';
 import type { Member } from '../../src/model/member.ts';
 import { featureOfEntry, olderServersComplaint } from '../../src/model/server-versions.ts';
@@ -18,12 +16,10 @@ import { reasonOf } from '../../src/rpc/errors.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { ACL_AUTHORIZE } from '../../src/rpc/methods/acl.ts';
 import { CONFIG_ENTRY_LIST_ALL } from '../../src/rpc/methods/config-entry.ts';
-import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import { closeOlderIntentions } from '../../src/state/fsm/intention-format.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import { SERVICE_INTENTIONS } from '../../src/state/store/read/intentions.ts';
 import { configEntries } from '../../src/state/store/read/small-tables.ts';
-import { writeInAnyOrder } from './any-order.ts';
 import { createReplicatorActor, type ReplicatorDeps, whenReplaceable } from './replicator.ts';
 
 export interface ConfigReplicatorDeps extends ReplicatorDeps {
@@ -101,20 +97,11 @@ async function apply(
   lastIndex: number,
   signal: AbortSignal,
 ): Promise<void> {
-  const { store, raftApply, datacenter } = deps;
-  if (remote.some(({ Kind }) => Kind === SERVICE_INTENTIONS)) await closeOlderIntentions(deps);
-  const local = configEntries(store.view()).result;
+  const local = configEntries(deps.store.view()).result;
   const steps = configReplicationSteps(remote, local, lastIndex).filter(({ entry }) =>
     isHarmless(deps, entry),
   );
   if (steps.some(({ op }) => op === 'delete')) await requireFullSight(deps, signal);
-  await writeInAnyOrder(steps, {
-    attempt: ({ op }) => `Failed to apply config ${op}`,
-    write: ({ op, entry }) => {
-      signal.throwIfAborted();
-      const { Kind } = entry;
-      const request = { Kind, Datacenter: datacenter, Op: op, Token: '', Entry: entry };
-      return raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, request);
-    },
-  });
+  if (remote.some(({ Kind }) => Kind === SERVICE_INTENTIONS)) await closeOlderIntentions(deps);
+  await writeConfigSteps(deps, steps, signal);
 }

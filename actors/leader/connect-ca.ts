@@ -3,6 +3,7 @@
 import { fromPromise } from 'xstate';
 import { connectCaMachine } from '../../machines/leader/connect-ca.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { EpochTracker } from '../../src/federation/replication/checked-calls.ts';
 import type { Copies } from '../../src/federation/replication/copies.ts';
 import { FailureLog } from '../../src/federation/replication/failures.ts';
 import { DCSpecificRequest } from '../../src/model/blocks.ts';
@@ -12,7 +13,12 @@ import {
   CONNECT_CA_ROOTS,
   CONNECT_CA_SIGN_INTERMEDIATE,
 } from '../../src/rpc/methods/connect-ca.ts';
-import type { AuthorityDeps, AuthoritySettings } from '../../src/server/ca/authority.ts';
+import {
+  type AuthorityDeps,
+  type AuthoritySettings,
+  lacksRootKey,
+  NO_ROOT_KEY,
+} from '../../src/server/ca/authority.ts';
 import { foundAuthority, maintainAuthority } from '../../src/server/ca/primary.ts';
 import { adoptRoots } from '../../src/server/ca/secondary.ts';
 import type { Log } from '../../src/world/log/log.ts';
@@ -41,6 +47,7 @@ export function createConnectCaActor(deps: ConnectCaDeps): typeof connectCaMachi
   const isPrimary = deps.datacenter === deps.primaryDatacenter;
   const what = isPrimary ? 'CA initialization failed' : 'cannot follow the CA of the primary';
   const failures = new FailureLog(deps, `${what} (will retry if still leader)`);
+  const epochs = new EpochTracker(deps);
   let wakes = 0;
   return connectCaMachine.provide({
     actors: {
@@ -53,15 +60,19 @@ export function createConnectCaActor(deps: ConnectCaDeps): typeof connectCaMachi
       tend: fromPromise(() => maintainAuthority(deps)),
       fetch: fromPromise(
         ({ input, signal }: { input: { minIndex: number }; signal: AbortSignal }) =>
-          fetchRoots(deps, input.minIndex, signal),
+          epochs.fetch(input.minIndex, (minIndex) => fetchRoots(deps, minIndex, signal)),
       ),
       adopt: fromPromise(
         ({ input, signal }: { input: { roots: IndexedCARoots | null }; signal: AbortSignal }) =>
-          adopt(deps, input.roots, signal),
+          epochs.apply(0, () => adopt(deps, input.roots, signal)),
       ),
     },
     actions: {
-      announceFounded: () => log.info('initialized primary datacenter CA with provider'),
+      announceFounded: () => {
+        if (lacksRootKey(deps.store))
+          log.warn(`this primary signs no intermediates: ${NO_ROOT_KEY}`);
+        else log.info('initialized primary datacenter CA with provider');
+      },
       announceRotated: () => log.info('CA rotated to new root as the old one has served its time'),
       reportAdopted: (_, { index }) => {
         copies.succeeded('CA roots', index);

@@ -7,8 +7,10 @@ import {
 } from '../../machines/leader/federation-anti-entropy.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { GATEWAY_KIND } from '../../src/federation/gateway-addresses.ts';
+import { identityConflict } from '../../src/federation/replication/conflict.ts';
 import type { Copies } from '../../src/federation/replication/copies.ts';
 import { FailureLog } from '../../src/federation/replication/failures.ts';
+import { FOLLOWED_ROW } from '../../src/federation/replication/identity.ts';
 import type { SupportLatch } from '../../src/federation/support.ts';
 import type { CheckServiceNode } from '../../src/model/catalog.ts';
 import { FederationState, FederationStateRequest } from '../../src/model/federation-state.ts';
@@ -18,7 +20,7 @@ import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import { blockingQuery } from '../../src/state/store/blocking-query.ts';
 import { serviceDumpByKind } from '../../src/state/store/read/health.ts';
-import { federationState } from '../../src/state/store/read/small-tables.ts';
+import { federationState, systemMetadata } from '../../src/state/store/read/small-tables.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import { goTimeFromUnixMs } from '../../src/wire/msgpack/time.ts';
 import type { Log } from '../../src/world/log/log.ts';
@@ -87,9 +89,12 @@ async function readOwn(
       (reader) => {
         const record = federationState(reader, deps.datacenter);
         const gateways = serviceDumpByKind(reader, GATEWAY_KIND);
+        // A primary that is refused may lack the record. It needs it to reach this datacenter.
+        const isRefused = identityConflict(reader, deps) !== null;
+        const refusedAt = isRefused ? systemMetadata(reader, FOLLOWED_ROW).index : 0;
         return {
-          index: Math.max(record.index, gateways.index),
-          result: { record: record.result, gateways: gateways.result },
+          index: Math.max(record.index, gateways.index, refusedAt),
+          result: { record: isRefused ? null : record.result, gateways: gateways.result },
         };
       },
     );

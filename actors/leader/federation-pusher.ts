@@ -8,11 +8,10 @@ import {
   FederationStateQuery,
   FederationStateRequest,
 } from '../../src/model/federation-state.ts';
+import type { PrimaryStamp } from '../../src/model/primary-stamp.ts';
 import type { RpcPool } from '../../src/rpc/client/pool.ts';
-import {
-  FEDERATION_STATE_GET,
-  FEDERATION_STATE_PUSH,
-} from '../../src/rpc/methods/federation-state.ts';
+import { STAMPED_PUSH } from '../../src/rpc/methods/copied.ts';
+import { FEDERATION_STATE_GET } from '../../src/rpc/methods/federation-state.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { createStoreWatch } from '../federation/store-watch.ts';
@@ -23,6 +22,8 @@ export interface FederationPusherDeps {
   readonly pool: Pick<RpcPool, 'call'>;
   /** The primary datacenter. */
   readonly datacenter: string;
+  /** The primary's identity and history; `null` if it has no record of them. */
+  readonly stamp: () => Promise<PrimaryStamp | null>;
 }
 
 /** Errors of Consul servers: the method does not exist, or ACLs require a token. */
@@ -53,7 +54,7 @@ export function createFederationPusherActor(
  * it.
  */
 async function push(
-  { pool, log, datacenter: own }: FederationPusherDeps,
+  { pool, log, datacenter: own, stamp }: FederationPusherDeps,
   { datacenter, servers }: PushTarget,
   record: FederationState,
   addresses: string,
@@ -68,7 +69,8 @@ async function push(
     try {
       const { State: known } = await pool.call(server, FEDERATION_STATE_GET, question);
       if (known !== null && gatewayText(known) === addresses) return true;
-      if (!(await pool.call(server, FEDERATION_STATE_PUSH, request))) continue;
+      const stamped = { ...request, PrimaryStamp: await stamp() };
+      if (!(await pool.call(server, STAMPED_PUSH, stamped))) continue;
       log.info('sent the gateways of the primary to a secondary', { datacenter, addresses });
       return true;
     } catch (error) {

@@ -9,6 +9,7 @@ import {
   type ReplicationStep,
   replicationSteps,
 } from '../../src/federation/replication/difference.ts';
+import { NOT_THE_KNOWN_PRIMARY } from '../../src/federation/replication/failures.ts';
 import type { SupportLatch } from '../../src/federation/support.ts';
 import { DCSpecificRequest } from '../../src/model/blocks.ts';
 import { type FederationState, FederationStateRequest } from '../../src/model/federation-state.ts';
@@ -53,7 +54,11 @@ export function createFederationReplicatorActor(
     },
     retryEarlier: (signal) => whenRecordsChange(deps, signal),
     reached: (index) => post.send('gateway-locator', { type: 'replication.succeeded', index }),
-    unreachable: (error) => post.send('gateway-locator', { type: 'replication.failed', error }),
+    unreachable: (error) => {
+      // An answer that was refused has come over a working path.
+      if (error.includes(NOT_THE_KNOWN_PRIMARY)) return;
+      post.send('gateway-locator', { type: 'replication.failed', error });
+    },
   });
 }
 

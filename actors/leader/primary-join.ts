@@ -9,26 +9,53 @@ import {
   REPLICATED_ROLES,
   REPLICATED_TOKENS,
 } from '../../src/federation/replication/acl.ts';
-import { configDifference } from '../../src/federation/replication/config-entries.ts';
+import {
+  configDifference,
+  configEntryKey,
+} from '../../src/federation/replication/config-entries.ts';
+import {
+  ConflictLog,
+  conflictText,
+  identityConflict,
+} from '../../src/federation/replication/conflict.ts';
+import {
+  hasCopiedEntries,
+  secondarySince,
+  wereChangedSince,
+} from '../../src/federation/replication/earlier-copy.ts';
 import { FailureLog } from '../../src/federation/replication/failures.ts';
+import { DCSpecificRequest } from '../../src/model/blocks.ts';
 import { reasonOf } from '../../src/rpc/errors.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
+import { CONNECT_CA_ROOTS } from '../../src/rpc/methods/connect-ca.ts';
+import { FEDERATION_STATE_LIST } from '../../src/rpc/methods/federation-state.ts';
+import { hasOwnRoot } from '../../src/server/ca/authority.ts';
 import {
   hasJoined,
   type JoinBoard,
   type Loss,
   lossText,
   recordJoined,
-  whenJoined,
+  whenRecorded,
 } from '../../src/state/fsm/primary-join.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
+import { policies as policiesOf } from '../../src/state/store/read/acl.ts';
 import { configEntries } from '../../src/state/store/read/small-tables.ts';
+import type { StoreReader } from '../../src/state/store/view.ts';
+import { pauseUnless } from '../../src/world/pause.ts';
 import { primaryOf } from './acl-replicators.ts';
 import { primaryEntries } from './config-replicator.ts';
 import { type ReplicatorDeps, whenTokenIsSet } from './replicator.ts';
 
+/** Time between questions to a primary that is refused. */
+const PROBE_PAUSE_MS = 3000;
+
 export interface PrimaryJoinDeps extends ReplicatorDeps {
+  readonly datacenter: string;
+  /** Checks the origin of each answer. */
   readonly rpc: RpcCaller;
+  /** Does not. Its answers are only shown to operators. */
+  readonly unchecked: RpcCaller;
   readonly raftApply: RaftApply;
   readonly board: JoinBoard;
 }
@@ -37,6 +64,8 @@ export function createPrimaryJoinActor(deps: PrimaryJoinDeps): typeof primaryJoi
   const { log, primaryDatacenter: primary, board, copies } = deps;
   const text = 'failed to compare with the primary datacenter (will retry if still leader)';
   const failures = new FailureLog(deps, text);
+  const conflicts = new ConflictLog(log);
+  const isRefused = (reader: StoreReader): boolean => identityConflict(reader, deps) !== null;
   let wakes = 0;
   const state = deps.acls?.state;
   return primaryJoinMachine.provide({
@@ -44,25 +73,47 @@ export function createPrimaryJoinActor(deps: PrimaryJoinDeps): typeof primaryJoi
       retryEarlier: fromPromise(({ signal }) => copies.whenWoken(wakes, signal)),
       compare: fromPromise(async ({ signal }) => {
         wakes = copies.wakes;
+        if (isRefused(deps.store.view())) return 'refused';
         if (hasJoined(deps.store.view(), primary)) return 'joined';
         await whenTokenIsSet(deps, signal);
-        return losses(deps, signal);
+        return (await wasCopyBefore(deps, signal)) ? [] : losses(deps, signal);
       }),
       record: fromPromise(() => recordJoined(deps.raftApply, primary)),
-      agreed: fromPromise(({ signal }) => whenJoined(deps, primary, true, signal)),
-      parted: fromPromise(({ signal }) => whenJoined(deps, primary, false, signal)),
+      agreed: fromPromise(({ signal }) =>
+        whenRecorded(deps, (reader) => isRefused(reader) || hasJoined(reader, primary), signal),
+      ),
+      parted: fromPromise(({ signal }) =>
+        whenRecorded(deps, (reader) => isRefused(reader) || !hasJoined(reader, primary), signal),
+      ),
+      resolved: fromPromise(async ({ signal }) => {
+        const done = new AbortController();
+        void probe(deps, AbortSignal.any([signal, done.signal]));
+        await whenRecorded(deps, (reader) => !isRefused(reader), signal);
+        done.abort();
+      }),
     },
     actions: {
+      reportConflict: () => {
+        const conflict = identityConflict(deps.store.view(), deps);
+        conflicts.report(conflict === null ? [] : [conflict]);
+        if (conflict === null) {
+          state?.goesOn('identity');
+          copies.released('identity');
+          return;
+        }
+        state?.held('identity', conflictText(conflict));
+        copies.stopped({ reason: 'identity', text: conflictText(conflict) });
+      },
       announceLosses: (_, { losses: own }) => {
         const text = lossText(primary, own);
         board.losses = own;
-        state?.held(text);
+        state?.held('consent', text);
         copies.stopped({ reason: 'consent', text });
         log.warn(text);
       },
       announceJoined: () => {
         board.losses = [];
-        state?.goesOn();
+        state?.goesOn('consent');
         copies.released('consent');
         failures.succeeded();
       },
@@ -79,15 +130,56 @@ export function createPrimaryJoinActor(deps: PrimaryJoinDeps): typeof primaryJoi
 }
 
 /**
+ * Asks a refused primary until `signal` is aborted. An answer of the known primary, or of one that
+ * an operator has restored, ends the conflict in the store. Failures only mean that it lasts.
+ */
+async function probe(deps: PrimaryJoinDeps, signal: AbortSignal): Promise<void> {
+  const { rpc, clock, board, primaryDatacenter: Datacenter } = deps;
+  const found = await losses({ ...deps, rpc: deps.unchecked }, signal).catch(() => []);
+  if (!signal.aborted) board.losses = found;
+  while (!signal.aborted) {
+    // The roots need no token, but exist only with a mesh.
+    await rpc.call(CONNECT_CA_ROOTS, DCSpecificRequest.of({ Datacenter }), signal).catch(() => {
+      const request = DCSpecificRequest.of({ Datacenter, Token: deps.token() });
+      return rpc.call(FEDERATION_STATE_LIST, request, signal).catch(() => {});
+    });
+    await pauseUnless(signal, clock, PROBE_PAUSE_MS);
+  }
+}
+
+/** Whether a version that did not record the join has made this datacenter a copy. */
+async function wasCopyBefore(deps: PrimaryJoinDeps, signal: AbortSignal): Promise<boolean> {
+  const { store, rpc, datacenter, primaryDatacenter: Datacenter } = deps;
+  const since = secondarySince(store.view(), Datacenter);
+  if (since === undefined || hasOwnRoot(store)) return false;
+  const policies = policiesOf(store.view());
+  if (policies.index > since) return true;
+  // Policies of an earlier time are the datacenter's own.
+  if (policies.result.length > 0) return false;
+  if (hasCopiedEntries(store.view(), since)) return true;
+  const { gone, replaced } = await entryLosses(deps, signal);
+  if (gone.length > 0) return false;
+  const request = DCSpecificRequest.of({ Datacenter, Token: deps.token(), AllowStale: true });
+  const { States } = await rpc.call(FEDERATION_STATE_LIST, request, signal);
+  const own = States?.find((state) => state.Datacenter === datacenter);
+  return own !== undefined && wereChangedSince(replaced, own.CreateIndex);
+}
+
+/** Local entries that the primary lacks, and its entries that differ from local ones. */
+async function entryLosses(deps: PrimaryJoinDeps, signal: AbortSignal) {
+  const { rows } = await primaryEntries(deps, 0, signal);
+  const local = configEntries(deps.store.view()).result;
+  const { gone, changed } = configDifference(rows, local, 0);
+  const own = new Set(local.map(configEntryKey));
+  return { gone, replaced: changed.filter((entry) => own.has(configEntryKey(entry))) };
+}
+
+/**
  * Data that exists only in this datacenter and would be deleted, and config entries that would be
  * replaced.
  */
 async function losses(deps: PrimaryJoinDeps, signal: AbortSignal): Promise<readonly Loss[]> {
-  const { rows } = await primaryEntries(deps, 0, signal);
-  const local = configEntries(deps.store.view()).result;
-  const { gone, changed } = configDifference(rows, local, 0);
-  const own = new Set(local.map(({ Kind, Name }) => `${Kind}/${Name}`));
-  const replaced = changed.filter(({ Kind, Name }) => own.has(`${Kind}/${Name}`));
+  const { gone, replaced } = await entryLosses(deps, signal);
   const entries = [...gone, ...replaced].map(({ Kind, Name }) => `${Kind}/${Name}`);
   const found: Loss[] = entries.map((name) => ({ kind: 'config entry', name }));
   if (deps.acls === undefined) return found;

@@ -9,9 +9,10 @@ import {
   replicatorMachine,
 } from '../../machines/leader/replicator.ts';
 import type { AclReplicationState } from '../../src/federation/replication/acl-status.ts';
+import { EpochTracker } from '../../src/federation/replication/checked-calls.ts';
 import type { Copies, CopyKind } from '../../src/federation/replication/copies.ts';
 import { FailureLog } from '../../src/federation/replication/failures.ts';
-import { whenJoined } from '../../src/state/fsm/primary-join.ts';
+import { hasJoined, whenRecorded } from '../../src/state/fsm/primary-join.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { pause } from '../../src/world/pause.ts';
@@ -68,12 +69,13 @@ export interface Replicated<Row> {
 }
 
 export function createReplicatorActor<Row>(
-  deps: Pick<ReplicatorDeps, 'log' | 'clock' | 'random' | 'copies'>,
+  deps: ReplicatorDeps,
   replicated: Replicated<Row>,
 ): typeof replicatorMachine {
   const { kind, permitted, fetch, apply, retryEarlier } = replicated;
   const { log, clock, random, copies } = deps;
   const failures = new FailureLog(deps, 'replication error (will retry if still leader)');
+  const epochs = new EpochTracker(deps);
   let wakes = 0;
   return replicatorMachine.provide({
     actors: {
@@ -84,11 +86,11 @@ export function createReplicatorActor<Row>(
         wakes = copies.wakes;
       }),
       fetch: fromPromise<FetchedRows, { readonly minIndex: number }>(async ({ input, signal }) => {
-        const found = await fetch(input.minIndex, signal);
+        const found = await epochs.fetch(input.minIndex, (minIndex) => fetch(minIndex, signal));
         return { ...found, nowMs: clock.monotonic() };
       }),
       apply: fromPromise(({ input, signal }: { input: ApplyInput; signal: AbortSignal }) =>
-        apply(input.rows as readonly Row[], input.lastIndex, signal),
+        epochs.apply(input.lastIndex, (last) => apply(input.rows as readonly Row[], last, signal)),
       ),
       retryEarlier: fromPromise(({ signal }) => {
         const woken = copies.whenWoken(wakes, signal);
@@ -142,7 +144,7 @@ export async function writeInTurn<Item>(
 /** Resolves when the primary's records may replace those that were made in this datacenter. */
 export async function whenReplaceable(deps: ReplicatorDeps, signal: AbortSignal): Promise<void> {
   await whenTokenIsSet(deps, signal);
-  await whenJoined(deps, deps.primaryDatacenter, true, signal);
+  await whenRecorded(deps, (reader) => hasJoined(reader, deps.primaryDatacenter), signal);
 }
 
 const NO_TOKEN =

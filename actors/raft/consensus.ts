@@ -110,6 +110,10 @@ class ConsensusFacade implements CreatedConsensus {
     return node === undefined ? STOPPED_VIEW : viewOf(node, this.#deps.clock.monotonic());
   }
 
+  lastIndexUpTo(term: number): number {
+    return this.#deps.node()?.log.lastIndexUpTo(term) ?? 0;
+  }
+
   addVoter(id: string, address: string, options: MemberChangeOptions): Promise<void> {
     return this.#change({ kind: 'add-voter', id, address }, options);
   }

@@ -1,10 +1,11 @@
 /**
- * Requests to a member of a serf pool that a Consul agent does not need: queries to other members,
- * and new tags. No route of the agent carries them. They make the pool a complete serf member for
- * programs that use it without an agent.
+ * Requests to a member of a serf pool that a Consul agent does not need: queries to other members.
+ * No route of the agent carries them. They make the pool a complete serf member for programs that
+ * use it without an agent.
  */
 
 import type { Reply } from '../messages.ts';
+import type { GossipMessages } from '../routes/gossip.ts';
 
 /** A query of another member. `query.respond` with its `key` may answer it. */
 export interface ReceivedQuery {
@@ -43,7 +44,7 @@ export interface SerfRequests {
     readonly payload: Uint8Array;
     readonly reply: Reply<null>;
   };
-  'tags.set': { readonly tags: Readonly<Record<string, string>>; readonly reply: Reply<null> };
+  'tags.set': GossipMessages['tags.set'];
 }
 
 /** A request as an event: its payload with its type. */

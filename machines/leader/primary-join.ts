@@ -1,7 +1,8 @@
 /**
  * Decides when a secondary datacenter becomes a copy of its primary, while this server leads the
  * secondary: at once when it has no data of its own that would be lost, otherwise when an operator
- * has agreed.
+ * has agreed. It also reports when something else answers under the primary's name, and looks for
+ * the end of that.
  */
 
 import { fromPromise, setup } from 'xstate';
@@ -14,7 +15,7 @@ export const ASK_AGAIN_MS = 60_000;
 export const PAUSE_FIRST_MS = 1000;
 export const PAUSE_MOST_MS = 60_000;
 
-type Found = 'joined' | readonly Loss[];
+type Found = 'joined' | 'refused' | readonly Loss[];
 
 export interface PrimaryJoinContext {
   readonly losses: readonly Loss[];
@@ -28,23 +29,28 @@ const s = setup({
     /** Resolves when another attempt may succeed before the pause after a failure is over. */
     retryEarlier: fromPromise<void>(() => new Promise(() => {})),
     /**
-     * Resolves with `joined` if the store records that this datacenter has joined, else with the
-     * data that would be lost.
+     * Resolves with `refused` if the store records a conflict about the primary's identity, with
+     * `joined` if it records that this datacenter has joined, else with the data that would be lost.
      */
     compare: fromPromise<Found>(() => new Promise(() => {})),
     /** Records in the store that this datacenter has joined. */
     record: fromPromise<void>(async () => {}),
-    /** Resolves when the store records the join: an operator has agreed. */
+    /** Resolves when the store records the join, as an operator has agreed, or a conflict. */
     agreed: fromPromise<void>(() => new Promise(() => {})),
-    /** Resolves when the store no longer records the join: another state was restored. */
+    /** Asks the primary again and again; resolves when the store records no conflict any more. */
+    resolved: fromPromise<void>(() => new Promise(() => {})),
+    /** Resolves when the store records a conflict, or no join: another state was restored. */
     parted: fromPromise<void>(() => new Promise(() => {})),
   },
   actions: {
     announceLosses: (_, _params: { readonly losses: readonly Loss[] }) => {},
     announceJoined: () => {},
+    /** Publishes the conflict that the store records, or that there is none. */
+    reportConflict: () => {},
     announceRetry: (_, _params: { readonly error: string }) => {},
   },
   guards: {
+    isRefused: (_, params: { readonly found: Found }) => params.found === 'refused',
     hasJoined: (_, params: { readonly found: Found }) => params.found === 'joined',
     losesNothing: (_, params: { readonly found: Found }) => params.found.length === 0,
   },
@@ -71,9 +77,14 @@ export const primaryJoinMachine = s.createMachine({
   initial: 'comparing',
   states: {
     comparing: {
+      entry: 'reportConflict',
       invoke: {
         src: 'compare',
         onDone: [
+          {
+            guard: { type: 'isRefused', params: ({ event }) => ({ found: event.output }) },
+            target: 'stopped',
+          },
           {
             guard: { type: 'hasJoined', params: ({ event }) => ({ found: event.output }) },
             target: 'joined',
@@ -91,7 +102,16 @@ export const primaryJoinMachine = s.createMachine({
       entry: { type: 'announceLosses', params: ({ context }) => ({ losses: context.losses }) },
       invoke: {
         src: 'agreed',
-        onDone: 'joined',
+        onDone: 'comparing',
+        onError: { target: 'backingOff', actions: noteFailure },
+      },
+      after: { askAgain: 'comparing' },
+    },
+    stopped: {
+      entry: 'reportConflict',
+      invoke: {
+        src: 'resolved',
+        onDone: 'comparing',
         onError: { target: 'backingOff', actions: noteFailure },
       },
       after: { askAgain: 'comparing' },

@@ -74,6 +74,13 @@ export class LogView {
     return index === 0 ? 0 : this.entryAt(index)?.Term;
   }
 
+  /** Index of the last entry whose term is at most `term`; at least the one before the first. */
+  lastIndexUpTo(term: number): number {
+    let index = this.lastIndex;
+    while ((this.entryAt(index)?.Term ?? 0) > term) index -= 1;
+    return index;
+  }
+
   /** Entries from `from` on: at most `countMax`, and at most `bytesMax` but at least one. */
   slice(from: number, countMax: number, bytesMax: number): readonly LogEntry[] {
     const entries: LogEntry[] = [];

@@ -194,6 +194,18 @@ export const FEDERATION_ROUTES = [
     to: 'wanfed-transport',
     why: 'names of members are parsed with the names of known datacenters',
   },
+  {
+    from: 'gossip.wan',
+    type: 'wan-members.changed',
+    to: 'primary-announcer',
+    why: 'which primary this server and the others announce',
+  },
+  {
+    from: 'primary-announcer',
+    type: 'tags.set',
+    to: 'gossip.wan',
+    why: 'the primary as this datacenter knows it',
+  },
   { from: 'retry-join.lan', type: 'retry-join.exhausted', to: 'agent', why: WHY.exhausted },
   { from: 'retry-join.wan', type: 'retry-join.exhausted', to: 'agent', why: WHY.exhausted },
   {

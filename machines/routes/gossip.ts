@@ -122,6 +122,8 @@ export interface GossipMessages {
     readonly relayFactor: number;
     readonly reply: Reply<KeyOutcome>;
   };
+  /** Replaces all tags of this member. */
+  'tags.set': { readonly tags: Readonly<Record<string, string>>; readonly reply: Reply<null> };
   'figures.read': { readonly reply: Reply<PoolFigures> };
 }
 

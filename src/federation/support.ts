@@ -6,12 +6,16 @@ import type { MembersView } from '../model/member.ts';
 export const SUPPORT_TAG = 'ft_fs';
 
 /** Whether there are servers and all of them in the datacenter, alive or failed, have the tag. */
-export function allUnderstand(view: MembersView | undefined, datacenter: string): boolean {
+export function allUnderstand(
+  view: MembersView | undefined,
+  datacenter: string,
+  tag = SUPPORT_TAG,
+): boolean {
   let found = false;
   for (const { tags, status } of view?.members.values() ?? []) {
     if (tags['role'] !== 'consul' || tags['dc'] !== datacenter) continue;
     if (status === 'left' || status === 'leaving') continue;
-    if (tags[SUPPORT_TAG] !== '1') return false;
+    if (tags[tag] !== '1') return false;
     found = true;
   }
   return found;

@@ -58,26 +58,31 @@ export const ConfigEntryResponse: Codec<ConfigEntryResponse> = {
   isEmpty: () => false,
 };
 
-export const IndexedGenericConfigEntries: Codec<IndexedGenericConfigEntries> = {
-  encode(writer, { Entries, ...meta }) {
-    const inner = new MsgpackWriter();
-    inner.int(Entries.length);
-    for (const entry of Entries) writeEntry(inner, entry);
-    QueryMeta.encode(inner, meta);
-    writer.raw(inner.finish());
-  },
-  decode(reader) {
-    const inner = new MsgpackReader(reader.raw());
-    const Entries: ConfigEntryRow[] = [];
-    for (let left = inner.int(); left > 0; left--) {
-      const entry = readEntry(inner);
-      if (entry !== null) Entries.push(entry);
-    }
-    return { Entries, ...QueryMeta.decode(inner) };
-  },
-  zero: () => ({ Entries: [], ...QueryMeta.zero() }),
-  isEmpty: () => false,
-};
+/** The list with other metadata, which must include the fields of `QueryMeta`. */
+export function genericConfigEntries(Meta: Codec<QueryMeta>): Codec<IndexedGenericConfigEntries> {
+  return {
+    encode(writer, { Entries, ...meta }) {
+      const inner = new MsgpackWriter();
+      inner.int(Entries.length);
+      for (const entry of Entries) writeEntry(inner, entry);
+      Meta.encode(inner, meta);
+      writer.raw(inner.finish());
+    },
+    decode(reader) {
+      const inner = new MsgpackReader(reader.raw());
+      const Entries: ConfigEntryRow[] = [];
+      for (let left = inner.int(); left > 0; left--) {
+        const entry = readEntry(inner);
+        if (entry !== null) Entries.push(entry);
+      }
+      return { Entries, ...Meta.decode(inner) };
+    },
+    zero: () => ({ Entries: [], ...Meta.zero() }),
+    isEmpty: () => false,
+  };
+}
+
+export const IndexedGenericConfigEntries = genericConfigEntries(QueryMeta);
 
 /** `Kind` is that of all entries. `''` = entries of several kinds, which only mobius can decode. */
 export interface IndexedConfigEntries extends QueryMeta {

@@ -1,6 +1,6 @@
 /** Requests and responses about joining a primary datacenter. Not part of Consul. */
 
-import { bool, slice, str, struct, type TypeOf } from '../wire/msgpack/schema.ts';
+import { bool, slice, str, struct, type TypeOf, u64 } from '../wire/msgpack/schema.ts';
 import { WriteRequest } from './blocks.ts';
 
 /** An object that exists only in the local datacenter and would be lost. */
@@ -11,6 +11,13 @@ export const PrimaryJoinStatus = struct({
   /** Whether the datacenter replicates its primary, or is about to. */
   Joined: bool,
   Losses: slice(PrimaryJoinLoss),
+  /** The identity of the primary that this datacenter has copied, and its index that was reached. */
+  ClusterID: str,
+  Generation: u64,
+  CopiedIndex: u64,
+  /** Why something else under that name is not copied, and what to do; empty if there is none. */
+  Cause: str,
+  Remedy: str,
 });
 export type PrimaryJoinStatus = TypeOf<typeof PrimaryJoinStatus>;
 

@@ -17,6 +17,7 @@ import { type ArchiveMeta, checkRestorable } from '../state/fsm/archive/meta.ts'
 import { packArchive } from '../state/fsm/archive/pack.ts';
 import { readArchive } from '../state/fsm/archive/read.ts';
 import { checkState } from '../state/fsm/restore.ts';
+import type { StoreReader } from '../state/store/view.ts';
 import { encodePeers } from '../wire/raft/configuration.ts';
 import { paced } from '../world/turns.ts';
 import type { Clock } from '../world/world.ts';
@@ -58,6 +59,11 @@ export interface LocalSnapshots {
    * write ACLs.
    */
   readonly acls?: Pick<Guard, 'resolve'>;
+  /**
+   * Carries out a restore in a primary datacenter. `shared` has the snapshot's records that
+   * datacenters share. Absent: the whole state is replaced.
+   */
+  readonly restoring?: (shared: StoreReader, replaceAll: () => Promise<void>) => Promise<void>;
 }
 
 export interface SnapshotDeps {
@@ -209,7 +215,7 @@ function metaOf(snapshot: StoredSnapshot): ArchiveMeta {
  * cluster. A damaged or truncated archive, or one without a valid state, changes nothing.
  */
 async function restore(
-  { consensus, spool }: LocalSnapshots,
+  { consensus, spool, restoring }: LocalSnapshots,
   clock: Clock,
   archive: AsyncIterable<Uint8Array>,
 ): Promise<void> {
@@ -217,9 +223,12 @@ async function restore(
   try {
     const meta = await readArchive(archive, (piece) => state.append(piece));
     checkRestorable(meta, state.size);
-    await checkState(paced(state.chunks(), clock));
-    await consensus.restore({ index: meta.Index, size: state.size, chunks: state.chunks() });
-    await consensus.barrier();
+    const shared = await checkState(paced(state.chunks(), clock));
+    const replaceAll = async (): Promise<void> => {
+      await consensus.restore({ index: meta.Index, size: state.size, chunks: state.chunks() });
+      await consensus.barrier();
+    };
+    await (restoring === undefined ? replaceAll() : restoring(shared, replaceAll));
   } finally {
     await state.discard();
   }

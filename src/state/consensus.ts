@@ -121,6 +121,11 @@ export interface Consensus {
   holdsLease(): boolean;
   /** The state at this moment. Cheap. */
   view(): RaftView;
+  /**
+   * Index of the last log entry whose term is at most `term`. If the log begins after that entry, the
+   * index before its beginning.
+   */
+  lastIndexUpTo(term: number): number;
   addVoter(id: string, address: string, options: MemberChangeOptions): Promise<void>;
   addNonvoter(id: string, address: string, options: MemberChangeOptions): Promise<void>;
   demoteVoter(id: string, options: MemberChangeOptions): Promise<void>;

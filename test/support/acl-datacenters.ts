@@ -15,6 +15,7 @@ import { writeInitialAcls } from '../../src/acl/initial.ts';
 import { StoreTokens } from '../../src/acl/store-tokens.ts';
 import type { DownPolicy } from '../../src/acl/token-cache.ts';
 import { AclReplicationState } from '../../src/federation/replication/acl-status.ts';
+import { CheckedCalls } from '../../src/federation/replication/checked-calls.ts';
 import { Copies } from '../../src/federation/replication/copies.ts';
 import {
   OwnCall,
@@ -71,6 +72,7 @@ export class AclDatacenter {
   #replicationToken = ROOT;
   readonly copies: Copies;
   readonly #settings: AclSettings;
+  readonly #checked: CheckedCalls;
   readonly #registry = new RpcRegistry();
   readonly #others: ReadonlyMap<string, AclDatacenter>;
   /** The first entries of a log are not commands. */
@@ -107,6 +109,14 @@ export class AclDatacenter {
     this.rpc = {
       call: (method, request, by) => this.#call(method, request, new OwnCall(by).signal),
     };
+    this.#checked = new CheckedCalls({
+      rpc: this.rpc,
+      store: this.fsm.store,
+      raftApply: this.raftApply,
+      clock,
+      primaryDatacenter: PRIMARY,
+      server: () => PRIMARY,
+    });
     for (const served of serverEndpoints(this.#endpointDeps())) this.#registry.add(served);
   }
 
@@ -148,7 +158,9 @@ export class AclDatacenter {
         node: this.node,
         bootstrapReset: { read: async () => 0, remove: async () => {} },
       },
-      ...(this.name === SECONDARY && { replication: { primary: PRIMARY, join, acls } }),
+      ...(this.name === SECONDARY && {
+        replication: { primary: PRIMARY, join, acls, checked: this.#checked },
+      }),
       connect: { enabled: false, primary: true },
       consensus: {
         view: () => ({ leading: true, readyForConsistentReads: true }),
@@ -182,6 +194,7 @@ export class AclDatacenter {
       primaryDatacenter: PRIMARY,
       token: () => this.#replicationToken,
       copies: this.copies,
+      unchecked: this.rpc,
       acls: { state: this.state, tokens: this.#settings.replicatesTokens },
       board: this.board,
     };

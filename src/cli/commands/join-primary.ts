@@ -12,6 +12,10 @@ interface Status {
   readonly Primary: string;
   readonly Joined: boolean;
   readonly Losses: readonly { readonly Kind: string; readonly Name: string }[];
+  /** Servers of earlier versions do not send these. */
+  readonly CopiedIndex?: number;
+  readonly Cause?: string;
+  readonly Remedy?: string;
 }
 
 export function joinPrimaryCommands(disk: Disk): readonly Command[] {
@@ -41,7 +45,17 @@ async function joinPrimary(api: AgentApi, flags: Flags, terminal: Terminal): Pro
   return 0;
 }
 
-function described({ Primary, Joined, Losses }: Status): string {
+function described({ Primary, Joined, Losses, CopiedIndex, Cause, Remedy }: Status): string {
+  if (Cause) {
+    return [
+      `Stopped: ${Cause}.`,
+      ...(CopiedIndex ? [`This copy has reached index ${CopiedIndex} of ${Primary}.`] : []),
+      ...(Losses.length > 0 ? ['Joining would delete or replace'] : []),
+      ...Losses.map(({ Kind, Name }) => `   ${Kind} ${Name}`),
+      '',
+      `${Remedy}.`,
+    ].join('\n');
+  }
   if (Joined) return `Joined: this datacenter is a copy of ${Primary}`;
   if (Losses.length === 0) return `Not compared with ${Primary} yet`;
   return [

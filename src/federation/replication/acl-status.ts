@@ -5,6 +5,7 @@ import { type GoTime, goTimeFromUnixMs, ZERO_TIME } from '../../wire/msgpack/tim
 import type { Clock } from '../../world/world.ts';
 import type { AclKindName } from './acl.ts';
 import type { ReplicationHealth } from './check.ts';
+import type { StopReason } from './copies.ts';
 
 const INDEX_FIELDS = {
   policies: 'ReplicatedIndex',
@@ -19,6 +20,7 @@ export class AclReplicationState {
   readonly #clock: Clock;
   #status = ACLReplicationStatus.zero();
   #wasCurrent = false;
+  readonly #holds = new Map<StopReason, string>();
   /**
    * Since when the copy of a kind may be outdated, on the monotonic clock; `null` if it is up to
    * date.
@@ -31,7 +33,9 @@ export class AclReplicationState {
 
   /** It is current only on the leader of a secondary datacenter. */
   get status(): ACLReplicationStatus {
-    return this.#status;
+    const hold = this.#hold;
+    if (hold === undefined) return this.#status;
+    return { ...this.#status, Running: false, LastErrorMessage: hold };
   }
 
   started(SourceDatacenter: string, ReplicationType: 'policies' | 'tokens'): void {
@@ -65,18 +69,22 @@ export class AclReplicationState {
   }
 
   /** Replication is paused until an operator approves it. */
-  held(why: string): void {
+  held(reason: StopReason, why: string): void {
+    this.#holds.set(reason, why);
     this.failed(why);
-    this.#status = { ...this.#status, Running: false };
   }
 
-  goesOn(): void {
-    if (this.#status.Running) return;
-    this.#status = { ...this.#status, Running: this.#status.Enabled, LastErrorMessage: '' };
+  goesOn(reason: StopReason): void {
+    if (this.#holds.delete(reason)) this.#status = { ...this.#status, LastErrorMessage: '' };
+  }
+
+  get #hold(): string | undefined {
+    return this.#holds.get('identity') ?? this.#holds.get('consent');
   }
 
   /** `undefined` while it is too early to decide. */
   get health(): ReplicationHealth | undefined {
+    if (this.#hold !== undefined) return { state: 'fails', text: `Stopped: ${this.#hold}` };
     const { SourceDatacenter: primary, LastErrorMessage } = this.#status;
     const nowMs = this.#clock.monotonic();
     const behind = [...this.#behindSinceMs].flatMap(([kind, sinceMs]) =>

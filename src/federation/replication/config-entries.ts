@@ -1,7 +1,15 @@
 /** Computes the writes that make a secondary's config entries equal to those of the primary. */
 
 import { sameValue } from '../../base/same-value.ts';
-import { type ConfigEntryRow, configEntryFields, MESH } from '../../model/config-entry.ts';
+import {
+  ConfigEntryRequest,
+  type ConfigEntryRow,
+  configEntryFields,
+  MESH,
+} from '../../model/config-entry.ts';
+import { writeInAnyOrder } from '../../state/fsm/any-order.ts';
+import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import type { RaftApply } from '../../state/fsm/raft-apply.ts';
 import { type Difference, difference } from './difference.ts';
 
 export interface ConfigReplicationStep {
@@ -20,6 +28,23 @@ export function configReplicationSteps(
     ...gone.map((entry) => ({ op: 'delete', entry }) as const),
     ...changed.map((entry) => ({ op: 'upsert', entry }) as const),
   ];
+}
+
+/** Stops when `signal` is aborted. */
+export function writeConfigSteps(
+  { raftApply, datacenter }: { readonly raftApply: RaftApply; readonly datacenter: string },
+  steps: readonly ConfigReplicationStep[],
+  signal?: AbortSignal,
+): Promise<void> {
+  return writeInAnyOrder(steps, {
+    attempt: ({ op }) => `Failed to apply config ${op}`,
+    write: ({ op, entry }) => {
+      signal?.throwIfAborted();
+      const { Kind } = entry;
+      const request = { Kind, Datacenter: datacenter, Op: op, Token: '', Entry: entry };
+      return raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, request);
+    },
+  });
 }
 
 /**

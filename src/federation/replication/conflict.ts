@@ -1,6 +1,7 @@
 /** Disagreements about the primary of a federation, each with its cause and its remedy. */
 
 import type { StoreReader } from '../../state/store/view.ts';
+import type { Log } from '../../world/log/log.ts';
 import {
   type DatacenterNames,
   type Followed,
@@ -41,7 +42,7 @@ export function identityConflict(
     kind: followed.refused.why,
     datacenter: primary,
     cause: `${causeOf(followed, followed.refused, datacenter)}. ${datacenter} copies nothing`,
-    remedy: restoreRemedy(primary, datacenter),
+    remedy: (followed.refused.epoch === '' ? foreignRemedy : restoreRemedy)(primary, datacenter),
   };
 }
 
@@ -57,12 +58,48 @@ export function restoreRemedy(primary: string, secondary: string): string {
   return (
     `To restore ${primary} from ${secondary}, run "mobius snapshot save ${secondary}.snap" in ` +
     `${secondary}, then "mobius snapshot restore ${secondary}.snap" in ${primary}; a recent ` +
-    `snapshot of ${primary} itself works too. To give up the data of ${secondary} instead, run ` +
-    `"mobius operator join-primary ${primary}" there`
+    `snapshot of ${primary} itself works too. ${giveUp(primary, secondary)}`
   );
+}
+
+/** Consul and earlier versions take all of a snapshot, and do not replace a missing root key. */
+function foreignRemedy(primary: string, secondary: string): string {
+  return (
+    `Restore a snapshot of ${primary} there. Without one, run "mobius snapshot save ` +
+    `${secondary}.snap" in ${secondary} and restore that in ${primary}, whose catalog and keys it ` +
+    `replaces too; then give ${primary} a new CA root with "connect ca set-config", a new ` +
+    `PrivateKey and ForceWithoutCrossSigning. ${giveUp(primary, secondary)}`
+  );
+}
+
+function giveUp(primary: string, secondary: string): string {
+  return `To give up the data of ${secondary} instead, run "mobius operator join-primary ${primary}" there`;
 }
 
 /** Cause and remedy in one text. */
 export function conflictText({ cause, remedy }: PrimaryConflict): string {
   return `${cause}. ${remedy}`;
+}
+
+/** Logs one line when a conflict begins, and one when it has ended. */
+export class ConflictLog {
+  readonly #log: Log;
+  #logged: readonly PrimaryConflict[] = [];
+
+  constructor(log: Log) {
+    this.#log = log;
+  }
+
+  /** `conflicts`: all that exist now. */
+  report(conflicts: readonly PrimaryConflict[]): void {
+    for (const conflict of conflicts) {
+      const isNew = !this.#logged.some((logged) => conflictText(logged) === conflictText(conflict));
+      if (isNew) this.#log.error(conflictText(conflict));
+    }
+    for (const { datacenter } of this.#logged) {
+      if (conflicts.some((conflict) => conflict.datacenter === datacenter)) continue;
+      this.#log.info('the conflict about the primary has ended', { datacenter });
+    }
+    this.#logged = conflicts;
+  }
 }

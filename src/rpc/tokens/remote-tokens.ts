@@ -34,6 +34,8 @@ export interface RemoteTokensOptions {
   readonly rpc: RpcCaller;
   readonly clock: Clock;
   readonly datacenter: string;
+  /** Set on a server that asks its primary. It enforces ACLs even if that has none. */
+  readonly primaryDatacenter?: string;
   readonly defaultPolicy: 'allow' | 'deny';
   readonly downPolicy: DownPolicy;
   readonly tokenTtlMs: number;
@@ -66,7 +68,7 @@ export class RemoteTokens {
       ...options,
       keptMax: REMEMBERED_MAX,
       extendedMs: options.tokenTtlMs,
-      whenDisabled: 'follow',
+      whenDisabled: options.primaryDatacenter === undefined ? 'follow' : 'go on',
       isUnknown: ({ token }) => token.value === null,
       ask: (secret, before) => this.#read(secret, before),
     });
@@ -138,21 +140,25 @@ export class RemoteTokens {
 
   #token(secret: string): Promise<ACLToken | null> {
     const { rpc, datacenter } = this.#options;
-    return readToken(rpc, { secret, from: datacenter, datacenter });
+    return readToken(rpc, { secret, from: this.#asked, datacenter });
+  }
+
+  get #asked(): string {
+    return this.#options.primaryDatacenter ?? this.#options.datacenter;
   }
 
   async #roles(secret: string, token: ACLToken | null): Promise<readonly ACLRole[]> {
     const RoleIDs = idsOf([token?.Roles ?? null]);
     if (RoleIDs.length === 0) return [];
-    const { rpc, datacenter } = this.#options;
-    const request = ACLRoleBatchGetRequest.of({ ...asking(secret, datacenter), RoleIDs });
+    const { rpc } = this.#options;
+    const request = ACLRoleBatchGetRequest.of({ ...asking(secret, this.#asked), RoleIDs });
     return (await linked(rpc, ACL_ROLE_RESOLVE, request)).Roles ?? [];
   }
 
   async #policies(secret: string, PolicyIDs: readonly string[]): Promise<readonly ACLPolicy[]> {
     if (PolicyIDs.length === 0) return [];
-    const { rpc, datacenter } = this.#options;
-    const request = ACLPolicyBatchGetRequest.of({ ...asking(secret, datacenter), PolicyIDs });
+    const { rpc } = this.#options;
+    const request = ACLPolicyBatchGetRequest.of({ ...asking(secret, this.#asked), PolicyIDs });
     const { Policies } = await linked(rpc, ACL_POLICY_RESOLVE, request);
     return (Policies ?? []).map((policy) => this.#share(policy));
   }

@@ -1,7 +1,7 @@
 /**
  * Resolves tokens on a server of a secondary datacenter. If global tokens are replicated, the local
  * store decides. Otherwise the token is read from the primary, and its policies and roles from the
- * local store.
+ * local store. A new secondary has none of them, and reads all from the primary.
  */
 
 import type { Authorizer } from '../../acl/authorizer.ts';
@@ -14,11 +14,11 @@ import type { ACLToken } from '../../model/acl.ts';
 import { hasJoined } from '../../state/fsm/primary-join.ts';
 import { maxIndex } from '../../state/store/index-rows.ts';
 import type { StoreSource } from '../../state/store/store.ts';
-import { aclTokensTable } from '../../state/store/tables.ts';
+import { aclPoliciesTable, aclTokensTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Clock } from '../../world/world.ts';
 import type { RpcCaller } from '../method.ts';
-import { readToken } from './remote-tokens.ts';
+import { RemoteTokens, readToken } from './remote-tokens.ts';
 
 /** The same number as on servers of Consul. */
 const REMEMBERED_MAX = 10_240;
@@ -49,9 +49,12 @@ export function hasTokens(reader: StoreReader): boolean {
 export class SecondaryTokens {
   readonly #options: SecondaryTokensOptions;
   readonly #known: TokenCache<Known>;
+  readonly #beforeFirstCopy: RemoteTokens;
 
   constructor(options: SecondaryTokensOptions) {
     this.#options = options;
+    const { tokenTtlMs: ttlMs } = options;
+    this.#beforeFirstCopy = new RemoteTokens({ ...options, roleTtlMs: ttlMs, policyTtlMs: ttlMs });
     this.#known = new TokenCache({
       ...options,
       keptMax: REMEMBERED_MAX,
@@ -65,14 +68,17 @@ export class SecondaryTokens {
 
   /** Throws or rejects with a `TokenError` for a token that is unknown or has expired. */
   resolve(secret: string): Authorizer | Promise<Authorizer> {
+    // The replication token may be set through the API, by a caller with a token of the primary.
+    if (maxIndex(this.#options.store.view(), aclPoliciesTable.name) === 0) {
+      return this.#beforeFirstCopy.resolve(secret);
+    }
     if (this.#decidesAlone()) return this.#options.own.resolve(secret);
     return this.#resolveRemotely(secret);
   }
 
   /**
    * Whether tokens are resolved from the local store alone. This is not possible before the store
-   * has a token: the replication token can then only be set by a caller with a token of the
-   * primary. A datacenter that has not joined its primary yet continues with its own tokens.
+   * has a token. A datacenter that has not joined its primary yet continues with its own tokens.
    */
   #decidesAlone(): boolean {
     const { store, replicatesTokens, primaryDatacenter } = this.#options;

@@ -23,7 +23,7 @@ import type { StoreSource } from '../../state/store/store.ts';
 import type { Codec } from '../../wire/msgpack/codec.ts';
 import { hexPairs } from '../../wire/tls/pki/der.ts';
 import type { Clock, Random } from '../../world/world.ts';
-import { type MadeRoot, validityOf } from './certificates.ts';
+import { isKeyOf, type MadeRoot, validityOf } from './certificates.ts';
 
 export interface AuthorityDeps {
   readonly store: StoreSource;
@@ -115,7 +115,7 @@ export async function nextSerial(deps: AuthorityDeps): Promise<number> {
 
 /**
  * The key that signs leaf certificates: in the primary that of the root, in secondaries that of the
- * intermediate.
+ * intermediate. A secondary that was made primary has only its intermediate.
  */
 export interface SigningMaterial {
   readonly config: CAConfiguration;
@@ -133,11 +133,16 @@ export function signingMaterial(
   const config = caConfiguration(view).result;
   const state = config === null ? undefined : stateInUse(store, config, primary);
   const root = activeRoot(caRoots(view).result);
+  if (primary && root !== undefined && state === undefined) throw new Error(NO_ROOT_KEY);
   if (config === null || state === undefined) throw new Error('internal error: CA provider is nil');
   if (root === undefined) throw new Error('internal error: CA root is nil');
-  const certPem = primary ? state.RootCert : state.IntermediateCert;
+  const byRoot = primary && hasRootKey(state);
+  const certPem = byRoot ? state.RootCert : state.IntermediateCert;
+  if (primary && !byRoot && (certPem === '' || validityOf(certPem).untilMs <= clock.now())) {
+    throw new Error(NO_ROOT_KEY);
+  }
   if (certPem === '') throw new Error('the certificate authority has no signing certificate yet');
-  const between = [...(root.IntermediateCerts ?? []), ...(primary ? [] : [certPem])].filter(
+  const between = [...(root.IntermediateCerts ?? []), ...(byRoot ? [] : [certPem])].filter(
     (pem) => validityOf(pem).untilMs > clock.now(),
   );
   const chain = [...new Set(between.map((pem) => `${pem.trim()}\n`))];
@@ -162,8 +167,43 @@ export function stateInUse(
   const ids = providerIds(config.Config, primary);
   const named = states.find(({ ID }) => ids.includes(ID));
   const active = activeRoot(caRoots(store.view()).result);
-  const ofActive = active && states.find(({ RootCert }) => samePem(RootCert, active.RootCert));
-  return primary ? (ofActive ?? (active === undefined ? named : undefined)) : (named ?? ofActive);
+  const below = states.filter(({ RootCert }) => active && samePem(RootCert, active.RootCert));
+  if (!primary) return named ?? below[0];
+  return below.find(hasRootKey) ?? below[0] ?? (active === undefined ? named : undefined);
+}
+
+export const NO_ROOT_KEY =
+  'the key of the active CA root is not in this datacenter, which was a secondary. Run ' +
+  '"mobius connect ca set-config" with that root and its key as RootCert and PrivateKey, or with ' +
+  '-force-without-cross-signing for a new root';
+
+/** By provider state, which is immutable: the comparison takes longer than a signature. */
+const ROOT_KEYS = new WeakMap<CAConsulProviderState, boolean>();
+
+/** A secondary's state has the root's certificate too, but the key of its intermediate. */
+export function hasRootKey(state: CAConsulProviderState): boolean {
+  const { RootCert: certPem, PrivateKey: keyPem } = state;
+  const has =
+    ROOT_KEYS.get(state) ?? (certPem !== '' && keyPem !== '' && isKeyOf({ certPem, keyPem }));
+  ROOT_KEYS.set(state, has);
+  return has;
+}
+
+/** For a primary: whether there is an active root, and its key is missing. */
+export function lacksRootKey(store: StoreSource): boolean {
+  const active = activeRoot(caRoots(store.view()).result);
+  const states = caProviderStates(store.view()).result;
+  return (
+    active !== undefined &&
+    !states.some((state) => samePem(state.RootCert, active.RootCert) && hasRootKey(state))
+  );
+}
+
+/** Whether this datacenter has ever had an authority as a primary; its state keeps that ID. */
+export function hasOwnRoot(store: StoreSource): boolean {
+  const config = caConfiguration(store.view()).result;
+  const ids = config === null ? [] : providerIds(config.Config, true);
+  return caProviderStates(store.view()).result.some(({ ID }) => ids.some((id) => id === ID));
 }
 
 export function samePem(a: string, b: string): boolean {

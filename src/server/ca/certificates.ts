@@ -90,12 +90,17 @@ export function createRoot(request: RootRequest): string {
 export function checkRoot({ certPem, keyPem }: MadeRoot, nowMs: number): void {
   const certificate = readCertificate(certPem);
   if (!certificate.ca) throw new PkiError('the root certificate is not that of a CA');
-  if (!certificate.publicKey.equals(createPublicKey(parseSigningKey(keyPem).key))) {
+  if (!isKeyOf({ certPem, keyPem })) {
     throw new PkiError('the private key is not that of the root certificate');
   }
   if (Date.parse(certificate.validTo) <= nowMs) {
     throw new PkiError(`the root certificate has expired: ${certificate.validTo}`);
   }
+}
+
+/** Whether `keyPem` is the private key of the certificate. */
+export function isKeyOf({ certPem, keyPem }: MadeRoot): boolean {
+  return readCertificate(certPem).publicKey.equals(createPublicKey(parseSigningKey(keyPem).key));
 }
 
 export interface CrossSigningOrder {

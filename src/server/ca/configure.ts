@@ -9,6 +9,7 @@ import {
 } from '../../model/ca/provider-config.ts';
 import { CAConfiguration, type IndexedCARoots, STATE_READ_ONLY } from '../../model/connect-ca.ts';
 import { caConfiguration } from '../../state/store/read/small-tables.ts';
+import { lacksRootKey } from './authority.ts';
 import { changePrimary } from './primary.ts';
 import { changeSecondary, type SecondaryDeps } from './secondary.ts';
 import { inTurn } from './serialized-changes.ts';
@@ -33,7 +34,8 @@ export function configureAuthority(
     const ownState = Object.keys(request.State ?? {}).length > 0;
     if (ownState && !sameValue(request.State, stored.State)) throw new Error(STATE_READ_ONLY);
     const wanted = checked(stored, request);
-    if (sameValue(wanted.Config, stored.Config)) return 'none';
+    const mayBringKey = deps.primary && lacksRootKey(deps.store);
+    if (sameValue(wanted.Config, stored.Config) && !mayBringKey) return 'none';
     if (deps.primary) return changePrimary(deps, stored, wanted);
     await changeSecondary(deps, stored, wanted, deps.primaryRoots);
     return 'updated';

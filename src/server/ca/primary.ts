@@ -10,6 +10,7 @@ import { clusterIdIn, crossSigns, readProviderConfig } from '../../model/ca/prov
 import { type CAConfiguration, CAConsulProviderState, CARoot } from '../../model/connect-ca.ts';
 import { randomUuid } from '../../model/uuid.ts';
 import { caConfiguration, caProviderStates, caRoots } from '../../state/store/read/small-tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
 import { hexPairs } from '../../wire/tls/pki/der.ts';
 import { createKeyOf } from '../../wire/tls/pki/keys.ts';
 import {
@@ -18,6 +19,9 @@ import {
   activeRoot,
   establishConfig,
   establishState,
+  hasRootKey,
+  lacksRootKey,
+  NO_ROOT_KEY,
   nextSerial,
   providerIds,
   replaceConfig,
@@ -65,7 +69,11 @@ export function foundAuthority(deps: AuthorityDeps, settings: AuthoritySettings)
     const config = await establishConfig(deps, settings, newId);
     const { index, result } = caRoots(deps.store.view());
     // An existing root is only replaced by a rotation.
-    if (activeRoot(result) !== undefined) return settleState(deps, config);
+    if (activeRoot(result) !== undefined) {
+      const used = stateInUse(deps.store, config, true);
+      // A secondary that was made primary goes on with its intermediate.
+      return used === undefined || hasRootKey(used) ? settleState(deps, config) : undefined;
+    }
     const state = await establishState(deps, config, true);
     const root = state.RootCert === '' ? await fillState(deps, config, state) : state.RootCert;
     const made = CARoot.of(rootRecord(root, config.ClusterID));
@@ -80,6 +88,7 @@ export function foundAuthority(deps: AuthorityDeps, settings: AuthoritySettings)
 export async function signForSecondary(deps: AuthorityDeps, requestPem: string): Promise<string> {
   const config = caConfiguration(deps.store.view()).result;
   const state = config && stateInUse(deps.store, config, true);
+  if (lacksRootKey(deps.store)) throw new Error(NO_ROOT_KEY);
   if (config === null || !state || state.RootCert === '') {
     throw new Error('internal error: CA provider is nil');
   }
@@ -105,12 +114,35 @@ export async function changePrimary(
   const active = activeRoot(caRoots(deps.store.view()).result);
   const isActive = active !== undefined && samePem(given, active.RootCert);
   const sameRoot = isActive || rootIdentity(stored) === rootIdentity(wanted);
-  if (sameRoot && active !== undefined) {
+  const isRemedy = isActive || wanted.ForceWithoutCrossSigning;
+  if (sameRoot && active !== undefined && !(isRemedy && lacksRootKey(deps.store))) {
     await replaceConfig(deps, stored, wanted);
     return 'updated';
   }
   await rotate(deps, stored, wanted);
   return 'rotated';
+}
+
+/**
+ * Gives the primary the trust domain and the roots of a secondary's snapshot. If it lacks the key of
+ * the root that is active there, it gets a new root, and the old ones stay trusted until their
+ * certificates have expired.
+ */
+export function restoreTrustDomain(
+  deps: AuthorityDeps,
+  secondary: StoreReader,
+): Promise<'kept' | 'replaced'> {
+  return inTurn(deps.store, async () => {
+    const theirs = caRoots(secondary).result;
+    const ClusterID = caConfiguration(secondary).result?.ClusterID ?? '';
+    const active = activeRoot(theirs);
+    if (active === undefined || ClusterID === '') return 'kept';
+    const stored = await establishConfig(deps, { provider: 'consul', config: {} }, () => ClusterID);
+    const isKnown = caRoots(deps.store.view()).result.some(({ ID }) => ID === active.ID);
+    if (stored.ClusterID === ClusterID && isKnown && !lacksRootKey(deps.store)) return 'kept';
+    await rotate(deps, stored, { ...stored, ClusterID }, theirs);
+    return 'replaced';
+  });
 }
 
 /** The settings that determine the root: the configured key and root, or the generated key type. */
@@ -125,7 +157,8 @@ export function maintainAuthority(deps: AuthorityDeps): Promise<'rotated' | 'ten
     const config = caConfiguration(deps.store.view()).result;
     const active = activeRoot(caRoots(deps.store.view()).result);
     if (config === null || active === undefined) return 'tended';
-    const due = isRotationDue(config, active, deps.clock.now());
+    // Without a cross-signature, only an operator may decide when peers must have the new root.
+    const due = isRotationDue(config, active, deps.clock.now()) && !lacksRootKey(deps.store);
     if (due) await rotate(deps, config, config);
     const { leafLifetimeMs } = readProviderConfig(config.Config);
     const { index, result } = caRoots(deps.store.view());
@@ -149,15 +182,17 @@ function isRotationDue({ Config }: CAConfiguration, { RootCert }: CARoot, nowMs:
 /**
  * Replaces the root. The new key is stored under a temporary ID before its root becomes active;
  * afterwards it gets the ID under which Consul looks for it. The key of the active root is thus
- * always stored, even if the leader stops midway.
+ * always stored, even if the leader stops midway. `restored` are the roots of a
+ * snapshot, which are kept as old ones; peers trust these, so the present root does not cross-sign.
  */
 async function rotate(
   deps: AuthorityDeps,
   stored: CAConfiguration,
   wanted: CAConfiguration,
+  restored: readonly CARoot[] = [],
 ): Promise<void> {
   const made = await makeRoot(deps, wanted);
-  const crossSigned = await crossSignedBy(deps, stored, wanted, made);
+  const crossSigned = restored.length > 0 ? [] : await crossSignedBy(deps, stored, wanted, made);
   const unique = hexPairs(deps.random.bytes(UNIQUE_BYTES));
   const ID = `${providerIds(wanted.Config, true)[0]}/${unique}`;
   const ProviderState = CAConsulProviderState.of({
@@ -167,9 +202,9 @@ async function rotate(
   });
   await write(deps, { Op: 'set-provider-state', ProviderState });
   const { index, result } = caRoots(deps.store.view());
-  const record = rootRecord(made.certPem, stored.ClusterID);
+  const record = rootRecord(made.certPem, wanted.ClusterID);
   const root = CARoot.of({ ...record, IntermediateCerts: [...crossSigned] });
-  const others = result
+  const others = [...result, ...restored.filter(({ ID }) => !result.some((own) => own.ID === ID))]
     .filter((old) => old.ID !== root.ID)
     .map((old) => rotatedOut(old, deps.clock.now()));
   const Config = { ...wanted, ModifyIndex: stored.ModifyIndex };
@@ -196,6 +231,8 @@ async function crossSignedBy(
   const active = activeRoot(caRoots(deps.store.view()).result);
   if (active === undefined || wanted.ForceWithoutCrossSigning) return [];
   const old = stateInUse(deps.store, stored, true);
+  // An intermediate cannot sign a root.
+  if (old !== undefined && !hasRootKey(old)) return [];
   if (old === undefined || !crossSigns(stored.Config)) throw new Error(NO_CROSS_SIGNING);
   const nowMs = deps.clock.now();
   const { leafLifetimeMs } = readProviderConfig(stored.Config);

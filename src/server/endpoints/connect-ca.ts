@@ -68,7 +68,8 @@ export function connectCaEndpoints(deps: EndpointDeps): readonly ServedMethod[] 
       const { store, raftApply, clock, random, rpc } = deps;
       const sign = (CSR: string): Promise<string> =>
         rpc.call(PRIMARY_CA_SIGN_INTERMEDIATE, CASignRequest.of({ CSR, Token }));
-      const primaryRoots = () => rpc.call(PRIMARY_CA_ROOTS, DCSpecificRequest.of({}));
+      const checked = deps.replication?.checked ?? rpc;
+      const primaryRoots = () => checked.call(PRIMARY_CA_ROOTS, DCSpecificRequest.of({}));
       const how = { store, raftApply, clock, random, primary, sign, primaryRoots };
       const change = await configureAuthority(how, Config ?? CAConfiguration.zero());
       if (change !== 'none') deps.log.info(CHANGES[change]);

@@ -6,6 +6,7 @@
 import type { AutoConfigAuthorization } from '../../acl/login/assertions.ts';
 import type { DownPolicy } from '../../acl/token-cache.ts';
 import type { AclReplicationState } from '../../federation/replication/acl-status.ts';
+import type { CheckedCalls } from '../../federation/replication/checked-calls.ts';
 import type { ACLToken } from '../../model/acl.ts';
 import type {
   AutoConfigRequest,
@@ -153,6 +154,8 @@ export interface ReplicatedAcls {
 export interface ReplicationFacts {
   readonly primary: string;
   readonly join: JoinBoard;
+  /** Calls whose answers are copied. */
+  readonly checked: RpcCaller & Pick<CheckedCalls, 'agree'>;
   /** Absent without ACLs. */
   readonly acls?: ReplicatedAcls | undefined;
 }

@@ -3,9 +3,10 @@
  * Only the primary may change the addresses of its gateways, so all other senders are rejected.
  */
 
+import { judgeStamp, knownOf } from '../../federation/replication/verdict.ts';
 import { type FederationState, FederationStateRequest } from '../../model/federation-state.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
-import { FEDERATION_STATE_PUSH } from '../../rpc/methods/federation-state.ts';
+import { STAMPED_PUSH } from '../../rpc/methods/copied.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { federationState } from '../../state/store/index.ts';
 import type { StoreSource } from '../../state/store/store.ts';
@@ -24,14 +25,18 @@ export interface FederationPushDeps {
 
 export function federationPushEndpoint(deps: FederationPushDeps): ServedMethod {
   const { primaryDatacenter, store, raftApply } = deps;
-  return serve(FEDERATION_STATE_PUSH, async ({ State }, { tls }) => {
+  return serve(STAMPED_PUSH, async ({ State, PrimaryStamp: stamp }, { tls }) => {
     if (tls === undefined || !deps.isServerOf(tls, primaryDatacenter)) {
       throw new RpcError(`only a server of ${primaryDatacenter} may push its federation state`);
     }
     if (State?.Datacenter.toLowerCase() !== primaryDatacenter) {
       throw new RpcError(`invalid request: not the federation state of ${primaryDatacenter}`);
     }
-    if (!deps.leading()) return false;
+    if (!deps.leading() || stamp?.Epoch === '') return false;
+    const followed = knownOf(store.view(), primaryDatacenter);
+    const isKnown = stamp ? judgeStamp(followed, stamp) === 'follows' : !followed?.refused;
+    // The sender need not try again: after an operator's restore, the replicator fetches the state.
+    if (!isKnown) return true;
     const known = federationState(store.view(), primaryDatacenter).result;
     if (known !== null && !isNewer(State, known)) return true;
     const request = FederationStateRequest.of({

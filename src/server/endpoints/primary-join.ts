@@ -1,5 +1,7 @@
 /** `Operator.PrimaryJoin…` on a server. */
 
+import { identityConflict } from '../../federation/replication/conflict.ts';
+import { followedOf } from '../../federation/replication/identity.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import {
   OPERATOR_PRIMARY_JOIN,
@@ -17,14 +19,27 @@ export function primaryJoinEndpoints(deps: EndpointDeps): readonly ServedMethod[
     serve(OPERATOR_PRIMARY_JOIN_STATUS, async () => {
       const { primary, join } = replicated();
       const Losses = join.losses.map(({ kind, name }) => ({ Kind: kind, Name: name }));
-      return { Primary: primary, Joined: hasJoined(deps.store.view(), primary), Losses };
+      const view = deps.store.view();
+      const followed = followedOf(view, primary);
+      const conflict = identityConflict(view, { ...deps, primaryDatacenter: primary });
+      return {
+        Primary: primary,
+        Joined: conflict === null && hasJoined(view, primary),
+        Losses,
+        ClusterID: followed?.clusterId ?? '',
+        Generation: followed?.generation ?? 0,
+        CopiedIndex: followed?.index ?? 0,
+        Cause: conflict?.cause ?? '',
+        Remedy: conflict?.remedy ?? '',
+      };
     }),
 
     serve(OPERATOR_PRIMARY_JOIN, async ({ Primary }) => {
-      const { primary } = replicated();
+      const { primary, checked } = replicated();
       if (Primary !== primary) {
         throw new RpcError(`the primary datacenter is ${primary}, not ${JSON.stringify(Primary)}`);
       }
+      await checked.agree();
       await recordJoined(deps.raftApply, primary);
       deps.log.warn('an operator has agreed to replace what this datacenter has of its own', {
         primary,

@@ -20,26 +20,30 @@ export interface Loss {
   readonly name: string;
 }
 
-export function hasJoined(reader: StoreReader, primary: string): boolean {
-  return systemMetadata(reader, JOINED_ROW).result?.Value === primary;
+/** Empty in a former secondary that is a primary now; `undefined` if it has never joined one. */
+export function joinedPrimary(reader: StoreReader): string | undefined {
+  return systemMetadata(reader, JOINED_ROW).result?.Value;
 }
 
-/** Resolves when the join state in the store equals `joined`. Rejects if aborted. */
-export async function whenJoined(
+export function hasJoined(reader: StoreReader, primary: string): boolean {
+  return joinedPrimary(reader) === primary;
+}
+
+/** Resolves when `holds` is true of the system metadata in the store. Rejects if aborted. */
+export async function whenRecorded(
   deps: BlockingDeps,
-  primary: string,
-  joined: boolean,
+  holds: (reader: StoreReader) => boolean,
   signal: AbortSignal,
 ): Promise<void> {
   let minQueryIndex = 0;
   for (;;) {
     const read = (reader: StoreReader) => {
       const { index } = systemMetadata(reader, JOINED_ROW);
-      return { index, result: hasJoined(reader, primary) };
+      return { index, result: holds(reader) };
     };
     const options = { minQueryIndex, maxQueryTimeMs: 0, signal };
     const { index, result } = await blockingQuery(deps, options, read);
-    if (result === joined) return;
+    if (result) return;
     minQueryIndex = index;
   }
 }

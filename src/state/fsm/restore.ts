@@ -27,6 +27,7 @@ import { Store } from '../store/store.ts';
 import type { Table } from '../store/table.ts';
 import * as tables from '../store/tables.ts';
 import type { Transaction } from '../store/transaction.ts';
+import type { StoreReader } from '../store/view.ts';
 import { ACL_BOOTSTRAP_ROW } from '../store/write/acl.ts';
 import { nodeOf } from '../store/write/node.ts';
 import { keptService } from '../store/write/service.ts';
@@ -71,18 +72,35 @@ export async function restoreState(
   return { store, ...restorer.finish() };
 }
 
-/** Checks a state without storing it. Rejects as `restoreState` does. */
+/** The records that the datacenters of a federation share, and those that describe them. */
+const SHARED_TYPES: ReadonlySet<number> = new Set([
+  COMMAND_TYPES.ConfigEntry,
+  COMMAND_TYPES.ACLPolicySet,
+  COMMAND_TYPES.ACLRoleSet,
+  COMMAND_TYPES.ACLTokenSet,
+  COMMAND_TYPES.FederationState,
+  COMMAND_TYPES.ConnectCA,
+  COMMAND_TYPES.ConnectCAConfig,
+  COMMAND_TYPES.SystemMetadata,
+]);
+
+/**
+ * Checks a state, and keeps only the records that datacenters share. Rejects as `restoreState` does.
+ */
 export async function checkState(
   chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-): Promise<void> {
-  const restorer = new Restorer(null);
+): Promise<StoreReader> {
+  const store = new Store();
+  const restorer = new Restorer(store, SHARED_TYPES);
   for await (const chunk of chunks) restorer.add(chunk);
-  restorer.finish();
+  store.publish(restorer.finish().lastIndex);
+  return store.view();
 }
 
 class Restorer {
-  /** Null when the state is only checked. */
-  readonly #store: Store | null;
+  readonly #store: Store;
+  /** Records of other types are only checked. Absent: all are stored. */
+  readonly #kept: ReadonlySet<number> | undefined;
   #loading: Transaction | undefined;
   readonly #splitter = new ValueSplitter(
     {
@@ -101,8 +119,9 @@ class Restorer {
   #pendingChunks: PendingChunks = new Map();
   readonly #skippedTypes = new Map<number, number>();
 
-  constructor(store: Store | null) {
+  constructor(store: Store, kept?: ReadonlySet<number>) {
     this.#store = store;
+    this.#kept = kept;
   }
 
   /** Adds a chunk and reads all records that are complete. */
@@ -116,7 +135,7 @@ class Restorer {
     if (this.#lastIndex === null) throw undecodable('snapshot is empty');
     const lastIndex = this.#lastIndex;
     if (!this.#sawIndexRow && lastIndex > 0) {
-      this.#store?.load(lastIndex).bump('nodes', 'checks');
+      this.#store.load(lastIndex).bump('nodes', 'checks');
     }
     return {
       lastIndex,
@@ -152,7 +171,7 @@ class Restorer {
     const record = RECORDS.get(type);
     if (record !== undefined) {
       const restore = record(reader);
-      if (this.#store !== null) {
+      if (this.#kept?.has(type) ?? true) {
         this.#loading ??= this.#store.load(lastIndex);
         restore(this.#loading);
       }

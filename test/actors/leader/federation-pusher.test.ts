@@ -34,6 +34,7 @@ async function calls(
   } as unknown as RpcPool;
   const clock = new ManualClock();
   const machine = createFederationPusherActor({
+    stamp: async () => null,
     log: silentLog,
     store: harness.store,
     pool,

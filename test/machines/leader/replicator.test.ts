@@ -110,7 +110,10 @@ it('joining the primary reaches every state and transition', () => {
     events: ({ value }) => {
       const own = [{ kind: 'policy', name: 'ops' }];
       if (value === 'comparing') {
-        return [...['joined', [], own].map((found) => done(value, found)), failed(value)];
+        return [
+          ...['joined', 'refused', [], own].map((found) => done(value, found)),
+          failed(value),
+        ];
       }
       return value === 'backingOff' ? [done(value)] : [done(String(value)), failed(String(value))];
     },

@@ -1,6 +1,6 @@
 /** `/v1/operator/primary-join`: GET lists what joining would delete, PUT confirms the join. */
 
-import { bool, list, object, str } from '../../../model/json/output.ts';
+import { bool, int, list, object, str } from '../../../model/json/output.ts';
 import { PrimaryJoinRequest, type PrimaryJoinStatus } from '../../../model/primary-join.ts';
 import {
   OPERATOR_PRIMARY_JOIN,
@@ -26,6 +26,11 @@ const statusJson = object<PrimaryJoinStatus>({
   Primary: str,
   Joined: bool,
   Losses: list(object<{ readonly Kind: string; readonly Name: string }>({ Kind: str, Name: str })),
+  ClusterID: str,
+  Generation: int,
+  CopiedIndex: int,
+  Cause: str,
+  Remedy: str,
 });
 
 async function primaryJoin(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {

@@ -11,6 +11,7 @@ import { tokenByAccessor, tokenBySecret } from '../../../state/store/index.ts';
 import { ACL_BOOTSTRAP_ROW } from '../../../state/store/write/acl.ts';
 import { goTimeFromUnixMs } from '../../../wire/msgpack/time.ts';
 import type { EndpointDeps, ServerAcls } from '../deps.ts';
+import { readable } from '../read.ts';
 import { authMethodEndpoints, openMethods } from './auth-methods.ts';
 import { bindingRuleEndpoints } from './binding-rules.ts';
 import { disabledAclEndpoints } from './disabled.ts';
@@ -49,6 +50,8 @@ export function aclEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
  * the index of the last bootstrap, which requires access to the leader's disk.
  */
 async function bootstrap(deps: EndpointDeps, { bootstrapReset }: ServerAcls, wish: string) {
+  // A secondary that was made primary sets the mark before its first consistent read.
+  await readable(deps, { RequireConsistent: true, AllowStale: false });
   const done = deps.store.view().indexRow(ACL_BOOTSTRAP_ROW);
   let ResetIndex = 0;
   if (done !== undefined) {

@@ -1,7 +1,7 @@
 /** Writes config entries that may depend on each other. */
 
-import { textOf } from '../../src/base/errors/text.ts';
-import { StoreError } from '../../src/state/store/transaction.ts';
+import { textOf } from '../../base/errors/text.ts';
+import { StoreError } from '../store/transaction.ts';
 
 export interface AnyOrder<Item> {
   readonly write: (item: Item) => Promise<unknown>;

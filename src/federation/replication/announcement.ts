@@ -1,0 +1,113 @@
+/**
+ * Each server announces its primary in tags of the WAN pool, which Consul's servers ignore. From the
+ * tags of the others it learns of a second primary, and a primary learns that it is refused.
+ */
+
+import type { Tags } from '../../model/consul-tags.ts';
+import type { MembersView } from '../../model/member.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { type PrimaryConflict, restoreRemedy } from './conflict.ts';
+import { type DatacenterNames, followedOf, knownPrimary, lineageIn } from './identity.ts';
+
+/** The name; `<cluster ID>/<generation>`; `<why>/<epoch>` of what a secondary has refused. */
+const NAME = 'primary';
+const IDENTITY = 'primary_id';
+const REFUSED = 'primary_refused';
+
+/** The tags that this server should have about its primary. */
+export function announcementOf(reader: StoreReader, names: DatacenterNames): Tags {
+  const { datacenter, primaryDatacenter } = names;
+  const known = knownPrimary(reader, names);
+  const refused =
+    datacenter === primaryDatacenter ? undefined : followedOf(reader, primaryDatacenter)?.refused;
+  return {
+    [NAME]: primaryDatacenter,
+    ...(known?.clusterId && { [IDENTITY]: `${known.clusterId}/${known.generation}` }),
+    ...(refused && { [REFUSED]: `${refused.why}/${refused.epoch}` }),
+  };
+}
+
+/**
+ * All tags that this server must set; `null` if it has them already. A datacenter without
+ * others announces nothing.
+ */
+export function tagsToSet(view: MembersView | undefined, wanted: Tags): Tags | null {
+  const own = view?.members.get(view.self);
+  if (view === undefined || own?.status !== 'alive') return null;
+  const { [NAME]: name, [IDENTITY]: identity, [REFUSED]: refused, ...others } = own.tags;
+  const isSame =
+    name === wanted[NAME] && identity === wanted[IDENTITY] && refused === wanted[REFUSED];
+  if (isSame || remoteTags(view, own.tags['dc'] ?? '').length === 0) return null;
+  return { ...others, ...wanted };
+}
+
+/** The tags of the living servers of other datacenters. */
+function remoteTags(view: MembersView | undefined, datacenter: string): readonly Tags[] {
+  return [...(view?.members.values() ?? [])]
+    .filter(({ status, tags }) => status === 'alive' && tags['dc'] !== datacenter)
+    .map(({ tags }) => tags);
+}
+
+/** Datacenters none of whose servers announce a primary: those of Consul and earlier versions. */
+export function silentDatacenters(view: MembersView | undefined, own: string): readonly string[] {
+  const all = remoteTags(view, own);
+  const announcing = new Set(all.filter((tags) => NAME in tags).map((tags) => tags['dc']));
+  return [...new Set(all.map((tags) => tags['dc'] ?? ''))].filter((dc) => !announcing.has(dc));
+}
+
+/** At most one conflict for each other datacenter. */
+export function announcedConflicts(
+  view: MembersView | undefined,
+  reader: StoreReader,
+  names: DatacenterNames,
+): readonly PrimaryConflict[] {
+  const found = new Map<string, PrimaryConflict>();
+  for (const tags of remoteTags(view, names.datacenter)) {
+    const conflict = otherName(tags, reader, names) ?? refusal(tags, reader, names);
+    if (conflict !== null) found.set(conflict.datacenter, conflict);
+  }
+  return [...found.values()];
+}
+
+function otherName(
+  tags: Tags,
+  reader: StoreReader,
+  names: DatacenterNames,
+): PrimaryConflict | null {
+  const { datacenter: own, primaryDatacenter: ours } = names;
+  const { dc: datacenter = '', [NAME]: theirs } = tags;
+  if (theirs === undefined || theirs === ours) return null;
+  const cause =
+    own === ours && datacenter === theirs
+      ? `${own} and ${datacenter} both call themselves primary: neither copies from the other`
+      : `${datacenter} has ${theirs} as its primary, but ${own} has ${ours}`;
+  const [clusterId, generation = '0'] = (tags[IDENTITY] ?? '').split('/');
+  const known = knownPrimary(reader, names);
+  const lead = clusterId === known?.clusterId ? Number(generation) - (known?.generation ?? 0) : 0;
+  const later = lead > 0 || lead < 0 ? `; ${lead > 0 ? theirs : ours} was made primary last` : '';
+  const remedy = `Set the same primary_datacenter on all servers of both, and restart them${later}`;
+  return { kind: 'two-primaries', datacenter, cause, remedy };
+}
+
+function refusal(tags: Tags, reader: StoreReader, names: DatacenterNames): PrimaryConflict | null {
+  const { datacenter: own, primaryDatacenter } = names;
+  const { dc: datacenter = '', [REFUSED]: refused } = tags;
+  const lineage = lineageIn(reader);
+  if (refused === undefined || own !== primaryDatacenter || lineage === null) return null;
+  const [why, epoch] = refused.split('/');
+  if (epoch !== lineage.epoch && !lineage.earlier.some(([earlier]) => earlier === epoch)) {
+    return {
+      kind: 'two-primaries',
+      datacenter,
+      cause: `${datacenter} gets answers from another cluster that is also called ${own}, and refuses them`,
+      remedy: `Stop the other servers that have datacenter = "${own}"`,
+    };
+  }
+  const kind = why === 'rolled-back' ? why : 'other-cluster';
+  const how =
+    kind === 'rolled-back'
+      ? 'lacks writes that it has copied'
+      : 'is not the cluster that it has copied';
+  const cause = `${datacenter} copies nothing, because this ${own} ${how}`;
+  return { kind, datacenter, cause, remedy: restoreRemedy(own, datacenter) };
+}

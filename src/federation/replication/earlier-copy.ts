@@ -1,0 +1,48 @@
+/**
+ * The first version of mobius, like Consul, copied its primary without recording that. Such a
+ * secondary has no config entries of its own, so it needs no operator's consent to go on. It must not
+ * be confused with a datacenter that has entries of its own and still waits for that consent.
+ */
+
+import type { ConfigEntryRow } from '../../model/config-entry.ts';
+import { joinedPrimary } from '../../state/fsm/primary-join.ts';
+import { SERVICE_INTENTIONS } from '../../state/store/read/intentions.ts';
+import {
+  configEntries,
+  federationState,
+  intentionsAreConfigEntries,
+  systemMetadata,
+} from '../../state/store/read/small-tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { FOLLOWED_ROW, lineageIn } from './identity.ts';
+
+/**
+ * The local index since which an earlier version has run this datacenter as a secondary of
+ * `primary`; `undefined` if none has.
+ */
+export function secondarySince(reader: StoreReader, primary: string): number | undefined {
+  if (joinedPrimary(reader) !== undefined || lineageIn(reader) !== null) return undefined;
+  const copied = federationState(reader, primary).result;
+  const upgraded = systemMetadata(reader, FOLLOWED_ROW).result?.CreateIndex ?? Infinity;
+  return copied !== null && copied.CreateIndex < upgraded ? copied.CreateIndex : undefined;
+}
+
+/** Whether the store shows that a replicator wrote its config entries. */
+export function hasCopiedEntries(reader: StoreReader, sinceIndex: number): boolean {
+  const { index, result } = configEntries(reader);
+  // Clients' writes go to the primary, so later ones are those of a replicator.
+  if (index > sinceIndex) return true;
+  // Every version that asks for consent records the format before it writes an intention.
+  const hasIntentions = result.some(({ Kind }) => Kind === SERVICE_INTENTIONS);
+  return hasIntentions && !intentionsAreConfigEntries(reader);
+}
+
+/**
+ * Whether the differences are all explained by writes in the primary since this datacenter has first
+ * appeared there, at the primary's index `appearedAt`.
+ */
+export function wereChangedSince(replaced: readonly ConfigEntryRow[], appearedAt: number): boolean {
+  return replaced.every(
+    (entry) => entry.CreateIndex < appearedAt && entry.ModifyIndex > appearedAt,
+  );
+}

@@ -1,0 +1,80 @@
+/**
+ * Decides whether an answer comes from the primary that a secondary has copied so far.
+ *
+ * Each leader of a primary begins an epoch with a random ID, and records the index at which the one
+ * before it ended. A secondary records the epoch and the index that it has copied. A primary on an
+ * old copy of its disk lacks that epoch, or has ended it below that index, however far its own
+ * indexes have grown since.
+ */
+
+import type { PrimaryStamp } from '../../model/primary-stamp.ts';
+import { joinedPrimary } from '../../state/fsm/primary-join.ts';
+import { caConfiguration, caProviderStates } from '../../state/store/read/small-tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { type Followed, followedIn, type Lineage, type Refused } from './identity.ts';
+
+export type Verdict = 'follows' | Refused['why'];
+
+/** Where a primary is. `epochs` selects the earlier epochs that the stamp lists. */
+export function stampOf(
+  lineage: Lineage,
+  now: { readonly clusterId: string; readonly appliedIndex: number; readonly atMs: number },
+  epochs: (epoch: string) => boolean,
+): PrimaryStamp {
+  return {
+    ClusterID: now.clusterId,
+    Generation: lineage.generation,
+    Epoch: lineage.epoch,
+    Earlier: Object.fromEntries(lineage.earlier.filter(([epoch]) => epochs(epoch))),
+    AppliedIndex: now.appliedIndex,
+    AtMs: Math.floor(now.atMs),
+    RestoredAtMs: lineage.restoredAtMs,
+  };
+}
+
+/** For a stamp with an epoch. `known` is `null` at the first contact. */
+export function judgeStamp(known: Followed | null, stamp: PrimaryStamp): Verdict {
+  if (known === null) return 'follows';
+  const sameCluster = known.clusterId === '' || known.clusterId === stamp.ClusterID;
+  if (known.epoch === '' ? sameCluster : contains(stamp, known)) return 'follows';
+  // An operator has restored a snapshot since the last copy, and so chosen the primary's data.
+  if (stamp.Epoch !== known.epoch && stamp.RestoredAtMs > known.atMs) return 'follows';
+  return sameCluster ? 'rolled-back' : 'other-cluster';
+}
+
+function contains({ Epoch, Earlier, AppliedIndex }: PrimaryStamp, known: Followed): boolean {
+  const lastIndex = Epoch === known.epoch ? AppliedIndex : Earlier?.[known.epoch];
+  return lastIndex !== undefined && lastIndex >= known.index;
+}
+
+/**
+ * For servers of Consul and of earlier versions, which report only the cluster ID of their CA; it
+ * is empty if they have none.
+ */
+export function judgeClusterId(
+  reader: StoreReader,
+  known: Followed | null,
+  clusterId: string,
+): Verdict {
+  if (known === null || known.clusterId === '') return 'follows';
+  // Such a server cannot show that the lost writes are back.
+  if (known.refused?.why === 'rolled-back') return 'rolled-back';
+  if (known.clusterId === clusterId) return 'follows';
+  const hadAuthority = caConfiguration(reader).result?.ClusterID === known.clusterId;
+  return clusterId === '' && !hadAuthority ? 'follows' : 'other-cluster';
+}
+
+/**
+ * What a secondary knows about its primary. Before this version it recorded nothing, but its CA has
+ * the primary's cluster ID.
+ */
+export function knownOf(reader: StoreReader, primary: string): Followed | null {
+  const followed = followedIn(reader);
+  if (followed !== null) return followed.name === primary ? followed : null;
+  const hasIntermediate = caProviderStates(reader).result.some(
+    ({ IntermediateCert }) => IntermediateCert !== '',
+  );
+  const clusterId = caConfiguration(reader).result?.ClusterID ?? '';
+  if (!hasIntermediate || (joinedPrimary(reader) ?? primary) !== primary) return null;
+  return { name: primary, clusterId, generation: 0, epoch: '', index: 0, atMs: 0 };
+}

@@ -1,0 +1,202 @@
+/**
+ * Keeps the record of a primary's identity and history. A datacenter that no secondary has ever
+ * asked has no such record, and writes nothing for it.
+ */
+
+import { ANONYMOUS_SECRET, anonymousToken } from '../../acl/builtin.ts';
+import {
+  FOLLOWED_ROW,
+  followedIn,
+  LINEAGE_ROW,
+  type Lineage,
+  lineageIn,
+  type WriteCommand,
+  writeRecord,
+} from '../../federation/replication/identity.ts';
+import { stampOf } from '../../federation/replication/verdict.ts';
+import { ACLTokenBootstrapRequest } from '../../model/acl.ts';
+import { PrimaryStamp } from '../../model/primary-stamp.ts';
+import { randomUuid } from '../../model/uuid.ts';
+import type { Consensus } from '../../state/consensus.ts';
+import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { joinedPrimary, recordJoined } from '../../state/fsm/primary-join.ts';
+import { policies, tokenBySecret } from '../../state/store/read/acl.ts';
+import { caConfiguration, federationStates } from '../../state/store/read/small-tables.ts';
+import type { StoreSource } from '../../state/store/store.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { ACL_BOOTSTRAP_ROW } from '../../state/store/write/acl.ts';
+import { goTimeFromUnixMs } from '../../wire/msgpack/time.ts';
+import type { Log } from '../../world/log/log.ts';
+import type { Clock, Random } from '../../world/world.ts';
+
+/** A secondary that has missed more elections of its primary than this needs an operator's word. */
+export const EPOCHS_MAX = 1000;
+const EPOCH_BYTES = 6;
+
+export interface LineageDeps {
+  readonly datacenter: string;
+  readonly store: StoreSource;
+  readonly raftApply: WriteCommand;
+  readonly consensus: Pick<Consensus, 'view' | 'lastIndexUpTo'>;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+  /** Whether all servers can store system metadata; those of Consul 1.8 would crash. */
+  readonly mayRecord: () => boolean;
+}
+
+export class LineageKeeper {
+  readonly #deps: LineageDeps;
+  #turn: Promise<unknown> = Promise.resolve();
+
+  constructor(deps: LineageDeps) {
+    this.#deps = deps;
+  }
+
+  /** Must be called by a new leader when its store is current, before it answers as the leader. */
+  leads(): Promise<void> {
+    return this.#inTurn(async () => {
+      const view = this.#deps.store.view();
+      if (wasSecondary(view)) await this.#takeOver();
+      else if (lineageIn(view) !== null) await this.#beginEpoch();
+    });
+  }
+
+  /** Whether the store has the epoch of the current leader. */
+  get isSettled(): boolean {
+    const { store, consensus } = this.#deps;
+    return lineageIn(store.view())?.term === consensus.view().term;
+  }
+
+  /** On a leader whose store is current: records its epoch, unless that is done or impossible. */
+  settle(): Promise<void> {
+    return this.#inTurn(() => this.#beginEpoch());
+  }
+
+  /**
+   * The stamp for what the store has now; `epochs` selects the earlier epochs that it lists. `null`
+   * if this datacenter cannot record its history.
+   */
+  stamp(epochs: (epoch: string) => boolean): PrimaryStamp | null {
+    const { store, clock, mayRecord } = this.#deps;
+    const view = store.view();
+    const lineage = lineageIn(view);
+    if (lineage === null && !mayRecord()) return null;
+    if (lineage === null || !this.isSettled) return PrimaryStamp.zero();
+    const clusterId = caConfiguration(view).result?.ClusterID || lineage.clusterId;
+    return stampOf(
+      lineage,
+      { clusterId, appliedIndex: view.appliedIndex, atMs: clock.now() },
+      epochs,
+    );
+  }
+
+  /**
+   * Runs an operator's restore, and records that the secondaries are to follow its result. `restore`
+   * may resolve with a generation that the primary must have at least.
+   */
+  restoring(restore: () => Promise<number>): Promise<void> {
+    return this.#inTurn(async () => {
+      const { store, clock, mayRecord } = this.#deps;
+      const before = lineageIn(store.view());
+      const earlier = this.#history(before);
+      const least = await restore();
+      if (wasSecondary(store.view())) await this.#takeOver();
+      const restored = lineageIn(store.view());
+      if (before === null && !mayRecord()) return;
+      await this.#write({
+        clusterId: restored?.clusterId,
+        generation: Math.max(least, before?.generation ?? 1, restored?.generation ?? 1),
+        earlier,
+        restoredAtMs: Math.floor(clock.now()),
+      });
+    });
+  }
+
+  async #beginEpoch(): Promise<void> {
+    const before = lineageIn(this.#deps.store.view());
+    if (this.isSettled || (before === null && !this.#deps.mayRecord())) return;
+    await this.#write({
+      clusterId: before?.clusterId,
+      generation: before?.generation ?? 1,
+      earlier: this.#history(before),
+      restoredAtMs: before?.restoredAtMs ?? 0,
+    });
+  }
+
+  /**
+   * The epochs so far. The last one ends with its raft term, not with the write of the next one:
+   * clients' writes can come before that.
+   */
+  #history(lineage: Lineage | null): Lineage['earlier'] {
+    if (lineage === null) return [];
+    const lastIndex = this.#deps.consensus.lastIndexUpTo(lineage.term);
+    return [...lineage.earlier, [lineage.epoch, lastIndex] as const].slice(-EPOCHS_MAX);
+  }
+
+  /** The record of the former primary is deleted last, so that the next leader can complete this. */
+  async #takeOver(): Promise<void> {
+    const { store, raftApply, datacenter, log, mayRecord } = this.#deps;
+    const view = store.view();
+    await this.#closeBootstrap();
+    const followed = followedIn(view);
+    if (followed === null && joinedPrimary(view) === undefined && !mayRecord()) return;
+    const generation = Math.max(1, followed?.generation ?? 0, lineageIn(view)?.generation ?? 0) + 1;
+    await this.#write({ clusterId: followed?.clusterId, generation, earlier: [], restoredAtMs: 0 });
+    // What is written from now on is this datacenter's own, and a later join must ask first.
+    await recordJoined(raftApply, '');
+    if (followed !== null) await writeRecord(raftApply, FOLLOWED_ROW, null);
+    const former = followed?.name ?? joinedPrimary(view) ?? '';
+    log.info('this datacenter was a secondary and is the primary now', {
+      datacenter,
+      generation,
+      ...(former !== '' && { former }),
+    });
+  }
+
+  /**
+   * Secondaries copy tokens, but not the mark of the bootstrap. The command sets it in the way that
+   * all servers know; its token is the anonymous one, so no rights are added.
+   */
+  async #closeBootstrap(): Promise<void> {
+    const { store, raftApply, clock } = this.#deps;
+    const view = store.view();
+    if (view.indexRow(ACL_BOOTSTRAP_ROW) !== undefined || policies(view).result.length === 0)
+      return;
+    const Token =
+      tokenBySecret(view, ANONYMOUS_SECRET).result ?? anonymousToken(goTimeFromUnixMs(clock.now()));
+    await raftApply(COMMAND_TYPES.ACLBootstrap, ACLTokenBootstrapRequest, { Token, ResetIndex: 0 });
+  }
+
+  async #write(
+    parts: Pick<Lineage, 'generation' | 'earlier' | 'restoredAtMs'> & {
+      readonly clusterId: string | undefined;
+    },
+  ): Promise<void> {
+    const { store, raftApply, consensus, random, datacenter: name } = this.#deps;
+    const ofAuthority = caConfiguration(store.view()).result?.ClusterID;
+    await writeRecord(raftApply, LINEAGE_ROW, {
+      ...parts,
+      name,
+      clusterId: ofAuthority || parts.clusterId || randomUuid(random),
+      epoch: Buffer.from(random.bytes(EPOCH_BYTES)).toString('hex'),
+      term: consensus.view().term,
+    });
+  }
+
+  #inTurn<T>(change: () => Promise<T>): Promise<T> {
+    const turn = this.#turn.then(change);
+    this.#turn = turn.catch(() => {});
+    return turn;
+  }
+}
+
+/** Consul and the first version left no record; their copies have the indexes of another store. */
+function wasSecondary(reader: StoreReader): boolean {
+  const joined = joinedPrimary(reader);
+  if (followedIn(reader) !== null || joined) return true;
+  if (joined === '' || lineageIn(reader) !== null) return false;
+  return federationStates(reader).result.some(
+    ({ PrimaryModifyIndex, ModifyIndex }) => PrimaryModifyIndex !== ModifyIndex,
+  );
+}

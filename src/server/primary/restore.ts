@@ -1,0 +1,113 @@
+/**
+ * Restores a primary from a snapshot of one of its secondaries. Only what the secondary has copied is
+ * taken: config entries, ACL objects, gateways and the trust domain. Its catalog, keys, sessions and
+ * local tokens belong to another datacenter, and those of the primary stay.
+ */
+
+import {
+  type AclKind,
+  aclDifference,
+  REPLICATED_POLICIES,
+  REPLICATED_ROLES,
+  REPLICATED_TOKENS,
+} from '../../federation/replication/acl.ts';
+import { replicationWrites } from '../../federation/replication/acl-writes.ts';
+import {
+  configReplicationSteps,
+  writeConfigSteps,
+} from '../../federation/replication/config-entries.ts';
+import { followedIn } from '../../federation/replication/identity.ts';
+import { FederationStateRequest } from '../../model/federation-state.ts';
+import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { closeOlderIntentions } from '../../state/fsm/intention-format.ts';
+import { hasJoined } from '../../state/fsm/primary-join.ts';
+import type { RaftApply } from '../../state/fsm/raft-apply.ts';
+import { SERVICE_INTENTIONS } from '../../state/store/read/intentions.ts';
+import {
+  configEntries,
+  federationState,
+  federationStates,
+} from '../../state/store/read/small-tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import type { Log } from '../../world/log/log.ts';
+import type { AuthorityDeps } from '../ca/authority.ts';
+import { restoreTrustDomain } from '../ca/primary.ts';
+import type { LineageKeeper } from './lineage.ts';
+
+export interface PrimaryRestoreDeps extends AuthorityDeps {
+  readonly raftApply: RaftApply;
+  readonly datacenter: string;
+  readonly lineage: LineageKeeper;
+  readonly log: Log;
+  /** Resolves when this server leads and its store is current. */
+  readonly barrier: () => Promise<void>;
+}
+
+/**
+ * Carries out an operator's restore in a primary. `shared` has the snapshot's records that
+ * datacenters share; `replaceAll` replaces the whole state. A restore that was cut off can be
+ * repeated.
+ */
+export async function restorePrimary(
+  deps: PrimaryRestoreDeps,
+  shared: StoreReader,
+  replaceAll: () => Promise<void>,
+): Promise<void> {
+  await deps.barrier();
+  await deps.lineage.restoring(async () => {
+    if (!hasJoined(shared, deps.datacenter)) {
+      await replaceAll();
+      return 0;
+    }
+    await takeCopies(deps, shared);
+    return (followedIn(shared)?.generation ?? 0) + 1;
+  });
+}
+
+async function takeCopies(deps: PrimaryRestoreDeps, shared: StoreReader): Promise<void> {
+  const { store, log } = deps;
+  const entries = configEntries(shared).result;
+  const steps = configReplicationSteps(entries, configEntries(store.view()).result, 0);
+  if (entries.some(({ Kind }) => Kind === SERVICE_INTENTIONS)) await closeOlderIntentions(deps);
+  await writeConfigSteps(deps, steps);
+  const policies = await takeAcls(deps, shared, REPLICATED_POLICIES);
+  // A secondary without ACLs has no roles either, which does not mean that there are none.
+  const roles = policies > 0 ? await takeAcls(deps, shared, REPLICATED_ROLES, 'even if none') : 0;
+  const tokens = await takeAcls(deps, shared, REPLICATED_TOKENS);
+  await takeGateways(deps, shared);
+  const root = await restoreTrustDomain(deps, shared);
+  log.warn(
+    'restored what a secondary had copied; catalog, keys and auth methods were not in its snapshot',
+    { configEntries: entries.length, policies, roles, tokens, root },
+  );
+}
+
+type Version = { readonly ModifyIndex: number; readonly Hash: Uint8Array | null };
+
+/** Resolves with the number of objects. A kind that the secondary did not copy stays as it is. */
+async function takeAcls<Listed extends Version, Row extends Listed>(
+  { store, raftApply }: PrimaryRestoreDeps,
+  shared: StoreReader,
+  kind: AclKind<Listed, Row>,
+  when: 'if any' | 'even if none' = 'if any',
+): Promise<number> {
+  const rows = kind.local(shared);
+  if (rows.length === 0 && when === 'if any') return 0;
+  const local = kind.local(store.view());
+  const { gone, changed } = aclDifference(kind, rows, local, 0);
+  const writes = replicationWrites(kind, { gone, changed: changed as readonly Row[], local });
+  for (const { type, codec, request } of writes) await raftApply(type, codec, request);
+  return rows.length;
+}
+
+/** States that the primary has are newer than those of the snapshot. */
+async function takeGateways(deps: PrimaryRestoreDeps, shared: StoreReader): Promise<void> {
+  const { store, raftApply, datacenter } = deps;
+  for (const state of federationStates(shared).result) {
+    const isKnown = federationState(store.view(), state.Datacenter).result !== null;
+    if (isKnown || state.Datacenter === datacenter) continue;
+    const State = { ...state, PrimaryModifyIndex: 0 };
+    const request = FederationStateRequest.of({ Op: 'upsert', State });
+    await raftApply(COMMAND_TYPES.FederationState, FederationStateRequest, request);
+  }
+}

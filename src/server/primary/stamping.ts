@@ -1,0 +1,51 @@
+/** Adds the primary's stamp to the answers that secondaries copy. */
+
+import type { RpcOrigin, ServedMethod } from '../../rpc/method.ts';
+import { type CopyReply, type CopyRequest, withStamps } from '../../rpc/methods/copied.ts';
+import type { StoreSource } from '../../state/store/store.ts';
+import type { LineageKeeper } from './lineage.ts';
+
+export interface StampingDeps {
+  readonly store: StoreSource;
+  readonly lineage: LineageKeeper;
+  /** Whether this server leads, and has applied all that former leaders committed. */
+  readonly isReady: () => boolean;
+}
+
+/** The same method. Requests that do not ask for a stamp are answered as without it. */
+export function stamping(served: ServedMethod, deps: StampingDeps): ServedMethod {
+  const method = withStamps(served.method);
+  if (method === undefined) return served;
+  return {
+    method: method as ServedMethod['method'],
+    handle: (request, origin) =>
+      (request as CopyRequest).PrimaryEpoch
+        ? stamped(served, deps, request as CopyRequest, origin)
+        : served.handle(request, origin),
+  };
+}
+
+async function stamped(
+  served: ServedMethod,
+  deps: StampingDeps,
+  request: CopyRequest,
+  origin: RpcOrigin,
+): Promise<CopyReply> {
+  const { store, lineage, isReady } = deps;
+  const stamp = () => lineage.stamp((epoch) => epoch === request.PrimaryEpoch);
+  let { MinQueryIndex } = request;
+  for (;;) {
+    if (isReady() && !lineage.isSettled) await lineage.settle();
+    const before = stamp();
+    // The caller's index is of another epoch, and may never be reached in this one.
+    if (before?.Epoch && before.Epoch !== request.PrimaryEpoch) MinQueryIndex = 0;
+    const { restores } = store.view();
+    const wasReady = isReady();
+    const reply = (await served.handle({ ...request, MinQueryIndex }, origin)) as CopyReply;
+    const maySettleNow = !wasReady && isReady() && !lineage.isSettled;
+    // Stamp and answer must be of the same state.
+    if (store.view().restores === restores && !maySettleNow)
+      return { ...reply, PrimaryStamp: stamp() };
+    MinQueryIndex = 0;
+  }
+}
