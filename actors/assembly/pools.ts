@@ -69,6 +69,11 @@ export async function wanParts(
   const at = { address: plan.addresses.serfWan, port };
   const transport = await openTransport(base, 'WAN', at, plan.gossip.allowedWan);
   const files = filesOf(base, 'remote');
+  const input = await inputOf(base, config, files);
+  const keysChanged = ({ keys }: typeof input.keyRing): void => {
+    base.views.wanKeys = keys;
+  };
+  keysChanged(input.keyRing);
   return {
     transport: child(
       'socket-transport.wan',
@@ -90,8 +95,9 @@ export async function wanParts(
           ? 'wanfed-transport'
           : 'socket-transport.wan',
         listeners,
+        keysChanged,
       }),
-      { input: await inputOf(base, config, files) },
+      { input },
     ),
   };
 }

@@ -22,7 +22,7 @@ import { createSnapshots, type SnapshotCaller } from '../../src/rpc/snapshots.ts
 import { insecureEndpoints } from '../../src/server/endpoints/auto-encrypt.ts';
 import type { EndpointDeps } from '../../src/server/endpoints/deps.ts';
 import { federationPushEndpoint } from '../../src/server/endpoints/federation-push.ts';
-import { serverEndpoints } from '../../src/server/endpoints/index.ts';
+import { guardedAll, serverEndpoints } from '../../src/server/endpoints/index.ts';
 import { readable } from '../../src/server/endpoints/read.ts';
 import { RemoteCalls } from '../../src/server/grpc/remote-calls.ts';
 import { serverPortGrpc } from '../../src/server/grpc/services.ts';
@@ -50,6 +50,7 @@ import { autopilotDuty } from './autopilot-parts.ts';
 import { child } from './child.ts';
 import { type ConsensusParts, consensusParts } from './consensus-parts.ts';
 import { endpointDeps } from './endpoint-deps.ts';
+import { explainMethods } from './explain-parts.ts';
 import { federationParts } from './federation-parts.ts';
 import { type Foundation, worldAccepting } from './foundation.ts';
 import { leaderSpec, storeDuties } from './leader-parts.ts';
@@ -153,12 +154,14 @@ function isSecondary({ plan }: Foundation): boolean {
 function serveMethods(
   base: Foundation,
   raft: ConsensusParts,
-  { server }: ServerRpcParts,
+  rpc: ServerRpcParts,
   deps: EndpointDeps,
   primary: PrimaryParts,
 ): void {
   const { plan, metrics, world, tls } = base;
-  for (const method of serverEndpoints(deps)) {
+  const { server } = rpc;
+  const explaining = guardedAll(deps, explainMethods(base, raft.store, rpc));
+  for (const method of [...serverEndpoints(deps), ...explaining]) {
     server.registry.add(timedMethod(primary.stamping(method), metrics, world.clock));
   }
   for (const method of insecureEndpoints(deps)) server.insecureRegistry.add(method);

@@ -21,6 +21,7 @@ export class AgentViews {
   readonly links = new LinkBoard();
   /** Keys of the LAN pool, the primary one first; empty without encryption. */
   lanKeys: readonly Uint8Array[] = [];
+  wanKeys: readonly Uint8Array[] = [];
   /** Whether this server leads and has applied everything that former leaders committed. */
   readyForConsistentReads = false;
 

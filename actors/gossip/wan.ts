@@ -5,12 +5,12 @@ import type { poolMachine } from '../../machines/gossip/pool.ts';
 import type { Post, Route } from '../../machines/routes.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { World } from '../../src/world/world.ts';
-import { createPoolActor, type PoolFiles } from './pool.ts';
+import { createPoolActor, type PoolDeps, type PoolFiles } from './pool.ts';
 
 /** Actors that can receive the WAN members. `listeners` has those that run on this server. */
 export type WanListener = Extract<Route, { from: 'gossip.wan'; type: 'wan-members.changed' }>['to'];
 
-export interface WanGossipDeps {
+export interface WanGossipDeps extends Pick<PoolDeps, 'keysChanged'> {
   readonly world: World;
   readonly post: Post<'gossip.wan'>;
   readonly log: Log;

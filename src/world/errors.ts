@@ -4,7 +4,7 @@
  */
 
 import { joinHostPort } from '../base/text/host-port.ts';
-import type { Endpoint, SystemError } from './world.ts';
+import type { CertificateSummary, Endpoint, SystemError } from './world.ts';
 
 const WORDS: Readonly<Record<string, string>> = {
   EACCES: 'permission denied',
@@ -88,6 +88,8 @@ export type TlsFailure =
 export class TlsError extends Error {
   override readonly name = 'TlsError';
   readonly failure: TlsFailure;
+  /** The certificate of a server that the client has refused. Nothing in it is verified. */
+  certificate: CertificateSummary | undefined;
   constructor(failure: TlsFailure, message: string, options?: ErrorOptions) {
     super(message, options);
     this.failure = failure;

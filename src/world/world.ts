@@ -92,8 +92,17 @@ export interface TlsFacts {
   readonly peer?: PeerCertificate;
 }
 
+/** What operators need to know about a certificate. Times are Unix milliseconds. */
+export interface CertificateSummary {
+  readonly dnsNames: readonly string[];
+  /** The common name of its CA. */
+  readonly issuer: string;
+  readonly validFromMs: number;
+  readonly validToMs: number;
+}
+
 /** The fields of an X.509 certificate that decisions are based on. */
-export interface PeerCertificate {
+export interface PeerCertificate extends Partial<CertificateSummary> {
   readonly commonName: string;
   readonly dnsNames: readonly string[];
   /** Its names that are URIs, such as the identity of a service in the mesh. */

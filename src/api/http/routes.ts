@@ -19,6 +19,7 @@ import { CONNECT_LEAF_ROUTES } from './handlers/connect-leaf.ts';
 import { COORDINATE_ROUTES } from './handlers/coordinate.ts';
 import { DISCOVERY_CHAIN_ROUTES } from './handlers/discovery-chain.ts';
 import { EVENT_ROUTES } from './handlers/event.ts';
+import { FEDERATION_EXPLAIN_ROUTES } from './handlers/federation-explain.ts';
 import { FEDERATION_STATE_ROUTES } from './handlers/federation-states.ts';
 import { HEALTH_ROUTES } from './handlers/health.ts';
 import { INTENTION_ROUTES } from './handlers/intentions.ts';
@@ -63,6 +64,7 @@ export const HTTP_ROUTE_TABLE: RouteTable<HttpContext> = new RouteTable(
     ...COORDINATE_ROUTES,
     ...SNAPSHOT_ROUTES,
     ...FEDERATION_STATE_ROUTES,
+    ...FEDERATION_EXPLAIN_ROUTES,
     ...CONFIG_ROUTES,
     ...CONNECT_CA_ROUTES,
     ...CONNECT_LEAF_ROUTES,

@@ -2,7 +2,8 @@
 
 import type { World } from '../../world/world.ts';
 import type { Command } from '../command.ts';
+import { federationExplainCommand } from './federation-explain.ts';
 
-export function federationCommands(_world: World): readonly Command[] {
-  return [];
+export function federationCommands(world: World): readonly Command[] {
+  return [federationExplainCommand(world.disk)];
 }

@@ -54,6 +54,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   demo: ['', '-datacenters=3 -servers=3 -once'],
   event: ['-name=deploy -service=web v2'],
   exec: ["-service=web 'nginx -s reload'"],
+  'federation explain': ['east west', '-json -token="$RECOVERY_TOKEN" west east'],
   'force-leave': ['web-3', '-wan -prune west-1.west'],
   info: [''],
   'intention check': ['web db'],

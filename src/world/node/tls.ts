@@ -16,6 +16,7 @@ import { textOf } from '../../base/errors/text.ts';
 import { codeOf, systemErrorFrom, TlsError, type TlsFailure } from '../errors.ts';
 import type {
   ByteStream,
+  CertificateSummary,
   PeerCertificate,
   TlsClientOptions,
   TlsFacts,
@@ -62,6 +63,7 @@ export async function tlsClient(
   socket.allowHalfOpen = true;
   const refusal = options.verify === 'none' ? undefined : serverRefusal(socket, options);
   if (refusal) {
+    refusal.certificate = summaryOf(socket.getPeerCertificate());
     socket.destroy();
     throw refusal;
   }
@@ -324,18 +326,29 @@ function peerOf(socket: TLSSocket, context: Context): PeerCertificate | undefine
   const certificate = socket.getPeerCertificate();
   if (!certificate.fingerprint256) return undefined;
   const fingerprint = hexOf(certificate);
-  // Node escapes commas within a name, so no name can pass for several.
-  const names = certificate.subjectaltname?.split(', ') ?? [];
-  const namesOf = (kind: 'DNS:' | 'URI:'): readonly string[] =>
-    names.filter((name) => name.startsWith(kind)).map((name) => name.slice(kind.length));
   return {
+    ...summaryOf(certificate),
     commonName: commonNameOf(certificate),
-    dnsNames: namesOf('DNS:'),
-    uris: namesOf('URI:'),
+    uris: namesOf(certificate, 'URI:'),
     serialNumber: certificate.serialNumber,
     fingerprint,
     rootFingerprint: rootFingerprintOf(socket, fingerprint, context),
     extendedKeyUsage: certificate.ext_key_usage ?? [],
+  };
+}
+
+function namesOf(certificate: NodePeerCertificate, kind: 'DNS:' | 'URI:'): readonly string[] {
+  // Node escapes commas within a name, so no name can pass for several.
+  const names = certificate.subjectaltname?.split(', ') ?? [];
+  return names.filter((name) => name.startsWith(kind)).map((name) => name.slice(kind.length));
+}
+
+function summaryOf(certificate: NodePeerCertificate): CertificateSummary {
+  return {
+    dnsNames: namesOf(certificate, 'DNS:'),
+    issuer: String(certificate.issuer?.CN ?? ''),
+    validFromMs: Date.parse(certificate.valid_from),
+    validToMs: Date.parse(certificate.valid_to),
   };
 }
 

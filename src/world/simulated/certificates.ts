@@ -4,12 +4,14 @@
  */
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { summaryOf } from '../certificate-summary.ts';
 import type { TlsIdentity } from '../world.ts';
 import { hash32 } from './random.ts';
 
 /** The part of a certificate that a handshake uses. */
 export interface Certificate {
   readonly commonName: string;
+  readonly issuer: string;
   readonly dnsNames: readonly string[];
   readonly uris: readonly string[];
   readonly fingerprint: string;
@@ -53,12 +55,10 @@ function readX509(text: string): Certificate {
   const signers = new Map<Certificate, boolean>();
   const certificate: Certificate = {
     commonName: /^CN=(.*)$/m.exec(x509.subject)?.[1] ?? '',
-    dnsNames: names.filter((name) => name.startsWith('DNS:')).map((name) => name.slice(4)),
+    ...summaryOf(x509),
     uris: names.filter((name) => name.startsWith('URI:')).map((name) => name.slice(4)),
     fingerprint: x509.fingerprint256.replaceAll(':', '').toLowerCase(),
     extendedKeyUsage: x509.keyUsage ?? [],
-    validFromMs: Date.parse(x509.validFrom),
-    validToMs: Date.parse(x509.validTo),
     isSignedBy: (authority) => {
       const remembered = signers.get(authority);
       if (remembered !== undefined) return remembered;
@@ -125,6 +125,7 @@ function readSimulated(text: string): Certificate {
   const fields = JSON.parse(text.split('\n')[1] ?? '') as SimulatedFields;
   const certificate: Certificate = {
     commonName: fields.commonName,
+    issuer: fields.authority,
     dnsNames: fields.names.filter((name) => !isAddress(name)),
     uris: fields.names.filter((name) => name.includes('://')),
     fingerprint: hash32(text).toString(16).padStart(8, '0').repeat(8),

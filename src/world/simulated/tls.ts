@@ -68,7 +68,10 @@ export function tlsClient(
       const hello = parse<ServerHello>(body);
       const server = readCertificates(hello.certPem);
       const refusal = refuseServer(server, options, deps.clock.now());
-      if (refusal) return side.refuse(BAD_CERTIFICATE, refusal);
+      if (refusal) {
+        refusal.certificate = server[0];
+        return side.refuse(BAD_CERTIFICATE, refusal);
+      }
       if (hello.wantsCertificate) {
         const certPem = options.identity?.certPem ?? null;
         side.send(CERTIFICATE, { certPem } satisfies CertificateMessage);
@@ -187,7 +190,9 @@ function factsOf(chain: readonly Certificate[]): PeerCertificate {
   const [leaf] = chain;
   if (!leaf) throw new Error('a verified chain has a certificate');
   const { commonName, dnsNames, uris, fingerprint, extendedKeyUsage } = leaf;
-  return { commonName, dnsNames, uris, fingerprint, extendedKeyUsage };
+  const { issuer, validFromMs, validToMs } = leaf;
+  const summary = { dnsNames, issuer, validFromMs, validToMs };
+  return { ...summary, commonName, uris, fingerprint, extendedKeyUsage };
 }
 
 function parse<T>(body: Uint8Array): T {

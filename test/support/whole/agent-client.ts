@@ -25,6 +25,7 @@ const TRIP_MS = 0.2;
 export function createSimulatedClient(
   agent: () => AgentAtWork | undefined,
   clock: Clock,
+  token = '',
 ): AgentClient {
   const request = async (asked: Request): Promise<Answer> => {
     await trip(clock);
@@ -32,7 +33,10 @@ export function createSimulatedClient(
     if (at === undefined) throw new Error('connect ECONNREFUSED');
     const { signal, end } = limited(at.gone, asked, clock);
     try {
-      const answer = await Promise.race([answerOf(at.context, asked, signal), failed(signal)]);
+      const answer = await Promise.race([
+        answerOf(at.context, { ...asked, token }, signal),
+        failed(signal),
+      ]);
       await trip(clock);
       return answer;
     } finally {
@@ -51,7 +55,7 @@ export function createSimulatedClient(
 
 async function answerOf(
   context: HttpContext,
-  asked: Request,
+  asked: Request & { readonly token: string },
   signal: AbortSignal,
 ): Promise<Answer> {
   const body = Buffer.from(asked.body ?? '');
@@ -59,7 +63,7 @@ async function answerOf(
     {
       method: asked.method,
       target: asked.path,
-      headers: {},
+      headers: asked.token === '' ? {} : { 'x-consul-token': asked.token },
       remoteAddress: '127.0.0.1',
       signal,
       closing: new AbortController().signal,

@@ -1,0 +1,65 @@
+/** Gives the explanation of a federation what it reads from the parts of a server. */
+
+import {
+  gatewayFacts,
+  ownCertificate,
+  serverNames,
+} from '../../src/federation/diagnosis/profile.ts';
+import { GATEWAY_KIND } from '../../src/federation/gateway-addresses.ts';
+import type { ServedMethod } from '../../src/rpc/method.ts';
+import { federationExplainEndpoints } from '../../src/server/endpoints/federation-explain.ts';
+import { serviceDumpByKind } from '../../src/state/store/read/health.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
+import type { Foundation } from './foundation.ts';
+import type { ServerRpcParts } from './rpc-parts.ts';
+
+export function explainMethods(
+  { plan, clusterWorld: world, tls, views, tokens }: Foundation,
+  store: StoreSource,
+  { dialer, pool, router }: ServerRpcParts,
+): readonly ServedMethod[] {
+  return federationExplainEndpoints({
+    world,
+    tls,
+    store,
+    dialer,
+    pool,
+    rpc: router.forwarder,
+    router: () => router.view(),
+    primaryGateways: plan.join.primaryGateways.addresses,
+    profile: () => ({
+      Datacenter: plan.datacenter,
+      Node: plan.node.name,
+      Primary: plan.primaryDatacenter,
+      Domain: plan.domain,
+      ThroughGateways: plan.connect.meshGatewayWanFederation,
+      Acls: plan.acls.enabled,
+      HasLeader: views.raft()?.leader !== undefined,
+      NowMs: world.clock.now(),
+      Certificate: ownCertificate(tls.configured().identity?.certPem),
+      Servers: serverNames(views.lan, plan.datacenter),
+      Gateways: serviceDumpByKind(store.view(), GATEWAY_KIND).result.map(gatewayFacts),
+    }),
+    wan: () => views.wan,
+    gossip: () => ({ ...plan.gossip, keys: views.wanKeys }),
+    token: () => ({ ...plan.acls, secret: tokens.secret('replication') }),
+    downSinceMs: (datacenter) => {
+      const link = views.links.view().get(datacenter);
+      return link?.state === 'down' ? link.sinceMs : 0;
+    },
+    copying: () => ({
+      Copies: views.copies().map(({ kind, state, lagMs, lastError }) => ({
+        Kind: kind,
+        State: state,
+        LagMs: lagMs,
+        Error: lastError,
+      })),
+      Conflicts: views.primary().conflicts.map(({ kind, cause, remedy }) => ({
+        ID: kind,
+        Cause: cause,
+        Remedy: remedy,
+      })),
+    }),
+    isServerOf: (facts, datacenter) => tls.isServerOf(facts, datacenter),
+  });
+}

@@ -1,0 +1,51 @@
+/** `/v1/federation/explain`: walks the way between two datacenters now. */
+
+import {
+  ExplainRequest,
+  type Explanation,
+  namesProblem,
+} from '../../../model/federation-explain.ts';
+import {
+  FEDERATION_EXPLAIN,
+  FEDERATION_EXPLAIN_OWN,
+} from '../../../rpc/methods/federation-explain.ts';
+import type { HttpContext } from '../context.ts';
+import {
+  type HttpAnswer,
+  HttpError,
+  type HttpRequest,
+  jsonAnswer,
+  prefixedBadRequest,
+} from '../message.ts';
+import { requestToken } from '../options.ts';
+import type { Route } from '../router.ts';
+
+/** A walk ends earlier by itself, but the token may have to be resolved in another datacenter. */
+const ANSWER_MS = 9_500;
+
+const TOO_LATE =
+  'No server has answered in time: none is reachable, or the token cannot be checked without the ' +
+  'primary datacenter. Ask the agent of a server, with its recovery token (acl.tokens.agent_recovery).';
+
+export const FEDERATION_EXPLAIN_ROUTES: readonly Route<HttpContext>[] = [
+  { path: '/v1/federation/explain', methods: ['GET'], handler: explain },
+];
+
+async function explain(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
+  const { rpc, agent, acls, clock } = context;
+  const From = http.query.get('from') || agent.own.datacenter;
+  const To = http.query.get('to');
+  const problem = namesProblem(From, To);
+  if (problem !== undefined) throw prefixedBadRequest(problem);
+  const Token = requestToken(http) || agent.defaultToken();
+  const asked = { From, To, AllowStale: true };
+  const answer =
+    acls?.tokens.recovery(Token) === undefined
+      ? rpc.call(FEDERATION_EXPLAIN, ExplainRequest.of({ ...asked, Token }), http.signal)
+      : rpc.call(FEDERATION_EXPLAIN_OWN, ExplainRequest.of(asked), http.signal);
+  const explanation = await new Promise<Explanation>((resolve, reject) => {
+    const timer = clock.setTimeout(() => reject(new HttpError(504, TOO_LATE)), ANSWER_MS);
+    answer.then(resolve, reject).finally(() => clock.clearTimeout(timer));
+  });
+  return jsonAnswer(JSON.stringify(explanation));
+}

@@ -1,0 +1,78 @@
+/** `federation explain`: walks the way between two datacenters, and names one cause and remedy. */
+
+import { printable } from '../../base/text/printable.ts';
+import type { Flags } from '../../config/flag-syntax.ts';
+import type { Explanation } from '../../model/federation-explain.ts';
+import type { Disk } from '../../world/world.ts';
+import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
+import { type Colour, tinted } from '../colours.ts';
+import { columns } from '../columns.ts';
+import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+
+const BROKEN = 2;
+
+const COLOURS: Readonly<Record<string, Colour>> = { ok: 'green', failed: 'red', note: 'yellow' };
+
+const TOKEN_HINT =
+  'It needs a token with operator:read. Where no token works, as in a datacenter that has not ' +
+  'joined, use the recovery token of a server (acl.tokens.agent_recovery) at that server.';
+
+export function federationExplainCommand(disk: Disk): Command {
+  return {
+    path: ['federation', 'explain'],
+    synopsis: 'Walks the way between two datacenters, and says what is wrong and what to do',
+    parameters: 'FROM TO',
+    flags: [{ name: 'json', kind: 'bool', help: 'Print one JSON object.' }, ...AGENT_FLAGS],
+    run: (flags, terminal) => {
+      if (flags.rest.length !== 2) {
+        throw new UsageError(
+          'Name two datacenters, after the flags: mobius federation explain east west',
+        );
+      }
+      return withAgentApi(disk, explain)(flags, terminal);
+    },
+  };
+}
+
+async function explain(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
+  const [from, to] = flags.rest;
+  terminal.status?.(`Walking from ${from} to ${to} and back`);
+  const body = await attempt('Error explaining the federation', () =>
+    api.get('/v1/federation/explain', { from, to }),
+  ).catch((error: unknown) => {
+    if (!(error instanceof Error) || !error.message.includes('code: 403')) throw error;
+    throw new CommandError(`${error.message}\n${TOKEN_HINT}`, { cause: error });
+  });
+  const explanation = JSON.parse(body.toString('utf8')) as Explanation;
+  const text = flags.bool('json')
+    ? JSON.stringify(explanation, null, 2)
+    : described(explanation, terminal);
+  terminal.out(`${text}\n`);
+  return explanation.healthy ? 0 : BROKEN;
+}
+
+function described(explanation: Explanation, terminal: Terminal): string {
+  const { from, to, healthy, cause, remedy, hops } = explanation;
+  const paint = (cell: string, column: number): string => {
+    const colour = column === 1 ? COLOURS[cell.trim()] : undefined;
+    return colour === undefined ? cell : tinted(terminal, colour, cell);
+  };
+  const rows = columns(
+    hops.map(({ status, hop, text }) => ['', status, hop, text]),
+    paint,
+  ).split('\n');
+  const lines = hops.flatMap((hop, at) => {
+    const begins = hop.from !== hops[at - 1]?.from;
+    const title = printable(`${hop.from} -> ${hop.to}`);
+    return [...(begins ? [...(at > 0 ? [''] : []), title] : []), rows[at] ?? ''];
+  });
+  const untried = hops.find(({ status, hop }) => status === 'skipped' && hop === 'call');
+  const well =
+    untried === undefined
+      ? `${from} and ${to} reach each other.`
+      : `${untried.to} reaches ${untried.from}. The way back was not tried.`;
+  const end = healthy
+    ? [tinted(terminal, 'green', printable(well))]
+    : [`${tinted(terminal, 'red', 'Cause:')}  ${printable(cause)}`, `Remedy: ${printable(remedy)}`];
+  return [...lines, '', ...end].join('\n');
+}

@@ -1,0 +1,94 @@
+/** Judges the certificates of servers. */
+
+import type { CertificateFacts, PathProbe, ServerProfile } from '../../model/federation-explain.ts';
+import { timeText } from '../links/faults.ts';
+import type { Fault } from './fault.types.ts';
+import { type Finding, failed, ok } from './findings.ts';
+
+export function certificateText({
+  Names,
+  Issuer,
+  ValidFromMs,
+  ValidToMs,
+}: CertificateFacts): string {
+  const name = Names.find((one) => one.includes('.server.')) ?? Names[0] ?? 'no name';
+  return `${name}, issued by "${Issuer}", valid from ${timeText(ValidFromMs)} to ${timeText(ValidToMs)}`;
+}
+
+export function ownCertificateFindings(self: ServerProfile): readonly Finding[] {
+  if (self.Certificate === null) return [];
+  const fault = validityFault(self.Certificate, self.Datacenter, self);
+  return [
+    fault ? failed('certificate', fault) : ok('certificate', certificateText(self.Certificate)),
+  ];
+}
+
+function nodeOf({ Names }: CertificateFacts): string {
+  return Names.find((name) => name.includes('.server.'))?.split('.')[0] ?? 'NODE';
+}
+
+function renewal(datacenter: string, node: string, { Domain }: ServerProfile): string {
+  const domain = Domain === 'consul' ? '' : ` -domain ${Domain}`;
+  return `"mobius tls cert create -server -dc ${datacenter} -node ${node}${domain}"`;
+}
+
+/** By the clock of `judge`. */
+function validityFault(
+  certificate: CertificateFacts,
+  datacenter: string,
+  judge: ServerProfile,
+): Fault | undefined {
+  const node = nodeOf(certificate);
+  const owner = `The certificate of ${node} in ${datacenter}`;
+  const renew = `a new one with ${renewal(datacenter, node, judge)}, install it on ${node}, and run "mobius reload" there.`;
+  const common = { hop: 'certificate', datacenter } as const;
+  if (judge.NowMs > certificate.ValidToMs) {
+    const cause = `${owner} expired at ${timeText(certificate.ValidToMs)}.`;
+    return { ...common, id: 'tls.expired', cause, remedy: `Create ${renew}` };
+  }
+  if (judge.NowMs >= certificate.ValidFromMs) return undefined;
+  return {
+    ...common,
+    id: 'tls.not-yet-valid',
+    cause: `${owner} is valid from ${timeText(certificate.ValidFromMs)}, and the clock of ${judge.Node} in ${judge.Datacenter} says ${timeText(judge.NowMs)}.`,
+    remedy: `Correct that clock if it is wrong. Otherwise create ${renew}`,
+  };
+}
+
+/** The fault if `self` has refused the certificate of a server of `to`, or the other way round. */
+export function trustFault(probe: PathProbe, self: ServerProfile, to: string): Fault | undefined {
+  const { Datacenter: from, Primary } = self;
+  const { Certificate: peer, Failure } = probe;
+  const own = `"${self.Certificate?.Issuer ?? 'its CA'}"`;
+  const secondary = from === Primary ? to : from;
+  const node = secondary === from ? self.Node : peer === null ? 'NODE' : nodeOf(peer);
+  const oneCa = `Use the ca_file of ${Primary} in ${secondary}, create certificates from that CA with ${renewal(secondary, node, self)}, and run "mobius reload".`;
+  const common = { hop: 'tls', datacenter: secondary } as const;
+  const isClosed = probe.Failed === 'call' && Failure !== 'timeout' && Failure !== 'answered';
+  if (
+    isClosed ||
+    (probe.Failed === 'tls' && Failure === 'refused' && probe.Source !== 'WAN pool')
+  ) {
+    return {
+      ...common,
+      id: 'tls.refused',
+      cause: `${to} closes the connection after it has seen the certificate of ${self.Node} in ${from}, which is from ${own}: it trusts another CA, or its clock is wrong.`,
+      remedy: `Check the clocks of ${to}. ${oneCa}`,
+    };
+  }
+  if (probe.Failed !== 'tls' || peer === null) return undefined;
+  if (Failure === 'expired') return validityFault(peer, to, self);
+  if (Failure === 'untrusted') {
+    const cause = `${from} has certificates from ${own}, and does not trust "${peer.Issuer}", the CA of the certificate of ${to}.`;
+    return { ...common, id: 'tls.other-ca', cause, remedy: oneCa };
+  }
+  if (Failure !== 'name-mismatch') return undefined;
+  const wanted = `${probe.Node && `${probe.Node}.`}server.${to}.${self.Domain}`;
+  return {
+    id: 'tls.name',
+    hop: 'tls',
+    datacenter: to,
+    cause: `The server behind ${probe.Via} has a certificate for ${peer.Names.join(', ')}, not for ${wanted}.`,
+    remedy: `If it is a server of ${to}, give it a certificate from ${renewal(to, probe.Node || 'NODE', self)}, and run "mobius reload" there. If not, correct that address.`,
+  };
+}

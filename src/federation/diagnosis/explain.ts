@@ -1,0 +1,86 @@
+/** Gathers what both datacenters observe toward each other, and explains it. */
+
+import { textOf } from '../../base/errors/text.ts';
+import type { Explanation, Survey } from '../../model/federation-explain.ts';
+import type { RpcPool } from '../../rpc/client/pool.ts';
+import { DIAL_KINDS } from '../../rpc/dialer.ts';
+import { FEDERATION_SURVEY } from '../../rpc/methods/federation-explain.ts';
+import { STATUS_PING } from '../../rpc/methods/status.ts';
+import type { RouterView } from '../../rpc/router-view.ts';
+import { pause } from '../../world/pause.ts';
+import { knownAbout, SURVEY_MS, type SurveyDeps, survey, waysTo } from './survey.ts';
+import { type Side, verdictOf } from './verdict.ts';
+import { type Call, Walk } from './walk.ts';
+
+/** Time to reach the other datacenter, before its own walk begins. */
+const REACH_MS = 2_500;
+const EXPLAIN_MS = REACH_MS + SURVEY_MS + 500;
+
+/** A connection that is already open is tried if no new one has answered by then. */
+const OPEN_CONNECTION_AFTER_MS = 500;
+
+export interface ExplainDeps extends SurveyDeps {
+  readonly pool: Pick<RpcPool, 'call'>;
+  router(): RouterView;
+}
+
+/** Ends within `EXPLAIN_MS`. */
+export async function explain(deps: ExplainDeps, from: string, to: string): Promise<Explanation> {
+  const own = deps.profile().Datacenter;
+  const sideOf = async (here: string, there: string): Promise<Side> =>
+    here === own ? { survey: await survey(deps, there) } : ask(deps, here, there);
+  // A third datacenter that reaches neither of the two has its own way to explain.
+  const isThird = own !== from && own !== to;
+  const [forward, backward, approach] = await Promise.all([
+    sideOf(from, to),
+    sideOf(to, from),
+    isThird ? survey(deps, from) : undefined,
+  ]);
+  return verdictOf({ from, to, forward, backward, approach });
+}
+
+/** Asks a server of `datacenter` to walk to `to`. */
+async function ask(deps: ExplainDeps, datacenter: string, to: string): Promise<Side> {
+  const walk = new Walk(deps, EXPLAIN_MS);
+  const reaching = new Walk(deps, REACH_MS);
+  try {
+    const call = await reaching.within(reach(deps, walk, datacenter)).catch(() => undefined);
+    if (call === undefined) return { unasked: 'unreachable' };
+    const request = { From: deps.profile().Datacenter, To: to };
+    const found: Survey = await walk.within(call(FEDERATION_SURVEY, request));
+    return { survey: found };
+  } catch (error) {
+    const text = textOf(error);
+    if (/can't find (method|service)/.test(text)) return { unasked: 'unsupported' };
+    return { unasked: 'failed', error: text };
+  } finally {
+    reaching.end();
+    walk.end();
+  }
+}
+
+/** The first way on which a server answers. An open connection may outlive what breaks new ones. */
+function reach(deps: ExplainDeps, walk: Walk, datacenter: string): Promise<Call> {
+  const known = knownAbout(deps, datacenter);
+  const { usual, direct } = waysTo(deps, known);
+  const isDialed = datacenter === known.Self.Primary || !known.Datacenters.includes(datacenter);
+  let found = false;
+  const answering = async (call: Call): Promise<Call> => {
+    await call(STATUS_PING, {});
+    found = true;
+    return call;
+  };
+  const fresh = [...usual, ...(isDialed ? direct : [])].map(async ({ via, dial }) => {
+    const opening = dial?.() ?? walk.open(via, datacenter, DIAL_KINDS['rpc-single'].alpn);
+    return answering(walk.callsOn(await walk.keep(opening)));
+  });
+  const pooled = async (): Promise<Call> => {
+    await pause(deps.world.clock, OPEN_CONNECTION_AFTER_MS);
+    const [server] =
+      deps.router().datacenters.find(({ name }) => name === datacenter)?.servers ?? [];
+    if (server === undefined || found)
+      throw new Error(`no connection to ${datacenter} is needed or open`);
+    return answering((method, request) => deps.pool.call(server, method, request));
+  };
+  return Promise.any([...fresh, pooled()]);
+}

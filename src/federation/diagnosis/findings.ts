@@ -1,0 +1,58 @@
+/** What one hop has shown: a line for operators, and a fault if it is broken. */
+
+import type { Fault, Hop } from './fault.types.ts';
+
+/**
+ * Which of several faults is the cause: the first in this order. What is plainly wrong in settings
+ * comes before what fails on the way, and that before what merely follows from other faults.
+ */
+export const RANKS = [
+  'settings',
+  'certificate',
+  'same-name',
+  'trust',
+  'gossip-key',
+  'agreement',
+  'leader',
+  'token',
+  'path',
+  'large-packet',
+  /** A gateway may lack its token, and so its routes, because the primary cannot be reached. */
+  'gateway',
+  /** Gateways, members and copies stay unknown as long as anything above is broken. */
+  'unknown-route',
+  'membership',
+  'copy',
+  /** One of several gateways or servers. */
+  'partial',
+] as const;
+
+export type Rank = (typeof RANKS)[number];
+
+export type Finding =
+  | { readonly hop: Hop; readonly status: 'ok' | 'note' | 'skipped'; readonly text: string }
+  | Failure;
+
+export interface Failure {
+  readonly hop: Hop;
+  readonly status: 'failed';
+  readonly text: string;
+  readonly rank: Rank;
+  readonly fault: Fault;
+}
+
+export function ok(hop: Hop, text: string): Finding {
+  return { hop, status: 'ok', text };
+}
+
+export function note(hop: Hop, text: string): Finding {
+  return { hop, status: 'note', text };
+}
+
+export function skipped(hop: Hop, text: string): Finding {
+  return { hop, status: 'skipped', text };
+}
+
+export function failed(rank: Rank, fault: Fault): Failure {
+  return { hop: fault.hop, status: 'failed', text: fault.cause, rank, fault };
+}

@@ -1,0 +1,110 @@
+/** Follows one new connection to another datacenter hop by hop, and records what it observes. */
+
+import { textOf } from '../../base/errors/text.ts';
+import { splitHostPort } from '../../base/text/host-port.ts';
+import { DCSpecificRequest } from '../../model/blocks.ts';
+import { CertificateFacts, PathProbe } from '../../model/federation-explain.ts';
+import { DIAL_KINDS } from '../../rpc/dialer.ts';
+import { RpcError } from '../../rpc/method.ts';
+import { FEDERATION_ECHO } from '../../rpc/methods/federation-explain.ts';
+import { STATUS_LEADER } from '../../rpc/methods/status.ts';
+import { encodeNote, type GatewayNote } from '../../wire/wanfed/inquiry.ts';
+import { TlsError } from '../../world/errors.ts';
+import type { ByteStream, CertificateSummary } from '../../world/world.ts';
+import { connectResultOf } from '../gateway/connect-result.ts';
+import { type Trace, tracePath } from './trace.ts';
+import { OutOfTime, type Walk } from './walk.ts';
+
+/** More than twenty packets of the usual size, and three of the largest. */
+export const LARGE_BYTES = 32 * 1024;
+
+export interface Way {
+  readonly from: string;
+  readonly to: string;
+  readonly via: string;
+  readonly source: 'catalog' | 'federation state' | 'primary_gateways' | 'WAN pool';
+  /** '' for any server. */
+  readonly node: string;
+  /** Opens the connection if it does not lead through a gateway. */
+  readonly dial?: () => Promise<ByteStream>;
+}
+
+/** Never rejects. `answered` is called as soon as a server has answered a call. */
+export async function probePath(walk: Walk, way: Way, answered: () => void): Promise<PathProbe> {
+  const { network, clock } = walk.deps.world;
+  const { from, to, via, node } = way;
+  let seen = PathProbe.of({ Via: via, Source: way.source, Node: node, Failed: 'resolve' });
+  const note = (more: Partial<PathProbe>): void => {
+    seen = { ...seen, ...more };
+  };
+  let trace: Promise<Trace> | undefined;
+  const throughGateway = async (): Promise<ByteStream> => {
+    const stream = await walk.connect(via);
+    note({ Failed: 'tls' });
+    trace = traceOf(walk, way);
+    return walk.secure(stream, to, node, DIAL_KINDS['rpc-single'].alpn);
+  };
+  try {
+    note({ Resolved: await walk.within(network.resolve(splitHostPort(via).host)), Failed: 'tcp' });
+    const stream = await (way.dial === undefined ? throughGateway() : walk.keep(way.dial()));
+    note({ Certificate: certificateFacts(stream.tls?.peer), Failed: 'call' });
+    const call = walk.callsOn(stream);
+    const startMs = clock.monotonic();
+    const leader = await call(STATUS_LEADER, DCSpecificRequest.of({ Datacenter: to }));
+    note({ CallMs: clock.monotonic() - startMs, HasLeader: leader !== '', Failed: 'large-packet' });
+    answered();
+    const Padding = new Uint8Array(LARGE_BYTES);
+    const echo = await call(FEDERATION_ECHO, { From: from, Padding }).catch(unlessRefused);
+    note({ Peer: echo?.Profile ?? null, Failed: '' });
+  } catch (error) {
+    note({ Failure: failureOf(error), Error: textOf(error) });
+    if (error instanceof TlsError) {
+      note({ Failed: 'tls', Certificate: certificateFacts(error.certificate) });
+    }
+  }
+  const traced = await trace?.then((first) =>
+    seen.Failed === 'tls' && first.notes.length === 0 ? first : confirmed(walk, way, first),
+  );
+  if (traced === undefined) return seen;
+  return { ...seen, Notes: Buffer.concat(traced.notes.map(encodeNote)), NotesEnd: traced.end };
+}
+
+/** A server that does not know the method has still read the whole request. */
+function unlessRefused(error: unknown): undefined {
+  if (error instanceof RpcError) return undefined;
+  throw error;
+}
+
+function failureOf(error: unknown): string {
+  if (error instanceof OutOfTime) return 'timeout';
+  if (error instanceof TlsError) return error.failure;
+  if (error instanceof RpcError) return 'answered';
+  return connectResultOf(error);
+}
+
+function traceOf(walk: Walk, { from, to, via, node }: Way): Promise<Trace> {
+  const serverName = walk.deps.tls.serverName(to, node);
+  const trace = tracePath(walk.deps.world, { from, via, serverName, timeoutMs: 3_500 });
+  return walk.within(trace).catch(() => ({ notes: [], end: 'silent' }));
+}
+
+/** A gateway waits only briefly, so its timeout counts only if it is repeated. */
+async function confirmed(walk: Walk, way: Way, first: Trace): Promise<Trace> {
+  const timeouts = (notes: readonly GatewayNote[]): number =>
+    notes.flatMap(({ attempts }) => attempts).filter(({ result }) => result === 'timeout').length;
+  if (timeouts(first.notes) === 0) return first;
+  const second = await traceOf(walk, way);
+  return second.notes.length > 0 && timeouts(second.notes) < timeouts(first.notes) ? second : first;
+}
+
+export function certificateFacts(
+  certificate: Partial<CertificateSummary> | undefined,
+): CertificateFacts | null {
+  if (certificate?.validToMs === undefined) return null;
+  return CertificateFacts.of({
+    Names: certificate.dnsNames ?? [],
+    Issuer: certificate.issuer ?? '',
+    ValidFromMs: certificate.validFromMs ?? 0,
+    ValidToMs: certificate.validToMs,
+  });
+}

@@ -1,0 +1,49 @@
+/** Reads what a server knows without asking anybody: its gateways, servers and certificate. */
+
+import { X509Certificate } from 'node:crypto';
+import type { CheckServiceNode } from '../../model/catalog.ts';
+import { serverOfMember } from '../../model/consul-tags.ts';
+import type { CertificateFacts, GatewayFacts, ServerName } from '../../model/federation-explain.ts';
+import { HEALTH_CRITICAL } from '../../model/health-check.ts';
+import type { MembersView } from '../../model/member.ts';
+import { summaryOf } from '../../world/certificate-summary.ts';
+import { BLOCKED_META } from '../gateway/registration.ts';
+import { FEDERATION_META, lanAddress, wanAddress } from '../gateway-addresses.ts';
+import { certificateFacts } from './probe.ts';
+
+export function gatewayFacts(entry: CheckServiceNode): GatewayFacts {
+  const { Service, Checks } = entry;
+  const [Lan, Wan] = [lanAddress(entry), wanAddress(entry)];
+  const Critical = (Checks ?? []).some(({ Status }) => Status === HEALTH_CRITICAL);
+  return {
+    Lan,
+    Wan,
+    HasWan: Boolean(Service?.TaggedAddresses?.['wan']?.Address) || Wan !== Lan,
+    ExposesServers: Service?.Meta?.[FEDERATION_META] === '1',
+    Critical,
+    Blocked: Critical && Service?.Meta?.[BLOCKED_META] === '1',
+  };
+}
+
+/**
+ * The servers of a pool. Those that have left count only in the LAN pool: they may still be alive
+ * in the WAN pool, where gossip is slower, and must not be taken for strangers.
+ */
+export function serversIn(pool: MembersView | undefined) {
+  return [...(pool?.members.values() ?? [])]
+    .flatMap((member) => serverOfMember(member) ?? [])
+    .filter(({ status }) => pool?.pool === 'lan' || status === 'alive' || status === 'failed');
+}
+
+export function serverNames(pool: MembersView | undefined, datacenter: string): ServerName[] {
+  return serversIn(pool)
+    .filter((server) => server.datacenter === datacenter)
+    .map(({ shortName, id, status }) => ({ Node: shortName, ID: id, Alive: status === 'alive' }))
+    .sort((a, b) => (a.Node < b.Node ? -1 : 1));
+}
+
+/** `null` without a certificate, and for one that is not X.509. */
+export function ownCertificate(pem: string | undefined): CertificateFacts | null {
+  if (!pem?.includes('-----BEGIN CERTIFICATE-----')) return null;
+  return certificateFacts(summaryOf(new X509Certificate(pem)));
+}

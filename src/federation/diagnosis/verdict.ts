@@ -1,0 +1,163 @@
+/** Derives one cause and one remedy from what both datacenters have observed. Pure. */
+
+import {
+  Explanation,
+  type HopLine,
+  type ServerProfile,
+  type Survey,
+} from '../../model/federation-explain.ts';
+import { timeText } from '../links/faults.ts';
+import { ownCertificateFindings } from './certificate-findings.ts';
+import {
+  agreementFindings,
+  copyFindings,
+  gossipFindings,
+  leaderFindings,
+  ownGatewayFindings,
+  sameNameFindings,
+  settingsFindings,
+  tokenFindings,
+  unknownDatacenterFindings,
+} from './datacenter-findings.ts';
+import { type Failure, type Finding, failed, RANKS, skipped } from './findings.ts';
+import { isAnswered, pathFindings } from './path-findings.ts';
+
+/** What one datacenter observes toward the other, or why that is not known. */
+export type Side =
+  | { readonly survey: Survey }
+  | { readonly unasked: 'unreachable' | 'unsupported' | 'failed'; readonly error?: string };
+
+export interface Observations {
+  readonly from: string;
+  readonly to: string;
+  readonly forward: Side;
+  readonly backward: Side;
+  /** From a third datacenter toward `from`. */
+  readonly approach?: Survey | undefined;
+}
+
+interface Direction {
+  readonly from: string;
+  readonly to: string;
+  readonly survey: Survey | undefined;
+  readonly findings: readonly Finding[];
+}
+
+export function verdictOf({ from, to, forward, backward, approach }: Observations): Explanation {
+  const both = [directionOf(from, to, forward, backward), directionOf(to, from, backward, forward)];
+  const isBlind = both.every(({ survey }) => survey === undefined);
+  const all = isBlind ? [...both, blindDirection(from, to, approach)] : both;
+  const hops = all.flatMap((direction): readonly HopLine[] =>
+    direction.findings.map(({ hop, status, text }) => ({
+      from: direction.from,
+      to: direction.to,
+      hop,
+      status,
+      text,
+    })),
+  );
+  const [first] = all
+    .flatMap((direction) =>
+      direction.findings.filter(isFailure).map((one) => ({ ...one, direction })),
+    )
+    .sort((a, b) => RANKS.indexOf(a.rank) - RANKS.indexOf(b.rank));
+  if (first === undefined) return Explanation.of({ from, to, healthy: true, hops });
+  const other = both.find((direction) => direction !== first.direction);
+  const cause = [first.fault.cause, ...circumstances(first, first.direction, other)].join(' ');
+  return { from, to, healthy: false, ...first.fault, cause, hops };
+}
+
+function isFailure(finding: Finding): finding is Failure {
+  return finding.status === 'failed';
+}
+
+function surveyOf(side: Side): Survey | undefined {
+  return 'survey' in side ? side.survey : undefined;
+}
+
+function directionOf(from: string, to: string, side: Side, opposite: Side): Direction {
+  if ('survey' in side) {
+    const findings = findingsOf(side.survey, surveyOf(opposite)?.Self);
+    return { from, to, survey: side.survey, findings };
+  }
+  const why = {
+    unreachable: `${from} cannot be asked from here; run this command there too`,
+    unsupported: `${from} runs Consul or an earlier version, and cannot be asked to walk`,
+    failed: `${from} has not reported its walk: ${side.error}`,
+  }[side.unasked];
+  return {
+    from,
+    to,
+    survey: undefined,
+    findings: [skipped('call', why), ...heardOf(from, opposite)],
+  };
+}
+
+/** What can be said about a datacenter that cannot be asked, from its federation state. */
+function heardOf(datacenter: string, opposite: Side): readonly Finding[] {
+  const survey = surveyOf(opposite);
+  if (!survey?.Self.ThroughGateways || !survey.Probes.some(isAnswered)) return [];
+  const own = survey.Self.Gateways.filter(({ ExposesServers }) => ExposesServers);
+  if (own.length === 0) return [];
+  const addresses = own.map(({ Wan }) => Wan).join(', ');
+  return [skipped('address', `not tried: ${datacenter} must reach ${addresses}`)];
+}
+
+function findingsOf(survey: Survey, opposite: ServerProfile | undefined): readonly Finding[] {
+  const peer = opposite ?? survey.Probes.find(({ Peer }) => Peer !== null)?.Peer ?? undefined;
+  const unknown = opposite === undefined ? unknownDatacenterFindings(survey) : [];
+  return [
+    ...settingsFindings(survey.Self, peer),
+    ...ownCertificateFindings(survey.Self),
+    ...ownGatewayFindings(survey.Self),
+    ...(unknown.length > 0 ? [...unknownWay(survey), ...unknown] : pathFindings(survey)),
+    ...gossipFindings(survey, peer),
+    ...leaderFindings(survey),
+    ...sameNameFindings(survey, peer),
+    ...agreementFindings(survey, peer),
+    ...tokenFindings(survey),
+    ...copyFindings(survey),
+  ];
+}
+
+/** A secondary that has never joined knows no names, so the way to its primary may be the cause. */
+function unknownWay(survey: Survey): readonly Finding[] {
+  if (survey.Datacenters.length > 2 || survey.Self.Primary === survey.Self.Datacenter) return [];
+  return pathFindings(survey).filter(
+    (finding) => !isFailure(finding) || !finding.fault.id.startsWith('route.'),
+  );
+}
+
+/** Neither datacenter could be asked by the third one in which the question was put. */
+function blindDirection(from: string, to: string, approach: Survey | undefined): Direction {
+  const findings = approach === undefined ? [] : findingsOf(approach, undefined);
+  const unasked = failed('partial', {
+    id: 'explain.not-asked',
+    hop: 'call',
+    datacenter: from,
+    cause: `Neither ${from} nor ${to} can be asked to walk, so nothing is known about the way between them.`,
+    remedy: `Run this command on a mobius server of ${from} or ${to}.`,
+  });
+  return {
+    from: approach?.Self.Datacenter ?? '',
+    to: from,
+    survey: approach,
+    findings: [...findings, unasked],
+  };
+}
+
+/** Since when the way is broken, and what still works. */
+function circumstances({ rank }: Failure, own: Direction, other: Direction | undefined): string[] {
+  if (rank === 'partial' && other !== undefined && own.survey?.Probes.some(isAnswered)) {
+    return [`${own.from} still reaches ${own.to}.`];
+  }
+  if (rank !== 'path') return [];
+  const sinceMs = own.survey?.DownSinceMs ?? 0;
+  const usual = other?.survey?.Probes.filter(({ Source }) => Source === 'catalog') ?? [];
+  return [
+    ...(sinceMs > 0
+      ? [`Calls from ${own.from} to ${own.to} have failed since ${timeText(sinceMs)}.`]
+      : []),
+    ...(usual.some(isAnswered) ? [`${own.to} reaches ${own.from}.`] : []),
+  ];
+}

@@ -1,0 +1,102 @@
+/** The new connections of one walk. They share a deadline, and are all closed at its end. */
+
+import { splitHostPort } from '../../base/text/host-port.ts';
+import { CallStream, decodedAnswer } from '../../rpc/client/call-stream.ts';
+import { RpcError, type RpcMethod } from '../../rpc/method.ts';
+import { encode } from '../../wire/msgpack/schema.ts';
+import { encodeRequest } from '../../wire/rpc/headers.ts';
+import type { TlsConfigurator } from '../../wire/tls/configurator.ts';
+import type { ByteStream, TimerId, World } from '../../world/world.ts';
+
+/** Long enough for two lost packets: the third one is sent after 3 s. */
+const CONNECT_TIMEOUT_MS = 3_500;
+
+/** Below the 5 s after which a gateway gives up, so that its silence is not taken for a refusal. */
+const HANDSHAKE_TIMEOUT_MS = 4_500;
+
+export interface WalkDeps {
+  readonly world: Pick<World, 'clock' | 'network' | 'random'>;
+  readonly tls: Pick<TlsConfigurator, 'outgoingAlpn' | 'serverName'>;
+}
+
+export class OutOfTime extends Error {
+  override readonly name = 'OutOfTime';
+}
+
+/** Calls on one connection, one after the other. Errors of the server are `RpcError`s. */
+export type Call = <Request, Reply>(
+  method: RpcMethod<Request, Reply>,
+  request: Request,
+) => Promise<Reply>;
+
+export class Walk {
+  readonly deps: WalkDeps;
+  readonly #streams = new Set<ByteStream>();
+  readonly #over: Promise<never>;
+  readonly #timer: TimerId;
+  #reject: ((error: Error) => void) | undefined;
+
+  constructor(deps: WalkDeps, limitMs: number) {
+    this.deps = deps;
+    this.#over = new Promise((_, reject) => {
+      this.#reject = reject;
+    });
+    // Marks the rejection as handled: no step may be waiting at the end.
+    this.#over.catch(() => {});
+    this.#timer = deps.world.clock.setTimeout(() => this.end(), limitMs);
+  }
+
+  /** Rejects with `OutOfTime` when the walk ends first. */
+  within<T>(step: Promise<T>): Promise<T> {
+    return Promise.race([step, this.#over]);
+  }
+
+  end(): void {
+    this.deps.world.clock.clearTimeout(this.#timer);
+    this.#reject?.(new OutOfTime('no answer in time'));
+    this.#reject = undefined;
+    for (const stream of this.#streams) stream.destroy();
+    this.#streams.clear();
+  }
+
+  /** Closes the stream at the end of the walk, also if it opens only later. */
+  keep(opening: Promise<ByteStream>): Promise<ByteStream> {
+    return this.within(
+      opening.then((stream) => {
+        if (this.#reject === undefined) stream.destroy();
+        else this.#streams.add(stream);
+        return stream;
+      }),
+    );
+  }
+
+  async connect(via: string): Promise<ByteStream> {
+    const to = { ...splitHostPort(via), timeoutMs: CONNECT_TIMEOUT_MS };
+    return this.keep(this.deps.world.network.connectTcp(to));
+  }
+
+  /** `node`: '' for any server. */
+  async secure(stream: ByteStream, datacenter: string, node: string, alpn: string) {
+    const target = { datacenter, node: node || '*', alpn };
+    const settings = this.deps.tls.outgoingAlpn(target, HANDSHAKE_TIMEOUT_MS);
+    return this.keep(this.deps.world.network.tlsClient(stream, settings));
+  }
+
+  /** A connection to any server of the datacenter. */
+  async open(via: string, datacenter: string, alpn: string): Promise<ByteStream> {
+    return this.secure(await this.connect(via), datacenter, '', alpn);
+  }
+
+  callsOn(connection: ByteStream): Call {
+    const stream = new CallStream(connection);
+    let sequence = 0;
+    return async (method, request) => {
+      sequence += 1;
+      const header = { ServiceMethod: method.name, Seq: sequence };
+      const sent = encodeRequest(header, encode(method.request, request));
+      const answer = await this.within(stream.exchange(sent));
+      if (answer.error !== '') throw new RpcError(answer.error);
+      return decodedAnswer(method.reply, answer, this.deps.world.clock);
+    };
+  }
+}

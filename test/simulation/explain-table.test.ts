@@ -1,0 +1,23 @@
+// Each fault of the table in a simulated federation: `explain` names it, and its remedy heals it.
+
+import { beforeAll, describe, it, vi } from 'vitest';
+import { SimulatedLab } from '../support/faults/simulated-lab.ts';
+import { playRow, ROWS } from '../support/faults/table.ts';
+import { seeds } from '../support/seeds.ts';
+
+vi.mock('node:crypto', async (original) => {
+  const crypto = await original<typeof import('node:crypto')>();
+  const { deterministicSign } = await import('../support/deterministic-sign.ts');
+  return { ...crypto, sign: deterministicSign(crypto) };
+});
+
+describe.each(seeds([1]))('explain names the cause, and its remedy heals, seed %i', (seed) => {
+  let lab: SimulatedLab;
+  beforeAll(async () => {
+    lab = new SimulatedLab(seed, { servers: 1, gateways: 1, pace: 'default' });
+    await lab.build();
+  }, 60_000);
+
+  for (const row of ROWS)
+    it(`when ${row.name}`, async () => void (await playRow(lab, row)), 60_000);
+});
