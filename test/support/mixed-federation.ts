@@ -39,7 +39,7 @@ export interface MixedFederation {
   /** `host`: the last part of its address. */
   startGateway(datacenter: Datacenter, host?: number): void;
   /** Kills the server, as a power failure would, and starts it again. */
-  restartServer(datacenter: Datacenter): Promise<void>;
+  restartServer(datacenter: Datacenter, disk?: 'kept' | 'lost'): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -85,8 +85,9 @@ export function startMixedFederation(options: MixedFederationOptions): MixedFede
     secondary,
     startGateway,
     stopGateway,
-    restartServer: async (datacenter) => {
+    restartServer: async (datacenter, disk = 'kept') => {
       await end(children.get(datacenter.name));
+      if (disk === 'lost') rmSync(join(folder, datacenter.name), { recursive: true });
       startServer(datacenter);
     },
     stop: async () => {

@@ -1,0 +1,123 @@
+/** Goal: the cases of the check of answers that depend on the exact order of calls. */
+
+import { describe, expect, test } from 'vitest';
+import { LogView } from '../../machines/raft/log-view.ts';
+import { CheckedCalls, EpochTracker } from '../../src/federation/replication/checked-calls.ts';
+import { followedIn } from '../../src/federation/replication/identity.ts';
+import { DCSpecificRequest } from '../../src/model/blocks.ts';
+import { PrimaryStamp } from '../../src/model/primary-stamp.ts';
+import type { RpcCaller } from '../../src/rpc/method.ts';
+import { FEDERATION_STATE_LIST } from '../../src/rpc/methods/federation-state.ts';
+import { Fsm } from '../../src/state/fsm/fsm.ts';
+import { createRaftApply } from '../../src/state/fsm/raft-apply.ts';
+import type { LogEntry } from '../../src/wire/raft/log-entry.ts';
+import { silentLog } from '../../src/world/log/log.ts';
+import { createSimulation } from '../../src/world/simulated/simulation.ts';
+
+type Answer = (method: string, request: DCSpecificRequest) => object;
+
+function secondary() {
+  const { clock, random } = createSimulation({ seed: 1 }).host({ name: 'a', addresses: [] }).world;
+  const fsm = new Fsm({ log: silentLog });
+  let index = 0;
+  const apply = async (data: Uint8Array) => {
+    index += 1;
+    return fsm.apply([{ index, term: 1, data, extensions: null }], index).responses[0];
+  };
+  const primary = { answer: (() => ({})) as Answer, server: 'one' };
+  const call = async ({ name }: { name: string }, request: DCSpecificRequest) => primary.answer(name, request);
+  const deps = { store: fsm.store, primaryDatacenter: 'east' };
+  const checked = new CheckedCalls({
+    ...deps,
+    rpc: { call } as RpcCaller,
+    raftApply: createRaftApply({ consensus: { apply }, random, log: silentLog }),
+    clock,
+    server: () => primary.server,
+  });
+  const list = async (answer: Answer): Promise<number> => {
+    primary.answer = answer;
+    const request = DCSpecificRequest.of({ Datacenter: 'east', AllowStale: true });
+    return (await checked.call(FEDERATION_STATE_LIST, request)).Index;
+  };
+  const refused = () => followedIn(fsm.store.view())?.refused?.why;
+  return { primary, list, refused, epochs: new EpochTracker(deps) };
+}
+
+function stamped(Index: number, stamp: Partial<PrimaryStamp> = {}) {
+  const usual = { ClusterID: 'a', Epoch: 'e1', AppliedIndex: Index, AtMs: 1000 };
+  return { Index, PrimaryStamp: PrimaryStamp.of({ ...usual, ...stamp }) };
+}
+
+describe('with stamps', () => {
+  test('a follower that lags is neither copied nor a conflict', async () => {
+    const { list, refused } = secondary();
+    await list(() => stamped(50));
+    expect(await list((_, { AllowStale }) => stamped(AllowStale ? 40 : 55))).toBe(55);
+    expect(await list((_, { AllowStale }) => stamped(60, AllowStale ? { Epoch: '' } : {}))).toBe(60);
+    expect(refused()).toBeUndefined();
+  });
+
+  test('one lost write is noticed, and a server without stamps does not end that', async () => {
+    const { list, refused } = secondary();
+    await list(() => stamped(50));
+    const later = (end: number) => () => stamped(900, { Epoch: 'e2', Earlier: { e1: end } });
+    await expect(list(later(49))).rejects.toThrow('not from the known primary');
+    await expect(list(() => ({ Index: 900, TrustDomain: 'a.consul' }))).rejects.toThrow();
+    expect(refused()).toBe('rolled-back');
+    expect([await list(later(50)), refused()]).toEqual([900, undefined]);
+  });
+
+  test('a restore counts only if it came after the last copy', async () => {
+    const { list } = secondary();
+    await list(() => stamped(50));
+    await expect(list(() => stamped(9, { Epoch: 'e2', RestoredAtMs: 999 }))).rejects.toThrow();
+    expect(await list(() => stamped(9, { Epoch: 'e2', RestoredAtMs: 1001 }))).toBe(9);
+  });
+
+  test('after a new epoch, a replicator compares everything once', async () => {
+    const { list, epochs } = secondary();
+    const used: number[] = [];
+    for (const Epoch of ['e1', 'e1', 'e2', 'e2']) {
+      await epochs.fetch(50, () => list(() => stamped(50, { Epoch, Earlier: { e1: 50 } })));
+      await epochs.apply(50, async (lastIndex) => void used.push(lastIndex));
+    }
+    expect(used).toEqual([0, 50, 0, 50]);
+  });
+});
+
+describe('without stamps', () => {
+  const cluster = (id: string, Index: number) => ({ Index, TrustDomain: `${id}.consul` });
+
+  test('a list is refused if the cluster is replaced while it is read', async () => {
+    const { list } = secondary();
+    await list(() => cluster('a', 5));
+    let id = 'a';
+    const replaced: Answer = (method) => {
+      if (method === FEDERATION_STATE_LIST.name) id = 'b';
+      return cluster(id, 6);
+    };
+    await expect(list(replaced)).rejects.toThrow('not from the known primary');
+  });
+
+  test('a list is refused if another server has sent it than the cluster ID', async () => {
+    const { primary, list } = secondary();
+    await list(() => cluster('a', 5));
+    const moving: Answer = (method) => {
+      if (method === FEDERATION_STATE_LIST.name) primary.server += ' more';
+      return cluster('a', 6);
+    };
+    await expect(list(moving)).rejects.toThrow();
+  });
+
+  test('nothing is copied from a primary whose CA is not initialized yet', async () => {
+    const { list } = secondary();
+    await list(() => cluster('a', 5));
+    await expect(list(() => ({ Index: 6, TrustDomain: '' }))).rejects.toThrow('its identity yet');
+  });
+});
+
+test('an epoch ends with the last entry of its term', () => {
+  const entries = [2, 2, 4, 5, 5].map((Term, at) => ({ Index: 11 + at, Term, Data: null, Extensions: null }));
+  const log = LogView.from({ index: 10, term: 2 }, entries as unknown as LogEntry[]);
+  expect([1, 2, 3, 4, 9].map((term) => log.lastIndexUpTo(term))).toEqual([10, 12, 12, 13, 15]);
+});
