@@ -25,7 +25,8 @@ function secondary() {
     return fsm.apply([{ index, term: 1, data, extensions: null }], index).responses[0];
   };
   const primary = { answer: (() => ({})) as Answer, server: 'one' };
-  const call = async ({ name }: { name: string }, request: DCSpecificRequest) => primary.answer(name, request);
+  const call = async ({ name }: { name: string }, request: DCSpecificRequest) =>
+    primary.answer(name, request);
   const deps = { store: fsm.store, primaryDatacenter: 'east' };
   const checked = new CheckedCalls({
     ...deps,
@@ -45,7 +46,7 @@ function secondary() {
 
 function stamped(Index: number, stamp: Partial<PrimaryStamp> = {}) {
   const usual = { ClusterID: 'a', Epoch: 'e1', AppliedIndex: Index, AtMs: 1000 };
-  return { Index, PrimaryStamp: PrimaryStamp.of({ ...usual, ...stamp }) };
+  return { Index, TrustDomain: 'a.consul', PrimaryStamp: PrimaryStamp.of({ ...usual, ...stamp }) };
 }
 
 describe('with stamps', () => {
@@ -53,7 +54,9 @@ describe('with stamps', () => {
     const { list, refused } = secondary();
     await list(() => stamped(50));
     expect(await list((_, { AllowStale }) => stamped(AllowStale ? 40 : 55))).toBe(55);
-    expect(await list((_, { AllowStale }) => stamped(60, AllowStale ? { Epoch: '' } : {}))).toBe(60);
+    expect(await list((_, { AllowStale }) => stamped(60, AllowStale ? { Epoch: '' } : {}))).toBe(
+      60,
+    );
     expect(refused()).toBeUndefined();
   });
 
@@ -117,7 +120,12 @@ describe('without stamps', () => {
 });
 
 test('an epoch ends with the last entry of its term', () => {
-  const entries = [2, 2, 4, 5, 5].map((Term, at) => ({ Index: 11 + at, Term, Data: null, Extensions: null }));
+  const entries = [2, 2, 4, 5, 5].map((Term, at) => ({
+    Index: 11 + at,
+    Term,
+    Data: null,
+    Extensions: null,
+  }));
   const log = LogView.from({ index: 10, term: 2 }, entries as unknown as LogEntry[]);
   expect([1, 2, 3, 4, 9].map((term) => log.lastIndexUpTo(term))).toEqual([10, 12, 12, 13, 15]);
 });

@@ -53,7 +53,9 @@ async function started(programs: readonly [Program, Program]): Promise<MixedFede
 }
 
 describe.skipIf(!installed)('the identity of the primary', () => {
-  it('stops copying of an empty Consul, which the remedy restores', { timeout: LIMIT_MS }, async () => {
+  it('stops copying of an empty Consul, which the remedy restores', {
+    timeout: LIMIT_MS,
+  }, async () => {
     const running = await started(['consul', 'mobius']);
     const { primary, secondary } = running;
     const before = await rootsOf(secondary);
@@ -75,11 +77,20 @@ describe.skipIf(!installed)('the identity of the primary', () => {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const Config = { PrivateKey: privateKey.export({ type: 'sec1', format: 'pem' }) };
     const config = JSON.stringify({ Provider: 'consul', Config, ForceWithoutCrossSigning: true });
-    await expect.poll(() => ask(primary, '/v1/connect/ca/configuration', config), { timeout: 30_000, interval: 500 }).toMatchObject({ status: 200 });
+    await expect
+      .poll(() => ask(primary, '/v1/connect/ca/configuration', config), {
+        timeout: 30_000,
+        interval: 500,
+      })
+      .toMatchObject({ status: 200 });
     await copies(running, 'after');
     const after = await rootsOf(primary);
     expect(after.TrustDomain).toBe(before.TrustDomain);
-    await untilHolds(secondary, ROOTS, (roots) => (roots as Roots).ActiveRootID === after.ActiveRootID);
+    await untilHolds(
+      secondary,
+      ROOTS,
+      (roots) => (roots as Roots).ActiveRootID === after.ActiveRootID,
+    );
     for (const datacenter of [primary, secondary]) {
       expect((await ask(datacenter, '/v1/config/service-defaults/before')).status).toBe(200);
       await untilHolds(datacenter, '/v1/agent/connect/ca/leaf/web', () => true);
@@ -92,7 +103,9 @@ describe.skipIf(!installed)('the identity of the primary', () => {
     const { primary, secondary } = running;
     const announced = `${(await rootsOf(primary)).TrustDomain.split('.')[0]}/1`;
     await untilHolds(secondary, '/v1/agent/members?wan=1', (members) =>
-      (members as { Tags: { primary_id?: string } }[]).some(({ Tags }) => Tags.primary_id === announced),
+      (members as { Tags: { primary_id?: string } }[]).some(
+        ({ Tags }) => Tags.primary_id === announced,
+      ),
     );
     await copies(running, 'after');
     await untilHolds(secondary, '/v1/catalog/nodes?dc=dc1', () => true);
