@@ -1,5 +1,6 @@
 /** What every implementation of TLS over a stream must do. */
 
+import { X509Certificate } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ByteStream, TlsClientOptions, TlsServerOptions } from '../../src/world/world.ts';
 import {
@@ -83,6 +84,9 @@ export function tlsCompliance(name: string, open: OpenBench): void {
           dnsNames: ['client.dc1.consul'],
           extendedKeyUsage: ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'],
           fingerprint: expect.stringMatching(/^[0-9a-f]{64}$/),
+          rootFingerprint: new X509Certificate(authority).fingerprint256
+            .replaceAll(':', '')
+            .toLowerCase(),
         },
       });
     });

@@ -80,7 +80,7 @@ export function tlsClient(
         {
           alpn: hello.alpn,
           servername: options.servername ?? null,
-          ...(options.verify === 'none' ? {} : { peer: factsOf(server) }),
+          ...(options.verify === 'none' ? {} : { peer: factsOf(server, options.caPem) }),
         },
         options.halfClose,
       );
@@ -128,7 +128,7 @@ export function tlsServer(
         const now = deps.clock.now();
         const refusal = refuseChain(client, options.caPem, CLIENT_AUTH, 'client', now);
         if (refusal) return side.refuse(BAD_CERTIFICATE, refusal);
-        return side.succeed({ ...facts, peer: factsOf(client) });
+        return side.succeed({ ...facts, peer: factsOf(client, options.caPem) });
       });
     });
   });
@@ -166,16 +166,12 @@ function refuseChain(
 ): TlsError | undefined {
   const [leaf] = chain;
   if (!leaf) return new TlsError('no-certificate', `x509: the ${peer} sent no certificate`);
-  const authorities = caPem.flatMap(readCertificates);
-  const signedBy = (certificate: Certificate, depth: number): boolean =>
-    authorities.some((authority) => certificate.isSignedBy(authority)) ||
-    (depth < chain.length &&
-      chain.some((next) => certificate.isSignedBy(next) && signedBy(next, depth + 1)));
-  if (!signedBy(leaf, 1)) {
+  if (rootOf(chain, caPem) === undefined) {
     const words = `x509: certificate ${leaf.commonName} of the ${peer} is signed by unknown authority`;
     return new TlsError('untrusted', words);
   }
-  if (nowMs < leaf.validFromMs || nowMs > leaf.validToMs) {
+  const isValid = (one: Certificate): boolean => one.validFromMs <= nowMs && nowMs <= one.validToMs;
+  if (!isValid(leaf) || rootOf(chain, caPem, isValid) === undefined) {
     const words = `x509: certificate ${leaf.commonName} of the ${peer} has expired or is not yet valid`;
     return new TlsError('expired', words);
   }
@@ -186,13 +182,37 @@ function refuseChain(
   return undefined;
 }
 
-function factsOf(chain: readonly Certificate[]): PeerCertificate {
+/** The trusted authority that the first certificate of the chain leads to, by `usable` ones. */
+function rootOf(
+  chain: readonly Certificate[],
+  caPem: readonly string[],
+  usable: (certificate: Certificate) => boolean = () => true,
+): Certificate | undefined {
+  const authorities = caPem.flatMap(readCertificates).filter(usable);
+  const above = (certificate: Certificate, left: readonly Certificate[]): Certificate | undefined =>
+    authorities.find((authority) => certificate.isSignedBy(authority)) ??
+    left
+      .filter((next) => certificate.isSignedBy(next))
+      .map((next) =>
+        above(
+          next,
+          left.filter((other) => other !== next),
+        ),
+      )
+      .find((root) => root !== undefined);
+  const [leaf, ...between] = chain;
+  return leaf && above(leaf, between.filter(usable));
+}
+
+function factsOf(chain: readonly Certificate[], caPem: readonly string[]): PeerCertificate {
   const [leaf] = chain;
   if (!leaf) throw new Error('a verified chain has a certificate');
   const { commonName, dnsNames, uris, fingerprint, extendedKeyUsage } = leaf;
   const { issuer, validFromMs, validToMs } = leaf;
   const summary = { dnsNames, issuer, validFromMs, validToMs };
-  return { ...summary, commonName, uris, fingerprint, extendedKeyUsage };
+  const root = rootOf(chain, caPem);
+  const facts = { ...summary, commonName, uris, fingerprint, extendedKeyUsage };
+  return root === undefined ? facts : { ...facts, rootFingerprint: root.fingerprint };
 }
 
 function parse<T>(body: Uint8Array): T {
