@@ -15,6 +15,12 @@ import { type FeedDeps, HealthFeed, type HealthSubject } from './health-feed.ts'
 import type { SubscribeRequest } from './subscribe-request.ts';
 import { Subscriber } from './subscriber.ts';
 
+/**
+ * Rights also end without a change of this store: a token expires while the primary, which removes
+ * it, is out of reach, or it is deleted there and this datacenter has no copy of it.
+ */
+const RIGHTS_CHECK_MS = 1_000;
+
 export interface SubscriptionDeps extends FeedDeps {
   /** `null`: ACLs are disabled. */
   readonly acls: Pick<Guard, 'resolve'> | null;
@@ -38,6 +44,7 @@ export class Subscriptions {
   readonly #feeds = new Map<string, SharedFeed>();
   readonly #tokens = new Map<string, TokenUse>();
   #watchingAcls = false;
+  #checkIsArmed = false;
 
   constructor(deps: SubscriptionDeps) {
     this.#deps = deps;
@@ -107,6 +114,17 @@ export class Subscriptions {
     if (call.signal.aborted) left();
     else call.signal.addEventListener('abort', left, { once: true });
     this.#watchAcls();
+    this.#checkRepeatedly();
+  }
+
+  #checkRepeatedly(): void {
+    if (this.#checkIsArmed || this.#tokens.size === 0) return;
+    this.#checkIsArmed = true;
+    this.#deps.clock.setTimeout(() => {
+      this.#checkIsArmed = false;
+      for (const [token, use] of this.#tokens) void this.#checkRights(token, use);
+      this.#checkRepeatedly();
+    }, RIGHTS_CHECK_MS);
   }
 
   /** Checks the rights of all tokens in use whenever a token, policy or role has changed. */
