@@ -31,9 +31,10 @@ const { values: options, positionals: wanted } = parseArgs({
 
 const say = (text: string): void => void process.stdout.write(`${text}\n`);
 
+/** From the content of the commit: a run before a push plays the same seeds as the one after it. */
 function seedOfCommit(): number {
   try {
-    const commit = execFileSync('git', ['rev-parse', 'HEAD'], { cwd: ROOT, stdio: 'pipe' });
+    const commit = execFileSync('git', ['rev-parse', 'HEAD^{tree}'], { cwd: ROOT, stdio: 'pipe' });
     return 1 + Number.parseInt(commit.toString().slice(0, 6), 16);
   } catch {
     say('this is no git repository: the first seed is 1');
