@@ -91,7 +91,7 @@ export async function agentParts(base: Foundation, control: AgentControl): Promi
     pools: [...(server?.wan ?? []), lan.transport, lan.pool],
     local: [...local.children, ...coordinateParts(base, caller)],
     listeners,
-    joiners: joinParts(base, server?.store),
+    joiners: joinParts(base, server),
   };
   const actors = [...namesIn(Object.values(parts).flat()), ...(server ? ['replicators'] : [])];
   const reload = reloadSpec({ ...base, readAgain: control.readAgain, actors });

@@ -4,6 +4,7 @@ import type { Post } from '../../machines/routes.ts';
 import { datacenterMaps, datacenterOrder } from '../../src/agent/datacenter-order.ts';
 import { joinHostPort } from '../../src/base/text/host-port.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
+import type { StatusSources } from '../../src/federation/status/server-report.ts';
 import { serverOfMember } from '../../src/model/consul-tags.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import type { RouterView } from '../../src/rpc/router-view.ts';
@@ -39,6 +40,7 @@ export interface EndpointSources {
   readonly rpc: RpcCaller;
   readonly router: () => RouterView;
   readonly autopilot: AutopilotBoard;
+  readonly status: StatusSources;
   readonly federationStatesSupported: () => boolean;
   readonly replication: ReplicationFacts | undefined;
 }
@@ -52,6 +54,7 @@ export function endpointDeps(sources: EndpointSources): EndpointDeps {
     replication: sources.replication,
     autoEncrypt: base.plan.autoEncrypt.allowTls ? base.tls : null,
     autoConfig: autoConfigFacts(base),
+    status: sources.status,
     store: sources.store,
     rpc: sources.rpc,
     log: base.log.child('rpc-endpoints'),

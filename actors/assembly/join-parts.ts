@@ -6,12 +6,14 @@ import { carriesServers } from '../../src/federation/gateway-addresses.ts';
 import { anyServerOf, noDiscovery } from '../../src/federation/join-addresses.ts';
 import { federationStates } from '../../src/state/store/read/small-tables.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
-import { createRetryJoinActor } from '../federation/retry-join.ts';
+import { createRetryJoinActor, type RetryJoinDeps } from '../federation/retry-join.ts';
 import { child } from './child.ts';
 import type { Foundation } from './foundation.ts';
+import type { ServerParts } from './server-parts.ts';
 
-/** `store` is given on servers only. */
-export function joinParts(base: Foundation, store?: StoreSource): readonly ChildSpec[] {
+type Server = Pick<ServerParts, 'store' | 'claimName'>;
+
+export function joinParts(base: Foundation, server?: Server): readonly ChildSpec[] {
   const { plan, bus, log } = base;
   const common = { log: log.child('retry-join'), discovery: noDiscovery };
   const { retryLan, primaryGateways } = plan.join;
@@ -28,7 +30,7 @@ export function joinParts(base: Foundation, store?: StoreSource): readonly Child
     }),
   );
   if (plan.role === 'client' || plan.ports.serfWan === null) return [lan];
-  const wan = wanJoiner(base, store);
+  const wan = wanJoiner(base, server);
   const secondary = plan.datacenter !== plan.primaryDatacenter;
   if (!plan.connect.meshGatewayWanFederation || !secondary) return [lan, wan];
   const gateways = spec(
@@ -51,7 +53,7 @@ export function joinParts(base: Foundation, store?: StoreSource): readonly Child
 }
 
 /** In a federation through mesh gateways, servers of other datacenters are joined by name. */
-function wanJoiner(base: Foundation, store: StoreSource | undefined): ChildSpec {
+function wanJoiner(base: Foundation, server: Server | undefined): ChildSpec {
   const { plan, bus, log } = base;
   const { startWan, retryWan } = plan.join;
   const retries = { attemptsMax: retryWan.triesMax, intervalMs: retryWan.intervalMs };
@@ -63,7 +65,7 @@ function wanJoiner(base: Foundation, store: StoreSource | undefined): ChildSpec 
   } as const;
   const joiner = (
     own: Pick<RetryJoinInput, 'addresses' | 'startsWith' | 'watched'>,
-    more?: { readonly moreAddresses: () => readonly string[] },
+    more?: Pick<RetryJoinDeps, 'moreAddresses' | 'beforeJoin'>,
   ): ChildSpec =>
     spec(
       'retry-join.wan',
@@ -76,11 +78,16 @@ function wanJoiner(base: Foundation, store: StoreSource | undefined): ChildSpec 
   }
   if (plan.datacenter !== plan.primaryDatacenter) {
     const addresses = [anyServerOf(plan.primaryDatacenter)];
-    return joiner({ addresses, startsWith: 'gateways', watched: 'primary' });
+    const beforeJoin = async (): Promise<void> => {
+      const refusal = (await server?.claimName()) ?? null;
+      base.views.links.refusal = refusal;
+      if (refusal !== null) throw new Error(`${refusal.cause} ${refusal.remedy}`);
+    };
+    return joiner({ addresses, startsWith: 'gateways', watched: 'primary' }, { beforeJoin });
   }
   return joiner(
     { addresses: [], startsWith: 'gateways', watched: 'others' },
-    store && { moreAddresses: () => othersOf(store, plan.datacenter) },
+    server && { moreAddresses: () => othersOf(server.store, plan.datacenter) },
   );
 }
 

@@ -9,8 +9,10 @@ import type { BootstrapInput } from '../../machines/server/bootstrap.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { joinHostPort, splitHostPort } from '../../src/base/text/host-port.ts';
+import type { Fault } from '../../src/federation/diagnosis/fault.ts';
 import { gatewayReasons } from '../../src/federation/diagnosis/reasons.ts';
 import { createGatewayPicker, type FailoverPicker } from '../../src/federation/gateway-picker.ts';
+import { claimName } from '../../src/federation/name-claim.ts';
 import { DCSpecificRequest } from '../../src/model/blocks.ts';
 import { faultOf } from '../../src/rpc/errors.ts';
 import type { Guard } from '../../src/rpc/guard.ts';
@@ -41,11 +43,13 @@ import { createLinkCounts } from '../federation/packet-links.ts';
 import { createWanfedTransportActor } from '../federation/wanfed-transport.ts';
 import type { LanListener } from '../gossip/lan.ts';
 import type { AutopilotBoard } from '../leader/autopilot.ts';
+import { federationChecksDuty } from '../leader/federation-checks.ts';
 import { createFederationPusherActor } from '../leader/federation-pusher.ts';
 import { createAlpnListenerActor } from '../port/alpn-listener.ts';
 import { createPortCounts } from '../port/connections.ts';
 import { createBootstrapActor } from '../server/bootstrap.ts';
 import { createCoordinateBatcherActor } from '../server/coordinate-batcher.ts';
+import { upkeepSpec } from '../server/upkeep.ts';
 import { autopilotDuty } from './autopilot-parts.ts';
 import { child } from './child.ts';
 import { type ConsensusParts, consensusParts } from './consensus-parts.ts';
@@ -58,6 +62,7 @@ import { linksSpec } from './link-parts.ts';
 import { wanParts } from './pools.ts';
 import { type PrimaryParts, primaryParts } from './primary-parts.ts';
 import { type RpcParts, type ServerRpcParts, serverRpcParts } from './rpc-parts.ts';
+import { statusSources } from './status-parts.ts';
 
 export interface ServerParts {
   readonly rpc: ServerRpcParts & Pick<RpcParts, 'snapshots'>;
@@ -67,6 +72,8 @@ export interface ServerParts {
   /** Resolves tokens for routes that the agent answers itself; absent without ACLs. */
   readonly acls: Pick<Guard, 'resolve'> | undefined;
   readonly picker: FailoverPicker;
+  /** Resolves with the objection of other servers that have the name of this datacenter. */
+  readonly claimName: () => Promise<Fault | null>;
   /** Actors of the server that receive the members of the LAN pool. */
   readonly lanListeners: readonly LanListener[];
   /** fsm, then raft. */
@@ -100,7 +107,9 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
   });
   const board: AutopilotBoard = { state: null };
   const federation = federationParts(base, raft, rpc, primary);
+  const status = statusSources(base, raft, rpc);
   const deps = endpointDeps({
+    status,
     ...raft,
     base,
     acls,
@@ -121,6 +130,7 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
     raftApply: raft.raftApply,
     acls: acls === null ? undefined : restoredGuard(deps, acls),
     picker,
+    claimName: () => claimName(status, rpc.pool),
     lanListeners: LAN_LISTENERS,
     state: raft.children,
     children: [
@@ -129,12 +139,18 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
       ...(wan === undefined ? [] : [linksSpec(base, raft.store, rpc, picker)]),
       ...writerSpecs(base, raft, rpc),
       ...federation.children,
+      upkeepSpec(base.log.child('upkeep'), status, () => {}),
       leaderSpec(base, { ...raft, barrier: primary.barrier }, [
         ...storeDuties(base, raft),
         ...tokenDuties(base, raft),
         autopilotDuty(base, raft, rpc, board),
         ...federation.duties,
         ...(federated && !isSecondary(base) ? [pusherSpec(base, raft.store, rpc, primary)] : []),
+        federationChecksDuty({
+          ...raft,
+          log: base.log.child('federation-checks'),
+          sources: status,
+        }),
       ]),
       portSpec(base, { ...rpc, snapshots }, grpcServer(base, rpc, deps)),
     ],

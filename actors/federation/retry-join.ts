@@ -54,6 +54,8 @@ interface CommonDeps {
   readonly discovery: Discovery;
   /** Added to the configured entries at each attempt. */
   readonly moreAddresses?: () => readonly string[];
+  /** If it rejects, the attempt has failed with that error. */
+  readonly beforeJoin?: () => Promise<void>;
 }
 
 export type RetryJoinDeps = CommonDeps &
@@ -126,6 +128,7 @@ export function createRetryJoinActor(deps: RetryJoinDeps): typeof retryJoinMachi
 async function join(deps: RetryJoinDeps, addresses: readonly string[]): Promise<number> {
   const question = { type: 'members.join', addresses, oldEvents: 'ignore' } as const;
   const limit = { timeoutMs: JOIN_TIMEOUT_MS };
+  await deps.beforeJoin?.();
   let outcome: JoinOutcome;
   switch (deps.variant) {
     case 'lan':

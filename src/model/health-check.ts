@@ -69,3 +69,8 @@ export const HEALTH_CRITICAL = 'critical';
 export const HEALTH_ANY = 'any';
 /** The check that the leader maintains for each member of the LAN pool. */
 export const SERF_HEALTH_CHECK_ID = 'serfHealth';
+/**
+ * The `Type` of the checks of links, copies, gateways and certificates. They say nothing about the
+ * server that they are on, so lists of instances leave them out, and with these DNS.
+ */
+export const FEDERATION_CHECK = 'federation';

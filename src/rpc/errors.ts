@@ -106,3 +106,8 @@ export function isRetryable(error: unknown, access: 'read' | 'write'): boolean {
     text.includes(SESSION_SHUTDOWN)
   );
 }
+
+/** Whether the error text says that the peer lacks the method: it is Consul, or an older release. */
+export function isUnknownMethod(text: string): boolean {
+  return text.includes("rpc: can't find ");
+}

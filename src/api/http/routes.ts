@@ -21,6 +21,7 @@ import { DISCOVERY_CHAIN_ROUTES } from './handlers/discovery-chain.ts';
 import { EVENT_ROUTES } from './handlers/event.ts';
 import { FEDERATION_EXPLAIN_ROUTES } from './handlers/federation-explain.ts';
 import { FEDERATION_STATE_ROUTES } from './handlers/federation-states.ts';
+import { FEDERATION_STATUS_ROUTES } from './handlers/federation-status.ts';
 import { HEALTH_ROUTES } from './handlers/health.ts';
 import { INTENTION_ROUTES } from './handlers/intentions.ts';
 import { INTERNAL_UI_ROUTES } from './handlers/internal-ui.ts';
@@ -65,6 +66,7 @@ export const HTTP_ROUTE_TABLE: RouteTable<HttpContext> = new RouteTable(
     ...SNAPSHOT_ROUTES,
     ...FEDERATION_STATE_ROUTES,
     ...FEDERATION_EXPLAIN_ROUTES,
+    ...FEDERATION_STATUS_ROUTES,
     ...CONFIG_ROUTES,
     ...CONNECT_CA_ROUTES,
     ...CONNECT_LEAF_ROUTES,

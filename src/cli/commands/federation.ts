@@ -5,5 +5,5 @@ import type { Command } from '../command.ts';
 import { federationExplainCommand } from './federation-explain.ts';
 
 export function federationCommands(world: World): readonly Command[] {
-  return [federationExplainCommand(world.disk)];
+  return [federationStatusCommand(world), federationExplainCommand(world.disk)];
 }

@@ -65,6 +65,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'intention match': ['db'],
   join: ['10.1.0.11'],
   keygen: [''],
+  'federation status': ['', '-watch', '-json -datacenter=west'],
   keyring: ['-list', '-install="$NEW_KEY"'],
   'kv delete': ['shop/price', '-recurse shop/'],
   'kv export': ['shop/ > shop.json'],

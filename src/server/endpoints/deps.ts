@@ -7,6 +7,7 @@ import type { AutoConfigAuthorization } from '../../acl/login/assertions.ts';
 import type { DownPolicy } from '../../acl/token-cache.ts';
 import type { AclReplicationState } from '../../federation/replication/acl-status.ts';
 import type { CheckedCalls } from '../../federation/replication/checked-calls.ts';
+import type { StatusSources } from '../../federation/status/server-report.ts';
 import type { ACLToken } from '../../model/acl.ts';
 import type {
   AutoConfigRequest,
@@ -172,6 +173,8 @@ export interface EndpointDeps {
   readonly autoEncrypt: AutoEncryptFacts | null;
   /** Absent unless `auto_config.authorization.enabled` is set. */
   readonly autoConfig?: AutoConfigFacts | undefined;
+  /** Absent: the methods of the federation's status are not served. */
+  readonly status?: StatusSources;
   readonly store: StoreSource;
   /** Absent: Consul's defaults. */
   readonly queryTimes?: QueryTimes;

@@ -11,6 +11,7 @@ import { connectCaEndpoints } from './connect-ca.ts';
 import type { EndpointDeps } from './deps.ts';
 import { discoveryChainEndpoints } from './discovery-chain.ts';
 import { federationStateEndpoints } from './federation-state.ts';
+import { federationStatusEndpoints } from './federation-status.ts';
 import { healthEndpoints } from './health.ts';
 import { intentionEndpoints } from './intention.ts';
 import { coordinateEndpoints, internalEndpoints } from './internal.ts';
@@ -40,6 +41,7 @@ export function serverEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
     ...operatorEndpoints(deps),
     ...primaryJoinEndpoints(deps),
     ...federationStateEndpoints(deps),
+    ...federationStatusEndpoints(deps),
     ...internalEndpoints(deps),
     ...meshServiceEndpoints(deps),
     ...keyringEndpoints(deps),

@@ -1,7 +1,12 @@
 /** Reads of checks, and of instances with their checks. */
 
-import type { CheckServiceNode, Node, NodeInfo } from '../../../model/catalog.ts';
-import { HEALTH_ANY, type HealthCheck } from '../../../model/health-check.ts';
+import {
+  type CheckServiceNode,
+  CONSUL_SERVICE,
+  type Node,
+  type NodeInfo,
+} from '../../../model/catalog.ts';
+import { FEDERATION_CHECK, HEALTH_ANY, type HealthCheck } from '../../../model/health-check.ts';
 import type { Indexed } from '../blocking-query.ts';
 import { kindRowName, maxIndex, onNode, serviceIndex } from '../index-rows.ts';
 import { Selection } from '../selection.ts';
@@ -64,7 +69,9 @@ function joined(
       nodeChecks = checksOf(reader, name, '');
     }
     if (node === undefined || !hasMeta(node.Meta, nodeMeta)) return undefined;
-    const checks = checksOf(reader, row.node, row.service.ID);
+    const own = checksOf(reader, row.node, row.service.ID);
+    const isServer = row.service.ID === CONSUL_SERVICE;
+    const checks = isServer ? own.filter(({ Type }) => Type !== FEDERATION_CHECK) : own;
     const all = nodeChecks.length === 0 ? checks : [...nodeChecks, ...checks];
     return { Node: node, Service: row.service, Checks: all };
   });

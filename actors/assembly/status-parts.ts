@@ -1,0 +1,55 @@
+/** The views of a server that its status, checks and metrics are read from. */
+
+import { GatewayDials } from '../../src/federation/status/gateways.ts';
+import type { StatusSources } from '../../src/federation/status/server-report.ts';
+import { type ServerFacts, serverOfMember } from '../../src/model/consul-tags.ts';
+import type { MembersView } from '../../src/model/member.ts';
+import { RpcError } from '../../src/rpc/method.ts';
+import type { ConsensusParts } from './consensus-parts.ts';
+import type { Foundation } from './foundation.ts';
+import type { ServerRpcParts } from './rpc-parts.ts';
+
+/** A LAN pool may have thousands of members, and is read every second. */
+const SERVERS = new WeakMap<MembersView, readonly ServerFacts[]>();
+
+function serversIn(view: MembersView | undefined): readonly ServerFacts[] {
+  if (view === undefined) return [];
+  const found =
+    SERVERS.get(view) ?? [...view.members.values()].flatMap((one) => serverOfMember(one) ?? []);
+  SERVERS.set(view, found);
+  return found;
+}
+
+export function statusSources(
+  { plan, world, clusterWorld, views, tls }: Foundation,
+  { store, consensus }: ConsensusParts,
+  { router, pool }: ServerRpcParts,
+): StatusSources {
+  const { datacenter, primaryDatacenter } = plan;
+  const node = plan.node.name;
+  return {
+    datacenter,
+    primaryDatacenter,
+    node,
+    clock: world.clock,
+    store,
+    dials: new GatewayDials(clusterWorld),
+    leading: () => router.view().leading,
+    leader: () => (router.view().leading ? node : (router.view().leader?.node ?? '')),
+    links: () => views.links.view(),
+    copies: () => views.copies(),
+    conflicts: () => views.primary().conflicts,
+    tls: () => tls.configured(),
+    servers: (name) => serversIn(views[name]).filter(({ status }) => status !== 'left'),
+    ownIds: () =>
+      new Set(
+        [...consensus.view().configuration.servers, ...serversIn(views.lan)].map(({ id }) => id),
+      ),
+    callServer: async (name, method, request, signal) => {
+      const own = router.view().datacenters.find((known) => known.name === datacenter);
+      const server = own?.servers.find((known) => known.node === name);
+      if (server === undefined) throw new RpcError(`gossip does not list ${name} as alive`);
+      return pool.call(server, method, request, signal && { signal });
+    },
+  };
+}

@@ -1,0 +1,48 @@
+/** Every few seconds on each server: warns of certificates that end, and samples metrics. */
+
+import { fromPromise } from 'xstate';
+import { periodicDutyMachine } from '../../machines/leader/periodic-duty.ts';
+import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { DAY_MS, SECOND_MS } from '../../src/base/time.ts';
+import { type StatusSources, serverReport } from '../../src/federation/status/server-report.ts';
+import type { CertificateStatus } from '../../src/model/federation-status.ts';
+import { HEALTH_CRITICAL } from '../../src/model/health-check.ts';
+import type { Log } from '../../src/world/log/log.ts';
+import { child } from '../assembly/child.ts';
+
+const LOOK_EVERY_MS = 5 * SECOND_MS;
+
+export function upkeepSpec(log: Log, sources: StatusSources, sample: () => void): ChildSpec {
+  /** By kind: the stage that was logged last. */
+  const logged = new Map<string, string>();
+  const look = async (): Promise<void> => {
+    sample();
+    for (const certificate of serverReport(sources).Certificates) {
+      const stage = stageOf(certificate, sources.clock.now());
+      if (stage !== (logged.get(certificate.Kind) ?? '')) logStage(log, certificate);
+      logged.set(certificate.Kind, stage);
+    }
+  };
+  const logic = periodicDutyMachine.provide({
+    actors: { run: fromPromise(look) },
+    actions: {
+      announceFailure: (_, { error }) => log.error('failed to read the status', { error }),
+    },
+  });
+  return child('upkeep', logic, { input: { intervalMs: LOOK_EVERY_MS } });
+}
+
+/** Changes 30 days, 7 days and one day before the end, and at the end. Empty before. */
+function stageOf({ Fault, Health, NotAfter }: CertificateStatus, nowMs: number): string {
+  if (Fault === null) return '';
+  return `${Fault.ID} ${Health} ${Date.parse(NotAfter) - nowMs < DAY_MS}`;
+}
+
+function logStage(log: Log, { Fault, Health, Kind, NotAfter }: CertificateStatus): void {
+  if (Fault === null) {
+    log.info('a certificate was renewed', { kind: Kind, until: NotAfter });
+    return;
+  }
+  const level = Health === HEALTH_CRITICAL ? 'error' : 'warn';
+  log[level]('a certificate needs attention', { cause: Fault.Cause, remedy: Fault.Remedy });
+}

@@ -1,0 +1,35 @@
+/** `/v1/federation/status` */
+
+import { DCSpecificRequest } from '../../../model/blocks.ts';
+import { FederationStatus } from '../../../model/federation-status.ts';
+import { jsonOf } from '../../../model/json/record-output.ts';
+import { OPERATOR_FEDERATION_STATUS } from '../../../rpc/methods/federation-status.ts';
+import type { HttpContext } from '../context.ts';
+import { type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
+import { answerRead } from '../read.ts';
+import type { Route } from '../router.ts';
+
+const statusJson = jsonOf(FederationStatus);
+
+export const FEDERATION_STATUS_ROUTES: readonly Route<HttpContext>[] = [
+  { path: '/v1/federation/status', methods: ['GET'], handler: status },
+];
+
+async function status(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
+  return answerRead(http, context, {
+    method: OPERATOR_FEDERATION_STATUS,
+    failedMeta: 'none',
+    consistency: 'none',
+    cached: 'none',
+    // The status is read from the memory of servers, and needs no leader.
+    request: ({ datacenter, options: { Token, MinQueryIndex, MaxQueryTime } }) =>
+      DCSpecificRequest.of({
+        Datacenter: datacenter,
+        Token,
+        MinQueryIndex,
+        MaxQueryTime,
+        AllowStale: true,
+      }),
+    answer: (reply, headers) => jsonAnswer(statusJson.text(reply.Status), headers),
+  });
+}

@@ -1,0 +1,84 @@
+/** `federation status`: whether all datacenters reach each other, and what is wrong if not. */
+
+import { textOf } from '../../base/errors/text.ts';
+import { SECOND_MS } from '../../base/time.ts';
+import type { Flags } from '../../config/flag-syntax.ts';
+import { UnexpectedStatusError } from '../../wire/http/client.ts';
+import { pause } from '../../world/pause.ts';
+import type { Clock, World } from '../../world/world.ts';
+import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
+import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import { type ShownStatus, statusText } from '../federation-status-text.ts';
+
+const PATH = '/v1/federation/status';
+const COULD_NOT = 'Error reading the status of the federation';
+const NOT_WELL = 2;
+const WAIT_SECONDS = 60;
+
+export function federationStatusCommand({ disk, clock }: Pick<World, 'disk' | 'clock'>): Command {
+  return {
+    path: ['federation', 'status'],
+    synopsis: 'Shows whether all datacenters reach each other; exits with 2 if something is wrong',
+    parameters: '',
+    flags: [
+      ...AGENT_FLAGS,
+      { name: 'datacenter', kind: 'string', help: 'Show what this datacenter sees.' },
+      { name: 'json', kind: 'bool', help: 'Print JSON; with -watch, one line for each change.' },
+      { name: 'watch', kind: 'bool', help: 'Print the status again after each change.' },
+    ],
+    run: (flags, terminal) => {
+      if (flags.rest.length > 0) throw new UsageError('This command takes no arguments.');
+      return withAgentApi(disk, async (api) => {
+        const first = await attempt(COULD_NOT, () => read(api));
+        print(first.status, flags, terminal);
+        if (flags.bool('watch')) await watch({ api, clock, flags, terminal }, first.index);
+        return first.status.Healthy ? 0 : NOT_WELL;
+      })(flags, terminal);
+    },
+  };
+}
+
+async function read(api: AgentApi, known?: string) {
+  const query = known === undefined ? {} : { index: known, wait: `${WAIT_SECONDS}s` };
+  const timeoutMs = 2 * WAIT_SECONDS * SECOND_MS;
+  const { status, headers, body } = await api.ask({ method: 'GET', path: PATH, query, timeoutMs });
+  const text = body.toString('utf8');
+  if (status === 404 || text.includes("can't find method")) {
+    throw new Error('the agent or its server is Consul, or an older mobius. Ask another server');
+  }
+  if (status !== 200) throw new UnexpectedStatusError(status, text);
+  return { status: JSON.parse(text) as ShownStatus, index: String(headers['x-consul-index']) };
+}
+
+function print(status: ShownStatus, flags: Flags, terminal: Terminal): void {
+  const watching = flags.bool('watch');
+  if (flags.bool('json')) terminal.out(`${JSON.stringify(status, null, watching ? 0 : 2)}\n`);
+  else if (watching) terminal.out(`==> ${status.Time}\n${statusText(status, terminal)}\n\n`);
+  else terminal.out(`${statusText(status, terminal)}\n`);
+}
+
+interface Watching {
+  readonly api: AgentApi;
+  readonly clock: Clock;
+  readonly flags: Flags;
+  readonly terminal: Terminal;
+}
+
+/** Outlasts a restart of the agent. Ends only if the token is refused. */
+async function watch({ api, clock, flags, terminal }: Watching, first: string): Promise<never> {
+  let known: string | undefined = first;
+  for (;;) {
+    try {
+      const { status, index } = await read(api, known);
+      if (index !== known) print(status, flags, terminal);
+      known = index;
+    } catch (error) {
+      const text = `${COULD_NOT}: ${textOf(error)}`;
+      const refused = error instanceof UnexpectedStatusError && error.status === 403;
+      if (refused) throw new CommandError(text, { cause: error });
+      if (known !== undefined) terminal.err(`${text}. Trying again.\n`);
+      known = undefined;
+      await pause(clock, SECOND_MS);
+    }
+  }
+}

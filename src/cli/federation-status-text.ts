@@ -1,0 +1,121 @@
+/** The status of a federation as text: one sentence, what to do, then each datacenter. */
+
+import { printable } from '../base/text/printable.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../base/time.ts';
+import type { FederationStatus } from '../model/federation-status.ts';
+import { type Colour, tinted } from './colours.ts';
+import { columns } from './columns.ts';
+import type { Terminal } from './command.ts';
+
+type Omitted = 'Since' | 'Fault' | 'Via' | 'Server' | 'LastSuccess' | 'ReportedAt';
+
+/** JSON leaves out empty fields. */
+type InJson<T> = T extends readonly (infer Item)[]
+  ? readonly InJson<Item>[]
+  : T extends object
+    ? { readonly [Key in Exclude<keyof T, Omitted>]: InJson<T[Key]> } & Partial<
+        Pick<T, Extract<keyof T, Omitted>>
+      >
+    : T;
+
+export type ShownStatus = InJson<FederationStatus>;
+type Datacenter = ShownStatus['Datacenters'][number];
+type Row = readonly [label: string, text: string, health?: string];
+
+const COLOURS: Readonly<Record<string, Colour>> = { warning: 'yellow', critical: 'red' };
+
+export function statusText(status: ShownStatus, terminal: Terminal): string {
+  const nowMs = Date.parse(status.Time);
+  const findings = status.Findings.map(({ Health, Since, Fault }) =>
+    [
+      tinted(terminal, COLOURS[Health] ?? 'red', printable(Fault?.Cause ?? '')),
+      ...(Since ? [`  Since ${Since} (${span(nowMs - Date.parse(Since))}).`] : []),
+      `  ${printable(Fault?.Remedy ?? '')}`,
+    ].join('\n'),
+  );
+  const head = status.Healthy ? tinted(terminal, 'green', status.Summary) : findings.join('\n');
+  const blocks = status.Datacenters.map((one) => {
+    const rows = rowsOf(one, nowMs);
+    const lines = columns(rows.map(([label, text]) => [`  ${label}`, text])).split('\n');
+    const painted = lines.map((line, at) => {
+      const colour = COLOURS[rows[at]?.[2] ?? ''];
+      return colour === undefined ? line : tinted(terminal, colour, line);
+    });
+    return [titleOf(one, status, nowMs), ...painted].join('\n').trimEnd();
+  });
+  return [head, ...blocks].join('\n\n');
+}
+
+function titleOf(one: Datacenter, status: ShownStatus, nowMs: number): string {
+  const name = `${printable(one.Name)}${one.Name === status.Primary ? ' (primary)' : ''}`;
+  if (one.Report === 'current') return name;
+  if (one.Report === 'unsupported') {
+    return `${name}: Consul or an older mobius, as seen from ${status.Datacenter}`;
+  }
+  const own = status.Datacenters.find(({ Name }) => Name === status.Datacenter);
+  const last = own?.Links.find(({ To }) => To === one.Name)?.LastSuccess;
+  const ago = (time: string): string => `${span(nowMs - Date.parse(time))} ago`;
+  return [
+    `${name}: no report`,
+    ...(last ? [`last answer ${ago(last)}`] : []),
+    one.ReportedAt ? `as it was ${ago(one.ReportedAt)}` : `as seen from ${status.Datacenter}`,
+  ].join(', ');
+}
+
+function rowsOf(one: Datacenter, nowMs: number): readonly Row[] {
+  const servers = one.Servers.map(({ Node, Status }) => {
+    if (Node === one.Leader) return `${Node} (leader)`;
+    return Status === 'alive' ? Node : `${Node} (${Status})`;
+  });
+  const noLeader = one.Leader === '' && one.Report === 'current' ? '; no leader' : '';
+  return [
+    ['servers', `${servers.join(', ') || 'none known'}${noLeader}`],
+    ...one.Gateways.map(({ ID, Node, WANAddress, Health }): Row => {
+      const state = Health === 'passing' ? 'up' : 'down';
+      return ['gateway', `${state}, ${WANAddress}, ${ID} on ${Node}`, Health];
+    }),
+    ...one.Links.map((link) => linkRow(link, nowMs)),
+    ...copyRows(one.Copies),
+    ...certificateRows(one.Certificates, nowMs),
+  ];
+}
+
+function linkRow(link: Datacenter['Links'][number], nowMs: number): Row {
+  const { To, State, Since, RoundTripMs: ms, Via, Health } = link;
+  const since = State !== 'up' && Since ? ` for ${span(nowMs - Date.parse(Since))}` : '';
+  const way = ms === null ? '' : `, ${ms.toFixed(ms < 10 ? 1 : 0)} ms by ${Via}`;
+  return [`to ${To}`, `${State}${since}${way}`, Health];
+}
+
+function copyRows(copies: Datacenter['Copies']): readonly Row[] {
+  const current = copies.filter(({ State }) => State === 'current').map(({ Kind }) => Kind);
+  return [
+    ...(current.length > 0 ? [['copies', `current: ${current.join(', ')}`] as const] : []),
+    ...copies
+      .filter(({ State }) => State !== 'current')
+      .map(({ Kind, State, LagMs, Health }): Row => {
+        return ['copy', `${State}, ${span(LagMs)} behind: ${Kind}`, Health];
+      }),
+  ];
+}
+
+function certificateRows(certificates: Datacenter['Certificates'], nowMs: number): readonly Row[] {
+  const [first] = [...certificates].sort((a, b) => (a.NotAfter < b.NotAfter ? -1 : 1));
+  if (first === undefined) return [];
+  const leftMs = Date.parse(first.NotAfter) - nowMs;
+  const when = leftMs < 0 ? `ended ${span(-leftMs)} ago` : `ends in ${span(leftMs)}`;
+  const whose = first.Kind === 'server' ? first.Node : first.Kind;
+  return [['certificate', `${when}, ${first.NotAfter}: ${whose}`, first.Health]];
+}
+
+const UNITS = [
+  [DAY_MS, 'days'],
+  [HOUR_MS, 'h'],
+  [MINUTE_MS, 'min'],
+] as const;
+
+/** In the largest unit of which there are two. */
+function span(ms: number): string {
+  const [size, name] = UNITS.find(([unitMs]) => ms >= 2 * unitMs) ?? [SECOND_MS, 's'];
+  return `${Math.max(0, Math.floor(ms / size))} ${name}`;
+}

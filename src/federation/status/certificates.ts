@@ -1,0 +1,147 @@
+/** The certificates that a federation depends on, and how soon each of them ends. */
+
+import { X509Certificate } from 'node:crypto';
+import { DAY_MS } from '../../base/time.ts';
+import type { CARoot } from '../../model/connect-ca.ts';
+import type { CertificateStatus, Finding } from '../../model/federation-status.ts';
+import type { TlsMaterial } from '../../wire/tls/configurator.ts';
+import { timeText } from '../links/faults.ts';
+import { finding, PASSING } from './findings.ts';
+
+const WARNING_MS = 30 * DAY_MS;
+const CRITICAL_MS = 7 * DAY_MS;
+/** A certificate that lives less than this is warned of in the last quarter of its life. */
+const LONG_LIFE_MS = 4 * WARNING_MS;
+
+const PEM = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;
+
+export type CertificateKind = 'server' | 'ca' | 'mesh-root' | 'mesh-intermediate';
+
+/** Times are Unix milliseconds. */
+export interface Lifetime {
+  readonly kind: CertificateKind;
+  readonly subject: string;
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+export interface Owner {
+  readonly datacenter: string;
+  readonly node: string;
+}
+
+/** Parsed once for each reload and each change of the roots. */
+const LIFETIMES = new WeakMap<TlsMaterial | CARoot, readonly Lifetime[]>();
+
+function remembered(source: TlsMaterial | CARoot, read: () => readonly Lifetime[]) {
+  const found = LIFETIMES.get(source) ?? read();
+  LIFETIMES.set(source, found);
+  return found;
+}
+
+/** The certificate of an agent, and of the CAs that it depends on the one that ends first. */
+export function configuredLifetimes(material: TlsMaterial): readonly Lifetime[] {
+  return remembered(material, () => {
+    const [own, ...chain] = certificatesIn(material.identity?.certPem ?? '');
+    if (own === undefined) return [];
+    const top = chain.at(-1) ?? own;
+    const issuers = material.caPem.flatMap(certificatesIn).filter((ca) => top.checkIssued(ca));
+    const above = [...chain, ...byEnd(issuers).slice(-1)];
+    const first = byEnd(above).slice(0, 1);
+    return [lifetimeOf('server', own), ...first.map((ca) => lifetimeOf('ca', ca))];
+  });
+}
+
+/** The active root of the mesh, and in a secondary the intermediate that signs. */
+export function meshLifetimes(roots: readonly CARoot[], place: 'primary' | 'secondary') {
+  const root = roots.find(({ Active }) => Active);
+  if (root === undefined) return [];
+  const all = remembered(root, () => [
+    ...certificatesIn(root.RootCert)
+      .slice(0, 1)
+      .map((one) => lifetimeOf('mesh-root', one)),
+    ...certificatesIn(root.IntermediateCerts?.at(-1) ?? '')
+      .slice(0, 1)
+      .map((one) => lifetimeOf('mesh-intermediate', one)),
+  ]);
+  // In the primary, the intermediates of a root are cross-signatures, which may end.
+  return place === 'primary' ? all.slice(0, 1) : all;
+}
+
+/** A malformed certificate is left out: the start and each reload refuse those that are used. */
+function certificatesIn(pem: string): readonly X509Certificate[] {
+  return (pem.match(PEM) ?? []).flatMap((text) => {
+    try {
+      return [new X509Certificate(text)];
+    } catch {
+      return [];
+    }
+  });
+}
+
+function byEnd(all: readonly X509Certificate[]): readonly X509Certificate[] {
+  return [...all].sort((a, b) => Date.parse(a.validTo) - Date.parse(b.validTo));
+}
+
+function lifetimeOf(kind: CertificateKind, certificate: X509Certificate): Lifetime {
+  const subject = /^CN=(.*)$/m.exec(certificate.subject ?? '')?.[1] ?? '';
+  const fromMs = Date.parse(certificate.validFrom);
+  return { kind, subject, fromMs, untilMs: Date.parse(certificate.validTo) };
+}
+
+export function certificateStatus(life: Lifetime, owner: Owner, nowMs: number): CertificateStatus {
+  return {
+    Kind: life.kind,
+    Node: owner.node,
+    Subject: life.subject,
+    NotBefore: timeText(life.fromMs),
+    NotAfter: timeText(life.untilMs),
+    ...judged(life, owner, nowMs),
+  };
+}
+
+function judged({ kind, fromMs, untilMs }: Lifetime, owner: Owner, nowMs: number): Finding {
+  const { name, remedy } = wordsOf(kind, owner);
+  const fault = (id: string, what: string, todo = remedy) =>
+    ({
+      id: `certificate.${id}`,
+      hop: 'certificate',
+      datacenter: owner.datacenter,
+      cause: `${name} ${what}.`,
+      remedy: todo,
+    }) as const;
+  const end = timeText(untilMs);
+  if (nowMs > untilMs) return finding('critical', fault('expired', `expired at ${end}`), untilMs);
+  if (nowMs < fromMs) {
+    const todo = `Correct the clock of ${owner.node}, or of the host that made the certificate.`;
+    return finding('critical', fault('not-yet-valid', `is valid from ${timeText(fromMs)}`, todo));
+  }
+  const share = Math.min(1, (untilMs - fromMs) / LONG_LIFE_MS);
+  const [warningAtMs, criticalAtMs] = [untilMs - share * WARNING_MS, untilMs - share * CRITICAL_MS];
+  const expiring = fault('expiring', `expires at ${end}`);
+  if (nowMs >= criticalAtMs) return finding('critical', expiring, criticalAtMs);
+  return nowMs >= warningAtMs ? finding('warning', expiring, warningAtMs) : PASSING;
+}
+
+function wordsOf(kind: CertificateKind, { datacenter, node }: Owner) {
+  const create = `"mobius tls cert create -server -dc ${datacenter} -node ${node}"`;
+  return {
+    server: {
+      name: `The certificate of ${node} in ${datacenter}`,
+      remedy: `Create one with ${create}, then run "mobius reload" on ${node}.`,
+    },
+    ca: {
+      name: `The CA of the certificates in ${datacenter}`,
+      remedy:
+        'Create one with "mobius tls ca create" and add it to ca_file everywhere. Then give each server a certificate from it, and run "mobius reload".',
+    },
+    'mesh-root': {
+      name: 'The root certificate of the mesh',
+      remedy: 'Replace it in the primary datacenter with "mobius connect ca set-config".',
+    },
+    'mesh-intermediate': {
+      name: `The certificate with which ${datacenter} signs for the mesh`,
+      remedy: `The primary renews it: make sure that ${datacenter} reaches it, with a replication token that has operator = "write".`,
+    },
+  }[kind];
+}

@@ -1,0 +1,124 @@
+/**
+ * The health checks of links, copies, gateways and certificates. The leader keeps them on the
+ * service `consul`. They are left out where instances are discovered (see `FEDERATION_CHECK`).
+ */
+
+import {
+  type CatalogChange,
+  CONSUL_SERVICE,
+  DeregisterRequest,
+  RegisterRequest,
+} from '../../model/catalog.ts';
+import type { CertificateStatus, Finding, ServerReport } from '../../model/federation-status.ts';
+import {
+  FEDERATION_CHECK,
+  HEALTH_CRITICAL,
+  HEALTH_WARNING,
+  HealthCheck,
+} from '../../model/health-check.ts';
+import { nodeByName } from '../../state/store/read/catalog.ts';
+import { serviceChecks } from '../../state/store/read/health.ts';
+import { serviceOn } from '../../state/store/read/on-node.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { PASSING } from './findings.ts';
+
+/** The certificates of the other servers: `unknown` until one has answered. */
+export type PeerCertificates = ReadonlyMap<
+  string,
+  readonly CertificateStatus[] | 'unknown' | 'unsupported'
+>;
+
+type Wanted = Pick<HealthCheck, 'Node' | 'CheckID' | 'Name' | 'Status' | 'Output'>;
+
+const CERTIFICATE = 'certificate:';
+
+/** The output has no measurements, because each change of it is a write. */
+function checkOf(Node: string, CheckID: string, Name: string, part: Finding, well: string): Wanted {
+  const { Health: Status, Since, Fault } = part;
+  const since = Since === '' ? '' : ` Since ${Since}.`;
+  const Output = Fault === null ? well : `${Fault.Cause}${since} ${Fault.Remedy}`;
+  return { Node, CheckID, Name, Status, Output };
+}
+
+function certificateCheck(one: CertificateStatus): Wanted {
+  const well = `${one.Subject} is valid until ${one.NotAfter}.`;
+  return checkOf(one.Node, `${CERTIFICATE}${one.Kind}`, `Certificate: ${one.Kind}`, one, well);
+}
+
+/** A datacenter that is not federated has checks only for the certificates in its files. */
+function leaderChecks(report: ServerReport): readonly Wanted[] {
+  const { Node, Links, Copies, Gateways, Certificates, Findings } = report;
+  if (Links.length === 0) {
+    return Certificates.filter(({ Kind }) => !Kind.startsWith('mesh')).map(certificateCheck);
+  }
+  const check = (id: string, name: string, part: Finding, well: string): Wanted =>
+    checkOf(Node, `federation:${id}`, name, part, well);
+  return [
+    ...Links.map((one) => check(`link:${one.To}`, `Link to ${one.To}`, one, `${one.To} answers.`)),
+    ...Copies.map((one) =>
+      check(`copy:${copyName(one.Kind)}`, `Copy of ${one.Kind}`, one, 'The copy is current.'),
+    ),
+    ...Gateways.map((one) =>
+      check(`gateway:${one.Node}:${one.ID}`, `Gateway ${one.ID}`, one, 'It accepts connections.'),
+    ),
+    check('agreement', 'Names in the federation', Findings[0] ?? PASSING, 'No conflict is known.'),
+    ...Certificates.map(certificateCheck),
+  ];
+}
+
+/** `CA roots` becomes `ca-roots`. */
+export function copyName(kind: string): string {
+  return kind.toLowerCase().replaceAll(' ', '-');
+}
+
+/** The writes that bring the catalog in line with the leader's report. */
+export function checkChanges(
+  reader: StoreReader,
+  Datacenter: string,
+  report: ServerReport,
+  peers: PeerCertificates,
+): readonly CatalogChange[] {
+  const theirs = [...peers.values()].flatMap((known) => (typeof known === 'string' ? [] : known));
+  // Other programs and releases would take this server out of DNS for a critical check.
+  const mixed = [...peers.values()].includes('unsupported');
+  const wanted = [...leaderChecks(report), ...theirs.map(certificateCheck)].map((check) =>
+    mixed && check.Status === HEALTH_CRITICAL ? { ...check, Status: HEALTH_WARNING } : check,
+  );
+  const keyOf = ({ Node, CheckID }: Wanted): string => `${Node}/${CheckID}`;
+  const stored = new Map<string, HealthCheck>();
+  for (const check of serviceChecks(reader, CONSUL_SERVICE).result) {
+    if (check.Type === FEDERATION_CHECK) stored.set(keyOf(check), check);
+  }
+  const changed = wanted.filter((check) => {
+    const known = stored.get(keyOf(check));
+    stored.delete(keyOf(check));
+    return known?.Status !== check.Status || known.Output !== check.Output;
+  });
+  const isOpen = ({ Node, CheckID }: Wanted): boolean =>
+    peers.get(Node) === 'unknown' && /^certificate:(server|ca)$/.test(CheckID);
+  const gone = [...stored.values()].filter((check) => !isOpen(check));
+  return [
+    ...changed.flatMap((check) => registration(reader, Datacenter, check)),
+    ...gone.map(({ Node, CheckID }): CatalogChange => {
+      return { kind: 'deregister', request: DeregisterRequest.of({ Datacenter, Node, CheckID }) };
+    }),
+  ];
+}
+
+/** Nothing while the server is not in the catalog yet. */
+function registration(reader: StoreReader, Datacenter: string, check: Wanted): CatalogChange[] {
+  const node = nodeByName(reader, check.Node);
+  if (node === undefined || !serviceOn(reader, check.Node, CONSUL_SERVICE)) return [];
+  const service = { ServiceID: CONSUL_SERVICE, ServiceName: CONSUL_SERVICE };
+  const Check = HealthCheck.of({ ...check, ...service, Type: FEDERATION_CHECK });
+  const { ID, Node, Address } = node;
+  const request = RegisterRequest.of({
+    Datacenter,
+    ID,
+    Node,
+    Address,
+    SkipNodeUpdate: true,
+    Check,
+  });
+  return [{ kind: 'register', request }];
+}

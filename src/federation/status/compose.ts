@@ -1,0 +1,188 @@
+/** Joins the reports of servers to the status of a datacenter, and those to that of a federation. */
+
+import type { ServerFacts } from '../../model/consul-tags.ts';
+import {
+  DatacenterStatus,
+  type FederationStatus,
+  type Finding,
+  type LinkStatus,
+  type ServerReport,
+  type ServerStatus,
+} from '../../model/federation-status.ts';
+import { HEALTH_WARNING } from '../../model/health-check.ts';
+import { isUnknownMethod } from '../../rpc/errors.ts';
+import { federationState } from '../../state/store/read/small-tables.ts';
+import { explainRemedy, timeText } from '../links/faults.ts';
+import { finding, sentence, severity, worstFirst } from './findings.ts';
+import { gatewayStatuses } from './gateways.ts';
+import type { Gathered } from './gather.ts';
+import { linkFinding, type StatusSources } from './server-report.ts';
+
+export function datacenterStatus(
+  sources: StatusSources,
+  parts: Gathered<ServerReport>,
+): DatacenterStatus {
+  const reports = [...parts.values()]
+    .flatMap((part) => ('status' in part ? [part.status] : []))
+    .sort((a, b) => Number(b.Leading) - Number(a.Leading) || (a.Node < b.Node ? -1 : 1));
+  const [first] = reports;
+  const Servers = serverStatuses(sources.servers('lan'));
+  const Leader = first?.Leading ? first.Node : sources.leader();
+  return {
+    Name: sources.datacenter,
+    Report: 'current',
+    ReportedAt: timeText(sources.clock.now()),
+    Leader,
+    Servers,
+    Gateways: first?.Gateways ?? [],
+    Links: joinedLinks(reports.flatMap(({ Links }) => Links)),
+    Copies: first?.Copies ?? [],
+    Certificates: reports.flatMap(({ Certificates }) => Certificates),
+    Findings: [
+      ...(Leader === '' ? [noLeader(sources.datacenter)] : []),
+      ...(first?.Findings ?? []),
+      ...Servers.flatMap((server) => serverFindings(sources.datacenter, server, parts)),
+    ],
+  };
+}
+
+function serverStatuses(servers: readonly ServerFacts[]): readonly ServerStatus[] {
+  return servers
+    .map(({ shortName, status }) => ({ Node: shortName, Status: status }))
+    .sort((a, b) => (a.Node < b.Node ? -1 : 1));
+}
+
+/** For each direction the worst link of all servers. It is down only if it is for all of them. */
+function joinedLinks(all: readonly LinkStatus[]): readonly LinkStatus[] {
+  const byTarget = new Map<string, LinkStatus>();
+  const working = new Set(all.filter(({ State }) => State === 'up').map(({ To }) => To));
+  for (const link of all) {
+    const known = byTarget.get(link.To);
+    if (known === undefined || severity(link) > severity(known)) byTarget.set(link.To, link);
+  }
+  return [...byTarget.values()].map((link) =>
+    link.State === 'down' && working.has(link.To)
+      ? { ...link, State: 'degraded', Health: HEALTH_WARNING }
+      : link,
+  );
+}
+
+function noLeader(datacenter: string): Finding {
+  return finding('critical', {
+    id: 'leader.none',
+    hop: 'leader',
+    datacenter,
+    cause: `${datacenter} has no leader.`,
+    remedy: `Start its servers until most of them run; "mobius members" there lists them.`,
+  });
+}
+
+function serverFindings(
+  datacenter: string,
+  { Node, Status }: ServerStatus,
+  parts: Gathered<ServerReport>,
+): readonly Finding[] {
+  const part = parts.get(Node);
+  const error = part !== undefined && 'error' in part ? part.error : undefined;
+  if (Status !== 'failed' && (error === undefined || isUnknownMethod(error))) return [];
+  const what = Status === 'failed' ? 'has failed' : `does not report: ${error}`;
+  return [
+    finding('warning', {
+      id: 'server.lost',
+      hop: 'leader',
+      datacenter,
+      cause: sentence(`The server ${Node} of ${datacenter} ${what}`),
+      remedy: `Start it again, or remove it with "mobius force-leave -prune ${Node}" in ${datacenter}.`,
+    }),
+  ];
+}
+
+/** `last`: the latest report of each datacenter, whichever request has fetched it. */
+export function federationStatus(
+  sources: StatusSources,
+  parts: Gathered<DatacenterStatus>,
+  last: ReadonlyMap<string, DatacenterStatus>,
+): FederationStatus {
+  const { datacenter, primaryDatacenter, clock } = sources;
+  const rank = (name: string): string => `${name === primaryDatacenter ? 0 : 1}${name}`;
+  const Datacenters = [datacenter, ...sources.links().keys()]
+    .sort((a, b) => (rank(a) < rank(b) ? -1 : 1))
+    .map((name) => knownStatus(sources, name, parts, last));
+  const current = Datacenters.filter(({ Report }) => Report === 'current');
+  // In the order in which one fault leads to the next.
+  const Findings = worstFirst([
+    ...current.flatMap(({ Gateways }) => Gateways),
+    ...current.flatMap(({ Certificates }) => Certificates.filter(isInvalid)),
+    ...current.flatMap(({ Findings }) => Findings),
+    ...current.flatMap(({ Links }) => Links),
+    ...Datacenters.flatMap(({ Report, Findings }) => (Report === 'current' ? [] : Findings)),
+    ...current.flatMap(({ Copies, Certificates }) => [...Copies, ...Certificates]),
+  ]);
+  return {
+    Healthy: Findings.length === 0,
+    Summary: Findings[0]?.Fault?.Cause ?? allWell(Datacenters),
+    Datacenter: datacenter,
+    Time: timeText(clock.now()),
+    Primary: primaryDatacenter,
+    Findings,
+    Datacenters,
+  };
+}
+
+function isInvalid({ Fault }: Finding): boolean {
+  return Fault !== null && Fault.ID !== 'certificate.expiring';
+}
+
+function allWell(datacenters: readonly DatacenterStatus[]): string {
+  const count = datacenters.length;
+  if (count === 1) return '1 datacenter, not federated with any other.';
+  const silent = datacenters.filter(({ Report }) => Report !== 'current').map(({ Name }) => Name);
+  if (silent.length === 0) return `${count} datacenters, all reach each other.`;
+  return `${count} datacenters, all can be reached. The links from ${silent.join(', ')} are not reported.`;
+}
+
+function knownStatus(
+  sources: StatusSources,
+  name: string,
+  parts: Gathered<DatacenterStatus>,
+  last: ReadonlyMap<string, DatacenterStatus>,
+): DatacenterStatus {
+  const part = parts.get(name) ?? { error: 'it was not asked yet' };
+  const link = sources.links().get(name);
+  const down = link?.state === 'down';
+  if (!down && 'status' in part) return part.status;
+  const error = 'error' in part ? part.error : '';
+  if (!down && isUnknownMethod(error)) return seenFromHere(sources, name, 'unsupported');
+  const cut = link !== undefined && (down || link.state === 'unknown');
+  const Findings = [cut ? linkFinding(sources.datacenter, link) : noReport(sources, name, error)];
+  // A token that the datacenter refuses does not get the report that another token has fetched.
+  const old = cut ? last.get(name) : undefined;
+  if (old !== undefined) return { ...old, Report: 'old', Findings };
+  return { ...seenFromHere(sources, name, 'missing'), Findings };
+}
+
+function noReport({ datacenter: from }: StatusSources, to: string, error: string): Finding {
+  return finding('warning', {
+    id: 'report.missing',
+    hop: 'call',
+    datacenter: to,
+    cause: sentence(`${to} does not report its status: ${error}`),
+    remedy: /Permission denied|ACL not found/.test(error)
+      ? 'Use a global token with operator = "read".'
+      : explainRemedy({ from, to }),
+  });
+}
+
+function seenFromHere(sources: StatusSources, Name: string, Report: string): DatacenterStatus {
+  const gateways = federationState(sources.store.view(), Name).result?.MeshGateways ?? [];
+  const Gateways = gatewayStatuses(Name, gateways);
+  const servers = sources.servers('wan').filter(({ datacenter }) => datacenter === Name);
+  const Findings = worstFirst(Gateways);
+  return DatacenterStatus.of({
+    Name,
+    Report,
+    Servers: serverStatuses(servers),
+    Gateways,
+    Findings,
+  });
+}

@@ -1,0 +1,40 @@
+/** Judgements of the parts of a federation, and their order. */
+
+import type { FaultStatus, Finding } from '../../model/federation-status.ts';
+import { HEALTH_CRITICAL, HEALTH_PASSING, HEALTH_WARNING } from '../../model/health-check.ts';
+import type { Fault } from '../diagnosis/fault.types.ts';
+import { timeText } from '../links/faults.ts';
+
+export const PASSING: Finding = { Health: HEALTH_PASSING, Since: '', Fault: null };
+
+export function faultStatus({ id, hop, datacenter, cause, remedy }: Fault): FaultStatus {
+  return { ID: id, Hop: hop, Datacenter: datacenter, Cause: cause, Remedy: remedy };
+}
+
+export function finding(health: 'warning' | 'critical', fault: Fault, sinceMs?: number): Finding {
+  return { Health: health, Since: optionalTime(sinceMs), Fault: faultStatus(fault) };
+}
+
+export function optionalTime(unixMs: number | null | undefined): string {
+  return unixMs === null || unixMs === undefined ? '' : timeText(unixMs);
+}
+
+/** 0 for passing, 2 for critical. */
+export function severity({ Health }: Pick<Finding, 'Health'>): number {
+  return [HEALTH_WARNING, HEALTH_CRITICAL].indexOf(Health) + 1;
+}
+
+/** The parts that do not pass, the worst first, and each cause once. The order is kept otherwise. */
+export function worstFirst(parts: readonly Finding[]): readonly Finding[] {
+  const byCause = new Map<string, Finding>();
+  for (const { Health, Since, Fault } of [...parts].sort((a, b) => severity(b) - severity(a))) {
+    if (Fault === null || byCause.has(Fault.Cause)) continue;
+    byCause.set(Fault.Cause, { Health, Since, Fault });
+  }
+  return [...byCause.values()];
+}
+
+/** Ends a text with a full stop. */
+export function sentence(text: string): string {
+  return text.endsWith('.') ? text : `${text}.`;
+}

@@ -1,0 +1,93 @@
+/** The mesh gateways of a datacenter: their checks, and whether they accept connections. */
+
+import { textOf } from '../../base/errors/text.ts';
+import { splitHostPort } from '../../base/text/host-port.ts';
+import type { CheckServiceNode } from '../../model/catalog.ts';
+import type { GatewayStatus } from '../../model/federation-status.ts';
+import { HEALTH_CRITICAL } from '../../model/health-check.ts';
+import type { World } from '../../world/world.ts';
+import { lanAddress, wanAddress } from '../gateway-addresses.ts';
+import { finding, PASSING } from './findings.ts';
+
+/** TCP has sent its request twice more by then. */
+const CONNECT_LIMIT_MS = 4_000;
+
+interface Refusal {
+  readonly error: string;
+  /** Unix milliseconds. */
+  readonly sinceMs: number;
+}
+
+/**
+ * The check of a gateway runs every ten seconds, and a link survives the loss of one gateway
+ * without noticing it. So the leader connects to each local gateway, far more often.
+ */
+export class GatewayDials {
+  readonly #world: Pick<World, 'network' | 'clock'>;
+  readonly #refusals = new Map<string, Refusal>();
+  readonly #dialing = new Set<string>();
+
+  constructor(world: Pick<World, 'network' | 'clock'>) {
+    this.#world = world;
+  }
+
+  /** By LAN address. */
+  get refusals(): ReadonlyMap<string, Refusal> {
+    return this.#refusals;
+  }
+
+  /** Dials each address that is not being dialed, and forgets all others. */
+  async dial(addresses: readonly string[]): Promise<void> {
+    for (const known of this.#refusals.keys()) {
+      if (!addresses.includes(known)) this.#refusals.delete(known);
+    }
+    const due = addresses.filter((address) => address !== '' && !this.#dialing.has(address));
+    await Promise.all(due.map((address) => this.#dialOne(address)));
+  }
+
+  async #dialOne(address: string): Promise<void> {
+    const { network, clock } = this.#world;
+    const sinceMs = this.#refusals.get(address)?.sinceMs ?? clock.now();
+    this.#dialing.add(address);
+    try {
+      const stream = await network.connectTcp({
+        ...splitHostPort(address),
+        timeoutMs: CONNECT_LIMIT_MS,
+      });
+      stream.destroy();
+      this.#refusals.delete(address);
+    } catch (error) {
+      this.#refusals.set(address, { error: textOf(error), sinceMs });
+    } finally {
+      this.#dialing.delete(address);
+    }
+  }
+}
+
+/** A gateway that is down is a warning while another one works. */
+export function gatewayStatuses(
+  datacenter: string,
+  gateways: readonly CheckServiceNode[],
+  refusals: ReadonlyMap<string, Refusal> = new Map(),
+): readonly GatewayStatus[] {
+  const troubleOf = (gateway: CheckServiceNode): string | undefined => {
+    const check = gateway.Checks?.find(({ Status }) => Status === HEALTH_CRITICAL);
+    return refusals.get(lanAddress(gateway))?.error ?? (check && `"${check.Name}" is critical`);
+  };
+  const health = gateways.some((one) => troubleOf(one) === undefined) ? 'warning' : 'critical';
+  return gateways.map((gateway) => {
+    const [ID, Node] = [gateway.Service?.ID ?? '', gateway.Node?.Node ?? ''];
+    const place = { ID, Node, Address: lanAddress(gateway), WANAddress: wanAddress(gateway) };
+    const trouble = troubleOf(gateway);
+    if (trouble === undefined) return { ...place, ...PASSING };
+    const which = gateways.length === 1 ? 'only gateway' : 'gateway';
+    const fault = {
+      id: 'gateway.down',
+      hop: 'gateway',
+      datacenter,
+      cause: `The ${which} of ${datacenter}, ${ID} on ${Node}, is down: ${trouble}.`,
+      remedy: `Start it again. If it is gone for good, run "mobius services deregister -id=${ID}" on ${Node}.`,
+    } as const;
+    return { ...place, ...finding(health, fault, refusals.get(place.Address)?.sinceMs) };
+  });
+}

@@ -1,0 +1,188 @@
+/** What one server knows of its federation. Status, checks and metrics are all made of this. */
+
+import { MINUTE_MS, SECOND_MS } from '../../base/time.ts';
+import type { CheckServiceNode } from '../../model/catalog.ts';
+import type { ServerFacts } from '../../model/consul-tags.ts';
+import type {
+  CertificateStatus,
+  CopyStatus,
+  Finding,
+  GatewayStatus,
+  LinkStatus,
+  ServerReport,
+} from '../../model/federation-status.ts';
+import type { RpcMethod } from '../../rpc/method.ts';
+import { serviceDumpByKind } from '../../state/store/read/health.ts';
+import { caRoots } from '../../state/store/read/small-tables.ts';
+import type { StoreSource } from '../../state/store/store.ts';
+import type { TlsMaterial } from '../../wire/tls/configurator.ts';
+import type { Clock } from '../../world/world.ts';
+import { GATEWAY_KIND } from '../gateway-addresses.ts';
+import { explainRemedy, sameNameFault } from '../links/faults.ts';
+import type { Link, LinksView } from '../links/view.ts';
+import type { PrimaryConflict } from '../replication/conflict.ts';
+import type { CopyStatus as Copy } from '../replication/copies.ts';
+import { certificateStatus, configuredLifetimes, meshLifetimes } from './certificates.ts';
+import { finding, optionalTime, PASSING, sentence } from './findings.ts';
+import { type GatewayDials, gatewayStatuses } from './gateways.ts';
+
+/** The first round of a new leader is no fault for this long. */
+const STARTING_MS = 10 * SECOND_MS;
+const LAG_CRITICAL_MS = MINUTE_MS;
+
+/** The views of a server that the status is read from. */
+export interface StatusSources {
+  readonly datacenter: string;
+  readonly primaryDatacenter: string;
+  readonly node: string;
+  readonly clock: Clock;
+  readonly store: StoreSource;
+  readonly dials: GatewayDials;
+  leading(): boolean;
+  /** Node name of the leader; `''` if there is none. */
+  leader(): string;
+  links(): LinksView;
+  copies(): readonly Copy[];
+  conflicts(): readonly PrimaryConflict[];
+  tls(): TlsMaterial;
+  /** The servers in a gossip pool, except for those that have left. */
+  servers(pool: 'lan' | 'wan'): readonly ServerFacts[];
+  /** Node IDs of the servers of this datacenter, by raft and by the LAN pool. */
+  ownIds(): ReadonlySet<string>;
+  /** Calls one server of this datacenter. */
+  callServer<Request, Reply>(
+    node: string,
+    method: RpcMethod<Request, Reply>,
+    request: Request,
+    signal?: AbortSignal,
+  ): Promise<Reply>;
+}
+
+export function serverReport(sources: StatusSources): ServerReport {
+  const Leading = sources.leading();
+  return {
+    Node: sources.node,
+    Leading,
+    Gateways: ownGateways(sources),
+    Links: linkStatuses(sources),
+    Copies: copyStatuses(sources),
+    Certificates: [...ownCertificates(sources), ...(Leading ? meshCertificates(sources) : [])],
+    Findings: Leading ? disagreements(sources) : [],
+  };
+}
+
+export function localGateways({ store }: StatusSources): readonly CheckServiceNode[] {
+  return serviceDumpByKind(store.view(), GATEWAY_KIND).result;
+}
+
+function ownGateways(sources: StatusSources): readonly GatewayStatus[] {
+  const refusals = sources.leading() ? sources.dials.refusals : undefined;
+  return gatewayStatuses(sources.datacenter, localGateways(sources), refusals);
+}
+
+export function ownCertificates(sources: StatusSources): readonly CertificateStatus[] {
+  const nowMs = sources.clock.now();
+  return configuredLifetimes(sources.tls()).map((life) => certificateStatus(life, sources, nowMs));
+}
+
+function meshCertificates(sources: StatusSources): readonly CertificateStatus[] {
+  const { store, clock, datacenter, primaryDatacenter } = sources;
+  const place = datacenter === primaryDatacenter ? 'primary' : 'secondary';
+  return meshLifetimes(caRoots(store.view()).result, place).map((life) =>
+    certificateStatus(life, sources, clock.now()),
+  );
+}
+
+function linkStatuses(sources: StatusSources): readonly LinkStatus[] {
+  const links = [...sources.links().values()];
+  return links
+    .sort((a, b) => (a.datacenter < b.datacenter ? -1 : 1))
+    .map((link) => ({
+      To: link.datacenter,
+      State: link.state,
+      Node: sources.node,
+      Server: link.server,
+      Via: link.via,
+      RoundTripMs: link.roundTripMs === null ? null : Math.round(link.roundTripMs * 100) / 100,
+      LastSuccess: optionalTime(link.lastSuccessMs),
+      ...linkFinding(sources.datacenter, link),
+    }));
+}
+
+export function linkFinding(from: string, link: Link): Finding {
+  const { datacenter: to, state, fault, sinceMs } = link;
+  if (state === 'up') return { ...PASSING, Since: optionalTime(sinceMs) };
+  const connecting = {
+    id: 'link.connecting',
+    hop: 'call',
+    datacenter: from,
+    cause: `${from} is still connecting to ${to}.`,
+    remedy: explainRemedy({ from, to }),
+  } as const;
+  return finding(state === 'down' ? 'critical' : 'warning', fault ?? connecting, sinceMs);
+}
+
+function copyStatuses(sources: StatusSources): readonly CopyStatus[] {
+  const primary = sources.links().get(sources.primaryDatacenter);
+  const nowMs = sources.clock.now();
+  return sources.copies().map((reported) => {
+    const copy = primary?.state === 'down' ? behindSince(reported, primary, nowMs) : reported;
+    return {
+      Kind: copy.kind,
+      State: copy.state,
+      Index: copy.index,
+      LagMs: copy.lagMs,
+      LastSuccess: optionalTime(copy.lastSuccessMs),
+      ...copyFinding(sources, copy, primary),
+    };
+  });
+}
+
+/** A blocking query does not notice that its answer cannot arrive; the link does. */
+function behindSince(copy: Copy, link: Link, nowMs: number): Copy {
+  const lagMs = Math.max(copy.lagMs, Math.round(nowMs - link.sinceMs));
+  return { ...copy, lagMs, state: copy.state === 'stopped' ? 'stopped' : 'failing' };
+}
+
+function copyFinding(sources: StatusSources, copy: Copy, link: Link | undefined): Finding {
+  const { datacenter: from, primaryDatacenter: to } = sources;
+  const { kind, state, lagMs, lastError } = copy;
+  if (state === 'current' || (state === 'starting' && lagMs < STARTING_MS)) return PASSING;
+  const stopped = state === 'stopped';
+  const health = stopped || lagMs >= LAG_CRITICAL_MS ? 'critical' : 'warning';
+  if (!stopped && link?.state === 'down') return { ...linkFinding(from, link), Health: health };
+  return finding(health, {
+    id: stopped ? `copy.stopped.${copy.stoppedBy}` : 'copy.failing',
+    hop: 'copy',
+    datacenter: from,
+    // The text of a stop is the same for all kinds, and has its remedy.
+    cause: stopped
+      ? sentence(lastError)
+      : sentence(`${from} does not get the ${kind} of ${to}: ${lastError || 'no answer yet'}`),
+    remedy: explainRemedy({ from, to }),
+  });
+}
+
+function disagreements(sources: StatusSources): readonly Finding[] {
+  const { datacenter } = sources;
+  const conflicts = sources.conflicts().map(({ kind, cause, remedy }) =>
+    finding('critical', {
+      id: `primary.${kind}`,
+      hop: 'agreement',
+      datacenter,
+      cause: sentence(cause),
+      remedy: sentence(remedy),
+    }),
+  );
+  const ids = sources.ownIds();
+  const strangers = sources
+    .servers('wan')
+    .filter((one) => one.datacenter === datacenter && one.status === 'alive' && !ids.has(one.id));
+  if (strangers.length === 0) return conflicts;
+  const fault = sameNameFault(datacenter, namesOf(sources.servers('lan')), namesOf(strangers));
+  return [...conflicts, finding('critical', fault)];
+}
+
+export function namesOf(servers: readonly ServerFacts[]): readonly string[] {
+  return servers.map(({ shortName }) => shortName).sort();
+}

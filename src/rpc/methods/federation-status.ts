@@ -1,0 +1,68 @@
+/**
+ * The status of a federation in three steps: of one server, of a datacenter, of all. Any server
+ * answers, because the status is needed most when there is no leader.
+ */
+
+import { DCSpecificRequest, EmptyReply } from '../../model/blocks.ts';
+import {
+  CertificateStatus,
+  type DatacenterStatus,
+  DatacenterStatusReply,
+  FaultStatus,
+  type FederationStatus,
+  FederationStatusReply,
+  NameClaim,
+  type ServerReport,
+  ServerReportReply,
+  type StatusReply,
+} from '../../model/federation-status.ts';
+import { list } from '../../wire/msgpack/schema.ts';
+import type { RpcMethod } from '../method.ts';
+import { NOTHING } from '../needs.ts';
+
+export type StatusMethod<Status> = RpcMethod<DCSpecificRequest, StatusReply<Status>>;
+
+export const OPERATOR_SERVER_REPORT: StatusMethod<ServerReport> = {
+  name: 'Operator.ServerReport',
+  request: DCSpecificRequest,
+  reply: ServerReportReply,
+  needs: { rights: () => [['operator:read']] },
+  routing: { to: 'here' },
+};
+
+export const OPERATOR_DATACENTER_STATUS: StatusMethod<DatacenterStatus> = {
+  name: 'Operator.DatacenterStatus',
+  request: DCSpecificRequest,
+  reply: DatacenterStatusReply,
+  needs: { rights: () => [['operator:read']] },
+  routing: { to: 'datacenter' },
+};
+
+export const OPERATOR_FEDERATION_STATUS: StatusMethod<FederationStatus> = {
+  name: 'Operator.FederationStatus',
+  request: DCSpecificRequest,
+  reply: FederationStatusReply,
+  needs: { rights: () => [['operator:read']] },
+  routing: { to: 'datacenter' },
+};
+
+/** For the checks that the leader keeps. It has no token, and any TLS handshake shows as much. */
+export const STATUS_CERTIFICATES: RpcMethod<EmptyReply, readonly CertificateStatus[]> = {
+  name: 'Status.Certificates',
+  request: EmptyReply,
+  reply: list(CertificateStatus),
+  needs: NOTHING,
+  routing: { to: 'here', access: 'read' },
+};
+
+/**
+ * Sent to the primary before a first join. The primary forwards it to the datacenter that it knows
+ * under that name, which answers with its objections.
+ */
+export const STATUS_CLAIM_NAME: RpcMethod<NameClaim, readonly FaultStatus[]> = {
+  name: 'Status.ClaimName',
+  request: NameClaim,
+  reply: list(FaultStatus),
+  needs: NOTHING,
+  routing: { to: 'datacenter', access: 'read' },
+};

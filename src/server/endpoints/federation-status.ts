@@ -1,0 +1,110 @@
+/** The methods of `src/rpc/methods/federation-status.ts` on a server. */
+
+import { NS_PER_MS } from '../../base/time.ts';
+import { sameNameFault, timeText } from '../../federation/links/faults.ts';
+import { datacenterStatus, federationStatus } from '../../federation/status/compose.ts';
+import { faultStatus } from '../../federation/status/findings.ts';
+import { type Gathering, gather, type Indexed } from '../../federation/status/gather.ts';
+import {
+  namesOf,
+  ownCertificates,
+  type StatusSources,
+  serverReport,
+} from '../../federation/status/server-report.ts';
+import { DCSpecificRequest } from '../../model/blocks.ts';
+import type {
+  DatacenterStatus,
+  FederationStatus,
+  ServerReport,
+  StatusReply,
+} from '../../model/federation-status.ts';
+import { NO_LEADER } from '../../rpc/errors.ts';
+import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
+import * as method from '../../rpc/methods/federation-status.ts';
+import { queryTimeMs } from '../../state/store/blocking-query.ts';
+import type { EndpointDeps } from './deps.ts';
+import { queryMeta } from './read.ts';
+
+const SERVER_LIMIT_MS = 1_000;
+/** Only a datacenter whose link has not noticed its silence yet takes this long. */
+const DATACENTER_LIMIT_MS = 2_500;
+
+type Asking<Part, Whole> = (token: string) => Omit<Gathering<Part, Whole>, 'clock'>;
+
+export function federationStatusEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+  const { status: sources } = deps;
+  if (sources === undefined) return [];
+  const gathered = <Part, Whole>(served: method.StatusMethod<Whole>, how: Asking<Part, Whole>) =>
+    serve(served, async ({ Token, MinQueryIndex, MaxQueryTime }, { signal }) => {
+      const ms = queryTimeMs(MaxQueryTime / NS_PER_MS, deps);
+      const gathering = { ...how(Token), clock: deps.clock };
+      const { status, index } = await gather(gathering, { index: MinQueryIndex, ms, signal });
+      return { Status: status, ...queryMeta(deps, index) };
+    });
+  return [
+    gathered(method.OPERATOR_SERVER_REPORT, () => ({
+      limitMs: 0,
+      peers: () => [],
+      ask: () => Promise.reject(new Error('a server asks no other for its own report')),
+      compose: () => serverReport(sources),
+    })),
+    gathered(method.OPERATOR_DATACENTER_STATUS, askingServers(deps, sources)),
+    gathered(method.OPERATOR_FEDERATION_STATUS, askingDatacenters(deps, sources)),
+    serve(method.STATUS_CERTIFICATES, () => ownCertificates(sources)),
+    serve(method.STATUS_CLAIM_NAME, ({ IDs, Nodes }) => {
+      // A server that has no leader may not know the others yet.
+      if (sources.leader() === '') throw new RpcError(NO_LEADER);
+      const own = sources.ownIds();
+      if (IDs.some((id) => own.has(id))) return [];
+      return [faultStatus(sameNameFault(deps.datacenter, namesOf(sources.servers('lan')), Nodes))];
+    }),
+  ];
+}
+
+function requestOf(Datacenter: string, Token: string, MinQueryIndex: number): DCSpecificRequest {
+  return DCSpecificRequest.of({ Datacenter, Token, MinQueryIndex, AllowStale: true });
+}
+
+function indexed<Status>({ Status, Index }: StatusReply<Status>): Indexed<Status> {
+  return { status: Status, index: Index };
+}
+
+function askingServers(
+  { rpc, datacenter }: EndpointDeps,
+  sources: StatusSources,
+): Asking<ServerReport, DatacenterStatus> {
+  const alive = () => namesOf(sources.servers('lan').filter(({ status }) => status === 'alive'));
+  return (token) => ({
+    limitMs: SERVER_LIMIT_MS,
+    peers: () => [...new Set([sources.node, ...alive()])],
+    ask: async (node, index, signal) => {
+      const asked = method.OPERATOR_SERVER_REPORT;
+      const request = requestOf(datacenter, token, index);
+      if (node === sources.node) return indexed(await rpc.call(asked, request, signal));
+      return indexed(await sources.callServer(node, asked, request, signal));
+    },
+    compose: (parts) => datacenterStatus(sources, parts),
+  });
+}
+
+function askingDatacenters({ rpc, datacenter, clock }: EndpointDeps, sources: StatusSources) {
+  const last = new Map<string, DatacenterStatus>();
+  const peers = (): readonly string[] => [datacenter, ...sources.links().keys()];
+  const asking: Asking<DatacenterStatus, FederationStatus> = (token) => {
+    for (const name of last.keys()) if (!sources.links().has(name)) last.delete(name);
+    return {
+      limitMs: DATACENTER_LIMIT_MS,
+      peers,
+      ask: async (name, index, signal) => {
+        const request = requestOf(name, token, index);
+        const reply = await rpc.call(method.OPERATOR_DATACENTER_STATUS, request, signal);
+        // By this server's clock, so that the age of an old report is right.
+        const status = { ...reply.Status, Name: name, ReportedAt: timeText(clock.now()) };
+        last.set(name, status);
+        return { status, index: reply.Index };
+      },
+      compose: (parts) => federationStatus(sources, parts, last),
+    };
+  };
+  return asking;
+}
