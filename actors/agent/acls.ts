@@ -25,6 +25,7 @@ import type { Foundation } from '../assembly/foundation.ts';
 import type { AgentViews } from '../assembly/views.ts';
 import { type LeaderBarrier, leaderBarrier } from '../leader/initial-acls.ts';
 import { tokenExpiryDuty } from '../leader/token-expiry.ts';
+import { timedResolve } from '../server/server-metrics.ts';
 
 /** Without a leader, a server uses the tokens in its store from this time after its start on. */
 const CATCH_UP_MS = 7_000;
@@ -56,11 +57,12 @@ export function serverAcls(
           replicatesTokens: plan.acls.tokenReplication,
         });
   const fresh = { ...common, rpc: forwarder, ahead: () => datacentersAhead(base, store) };
+  const resolve = onceCaughtUp(
+    base,
+    withNewTokens(fresh, (secret) => tokens.resolve(secret)),
+  );
   return {
-    resolve: onceCaughtUp(
-      base,
-      withNewTokens(fresh, (secret) => tokens.resolve(secret)),
-    ),
+    resolve: timedResolve(resolve, base.metrics, world.clock),
     tokenOf: (secret) => tokens.tokenOf(secret),
     settings: { keyListPolicy },
     defaultPolicy,

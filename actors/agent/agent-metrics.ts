@@ -1,10 +1,15 @@
 /** The metrics of an agent, under Consul's names where Consul has them. */
 
 import { memoryUsage } from 'node:process';
+import { textOf } from '../../src/base/errors/text.ts';
+import { SECOND_MS } from '../../src/base/time.ts';
 import { CONSUL_VERSION } from '../../src/base/version.ts';
+import { configuredLifetimes } from '../../src/federation/status/certificates.ts';
 import type { Member } from '../../src/model/member.ts';
+import { RPC_RATE_EXCEEDED } from '../../src/rpc/errors.ts';
 import { askBy, callerBy, type RpcCaller } from '../../src/rpc/method.ts';
 import type { RaftView } from '../../src/state/consensus.ts';
+import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import { caught } from '../../src/world/maybe-promise.ts';
 import type { GaugeNaming } from '../../src/world/metrics/gauge-names.ts';
 import { Metrics } from '../../src/world/metrics/metrics.ts';
@@ -16,6 +21,7 @@ export function createAgentMetrics(
   clock: Clock,
   telemetry: GaugeNaming,
   views: AgentViews,
+  tls: Pick<TlsConfigurator, 'configured'>,
 ): Metrics {
   const metrics = new Metrics(clock, telemetry.prefix, telemetry.hostname);
   const ofRaft = (name: string, read: (raft: RaftView) => number): void =>
@@ -30,6 +36,10 @@ export function createAgentMetrics(
   for (const role of ['server', 'client'] as const) {
     metrics.gauge(`members.${role}s`, () => alive(views, role === 'server' ? 'consul' : 'node'));
   }
+  metrics.gauge('agent.tls.cert.expiry', () => {
+    const [own] = configuredLifetimes(tls.configured());
+    return own === undefined ? null : Math.floor((own.untilMs - clock.now()) / SECOND_MS);
+  });
   metrics.gauge('runtime.alloc_bytes', () => memoryUsage().heapUsed);
   metrics.gauge('runtime.sys_bytes', () => memoryUsage.rss());
   metrics.gauge('version', () => 1, { version: CONSUL_VERSION, pre_release: '' });
@@ -47,6 +57,7 @@ export function countedCaller(caller: RpcCaller, metrics: Metrics): RpcCaller {
   const called = metrics.recorder('counters', 'client.rpc');
   const failed = (error: unknown): never => {
     metrics.count('client.rpc.failed');
+    if (textOf(error) === RPC_RATE_EXCEEDED) metrics.count('client.rpc.exceeded');
     throw error;
   };
   return callerBy((method, request, by) => {

@@ -77,16 +77,23 @@ export async function dnsListener(
   return [listenersSpec('dns-listener', listeners, () => desk.responder.close(), reconfigure)];
 }
 
-/** Measures the duration of questions, under Consul's metric for questions in its domain. */
+/** Measures the duration of questions, under Consul's names. */
 function timed({ metrics, world, own }: DnsContext, respond: Respond): Respond {
-  const labels = { node: own.node };
-  const since = (beganAt: number): void =>
-    metrics.sample('dns.domain_query', world.clock.monotonic() - beganAt, labels);
+  const ofName = metrics.recorder('samples', 'dns.domain_query', { node: own.node });
+  const ofAddress = metrics.recorder('samples', 'dns.ptr_query', { node: own.node });
   return (question, client) => {
     const beganAt = world.clock.monotonic();
+    const record = isReverse(question) ? ofAddress : ofName;
     const answer = respond(question, client);
-    if (answer instanceof Promise) return answer.finally(() => since(beganAt));
-    since(beganAt);
+    if (answer instanceof Promise)
+      return answer.finally(() => record(world.clock.monotonic() - beganAt));
+    record(world.clock.monotonic() - beganAt);
     return answer;
   };
+}
+
+/** Whether the type after the name, which follows a header of twelve bytes, is PTR. */
+function isReverse(question: Uint8Array): boolean {
+  const end = question.indexOf(0, 12);
+  return question[end + 1] === 0 && question[end + 2] === 12;
 }

@@ -20,6 +20,7 @@ import { createMemoryDisk } from '../../src/world/memory-disk.ts';
 import type { Endpoint } from '../../src/world/world.ts';
 import { createFsmActor } from '../fsm.ts';
 import { createRaft } from '../raft/raft.ts';
+import { countingRoles, timedApply } from '../server/server-metrics.ts';
 import { child } from './child.ts';
 import type { Foundation } from './foundation.ts';
 
@@ -50,14 +51,15 @@ export function consensusParts(base: Foundation, dialer: Dialer): ConsensusParts
   const directory = `${plan.dataDir ?? ''}/raft`;
   const { logic, consensus } = createRaft({
     world: { ...world, disk },
-    post: bus.postFor('raft'),
+    post: countingRoles(bus.postFor('raft'), base.metrics),
     consensusPost: bus.postFor('consensus'),
     log: log.child('raft'),
     directory,
     self,
     dial: async (peer) => dialer.dial(raftTarget(base, peer)),
   });
-  const raftApply = createRaftApply({ consensus, random: world.random, log: log.child('raft') });
+  const untimed = createRaftApply({ consensus, random: world.random, log: log.child('raft') });
+  const raftApply = timedApply(untimed, base.metrics, world.clock);
   const sessionTimers = new SessionTimers({
     clock: world.clock,
     destroy: async (id) => {

@@ -62,6 +62,7 @@ function wanJoiner(base: Foundation, server: Server | undefined): ChildSpec {
     discovery: noDiscovery,
     variant: 'wan',
     post: bus.postFor('retry-join.wan'),
+    failures: plan.connect.meshGatewayWanFederation ? 'debug' : 'warn',
   } as const;
   const joiner = (
     own: Pick<RetryJoinInput, 'addresses' | 'startsWith' | 'watched'>,
@@ -80,8 +81,12 @@ function wanJoiner(base: Foundation, server: Server | undefined): ChildSpec {
     const addresses = [anyServerOf(plan.primaryDatacenter)];
     const beforeJoin = async (): Promise<void> => {
       const refusal = (await server?.claimName()) ?? null;
+      const isNew = base.views.links.refusal === null;
       base.views.links.refusal = refusal;
-      if (refusal !== null) throw new Error(`${refusal.cause} ${refusal.remedy}`);
+      if (refusal === null) return;
+      const { cause, remedy } = refusal;
+      if (isNew) deps.log.error('the federation refuses this datacenter', { cause, remedy });
+      throw new Error(cause);
     };
     return joiner({ addresses, startsWith: 'gateways', watched: 'primary' }, { beforeJoin });
   }

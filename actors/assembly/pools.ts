@@ -3,6 +3,7 @@
 import type { PoolConfig } from '../../machines/gossip/config.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
+import { wanPoolLog } from '../../src/federation/links/quiet-log.ts';
 import { createLanGossipActor, type LanListener } from '../gossip/lan.ts';
 import { loadPoolInput, type PoolFiles } from '../gossip/pool.ts';
 import { createSocketTransportActor, openSocketTransport } from '../gossip/socket-transport.ts';
@@ -88,7 +89,7 @@ export async function wanParts(
       createWanGossipActor({
         world: base.clusterWorld,
         post: bus.postFor('gossip.wan'),
-        log: log.child('gossip.wan'),
+        log: wanPoolLog(log.child('gossip.wan'), base.views.links, base.world.clock),
         config,
         files,
         transport: plan.connect.meshGatewayWanFederation

@@ -53,6 +53,7 @@ export function serverRpcParts(base: Foundation, picker: FailoverPicker): Server
   const router = createRpcRouterActor({
     ...routerDeps(base, pool),
     registry: server.registry,
+    leaves: (datacenter) => base.metrics.count('rpc.cross-dc', { datacenter }),
     doubted: (datacenter) => post.send('links', { type: 'link.doubted', datacenter }),
   });
   return { dialer, pool, router, server, limit };

@@ -49,6 +49,11 @@ import { createAlpnListenerActor } from '../port/alpn-listener.ts';
 import { createPortCounts } from '../port/connections.ts';
 import { createBootstrapActor } from '../server/bootstrap.ts';
 import { createCoordinateBatcherActor } from '../server/coordinate-batcher.ts';
+import {
+  addServerMetrics,
+  publishedLinkCounts,
+  publishedPortCounts,
+} from '../server/server-metrics.ts';
 import { upkeepSpec } from '../server/upkeep.ts';
 import { autopilotDuty } from './autopilot-parts.ts';
 import { child } from './child.ts';
@@ -139,7 +144,11 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
       ...(wan === undefined ? [] : [linksSpec(base, raft.store, rpc, picker)]),
       ...writerSpecs(base, raft, rpc),
       ...federation.children,
-      upkeepSpec(base.log.child('upkeep'), status, () => {}),
+      upkeepSpec(
+        base.log.child('upkeep'),
+        status,
+        addServerMetrics(base.metrics, status, () => board.state),
+      ),
       leaderSpec(base, { ...raft, barrier: primary.barrier }, [
         ...storeDuties(base, raft),
         ...tokenDuties(base, raft),
@@ -303,7 +312,7 @@ function routerSpec({ plan, world }: Foundation, rpc: ServerRpcParts): ChildSpec
 }
 
 function wanfedSpec(
-  { plan, clusterWorld, bus, tls }: Foundation,
+  { plan, clusterWorld, bus, tls, metrics }: Foundation,
   picker: FailoverPicker,
 ): ChildSpec {
   return child(
@@ -313,7 +322,7 @@ function wanfedSpec(
       post: bus.postFor('wanfed-transport'),
       tls,
       picker,
-      counts: createLinkCounts(),
+      counts: publishedLinkCounts(metrics, createLinkCounts()),
       gossip: 'taken',
     }),
     { input: { datacenter: plan.datacenter } },
@@ -363,7 +372,7 @@ function portSpec(base: Foundation, rpc: ServerParts['rpc'], grpc: GrpcServer): 
       },
       perClientMax: () => limits.rpcMaxConnsPerClient,
       handshakeTimeoutMs: plan.limits.rpcHandshakeTimeoutMs,
-      counts: createPortCounts(),
+      counts: publishedPortCounts(base.metrics, createPortCounts()),
     }),
   );
 }

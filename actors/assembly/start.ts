@@ -162,7 +162,7 @@ async function layFoundation({
     nodeId,
     tls,
     views,
-    metrics: createAgentMetrics(world.clock, plan.telemetry, views),
+    metrics: createAgentMetrics(world.clock, plan.telemetry, views, tls),
     tokens,
     fetches,
   };

@@ -54,6 +54,8 @@ interface CommonDeps {
   readonly discovery: Discovery;
   /** Added to the configured entries at each attempt. */
   readonly moreAddresses?: () => readonly string[];
+  /** `debug` where links log why a datacenter cannot be reached. */
+  readonly failures?: 'warn' | 'debug';
   /** If it rejects, the attempt has failed with that error. */
   readonly beforeJoin?: () => Promise<void>;
 }
@@ -71,7 +73,7 @@ interface ToAgent {
 }
 
 export function createRetryJoinActor(deps: RetryJoinDeps): typeof retryJoinMachine {
-  const { log, discovery } = deps;
+  const { log, discovery, failures: level = 'warn' } = deps;
   const words = wordsOf(deps.variant);
   const toAgent: ToAgent = deps.post;
   return retryJoinMachine.provide({
@@ -113,9 +115,9 @@ export function createRetryJoinActor(deps: RetryJoinDeps): typeof retryJoinMachi
         else log.info(words.ok, fields);
       },
       announceRetry: (_, { intervalMs, error }) =>
-        log.warn(words.retry, { retry_interval: `${intervalMs / 1000}s`, error }),
+        log[level](words.retry, { retry_interval: `${intervalMs / 1000}s`, error }),
       announceLoss: () =>
-        log.warn('the other datacenter is unreachable, joining again', {
+        log.debug('the other datacenter is unreachable, joining again', {
           cluster: CLUSTER[deps.variant],
         }),
       // The agent logs the error and ends.

@@ -25,6 +25,8 @@ export interface RpcRouterDeps {
   /** Methods of this server; a client agent has none. */
   readonly registry?: RpcRegistry;
   readonly holdTimeoutMs?: number;
+  /** Called for each call that is sent to a remote datacenter. */
+  readonly leaves?: (datacenter: string) => void;
   /** Called when a call has not reached a server of a remote datacenter. */
   readonly doubted?: (datacenter: string) => void;
 }
@@ -54,7 +56,7 @@ export function createRpcRouterActor(deps: RpcRouterDeps): RpcRouter {
     actions: {
       publish: ({ self }, { view }) => {
         tell = (event) => queueMicrotask(() => self.send(event));
-        logChanges(log, latest, view);
+        logChanges(log, latest, view, deps.role);
         const before = latest;
         latest = view;
         if (before.leader?.node !== view.leader?.node || before.leading !== view.leading) {
@@ -81,6 +83,7 @@ export function createRpcRouterActor(deps: RpcRouterDeps): RpcRouter {
     pool,
     ...(deps.registry !== undefined && { registry: deps.registry }),
     view: () => latest,
+    leaves: deps.leaves,
     report: (report) => {
       tell(report);
       if (report.datacenter !== deps.datacenter) deps.doubted?.(report.datacenter);
@@ -119,13 +122,20 @@ async function pingFirst(
 }
 
 /** Only the local datacenter: links log the others. */
-function logChanges(log: Log, before: RouterView, after: RouterView): void {
+function logChanges(
+  log: Log,
+  before: RouterView,
+  after: RouterView,
+  role: 'server' | 'client',
+): void {
   const [known, view] = [before, after].map(({ datacenter, datacenters }) =>
     datacenters.find(({ name }) => name === datacenter),
   );
   if (view === undefined) return;
   if (known?.health !== view.health) logHealth(log, view);
   else if (hasAlive(known) && !hasAlive(view)) {
+    // A server that misses all servers is leaving itself.
+    if (role === 'server') return;
     log.warn('gossip has lost all servers of the datacenter', { datacenter: view.name });
   }
 }

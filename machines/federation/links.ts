@@ -75,10 +75,10 @@ const s = setup({
   actions: { forget: (_, _params: { readonly datacenter: string }) => {} },
 });
 
-const adjust = s.enqueueActions(({ context, event, enqueue }) => {
-  const next = withNews(context, event);
-  const links = wanted(next);
-  enqueue.assign({ ...next, links });
+const note = s.assign(({ context, event }) => withNews(context, event));
+const remember = s.assign(({ context }) => ({ links: wanted(context) }));
+const startAndStop = s.enqueueActions(({ context, enqueue }) => {
+  const links = wanted(context);
   for (const datacenter of context.links.keys()) {
     if (links.has(datacenter)) continue;
     enqueue.stopChild(idOf(datacenter));
@@ -93,6 +93,8 @@ const adjust = s.enqueueActions(({ context, event, enqueue }) => {
     }
   }
 });
+
+const adjust = [note, startAndStop, remember];
 
 export const linksMachine = s.createMachine({
   id: 'links',

@@ -297,6 +297,7 @@ export function responseReceived(work: Work, body: QueryResponse): void {
   }
   if (query.responses.length >= answersMax) return;
   if (query.responses.some((known) => known.from === body.From)) return;
+  if (query.owner.kind === 'keys' && query.owner.without.includes(body.From)) return;
   const payload = Buffer.from(body.Payload ?? new Uint8Array(0));
   const grown = { ...query, responses: [...query.responses, { from: body.From, payload }] };
   work.queries.set(key, grown);

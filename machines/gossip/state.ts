@@ -130,6 +130,7 @@ export interface RunningQuery {
         readonly kind: 'keys';
         readonly operation: KeyOperation;
         readonly nodes: number;
+        readonly without: readonly string[];
         readonly reply: Reply<KeyOutcome>;
       }
     | { readonly kind: 'conflict' };

@@ -318,12 +318,13 @@ function setTags(work: Work, order: SerfRequest<'tags.set'>): void {
 function changeKeys(work: Work, order: Message<'keys.change'>): void {
   const Key = order.key;
   const payload = encodeSerf({ kind: 'keyRequest', body: { Key } });
-  const nodes = aliveCount(work);
+  const { without = [] } = order;
+  const nodes = aliveCount(work) - without.length;
   const query = { name: KEY_QUERY[order.operation], payload, filters: [], timeoutMs: 0 };
   const refusal = startQuery(
     work,
     { ...query, acks: 'none', relayFactor: order.relayFactor },
-    { kind: 'keys', operation: order.operation, nodes, reply: order.reply },
+    { kind: 'keys', operation: order.operation, nodes, without, reply: order.reply },
   );
   if (refusal !== null) work.effects.replies.push(refusing(order.reply, refusal));
 }

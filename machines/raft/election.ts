@@ -107,7 +107,9 @@ export function electionDue(step: Step): void {
   }
   // A single voter has no leader to lose, so it logs no warning.
   if (node.role === 'follower' && voterIds(node).length > 1) {
-    note(step, 'warn', node.leaderGone ? 'leader is gone' : 'heartbeat timeout reached', {
+    // Nor has a server that has just started.
+    const level = node.leaderGone || node.leader !== undefined ? 'warn' : 'info';
+    note(step, level, node.leaderGone ? 'leader is gone' : 'heartbeat timeout reached', {
       leader: node.leader?.address ?? '',
       term: node.term,
     });

@@ -120,6 +120,8 @@ export interface GossipMessages {
     /** Raw key; empty for `list`. */
     readonly key: Uint8Array;
     readonly relayFactor: number;
+    /** Names of alive members whose answers are neither awaited nor counted. */
+    readonly without?: readonly string[];
     readonly reply: Reply<KeyOutcome>;
   };
   /** Replaces all tags of this member. */

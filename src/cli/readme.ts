@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { ROUTES } from '../../machines/routes.ts';
 import { withRoutes } from '../api/inspector/readme.ts';
 import { withKeyTables } from '../config/manual.ts';
+import { withMetricTables } from '../world/metrics/manual.ts';
 import { createNodeWorld } from '../world/node/node-world.ts';
 
 const { disk } = createNodeWorld();
@@ -16,3 +17,4 @@ async function rewrite(name: string, change: (text: string) => string): Promise<
 
 await rewrite('README.md', (text) => withRoutes(text, ROUTES));
 await rewrite('docs/configuration-keys.md', withKeyTables);
+await rewrite('docs/metrics.md', withMetricTables);

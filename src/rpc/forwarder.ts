@@ -69,6 +69,8 @@ export interface ForwarderOptions {
   /** The router's latest view. */
   readonly view: () => RouterView;
   readonly report: (report: CallReport) => void;
+  /** Called for each call that is sent to a remote datacenter. */
+  readonly leaves?: ((datacenter: string) => void) | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly holdTimeoutMs?: number;
@@ -224,6 +226,7 @@ export class RpcForwarder implements RpcCaller {
     // Too many hops: servers forward the call in a loop.
     if ((origin.hops ?? 0) >= HOPS_MAX) throw new RpcError(NO_PATH_TO_DATACENTER);
     const [server] = remoteServers(view, name);
+    this.#options.leaves?.(name);
     return this.#callServer(server, method, this.leaving(request), origin);
   }
 

@@ -7,13 +7,15 @@ import { createBus } from '../../../actors/bus.ts';
 import { startGatewayProcess } from '../../../actors/gateway/gateway-process.ts';
 import { type Inspector, startInspector } from '../../../actors/inspector.ts';
 import { textOf } from '../../base/errors/text.ts';
+import { splitHostPort } from '../../base/text/host-port.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { type AgentClient, createAgentClient } from '../../federation/gateway/agent-client.ts';
 import type { Address } from '../../federation/gateway/instances.ts';
+import { listenForScrapes } from '../../federation/gateway/metrics.ts';
 import { listenAddresses, type Registration } from '../../federation/gateway/registration.ts';
 import { checkFreePort } from '../../world/free-port.ts';
 import type { Log } from '../../world/log/log.ts';
-import type { World } from '../../world/world.ts';
+import type { Endpoint, World } from '../../world/world.ts';
 import { AGENT_FLAGS, openHttpClient } from '../agent-api.ts';
 import { type Command, CommandError } from '../command.ts';
 import {
@@ -45,6 +47,11 @@ const FLAGS: readonly FlagSpec[] = [
     help: 'Time that open connections get to finish when the gateway stops.',
     fallback: DEFAULT_DRAIN,
   },
+  {
+    name: 'prometheus-address',
+    kind: 'string',
+    help: 'Serve the counters of the gateway at http://IP:PORT/metrics.',
+  },
   ...inspectFlags('gateway'),
 ];
 
@@ -64,6 +71,7 @@ export function connectGatewayCommand(surroundings: GatewaySurroundings): Comman
       const setup = registers ? ownSetup(flags, world) : await registeredSetup(flags, agent);
       await checkListening(world, setup.listenAt);
       const bus = createBus({ clock: world.clock, log });
+      const scrapesAt = await scrapeAddress(flags, world);
       const inspector = await openInspector(flags, { world, log: log.child('inspector'), bus });
       const inspect = inspector === undefined ? {} : { inspect: inspector.inspect };
       const gateway = startGatewayProcess({
@@ -76,12 +84,14 @@ export function connectGatewayCommand(surroundings: GatewaySurroundings): Comman
         ...setup,
       });
       surroundings.watch(() => void gateway.shutdown());
+      const scrapes = scrapesAt && (await listenForScrapes(world, scrapesAt, gateway.counters));
       try {
         await gateway.ended;
       } catch (error) {
         throw refusal(failureText(error), error);
       } finally {
         await inspector?.close();
+        await scrapes?.close();
         client.close();
       }
       return 0;
@@ -97,6 +107,19 @@ async function checkListening(world: World, listenAt: readonly Address[]): Promi
     } catch (error) {
       throw refusal(textOf(error), error);
     }
+  }
+}
+
+async function scrapeAddress(flags: Flags, world: World): Promise<Endpoint | undefined> {
+  const text = flags.string('prometheus-address');
+  if (!text) return undefined;
+  try {
+    const { host, port } = splitHostPort(text);
+    const at = { address: host || '0.0.0.0', port };
+    await checkFreePort(world.network, at);
+    return at;
+  } catch (error) {
+    throw refusal(`Cannot use -prometheus-address: ${textOf(error)}`, error);
   }
 }
 

@@ -60,6 +60,7 @@ export class GatewayProxy {
   readonly #counters: MutableCounters = createCounters();
   readonly #candidates = new Candidates();
   readonly #warn: LimitedWarnings;
+  readonly #mention: LimitedWarnings;
   readonly #connections = new Set<Connection>();
   #routes: RouteTable = NO_ROUTES;
   #identity: GatewayIdentity = { datacenter: '', domain: '', exposesServers: true };
@@ -69,6 +70,7 @@ export class GatewayProxy {
     this.#options = options;
     this.#limits = options.limits ?? GATEWAY_LIMITS;
     this.#warn = limitedWarnings(options.log, options.clock);
+    this.#mention = limitedWarnings({ ...options.log, warn: options.log.info }, options.clock);
   }
 
   get counters(): GatewayCounters {
@@ -136,7 +138,10 @@ export class GatewayProxy {
     }
     const route = findRoute(this.#routes, hello.serverName);
     if (route !== undefined) return route;
-    this.#complain('connection refused: unknown server name (SNI)', hello.serverName, {
+    // Servers dial a new datacenter before its gateways are known, and log it if that lasts.
+    const ofServer = hello.alpn.some((protocol) => protocol.startsWith('consul/'));
+    const tell = ofServer ? this.#mention : this.#warn;
+    tell('connection refused: unknown server name (SNI)', hello.serverName, {
       name: hello.serverName,
       alpn: hello.alpn,
       from: stream.remote.address,

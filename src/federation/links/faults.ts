@@ -31,7 +31,7 @@ export function lostServersFault(ends: Ends, nodes: readonly string[]): Fault {
     hop: 'gossip',
     datacenter: ends.to,
     cause: `${ends.to} answers calls, but gossip has lost its servers ${lost}.`,
-    remedy: `Start them, or remove each with "mobius force-leave -wan -prune NODE.${ends.to}". If they run: ${explainRemedy(ends)}`,
+    remedy: `${explainRemedy(ends)} Remove a server that is gone with "mobius force-leave -wan -prune NODE.${ends.to}".`,
   };
 }
 

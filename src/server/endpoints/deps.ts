@@ -90,6 +90,8 @@ export interface KeyOrder {
   /** Raw key; empty for `list`. */
   readonly key: Uint8Array;
   readonly relayFactor: number;
+  /** Names of alive members whose answers are neither awaited nor counted. */
+  readonly without?: readonly string[];
 }
 
 /** The combined responses of the members. */

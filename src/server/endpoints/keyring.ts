@@ -1,9 +1,10 @@
 /**
  * `Internal.KeyringOperation` on a server: first the WAN pool, then the LAN pool, then the LAN
  * pools of all remote datacenters through one server each. If a pool fails, its response contains
- * the error. If a datacenter cannot be reached, the call fails.
+ * the error. If a datacenter cannot be reached, a change fails, and a list names it.
  */
 
+import { ACL_NOT_FOUND, PERMISSION_DENIED } from '../../acl/errors.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { decodeGoBase64 } from '../../base/go/base64.ts';
 import { KeyringRequest, KeyringResponse } from '../../model/event.ts';
@@ -29,23 +30,55 @@ export function keyringEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
         return { Responses: [await askPool(deps, 'lan', lan, request)], ...queryMeta(deps, 0) };
       }
       const own = [
-        await askPool(deps, 'wan', wan, request),
+        await askPool(
+          deps,
+          'wan',
+          request.Operation === 'list' ? withoutCut(deps, wan) : wan,
+          request,
+        ),
         await askPool(deps, 'lan', lan, request),
       ];
       const others = deps.datacenters().filter((name) => name !== deps.datacenter);
       const answers = await Promise.all(
-        others.map((Datacenter) =>
-          deps.rpc.call(
-            KEYRING_OPERATION_THERE,
-            KeyringRequest.of({ ...request, Datacenter, Forwarded: true }),
-            origin.signal,
-          ),
-        ),
+        others.map((name) => askDatacenter(deps, name, request, origin.signal)),
       );
-      const theirs = answers.flatMap(({ Responses }) => Responses ?? []);
+      const theirs = answers.flat();
       return { Responses: [...own, ...theirs], ...queryMeta(deps, 0) };
     }),
   ];
+}
+
+async function askDatacenter(
+  { rpc }: EndpointDeps,
+  Datacenter: string,
+  request: KeyringRequest,
+  signal: AbortSignal,
+): Promise<readonly KeyringResponse[]> {
+  try {
+    const there = KeyringRequest.of({ ...request, Datacenter, Forwarded: true });
+    return (await rpc.call(KEYRING_OPERATION_THERE, there, signal)).Responses ?? [];
+  } catch (cause) {
+    const text = textOf(cause);
+    const refused = text.includes(PERMISSION_DENIED) || text.includes(ACL_NOT_FOUND);
+    if (refused || request.Operation !== 'list') {
+      throw new RpcError(refused ? text : `${text} (datacenter ${Datacenter})`, { cause });
+    }
+    // Not as `Error`, for which all clients drop the whole list.
+    return [KeyringResponse.of({ Datacenter, Messages: { [Datacenter]: `not listed: ${text}` } })];
+  }
+}
+
+/** Does not wait for servers behind links that are down. Gossip calls them alive for a minute. */
+function withoutCut({ status }: EndpointDeps, wan: KeyChange): KeyChange {
+  return async (order) => {
+    const without = (status?.servers('wan') ?? [])
+      .filter((one) => one.status === 'alive')
+      .filter(({ datacenter }) => status?.links().get(datacenter)?.state === 'down')
+      .map(({ name }) => name);
+    const answers = await wan({ ...order, without });
+    const notes = without.map((name) => [name, 'not listed: the link to its datacenter is down']);
+    return { ...answers, messages: { ...answers.messages, ...Object.fromEntries(notes) } };
+  };
 }
 
 function refuseUnusable({ Operation, LocalOnly, RelayFactor }: KeyringRequest): void {

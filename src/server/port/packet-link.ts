@@ -32,8 +32,10 @@ export function receivePackets(options: PacketLinkOptions): void {
   // One timer that re-arms itself is cheaper than one per packet.
   const watch = (): void => {
     const left = since + PACKET_DEADLINE_MS - clock.monotonic();
-    if (left <= 0) finish(`no ${parser.awaits} of a gossip packet within ${PACKET_DEADLINE_MS} ms`);
-    else timer = clock.setTimeout(watch, left);
+    if (left > 0) timer = clock.setTimeout(watch, left);
+    // A peer that has sent packets before is idle, or the link to it is broken.
+    else if (parser.awaits === 'length' && parser.completed > 0) finish();
+    else finish(`no ${parser.awaits} of a gossip packet within ${PACKET_DEADLINE_MS} ms`);
   };
   watch();
   stream.listen({

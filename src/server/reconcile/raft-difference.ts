@@ -73,6 +73,8 @@ export function leaveDifference(
 ): RaftDifference {
   const entry = configured.find((candidate) => candidate.id === server.id);
   if (entry === undefined || present.has(server.id)) return NOTHING;
+  // The last voter stays, so that it can lead again after its next start.
+  if (entry.voter && voters(configured) === 1) return NOTHING;
   return {
     kind: 'changes',
     changes: [{ kind: 'remove', id: entry.id, why: `${server.name} has left` }],

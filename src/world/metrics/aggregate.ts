@@ -1,3 +1,5 @@
+import type { Selection } from './quantiles.ts';
+
 /** Statistics of a series of values: count, sum, minimum, maximum, mean and standard deviation. */
 export class Aggregate {
   count = 0;
@@ -5,6 +7,11 @@ export class Aggregate {
   min = 0;
   max = 0;
   #squares = 0;
+  readonly selection: Selection | undefined;
+
+  constructor(selection?: Selection) {
+    this.selection = selection;
+  }
 
   add(value: number): void {
     this.min = this.count === 0 ? value : Math.min(this.min, value);
@@ -12,6 +19,7 @@ export class Aggregate {
     this.count += 1;
     this.sum += value;
     this.#squares += value * value;
+    this.selection?.add(value);
   }
 
   get mean(): number {

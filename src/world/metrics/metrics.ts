@@ -7,6 +7,7 @@ import type { Clock } from '../world.ts';
 import { Aggregate } from './aggregate.ts';
 import { ALL_METRICS, isAllowed, type MetricFilter } from './filter.ts';
 import { type GaugeNaming, withHost } from './gauge-names.ts';
+import { quantiles, Selection } from './quantiles.ts';
 
 /** Length of an interval for counters and samples. */
 export const INTERVAL_MS = 10_000;
@@ -15,6 +16,9 @@ export const INTERVAL_MS = 10_000;
  * never be reached.
  */
 const SERIES_MAX = 4096;
+
+/** Those of Consul's summaries. */
+export const QUANTILES = [0.5, 0.9, 0.99] as const;
 
 export type Labels = Readonly<Record<string, string>>;
 
@@ -29,6 +33,8 @@ export interface GaugeValue extends Series {
 
 export interface AggregateValue extends Series {
   readonly aggregate: Aggregate;
+  /** Of samples in the totals: the values for `QUANTILES`, from the last 10 to 20 seconds. */
+  readonly quantiles?: readonly number[];
 }
 
 /** All metrics at one time, each list sorted by name and labels. */
@@ -63,6 +69,8 @@ export class Metrics {
   readonly #naming: GaugeNaming;
   readonly #prefix: string;
   readonly #gauges = new Map<string, Series & { readonly read: GaugeReader }>();
+  readonly #families: (() => readonly GaugeValue[])[] = [];
+  readonly #collectors: (() => void)[] = [];
   readonly #totals: Book = emptyBook();
   readonly #recordedByKey: Record<Kind, Map<string, Recorded>> = {
     counters: new Map(),
@@ -88,6 +96,27 @@ export class Metrics {
   gauge(name: string, read: GaugeReader, labels: Labels = {}): void {
     const full = this.#prefix + name;
     this.#gauges.set(keyOf(full, labels), { name: full, labels, read });
+  }
+
+  /** Registers gauges whose names or labels change. */
+  gauges(read: () => readonly GaugeValue[]): void {
+    this.#families.push(read);
+  }
+
+  /** Registers a counter that its owner keeps as a plain number. `collect` records its growth. */
+  total(name: string, read: () => number, labels?: Labels): void {
+    const record = this.recorder('counters', name, labels);
+    let known: number | undefined;
+    this.#collectors.push(() => {
+      const now = read();
+      // A total that has become less was started again.
+      if (now !== known) record(known === undefined || now < known ? now : now - known);
+      known = now;
+    });
+  }
+
+  collect(): void {
+    for (const collect of this.#collectors) collect();
   }
 
   count(name: string, labels?: Labels): void {
@@ -134,7 +163,18 @@ export class Metrics {
 
   /** Everything since the start. */
   totals(): MetricsView {
-    return this.#viewOf(this.#startMs, this.#totals);
+    this.collect();
+    this.#turn();
+    const view = this.#viewOf(this.#startMs, this.#totals);
+    const recent = [this.#finished?.book, this.#current];
+    const samples = view.samples.map((series) => {
+      const key = keyOf(series.name, series.labels);
+      const selections = recent.flatMap(
+        (book) => book?.samples.get(key)?.aggregate.selection ?? [],
+      );
+      return { ...series, quantiles: quantiles(selections, QUANTILES) };
+    });
+    return { ...view, samples };
   }
 
   /** The metrics as this agent's API returns them: with the host in gauge names. */
@@ -171,7 +211,11 @@ export class Metrics {
 
   #aggregatesOf({ kind, series }: Recorded): Recorded['aggregates'] {
     if (!isAllowed(series.name, this.#filter)) return null;
-    return [this.#totals, this.#current].flatMap((book) => aggregateOf(book[kind], series) ?? []);
+    const selection = kind === 'samples' ? new Selection() : undefined;
+    return [
+      aggregateOf(this.#totals[kind], series),
+      aggregateOf(this.#current[kind], series, selection),
+    ].flatMap((aggregate) => aggregate ?? []);
   }
 
   #turn(): void {
@@ -188,7 +232,12 @@ export class Metrics {
   }
 
   #viewOf(startMs: number, book: Book): MetricsView {
-    const gauges = ordered(this.#gauges).flatMap(({ name, labels, read }) => {
+    const all = new Map(this.#gauges);
+    for (const { name: short, labels, value } of this.#families.flatMap((read) => read())) {
+      const name = this.#prefix + short;
+      all.set(keyOf(name, labels), { name, labels, read: () => value });
+    }
+    const gauges = ordered(all).flatMap(({ name, labels, read }) => {
       const value = isAllowed(name, this.#filter) ? read() : null;
       return value === null ? [] : [{ name, labels, value }];
     });
@@ -200,12 +249,13 @@ export class Metrics {
 function aggregateOf(
   all: Map<string, AggregateValue>,
   { name, labels }: Series,
+  selection?: Selection,
 ): Aggregate | undefined {
   const key = keyOf(name, labels);
   const known = all.get(key);
   if (known !== undefined) return known.aggregate;
   if (all.size >= SERIES_MAX) return undefined;
-  const aggregate = new Aggregate();
+  const aggregate = new Aggregate(selection);
   all.set(key, { name, labels, aggregate });
   return aggregate;
 }

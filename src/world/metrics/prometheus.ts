@@ -1,6 +1,7 @@
-/** Prometheus' text format (version 0.0.4): gauges, counters, and summaries without quantiles. */
+/** Prometheus' text format (version 0.0.4): gauges, counters, and summaries. */
 
-import type { Labels, MetricsView, Series } from './metrics.ts';
+import { metricEntry } from './catalog.ts';
+import { type Labels, type MetricsView, QUANTILES, type Series } from './metrics.ts';
 
 export const PROMETHEUS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
@@ -10,7 +11,10 @@ export function prometheusText({ gauges, counters, samples }: MetricsView): stri
     ...families(counters, 'counter', ({ name, labels, aggregate }) => [
       line(name, labels, aggregate.sum),
     ]),
-    ...families(samples, 'summary', ({ name, labels, aggregate }) => [
+    ...families(samples, 'summary', ({ name, labels, aggregate, quantiles = [] }) => [
+      ...quantiles.map((value, at) =>
+        line(name, { ...labels, quantile: String(QUANTILES[at]) }, value),
+      ),
       line(`${name}_sum`, labels, aggregate.sum),
       line(`${name}_count`, labels, aggregate.count),
     ]),
@@ -27,7 +31,10 @@ function families<T extends Series>(
   const byName = new Map<string, string[]>();
   for (const one of series) {
     const name = metricName(one.name);
-    const block = byName.get(name) ?? [`# HELP ${name} ${name}`, `# TYPE ${name} ${type}`];
+    const block = byName.get(name) ?? [
+      `# HELP ${name} ${metricEntry(one.name)?.[3] ?? name}`,
+      `# TYPE ${name} ${type}`,
+    ];
     block.push(...lines({ ...one, name }));
     byName.set(name, block);
   }

@@ -1,0 +1,199 @@
+/** Every metric, without its prefix. The manual and Prometheus' help lines are made of this. */
+
+export type MetricKind = 'gauge' | 'counter' | 'timer';
+
+/** `labels`: their names, separated by spaces. `<…>` in a name stands for any text. */
+export type MetricEntry = readonly [name: string, kind: MetricKind, labels: string, help: string];
+
+const FEDERATION: readonly MetricEntry[] = [
+  ['federation.link.up', 'gauge', 'datacenter', '1 if the datacenter answers this server, else 0'],
+  [
+    'federation.link.degraded',
+    'gauge',
+    'datacenter',
+    '1 if it answers, but gossip or new connections fail',
+  ],
+  ['federation.link.round_trip_ms', 'gauge', 'datacenter', 'Median of the last three pings'],
+  ['federation.link.last_success_seconds', 'gauge', 'datacenter', 'Time since the last answer'],
+  ['federation.link.failures', 'counter', 'datacenter', 'Times that the link went down'],
+  [
+    'federation.copy.current',
+    'gauge',
+    'kind',
+    '1 if the copy from the primary is current; on the leader',
+  ],
+  [
+    'federation.copy.lag_seconds',
+    'gauge',
+    'kind',
+    'Time for which the copy may have been outdated',
+  ],
+  [
+    'federation.copy.index',
+    'gauge',
+    'kind',
+    'Index of the primary up to which the copy is complete',
+  ],
+  [
+    'federation.gateway.up',
+    'gauge',
+    'gateway node',
+    '1 if the local gateway accepts connections; on the leader',
+  ],
+  ['federation.conflicts', 'gauge', '', 'Disagreements about the primary or a name; on the leader'],
+  ['federation.packet_links.open', 'gauge', '', 'Connections that carry gossip through gateways'],
+  ['federation.packet_links.dials', 'counter', '', 'Dials of such connections'],
+  ['federation.packet_links.dials_failed', 'counter', '', 'Dials that failed'],
+  ['federation.packet_links.packets', 'counter', '', 'Gossip packets written to them'],
+  ['federation.packet_links.packets_resent', 'counter', '', 'Packets written again after a break'],
+  ['federation.packet_links.packets_failed', 'counter', '', 'Packets that could not be sent'],
+  ['leader.replication.<kind>.status', 'gauge', '', "Consul's name of federation.copy.current"],
+  ['leader.replication.<kind>.index', 'gauge', '', "Consul's name of federation.copy.index"],
+  ['rpc.cross-dc', 'counter', 'datacenter', 'Calls sent to another datacenter'],
+];
+
+const CERTIFICATES: readonly MetricEntry[] = [
+  ['certificate.expiry_seconds', 'gauge', 'kind', 'Time until the certificate ends'],
+  ['certificate.health', 'gauge', 'kind', '0 passing, 1 warning, 2 critical, as its check'],
+  ['agent.tls.cert.expiry', 'gauge', '', 'Seconds until cert_file ends; on all agents'],
+  [
+    'mesh.active-root-ca.expiry',
+    'gauge',
+    '',
+    'Seconds until the root of the mesh ends; on the leader',
+  ],
+  ['mesh.active-signing-ca.expiry', 'gauge', '', 'The same for the certificate that signs here'],
+];
+
+const GATEWAY: readonly MetricEntry[] = [
+  ['gateway.connections.open', 'gauge', '', 'Open connections'],
+  [
+    'gateway.connections.accepted',
+    'counter',
+    '',
+    'Accepted connections, including those of checks',
+  ],
+  ['gateway.connections.forwarded', 'counter', '', 'Connections that reached their destination'],
+  ['gateway.connections.refused', 'counter', 'reason', 'Connections that were not forwarded'],
+  ['gateway.dials_failed', 'counter', '', 'Failed dials of a destination'],
+  ['gateway.failovers', 'counter', '', 'Connections that took another address after a failed dial'],
+  ['gateway.bytes', 'counter', 'direction', 'Bytes to destinations (forward) and from them'],
+];
+
+const SERVER_PORT: readonly MetricEntry[] = [
+  ['rpc.accept_conn', 'counter', '', 'Connections that the server port has accepted'],
+  ['rpc.conns.open', 'gauge', '', 'Open connections'],
+  ['rpc.conns.handshaking', 'gauge', '', 'Connections whose protocol is not known yet'],
+  [
+    'rpc.conns.refused',
+    'counter',
+    '',
+    'Connections closed for their certificate, protocol or number',
+  ],
+  ['rpc.conns.served', 'counter', 'protocol', 'Connections by protocol'],
+  ['rpc.request', 'counter', '', 'Calls received from other agents'],
+  ['rpc.request_error', 'counter', '', 'Such calls that failed'],
+  ['rpc.rate_limit.exceeded', 'counter', 'limit_type op mode', 'Calls above limits.request_limits'],
+];
+
+const CONSENSUS: readonly MetricEntry[] = [
+  ['server.isLeader', 'gauge', '', '1 on the leader, else 0'],
+  ['raft.apply', 'counter', '', 'Writes of this leader'],
+  ['raft.commitTime', 'timer', '', 'A write, until it is committed and applied'],
+  [
+    'raft.leader.lastContact',
+    'timer',
+    '',
+    'Time since each follower last had contact with the leader',
+  ],
+  ['raft.state.candidate', 'counter', '', 'Times that this server became a candidate'],
+  ['raft.state.leader', 'counter', '', 'Times that it became the leader'],
+  ['raft.peers', 'gauge', '', 'Servers in the raft configuration'],
+  ['raft.last_index', 'gauge', '', 'Last index in the log'],
+  ['raft.applied_index', 'gauge', '', 'Last index that is applied'],
+  ['autopilot.healthy', 'gauge', '', '1 if all servers are healthy; on the leader'],
+  ['autopilot.failure_tolerance', 'gauge', '', 'Servers that may fail; on the leader'],
+  ['state.nodes', 'gauge', 'datacenter', 'Nodes in the catalog'],
+  ['state.service_instances', 'gauge', 'datacenter', 'Instances of services'],
+  ['state.kv_entries', 'gauge', 'datacenter', 'Keys'],
+];
+
+/** RPC method → the timer of its calls. */
+export const TIMED_METHODS: ReadonlyMap<string, string> = new Map([
+  ['ACL.Apply', 'acl.apply'],
+  ['ACL.TokenSet', 'acl.token.upsert'],
+  ['ACL.PolicySet', 'acl.policy.upsert'],
+  ['ACL.RoleSet', 'acl.role.upsert'],
+  ['KVS.Apply', 'kvs.apply'],
+  ['Txn.Apply', 'txn.apply'],
+  ['Txn.Read', 'txn.read'],
+  ['Session.Apply', 'session.apply'],
+  ['Session.Renew', 'session.renew'],
+  ['Catalog.Register', 'catalog.register'],
+  ['Catalog.Deregister', 'catalog.deregister'],
+  ['PreparedQuery.Apply', 'prepared-query.apply'],
+  ['PreparedQuery.Explain', 'prepared-query.explain'],
+  ['PreparedQuery.Execute', 'prepared-query.execute'],
+  ['PreparedQuery.ExecuteRemote', 'prepared-query.execute_remote'],
+  ['Intention.Apply', 'intention.apply'],
+  ['ConfigEntry.Apply', 'config_entry.apply'],
+  ['ConfigEntry.Get', 'config_entry.get'],
+  ['ConfigEntry.List', 'config_entry.list'],
+  ['ConfigEntry.ListAll', 'config_entry.listAll'],
+  ['ConfigEntry.Delete', 'config_entry.delete'],
+  ['ConfigEntry.ResolveServiceConfig', 'config_entry.resolve_service_config'],
+  ['FederationState.Apply', 'federation_state.apply'],
+  ['FederationState.Get', 'federation_state.get'],
+  ['FederationState.List', 'federation_state.list'],
+  ['FederationState.ListMeshGateways', 'federation_state.list_mesh_gateways'],
+  ['DiscoveryChain.Get', 'discovery_chain.get'],
+]);
+
+const REQUESTS: readonly MetricEntry[] = [
+  ['api.http', 'timer', 'method path', 'A request to the HTTP API'],
+  ['http.<method>.<path>', 'timer', '', 'The same, under the name of Consul 1.8'],
+  ['client.api.<route>', 'counter', 'node', 'Requests to a route of the catalog'],
+  ['client.rpc', 'counter', '', 'Calls of this agent to servers'],
+  ['client.rpc.failed', 'counter', '', 'Such calls that failed'],
+  ['client.rpc.exceeded', 'counter', '', 'Such calls above limits.rpc_rate'],
+  ['dns.domain_query', 'timer', 'node', 'A DNS query'],
+  ['dns.ptr_query', 'timer', 'node', 'A DNS query for the name of an address'],
+  ['dns.stale_queries', 'counter', '', 'DNS answers from stale data'],
+  ['acl.ResolveToken', 'timer', '', 'Finding the rights of a token for a call'],
+  ...[...TIMED_METHODS].map(
+    ([method, name]): MetricEntry => [name, 'timer', '', `A call of ${method}`],
+  ),
+];
+
+const PROCESS: readonly MetricEntry[] = [
+  ['members.servers', 'gauge', '', 'Alive servers in the LAN pool'],
+  ['members.clients', 'gauge', '', 'Alive client agents in the LAN pool'],
+  ['runtime.alloc_bytes', 'gauge', '', 'Used heap'],
+  ['runtime.sys_bytes', 'gauge', '', 'Resident memory'],
+  ['version', 'gauge', 'version pre_release', 'Always 1; the version of Consul that is spoken'],
+];
+
+/** By heading in the manual. */
+export const METRICS: Readonly<Record<string, readonly MetricEntry[]>> = {
+  Federation: FEDERATION,
+  Certificates: CERTIFICATES,
+  'The built-in gateway': GATEWAY,
+  'The server port': SERVER_PORT,
+  'Raft and the store': CONSENSUS,
+  Requests: REQUESTS,
+  'The process': PROCESS,
+};
+
+const PATTERNS = Object.values(METRICS)
+  .flat()
+  .map((entry) => {
+    const pattern = entry[0].replaceAll('.', '\\.').replace(/<\w+>/g, '.+');
+    return { entry, pattern: new RegExp(`(^|\\.)${pattern}$`) };
+  })
+  // Of two endings that match, the longer one is meant.
+  .sort((a, b) => b.entry[0].length - a.entry[0].length);
+
+/** The entry for the name of a series, whatever its prefix. */
+export function metricEntry(name: string): MetricEntry | undefined {
+  return PATTERNS.find(({ pattern }) => pattern.test(name))?.entry;
+}
