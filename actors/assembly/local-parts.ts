@@ -11,6 +11,7 @@ import { fileDefinitions } from '../../src/agent/local/file-definitions.ts';
 import { catalogMeta, type NodeFacts } from '../../src/agent/local/sync.ts';
 import type { LocalServices } from '../../src/api/http/local-services.ts';
 import { ACL_REPLICATION_CHECK_ID } from '../../src/federation/replication/check.ts';
+import { isKeptCheck } from '../../src/federation/status/checks.ts';
 import { callerWithToken } from '../../src/rpc/caller-with-token.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { familyOf } from '../../src/world/addresses.ts';
@@ -68,7 +69,10 @@ export async function localParts(base: Foundation, rpc: RpcCaller): Promise<Loca
     facts,
     store,
     fetches: base.fetches,
-    maintains: (id) => id === ACL_REPLICATION_CHECK_ID && replicatesAcls(base),
+    maintains: (id) =>
+      id === ACL_REPLICATION_CHECK_ID
+        ? replicatesAcls(base)
+        : isKeptCheck(id, base.views.raft()?.role),
     remember: (context) => {
       last = context;
     },

@@ -5,6 +5,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { ShownStatus } from '../../src/cli/federation-status-text.ts';
 import {
   ask,
   type Datacenter,
@@ -113,6 +114,25 @@ describe.skipIf(!installed).each<[string, readonly [Program, Program]]>([
       const byName = JSON.parse(gateways.text) as Readonly<Record<string, readonly unknown[]>>;
       expect(Object.keys(byName).toSorted()).toEqual(['dc1', 'dc2']);
     }
+  });
+
+  it('the status shows the link to the real one, and says that it makes no report', async () => {
+    const ours = real() === federation.primary ? federation.secondary : federation.primary;
+    await untilHolds(ours, '/v1/federation/status', (body) => (body as ShownStatus).Healthy);
+    const { Datacenters } = JSON.parse(
+      (await ask(ours, '/v1/federation/status')).text,
+    ) as ShownStatus;
+    expect(Datacenters.find(({ Name }) => Name === ours.name)?.Links).toMatchObject([
+      { To: real().name, State: 'up', RoundTripMs: expect.any(Number) },
+    ]);
+    expect(Datacenters.find(({ Name }) => Name === real().name)).toMatchObject({
+      Report: 'unsupported',
+      Servers: [{ Node: real().node, Status: 'alive' }],
+      Gateways: [{ Health: 'passing' }],
+    });
+    // It logs the method that it lacks.
+    await pause(500);
+    settledAt = real().log.length;
   });
 
   it('keys are written and read across', async () => {

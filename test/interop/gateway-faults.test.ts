@@ -16,8 +16,8 @@ import {
 const KNOWN_ERRORS = [
   /^rpc error getting client: failed to get conn: /,
   /^rpc error making call: /,
-  /^No path to datacenter$/,
-  /^Remote DC has no server currently reachable$/,
+  /^No path to datacenter($|: )/,
+  /^Remote DC has no server currently reachable($|: )/,
   /lead thread didn't get connection/,
   /dial tcp .*: connect: connection refused/,
   /^could not dial any of/,

@@ -109,15 +109,11 @@ function comparedChecks(
   for (const copy of remote) {
     const entry = state.checks.get(copy.CheckID);
     if (entry?.local) checks.set(copy.CheckID, comparedCheck(entry, copy));
-    else if (!isKeptByLeader(copy)) {
+    else if (copy.CheckID !== SERF_HEALTH_CHECK_ID) {
       checks.set(copy.CheckID, { local: null, sync: 'removed', token: entry?.token ?? '' });
     }
   }
   return checks;
-}
-
-function isKeptByLeader({ CheckID, ServiceID }: HealthCheck): boolean {
-  return CheckID === SERF_HEALTH_CHECK_ID || ServiceID === CONSUL_SERVICE_ID;
 }
 
 /** While the write of an output is delayed, outputs are not compared. */

@@ -16,6 +16,7 @@ import {
   HEALTH_WARNING,
   HealthCheck,
 } from '../../model/health-check.ts';
+import type { RaftRole } from '../../state/consensus.ts';
 import { nodeByName } from '../../state/store/read/catalog.ts';
 import { serviceChecks } from '../../state/store/read/health.ts';
 import { serviceOn } from '../../state/store/read/on-node.ts';
@@ -31,6 +32,16 @@ export type PeerCertificates = ReadonlyMap<
 type Wanted = Pick<HealthCheck, 'Node' | 'CheckID' | 'Name' | 'Status' | 'Output'>;
 
 const CERTIFICATE = 'certificate:';
+const OF_EACH_SERVER = /^certificate:(server|ca)$/;
+const OF_THE_LEADER = /^(federation:|certificate:mesh-)/;
+
+/**
+ * Whether the leader keeps this check on the node of an agent with that role in raft. The agent
+ * removes all other checks that it does not know, which cleans up if the next leader is Consul.
+ */
+export function isKeptCheck(id: string, role: RaftRole | undefined): boolean {
+  return OF_EACH_SERVER.test(id) ? role !== undefined : role === 'leader' && OF_THE_LEADER.test(id);
+}
 
 /** The output has no measurements, because each change of it is a write. */
 function checkOf(Node: string, CheckID: string, Name: string, part: Finding, well: string): Wanted {
@@ -95,7 +106,7 @@ export function checkChanges(
     return known?.Status !== check.Status || known.Output !== check.Output;
   });
   const isOpen = ({ Node, CheckID }: Wanted): boolean =>
-    peers.get(Node) === 'unknown' && /^certificate:(server|ca)$/.test(CheckID);
+    peers.get(Node) === 'unknown' && OF_EACH_SERVER.test(CheckID);
   const gone = [...stored.values()].filter((check) => !isOpen(check));
   return [
     ...changed.flatMap((check) => registration(reader, Datacenter, check)),

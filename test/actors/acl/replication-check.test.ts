@@ -125,6 +125,12 @@ it('stays while the agent compares its node with the catalog, and ends with the 
   const without = await start('');
   // The agent compares its whole node with the catalog at least every two minutes.
   await simulation.run(2 * FULL_SYNC_MS + 10_000);
-  expect(await without.checks()).toEqual(['serfHealth']);
+  expect(await without.checks()).toEqual([
+    'federation:agreement',
+    'federation:copy:config-entries',
+    'federation:copy:federation-states',
+    'federation:link:dc1',
+    'serfHealth',
+  ]);
   await without.stop();
 });
