@@ -3,6 +3,7 @@
 import type { World } from '../../world/world.ts';
 import type { Command } from '../command.ts';
 import { federationExplainCommand } from './federation-explain.ts';
+import { federationStatusCommand } from './federation-status.ts';
 
 export function federationCommands(world: World): readonly Command[] {
   return [federationStatusCommand(world), federationExplainCommand(world.disk)];
