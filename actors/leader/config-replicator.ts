@@ -3,10 +3,8 @@
  */
 
 import type { replicatorMachine } from '../../machines/leader/replicator.ts';
-import {
-  configReplicationSteps,
-  writeConfigSteps,
-} from '../../src/federation/replication/config-entries.ts';
+import { reachConfigEntries } from '../../src/federation/replication/config-detour.ts';
+import { configReplicationSteps } from '../../src/federation/replication/config-entries.ts';
 import { RemoteACLAuthorizationRequest } from '../../src/model/acl-rpc.ts';
 import { CONFIG_ENTRY_KINDS, type ConfigEntryRow, MESH } from '../../src/model/config-entry.ts';
 import { ConfigEntryListAllRequest } from '../../src/model/config-entry-rpc.ts';
@@ -103,5 +101,5 @@ async function apply(
   );
   if (steps.some(({ op }) => op === 'delete')) await requireFullSight(deps, signal);
   if (remote.some(({ Kind }) => Kind === SERVICE_INTENTIONS)) await closeOlderIntentions(deps);
-  await writeConfigSteps(deps, steps, signal);
+  await reachConfigEntries(deps, { remote, lastIndex, steps }, signal);
 }

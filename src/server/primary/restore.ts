@@ -12,10 +12,8 @@ import {
   REPLICATED_TOKENS,
 } from '../../federation/replication/acl.ts';
 import { replicationWrites } from '../../federation/replication/acl-writes.ts';
-import {
-  configReplicationSteps,
-  writeConfigSteps,
-} from '../../federation/replication/config-entries.ts';
+import { reachConfigEntries } from '../../federation/replication/config-detour.ts';
+import { configReplicationSteps } from '../../federation/replication/config-entries.ts';
 import { followedIn } from '../../federation/replication/identity.ts';
 import { FederationStateRequest } from '../../model/federation-state.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
@@ -69,7 +67,7 @@ async function takeCopies(deps: PrimaryRestoreDeps, shared: StoreReader): Promis
   const entries = configEntries(shared).result;
   const steps = configReplicationSteps(entries, configEntries(store.view()).result, 0);
   if (entries.some(({ Kind }) => Kind === SERVICE_INTENTIONS)) await closeOlderIntentions(deps);
-  await writeConfigSteps(deps, steps);
+  await reachConfigEntries(deps, { remote: entries, lastIndex: 0, steps });
   const policies = await takeAcls(deps, shared, REPLICATED_POLICIES);
   // A secondary without ACLs has no roles either, which does not mean that there are none.
   const roles = policies > 0 ? await takeAcls(deps, shared, REPLICATED_ROLES, 'even if none') : 0;
