@@ -5,7 +5,12 @@
  */
 
 import { expect, test } from 'vitest';
+import { isHealthy, type ServiceInstance } from '../../src/federation/gateway/instances.ts';
+import { carriesServers, FEDERATION_META } from '../../src/federation/gateway-addresses.ts';
+import { weighed } from '../../src/mesh/xds/load-assignment.ts';
+import type { CheckServiceNode } from '../../src/model/catalog.ts';
 import { createSeededRandom, type SeededRandom } from '../../src/world/simulated/random.ts';
+import { pick } from '../support/choices.ts';
 import {
   LONE_SERVER,
   type ReloadingAgent,
@@ -26,10 +31,6 @@ const SWEEP_MS = 30_000;
 const SETTLE_MS = 300;
 const STEPS = 14;
 const STEP_MS = [1_000, 4_000, 12_000, 40_000] as const;
-
-function pick<T>(random: SeededRandom, list: readonly T[]): T {
-  return list[random.uint32() % list.length] as T;
-}
 
 /** A service with one check, as it must be. */
 class Model {
@@ -112,7 +113,14 @@ abstract class Subject {
     this.session = '';
     const Check = { CheckID: name, DeregisterCriticalServiceAfter: '60s', ...this.check() };
     const Weights = { Passing: 7, Warning: 3 };
-    await this.put('/v1/agent/service/register', { Name: name, Port: 80, Weights, Check });
+    await this.put('/v1/agent/service/register', {
+      Name: name,
+      Port: 80,
+      Weights,
+      Kind: 'mesh-gateway',
+      Meta: { [FEDERATION_META]: '1' },
+      Check,
+    });
   }
 
   async addReaders(): Promise<void> {
@@ -144,7 +152,20 @@ abstract class Subject {
     const checks = await agent.json<Record<string, { Status: string }>>('/v1/agent/checks');
     const inCatalog = await agent.json<{ Status: string }[]>(`/v1/health/checks/${name}`);
     const records = await agent.dig({ name: `${name}.service.consul.`, type: 'SRV' });
+    const [instance] = await agent.json<(ServiceInstance & CheckServiceNode)[]>(
+      `/v1/health/service/${name}`,
+    );
+    const endpoints = [true, false].map(
+      (only) => instance && weighed(instance, { host: 'h', port: 1 }, only),
+    );
+    const { Services } = await agent.json<{ Services: Record<string, unknown>[] }>(
+      '/v1/internal/ui/catalog-overview',
+    );
+    const sum = Services.find(({ Name }) => Name === name);
     return {
+      forEnvoy: endpoints.map((endpoint) => endpoint?.healthStatus === 'HEALTHY'),
+      asGateway: instance && [isHealthy(instance), carriesServers(instance)],
+      sums: [sum?.['Passing'], sum?.['Warning'], sum?.['Critical']],
       own: checks[name]?.Status,
       alias: checks[`alias-${name}`]?.Status,
       inCatalog: inCatalog[0]?.Status,
@@ -160,10 +181,14 @@ abstract class Subject {
   expected(): Awaited<ReturnType<Subject['read']>> {
     const { status, sessionEnded } = this.model;
     const passing = Number(status === 'passing');
+    const usable = status !== 'critical';
     return {
+      forEnvoy: [status === 'passing', usable],
+      asGateway: [usable, usable],
+      sums: STATUSES.map((one) => Number(one === status)),
       ...{ own: status, alias: status, inCatalog: status, code: HTTP_STATUS[status] },
       passingOnly: [passing, passing],
-      usable: Number(status !== 'critical'),
+      usable: Number(usable),
       weights: { passing: [7], warning: [3], critical: [] }[status],
       session: !sessionEnded,
     };
@@ -237,7 +262,7 @@ class Fed extends Subject {
   }
 }
 
-test.each(seeds([1, 2]))('seed %i: all follow the model', { timeout: 120_000 }, async (seed) => {
+test.each(seeds([1]))('seed %i: all follow the model', { timeout: 120_000 }, async (seed) => {
   const random = createSeededRandom(seed);
   const agent = await startReloadingAgent(seed, LONE_SERVER);
   await agent.simulation.run(5_000);

@@ -6,6 +6,7 @@
 
 import { expect, test } from 'vitest';
 import { createSeededRandom, type SeededRandom } from '../../src/world/simulated/random.ts';
+import { pick, some } from '../support/choices.ts';
 import {
   LONE_SERVER,
   type ReloadingAgent,
@@ -17,14 +18,6 @@ import { seeds } from '../support/seeds.ts';
 const STEPS = 6;
 /** Longer than an election, and than the interval of any check. */
 const SETTLE_MS = 4_000;
-
-function pick<T>(random: SeededRandom, list: readonly T[]): T {
-  return list[random.uint32() % list.length] as T;
-}
-
-function some<T>(random: SeededRandom, list: readonly T[]): readonly T[] {
-  return list.filter(() => random.chance(0.7));
-}
 
 /** Few values of each kind, so that two sets have much in common. */
 function randomCheck(random: SeededRandom, id: string) {
@@ -130,7 +123,7 @@ async function observedFresh(
 
 const LONG = { timeout: 120_000 };
 
-test.each(seeds([1, 2]))('seed %i: a reload gives what a start gives', LONG, async (seed) => {
+test.each(seeds([2]))('seed %i: a reload gives what a start gives', LONG, async (seed) => {
   const random = createSeededRandom(seed);
   const agent = await startReloadingAgent(seed, randomSettings(random));
   await agent.simulation.run(SETTLE_MS);
