@@ -3,22 +3,17 @@
 import { wholeJsonFault } from '../../../base/json/parse.ts';
 import type { FlagSpec, Flags } from '../../../config/flag-syntax.ts';
 import type { Disk } from '../../../world/world.ts';
-import { type AgentApi, attempt, withAgentApi } from '../../agent-api.ts';
+import { type AgentApi, attempt } from '../../agent-api.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../../command.ts';
+import { deleting, listing, printing } from './commands.ts';
 import {
-  ACL_FLAGS,
   dataOf,
-  deleteObject,
-  FORMAT,
   flag,
   formatOf,
   indented,
   inset,
   lines,
-  META,
   metaOf,
-  printList,
-  printOne,
   type Row,
   readOptional,
   readRows,
@@ -92,42 +87,29 @@ export function authMethodCommands(disk: Disk): readonly Command[] {
   return [
     createCommand(disk),
     updateCommand(disk, path),
-    {
+    printing(disk, SHAPE, {
       path: ['acl', 'auth-method', 'read'],
       synopsis: 'Prints an auth method with its settings',
-      parameters: '',
-      flags: [...ACL_FLAGS, NAME, META, FORMAT],
-      run: withAgentApi(disk, async (api, flags, terminal) => {
+      flags: [NAME],
+      run: async (api, flags) => {
         const name = required(flags, ['name'], 'Must specify the -name parameter');
         const refusal = `Error reading auth method ${JSON.stringify(name)}`;
         const row = await attempt(refusal, () => readOptional(api, path(name)));
         if (row === null) throw unknown(name);
-        printOne(terminal, flags, SHAPE, row);
-        return 0;
-      }),
-    },
-    {
+        return row;
+      },
+    }),
+    listing(disk, LIST_SHAPE, 'auth method', {
       path: ['acl', 'auth-method', 'list'],
       synopsis: 'Lists the auth methods',
-      parameters: '',
-      flags: [...ACL_FLAGS, META, FORMAT],
-      run: withAgentApi(disk, async (api, flags, terminal) => {
-        const refusal = 'Failed to retrieve the auth method list';
-        const rows = await attempt(refusal, () => readRows(api, '/v1/acl/auth-methods'));
-        printList(terminal, flags, LIST_SHAPE, rows);
-        return 0;
-      }),
-    },
-    {
+      run: (api) => readRows(api, '/v1/acl/auth-methods'),
+    }),
+    deleting(disk, 'Auth method', {
       path: ['acl', 'auth-method', 'delete'],
       synopsis: 'Deletes an auth method with its binding rules and tokens',
-      parameters: '',
-      flags: [...ACL_FLAGS, NAME],
-      run: withAgentApi(disk, async (api, flags, terminal) => {
-        const name = required(flags, ['name'], 'Must specify the -name parameter');
-        return deleteObject(api, terminal, { kind: 'Auth method', key: name, path: path(name) });
-      }),
-    },
+      flags: [NAME],
+      run: async (_, flags) => required(flags, ['name'], 'Must specify the -name parameter'),
+    }),
   ];
 }
 
@@ -136,19 +118,15 @@ function unknown(name: string): CommandError {
 }
 
 function createCommand(disk: Disk): Command {
-  return {
+  return printing(disk, SHAPE, {
     path: ['acl', 'auth-method', 'create'],
     synopsis: 'Creates an auth method, which exchanges a JWT for an ACL token',
-    parameters: '',
     flags: [
-      ...ACL_FLAGS,
       flag('type', 'string', 'Type of the method: jwt or kubernetes. Required.'),
       NAME,
       ...CONTENT,
-      META,
-      FORMAT,
     ],
-    run: withAgentApi(disk, async (api, flags, terminal) => {
+    run: async (api, flags, terminal) => {
       for (const name of ['type', 'name']) {
         if (!flags.string(name)) throw new UsageError(`Missing required '-${name}' flag`);
       }
@@ -157,29 +135,23 @@ function createCommand(disk: Disk): Command {
       const Config = await config(flags, disk, terminal);
       if (Type === 'kubernetes') requireSettings(Config);
       const method = { Type, Name: flags.string('name'), ...said(flags), Config };
-      const row = await attempt('Failed to create new auth method', () =>
+      return attempt('Failed to create new auth method', () =>
         writeRow(api, '/v1/acl/auth-method', method),
       );
-      printOne(terminal, flags, SHAPE, row);
-      return 0;
-    }),
-  };
+    },
+  });
 }
 
 function updateCommand(disk: Disk, path: (name: string) => string): Command {
-  return {
+  return printing(disk, SHAPE, {
     path: ['acl', 'auth-method', 'update'],
     synopsis: 'Changes the given settings of an auth method',
-    parameters: '',
     flags: [
-      ...ACL_FLAGS,
       NAME,
       ...CONTENT,
       flag('no-merge', 'bool', 'Reset the settings of the method that are not given.'),
-      META,
-      FORMAT,
     ],
-    run: withAgentApi(disk, async (api, flags, terminal) => {
+    run: async (api, flags, terminal) => {
       const refusal = 'Cannot update an auth method without specifying the -name parameter';
       const name = required(flags, ['name'], refusal);
       formatOf(flags);
@@ -193,13 +165,11 @@ function updateCommand(disk: Disk, path: (name: string) => string): Command {
       const method = flags.bool('no-merge')
         ? { Name, Type, ...said(flags), Config: settings }
         : { ...before, ...said(flags), Config };
-      const row = await attempt(`Error updating auth method ${JSON.stringify(name)}`, () =>
+      return attempt(`Error updating auth method ${JSON.stringify(name)}`, () =>
         writeRow(api, path(name), method),
       );
-      printOne(terminal, flags, SHAPE, row);
-      return 0;
-    }),
-  };
+    },
+  });
 }
 
 function current(api: AgentApi, path: string): Promise<Row | null> {

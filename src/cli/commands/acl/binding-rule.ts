@@ -2,20 +2,15 @@
 
 import type { FlagSpec, Flags } from '../../../config/flag-syntax.ts';
 import type { Disk } from '../../../world/world.ts';
-import { type AgentApi, attempt, withAgentApi } from '../../agent-api.ts';
+import { type AgentApi, attempt } from '../../agent-api.ts';
 import { type Command, CommandError, UsageError } from '../../command.ts';
+import { deleting, listing, printing } from './commands.ts';
 import {
-  ACL_FLAGS,
-  deleteObject,
-  FORMAT,
   flag,
   formatOf,
   inset,
   lines,
-  META,
   metaOf,
-  printList,
-  printOne,
   type Row,
   RULES,
   readOptional,
@@ -75,48 +70,28 @@ export function bindingRuleCommands(disk: Disk): readonly Command[] {
   return [
     createCommand(disk),
     updateCommand(disk),
-    {
+    printing(disk, SHAPE, {
       path: ['acl', 'binding-rule', 'read'],
       synopsis: 'Prints a binding rule',
-      parameters: '',
-      flags: [...ACL_FLAGS, ID, META, FORMAT],
-      run: withAgentApi(disk, async (api, flags, terminal) => {
+      flags: [ID],
+      run: async (api, flags) => {
         const id = await ruleId(api, flags, 'Must specify the -id parameter.');
         const refusal = `Error reading binding rule ${JSON.stringify(id)}`;
-        printOne(terminal, flags, SHAPE, await ruleAt(api, id, refusal));
-        return 0;
-      }),
-    },
-    {
+        return ruleAt(api, id, refusal);
+      },
+    }),
+    listing(disk, SHAPE, 'binding rule', {
       path: ['acl', 'binding-rule', 'list'],
       synopsis: 'Lists the binding rules',
-      parameters: '',
-      flags: [
-        ...ACL_FLAGS,
-        flag('method', 'string', 'List only the rules of this auth method.'),
-        META,
-        FORMAT,
-      ],
-      run: withAgentApi(disk, async (api, flags, terminal) => {
-        const authmethod = flags.string('method');
-        const rows = await attempt('Failed to retrieve the binding rule list', () =>
-          readRows(api, RULES.list, { authmethod }),
-        );
-        printList(terminal, flags, SHAPE, rows);
-        return 0;
-      }),
-    },
-    {
+      flags: [flag('method', 'string', 'List only the rules of this auth method.')],
+      run: (api, flags) => readRows(api, RULES.list, { authmethod: flags.string('method') }),
+    }),
+    deleting(disk, 'Binding rule', {
       path: ['acl', 'binding-rule', 'delete'],
       synopsis: 'Deletes a binding rule; existing tokens keep their rights',
-      parameters: '',
-      flags: [...ACL_FLAGS, ID],
-      run: withAgentApi(disk, async (api, flags, terminal) => {
-        const id = await ruleId(api, flags, 'Must specify the -id parameter');
-        const path = `/v1/acl/binding-rule/${id}`;
-        return deleteObject(api, terminal, { kind: 'Binding rule', key: id, path });
-      }),
-    },
+      flags: [ID],
+      run: async (api, flags) => ruleId(api, flags, 'Must specify the -id parameter'),
+    }),
   ];
 }
 
@@ -137,46 +112,33 @@ function said(flags: Flags): Row {
 }
 
 function createCommand(disk: Disk): Command {
-  return {
+  return printing(disk, SHAPE, {
     path: ['acl', 'binding-rule', 'create'],
     synopsis: 'Creates a binding rule, which gives rights to the tokens of a login',
-    parameters: '',
-    flags: [
-      ...ACL_FLAGS,
-      flag('method', 'string', 'Name of the auth method. Required.'),
-      ...CONTENT_FLAGS,
-      META,
-      FORMAT,
-    ],
-    run: withAgentApi(disk, async (api, flags, terminal) => {
+    flags: [flag('method', 'string', 'Name of the auth method. Required.'), ...CONTENT_FLAGS],
+    run: async (api, flags) => {
       for (const name of ['method', 'bind-name']) {
         if (!flags.string(name)) throw new UsageError(`Missing required '-${name}' flag`);
       }
       formatOf(flags);
       const rule = { AuthMethod: flags.string('method'), BindType: 'service', ...said(flags) };
-      const row = await attempt('Failed to create new binding rule', () =>
+      return attempt('Failed to create new binding rule', () =>
         writeRow(api, '/v1/acl/binding-rule', rule),
       );
-      printOne(terminal, flags, SHAPE, row);
-      return 0;
-    }),
-  };
+    },
+  });
 }
 
 function updateCommand(disk: Disk): Command {
-  return {
+  return printing(disk, SHAPE, {
     path: ['acl', 'binding-rule', 'update'],
     synopsis: 'Changes the given settings of a binding rule',
-    parameters: '',
     flags: [
-      ...ACL_FLAGS,
       ID,
       ...CONTENT_FLAGS,
       flag('no-merge', 'bool', 'Reset the settings of the rule that are not given.'),
-      META,
-      FORMAT,
     ],
-    run: withAgentApi(disk, async (api, flags, terminal) => {
+    run: async (api, flags) => {
       const refusal = 'Cannot update a binding rule without specifying the -id parameter';
       const id = await ruleId(api, flags, refusal);
       formatOf(flags);
@@ -186,11 +148,9 @@ function updateCommand(disk: Disk): Command {
         throw new UsageError("Missing required '-bind-name' flag");
       }
       const base = flags.bool('no-merge') ? { ID: id, AuthMethod, BindType: 'service' } : before;
-      const row = await attempt(`Error updating binding rule ${JSON.stringify(id)}`, () =>
+      return attempt(`Error updating binding rule ${JSON.stringify(id)}`, () =>
         writeRow(api, `/v1/acl/binding-rule/${id}`, { ...base, ...said(flags) }),
       );
-      printOne(terminal, flags, SHAPE, row);
-      return 0;
-    }),
-  };
+    },
+  });
 }

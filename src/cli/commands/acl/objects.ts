@@ -7,7 +7,6 @@ import type { Disk } from '../../../world/world.ts';
 import {
   AGENT_FLAGS,
   type AgentApi,
-  attempt,
   DATACENTER_FLAGS,
   type Query,
   unlessMissing,
@@ -219,16 +218,4 @@ export function required(flags: Flags, names: readonly string[], refusal: string
   const given = names.map((name) => flags.string(name) ?? '').find((value) => value !== '');
   if (given === undefined) throw new CommandError(refusal);
   return given;
-}
-
-/** Deletes the object at `path` and reports that. `kind` begins a sentence: `Binding rule`. */
-export async function deleteObject(
-  api: AgentApi,
-  terminal: Terminal,
-  { kind, key, path }: { readonly kind: string; readonly key: string; readonly path: string },
-): Promise<number> {
-  const named = JSON.stringify(key);
-  await attempt(`Error deleting ${kind.toLowerCase()} ${named}`, () => api.delete(path));
-  terminal.out(`${kind} ${named} deleted successfully\n`);
-  return 0;
 }

@@ -2,24 +2,19 @@
 
 import type { FlagSpec, Flags } from '../../../config/flag-syntax.ts';
 import type { Disk } from '../../../world/world.ts';
-import { type AgentApi, attempt, withAgentApi } from '../../agent-api.ts';
+import { type AgentApi, attempt } from '../../agent-api.ts';
 import { type Command, CommandError, UsageError } from '../../command.ts';
+import { deleting, listing, printing } from './commands.ts';
 import { legacyRules } from './legacy.ts';
 import {
-  ACL_FLAGS,
   dataOf,
-  deleteObject,
-  FORMAT,
   flag,
   formatOf,
   idByName,
   inset,
   lines,
-  META,
   metaOf,
   POLICIES,
-  printList,
-  printOne,
   type Row,
   readRow,
   readRows,
@@ -72,46 +67,30 @@ const CONTENT: readonly FlagSpec[] = [
 ];
 
 export function policyCommands(disk: Disk): readonly Command[] {
-  const common = { parameters: '' } as const;
   return [
     createCommand(disk),
     updateCommand(disk),
-    {
-      ...common,
+    printing(disk, POLICY_SHAPE, {
       path: ['acl', 'policy', 'read'],
       synopsis: 'Prints a policy with its rules',
-      flags: [...ACL_FLAGS, ...NAMED, META, FORMAT],
-      run: withAgentApi(disk, async (api, flags, terminal) => {
+      flags: NAMED,
+      run: async (api, flags) => {
         const id = await policyId(api, flags);
         const refusal = `Error reading policy ${JSON.stringify(id)}`;
-        const row = await attempt(refusal, () => readRow(api, `/v1/acl/policy/${id}`));
-        printOne(terminal, flags, POLICY_SHAPE, row);
-        return 0;
-      }),
-    },
-    {
-      ...common,
+        return attempt(refusal, () => readRow(api, `/v1/acl/policy/${id}`));
+      },
+    }),
+    listing(disk, LIST_SHAPE, 'policy', {
       path: ['acl', 'policy', 'list'],
       synopsis: 'Lists the policies',
-      flags: [...ACL_FLAGS, META, FORMAT],
-      run: withAgentApi(disk, async (api, flags, terminal) => {
-        const refusal = 'Failed to retrieve the policy list';
-        const rows = await attempt(refusal, () => readRows(api, POLICIES.list));
-        printList(terminal, flags, LIST_SHAPE, rows);
-        return 0;
-      }),
-    },
-    {
-      ...common,
+      run: (api) => readRows(api, POLICIES.list),
+    }),
+    deleting(disk, 'Policy', {
       path: ['acl', 'policy', 'delete'],
       synopsis: 'Deletes a policy; tokens and roles lose it',
-      flags: [...ACL_FLAGS, ...NAMED],
-      run: withAgentApi(disk, async (api, flags, terminal) => {
-        const id = await policyId(api, flags);
-        const path = `/v1/acl/policy/${id}`;
-        return deleteObject(api, terminal, { kind: 'Policy', key: id, path });
-      }),
-    },
+      flags: NAMED,
+      run: async (api, flags) => policyId(api, flags),
+    }),
   ];
 }
 
@@ -126,20 +105,16 @@ async function policyId(api: AgentApi, flags: Flags): Promise<string> {
 }
 
 function createCommand(disk: Disk): Command {
-  return {
+  return printing(disk, POLICY_SHAPE, {
     path: ['acl', 'policy', 'create'],
     synopsis: 'Creates a policy',
-    parameters: '',
     flags: [
-      ...ACL_FLAGS,
       flag('name', 'string', 'Name of the new policy. Required.'),
       ...CONTENT,
       flag('from-token', 'string', 'Take the rules of this token, made before Consul 1.4.'),
       flag('token-secret', 'bool', 'Read -from-token as a secret, not as an accessor ID.'),
-      META,
-      FORMAT,
     ],
-    run: withAgentApi(disk, async (api, flags, terminal) => {
+    run: async (api, flags, terminal) => {
       const Name = flags.string('name') ?? '';
       if (Name === '') throw new UsageError("Missing require '-name' flag");
       formatOf(flags);
@@ -153,29 +128,21 @@ function createCommand(disk: Disk): Command {
       const Description = flags.string('description') ?? '';
       const Datacenters = flags.has('valid-datacenter') ? flags.list('valid-datacenter') : null;
       const policy = { Name, Description, Datacenters, Rules };
-      const row = await attempt('Failed to create new policy', () =>
-        writeRow(api, '/v1/acl/policy', policy),
-      );
-      printOne(terminal, flags, POLICY_SHAPE, row);
-      return 0;
-    }),
-  };
+      return attempt('Failed to create new policy', () => writeRow(api, '/v1/acl/policy', policy));
+    },
+  });
 }
 
 function updateCommand(disk: Disk): Command {
-  return {
+  return printing(disk, POLICY_SHAPE, {
     path: ['acl', 'policy', 'update'],
     synopsis: 'Changes the given settings of a policy',
-    parameters: '',
     flags: [
-      ...ACL_FLAGS,
       ...NAMED,
       ...CONTENT,
       flag('no-merge', 'bool', 'Reset the settings of the policy that are not given.'),
-      META,
-      FORMAT,
     ],
-    run: withAgentApi(disk, async (api, flags, terminal) => {
+    run: async (api, flags, terminal) => {
       const ID = await policyId(api, flags);
       formatOf(flags);
       const given = {
@@ -193,11 +160,9 @@ function updateCommand(disk: Disk): Command {
       const before = flags.bool('no-merge')
         ? {}
         : await attempt(`Error reading policy ${named}`, () => readRow(api, path));
-      const row = await attempt(`Error updating policy ${named}`, () =>
+      return attempt(`Error updating policy ${named}`, () =>
         writeRow(api, path, { ...before, ...given, ID }),
       );
-      printOne(terminal, flags, POLICY_SHAPE, row);
-      return 0;
-    }),
-  };
+    },
+  });
 }

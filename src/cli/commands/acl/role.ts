@@ -2,23 +2,18 @@
 
 import type { FlagSpec, Flags } from '../../../config/flag-syntax.ts';
 import type { Disk } from '../../../world/world.ts';
-import { type AgentApi, attempt, withAgentApi } from '../../agent-api.ts';
+import { type AgentApi, attempt } from '../../agent-api.ts';
 import { type Command, CommandError, UsageError } from '../../command.ts';
+import { deleting, listing, printing } from './commands.ts';
 import { IDENTITIES, type Links, linksIn, merged, POLICY_LINKS } from './links.ts';
 import {
-  ACL_FLAGS,
-  deleteObject,
-  FORMAT,
   flag,
   formatOf,
   idByName,
   inset,
   lines,
   linksOf,
-  META,
   metaOf,
-  printList,
-  printOne,
   ROLES,
   type Row,
   readOptional,
@@ -59,41 +54,28 @@ export function roleCommands(disk: Disk): readonly Command[] {
   return [
     createCommand(disk),
     updateCommand(disk),
-    {
+    printing(disk, SHAPE, {
       path: ['acl', 'role', 'read'],
       synopsis: 'Prints a role',
-      parameters: '',
-      flags: [...ACL_FLAGS, ...NAMED, META, FORMAT],
-      run: withAgentApi(disk, async (api, flags, terminal) => {
-        printOne(terminal, flags, SHAPE, await namedRole(api, flags));
-        return 0;
-      }),
-    },
-    {
+      flags: NAMED,
+      run: namedRole,
+    }),
+    listing(disk, SHAPE, 'role', {
       path: ['acl', 'role', 'list'],
       synopsis: 'Lists the roles',
-      parameters: '',
-      flags: [...ACL_FLAGS, META, FORMAT],
-      run: withAgentApi(disk, async (api, flags, terminal) => {
-        const refusal = 'Failed to retrieve the role list';
-        printList(terminal, flags, SHAPE, await attempt(refusal, () => readRows(api, ROLES.list)));
-        return 0;
-      }),
-    },
-    {
+      run: (api) => readRows(api, ROLES.list),
+    }),
+    deleting(disk, 'Role', {
       path: ['acl', 'role', 'delete'],
       synopsis: 'Deletes a role; tokens lose it',
-      parameters: '',
-      flags: [...ACL_FLAGS, ...NAMED],
-      run: withAgentApi(disk, async (api, flags, terminal) => {
+      flags: NAMED,
+      run: async (api, flags) => {
         const refusal = 'Must specify the -id or -name parameters';
         const given = required(flags, ['id', 'name'], refusal);
         const find = flags.string('id') ? wholeId : idByName;
-        const id = await attempt('Error determining role ID', () => find(api, ROLES, given));
-        const path = `/v1/acl/role/${id}`;
-        return deleteObject(api, terminal, { kind: 'Role', key: id, path });
-      }),
-    },
+        return attempt('Error determining role ID', () => find(api, ROLES, given));
+      },
+    }),
   ];
 }
 
@@ -112,19 +94,11 @@ async function namedRole(api: AgentApi, flags: Flags): Promise<Row> {
 }
 
 function createCommand(disk: Disk): Command {
-  return {
+  return printing(disk, SHAPE, {
     path: ['acl', 'role', 'create'],
     synopsis: 'Creates a role: rights that many tokens share',
-    parameters: '',
-    flags: [
-      ...ACL_FLAGS,
-      flag('name', 'string', 'Name of the new role. Required.'),
-      DESCRIPTION,
-      ...LINK_FLAGS,
-      META,
-      FORMAT,
-    ],
-    run: withAgentApi(disk, async (api, flags, terminal) => {
+    flags: [flag('name', 'string', 'Name of the new role. Required.'), DESCRIPTION, ...LINK_FLAGS],
+    run: async (api, flags) => {
       const Name = flags.string('name') ?? '';
       if (Name === '') throw new UsageError("Missing require '-name' flag");
       if (!LINK_FLAGS.some(({ name }) => flags.has(name))) {
@@ -134,31 +108,23 @@ function createCommand(disk: Disk): Command {
       formatOf(flags);
       const Description = flags.string('description') ?? '';
       const role = { Name, Description, ...(await linksIn(api, flags)) };
-      const row = await attempt('Failed to create new role', () =>
-        writeRow(api, '/v1/acl/role', role),
-      );
-      printOne(terminal, flags, SHAPE, row);
-      return 0;
-    }),
-  };
+      return attempt('Failed to create new role', () => writeRow(api, '/v1/acl/role', role));
+    },
+  });
 }
 
 function updateCommand(disk: Disk): Command {
-  return {
+  return printing(disk, SHAPE, {
     path: ['acl', 'role', 'update'],
     synopsis: 'Changes a role, and adds the given policies and identities to it',
-    parameters: '',
     flags: [
-      ...ACL_FLAGS,
       flag('id', 'string', 'ID of the role, or its unique beginning. Required.'),
       flag('name', 'string', 'New name of the role.'),
       DESCRIPTION,
       ...LINK_FLAGS,
       flag('no-merge', 'bool', 'Reset the settings of the role that are not given.'),
-      META,
-      FORMAT,
     ],
-    run: withAgentApi(disk, async (api, flags, terminal) => {
+    run: async (api, flags) => {
       const refusal = 'Cannot update a role without specifying the -id parameter';
       const given = required(flags, ['id'], refusal);
       formatOf(flags);
@@ -168,13 +134,11 @@ function updateCommand(disk: Disk): Command {
         readOptional(api, path),
       );
       if (before === null) throw new CommandError(`Role not found with ID ${JSON.stringify(ID)}`);
-      const row = await attempt(`Error updating role ${JSON.stringify(ID)}`, async () =>
+      return attempt(`Error updating role ${JSON.stringify(ID)}`, async () =>
         writeRow(api, path, { ...(await changed(api, flags, before)), ID }),
       );
-      printOne(terminal, flags, SHAPE, row);
-      return 0;
-    }),
-  };
+    },
+  });
 }
 
 async function changed(api: AgentApi, flags: Flags, before: Row): Promise<Row> {

@@ -4,10 +4,10 @@ import type { FlagSpec, Flags } from '../../../config/flag-syntax.ts';
 import type { Disk } from '../../../world/world.ts';
 import { type AgentApi, attempt, withAgentApi } from '../../agent-api.ts';
 import { type Command, CommandError } from '../../command.ts';
+import { deleting, listing, printing } from './commands.ts';
 import { IDENTITIES, type Links, linksIn, merged, POLICY_LINKS, ROLE_LINKS } from './links.ts';
 import {
   ACL_FLAGS,
-  deleteObject,
   FORMAT,
   flag,
   formatOf,
@@ -16,7 +16,6 @@ import {
   META,
   metaOf,
   ordered,
-  printList,
   printOne,
   type Row,
   readRow,
@@ -153,30 +152,18 @@ export function tokenCommands(disk: Disk): readonly Command[] {
         return 0;
       }),
     },
-    {
+    listing(disk, LIST_SHAPE, 'token', {
       path: ['acl', 'token', 'list'],
       synopsis: 'Lists the tokens, without their secrets',
-      parameters: '',
-      flags: [...ACL_FLAGS, META, FORMAT],
-      run: withAgentApi(disk, async (api, flags, terminal) => {
-        const refusal = 'Failed to retrieve the token list';
-        const rows = await attempt(refusal, () => readRows(api, TOKENS.list));
-        const whole = rows.map((row) => ({ Legacy: false, ...row }));
-        printList(terminal, flags, LIST_SHAPE, whole);
-        return 0;
-      }),
-    },
-    {
+      run: async (api) =>
+        (await readRows(api, TOKENS.list)).map((row) => ({ Legacy: false, ...row })),
+    }),
+    deleting(disk, 'Token', {
       path: ['acl', 'token', 'delete'],
       synopsis: 'Deletes a token, which stops working at once',
-      parameters: '',
-      flags: [...ACL_FLAGS, ...NAMED],
-      run: withAgentApi(disk, async (api, flags, terminal) => {
-        const id = await tokenId(api, flags, 'Must specify the -id parameter');
-        const path = `/v1/acl/token/${id}`;
-        return deleteObject(api, terminal, { kind: 'Token', key: id, path });
-      }),
-    },
+      flags: NAMED,
+      run: async (api, flags) => tokenId(api, flags, 'Must specify the -id parameter'),
+    }),
   ];
 }
 
@@ -209,12 +196,10 @@ function readCommand(disk: Disk): Command {
 }
 
 function createCommand(disk: Disk): Command {
-  return {
+  return printing(disk, TOKEN_SHAPE, {
     path: ['acl', 'token', 'create'],
     synopsis: 'Creates a token',
-    parameters: '',
     flags: [
-      ...ACL_FLAGS,
       flag('accessor', 'string', 'Accessor ID of the token, a UUID; random by default.'),
       flag('secret', 'string', 'Secret of the token, a UUID; random by default.'),
       flag('description', 'string', 'What the token is for.'),
@@ -225,10 +210,8 @@ function createCommand(disk: Disk): Command {
         'Lifetime of the token, 1m to 24h; by default it does not expire.',
       ),
       ...LINK_FLAGS,
-      META,
-      FORMAT,
     ],
-    run: withAgentApi(disk, async (api, flags, terminal) => {
+    run: async (api, flags) => {
       if (!LINK_FLAGS.some(({ name }) => flags.has(name))) {
         const names = '-policy-name, -policy-id, -role-name, -role-id, -service-identity';
         const refusal = `Cannot create a token without specifying ${names}, or -node-identity`;
@@ -243,13 +226,9 @@ function createCommand(disk: Disk): Command {
         ...(flags.has('expires-ttl') && { ExpirationTTL: flags.string('expires-ttl') }),
         ...(await linksIn(api, flags)),
       };
-      const row = await attempt('Failed to create new token', () =>
-        writeRow(api, '/v1/acl/token', token),
-      );
-      printOne(terminal, flags, TOKEN_SHAPE, row);
-      return 0;
-    }),
-  };
+      return attempt('Failed to create new token', () => writeRow(api, '/v1/acl/token', token));
+    },
+  });
 }
 
 /** Flags with which new links are added to the token's links instead of replacing them. */
@@ -261,12 +240,10 @@ const MERGING: Readonly<Record<keyof Links, string>> = {
 };
 
 function updateCommand(disk: Disk): Command {
-  return {
+  return printing(disk, TOKEN_SHAPE, {
     path: ['acl', 'token', 'update'],
     synopsis: 'Changes the given settings of a token',
-    parameters: '',
     flags: [
-      ...ACL_FLAGS,
       ...NAMED,
       flag('description', 'string', 'What the token is for.'),
       ...LINK_FLAGS,
@@ -277,10 +254,8 @@ function updateCommand(disk: Disk): Command {
         flag(name, 'bool', 'Keep the existing links of this kind, and add the given ones.'),
       ),
       flag('upgrade-legacy', 'bool', 'Replace the rules of a token made before Consul 1.4.'),
-      META,
-      FORMAT,
     ],
-    run: withAgentApi(disk, async (api, flags, terminal) => {
+    run: async (api, flags) => {
       const refusal = 'Cannot update a token without specifying the -id parameter';
       const id = await tokenId(api, flags, refusal);
       formatOf(flags);
@@ -297,13 +272,11 @@ function updateCommand(disk: Disk): Command {
         ...(description !== '' && { Description: description }),
         ...(await changedLinks(api, flags, before)),
       };
-      const row = await attempt(`Failed to update token ${id}`, () =>
+      return attempt(`Failed to update token ${id}`, () =>
         writeRow(api, `/v1/acl/token/${id}`, token),
       );
-      printOne(terminal, flags, TOKEN_SHAPE, row);
-      return 0;
-    }),
-  };
+    },
+  });
 }
 
 async function changedLinks(api: AgentApi, flags: Flags, before: Row): Promise<Links> {
