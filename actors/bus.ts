@@ -18,10 +18,10 @@ import type { AnyMessage, Envelope } from './envelope.ts';
 import { LatestFacts } from './latest-facts.ts';
 
 /** Maximum number of messages that wait for delivery; further ones become dead letters. */
-export const QUEUE_MAX = 200_000;
+const QUEUE_MAX = 200_000;
 
 /** Maximum number of questions that wait for an answer; further ones are refused at once. */
-export const QUESTIONS_MAX = 65_536;
+const QUESTIONS_MAX = 65_536;
 
 /** A question that gets no answer, neither a result nor a refusal of the receiver. */
 export abstract class UnansweredError extends Error {}
@@ -35,7 +35,7 @@ export class AskTimeoutError extends UnansweredError {
 }
 
 /** The receiver of a question ended, by a failure or a stop, before it answered. */
-export class ReceiverEndedError extends UnansweredError {
+class ReceiverEndedError extends UnansweredError {
   override readonly name = 'ReceiverEndedError';
   constructor(route: Envelope) {
     super(`${route.to} ended before it answered ${route.message.type} of ${route.from}`);

@@ -20,7 +20,7 @@ import {
 import type { SupervisorContext, SupervisorEvent, SupervisorInput } from './supervisor.types.ts';
 
 /** The error text of a start that took too long. */
-export const NOT_READY = 'not ready in time';
+const NOT_READY = 'not ready in time';
 
 const toStop = (context: SupervisorContext): string => context.toStop[0] ?? '';
 const toStart = (context: SupervisorContext): string => context.toStart[0] ?? '';

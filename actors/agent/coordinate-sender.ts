@@ -22,7 +22,7 @@ export interface CoordinateSenderDeps {
   readonly node: string;
 }
 
-export function createCoordinateSenderActor(deps: CoordinateSenderDeps) {
+function createCoordinateSenderActor(deps: CoordinateSenderDeps) {
   const { rpc, log, tokens, datacenter, node } = deps;
   const blocked = new BlockedCalls({ rpc, log, datacenter });
   return coordinateSenderMachine.provide({

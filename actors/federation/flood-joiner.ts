@@ -6,7 +6,7 @@ import type { Post } from '../../machines/routes.ts';
 import type { Log } from '../../src/world/log/log.ts';
 
 /** One join: a dial of up to ten seconds and an exchange of member lists. */
-export const FLOOD_JOIN_TIMEOUT_MS = 30_000;
+const FLOOD_JOIN_TIMEOUT_MS = 30_000;
 
 export interface FloodJoinerDeps {
   readonly post: Post<'flood-joiner'>;

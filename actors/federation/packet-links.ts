@@ -22,7 +22,7 @@ import { encodePacketFrame } from '../../src/wire/wanfed/packets.ts';
 import type { ByteStream, Clock, TimerId } from '../../src/world/world.ts';
 
 /** Maximum number of destinations; packets to further ones are refused. */
-export const LINKS_MAX = 4096;
+const LINKS_MAX = 4096;
 /** How often links are checked for being idle or stalled. */
 const TICK_MS = 1000;
 

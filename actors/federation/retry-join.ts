@@ -11,7 +11,7 @@ import { type Discovery, resolveEntries } from '../../src/federation/join-addres
 import type { Log } from '../../src/world/log/log.ts';
 
 /** A join dials several addresses, each of which may take ten seconds or more. */
-export const JOIN_TIMEOUT_MS = 120_000;
+const JOIN_TIMEOUT_MS = 120_000;
 
 /** Texts of Consul's log, for servers and for gateways. */
 const WORDS = {

@@ -14,7 +14,7 @@ import type { World } from '../../src/world/world.ts';
 import { type LinkCounts, PacketLinks } from './packet-links.ts';
 
 /** Maximum number of streams being opened; further ones are refused. */
-export const OPENING_STREAMS_MAX = 256;
+const OPENING_STREAMS_MAX = 256;
 
 export interface WanfedTransportDeps {
   readonly world: World;

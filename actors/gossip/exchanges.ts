@@ -16,7 +16,7 @@ import {
 import type { ByteStream, Endpoint, TimerId, World } from '../../src/world/world.ts';
 
 /** Concurrent exchanges that peers have opened. Further streams are closed at once. */
-export const SERVED_MAX = 127;
+const SERVED_MAX = 127;
 
 export interface ExchangeRules {
   readonly label: string;

@@ -19,7 +19,7 @@ import type {
 } from '../../src/world/world.ts';
 
 /** Datagrams that wait for the listener. Further ones are dropped and counted. */
-export const BURST_MAX = 4_096;
+const BURST_MAX = 4_096;
 /** Attempts to find a port that is free for both, when none is asked for. */
 const PORT_ATTEMPTS_MAX = 10;
 

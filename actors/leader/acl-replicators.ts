@@ -55,7 +55,7 @@ function replicator<Listed extends Version, Row extends Version>(
   });
 }
 
-export function createAclReplicatorActor<Listed extends Version, Row extends Version>(
+function createAclReplicatorActor<Listed extends Version, Row extends Version>(
   deps: AclReplicatorDeps,
   kind: AclKind<Listed, Row>,
 ): typeof replicatorMachine {

@@ -42,7 +42,7 @@ export interface ConnectCaDeps extends AuthorityDeps {
   readonly token: () => string;
 }
 
-export function createConnectCaActor(deps: ConnectCaDeps): typeof connectCaMachine {
+function createConnectCaActor(deps: ConnectCaDeps): typeof connectCaMachine {
   const { log, copies } = deps;
   const isPrimary = deps.datacenter === deps.primaryDatacenter;
   const what = isPrimary ? 'CA initialization failed' : 'cannot follow the CA of the primary';

@@ -27,11 +27,11 @@ import type {
 } from '../../src/world/world.ts';
 
 /** Connections whose protocol is not known yet; further ones are closed at once. */
-export const UNSORTED_MAX = 4_096;
+const UNSORTED_MAX = 4_096;
 /** Covers first byte, TLS handshake and inner byte (`limits.rpc_handshake_timeout`). */
-export const HANDSHAKE_TIMEOUT_MS = 5_000;
+const HANDSHAKE_TIMEOUT_MS = 5_000;
 /** `limits.rpc_max_conns_per_client`. */
-export const PER_CLIENT_MAX = 100;
+const PER_CLIENT_MAX = 100;
 
 /** Serves RPC connections. */
 export interface RpcService {

@@ -9,7 +9,7 @@ import { TURN_MS } from '../../src/world/turns.ts';
 import type { ByteStream, Clock } from '../../src/world/world.ts';
 
 /** Unanswered requests of one connection. Above this, the connection is not read. */
-export const UNANSWERED_MAX = 256;
+const UNANSWERED_MAX = 256;
 /** Concurrent connections. One more replaces the one that has been silent for the longest time. */
 export const CONNECTIONS_MAX = 512;
 /** Bytes of a snapshot that wait to be written. Above this, the connection is not read. */

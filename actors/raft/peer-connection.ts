@@ -16,7 +16,7 @@ import type { ByteStream, Clock, TimerId } from '../../src/world/world.ts';
 /** Time for one request and its answer (hashicorp/raft's transport). */
 export const RPC_TIMEOUT_MS = 10_000;
 /** Requests that wait for a connection; more fail at once. */
-export const WAITING_MAX = 256;
+const WAITING_MAX = 256;
 
 /** The peer has closed the connection, cleanly or not, while an answer was pending. */
 export class ClosedByPeer extends Error {

@@ -10,9 +10,6 @@ import type { Consensus } from '../../src/state/consensus.ts';
 import { type RaftActorDeps, RaftBinding } from './binding.ts';
 import { createConsensus } from './consensus.ts';
 
-export type { RaftActorDeps } from './binding.ts';
-export type { RaftDial } from './peer.ts';
-
 export interface CreatedRaft {
   /** The logic of the actor with systemId `raft`; may be started again after it has ended. */
   readonly logic: typeof raftMachine;

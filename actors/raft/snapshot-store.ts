@@ -14,7 +14,7 @@ import type { Log } from '../../src/world/log/log.ts';
 import type { Clock, Disk, DiskFile } from '../../src/world/world.ts';
 
 /** Snapshots kept; older ones are removed when a new one is durable. */
-export const SNAPSHOTS_KEPT = 2;
+const SNAPSHOTS_KEPT = 2;
 
 /** Folder of the newest snapshot that was discarded by `giveUp`. */
 const ASIDE = 'given-up';

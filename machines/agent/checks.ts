@@ -14,7 +14,7 @@ import type { Message } from '../messages.ts';
  */
 const START_SPREAD_MS = 10;
 /** How often services are deregistered whose check has stayed critical. */
-export const SWEEP_INTERVAL_MS = 30_000;
+const SWEEP_INTERVAL_MS = 30_000;
 /**
  * Pause after a report, for each check. Storing a report takes time in proportion to the number of
  * checks, so that one report for each result would cost the square of it.

@@ -9,7 +9,7 @@ import { nextRandom } from '../../src/world/mulberry32.ts';
 import type { Message } from '../messages.ts';
 
 /** About how many coordinates the servers of a datacenter receive a second, as in Consul. */
-export const RATE_TARGET = 64;
+const RATE_TARGET = 64;
 export const INTERVAL_MIN_MS = 15_000;
 
 export type CoordinateSenderEvent =

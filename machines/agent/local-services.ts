@@ -26,7 +26,7 @@ import {
 /** Time between full comparisons; up to the same time is added at random. */
 export const FULL_SYNC_MS = 60_000;
 /** The same after a failed comparison. */
-export const FULL_SYNC_RETRY_MS = 15_000;
+const FULL_SYNC_RETRY_MS = 15_000;
 /**
  * After a server joins or becomes leader, each agent compares within this time for each node of the
  * pool, at random. The servers then get forty comparisons a second, and a small pool is compared at

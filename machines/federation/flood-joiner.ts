@@ -9,7 +9,7 @@ import type { Member, MembersView } from '../../src/model/member.ts';
 import type { Message } from '../messages.ts';
 
 /** Time between two comparisons of the pools, as in Consul 1.8. */
-export const FLOOD_INTERVAL_MS = 60_000;
+const FLOOD_INTERVAL_MS = 60_000;
 
 /** A server to be joined. */
 export interface FloodTarget {

@@ -29,9 +29,9 @@ import type {
  * Failed fetches in a row after which the path through the local gateways counts as broken (Consul
  * 1.8).
  */
-export const FAILURES_UNTIL_DIRECT = 3;
+const FAILURES_UNTIL_DIRECT = 3;
 /** Maximum number of gateways whose last error is kept; the oldest entry is evicted. */
-export const FAULTS_MAX = 256;
+const FAULTS_MAX = 256;
 
 type Change = Partial<Omit<LocatorContext, 'choices' | 'news'>> & {
   readonly choices?: Partial<GatewayChoices>;

@@ -11,15 +11,15 @@ import type { GossipPeer } from '../routes/gossip.ts';
 /** Maximum number of packets that wait for the connection; the oldest are dropped and reported. */
 export const LINK_PACKETS_MAX = 1024;
 /** Maximum number of bytes that wait for the connection; likewise. */
-export const LINK_BYTES_MAX = 4_194_304;
+const LINK_BYTES_MAX = 4_194_304;
 /** Packets written within this time before the connection broke are sent once more. */
 export const RESEND_WINDOW_MS = 1000;
 /** Packets kept for that; gossip sends far fewer to one server within this time. */
-export const RESEND_PACKETS_MAX = 128;
+const RESEND_PACKETS_MAX = 128;
 /** A connection on which nothing was sent for this long is closed (Consul 1.8). */
 export const LINK_IDLE_MS = 120_000;
 /** A connection that accepts no more bytes for this long is dropped. */
-export const LINK_STALL_MS = 10_000;
+const LINK_STALL_MS = 10_000;
 
 export interface LinkPacket {
   readonly to: GossipPeer;

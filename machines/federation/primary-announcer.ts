@@ -11,7 +11,7 @@ import type { MembersView } from '../../src/model/member.ts';
 import type { Message } from '../messages.ts';
 
 /** Least time between two announcements, each of which all servers receive. */
-export const ANNOUNCE_PAUSE_MS = 1000;
+const ANNOUNCE_PAUSE_MS = 1000;
 
 export interface PrimaryAnnouncerContext {
   readonly view: MembersView | undefined;

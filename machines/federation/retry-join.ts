@@ -60,11 +60,11 @@ function wayOpens(context: RetryJoinContext, event: RetryJoinEvent): boolean {
 }
 
 /** Early retries while there are no addresses to join, and the pause between them. */
-export const LOOKUPS_MAX = 5;
-export const LOOKUP_PAUSE_MS = 1000;
+const LOOKUPS_MAX = 5;
+const LOOKUP_PAUSE_MS = 1000;
 
 /** Pause after the first failed attempt: the other servers are often still starting. */
-export const FIRST_PAUSE_MS = 1000;
+const FIRST_PAUSE_MS = 1000;
 
 /**
  * Before the first success the pauses double up to the interval. When the number of attempts is

@@ -8,12 +8,12 @@ import { setup } from 'xstate';
 import { doubledPauseMs } from '../../src/base/time.ts';
 
 /** Pause between checks of the registration. */
-export const LOOK_AGAIN_MS = 10_000;
+const LOOK_AGAIN_MS = 10_000;
 /** Pause after a first failure, doubled with each more, up to the limit. */
-export const RETRY_FIRST_MS = 250;
+const RETRY_FIRST_MS = 250;
 export const RETRY_MAX_MS = 2_000;
 /** On shutdown the process waits no longer than this for the agent. */
-export const DEREGISTER_MAX_MS = 3_000;
+const DEREGISTER_MAX_MS = 3_000;
 
 export type GatewayRegistrationEvent =
   | { readonly type: 'gateway.opened' }

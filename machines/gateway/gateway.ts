@@ -9,7 +9,7 @@ import { type GatewaySnapshot, isValid } from '../../src/federation/gateway/snap
 import type { Endpoint } from '../../src/world/world.ts';
 
 /** A gateway that still waits after this time says so, since its token may lack rights. */
-export const WAITING_NOTICE_MS = 3_000;
+const WAITING_NOTICE_MS = 3_000;
 
 export type GatewayEvent =
   | { readonly type: 'gateway-snapshot.changed'; readonly snapshot: GatewaySnapshot }

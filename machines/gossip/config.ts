@@ -158,7 +158,7 @@ export interface PoolConfig {
 }
 
 /** Defaults of a pool that is not Consul's. */
-export const POOL_DEFAULTS = {
+const POOL_DEFAULTS = {
   versions: SERF_VERSIONS,
   timing: LAN_TIMING,
   serf: SERF_TIMING,

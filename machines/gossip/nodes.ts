@@ -19,7 +19,7 @@ import type { Node, Suspicion } from './state.ts';
 import type { Work } from './work.ts';
 
 /** Nodes in a table. Alive messages about further nodes are ignored. */
-export const NODES_MAX = 50_000;
+const NODES_MAX = 50_000;
 /**
  * Bytes of versions. Real members crash on fewer (gossip.md 1.11), so the table holds no others.
  */

@@ -21,7 +21,7 @@ const CRC_SINCE = 5;
 const QUEUES: readonly QueueName[] = ['queue', 'intentQueue', 'queryQueue', 'eventQueue'];
 
 /** Takes the broadcasts that fit into `room` bytes: memberlist's first, then serf's. */
-export function takeBroadcasts(work: Work, room: number, countMax: number): Uint8Array[] {
+function takeBroadcasts(work: Work, room: number, countMax: number): Uint8Array[] {
   const limit = retransmitLimit(work.config.timing.retransmitMult, work.nodes.size);
   const messages: Uint8Array[] = [];
   let left = room;

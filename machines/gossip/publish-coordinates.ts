@@ -6,7 +6,7 @@
 import type { Work } from './work.ts';
 
 /** Shortest time between two views. */
-export const COORDINATES_INTERVAL_MS = 1_000;
+const COORDINATES_INTERVAL_MS = 1_000;
 
 /** Whether any coordinate has changed since the last view. */
 function coordinatesMoved({ values, coordinates }: Work): boolean {

@@ -26,8 +26,8 @@ import type { RunningQuery } from './state.ts';
 import type { Work } from './work.ts';
 
 const INTERNAL_PREFIX = '_serf_';
-export const PING_QUERY = '_serf_ping';
-export const CONFLICT_QUERY = '_serf_conflict';
+const PING_QUERY = '_serf_ping';
+const CONFLICT_QUERY = '_serf_conflict';
 
 /** Concurrent queries of this node; further ones are refused. */
 const QUERIES_MAX = 256;
@@ -59,7 +59,7 @@ export function aliveCount(work: Work): number {
   return count;
 }
 
-export function defaultQueryTimeoutMs(work: Work): number {
+function defaultQueryTimeoutMs(work: Work): number {
   const { gossipIntervalMs } = work.config.timing;
   const depth = Math.ceil(Math.log10(aliveCount(work) + 1));
   return gossipIntervalMs * work.config.serf.queryTimeoutMult * depth;

@@ -4,7 +4,7 @@
  * what it changes. Times are monotonic milliseconds, taken from the events.
  */
 
-import type { Coordinate, CoordinatesView, Member, UserEvent } from '../../src/model/member.ts';
+import type { Coordinate, CoordinatesView, Member } from '../../src/model/member.ts';
 import type { KeyRing } from '../../src/wire/gossip/keyring.ts';
 import type { Query } from '../../src/wire/gossip/serf.ts';
 import type { Reply } from '../messages.ts';
@@ -242,5 +242,3 @@ export interface PoolState {
   /** Another member has the name of this node, and the pool did not decide for this node. */
   readonly ousted: boolean;
 }
-
-export type { UserEvent };

@@ -37,7 +37,7 @@ const JOINS_MAX = 64;
 const NO_BYTES = new Uint8Array(0);
 
 /** The whole table and serf's state, to be sent over a stream. */
-export function localState(work: Work, join: boolean): PushPull {
+function localState(work: Work, join: boolean): PushPull {
   const nodes = work.nodes.values().map(
     (node): PushNodeState => ({
       Name: node.name,

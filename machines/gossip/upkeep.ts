@@ -55,12 +55,12 @@ export function advance(work: Work): void {
 }
 
 /** The next time after `now` at which a timer fires that was due at `atMs`. */
-export function nextTime(atMs: number, intervalMs: number, now: number): number {
+function nextTime(atMs: number, intervalMs: number, now: number): number {
   if (atMs > now) return atMs;
   return atMs + (Math.floor((now - atMs) / intervalMs) + 1) * intervalMs;
 }
 
-export function syncIntervalMs(work: Work): number {
+function syncIntervalMs(work: Work): number {
   const { pushPullIntervalMs } = work.config.timing;
   const n = work.nodes.size;
   if (n <= SYNC_SCALE_FROM) return pushPullIntervalMs;

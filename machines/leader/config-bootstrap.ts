@@ -8,8 +8,8 @@ import { fromPromise, setup } from 'xstate';
 import { doubledPauseMs } from '../../src/base/time.ts';
 
 /** Pause after a failure: doubled each time, up to the maximum. */
-export const PAUSE_FIRST_MS = 1000;
-export const PAUSE_MOST_MS = 120_000;
+const PAUSE_FIRST_MS = 1000;
+const PAUSE_MOST_MS = 120_000;
 
 const s = setup({
   types: { context: {} as { readonly failures: number } },

@@ -11,12 +11,12 @@ import { doubledPauseMs } from '../../src/base/time.ts';
 import type { IndexedCARoots } from '../../src/model/connect-ca.ts';
 
 /** Pause between the polls of a secondary: the rate of Consul's watch of the primary's roots. */
-export const ROUND_PAUSE_MS = 5000;
+const ROUND_PAUSE_MS = 5000;
 /** Pause between checks of the primary's roots: Consul's. */
-export const TEND_PAUSE_MS = 3_600_000;
+const TEND_PAUSE_MS = 3_600_000;
 /** Pause after a failure: doubled each time, up to the maximum. */
-export const PAUSE_FIRST_MS = 1000;
-export const PAUSE_MOST_MS = 30_000;
+const PAUSE_FIRST_MS = 1000;
+const PAUSE_MOST_MS = 30_000;
 
 export interface ConnectCaInput {
   readonly role: 'primary' | 'secondary';

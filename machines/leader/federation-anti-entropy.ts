@@ -14,9 +14,9 @@ import { type Bucket, fullBucket, takeToken } from '../../src/world/token-bucket
 import { failureOf, outputOf } from '../invoked.ts';
 
 /** Writes: one in five seconds after a burst of five; fixed, as in Consul 1.8. */
-export const WRITE_RULES = { rate: 0.2, burst: 5 };
-export const PAUSE_FIRST_MS = 2000;
-export const PAUSE_MOST_MS = 256_000;
+const WRITE_RULES = { rate: 0.2, burst: 5 };
+const PAUSE_FIRST_MS = 2000;
+const PAUSE_MOST_MS = 256_000;
 
 /** One consistent read of the local store. */
 export interface OwnState {
@@ -37,7 +37,7 @@ export interface AntiEntropyContext {
 }
 
 /** Whether the stored record must be replaced. */
-export function mustWrite(state: OwnState): boolean {
+function mustWrite(state: OwnState): boolean {
   return state.record === null || !sameGateways(state.record.MeshGateways, state.gateways);
 }
 

@@ -6,7 +6,7 @@
 import { fromPromise, setup } from 'xstate';
 
 /** Consul 1.8. A failed member counts as present until it is reaped, after three days. */
-export const PRUNE_INTERVAL_MS = 3_600_000;
+const PRUNE_INTERVAL_MS = 3_600_000;
 
 const s = setup({
   actors: {

@@ -16,7 +16,7 @@ import { type PushTarget, pushTargets } from './push-targets.ts';
  * Pause before secondaries are asked for their record, and before a retry when they did not answer.
  * By then a secondary that can reach the primary has fetched the record.
  */
-export const PUSH_PAUSE_MS = 1_000;
+const PUSH_PAUSE_MS = 1_000;
 
 export type PusherEvent =
   | FederationStatesChanged

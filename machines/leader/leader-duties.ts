@@ -14,7 +14,7 @@ import { supervisorMachine } from '../supervisor.ts';
 import type { ChildSpec, SupervisorInput } from '../supervisor.types.ts';
 
 /** Pause after a failed barrier before the next one, while still leading. */
-export const BARRIER_PAUSE_MS = 1000;
+const BARRIER_PAUSE_MS = 1000;
 /** Pause before the duties are started again after their supervisor has given up. */
 export const DUTIES_PAUSE_MS = 10_000;
 

@@ -11,7 +11,7 @@ import type { Message } from '../messages.ts';
 /** Consul's full reconcile interval. */
 export const FULL_PASS_MS = 60_000;
 /** Pause after a failed pass. */
-export const RETRY_PAUSE_MS = 1_000;
+const RETRY_PAUSE_MS = 1_000;
 /**
  * A node that is missing in gossip counts as gone only this long after an election or a restart of
  * the pool. When all servers were restarted, agents find them within a few attempts, one every 30

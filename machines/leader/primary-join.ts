@@ -11,9 +11,9 @@ import type { Loss } from '../../src/state/fsm/primary-join.ts';
 import { failureOf, outputOf } from '../invoked.ts';
 
 /** Time between comparisons, and between warnings, while no operator has agreed. */
-export const ASK_AGAIN_MS = 60_000;
-export const PAUSE_FIRST_MS = 1000;
-export const PAUSE_MOST_MS = 60_000;
+const ASK_AGAIN_MS = 60_000;
+const PAUSE_FIRST_MS = 1000;
+const PAUSE_MOST_MS = 60_000;
 
 type Found = 'joined' | 'refused' | readonly Loss[];
 

@@ -10,7 +10,7 @@ import { type Bucket, fullBucket, takeToken } from '../../src/world/token-bucket
 import { failureOf, outputOf } from '../invoked.ts';
 
 /** Rounds: one a second after a burst of five; fixed, as in Consul. */
-export const ROUND_RULES = { rate: 1, burst: 5 };
+const ROUND_RULES = { rate: 1, burst: 5 };
 
 /** Pauses after failures: doubled each time, up to the maximum. */
 export interface ReplicatorInput {

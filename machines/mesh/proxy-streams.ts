@@ -7,7 +7,7 @@
 import { fromCallback, setup } from 'xstate';
 
 /** Pause before ports that could not be opened are tried again. */
-export const REOPEN_MS = 2_000;
+const REOPEN_MS = 2_000;
 
 export type ProxyStreamsEvent =
   | { readonly type: 'ports.opened' }

@@ -13,7 +13,7 @@ import type { Missing } from '../../src/mesh/watch/gathered-reads.ts';
 /** Minimum time between two configurations of a proxy, as in Consul. */
 export const COALESCE_MS = 200;
 /** The answers that belong to one change arrive slightly apart; this delay combines them. */
-export const GATHER_MS = 20;
+const GATHER_MS = 20;
 /** How long a configuration waits for answers that may never come, as from a remote datacenter. */
 export const PATIENCE_MS = 2_000;
 

@@ -91,7 +91,7 @@ function makeChange(step: Step, { change, prevIndex, reply }: QueuedChange): voi
 }
 
 /** The configuration after a change, by hashicorp/raft's rules. */
-export function changed(from: RaftConfiguration, change: MemberChange): RaftConfiguration {
+function changed(from: RaftConfiguration, change: MemberChange): RaftConfiguration {
   const known = from.servers.find((server) => server.id === change.id);
   const put = (server: RaftServer): RaftConfiguration => ({
     servers: known

@@ -278,7 +278,7 @@ function backOff(node: RaftNode, peer: Progress, waitMsMax = Number.POSITIVE_INF
 }
 
 /** 10 ms for the first two failures, then doubled with each one, up to 10.24 s. */
-export function backoffMs(failures: number): number {
+function backoffMs(failures: number): number {
   return doubledPauseMs(Math.min(failures, BACKOFF_ROUNDS_MAX) - 1, BACKOFF_BASE_MS);
 }
 

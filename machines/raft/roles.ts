@@ -58,7 +58,7 @@ export function becomeLeader(step: Step): void {
 }
 
 /** Drops the leader's state and refuses pending requests. The caller must change the role. */
-export function endLeadership(step: Step): void {
+function endLeadership(step: Step): void {
   const { node } = step;
   const leadership = node.leadership as Leadership;
   node.leadership = undefined;

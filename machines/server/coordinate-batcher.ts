@@ -11,7 +11,7 @@ import type { Message } from '../messages.ts';
 export const BATCH_PERIOD_MS = 5_000;
 /** Coordinates in one log entry, and entries in one period. */
 export const BATCH_SIZE = 128;
-export const BATCHES_MAX = 5;
+const BATCHES_MAX = 5;
 /**
  * Nodes kept for the next batches. Coordinates of further nodes are dropped and counted; their
  * agents send again later.
@@ -32,7 +32,7 @@ export interface CoordinateBatcherContext {
 }
 
 /** `context` with more coordinates to write. */
-export function withUpdates(
+function withUpdates(
   context: CoordinateBatcherContext,
   coordinates: readonly Coordinate[],
 ): Pick<CoordinateBatcherContext, 'pending' | 'dropped'> {
@@ -47,9 +47,7 @@ export function withUpdates(
 }
 
 /** Splits the pending coordinates into batches. */
-export function batchesOf(
-  pending: ReadonlyMap<string, Coordinate>,
-): readonly (readonly Coordinate[])[] {
+function batchesOf(pending: ReadonlyMap<string, Coordinate>): readonly (readonly Coordinate[])[] {
   const all = [...pending.values()];
   const count = Math.ceil(all.length / BATCH_SIZE);
   return Array.from({ length: count }, (_, at) =>

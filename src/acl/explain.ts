@@ -149,7 +149,7 @@ function isNamed(resource: string): resource is NamedResource {
 }
 
 /** The rule as it is written in a policy. */
-export function ruleText(rule: AnyRule): string {
+function ruleText(rule: AnyRule): string {
   if (!('match' in rule)) return `${rule.resource} = ${quoted(rule.level)}`;
   const label = rule.match === 'exact' ? rule.resource : `${rule.resource}_prefix`;
   const intentions = rule.intentions === undefined ? '' : ` intentions = "${rule.intentions}"`;

@@ -3,7 +3,7 @@
  */
 
 /** Maximum number of events kept; older ones are dropped. */
-export const EVENTS_MAX = 256;
+const EVENTS_MAX = 256;
 
 export class EventLog<Event> {
   #events: readonly Event[] = [];

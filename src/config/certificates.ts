@@ -38,7 +38,7 @@ export function checkCertificates(
 }
 
 /** `<node>.server.<dc>.<domain>`: the name that peers in other datacenters verify. */
-export function nodeServerName(plan: AgentPlan): string {
+function nodeServerName(plan: AgentPlan): string {
   return `${plan.node.name}.server.${plan.datacenter}.${plan.domain}`;
 }
 

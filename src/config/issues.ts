@@ -92,7 +92,7 @@ function fileListText(issues: readonly ConfigIssue[]): string {
 }
 
 /** The format of Go's multierror. */
-export function listText(texts: readonly string[]): string {
+function listText(texts: readonly string[]): string {
   const head = texts.length === 1 ? '1 error occurred:' : `${texts.length} errors occurred:`;
   return `${head}\n${texts.map((text) => `\t* ${text}\n`).join('')}\n`;
 }

@@ -3,7 +3,7 @@
 import ipaddr from 'ipaddr.js';
 
 /** The default port with which `consul connect envoy` registers gateways. */
-export const GATEWAY_PORT_DEFAULT = 8443;
+const GATEWAY_PORT_DEFAULT = 8443;
 
 export type GatewayAddress =
   | { readonly ok: true; readonly address: string }

@@ -10,7 +10,7 @@ import { type GatewayChoices, gatewaysAround, pickGateway } from './gateway-choi
 /** How long a gateway is avoided after a failed dial. */
 export const FAILURE_MEMORY_MS = 10_000;
 /** Maximum number of remembered failures; beyond it, the oldest is dropped. */
-export const FAILED_ADDRESSES_MAX = 256;
+const FAILED_ADDRESSES_MAX = 256;
 
 export interface FailoverPicker extends GatewayPicker {
   /** Replaces the view; called on `gateways.changed`. */

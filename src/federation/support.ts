@@ -3,7 +3,7 @@
 import type { MembersView } from '../model/member.ts';
 
 /** Serf tag of servers that support them (since Consul 1.8). */
-export const SUPPORT_TAG = 'ft_fs';
+const SUPPORT_TAG = 'ft_fs';
 
 /** Whether there are servers and all of them in the datacenter, alive or failed, have the tag. */
 export function allUnderstand(

@@ -19,11 +19,11 @@ import { field, optional, record } from './record.ts';
 export const ACLLink = record('ACLLink', { ID: str, Name: str });
 export type ACLLink = TypeOf<typeof ACLLink>;
 
-export const ACLServiceIdentity = record('ACLServiceIdentity', {
+const ACLServiceIdentity = record('ACLServiceIdentity', {
   ServiceName: str,
   Datacenters: optional(slice(str)),
 });
-export const ACLNodeIdentity = record('ACLNodeIdentity', { NodeName: str, Datacenter: str });
+const ACLNodeIdentity = record('ACLNodeIdentity', { NodeName: str, Datacenter: str });
 
 export const ACLToken = record('ACLToken', {
   AccessorID: str,

@@ -122,7 +122,7 @@ export type ChecksInStateRequest = TypeOf<typeof ChecksInStateRequest>;
 export const ServiceName = record('ServiceName', { Name: str });
 export type ServiceName = TypeOf<typeof ServiceName>;
 
-export const ServiceID = struct({ ID: str });
+const ServiceID = struct({ ID: str });
 export type ServiceID = TypeOf<typeof ServiceID>;
 
 /** The link of a service to a gateway. */
@@ -224,9 +224,6 @@ export type IndexedNodesWithGateways = TypeOf<typeof IndexedNodesWithGateways>;
 
 export const IndexedNodeDump = struct({ Dump: sequence(NodeInfo), ...QueryMeta.fields });
 export type IndexedNodeDump = TypeOf<typeof IndexedNodeDump>;
-
-export const IndexedServiceDump = struct({ Dump: sequence(ServiceInfo), ...QueryMeta.fields });
-export type IndexedServiceDump = TypeOf<typeof IndexedServiceDump>;
 
 /** The service under which servers are in the catalog. */
 export const CONSUL_SERVICE = 'consul';

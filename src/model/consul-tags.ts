@@ -2,10 +2,10 @@
 
 import type { Member, MemberStatus } from './member.ts';
 
-export const VSN = 2;
-export const VSN_MIN = 2;
-export const VSN_MAX = 3;
-export const RAFT_VSN = 3;
+const VSN = 2;
+const VSN_MIN = 2;
+const VSN_MAX = 3;
+const RAFT_VSN = 3;
 
 /** Value of the tag `acls`; the mode of a server without it is unknown. */
 export type AclMode = 'disabled' | 'enabled' | 'legacy' | 'unknown';

@@ -47,7 +47,7 @@ export const DiscoveryResolver = record('DiscoveryResolver', {
 export type DiscoveryResolver = TypeOf<typeof DiscoveryResolver>;
 
 /** A rule of a router. `NextNode` is a key of the chain's nodes. */
-export const DiscoveryRoute = record('DiscoveryRoute', {
+const DiscoveryRoute = record('DiscoveryRoute', {
   Definition: optional(pointer(ServiceRoute)),
   NextNode: optional(str),
 });

@@ -10,7 +10,7 @@ const IngressService = record('IngressService', {
   Meta: optional(map(str)),
 });
 
-export const IngressListener = record('IngressListener', {
+const IngressListener = record('IngressListener', {
   Port: i64,
   Protocol: str,
   /** The name `*` means every service with the listener's protocol. */

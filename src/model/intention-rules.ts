@@ -14,7 +14,7 @@ const DESCRIPTION_BYTES_MAX = 512;
 const BAD_WILDCARD = "wildcard character '*' cannot be used with partial values";
 
 /** More specific intentions have higher precedence; destinations count more than sources. */
-export function precedenceOf(source: string, destination: string): number {
+function precedenceOf(source: string, destination: string): number {
   if (destination !== ANY_SERVICE) return source === ANY_SERVICE ? 8 : 9;
   return source === ANY_SERVICE ? 5 : 6;
 }

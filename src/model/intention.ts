@@ -19,7 +19,7 @@ import { ServiceName } from './catalog.ts';
 import { keepingLater } from './later-fields.ts';
 import { field, optional, record } from './record.ts';
 
-export const IntentionHTTPHeaderPermission = keepingLater(
+const IntentionHTTPHeaderPermission = keepingLater(
   record('IntentionHTTPHeaderPermission', {
     Name: str,
     Present: optional(bool),
@@ -135,15 +135,15 @@ export const IntentionListRequest = struct({
 });
 export type IntentionListRequest = TypeOf<typeof IntentionListRequest>;
 
-export const IntentionMatchEntry = struct({ Namespace: str, Name: str });
-export const IntentionQueryMatch = struct({ Type: str, Entries: slice(IntentionMatchEntry) });
-export const IntentionQueryExact = struct({
+const IntentionMatchEntry = struct({ Namespace: str, Name: str });
+const IntentionQueryMatch = struct({ Type: str, Entries: slice(IntentionMatchEntry) });
+const IntentionQueryExact = struct({
   SourceNS: str,
   SourceName: str,
   DestinationNS: str,
   DestinationName: str,
 });
-export const IntentionQueryCheck = struct({
+const IntentionQueryCheck = struct({
   ...IntentionQueryExact.fields,
   SourceType: str,
 });

@@ -20,7 +20,7 @@ import { record } from './record.ts';
 export const RaftStats = struct({ LastContact: str, LastTerm: u64, LastIndex: u64 });
 export type RaftStats = TypeOf<typeof RaftStats>;
 
-export const RaftServer = record('RaftServer', {
+const RaftServer = record('RaftServer', {
   ID: str,
   Node: str,
   Address: str,

@@ -22,7 +22,7 @@ export interface Pattern {
 }
 
 /** The message is that of Go's `regexp.Compile`. */
-export class PatternError extends Error {
+class PatternError extends Error {
   override readonly name = 'PatternError';
 }
 

@@ -14,7 +14,7 @@ import { QueryMeta, QueryOptions, QuerySource, RaftIndex, WriteRequest } from '.
 import { CheckServiceNode } from './catalog.ts';
 import { field, record } from './record.ts';
 
-export const QueryTemplateOptions = record('QueryTemplateOptions', {
+const QueryTemplateOptions = record('QueryTemplateOptions', {
   Type: str,
   Regexp: str,
   RemoveEmptyTags: bool,
@@ -23,7 +23,7 @@ export const QueryFailoverOptions = record('QueryFailoverOptions', {
   NearestN: i64,
   Datacenters: slice(str),
 });
-export const QueryDNSOptions = record('QueryDNSOptions', { TTL: str });
+const QueryDNSOptions = record('QueryDNSOptions', { TTL: str });
 
 export const ServiceQuery = record('ServiceQuery', {
   Service: str,

@@ -48,7 +48,7 @@ export const ConnectProxyConfig = record(
 export type ConnectProxyConfig = TypeOf<typeof ConnectProxyConfig>;
 
 /** `SidecarService` is only used by agents: it is nil in catalog data. */
-export const ServiceConnect = record(
+const ServiceConnect = record(
   'ServiceConnect',
   {
     Native: optional(bool, { protobuf: 1 }),

@@ -5,11 +5,7 @@ import { sequence } from '../wire/msgpack/sequence.ts';
 import { QueryMeta, QueryOptions, RaftIndex, WriteRequest } from './blocks.ts';
 import { optional, record } from './record.ts';
 
-export const ServiceCheck = record(
-  'ServiceCheck',
-  { ID: str, Namespace: str },
-  { unknownKeys: 'ignore' },
-);
+const ServiceCheck = record('ServiceCheck', { ID: str, Namespace: str }, { unknownKeys: 'ignore' });
 export type ServiceCheck = TypeOf<typeof ServiceCheck>;
 
 /** `Behavior`: `release` or `delete`. `TTL` is a Go duration or `''`. `Checks` is the old form. */

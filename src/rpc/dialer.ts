@@ -36,7 +36,7 @@ export const DIAL_KINDS: Readonly<Record<DialKind, KindFacts>> = {
 };
 
 /** Type byte: a TLS handshake follows, then a second type byte inside. */
-export const TLS_BYTE = 3;
+const TLS_BYTE = 3;
 
 export interface DialTarget {
   readonly datacenter: string;

@@ -40,7 +40,7 @@ import { type RouterView, type RpcServerEntry, remoteServers } from './router-vi
 import type { RpcRegistry } from './server/registry.ts';
 
 /** How long a call may wait for a leader (`performance.rpc_hold_timeout`). */
-export const HOLD_TIMEOUT_MS = 7_000;
+const HOLD_TIMEOUT_MS = 7_000;
 /** Divides the hold time; a retry is delayed by a random part of the result. */
 const JITTER_DIVISOR = 16;
 /**

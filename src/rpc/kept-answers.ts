@@ -55,7 +55,7 @@ class KeptAnswer<T> implements Answer<T> {
   }
 }
 
-export class KeptAnswers {
+class KeptAnswers {
   readonly #store: StoreSource;
   /** By question, the oldest first. */
   readonly #kept = new Map<string, KeptAnswer<unknown>>();

@@ -188,7 +188,7 @@ export class GoServer {
 }
 
 /** Consul's command that sets a key, as its leader would write it. */
-export function setCommand(key: string, value: string): Uint8Array {
+function setCommand(key: string, value: string): Uint8Array {
   return encodeCommand(COMMAND_KVS, KVSRequest, {
     Datacenter: 'dc1',
     Op: 'set',

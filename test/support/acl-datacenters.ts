@@ -36,8 +36,8 @@ import { pause } from '../../src/world/pause.ts';
 import type { Simulation } from '../../src/world/simulated/simulation.ts';
 import type { World } from '../../src/world/world.ts';
 
-export const PRIMARY = 'dc1';
-export const SECONDARY = 'dc2';
+const PRIMARY = 'dc1';
+const SECONDARY = 'dc2';
 /** Has all rights in the primary datacenter. */
 export const ROOT = 'root';
 export const TOKEN_TTL_MS = 30_000;

@@ -9,7 +9,7 @@ import type { World } from '../../src/world/world.ts';
 import { type Answered, answerOf } from './acl-agent.ts';
 import { type Asking, questionBytes, toldBy } from './dns-messages.ts';
 
-export const AGENT_ADDRESS = '10.0.0.1';
+const AGENT_ADDRESS = '10.0.0.1';
 export const WEB = `${AGENT_ADDRESS}:80`;
 
 const COMMON = `

@@ -27,7 +27,7 @@ export interface SiteOptions {
 /** The files of each server, by path. */
 export type Disks = readonly ReadonlyMap<string, Uint8Array>[];
 
-export const ALL_TOKENS = { agent: ROOT, replication: ROOT, initial_management: ROOT };
+const ALL_TOKENS = { agent: ROOT, replication: ROOT, initial_management: ROOT };
 
 const QUICK = {
   performance: { raft_multiplier: 1 },

@@ -3,12 +3,12 @@
 import type { Clock } from '../../world/world.ts';
 
 /** Cached answers. A full cache is cleared, and refills with the answers still in demand. */
-export const ANSWERS_MAX = 4096;
+const ANSWERS_MAX = 4096;
 /**
  * Limits the age of an answer, because ACL rights and the contact to the leader can change without
  * a change of the catalog.
  */
-export const ANSWER_AGE_MAX_MS = 1_000;
+const ANSWER_AGE_MAX_MS = 1_000;
 
 interface Kept<T> {
   readonly answer: T;

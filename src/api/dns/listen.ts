@@ -12,7 +12,7 @@ import type { Respond } from './responder.ts';
 import { TcpConnection } from './tcp-connection.ts';
 
 /** Questions that wait for the catalog or a recursor. Further ones are dropped; clients retry. */
-export const WAITING_MAX = 4096;
+const WAITING_MAX = 4096;
 /** Open connections. Further ones are closed at once. */
 export const CONNECTIONS_MAX = 1024;
 

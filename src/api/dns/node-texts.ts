@@ -13,7 +13,7 @@ export function nodeTexts(node: Node, owner: RecordOwner): readonly DnsRecord[] 
 }
 
 /** `key=value` as in RFC 1464: a backtick escapes characters that would end the key or get lost. */
-export function attributeText(key: string, value: string): string {
+function attributeText(key: string, value: string): string {
   const quoted = key
     .replaceAll('`', '``')
     .replaceAll('=', '`=')

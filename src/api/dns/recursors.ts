@@ -13,7 +13,7 @@ import { FrameReader, framed } from './frames.ts';
 import type { DnsSettings } from './settings.ts';
 
 /** Questions forwarded at a time, each with a socket of its own. Further ones are not forwarded. */
-export const FORWARDED_MAX = 512;
+const FORWARDED_MAX = 512;
 
 export type Transport = 'udp' | 'tcp';
 

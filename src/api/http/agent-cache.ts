@@ -11,7 +11,7 @@ import type { CacheWish } from './options.ts';
 /** Cached entries. When the cache is full, further responses are fetched but not cached. */
 export const CACHE_ENTRIES_MAX = 1024;
 /** An entry that was not read for this long is evicted, and its refresh stops. */
-export const CACHE_IDLE_MS = 10 * 60_000;
+const CACHE_IDLE_MS = 10 * 60_000;
 /** Pause after a failed refresh; it doubles each time, up to the maximum. */
 const RETRY_MIN_MS = 1000;
 const RETRY_MAX_MS = 60_000;

@@ -11,9 +11,9 @@ import { type ServeOptions, serveRequest } from './serve.ts';
 import { type OpenServer, openServer } from './server.ts';
 
 /** As in Go's server: a larger header block is answered with 431. */
-export const HEADER_BYTES_MAX = 1024 * 1024;
+const HEADER_BYTES_MAX = 1024 * 1024;
 /** Consul's `limits.http_max_conns_per_client`. */
-export const CONNECTIONS_PER_CLIENT_MAX = 200;
+const CONNECTIONS_PER_CLIENT_MAX = 200;
 
 export interface HttpListener extends OpenServer {
   /**

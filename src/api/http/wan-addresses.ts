@@ -62,7 +62,7 @@ export function wanInstance(entry: CheckServiceNode): CheckServiceNode {
   };
 }
 
-export function translated<T>(items: Iterable<T>, translate: (item: T) => T): Iterable<T> {
+function translated<T>(items: Iterable<T>, translate: (item: T) => T): Iterable<T> {
   return {
     *[Symbol.iterator]() {
       for (const item of items) yield translate(item);

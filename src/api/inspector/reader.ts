@@ -26,9 +26,9 @@ import {
 } from './stream.ts';
 
 /** Maximum number of events per batch. Beyond it, the newest are sent, the others counted. */
-export const BATCH_EVENTS_MAX = 250;
+const BATCH_EVENTS_MAX = 250;
 /** Maximum number of changed actors per batch; the others follow in the next ones. */
-export const BATCH_ACTORS_MAX = 50;
+const BATCH_ACTORS_MAX = 50;
 
 export class Reader {
   dropped = 0;

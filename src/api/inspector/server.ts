@@ -22,7 +22,7 @@ import type { ForPage, Hello, Totals } from './stream.ts';
 export const VIEWERS_MAX = 8;
 export const BATCH_INTERVAL_MS = 100;
 /** A viewer with more unsent bytes skips a batch: it gets the changes later, or fewer of them. */
-export const UNSENT_BYTES_MAX = 4 * 1024 * 1024;
+const UNSENT_BYTES_MAX = 4 * 1024 * 1024;
 /** Viewers send no messages. */
 const INCOMING_BYTES_MAX = 1024;
 

@@ -6,7 +6,7 @@
 import { type DemoPlan, type DemoServer, type DemoSidecar, demoServiceName } from './plan.ts';
 
 /** Milestones in the order of their importance to users. */
-export const MILESTONES = [
+const MILESTONES = [
   'servers up',
   'leaders elected',
   'gateways registered and passing',

@@ -8,7 +8,7 @@ import type { Dialed, Fault } from './fault.types.ts';
 import { connectFault, noGatewayFault, traceFault } from './path-faults.ts';
 import { isUnanswered, TracedError } from './trace.ts';
 
-export type { Dialed, Fault, Hop } from './fault.types.ts';
+export type { Dialed, Fault } from './fault.types.ts';
 
 /** The fault behind the error of a dial or call to another datacenter. */
 export function faultOfDial(error: unknown, dialed: Dialed): Fault {

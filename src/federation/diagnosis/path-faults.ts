@@ -51,10 +51,6 @@ const PREDICATES: Readonly<Record<ConnectResult, string>> = {
   failed: 'cannot be dialed',
 };
 
-export function predicateOf(result: ConnectResult): string {
-  return PREDICATES[result];
-}
-
 /** `who` could not open a TCP connection to a gateway of the other datacenter. */
 function wanFault(result: ConnectResult, who: string, address: string, dialed: Dialed): Fault {
   const { from, to } = dialed;

@@ -64,7 +64,7 @@ export function isHealthy(one: ServiceInstance): boolean {
 }
 
 /** Whether the gateway is marked for WAN federation. */
-export function carriesFederation(one: ServiceInstance): boolean {
+function carriesFederation(one: ServiceInstance): boolean {
   return one.Service.Meta?.['consul-wan-federation'] === '1';
 }
 

@@ -9,7 +9,7 @@ import { expandTemplate, type HostInterface } from '../../world/address-template
 import type { AgentService } from './answers.ts';
 import type { Address } from './instances.ts';
 
-export const GATEWAY_PORT = 8443;
+const GATEWAY_PORT = 8443;
 
 const CHECK_INTERVAL = '10s';
 const ANY_ADDRESS = '0.0.0.0';
@@ -143,7 +143,7 @@ export function listenAddresses(service: {
  * Parses `ip`, `ip:port`, `[ip6]:port` or `host:port`; '' gives an empty host. Templates are
  * expanded.
  */
-export function parseAddress(given: string, interfaces: readonly HostInterface[]): Address {
+function parseAddress(given: string, interfaces: readonly HostInterface[]): Address {
   if (given === '') return { host: '', port: GATEWAY_PORT };
   const refuse = (reason: string): GatewayArgumentError =>
     new GatewayArgumentError(`Error parsing address ${JSON.stringify(given)}: ${reason}`);

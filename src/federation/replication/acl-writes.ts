@@ -5,8 +5,8 @@
 import type { AclKind, Write } from './acl.ts';
 
 /** Limits of one command (Consul's). */
-export const REMOVED_MAX = 4096;
-export const UPDATE_BYTES_MAX = 256 * 1024;
+const REMOVED_MAX = 4096;
+const UPDATE_BYTES_MAX = 256 * 1024;
 
 type Writer<Row> = Pick<AclKind<never, never>, 'removal'> & {
   readonly id: (row: Row) => string;

@@ -3,7 +3,7 @@
 import type { EnvoyConfig, Filter, FilterChain, Routes } from './envoy-state.ts';
 
 /** The listener that receives all redirected connections of a transparent proxy. */
-export const OUTBOUND = 'outbound_listener';
+const OUTBOUND = 'outbound_listener';
 const OWN_LISTENERS: ReadonlySet<string> = new Set([
   'public_listener',
   'inbound_listener',
@@ -78,7 +78,7 @@ export function clustersOf(
   return new Set([...destinations(config), ...clustersOfRoutes(used)]);
 }
 
-export function clustersOfRoutes(routes: Routes | undefined): readonly string[] {
+function clustersOfRoutes(routes: Routes | undefined): readonly string[] {
   return (routes?.virtual_hosts ?? []).flatMap((host) =>
     (host.routes ?? []).flatMap(({ route }) => destinations(route)),
   );

@@ -50,12 +50,10 @@ export function decodeJson<T>(input: JsonInput<T>, body: string): T {
   return input.read(parseJson(body), '');
 }
 
-/** Reads a body that may have texts for numbers and the like; `lenient-values.ts` has the rules. */
-export function decodeLooseJson<T>(input: JsonInput<T>, body: string): T {
-  return input.read(loosened(input, parseJson(body)), '');
-}
-
-/** As `decodeLooseJson`, for a parsed body. Adds the paths of unknown keys to `unknown`. */
+/**
+ * Reads a body that may have texts for numbers and the like; `lenient-values.ts` has the rules.
+ * Adds the paths of unknown keys to `unknown`.
+ */
 export function readLoose<T>(input: JsonInput<T>, body: JsonValue, unknown: string[]): T {
   return input.read(pruned(input, loosened(input, body), '', unknown), '');
 }

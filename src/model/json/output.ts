@@ -74,7 +74,7 @@ export const float32: JsonOutput<number> = {
 };
 
 /** Bytes in base64; nil is `null`. */
-export const base64: JsonOutput<Uint8Array | null> = {
+const base64: JsonOutput<Uint8Array | null> = {
   text: (value) => (value === null ? 'null' : `"${asBuffer(value).toString('base64')}"`),
   isEmpty: (value) => value === null || value.length === 0,
 };

@@ -6,7 +6,7 @@ import type { PreparedQuery } from '../prepared-query.ts';
 import { isTemplate } from './template.ts';
 
 /** Replaces the token in responses to callers that may not read it. */
-export const REDACTED_TOKEN = '<hidden>';
+const REDACTED_TOKEN = '<hidden>';
 
 /** Why a query is invalid, in Consul's words; `null` for a valid one. */
 export function queryComplaint(query: PreparedQuery): string | null {

@@ -23,7 +23,7 @@ import type { RpcServerEntry } from '../router-view.ts';
 import { CallStream, decodedAnswer, type RpcAnswer } from './call-stream.ts';
 
 /** A session without calls is closed after this (server agents; Consul). */
-export const IDLE_SESSION_MS = 120_000;
+const IDLE_SESSION_MS = 120_000;
 /** Longer for remote datacenters, because a session may have taken two gateways to open. */
 const IDLE_REMOTE_SESSION_MS = 200_000;
 /** Idle streams kept for each session (server agents; Consul). */
@@ -34,7 +34,7 @@ export const CLIENT_TIMEOUT_MS = 60_000;
 const BLOCKING_JITTER = 1 / 16;
 const HOLD_TIMEOUT_MS = 7_000;
 /** Maximum number of sessions. At the limit the least recently used one is closed. */
-export const SESSIONS_MAX = 4_096;
+const SESSIONS_MAX = 4_096;
 /** If a session turns out to be dead when a stream is opened, the server is dialed again once. */
 const ATTEMPTS_MAX = 2;
 

@@ -14,7 +14,7 @@ import { RpcRegistry } from './registry.ts';
  * Limit for the incomplete requests on all streams of one session, bytes. Beyond it the session is
  * closed. Enough for four of the largest requests at a time.
  */
-export const SESSION_REQUEST_BYTES_MAX = 256 * 1024 * 1024;
+const SESSION_REQUEST_BYTES_MAX = 256 * 1024 * 1024;
 
 export interface RpcServerOptions {
   readonly clock: Clock;

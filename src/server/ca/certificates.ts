@@ -64,7 +64,7 @@ export interface RootRequest {
 }
 
 /** `spiffe://<cluster>.consul`, the URI of a cluster's authority. */
-export function authorityUri(clusterId: string): string {
+function authorityUri(clusterId: string): string {
   return `spiffe://${clusterId}.${TRUST_DOMAIN}`;
 }
 

@@ -13,7 +13,7 @@ import { goTimeFromUnixMs, isZeroTime } from '../../wire/msgpack/time.ts';
 import type { EndpointDeps } from './deps.ts';
 import { answerRead } from './read.ts';
 
-export const FEDERATION_STATES_DISABLED =
+const FEDERATION_STATES_DISABLED =
   'Federation states are currently disabled until all servers in the datacenter support the feature';
 
 export function federationStateEndpoints(deps: EndpointDeps): readonly ServedMethod[] {

@@ -26,8 +26,6 @@ import { sessionEndpoints } from './session.ts';
 import { statusEndpoints } from './status.ts';
 import { txnEndpoints } from './txn.ts';
 
-export type { EndpointDeps } from './deps.ts';
-
 export function serverEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
   const methods = [
     ...aclEndpoints(deps),

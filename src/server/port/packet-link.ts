@@ -4,7 +4,7 @@ import { PacketFrameParser } from '../../wire/wanfed/packets.ts';
 import type { ByteStream, Clock, TimerId } from '../../world/world.ts';
 
 /** Timeout for the length of a packet, and again for its body. Consul limits only the length. */
-export const PACKET_DEADLINE_MS = 120_000;
+const PACKET_DEADLINE_MS = 120_000;
 
 export interface PacketLinkOptions {
   readonly stream: ByteStream;

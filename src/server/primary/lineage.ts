@@ -30,7 +30,7 @@ import type { Log } from '../../world/log/log.ts';
 import type { Clock, Random } from '../../world/world.ts';
 
 /** A secondary that has missed more elections of its primary than this needs an operator's word. */
-export const EPOCHS_MAX = 1000;
+const EPOCHS_MAX = 1000;
 const EPOCH_BYTES = 6;
 
 export interface LineageDeps {

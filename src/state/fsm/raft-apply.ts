@@ -15,10 +15,10 @@ import { COMMAND_TYPES, type CommandType, typeByte } from './command-types.ts';
 import { ChunkedResponse, type CommandResult } from './commands.ts';
 
 /** A larger command causes a warning. */
-export const LARGE_ENTRY_BYTES = 1_048_576;
+const LARGE_ENTRY_BYTES = 1_048_576;
 
 /** Callers retry when an error contains this text. */
-export const RESUBMIT_TEXT = 'please resubmit call for rechunking';
+const RESUBMIT_TEXT = 'please resubmit call for rechunking';
 const STRANGE_CHUNK_TEXT = 'unknown type of response back from chunking FSM';
 
 /**

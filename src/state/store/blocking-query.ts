@@ -13,9 +13,9 @@ import { WatchSet } from './watch.ts';
 /** How long a query blocks if the client sets no time. */
 export const QUERY_TIME_DEFAULT_MS = 300_000;
 /** How long a query blocks at most; longer times are reduced to this. */
-export const QUERY_TIME_MAX_MS = 600_000;
+const QUERY_TIME_MAX_MS = 600_000;
 /** A random part of up to 1/16 of a query's time is added to it. */
-export const QUERY_JITTER_FRACTION = 16;
+const QUERY_JITTER_FRACTION = 16;
 /**
  * The random part is a multiple of this. Node keeps a list of timers for each length, and thousands
  * of different lengths would make it slower to end a query.

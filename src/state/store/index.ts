@@ -21,7 +21,4 @@ export * from './read/small-tables.ts';
 export * from './read/topology.ts';
 export { readTxn } from './read/txn.ts';
 export { Selection } from './selection.ts';
-export { Store, type StoreSource } from './store.ts';
-export { type Effects, type LockDelay, StoreError } from './transaction.ts';
-export { type StoreReader, StoreView, WatchingReader } from './view.ts';
-export { WatchSet } from './watch.ts';
+export type { StoreReader } from './view.ts';

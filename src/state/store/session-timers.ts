@@ -9,9 +9,9 @@ import type { Session } from '../../model/session.ts';
 import type { Clock, TimerId } from '../../world/world.ts';
 
 /** A session ends this many times its TTL after the last renewal (Consul). */
-export const TTL_MULTIPLIER = 2;
+const TTL_MULTIPLIER = 2;
 /** Most timers at a time; further sessions do not expire until there is room. */
-export const SESSION_TIMERS_MAX = 1_000_000;
+const SESSION_TIMERS_MAX = 1_000_000;
 /** Attempts to destroy an expired session. */
 export const EXPIRY_ATTEMPTS_MAX = 6;
 /** Wait before the second attempt; doubles with each one. */

@@ -162,7 +162,7 @@ export const aclTokensTable = layout.table<
 });
 
 /** Lookup key of tokens that expire: each datacenter removes its own local tokens. */
-export function tokenScope(token: Pick<ACLToken, 'Local'>): 'local' | 'global' {
+function tokenScope(token: Pick<ACLToken, 'Local'>): 'local' | 'global' {
   return token.Local ? 'local' : 'global';
 }
 

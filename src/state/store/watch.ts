@@ -9,7 +9,7 @@ import type { LongRows, Rows } from './rows.ts';
 export const WATCHES_PER_TREE_MAX = 8192;
 
 /** Most watch sets that wait at a time; more are refused. */
-export const WAITERS_MAX = 262_144;
+const WAITERS_MAX = 262_144;
 
 /** What a reader has read: keys and prefixes of keys, by tree. */
 export class WatchSet {

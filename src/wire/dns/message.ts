@@ -43,7 +43,7 @@ export interface RecordOwner {
   readonly name?: DnsName;
 }
 
-export function record(
+function record(
   type: number,
   { ttl, name = ASKED_NAME }: RecordOwner,
   data: {

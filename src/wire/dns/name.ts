@@ -2,7 +2,7 @@
 
 /** A whole name with all length bytes (RFC 1035, 2.3.4). */
 export const NAME_BYTES_MAX = 255;
-export const LABEL_BYTES_MAX = 63;
+const LABEL_BYTES_MAX = 63;
 
 const POINTER = 0xc0;
 const DOT = 0x2e;

@@ -7,7 +7,7 @@ import { textOf } from '../../base/errors/text.ts';
 import { type Read, refused } from './messages.ts';
 
 /** Limit of keys in a ring; adding one more fails. */
-export const KEYS_MAX = 64;
+const KEYS_MAX = 64;
 
 export interface KeyRing {
   /** Primary first. Empty: gossip is not encrypted. */
@@ -23,7 +23,7 @@ const UNCHANGED_MESSAGES = {
   full: `keyring holds no more than ${KEYS_MAX} keys`,
 } as const;
 
-export function isKeySize(bytes: number): boolean {
+function isKeySize(bytes: number): boolean {
   return bytes === 16 || bytes === 24 || bytes === 32;
 }
 

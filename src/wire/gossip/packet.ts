@@ -82,7 +82,7 @@ export function labelHeader(label: string): Buffer {
 }
 
 /** Removes the label header. A packet without one has the empty label. */
-export function splitLabel(data: Uint8Array): Read<{ label: string; rest: Uint8Array }> {
+function splitLabel(data: Uint8Array): Read<{ label: string; rest: Uint8Array }> {
   if (data[0] !== MESSAGE_TYPE.hasLabel) return { ok: true, value: { label: '', rest: data } };
   const size = data[1];
   if (size === undefined) return refused('cannot decode label; packet has been truncated');

@@ -80,7 +80,7 @@ const UserEvents = struct({ LTime: bigU64, Events: slice(OldUserEvent) });
 export type UserEvents = TypeOf<typeof UserEvents>;
 
 /** The state that serf adds to a push/pull. serf itself sends 512 `Events`, most of them nil. */
-export const PushPullState = struct({
+const PushPullState = struct({
   LTime: bigU64,
   StatusLTimes: map(bigU64),
   LeftMembers: slice(str),
@@ -90,7 +90,7 @@ export const PushPullState = struct({
 });
 export type PushPullState = TypeOf<typeof PushPullState>;
 
-export const KeyRequest = struct({ Key: bytes });
+const KeyRequest = struct({ Key: bytes });
 export const KeyResponse = struct({
   Result: bool,
   Message: str,
@@ -114,7 +114,7 @@ export const ConflictMember = struct({
   DelegateCur: u8,
 });
 export type ConflictMember = TypeOf<typeof ConflictMember>;
-export const ConflictResponse = pointer(ConflictMember);
+const ConflictResponse = pointer(ConflictMember);
 
 const RelayHeader = struct({
   DestAddr: struct({ IP: bytes, Port: i64, Zone: str }),

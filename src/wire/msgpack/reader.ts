@@ -23,7 +23,7 @@ const DEPTH_MAX = 512;
  * Memory limit of one decoded value, bytes. One byte on the wire can stand for a struct of many
  * fields, so the size of a message does not limit its memory.
  */
-export const DECODED_BYTES_MAX = 256 * 1024 * 1024;
+const DECODED_BYTES_MAX = 256 * 1024 * 1024;
 const SLOT_BYTES = 16;
 const ENTRY_BYTES = 64;
 const TEXT_BYTES = 24;

@@ -29,7 +29,7 @@ import {
 } from './messages.ts';
 
 /** Size limit of one request or response; above it the connection is closed. */
-export const MESSAGE_BYTES_MAX = 64 * 1024 * 1024;
+const MESSAGE_BYTES_MAX = 64 * 1024 * 1024;
 
 /** The empty error text, which nearly every response has. */
 const EMPTY_TEXT = 0xa0;

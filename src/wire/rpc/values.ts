@@ -3,7 +3,7 @@
 import { ValueScanner } from '../msgpack/scanner.ts';
 
 /** Size limit of one value; the stream of a peer that sends more is closed. */
-export const VALUE_BYTES_MAX = 64 * 1024 * 1024;
+const VALUE_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Larger values are long: joining their pieces would block the event loop for too long. */
 const LONG_BYTES = 1024 * 1024;

@@ -4,8 +4,8 @@
  * so a frame that claims four gigabytes takes no memory.
  */
 
-export const YAMUX_VERSION = 0;
-export const HEADER_BYTES = 12;
+const YAMUX_VERSION = 0;
+const HEADER_BYTES = 12;
 
 export const FRAME = { data: 0, windowUpdate: 1, ping: 2, goAway: 3 } as const;
 export const FLAG = { none: 0, syn: 1, ack: 2, fin: 4, rst: 8 } as const;
@@ -38,7 +38,7 @@ export function encodeHeader(
 }
 
 /** Reads a header from exactly 12 bytes at `offset`. */
-export function decodeHeader(bytes: Buffer, offset = 0): YamuxHeader {
+function decodeHeader(bytes: Buffer, offset = 0): YamuxHeader {
   return {
     version: bytes[offset] as number,
     type: bytes[offset + 1] as number,

@@ -24,7 +24,7 @@ const OPEN_WAITERS_MAX = 65_536;
 /** Limit of streams in one session; a SYN beyond it is answered with RST. */
 export const STREAMS_MAX = 65_536;
 /** Limit of received bytes that a session's readers leave unread; beyond it the session ends. */
-export const HELD_BYTES_MAX = 64 * 1024 * 1024;
+const HELD_BYTES_MAX = 64 * 1024 * 1024;
 /** `whenRoom` waits while all streams together have more unsent bytes than this. */
 export const ROOM_BYTES_MAX = 32 * 1024 * 1024;
 /**

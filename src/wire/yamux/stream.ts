@@ -13,7 +13,7 @@ const GRANT_BYTES = WINDOW_BYTES / 2;
 /** `write` returns false above this many unsent bytes; the writer should then wait for `drain`. */
 const HIGH_WATER_BYTES = 65_536;
 /** Limit of unsent bytes. A stream whose writer ignores `drain` and exceeds it is destroyed. */
-export const UNSENT_BYTES_MAX = 256 * 1024 * 1024;
+const UNSENT_BYTES_MAX = 256 * 1024 * 1024;
 
 /** The part of a session that its streams use. */
 export interface StreamPort {

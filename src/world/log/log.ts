@@ -44,7 +44,7 @@ export function createLog(write: (line: LogLine) => void, actor = ''): Log {
 }
 
 /** Lines that a memory log keeps; older ones are dropped. */
-export const MEMORY_LINES_MAX = 10_000;
+const MEMORY_LINES_MAX = 10_000;
 
 /** A log that keeps its lines, for tests and for the last lines of a crash report. */
 export interface MemoryLog extends Log {

@@ -26,7 +26,6 @@ import { Trace } from './trace.ts';
 
 export type { Placed } from './fabric.ts';
 export type { SimulatedHost } from './host.ts';
-export type { HostSelection, LinkSettings } from './links.ts';
 
 /** Wall clock at the start: 2027-01-01T00:00:00Z. */
 const EPOCH_MS = 1_798_761_600_000;

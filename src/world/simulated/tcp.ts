@@ -19,7 +19,7 @@ const REPEAT_MS = 200;
 const REPEAT_MAX_MS = 10_000;
 
 /** A sender whose segments are not acknowledged gives up after this time. */
-export const TCP_GIVE_UP_MS = 60_000;
+const TCP_GIVE_UP_MS = 60_000;
 
 /** The host and address of one end of a connection. */
 export interface TcpPlace {

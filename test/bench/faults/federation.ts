@@ -19,7 +19,7 @@ import { testCa, testCertificate } from '../../support/tls-files.ts';
 import { SniProxy } from './sni-proxy.ts';
 
 /** Servers of the primary datacenter; the others have one each. */
-export const PRIMARY_SERVERS = 3;
+const PRIMARY_SERVERS = 3;
 const GATEWAY_HOST = 100;
 const GATEWAY_PORT = 8443;
 const GATEWAY_CHECK = '10s';

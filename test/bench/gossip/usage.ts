@@ -24,7 +24,7 @@ export function residentMib(pid: number): number {
 }
 
 /** Why packets cannot be counted on this machine, or `null`. */
-export function captureProblem(): string | null {
+function captureProblem(): string | null {
   if (process.getuid?.() !== 0) return 'counting packets on the loopback device needs root';
   return spawnSync('python3', ['--version']).status === 0 ? null : 'python3 is not installed';
 }

@@ -174,6 +174,6 @@ export function below(random: SeededRandom, limit: number): number {
   return limit <= 0 ? 0 : random.uint32() % limit;
 }
 
-export function pick<T>(items: readonly T[], random: SeededRandom): T {
+function pick<T>(items: readonly T[], random: SeededRandom): T {
   return items[below(random, items.length)] as T;
 }

@@ -46,7 +46,7 @@ export function debianFiles(packageName: string, name: string): Peer {
 }
 
 /** The program of a Python package, installed into a separate environment. */
-export function pythonPeer(requirement: string, program: string): Peer {
+function pythonPeer(requirement: string, program: string): Peer {
   const installed = onPath(program);
   if (installed !== null) return { path: installed };
   const folder = join(INSTALLED, requirement);

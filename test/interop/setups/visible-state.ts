@@ -29,7 +29,7 @@ export function placed(text: string, { host, folder }: Place): string {
   return text.replaceAll('HOST', host).replaceAll('FOLDER', folder);
 }
 
-export function general(text: string, { host, folder }: Place): string {
+function general(text: string, { host, folder }: Place): string {
   return text.replaceAll(folder, 'FOLDER').replaceAll(host, 'HOST');
 }
 

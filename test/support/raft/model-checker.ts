@@ -2,7 +2,7 @@
 
 import type { RaftNode } from '../../../machines/raft/node.ts';
 
-export class SafetyViolation extends Error {
+class SafetyViolation extends Error {
   override readonly name = 'SafetyViolation';
 }
 

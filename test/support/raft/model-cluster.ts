@@ -493,6 +493,6 @@ function newServer(at: number): Server {
   };
 }
 
-export function member(server: { readonly id: string; readonly address: string }): RaftServer {
+function member(server: { readonly id: string; readonly address: string }): RaftServer {
   return { suffrage: 'voter', id: server.id, address: server.address };
 }

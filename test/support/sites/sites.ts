@@ -33,7 +33,7 @@ export interface SitesOptions {
   readonly copiesTokens?: boolean;
 }
 
-export class SiteAgent implements Place {
+class SiteAgent implements Place {
   readonly name: string;
   readonly dc: string;
   readonly address: string;

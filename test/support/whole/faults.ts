@@ -30,7 +30,7 @@ const aWhile = (random: SeededRandom): number => random.between(4_000, 25_000);
 const anyDc = (random: SeededRandom): Dc => pick(random, DATACENTERS);
 
 /** Packets between the datacenters are lost. */
-export const wanLoss: Fault = (federation, random) => {
+const wanLoss: Fault = (federation, random) => {
   const loss = random.between(0.05, 0.4);
   federation.wanLoss(loss);
   return {
@@ -40,7 +40,7 @@ export const wanLoss: Fault = (federation, random) => {
   };
 };
 
-export const gatewayDies: Fault = (federation, random) => {
+const gatewayDies: Fault = (federation, random) => {
   const gateway = pick(random, federation.gateways);
   const hard = random.chance(0.5);
   if (hard) gateway.crash();
@@ -53,7 +53,7 @@ export const gatewayDies: Fault = (federation, random) => {
 };
 
 /** When all gateways of a datacenter move at once, no known address reaches it any more. */
-export const gatewaysMove: Fault = (federation, random) => {
+const gatewaysMove: Fault = (federation, random) => {
   const dc = anyDc(random);
   const all = random.chance(0.5);
   const moving = federation.gatewaysOf(dc).filter((one, n) => one.mayMove && (all || n === 0));
@@ -67,7 +67,7 @@ export const gatewaysMove: Fault = (federation, random) => {
 };
 
 /** Power fails in the whole primary datacenter. */
-export const primaryLost: Fault = (federation, random) => {
+const primaryLost: Fault = (federation, random) => {
   const gatewaysToo = random.chance(0.5);
   const lost: readonly (WholeServer | WholeGateway)[] = [
     ...federation.serversOf('dc1'),
@@ -119,7 +119,7 @@ export const partition: Fault = (federation, random) => {
 };
 
 /** A server that can neither be reached nor reach others. */
-export const serverIsolated: Fault = (federation, random) => {
+const serverIsolated: Fault = (federation, random) => {
   const { network } = federation.simulation;
   const server = pick(random, federation.servers);
   network.isolate(server.host.name);
@@ -134,7 +134,7 @@ export const serverIsolated: Fault = (federation, random) => {
  * The leader's answers to one of its followers are lost, and in the end their connections break:
  * calls that the follower forwarded have taken effect, but the follower does not know it.
  */
-export const answersLost: Fault = (federation, random) => {
+const answersLost: Fault = (federation, random) => {
   const { network } = federation.simulation;
   const leader = federation.leaderOf(anyDc(random));
   if (leader === undefined) return undefined;

@@ -13,7 +13,7 @@ import { type Dc, GATEWAY_PORT, gatewayAddresses, lanSegment } from './plan.ts';
 import type { WholeServer } from './server.ts';
 
 /** Number of addresses that a gateway may have in one simulation. */
-export const PLACES = 5;
+const PLACES = 5;
 
 export interface WholeGatewayOptions {
   readonly simulation: Simulation;

@@ -27,7 +27,7 @@ export function lanSegment(dc: Dc): string {
   return `lan of ${dc}`;
 }
 
-export function serverAddress(number: number): string {
+function serverAddress(number: number): string {
   return `10.0.0.${number}`;
 }
 

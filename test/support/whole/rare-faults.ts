@@ -4,7 +4,7 @@ import { DEFAULT_DISK } from '../../../src/world/simulated/disk.ts';
 import { type Fault, pick } from './faults.ts';
 
 /** The disk is full for a while. */
-export const diskFull: Fault = ({ servers }, random) => {
+const diskFull: Fault = ({ servers }, random) => {
   const { name, host } = pick(random, servers);
   host.disk.settings = { ...DEFAULT_DISK, capacityBytes: host.disk.usedBytes };
   return {
@@ -16,7 +16,7 @@ export const diskFull: Fault = ({ servers }, random) => {
   };
 };
 
-export const diskSlow: Fault = ({ servers }, random) => {
+const diskSlow: Fault = ({ servers }, random) => {
   const { name, host } = pick(random, servers);
   host.disk.settings = { ...DEFAULT_DISK, latencyMs: [1, 20], syncMs: [20, 200] };
   return {
@@ -29,7 +29,7 @@ export const diskSlow: Fault = ({ servers }, random) => {
 };
 
 /** Some operations fail. */
-export const diskFails: Fault = ({ servers }, random) => {
+const diskFails: Fault = ({ servers }, random) => {
   const server = pick(random, servers);
   const { name, host } = server;
   server.expectFailure('raft');
@@ -48,7 +48,7 @@ export const diskFails: Fault = ({ servers }, random) => {
   };
 };
 
-export const clockJumps: Fault = ({ servers }, random) => {
+const clockJumps: Fault = ({ servers }, random) => {
   const { name, host } = pick(random, servers);
   const hours = random.between(-48, 48);
   host.clockSkewMs = hours * 3_600_000;
@@ -62,13 +62,13 @@ export const clockJumps: Fault = ({ servers }, random) => {
 };
 
 /** All connections are reset, as by a firewall that has lost its state. */
-export const connectionsReset: Fault = ({ simulation, hostsOf }) => {
+const connectionsReset: Fault = ({ simulation, hostsOf }) => {
   const count = simulation.network.reset([...hostsOf('dc1'), ...hostsOf('dc2')], hostsOf('dc1'));
   return { text: `${count} connections are reset`, lastsMs: 1_000, end: () => {} };
 };
 
 /** Power fails everywhere at once. */
-export const everythingLost: Fault = ({ servers, gateways }, random) => {
+const everythingLost: Fault = ({ servers, gateways }, random) => {
   for (const one of [...servers, ...gateways]) one.crash();
   return {
     text: 'power fails everywhere',

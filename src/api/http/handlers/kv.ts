@@ -178,7 +178,7 @@ export function casIndex(text: string): number {
 }
 
 /** An invalid number is a server error (500) here, with the text of Go's library. */
-export function parseUint(text: string): bigint {
+function parseUint(text: string): bigint {
   if (!/^\d+$/.test(text)) {
     throw new Error(`strconv.ParseUint: parsing ${JSON.stringify(text)}: invalid syntax`);
   }

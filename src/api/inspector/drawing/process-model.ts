@@ -18,7 +18,7 @@ import type {
 /** Maximum number of messages that the page keeps, and of events inside the actor system. */
 export const SHOWN_EVENTS_MAX = 1000;
 /** Of a larger pool, the children whose state changed last are listed, the others counted. */
-export const LISTED_CHILDREN_MAX = 12;
+const LISTED_CHILDREN_MAX = 12;
 
 export interface KnownActor {
   readonly sessionId: string;

@@ -37,7 +37,7 @@ export function isBindName(type: BindType, name: string): boolean {
   return type === 'role' ? isName(name, ROLE_NAME_MAX) : isIdentityName(name);
 }
 
-export function isIdentityName(name: string): boolean {
+function isIdentityName(name: string): boolean {
   return name.length <= IDENTITY_NAME_MAX && /^[a-z0-9]([a-z0-9_-]*[a-z0-9])?$/.test(name);
 }
 

@@ -4,7 +4,7 @@
  * of them needs it, two: this preserves the sort order and any text.
  */
 
-export const HEADER_BYTES = 8;
+const HEADER_BYTES = 8;
 const KEY_FIELD = 4;
 /** Added to twice the key's length when the key has two bytes for each code unit. */
 const WIDE = 1;

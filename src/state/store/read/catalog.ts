@@ -30,7 +30,7 @@ export function hasMeta(meta: TextMap | null, wanted: TextMap | null | undefined
 }
 
 /** Whether `tags` has all of `wanted`; case is ignored. */
-export function hasTags(tags: readonly string[] | null, wanted: readonly string[]): boolean {
+function hasTags(tags: readonly string[] | null, wanted: readonly string[]): boolean {
   const lower = (tags ?? []).map((tag) => tag.toLowerCase());
   return wanted.every((tag) => lower.includes(tag.toLowerCase()));
 }

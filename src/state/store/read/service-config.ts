@@ -91,6 +91,6 @@ function upstreamConfig(
 }
 
 /** Decodes an entry of either kind; null gives empty defaults. */
-export function defaultsOf(row: ConfigEntryRow | null): DefaultsEntry {
+function defaultsOf(row: ConfigEntryRow | null): DefaultsEntry {
   return row === null ? DefaultsEntry.zero() : decode(DefaultsEntry, row.body);
 }

@@ -89,13 +89,6 @@ export function caConfiguration(reader: StoreReader): Indexed<CAConfiguration | 
   return { index: row?.ModifyIndex ?? 0, result: row ?? null };
 }
 
-export function caProviderState(
-  reader: StoreReader,
-  id: string,
-): Indexed<CAConsulProviderState | null> {
-  return single(reader, caProviderStatesTable, id);
-}
-
 /** Intentions that have not been migrated to config entries. */
 export function legacyIntentions(reader: StoreReader): Indexed<readonly Intention[]> {
   return whole(reader, intentionsTable);

@@ -38,7 +38,7 @@ export function ensureCheck(tx: Transaction, given: HealthCheck): void {
 }
 
 /** The check with its default status, and with the name and tags of its service. */
-export function completed(tx: Transaction, check: HealthCheck): HealthCheck {
+function completed(tx: Transaction, check: HealthCheck): HealthCheck {
   const Status = check.Status === '' ? HEALTH_CRITICAL : check.Status;
   if (check.ServiceID === '') return { ...check, Status };
   const service = tx.first(servicesTable, serviceKey(check.Node, check.ServiceID))?.service;

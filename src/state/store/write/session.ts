@@ -21,10 +21,10 @@ const BEHAVIOR_RELEASE = 'release';
 const BEHAVIOR_DELETE = 'delete';
 
 /** Longest time for which a key cannot be locked after its session has ended. */
-export const LOCK_DELAY_MAX_MS = 60_000;
+const LOCK_DELAY_MAX_MS = 60_000;
 
 /** Checks a session is bound to, by ID. */
-export function checkIdsOf(session: Session): readonly string[] {
+function checkIdsOf(session: Session): readonly string[] {
   const ids = [
     ...(session.Checks ?? []),
     ...(session.NodeChecks ?? []),
