@@ -9,7 +9,12 @@ const FORBIDDEN: readonly (readonly [RegExp, string])[] = [
     'chance comes from world.random',
   ],
   [/(?<![.\w])(setTimeout|setInterval|setImmediate)\(/, 'timers come from world.clock'],
-  [/from 'node:(dgram|tls|dns|http2|https)(\/\w+)?'/, 'sockets come from world.network'],
+  [
+    /(from |(import|getBuiltinModule)\()'node:(dgram|tls|dns|http2|https)(\/\w+)?'/,
+    'sockets come from world.network',
+  ],
+  [/^(?!import (type|\{ STATUS_CODES \})).*'node:http'/, 'sockets come from world.network'],
+  [/^(?!import type).*'node:child_process'/, 'programs are started by world.programs'],
   // Functions that only parse addresses open no sockets, and types do not exist at run time.
   [
     /^import (?!type|\{ (isIP(v[46])?|BlockList|, )+ \}).*'node:net'/,
@@ -29,12 +34,21 @@ const EXCEPTIONS: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
+/** Files that may import one module of Node, and nothing else of the above. */
+const OWN_MODULE: Readonly<Record<string, readonly [module: string, why: string]>> = {
+  'src/api/inspector/server.ts': ['node:http', 'the WebSocket library needs a server of Node'],
+  'src/cli/child-program.ts': ['node:child_process', 'the child uses the terminal'],
+  'src/mesh/envoy/program.ts': ['node:child_process', 'the child uses the terminal'],
+  'src/federation/demo/processes.ts': ['node:child_process', 'the demo runs whole processes'],
+};
+
 it('no code bypasses World, the one door to the outside', () => {
   const broken = sourcesIn('src', 'actors', 'machines')
     .filter(({ path }) => !EXCEPTIONS.some(([exception]) => exception.test(path)))
     .flatMap((source) =>
       codeOf(source)
         .split('\n')
+        .filter((line) => !line.endsWith(` from '${OWN_MODULE[source.path]?.[0]}';`))
         .flatMap((line) =>
           FORBIDDEN.filter(([pattern]) => pattern.test(line)).map(
             ([, why]) => `${source.path}: ${line.trim()} (${why})`,

@@ -34,7 +34,15 @@ const eventsByMachine: ReadonlyMap<string, readonly string[]> = new Map(
   ALL_MACHINES.map((machine) => [machine.id, machine.events]),
 );
 
+/** The raft chart passes every event to the algorithm, whose cases tell which ones it knows. */
+const RAFT_INPUTS = sourcesIn('machines/raft')
+  .filter(({ path }) => path === 'machines/raft/step.ts')
+  .flatMap(({ text }) =>
+    Array.from(text.matchAll(/case '(\w+\.[\w.]+)':/g), ([, type = '']) => type),
+  );
+
 function eventsOf(actor: string): readonly string[] | undefined {
+  if (actor === 'raft') return [...(eventsByMachine.get(actor) ?? []), ...RAFT_INPUTS];
   return eventsByMachine.get(MACHINE_OF[actor] ?? actor);
 }
 
@@ -55,12 +63,18 @@ it('has a route for every message that is declared', () => {
   expectTypeOf<Exclude<MessageType, Route['type']>>().toEqualTypeOf<never>();
 });
 
+/** A transition for `*` does not count: it would accept any message, also a misspelt one. */
+function isUnheard({ type, to }: Pick<RouteShape, 'type' | 'to'>): boolean {
+  return eventsOf(to)?.includes(type) === false;
+}
+
 it('every message is accepted by the chart of its receiver', () => {
-  const unheard = routes.filter(({ type, to }) => {
-    const events = eventsOf(to);
-    return events !== undefined && !events.includes(type) && !events.includes('*');
-  });
-  expect(unheard.map(({ from, type, to }) => `${from} ${type} ${to}`)).toEqual([]);
+  expect(routes.filter(isUnheard).map(({ from, type, to }) => `${from} ${type} ${to}`)).toEqual([]);
+});
+
+it('a message that raft does not know is found', () => {
+  expect(isUnheard({ type: 'leadership.lost', to: 'raft' })).toBe(true);
+  expect(isUnheard({ type: 'leadership.verify', to: 'raft' })).toBe(false);
 });
 
 it('every message is sent: a source file names it with its receiver, or with all of them', () => {
