@@ -5,6 +5,7 @@ import type { Dialed } from '../../src/federation/diagnosis/fault.ts';
 import { wanAddress } from '../../src/federation/gateway-addresses.ts';
 import { mergeSorted } from '../../src/federation/gateway-choices.ts';
 import type { FailoverPicker } from '../../src/federation/gateway-picker.ts';
+import { invalidity } from '../../src/federation/status/certificates.ts';
 import { federationState } from '../../src/state/store/read/small-tables.ts';
 import type { Store } from '../../src/state/store/store.ts';
 import { createLinksActor } from '../federation/links.ts';
@@ -13,7 +14,7 @@ import type { Foundation } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
 export function linksSpec(
-  { plan, world, bus, log, metrics, views }: Foundation,
+  { plan, world, bus, log, metrics, views, tls }: Foundation,
   store: Store,
   rpc: ServerRpcParts,
   picker: FailoverPicker,
@@ -34,6 +35,8 @@ export function linksSpec(
     pool: rpc.pool,
     router: () => rpc.router.view(),
     board: views.links,
+    ownFault: () =>
+      invalidity(tls.configured(), { datacenter, node: plan.node.name }, world.clock.now()),
     store,
     ...(plan.connect.meshGatewayWanFederation && { gateways }),
   });

@@ -31,6 +31,7 @@ export function statusSources(
     datacenter,
     primaryDatacenter,
     node,
+    needsOnePrimary: plan.connect.meshGatewayWanFederation || plan.acls.enabled,
     clock: world.clock,
     store,
     dials: new GatewayDials(clusterWorld),

@@ -8,11 +8,16 @@ import { goDurationText } from '../../src/base/go/duration.ts';
 import { NS_PER_SECOND, SECOND_MS } from '../../src/base/time.ts';
 import { type Dialed, type Fault, faultOfDial } from '../../src/federation/diagnosis/fault.ts';
 import { anyServerEntry } from '../../src/federation/join-addresses.ts';
-import { noServersFault, notJoinedFault } from '../../src/federation/links/faults.ts';
+import {
+  noServersFault,
+  notJoinedFault,
+  withoutGateways,
+} from '../../src/federation/links/faults.ts';
 import { Prober } from '../../src/federation/links/prober.ts';
 import type { Link, LinkBoard } from '../../src/federation/links/view.ts';
 import type { RpcPool } from '../../src/rpc/client/pool.ts';
 import type { RouterView, RpcServerEntry } from '../../src/rpc/router-view.ts';
+import { endpointText } from '../../src/world/errors.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { Metrics } from '../../src/world/metrics/metrics.ts';
 import type { Clock } from '../../src/world/world.ts';
@@ -25,6 +30,8 @@ export interface LinkDeps {
   readonly pool: RpcPool;
   readonly router: () => RouterView;
   readonly board: LinkBoard;
+  /** Why the certificate of this server is not valid now, if it is not. */
+  readonly ownFault: () => Fault | undefined;
   /** The gateways on the way to a datacenter; absent in a federation without gateways. */
   readonly gateways?: (to: string) => Dialed;
 }
@@ -115,7 +122,7 @@ class LinkBinding {
       else await this.prober.probe(server);
     } catch (error) {
       this.#answersUnjoined = false;
-      this.#tell({ type: 'probe.failed', fault: this.#faultOf(error) });
+      this.#tell({ type: 'probe.failed', fault: this.#faultOf(error, server) });
     }
   }
 
@@ -127,7 +134,7 @@ class LinkBinding {
         fault = null;
         break;
       } catch (error) {
-        fault = this.#faultOf(error);
+        fault = this.#faultOf(error, server);
       }
     }
     this.#tell({ type: 'audit.finished', fault });
@@ -157,9 +164,15 @@ class LinkBinding {
     this.#tell({ type: 'probe.failed', fault: board.refusal ?? notJoinedFault(this.#ends) });
   }
 
-  #faultOf(error: unknown): Fault {
-    const direct = { ...this.#ends, local: [], remote: [] };
-    return faultOfDial(error, this.#deps.gateways?.(this.#ends.to) ?? direct);
+  #faultOf(error: unknown, server: RpcServerEntry | undefined): Fault {
+    const { gateways, ownFault } = this.#deps;
+    const dialed = gateways?.(this.#ends.to) ?? { ...this.#ends, local: [], remote: [] };
+    const fault = faultOfDial(error, dialed);
+    // A peer that refuses this server's certificate may only close the connection.
+    const own = fault.hop === 'tls' || fault.hop === 'call' ? ownFault() : undefined;
+    if (own !== undefined) return own;
+    if (gateways !== undefined || server === undefined) return fault;
+    return withoutGateways(fault, this.#ends, endpointText(server.address));
   }
 
   #servers(): readonly RpcServerEntry[] {

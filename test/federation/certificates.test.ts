@@ -3,6 +3,7 @@ import { DAY_MS, MINUTE_MS } from '../../src/base/time.ts';
 import {
   certificateStatus,
   configuredLifetimes,
+  invalidity,
 } from '../../src/federation/status/certificates.ts';
 import { createCa } from '../../src/wire/tls/pki/certificate.ts';
 import { createNodeRandom } from '../../src/world/node/random.ts';
@@ -46,5 +47,15 @@ it('of all trusted CAs, watches only the one that has signed', () => {
   expect(days).toEqual([
     ['server', 1],
     ['ca', 2],
+  ]);
+});
+
+it('gives links the fault of a certificate only when it is not valid', () => {
+  const material = { caPem: [testCa.certPem], identity: testCertificate('server.west.consul') };
+  const idAt = (days: number) => invalidity(material, OWNER, Date.now() + days * DAY_MS)?.id;
+  expect([-1, 0.9, 1.1].map(idAt)).toEqual([
+    'certificate.not-yet-valid',
+    undefined,
+    'certificate.expired',
   ]);
 });

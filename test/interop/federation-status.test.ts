@@ -62,7 +62,6 @@ describe('three servers and two gateways in each datacenter', { timeout: 120_000
 
   it('prints that all is well, and exits with 0', async () => {
     const { code, lines } = await runProgram(command('federation', 'status'));
-    figure(lines.join('\n'));
     expect([code, lines[0]]).toEqual([0, '2 datacenters, all reach each other.']);
     expect(lines.filter((line) => /^ {2}to dc\d +up, [\d.]+ ms by /.test(line))).toHaveLength(2);
     await until('a check for the certificate of each server', LIMIT_MS, async () => {
@@ -91,7 +90,7 @@ describe('three servers and two gateways in each datacenter', { timeout: 120_000
     if (pid === undefined) throw new Error('the gateway does not run');
     process.kill(pid, 'SIGSTOP');
     await shows('a black hole', [
-      async () => (await status(1)).Datacenters[0]?.Links[0]?.State === 'down',
+      async () => (await status(1)).Datacenters[1]?.Report === 'old',
       async () => (await failing(1)).includes('federation:link:dc2'),
       async () => /^consul_federation_link_up{datacenter="dc2"} 0$/m.test(await metrics(1)),
     ]);
@@ -139,7 +138,13 @@ it('shows a link without gateways, and its end', { timeout: 90_000 }, async () =
   const address = (number: number): string => `${NETWORK}.${number + 10}.1`;
   const [one, two] = [1, 2].map((number) =>
     startProgram([
-      ...['agent', '-dev', `-datacenter=dc${number}`, `-node=n${number}`],
+      ...[
+        'agent',
+        '-dev',
+        '-hcl=primary_datacenter = "dc1"',
+        `-datacenter=dc${number}`,
+        `-node=n${number}`,
+      ],
       ...[
         `-bind=${address(number)}`,
         `-client=${address(number)}`,
@@ -154,8 +159,11 @@ it('shows a link without gateways, and its end', { timeout: 90_000 }, async () =
   try {
     await until('the link', 60_000, async () => /^2 datacenters, all reach/.test(await summary()));
     two?.child.kill('SIGKILL');
-    await until('its end', LIMIT_MS, async () => (await summary()).includes(`${address(2)}:8300`));
-    figure(await summary());
+    await until(
+      'its end',
+      LIMIT_MS,
+      async () => (await summary()) === `dc1 is refused at ${address(2)}:8300, a server of dc2.`,
+    );
   } finally {
     for (const program of [one, two]) if (program) await killProgram(program);
   }

@@ -22,6 +22,7 @@ vi.mock('node:crypto', async (original) => {
 });
 
 const DOWN = 'the link to a datacenter is down';
+const ENTRY = JSON.stringify({ Kind: 'service-defaults', Name: 'web', Protocol: 'http' });
 
 async function stand(seed: number, servers: number, gateways: number, count = 2) {
   const datacenters = Array.from({ length: count }, (_, at) => `dc${at + 1}` as Dc);
@@ -136,8 +137,7 @@ describe.each(seeds([1]))('seed %i', { timeout: 120_000 }, (seed) => {
     ]);
     expect(simulation.nowMs - askedAtMs).toBeLessThan(100);
 
-    const entry = JSON.stringify({ Kind: 'service-defaults', Name: 'web', Protocol: 'http' });
-    await operator.ask(east, '/v1/config', 'PUT', entry);
+    await operator.ask(east, '/v1/config', 'PUT', ENTRY);
     await simulation.run(simulation.random.between(290_000, 300_000));
     simulation.network.heal();
     await simulation.run(3_000);
@@ -163,10 +163,26 @@ describe.each(seeds([1]))('seed %i', { timeout: 120_000 }, (seed) => {
     await simulation.run(simulation.random.between(300_000, 310_000));
     federation.startAll();
     await simulation.runUntil(() => east.up, 5_000);
-    const entry = JSON.stringify({ Kind: 'service-defaults', Name: 'web', Protocol: 'http' });
-    expect((await operator.ask(east, '/v1/config', 'PUT', entry)).status).toBe(200);
+    expect((await operator.ask(east, '/v1/config', 'PUT', ENTRY)).status).toBe(200);
     await simulation.run(3_000);
     expect((await operator.ask(west, '/v1/config/service-defaults/web')).status).toBe(200);
+  });
+
+  test('connections that fall silent are replaced, and no link is down', async () => {
+    const { federation, simulation, operator, east, west } = await stand(seed, 1, 2);
+    const used = (await operator.status(west)).Datacenters[1]?.Links[0]?.Via;
+    const gateway = federation.gateways.find(({ addresses: { lan, wan } }, at) =>
+      at < 2 ? used === `${wan}:443` : used === `${lan}:443`,
+    );
+    simulation.network.isolate(gateway?.hosts[0]?.name ?? '');
+    await operator.ask(east, '/v1/config', 'PUT', ENTRY);
+    await simulation.run(9_500);
+    const askedAtMs = simulation.nowMs;
+    expect((await operator.ask(west, '/v1/catalog/nodes?dc=dc1')).status).toBe(200);
+    expect(simulation.nowMs - askedAtMs).toBeLessThan(100);
+    await simulation.run(4_000);
+    expect((await operator.ask(west, '/v1/config/service-defaults/web')).status).toBe(200);
+    expect(complaints([west]).filter((line) => line.includes(DOWN))).toEqual([]);
   });
 
   test('a second group under the name of a datacenter is refused and named', async () => {

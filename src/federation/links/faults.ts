@@ -56,6 +56,20 @@ export function noServersFault({ from, to }: Ends): Fault {
   };
 }
 
+/** Without gateways, a fault of the path is one of the server port at `address`. */
+export function withoutGateways(fault: Fault, ends: Ends, address: string): Fault {
+  if (fault.hop === 'tls' || fault.hop === 'call') return fault;
+  const refused = fault.id === 'tcp.refused';
+  const what = refused ? 'is refused at' : 'gets no answer from';
+  return {
+    id: refused ? fault.id : 'tcp.silent',
+    hop: 'tcp',
+    datacenter: ends.to,
+    cause: `${ends.from} ${what} ${address}, a server of ${ends.to}.`,
+    remedy: `Check that the servers of ${ends.to} run, and allow TCP from ${ends.from} to their server port.`,
+  };
+}
+
 /** `first` has the name; `second` uses it too. Both are node names. */
 export function sameNameFault(
   datacenter: string,

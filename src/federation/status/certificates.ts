@@ -5,6 +5,7 @@ import { DAY_MS } from '../../base/time.ts';
 import type { CARoot } from '../../model/connect-ca.ts';
 import type { CertificateStatus, Finding } from '../../model/federation-status.ts';
 import type { TlsMaterial } from '../../wire/tls/configurator.ts';
+import type { Fault } from '../diagnosis/fault.types.ts';
 import { timeText } from '../links/faults.ts';
 import { finding, PASSING } from './findings.ts';
 
@@ -100,27 +101,40 @@ export function certificateStatus(life: Lifetime, owner: Owner, nowMs: number): 
   };
 }
 
-function judged({ kind, fromMs, untilMs }: Lifetime, owner: Owner, nowMs: number): Finding {
-  const { name, remedy } = wordsOf(kind, owner);
-  const fault = (id: string, what: string, todo = remedy) =>
-    ({
-      id: `certificate.${id}`,
-      hop: 'certificate',
-      datacenter: owner.datacenter,
-      cause: `${name} ${what}.`,
-      remedy: todo,
-    }) as const;
-  const end = timeText(untilMs);
-  if (nowMs > untilMs) return finding('critical', fault('expired', `expired at ${end}`), untilMs);
-  if (nowMs < fromMs) {
-    const todo = `Correct the clock of ${owner.node}, or of the host that made the certificate.`;
-    return finding('critical', fault('not-yet-valid', `is valid from ${timeText(fromMs)}`, todo));
-  }
+/** Why the certificate of an agent, or its CA, is not valid now. */
+export function invalidity(material: TlsMaterial, owner: Owner, nowMs: number): Fault | undefined {
+  const invalid = configuredLifetimes(material).find((life) => !isValid(life, nowMs));
+  return invalid && faultOf(invalid, owner, nowMs);
+}
+
+function isValid({ fromMs, untilMs }: Lifetime, nowMs: number): boolean {
+  return fromMs <= nowMs && nowMs <= untilMs;
+}
+
+function judged(life: Lifetime, owner: Owner, nowMs: number): Finding {
+  const { fromMs, untilMs } = life;
+  const since = (health: 'warning' | 'critical', atMs?: number): Finding =>
+    finding(health, faultOf(life, owner, nowMs), atMs);
+  if (!isValid(life, nowMs)) return since('critical', nowMs > untilMs ? untilMs : undefined);
   const share = Math.min(1, (untilMs - fromMs) / LONG_LIFE_MS);
   const [warningAtMs, criticalAtMs] = [untilMs - share * WARNING_MS, untilMs - share * CRITICAL_MS];
-  const expiring = fault('expiring', `expires at ${end}`);
-  if (nowMs >= criticalAtMs) return finding('critical', expiring, criticalAtMs);
-  return nowMs >= warningAtMs ? finding('warning', expiring, warningAtMs) : PASSING;
+  if (nowMs >= criticalAtMs) return since('critical', criticalAtMs);
+  return nowMs >= warningAtMs ? since('warning', warningAtMs) : PASSING;
+}
+
+function faultOf({ kind, fromMs, untilMs }: Lifetime, owner: Owner, nowMs: number): Fault {
+  const { name, remedy } = wordsOf(kind, owner);
+  const fault = (id: string, what: string, todo: string): Fault => ({
+    id: `certificate.${id}`,
+    hop: 'certificate',
+    datacenter: owner.datacenter,
+    cause: `${name} ${what}.`,
+    remedy: todo,
+  });
+  if (nowMs > untilMs) return fault('expired', `expired at ${timeText(untilMs)}`, remedy);
+  if (nowMs >= fromMs) return fault('expiring', `expires at ${timeText(untilMs)}`, remedy);
+  const clocks = `Correct the clock of ${owner.node}, or of the host that made the certificate.`;
+  return fault('not-yet-valid', `is valid from ${timeText(fromMs)}`, clocks);
 }
 
 function wordsOf(kind: CertificateKind, { datacenter, node }: Owner) {

@@ -21,7 +21,7 @@ import { nodeByName } from '../../state/store/read/catalog.ts';
 import { serviceChecks } from '../../state/store/read/health.ts';
 import { serviceOn } from '../../state/store/read/on-node.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { PASSING } from './findings.ts';
+import { PASSING, worstFirst } from './findings.ts';
 
 /** The certificates of the other servers: `unknown` until one has answered. */
 export type PeerCertificates = ReadonlyMap<
@@ -72,7 +72,12 @@ function leaderChecks(report: ServerReport): readonly Wanted[] {
     ...Gateways.map((one) =>
       check(`gateway:${one.Node}:${one.ID}`, `Gateway ${one.ID}`, one, 'It accepts connections.'),
     ),
-    check('agreement', 'Names in the federation', Findings[0] ?? PASSING, 'No conflict is known.'),
+    check(
+      'agreement',
+      'Names in the federation',
+      worstFirst(Findings)[0] ?? PASSING,
+      'No conflict is known.',
+    ),
     ...Certificates.map(certificateCheck),
   ];
 }

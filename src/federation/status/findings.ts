@@ -28,8 +28,10 @@ export function severity({ Health }: Pick<Finding, 'Health'>): number {
 export function worstFirst(parts: readonly Finding[]): readonly Finding[] {
   const byCause = new Map<string, Finding>();
   for (const { Health, Since, Fault } of [...parts].sort((a, b) => severity(b) - severity(a))) {
-    if (Fault === null || byCause.has(Fault.Cause)) continue;
-    byCause.set(Fault.Cause, { Health, Since, Fault });
+    if (Fault === null) continue;
+    // Both sides of a disagreement report it, each with its own name first.
+    const key = Fault.Hop === 'agreement' ? Fault.Cause.split(/\W/).sort().join() : Fault.Cause;
+    if (!byCause.has(key)) byCause.set(key, { Health, Since, Fault });
   }
   return [...byCause.values()];
 }

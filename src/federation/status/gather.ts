@@ -43,8 +43,10 @@ export interface Indexed<Status> {
   readonly index: number;
 }
 
+export type GatheredPart<Part> = Indexed<Part> | { readonly error: string };
+
 /** By peer. */
-export type Gathered<Part> = ReadonlyMap<string, Indexed<Part> | { readonly error: string }>;
+export type Gathered<Part> = ReadonlyMap<string, GatheredPart<Part>>;
 
 export interface Gathering<Part, Whole> {
   readonly clock: Clock;
@@ -63,7 +65,7 @@ export interface Wait {
   readonly signal: AbortSignal;
 }
 
-type Parts<Part> = Map<string, Indexed<Part> | { readonly error: string }>;
+type Parts<Part> = Map<string, GatheredPart<Part>>;
 
 /** Never rejects because of a peer: its error is one of the parts. */
 export async function gather<Part, Whole>(

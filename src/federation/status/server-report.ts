@@ -35,6 +35,8 @@ export interface StatusSources {
   readonly datacenter: string;
   readonly primaryDatacenter: string;
   readonly node: string;
+  /** Without gateways and ACLs, datacenters that are each their own primary work, but share nothing. */
+  readonly needsOnePrimary: boolean;
   readonly clock: Clock;
   readonly store: StoreSource;
   readonly dials: GatewayDials;
@@ -166,7 +168,7 @@ function copyFinding(sources: StatusSources, copy: Copy, link: Link | undefined)
 function disagreements(sources: StatusSources): readonly Finding[] {
   const { datacenter } = sources;
   const conflicts = sources.conflicts().map(({ kind, cause, remedy }) =>
-    finding('critical', {
+    finding(kind !== 'two-primaries' || sources.needsOnePrimary ? 'critical' : 'warning', {
       id: `primary.${kind}`,
       hop: 'agreement',
       datacenter,

@@ -46,6 +46,14 @@ export const OPERATOR_FEDERATION_STATUS: StatusMethod<FederationStatus> = {
   routing: { to: 'datacenter' },
 };
 
+/** What one server knows, for the holder of its recovery token. Calls of other agents are refused. */
+export const OPERATOR_OWN_STATUS: StatusMethod<FederationStatus> = {
+  ...OPERATOR_FEDERATION_STATUS,
+  name: 'Operator.OwnStatus',
+  needs: NOTHING,
+  routing: { to: 'here' },
+};
+
 /** For the checks that the leader keeps. It has no token, and any TLS handshake shows as much. */
 export const STATUS_CERTIFICATES: RpcMethod<EmptyReply, readonly CertificateStatus[]> = {
   name: 'Status.Certificates',

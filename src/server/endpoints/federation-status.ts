@@ -1,10 +1,16 @@
 /** The methods of `src/rpc/methods/federation-status.ts` on a server. */
 
+import { PERMISSION_DENIED } from '../../acl/errors.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import { sameNameFault, timeText } from '../../federation/links/faults.ts';
 import { datacenterStatus, federationStatus } from '../../federation/status/compose.ts';
 import { faultStatus } from '../../federation/status/findings.ts';
-import { type Gathering, gather, type Indexed } from '../../federation/status/gather.ts';
+import {
+  type GatheredPart,
+  type Gathering,
+  gather,
+  type Indexed,
+} from '../../federation/status/gather.ts';
 import {
   namesOf,
   ownCertificates,
@@ -21,6 +27,7 @@ import type {
 import { NO_LEADER } from '../../rpc/errors.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/federation-status.ts';
+import { NOTHING } from '../../rpc/needs.ts';
 import { queryTimeMs } from '../../state/store/blocking-query.ts';
 import type { EndpointDeps } from './deps.ts';
 import { queryMeta } from './read.ts';
@@ -35,19 +42,22 @@ export function federationStatusEndpoints(deps: EndpointDeps): readonly ServedMe
   const { status: sources } = deps;
   if (sources === undefined) return [];
   const gathered = <Part, Whole>(served: method.StatusMethod<Whole>, how: Asking<Part, Whole>) =>
-    serve(served, async ({ Token, MinQueryIndex, MaxQueryTime }, { signal }) => {
+    serve(served, async ({ Token, MinQueryIndex, MaxQueryTime }, { signal, remote }) => {
+      if (served.needs === NOTHING && remote !== null) throw new RpcError(PERMISSION_DENIED);
       const ms = queryTimeMs(MaxQueryTime / NS_PER_MS, deps);
       const gathering = { ...how(Token), clock: deps.clock };
       const { status, index } = await gather(gathering, { index: MinQueryIndex, ms, signal });
       return { Status: status, ...queryMeta(deps, index) };
     });
   return [
-    gathered(method.OPERATOR_SERVER_REPORT, () => ({
-      limitMs: 0,
-      peers: () => [],
-      ask: () => Promise.reject(new Error('a server asks no other for its own report')),
-      compose: () => serverReport(sources),
-    })),
+    gathered(
+      method.OPERATOR_SERVER_REPORT,
+      askingNobody(() => serverReport(sources)),
+    ),
+    gathered(
+      method.OPERATOR_OWN_STATUS,
+      askingNobody(() => ownStatus(sources)),
+    ),
     gathered(method.OPERATOR_DATACENTER_STATUS, askingServers(deps, sources)),
     gathered(method.OPERATOR_FEDERATION_STATUS, askingDatacenters(deps, sources)),
     serve(method.STATUS_CERTIFICATES, () => ownCertificates(sources)),
@@ -67,6 +77,21 @@ function requestOf(Datacenter: string, Token: string, MinQueryIndex: number): DC
 
 function indexed<Status>({ Status, Index }: StatusReply<Status>): Indexed<Status> {
   return { status: Status, index: Index };
+}
+
+function askingNobody<Whole>(compose: () => Whole): Asking<never, Whole> {
+  const ask = (peer: string) => Promise.reject(new Error(`${peer} is no peer`));
+  return () => ({ limitMs: 0, peers: () => [], ask, compose });
+}
+
+function ownStatus(sources: StatusSources): FederationStatus {
+  const reports = new Map([[sources.node, { status: serverReport(sources), index: 0 }]]);
+  const error = `${PERMISSION_DENIED}: a recovery token is valid on one agent only`;
+  const parts = new Map<string, GatheredPart<DatacenterStatus>>([
+    [sources.datacenter, { status: datacenterStatus(sources, reports), index: 0 }],
+    ...[...sources.links().keys()].map((name) => [name, { error }] as const),
+  ]);
+  return federationStatus(sources, parts, new Map());
 }
 
 function askingServers(

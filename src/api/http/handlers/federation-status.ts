@@ -3,9 +3,13 @@
 import { DCSpecificRequest } from '../../../model/blocks.ts';
 import { FederationStatus } from '../../../model/federation-status.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
-import { OPERATOR_FEDERATION_STATUS } from '../../../rpc/methods/federation-status.ts';
+import {
+  OPERATOR_FEDERATION_STATUS,
+  OPERATOR_OWN_STATUS,
+} from '../../../rpc/methods/federation-status.ts';
 import type { HttpContext } from '../context.ts';
 import { type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
+import { requestToken } from '../options.ts';
 import { answerRead } from '../read.ts';
 import type { Route } from '../router.ts';
 
@@ -16,8 +20,10 @@ export const FEDERATION_STATUS_ROUTES: readonly Route<HttpContext>[] = [
 ];
 
 async function status(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
+  const token = requestToken(http) || context.agent.defaultToken();
+  const recovers = context.acls?.tokens.recovery(token) !== undefined;
   return answerRead(http, context, {
-    method: OPERATOR_FEDERATION_STATUS,
+    method: recovers ? OPERATOR_OWN_STATUS : OPERATOR_FEDERATION_STATUS,
     failedMeta: 'none',
     consistency: 'none',
     cached: 'none',
