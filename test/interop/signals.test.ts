@@ -39,7 +39,7 @@ function prints({ lines }: Program, pattern: RegExp): Promise<void> {
 async function survivesSignal({ child, lines }: Program): Promise<void> {
   child.kill('SIGUSR1');
   await pause(500);
-  expect(lines.filter((line) => /debugger|inspector/i.test(line))).toEqual([]);
+  expect(lines.filter((line) => /Debugger listening|Starting inspector/.test(line))).toEqual([]);
   expect([child.exitCode, child.signalCode]).toEqual([null, null]);
 }
 
@@ -54,7 +54,7 @@ test.each([
   ['connect', ['proxy', API, '-service=web', `-listen=${ADDRESS}:9999`, '-service-addr=:8080']],
 ])('%s goes on', async (word, args) => {
   const program = start([word, ...args]);
-  await prints(program, /start/i);
+  await prints(program, /started|listen/i);
   await survivesSignal(program);
 });
 

@@ -94,7 +94,8 @@ async function observed(agent: ReloadingAgent) {
   for (const key of ['w1', 'w2']) await agent.ask('PUT', `/v1/kv/${key}`, `${writes++}`);
   await agent.simulation.run(1_500);
   const { Meta } = await agent.json<{ Meta: unknown }>('/v1/agent/self');
-  const metrics = (await agent.ask('GET', '/v1/agent/metrics')).text;
+  // The API shows the last whole interval, which may have had the filter before.
+  const metrics = JSON.stringify(agent.running.context.metrics.totals());
   return {
     probes: [...new Set(requests.filter((one) => !one.startsWith('/watch')))].sort(),
     watches: requests.filter((one) => one.startsWith('/watch')).sort(),
