@@ -42,6 +42,7 @@ export async function dnsListener(
   const context: DnsContext = {
     rpc: http.rpc,
     cache: http.cache,
+    acls: http.acls,
     own: http.agent.own,
     token: () => base.tokens.forDns(),
     world,

@@ -7,3 +7,8 @@ export const ACL_NOT_FOUND = 'ACL not found';
 /** The secret is one of the names that stood for fixed rights in old versions. */
 export const ROOT_ACL = 'Cannot resolve root ACL';
 export const ACL_DISABLED = 'ACL support disabled';
+
+/** Whether an error says that a server has refused the token. Each RPC hop may have added a prefix. */
+export function isRefusal(text: string): boolean {
+  return /Permission denied|ACL not found|keyring denied (by|due to) ACLs/.test(text);
+}

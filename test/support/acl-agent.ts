@@ -25,6 +25,8 @@ const CONFIG = `
 export interface RequestOptions {
   readonly token?: string;
   readonly body?: unknown;
+  /** Gets the pieces of a stream. The answer comes when the stream has ended. */
+  readonly heard?: (text: string) => void;
 }
 
 export interface Answered {
@@ -87,10 +89,10 @@ export async function startOn(
 
 /** Calls an agent's HTTP API. */
 export async function answerOf(
-  { context }: RunningAgent,
+  { context }: Pick<RunningAgent, 'context'>,
   method: string,
   target: string,
-  { token, body: given }: RequestOptions,
+  { token, body: given, heard }: RequestOptions,
 ): Promise<Answered> {
   const text = given === undefined || typeof given === 'string' ? given : JSON.stringify(given);
   const body = Buffer.from(text ?? '');
@@ -104,6 +106,14 @@ export async function answerOf(
   };
   const options = { aclDefaultPolicy: 'deny' } as const;
   const answer = await serveRequest(raw, HTTP_ROUTE_TABLE, context, options);
+  const { stream } = answer;
+  if (stream !== undefined && heard !== undefined) {
+    let end = (): void => {};
+    await new Promise<void>((finish) => {
+      end = stream(heard, finish);
+    });
+    end();
+  }
   const chunks: Uint8Array[] = [];
   for await (const chunk of answer.chunks ?? [Buffer.from(answer.body ?? '')]) chunks.push(chunk);
   const { status, headers } = answer;

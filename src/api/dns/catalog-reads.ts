@@ -12,6 +12,7 @@ import {
 } from '../../rpc/methods/catalog.ts';
 import { HEALTH_SERVICE_NODES } from '../../rpc/methods/health.ts';
 import { PREPARED_QUERY_EXECUTE } from '../../rpc/methods/prepared-query.ts';
+import { cachedFor } from '../http/cache-rights.ts';
 import type { DnsContext } from './context.ts';
 import type { ServiceQuestion } from './question-name.ts';
 import type { DnsSettings } from './settings.ts';
@@ -156,7 +157,7 @@ export class CatalogReads {
     request: Request,
     caching: Caching,
   ): Promise<Reply> {
-    const { cache, rpc } = this.#context;
+    const { rpc } = this.#context;
     const { cacheMaxAgeMs } = this.#settings;
     // The same key as for `?cached`, so that both share one cache entry.
     const plain = { ...request, AllowStale: true };
@@ -164,7 +165,9 @@ export class CatalogReads {
     const key = `${method.name} ${JSON.stringify(plain)}`;
     const refresh = caching === 'kept fresh' ? 'blocking' : 'none';
     const { signal } = this.#ended;
-    const found = await cache.get<Reply>(
+    const found = await cachedFor<Reply>(
+      this.#context,
+      request.Token,
       { key, wish, minIndex: 0, timeoutMs: 0, refresh, signal },
       async (minIndex, refreshing) => {
         const waiting = { MinQueryIndex: minIndex, MaxQueryTime: REFRESH_WAIT_MS * NS_PER_MS };

@@ -3,6 +3,8 @@
  * blocking query keeps the entry fresh for as long as it is read from time to time.
  */
 
+import { isRefusal } from '../../acl/errors.ts';
+import { textOf } from '../../base/errors/text.ts';
 import { FetchLimit, type FetchTurn } from '../../rpc/fetch-limit.ts';
 import { followQuery } from '../../world/follow-query.ts';
 import type { Clock } from '../../world/world.ts';
@@ -18,19 +20,31 @@ const RETRY_MAX_MS = 60_000;
 /** Age at which an entry that is not refreshed is fetched again. */
 const UNREFRESHED_MAX_AGE_MS = 15_000;
 
+/** Why an entry has ended whose token the servers have refused. */
+const REFUSED = new Error('the token was refused');
+
 export interface Fetched<T> {
   readonly value: T;
   /** Index for the next blocking query; 0 when the response has none. */
   readonly index: number;
 }
 
-/** Fetches a response with an index above `minIndex`; with 0 it does not block. */
-export type Fetch<T> = (minIndex: number, signal: AbortSignal) => Promise<Fetched<T>>;
+/**
+ * Fetches a response with an index above `minIndex`; with 0 it does not block. Without `waitMs` it
+ * waits as long as it may.
+ */
+export type Fetch<T> = (
+  minIndex: number,
+  signal: AbortSignal,
+  waitMs?: number,
+) => Promise<Fetched<T>>;
 
 export interface CacheRequest {
   /** Identifies the request: it must include everything that changes the response. */
   readonly key: string;
   readonly wish: CacheWish;
+  /** The rights of the request's token. An entry that was fetched with others is fetched again. */
+  readonly rights?: object;
   /** Wait for an answer above this index; 0 = any. */
   readonly minIndex: number;
   /** How long to wait for it, milliseconds. */
@@ -48,6 +62,7 @@ export interface Cached<T> extends Fetched<T> {
 
 interface Entry {
   latest: Fetched<unknown>;
+  rights: object | undefined;
   fetchedAt: number;
   usedAt: number;
   /** When the entry was last current, while refreshes fail; else `null`. */
@@ -73,11 +88,15 @@ export class AgentCache {
   /** Rejects with the error of the first fetch. */
   async get<T>(request: CacheRequest, fetch: Fetch<T>): Promise<Cached<T>> {
     const known = this.#entries.get(request.key);
-    const hit = known !== undefined && !this.#tooOld(known, request);
+    const hit =
+      known !== undefined && known.rights === request.rights && !this.#tooOld(known, request);
     const entry = hit ? known : await this.#fetchOnce(request, fetch);
     entry.usedAt = this.#clock.monotonic();
     const waits = this.#hasNews(entry, request) && entry.latest.index <= request.minIndex;
     if (waits) await this.#waitForChange(entry, request);
+    // The token of the refresh was refused. This request may have another one.
+    if (waits && entry.stop.signal.reason === REFUSED)
+      return this.get({ ...request, minIndex: 0 }, fetch);
     return this.#answer<T>(entry, hit && !waits ? 'hit' : 'miss');
   }
 
@@ -134,10 +153,12 @@ export class AgentCache {
       // The entry object is kept: other requests may wait for a change of it.
       known.stop.abort(new Error('fetched again'));
       known.stop = stop;
+      known.rights = request.rights;
       this.#renew(known, latest);
     }
     const entry: Entry = known ?? {
       latest,
+      rights: request.rights,
       fetchedAt: now,
       usedAt: now,
       failingSince: null,
@@ -179,8 +200,12 @@ export class AgentCache {
         return fetched.index;
       },
       // Readers see the failure by the age of the entry; no request waits for this error.
-      failed: () => {
+      failed: (error) => {
         entry.failingSince ??= entry.fetchedAt;
+        if (!isRefusal(textOf(error))) return;
+        this.#entries.delete(key);
+        stop.abort(REFUSED);
+        for (const wake of [...entry.waiters]) wake();
       },
     });
   }
@@ -203,7 +228,7 @@ export class AgentCache {
         resolve();
       };
       const wake = (): void => {
-        if (entry.latest.index > minIndex) end();
+        if (entry.latest.index > minIndex || entry.stop.signal.reason === REFUSED) end();
       };
       const timer = this.#clock.setTimeout(end, timeoutMs);
       signal.addEventListener('abort', end, { once: true });

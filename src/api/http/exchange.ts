@@ -125,13 +125,13 @@ function sendOn(
   const body = outgoing.open(answer, packed === null ? 'plain' : 'gzip');
   packed?.pipe(body);
   const target = packed ?? body;
-  const end = stream((text) => {
-    if (target.writableEnded) return;
-    if (body.writableLength + target.writableLength < STREAM_BYTES_MAX) target.write(text);
-  });
   const finish = (): void => {
     target.end();
   };
+  const end = stream((text) => {
+    if (target.writableEnded) return;
+    if (body.writableLength + target.writableLength < STREAM_BYTES_MAX) target.write(text);
+  }, finish);
   if (closing.aborted) finish();
   else closing.addEventListener('abort', finish, { once: true });
   // While there is nothing to send, writes cannot show that the client has disconnected.

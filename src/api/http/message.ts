@@ -42,10 +42,10 @@ export interface HttpRequest {
 }
 
 /**
- * Sends pieces as they come; pieces that a slow client cannot take are dropped. Returns a function
- * that ends the stream.
+ * Sends pieces as they come; pieces that a slow client cannot take are dropped. `finish` completes
+ * the response. Returns a function that ends the stream.
  */
-export type AnswerStream = (send: (text: string) => void) => () => void;
+export type AnswerStream = (send: (text: string) => void, finish: () => void) => () => void;
 
 export interface HttpAnswer {
   readonly status: number;

@@ -11,8 +11,9 @@ import { RpcError } from '../../rpc/method.ts';
 import { INTENTION_MATCH } from '../../rpc/methods/intention.ts';
 import type { Demand } from '../../rpc/needs.ts';
 import type { HttpContext } from './context.ts';
+import { checkedStream, mayHaveWaited, withoutWaiting } from './lasting-rights.ts';
 import { guardedLocal, visibleLocal } from './local-guard.ts';
-import { HttpError } from './message.ts';
+import { HttpError, type HttpRequest } from './message.ts';
 import { requestToken } from './options.ts';
 import type { Route } from './router.ts';
 
@@ -139,12 +140,25 @@ function guarded(route: Route<HttpContext>, needs: RouteNeeds): Route<HttpContex
     async handler(http, context) {
       const { acls } = context;
       if (acls === undefined) return route.handler(http, context);
-      const may = await acls.resolve(requestToken(http) || context.agent.defaultToken());
-      const rights = needs.rights?.(context, http.path.slice(route.path.length)) ?? [];
-      if (!rights.every(([right, name]) => may.allows(right, name))) {
+      const token = requestToken(http) || context.agent.defaultToken();
+      const permitted = async (): Promise<Authorizer> => {
+        const may = await acls.resolve(token);
+        const rights = needs.rights?.(context, http.path.slice(route.path.length)) ?? [];
+        if (rights.every(([right, name]) => may.allows(right, name))) return may;
         throw new HttpError(403, refusal(route.path, rights));
+      };
+      const handle = (request: HttpRequest, may: Authorizer) =>
+        route.handler(request, { ...context, ...needs.seen?.(context, may) });
+      const may = await permitted();
+      const answer = await handle(http, may);
+      if (answer.stream !== undefined) {
+        return { ...answer, stream: checkedStream(answer.stream, permitted) };
       }
-      return route.handler(http, { ...context, ...needs.seen?.(context, may) });
+      if (!mayHaveWaited(http)) return answer;
+      const still = await permitted();
+      return still === may || needs.seen === undefined
+        ? answer
+        : handle(withoutWaiting(http), still);
     },
   };
 }

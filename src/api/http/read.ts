@@ -5,9 +5,11 @@ import { NS_PER_MS } from '../../base/time.ts';
 import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
 import type { JsonOutput } from '../../model/json/output.ts';
 import { askBy, type RpcCaller, type RpcMethod } from '../../rpc/method.ts';
+import { NOTHING } from '../../rpc/needs.ts';
 import { queryTimeMs } from '../../state/store/blocking-query.ts';
 import { after, caught } from '../../world/maybe-promise.ts';
 import type { Clock } from '../../world/world.ts';
+import { cachedFor } from './cache-rights.ts';
 import type { HttpContext } from './context.ts';
 import { longAnswer } from './long-list.ts';
 import type { HttpAnswer, HttpRequest } from './message.ts';
@@ -227,7 +229,10 @@ async function askCache<Request extends QueryOptions, Reply extends QueryMeta>(
   const plain = { ...request, MinQueryIndex: 0, MaxQueryTime: 0, AllowStale: true };
   const refresh = read.cached === 'offered, without waiting' ? 'none' : 'blocking';
   const cached = await whileOpen(http, (signal) =>
-    context.cache.get<Reply>(
+    cachedFor<Reply>(
+      // The answer of a method that ignores tokens is the same for all.
+      read.method.needs === NOTHING ? { cache: context.cache } : context,
+      request.Token,
       {
         key: `${read.method.name} ${JSON.stringify(plain)}`,
         wish,
@@ -236,8 +241,8 @@ async function askCache<Request extends QueryOptions, Reply extends QueryMeta>(
         refresh,
         signal,
       },
-      async (minIndex, refreshing) => {
-        const waiting = { MinQueryIndex: minIndex, MaxQueryTime: WAIT_MAX_MS * NS_PER_MS };
+      async (minIndex, refreshing, timeMs = WAIT_MAX_MS) => {
+        const waiting = { MinQueryIndex: minIndex, MaxQueryTime: Math.round(timeMs) * NS_PER_MS };
         const asked = refresh === 'blocking' ? { ...plain, ...waiting } : plain;
         const value = await context.rpc.call(read.method, asked, refreshing);
         return { value, index: value.Index };

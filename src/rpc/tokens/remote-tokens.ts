@@ -19,6 +19,7 @@ import {
   type ACLTokenResponse,
 } from '../../model/acl-rpc.ts';
 import type { QueryOptions } from '../../model/blocks.ts';
+import { same } from '../../state/store/same.ts';
 import type { Clock } from '../../world/world.ts';
 import type { RpcCaller, RpcMethod } from '../method.ts';
 import { ACL_POLICY_RESOLVE, ACL_ROLE_RESOLVE, ACL_TOKEN_READ } from '../methods/acl.ts';
@@ -55,6 +56,8 @@ interface Rights extends Answer {
   readonly policies: Part<readonly ACLPolicy[]>;
   readonly authorizer: Authorizer;
 }
+
+type Sources = Pick<Rights, 'token' | 'roles' | 'policies'>;
 
 export class RemoteTokens {
   readonly #options: RemoteTokensOptions;
@@ -118,6 +121,10 @@ export class RemoteTokens {
     const parts = { token, roles, policies };
     const freshUntilMs = Math.min(...Object.values(parts).map(({ untilMs }) => untilMs));
     if (token.value === null) return { ...parts, freshUntilMs, authorizer: NO_RIGHTS };
+    // The same rights stay the same object, by which the agent's cache knows them.
+    if (before !== undefined && isSameSource(parts, before)) {
+      return { ...parts, freshUntilMs, authorizer: before.authorizer };
+    }
     const rules = rulesOf(
       tokenParts(token.value, datacenter, {
         role: (id) => roles.value.find(({ ID }) => ID === id),
@@ -184,6 +191,11 @@ async function linked<Request extends QueryOptions, Reply>(
     if (!textOf(error).includes(ACL_NOT_FOUND)) throw error;
     return rpc.call(method, { ...request, AllowStale: false });
   }
+}
+
+function isSameSource(a: Sources, b: Sources): boolean {
+  const rows = ({ token, roles, policies }: Sources) => [token.value, roles.value, policies.value];
+  return same(rows(a), rows(b));
 }
 
 const NO_RIGHTS: Authorizer = new PolicyAuthorizer([], 'deny');

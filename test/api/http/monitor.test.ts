@@ -48,7 +48,7 @@ test('lines are sent as they are logged, from the requested level on', async () 
   const response = await new Promise<http.IncomingMessage>((resolve) =>
     request.on('response', resolve),
   );
-  expect(response.headers['content-type']).toBeUndefined();
+  expect(response.headers['content-type']).toBe('text/plain; charset=utf-8');
   await began.promise;
   log.child('server').child('raft').info('not asked for');
   log

@@ -26,6 +26,9 @@ export const AGENT_INSIGHT_ROUTES: readonly Route<HttpContext>[] = [
   { path: '/v1/agent/host', methods: ['GET'], handler: host },
 ];
 
+/** Without a type a browser would guess one, and log lines contain texts of users. */
+const STREAM_HEADERS = { 'Content-Type': 'text/plain; charset=utf-8' } as const;
+
 async function metrics(
   http: HttpRequest,
   { metrics: figures, prometheus }: HttpContext,
@@ -45,7 +48,7 @@ async function metrics(
 async function metricsStream(_: HttpRequest, { clock, metrics }: HttpContext): Promise<HttpAnswer> {
   return {
     status: 200,
-    headers: {},
+    headers: STREAM_HEADERS,
     body: null,
     stream: (send) => {
       let timer: TimerId;
@@ -95,7 +98,7 @@ async function monitor(http: HttpRequest, { agent, clock }: HttpContext): Promis
   const form: LineForm = http.query.has('logjson') ? 'json' : 'text';
   return {
     status: 200,
-    headers: {},
+    headers: STREAM_HEADERS,
     body: null,
     stream: (send) =>
       agent.onLog((line) => {
