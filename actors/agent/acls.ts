@@ -43,7 +43,7 @@ export function serverAcls(
   forwarder.leaving = tokenStripper(store);
   const { datacenter, primaryDatacenter } = plan;
   const common = { store, clock: world.clock, datacenter, defaultPolicy };
-  const own = new StoreTokens(common);
+  const own = new StoreTokens({ ...common, log: base.log.child('acl') });
   const tokens =
     datacenter === primaryDatacenter
       ? own

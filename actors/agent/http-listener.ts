@@ -7,6 +7,7 @@ import { HTTP_ROUTE_TABLE } from '../../src/api/http/routes.ts';
 import { shownTarget } from '../../src/api/http/shown-target.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
+import { unknownFieldLog } from '../../src/model/unknown-fields.ts';
 import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { limitedWarnings, Repeats } from '../../src/world/log/repeats.ts';
@@ -53,6 +54,7 @@ export async function openHttpListener(deps: HttpListenerDeps): Promise<readonly
     headerBytesMax: plan.http.headerBytesMax,
     failed: failureLog(deps),
     refused: refusalLog(deps),
+    unknownField: unknownFieldLog(log),
   } as const;
   const opened: HttpListener[] = [];
   if (plan.ports.https !== null && deps.tls.incomingHttps(0) === undefined) {

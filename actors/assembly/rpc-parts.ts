@@ -1,6 +1,7 @@
 /** The RPC parts of an agent: dialer, connection pool, router, and on servers the methods. */
 
 import type { FailoverPicker } from '../../src/federation/gateway-picker.ts';
+import { unknownFieldLog } from '../../src/model/unknown-fields.ts';
 import { RpcPool } from '../../src/rpc/client/pool.ts';
 import { createDialer, type Dialer } from '../../src/rpc/dialer.ts';
 import { RequestLimit } from '../../src/rpc/server/request-limit.ts';
@@ -43,6 +44,7 @@ export function serverRpcParts(base: Foundation, picker: FailoverPicker): Server
   const server: RpcServer = new RpcServer({
     clock: base.world.clock,
     methods: [],
+    unknownField: unknownFieldLog(base.log.child('rpc')),
     admit: (method, remote) => limit.admit(method, remote),
     dispatch: (served, request, origin) => {
       base.metrics.count('rpc.request');

@@ -3,18 +3,20 @@
  * token, or any policy or role, changes. Tokens with the same policies share the compiled rights.
  */
 
-import type { ACLToken } from '../model/acl.ts';
+import type { ACLPolicy, ACLToken } from '../model/acl.ts';
 import { maxIndex } from '../state/store/index-rows.ts';
 import type { StoreSource } from '../state/store/store.ts';
 import { nameKey } from '../state/store/table.ts';
 import { aclPoliciesTable, aclRolesTable, aclTokensTable } from '../state/store/tables.ts';
 import type { StoreReader } from '../state/store/view.ts';
+import type { Log } from '../world/log/log.ts';
 import type { Clock } from '../world/world.ts';
 import { type Authorizer, type DefaultPolicy, PolicyAuthorizer } from './authorizer.ts';
 import { ANONYMOUS_SECRET } from './builtin.ts';
 import { ACL_NOT_FOUND, ROOT_ACL } from './errors.ts';
 import { expires, isExpired } from './expiry.ts';
-import { rulesOf, type TokenParts, tokenParts } from './token-rules.ts';
+import { doubtsAbout } from './parse.ts';
+import { rulesOf, syntaxOf, type TokenParts, tokenParts } from './token-rules.ts';
 
 /**
  * Maximum number of cached tokens, and of cached sets of policies. At the limit all are dropped.
@@ -26,6 +28,8 @@ export interface StoreTokensOptions {
   readonly clock: Clock;
   readonly datacenter: string;
   readonly defaultPolicy: DefaultPolicy;
+  /** Gets a warning for each policy with a part that has no effect, when it is first used. */
+  readonly log?: Log;
 }
 
 /** The reason why a token grants nothing at all. */
@@ -46,6 +50,7 @@ export class StoreTokens {
   readonly #compiled = new Map<string, Authorizer>();
   /** The rights in the latest view of the store, without those of tokens that expire. */
   readonly #current = new Map<string, Authorizer>();
+  readonly #examined = new WeakSet<ACLPolicy>();
   #viewNumber = 0;
 
   constructor(options: StoreTokensOptions) {
@@ -113,7 +118,21 @@ export class StoreTokens {
     if (known !== undefined) return known;
     const authorizer = new PolicyAuthorizer(rulesOf(parts), this.#options.defaultPolicy);
     remember(this.#compiled, key, authorizer);
+    for (const policy of parts.policies) this.#warnOnce(policy);
     return authorizer;
+  }
+
+  /** Such policies are refused now, but come from older data, or from servers of Consul. */
+  #warnOnce(policy: ACLPolicy): void {
+    const { log } = this.#options;
+    if (log === undefined || this.#examined.has(policy)) return;
+    this.#examined.add(policy);
+    const [problem] = doubtsAbout(policy.Rules, syntaxOf(policy));
+    if (problem === undefined) return;
+    log.warn('a part of an ACL policy has no effect: correct its rules', {
+      policy: policy.Name,
+      problem,
+    });
   }
 }
 

@@ -2,7 +2,7 @@
 
 import type { ACLPolicy, ACLRole, ACLToken } from '../model/acl.ts';
 import { nodeIdentityRules, serviceIdentityRules } from './identities.ts';
-import { parseRules } from './parse.ts';
+import { parseRules, type RulesSyntax } from './parse.ts';
 import type { PolicyRules } from './rules.ts';
 
 /**
@@ -55,10 +55,14 @@ export function rulesOf(parts: TokenParts): readonly PolicyRules[] {
 const PARSED = new WeakMap<ACLPolicy, PolicyRules>();
 const LEGACY_SYNTAX = 1;
 
+export function syntaxOf({ Syntax }: ACLPolicy): RulesSyntax {
+  return Syntax === LEGACY_SYNTAX ? 'legacy' : 'current';
+}
+
 function rulesOfPolicy(policy: ACLPolicy): PolicyRules {
   const known = PARSED.get(policy);
   if (known !== undefined) return known;
-  const parsed = parseRules(policy.Rules, policy.Syntax === LEGACY_SYNTAX ? 'legacy' : 'current');
+  const parsed = parseRules(policy.Rules, syntaxOf(policy));
   PARSED.set(policy, parsed);
   return parsed;
 }

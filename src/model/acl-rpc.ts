@@ -313,7 +313,7 @@ const ACL_QUESTION = { Resource: str, Segment: optional(str), Access: str };
 
 /** One permission to check with `ACL.Authorize`. */
 export const ACLAuthorizationRequest = record('ACLAuthorizationRequest', ACL_QUESTION, {
-  unknownKeys: 'ignore',
+  unknownKeys: 'refuse values',
 });
 export type ACLAuthorizationRequest = TypeOf<typeof ACLAuthorizationRequest>;
 

@@ -36,7 +36,7 @@ export const HealthCheckDefinition = record(
     AliasService: optional(str, { protobuf: 16 }),
     TTL: optional(duration, { protobuf: 17 }),
   },
-  { unknownKeys: 'ignore' },
+  { unknownKeys: 'refuse values' },
 );
 export type HealthCheckDefinition = TypeOf<typeof HealthCheckDefinition>;
 

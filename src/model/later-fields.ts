@@ -3,12 +3,12 @@
  * dropping such a field could allow more than its author meant.
  */
 
-import { type MsgpackAny, MsgpackReader } from '../wire/msgpack/reader.ts';
-import { MsgpackWriter } from '../wire/msgpack/writer.ts';
+import type { MsgpackAny } from '../wire/msgpack/reader.ts';
+import { UNKNOWN, type UnknownFields } from '../wire/msgpack/unknown-fields.ts';
 import type { RecordCodec } from './record.ts';
 
 /** The msgpack of each unknown field that has a value, by its name. */
-export type LaterFields = Readonly<Record<string, Uint8Array>>;
+export type LaterFields = UnknownFields;
 
 type WithLater = { readonly later?: LaterFields };
 
@@ -21,44 +21,28 @@ export function keepingLater<T extends object>(known: RecordCodec<T>): RecordCod
   return {
     ...whole,
     decode(reader) {
-      const start = reader.offset;
+      // These records keep their fields with any reader. One that collects names still gets them.
+      const outer = reader.unknown;
+      const names = new Set<string>();
+      reader.unknown = names;
       const value = known.decode(reader);
-      const later = laterIn(new MsgpackReader(reader.bytes, start), known.fields);
-      return later === undefined ? value : { ...value, later };
+      reader.unknown = outer;
+      for (const name of names) if (!BOOKKEEPING.has(name.replace(/.*\./, ''))) outer?.add(name);
+      return names.size === 0 ? value : withLater(value);
     },
     encode(writer, value) {
-      if (value.later === undefined) return known.encode(writer, value);
-      const own = new MsgpackWriter();
-      known.encode(own, value);
-      const reader = new MsgpackReader(own.finish());
-      const later = Object.entries(value.later);
-      writer.mapHeader(reader.mapHeader() + later.length);
-      writer.bytes(reader.bytes.subarray(reader.offset));
-      for (const [name, bytes] of later) {
-        writer.string(name);
-        writer.bytes(bytes);
-      }
+      known.encode(
+        writer,
+        value.later === undefined ? value : { ...value, [UNKNOWN]: value.later },
+      );
     },
   };
 }
 
-function laterIn(reader: MsgpackReader, known: object): LaterFields | undefined {
-  if (reader.peek() !== 'map') return undefined;
-  const found: [string, Uint8Array][] = [];
-  for (let left = reader.mapHeader(); left > 0; left--) {
-    const name = reader.string();
-    const start = reader.offset;
-    if (Object.hasOwn(known, name) || BOOKKEEPING.has(name)) reader.skip();
-    else if (matters(name, reader.any())) {
-      found.push([name, Uint8Array.from(reader.bytes.subarray(start, reader.offset))]);
-    }
-  }
-  return found.length === 0 ? undefined : Object.fromEntries(found);
-}
-
-/** Everything here is in the default namespace and partition. */
-function matters(name: string, value: MsgpackAny): boolean {
-  return !saysNothing(value) && !(value === 'default' && /(Namespace|Partition)$/.test(name));
+function withLater<T extends object>(value: T): T & WithLater {
+  const { [UNKNOWN]: fields = {}, ...own } = value as { readonly [UNKNOWN]?: LaterFields };
+  const later = Object.entries(fields).filter(([name]) => !BOOKKEEPING.has(name));
+  return (later.length === 0 ? own : { ...own, later: Object.fromEntries(later) }) as T & WithLater;
 }
 
 /** The paths of all later fields in a decoded value: `Sources[0].Permissions[1].JWT`. */

@@ -73,8 +73,8 @@ export function optional<T>(codec: Codec<T>, notes: FieldNotes<T> = {}): Codec<T
 }
 
 export interface RecordNotes {
-  /** What happens to unknown keys in JSON; otherwise they are refused. */
-  readonly unknownKeys?: 'ignore';
+  /** Unknown keys in JSON are accepted while they are empty; otherwise they are always refused. */
+  readonly unknownKeys?: 'refuse values';
   readonly protobuf?: {
     /** The number of the nested message with the Raft indexes. */
     readonly indexes?: number;
@@ -110,7 +110,7 @@ export function record<F extends FieldCodecs>(
   const later = described.filter(({ notes }) => notes.since !== undefined);
   const omitted = [...omitEmpty, ...later.map(({ name }) => name as keyof F & string)];
   return {
-    ...struct(plain, { omitEmpty: omitted }),
+    ...struct(plain, { name, omitEmpty: omitted }),
     // Other records may take over fields of this one, with their notes.
     fields: fields as unknown as StructCodec<StructOf<F>>['fields'],
     shape: { kind: 'record' },

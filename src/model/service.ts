@@ -54,7 +54,7 @@ const ServiceConnect = record(
     Native: optional(bool, { protobuf: 1 }),
     SidecarService: field(pointer(ServiceDefinition), { internal: true }),
   },
-  { unknownKeys: 'ignore' },
+  { unknownKeys: 'refuse values' },
 );
 export type ServiceConnect = TypeOf<typeof ServiceConnect>;
 

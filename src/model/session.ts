@@ -5,7 +5,11 @@ import { sequence } from '../wire/msgpack/sequence.ts';
 import { QueryMeta, QueryOptions, RaftIndex, WriteRequest } from './blocks.ts';
 import { optional, record } from './record.ts';
 
-const ServiceCheck = record('ServiceCheck', { ID: str, Namespace: str }, { unknownKeys: 'ignore' });
+const ServiceCheck = record(
+  'ServiceCheck',
+  { ID: str, Namespace: str },
+  { unknownKeys: 'refuse values' },
+);
 export type ServiceCheck = TypeOf<typeof ServiceCheck>;
 
 /** `Behavior`: `release` or `delete`. `TTL` is a Go duration or `''`. `Checks` is the old form. */

@@ -2,7 +2,7 @@
 
 import type { Codec, CodecSteps } from '../wire/msgpack/codec.ts';
 import { MsgpackReader } from '../wire/msgpack/reader.ts';
-import { decode } from '../wire/msgpack/schema.ts';
+import { decodeKeeping } from '../wire/msgpack/schema.ts';
 import { MsgpackWriter } from '../wire/msgpack/writer.ts';
 import { inTurns, Turns } from '../world/turns.ts';
 import type { Clock } from '../world/world.ts';
@@ -37,8 +37,8 @@ export async function decodedInTurns<T>(
   clock: Clock,
 ): Promise<T> {
   const bytes = await joinedInTurns(pieces, clock);
-  if (codec.steps === undefined) return decode(codec, bytes);
-  return inTurns(codec.steps.decode(new MsgpackReader(bytes)), clock);
+  if (codec.steps === undefined) return decodeKeeping(codec, bytes);
+  return inTurns(codec.steps.decode(new MsgpackReader(bytes, 0, new Set())), clock);
 }
 
 /** Like `Buffer.concat`, but large pieces do not block other work. */

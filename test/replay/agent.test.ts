@@ -63,6 +63,10 @@ const AGENT_RUNS: readonly AgentRun[] = [
 const OPEN: Readonly<Record<string, readonly string[]>> = {
   // Consul accepts 128 operations since 1.14, for Vault.
   '09-txn': ['65 operations'],
+  // Consul drops unknown fields and chunked bodies here without a word; the list lacks that session.
+  '08-session': ['create unknown field is ignored', 'info after chunked body', 'list'],
+  '10-event': ['fire with a chunked body loses the payload'],
+  '22-edges': ['overrides that nobody knows'],
   '34-acl-permissions': [
     // Consul reports index 1 and no known leader, at once, also to a client that waits for a
     // change. Such a client would repeat its request without a pause.

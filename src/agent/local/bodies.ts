@@ -68,7 +68,7 @@ function serviceFields<Check>(
 function serviceInput<Check>(
   check: JsonInput<Check | null>,
   checks: JsonInput<readonly Check[] | null>,
-  unknown: 'refuse' | 'ignore',
+  unknown: 'refuse' | 'refuse values',
 ) {
   const rules = { name: 'ServiceDefinition', unknown: 'refuse' } as const;
   const connect = { name: 'ServiceConnect', unknown } as const;
@@ -82,7 +82,7 @@ function serviceInput<Check>(
 export const serviceRegistrationInput = serviceInput(
   into(serviceCheckInput, nullIfEmpty),
   list(serviceCheckInput),
-  'ignore',
+  'refuse values',
 );
 
 /** A service in a configuration file: its checks are written like separate checks. */

@@ -4,8 +4,10 @@
  */
 
 import { isUtf8 } from 'node:buffer';
+import { isRefusal } from '../../acl/errors.ts';
 import { textOf, toError } from '../../base/errors/text.ts';
 import { Indenter } from '../../base/json/indent.ts';
+import type { UnknownFieldLog } from '../../model/unknown-fields.ts';
 import { LEADER_RATE_EXCEEDED, RPC_RATE_EXCEEDED, SERVER_RATE_EXCEEDED } from '../../rpc/errors.ts';
 import type { HttpGuards } from './guards.ts';
 import {
@@ -20,6 +22,7 @@ import {
 } from './message.ts';
 import { NO_QUERY, parseQuery, percentBytes, percentDecode, type Query } from './query.ts';
 import { cleanPath, type Route, type RouteTable } from './router.ts';
+import { refuseOtherScopes } from './scopes.ts';
 import { onDisconnect } from './wait.ts';
 
 /** A request as it came in, before its path and query were read. */
@@ -40,6 +43,7 @@ export interface ServeOptions {
    * called when the response is ready.
    */
   readonly began?: (method: string, route: string) => () => void;
+  readonly unknownField?: UnknownFieldLog;
   /** Called for server errors (500), and for requests that `guards` refuse. */
   readonly failed?: (request: RawRequest, error: unknown) => void;
 }
@@ -68,7 +72,11 @@ export function serveRequest<Context>(
     ended?.();
     return isApi ? withApiHeaders(answer, options) : withSettings(answer, options);
   };
-  const fail = (error: unknown): HttpAnswer => finish(errorAnswer(raw, error, options));
+  const fail = (error: unknown): HttpAnswer => {
+    const field = error instanceof HttpError ? UNKNOWN_FIELD.exec(error.message)?.[1] : undefined;
+    if (field !== undefined) options.unknownField?.(field, 'refused', route.path);
+    return finish(errorAnswer(raw, error, options));
+  };
   try {
     const answer = isApi
       ? answerApi(raw, path, search, route, context, options)
@@ -78,6 +86,9 @@ export function serveRequest<Context>(
     return fail(error);
   }
 }
+
+/** How refusals of bodies and parameters name a field that mobius does not know. */
+const UNKNOWN_FIELD = /(?:unknown field|invalid config key|unsupported parameter) "([^"]*)"/;
 
 /** Printable ASCII without escapes or segments to remove, like nearly all paths. */
 const PLAIN_PATH = /^(?:\/[!-$&-\-0-~][!-$&-.0-~]*)+\/?$/;
@@ -100,6 +111,10 @@ function readPath(
   const written = isKey ? decoded : path;
   const clean = cleanPath(written);
   if (clean === written) return decoded;
+  // A client that follows the redirect would take its token to a route that a key's name chose.
+  if (isKey && !clean.startsWith('/v1/kv/')) {
+    return textAnswer(400, 'Bad request: a key name must not lead out of /v1/kv/ by ".."');
+  }
   return redirect(method, isKey ? clean : (percentDecode(clean) ?? clean), search);
 }
 
@@ -136,6 +151,7 @@ function answerApi<Context>(
   if (guards !== undefined && raw.method !== 'GET' && !guards.mayWrite(raw.remoteAddress)) {
     return refused(raw, 'Access is restricted', options);
   }
+  refuseOtherScopes(query, raw.headers, route.path);
   const answer = route.handler(new PathRequest(raw, path, query), context);
   return query.has('pretty') ? indented(answer) : answer;
 }
@@ -232,17 +248,12 @@ function errorAnswer(raw: RawRequest, error: unknown, options: ServeOptions): Ht
   if (error instanceof HttpError) return textAnswer(error.status, error.message, error.headers);
   const text = textOf(error);
   const headers = errorHeaders(error);
-  if (isForbidden(text)) return textAnswer(403, text, headers);
+  if (isRefusal(text)) return textAnswer(403, text, headers);
   if (text.includes(RPC_RATE_EXCEEDED)) return emptyAnswer(429, headers);
   if (text.includes(SERVER_RATE_EXCEEDED)) return textAnswer(429, text, headers);
   if (text.includes(LEADER_RATE_EXCEEDED)) return textAnswer(503, text, headers);
   if (!raw.signal.aborted) options.failed?.(raw, error);
   return textAnswer(500, text, headers);
-}
-
-/** Whether a server has refused the token. Each RPC hop may have added a prefix to the text. */
-function isForbidden(text: string): boolean {
-  return /Permission denied|ACL not found|keyring denied (by|due to) ACLs/.test(text);
 }
 
 const ERROR_HEADERS = new WeakMap<Error, Readonly<Record<string, string>>>();

@@ -289,8 +289,8 @@ type ObjectOf<F extends Fields> = { readonly [K in keyof F]: InputOf<F[K]> };
 export interface ObjectRules<F> {
   /** Go's name of the struct, for error texts. */
   readonly name: string;
-  /** What happens to keys that match no field. `LATER_NAMES` are handled separately. */
-  readonly unknown: 'refuse' | 'ignore';
+  /** Whether keys that match no field are refused, or only those that have a value. */
+  readonly unknown: 'refuse' | 'refuse values';
   /** Further spellings: `{ Args: 'ScriptArgs' }`. */
   readonly alias?: Readonly<Record<string, keyof F & string>>;
 }
@@ -359,7 +359,7 @@ export function object<F extends Fields>(fields: F, rules: ObjectRules<F>): Json
         if (name !== undefined) {
           const at = `${path === '' ? rules.name : path}.${name}`;
           read[name] = (fields[name] as JsonInput<unknown>).read(one, at);
-        } else if (isOfLater(key) ? !isUsual(one) : rules.unknown === 'refuse') {
+        } else if (!isUsual(one) || (rules.unknown === 'refuse' && !isOfLater(key))) {
           throw unknownField(key);
         }
       }

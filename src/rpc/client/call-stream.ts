@@ -1,7 +1,7 @@
 /** The calling side of one msgpack-RPC conversation: one call at a time. */
 
 import type { Codec } from '../../wire/msgpack/codec.ts';
-import { decode, tryDecode } from '../../wire/msgpack/schema.ts';
+import { decodeKeeping, tryDecode } from '../../wire/msgpack/schema.ts';
 import { ResponseHeader } from '../../wire/rpc/headers.ts';
 import { ValueSplitter } from '../../wire/rpc/values.ts';
 import type { ByteStream, Clock } from '../../world/world.ts';
@@ -23,7 +23,7 @@ export function decodedAnswer<Reply>(
   { body }: RpcAnswer,
   clock: Clock,
 ): Reply | Promise<Reply> {
-  return Buffer.isBuffer(body) ? decode(codec, body) : decodedInTurns(codec, body, clock);
+  return Buffer.isBuffer(body) ? decodeKeeping(codec, body) : decodedInTurns(codec, body, clock);
 }
 
 interface Pending {

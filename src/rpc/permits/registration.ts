@@ -10,6 +10,7 @@ import { nodeByName } from '../../state/store/read/catalog.ts';
 import { checkOn, serviceOn } from '../../state/store/read/on-node.ts';
 import { same } from '../../state/store/same.ts';
 import type { StoreReader } from '../../state/store/view.ts';
+import { unknownOf } from '../../wire/msgpack/unknown-fields.ts';
 import { RpcError } from '../method.ts';
 import { mayReplaceCheck, mayUseNodeId, mayWriteNode, mayWriteService } from './catalog-rows.ts';
 
@@ -35,7 +36,8 @@ function changesNode(request: RegisterRequest, node: Node): boolean {
     request.Node !== node.Node ||
     request.Address !== node.Address ||
     !same(orEmpty(request.TaggedAddresses), orEmpty(node.TaggedAddresses)) ||
-    !same(orEmpty(request.NodeMeta), orEmpty(node.Meta))
+    !same(orEmpty(request.NodeMeta), orEmpty(node.Meta)) ||
+    !same(unknownOf(request), unknownOf(node))
   );
 }
 

@@ -4,8 +4,13 @@
  */
 
 import { textOf, toError } from '../../base/errors/text.ts';
+import {
+  isRefusedInRequests,
+  shownFieldName,
+  type UnknownFieldLog,
+} from '../../model/unknown-fields.ts';
 import type { CodecSteps } from '../../wire/msgpack/codec.ts';
-import { decode, encode } from '../../wire/msgpack/schema.ts';
+import { decode, decodeKeeping, encode } from '../../wire/msgpack/schema.ts';
 import {
   EMPTY_BODY,
   encodeResponse,
@@ -31,6 +36,7 @@ export interface ConversationOptions {
   readonly clock: Clock;
   /** Called with the method's name before a request is decoded. Throws to reject the request. */
   readonly admit?: (method: string, remote: Endpoint) => void;
+  readonly unknownField?: UnknownFieldLog;
   /** Answers a decoded request, or forwards it. */
   readonly dispatch: (
     served: ServedMethod,
@@ -66,6 +72,8 @@ class Conversation {
   #ended = false;
   #over = false;
   #heldBytes = 0;
+  /** The unknown fields of the request that has just been decoded. */
+  readonly #unknown = new Set<string>();
   readonly #pace = new WritePace();
 
   constructor(stream: ByteStream, options: ConversationOptions) {
@@ -164,10 +172,12 @@ class Conversation {
       return this.#fail(header, error);
     }
     try {
-      request = decode(found.served.method.request, body);
+      request = decodeKeeping(found.served.method.request, body, this.#unknown);
     } catch (error) {
       return this.#refuse(header, `codec.decoder: ${textOf(error)}`);
     }
+    const refusal = this.#unknown.size === 0 ? null : this.#judgeUnknown(header.ServiceMethod);
+    if (refusal !== null) return this.#fail(header, refusal);
     this.#blockingQuery = routeOf(found.served.method, request).blockingMs !== undefined;
     let reply: unknown;
     try {
@@ -193,6 +203,20 @@ class Conversation {
     // Many large responses that are not read by the peer would fill the memory.
     if (whenRoom === undefined || this.#over) say();
     else whenRoom(say);
+  }
+
+  /** The error for a request whose unknown fields cannot be accepted, or `null`. */
+  #judgeUnknown(method: string): string | null {
+    const names = [...this.#unknown];
+    this.#unknown.clear();
+    const refused = names.filter(isRefusedInRequests);
+    const [first] = refused;
+    const fate = first === undefined ? 'accepted' : 'refused';
+    for (const name of first === undefined ? names : refused) {
+      this.#options.unknownField?.(name, fate, method);
+    }
+    if (first === undefined) return null;
+    return `${method}: this server does not support the field ${shownFieldName(first)}: send the request without it`;
   }
 
   #reply(header: RequestHeader, served: ServedMethod, reply: unknown): void {

@@ -23,6 +23,7 @@ export interface RpcServerOptions {
   readonly insecureMethods?: readonly ServedMethod[];
   /** Called before a request is decoded. Throws to reject the request. */
   readonly admit?: NonNullable<ConversationOptions['admit']>;
+  readonly unknownField?: NonNullable<ConversationOptions['unknownField']>;
   /** Answers a request, or forwards it. Default: calls the method's own handler. */
   readonly dispatch?: (
     served: ServedMethod,
@@ -44,7 +45,7 @@ export class RpcServer {
   readonly registry: RpcRegistry;
   readonly insecureRegistry: RpcRegistry;
   readonly #clock: Clock;
-  readonly #admit: Pick<ConversationOptions, 'admit'>;
+  readonly #checks: Pick<ConversationOptions, 'admit' | 'unknownField'>;
   readonly #dispatch: NonNullable<RpcServerOptions['dispatch']>;
   readonly #sessions = new Set<YamuxSession>();
   readonly #singles = new Set<ByteStream>();
@@ -54,7 +55,8 @@ export class RpcServer {
     this.registry = new RpcRegistry(options.methods);
     this.insecureRegistry = new RpcRegistry(options.insecureMethods);
     this.#clock = options.clock;
-    this.#admit = options.admit === undefined ? {} : { admit: options.admit };
+    const { admit, unknownField } = options;
+    this.#checks = { ...(admit && { admit }), ...(unknownField && { unknownField }) };
     this.#dispatch =
       options.dispatch ?? (async (served, request, origin) => served.handle(request, origin));
   }
@@ -122,7 +124,7 @@ export class RpcServer {
     serveConversation(stream, {
       registry: this.registry,
       clock: this.#clock,
-      ...this.#admit,
+      ...this.#checks,
       dispatch: this.#dispatch,
       answered: (_method, error) => {
         this.#counts.calls += 1;

@@ -10,6 +10,7 @@ import { RpcError } from '../../rpc/method.ts';
 /** The registration as it will be written. Throws an RpcError with Consul's text. */
 export function preparedRegistration(request: RegisterRequest): RegisterRequest {
   refuseBadNode(request);
+  refusePeer(request);
   if (request.Address === '' && !request.SkipNodeUpdate) {
     throw new RpcError('Must provide address if SkipNodeUpdate is not set');
   }
@@ -21,6 +22,12 @@ export function preparedRegistration(request: RegisterRequest): RegisterRequest 
     Check: null,
     Checks: checks.length === 0 ? null : checks.map((check) => preparedCheck(check, request.Node)),
   };
+}
+
+/** Throws an RpcError: the state machine would skip such a write. */
+export function refusePeer({ PeerName }: { readonly PeerName: string }): void {
+  if (PeerName !== '')
+    throw new RpcError('cannot modify catalog data of a peer: leave PeerName empty');
 }
 
 /** Throws an RpcError for a node without a name or with an invalid ID. */

@@ -30,7 +30,7 @@ import {
 } from '../../state/store/index.ts';
 import { sortedTexts } from '../../world/sorted-texts.ts';
 import type { Steps } from '../../world/turns.ts';
-import { preparedRegistration } from './catalog-write.ts';
+import { preparedRegistration, refusePeer } from './catalog-write.ts';
 import type { EndpointDeps } from './deps.ts';
 import { answerList } from './list.ts';
 import { inCatalogRow, inService, withMergedSettings } from './merged-settings.ts';
@@ -48,6 +48,7 @@ function catalogWrites(deps: EndpointDeps): readonly ServedMethod[] {
     }),
     serve(method.CATALOG_DEREGISTER, async (request) => {
       if (request.Node === '') throw new RpcError('Must provide node');
+      refusePeer(request);
       await deps.raftApply(COMMAND_TYPES.Deregister, DeregisterRequest, request);
       return {};
     }),

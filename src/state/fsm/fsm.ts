@@ -4,13 +4,17 @@
  * on time or randomness.
  */
 
+import type { ConfigEntryRequest, ConfigEntryRow } from '../../model/config-entry.ts';
+import { laterSettings } from '../../model/config-entry-kinds.ts';
+import { type UnknownFieldLog, unknownFieldLog } from '../../model/unknown-fields.ts';
 import { IncompleteError, MalformedError, MsgpackReader } from '../../wire/msgpack/reader.ts';
 import type { Log } from '../../world/log/log.ts';
 import { Store } from '../store/store.ts';
+import { configEntriesTable } from '../store/tables.ts';
 import type { Effects, StoreError } from '../store/transaction.ts';
 import { TxnFailure } from '../store/write/txn.ts';
 import { ChunkAssembler, decodeChunkInfo, isVerifierCheckpoint } from './chunking.ts';
-import { IGNORE_UNKNOWN_FLAG } from './command-types.ts';
+import { COMMAND_TYPES, IGNORE_UNKNOWN_FLAG } from './command-types.ts';
 import { ChunkedResponse, type CommandResult, commandOf, type FsmResponse } from './commands.ts';
 import { FatalCommandError } from './errors.ts';
 import { restoreState } from './restore.ts';
@@ -35,6 +39,9 @@ export interface AppliedBatch {
 export class Fsm {
   readonly store: Store;
   readonly #log: Log;
+  readonly #unknownField: UnknownFieldLog;
+  /** The unknown fields that have been decoded and not yet logged. */
+  readonly #unknown = new Set<string>();
   readonly #chunks = new ChunkAssembler();
   /** Number of calls of `reset`. */
   #resets = 0;
@@ -42,6 +49,7 @@ export class Fsm {
   constructor(deps: { readonly log: Log; readonly store?: Store }) {
     this.store = deps.store ?? new Store();
     this.#log = deps.log;
+    this.#unknownField = unknownFieldLog(deps.log);
   }
 
   /**
@@ -51,6 +59,7 @@ export class Fsm {
    */
   apply(entries: readonly LogCommand[], throughIndex = 0): AppliedBatch {
     const responses = entries.map((entry) => this.#applyEntry(entry));
+    if (this.#unknown.size > 0) this.#logUnknown('the Raft log');
     return { responses, effects: this.store.publish(throughIndex) };
   }
 
@@ -80,6 +89,9 @@ export class Fsm {
     if (resets !== this.#resets) throw new Error('the state was reset during the restore');
     this.#chunks.restore(restored.pendingChunks);
     this.store.replace(restored.store, index);
+    for (const name of restored.unknownFields) this.#unknown.add(name);
+    for (const row of this.store.view().rows(configEntriesTable)) this.#noteSettings(row);
+    this.#logUnknown('a snapshot');
     if (restored.skippedTypes.size > 0) {
       this.#log.warn('snapshot holds records of a later version, which are left out', {
         types: Object.fromEntries(restored.skippedTypes),
@@ -103,10 +115,30 @@ export class Fsm {
     const command = commandOf(typeByte & ~IGNORE_UNKNOWN_FLAG);
     if (command === undefined) return this.#skipUnknown(index, typeByte);
     const outcome = decodable(index, typeByte, () => {
-      const body = command.body.decode(new MsgpackReader(data, 1));
+      const body = command.body.decode(new MsgpackReader(data, 1, this.#unknown));
+      if (typeByte === COMMAND_TYPES.ConfigEntry)
+        this.#noteSettings((body as ConfigEntryRequest).Entry);
       return this.store.apply(index, (tx) => command.apply(tx, body));
     });
     return outcome instanceof TxnFailure ? { Results: null, Errors: outcome.errors } : outcome;
+  }
+
+  /** Config entries are stored as bytes, so decoding them reports nothing. */
+  #noteSettings(row: ConfigEntryRow): void {
+    try {
+      for (const path of laterSettings(row)) {
+        this.#unknown.add(`${row.Kind}.${path.replace(/\[\d+\]/g, '')}`);
+      }
+    } catch (error) {
+      // A field of another type. The entry is stored anyway, as on all other servers.
+      if (!(error instanceof MalformedError)) throw error;
+      this.#unknown.add(row.Kind);
+    }
+  }
+
+  #logUnknown(from: string): void {
+    for (const name of this.#unknown) this.#unknownField(name, 'kept', from);
+    this.#unknown.clear();
   }
 
   #skipUnknown(index: number, typeByte: number): null {

@@ -60,6 +60,8 @@ export interface RestoredState {
   readonly pendingChunks: PendingChunks;
   /** Number of skipped records of later versions, by type. */
   readonly skippedTypes: ReadonlyMap<number, number>;
+  /** Names of the fields that records have kept without knowing them. */
+  readonly unknownFields: ReadonlySet<string>;
 }
 
 /** Reads a state. Rejects with a `DecodeError` for invalid bytes, and with errors of `chunks`. */
@@ -117,6 +119,7 @@ class Restorer {
   #type: number | undefined;
   #sawIndexRow = false;
   #pendingChunks: PendingChunks = new Map();
+  readonly #unknownFields = new Set<string>();
   readonly #skippedTypes = new Map<number, number>();
 
   constructor(store: Store, kept?: ReadonlySet<number>) {
@@ -141,6 +144,7 @@ class Restorer {
       lastIndex,
       pendingChunks: this.#pendingChunks,
       skippedTypes: this.#skippedTypes,
+      unknownFields: this.#unknownFields,
     };
   }
 
@@ -154,7 +158,11 @@ class Restorer {
       } else if (this.#type === undefined) {
         this.#type = bytes[0];
       } else {
-        this.#readRecord(this.#type, new MsgpackReader(bytes), this.#lastIndex);
+        this.#readRecord(
+          this.#type,
+          new MsgpackReader(bytes, 0, this.#unknownFields),
+          this.#lastIndex,
+        );
       }
       if (this.#type !== undefined) refuseForeignType(this.#type);
     } catch (error) {

@@ -18,6 +18,7 @@ import { Session } from '../../model/session.ts';
 import { SystemMetadataEntry } from '../../model/system-metadata.ts';
 import { FreeVirtualIP, ServiceVirtualIP } from '../../model/virtual-ip.ts';
 import type { Codec } from '../../wire/msgpack/codec.ts';
+import { unknownPart } from '../../wire/msgpack/unknown-fields.ts';
 import { MsgpackWriter } from '../../wire/msgpack/writer.ts';
 import { rawMessage } from '../../wire/protobuf.ts';
 import { onNode } from '../store/index-rows.ts';
@@ -187,5 +188,6 @@ function registrationOf(node: Node): RegisterRequest {
     NodeMeta: node.Meta,
     CreateIndex: node.CreateIndex,
     ModifyIndex: node.ModifyIndex,
+    ...unknownPart(node),
   });
 }

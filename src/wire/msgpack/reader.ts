@@ -42,10 +42,13 @@ export type MsgpackKind =
 
 export class MsgpackReader {
   readonly bytes: Buffer;
+  unknown: Set<string> | undefined;
   offset: number;
   #room = DECODED_BYTES_MAX;
 
-  constructor(bytes: Uint8Array, offset = 0) {
+  /** With `unknown`, structs keep the fields that they do not describe, and add their names to it. */
+  constructor(bytes: Uint8Array, offset = 0, unknown?: Set<string>) {
+    this.unknown = unknown;
     this.bytes = Buffer.isBuffer(bytes)
       ? bytes
       : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);

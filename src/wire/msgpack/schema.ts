@@ -2,7 +2,7 @@
  * Structs of the wire, described as data: one description gives the TypeScript type, the encoder
  * and the decoder. Encoding gives what Go's codec emits (keys sorted bytewise, nil for nil slices
  * and maps). Decoding accepts what Go's codec accepts (any key order, missing keys = zero, unknown
- * keys skipped, nil = zero, arrays as fields in order of declaration).
+ * keys skipped or kept, nil = zero, arrays as fields in order of declaration).
  */
 
 import { textOf } from '../../base/errors/text.ts';
@@ -17,6 +17,7 @@ import {
   USES_BEFORE_CODE,
 } from './struct-code.ts';
 import { type StructField, structSteps } from './struct-steps.ts';
+import { headerWithUnknown, readUnknown, unknownOf } from './unknown-fields.ts';
 import { type MsgpackWriter, written } from './writer.ts';
 
 /** Estimated memory of decoded values, bytes: see `MsgpackReader.charge`. */
@@ -52,6 +53,11 @@ export function tryDecode<T>(codec: Codec<T>, bytes: Uint8Array, offset = 0): De
 /** Decodes one value; throws `MalformedError` or `IncompleteError`. */
 export function decode<T>(codec: Codec<T>, bytes: Uint8Array, offset = 0): T {
   return codec.decode(new MsgpackReader(bytes, offset));
+}
+
+/** As `decode`, but unknown fields stay in the value. Their names are added to `names`. */
+export function decodeKeeping<T>(codec: Codec<T>, bytes: Uint8Array, names = new Set<string>()): T {
+  return codec.decode(new MsgpackReader(bytes, 0, names));
 }
 
 export const str: Codec<string> = {
@@ -344,7 +350,7 @@ export interface StructOptions<F extends FieldCodecs> {
  */
 export function struct<F extends FieldCodecs>(
   fields: F,
-  options: StructOptions<F> = {},
+  options: StructOptions<F> & { readonly name?: string } = {},
 ): StructCodec<StructOf<F>> {
   type T = StructOf<F>;
   const names = Object.keys(fields);
@@ -359,7 +365,12 @@ export function struct<F extends FieldCodecs>(
     of: (partial) => Object.assign(zero(), partial),
     isEmpty: () => false,
     encode: structEncoder(sorted) as Codec<T>['encode'],
-    decode: structDecoder(fields, sorted, zero as () => Fields) as Codec<T>['decode'],
+    decode: structDecoder(
+      options.name ?? '',
+      fields,
+      sorted,
+      zero as () => Fields,
+    ) as Codec<T>['decode'],
   };
   if (sorted.every(({ codec }) => codec.steps === undefined)) return whole;
   return { ...whole, steps: structSteps(sorted, whole) as CodecSteps<T> };
@@ -393,7 +404,9 @@ function structEncoder(sorted: readonly StructField[]): FieldsEncoder {
     if (uses === USES_BEFORE_CODE) encodeFields = generatedEncoder(sorted);
     let left = sorted.length;
     for (const { name, isEmpty } of omittable) if (isEmpty(record[name])) left -= 1;
-    writer.mapHeader(left);
+    const unknown = unknownOf(record);
+    if (unknown === undefined) writer.mapHeader(left);
+    else headerWithUnknown(writer, left, unknown, sorted);
     for (const { name, header, encode, isEmpty, omitEmpty } of sorted) {
       const field = record[name];
       if (omitEmpty && isEmpty(field)) continue;
@@ -405,6 +418,7 @@ function structEncoder(sorted: readonly StructField[]): FieldsEncoder {
 }
 
 function structDecoder(
+  owner: string,
   fields: FieldCodecs,
   sorted: readonly StructField[],
   zero: () => Fields,
@@ -432,9 +446,10 @@ function structDecoder(
         next += 1;
         continue;
       }
-      const place = places.get(reader.string());
+      const name = reader.string();
+      const place = places.get(name);
       const field = place === undefined ? undefined : sorted[place];
-      if (place === undefined || field === undefined) reader.skip();
+      if (place === undefined || field === undefined) readUnknown(reader, owner, name, value);
       else {
         value[field.name] = field.decode(reader);
         next = place + 1;

@@ -6,6 +6,7 @@
 
 import type { MsgpackReader } from './reader.ts';
 import type { StructField } from './struct-steps.ts';
+import { headerWithUnknown, UNKNOWN } from './unknown-fields.ts';
 import type { MsgpackWriter } from './writer.ts';
 
 export type Fields = Record<string, unknown>;
@@ -30,15 +31,23 @@ export function generatedEncoder(sorted: readonly StructField[]): FieldsEncoder 
     return omitEmpty ? `if (!omit${at}) ${write}` : write;
   });
   const make = new Function(
+    'headerWithUnknown',
+    'sorted',
     ...sorted.flatMap((_, at) => [`header${at}`, `encode${at}`, `isEmpty${at}`]),
     `return (writer, record) => {
       let count = ${sorted.length};
       ${reads.join('\n')}
-      writer.mapHeader(count);
+      const unknown = record.${UNKNOWN};
+      if (unknown === undefined) writer.mapHeader(count);
+      else headerWithUnknown(writer, count, unknown, sorted);
       ${writes.join('\n')}
     };`,
   );
-  return make(...sorted.flatMap(({ header, encode, isEmpty }) => [header, encode, isEmpty]));
+  return make(
+    headerWithUnknown,
+    sorted,
+    ...sorted.flatMap(({ header, encode, isEmpty }) => [header, encode, isEmpty]),
+  );
 }
 
 /**

@@ -78,7 +78,7 @@ async function missing(_: HttpRequest, { acls }: HttpContext): Promise<HttpAnswe
 }
 
 async function bootstrap(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const hasBody = (http.contentLength ?? 0) > 0;
+  const hasBody = (await http.body()).length > 0;
   const given = hasBody ? await decoded(http, json.bootstrapInput, 'Request') : {};
   const { datacenter: Datacenter } = context.agent.own;
   const request = ACLBootstrapRequest.of({ ...given, Datacenter });

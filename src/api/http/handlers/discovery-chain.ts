@@ -35,7 +35,7 @@ const overridesInput = objectInput(
     OverrideProtocol: strInput,
     OverrideConnectTimeout: duration,
   },
-  { name: 'discoveryChainReadRequest', unknown: 'ignore' },
+  { name: 'discoveryChainReadRequest', unknown: 'refuse values' },
 );
 const shownChain = nullable(chainJson);
 

@@ -33,7 +33,8 @@ async function fire(http: HttpRequest, { agent }: HttpContext): Promise<HttpAnsw
     tagFilter: query.get('tag'),
   };
   refuseFilters(filters);
-  const payload = (http.contentLength ?? 0) > 0 ? await http.body() : null;
+  const body = await http.body();
+  const payload = body.length > 0 ? body : null;
   const datacenter = query.get('dc') || agent.own.datacenter;
   const event = { name, payload, ...filters };
   const id = await agent.fireEvent(datacenter, event, requestToken(http) || agent.defaultToken());

@@ -101,8 +101,7 @@ async function create(http: HttpRequest, context: HttpContext): Promise<HttpAnsw
 }
 
 async function update(http: HttpRequest, context: HttpContext, id: string): Promise<HttpAnswer> {
-  // A chunked body has no length and is treated as missing, as client libraries expect.
-  const sent = (http.contentLength ?? 0) > 0;
+  const sent = (await http.body()).length > 0;
   const query = sent ? await decodedBody(http, preparedQueryInput) : EMPTY_QUERY;
   await apply(http, context, 'update', { ...query, ID: id });
   return emptyAnswer();

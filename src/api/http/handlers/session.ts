@@ -19,7 +19,7 @@ import {
 import { readOptions, refuseNamespace, requestToken } from '../options.ts';
 import { answerRead, shown, withDefaultToken } from '../read.ts';
 import type { Route } from '../router.ts';
-import { decodedBody } from './body.ts';
+import { decodedText } from './body.ts';
 import { rest } from './path.ts';
 
 const sessionsJson = sequence(sessionJson);
@@ -36,11 +36,8 @@ export const SESSION_ROUTES: readonly Route<HttpContext>[] = [
 
 async function create(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   refuseNamespace(http);
-  // A chunked body has no length and is treated as missing, as client libraries expect.
-  const body =
-    (http.contentLength ?? 0) > 0
-      ? await decodedBody(http, sessionCreateInput)
-      : sessionCreateInput.zero();
+  const text = (await http.body()).toString('utf8');
+  const body = text === '' ? sessionCreateInput.zero() : decodedText(text, sessionCreateInput);
   const id = await context.rpc.call(
     method.SESSION_APPLY,
     {
@@ -57,6 +54,7 @@ async function create(http: HttpRequest, context: HttpContext): Promise<HttpAnsw
 function sessionOf(body: SessionCreate, ownNode: string): Session {
   return Session.of({
     ...body,
+    ...{ ID: '', CreateIndex: 0, ModifyIndex: 0 },
     Node: body.Node ?? ownNode,
     Behavior: body.Behavior || 'release',
     ...boundTo(body),

@@ -73,7 +73,7 @@ export const bindingRuleInput = inputOf(ACLBindingRule);
 
 export const bootstrapInput = input.object(
   { BootstrapSecret: input.str },
-  { name: 'BootstrapRequest', unknown: 'ignore' },
+  { name: 'BootstrapRequest', unknown: 'refuse values' },
 );
 
 export const loginInput = input.object(
@@ -85,5 +85,5 @@ export const questionsInput = input.list(inputOf(ACLAuthorizationRequest));
 
 export const agentTokenInput = input.object(
   { Token: input.str },
-  { name: 'AgentToken', unknown: 'ignore' },
+  { name: 'AgentToken', unknown: 'refuse values' },
 );

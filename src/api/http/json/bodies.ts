@@ -13,7 +13,6 @@ import {
   str,
 } from '../../../model/json/input.ts';
 import { inputFields } from '../../../model/json/record-input.ts';
-import { without } from '../../../model/record.ts';
 import { Session } from '../../../model/session.ts';
 
 /** Clients may also send the token in this nested object. */
@@ -69,12 +68,13 @@ function unlessNull<T>(input: JsonInput<T>): JsonInput<T | undefined> {
 
 export const sessionCreateInput = object(
   {
-    ...without(inputFields(Session), 'ID', 'CreateIndex', 'ModifyIndex'),
+    // With ID and indexes, which clients send back. The server sets them.
+    ...inputFields(Session),
     Node: unlessNull(str),
     LockDelay: lockDelayInput,
     NodeChecks: optional(list(str)),
     Checks: optional(list(str)),
   },
-  { name: 'Session', unknown: 'ignore' },
+  { name: 'Session', unknown: 'refuse values' },
 );
 export type SessionCreate = InputOf<typeof sessionCreateInput>;

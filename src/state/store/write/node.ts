@@ -2,6 +2,7 @@
 
 import type { Node, RegisterRequest } from '../../../model/catalog.ts';
 import { HEALTH_CRITICAL, SERF_HEALTH_CHECK_ID } from '../../../model/health-check.ts';
+import { unknownOf, unknownPart } from '../../../wire/msgpack/unknown-fields.ts';
 import { onNode } from '../index-rows.ts';
 import { nodeById, nodeByName } from '../read/catalog.ts';
 import { same } from '../same.ts';
@@ -31,6 +32,7 @@ export function nodeOf(request: RegisterRequest): Node {
     Meta: request.NodeMeta,
     CreateIndex: request.CreateIndex,
     ModifyIndex: request.ModifyIndex,
+    ...unknownPart(request),
   };
 }
 
@@ -62,7 +64,8 @@ function sameNode(a: Node, b: Node): boolean {
     a.Address === b.Address &&
     a.Datacenter === b.Datacenter &&
     same(a.TaggedAddresses, b.TaggedAddresses) &&
-    same(a.Meta, b.Meta)
+    same(a.Meta, b.Meta) &&
+    same(unknownOf(a), unknownOf(b))
   );
 }
 

@@ -1,6 +1,7 @@
 /** Registration and deregistration: node, then service, then checks; all or nothing. */
 
 import type { DeregisterRequest, RegisterRequest } from '../../../model/catalog.ts';
+import { unknownOf } from '../../../wire/msgpack/unknown-fields.ts';
 import { nodeByName } from '../read/catalog.ts';
 import { same } from '../same.ts';
 import { servicesTable } from '../tables.ts';
@@ -36,7 +37,8 @@ function changesNode(tx: Transaction, request: RegisterRequest): boolean {
     node.Address !== request.Address ||
     node.Datacenter !== request.Datacenter ||
     !same(node.TaggedAddresses, request.TaggedAddresses) ||
-    !same(node.Meta, request.NodeMeta)
+    !same(node.Meta, request.NodeMeta) ||
+    !same(unknownOf(node), unknownOf(request))
   );
 }
 

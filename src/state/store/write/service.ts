@@ -2,6 +2,7 @@
 
 import { instanceFields, type NodeService } from '../../../model/catalog.ts';
 import { DEFAULT_WEIGHTS, type Weights } from '../../../model/service-parts.ts';
+import { unknownOf } from '../../../wire/msgpack/unknown-fields.ts';
 import { kindRowName, SERVICE_LAST_EXTINCTION, serviceRowName } from '../index-rows.ts';
 import { nodeByName } from '../read/catalog.ts';
 import { checksOf } from '../read/health.ts';
@@ -72,7 +73,9 @@ export function ensureService(tx: Transaction, node: string, given: NodeService)
 }
 
 export function sameService(a: NodeService, b: NodeService): boolean {
-  return COMPARED_FIELDS.every((field) => same(a[field], b[field]));
+  return (
+    COMPARED_FIELDS.every((field) => same(a[field], b[field])) && same(unknownOf(a), unknownOf(b))
+  );
 }
 
 /** Deletes an instance and its checks, if it exists. */
