@@ -89,6 +89,7 @@ function endpointSettings(plan: AgentPlan) {
   const { datacenter, primaryDatacenter, http, sessionTtlMinMs } = plan;
   return {
     datacenter,
+    domain: plan.domain,
     connect: { enabled: plan.connect.enabled, primary: datacenter === primaryDatacenter },
     queryTimes: { defaultMs: http.defaultQueryTimeMs, maxMs: http.maxQueryTimeMs },
     sessionTtlMinMs,

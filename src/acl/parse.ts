@@ -49,7 +49,7 @@ export function parseRules(text: string, syntax: RulesSyntax = 'current'): Polic
 }
 
 /** The parts of valid rules that have no effect, or no clear one. Throws a `RulesError`. */
-function doubtsAbout(text: string, syntax: RulesSyntax = 'current'): readonly string[] {
+export function doubtsAbout(text: string, syntax: RulesSyntax = 'current'): readonly string[] {
   const doubts: string[] = [];
   rulesIn(text, syntax, doubts);
   return [...new Set(doubts)];

@@ -344,6 +344,12 @@ function warnings(plan: AgentPlan, settings: Settings): readonly (ConfigIssue | 
         'Valid lengths are between 1 and 63 bytes.',
     ),
     warn(
+      plan.checks.remoteScripts && !plan.acls.enabled && plan.http.allowWriteFrom.length === 0,
+      'scripts.open',
+      'enable_script_checks without ACLs lets every client of the HTTP API run programs on this ' +
+        'host: use enable_local_script_checks, ACLs, or http_config.allow_write_http_from',
+    ),
+    warn(
       expect === 1,
       'expect.one',
       'BootstrapExpect is set to 1; this is the same as Bootstrap mode.',

@@ -13,6 +13,8 @@ import type {
   ServiceInfo,
 } from '../model/catalog.ts';
 import type { DatacenterIndexedCheckServiceNodes } from '../model/federation-state.ts';
+import { NODE_INFO_FIELDS } from '../model/filter/fields.ts';
+import { compileFilter } from '../model/filter/filter.ts';
 import type { HealthCheck } from '../model/health-check.ts';
 import type { Intention } from '../model/intention.ts';
 import type { PreparedQuery } from '../model/prepared-query.ts';
@@ -70,10 +72,12 @@ export function seesIntention(may: Authorizer, one: Intention): boolean {
   );
 }
 
-/** One node with its services by ID. As in Consul, rules are applied to these IDs, not to names. */
+/** One node with its services by ID. */
 export function shownByIds(node: NodeServices | null, may: Authorizer): NodeServices | null {
   if (node === null || !seesNode(may, { Node: node.Node?.Node ?? '' })) return null;
-  const services = Object.entries(node.Services ?? {}).filter(([id]) => seesService(may, id));
+  const services = Object.entries(node.Services ?? {}).filter(([, { Service }]) =>
+    seesService(may, Service),
+  );
   return { ...node, Services: Object.fromEntries(services) };
 }
 
@@ -82,12 +86,20 @@ export function shownList(node: NodeServiceList, may: Authorizer): NodeServiceLi
   return { ...node, Services: kept(node.Services, ({ Service }) => seesService(may, Service)) };
 }
 
-/** The nodes, with the services and checks that the token may see. */
-export function* shownDump(reply: IndexedNodeDump, may: Authorizer): Steps<IndexedNodeDump> {
+/**
+ * The nodes, with the services and checks that the token may see. `filter` is applied to that: which
+ * nodes pass would otherwise tell about hidden services.
+ */
+export function* shownDump(
+  reply: IndexedNodeDump,
+  may: Authorizer,
+  filter = '',
+): Steps<IndexedNodeDump> {
+  const passes = compileFilter<NodeInfo>(filter, NODE_INFO_FIELDS);
   const Dump: NodeInfo[] = [];
   for (const info of reply.Dump ?? []) {
     const shown = shownNodeInfo(may, info);
-    if (shown !== null) Dump.push(shown);
+    if (shown !== null && passes(shown)) Dump.push(shown);
     yield;
   }
   return { ...reply, Dump };

@@ -75,6 +75,9 @@ const OPEN: Readonly<Record<string, readonly string[]>> = {
     // This shows the command line of the agent, which may contain secrets. The other routes of this
     // kind return profiles of Go programs.
     'pprof with operator:read',
+    // Consul applies rules to the ID of a service here, which shows services of other names.
+    'catalog node map form, service:read on the name web',
+    'catalog node map form, service:read on the id web-1',
   ],
   // There is no web page.
   '31-http-config': ['root redirects to the ui', 'ui metrics proxy off'],

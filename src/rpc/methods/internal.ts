@@ -37,14 +37,14 @@ export const INTERNAL_NODE_INFO: RpcMethod<NodeSpecificRequest, IndexedNodeDump>
   name: 'Internal.NodeInfo',
   request: NodeSpecificRequest,
   reply: IndexedNodeDump,
-  needs: { shown: shownDump },
+  needs: { shown: (reply, may) => shownDump(reply, may) },
 };
 
 export const INTERNAL_NODE_DUMP: RpcMethod<DCSpecificRequest, IndexedNodeDump> = {
   name: 'Internal.NodeDump',
   request: DCSpecificRequest,
   reply: IndexedNodeDump,
-  needs: { shown: shownDump },
+  needs: { shown: (reply, may, { Filter }) => shownDump(reply, may, Filter) },
 };
 
 export const INTERNAL_SERVICE_DUMP: RpcMethod<ServiceDumpRequest, IndexedNodesWithGateways> = {

@@ -12,7 +12,7 @@ import { CALeafRequest, IssuedCert } from '../../model/connect-ca.ts';
 import { COMMAND_TYPES, type CommandType } from '../../state/fsm/command-types.ts';
 import type { Codec } from '../../wire/msgpack/codec.ts';
 import { goTimeFromUnixMs } from '../../wire/msgpack/time.ts';
-import { objectIdentifier, sequence } from '../../wire/tls/pki/der.ts';
+import { contentOf, objectIdentifier, sequence } from '../../wire/tls/pki/der.ts';
 import { isTagged } from '../../wire/tls/pki/extensions.ts';
 import { type ReadRequest, readRequest } from '../../wire/tls/pki/request.ts';
 import {
@@ -40,12 +40,15 @@ import { serialBytes, TRUST_DOMAIN } from './certificates.ts';
 const CLOCK_ALLOWANCE_MS = 60_000;
 const CLIENT_AUTH_OID = '1.3.6.1.5.5.7.3.2';
 const SERVER_AUTH_OID = '1.3.6.1.5.5.7.3.1';
+const DNS_NAME_TAG = 2;
 /** Types of subject alternative names that are copied: DNS names and IP addresses. */
-const COPIED_TAGS = [2, 7];
+const COPIED_TAGS = [DNS_NAME_TAG, 7];
 
 export interface LeafDeps extends AuthorityDeps {
   readonly datacenter: string;
   readonly primary: boolean;
+  /** Absent: `consul`. */
+  readonly domain?: string | undefined;
   readonly raftApply: <Request>(
     type: CommandType,
     codec: Codec<Request>,
@@ -61,6 +64,7 @@ export async function signLeaf(deps: LeafDeps, requestPem: string): Promise<Issu
   const request = readRequest(requestPem);
   const material = signingMaterial(deps, deps.primary);
   const identity = ownIdentity(deps, request, material);
+  refuseServerNames(request, deps.domain ?? 'consul');
   const serial = await nextSerial(deps);
   const leaf = issueLeaf(deps, request, material, identity, serial);
   const index = Number(
@@ -100,6 +104,10 @@ function ownIdentity(
   }
   const identity = readIdentity(uri);
   if (identity === null) throw new Error('SPIFFE ID in CSR must be a service or agent ID');
+  const namespace = /^spiffe:\/\/[^/]*\/ns\/([^/]+)\//.exec(uri)?.[1] ?? 'default';
+  if (namespace !== 'default') {
+    throw new Error(`SPIFFE ID in CSR has the namespace ${namespace}: there is only default`);
+  }
   const host = `${config.ClusterID}.${TRUST_DOMAIN}`;
   if (identity.kind === 'agent') return { ...identity, host };
   if (identity.datacenter !== datacenter) {
@@ -113,6 +121,22 @@ function ownIdentity(
     );
   }
   return identity;
+}
+
+/** What DNS names have before the domain in the place of a datacenter. */
+const LOOKUP_KINDS = ['service', 'node', 'query', 'connect', 'ingress', 'virtual'];
+
+/** Agents trust the mesh's CA, and know a server by `server.<datacenter>.<domain>` alone. */
+function refuseServerNames({ names }: ReadRequest, domain: string): void {
+  const ending = `.${domain.toLowerCase()}`;
+  for (const one of names.filter((name) => isTagged(name, DNS_NAME_TAG))) {
+    const name = contentOf(one).toString('latin1').toLowerCase().replace(/\.$/, '');
+    if (!name.endsWith(ending)) continue;
+    const [datacenter = '', role = ''] = name.slice(0, -ending.length).split('.').reverse();
+    if ((role === 'server' || role.includes('*')) && !LOOKUP_KINDS.includes(datacenter)) {
+      throw new Error(`the name ${name} in the CSR is reserved for servers: request another one`);
+    }
+  }
 }
 
 function issueLeaf(

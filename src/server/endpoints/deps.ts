@@ -171,6 +171,8 @@ export interface EndpointDeps {
   readonly replication?: ReplicationFacts | undefined;
   /** Whether Connect is enabled, and whether this is the primary datacenter. */
   readonly connect: { readonly enabled: boolean; readonly primary: boolean };
+  /** The domain in the names of servers. Absent: `consul`. */
+  readonly domain?: string;
   /** Certificates for agents that have none yet; `null` unless `auto_encrypt.allow_tls` is set. */
   readonly autoEncrypt: AutoEncryptFacts | null;
   /** Absent unless `auto_config.authorization.enabled` is set. */

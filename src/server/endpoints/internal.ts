@@ -44,9 +44,16 @@ export function internalEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
       }),
     ),
 
-    serve(method.INTERNAL_NODE_DUMP, async (request, origin) =>
-      answerList(deps, request, origin, { as: 'Dump', fields: NODE_INFO_FIELDS, rows: nodeDump }),
-    ),
+    serve(method.INTERNAL_NODE_DUMP, async (request, origin) => {
+      // With ACLs the filter is applied to what the token may see, but refused before any wait.
+      compileFilter(request.Filter, NODE_INFO_FIELDS);
+      const asked = deps.acls === null ? request : { ...request, Filter: '' };
+      return answerList(deps, asked, origin, {
+        as: 'Dump',
+        fields: NODE_INFO_FIELDS,
+        rows: nodeDump,
+      });
+    }),
 
     serve(method.INTERNAL_SERVICE_DUMP, (request, origin) =>
       answerServiceDump(deps, request, origin),

@@ -12,7 +12,12 @@ import { signService } from '../../../src/mesh/service-certificate.ts';
 import type { CASignRequest } from '../../../src/model/connect-ca.ts';
 import { callerBy, type RpcCaller, type RpcMethod, routeOf } from '../../../src/rpc/method.ts';
 import { answerOf, ROOT } from '../../support/acl-agent.ts';
-import { type AclCluster, type Member, startAclCluster } from '../../support/acl-cluster.ts';
+import {
+  type AclCluster,
+  type Member,
+  START_MS,
+  startAclCluster,
+} from '../../support/acl-cluster.ts';
 import {
   type Call,
   callsOnly,
@@ -75,7 +80,7 @@ beforeAll(async () => {
     ...seen.filter(([method, request]) => routeOf(method, request).access === 'write'),
     ...callsOnly(CSR),
   ];
-});
+}, START_MS);
 afterAll(() => cluster.stop());
 
 it.each<Member>(['leader', 'follower', 'client', 'secondary'])(

@@ -156,6 +156,16 @@ describe('HTTPS', () => {
     // The server may end without waiting for clients to disconnect.
     await open.drain();
   });
+
+  it('ends the work of each request that a client of HTTP/2 resets', async () => {
+    const { endpoint } = await listen({ tls });
+    const session = http2.connect(`https://127.0.0.1:${endpoint.port}`, { ca: testCa.certPem });
+    const streams = Array.from({ length: 50 }, () => session.request({ ':path': '/v1/wait' }));
+    await expect.poll(() => waiting.length, { timeout: 10_000 }).toBe(streams.length);
+    for (const stream of streams) stream.close(http2.constants.NGHTTP2_CANCEL);
+    await expect.poll(() => gone, { timeout: 10_000 }).toBe(streams.length);
+    session.destroy();
+  });
 });
 
 /** Leaves the socket of a killed agent behind. */

@@ -81,6 +81,15 @@ describe('federation anti-entropy', () => {
     expect((snapshot.context as AntiEntropyContext).index).toBe(7);
   });
 
+  test('pauses after a burst of writes, however often the gateways change', () => {
+    const pauseAfter = (writes: number): number => {
+      const rounds = Array.from({ length: writes }, () => [own(null), done(WRITE), pace]).flat();
+      const { snapshot } = run(federationAntiEntropyMachine, rounds.slice(0, -1));
+      return (snapshot.context as AntiEntropyContext).waitMs;
+    };
+    expect([pauseAfter(4), pauseAfter(5)]).toEqual([0, 5000]);
+  });
+
   test('a failed write is reported once; the record is read again after a pause', () => {
     const { did, value, snapshot } = run(federationAntiEntropyMachine, [
       own(null),

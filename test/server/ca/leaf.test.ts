@@ -117,3 +117,24 @@ it('signs the requested identity for an agent that does not know the cluster yet
   expect(isExpired(issued.CertPEM, clock.now())).toBe(false);
   expect(isExpired(issued.CertPEM, clock.now() + lifetimeMs)).toBe(true);
 });
+
+it('rejects a second identity, and a namespace', async () => {
+  const deps = await authority();
+  const uri = (namespace: string, name: string) =>
+    `spiffe://${hostOf(deps)}/ns/${namespace}/dc/dc1/svc/${name}`;
+  const two = requestOf(uri('default', 'web'), uriName(uri('default', 'db')));
+  await expect(signLeaf(deps, two)).rejects.toThrow('exactly one URI');
+  await expect(signLeaf(deps, requestOf(uri('other', 'web')))).rejects.toThrow('namespace other');
+});
+
+it('gives no service the name of a server', async () => {
+  const deps = { ...(await authority()), domain: 'lab' };
+  const uri = `spiffe://${hostOf(deps)}/ns/default/dc/dc1/svc/web`;
+  const sign = (name: string) => signLeaf(deps, requestOf(uri, taggedBytes(2, Buffer.from(name))));
+  for (const name of ['server.dc1.lab', 'one.Server.dc2.lab.', '*.dc1.lab', '*.server.dc1.lab']) {
+    await expect(sign(name)).rejects.toThrow('reserved for servers');
+  }
+  for (const name of ['server.service.lab', '*.ingress.dc1.lab', 'server.example.com']) {
+    await expect(sign(name)).resolves.toMatchObject({ Service: 'web' });
+  }
+});
