@@ -70,6 +70,14 @@ describe('with stamps', () => {
     expect([await list(later(50)), refused()]).toEqual([900, undefined]);
   });
 
+  test('copying goes on while a server without stamps leads the one that is asked', async () => {
+    const { list } = secondary();
+    await list(() => stamped(50));
+    const mixed: Answer = (_, { AllowStale }) =>
+      AllowStale ? stamped(60, { Epoch: '' }) : { Index: 61, TrustDomain: 'a.consul' };
+    expect([await list(mixed), await list(mixed)]).toEqual([61, 61]);
+  });
+
   test('a restore counts only if it came after the last copy', async () => {
     const { list } = secondary();
     await list(() => stamped(50));

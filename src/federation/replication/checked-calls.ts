@@ -47,6 +47,7 @@ interface Answer {
   readonly clusterId?: string | undefined;
 }
 
+type Expected = 'stamp' | 'no stamp';
 type By = AbortSignal | Caller | undefined;
 
 const FROM_LEADER = { MinQueryIndex: 0, AllowStale: false, RequireConsistent: true } as const;
@@ -56,8 +57,8 @@ export class CheckedCalls implements RpcCaller {
   readonly #deps: CheckedCallsDeps;
   /** By method: the index of the last accepted answer. */
   readonly #indexes = new Map<string, number>();
-  /** Whether the last answer had no stamp. */
-  #unstamped = false;
+  /** As the last answer was. */
+  #expected: Expected = 'stamp';
   #turn: Promise<unknown> = Promise.resolve();
 
   constructor(deps: CheckedCallsDeps) {
@@ -73,11 +74,17 @@ export class CheckedCalls implements RpcCaller {
     const stamped = withStamps(method);
     if (stamped === undefined) return this.#deps.rpc.call(method, request, by);
     const wanted = request as CopyRequest;
-    const first = await this.#ask(stamped, wanted, by);
+    const first = await this.#ask(stamped, wanted, by, this.#expected);
     if (await this.#inTurn(() => this.#acceptIfPlain(method.name, first)))
       return first.reply as Reply;
     // A follower that lags looks like a primary that has lost writes. Only the leader can tell.
-    const second = await this.#ask(stamped, { ...wanted, ...FROM_LEADER }, by);
+    // If the follower has no epoch, that leader may be a server that stamps nothing.
+    const second = await this.#ask(
+      stamped,
+      { ...wanted, ...FROM_LEADER },
+      by,
+      first.reply.PrimaryStamp?.Epoch ? 'stamp' : 'no stamp',
+    );
     await this.#inTurn(() => this.#decide(method.name, second));
     return second.reply as Reply;
   }
@@ -93,15 +100,21 @@ export class CheckedCalls implements RpcCaller {
     });
   }
 
-  async #ask(method: CopyMethod, request: CopyRequest, by: By): Promise<Answer> {
+  async #ask(
+    method: CopyMethod,
+    request: CopyRequest,
+    by: By,
+    expected: Expected,
+  ): Promise<Answer> {
     const { rpc, server } = this.#deps;
     const namesItsCluster = method.name === CONNECT_CA_ROOTS.name;
     const called = server();
     // Without a stamp, the answer counts only between two equal reports of the same server.
-    const before = this.#unstamped && !namesItsCluster ? await this.#clusterId(by) : undefined;
+    const before =
+      expected === 'no stamp' && !namesItsCluster ? await this.#clusterId(by) : undefined;
     const asked = this.#known()?.epoch || NO_EPOCH;
     const reply = await rpc.call(method, { ...request, PrimaryEpoch: asked }, by);
-    this.#unstamped = !reply.PrimaryStamp;
+    this.#expected = reply.PrimaryStamp ? 'stamp' : 'no stamp';
     if (reply.PrimaryStamp) return { reply, asked };
     if (namesItsCluster) return { reply, asked, clusterId: this.#idIn(reply as IndexedCARoots) };
     if (before === undefined) return { reply, asked };
@@ -131,7 +144,7 @@ export class CheckedCalls implements RpcCaller {
     const known = this.#known();
     const { Index, PrimaryStamp: stamp } = answer.reply;
     if (Index < (this.#indexes.get(method) ?? 0)) return false;
-    // If the leader has stamped its answers before, its word is needed.
+    // If the leader has stamped its answers before, only the leader counts.
     if (!stamp && known?.epoch) return false;
     if (this.#verdict(known, answer) !== 'follows') return false;
     await this.#accept(method, known, answer);

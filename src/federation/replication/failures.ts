@@ -39,6 +39,7 @@ const USUALLY_BRIEF = [
   'Federation states are currently disabled',
   'has no active root',
   'CA provider is nil',
+  'CA has not finished initializing',
   'has not recorded its identity',
 ];
 const BRIEF_MS = 30_000;

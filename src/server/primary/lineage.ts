@@ -29,7 +29,7 @@ import { goTimeFromUnixMs } from '../../wire/msgpack/time.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { Clock, Random } from '../../world/world.ts';
 
-/** A secondary that has missed more elections of its primary than this needs an operator's word. */
+/** A secondary that has missed more elections of its primary than this needs an operator's consent. */
 const EPOCHS_MAX = 1000;
 const EPOCH_BYTES = 6;
 
