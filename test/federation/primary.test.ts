@@ -1,16 +1,24 @@
 /** Goal: what operators meet when a primary is lost, doubled, upgraded or replaced by hand. */
 
 import { describe, expect, test } from 'vitest';
+import type { RunningAgent } from '../../actors/assembly/start.ts';
 import { SystemMetadataEntry, SystemMetadataRequest } from '../../src/model/system-metadata.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import { encodeCommand } from '../../src/state/fsm/raft-apply.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
-import { ROOT } from '../support/acl-agent.ts';
-import { aclSettings, Site } from '../support/sites.ts';
+import { answerOf, ROOT } from '../support/acl-agent.ts';
+import { aclSettings, restoreSnapshot, Site, saveSnapshot } from '../support/sites.ts';
+import { WholeFederation } from '../support/whole/federation.ts';
+import type { Dc } from '../support/whole/plan.ts';
 
 const CHECK = '/v1/connect/intentions/check?source=web&destination=db&stale';
 const JOIN = '/v1/operator/primary-join';
 const OPEN = { acl: { enabled: false } };
+
+interface Check {
+  readonly CheckID: string;
+  readonly Status: string;
+}
 
 function intention(Action: 'allow' | 'deny') {
   return { Kind: 'service-intentions', Name: 'db', Sources: [{ Name: 'web', Action }] };
@@ -39,10 +47,7 @@ function says(site: Site, part: string): Promise<void> {
 }
 
 async function replicationCheck(site: Site): Promise<string | undefined> {
-  const checks = await site.json<{ CheckID: string; Status: string }[]>(
-    'GET',
-    '/v1/health/checks/consul',
-  );
+  const checks = await site.json<Check[]>('GET', '/v1/health/checks/consul');
   return checks.find(({ CheckID }) => CheckID === 'acl-replication')?.Status;
 }
 
@@ -136,6 +141,55 @@ describe('a primary that has lost its disk', () => {
     await west.json('PUT', `${JOIN}?primary=east`);
     await copies(west, east, 'b');
     expect(await has(west, 'a')).toBe(false);
+  });
+
+  test('is restored for two secondaries behind gateways, although its own has moved', async () => {
+    const datacenters = ['dc1', 'dc2', 'dc3'] as const;
+    const whole = new WholeFederation({
+      seed: 1,
+      servers: 1,
+      gateways: 1,
+      pace: 'default',
+      datacenters,
+    });
+    const { simulation } = whole;
+    const agent = (dc: Dc) => whole.serversOf(dc)[0]?.agent as RunningAgent;
+    const ask = async (dc: Dc, target: string, body?: object): Promise<string> =>
+      (await simulation.settle(answerOf(agent(dc), body ? 'PUT' : 'GET', target, { body }))).text;
+    const copyChecks = async (dc: Dc): Promise<ReadonlySet<string>> => {
+      const checks = JSON.parse(await ask(dc, '/v1/health/state/any')) as Check[];
+      return new Set(
+        checks.filter(({ CheckID }) => CheckID.includes('copy')).map(({ Status }) => Status),
+      );
+    };
+    whole.startAll();
+    await simulation.run(20_000);
+    await ask('dc1', '/v1/config', intention('deny'));
+    await simulation.run(1000);
+    const states = await ask('dc2', '/v1/internal/federation-states');
+
+    const [server] = whole.serversOf('dc1');
+    server?.kill();
+    server?.host.disk.wipe();
+    whole.gatewaysOf('dc1')[0]?.move();
+    whole.startAll();
+    await simulation.run(90_000);
+    expect(await ask('dc2', '/v1/internal/federation-states')).toBe(states);
+    for (const dc of ['dc2', 'dc3'] as const) {
+      expect(await ask(dc, CHECK)).toContain('"Allowed":false');
+      expect(await ask(dc, JOIN)).toContain('it has lost its data');
+      expect(await copyChecks(dc)).toEqual(new Set(['critical']));
+    }
+
+    await restoreSnapshot(simulation, agent('dc1'), await saveSnapshot(simulation, agent('dc2')));
+    await ask('dc1', '/v1/config', { Kind: 'service-defaults', Name: 'after' });
+    await simulation.run(30_000);
+    for (const dc of ['dc2', 'dc3'] as const) {
+      expect(await ask(dc, CHECK)).toContain('"Allowed":false');
+      expect(await ask(dc, '/v1/config/service-defaults/after')).toContain('"Name":"after"');
+      expect(await ask('dc1', `/v1/catalog/nodes?dc=${dc}`)).toContain('server1');
+      expect(await copyChecks(dc)).toEqual(new Set(['passing']));
+    }
   });
 
   test('does not reach the secondary by a change of its CA settings', async () => {

@@ -160,30 +160,11 @@ export class Site {
   }
 
   saveSnapshot(): Promise<Buffer> {
-    const save = async (): Promise<Buffer> => {
-      const request = SnapshotRequest.of({ Op: SNAPSHOT_SAVE, Token: ROOT });
-      const { archive } = await this.agent.context.snapshots.exchange(request, NO_ARCHIVE);
-      const chunks: Uint8Array[] = [];
-      for await (const chunk of archive) chunks.push(chunk);
-      return Buffer.concat(chunks);
-    };
-    return this.#withZlib(save());
+    return saveSnapshot(this.simulation, this.agent);
   }
 
-  async restoreSnapshot(archive: Buffer): Promise<void> {
-    const request = SnapshotRequest.of({ Op: SNAPSHOT_RESTORE, Token: ROOT });
-    await this.#withZlib(this.agent.context.snapshots.exchange(request, once(archive)));
-  }
-
-  /** Archives are packed in real time, which simulated time must not outrun. */
-  async #withZlib<T>(work: Promise<T>): Promise<T> {
-    let isDone = false;
-    const done = (): void => {
-      isDone = true;
-    };
-    work.then(done, done);
-    while (!isDone) await this.simulation.run(5).then(() => sleep(1));
-    return work;
+  restoreSnapshot(archive: Buffer): Promise<void> {
+    return restoreSnapshot(this.simulation, this.agent, archive);
   }
 
   /** The files as they are now, also of servers that run. */
@@ -240,4 +221,35 @@ async function filesIn(disk: Disk, folder: string): Promise<(readonly [string, U
     found.push(...(content === undefined ? await filesIn(disk, path) : [[path, content] as const]));
   }
   return found;
+}
+
+export function saveSnapshot(simulation: Simulation, { context }: RunningAgent): Promise<Buffer> {
+  const save = async (): Promise<Buffer> => {
+    const request = SnapshotRequest.of({ Op: SNAPSHOT_SAVE, Token: ROOT });
+    const { archive } = await context.snapshots.exchange(request, NO_ARCHIVE);
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of archive) chunks.push(chunk);
+    return Buffer.concat(chunks);
+  };
+  return withZlib(simulation, save());
+}
+
+export async function restoreSnapshot(
+  simulation: Simulation,
+  { context }: RunningAgent,
+  archive: Buffer,
+): Promise<void> {
+  const request = SnapshotRequest.of({ Op: SNAPSHOT_RESTORE, Token: ROOT });
+  await withZlib(simulation, context.snapshots.exchange(request, once(archive)));
+}
+
+/** Archives are packed in real time, which simulated time must not outrun. */
+async function withZlib<T>(simulation: Simulation, work: Promise<T>): Promise<T> {
+  let isDone = false;
+  const done = (): void => {
+    isDone = true;
+  };
+  work.then(done, done);
+  while (!isDone) await simulation.run(5).then(() => sleep(1));
+  return work;
 }
