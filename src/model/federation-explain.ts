@@ -107,6 +107,11 @@ export const Survey = struct({
   /** The rules that it lacks. */
   TokenLacks: list(str),
   Copying: pointer(CopyFacts),
+  /**
+   * Only if `To` cannot walk itself: `answered` if it has forwarded a call back to the server's
+   * datacenter, else the error.
+   */
+  CallBack: str,
   /** Since when the server's calls to `To` fail; 0 if they do not. */
   DownSinceMs: f64,
 });

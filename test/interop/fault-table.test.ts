@@ -32,7 +32,8 @@ function table(
   played: readonly Row[],
   more: (lab: ProcessLab) => void = () => {},
 ): void {
-  describe(title, TOGETHER, () => {
+  // Elections of three servers need a processor that is not busy with starting programs.
+  describe(title, servers === 1 ? TOGETHER : {}, () => {
     describe('explain', { concurrent: false }, () => {
       const lab = new ProcessLab({ servers, gateways }, peers);
       beforeAll(() => lab.build(), 180_000);
@@ -113,13 +114,6 @@ table(
   },
 );
 
-table(
-  'three servers and two gateways',
-  [3, 2],
-  {},
-  rows(/west refuses/, /is expired/, /gateway is killed/),
-);
-
 if (envoy !== null) {
   const outside = (row: Row): Row =>
     row.id.startsWith('tcp.')
@@ -142,10 +136,29 @@ if (consul !== null) {
     /another gossip key/,
     /another CA/,
     /east drops/,
-    /of east lacks -expose/,
     /ACLs are off/,
   );
   table('a primary of Consul', [1, 1], { consul: { path: consul, site: 'east' } }, primary);
+  const [closed] = rows(/east drops/) as [Row];
+  const wayBack: Row = {
+    ...closed,
+    name: 'it cannot call back',
+    at: 'east',
+    id: 'call.no-way-back',
+    datacenter: 'west',
+    cause: /^east reaches west, but a call from west to east fails/,
+    remedy: /^Allow TCP from west to [\d.]+:8443/,
+  };
   const secondary = rows(/is expired/, /west refuses/, /large packets/);
-  table('a secondary of Consul', [1, 1], { consul: { path: consul, site: 'west' } }, secondary);
+  table('a secondary of Consul', [1, 1], { consul: { path: consul, site: 'west' } }, [
+    ...secondary,
+    wayBack,
+  ]);
 }
+
+table(
+  'three servers and two gateways',
+  [3, 2],
+  {},
+  rows(/west refuses/, /is expired/, /gateway is killed/),
+);

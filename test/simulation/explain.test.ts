@@ -217,4 +217,17 @@ describe.each(seeds([2]))('explain, seed %i', (seed) => {
     await lab.pause(1_000);
     expect(open()).toBeLessThanOrEqual(before + 1);
   });
+
+  it('explains the way between two secondaries when asked in the primary', LIMIT, async () => {
+    await lab.restart('twin', { datacenter: 'north' });
+    const explain = () => lab.explain('east', 'west', 'north', TOKENS.reader);
+    await lab.until('the join of north', async () => (await explain()).healthy);
+    expect(new Set((await explain()).hops.map(({ from }) => from))).toEqual(
+      new Set(['west', 'north']),
+    );
+    lab.wall('twin', 'refuses');
+    // The primary asks north on a connection that was open before.
+    const { cause } = await explain();
+    expect(cause).toMatch(/^The gateway of west is refused at .* north reaches west\.$/);
+  });
 });

@@ -66,7 +66,9 @@ function described(explanation: Explanation, terminal: Terminal): string {
     const title = printable(`${hop.from} -> ${hop.to}`);
     return [...(begins ? [...(at > 0 ? [''] : []), title] : []), rows[at] ?? ''];
   });
-  const untried = hops.find(({ status, hop }) => status === 'skipped' && hop === 'call');
+  const isTried = (start: string): boolean =>
+    hops.some((line) => line.from === start && line.hop === 'call' && line.status === 'ok');
+  const untried = hops.find((line) => !isTried(line.from));
   const well =
     untried === undefined
       ? `${from} and ${to} reach each other.`

@@ -103,6 +103,9 @@ export function gossipFindings(survey: Survey, peer: ServerProfile | undefined):
     const remedy = `Servers join again by themselves: wait a minute, then repeat this command.`;
     return [failed('membership', fault('gossip.not-joined', cause, remedy))];
   }
+  if (Gossip !== 'answered' && Self.ThroughGateways) {
+    return [note('gossip', `${to} has not answered a ping in time, so the keys were not compared`)];
+  }
   const key = Gossip === 'answered' ? `${to} accepts the key; ` : '';
   return [
     ok('gossip', `${key}${alive} of its ${Members.length} servers are alive in the WAN pool`),

@@ -3,12 +3,11 @@
 import { textOf } from '../../base/errors/text.ts';
 import type { Explanation, Survey } from '../../model/federation-explain.ts';
 import type { RpcPool } from '../../rpc/client/pool.ts';
-import { DIAL_KINDS } from '../../rpc/dialer.ts';
 import { FEDERATION_SURVEY } from '../../rpc/methods/federation-explain.ts';
 import { STATUS_PING } from '../../rpc/methods/status.ts';
 import type { RouterView } from '../../rpc/router-view.ts';
 import { pause } from '../../world/pause.ts';
-import { knownAbout, SURVEY_MS, type SurveyDeps, survey, waysTo } from './survey.ts';
+import { callsTo, knownAbout, SURVEY_MS, type SurveyDeps, survey, waysTo } from './survey.ts';
 import { type Side, verdictOf } from './verdict.ts';
 import { type Call, Walk } from './walk.ts';
 
@@ -70,10 +69,9 @@ function reach(deps: ExplainDeps, walk: Walk, datacenter: string): Promise<Call>
     found = true;
     return call;
   };
-  const fresh = [...usual, ...(isDialed ? direct : [])].map(async ({ via, dial }) => {
-    const opening = dial?.() ?? walk.open(via, datacenter, DIAL_KINDS['rpc-single'].alpn);
-    return answering(walk.callsOn(await walk.keep(opening)));
-  });
+  const fresh = [...usual, ...(isDialed ? direct : [])].map((way) =>
+    callsTo(walk, way).then(answering),
+  );
   const pooled = async (): Promise<Call> => {
     await pause(deps.world.clock, OPEN_CONNECTION_AFTER_MS);
     const [server] =

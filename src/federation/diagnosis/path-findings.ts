@@ -54,11 +54,8 @@ export function pathFindings(survey: Survey): readonly Finding[] {
 function spareFinding(probe: PathProbe): Finding {
   const { Via, Source, Error: error } = probe;
   if (isAnswered(probe))
-    return ok('address', `${Via}, from ${Source}, answers without a local gateway`);
-  return note(
-    'address',
-    `${Via}, from ${Source}, does not answer without a local gateway: ${error}`,
-  );
+    return ok('address', `${Via}, from ${Source}, also answers the server directly`);
+  return note('address', `${Via}, from ${Source}, does not answer the server directly: ${error}`);
 }
 
 function serverFinding(probe: PathProbe, survey: Survey): Finding {
@@ -175,12 +172,14 @@ function observedFault(probe: PathProbe, survey: Survey): Fault {
   const dialed = dialedOf(probe, survey);
   const { from, to } = dialed;
   const { Failed, Failure: failure, Via, Error: error } = probe;
-  if (Failed === 'large-packet' && failure === 'timeout') {
+  if ((Failed === 'large-packet' || Failed === 'call') && failure === 'timeout') {
+    // The first call follows the caller's certificate, which may already fill a packet.
+    const passing = Failed === 'call' ? 'TLS begins' : 'small calls pass';
     return {
       id: 'packet.lost',
       hop: 'large-packet',
       datacenter: from,
-      cause: `TCP connects from ${from} to ${to} and small calls pass, but large packets get lost.`,
+      cause: `TCP connects from ${from} to ${to} and ${passing}, but large packets get lost.`,
       remedy: mtuRemedy(dialed),
     };
   }

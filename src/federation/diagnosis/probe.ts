@@ -18,6 +18,9 @@ import { OutOfTime, type Walk } from './walk.ts';
 /** More than twenty packets of the usual size, and three of the largest. */
 export const LARGE_BYTES = 32 * 1024;
 
+/** A server that has waited in vain for the rest of a handshake closes after 5 s. */
+const SILENCE_MS = 3_500;
+
 export interface Way {
   readonly from: string;
   readonly to: string;
@@ -38,6 +41,7 @@ export async function probePath(walk: Walk, way: Way, answered: () => void): Pro
     seen = { ...seen, ...more };
   };
   let trace: Promise<Trace> | undefined;
+  let startMs = Number.POSITIVE_INFINITY;
   const throughGateway = async (): Promise<ByteStream> => {
     const stream = await walk.connect(via);
     note({ Failed: 'tls' });
@@ -49,7 +53,7 @@ export async function probePath(walk: Walk, way: Way, answered: () => void): Pro
     const stream = await (way.dial === undefined ? throughGateway() : walk.keep(way.dial()));
     note({ Certificate: certificateFacts(stream.tls?.peer), Failed: 'call' });
     const call = walk.callsOn(stream);
-    const startMs = clock.monotonic();
+    startMs = clock.monotonic();
     const leader = await call(STATUS_LEADER, DCSpecificRequest.of({ Datacenter: to }));
     note({ CallMs: clock.monotonic() - startMs, HasLeader: leader !== '', Failed: 'large-packet' });
     answered();
@@ -57,7 +61,8 @@ export async function probePath(walk: Walk, way: Way, answered: () => void): Pro
     const echo = await call(FEDERATION_ECHO, { From: from, Padding }).catch(unlessRefused);
     note({ Peer: echo?.Profile ?? null, Failed: '' });
   } catch (error) {
-    note({ Failure: failureOf(error), Error: textOf(error) });
+    const wasSilent = !(error instanceof RpcError) && clock.monotonic() - startMs > SILENCE_MS;
+    note({ Failure: wasSilent ? 'timeout' : failureOf(error), Error: textOf(error) });
     if (error instanceof TlsError) {
       note({ Failed: 'tls', Certificate: certificateFacts(error.certificate) });
     }

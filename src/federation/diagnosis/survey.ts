@@ -1,5 +1,6 @@
 /** Walks from this server to another datacenter on every way that it knows, all at once. */
 
+import { textOf } from '../../base/errors/text.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import { type PathProbe, type ServerProfile, Survey } from '../../model/federation-explain.ts';
@@ -7,6 +8,7 @@ import type { MembersView } from '../../model/member.ts';
 import { DIAL_KINDS, type Dialer } from '../../rpc/dialer.ts';
 import type { RpcCaller } from '../../rpc/method.ts';
 import { FEDERATION_COPIES } from '../../rpc/methods/federation-explain.ts';
+import { STATUS_LEADER } from '../../rpc/methods/status.ts';
 import { federationStates } from '../../state/store/read/small-tables.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import { pause } from '../../world/pause.ts';
@@ -16,7 +18,7 @@ import { probePath, type Way } from './probe.ts';
 import { gatewayFacts, serverNames, serversIn } from './profile.ts';
 import { probeToken, type TokenSettings } from './token-probe.ts';
 import { tracePath } from './trace.ts';
-import { Walk, type WalkDeps } from './walk.ts';
+import { type Call, Walk, type WalkDeps } from './walk.ts';
 
 export const SURVEY_MS = 5_500;
 
@@ -110,11 +112,15 @@ export async function survey(deps: SurveyDeps, to: string): Promise<Survey> {
   const spare = new Walk(deps, SURVEY_MS);
   let beyond: Promise<Partial<Survey>> | undefined;
   let servers: Promise<readonly PathProbe[]> | undefined;
-  const probe = (on: Walk, way: Way): Promise<PathProbe> =>
-    probePath(on, way, () => {
+  let back: Promise<string> | undefined;
+  const probe = async (on: Walk, way: Way): Promise<PathProbe> => {
+    const seen = await probePath(on, way, () => {
       beyond ??= probeBeyond(deps, walk, known, way);
       if (way.source === 'catalog') servers ??= probeServers(walk, known, way);
     });
+    if (seen.Failed === '' && seen.Peer === null) back ??= callBack(walk, way);
+    return seen;
+  };
   const directly = needsDirect(deps, known, usual).then((needed) =>
     Promise.all((needed ? direct : []).map((way) => probe(spare, way))),
   );
@@ -125,7 +131,8 @@ export async function survey(deps: SurveyDeps, to: string): Promise<Survey> {
     spare.end();
   }
   const Probes = [...probes, ...(await directly), ...((await servers) ?? [])];
-  const all = { ...known, ...(await beyond), Probes, Copying: await copying };
+  const CallBack = (await back) ?? '';
+  const all = { ...known, ...(await beyond), Probes, Copying: await copying, CallBack };
   walk.end();
   spare.end();
   return all;
@@ -145,7 +152,7 @@ async function needsDirect(
   if (gateways.length === 0) return false;
   const traces = await Promise.all(
     gateways.map(({ from, via }) =>
-      tracePath(deps.world, { from, via, serverName: null, timeoutMs: 500 }),
+      tracePath(deps.world, { from, via, serverName: null, timeoutMs: 1_500 }),
     ),
   );
   return traces.every(({ notes }) => notes.length === 0);
@@ -161,8 +168,7 @@ function probeServers(walk: Walk, { Members }: Survey, way: Way): Promise<readon
 async function probeBeyond(deps: SurveyDeps, walk: Walk, known: Survey, way: Way) {
   const token = async (): Promise<Partial<Survey>> => {
     if (way.to !== known.Self.Primary) return {};
-    const opening = way.dial?.() ?? walk.open(way.via, way.to, DIAL_KINDS['rpc-single'].alpn);
-    const call = walk.callsOn(await walk.keep(opening));
+    const call = await callsTo(walk, way);
     return probeToken(call, { primary: way.to, clock: deps.world.clock }, deps.token());
   };
   const [Gossip, observed] = await Promise.all([
@@ -171,6 +177,20 @@ async function probeBeyond(deps: SurveyDeps, walk: Walk, known: Survey, way: Way
     token().catch(() => ({})),
   ]);
   return { Gossip, ...observed };
+}
+
+/** Calls on a new connection to any server on this way. */
+export async function callsTo(walk: Walk, { via, to, dial }: Way): Promise<Call> {
+  const opening = dial?.() ?? walk.open(via, to, DIAL_KINDS['rpc-single'].alpn);
+  return walk.callsOn(await walk.keep(opening));
+}
+
+/** Any server forwards this call, though perhaps on a connection that it has opened long ago. */
+async function callBack(walk: Walk, way: Way): Promise<string> {
+  const call = await callsTo(walk, way).catch(() => undefined);
+  if (call === undefined) return '';
+  const request = DCSpecificRequest.of({ Datacenter: way.from });
+  return call(STATUS_LEADER, request).then(() => 'answered', textOf);
 }
 
 async function copyingOf({ rpc }: SurveyDeps, walk: Walk, { Self }: Survey) {

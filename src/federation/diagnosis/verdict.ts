@@ -19,7 +19,7 @@ import {
   tokenFindings,
   unknownDatacenterFindings,
 } from './datacenter-findings.ts';
-import { type Failure, type Finding, failed, RANKS, skipped } from './findings.ts';
+import { type Failure, type Finding, failed, ok, RANKS, skipped } from './findings.ts';
 import { isAnswered, pathFindings } from './path-findings.ts';
 
 /** What one datacenter observes toward the other, or why that is not known. */
@@ -93,14 +93,24 @@ function directionOf(from: string, to: string, side: Side, opposite: Side): Dire
   };
 }
 
-/** What can be said about a datacenter that cannot be asked, from its federation state. */
-function heardOf(datacenter: string, opposite: Side): readonly Finding[] {
+/** Whether a datacenter that cannot walk has forwarded a call back. */
+function heardOf(from: string, opposite: Side): readonly Finding[] {
   const survey = surveyOf(opposite);
-  if (!survey?.Self.ThroughGateways || !survey.Probes.some(isAnswered)) return [];
-  const own = survey.Self.Gateways.filter(({ ExposesServers }) => ExposesServers);
-  if (own.length === 0) return [];
-  const addresses = own.map(({ Wan }) => Wan).join(', ');
-  return [skipped('address', `not tried: ${datacenter} must reach ${addresses}`)];
+  if (survey === undefined || survey.CallBack === '') return [];
+  const { Datacenter: to, Gateways } = survey.Self;
+  if (survey.CallBack === 'answered') {
+    return [ok('call', `${from} forwards a call to ${to}, perhaps on a connection that was open`)];
+  }
+  const addresses = Gateways.filter(({ ExposesServers }) => ExposesServers).map(({ Wan }) => Wan);
+  return [
+    failed('membership', {
+      id: 'call.no-way-back',
+      hop: 'call',
+      datacenter: from,
+      cause: `${to} reaches ${from}, but a call from ${from} to ${to} fails: ${survey.CallBack}.`,
+      remedy: `Allow TCP from ${from} to ${addresses.join(' and ') || `the servers of ${to}`}. If that is open, the logs of the servers and gateways of ${from} have the reason.`,
+    }),
+  ];
 }
 
 function findingsOf(survey: Survey, opposite: ServerProfile | undefined): readonly Finding[] {

@@ -40,6 +40,8 @@ export const GOSSIP_KEY = 'pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=';
 export const PORT = 8443;
 
 export interface ServerSettings {
+  /** Absent: the name of the site, and `west` for the twin. */
+  readonly datacenter?: string;
   readonly primary: string;
   readonly encrypt: string;
   readonly acls: boolean;
@@ -296,7 +298,7 @@ export abstract class Lab {
     const { primary, encrypt, acls, replicationToken, throughGateways, domain, certificate } =
       this.#settingsOf(site);
     const { servers, gateways, pace } = this.shape;
-    const datacenter = site === 'twin' ? 'west' : site;
+    const datacenter = this.#settingsOf(site).datacenter ?? (site === 'twin' ? 'west' : site);
     const node = `${site}-${number}`;
     const isSecondary = primary !== datacenter;
     const tokens = {

@@ -321,7 +321,7 @@ export const ROWS: readonly Row[] = [
       'west',
       'drops large packets',
       'packet.lost',
-      /small calls pass, but large packets get lost/,
+      /^TCP connects from east to west .*, but large packets get lost/,
     ),
     datacenter: 'east',
     remedy: /^Check the MTU between east and west/,

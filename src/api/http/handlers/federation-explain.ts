@@ -1,5 +1,6 @@
 /** `/v1/federation/explain`: walks the way between two datacenters now. */
 
+import { textOf } from '../../../base/errors/text.ts';
 import {
   ExplainRequest,
   type Explanation,
@@ -27,6 +28,10 @@ const TOO_LATE =
   'No server has answered in time: none is reachable, or the token cannot be checked without the ' +
   'primary datacenter. Ask the agent of a server, with its recovery token (acl.tokens.agent_recovery).';
 
+const NOT_OURS =
+  'The server that answered runs Consul or an earlier version, which cannot explain. Ask the agent ' +
+  'of a mobius server, in this datacenter or the other one.';
+
 export const FEDERATION_EXPLAIN_ROUTES: readonly Route<HttpContext>[] = [
   { path: '/v1/federation/explain', methods: ['GET'], handler: explain },
 ];
@@ -45,7 +50,11 @@ async function explain(http: HttpRequest, context: HttpContext): Promise<HttpAns
       : rpc.call(FEDERATION_EXPLAIN_OWN, ExplainRequest.of(asked), http.signal);
   const explanation = await new Promise<Explanation>((resolve, reject) => {
     const timer = clock.setTimeout(() => reject(new HttpError(504, TOO_LATE)), ANSWER_MS);
-    answer.then(resolve, reject).finally(() => clock.clearTimeout(timer));
+    answer.then(resolve, (error) => reject(worded(error))).finally(() => clock.clearTimeout(timer));
   });
   return jsonAnswer(JSON.stringify(explanation));
+}
+
+function worded(error: unknown): unknown {
+  return textOf(error).includes("can't find method") ? new HttpError(501, NOT_OURS) : error;
 }
