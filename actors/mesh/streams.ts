@@ -1,7 +1,12 @@
 /** The streams of proxies, each with its `proxy-stream` machine. */
 
 import { type Actor, type AnyActorRef, createActor } from 'xstate';
-import { type ProxyStreamEvent, proxyStreamMachine } from '../../machines/mesh/proxy-stream.ts';
+import { withFastPath } from '../../machines/fast-path.ts';
+import {
+  type ProxyStreamEvent,
+  proxyStreamFastPath,
+  proxyStreamMachine,
+} from '../../machines/mesh/proxy-stream.ts';
 import { LISTENER_TYPE } from '../../src/mesh/xds/envoy.ts';
 import type { XdsStream } from '../../src/mesh/xds/grpc.ts';
 import type { ProxyRequest } from '../../src/mesh/xds/protocol.ts';
@@ -49,7 +54,7 @@ export class ProxyStreams {
   constructor(options: ProxyStreamsOptions) {
     this.#options = options;
     this.#warn = limitedWarnings(options.log, options.clock);
-    this.#logic = proxyStreamMachine.provide({
+    this.#logic = withFastPath(proxyStreamMachine, proxyStreamFastPath).provide({
       actions: {
         follow: ({ self }, { proxy }) => {
           // XState does not expect an actor to be created inside an action.
@@ -95,11 +100,11 @@ export class ProxyStreams {
   }
 
   #enforceLimits(open: Open, request: ProxyRequest, named: string): void {
-    const snapshot = open.actor.getSnapshot();
-    const proxy = snapshot.context.proxy || named;
-    const complaint = requestComplaint(snapshot.context.exchange.types, request, named);
+    const { context } = open.actor.getSnapshot();
+    const proxy = context.proxy || named;
+    const complaint = requestComplaint(context.exchange.types, request, named);
     if (complaint !== null) this.#refuse(open, complaint);
-    else if (snapshot.matches('configured') || this.#options.isRegistered(proxy)) {
+    else if (context.resources.size > 0 || this.#options.isRegistered(proxy)) {
       this.#unregistered.forget(open);
     } else {
       for (const oldest of this.#unregistered.count(open, request, named)) {

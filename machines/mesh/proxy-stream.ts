@@ -8,6 +8,7 @@
 import { setup } from 'xstate';
 import type { ResourceSet } from '../../src/mesh/xds/encoded.ts';
 import type { ExchangeForm, ProxyRequest, ProxyResponse } from '../../src/mesh/xds/protocol.ts';
+import type { FastPath } from '../fast-path.ts';
 import {
   type ExchangeState,
   refusedResources,
@@ -103,15 +104,23 @@ function nameOf(url: string): string {
   return url.slice(url.lastIndexOf('.') + 1);
 }
 
-const answer = s.assign(({ context, event }) => {
+function answered(context: ProxyStreamContext, event: ProxyStreamEvent): ProxyStreamContext {
   const resources = event.type === 'resources.changed' ? event.resources : context.resources;
   const taken =
     event.type === 'request.received'
       ? takeRequest(context.exchange, event.request, resources)
       : context.exchange;
   const { state, responses } = respond(taken, resources);
-  return { exchange: state, responses, resources };
-});
+  return {
+    proxy: context.proxy,
+    refusals: context.refusals,
+    exchange: state,
+    responses,
+    resources,
+  };
+}
+
+const answer = s.assign(({ context, event }) => answered(context, event));
 
 const send = {
   type: 'send',
@@ -188,3 +197,14 @@ export const proxyStreamMachine = s.createMachine({
     ended: { type: 'final' },
   },
 });
+
+/** Changes and their acknowledgements, as long as the proxy has refused nothing. */
+export const proxyStreamFastPath: FastPath<typeof proxyStreamMachine> = (snapshot, event) => {
+  const isConfigured = typeof snapshot.value === 'object';
+  if (!isConfigured || snapshot.context.refusals.length > 0) return undefined;
+  if (event.type !== 'resources.changed') {
+    if (event.type !== 'request.received' || event.request.refusal !== '') return undefined;
+  }
+  const context = answered(snapshot.context, event);
+  return { context, orders: [{ type: 'send', params: { responses: context.responses } }] };
+};

@@ -15,15 +15,11 @@ import { silentLog } from '../../src/world/log/log.ts';
 import { createSimulation, type Simulation } from '../../src/world/simulated/simulation.ts';
 import { type MeshAgent, startMeshAgent } from '../support/mesh-agents.ts';
 import { resourceJson } from '../support/proto-json.ts';
+import { seeds } from '../support/seeds.ts';
 import { SimulatedEnvoy } from '../support/simulated-envoy.ts';
 import { createSimulatedClient } from '../support/whole/agent-client.ts';
 import { shuffled } from '../support/whole/random-faults.ts';
 
-const FIRST_SEED = Number(process.env['MOBIUS_SEED'] ?? 1);
-const SEEDS = Array.from(
-  { length: Number(process.env['MOBIUS_SEEDS'] ?? 1) },
-  (_, n) => FIRST_SEED + n,
-);
 const PROXIES = ['web-sidecar-proxy', 'gateway'];
 /** Prepared queries and the list of datacenters are read every 5 s; federation states wait too. */
 const SETTLED_MS = 12_000;
@@ -195,32 +191,35 @@ async function newcomers(simulation: Simulation, agent: MeshAgent) {
   return { envoys: PROXIES.map((id) => decoded(sets.get(id))), builtIn: builtIn.snapshot() };
 }
 
-it.each(SEEDS)('after each change, followers have what a newcomer gets (seed %i)', async (seed) => {
-  const simulation = createSimulation({ seed });
-  const one = await startMeshAgent(simulation, 1);
-  const two = await startMeshAgent(simulation, 2);
-  for (const change of START) await change(one, two);
-  const client = await one.connect();
-  const forms = (['changes', 'whole state'] as const).map((form) => ({
-    form,
-    envoys: PROXIES.map((id) => new SimulatedEnvoy(client, id, form)),
-  }));
-  const builtIn = builtInGateway(one);
-  const start: [string, Change] = ['the start', async () => {}];
-  let before: unknown;
-  for (const [name, change] of [start, ...shuffled(Object.entries(CHANGES), simulation.random)]) {
-    await change(one, two);
-    await simulation.run(SETTLED_MS);
-    const fresh = await newcomers(simulation, one);
-    for (const { form, envoys } of forms) {
-      expect(
-        envoys.map(({ has }) => comparable(has)),
-        `${form}, after ${name}`,
-      ).toEqual(fresh.envoys);
+it.each(seeds([1]))(
+  'after each change, followers have what a newcomer gets (seed %i)',
+  async (seed) => {
+    const simulation = createSimulation({ seed });
+    const one = await startMeshAgent(simulation, 1);
+    const two = await startMeshAgent(simulation, 2);
+    for (const change of START) await change(one, two);
+    const client = await one.connect();
+    const forms = (['changes', 'whole state'] as const).map((form) => ({
+      form,
+      envoys: PROXIES.map((id) => new SimulatedEnvoy(client, id, form)),
+    }));
+    const builtIn = builtInGateway(one);
+    const start: [string, Change] = ['the start', async () => {}];
+    let before: unknown;
+    for (const [name, change] of [start, ...shuffled(Object.entries(CHANGES), simulation.random)]) {
+      await change(one, two);
+      await simulation.run(SETTLED_MS);
+      const fresh = await newcomers(simulation, one);
+      for (const { form, envoys } of forms) {
+        expect(
+          envoys.map(({ has }) => comparable(has)),
+          `${form}, after ${name}`,
+        ).toEqual(fresh.envoys);
+      }
+      expect(builtIn.snapshot(), `built-in gateway, after ${name}`).toEqual(fresh.builtIn);
+      expect(fresh.envoys, `${name} has an effect`).not.toEqual(before);
+      before = fresh.envoys;
     }
-    expect(builtIn.snapshot(), `built-in gateway, after ${name}`).toEqual(fresh.builtIn);
-    expect(fresh.envoys, `${name} has an effect`).not.toEqual(before);
-    before = fresh.envoys;
-  }
-  expect(builtIn.snapshot()?.federationGateways.get('dc2')?.[0]?.Service.Port).toBe(444);
-});
+    expect(builtIn.snapshot()?.federationGateways.get('dc2')?.[0]?.Service.Port).toBe(444);
+  },
+);

@@ -380,7 +380,10 @@ function queryAnswer(instances: ReturnType<typeof instancesIn>, own: string): Qu
     services.set(`${service.datacenter} ${name}`, service);
   }
   const sorted = [...services.entries()].sort(([a], [b]) => (a < b ? -1 : 1));
-  return { instances, services: sorted.map(([, service]) => service) };
+  // Servers shuffle each answer; in that order, the same endpoints would be sent again and again.
+  const keyOf = ({ Node, Service }: ServiceInstance): string => `${Node.Node}/${Service.ID}`;
+  const ordered = instances.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
+  return { instances: ordered, services: sorted.map(([, service]) => service) };
 }
 
 function withNewline(pem: string): string {

@@ -1,7 +1,7 @@
 /** The states of one proxy's stream, and of the pool of streams. */
 
 import { expect, it } from 'vitest';
-import { proxyStreamMachine } from '../../../machines/mesh/proxy-stream.ts';
+import { proxyStreamFastPath, proxyStreamMachine } from '../../../machines/mesh/proxy-stream.ts';
 import { proxyStreamsMachine } from '../../../machines/mesh/proxy-streams.ts';
 import { CLUSTER_TYPE } from '../../../src/mesh/xds/envoy.ts';
 import type { ProxyRequest } from '../../../src/mesh/xds/protocol.ts';
@@ -26,6 +26,7 @@ const request = (change: Partial<ProxyRequest> = {}, proxy = 'web-proxy') =>
   ({ type: 'request.received', request: { ...REQUEST, ...change }, proxy }) as const;
 
 it('every state and transition is reached; nothing is sent without a configuration', () => {
+  let fastSteps = 0;
   modelTest(proxyStreamMachine, {
     inputs: [{ form: 'changes' }, { form: 'whole state' }],
     events: [
@@ -38,12 +39,19 @@ it('every state and transition is reached; nothing is sent without a configurati
       { type: 'stream.ended' },
     ],
     key: ({ proxy }) => proxy,
-    invariant: ({ before, effects }) => {
+    invariant: ({ before, snapshot, event, effects }) => {
+      const fast = proxyStreamFastPath(before as never, event as never);
+      if (fast !== undefined) {
+        fastSteps += 1;
+        expect(snapshot.value).toEqual(before.value);
+        expect(fast).toEqual({ context: snapshot.context, orders: effects });
+      }
       const sent = effects.some(({ type }) => type === 'send');
       const configured = typeof before.value === 'object';
       if (sent) expect(configured || before.value === 'waiting').toBe(true);
     },
   });
+  expect(fastSteps).toBeGreaterThan(0);
 });
 
 it('the ports reach all states, and report a lasting failure once', () => {

@@ -12,6 +12,7 @@ import { any, encode } from '../../../src/wire/msgpack/schema.ts';
 import { decodeMessage, messageOf, numberOf, textOf } from '../../../src/wire/protobuf.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import { callOf, SUBSCRIBE, type TestCall } from '../../support/grpc-fixture.ts';
+import { seeds } from '../../support/seeds.ts';
 import { StoreHarness } from '../../support/store-harness.ts';
 import { shuffled } from '../../support/whole/random-faults.ts';
 
@@ -84,7 +85,7 @@ function instancesAfter({ messages }: TestCall): Readonly<Record<string, string>
   return instances;
 }
 
-it.each([1, 2])(
+it.each(seeds([1]))(
   'after each change, a subscriber has what a newcomer gets (seed %i)',
   async (seed) => {
     const simulation = createSimulation({ seed });
