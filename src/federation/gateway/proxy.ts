@@ -92,7 +92,7 @@ export class GatewayProxy {
     }
     if (this.#connections.size >= this.#limits.connectionsMax) {
       const limit = this.#limits.connectionsMax;
-      this.#complain('connection refused: too many', '', { limit });
+      this.#warn('connection refused: too many', '', { limit });
       this.#turnAway(stream, 'too many');
       return;
     }
@@ -103,7 +103,7 @@ export class GatewayProxy {
       candidates: this.#candidates,
       routeFor: (hello) => this.#routeFor(hello, stream),
       answerTo: (question) => this.#answerTo(question),
-      complain: (text, subject, fields) => this.#complain(text, subject, fields),
+      complain: this.#warn,
       finished: () => this.#forget(connection),
     });
     this.#connections.add(connection);
@@ -133,7 +133,7 @@ export class GatewayProxy {
   #routeFor(hello: ClientHello, stream: ByteStream): Route | RefusalReason {
     if (hello.serverName === null) {
       const from = stream.remote.address;
-      this.#complain('connection refused: no server name (SNI)', '', { from });
+      this.#warn('connection refused: no server name (SNI)', '', { from });
       return 'no name';
     }
     const route = findRoute(this.#routes, hello.serverName);
@@ -154,10 +154,6 @@ export class GatewayProxy {
     const route = findRoute(this.#routes, question.serverName ?? '');
     const trouble = this.#options.trouble?.() ?? 'none';
     return { route, note: noteFor(question, this.#identity, route, trouble) };
-  }
-
-  #complain(text: string, subject: string, fields: Readonly<Record<string, unknown>>): void {
-    this.#warn(text, subject, fields);
   }
 
   #turnAway(stream: ByteStream, reason: RefusalReason): void {

@@ -46,7 +46,7 @@ export class ProxyConnections {
   /** Connects an accepted stream with its destination. Failures are logged. */
   async accept(stream: ByteStream, { service, identity, listener }: Acceptance): Promise<void> {
     if (this.#open.size + this.#opening >= CONNECTIONS_MAX) {
-      this.#complain('connection refused: too many', '', { limit: CONNECTIONS_MAX });
+      this.#warn('connection refused: too many', '', { limit: CONNECTIONS_MAX });
       discard(stream);
       return;
     }
@@ -68,7 +68,7 @@ export class ProxyConnections {
       const subject = listener.kind === 'inbound' ? service : listener.name;
       const text =
         listener.kind === 'inbound' ? 'refused a connection' : `cannot connect to ${subject}`;
-      this.#complain(text, `${subject} ${textOf(error)}`, { reason: textOf(error) });
+      this.#warn(text, `${subject} ${textOf(error)}`, { reason: textOf(error) });
     } finally {
       this.#opening -= 1;
     }
@@ -168,10 +168,6 @@ export class ProxyConnections {
       const at = Math.floor(this.#options.world.random.float() * rest.length);
       return rest.splice(at, 1)[0] as MeshInstance;
     });
-  }
-
-  #complain(text: string, subject: string, fields: Readonly<Record<string, unknown>>): void {
-    this.#warn(text, subject, fields);
   }
 }
 

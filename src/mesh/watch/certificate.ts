@@ -1,5 +1,6 @@
 /** Renews the certificate of a service in time; all proxies of the service share it. */
 
+import { doubledPauseMs } from '../../base/time.ts';
 import type { IssuedCert } from '../../model/connect-ca.ts';
 import type { Log } from '../../world/log/log.ts';
 import { pause } from '../../world/pause.ts';
@@ -16,7 +17,7 @@ export function keepCertificate(
 ): Keep<IssuedCert> {
   return async (publish, signal) => {
     let current: IssuedCert | undefined;
-    let retryMs = RETRY_FIRST_MS;
+    let failures = 0;
     while (!signal.aborted) {
       try {
         if (current !== undefined) await whenDue(deps, current, signal);
@@ -24,13 +25,13 @@ export function keepCertificate(
         if (signal.aborted) return;
         current = next;
         publish(current);
-        retryMs = RETRY_FIRST_MS;
+        failures = 0;
       } catch (error) {
         if (signal.aborted) return;
+        const retryMs = doubledPauseMs(++failures, RETRY_FIRST_MS, RETRY_MAX_MS);
         // Servers are often unavailable for a moment, so only lasting failures are logged.
         if (retryMs >= RETRY_MAX_MS) deps.log.warn('no new certificate yet', { service, error });
         await pause(deps.clock, retryMs);
-        retryMs = Math.min(retryMs * 2, RETRY_MAX_MS);
       }
     }
   };
