@@ -7,7 +7,8 @@
  *
  * `MOBIUS_BENCH_WATCHERS` (default 15000) queries, `MOBIUS_BENCH_SECONDS` (default 300),
  * `MOBIUS_BENCH_RATE` (default 50) writes of 1 KB in a second. The exit code is 1 if the heap grows
- * by a tenth, or a write costs twice as much with the queries.
+ * by a tenth, or a write costs twice as much with the queries. A connection takes about 4 KB more
+ * once its first wait has ended, so the heap grows a little until each missing key had an answer.
  */
 
 import { existsSync, readFileSync, rmSync } from 'node:fs';
