@@ -45,7 +45,14 @@ function start(command: readonly string[], address: string, more: object): Progr
     ...{ node_name: `n${address.split('.').at(-1)}`, data_dir: data, disable_update_check: true },
     ...{ bind_addr: address, client_addr: address, primary_datacenter: 'dc1' },
     ...{ connect: { enabled: true }, performance: { raft_multiplier: 1 } },
-    acl: { enabled: true, default_policy: 'deny', enable_token_replication: true, tokens },
+    acl: {
+      enabled: true,
+      default_policy: 'deny',
+      enable_token_replication: true,
+      tokens,
+      token_ttl: '1s',
+      policy_ttl: '1s',
+    },
     ...more,
   };
   writeFileSync(`${data}.json`, JSON.stringify(config));
@@ -137,12 +144,15 @@ describe.each(CONSULS)('the Consul of $variable', ({ consul, subnet }) => {
         start([consul ?? ''], far, { ...leads, datacenter: 'dc2', retry_join_wan: [first] }),
       ];
       await answers(client, 'acl/token/self', ROOT);
+      // Consul 1.9 knows no rights until it has seen that its servers support its ACLs.
+      await answers(client, 'agent/self', '"Member"');
 
       const failed: string[] = [];
       for (const [line, body] of [...WRITES, ...READS.map((path) => [`GET ${path}`] as const)]) {
         const answer = await ask(client, line, body);
         if (!answer.startsWith('200')) failed.push(`${line}: ${answer}`);
       }
+      await answers(first, 'catalog/service/gateway', 'mesh-gateway');
       const names = new Resolver();
       names.setServers([`${client}:8600`]);
       for (const name of ['gateway.service', '_gateway._tcp.service', 'gateway.service.dc1']) {
