@@ -159,6 +159,7 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
           ...raft,
           log: base.log.child('federation-checks'),
           sources: status,
+          links: base.views.links,
         }),
       ]),
       portSpec(base, { ...rpc, snapshots }, grpcServer(base, rpc, deps)),

@@ -6,6 +6,7 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
 import { lanAddress } from '../../src/federation/gateway-addresses.ts';
+import type { LinkBoard } from '../../src/federation/links/view.ts';
 import { checkChanges, type PeerCertificates } from '../../src/federation/status/checks.ts';
 import {
   localGateways,
@@ -21,10 +22,12 @@ import { ConsensusError } from '../../src/state/consensus.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import type { Log } from '../../src/world/log/log.ts';
-import { pause } from '../../src/world/pause.ts';
+import { pause, pauseUnless } from '../../src/world/pause.ts';
 import { child } from '../assembly/child.ts';
 
 const LOOK_EVERY_MS = SECOND_MS;
+/** Between two looks that changes of links have caused. */
+const PAUSE_MS = 20;
 /** A refusal on the local network comes at once, and is then part of the same look. */
 const DIAL_WAIT_MS = 100;
 const ASK_EVERY_MS = 10 * SECOND_MS;
@@ -35,9 +38,11 @@ export interface FederationChecksDeps {
   readonly log: Log;
   readonly sources: StatusSources;
   readonly raftApply: RaftApply;
+  readonly links: Pick<LinkBoard, 'changed'>;
 }
 
-export function federationChecksDuty({ log, sources, raftApply }: FederationChecksDeps): ChildSpec {
+export function federationChecksDuty(deps: FederationChecksDeps): ChildSpec {
+  const { log, sources, raftApply, links } = deps;
   const peers = peerCertificates(sources);
   const logChanges = changeLog(log, sources);
   const look = async (signal: AbortSignal): Promise<void> => {
@@ -56,8 +61,16 @@ export function federationChecksDuty({ log, sources, raftApply }: FederationChec
       ),
     );
   };
+  const lookAndWait = async (signal: AbortSignal): Promise<void> => {
+    const { changed } = links;
+    try {
+      await look(signal);
+    } finally {
+      await pauseUnless(changed, sources.clock, LOOK_EVERY_MS);
+    }
+  };
   const logic = periodicDutyMachine.provide({
-    actors: { run: fromPromise(({ signal }) => look(signal)) },
+    actors: { run: fromPromise(({ signal }) => lookAndWait(signal)) },
     actions: {
       announceFailure: (_, { error }) => {
         // Raft logs its own troubles, and the next leader writes the checks.
@@ -66,7 +79,7 @@ export function federationChecksDuty({ log, sources, raftApply }: FederationChec
       },
     },
   });
-  return child('federation-checks', logic, { input: { intervalMs: LOOK_EVERY_MS } });
+  return child('federation-checks', logic, { input: { intervalMs: PAUSE_MS } });
 }
 
 interface Peer {

@@ -9,17 +9,17 @@
  */
 
 import { setup } from 'xstate';
-import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
+import { HOUR_MS, SECOND_MS } from '../../src/base/time.ts';
 import type { Fault } from '../../src/federation/diagnosis/fault.types.ts';
 import { lostServersFault, silenceFault } from '../../src/federation/links/faults.ts';
 import type { Answer, Link, LinkState } from '../../src/federation/links/view.ts';
 import type { LinkContext, LinkEvent, LinkInput } from './link.types.ts';
 
 /** These three add up to the time in which a black hole is noticed: less than ten seconds. */
-const PING_EVERY_MS = 6_400;
+const PING_EVERY_MS = 7_200;
 /** TCP has sent a lost segment twice more by then. */
-const PING_SLOW_MS = 1_100;
-const VERDICT_MS = 2_000;
+const PING_SLOW_MS = 800;
+const VERDICT_MS = 1_700;
 /** On long paths the limits grow: a new connection through two gateways takes five round trips. */
 const SLOW_ROUND_TRIPS = 3;
 const VERDICT_ROUND_TRIPS = 8;
@@ -33,8 +33,8 @@ const RETRY_MS = SECOND_MS;
 const GRACE_MS = 15 * SECOND_MS;
 /** After a partition, gossip needs some seconds longer than calls. */
 const FLAW_MS = 10 * SECOND_MS;
-/** A handshake costs as many bytes as a hundred pings. */
-const AUDIT_EVERY_MS = 30 * MINUTE_MS;
+/** A handshake costs as much as many pings, and gossip makes new connections all the time. */
+const AUDIT_EVERY_MS = 2 * HOUR_MS;
 const AUDIT_PAUSE_MS = 5 * SECOND_MS;
 /** Probes take different paths, and may fail in turn for different reasons. */
 const DISSENT_MAX = 4;

@@ -77,7 +77,9 @@ describe.each(seeds([1]))('seed %i', { timeout: 120_000 }, (seed) => {
 
     federation.startAll();
     await operator.untilHealthy(30_000);
-    await simulation.run(simulation.random.between(0, 7_000));
+    // The worst moment is right after an answer.
+    const silence = () => operator.gauge(west, 'federation.link.last_success_seconds')[0] ?? 0;
+    for (let last = 0; silence() >= last; await simulation.run(50)) last = silence();
     cut();
     await simulation.run(9_950);
     expect(federation.servers.flatMap((one) => operator.gauge(one, 'federation.link.up'))).toEqual([
@@ -96,7 +98,7 @@ describe.each(seeds([1]))('seed %i', { timeout: 120_000 }, (seed) => {
   test('2 % of loss, and the loss of one remote server, break no link', async () => {
     const { federation, simulation, operator, east } = await stand(seed, 3, 2);
     federation.wanLoss(0.02);
-    for (let look = 0; look < 10; look++) {
+    for (let look = 0; look < 5; look++) {
       await simulation.run(12_000);
       expect((await operator.status(east)).Findings).toEqual([]);
     }

@@ -18,7 +18,7 @@ import type { Clock } from '../../world/world.ts';
 /** With the seconds since 1970 above it, an index stays below 2^53 until 2106. */
 const DIGESTS = 2 ** 21;
 /** How often the views of this server are read during a wait. */
-const LOOK_MS = 400;
+const LOOK_MS = 250;
 const RETRY_MS = SECOND_MS;
 /** Consul logs each call of a method that it lacks. */
 const UNSUPPORTED_RETRY_MS = 10 * MINUTE_MS;
