@@ -5,7 +5,7 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
-import { DAY_MS } from '../../base/time.ts';
+import { DAY_MS, MINUTE_MS } from '../../base/time.ts';
 import { clusterIdIn, crossSigns, readProviderConfig } from '../../model/ca/provider-config.ts';
 import { type CAConfiguration, CAConsulProviderState, CARoot } from '../../model/connect-ca.ts';
 import { randomUuid } from '../../model/uuid.ts';
@@ -50,6 +50,8 @@ const CROSS_SIGNED_MS = 7 * DAY_MS;
  * it.
  */
 const ROOT_LIFE_PART = 0.9;
+/** The leader looks once an hour: a root that lives only hours must not end between two looks. */
+const ROOT_LEFT_MS_MIN = 90 * MINUTE_MS;
 
 const UNIQUE_BYTES = 8;
 
@@ -175,7 +177,8 @@ function isRotationDue({ Config }: CAConfiguration, { RootCert }: CARoot, nowMs:
   const { privateKey, rotationMs } = readProviderConfig(Config);
   if (privateKey !== '') return false;
   const { fromMs, untilMs } = validityOf(RootCert);
-  const longestMs = (untilMs - fromMs) * ROOT_LIFE_PART;
+  const lifeMs = untilMs - fromMs;
+  const longestMs = Math.min(lifeMs * ROOT_LIFE_PART, lifeMs - ROOT_LEFT_MS_MIN);
   return nowMs - fromMs >= Math.min(rotationMs ?? longestMs, longestMs);
 }
 
