@@ -17,7 +17,10 @@ import { ROOT } from '../support/bundle.ts';
 import { inParallel, runTestFile } from '../support/vitest-run.ts';
 
 /** Loading the sources, and the end of the last seed: a simulation's share of time includes them. */
-const OVERHEAD_SECONDS = 6;
+const OVERHEAD_SECONDS = 5;
+
+/** With the cache, the sources are translated once for all simulations. */
+const OPTIONS = ['-t', 'seed \\d+', '--experimental.fsModuleCache'];
 
 const { values: options, positionals: wanted } = parseArgs({
   allowPositionals: true,
@@ -68,7 +71,7 @@ await inParallel(files, jobs, async (file) => {
   const variables = { MOBIUS_SEED: first, MOBIUS_SEEDS: options.seeds, ...shareOfTime() };
   waiting -= 1;
   const beganAtMs = performance.now();
-  const { tests, trouble } = await runTestFile(file, ['-t', 'seed \\d+'], variables);
+  const { tests, trouble } = await runTestFile(file, OPTIONS, variables);
   const failed = tests.filter(({ failure }) => failure !== undefined);
   const played = new Set(tests.map(({ seed }) => seed)).size;
   const seconds = Math.round((performance.now() - beganAtMs) / 1000);
