@@ -33,7 +33,7 @@ export interface SitesOptions {
   readonly copiesTokens?: boolean;
 }
 
-class SiteAgent implements Place {
+export class SiteAgent implements Place {
   readonly name: string;
   readonly dc: string;
   readonly address: string;
