@@ -16,8 +16,9 @@ import { afterEach, beforeEach, type RunnerTestCase } from 'vitest';
 export function seeds(usual: readonly number[]): readonly number[] {
   const [first, count, seconds] = ['MOBIUS_SEED', 'MOBIUS_SEEDS', 'MOBIUS_SECONDS'].map(numberIn);
   if (first === undefined && count === undefined) return usual;
-  if (seconds !== undefined) beginNoSeedAfter(seconds * 1000);
-  return Array.from({ length: count ?? 1 }, (_, at) => (first ?? usual[0] ?? 1) + at);
+  const from = first ?? usual[0] ?? 1;
+  if (seconds !== undefined) playOnlyAfter(seconds * 1000, from);
+  return Array.from({ length: count ?? 1 }, (_, at) => from + at);
 }
 
 function numberIn(variable: string): number | undefined {
@@ -27,14 +28,12 @@ function numberIn(variable: string): number | undefined {
   throw new Error(`${variable} takes a whole number, not ${JSON.stringify(text)}`);
 }
 
-/** A seed that has begun is played in all tests, so that each test gets at least one. */
-function beginNoSeedAfter(limitMs: number): void {
-  const begun = new Set<string | undefined>();
+/** When the time is used up, the tests that are left play only this seed. */
+function playOnlyAfter(limitMs: number, seed: number): void {
   let usedMs = 0;
   let beganAtMs: number | undefined;
   beforeEach(({ task, skip }) => {
-    if (usedMs > limitMs && !begun.has(seedOf(task))) skip();
-    begun.add(seedOf(task));
+    if (usedMs > limitMs && seedOf(task) !== String(seed)) skip();
     beganAtMs = performance.now();
   });
   afterEach(() => {
