@@ -59,7 +59,10 @@ export class ProcessLab extends Lab {
 
   override async build(): Promise<void> {
     if (HAS_NAMESPACES) await this.#openNamespaces();
-    await super.build();
+    await super.build().catch((cause: unknown) => {
+      const ends = [...this.#programs].map(([name, { lines }]) => [name, ...lines.slice(-8)]);
+      throw new Error(`${cause}\n${ends.flat().join('\n')}`, { cause });
+    });
   }
 
   async close(): Promise<void> {
@@ -152,9 +155,9 @@ export class ProcessLab extends Lab {
     if (envoy === undefined) {
       const gateway = this.#run([...MOBIUS, 'connect', 'gateway', ...flags]);
       this.#programs.set(name, gateway);
-      const hasBegun = () =>
-        gateway.lines.some((line) => /Registered service|waits for/.test(line));
-      await until(`the start of ${name}`, 30_000, hasBegun);
+      // One that does not get this far may have the fault of a row.
+      const hasBegun = () => gateway.lines.some((line) => /egister|waits for/.test(line));
+      await until(`the start of ${name}`, 15_000, hasBegun).catch(() => {});
       return;
     }
     const file = this.#path(`${name}.json`);

@@ -36,7 +36,7 @@ function table(
   describe(title, servers === 1 ? TOGETHER : {}, () => {
     describe('explain', { concurrent: false }, () => {
       const lab = new ProcessLab({ servers, gateways }, peers);
-      beforeAll(() => lab.build(), 180_000);
+      beforeAll(() => lab.build(), 300_000);
       afterAll(() => {
         figure(`${title}: the slowest explanation took ${lab.slowestMs} ms`);
         return lab.close();

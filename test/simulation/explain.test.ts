@@ -114,7 +114,9 @@ describe.each(seeds([2]))(
       await lab.stopServer('west', 3);
       await lab.pause(30_000);
       const found = await lab.explain('east', 'east', 'west', TOKENS.reader);
-      expect(found).toMatchObject({ id: 'server.down', datacenter: 'west' });
+      // Autopilot has removed it from the catalog by now, and so from the routes of the gateways.
+      expect(found).toMatchObject({ id: 'route.unknown-server', datacenter: 'west' });
+      expect(found.remedy).toMatch(/^Start that server/);
       expect(found.cause).toMatch(/^west-3 in west cannot be called/);
       await lab.startServer('west', 3);
       await lab.healed();

@@ -191,8 +191,8 @@ function routeFault(note: GatewayNote, dialed: Dialed): Fault {
     return fault(
       'route.unknown-server',
       to,
-      `The gateway of ${to} does not know the server that ${from} asks for.`,
-      `If that server is gone, run "mobius force-leave -wan -prune NODE.${to}".`,
+      `The gateway of ${to} does not know the server that ${from} asks for: it is not in the catalog.`,
+      `Start that server. If it is gone for good, run "mobius force-leave -wan -prune NODE.${to}".`,
     );
   }
   return fault(

@@ -105,7 +105,9 @@ const USUAL_SERVER: ServerSettings = {
   certificate: 'valid',
 };
 
-const QUICK = { performance: { raft_multiplier: 1 }, retry_interval: '1s' };
+const QUICK = { retry_interval: '1s' };
+/** Several servers with these short timeouts lose their leader on a busy machine. */
+const QUICK_ALONE = { performance: { raft_multiplier: 1 } };
 const QUICK_SECONDARY = { primary_gateways_interval: '2s', retry_interval_wan: '2s' };
 
 export function numbers(count: number): readonly number[] {
@@ -338,6 +340,7 @@ export abstract class Lab {
       }),
       ...(isSecondary && { primary_gateways: primaryGateways }),
       ...(pace === 'quick' && QUICK),
+      ...(pace === 'quick' && servers === 1 && QUICK_ALONE),
       ...(pace === 'quick' && isSecondary && QUICK_SECONDARY),
     };
     const ca = this.#authority(certificate === 'of another CA' ? 'Other CA' : 'Example CA');
