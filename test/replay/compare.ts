@@ -182,6 +182,9 @@ function compareSets(
   return found;
 }
 
+/** Servers announce a feature and their primary in tags of their own, beside Consul's. */
+const OWN_TAGS = ['ft_mesh', 'primary', 'primary_id'];
+
 function compareObjects(
   expected: JsonObject,
   actual: JsonObject,
@@ -197,8 +200,7 @@ function compareObjects(
   }
   const wanted = new Set(Object.keys(expected).map(rules.expand));
   for (const key of Object.keys(actual)) {
-    // Servers announce one feature of their own among Consul's tags.
-    if (key === 'ft_mesh' && at.at(-1) === 'Tags') continue;
+    if (OWN_TAGS.includes(key) && at.at(-1) === 'Tags') continue;
     if (!wanted.has(key)) found.push(`${pathText([...at, key])} is not expected`);
   }
   return found;

@@ -96,10 +96,13 @@ describe('the tree of an agent', () => {
           raft
         supervisor.server  one-for-one, 5
           rpc-router
+          links
           raft-bootstrap
           coordinate-batcher
           federation-support
           flood-joiner
+          primary-announcer
+          upkeep
           leader-duties
           alpn-listener
         supervisor.pools  one-for-one, 5
