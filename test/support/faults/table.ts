@@ -19,7 +19,7 @@ export interface Row {
   readonly datacenter: string;
   readonly cause: RegExp;
   readonly remedy: RegExp;
-  /** What it looks like where its datacenter cannot be asked. */
+  /** What it looks like where its datacenter cannot be asked, or has lost its data. */
   readonly fromOutside?: readonly string[];
   make(lab: Lab): Promise<void> | void;
   /** Does what the remedy says. */
@@ -124,6 +124,8 @@ export const ROWS: readonly Row[] = [
     datacenter: 'west',
     cause: /^The token of the gateway of west is unknown, so its routes are frozen/,
     remedy: /^Restart it with -token and a new token with these rules/,
+    // After a restart it neither listens nor registers.
+    fromOutside: ['tcp.refused', 'gateway.none'],
     make: (lab) => lab.deleteToken('west'),
     mend: async (lab) => {
       await lab.createToken('west');
@@ -304,7 +306,7 @@ export const ROWS: readonly Row[] = [
     datacenter: 'west',
     cause: /^The gateway of west at [\d.]+:8443 refuses connections/,
     remedy: /^Start that gateway/,
-    fromOutside: ['tcp.refused'],
+    fromOutside: ['tcp.refused', 'gateway.none'],
     make: (lab) => lab.killGateways('west'),
     mend: (lab) => lab.restartGateways('west'),
   },
