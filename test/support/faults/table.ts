@@ -113,6 +113,8 @@ export const ROWS: readonly Row[] = [
     datacenter: 'west',
     cause: /^east does not know the replication token of west/,
     remedy: /^Create one in east with these rules: acl = "write" operator = "write" service_prefix/,
+    // An empty datacenter gets no tokens then, so its gateway does not begin to listen.
+    fromOutside: ['tcp.refused', 'gateway.none'],
     make: (lab) => lab.deleteToken('replication'),
     mend: (lab) => lab.createToken('replication'),
   },
