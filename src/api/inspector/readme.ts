@@ -19,7 +19,8 @@ const DRAWN: ReadonlySet<string> = new Set([
   'gateway-locator → retry-join.wan',
   'federation-replicator → gateway-locator',
   'gateway-locator → wanfed-transport',
-  'gateway-locator → rpc-router',
+  'gateway-locator → links',
+  'links → rpc-router',
   'http → local-services',
 ]);
 

@@ -22,7 +22,7 @@ export function joinPrimaryCommands(disk: Disk): readonly Command[] {
   return [
     {
       path: ['operator', 'join-primary'],
-      synopsis: 'Lists what joining the primary datacenter would delete, or agrees to it',
+      synopsis: 'Lists what copying a new or changed primary would delete, or agrees to it',
       parameters: '[PRIMARY]',
       flags: AGENT_FLAGS,
       run: (flags, terminal) => {
