@@ -36,15 +36,19 @@ export function pageTest({ hosts, corsOrigin }: PageSettings): PageTest {
     const host = (headers[':authority'] ?? headers['host'] ?? '').toLowerCase();
     const name = nameOf(host);
     if (trust === 'claimed' && name !== '' && ipFamily(name) === 0 && !isOwn(name)) {
-      return `Refused: a browser used the host name ${JSON.stringify(name)}. If this is a name of the agent, add it to http_config.allowed_hosts`;
+      return otherHost(name);
     }
     if (origin === undefined) return isEmbedded(method, headers) ? otherSite('another site') : null;
     const from = URL.canParse(origin) ? new URL(origin).host : '';
     if (from !== '' && from === host) return null;
     // A reverse proxy may have replaced the host by the agent's address.
-    const isProxied = headers['sec-fetch-site'] === 'same-origin' && isListed(nameOf(from));
-    return isProxied ? null : otherSite(JSON.stringify(origin));
+    if (headers['sec-fetch-site'] !== 'same-origin') return otherSite(JSON.stringify(origin));
+    return isListed(nameOf(from)) ? null : otherHost(nameOf(from));
   };
+}
+
+function otherHost(name: string): string {
+  return `Refused: a browser used the host name ${JSON.stringify(name)}. If this is a name of the agent, add it to http_config.allowed_hosts`;
 }
 
 function otherSite(site: string): string {

@@ -67,6 +67,12 @@ it('allows the host names of the configuration, but not the sites under them', (
   expect(refusal('PUT', proxied, { hosts: ['consul.example'] })).toBeNull();
 });
 
+it('refuses a foreign name behind a reverse proxy, and names the setting that allows it', () => {
+  const proxied = { ...from('same-origin', 'empty'), origin: 'https://consul.example' };
+  expect(refusal('PUT', proxied)).toMatch(/"consul\.example".*http_config\.allowed_hosts/);
+  expect(refusal('PUT', proxied, { hosts: ['other.example'] })).not.toBeNull();
+});
+
 it('allows the site that the configured CORS header allows', () => {
   const write = { ...NAMED, origin: 'https://app.example' };
   expect(refusal('PUT', write, { corsOrigin: '*' })).toBeNull();
