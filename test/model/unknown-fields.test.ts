@@ -140,6 +140,13 @@ it('accepts what clients send back or leave empty', async () => {
   ).resolves.not.toEqual({ ID: 'old' });
 });
 
+it('creates a session in the datacenter that its body names', async () => {
+  const create = (Datacenter: string) =>
+    cluster.ask('leader', 'PUT /v1/session/create', { token: ROOT, body: { Datacenter } });
+  expect((await create('dc1')).status).toBe(200);
+  expect((await create('nowhere')).text).toMatch(/No path to datacenter/);
+});
+
 it('refuses an operation of a transaction that has two kinds', async () => {
   const body = [{ KV: { Verb: 'set', Key: 'a' }, Node: { Verb: 'delete', Node: { Node: 'n' } } }];
   const { status, text } = await cluster.ask('client', 'PUT /v1/txn', { token: ROOT, body });

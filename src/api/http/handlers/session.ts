@@ -41,7 +41,7 @@ async function create(http: HttpRequest, context: HttpContext): Promise<HttpAnsw
   const id = await context.rpc.call(
     method.SESSION_APPLY,
     {
-      Datacenter: http.query.get('dc') || context.agent.own.datacenter,
+      Datacenter: http.query.get('dc') || body.Datacenter || context.agent.own.datacenter,
       Op: 'create',
       Session: sessionOf(body, context.agent.own.node),
       Token: requestToken(http) || context.agent.defaultToken(),
@@ -51,7 +51,7 @@ async function create(http: HttpRequest, context: HttpContext): Promise<HttpAnsw
   return jsonAnswer(`{"ID":${jsonString(id)}}`);
 }
 
-function sessionOf(body: SessionCreate, ownNode: string): Session {
+function sessionOf({ Datacenter: _, ...body }: SessionCreate, ownNode: string): Session {
   return Session.of({
     ...body,
     ...{ ID: '', CreateIndex: 0, ModifyIndex: 0 },
@@ -65,7 +65,10 @@ function sessionOf(body: SessionCreate, ownNode: string): Session {
  * `Checks` is the older name of `NodeChecks`, and a session is bound to the checks of both. Each
  * defaults to the node's own health check. If a client sends one of them empty, both are empty.
  */
-function boundTo({ NodeChecks, Checks }: SessionCreate): Pick<Session, 'NodeChecks' | 'Checks'> {
+function boundTo({
+  NodeChecks,
+  Checks,
+}: Omit<SessionCreate, 'Datacenter'>): Pick<Session, 'NodeChecks' | 'Checks'> {
   const own = [SERF_HEALTH_CHECK_ID];
   const newer = NodeChecks === undefined ? own : NodeChecks;
   const older = (Checks === undefined ? own : Checks) ?? [];

@@ -70,6 +70,7 @@ export const sessionCreateInput = object(
   {
     // With ID and indexes, which clients send back. The server sets them.
     ...inputFields(Session),
+    Datacenter: str,
     Node: unlessNull(str),
     LockDelay: lockDelayInput,
     NodeChecks: optional(list(str)),
