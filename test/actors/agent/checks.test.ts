@@ -1,6 +1,8 @@
 /** Goal: the pool of checks in a whole agent loses no result, and is cheap for thousands. */
 
 import { expect, it } from 'vitest';
+import { createActor } from 'xstate';
+import { type ChecksDeps, createChecksActor } from '../../../actors/agent/checks.ts';
 import { REPORT_PAUSE_MS } from '../../../machines/agent/checks.ts';
 import { type ReloadingAgent, startReloadingAgent, WEB } from '../../support/reloading-agent.ts';
 
@@ -40,6 +42,36 @@ it('stores an expiry that happens while the actor of the services restarts', asy
   crash(agent, 'local-services', 'lan-members.changed');
   await agent.simulation.run(500);
   expect(statuses(agent)).toEqual(['critical']);
+  await agent.stop();
+});
+
+it('keeps a result that arrives while the one before it is being stored', async () => {
+  const agent = await startReloadingAgent(1, { checks: [httpCheck('c')] });
+  const { world, simulation } = agent;
+  await simulation.run(1_000);
+  const view = agent.running.context.local.view();
+  const reported: string[] = [];
+  let stored = (): void => {};
+  const ask = (_: string, { results }: { results: readonly { status: string }[] }) => {
+    reported.push(...results.map(({ status }) => status));
+    return new Promise<void>((resolve) => {
+      stored = resolve;
+    });
+  };
+  const settings = { outputBytesMax: 100, outputs: 'keep' };
+  const deps = { world, settings, post: { ask }, tls: async () => ({ caPem: [] }) };
+  const pool = createActor(createChecksActor(deps as unknown as ChecksDeps), {
+    clock: world.clock,
+  });
+  agent.serve = () => 429;
+  pool.start().send({ type: 'local-view.changed', view });
+  await simulation.run(5_000);
+  agent.serve = () => 500;
+  await simulation.run(7_000);
+  stored();
+  await simulation.run(1_000);
+  expect(reported).toEqual(['warning', 'critical']);
+  pool.stop();
   await agent.stop();
 });
 

@@ -95,3 +95,13 @@ it('ends at a refusal, which is answered or else logged', async () => {
   expect(seen).toEqual(['agent', '1 refused: a', 'read', 'logged: b']);
   expect(actor.getSnapshot().value).toEqual({ idle: 'failed' });
 });
+
+it('applies a given plan that waits behind a request to read the files', async () => {
+  const { actor, seen, finish } = start();
+  actor.send(SIGHUP);
+  actor.send(SIGHUP);
+  actor.send({ type: 'configuration.apply', plan, reply });
+  for (let n = 0; n < 8; n++) await finish();
+  const answers = seen.filter((what) => what.endsWith('answered'));
+  expect(answers).toEqual(['0 answered', '0 answered', '1 answered']);
+});
