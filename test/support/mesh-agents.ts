@@ -12,7 +12,7 @@ import { answerOf, startOn } from './acl-agent.ts';
 export type MeshAgent = Awaited<ReturnType<typeof startMeshAgent>>;
 
 /** The server of `dc<number>`; dc1 is the primary, and must be started first. */
-export async function startMeshAgent(simulation: Simulation, number = 1) {
+export async function startMeshAgent(simulation: Simulation, number = 1, settings = '') {
   const address = `10.0.0.${number}`;
   const { world } = simulation.host({ name: `s${number}`, addresses: [address] });
   const log = createMemoryLog();
@@ -28,6 +28,7 @@ export async function startMeshAgent(simulation: Simulation, number = 1) {
     retry_join_wan = [${number === 1 ? '' : '"10.0.0.1"'}]
     ports { http = -1, dns = -1, grpc = 8502 }
     connect { enabled = true }
+    ${settings}
   `;
   const running: RunningAgent = await simulation.settle(startOn(world, log, [config]));
   await simulation.run(10_000);

@@ -41,13 +41,14 @@ export class SimulatedEnvoy {
   readonly #nonces = new Map<string, string>();
 
   /** With the ID '' it does not name itself. */
-  constructor(client: Http2Client, id: string, form: ExchangeForm = 'changes') {
+  constructor(client: Http2Client, id: string, form: ExchangeForm = 'changes', token = '') {
     this.#delta = form === 'changes';
     const method = `${this.#delta ? 'Delta' : 'Stream'}AggregatedResources`;
     const headers = {
       ':method': 'POST',
       ':path': `/${V3}AggregatedDiscoveryService/${method}`,
       'content-type': 'application/grpc',
+      ...(token === '' ? {} : { 'x-consul-token': token }),
     };
     const reader = new MessageReader(Infinity);
     this.#call = client.open(headers, 'streamed', {
