@@ -8,6 +8,7 @@ import { shownTarget } from '../../src/api/http/shown-target.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import { unknownFieldLog } from '../../src/model/unknown-fields.ts';
+import { FEDERATION_STATES_DISABLED } from '../../src/rpc/errors.ts';
 import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { limitedWarnings, Repeats } from '../../src/world/log/repeats.ts';
@@ -109,7 +110,9 @@ function failureLog({ context, log }: HttpListenerDeps) {
     const times = repeats.happened(`${method} ${url} ${textOf(error)}`);
     if (times === undefined) return;
     const repeated = times > 1 ? { times } : {};
-    log.error('Request error', { method, url, error, ...repeated });
+    // A gateway that starts with its servers gets this answer until the leader has looked at them.
+    const level = textOf(error).includes(FEDERATION_STATES_DISABLED) ? 'debug' : 'error';
+    log[level]('Request error', { method, url, error, ...repeated });
   };
 }
 

@@ -1,9 +1,11 @@
 /** The views of a server that its status, checks and metrics are read from. */
 
+import { silentDatacenters } from '../../src/federation/replication/announcement.ts';
 import { GatewayDials } from '../../src/federation/status/gateways.ts';
 import type { StatusSources } from '../../src/federation/status/server-report.ts';
 import { type ServerFacts, serverOfMember } from '../../src/model/consul-tags.ts';
 import type { MembersView } from '../../src/model/member.ts';
+import { unknownMethodText } from '../../src/rpc/errors.ts';
 import { RpcError } from '../../src/rpc/method.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import type { Foundation } from './foundation.ts';
@@ -46,10 +48,15 @@ export function statusSources(
       new Set(
         [...consensus.view().configuration.servers, ...serversIn(views.lan)].map(({ id }) => id),
       ),
+    isForeign: (name) => silentDatacenters(views.wan, datacenter).includes(name),
     callServer: async (name, method, request, signal) => {
       const own = router.view().datacenters.find((known) => known.name === datacenter);
       const server = own?.servers.find((known) => known.node === name);
       if (server === undefined) throw new RpcError(`gossip does not list ${name} as alive`);
+      // Consul logs an error for each call of a method that it lacks. The tag is as old as the status.
+      const lacks = ({ shortName, features }: ServerFacts) =>
+        shortName === name && !features['mesh'];
+      if (serversIn(views.lan).some(lacks)) throw new RpcError(unknownMethodText(method.name));
       return pool.call(server, method, request, signal && { signal });
     },
   };

@@ -4,7 +4,7 @@ import { fromPromise } from 'xstate';
 import { periodicDutyMachine } from '../../machines/leader/periodic-duty.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
-import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
+import { SECOND_MS } from '../../src/base/time.ts';
 import { lanAddress } from '../../src/federation/gateway-addresses.ts';
 import type { LinkBoard } from '../../src/federation/links/view.ts';
 import { checkChanges, type PeerCertificates } from '../../src/federation/status/checks.ts';
@@ -31,8 +31,6 @@ const PAUSE_MS = 20;
 /** A refusal on the local network comes at once, and is then part of the same look. */
 const DIAL_WAIT_MS = 100;
 const ASK_EVERY_MS = 10 * SECOND_MS;
-/** Consul logs each call of a method that it lacks. */
-const ASK_UNSUPPORTED_EVERY_MS = 10 * MINUTE_MS;
 
 export interface FederationChecksDeps {
   readonly log: Log;
@@ -99,8 +97,7 @@ function peerCertificates(sources: StatusSources): () => PeerCertificates {
       // A server that does not answer keeps its checks; gossip reports its failure.
       if (isUnknownMethod(textOf(error))) peer.known = 'unsupported';
     }
-    const everyMs = peer.known === 'unsupported' ? ASK_UNSUPPORTED_EVERY_MS : ASK_EVERY_MS;
-    peer.dueAtMs = clock.monotonic() + everyMs;
+    peer.dueAtMs = clock.monotonic() + ASK_EVERY_MS;
   };
   return () => {
     const needed = sources.links().size > 0 || sources.tls().identity !== undefined;

@@ -18,6 +18,8 @@ export class RpcError extends Error {
 export const NO_LEADER = 'No cluster leader';
 export const NO_PATH_TO_DATACENTER = 'No path to datacenter';
 export const NO_REMOTE_SERVER = 'Remote DC has no server currently reachable';
+export const FEDERATION_STATES_DISABLED =
+  'Federation states are currently disabled until all servers in the datacenter support the feature';
 export const NO_SERVERS = 'No known Consul servers';
 /** The agent has exceeded its own rate limit; the HTTP server responds with 429. */
 export const RPC_RATE_EXCEEDED = 'RPC rate limit exceeded';
@@ -105,6 +107,11 @@ export function isRetryable(error: unknown, access: 'read' | 'write'): boolean {
     text.includes(STREAM_CLOSED) ||
     text.includes(SESSION_SHUTDOWN)
   );
+}
+
+/** What a peer that lacks the method would answer, for a caller who knows that without asking. */
+export function unknownMethodText(name: string): string {
+  return `rpc: can't find method ${name}`;
 }
 
 /** Whether the error text says that the peer lacks the method: it is Consul, or an older release. */

@@ -51,7 +51,9 @@ export interface StatusSources {
   servers(pool: 'lan' | 'wan'): readonly ServerFacts[];
   /** Node IDs of the servers of this datacenter, by raft and by the LAN pool. */
   ownIds(): ReadonlySet<string>;
-  /** Calls one server of this datacenter. */
+  /** Whether the tags of all its servers are those of Consul or an earlier release. */
+  isForeign(datacenter: string): boolean;
+  /** Calls one server of this datacenter; fails without a call if it is too old to report. */
   callServer<Request, Reply>(
     node: string,
     method: RpcMethod<Request, Reply>,

@@ -5,6 +5,7 @@
 
 import type { CheckServiceNode } from '../../model/catalog.ts';
 import { FederationStateRequest } from '../../model/federation-state.ts';
+import { FEDERATION_STATES_DISABLED } from '../../rpc/errors.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/federation-state.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
@@ -12,9 +13,6 @@ import { federationState, federationStates } from '../../state/store/index.ts';
 import { goTimeFromUnixMs, isZeroTime } from '../../wire/msgpack/time.ts';
 import type { EndpointDeps } from './deps.ts';
 import { answerRead } from './read.ts';
-
-const FEDERATION_STATES_DISABLED =
-  'Federation states are currently disabled until all servers in the datacenter support the feature';
 
 export function federationStateEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
   return [
