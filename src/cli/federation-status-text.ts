@@ -58,7 +58,7 @@ function titleOf(one: Datacenter, status: ShownStatus, nowMs: number): string {
   return [
     `${name}: no report`,
     ...(last ? [`last answer ${ago(last)}`] : []),
-    one.ReportedAt ? `as it was ${ago(one.ReportedAt)}` : `as seen from ${status.Datacenter}`,
+    one.ReportedAt ? `shown as it was ${ago(one.ReportedAt)}` : `as seen from ${status.Datacenter}`,
   ].join(', ');
 }
 

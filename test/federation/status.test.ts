@@ -4,6 +4,9 @@ import { expect, it } from 'vitest';
 import type { RunningAgent } from '../../actors/assembly/start.ts';
 import type { Terminal } from '../../src/cli/command.ts';
 import { type ShownStatus, statusText } from '../../src/cli/federation-status-text.ts';
+import { datacenterStatus } from '../../src/federation/status/compose.ts';
+import type { StatusSources } from '../../src/federation/status/server-report.ts';
+import { LinkStatus, ServerReport } from '../../src/model/federation-status.ts';
 import { createMemoryLog } from '../../src/world/log/log.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { answerOf, ROOT, startOn } from '../support/acl-agent.ts';
@@ -62,7 +65,7 @@ it('needs operator:read in each datacenter, and shows a lost one with its age', 
   const text = statusText(await status(east.agent), {} as Terminal);
   expect(text).toMatch(/^east is refused at 10.0.0.2:8300, a server of west.\n {2}Since .*\(5 s\)/);
   expect(text).toMatch(/\n {2}to west +down for 5 s\n/);
-  expect(text).toMatch(/\nwest: no report, last answer \d+ s ago, as it was [56] s ago\n/);
+  expect(text).toMatch(/\nwest: no report, last answer \d+ s ago, shown as it was [56] s ago\n/);
 });
 
 it('answers the recovery token in a secondary that has never reached its primary', async () => {
@@ -84,4 +87,20 @@ it('names a second group that has joined under the name of a datacenter', async 
   expect(Findings.map(({ Fault }) => Fault?.ID)).toEqual(['datacenter.name-taken']);
   const causes = west.log.lines.flatMap(({ fields }) => fields['cause'] ?? []);
   expect(causes).toEqual(['Two groups of servers call themselves west: w1 and w2.']);
+});
+
+it.each([
+  ['up', 'down', { Node: 'e2', State: 'degraded', Health: 'warning' }],
+  ['down', 'up', { Node: 'e1', State: 'degraded', Health: 'warning' }],
+  ['down', 'down', { Node: 'e1', State: 'down', Health: 'critical' }],
+])('shows the worst link of two servers, which are %s and %s', (first, second, shown) => {
+  const parts = [first, second].map((State, at) => {
+    const Node = `e${at + 1}`;
+    const Health = State === 'up' ? 'passing' : 'critical';
+    const Links = [LinkStatus.of({ To: 'west', Node, State, Health })];
+    return [Node, { status: ServerReport.of({ Node, Links }), index: 0 }] as const;
+  });
+  const sources = { servers: () => [], leader: () => 'e1', clock: { now: () => 0 } };
+  const { Links } = datacenterStatus(sources as unknown as StatusSources, new Map(parts));
+  expect(Links).toMatchObject([shown]);
 });

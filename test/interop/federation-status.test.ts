@@ -69,6 +69,14 @@ describe('three servers and two gateways in each datacenter', { timeout: 120_000
     });
   });
 
+  it('says that no datacenter has a misspelt name', async () => {
+    const { code, lines } = await runProgram(command('federation', 'status', '-datacenter=dc9'));
+    expect([code, lines.join('\n')]).toEqual([
+      1,
+      expect.stringContaining('no datacenter has this name'),
+    ]);
+  });
+
   it('shows a killed gateway, also to a watch', async () => {
     const watch = startProgram(command('federation', 'status', '-watch', '-json'));
     await until('the first line', LIMIT_MS, () => watch.lines.length > 0);

@@ -156,6 +156,7 @@ describe.each(seeds([2]))('explain, seed %i', (seed) => {
     lab.host(host).freeze(30_000);
     const found = await lab.explain(at, 'east', 'west', TOKENS.reader);
     expect(found).toMatchObject({ id, datacenter: host.slice(0, 4) });
+    expect(found.remedy).toContain('restart it');
     await lab.pause(30_000);
     await lab.healed();
   });

@@ -141,6 +141,10 @@ describe.each(seeds([1]))('seed %i', { timeout: 120_000 }, (seed) => {
 
     await operator.ask(east, '/v1/config', 'PUT', ENTRY);
     await simulation.run(simulation.random.between(290_000, 300_000));
+    const lags = operator.gauge(west, 'federation.copy.lag_seconds');
+    expect(Math.min(...lags)).toBeGreaterThan(290);
+    expect(Math.max(...lags)).toBeLessThan(320);
+    expect((await operator.check(west, 'federation:copy:config-entries'))?.Status).toBe('critical');
     simulation.network.heal();
     await simulation.run(3_000);
     expect((await operator.ask(west, '/v1/config/service-defaults/web')).status).toBe(200);

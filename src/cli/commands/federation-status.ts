@@ -3,6 +3,7 @@
 import { textOf } from '../../base/errors/text.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
+import { NO_PATH_TO_DATACENTER } from '../../rpc/errors.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import { pause } from '../../world/pause.ts';
 import type { Clock, World } from '../../world/world.ts';
@@ -45,6 +46,9 @@ async function read(api: AgentApi, known?: string) {
   const text = body.toString('utf8');
   if (status === 404 || text.includes("can't find method")) {
     throw new Error('the agent or its server is Consul, or an older mobius. Ask another server');
+  }
+  if (status !== 200 && text.trim() === NO_PATH_TO_DATACENTER) {
+    throw new Error('no datacenter has this name. "mobius catalog datacenters" lists them');
   }
   if (status !== 200) throw new UnexpectedStatusError(status, text);
   return { status: JSON.parse(text) as ShownStatus, index: String(headers['x-consul-index']) };

@@ -71,7 +71,7 @@ Try, in another terminal:
   curl '${first.http}/v1/internal/federation-states?pretty'
 ${calls.join('')}
 ${gateway.id} is process ${pids.get(gateway.id) ?? '?'}. Files and logs: ${plan.settings.folder}
-Ctrl-C stops everything and removes the files.
+Ctrl-C stops everything. Without -keep, it also removes the files.
 `;
 }
 

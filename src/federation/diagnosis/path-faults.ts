@@ -276,6 +276,6 @@ function foreignFault(trace: Trace, failure: string, dialed: Dialed): Fault {
     cause: silent
       ? `${gateway} accepts the connection, and then nothing answers: it hangs, or gets no answer from ${beyond}.`
       : `${gateway} accepts the connection and closes it without a reason: it has no route to ${beyond}, or is refused there.`,
-    remedy: `Check that it runs with -expose-servers and can reach ${beyond}. An Envoy lists its destinations at /clusters of its admin port.`,
+    remedy: `Check that it runs with -expose-servers and can reach ${beyond}.${silent ? ' If so, it hangs: restart it.' : ''} An Envoy lists its destinations at /clusters of its admin port.`,
   };
 }
