@@ -47,7 +47,7 @@ async function read(api: AgentApi, known?: string) {
   if (status === 404 || text.includes("can't find method")) {
     throw new Error('the agent or its server is Consul, or an older mobius. Ask another server');
   }
-  if (status !== 200 && text.trim() === NO_PATH_TO_DATACENTER) {
+  if (status !== 200 && text.trim().endsWith(NO_PATH_TO_DATACENTER)) {
     throw new Error('no datacenter has this name. "mobius catalog datacenters" lists them');
   }
   if (status !== 200) throw new UnexpectedStatusError(status, text);
