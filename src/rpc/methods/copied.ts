@@ -60,6 +60,9 @@ export function withStamps(method: { readonly name: string }): CopyMethod | unde
   return found && ({ ...method, ...found } as CopyMethod);
 }
 
+/** The one method with a stamp that needs no token. */
+export const STAMPED_ROOTS = withStamps(CONNECT_CA_ROOTS) as CopyMethod;
+
 /** The push of the primary's federation state carries the stamp in its request. */
 export const STAMPED_PUSH: RpcMethod<FederationStateRequest & Stamped, boolean> = {
   ...FEDERATION_STATE_PUSH,
