@@ -116,7 +116,7 @@ describe.each(VARIANTS.filter(({ consul }) => consul !== null))('$title', (varia
   test('its log has no other errors', () => {
     // Errors caused by the killed servers.
     const lost =
-      /(subscribe call failed|Request error:|RPC failed to server:).*(Unavailable|EOF|stream closed)|Failed fallback TCP/;
+      /(subscribe call failed|Request error:|RPC failed to server:).*(Unavailable|EOF|stream closed)|Failed fallback (TCP )?ping/;
     expect(unexplained(client.lines).filter((line) => !lost.test(line))).toEqual([]);
   });
 });
