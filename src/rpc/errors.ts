@@ -109,7 +109,7 @@ export function isRetryable(error: unknown, access: 'read' | 'write'): boolean {
   );
 }
 
-/** What a peer that lacks the method would answer, for a caller who knows that without asking. */
+/** The error of a peer that lacks the method, for calls that are not sent to such a peer. */
 export function unknownMethodText(name: string): string {
   return `rpc: can't find method ${name}`;
 }

@@ -178,7 +178,7 @@ export interface ApiListenOptions {
    * replaced while the agent runs. Handshakes fail until it has returned options.
    */
   readonly tls?: (() => TlsServerOptions | undefined) | undefined;
-  /** Open requests of an HTTP/2 connection. Clients are told, and further streams are refused. */
+  /** Open requests of an HTTP/2 connection. The limit is announced; further streams are refused. */
   readonly streamsMax: number;
 }
 

@@ -27,7 +27,7 @@ export function gatewayFacts(entry: CheckServiceNode): GatewayFacts {
 
 /**
  * The servers of a pool. Those that have left count only in the LAN pool: they may still be alive
- * in the WAN pool, where gossip is slower, and must not be taken for strangers.
+ * in the WAN pool, where gossip is slower, and must not be taken for another group.
  */
 export function serversIn(pool: MembersView | undefined) {
   return [...(pool?.members.values() ?? [])]

@@ -9,7 +9,7 @@ import type { ByteStream, Http2Headers } from '../world.ts';
 /** The defaults of RFC 9113. */
 const WINDOW_BYTES = 65_535;
 const FRAME_BYTES_MAX = 16_384;
-/** What a client assumes until the server has told its limit (nghttp2). */
+/** What a client assumes until the server has announced its limit (nghttp2). */
 const ASSUMED_STREAMS_MAX = 100;
 
 /** Mark, kind, stream, length. */

@@ -123,7 +123,7 @@ it('a replaced store ends all subscriptions, so that they start again', async ()
   client.close();
 });
 
-it('sends what a token may read, and starts again when its permissions change', async () => {
+it('sends what a token may read, and ends when it changes or is deleted', async () => {
   const rules = new Map([
     ['some', 'service "web" { policy = "read" } node "n1" { policy = "read" }'],
     ['none', ''],
@@ -154,6 +154,11 @@ it('sends what a token may read, and starts again when its permissions change', 
   harness.apply(COMMAND_TYPES.ACLPolicySet, ACLPolicyBatchSetRequest, written);
   expect(await some.ended()).toEqual(RESET);
   expect(none.status()).toBeNull();
+  rules.delete('none');
+  harness.apply(COMMAND_TYPES.ACLPolicySet, ACLPolicyBatchSetRequest, written);
+  expect(await none.ended()).toEqual(RESET);
+  const again = callOf(client, SUBSCRIBE, request('web', { token: 'none' }));
+  expect(await again.ended()).toEqual({ code: 'Unknown', text: 'ACL not found' });
   client.close();
 });
 
