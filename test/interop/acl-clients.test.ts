@@ -61,7 +61,10 @@ describe.each(MAKERS)('on a server of %s', (maker) => {
   test.skipIf(GO === null)('the Go client', { timeout: LIMIT_MS }, async () => {
     await server.permitBootstrap();
     const out = await output(GO ?? '', ['-part=acl', `-http-addr=${server.address}:8500`]);
-    await expectRecorded(out, 'acl-go');
+    // Consul 1.9 refuses the keyring with status 500; later versions and mobius do so with 403.
+    const refusal = (status: number): string => `${status} (Reading keyring denied by ACLs)`;
+    expect(out).toContain(refusal(maker === 'mobius' ? 403 : 500));
+    await expectRecorded(out.replace(refusal(403), refusal(500)), 'acl-go');
   });
 
   test.skipIf(PY_CONSUL === null)('py-consul', { timeout: LIMIT_MS }, async () => {
