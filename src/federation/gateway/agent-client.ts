@@ -60,14 +60,39 @@ export function createAgentClient(options: AgentClientOptions): AgentClient {
     <Content>(path: string, parse: (body: unknown) => Content): Watch<Content> =>
     (changed) =>
       agent.watch(path, outages, (body) => changed(parse(body)));
+  // A change of rights ends no blocking query. So an answer that was filtered for lack of rights
+  // must be read again when the servers, which need the same rights, become visible.
+  const rereads = new Set<() => void>();
+  let seesServers = true;
+  const noteServers = (body: unknown): readonly ServiceInstance[] => {
+    const sawServers = seesServers;
+    seesServers = false;
+    const servers = parseServers(body);
+    seesServers = true;
+    if (!sawServers) for (const reread of rereads) reread();
+    return servers;
+  };
+  const withRereads =
+    <Content>(start: Watch<Content>): Watch<Content> =>
+    (changed) => {
+      let stop = start(changed);
+      const reread = (): void => {
+        stop();
+        stop = start(changed);
+      };
+      rereads.add(reread);
+      return () => {
+        rereads.delete(reread);
+        stop();
+      };
+    };
   const service = (id: string) => agent.json('GET', `/v1/agent/service/${encodeURIComponent(id)}`);
   return {
     watchAgent: watch('/v1/agent/self', parseSelf),
     // Any server may respond, since the gateway must work without a leader.
-    watchServers: watch('/v1/health/service/consul?stale', parseServers),
-    watchGateways: watch(
-      '/v1/internal/federation-states/mesh-gateways?stale',
-      parseInstancesByDatacenter,
+    watchServers: watch('/v1/health/service/consul?stale', noteServers),
+    watchGateways: withRereads(
+      watch('/v1/internal/federation-states/mesh-gateways?stale', parseInstancesByDatacenter),
     ),
     trouble: () => outages.trouble,
     register: (registration) => agent.register(registration),
