@@ -39,7 +39,16 @@ function twoRows({ simulation: { random } }: SimulatedLab): readonly Row[] {
 describe('with two faults at once, each explanation names one of them, until both are mended', () => {
   it.each(seeds([1, 2, 3]))('seed %i', LIMIT, async (seed) => {
     const lab = await built(seed);
-    let broken = twoRows(lab);
+    await playTogether(lab, twoRows(lab));
+  });
+
+  it('a gateway that is given its rights late learns the other gateways', LIMIT, async () => {
+    const rows = ROWS.filter(({ id }) => id === 'token.unknown' || id === 'gateway.token-rules');
+    await playTogether(await built(8), rows);
+  });
+
+  async function playTogether(lab: SimulatedLab, rows: readonly Row[]): Promise<void> {
+    let broken = rows;
     const story = broken.map(({ name }) => name).join(', and ');
     for (const row of broken) await row.make(lab);
     while (broken.length > 0) {
@@ -57,8 +66,10 @@ describe('with two faults at once, each explanation names one of them, until bot
       );
       broken = broken.filter((row) => row !== named);
     }
+    // A former primary asks an operator if the true one has changed before their first contact.
+    await lab.pause(40_000);
     await lab.healed();
-  });
+  }
 });
 
 describe('a healthy federation that loses 2 % of its packets is never called broken', () => {

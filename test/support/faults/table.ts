@@ -76,6 +76,8 @@ function unexposed(site: Site): Row {
     datacenter: site,
     cause: new RegExp(`^The gateway of ${site} forwards to no server`),
     remedy: /^Restart it with -expose-servers/,
+    // Such a gateway is left out of its datacenter's federation state.
+    fromOutside: ['route.unknown-datacenter'],
     make: (lab) => lab.restartGateways(site, { exposesServers: false }),
     mend: (lab) => lab.restartGateways(site, { exposesServers: true }),
   };
@@ -95,12 +97,16 @@ function invalid(
     datacenter: 'west',
     cause,
     remedy: CERTIFICATE,
+    fromOutside: NO_GATEWAY_YET,
     make: (lab) => lab.reload('west', { certificate }),
     mend: (lab) => lab.reload('west', { certificate: 'valid' }),
   };
 }
 
 /** Those that write to the primary come first, so that any two can be made in this order. */
+/** An empty datacenter that copies no tokens has none for its gateway, which then does not listen. */
+const NO_GATEWAY_YET = ['tcp.refused', 'gateway.none'];
+
 export const ROWS: readonly Row[] = [
   lacking('operator', '', /lacks operator = "write", so east never learns the gateways of west/),
   lacking('acl', 'acl = "read"', /lacks acl = "write", so tokens are not copied/),
@@ -113,14 +119,13 @@ export const ROWS: readonly Row[] = [
     datacenter: 'west',
     cause: /^east does not know the replication token of west/,
     remedy: /^Create one in east with these rules: acl = "write" operator = "write" service_prefix/,
-    // An empty datacenter gets no tokens then, so its gateway does not begin to listen.
-    fromOutside: ['tcp.refused', 'gateway.none'],
+    fromOutside: NO_GATEWAY_YET,
     make: (lab) => lab.deleteToken('replication'),
     mend: (lab) => lab.createToken('replication'),
   },
   {
     name: 'the token of a gateway is deleted',
-    changes: ['gateway of west'],
+    changes: ['gateway of west', 'tokens in west'],
     at: 'east',
     id: 'gateway.token-unknown',
     datacenter: 'west',
@@ -136,7 +141,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     name: 'the token of a gateway cannot read nodes and services',
-    changes: ['gateway of west'],
+    changes: ['gateway of west', 'tokens in west'],
     at: 'west',
     id: 'gateway.token-rules',
     datacenter: 'west',
@@ -188,6 +193,7 @@ export const ROWS: readonly Row[] = [
     datacenter: 'west',
     cause: /^The gossip key of west is not that of east/,
     remedy: /^On each agent of west, set encrypt .*delete serf\/\*\.keyring .* restart it/,
+    fromOutside: NO_GATEWAY_YET,
     make: (lab) => lab.restart('west', { encrypt: `${'A'.repeat(43)}=` }, ALL_DATA),
     mend: (lab) => lab.restart('west', { encrypt: GOSSIP_KEY }, KEYRINGS),
   },
@@ -199,6 +205,7 @@ export const ROWS: readonly Row[] = [
     datacenter: 'west',
     cause: /^west has no replication token/,
     remedy: /set acl.tokens.replication on each server of west and run "mobius reload"/,
+    fromOutside: NO_GATEWAY_YET,
     make: (lab) => lab.restart('west', { replicationToken: '' }, ALL_DATA),
     mend: (lab) => lab.reload('west', { replicationToken: TOKENS.replication }),
   },
@@ -211,7 +218,7 @@ export const ROWS: readonly Row[] = [
     datacenter: 'west',
     cause: /^[\d.]+:8443 is a gateway of east, not of eats/,
     remedy: /^In west, set primary_datacenter = "east"/,
-    fromOutside: ['agreement.primary'],
+    fromOutside: ['agreement.primary', ...NO_GATEWAY_YET],
     make: (lab) => lab.restart('west', { primary: 'eats' }, ALL_DATA),
     mend: (lab) => lab.restart('west', { primary: 'east' }),
   },
@@ -239,7 +246,8 @@ export const ROWS: readonly Row[] = [
   },
   {
     name: 'both are primary',
-    changes: ['primary', 'replication token', 'data of west'],
+    // As a primary, west keeps its tokens, whatever other rows do to them in east.
+    changes: ['primary', 'replication token', 'data of west', 'tokens in west'],
     at: 'west',
     id: 'agreement.two-primaries',
     datacenter: 'west',
