@@ -4,64 +4,35 @@
  */
 
 import { centralRequest, withCentralSettings } from '../../agent/local/central-settings.ts';
-import { NS_PER_MS } from '../../base/time.ts';
-import type { ServiceInstance } from '../../federation/gateway/instances.ts';
 import type { AccessLogs } from '../../model/access-logs.ts';
 import type { DCSpecificRequest, QueryMeta, QueryOptions } from '../../model/blocks.ts';
-import { type NodeService, ServiceSpecificRequest, type Upstream } from '../../model/catalog.ts';
+import type { NodeService } from '../../model/catalog.ts';
 import type { MeshEntry } from '../../model/config-entry-mesh.ts';
 import type { IssuedCert } from '../../model/connect-ca.ts';
-import {
-  type CompiledDiscoveryChain,
-  DiscoveryChainRequest,
-  type DiscoveryTarget,
-} from '../../model/discovery-chain.ts';
 import { type Intention, IntentionQueryRequest } from '../../model/intention.ts';
 import { unknownConditions } from '../../model/intention-enforced.ts';
-import { PreparedQueryExecuteRequest } from '../../model/prepared-query.ts';
 import type { ExposePath } from '../../model/service-parts.ts';
 import type { RpcMethod } from '../../rpc/method.ts';
 import { CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG } from '../../rpc/methods/config-entry.ts';
 import { CONNECT_CA_ROOTS } from '../../rpc/methods/connect-ca.ts';
-import { DISCOVERY_CHAIN_GET } from '../../rpc/methods/discovery-chain.ts';
-import { HEALTH_SERVICE_NODES } from '../../rpc/methods/health.ts';
 import { INTENTION_MATCH } from '../../rpc/methods/intention.ts';
-import { PREPARED_QUERY_EXECUTE } from '../../rpc/methods/prepared-query.ts';
-import { Settings } from '../xds/settings.ts';
-import { gatewayDatacenter } from '../xds/sidecar/endpoints.ts';
 import {
   type LastingResources,
   lastingResources,
   sidecarResources,
 } from '../xds/sidecar/resources.ts';
-import type {
-  ExposedPath,
-  QueryUpstream,
-  SidecarState,
-  UpstreamState,
-} from '../xds/sidecar/state.ts';
+import type { ExposedPath, SidecarState } from '../xds/sidecar/state.ts';
 import { keepCertificate } from './certificate.ts';
 import { GatheredReads, type Watch, type WatchListener } from './gathered-reads.ts';
 import { meshEntry } from './mesh-entry.ts';
-import {
-  instancesIn,
-  localRead,
-  type MakeResources,
-  meshGatewaysOf,
-  type ProxyWatch,
-  type WatchDeps,
-} from './watch.ts';
+import { changesOnlyEndpoints, UpstreamsWatch, waitsForUpstreams } from './upstreams-watch.ts';
+import { localRead, type MakeResources, type ProxyWatch, type WatchDeps } from './watch.ts';
 
-const PREPARED_QUERY = 'prepared_query';
-/** How often prepared queries are executed; they do not support blocking queries. */
-const QUERY_EVERY_MS = 5_000;
 const NAMESPACE = 'default';
 const EXPOSED_PROTOCOL = 'http';
 
 export const watchSidecar: ProxyWatch = (sidecar, deps, listener) =>
   new SidecarWatch(sidecar, deps, listener).start();
-
-type Query = Pick<QueryUpstream, 'instances' | 'services'>;
 
 class SidecarWatch {
   readonly #sidecar: NodeService;
@@ -69,6 +40,7 @@ class SidecarWatch {
   readonly #listener: WatchListener<MakeResources>;
   readonly #read: DCSpecificRequest;
   readonly #reads: GatheredReads;
+  readonly #upstreams: UpstreamsWatch;
 
   /**
    * The resources that do not depend on instances and gateways. Any other answer replaces the
@@ -85,13 +57,6 @@ class SidecarWatch {
   /** The registration merged with the central configuration; `undefined` until that has arrived. */
   #merged: NodeService['Proxy'] | undefined;
   #accessLogs: AccessLogs | null = null;
-  /** By the ID of the upstream. */
-  readonly #chains = new Map<string, CompiledDiscoveryChain>();
-  readonly #queries = new Map<string, Query>();
-  /** By `instancesKey`. */
-  readonly #instances = new Map<string, readonly ServiceInstance[]>();
-  /** By datacenter. */
-  readonly #gateways = new Map<string, readonly ServiceInstance[]>();
 
   constructor(sidecar: NodeService, deps: WatchDeps, listener: WatchListener<MakeResources>) {
     this.#sidecar = sidecar;
@@ -99,14 +64,14 @@ class SidecarWatch {
     this.#listener = listener;
     this.#read = localRead(deps);
     this.#reads = new GatheredReads({
-      // An upstream that is unreachable or has an invalid chain must not delay the others.
-      waitsFor: (key) => (/^(chain|instances|gateways|query) /.test(key) ? 'a while' : 'always'),
+      waitsFor: waitsForUpstreams,
       answered: (key) => {
-        if (!/^(instances|gateways) /.test(key)) this.#lasting = {};
+        if (!changesOnlyEndpoints(key)) this.#lasting = {};
       },
       incomplete: (missing) => listener.incomplete(missing),
       complete: () => this.#publish(),
     });
+    this.#upstreams = new UpstreamsWatch(deps, this.#reads);
   }
 
   start(): Watch {
@@ -176,102 +141,8 @@ class SidecarWatch {
     this.#follow('defaults', CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG, request, (answer) => {
       this.#merged = withCentralSettings(this.#sidecar, answer).Proxy;
       this.#accessLogs = answer.AccessLogs;
-      this.#followUpstreams();
+      this.#upstreams.follow(this.#merged.Upstreams ?? []);
     });
-  }
-
-  get #upstreams(): readonly Upstream[] {
-    return this.#merged?.Upstreams ?? [];
-  }
-
-  #followUpstreams(): void {
-    const chains = this.#upstreams
-      .filter(({ DestinationType }) => !isQuery(DestinationType))
-      .map((upstream) => ({ id: upstreamId(upstream), request: this.#chainRequest(upstream) }));
-    const keyOf = ({ id, request }: (typeof chains)[number]) => `${id} ${JSON.stringify(request)}`;
-    this.#reads.keepOnly('chain', chains.map(keyOf));
-    for (const chain of chains) {
-      const key = `chain ${keyOf(chain)}`;
-      this.#follow(key, DISCOVERY_CHAIN_GET, chain.request, ({ Chain }) => {
-        if (Chain !== null) this.#chains.set(chain.id, Chain);
-        this.#followTargets();
-      });
-    }
-    for (const upstream of this.#upstreams) {
-      if (isQuery(upstream.DestinationType)) this.#followQuery(upstream);
-    }
-  }
-
-  #chainRequest(upstream: Upstream): DiscoveryChainRequest {
-    const { datacenter } = this.#deps;
-    const settings = new Settings(upstream.Config);
-    return {
-      ...DiscoveryChainRequest.zero(),
-      ...this.#read,
-      Name: upstream.DestinationName,
-      EvaluateInDatacenter: upstream.Datacenter || datacenter,
-      EvaluateInNamespace: NAMESPACE,
-      OverrideMeshGateway: upstream.MeshGateway,
-      OverrideProtocol: settings.text('protocol'),
-      OverrideConnectTimeout: settings.number('connect_timeout_ms') * NS_PER_MS,
-    };
-  }
-
-  /** Watches the instances of all targets, and the mesh gateways on the way to them. */
-  #followTargets(): void {
-    const { datacenter } = this.#deps;
-    const targets = [...this.#chains.values()].flatMap(({ Targets }) =>
-      Object.values(Targets ?? {}),
-    );
-    const instances = new Map(targets.map((target) => [instancesKey(target), target]));
-    for (const gone of this.#reads.keepOnly('instances', instances.keys())) {
-      this.#instances.delete(gone);
-    }
-    for (const [key, { Service, Datacenter, Subset }] of instances) {
-      const request = {
-        ...ServiceSpecificRequest.zero(),
-        ...this.#read,
-        Datacenter,
-        Filter: Subset.Filter,
-        ServiceName: Service,
-        Connect: true,
-      };
-      this.#follow(`instances ${key}`, HEALTH_SERVICE_NODES, request, ({ Nodes }) => {
-        this.#instances.set(key, instancesIn(Nodes));
-      });
-    }
-    this.#followGateways(
-      new Set(targets.flatMap((target) => gatewayDatacenter(target, datacenter) ?? [])),
-    );
-  }
-
-  #followGateways(datacenters: ReadonlySet<string>): void {
-    for (const gone of this.#reads.keepOnly('gateways', datacenters)) this.#gateways.delete(gone);
-    for (const name of datacenters) {
-      this.#reads.begin(`gateways ${name}`, meshGatewaysOf(this.#deps, name), (gateways) => {
-        this.#gateways.set(name, gateways);
-      });
-    }
-  }
-
-  #followQuery(upstream: Upstream): void {
-    const { reads, datacenter } = this.#deps;
-    const id = upstreamId(upstream);
-    const request = {
-      ...PreparedQueryExecuteRequest.zero(),
-      AllowStale: true,
-      Datacenter: upstream.Datacenter || datacenter,
-      QueryIDOrName: upstream.DestinationName,
-      Connect: true,
-    };
-    const take = ({ Nodes }: { readonly Nodes: Parameters<typeof instancesIn>[0] }): void => {
-      this.#queries.set(id, queryAnswer(instancesIn(Nodes), datacenter));
-    };
-    this.#reads.begin(
-      `query ${id}`,
-      (changed) => reads.poll(PREPARED_QUERY_EXECUTE, request, QUERY_EVERY_MS, changed),
-      take,
-    );
   }
 
   #publish(): void {
@@ -316,36 +187,8 @@ class SidecarWatch {
       intentions: this.#intentions,
       intentionsDefault,
       mesh: this.#mesh,
-      upstreams: this.#upstreams.flatMap((upstream) => this.#upstreamState(upstream) ?? []),
+      upstreams: this.#upstreams.states(),
     };
-  }
-
-  #upstreamState(upstream: Upstream): UpstreamState | undefined {
-    const id = upstreamId(upstream);
-    const common = {
-      id,
-      bind: { address: upstream.LocalBindAddress, port: upstream.LocalBindPort },
-      config: upstream.Config ?? {},
-    };
-    if (isQuery(upstream.DestinationType)) {
-      const query = this.#queries.get(id) ?? { instances: [], services: [] };
-      const datacenter = upstream.Datacenter || this.#deps.datacenter;
-      return {
-        ...common,
-        kind: 'prepared query',
-        query: upstream.DestinationName,
-        datacenter,
-        ...query,
-      };
-    }
-    const chain = this.#chains.get(id);
-    if (chain === undefined) return undefined;
-    const instances = new Map<string, readonly ServiceInstance[]>();
-    for (const [targetId, target] of Object.entries(chain.Targets ?? {})) {
-      const known = this.#instances.get(instancesKey(target));
-      if (known !== undefined) instances.set(targetId, known);
-    }
-    return { ...common, kind: 'service', chain, instances, gateways: new Map(this.#gateways) };
   }
 }
 
@@ -356,34 +199,6 @@ function exposedPath(path: ExposePath): ExposedPath {
     localPathPort: path.LocalPathPort,
     protocol: path.Protocol || EXPOSED_PROTOCOL,
   };
-}
-
-function isQuery(destinationType: string): boolean {
-  return destinationType === PREPARED_QUERY;
-}
-
-/** The ID of an upstream in the names of Envoy's listeners and statistics. */
-function upstreamId({ DestinationType, DestinationName, Datacenter }: Upstream): string {
-  const name = Datacenter === '' ? DestinationName : `${DestinationName}?dc=${Datacenter}`;
-  return isQuery(DestinationType) ? `${PREPARED_QUERY}:${name}` : name;
-}
-
-function instancesKey({ Service, Datacenter, Subset }: DiscoveryTarget): string {
-  return JSON.stringify([Service, Datacenter, Subset.Filter]);
-}
-
-function queryAnswer(instances: ReturnType<typeof instancesIn>, own: string): Query {
-  const services = new Map<string, Query['services'][number]>();
-  for (const { Node, Service } of instances) {
-    const name = Service.Proxy.DestinationServiceName || Service.Service;
-    const service = { datacenter: Node.Datacenter || own, name };
-    services.set(`${service.datacenter} ${name}`, service);
-  }
-  const sorted = [...services.entries()].sort(([a], [b]) => (a < b ? -1 : 1));
-  // Servers shuffle each answer; in that order, the same endpoints would be sent again and again.
-  const keyOf = ({ Node, Service }: ServiceInstance): string => `${Node.Node}/${Service.ID}`;
-  const ordered = instances.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
-  return { instances: ordered, services: sorted.map(([, service]) => service) };
 }
 
 function withNewline(pem: string): string {
