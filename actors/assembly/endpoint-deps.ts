@@ -74,6 +74,7 @@ export function endpointDeps(sources: EndpointSources): EndpointDeps {
     autopilot: () => (consensus.view().role === 'leader' ? sources.autopilot.state : null),
     lockDelayMs: (key) => lockDelays.remainingMs(key),
     datacenters: () => knownDatacenters(base, sources.router()),
+    isCutOff: (name) => sources.router().down?.has(name) ?? false,
     serverName: (address) => serverNameAt(base, address),
     lanMembers: () => base.views.lan?.members.values() ?? [],
     federationStatesSupported: sources.federationStatesSupported,

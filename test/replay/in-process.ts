@@ -155,6 +155,7 @@ export async function startBoxedServer(
     autopilot: () => autopilotState(lastIndex),
     lockDelayMs: (key) => Math.max((lockDelays.get(key) ?? 0) - world.clock.monotonic(), 0),
     datacenters: () => [DATACENTER],
+    isCutOff: () => false,
     serverName: () => NODE,
     federationStatesSupported: () => true,
     fireEvent: async () => {},

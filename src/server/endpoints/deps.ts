@@ -200,6 +200,8 @@ export interface EndpointDeps {
   lockDelayMs(key: string): number;
   /** Names of all known datacenters, nearest first, including the local one. */
   datacenters(): readonly string[];
+  /** Whether the link to a datacenter is down. */
+  isCutOff(datacenter: string): boolean;
   /** Node name of a server by its Raft address, from the LAN pool; `null` = unknown. */
   serverName(raftAddress: string): string | null;
   /** The members of the LAN pool; absent: this server is alone. */

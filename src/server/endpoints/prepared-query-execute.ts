@@ -144,7 +144,10 @@ async function failedOver(
   here: PreparedQueryExecuteResponse,
   origin: RpcOrigin,
 ): Promise<PreparedQueryExecuteResponse> {
-  const others = deps.datacenters().filter((name) => name !== deps.datacenter);
+  // One that is cut off must not take a place among the nearest. Its link has logged why.
+  const others = deps
+    .datacenters()
+    .filter((name) => name !== deps.datacenter && !deps.isCutOff(name));
   let reply = here;
   let failovers = 0;
   for (const datacenter of failoverDatacenters(query.Service.Failover, others)) {

@@ -23,6 +23,8 @@ import { StoreHarness, sessionId } from '../../support/store-harness.ts';
 const ORIGIN = { remote: null, signal: new AbortController().signal };
 const VIEW = { leading: true, leaderAddress: 'a', lastContactMs: 0, readyForConsistentReads: true };
 
+const CUT_OFF = 'the link is down';
+
 let store: StoreHarness;
 /** Responses of other datacenters; a string is the error of an unreachable one. */
 let remotes: Readonly<Record<string, readonly string[] | string>>;
@@ -56,6 +58,7 @@ function deps(): EndpointDeps {
       verifyLeader: async () => {},
     },
     datacenters: () => ['dc1', ...Object.keys(remotes)],
+    isCutOff: (name: string) => remotes[name] === CUT_OFF,
     raftApply: async (type: never, codec: never, request: never) => {
       const answer = store.apply(type, codec, request);
       if (answer instanceof Error) throw answer;
@@ -171,6 +174,14 @@ describe('failover', () => {
     const reply = await execute('q');
     expect(asked).toEqual(['dc2', 'dc3', 'dc4']);
     expect([names(reply), reply.Datacenter, reply.Failovers]).toEqual([['far'], 'dc4', 3]);
+  });
+
+  it('skips a datacenter whose link is down, and gives its place to the next nearest', async () => {
+    remotes = { dc2: CUT_OFF, dc3: ['far'] };
+    await create({ Service: 'none', Failover: { NearestN: 1, Datacenters: ['dc2'] } });
+    const reply = await execute('q');
+    expect(asked).toEqual(['dc3']);
+    expect([names(reply), reply.Datacenter, reply.Failovers]).toEqual([['far'], 'dc3', 1]);
   });
 
   it('is not used if there are local instances', async () => {

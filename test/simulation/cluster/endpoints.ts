@@ -98,6 +98,7 @@ function endpointDeps(parts: Parts, ready: () => boolean): EndpointDeps {
     sessionTimers: timers,
     lockDelayMs: (key) => lockDelays.remainingMs(key),
     datacenters: () => [DATACENTER],
+    isCutOff: () => false,
     serverName: () => null,
     federationStatesSupported: () => true,
     fireEvent: noGossip,
