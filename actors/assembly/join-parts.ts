@@ -49,7 +49,30 @@ export function joinParts(base: Foundation, server?: Server): readonly ChildSpec
       watched: 'primary',
     }),
   );
-  return [lan, gateways, wan];
+  return [lan, gateways, wan, ...(server === undefined ? [] : [secondariesJoiner(base, server)])];
+}
+
+/** Apart from the joiner of the primary, whose attempts take many seconds while that is silent. */
+function secondariesJoiner(base: Foundation, { store }: Server): ChildSpec {
+  return spec(
+    'retry-join.secondaries',
+    createRetryJoinActor({
+      log: base.log.child('retry-join'),
+      discovery: noDiscovery,
+      variant: 'secondaries',
+      post: base.bus.postFor('retry-join.secondaries'),
+      failures: 'debug',
+      moreAddresses: () => missingSecondaries(base, store),
+    }),
+    input(base, {
+      variant: 'secondaries',
+      addresses: [],
+      attemptsMax: 0,
+      intervalMs: base.plan.join.retryWan.intervalMs,
+      startsWith: 'gateways',
+      watched: 'others',
+    }),
+  );
 }
 
 /** In a federation through mesh gateways, servers of other datacenters are joined by name. */
@@ -92,19 +115,22 @@ function wanJoiner(base: Foundation, server: Server | undefined): ChildSpec {
   }
   return joiner(
     { addresses: [], startsWith: 'gateways', watched: 'others' },
-    server && { moreAddresses: () => othersOf(server.store, plan.datacenter) },
+    server && { moreAddresses: () => missingSecondaries(base, server.store) },
   );
 }
 
 /**
- * Servers of other datacenters that a restarted primary joins, so that it need not wait until each
- * secondary joins it: any server of every datacenter that has a record with gateways.
+ * Any server of each secondary that has a record with gateways, and no server alive in the pool. A
+ * restarted primary need not wait until they join it, and a secondary finds them without a primary.
  */
-function othersOf(store: StoreSource, datacenter: string): readonly string[] {
+function missingSecondaries({ plan, views }: Foundation, store: StoreSource): readonly string[] {
+  const alive = [...(views.wan?.members.values() ?? [])].filter(({ status }) => status === 'alive');
+  const present = [plan.datacenter, plan.primaryDatacenter, ...alive.map(({ tags }) => tags['dc'])];
   return federationStates(store.view())
-    .result.filter((state) => state.Datacenter.toLowerCase() !== datacenter)
-    .filter((state) => (state.MeshGateways ?? []).some(carriesServers))
-    .map((state) => anyServerOf(state.Datacenter.toLowerCase()));
+    .result.filter((state) => (state.MeshGateways ?? []).some(carriesServers))
+    .map((state) => state.Datacenter.toLowerCase())
+    .filter((name) => !present.includes(name))
+    .map(anyServerOf);
 }
 
 function input(

@@ -45,7 +45,9 @@ function tell({ post, log, picker }: GatewayLocatorDeps, news: LocatorNews): voi
       });
       return;
     case 'ready':
-      post.send('retry-join.wan', { type: 'gateways.ready', choices: news.choices });
+      for (const to of receiversOf('gateway-locator', 'gateways.ready')) {
+        post.send(to, { type: 'gateways.ready', choices: news.choices });
+      }
       return;
     case 'locations':
       log.info('new cached locations of mesh gateways', {

@@ -1,4 +1,4 @@
-/** Binds one of the three instances of the retry-joiner to pools and gateways. */
+/** Binds one of the instances of the retry-joiner to pools and gateways. */
 
 import { fromPromise } from 'xstate';
 import { retryJoinMachine } from '../../machines/federation/retry-join.ts';
@@ -33,7 +33,7 @@ const WORDS = {
   },
 } as const;
 
-const EXHAUSTED: Readonly<Record<RetryJoinVariant, string>> = {
+const EXHAUSTED: Readonly<Record<Exclude<RetryJoinVariant, 'secondaries'>, string>> = {
   lan: 'agent: max join LAN retry exhausted, exiting',
   wan: 'agent: max join WAN retry exhausted, exiting',
   'primary-gateways': 'agent: max refresh of primary mesh gateways retry exhausted, exiting',
@@ -42,13 +42,14 @@ const EXHAUSTED: Readonly<Record<RetryJoinVariant, string>> = {
 const CLUSTER: Readonly<Record<RetryJoinVariant, string>> = {
   lan: 'LAN',
   wan: 'WAN',
+  secondaries: 'WAN',
   'primary-gateways': 'primary',
 };
 
 const wordsOf = (variant: RetryJoinVariant) =>
   variant === 'primary-gateways' ? WORDS.gateways : WORDS.servers;
 
-/** Dependencies of all three instances. */
+/** Dependencies of all instances. */
 interface CommonDeps {
   readonly log: Log;
   readonly discovery: Discovery;
@@ -64,10 +65,11 @@ export type RetryJoinDeps = CommonDeps &
   (
     | { readonly variant: 'lan'; readonly post: Post<'retry-join.lan'> }
     | { readonly variant: 'wan'; readonly post: Post<'retry-join.wan'> }
+    | { readonly variant: 'secondaries'; readonly post: Post<'retry-join.secondaries'> }
     | { readonly variant: 'primary-gateways'; readonly post: Post<'retry-join.primary-gateways'> }
   );
 
-/** The route that all three instances have. */
+/** The route of all instances whose attempts can be limited. */
 interface ToAgent {
   send(to: 'agent', message: Message<'retry-join.exhausted'>): void;
 }
@@ -75,7 +77,6 @@ interface ToAgent {
 export function createRetryJoinActor(deps: RetryJoinDeps): typeof retryJoinMachine {
   const { log, discovery, failures: level = 'warn' } = deps;
   const words = wordsOf(deps.variant);
-  const toAgent: ToAgent = deps.post;
   return retryJoinMachine.provide({
     actors: {
       discover: fromPromise(async ({ input }: { input: { addresses: readonly string[] } }) => {
@@ -121,8 +122,11 @@ export function createRetryJoinActor(deps: RetryJoinDeps): typeof retryJoinMachi
           cluster: CLUSTER[deps.variant],
         }),
       // The agent logs the error and ends.
-      giveUp: () =>
-        toAgent.send('agent', { type: 'retry-join.exhausted', error: EXHAUSTED[deps.variant] }),
+      giveUp: () => {
+        if (deps.variant === 'secondaries') return;
+        const toAgent: ToAgent = deps.post;
+        toAgent.send('agent', { type: 'retry-join.exhausted', error: EXHAUSTED[deps.variant] });
+      },
     },
   });
 }
@@ -137,6 +141,9 @@ async function join(deps: RetryJoinDeps, addresses: readonly string[]): Promise<
       outcome = await deps.post.ask('gossip.lan', question, limit);
       break;
     case 'wan':
+      outcome = await deps.post.ask('gossip.wan', question, limit);
+      break;
+    case 'secondaries':
       outcome = await deps.post.ask('gossip.wan', question, limit);
       break;
     case 'primary-gateways':

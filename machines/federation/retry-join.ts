@@ -1,9 +1,9 @@
 /**
  * Joins a pool for the first time and retries until it works: one machine for the LAN pool, the WAN
- * pool and the gateways of the primary datacenter. In a federation it keeps running: when no server
- * of the primary is alive any more, it discovers and joins again, because gateways move and every
- * node forgets failed members after three days. It retries at intervals, and at once when a call to
- * the other datacenter has succeeded.
+ * pool, the other secondaries and the gateways of the primary datacenter. In a federation it keeps
+ * running: when no server of a watched datacenter is alive any more, it discovers and joins again,
+ * because gateways move and every node forgets failed members after three days. It retries at
+ * intervals, and at once when a call to the other datacenter has succeeded.
  */
 
 import { assign, fromPromise, setup } from 'xstate';
@@ -22,6 +22,7 @@ import type {
 const NOTHING_FOUND: Readonly<Record<RetryJoinVariant, string>> = {
   lan: 'No servers to join',
   wan: 'No servers to join',
+  secondaries: 'No servers to join',
   'primary-gateways': 'No mesh gateways found',
 };
 
@@ -220,7 +221,7 @@ export const retryJoinMachine = s.createMachine({
       on: {
         'primary-gateways.learned': {
           target: 'settled',
-          actions: s.assign({ joinedOnce: true }),
+          actions: s.assign({ joinedOnce: true, wayOpened: false }),
         },
         'datacenter.recovered': { guard: 'wayOpens', actions: s.assign({ wayOpened: true }) },
       },
@@ -324,6 +325,7 @@ export const retryJoinMachine = s.createMachine({
       always: [
         { guard: 'isOver', target: 'over' },
         { guard: 'isAlive', target: 'kept.alive' },
+        { guard: 'wayOpened', target: 'trying' },
         { target: 'kept' },
       ],
     },

@@ -2,7 +2,7 @@
 
 import type { Message } from '../messages.ts';
 
-export type RetryJoinVariant = 'lan' | 'wan' | 'primary-gateways';
+export type RetryJoinVariant = 'lan' | 'wan' | 'secondaries' | 'primary-gateways';
 
 /**
  * Which servers are watched once joined. `primary`: one server of the primary is alive in the WAN

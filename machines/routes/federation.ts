@@ -62,6 +62,24 @@ export const FEDERATION_ROUTES = [
     to: 'retry-join.wan',
     why: 'a WAN join is possible from now on',
   },
+  {
+    from: 'gateway-locator',
+    type: 'gateways.ready',
+    to: 'retry-join.secondaries',
+    why: 'a WAN join is possible from now on',
+  },
+  {
+    from: 'links',
+    type: 'datacenter.recovered',
+    to: 'retry-join.secondaries',
+    why: 'another secondary answers: join it, also without the primary',
+  },
+  {
+    from: 'gossip.wan',
+    type: 'wan-members.changed',
+    to: 'retry-join.secondaries',
+    why: 'join again when no server of another datacenter is alive',
+  },
   { from: 'gateway-locator', type: 'primary-path.changed', to: 'retry-join.wan', why: WHY.path },
   {
     from: 'gateway-locator',

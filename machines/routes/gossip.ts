@@ -200,6 +200,12 @@ export const GOSSIP_ROUTES = [
   { from: 'retry-join.lan', type: 'members.join', to: 'gossip.lan', why: 'first contact' },
   { from: 'retry-join.wan', type: 'members.join', to: 'gossip.wan', why: 'first contact' },
   {
+    from: 'retry-join.secondaries',
+    type: 'members.join',
+    to: 'gossip.wan',
+    why: 'secondaries find each other without the primary',
+  },
+  {
     from: 'flood-joiner',
     type: 'members.join',
     to: 'gossip.wan',

@@ -15,6 +15,7 @@ const MACHINE_OF: Readonly<Record<string, string>> = {
   'gossip.wan': 'gossip-pool',
   'retry-join.lan': 'retry-join',
   'retry-join.wan': 'retry-join',
+  'retry-join.secondaries': 'retry-join',
   'retry-join.primary-gateways': 'retry-join',
 };
 
