@@ -214,9 +214,11 @@ function changes(
   available: ResourcesOfType,
   part: 'all' | 'changed' | 'removed',
 ): Content {
-  const changed = (one: EncodedResource): boolean =>
-    known.due.has(one.name) ||
-    (known.refused !== available && known.accepted.get(one.name) !== one.version);
+  const changed = ({ name, version, isPlaceholder }: EncodedResource): boolean => {
+    const held = known.accepted.get(name);
+    if (isPlaceholder && held && held !== version) return false;
+    return known.due.has(name) || (known.refused !== available && held !== version);
+  };
   const gone = (name: string): boolean => known.everything && !available.has(name);
   return {
     resources: part === 'removed' ? [] : [...wanted(known, available).values()].filter(changed),

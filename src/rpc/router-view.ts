@@ -57,6 +57,14 @@ export function remoteServers(
   throw new RpcError(cause === undefined ? text : `${text}: ${cause}`);
 }
 
+/**
+ * Whether a call was refused because the link to its datacenter is down. The same texts without a
+ * cause do not say that: a server that has just started returns them too.
+ */
+export function isLinkDown(errorText: string): boolean {
+  return [NO_REMOTE_SERVER, NO_PATH_TO_DATACENTER].some((text) => errorText.includes(`${text}: `));
+}
+
 function isFilled<T>(list: readonly T[]): list is readonly [T, ...T[]] {
   return list.length > 0;
 }

@@ -18,6 +18,7 @@ export interface ServiceInstance {
     readonly Meta?: Readonly<Record<string, string>> | null | undefined;
     readonly TaggedAddresses?: Readonly<Record<string, TaggedAddress>> | null | undefined;
     readonly Weights?: { readonly Passing: number; readonly Warning: number } | null | undefined;
+    readonly Proxy?: { readonly DestinationServiceName?: string | undefined } | null | undefined;
     readonly ModifyIndex?: number | undefined;
   };
   readonly Checks?: readonly InstanceCheck[] | null | undefined;
@@ -56,6 +57,20 @@ export function wanAddress({ Node, Service }: ServiceInstance): Address {
   }
   if (Service.Address !== '') return { host: Service.Address, port: Service.Port };
   return { host: Node.TaggedAddresses?.['wan'] || Node.Address, port: Service.Port };
+}
+
+/** The address at which a proxy in the datacenter `own` reaches the instance. */
+export function addressFrom(own: string, one: ServiceInstance): Address {
+  return (one.Node.Datacenter || own) === own ? lanAddress(one) : wanAddress(one);
+}
+
+/** The share of connections that an instance gets in its present state; 0 if it is unhealthy. */
+export function weightOf(one: ServiceInstance, onlyPassing: boolean): number {
+  const states = (one.Checks ?? []).map(({ Status }) => Status);
+  if (states.includes('critical')) return 0;
+  if (onlyPassing && states.some((status) => status !== 'passing')) return 0;
+  const { Passing, Warning } = one.Service.Weights ?? { Passing: 1, Warning: 1 };
+  return Math.max(states.includes('warning') ? Warning : Passing, 0);
 }
 
 /** Whether no check of the node or the service is critical. */

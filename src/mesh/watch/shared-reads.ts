@@ -9,6 +9,7 @@ import { NS_PER_MS } from '../../base/time.ts';
 import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
 import { FetchLimit } from '../../rpc/fetch-limit.ts';
 import type { RpcCaller, RpcMethod } from '../../rpc/method.ts';
+import { isLinkDown } from '../../rpc/router-view.ts';
 import { followQuery, paced } from '../../world/follow-query.ts';
 import type { Log } from '../../world/log/log.ts';
 import { pause } from '../../world/pause.ts';
@@ -36,6 +37,12 @@ export type Keep<Answer> = (
   signal: AbortSignal,
 ) => Promise<void>;
 
+/** The last answer of a datacenter, and whether its link is down now. */
+export interface OverLink<Reply> {
+  readonly answer: Reply | undefined;
+  readonly isCutOff: boolean;
+}
+
 export class SharedReads {
   readonly #rpc: RpcCaller;
   readonly #clock: Clock;
@@ -60,7 +67,21 @@ export class SharedReads {
     request: Request,
     changed: (answer: Reply) => void,
   ): () => void {
-    return this.share<Reply>(keyOf(method, request), changed, (publish, signal) =>
+    let latest: Reply | undefined;
+    return this.followWithLink(method, request, ({ answer }) => {
+      if (answer === undefined || answer === latest) return;
+      latest = answer;
+      changed(answer);
+    });
+  }
+
+  /** The same, but `changed` is also called when the link to the datacenter goes down or up. */
+  followWithLink<Request extends QueryOptions, Reply extends QueryMeta>(
+    method: RpcMethod<Request, Reply>,
+    request: Request,
+    changed: (state: OverLink<Reply>) => void,
+  ): () => void {
+    return this.share<OverLink<Reply>>(keyOf(method, request), changed, (publish, signal) =>
       this.#wait(method, request, publish, signal),
     );
   }
@@ -104,25 +125,35 @@ export class SharedReads {
   #wait<Request extends QueryOptions, Reply extends QueryMeta>(
     method: RpcMethod<Request, Reply>,
     request: Request,
-    publish: (answer: Reply) => void,
+    publish: (state: OverLink<Reply>) => void,
     signal: AbortSignal,
   ): Promise<void> {
     let logged = '';
+    let state: OverLink<Reply> = { answer: undefined, isCutOff: false };
+    const note = (next: OverLink<Reply>): void => {
+      state = next;
+      publish(next);
+    };
     const turn = this.#limit.turns();
     return followQuery<number>(this.#clock, signal, {
       retryMs: [RETRY_FIRST_MS, RETRY_MAX_MS],
-      ask: async (index) => {
+      ask: async (last) => {
+        // A query that blocks would hide the return of the link.
+        const index = state.isCutOff ? 0 : last;
         const wait = turn();
         if (wait !== undefined) await wait;
         const waiting = { MinQueryIndex: index, MaxQueryTime: WAIT_MS * NS_PER_MS };
         const answer = await this.#rpc.call(method, { ...request, ...waiting }, signal);
         logged = '';
-        if (!signal.aborted && (index === 0 || answer.Index !== index)) publish(answer);
+        if (!signal.aborted && (index === 0 || answer.Index !== index)) {
+          note({ answer, isCutOff: false });
+        }
         return answer.Index;
       },
       answered: paced(this.#clock, signal),
       // Followers keep the last answer.
       failed: (error, failures) => {
+        if (!state.isCutOff && isLinkDown(textOf(error))) note({ ...state, isCutOff: true });
         if (failures < LOGGED_FROM_FAILURE || textOf(error) === logged) return;
         logged = textOf(error);
         this.#log.warn('proxies go on without an answer', { ...subjectOf(method, request), error });

@@ -25,6 +25,7 @@ import type { ExposedPath, SidecarState } from '../xds/sidecar/state.ts';
 import { keepCertificate } from './certificate.ts';
 import { GatheredReads, type Watch, type WatchListener } from './gathered-reads.ts';
 import { meshEntry } from './mesh-entry.ts';
+import { upstreamReads } from './upstream-reads.ts';
 import { changesOnlyEndpoints, UpstreamsWatch, waitsForUpstreams } from './upstreams-watch.ts';
 import { localRead, type MakeResources, type ProxyWatch, type WatchDeps } from './watch.ts';
 
@@ -71,7 +72,7 @@ class SidecarWatch {
       incomplete: (missing) => listener.incomplete(missing),
       complete: () => this.#publish(),
     });
-    this.#upstreams = new UpstreamsWatch(deps, this.#reads);
+    this.#upstreams = new UpstreamsWatch(upstreamReads(deps), this.#reads);
   }
 
   start(): Watch {

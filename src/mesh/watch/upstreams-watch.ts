@@ -1,32 +1,51 @@
 /**
- * Keeps the upstreams of a sidecar or an ingress gateway: for each of them the targets of its
+ * Keeps the upstreams of an Envoy or of the built-in sidecar: for each of them the targets of its
  * discovery chain, their instances, and the mesh gateways on the way.
  */
 
 import { NS_PER_MS } from '../../base/time.ts';
 import type { ServiceInstance } from '../../federation/gateway/instances.ts';
-import type { DCSpecificRequest, QueryMeta, QueryOptions } from '../../model/blocks.ts';
-import { ServiceSpecificRequest, type Upstream } from '../../model/catalog.ts';
-import {
-  type CompiledDiscoveryChain,
+import type { Upstream } from '../../model/catalog.ts';
+import type {
+  CompiledDiscoveryChain,
   DiscoveryChainRequest,
-  type DiscoveryTarget,
+  DiscoveryTarget,
 } from '../../model/discovery-chain.ts';
-import { PreparedQueryExecuteRequest } from '../../model/prepared-query.ts';
-import type { RpcMethod } from '../../rpc/method.ts';
-import { DISCOVERY_CHAIN_GET } from '../../rpc/methods/discovery-chain.ts';
-import { HEALTH_SERVICE_NODES } from '../../rpc/methods/health.ts';
-import { PREPARED_QUERY_EXECUTE } from '../../rpc/methods/prepared-query.ts';
+import { gatewayDatacenter } from '../ways.ts';
 import { Settings } from '../xds/settings.ts';
-import { gatewayDatacenter } from '../xds/sidecar/endpoints.ts';
 import type { QueryUpstream, UpstreamState } from '../xds/sidecar/state.ts';
-import type { GatheredReads, Waiting } from './gathered-reads.ts';
-import { instancesIn, localRead, meshGatewaysOf, type WatchDeps } from './watch.ts';
+import type { Follow, GatheredReads, Waiting } from './gathered-reads.ts';
 
 const PREPARED_QUERY = 'prepared_query';
-/** How often prepared queries are executed; they do not support blocking queries. */
-const QUERY_EVERY_MS = 5_000;
 const NAMESPACE = 'default';
+
+type Instances = readonly ServiceInstance[];
+
+export type ChainQuestion = Pick<
+  DiscoveryChainRequest,
+  | 'Name'
+  | 'EvaluateInDatacenter'
+  | 'EvaluateInNamespace'
+  | 'OverrideMeshGateway'
+  | 'OverrideProtocol'
+  | 'OverrideConnectTimeout'
+>;
+
+export interface TargetInstances {
+  /** The last known ones; `undefined` if the datacenter has never answered. */
+  readonly instances: Instances | undefined;
+  /** Whether the link to the datacenter is down. */
+  readonly isCutOff: boolean;
+}
+
+export interface UpstreamReads {
+  /** The datacenter of the proxy. */
+  readonly datacenter: string;
+  readonly chain: (question: ChainQuestion) => Follow<CompiledDiscoveryChain | null>;
+  readonly instancesOf: (target: DiscoveryTarget) => Follow<TargetInstances>;
+  readonly gatewaysOf: (datacenter: string) => Follow<Instances>;
+  readonly query: (name: string, datacenter: string) => Follow<Instances>;
+}
 
 type Query = Pick<QueryUpstream, 'instances' | 'services'>;
 
@@ -41,22 +60,20 @@ export function changesOnlyEndpoints(key: string): boolean {
 }
 
 export class UpstreamsWatch {
-  readonly #deps: WatchDeps;
-  readonly #read: DCSpecificRequest;
+  readonly #source: UpstreamReads;
   readonly #reads: GatheredReads;
   #upstreams: readonly Upstream[] = [];
   /** By the ID of the upstream. */
   readonly #chains = new Map<string, CompiledDiscoveryChain>();
   readonly #queries = new Map<string, Query>();
   /** By `instancesKey`. */
-  readonly #instances = new Map<string, readonly ServiceInstance[]>();
+  readonly #instances = new Map<string, TargetInstances>();
   /** By datacenter. */
   readonly #gateways = new Map<string, readonly ServiceInstance[]>();
 
   /** `reads` also holds the other reads of the proxy. */
-  constructor(deps: WatchDeps, reads: GatheredReads) {
-    this.#deps = deps;
-    this.#read = localRead(deps);
+  constructor(source: UpstreamReads, reads: GatheredReads) {
+    this.#source = source;
     this.#reads = reads;
   }
 
@@ -72,8 +89,8 @@ export class UpstreamsWatch {
     this.#reads.keepOnly('chain', chains.map(keyOf));
     for (const chain of chains) {
       const key = `chain ${keyOf(chain)}`;
-      this.#follow(key, DISCOVERY_CHAIN_GET, chain.request, ({ Chain }) => {
-        if (Chain !== null) this.#chains.set(chain.id, Chain);
+      this.#reads.begin(key, this.#source.chain(chain.request), (compiled) => {
+        if (compiled !== null) this.#chains.set(chain.id, compiled);
         this.#followTargets();
       });
     }
@@ -88,21 +105,10 @@ export class UpstreamsWatch {
     return this.#upstreams.flatMap((upstream) => this.#upstreamState(upstream) ?? []);
   }
 
-  #follow<Request extends QueryOptions, Reply extends QueryMeta>(
-    key: string,
-    method: RpcMethod<Request, Reply>,
-    request: Request,
-    take: (answer: Reply) => void,
-  ): void {
-    this.#reads.begin(key, (changed) => this.#deps.reads.follow(method, request, changed), take);
-  }
-
-  #chainRequest(upstream: Upstream): DiscoveryChainRequest {
-    const { datacenter } = this.#deps;
+  #chainRequest(upstream: Upstream): ChainQuestion {
+    const { datacenter } = this.#source;
     const settings = new Settings(upstream.Config);
     return {
-      ...DiscoveryChainRequest.zero(),
-      ...this.#read,
       Name: upstream.DestinationName,
       EvaluateInDatacenter: upstream.Datacenter || datacenter,
       EvaluateInNamespace: NAMESPACE,
@@ -114,7 +120,7 @@ export class UpstreamsWatch {
 
   /** Watches the instances of all targets, and the mesh gateways on the way to them. */
   #followTargets(): void {
-    const { datacenter } = this.#deps;
+    const { datacenter } = this.#source;
     const targets = [...this.#chains.values()].flatMap(({ Targets }) =>
       Object.values(Targets ?? {}),
     );
@@ -122,17 +128,9 @@ export class UpstreamsWatch {
     for (const gone of this.#reads.keepOnly('instances', instances.keys())) {
       this.#instances.delete(gone);
     }
-    for (const [key, { Service, Datacenter, Subset }] of instances) {
-      const request = {
-        ...ServiceSpecificRequest.zero(),
-        ...this.#read,
-        Datacenter,
-        Filter: Subset.Filter,
-        ServiceName: Service,
-        Connect: true,
-      };
-      this.#follow(`instances ${key}`, HEALTH_SERVICE_NODES, request, ({ Nodes }) => {
-        this.#instances.set(key, instancesIn(Nodes));
+    for (const [key, target] of instances) {
+      this.#reads.begin(`instances ${key}`, this.#source.instancesOf(target), (found) => {
+        this.#instances.set(key, found);
       });
     }
     this.#followGateways(
@@ -143,30 +141,19 @@ export class UpstreamsWatch {
   #followGateways(datacenters: ReadonlySet<string>): void {
     for (const gone of this.#reads.keepOnly('gateways', datacenters)) this.#gateways.delete(gone);
     for (const name of datacenters) {
-      this.#reads.begin(`gateways ${name}`, meshGatewaysOf(this.#deps, name), (gateways) => {
+      this.#reads.begin(`gateways ${name}`, this.#source.gatewaysOf(name), (gateways) => {
         this.#gateways.set(name, gateways);
       });
     }
   }
 
   #followQuery(upstream: Upstream): void {
-    const { reads, datacenter } = this.#deps;
+    const { datacenter } = this.#source;
     const id = upstreamId(upstream);
-    const request = {
-      ...PreparedQueryExecuteRequest.zero(),
-      AllowStale: true,
-      Datacenter: upstream.Datacenter || datacenter,
-      QueryIDOrName: upstream.DestinationName,
-      Connect: true,
-    };
-    const take = ({ Nodes }: { readonly Nodes: Parameters<typeof instancesIn>[0] }): void => {
-      this.#queries.set(id, queryAnswer(instancesIn(Nodes), datacenter));
-    };
-    this.#reads.begin(
-      `query ${id}`,
-      (changed) => reads.poll(PREPARED_QUERY_EXECUTE, request, QUERY_EVERY_MS, changed),
-      take,
-    );
+    const follow = this.#source.query(upstream.DestinationName, upstream.Datacenter || datacenter);
+    this.#reads.begin(`query ${id}`, follow, (instances) => {
+      this.#queries.set(id, queryAnswer(instances, datacenter));
+    });
   }
 
   #upstreamState(upstream: Upstream): UpstreamState | undefined {
@@ -178,7 +165,7 @@ export class UpstreamsWatch {
     };
     if (isQuery(upstream.DestinationType)) {
       const query = this.#queries.get(id) ?? { instances: [], services: [] };
-      const datacenter = upstream.Datacenter || this.#deps.datacenter;
+      const datacenter = upstream.Datacenter || this.#source.datacenter;
       return {
         ...common,
         kind: 'prepared query',
@@ -190,11 +177,14 @@ export class UpstreamsWatch {
     const chain = this.#chains.get(id);
     if (chain === undefined) return undefined;
     const instances = new Map<string, readonly ServiceInstance[]>();
+    const cutOff = new Set<string>();
     for (const [targetId, target] of Object.entries(chain.Targets ?? {})) {
       const known = this.#instances.get(instancesKey(target));
-      if (known !== undefined) instances.set(targetId, known);
+      if (known?.instances !== undefined) instances.set(targetId, known.instances);
+      if (known?.isCutOff) cutOff.add(targetId);
     }
-    return { ...common, kind: 'service', chain, instances, gateways: new Map(this.#gateways) };
+    const gateways = new Map(this.#gateways);
+    return { ...common, kind: 'service', chain, instances, cutOff, gateways };
   }
 }
 
@@ -212,10 +202,10 @@ function instancesKey({ Service, Datacenter, Subset }: DiscoveryTarget): string 
   return JSON.stringify([Service, Datacenter, Subset.Filter]);
 }
 
-function queryAnswer(instances: ReturnType<typeof instancesIn>, own: string): Query {
+function queryAnswer(instances: Instances, own: string): Query {
   const services = new Map<string, Query['services'][number]>();
   for (const { Node, Service } of instances) {
-    const name = Service.Proxy.DestinationServiceName || Service.Service;
+    const name = Service.Proxy?.DestinationServiceName || Service.Service;
     const service = { datacenter: Node.Datacenter || own, name };
     services.set(`${service.datacenter} ${name}`, service);
   }

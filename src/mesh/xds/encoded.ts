@@ -16,6 +16,8 @@ export interface EncodedResource {
   /** Equal content has an equal version, even after a restart. */
   readonly version: string;
   readonly bytes: Uint8Array;
+  /** It does not replace another version that the proxy has. */
+  readonly isPlaceholder?: boolean;
 }
 
 /** Resources of one type by name. The same map means the same content. */
@@ -33,7 +35,8 @@ function encode(type: string, name: string, resource: object): EncodedResource {
   return ENCODED.from(resource, type, () => {
     const bytes = encodeResource(type, resource);
     const digest = createHash('sha256').update(bytes).digest();
-    return { name, version: digest.toString('hex', 0, VERSION_BYTES), bytes };
+    const version = digest.toString('hex', 0, VERSION_BYTES);
+    return { name, version, bytes, ...('isPlaceholder' in resource && { isPlaceholder: true }) };
   });
 }
 
@@ -58,6 +61,9 @@ function keepEqual(
   const now = new Map(list.map((one) => [one.name, one]));
   const same =
     before?.size === now.size &&
-    list.every(({ name, version }) => before.get(name)?.version === version);
+    list.every(({ name, version, isPlaceholder }) => {
+      const known = before.get(name);
+      return known?.version === version && known.isPlaceholder === isPlaceholder;
+    });
   return same ? before : now;
 }

@@ -37,6 +37,8 @@ export interface LbEndpoint {
 
 export interface ClusterLoadAssignment {
   readonly clusterName: string;
+  /** Not part of the message: it is sent only to an Envoy that has no endpoints of the cluster. */
+  readonly isPlaceholder?: boolean;
   readonly endpoints: readonly {
     readonly locality: Readonly<Record<string, never>>;
     readonly lbEndpoints: readonly LbEndpoint[];

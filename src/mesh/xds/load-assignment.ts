@@ -1,6 +1,10 @@
 /** Converts instances of services to the endpoints of a cluster. */
 
-import type { Address, ServiceInstance } from '../../federation/gateway/instances.ts';
+import {
+  type Address,
+  type ServiceInstance,
+  weightOf,
+} from '../../federation/gateway/instances.ts';
 import { type ClusterLoadAssignment, type LbEndpoint, socketAddress } from './envoy.ts';
 import { SharedValues } from './shared-values.ts';
 
@@ -14,13 +18,9 @@ export function weighed(one: ServiceInstance, address: Address, onlyPassing: boo
   const states = (one.Checks ?? []).map(({ Status }) => Status);
   const { Passing, Warning } = one.Service.Weights ?? { Passing: 1, Warning: 1 };
   const weight = states.includes('warning') ? Warning : Passing;
-  const unusable =
-    states.includes('critical') ||
-    (onlyPassing && states.some((status) => status !== 'passing')) ||
-    weight < 1;
   return {
     ...endpointAt(address),
-    healthStatus: unusable ? 'UNHEALTHY' : 'HEALTHY',
+    healthStatus: weightOf(one, onlyPassing) > 0 ? 'HEALTHY' : 'UNHEALTHY',
     loadBalancingWeight: { value: Math.min(Math.max(weight, 1), WEIGHT_MAX) },
   };
 }

@@ -150,7 +150,11 @@ describe('a configured discovery chain', () => {
       `failover-target~1~${name}`,
     ]);
     expect(endpoints).toEqual([
-      { clusterName: `failover-target~0~${name}`, endpoints: [{ locality: {}, lbEndpoints: [] }] },
+      {
+        clusterName: `failover-target~0~${name}`,
+        endpoints: [{ locality: {}, lbEndpoints: [] }],
+        isPlaceholder: true,
+      },
       {
         clusterName: `failover-target~1~${name}`,
         endpoints: [

@@ -1,13 +1,8 @@
 /** The endpoints of each upstream of a sidecar. */
 
-import {
-  type Address,
-  lanAddress,
-  type ServiceInstance,
-  wanAddress,
-} from '../../../federation/gateway/instances.ts';
-import type { DiscoveryTarget } from '../../../model/discovery-chain.ts';
+import { addressFrom, type ServiceInstance } from '../../../federation/gateway/instances.ts';
 import { ipFamily } from '../../../model/ip.ts';
+import { type Way, waysTo } from '../../ways.ts';
 import { CLUSTER_TYPE, type ClusterLoadAssignment, type LbEndpoint } from '../envoy.ts';
 import { assignment, weighed } from '../load-assignment.ts';
 import { queryName } from '../names.ts';
@@ -36,44 +31,24 @@ function serviceEndpoints(
     clusterJson !== '' && isDefaultChain(upstream.chain)
       ? readUserResource(CLUSTER_TYPE, clusterJson).name
       : undefined;
-  return resolvedClusters(upstream.chain).flatMap(({ members }) =>
-    members.flatMap(({ cluster, target }) => {
-      const endpoints = targetEndpoints(state, upstream, target);
-      // A cluster with failover must not wait for an unreachable datacenter, so it gets an empty
-      // list. Otherwise nothing is sent, and Envoy keeps the endpoints that it has.
-      if (endpoints === undefined && members.length === 1) return [];
-      return [assignment(userName ?? cluster, endpoints ?? [])];
-    }),
-  );
+  return resolvedClusters(upstream.chain).flatMap(({ members }) => {
+    const targets = members.map(({ target }) => target);
+    const ways = waysTo(targets, upstream, state.datacenter);
+    return members.flatMap(({ cluster }, at) => {
+      const [name, way] = [userName ?? cluster, ways[at]];
+      if (way !== undefined) return [assignment(name, wayEndpoints(way, state.datacenter))];
+      // Envoy keeps the endpoints that it has. If it has none, a cluster with failover must not
+      // wait for a datacenter that does not answer.
+      return members.length === 1 ? [] : [{ ...assignment(name, []), isPlaceholder: true }];
+    });
+  });
 }
 
-function targetEndpoints(
-  { datacenter }: SidecarState,
-  { instances, gateways }: ServiceUpstream,
-  target: DiscoveryTarget,
-): readonly LbEndpoint[] | undefined {
-  const known = instances.get(target.ID);
-  const through = gatewayDatacenter(target, datacenter);
-  const { OnlyPassing } = target.Subset;
-  if (through === undefined) return known && endpointsOf(known, datacenter, OnlyPassing);
-  const way = gateways.get(through);
-  if (known === undefined || way === undefined) return undefined;
-  // The health of a gateway does not reflect that of the service behind it.
-  const isHealthy = endpointsOf(known, datacenter, OnlyPassing).some(
-    ({ healthStatus }) => healthStatus === 'HEALTHY',
-  );
-  const healthStatus = isHealthy ? 'HEALTHY' : 'UNHEALTHY';
-  return endpointsOf(way, datacenter, false).map((one) => ({ ...one, healthStatus }));
-}
-
-/** The datacenter whose mesh gateways lead to the target; `undefined` for a direct connection. */
-export function gatewayDatacenter(
-  { Datacenter, MeshGateway }: DiscoveryTarget,
-  own: string,
-): string | undefined {
-  if (Datacenter === own) return undefined;
-  if (MeshGateway.Mode === 'local') return own;
-  return MeshGateway.Mode === 'remote' ? Datacenter : undefined;
+function wayEndpoints({ hops, onlyPassing, usable }: Way, own: string): readonly LbEndpoint[] {
+  const endpoints = endpointsOf(hops, own, onlyPassing);
+  if (usable === 'healthy') return endpoints;
+  const healthStatus = usable === 'all' ? 'HEALTHY' : 'UNHEALTHY';
+  return endpoints.map((one) => ({ ...one, healthStatus }));
 }
 
 function queryEndpoints(
@@ -94,11 +69,9 @@ function endpointsOf(
   own: string,
   onlyPassing: boolean,
 ): readonly LbEndpoint[] {
-  const addressOf = (one: ServiceInstance): Address =>
-    (one.Node.Datacenter || own) === own ? lanAddress(one) : wanAddress(one);
   return ENDPOINTS.from(instances, `${own} ${onlyPassing}`, () =>
     instances
-      .filter((one) => ipFamily(addressOf(one).host) !== 0)
-      .map((one) => weighed(one, addressOf(one), onlyPassing)),
+      .filter((one) => ipFamily(addressFrom(own, one).host) !== 0)
+      .map((one) => weighed(one, addressFrom(own, one), onlyPassing)),
   );
 }

@@ -62,6 +62,8 @@ export interface ServiceUpstream extends Upstream {
   readonly chain: CompiledDiscoveryChain;
   /** By the target's ID. Absent if the remote datacenter has not responded yet. */
   readonly instances: ReadonlyMap<string, readonly ServiceInstance[]>;
+  /** IDs of the targets in datacenters whose link is down. Their instances are the last known. */
+  readonly cutOff?: ReadonlySet<string>;
   /** The mesh gateways that the chain needs, by datacenter. */
   readonly gateways: ReadonlyMap<string, readonly ServiceInstance[]>;
 }

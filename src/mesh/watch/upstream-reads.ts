@@ -1,0 +1,48 @@
+/**
+ * The reads behind upstreams. For an Envoy they are calls inside its agent, as here; the built-in
+ * sidecar makes them over the agent's HTTP API (`src/mesh/proxy/upstream-reads.ts`).
+ */
+
+import type { ServiceInstance } from '../../federation/gateway/instances.ts';
+import { ServiceSpecificRequest } from '../../model/catalog.ts';
+import { DiscoveryChainRequest } from '../../model/discovery-chain.ts';
+import { PreparedQueryExecuteRequest } from '../../model/prepared-query.ts';
+import { DISCOVERY_CHAIN_GET } from '../../rpc/methods/discovery-chain.ts';
+import { HEALTH_SERVICE_NODES } from '../../rpc/methods/health.ts';
+import { PREPARED_QUERY_EXECUTE } from '../../rpc/methods/prepared-query.ts';
+import type { UpstreamReads } from './upstreams-watch.ts';
+import { instancesIn, localRead, meshGatewaysOf, type WatchDeps } from './watch.ts';
+
+/** How often prepared queries are executed; they do not support blocking queries. */
+const QUERY_EVERY_MS = 5_000;
+
+export function upstreamReads(deps: WatchDeps): UpstreamReads {
+  const { reads, datacenter } = deps;
+  const read = localRead(deps);
+  return {
+    datacenter,
+    chain: (question) => (changed) => {
+      const request = { ...DiscoveryChainRequest.zero(), ...read, ...question };
+      return reads.follow(DISCOVERY_CHAIN_GET, request, ({ Chain }) => changed(Chain));
+    },
+    instancesOf:
+      ({ Service: ServiceName, Datacenter, Subset: { Filter } }) =>
+      (changed) => {
+        const asked = { Datacenter, Filter, ServiceName, Connect: true };
+        const request = { ...ServiceSpecificRequest.zero(), ...read, ...asked };
+        return reads.followWithLink(HEALTH_SERVICE_NODES, request, ({ answer, isCutOff }) => {
+          const instances: readonly ServiceInstance[] | undefined =
+            answer && instancesIn(answer.Nodes);
+          changed({ instances, isCutOff });
+        });
+      },
+    gatewaysOf: (name) => meshGatewaysOf(deps, name),
+    query: (QueryIDOrName, Datacenter) => (changed) => {
+      const asked = { AllowStale: true, Datacenter, QueryIDOrName, Connect: true };
+      const request = { ...PreparedQueryExecuteRequest.zero(), ...asked };
+      return reads.poll(PREPARED_QUERY_EXECUTE, request, QUERY_EVERY_MS, ({ Nodes }) =>
+        changed(instancesIn(Nodes)),
+      );
+    },
+  };
+}

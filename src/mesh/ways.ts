@@ -1,0 +1,74 @@
+/**
+ * The ways to the targets of a resolver, and which of them take new connections. Envoys get them as
+ * endpoints; the built-in sidecar dials them itself.
+ */
+
+import { isHealthy, type ServiceInstance, weightOf } from '../federation/gateway/instances.ts';
+import type { DiscoveryTarget } from '../model/discovery-chain.ts';
+import type { ServiceUpstream } from './xds/sidecar/state.ts';
+
+export interface Way {
+  /** What the proxy connects to: the instances of the target, or mesh gateways. */
+  readonly hops: readonly ServiceInstance[];
+  /** Whether a hop with a warning is unhealthy. */
+  readonly onlyPassing: boolean;
+  /** The hops that take new connections. */
+  readonly usable: 'healthy' | 'all' | 'none';
+}
+
+type Known = Pick<ServiceUpstream, 'instances' | 'gateways' | 'cutOff'>;
+
+const CLOSED: Way = { hops: [], onlyPassing: false, usable: 'none' };
+
+/**
+ * One way for each target, in the order of failover; `undefined` while an answer is missing.
+ *
+ * A target whose datacenter is cut off is skipped if another one can take the connections.
+ * Otherwise it keeps its last known hops: its services may work although its servers do not answer.
+ */
+export function waysTo(
+  targets: readonly DiscoveryTarget[],
+  known: Known,
+  own: string,
+): readonly (Way | undefined)[] {
+  const ways = targets.map((target) => ({
+    way: wayTo(target, known, own),
+    isCutOff: known.cutOff?.has(target.ID) === true,
+  }));
+  const skips =
+    ways.some(({ isCutOff }) => isCutOff) &&
+    ways.some(({ way, isCutOff }) => !isCutOff && way !== undefined && usableHops(way).length > 0);
+  return ways.map(({ way, isCutOff }) =>
+    skips && isCutOff ? { ...(way ?? CLOSED), usable: 'none' } : way,
+  );
+}
+
+function usableHops({ hops, onlyPassing, usable }: Way): readonly ServiceInstance[] {
+  if (usable === 'healthy') return hops.filter((hop) => weightOf(hop, onlyPassing) > 0);
+  return usable === 'all' ? hops : [];
+}
+
+/** The datacenter whose mesh gateways lead to the target; `undefined` for a direct connection. */
+export function gatewayDatacenter(
+  { Datacenter, MeshGateway }: DiscoveryTarget,
+  own: string,
+): string | undefined {
+  if (Datacenter === own) return undefined;
+  if (MeshGateway.Mode === 'local') return own;
+  return MeshGateway.Mode === 'remote' ? Datacenter : undefined;
+}
+
+function wayTo(target: DiscoveryTarget, known: Known, own: string): Way | undefined {
+  const instances = known.instances.get(target.ID);
+  if (instances === undefined) return undefined;
+  const onlyPassing = target.Subset.OnlyPassing;
+  const through = gatewayDatacenter(target, own);
+  if (through === undefined) return { hops: instances, onlyPassing, usable: 'healthy' };
+  const hops = known.gateways.get(through);
+  if (hops === undefined) return undefined;
+  // The health of a gateway does not reflect that of the service behind it.
+  const serves = instances.some((one) => weightOf(one, onlyPassing) > 0);
+  // The checks of a working gateway are critical for a while after its agent has started.
+  const usable = hops.some(isHealthy) ? 'healthy' : 'all';
+  return { hops, onlyPassing: false, usable: serves ? usable : 'none' };
+}
