@@ -53,9 +53,9 @@ export function statusSources(
       const own = router.view().datacenters.find((known) => known.name === datacenter);
       const server = own?.servers.find((known) => known.node === name);
       if (server === undefined) throw new RpcError(`gossip does not list ${name} as alive`);
-      // Consul logs an error for each call of a method that it lacks. The tag is as old as the status.
+      // Consul logs an error for each call of a method that it lacks.
       const lacks = ({ shortName, features }: ServerFacts) =>
-        shortName === name && !features['mesh'];
+        shortName === name && !features['status'];
       if (serversIn(views.lan).some(lacks)) throw new RpcError(unknownMethodText(method.name));
       return pool.call(server, method, request, signal && { signal });
     },

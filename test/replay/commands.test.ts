@@ -94,7 +94,7 @@ function shape(text: string): string {
       // Each line of `info` has a name and a value that differs from run to run.
       .replace(/^(\t\w+ =).*$/gm, '$1')
       // Servers announce one feature of their own among Consul's tags.
-      .replace(/ft_mesh=1,/g, '')
+      .replace(/ft_(mesh|status)=1,/g, '')
       .replace(/ +$/gm, '')
       .replace(/\[usage text of the command follows here\][\s\S]*|Usage: [\s\S]*/, '<usage>')
       .trimEnd()

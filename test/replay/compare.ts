@@ -183,7 +183,7 @@ function compareSets(
 }
 
 /** Servers announce a feature and their primary in tags of their own, beside Consul's. */
-const OWN_TAGS = ['ft_mesh', 'primary', 'primary_id'];
+const OWN_TAGS = ['ft_mesh', 'ft_status', 'primary', 'primary_id'];
 
 function compareObjects(
   expected: JsonObject,
