@@ -6,6 +6,7 @@ import {
   gatewayRegistrationMachine,
 } from '../../machines/gateway/gateway-registration.ts';
 import { textOf } from '../../src/base/errors/text.ts';
+import { UnexpectedStatusError } from '../../src/wire/http/client.ts';
 import type { Log } from '../../src/world/log/log.ts';
 
 /** The part of `PUT /v1/agent/service/register` that all registrations have. */
@@ -68,7 +69,10 @@ export function createGatewayRegistrationActor<Registration extends Registered>(
             ended();
           },
           (error: unknown) => {
-            log.warn('could not deregister service', { service, error });
+            // An agent that is stopped together with its gateway is often the first to end.
+            const isRefused = error instanceof UnexpectedStatusError && error.status !== 404;
+            if (isRefused) log.warn('could not deregister service', { service, error });
+            else log.info('did not deregister service', { service, error });
             ended();
           },
         );

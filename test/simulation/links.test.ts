@@ -167,11 +167,17 @@ describe.each(seeds([1]))('seed %i', { timeout: 120_000 }, (seed) => {
     const { federation, simulation, operator, east, west } = await stand(seed, 1, 1);
     for (const one of [east, ...federation.gatewaysOf('dc1')]) one.crash();
     await simulation.run(simulation.random.between(300_000, 310_000));
+    const lines = federation.gatewaysOf('dc2')[0]?.log.lines ?? [];
+    const warnings = lines.filter(({ level }) => level === 'warn');
+    expect(warnings.map(({ text }) => text)).toEqual(['cannot reach server.dc1.consul']);
     federation.startAll();
     await simulation.runUntil(() => east.up, 5_000);
     expect((await operator.ask(east, '/v1/config', 'PUT', ENTRY)).status).toBe(200);
     await simulation.run(3_000);
     expect((await operator.ask(west, '/v1/config/service-defaults/web')).status).toBe(200);
+    await operator.untilHealthy(30_000);
+    await simulation.run(30_000);
+    expect(lines.filter(({ text }) => text === 'reaches server.dc1.consul again')).toHaveLength(1);
   });
 
   test('connections that fall silent are replaced, and no link is down', async () => {

@@ -26,6 +26,7 @@ import {
 import { type GatewayIdentity, noteFor, type Question } from './inquiries.ts';
 import type { Address } from './instances.ts';
 import { GATEWAY_LIMITS, type GatewayLimits } from './limits.ts';
+import { RouteOutages } from './route-outages.ts';
 import {
   addressText,
   findRoute,
@@ -61,6 +62,7 @@ export class GatewayProxy {
   readonly #candidates = new Candidates();
   readonly #warn: LimitedWarnings;
   readonly #mention: LimitedWarnings;
+  readonly #outages: RouteOutages;
   readonly #connections = new Set<Connection>();
   #routes: RouteTable = NO_ROUTES;
   #identity: GatewayIdentity = { datacenter: '', domain: '', exposesServers: true };
@@ -69,6 +71,7 @@ export class GatewayProxy {
   constructor(options: GatewayProxyOptions) {
     this.#options = options;
     this.#limits = options.limits ?? GATEWAY_LIMITS;
+    this.#outages = new RouteOutages(options.log, options.clock);
     this.#warn = limitedWarnings(options.log, options.clock);
     this.#mention = limitedWarnings({ ...options.log, warn: options.log.info }, options.clock);
   }
@@ -101,6 +104,7 @@ export class GatewayProxy {
       limits: this.#limits,
       counters: this.#counters,
       candidates: this.#candidates,
+      outages: this.#outages,
       routeFor: (hello) => this.#routeFor(hello, stream),
       answerTo: (question) => this.#answerTo(question),
       complain: this.#warn,
@@ -177,6 +181,7 @@ interface ConnectionOptions extends GatewayProxyOptions {
   readonly limits: GatewayLimits;
   readonly counters: MutableCounters;
   readonly candidates: Candidates;
+  readonly outages: RouteOutages;
   routeFor(hello: ClientHello): Route | RefusalReason;
   answerTo(question: Question): Answer;
   complain(text: string, subject: string, fields: Readonly<Record<string, unknown>>): void;
@@ -236,7 +241,7 @@ class Connection {
   }
 
   async #connect(route: Route): Promise<void> {
-    const { candidates, clock, complain, counters, limits } = this.#options;
+    const { candidates, clock, outages, counters, limits } = this.#options;
     const addresses = candidates.order(route, clock.monotonic()).slice(0, limits.attemptsMax);
     const errors: string[] = [];
     for (const [place, address] of addresses.entries()) {
@@ -254,12 +259,13 @@ class Connection {
         continue;
       }
       candidates.succeeded(address);
+      outages.connected(route.name);
       if (place > 0) counters.failovers += 1;
       this.#join(far);
       return;
     }
     const reason = errors.length === 0 ? 'no address is known' : errors.join('; ');
-    complain(`cannot reach ${route.name}`, route.name, { reason, leads: route.leads });
+    outages.failed(route.name, { reason, leads: route.leads });
     this.#refuse('unreachable');
   }
 

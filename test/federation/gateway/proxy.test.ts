@@ -193,7 +193,7 @@ describe('the gateway', () => {
     const { port, proxy, log } = await open([dead]);
     await closed(tls.connect({ host: '127.0.0.1', port, servername: NAME }));
     expect(proxy.counters.refused.unreachable).toBe(1);
-    expect(log.lines.at(-1)?.text).toBe(`cannot reach ${NAME}`);
+    expect(log.lines.at(-1)?.text).toBe(`waits for ${NAME}`);
     expect(String(log.lines.at(-1)?.fields['reason'])).toContain('connection refused');
   });
 

@@ -1,0 +1,40 @@
+/** Logs one line when a route stops working, and one when it works again. */
+
+import { SECOND_MS } from '../../base/time.ts';
+import type { Log, LogFields } from '../../world/log/log.ts';
+import type { Clock } from '../../world/world.ts';
+
+/** A destination that starts or restarts is dialed before it listens. */
+const STARTING_MS = 5 * SECOND_MS;
+/** Beyond it, the oldest outage is forgotten, and logged again if it lasts. */
+const OUTAGES_MAX = 1_024;
+
+export class RouteOutages {
+  readonly #log: Log;
+  readonly #clock: Pick<Clock, 'monotonic'>;
+  readonly #outages = new Map<string, { readonly sinceMs: number; warned: boolean }>();
+
+  constructor(log: Log, clock: Pick<Clock, 'monotonic'>) {
+    this.#log = log;
+    this.#clock = clock;
+  }
+
+  /** No address of the route has connected. */
+  failed(route: string, fields: LogFields): void {
+    const nowMs = this.#clock.monotonic();
+    const outage = this.#outages.get(route);
+    if (outage === undefined) {
+      const [oldest] = this.#outages.keys();
+      if (this.#outages.size >= OUTAGES_MAX && oldest !== undefined) this.#outages.delete(oldest);
+      this.#outages.set(route, { sinceMs: nowMs, warned: false });
+      this.#log.info(`waits for ${route}`, fields);
+    } else if (!outage.warned && nowMs - outage.sinceMs >= STARTING_MS) {
+      outage.warned = true;
+      this.#log.warn(`cannot reach ${route}`, fields);
+    }
+  }
+
+  connected(route: string): void {
+    if (this.#outages.delete(route)) this.#log.info(`reaches ${route} again`);
+  }
+}
