@@ -112,6 +112,8 @@ async function buildBundle() {
   // Loaded here, because a fresh bundle needs neither esbuild nor the page's plugin, which uses it.
   const { build } = await import('esbuild');
   const { consolePage } = await import('./api/inspector/build-page.mjs');
+  const { buildFiles, webPage } = await import('./api/page/build-files.mjs');
+  const page = await buildFiles();
   const common = { absWorkingDir: root, bundle: true, platform: 'node', target: 'node20' };
   const program = {
     ...common,
@@ -135,7 +137,7 @@ async function buildBundle() {
     outfile: bundle,
     sourcemap: 'linked',
     metafile: true,
-    plugins: [consolePage],
+    plugins: [consolePage, webPage(page)],
   });
   await buildCommands(build, program);
   const code = inAscii(readFileSync(bundle, 'utf8'));
@@ -152,7 +154,7 @@ async function buildBundle() {
   });
   // Node loads a CommonJS script faster than a module.
   writeFileSync(join(dist, 'package.json'), '{"type":"commonjs"}\n');
-  const licences = licencesOf(Object.keys(metafile.inputs));
+  const licences = licencesOf([...Object.keys(metafile.inputs), ...page.inputs]);
   writeFileSync(join(dist, 'licences.txt'), licences.join(`\n${'-'.repeat(80)}\n\n`));
 }
 

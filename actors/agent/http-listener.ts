@@ -5,6 +5,8 @@ import { httpGuards } from '../../src/api/http/guards.ts';
 import { type HttpListener, type ListenOptions, listenHttp } from '../../src/api/http/listen.ts';
 import { HTTP_ROUTE_TABLE } from '../../src/api/http/routes.ts';
 import { shownTarget } from '../../src/api/http/shown-target.ts';
+import { pageFiles } from '../../src/api/page/files.ts';
+import { builtInPage, folderPage, withPage } from '../../src/api/page/serve.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import { unknownFieldLog } from '../../src/model/unknown-fields.ts';
@@ -34,7 +36,7 @@ export async function openHttpListener(deps: HttpListenerDeps): Promise<readonly
   const { plan, world, context, log } = deps;
   const common = {
     world,
-    table: HTTP_ROUTE_TABLE,
+    table: routesOf(deps),
     context,
     aclDefaultPolicy: plan.acls.defaultPolicy,
     guards: httpGuards({
@@ -74,6 +76,20 @@ export async function openHttpListener(deps: HttpListenerDeps): Promise<readonly
     }
   }
   return opened;
+}
+
+function routesOf({ plan, world, context }: HttpListenerDeps): typeof HTTP_ROUTE_TABLE {
+  const { enabled, path, folder, dashboards } = plan.http.page;
+  if (folder !== '') return withPage(HTTP_ROUTE_TABLE, path, folderPage(world.disk, folder));
+  if (!enabled) return HTTP_ROUTE_TABLE;
+  const page = builtInPage(pageFiles, {
+    path,
+    dashboards,
+    datacenter: context.agent.own.datacenter,
+    acls: context.acls !== undefined,
+    domain: (context.agent.domains[0] ?? 'consul').replace(/\.$/, ''),
+  });
+  return withPage(HTTP_ROUTE_TABLE, path, page);
 }
 
 type Place = Pick<ListenOptions<HttpContext>, 'at' | 'tls'>;

@@ -22,6 +22,7 @@ import { definedIn } from './definitions.ts';
 import { dnsOf } from './dns-plan.ts';
 import type { Fragment } from './fragment.ts';
 import { buildIssue, type ConfigIssue, ruleIssue, warning } from './issues.ts';
+import { pageOf } from './page-rules.ts';
 import type {
   AgentPlan,
   AutopilotPlan,
@@ -413,6 +414,7 @@ function httpOf(settings: Settings): HttpPlan {
       mode: settings.string('unix_sockets.mode') ?? '',
     },
     debugEndpoints: settings.bool('enable_debug') ?? false,
+    page: pageOf(settings),
   };
 }
 

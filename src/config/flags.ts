@@ -164,14 +164,19 @@ export const AGENT_FLAGS: readonly AgentFlag[] = [
   flag('server', 'bool', 'server', 'Run as a server, not as a client agent.'),
   flag('server-port', 'int', 'ports.server', 'Port for RPC and raft.'),
   flag('syslog', 'bool', 'enable_syslog', 'Write the log to syslog too.'),
-  flag('ui', 'bool', 'ui_config.enabled', 'Without effect: mobius has no web page yet.'),
+  flag('ui', 'bool', 'ui_config.enabled', 'Serve the web page.'),
   flag(
     'ui-content-path',
     'string',
     'ui_config.content_path',
-    'Without effect: mobius has no web page yet.',
+    'Path of the web page; default /ui/.',
   ),
-  flag('ui-dir', 'string', 'ui_config.dir', 'Without effect: mobius has no web page yet.'),
+  flag(
+    'ui-dir',
+    'string',
+    'ui_config.dir',
+    'Folder whose files are served in place of the web page.',
+  ),
 ];
 
 /** The settings of the flags: lists are merged before the files, all others after them. */

@@ -1,6 +1,7 @@
-/** Rules for `ui_config`, with Consul's texts and in Consul's order. */
+/** `ui_config`: its part of the plan, and its rules, with Consul's texts and in Consul's order. */
 
 import { type ConfigIssue, ruleIssue } from './issues.ts';
+import type { HttpPlan } from './plan.ts';
 import type { Settings } from './settings.ts';
 
 const BOTH =
@@ -20,6 +21,15 @@ export function checkPage(settings: Settings, devMode: boolean): readonly Config
   const both =
     settings.bool('ui_config.enabled') && (settings.string('ui_config.dir') ?? '') !== '';
   return both && !devMode ? [ruleIssue('ui_config.both', BOTH, 'ui_config.dir')] : [];
+}
+
+export function pageOf(settings: Settings): HttpPlan['page'] {
+  return {
+    enabled: settings.bool('ui_config.enabled') ?? false,
+    path: `/${settings.string('ui_config.content_path') || 'ui'}/`.replace(/\/+/g, '/'),
+    folder: settings.string('ui_config.dir') ?? '',
+    dashboards: settings.map('ui_config.dashboard_url_templates'),
+  };
 }
 
 function pathProblem(path: string): string | undefined {

@@ -290,6 +290,14 @@ export interface HttpPlan {
   /** Owner and mode of unix sockets; empty = the system's default. */
   readonly sockets: { readonly user: string; readonly group: string; readonly mode: string };
   readonly debugEndpoints: boolean;
+  readonly page: {
+    readonly enabled: boolean;
+    /** With a slash at both ends. */
+    readonly path: string;
+    /** A folder that is served in place of the built-in page; empty = none. */
+    readonly folder: string;
+    readonly dashboards: Readonly<Record<string, string>>;
+  };
 }
 
 export interface DnsPlan {

@@ -27,7 +27,7 @@ const FORBIDDEN: readonly (readonly [RegExp, string])[] = [
 /** Files with an exception, each with its reason. Keep the list short. */
 const EXCEPTIONS: readonly (readonly [RegExp, string])[] = [
   [/^src\/world\/((node|simulated)\/|world\.ts)/, 'this is the door'],
-  [/^src\/api\/inspector\/page\//, 'this runs in a browser'],
+  [/^src\/api\/(inspector\/page|page\/app)\//, 'this runs in a browser'],
   [
     /^src\/wire\/http\/(client|watch)\.ts$/,
     'the client side of the command line: a process of its own',

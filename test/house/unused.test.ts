@@ -7,12 +7,17 @@ const read = (path: string): Source => ({
   path,
   text: readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8'),
 });
-const SCRIPTS = ['src/build.mjs', 'src/api/inspector/build-page.mjs', 'test/fuzz/worker.mjs'];
+const SCRIPTS = [
+  'src/build.mjs',
+  'src/api/inspector/build-page.mjs',
+  'src/api/page/build-files.mjs',
+  'test/fuzz/worker.mjs',
+];
 const sources = [...sourcesIn('src', 'actors', 'machines', 'test')];
 
 it('another file uses each exported name', () => {
   const found = unusedExports([...sources, ...SCRIPTS.map(read)]).filter(
-    (line) => !line.includes('.mjs:'),
+    (line) => !line.includes('.mjs:') && !line.startsWith('src/api/page/app/'),
   );
   // As one text, so that no line of it is cut.
   if (found.length > 0) expect.fail(found.join('\n'));

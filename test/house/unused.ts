@@ -13,7 +13,8 @@ const LIST = /^export (?:type |const )?\{([^}]*)\}/gm;
 const STAR = /^export \* from '([^']+)'/gm;
 
 /** Files that a tool finds by their place or their name. */
-const ENTRY = /\.test\.ts$|vitest\.config\.ts$|^test\/bench\/[^/]+\.ts$|\/page\/main\.ts$|\.d\.ts$/;
+const ENTRY =
+  /\.test\.ts$|vitest\.config\.ts$|^test\/bench\/[^/]+\.ts$|\/(page|app)\/main\.tsx?$|\.d\.ts$/;
 
 const wordsOf = (text: string): readonly string[] => text.match(/\w+/g) ?? [];
 
@@ -105,7 +106,7 @@ export function unusedFiles(sources: readonly Source[], others: string): readonl
   return sources
     .filter(
       ({ path }) =>
-        path.endsWith('.ts') && !ENTRY.test(path) && !imported.has(path) && !isNamed(path),
+        /\.tsx?$/.test(path) && !ENTRY.test(path) && !imported.has(path) && !isNamed(path),
     )
     .map(
       ({ path }) =>

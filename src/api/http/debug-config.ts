@@ -49,6 +49,11 @@ function identity(plan: AgentPlan, nodeId: string): Settings {
     DevMode: plan.devMode,
     DisableRemoteExec: !plan.remoteExec,
     EnableDebug: plan.http.debugEndpoints,
+    UIConfig: {
+      ContentPath: plan.http.page.path,
+      Dir: plan.http.page.folder,
+      Enabled: plan.http.page.enabled,
+    },
     LeaveDrainTime: duration(plan.leave.drainMs),
     LeaveOnTerm: plan.leave.onTerminate,
     Logging: {
@@ -422,7 +427,6 @@ const FIXED: Settings = {
   ServerName: '',
   SyncCoordinateIntervalMin: '15s',
   SyncCoordinateRateTarget: 64,
-  UIConfig: { ContentPath: '/ui/', Dir: '', Enabled: false },
   UseStreamingBackend: false,
   VersionPrerelease: '',
 };

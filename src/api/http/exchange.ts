@@ -79,11 +79,15 @@ export function respond(
     return undefined;
   }
   const body = answer.body ?? '';
-  if (!outgoing.acceptsGzip || byteLength(body) < GZIP_BYTES_MIN) {
+  if (!outgoing.acceptsGzip || byteLength(body) < GZIP_BYTES_MIN || isPacked(answer)) {
     outgoing.send(answer, body, 'plain');
     return undefined;
   }
   return after(packedBodies.pack(body), (packed) => void outgoing.send(answer, packed, 'gzip'));
+}
+
+function isPacked(answer: HttpAnswer): boolean {
+  return answer.headers['Content-Encoding'] !== undefined;
 }
 
 export function byteLength(body: string | Uint8Array): number {

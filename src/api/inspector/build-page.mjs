@@ -31,7 +31,7 @@ export async function buildPage() {
 export const consolePage = {
   name: 'console-page',
   setup(bundler) {
-    bundler.onLoad({ filter: /src[\\/]console[\\/]page\.ts$/ }, async () => ({
+    bundler.onLoad({ filter: /src[\\/]api[\\/]inspector[\\/]page\.ts$/ }, async () => ({
       contents: `export const CONSOLE_PAGE = ${JSON.stringify(await buildPage())};`,
       loader: 'js',
     }));

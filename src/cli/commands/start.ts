@@ -106,6 +106,7 @@ function requestOf(flags: Flags, output: StartSurroundings['output']): LoadReque
     ['bootstrap_expect', 1],
     ['bind_addr', address],
     ['client_addr', address],
+    ['ui_config.enabled', true],
     ['data_dir', flags.string('data-dir') ?? DEFAULT_FOLDER],
     ['log_level', flags.string('log-level') ?? (output === 'terminal' ? 'warn' : 'info')],
     ...(flags.has('log-json') ? [['log_json', flags.bool('log-json')] as const] : []),

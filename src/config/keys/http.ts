@@ -21,7 +21,7 @@ const PARTS = 'actors/assembly/agent-parts.ts';
 const LISTENER = 'actors/agent/http-listener.ts';
 const RPC = 'actors/assembly/rpc-parts.ts';
 const PORT = 'actors/assembly/server-parts.ts';
-const NO_PAGE = 'mobius has no web page yet';
+const NO_GRAPHS = 'the web page draws no graphs of metrics';
 
 export const HTTP_KEYS: KeyTable = {
   'http_config.block_endpoints': list(
@@ -118,16 +118,25 @@ export const HTTP_KEYS: KeyTable = {
   ui: bool('', renamed('ui_config.enabled')),
   ui_dir: text('', renamed('ui_config.dir')),
   ui_content_path: text('', renamed('ui_config.content_path')),
-  'ui_config.enabled': bool('false', lacks(NO_PAGE)),
-  'ui_config.dir': text('', lacks(NO_PAGE)),
-  'ui_config.content_path': text('/ui/', lacks(NO_PAGE)),
-  'ui_config.metrics_provider': text('', lacks(NO_PAGE)),
-  'ui_config.metrics_provider_files': list('', lacks(NO_PAGE)),
-  'ui_config.metrics_provider_options_json': text('', lacks(NO_PAGE)),
-  'ui_config.metrics_proxy.add_headers': opaque('', lacks(NO_PAGE)),
-  'ui_config.metrics_proxy.base_url': text('', lacks(NO_PAGE)),
-  'ui_config.metrics_proxy.path_allowlist': list('', lacks(NO_PAGE)),
-  'ui_config.dashboard_url_templates': map('', lacks(NO_PAGE)),
+  'ui_config.enabled': bool(
+    'false',
+    atStart(LISTENER, 'serve the web page; on with `-dev` and `start`'),
+  ),
+  'ui_config.dir': text(
+    '',
+    atStart(LISTENER, 'a folder whose files are served in place of the web page'),
+  ),
+  'ui_config.content_path': text('/ui/', atStart(LISTENER, 'the path of the web page')),
+  'ui_config.metrics_provider': text('', lacks(NO_GRAPHS)),
+  'ui_config.metrics_provider_files': list('', lacks(NO_GRAPHS)),
+  'ui_config.metrics_provider_options_json': text('', lacks(NO_GRAPHS)),
+  'ui_config.metrics_proxy.add_headers': opaque('', lacks(NO_GRAPHS)),
+  'ui_config.metrics_proxy.base_url': text('', lacks(NO_GRAPHS)),
+  'ui_config.metrics_proxy.path_allowlist': list('', lacks(NO_GRAPHS)),
+  'ui_config.dashboard_url_templates': map(
+    '',
+    atStart(LISTENER, '`service`: the address to which the web page links from each service'),
+  ),
   ...since('1.10', {
     'http_config.max_header_bytes': int(
       '0',

@@ -1,0 +1,86 @@
+/** Requests to the agent's API. The token travels in a header, never in an address. */
+
+import { signal } from '@preact/signals';
+
+/** The token that requests carry; empty for none. Only `login.ts` sets it. */
+export const token = signal('');
+
+export type Method = 'GET' | 'PUT' | 'POST' | 'DELETE';
+
+export interface Asked {
+  readonly method: Method;
+  readonly path: string;
+  readonly body?: string | undefined;
+}
+
+/** A request that failed. `status` is 0 if the agent did not answer. */
+export class ApiError extends Error {
+  override readonly name = 'ApiError';
+  readonly status: number;
+  /** Lets the page ask which rule a refused request lacks. */
+  readonly asked: Asked;
+
+  constructor(status: number, message: string, asked: Asked, options?: ErrorOptions) {
+    super(message, options);
+    this.status = status;
+    this.asked = asked;
+  }
+}
+
+export interface RequestOptions {
+  /** Sent as JSON. */
+  readonly json?: unknown;
+  /** Sent as it is. */
+  readonly body?: BodyInit;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly signal?: AbortSignal;
+  /** In place of the page's token. */
+  readonly token?: string;
+}
+
+export type Parameters = Readonly<Record<string, string | number | boolean | undefined>>;
+
+/** `path` with a query. `true` gives a bare name; `false`, `undefined` and '' are left out. */
+export function withQuery(path: string, parameters: Parameters): string {
+  const query = Object.entries(parameters)
+    .filter(([, value]) => value !== undefined && value !== false && value !== '')
+    .map(([name, value]) => (value === true ? name : `${name}=${encodeURIComponent(`${value}`)}`));
+  if (query.length === 0) return path;
+  return `${path}${path.includes('?') ? '&' : '?'}${query.join('&')}`;
+}
+
+/** Resolves for a status of 2xx, and rejects with an `ApiError` otherwise. */
+export async function request(
+  method: Method,
+  path: string,
+  options: RequestOptions = {},
+): Promise<Response> {
+  const body = options.json === undefined ? options.body : JSON.stringify(options.json);
+  const asked = { method, path, body: typeof body === 'string' ? body : undefined };
+  const secret = options.token ?? token.peek();
+  const response = await fetch(path, {
+    method,
+    headers: { ...options.headers, ...(secret !== '' && { 'X-Consul-Token': secret }) },
+    body: body ?? null,
+    signal: options.signal ?? null,
+    cache: 'no-store',
+  }).catch((cause: unknown) => {
+    throw new ApiError(0, 'The agent does not answer.', asked, { cause });
+  });
+  if (response.ok) return response;
+  const text = (await response.text().catch(() => '')).trim();
+  throw new ApiError(response.status, text || `Status ${response.status}`, asked);
+}
+
+/** The JSON of the answer; `null` if it has no body. */
+export async function call<Answer>(
+  method: Method,
+  path: string,
+  options: RequestOptions = {},
+): Promise<Answer> {
+  return JSON.parse((await (await request(method, path, options)).text()) || 'null');
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

@@ -1,0 +1,79 @@
+/** Hooks that read the API. The type of an answer is the caller's claim, and is not checked. */
+
+import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { ApiError, call, messageOf, token, withQuery } from './client.ts';
+import { settings } from './settings.ts';
+import { follow, type Live, LOADING, stateOf } from './stream.ts';
+
+export type { Live };
+
+function useAll<Value>(paths: readonly string[]): readonly Live<Value>[] {
+  useLayoutEffect(() => {
+    const ends = paths.map(follow);
+    return () => {
+      for (const end of ends) end();
+    };
+  }, [paths.join('\n')]);
+  return paths.map(stateOf) as Live<Value>[];
+}
+
+/** Follows a GET route; none for `undefined`. The rows of a list are in no particular order. */
+export function useLive<Value>(path: string | undefined): Live<Value> {
+  return useAll<Value>(path === undefined ? [] : [path])[0] ?? LOADING;
+}
+
+/** All datacenters: that of the agent first, then by name. */
+export function useDatacenters(): readonly string[] {
+  const { value } = useLive<readonly string[]>('/v1/catalog/datacenters');
+  const own = settings.datacenter;
+  return useMemo(() => [own, ...(value ?? []).filter((name) => name !== own).sort()], [value]);
+}
+
+export interface Part<Value> extends Live<Value> {
+  readonly dc: string;
+}
+
+/**
+ * Follows a route in each datacenter, or in `only` if that is not empty. The result is the same
+ * array until one of its parts changes.
+ */
+export function useEverywhere<Value>(path: string | undefined, only = ''): readonly Part<Value>[] {
+  const all = useDatacenters();
+  const names = path === undefined ? [] : only === '' ? all : [only];
+  const states = useAll<Value>(names.map((dc) => withQuery(path ?? '', { dc })));
+  const [kept] = useState<{ parts: readonly Part<Value>[] }>({ parts: [] });
+  const parts = names.map((dc, at) => ({ dc, ...(states[at] ?? LOADING) }));
+  const isSame = (part: Part<Value>, old: Part<Value> | undefined): boolean =>
+    part.dc === old?.dc && part.value === old.value && part.error === old.error;
+  if (parts.length !== kept.parts.length || parts.some((one, at) => !isSame(one, kept.parts[at]))) {
+    kept.parts = parts;
+  }
+  return kept.parts;
+}
+
+/** Reads a GET route once, and again after `reload` or with another token. */
+export function useRead<Value>(path: string | undefined): Live<Value> & { reload(): void } {
+  const [round, setRound] = useState(0);
+  const asked = `${token.value} ${path}`;
+  const [got, setGot] = useState<{ asked: string; state: Live<Value> }>();
+  useLayoutEffect(() => {
+    if (path === undefined) return;
+    const stop = new AbortController();
+    const settle = (state: Live<Value>): void => {
+      if (!stop.signal.aborted) setGot({ asked, state });
+    };
+    call<Value>('GET', path, { signal: stop.signal }).then(
+      (value) => settle({ ...LOADING, value }),
+      (cause: unknown) => {
+        const error =
+          cause instanceof ApiError
+            ? cause
+            : new ApiError(0, messageOf(cause), { method: 'GET', path }, { cause });
+        settle({ value: undefined, error, failedAt: Date.now() });
+      },
+    );
+    return () => stop.abort();
+  }, [asked, round]);
+  const state = got?.asked === asked ? got.state : LOADING;
+  return { ...state, reload: () => setRound((before) => before + 1) };
+}

@@ -1,0 +1,72 @@
+/** Runs the login chart, and gives its token to the client. */
+
+import { signal } from '@preact/signals';
+import { createActor, fromCallback } from 'xstate';
+import { type Identity, type LoginEvent, loginMachine } from '../charts/login.ts';
+import { ApiError, call, messageOf, request, token } from './client.ts';
+import { settings } from './settings.ts';
+import { store, stored } from './stored.ts';
+
+const UNKNOWN = 'This token is unknown, has expired or was deleted.';
+
+const exchange = fromCallback<LoginEvent, string>(({ input, sendBack }) => {
+  const options = { json: { Code: input }, token: '' };
+  call<{ SecretID: string }>('POST', '/v1/acl/one-time-code/exchange', options).then(
+    ({ SecretID }) => sendBack({ type: 'code.exchanged', secret: SecretID }),
+    (error) => sendBack({ type: 'code.refused', problem: messageOf(error) }),
+  );
+});
+
+const check = fromCallback<LoginEvent, string>(({ input, sendBack }) => {
+  void verdictOn(input).then(sendBack);
+});
+
+async function verdictOn(secret: string): Promise<LoginEvent> {
+  // A header cannot carry other characters.
+  if (!/^[ -~]+$/.test(secret)) return { type: 'token.refused', problem: UNKNOWN };
+  const options = { token: secret, signal: AbortSignal.timeout(5_000) };
+  try {
+    const { AccessorID, Description } = await call<Identity>('GET', '/v1/acl/token/self', options);
+    return { type: 'token.accepted', identity: { AccessorID, Description } };
+  } catch (error) {
+    if (!(error instanceof ApiError) || error.status !== 403) return { type: 'token.accepted' };
+    // Only the agent knows its recovery token.
+    return request('GET', '/v1/agent/self', options).then(
+      () => ({
+        type: 'token.accepted',
+        identity: { AccessorID: '', Description: 'Recovery token' },
+      }),
+      () => ({ type: 'token.refused', problem: UNKNOWN }),
+    );
+  }
+}
+
+/** Takes the code out of the address, so that it is not left in the history. */
+function takeCode(): string {
+  const code = new URLSearchParams(location.hash.slice(1)).get('code') ?? '';
+  if (code !== '') history.replaceState(null, '', location.pathname + location.search);
+  return code;
+}
+
+const actor = createActor(loginMachine.provide({ actors: { exchange, check } }), {
+  input: { acls: settings.acls, code: takeCode(), stored: stored('token') },
+});
+
+export const login = signal(actor.getSnapshot());
+
+export function sendLogin(event: LoginEvent): void {
+  actor.send(event);
+}
+
+export function startLogin(): void {
+  actor.subscribe((snapshot) => {
+    token.value = snapshot.context.secret;
+    login.value = snapshot;
+    if (settings.acls) store('token', snapshot.context.secret);
+  });
+  actor.start();
+  addEventListener('hashchange', () => {
+    const code = takeCode();
+    if (code !== '') actor.send({ type: 'code.received', code });
+  });
+}

@@ -1,0 +1,72 @@
+/** What the token may do, so that buttons can follow it. Questions of one moment share a request. */
+
+import { type Signal, signal } from '@preact/signals';
+import { call, token, withQuery } from './client.ts';
+import { settings } from './settings.ts';
+
+/** The limit of `/v1/internal/acl/authorize`. */
+const QUESTIONS_MAX = 64;
+/** Policies change, so an answer is asked for again after this time. */
+const FRESH_MS = 15_000;
+const ANSWERS_MAX = 2_000;
+
+export interface Right {
+  /** As in rules: `key`, `service`, `intention`, `node`, `session`, `agent`, `acl`, `operator`, … */
+  readonly resource: string;
+  readonly access: 'read' | 'list' | 'write';
+  readonly name?: string;
+  readonly dc?: string;
+}
+
+interface Answer {
+  readonly right: Right;
+  readonly allowed: Signal<boolean>;
+  askedAt: number;
+}
+
+const answers = new Map<string, Answer>();
+let waiting: Answer[] = [];
+
+/**
+ * Whether the token has the right. A component that calls this is drawn again when the answer
+ * arrives. Until then, and if there is none, it is `true`: the server decides in any case.
+ */
+export function can(right: Right): boolean {
+  if (!settings.acls) return true;
+  const key = JSON.stringify([token.value, right.resource, right.access, right.name, right.dc]);
+  if (answers.size > ANSWERS_MAX) answers.clear();
+  const answer = answers.get(key) ?? { right, allowed: signal(true), askedAt: 0 };
+  answers.set(key, answer);
+  if (Date.now() - answer.askedAt > FRESH_MS) {
+    answer.askedAt = Date.now();
+    if (waiting.push(answer) === 1) queueMicrotask(askWaiting);
+  }
+  return answer.allowed.value;
+}
+
+/** `key:write on "a/b"` */
+export function rightText({ resource, access, name }: Right): string {
+  return `${resource}:${access}${name ? ` on ${JSON.stringify(name)}` : ''}`;
+}
+
+function askWaiting(): void {
+  const all = waiting;
+  waiting = [];
+  for (const dc of new Set(all.map(({ right }) => right.dc))) {
+    const there = all.filter(({ right }) => right.dc === dc);
+    while (there.length > 0) void ask(dc, there.splice(0, QUESTIONS_MAX));
+  }
+}
+
+async function ask(dc: string | undefined, asked: readonly Answer[]): Promise<void> {
+  const json = asked.map(({ right }) => ({
+    Resource: right.resource,
+    Segment: right.name ?? '',
+    Access: right.access,
+  }));
+  const path = withQuery('/v1/internal/acl/authorize', { dc });
+  const got = await call<readonly { Allow: boolean }[]>('POST', path, { json }).catch(() => []);
+  asked.forEach((answer, at) => {
+    answer.allowed.value = got[at]?.Allow ?? true;
+  });
+}

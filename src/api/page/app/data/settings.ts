@@ -1,0 +1,5 @@
+import type { PageSettings } from '../../settings.ts';
+
+export const settings: PageSettings = JSON.parse(
+  document.querySelector('meta[name="settings"]')?.getAttribute('content') ?? '{}',
+);

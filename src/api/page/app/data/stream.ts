@@ -1,0 +1,159 @@
+/** All watches of the page, and the stream of `/v1/watch` that feeds them. */
+
+import { batch, effect, type Signal, signal } from '@preact/signals';
+import { createActor, fromCallback } from 'xstate';
+import type { FailureLine, RowsLine, ValueLine } from '../../../http/watch/protocol.ts';
+import { connectionMachine } from '../charts/connection.ts';
+import { ApiError, messageOf, request, token } from './client.ts';
+import { sendLogin } from './login.ts';
+
+/** Watches that no view uses any more keep their data, so that going back is instant. */
+const UNUSED_MAX = 24;
+
+export interface Live<Value> {
+  /** The last answer; it stays while `error` is set, unless that is a refusal or a 404. */
+  readonly value: Value | undefined;
+  readonly error: ApiError | undefined;
+  /** When `error` began, in Unix milliseconds. */
+  readonly failedAt: number | undefined;
+}
+
+export const LOADING: Live<never> = { value: undefined, error: undefined, failedAt: undefined };
+
+interface Watch {
+  readonly id: string;
+  readonly path: string;
+  readonly state: Signal<Live<unknown>>;
+  readonly rows: Map<string, unknown>;
+  index: number | undefined;
+  users: number;
+}
+
+type Line = RowsLine | ValueLine | FailureLine;
+
+/** By path, the least recently used first. */
+const watches = new Map<string, Watch>();
+let made = 0;
+
+/** Set while the agent does not answer: when it last did, and what failed. */
+export const lost = signal<{ readonly heardAt: number; readonly why: string } | undefined>();
+let heardAt = Date.now();
+let why = '';
+
+function watchOf(path: string): Watch {
+  const known = watches.get(path);
+  if (known !== undefined) return known;
+  const state = signal<Live<unknown>>(LOADING);
+  const watch = { id: `${++made}`, path, state, rows: new Map(), index: undefined, users: 0 };
+  watches.set(path, watch);
+  return watch;
+}
+
+export function stateOf(path: string): Live<unknown> {
+  return watchOf(path).state.value;
+}
+
+/** Keeps `path` up to date until the returned function is called. */
+export function follow(path: string): () => void {
+  const watch = watchOf(path);
+  if (watch.users++ === 0) connection.send({ type: 'watches.changed' });
+  return () => {
+    if (--watch.users > 0) return;
+    watches.delete(path);
+    watches.set(path, watch);
+    const unused = [...watches.values()].filter(({ users }) => users === 0);
+    for (const old of unused.slice(0, -UNUSED_MAX)) watches.delete(old.path);
+    connection.send({ type: 'watches.changed' });
+  };
+}
+
+function apply(watch: Watch, line: Line): void {
+  const before = watch.state.peek();
+  if ('Error' in line) {
+    const { Status, Message } = line.Error;
+    const isGone = Status === 403 || Status === 404;
+    if (Message.includes('ACL not found')) sendLogin({ type: 'token.doubted' });
+    watch.index = undefined;
+    watch.state.value = {
+      value: isGone ? undefined : before.value,
+      error: new ApiError(Status, Message, { method: 'GET', path: watch.path }),
+      failedAt: before.failedAt ?? Date.now(),
+    };
+    return;
+  }
+  watch.index = line.Index;
+  watch.state.value = { ...LOADING, value: 'Value' in line ? line.Value : rowsAfter(watch, line) };
+}
+
+function rowsAfter({ rows }: Watch, line: RowsLine): readonly unknown[] {
+  if (line.Reset) rows.clear();
+  for (const key of line.Removed) rows.delete(key);
+  for (const [key, row] of Object.entries(line.Set)) rows.set(key, row);
+  return [...rows.values()];
+}
+
+async function read(signal: AbortSignal, spoke: () => void): Promise<void> {
+  const used = [...watches.values()].filter(({ users }) => users > 0);
+  const byId = new Map(used.map((watch) => [watch.id, watch]));
+  const Watches = used.map(({ id, path, index }) => ({ ID: id, Path: path, Index: index }));
+  const { body } = await request('POST', '/v1/watch', { json: { Watches }, signal });
+  const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
+  let begun = '';
+  for (;;) {
+    spoke();
+    const piece = await reader?.read();
+    if (piece?.value === undefined || signal.aborted) return;
+    const end = piece.value.lastIndexOf('\n') + 1;
+    const lines = end === 0 ? [] : (begun + piece.value.slice(0, end)).split('\n');
+    begun = (end === 0 ? begun : '') + piece.value.slice(end);
+    batch(() => {
+      for (const text of lines) {
+        const line: Line = JSON.parse(text || '{}');
+        // A heartbeat has no ID.
+        const watch = byId.get(line.ID);
+        if (watch !== undefined) apply(watch, line);
+      }
+    });
+  }
+}
+
+const stream = fromCallback(({ sendBack }) => {
+  const stop = new AbortController();
+  const spoke = (): void => {
+    heardAt = Date.now();
+    why = '';
+    sendBack({ type: 'stream.spoke' });
+  };
+  read(stop.signal, spoke)
+    .catch((error: unknown) => {
+      if (error instanceof ApiError && error.status !== 0) why = messageOf(error);
+    })
+    .finally(() => sendBack({ type: 'stream.ended' }));
+  return () => stop.abort();
+});
+
+const connection = createActor(connectionMachine.provide({ actors: { stream } }));
+
+export function retryNow(): void {
+  connection.send({ type: 'retry.asked' });
+}
+
+export function startStream(): void {
+  connection.subscribe(({ context }) => {
+    lost.value = context.failures === 0 ? undefined : { heardAt, why };
+  });
+  connection.start();
+  // What one token has read is not shown to another.
+  effect(() => {
+    void token.value;
+    for (const watch of watches.values()) {
+      watch.index = undefined;
+      watch.rows.clear();
+      watch.state.value = LOADING;
+    }
+    connection.send({ type: 'watches.changed' });
+  });
+  document.addEventListener('visibilitychange', () =>
+    connection.send({ type: document.hidden ? 'page.hidden' : 'page.shown' }),
+  );
+}

@@ -1,0 +1,19 @@
+/**
+ * The web page. `shell` has what surrounds every view, `data` reads and writes the API, `charts`
+ * holds the statecharts, `parts` the components that views share, and `views` one folder a view.
+ */
+
+import './styles/tokens.css';
+import './styles/base.css';
+import './styles/shell.css';
+import './styles/parts.css';
+import { render } from 'preact';
+import { startLogin } from './data/login.ts';
+import { startStream } from './data/stream.ts';
+import { followAddress } from './shell/address.ts';
+import { Shell } from './shell/shell.tsx';
+
+startLogin();
+followAddress();
+startStream();
+render(<Shell />, document.body);

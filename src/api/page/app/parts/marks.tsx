@@ -1,0 +1,88 @@
+/** Small marks in a line of text. A state always has a shape and a word besides its colour. */
+
+import { signal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import { span } from '../data/words.ts';
+import { Button } from './controls.tsx';
+import { Icon } from './icon.tsx';
+
+export type Health = 'passing' | 'warning' | 'critical' | 'unknown';
+
+interface StatusProps {
+  readonly health: Health;
+  readonly children?: ComponentChildren;
+}
+
+export function Status({ health, children }: StatusProps) {
+  return (
+    <span class="status">
+      <span class={health} role="img" aria-label={health}>
+        <Icon name={health} />
+      </span>
+      {children !== undefined && <span class="cut">{children}</span>}
+    </span>
+  );
+}
+
+interface BadgeProps {
+  readonly tone?: Health | 'accent' | 'plain';
+  readonly title?: string;
+  readonly children: ComponentChildren;
+}
+
+export function Badge({ tone = 'plain', title, children }: BadgeProps) {
+  return (
+    <span class={`badge ${tone}`} title={title}>
+      {children}
+    </span>
+  );
+}
+
+const second = signal(0);
+setInterval(() => second.value++, 1000);
+
+/** The time since `at`, which is in Unix milliseconds or RFC 3339: `12 s`. It keeps counting. */
+export function Age({ at }: { readonly at: number | string }) {
+  void second.value;
+  const then = new Date(at);
+  return <time title={then.toString()}>{span(Date.now() - then.getTime())}</time>;
+}
+
+export function CopyButton({ text, label }: { readonly text: string; readonly label: string }) {
+  const [isCopied, setCopied] = useState(false);
+  const copy = async (): Promise<void> => {
+    await toClipboard(text);
+    setCopied(true);
+    setTimeout(() => setCopied(false), 1500);
+  };
+  return (
+    <Button
+      kind="quiet"
+      icon={isCopied ? 'check' : 'copy'}
+      label={isCopied ? 'Copied' : label}
+      onClick={() => void copy()}
+    />
+  );
+}
+
+/** Over plain HTTP, browsers offer `navigator.clipboard` only to pages on loopback. */
+async function toClipboard(text: string): Promise<void> {
+  if (isSecureContext) return navigator.clipboard.writeText(text);
+  const fill = (event: ClipboardEvent): void => {
+    event.clipboardData?.setData('text/plain', text);
+    event.preventDefault();
+  };
+  document.addEventListener('copy', fill, { once: true });
+  document.execCommand('copy');
+}
+
+/** A command for a terminal, with a button that copies it. */
+export function Command({ text }: { readonly text: string }) {
+  return (
+    <div class="command">
+      <code>{text}</code>
+      <CopyButton text={text} label="Copy the command" />
+    </div>
+  );
+}

@@ -1,0 +1,166 @@
+/** What a view shows in place of its data: empty, loading, refused, failed, or partly old. */
+
+import { signal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { ApiError, type Asked, call, messageOf, token } from '../data/client.ts';
+import type { Live, Part } from '../data/live.ts';
+import { settings } from '../data/settings.ts';
+import { href } from '../shell/address.ts';
+import { Button } from './controls.tsx';
+import { Icon, type IconName } from './icon.tsx';
+import { Age, Command, type Health } from './marks.tsx';
+
+/** Whether the login dialog is open. */
+export const asksForToken = signal(false);
+
+interface EmptyProps {
+  readonly title: string;
+  readonly icon?: IconName;
+  /** The command that fills the view. */
+  readonly command?: string;
+  readonly children?: ComponentChildren;
+}
+
+export function Empty({ title, icon = 'search', command, children }: EmptyProps) {
+  return (
+    <div class="empty">
+      <span class="empty-icon">
+        <Icon name={icon} />
+      </span>
+      <h2>{title}</h2>
+      {children && <div class="muted">{children}</div>}
+      {command && <Command text={command} />}
+    </div>
+  );
+}
+
+export function Loading() {
+  return (
+    <div class="loading" role="status" aria-label="Loading">
+      <i />
+      <i />
+      <i />
+    </div>
+  );
+}
+
+interface NoticeProps {
+  readonly tone?: Health | 'info';
+  readonly children: ComponentChildren;
+}
+
+export function Notice({ tone = 'info', children }: NoticeProps) {
+  return (
+    <div class={`notice ${tone}`} role={tone === 'critical' ? 'alert' : 'status'}>
+      <Icon name={tone} />
+      <div>{children}</div>
+    </div>
+  );
+}
+
+/** Any error. For a 403 it names the rules that the token lacks. */
+export function Failure({ error }: { readonly error: unknown }) {
+  if (error instanceof ApiError && error.status === 403 && settings.acls) {
+    return <Refused error={error} />;
+  }
+  return <Notice tone="critical">{messageOf(error)}</Notice>;
+}
+
+interface Reason {
+  readonly Allowed: boolean;
+  readonly Remedy: string;
+}
+
+async function missingRules({ method, path, body }: Asked): Promise<readonly string[]> {
+  const json = { Method: method, Path: path, Body: body };
+  const why = await call<{ Reasons: Reason[] | null }>('POST', '/v1/internal/acl/why', { json });
+  const rules = (why.Reasons ?? []).filter((one) => !one.Allowed).map((one) => one.Remedy);
+  return [...new Set(rules)];
+}
+
+function Refused({ error }: { readonly error: ApiError }) {
+  const [rules, setRules] = useState<readonly string[]>([]);
+  const { method, path, body } = error.asked;
+  useEffect(() => {
+    missingRules(error.asked).then(setRules, () => setRules([]));
+  }, [method, path, body, token.value]);
+  const isAnonymous = token.value === '';
+  return (
+    <div class="notice refused" role="alert">
+      <Icon name="lock" />
+      <div class="stack">
+        <strong>{isAnonymous ? 'This needs a token' : 'Your token may not do this'}</strong>
+        {rules.length === 0 ? (
+          <span>{error.message}</span>
+        ) : (
+          <>
+            <span>
+              A policy of the token needs {rules.length > 1 ? 'these rules' : 'this rule'}:
+            </span>
+            <pre>{rules.join('\n')}</pre>
+          </>
+        )}
+        <div class="row">
+          <Button
+            onClick={() => {
+              asksForToken.value = true;
+            }}
+          >
+            {isAnonymous ? 'Log in' : 'Use another token'}
+          </Button>
+        </div>
+      </div>
+    </div>
+  );
+}
+
+interface LoadedProps<Value> {
+  readonly live: Live<Value>;
+  readonly children: (value: Value) => ComponentChildren;
+}
+
+/** Draws the value when there is one, and the error above it. */
+export function Loaded<Value>({ live: { value, error }, children }: LoadedProps<Value>) {
+  if (value === undefined && error === undefined) return <Loading />;
+  return (
+    <>
+      {error && <Failure error={error} />}
+      {value !== undefined && children(value)}
+    </>
+  );
+}
+
+/** Names the datacenters of a list that do not answer, or that refuse the token. */
+export function Gaps({ parts }: { readonly parts: readonly Part<unknown>[] }) {
+  const failed = parts.filter(({ error }) => error !== undefined && error.status !== 404);
+  const refused = failed.filter(({ error }) => error?.status === 403);
+  const isAllRefused = refused.length === parts.length;
+  if (failed.length === 0) return null;
+  if (isAllRefused) return <Failure error={refused[0]?.error} />;
+  return (
+    <div class="gaps">
+      {failed.map(({ dc, value, error, failedAt = 0 }) => (
+        <Notice key={dc} tone="warning">
+          {error?.status === 403 ? (
+            <>
+              <strong>{dc}</strong> refuses the token: {error.message}
+            </>
+          ) : (
+            <span title={error?.message}>
+              <strong>{dc}</strong> does not answer.{' '}
+              {value === undefined ? (
+                'Its rows are missing.'
+              ) : (
+                <>
+                  Its rows are <Age at={failedAt} /> old.
+                </>
+              )}{' '}
+              <a href={href([''])}>See why</a>
+            </span>
+          )}
+        </Notice>
+      ))}
+    </div>
+  );
+}

@@ -1,0 +1,139 @@
+/** What surrounds every view: the navigation, the token, and the state of the connection. */
+
+import type { ComponentChildren } from 'preact';
+import { useEffect, useErrorBoundary } from 'preact/hooks';
+import { messageOf } from '../data/client.ts';
+import { useDatacenters } from '../data/live.ts';
+import { login } from '../data/login.ts';
+import { settings } from '../data/settings.ts';
+import { lost, retryNow } from '../data/stream.ts';
+import { Button } from '../parts/controls.tsx';
+import { Overlays } from '../parts/dialog.tsx';
+import { Icon } from '../parts/icon.tsx';
+import { Age } from '../parts/marks.tsx';
+import { Page } from '../parts/page.tsx';
+import { asksForToken, Empty, Loading } from '../parts/states.tsx';
+import { VIEWS } from '../views/table.ts';
+import { href, place } from './address.ts';
+import { Later } from './later.tsx';
+import { LoginDialog } from './login-dialog.tsx';
+import { switchTheme } from './theme.ts';
+
+export function Shell() {
+  // This watch keeps the stream open in every view, so that a lost agent is noticed.
+  useDatacenters();
+  return (
+    <div class="shell">
+      <Sidebar />
+      <main>
+        <Lost />
+        <Current />
+      </main>
+      <Login />
+      <Overlays />
+    </div>
+  );
+}
+
+function Sidebar() {
+  return (
+    <header class="sidebar">
+      <a class="brand" href={href([''])}>
+        <img src="assets/icon.svg" alt="" width="22" height="22" />
+        mobius
+      </a>
+      <nav aria-label="Views">
+        {VIEWS.map(({ id, title, icon }) => (
+          <a key={id} href={href([id])} aria-current={place.value.view === id ? 'page' : undefined}>
+            <Icon name={icon} />
+            {title}
+          </a>
+        ))}
+      </nav>
+      <div class="sidebar-foot">
+        {settings.acls && <TokenButton />}
+        <div class="row">
+          <span class={`agent ${lost.value ? 'away' : ''}`}>
+            {lost.value ? 'No agent' : 'Live'} in {settings.datacenter}
+          </span>
+          <Button kind="quiet" icon="theme" label="Switch the theme" onClick={switchTheme} />
+        </div>
+      </div>
+    </header>
+  );
+}
+
+function TokenButton() {
+  const { secret, identity } = login.value.context;
+  const name = identity?.Description || identity?.AccessorID.slice(0, 8) || 'Your token';
+  return (
+    <Button
+      kind={secret === '' ? 'plain' : 'quiet'}
+      icon="user"
+      onClick={() => {
+        asksForToken.value = true;
+      }}
+    >
+      <span class="cut">{secret === '' ? 'Log in' : name}</span>
+    </Button>
+  );
+}
+
+function Login() {
+  const { problem } = login.value.context;
+  useEffect(() => {
+    if (problem !== '') asksForToken.value = true;
+  }, [problem]);
+  const close = (): void => {
+    asksForToken.value = false;
+  };
+  return asksForToken.value ? <LoginDialog onClose={close} /> : null;
+}
+
+function Lost() {
+  if (lost.value === undefined) return null;
+  return (
+    <div class="lost" role="alert">
+      <Icon name="warning" />
+      <span>
+        <strong>{lost.value.why || 'The agent does not answer.'}</strong> Last heard{' '}
+        <Age at={lost.value.heardAt} /> ago; what you see may be out of date.
+      </span>
+      <Button onClick={retryNow}>Try now</Button>
+    </div>
+  );
+}
+
+function Current() {
+  const view = VIEWS.find(({ id }) => id === place.value.view);
+  const isLoggingIn = login.value.matches('exchanging');
+  if (isLoggingIn) return <Loading />;
+  if (view === undefined) {
+    return (
+      <Page title="Not found">
+        <Empty title="There is no view at this address">
+          <a href={href([''])}>Open the federation</a>
+        </Empty>
+      </Page>
+    );
+  }
+  return (
+    <Guarded key={view.id}>
+      <Later load={view.load} />
+    </Guarded>
+  );
+}
+
+/** An error in one view leaves the others usable. */
+function Guarded({ children }: { readonly children: ComponentChildren }) {
+  const [error, retry] = useErrorBoundary(reportError);
+  if (!error) return children;
+  return (
+    <Page title="Error">
+      <Empty icon="critical" title="This view has failed">
+        <p>{messageOf(error)}</p>
+        <Button onClick={retry}>Try again</Button>
+      </Empty>
+    </Page>
+  );
+}

@@ -1,0 +1,11 @@
+/** What the agent writes into the page's HTML. It needs no token, so it has no secret. */
+export interface PageSettings {
+  /** The path of the page, with a slash at both ends. */
+  readonly path: string;
+  readonly datacenter: string;
+  readonly acls: boolean;
+  /** The DNS domain, without a final dot. */
+  readonly domain: string;
+  /** `ui_config.dashboard_url_templates` */
+  readonly dashboards: Readonly<Record<string, string>>;
+}
