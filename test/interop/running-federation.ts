@@ -24,6 +24,8 @@ export interface RunningOptions {
   readonly config?: (server: DemoServer) => Readonly<Record<string, unknown>>;
   /** Path of the Envoy for the gateways; without it they are the built-in ones. */
   readonly envoy?: string;
+  /** With ACLs: the token of the gateways, and of `ask`. */
+  readonly token?: string;
 }
 
 const GATEWAY_HOST = 100;
@@ -57,8 +59,10 @@ export class RunningFederation {
   readonly #arguments = new Map<string, readonly string[]>();
   readonly #programs = new Map<string, Program>();
   readonly #files: ReturnType<typeof createDemoFiles>;
+  readonly #token: string | undefined;
 
   private constructor(options: RunningOptions) {
+    this.#token = options.token;
     const plan = planDemo({
       network: NETWORK,
       datacenters: options.servers.length,
@@ -112,6 +116,7 @@ export class RunningFederation {
       `-http-addr=${NETWORK}.${dc}.1:8500`,
       `-address=${address}:8443`,
       `-wan-address=${address}:8444`,
+      ...(this.#token === undefined ? [] : [`-token=${this.#token}`]),
     ]);
     return id;
   }
@@ -173,6 +178,7 @@ export class RunningFederation {
     try {
       const answer = await fetch(`${server.http}${path}`, {
         signal: AbortSignal.timeout(ANSWER_LIMIT_MS),
+        headers: this.#token === undefined ? {} : { 'X-Consul-Token': this.#token },
         ...(put === undefined ? {} : { method: 'PUT', body: put }),
       });
       return done(answer.status, await answer.text());

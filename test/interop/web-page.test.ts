@@ -1,0 +1,22 @@
+/**
+ * The web page in Chromium. The tests of all views are in `page/`, and share one federation. After
+ * each test its tabs must have had no script error, no request to another host, no breach of the
+ * content policy, and no token in an address.
+ */
+
+import { afterAll, afterEach, beforeAll, describe, expect } from 'vitest';
+import { CHROMIUM } from './page/browser.ts';
+import { PageLab } from './page/lab.ts';
+import { shellTests } from './page/shell.ts';
+import { skipLoudly } from './program.ts';
+
+if (CHROMIUM === undefined) skipLoudly('the web page', 'chromium is not on the PATH');
+
+describe.skipIf(CHROMIUM === undefined)('the web page', () => {
+  const lab = new PageLab();
+  beforeAll(() => lab.start(), 180_000);
+  afterEach(async () => expect(await lab.closeTabs()).toEqual([]));
+  afterAll(() => lab.stop());
+
+  describe('shell', () => shellTests(lab));
+});
