@@ -22,12 +22,12 @@ import type { StoreSource } from '../../src/state/store/store.ts';
 import { pause } from '../../src/world/pause.ts';
 import type { ConsensusParts } from '../assembly/consensus-parts.ts';
 import type { Foundation } from '../assembly/foundation.ts';
-import type { AgentViews } from '../assembly/views.ts';
 import { type LeaderBarrier, leaderBarrier } from '../leader/initial-acls.ts';
 import { tokenExpiryDuty } from '../leader/token-expiry.ts';
+import { caughtUpSinceStart } from '../server/caught-up.ts';
 import { timedResolve } from '../server/server-metrics.ts';
 
-/** Without a leader, a server uses the tokens in its store from this time after its start on. */
+/** After this wait, a request gets the rights that the store has by then. */
 const CATCH_UP_MS = 7_000;
 const CATCH_UP_POLL_MS = 20;
 
@@ -83,33 +83,20 @@ function datacentersAhead({ plan, views }: Foundation, store: StoreSource): read
 }
 
 /**
- * After its start a server has its newest tokens only once a leader has reported how much of the
- * log is committed and that part is applied. Until then requests wait: the server would reject new
- * tokens as unknown, which clients take as final.
+ * Requests wait until the server has its newest tokens: it would reject them as unknown, which
+ * clients take as final.
  */
 function onceCaughtUp(
   { views, world: { clock } }: Foundation,
   resolve: Guard['resolve'],
 ): Guard['resolve'] {
-  const giveUpAt = clock.monotonic() + CATCH_UP_MS;
-  let caughtUp = false;
-  const isCaughtUp = (): boolean => {
-    caughtUp ||= knowsAll(views) || clock.monotonic() >= giveUpAt;
-    return caughtUp;
-  };
+  const isCaughtUp = caughtUpSinceStart(views, clock);
   const later = async (secret: string): Promise<Authorizer> => {
-    while (!isCaughtUp()) await pause(clock, CATCH_UP_POLL_MS);
+    const giveUpAt = clock.monotonic() + CATCH_UP_MS;
+    while (!isCaughtUp() && clock.monotonic() < giveUpAt) await pause(clock, CATCH_UP_POLL_MS);
     return resolve(secret);
   };
   return (secret) => (isCaughtUp() ? resolve(secret) : later(secret));
-}
-
-function knowsAll({ raft, readyForConsistentReads }: AgentViews): boolean {
-  const view = raft();
-  if (view === undefined || view.role === 'leader') return readyForConsistentReads;
-  const { leader, lastContactMs, appliedIndex, commitIndex } = view;
-  const hasHeard = leader !== undefined && lastContactMs !== undefined && commitIndex > 0;
-  return hasHeard && appliedIndex >= commitIndex;
 }
 
 /**

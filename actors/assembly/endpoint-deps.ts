@@ -22,6 +22,7 @@ import type { SessionTimers } from '../../src/state/store/session-timers.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import { CONSUL_EVENT_PREFIX } from '../../src/wire/gossip/consul-event.ts';
 import type { AutopilotBoard } from '../leader/autopilot.ts';
+import { caughtUpSinceStart } from '../server/caught-up.ts';
 import { autoConfigFacts } from './auto-config-facts.ts';
 import type { Foundation } from './foundation.ts';
 
@@ -64,7 +65,7 @@ export function endpointDeps(sources: EndpointSources): EndpointDeps {
     raftApply: sources.raftApply,
     consensus: {
       view: () => consensusView(base, consensus),
-      restored: () => consensus.view().role !== 'shutdown',
+      restored: caughtUpSinceStart(base.views, base.world.clock),
       holdsLease: () => consensus.holdsLease(),
       verifyLeader: () => consensus.verifyLeader(),
       removeServer: (id) => consensus.removeServer(id, { prevIndex: 0 }),

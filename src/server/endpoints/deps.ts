@@ -60,7 +60,7 @@ export interface ConsensusView {
 
 export interface ConsensusFacts {
   view(): ConsensusView;
-  /** Whether the state on this server's disk has been loaded into the store. */
+  /** Whether the store has what this server's disk had at the start, as far as it is committed. */
   restored(): boolean;
   /** Whether this server is the leader, and no other server can have been elected yet. */
   holdsLease(): boolean;
