@@ -15,6 +15,8 @@ export default defineConfig({
     expect: { poll: { timeout: 20_000 } },
     // Vitest leaves one core idle, which is half of a small machine.
     maxWorkers: '100%',
+    // Translating the sources takes most of the time of a run of one file.
+    experimental: { fsModuleCache: true },
     reporters: ['default', './test/support/summary-reporter.ts'],
     projects: [
       { extends: true, test: { name: 'own modules', include: OWN_MODULES } },

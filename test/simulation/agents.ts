@@ -19,8 +19,7 @@ import { inParallel, runTestFile } from '../support/vitest-run.ts';
 /** Loading the sources, and the end of the last seed: a simulation's share of time includes them. */
 const OVERHEAD_SECONDS = 5;
 
-/** With the cache, the sources are translated once for all simulations. */
-const OPTIONS = ['-t', 'seed \\d+', '--experimental.fsModuleCache'];
+const OPTIONS = ['-t', 'seed \\d+'];
 
 const { values: options, positionals: wanted } = parseArgs({
   allowPositionals: true,

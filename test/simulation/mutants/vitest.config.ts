@@ -17,6 +17,7 @@ const plant = {
   },
 };
 
-const { projects: _, ...test } = usual.test ?? {};
+// The cache of translated sources would keep one bug for the runs of the others.
+const { projects: _, experimental: __, ...test } = usual.test ?? {};
 
 export default defineConfig({ root: ROOT, plugins: [plant], test });
