@@ -101,6 +101,7 @@ async function sendChunks(
 ): Promise<void> {
   const packing = isJson(answer) && outgoing.acceptsGzip ? 'gzip' : 'plain';
   const body = outgoing.open(answer, packing);
+  if (answer.clientEnded !== undefined) outgoing.onClientEnd(answer.clientEnded);
   const pace = new WritePace();
   body.on('drain', () => pace.drained());
   body.once('close', () => pace.end());

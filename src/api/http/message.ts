@@ -1,5 +1,6 @@
 /** Requests and responses of the HTTP API, independent of sockets. */
 
+import type { HttpGuards } from './guards.ts';
 import type { Query } from './query.ts';
 
 /** How large a body may be. */
@@ -27,6 +28,8 @@ export interface HttpRequest {
   onDisconnect?(gone: () => void): () => void;
   /** Aborted when the server is about to close: blocking queries then return the current state. */
   readonly closing: AbortSignal;
+  /** Settings of the listener. They also apply to the reads that a handler makes for its client. */
+  readonly guards?: HttpGuards | undefined;
   /** Length of the body by its header; `null` when it is chunked or unknown. */
   readonly contentLength: number | null;
   /**
@@ -56,6 +59,8 @@ export interface HttpAnswer {
   readonly stream?: AnswerStream;
   /** A body that is generated while it is sent, at the client's pace. JSON may be compressed. */
   readonly chunks?: AsyncIterable<Uint8Array>;
+  /** For `chunks` without an end: called when the client ends its side of the connection. */
+  readonly clientEnded?: () => void;
 }
 
 const JSON_TYPE = 'application/json';

@@ -19,6 +19,13 @@ export class Query {
   has(name: string): boolean {
     return this.#values.has(name);
   }
+
+  /** Each value with its name. */
+  pairs(): [name: string, value: string][] {
+    return [...this.#values].flatMap(([name, values]) =>
+      values.map((value): [string, string] => [name, value]),
+    );
+  }
 }
 
 export const NO_QUERY = new Query(new Map());

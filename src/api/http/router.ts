@@ -19,6 +19,8 @@ export interface Route<Context> {
   readonly methods: readonly Method[];
   /** Set when the methods depend on the path. A refusal then omits `OPTIONS` in `Allow`. */
   readonly methodsAt?: (path: string) => readonly Method[];
+  /** Set if its `POST` only reads, so that `allow_write_http_from` does not apply. */
+  readonly writes?: 'nothing';
   readonly handler: Handler<Context>;
 }
 

@@ -19,6 +19,7 @@ import { CONNECT_LEAF_ROUTES } from './handlers/connect-leaf.ts';
 import { COORDINATE_ROUTES } from './handlers/coordinate.ts';
 import { DISCOVERY_CHAIN_ROUTES } from './handlers/discovery-chain.ts';
 import { EVENT_ROUTES } from './handlers/event.ts';
+import { allDatacentersRoute } from './handlers/federation-all.ts';
 import { FEDERATION_EXPLAIN_ROUTES } from './handlers/federation-explain.ts';
 import { FEDERATION_STATE_ROUTES } from './handlers/federation-states.ts';
 import { FEDERATION_STATUS_ROUTES } from './handlers/federation-status.ts';
@@ -39,6 +40,7 @@ import { TXN_ROUTES } from './handlers/txn.ts';
 import { VIRTUAL_IP_ROUTES } from './handlers/virtual-ip.ts';
 import { withNeeds } from './needs.ts';
 import { RouteTable } from './router.ts';
+import { watchRoute } from './watch/route.ts';
 
 export const HTTP_ROUTE_TABLE: RouteTable<HttpContext> = new RouteTable(
   withNeeds([
@@ -67,6 +69,8 @@ export const HTTP_ROUTE_TABLE: RouteTable<HttpContext> = new RouteTable(
     ...FEDERATION_STATE_ROUTES,
     ...FEDERATION_EXPLAIN_ROUTES,
     ...FEDERATION_STATUS_ROUTES,
+    watchRoute(() => HTTP_ROUTE_TABLE),
+    allDatacentersRoute(() => HTTP_ROUTE_TABLE),
     ...CONFIG_ROUTES,
     ...CONNECT_CA_ROUTES,
     ...CONNECT_LEAF_ROUTES,

@@ -148,11 +148,12 @@ function answerApi<Context>(
   }
   const methods: readonly string[] = route.methodsAt?.(path) ?? route.methods;
   if (!methods.includes(raw.method)) return otherMethod(raw.method, methods, route);
-  if (guards !== undefined && raw.method !== 'GET' && !guards.mayWrite(raw.remoteAddress)) {
+  const isWrite = raw.method !== 'GET' && route.writes !== 'nothing';
+  if (isWrite && guards !== undefined && !guards.mayWrite(raw.remoteAddress)) {
     return refused(raw, 'Access is restricted', options);
   }
   refuseOtherScopes(query, raw.headers, route.path);
-  const answer = route.handler(new PathRequest(raw, path, query), context);
+  const answer = route.handler(new PathRequest(raw, path, query, guards), context);
   return query.has('pretty') ? indented(answer) : answer;
 }
 
@@ -182,9 +183,11 @@ function refused(raw: RawRequest, text: string, options: ServeOptions): HttpAnsw
 class PathRequest implements HttpRequest {
   readonly path: string;
   readonly query: Query;
+  readonly guards: HttpGuards | undefined;
   readonly #raw: RawRequest;
 
-  constructor(raw: RawRequest, path: string, query: Query) {
+  constructor(raw: RawRequest, path: string, query: Query, guards?: HttpGuards) {
+    this.guards = guards;
     this.path = path;
     this.query = query;
     this.#raw = raw;

@@ -248,6 +248,7 @@ export const OPEN: Readonly<Record<string, string>> = {
   'POST /v1/acl/rules/translate': 'a read',
   'POST /v1/internal/acl/authorize': 'a read',
   'POST /v1/internal/acl/why': 'a read',
+  'POST /v1/watch': 'a read',
   'POST /v1/agent/connect/authorize': 'a read',
   'POST /v1/discovery-chain/': 'a read',
   'POST /debug/pprof/': 'a read',

@@ -21,7 +21,7 @@ export interface WatchRequest {
 export interface Watch {
   /** Chosen by the client; unique in its stream. */
   readonly ID: string;
-  /** Any read of JSON, with its parameters except `index`, `wait` and `token`. */
+  /** Any read of JSON, with its parameters except `index` and `token`. */
   readonly Path: string;
   /** The last `Index` of an earlier stream. A list that is still the same is not sent again. */
   readonly Index?: number;

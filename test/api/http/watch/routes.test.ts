@@ -1,0 +1,208 @@
+/** The routes for pages and dashboards, on one simulated federation with ACLs. */
+
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { httpGuards } from '../../../../src/api/http/guards.ts';
+import type { RowsLine, Watch } from '../../../../src/api/http/watch/protocol.ts';
+import { ROOT } from '../../../support/acl-agent.ts';
+import {
+  type AclCluster,
+  type Member,
+  START_MS,
+  startAclCluster,
+} from '../../../support/acl-cluster.ts';
+import { openStream } from './stream.ts';
+
+let cluster: AclCluster;
+beforeAll(async () => {
+  cluster = await startAclCluster();
+}, START_MS);
+afterAll(() => cluster.stop());
+
+const run = (ms: number) => cluster.simulation.run(ms);
+const Index = expect.any(Number);
+const SERVICES = { ID: 's', Path: '/v1/internal/ui/services' };
+
+type Options = Parameters<typeof openStream>[2] & { readonly at?: Member };
+
+async function watch(watches: readonly Watch[], { at = 'leader', ...more }: Options = {}) {
+  const opened = openStream(cluster.agents[at].context, watches, { token: ROOT, ...more });
+  const stream = await cluster.simulation.settle(opened);
+  await run(300);
+  return stream;
+}
+
+async function register(Service: string, Tags: readonly string[] = [], at: Member = 'leader') {
+  const body = { Node: 'n1', Address: '10.9.0.1', Service: { Service, Tags } };
+  await cluster.root('PUT /v1/catalog/register', body, at);
+  await run(300);
+}
+
+const byId = (lines: readonly object[]) =>
+  Object.fromEntries(lines.map((line) => [Reflect.get(line, 'ID'), line]));
+
+describe('/v1/watch', () => {
+  it.each<Member>(['leader', 'client'])('sends a list, then its changes, at the %s', async (at) => {
+    const stream = await watch([SERVICES], { at });
+    expect(stream.take()).toMatchObject([{ ID: 's', Reset: true, Set: { consul: {} } }]);
+    await register(at);
+    const added = { [at]: expect.objectContaining({ Name: at }) };
+    expect(stream.take()).toEqual([{ ID: 's', Index, Set: added, Removed: [] }]);
+    await cluster.root('PUT /v1/catalog/deregister', { Node: 'n1', ServiceID: at });
+    await run(6_000);
+    expect(stream.take()).toEqual([{ ID: 's', Index, Set: {}, Removed: [at] }]);
+    expect(stream.heartbeats()).toBe(2);
+    stream.close();
+  });
+
+  it('does not repeat a list that the client has', async () => {
+    const first = await watch([SERVICES]);
+    const [line] = first.take() as [RowsLine];
+    first.close();
+    const same = await watch([{ ...SERVICES, Index: line.Index }]);
+    expect(same.take()).toEqual([{ ID: 's', Index: line.Index, Set: {}, Removed: [] }]);
+    await register('web');
+    expect(same.take()).toMatchObject([{ Set: { web: {} } }]);
+    const other = await watch([{ ...SERVICES, Index: line.Index }]);
+    expect(other.take()).toMatchObject([{ Reset: true, Set: { web: {}, consul: {} } }]);
+    for (const stream of [same, other]) stream.close();
+  });
+
+  it('follows a missing key, and polls a route that does not block', async () => {
+    const stream = await watch([
+      { ID: 'k', Path: '/v1/kv/later' },
+      { ID: 'local', Path: '/v1/agent/services' },
+      { ID: 'file', Path: '/v1/%73napshot' },
+    ]);
+    expect(byId(stream.take())).toMatchObject({
+      k: { Error: { Status: 404 } },
+      local: { Value: {} },
+      file: { Error: { Status: 400, Message: expect.stringContaining('JSON') } },
+    });
+    await cluster.root('PUT /v1/kv/later', 'x');
+    await run(300);
+    expect(stream.take()).toMatchObject([{ ID: 'k', Set: { later: { Value: 'eA==' } } }]);
+    await cluster.root('PUT /v1/agent/service/register', { Name: 'mine' });
+    await run(2_500);
+    expect(stream.take()).toMatchObject([{ ID: 'local', Value: { mine: {} } }]);
+    stream.close();
+  });
+
+  it('shows what the token may see now', async () => {
+    const token = await cluster.token('service "web" { policy = "read" }');
+    const stream = await watch([{ ID: 'c', Path: '/v1/catalog/services' }], {
+      token: token.SecretID,
+    });
+    expect(stream.take()).toEqual([{ ID: 'c', Index, Value: { web: [] } }]);
+    const Rules = 'service "consul" { policy = "read" }';
+    await cluster.root(`PUT /v1/acl/policy/${token.policy}`, { Name: 'other', Rules });
+    await run(1_500);
+    expect(stream.take()).toEqual([{ ID: 'c', Index, Value: { consul: [] } }]);
+    await cluster.root(`DELETE /v1/acl/token/${token.AccessorID}`);
+    await run(1_500);
+    expect(stream.take()).toEqual([{ ID: 'c', Error: { Status: 403, Message: 'ACL not found' } }]);
+    await register('consul2');
+    expect(stream.take()).toEqual([]);
+    stream.close();
+  });
+
+  it('is no write, and does not read blocked routes', async () => {
+    const guards = httpGuards({
+      ...{ blockEndpoints: ['/v1/kv'], allowWriteFrom: ['10.0.0.0/8'] },
+      ...{ responseHeaders: {}, unprintable: 'refused' },
+    });
+    const stream = await watch([SERVICES, { ID: 'k', Path: '/v1/%6bv/later' }], { guards });
+    expect(byId(stream.take())).toMatchObject({
+      s: { Reset: true },
+      k: { Error: { Status: 403 } },
+    });
+    stream.close();
+  });
+
+  it('joins the changes that a slow client has not taken', async () => {
+    const stream = await watch([SERVICES]);
+    stream.take();
+    const goOn = stream.pause();
+    for (let version = 1; version <= 8; version += 1) await register('web', [`v${version}`]);
+    goOn();
+    await run(20_000);
+    expect(stream.take()).toMatchObject([
+      { Set: { web: { Tags: ['v1'] } } },
+      { Set: { web: { Tags: ['v8'] } } },
+    ]);
+    stream.close();
+  });
+
+  const many = (count: number) =>
+    Array.from({ length: count }, (_, at) => ({ ID: `${at}`, Path: '/v1/status/leader' }));
+
+  it.each<[readonly Watch[], string]>([
+    [many(257), '256 watches at most'],
+    [[SERVICES, SERVICES], 'an ID of its own'],
+    [[{ ID: 'a', Path: '/ui/' }], 'must begin with /v1/'],
+    [[{ ID: 'a', Path: '/v1/kv/a?token=x' }], 'parameter "token"'],
+    [[{ ID: 'a', Path: '/v1/kv/a?wait=1ms' }], 'from 1s to 10m'],
+  ])('refuses request %#', async (watches, text) => {
+    expect(await watch(watches)).toMatchObject({
+      status: 400,
+      text: expect.stringContaining(text),
+    });
+  });
+
+  it('limits the watches of a client, until it closes a stream', async () => {
+    const open = [];
+    for (let count = 0; count < 8; count += 1) open.push(await watch(many(256)));
+    expect((await watch(many(1))).status).toBe(429);
+    for (const stream of open) stream.close();
+    await run(100);
+    const next = await watch(many(1));
+    expect(next.take()).toHaveLength(1);
+    next.close();
+  });
+});
+
+describe('/v1/federation/all', () => {
+  it('passes parameters and the token to each datacenter', async () => {
+    await cluster.root('PUT /v1/kv/only/a%20b%3F', 'x', 'secondary');
+    const line = 'GET /v1/federation/all/kv/only/a%20b%3F?keys';
+    expect(await cluster.root(line, undefined, 'client')).toEqual([
+      { Datacenter: 'dc1', Error: { Status: 404, Message: 'status 404' } },
+      { Datacenter: 'dc2', Value: ['only/a b?'] },
+    ]);
+    const { text } = await cluster.ask('client', 'GET /v1/federation/all/kv/later');
+    expect(JSON.parse(text)).toMatchObject([
+      { Error: { Status: 403 } },
+      { Error: { Status: 403 } },
+    ]);
+  });
+
+  it.each([
+    ['agent/members', 400],
+    ['federation/all/catalog/nodes', 400],
+    ['catalog/nodes?dc=dc1', 400],
+    ['catalog/nodes?index=3', 400],
+    ['catalog/nodes?timeout=1h', 400],
+    ['catalog/register', 404],
+  ])('refuses %s', async (route, status) => {
+    const answer = await cluster.ask('leader', `GET /v1/federation/all/${route}`, { token: ROOT });
+    expect(answer.status).toBe(status);
+  });
+});
+
+it('a datacenter that does not answer holds up no other', async () => {
+  cluster.simulation.network.partition(['secondary'], ['leader', 'follower', 'client']);
+  const remote = { ID: 'far', Path: `${SERVICES.Path}?dc=dc2` };
+  const stream = await watch([remote, SERVICES]);
+  expect(stream.take()).toMatchObject([{ ID: 's' }]);
+  const began = cluster.agents.leader.context.clock.monotonic();
+  expect(await cluster.root('GET /v1/federation/all/catalog/nodes?timeout=1s')).toEqual([
+    { Datacenter: 'dc1', Value: expect.any(Array) },
+    { Datacenter: 'dc2', Error: { Status: 504, Message: 'no answer for 1s' } },
+  ]);
+  expect(cluster.agents.leader.context.clock.monotonic() - began).toBeLessThan(1_100);
+  await run(5_000);
+  expect(stream.take()).toMatchObject([{ ID: 'far', Error: { Status: 504 } }]);
+  cluster.simulation.network.heal();
+  await run(45_000);
+  expect(stream.take().at(-1)).toMatchObject({ ID: 'far', Reset: true });
+  stream.close();
+});
