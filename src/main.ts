@@ -170,6 +170,14 @@ const GROUPS: readonly CommandGroup[] = [
   },
   { words: ['tls'], load: async () => (await import('./cli/commands/tls.ts')).tlsCommands(world) },
   {
+    words: ['ui'],
+    load: async () => {
+      const { uiCommand } = await import('./cli/commands/ui.ts');
+      const { openBrowser } = await import('./cli/child-program.ts');
+      return [uiCommand(world.disk, (url) => openBrowser(url, process.platform, process.env))];
+    },
+  },
+  {
     words: ['validate'],
     load: async () => {
       const { validateCommand } = await import('./cli/commands/validate.ts');

@@ -155,7 +155,8 @@ function truth(environment: Terminal['environment'], name: string): boolean | un
   return value;
 }
 
-function urlOf(flags: Flags, { environment }: Terminal): string {
+/** The address of the agent, with its scheme. */
+export function urlOf(flags: Flags, { environment }: Terminal): string {
   const given = flags.string('http-addr') ?? environment['CONSUL_HTTP_ADDR'] ?? DEFAULT_ADDRESS;
   const url = given.includes('://') ? given : `http://${given}`;
   // `CONSUL_HTTP_SSL` has precedence over an `http` scheme in the address.

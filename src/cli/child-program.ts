@@ -49,6 +49,27 @@ export function startChild({ args, environment, input }: ChildRequest): Promise<
   });
 }
 
+/**
+ * Hands an address to the user's browser, which outlives this process. Resolves to false if there
+ * is no program for that, or no display.
+ */
+export function openBrowser(
+  url: string,
+  platform: string,
+  environment: ChildRequest['environment'],
+): Promise<boolean> {
+  const hasDisplay = Boolean(environment['DISPLAY'] || environment['WAYLAND_DISPLAY']);
+  const usual = platform === 'darwin' ? 'open' : hasDisplay ? 'xdg-open' : '';
+  const program = environment['BROWSER'] || usual;
+  if (program === '') return Promise.resolve(false);
+  return new Promise((resolve) => {
+    const child = spawn(program, [url], { env: environment, stdio: 'ignore', detached: true });
+    child.once('error', () => resolve(false));
+    child.once('spawn', () => resolve(true));
+    child.unref();
+  });
+}
+
 function endOf(child: ChildProcess): Promise<string | undefined> {
   const forward = FORWARDED.map((signal) => [signal, (): void => void child.kill(signal)] as const);
   for (const [signal, pass] of forward) process.on(signal, pass);

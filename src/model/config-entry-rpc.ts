@@ -5,7 +5,7 @@
 
 import type { Codec } from '../wire/msgpack/codec.ts';
 import { MsgpackReader } from '../wire/msgpack/reader.ts';
-import { map, pointer, slice, str, struct, type TypeOf } from '../wire/msgpack/schema.ts';
+import { bool, map, pointer, slice, str, struct, type TypeOf } from '../wire/msgpack/schema.ts';
 import { MsgpackWriter } from '../wire/msgpack/writer.ts';
 import { AccessLogs } from './access-logs.ts';
 import { QueryMeta, QueryOptions } from './blocks.ts';
@@ -57,6 +57,17 @@ export const ConfigEntryResponse: Codec<ConfigEntryResponse> = {
   zero: () => ({ Entry: null, ...QueryMeta.zero() }),
   isEmpty: () => false,
 };
+
+/** `Deleted` is sent only for `delete-cas`. Servers before Consul 1.11 delete without comparing. */
+export const ConfigEntryDeleteResponse = struct(
+  { Deleted: pointer(bool) },
+  { omitEmpty: ['Deleted'] },
+);
+export type ConfigEntryDeleteResponse = TypeOf<typeof ConfigEntryDeleteResponse>;
+
+/** Not part of Consul. `Refusal` is empty if the write would be applied. */
+export const ConfigEntryDryRunResponse = struct({ Refusal: str, Current: ConfigEntryResponse });
+export type ConfigEntryDryRunResponse = TypeOf<typeof ConfigEntryDryRunResponse>;
 
 /** The list with other metadata, which must include the fields of `QueryMeta`. */
 export function genericConfigEntries(Meta: Codec<QueryMeta>): Codec<IndexedGenericConfigEntries> {

@@ -1,6 +1,6 @@
 /** The key/value store and its tombstones. */
 
-import { bigU64, bytes, slice, str, struct, type TypeOf } from '../wire/msgpack/schema.ts';
+import { bigU64, bytes, slice, str, struct, type TypeOf, u64 } from '../wire/msgpack/schema.ts';
 import { sequence } from '../wire/msgpack/sequence.ts';
 import { QueryMeta, QueryOptions, RaftIndex, raftIndex, WriteRequest } from './blocks.ts';
 import { optional, record } from './record.ts';
@@ -37,6 +37,15 @@ export const KeyListRequest = struct({
   ...QueryOptions.fields,
 });
 export type KeyListRequest = TypeOf<typeof KeyListRequest>;
+
+/** Not part of Consul. `Limit` keys after `After` that have `Contains` in them, in any case. */
+export const KeySearchRequest = struct({
+  ...KeyListRequest.fields,
+  Contains: str,
+  After: str,
+  Limit: u64,
+});
+export type KeySearchRequest = TypeOf<typeof KeySearchRequest>;
 
 export const IndexedDirEntries = struct({ Entries: slice(DirEntry), ...QueryMeta.fields });
 export type IndexedDirEntries = TypeOf<typeof IndexedDirEntries>;

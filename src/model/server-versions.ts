@@ -17,6 +17,9 @@ const MESH_ENTRY: MeshFeature = { name: 'the config entry "mesh"', since: 10 };
 /** Older servers drop these fields, and the rule then matches other requests. */
 const HEADER_RULES: MeshFeature = { name: 'Contains and IgnoreCase in intentions', since: 20 };
 
+/** Older servers skip this log entry, and would keep the config entry. */
+export const DELETE_CAS: MeshFeature = { name: 'deletion of config entries by index', since: 11 };
+
 export function featureOfEntry({ Kind, body }: ConfigEntryRow): MeshFeature | undefined {
   if (Kind === MESH) return MESH_ENTRY;
   if (Kind !== 'service-intentions') return undefined;

@@ -5,7 +5,9 @@
  */
 
 import { ipFamily } from '../../model/ip.ts';
-import type { HttpRequest } from './message.ts';
+
+/** Names in lower case. */
+type Headers = Readonly<Record<string, string | undefined>>;
 
 export interface PageSettings {
   /** Host names of the agent. `*.example.com` stands for all names below it, `*` for any name. */
@@ -19,7 +21,7 @@ export type HostTrust = 'verified' | 'claimed';
 
 /** Returns why a request is refused, or `null`. */
 export type PageTest = (
-  request: Pick<HttpRequest, 'method' | 'headers'>,
+  request: { readonly method: string; readonly headers: Headers },
   trust: HostTrust,
 ) => string | null;
 
@@ -59,7 +61,7 @@ function otherSite(site: string): string {
  * A read of the page's own site over plain HTTP has neither `Origin` nor `Sec-Fetch-…`. It still
  * has `Accept-Language`, which Node's `fetch` sends too, but together with `Sec-Fetch-Mode`.
  */
-function isFromBrowser(headers: HttpRequest['headers']): boolean {
+function isFromBrowser(headers: Headers): boolean {
   if (headers['origin'] !== undefined || headers['sec-fetch-site'] !== undefined) return true;
   if (headers['accept-language'] !== undefined) return headers['sec-fetch-mode'] === undefined;
   const program = headers['user-agent'];
@@ -67,7 +69,7 @@ function isFromBrowser(headers: HttpRequest['headers']): boolean {
 }
 
 /** Whether a page of another site loads the URL as a part of itself. Following a link is allowed. */
-function isEmbedded(method: string, headers: HttpRequest['headers']): boolean {
+function isEmbedded(method: string, headers: Headers): boolean {
   const site = headers['sec-fetch-site'];
   if (site === undefined || site === 'same-origin' || site === 'none') return false;
   return method !== 'GET' || headers['sec-fetch-dest'] !== 'document';

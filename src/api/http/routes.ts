@@ -29,6 +29,8 @@ import { INTERNAL_UI_ROUTES } from './handlers/internal-ui.ts';
 import { INTERNAL_UI_SERVICE_ROUTES } from './handlers/internal-ui-services.ts';
 import { KEYRING_ROUTES } from './handlers/keyring.ts';
 import { KV_ROUTES } from './handlers/kv.ts';
+import { KV_SEARCH_ROUTES } from './handlers/kv-search.ts';
+import { ONE_TIME_CODE_ROUTES } from './handlers/one-time-code.ts';
 import { OPERATOR_ROUTES } from './handlers/operator.ts';
 import { PEERING_ROUTES } from './handlers/peering.ts';
 import { PREPARED_QUERY_ROUTES } from './handlers/prepared-query.ts';
@@ -54,12 +56,14 @@ export const HTTP_ROUTE_TABLE: RouteTable<HttpContext> = new RouteTable(
     ...AGENT_INSIGHT_ROUTES,
     ...ACL_ROUTES,
     ...ACL_LOGIN_ROUTES,
+    ...ONE_TIME_CODE_ROUTES,
     ...ACL_LEGACY_ROUTES,
     whyRoute(() => HTTP_ROUTE_TABLE),
     ...CATALOG_ROUTES,
     ...CATALOG_SUM_ROUTES,
     ...HEALTH_ROUTES,
     ...KV_ROUTES,
+    ...KV_SEARCH_ROUTES,
     ...SESSION_ROUTES,
     ...TXN_ROUTES,
     ...PREPARED_QUERY_ROUTES,

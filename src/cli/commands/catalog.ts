@@ -1,11 +1,24 @@
 /** `catalog datacenters|nodes|services` */
 
+import type { Flags } from '../../config/flag-syntax.ts';
 import type { Disk } from '../../world/world.ts';
-import { AGENT_FLAGS, attempt, DATACENTER_FLAGS, openAgentApi } from '../agent-api.ts';
+import {
+  AGENT_FLAGS,
+  type AgentApi,
+  attempt,
+  DATACENTER_FLAGS,
+  withAgentApi,
+} from '../agent-api.ts';
+import {
+  ALL_DATACENTERS_FLAGS,
+  type DatacenterReads,
+  readInDatacenters,
+  reportUnanswered,
+} from '../all-datacenters.ts';
 import { columns } from '../columns.ts';
 import type { Command } from '../command.ts';
 
-const COMMON = [...AGENT_FLAGS, ...DATACENTER_FLAGS];
+const COMMON = [...AGENT_FLAGS, ...ALL_DATACENTERS_FLAGS];
 /** Number of characters of a node ID in the short table. */
 const SHORT_ID = 8;
 
@@ -29,19 +42,14 @@ function datacenters(disk: Disk): Command {
     path: ['catalog', 'datacenters'],
     synopsis: 'Lists all known datacenters',
     parameters: '',
-    flags: COMMON,
-    async run(flags, terminal) {
-      const api = await openAgentApi(flags, terminal, disk);
-      try {
-        const body = await attempt('Error listing datacenters', () =>
-          api.get('/v1/catalog/datacenters'),
-        );
-        for (const name of JSON.parse(body.toString('utf8')) as string[]) terminal.out(`${name}\n`);
-        return 0;
-      } finally {
-        api.close();
-      }
-    },
+    flags: [...AGENT_FLAGS, ...DATACENTER_FLAGS],
+    run: withAgentApi(disk, async (api, _flags, terminal) => {
+      const body = await attempt('Error listing datacenters', () =>
+        api.get('/v1/catalog/datacenters'),
+      );
+      for (const name of JSON.parse(body.toString('utf8')) as string[]) terminal.out(`${name}\n`);
+      return 0;
+    }),
   };
 }
 
@@ -58,33 +66,27 @@ function nodes(disk: Disk): Command {
       { name: 'node-meta', kind: 'list', help: 'Only nodes with this key=value.' },
       { name: 'service', kind: 'string', help: 'Only nodes with this service.' },
     ],
-    async run(flags, terminal) {
-      const api = await openAgentApi(flags, terminal, disk);
-      try {
-        const service = flags.string('service');
-        const path =
-          service === undefined
-            ? '/v1/catalog/nodes'
-            : `/v1/catalog/service/${encodeURIComponent(service)}`;
-        const body = await attempt('Error listing nodes', () =>
-          api.get(path, {
-            'node-meta': flags.list('node-meta').map((pair) => pair.replace('=', ':')),
-            filter: flags.string('filter'),
-            near: flags.string('near'),
-          }),
-        );
-        const found = JSON.parse(body.toString('utf8')) as readonly CatalogNode[];
-        if (found.length === 0) {
-          terminal.err('No nodes match the given query - try expanding your search.\n');
-          return 0;
-        }
-        terminal.out(`${nodeTable(found, flags.bool('detailed'))}\n`);
-        return 0;
-      } finally {
-        api.close();
-      }
-    },
+    run: withAgentApi(disk, async (api, flags, terminal) => {
+      const service = flags.string('service');
+      const route =
+        service === undefined ? 'catalog/nodes' : `catalog/service/${encodeURIComponent(service)}`;
+      const read = await attempt('Error listing nodes', () =>
+        readInDatacenters<readonly CatalogNode[]>(api, flags, route, {
+          'node-meta': nodeMeta(flags),
+          filter: flags.string('filter'),
+          near: flags.string('near'),
+        }),
+      );
+      const found = read.answered.flatMap(({ Value }) => Value);
+      if (found.length > 0) terminal.out(`${nodeTable(found, flags.bool('detailed'))}\n`);
+      else terminal.err('No nodes match the given query - try expanding your search.\n');
+      return reportUnanswered(read, terminal);
+    }),
   };
+}
+
+function nodeMeta(flags: Flags): readonly string[] {
+  return flags.list('node-meta').map((pair) => pair.replace('=', ':'));
 }
 
 function nodeTable(found: readonly CatalogNode[], detailed: boolean): string {
@@ -131,44 +133,45 @@ function services(disk: Disk): Command {
       { name: 'node-meta', kind: 'list', help: 'Only services of nodes with this key=value.' },
       { name: 'tags', kind: 'bool', help: 'Print tags too.' },
     ],
-    async run(flags, terminal) {
-      const api = await openAgentApi(flags, terminal, disk);
-      try {
-        const node = flags.string('node');
-        const tagsByService = await attempt('Error listing services', async () =>
-          node === undefined
-            ? (JSON.parse((await api.get('/v1/catalog/services')).toString('utf8')) as Record<
-                string,
-                string[]
-              >)
-            : tagsOfNode(await api.get(`/v1/catalog/node/${encodeURIComponent(node)}`)),
-        );
-        const names = Object.keys(tagsByService).sort();
-        if (names.length === 0) {
-          terminal.err('No services match the given query - try expanding your search.\n');
-          return 0;
-        }
-        const rows = names.map((name) =>
-          flags.bool('tags') ? [name, [...(tagsByService[name] ?? [])].sort().join(',')] : [name],
-        );
-        terminal.out(`${columns(rows)}\n`);
-        return 0;
-      } finally {
-        api.close();
-      }
-    },
+    run: withAgentApi(disk, async (api, flags, terminal) => {
+      const read = await attempt('Error listing services', () => tagsByService(api, flags));
+      const rows = read.answered
+        .flatMap(({ Datacenter, Value }) =>
+          Object.entries(Value).map(([name, tags]) => [
+            name,
+            ...(read.isAll ? [Datacenter] : []),
+            ...(flags.bool('tags') ? [(tags ?? []).toSorted().join(',')] : []),
+          ]),
+        )
+        .sort(([a = ''], [b = '']) => (a < b ? -1 : Number(a > b)));
+      if (rows.length > 0) terminal.out(`${columns(rows)}\n`);
+      else terminal.err('No services match the given query - try expanding your search.\n');
+      return reportUnanswered(read, terminal);
+    }),
   };
 }
 
-function tagsOfNode(body: Buffer): Record<string, string[]> {
-  const answer = JSON.parse(body.toString('utf8')) as {
-    readonly Services?: Readonly<Record<string, { Service: string; Tags: string[] | null }>> | null;
-  } | null;
-  const tags: Record<string, string[]> = {};
-  for (const service of Object.values(answer?.Services ?? {})) {
-    tags[service.Service] = [
-      ...new Set([...(tags[service.Service] ?? []), ...(service.Tags ?? [])]),
-    ];
+type Tags = Readonly<Record<string, readonly string[] | null>>;
+
+interface NodeServices {
+  readonly Services?: Readonly<Record<string, { Service: string; Tags: string[] | null }>> | null;
+}
+
+async function tagsByService(api: AgentApi, flags: Flags): Promise<DatacenterReads<Tags>> {
+  const node = flags.string('node');
+  if (node === undefined) {
+    return readInDatacenters(api, flags, 'catalog/services', { 'node-meta': nodeMeta(flags) });
   }
-  return tags;
+  const route = `catalog/node/${encodeURIComponent(node)}`;
+  const read = await readInDatacenters<NodeServices | null>(api, flags, route, {});
+  const answered = read.answered.map((one) => ({ ...one, Value: tagsOfNode(one.Value) }));
+  return { ...read, answered };
+}
+
+function tagsOfNode(node: NodeServices | null): Tags {
+  const tags = new Map<string, readonly string[]>();
+  for (const { Service, Tags } of Object.values(node?.Services ?? {})) {
+    tags.set(Service, [...new Set([...(tags.get(Service) ?? []), ...(Tags ?? [])])]);
+  }
+  return Object.fromEntries(tags);
 }

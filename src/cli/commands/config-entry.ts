@@ -4,10 +4,13 @@ import { fileErrorText } from '../../base/errors/file.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { parseJson } from '../../base/json/parse.ts';
 import { textOfFile } from '../../base/text/file.ts';
-import { parseHcl } from '../../base/text/hcl.ts';
 import { htmlSafe } from '../../base/text/json-escape.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
-import { configEntryOf, type DecodedEntry } from '../../model/json/config-entry-input.ts';
+import {
+  configEntryOf,
+  type DecodedEntry,
+  entryTextAsJson,
+} from '../../model/json/config-entry-input.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, attempt, DATACENTER_FLAGS, withAgentApi } from '../agent-api.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
@@ -52,12 +55,22 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
       path: ['config', 'delete'],
       synopsis: 'Deletes a config entry',
       parameters: '',
-      flags: [...flags, KIND, NAME],
+      flags: [
+        ...flags,
+        KIND,
+        NAME,
+        { name: 'cas', kind: 'bool', help: 'Delete only if the entry is at -modify-index.' },
+        { name: 'modify-index', kind: 'int', help: 'Index for -cas.' },
+      ],
       run: withAgentApi(disk, async (api, given, terminal) => {
         const name = entryName(given);
-        await attempt(`Error deleting config entry ${name}`, () =>
-          api.delete(`/v1/config/${name}`),
+        const cas = deletionIndex(given);
+        const answer = await attempt(`Error deleting config entry ${name}`, () =>
+          api.delete(`/v1/config/${name}`, { cas }),
         );
+        if (cas !== undefined && !answer.toString('utf8').includes('true')) {
+          throw new CommandError(`Config entry not deleted: ${name}`);
+        }
         terminal.out(`Config entry deleted: ${name}\n`);
         return 0;
       }),
@@ -101,6 +114,17 @@ function writeCommand(disk: Disk, flags: readonly FlagSpec[]): Command {
   };
 }
 
+function deletionIndex(flags: Flags): number | undefined {
+  const index = flags.int('modify-index') ?? 0;
+  if (flags.bool('cas') && index === 0) {
+    throw new CommandError('Must specify a -modify-index greater than 0 with -cas');
+  }
+  if (!flags.bool('cas') && index !== 0) {
+    throw new CommandError('Cannot specify -modify-index without -cas');
+  }
+  return index === 0 ? undefined : index;
+}
+
 function required(flags: Flags, name: 'kind' | 'name'): string {
   const value = flags.string(name) ?? '';
   if (value === '') throw new CommandError(`Must specify the -${name} parameter`);
@@ -130,7 +154,7 @@ function readFile(path: string, disk: Disk): Promise<Uint8Array> {
 /** Checks that the text is a valid entry. `json` has the fields as written. */
 function decoded(text: string): { readonly json: string; readonly entry: DecodedEntry } {
   try {
-    const json = text.trimStart().startsWith('{') ? text : JSON.stringify(parseHcl(text));
+    const json = entryTextAsJson(text);
     return { json, entry: configEntryOf(parseJson(json)) };
   } catch (cause) {
     throw new CommandError(`Failed to decode config entry input: ${textOf(cause)}`, { cause });

@@ -9,7 +9,7 @@ const FIRST_STEPS: readonly (readonly [line: string, effect: string])[] = [
 ];
 
 const SUBJECTS: Readonly<Record<string, string>> = {
-  Start: 'start demo agent validate version completion',
+  Start: 'start demo ui agent validate version completion',
   Federation: 'federation members join leave force-leave rtt',
   Services: 'catalog services maint connect intention config troubleshoot',
   Data: 'kv lock watch event snapshot',

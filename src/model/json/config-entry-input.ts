@@ -2,6 +2,7 @@
 
 import { joinedErrors } from '../../base/errors/joined.ts';
 import { JsonDecodeError, type JsonValue } from '../../base/json/parse.ts';
+import { parseHcl } from '../../base/text/hcl.ts';
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
 import { MESH } from '../config-entry.ts';
 import { ProxyDefaultsEntry, ServiceDefaultsEntry } from '../config-entry-defaults.ts';
@@ -65,4 +66,9 @@ function kindOf(body: JsonValue): string {
   }
   if (typeof kind !== 'string') throw new JsonDecodeError('Kind value in payload is not a string');
   return kind;
+}
+
+/** The JSON for an entry that is written as JSON or as HCL. Throws an `HclError`. */
+export function entryTextAsJson(text: string): string {
+  return text.trimStart().startsWith('{') ? text : JSON.stringify(parseHcl(text));
 }

@@ -1,8 +1,9 @@
 /** `ConfigEntry.*`: settings of services that are the same in all datacenters. */
 
-import { EmptyReply } from '../../model/blocks.ts';
 import { ConfigEntryRequest } from '../../model/config-entry.ts';
 import {
+  ConfigEntryDeleteResponse,
+  ConfigEntryDryRunResponse,
   ConfigEntryListAllRequest,
   ConfigEntryQuery,
   ConfigEntryResponse,
@@ -24,12 +25,23 @@ export const CONFIG_ENTRY_APPLY: RpcMethod<ConfigEntryRequest, boolean> = {
   routing: { to: 'primary', access: 'write' },
 };
 
-export const CONFIG_ENTRY_DELETE: RpcMethod<ConfigEntryRequest, EmptyReply> = {
+export const CONFIG_ENTRY_DELETE: RpcMethod<ConfigEntryRequest, ConfigEntryDeleteResponse> = {
   name: 'ConfigEntry.Delete',
   request: ConfigEntryRequest,
-  reply: EmptyReply,
+  reply: ConfigEntryDeleteResponse,
   needs: { rights: ({ Entry }) => entryWriteRights(Entry) },
   routing: { to: 'primary', access: 'write' },
+};
+
+/** Whether `Apply` or `Delete` would take the request. Not part of Consul. */
+export const CONFIG_ENTRY_DRY_RUN: RpcMethod<ConfigEntryRequest, ConfigEntryDryRunResponse> = {
+  name: 'ConfigEntry.DryRun',
+  request: ConfigEntryRequest,
+  reply: ConfigEntryDryRunResponse,
+  needs: {
+    rights: ({ Entry }) => [...entryWriteRights(Entry), ...entryReadRights(Entry.Kind, Entry.Name)],
+  },
+  routing: { to: 'primary', access: 'read' },
 };
 
 export const CONFIG_ENTRY_GET: RpcMethod<ConfigEntryQuery, ConfigEntryResponse> = {

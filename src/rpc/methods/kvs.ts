@@ -6,6 +6,7 @@ import {
   IndexedKeyList,
   KeyListRequest,
   KeyRequest,
+  KeySearchRequest,
   KVSRequest,
 } from '../../model/kv.ts';
 import { bool } from '../../wire/msgpack/schema.ts';
@@ -48,5 +49,15 @@ export const KVS_LIST_KEYS: RpcMethod<KeyListRequest, IndexedKeyList> = {
   needs: {
     rights: ({ Prefix }, { keyListPolicy }) => (keyListPolicy ? [['key:list', Prefix]] : []),
     shown: rowsOf('Keys', (may, key) => may.allows('key:read', key)),
+  },
+};
+
+/** Its handler leaves out keys that the token may not read, because they must not fill the page. */
+export const KVS_SEARCH_KEYS: RpcMethod<KeySearchRequest, IndexedKeyList> = {
+  name: 'KVS.SearchKeys',
+  request: KeySearchRequest,
+  reply: IndexedKeyList,
+  needs: {
+    rights: ({ Prefix }, { keyListPolicy }) => (keyListPolicy ? [['key:list', Prefix]] : []),
   },
 };

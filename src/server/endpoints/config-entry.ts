@@ -11,11 +11,13 @@ import {
 import { ServiceDefaultsEntry } from '../../model/config-entry-defaults.ts';
 import { filterFields } from '../../model/filter/fields.ts';
 import { compileFilter, type Predicate } from '../../model/filter/filter.ts';
-import { featureOfEntry } from '../../model/server-versions.ts';
+import { DELETE_CAS, featureOfEntry } from '../../model/server-versions.ts';
+import { unknownMethodText } from '../../rpc/errors.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/config-entry.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { closeOlderIntentions } from '../../state/fsm/intention-format.ts';
+import { applyConfigEntry } from '../../state/fsm/operations.ts';
 import {
   configEntries,
   configEntry,
@@ -26,7 +28,7 @@ import { decode } from '../../wire/msgpack/schema.ts';
 import { preparedEntry, requireFeature } from './config-entry-write.ts';
 import type { EndpointDeps } from './deps.ts';
 import { intentionsMayChange } from './intention-write.ts';
-import { answerRead } from './read.ts';
+import { answerRead, leadingCurrent, queryMeta } from './read.ts';
 
 /** Kinds that are returned if the caller names none: those that Consul 1.8 can decode. */
 const KINDS_BY_DEFAULT: ReadonlySet<string> = new Set(
@@ -54,29 +56,23 @@ function entryFilter({
 export function configEntryEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
   return [
     serve(method.CONFIG_ENTRY_APPLY, async (request) => {
-      requireKind(request);
-      const op = request.Op === 'upsert-cas' ? 'upsert-cas' : 'upsert';
-      const Entry = preparedEntry(request.Entry);
-      requireFeature(deps, featureOfEntry(Entry));
-      if (request.Kind === SERVICE_INTENTIONS) {
-        await intentionsMayChange(deps);
-        await closeOlderIntentions(deps);
-      }
-      const command = { ...request, Op: op, Entry };
+      const command = await upsertCommand(deps, request);
+      if (request.Kind === SERVICE_INTENTIONS) await closeOlderIntentions(deps);
       const response = await deps.raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, command);
       return response === true;
     }),
 
     serve(method.CONFIG_ENTRY_DELETE, async (request) => {
-      requireKind(request);
-      // Later clients may request a check of the index, but the log of 1.9 has no command for it.
-      if (request.Op === 'delete-cas')
-        throw new RpcError('invalid config entry operation type: delete-cas');
-      if (request.Kind === SERVICE_INTENTIONS) await intentionsMayChange(deps);
-      if (request.Kind === MESH) requireFeature(deps, featureOfEntry(request.Entry));
-      const command = { ...request, Op: 'delete' };
-      await deps.raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, command);
-      return {};
+      const command = await deleteCommand(deps, request);
+      const response = await deps.raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, command);
+      return { Deleted: command.Op === 'delete-cas' ? response === true : null };
+    }),
+
+    serve(method.CONFIG_ENTRY_DRY_RUN, async (request) => {
+      await leadingCurrent(deps);
+      const Refusal = await refusalOf(deps, request);
+      const { index, result } = configEntry(deps.store.view(), request.Kind, request.Entry.Name);
+      return { Refusal, Current: { Entry: result, ...queryMeta(deps, index) } };
     }),
 
     serve(method.CONFIG_ENTRY_GET, async (request, origin) => {
@@ -109,6 +105,40 @@ export function configEntryEndpoints(deps: EndpointDeps): readonly ServedMethod[
       });
     }),
   ];
+}
+
+/** The command for the log. Rejects with an `RpcError` for a request that must not get there. */
+async function upsertCommand(deps: EndpointDeps, request: ConfigEntryRequest) {
+  requireKind(request);
+  const Entry = preparedEntry(request.Entry);
+  requireFeature(deps, featureOfEntry(Entry));
+  if (request.Kind === SERVICE_INTENTIONS) await intentionsMayChange(deps);
+  return { ...request, Op: request.Op === 'upsert-cas' ? 'upsert-cas' : 'upsert', Entry };
+}
+
+async function deleteCommand(deps: EndpointDeps, request: ConfigEntryRequest) {
+  requireKind(request);
+  if (request.Op === 'delete-cas') requireFeature(deps, DELETE_CAS);
+  if (request.Kind === SERVICE_INTENTIONS) await intentionsMayChange(deps);
+  if (request.Kind === MESH) requireFeature(deps, featureOfEntry(request.Entry));
+  return { ...request, Op: request.Op === 'delete-cas' ? 'delete-cas' : 'delete' };
+}
+
+/** Takes the way of a write up to the store. Empty if nothing refuses it. */
+async function refusalOf(deps: EndpointDeps, request: ConfigEntryRequest): Promise<string> {
+  const { store } = deps;
+  if (store.dryRun === undefined) {
+    throw new RpcError(unknownMethodText(method.CONFIG_ENTRY_DRY_RUN.name));
+  }
+  try {
+    const commandOf = request.Op.startsWith('delete') ? deleteCommand : upsertCommand;
+    const command = await commandOf(deps, request);
+    const outcome = store.dryRun((tx) => applyConfigEntry(tx, command));
+    return outcome instanceof Error ? outcome.message : '';
+  } catch (error) {
+    if (error instanceof RpcError) return error.message;
+    throw error;
+  }
 }
 
 /** Consul's servers decode the entry by the kind of the request, and ours by its own. */

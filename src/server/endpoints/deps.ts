@@ -22,7 +22,7 @@ import type { RpcCaller } from '../../rpc/method.ts';
 import type { CommandType } from '../../state/fsm/command-types.ts';
 import type { JoinBoard } from '../../state/fsm/primary-join.ts';
 import type { QueryTimes } from '../../state/store/blocking-query.ts';
-import type { StoreSource } from '../../state/store/store.ts';
+import type { DryRunStore, StoreSource } from '../../state/store/store.ts';
 import type { Codec } from '../../wire/msgpack/codec.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { Clock, Random, World } from '../../world/world.ts';
@@ -179,7 +179,8 @@ export interface EndpointDeps {
   readonly autoConfig?: AutoConfigFacts | undefined;
   /** Absent: the methods of the federation's status are not served. */
   readonly status?: StatusSources;
-  readonly store: StoreSource;
+  /** Without `dryRun`, the dry run of config entries is not served. */
+  readonly store: StoreSource & Partial<DryRunStore>;
   /** Absent: Consul's defaults. */
   readonly queryTimes?: QueryTimes;
   /** `session_ttl_min`; absent: 10 s. */

@@ -1,11 +1,13 @@
 /** `KVS.*` on a server. */
 
+import { searchedKeys } from '../../model/key-search.ts';
 import { type DirEntry, type KVOp, KVSRequest } from '../../model/kv.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/kvs.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { kvGet, kvKeys, kvList, type StoreReader, sessionById } from '../../state/store/index.ts';
 import { isEmpty } from '../../wire/msgpack/sequence.ts';
+import { inTurns } from '../../world/turns.ts';
 import type { EndpointDeps } from './deps.ts';
 import { answerRead, leadingCurrent } from './read.ts';
 import { validSessionId } from './session.ts';
@@ -42,6 +44,16 @@ export function kvsEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
         return { index, result: { Keys: isEmpty(result) ? null : result } };
       }),
     ),
+
+    serve(method.KVS_SEARCH_KEYS, async (request, origin) => {
+      const all = await answerRead(deps, request, origin, (reader) => {
+        const { index, result } = kvKeys(reader, request.Prefix, request.Seperator, request.After);
+        return { index, result: { Keys: result } };
+      });
+      const may = await deps.acls?.resolve(request.Token);
+      const found = searchedKeys(all.Keys, request, (key) => may?.allows('key:read', key) ?? true);
+      return { ...all, Keys: await inTurns(found, deps.clock, origin.signal) };
+    }),
   ];
 }
 

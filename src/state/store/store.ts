@@ -28,10 +28,15 @@ export interface StoreSource {
   keep(watches: WatchSet, drop: () => void): () => void;
 }
 
+export interface DryRunStore {
+  /** Applies a command and undoes it at once. No reader sees it. */
+  dryRun<T>(change: (tx: Transaction) => T): Outcome<T>;
+}
+
 /** The result of a command; a refusal is returned as a `StoreError`. */
 export type Outcome<T> = T | StoreError;
 
-export class Store implements StoreSource {
+export class Store implements StoreSource, DryRunStore {
   #trees: RowTree<unknown>[] = layout.emptyTrees();
   #changes: Changes = noChanges();
   #appliedIndex = 0;
@@ -89,6 +94,18 @@ export class Store implements StoreSource {
       tx.rollBack();
       if (error instanceof StoreError) return error;
       throw error;
+    }
+  }
+
+  dryRun<T>(change: (tx: Transaction) => T): Outcome<T> {
+    const tx = new Transaction(this.#appliedIndex + 1, this.#trees, noChanges());
+    try {
+      return change(tx);
+    } catch (error) {
+      if (error instanceof StoreError) return error;
+      throw error;
+    } finally {
+      tx.rollBack();
     }
   }
 

@@ -139,6 +139,8 @@ const MESH: readonly Write[] = [
     (Kind): Write[] => [['PUT /v1/config', { Kind, Name: 'db' }], [`DELETE /v1/config/${Kind}/db`]],
   ),
   ['PUT /v1/config', { Kind: 'proxy-defaults', Name: 'global' }],
+  ['POST /v1/config-dry-run', { Kind: 'service-defaults', Name: 'db' }],
+  ['DELETE /v1/config/service-defaults/db?cas=1'],
   [
     'PUT /v1/config',
     { Kind: 'service-intentions', Name: 'db', Sources: [{ Name: 'web', Action: 'allow' }] },
@@ -249,6 +251,8 @@ export const OPEN: Readonly<Record<string, string>> = {
   'POST /v1/internal/acl/authorize': 'a read',
   'POST /v1/internal/acl/why': 'a read',
   'POST /v1/watch': 'a read',
+  'POST /v1/acl/one-time-code': 'keeps only the token of the request',
+  'POST /v1/acl/one-time-code/exchange': 'the code is the proof',
   'POST /v1/agent/connect/authorize': 'a read',
   'POST /v1/discovery-chain/': 'a read',
   'POST /debug/pprof/': 'a read',

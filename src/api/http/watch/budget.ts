@@ -51,7 +51,7 @@ export class WatchBudget {
 const BUDGETS = new WeakMap<object, WatchBudget>();
 
 export function budgetOf({ cache, random }: HttpContext): WatchBudget {
-  const budget = BUDGETS.get(cache) ?? new WatchBudget(Math.floor(random.float() * 2 ** 32));
+  const budget = BUDGETS.get(cache) ?? new WatchBudget(random.uint32());
   BUDGETS.set(cache, budget);
   return budget;
 }

@@ -21,6 +21,9 @@ const RETRY_MS = [500, 4_000] as const;
 /** The pause after a change: this, or a multiple of the time that its line took. */
 const PAUSE_MS_MIN = 50;
 const PAUSE_PER_WORK = 4;
+/** A search may read a million keys for a short answer. */
+const SEARCH_PAUSE_MS = 1_000;
+const SEARCH = /^\/v1\/kv-search\?.*\bcontains=[^&]/;
 /** Shorter answers do not wait behind long ones. */
 const SHORT_LENGTH_MAX = 64 * 1024;
 
@@ -46,6 +49,7 @@ export async function follow(
 ): Promise<void> {
   const { clock } = deps;
   const pollMs = COSTLY.test(route.target) ? COSTLY_POLL_MS : POLL_MS;
+  const restMs = SEARCH.test(route.target) ? SEARCH_PAUSE_MS : PAUSE_MS_MIN;
   let [index, failures] = [0, 0];
   while (!signal.aborted) {
     const askedAt = clock.monotonic();
@@ -58,7 +62,7 @@ export async function follow(
     // Some routes have an index and do not block.
     const hasBlocked = next > 0 && (next !== index || answeredAt - askedAt >= route.waitMs / 2);
     const pauseMs = isRead
-      ? Math.max(hasBlocked ? PAUSE_MS_MIN : pollMs, workMs * PAUSE_PER_WORK)
+      ? Math.max(hasBlocked ? restMs : pollMs, workMs * PAUSE_PER_WORK)
       : Math.max(doubledPauseMs(failures, ...RETRY_MS), pollMs - POLL_MS);
     // A lower index means that the store was restored.
     index = next < index ? 0 : next;

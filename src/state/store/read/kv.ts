@@ -30,18 +30,22 @@ export function kvList(reader: StoreReader, prefix: string): Indexed<RowRange<Di
   return { index: Math.max(entries.newest, newest), result: entries };
 }
 
-/** Keys under a prefix, cut after the first `separator` that follows it. They are read lazily. */
+/**
+ * Keys under a prefix, cut after the first `separator` that follows it. They are read lazily. Keys
+ * below `from` are skipped.
+ */
 export function kvKeys(
   reader: StoreReader,
   prefix: string,
   separator: string,
+  from = '',
 ): Indexed<Sequence<string>> {
   const { index, result } = kvList(reader, prefix);
   return {
     index,
     result: {
-      ...(separator === '' && { length: result.length }),
-      [Symbol.iterator]: () => cutKeys(result, prefix, separator),
+      ...(separator === '' && from === '' && { length: result.length }),
+      [Symbol.iterator]: () => cutKeys(result, prefix, separator, from > prefix ? from : prefix),
     },
   };
 }
@@ -51,8 +55,9 @@ function* cutKeys(
   entries: RowRange<DirEntry>,
   prefix: string,
   separator: string,
+  first: string,
 ): IterableIterator<string> {
-  let from: string | null = prefix;
+  let from: string | null = first;
   while (from !== null) {
     let behind: string | null = null;
     for (const key of entries.keys(from)) {

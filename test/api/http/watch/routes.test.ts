@@ -1,9 +1,20 @@
 /** The routes for pages and dashboards, on one simulated federation with ACLs. */
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { AgentCache } from '../../../../src/api/http/agent-cache.ts';
 import { httpGuards } from '../../../../src/api/http/guards.ts';
-import type { RowsLine, Watch } from '../../../../src/api/http/watch/protocol.ts';
-import { ROOT } from '../../../support/acl-agent.ts';
+import type {
+  ConfigDryRun,
+  OneTimeCode,
+  RowsLine,
+  Watch,
+} from '../../../../src/api/http/watch/protocol.ts';
+import { configEntryRow } from '../../../../src/model/config-entry.ts';
+import { unknownMethodText } from '../../../../src/rpc/errors.ts';
+import { callerBy } from '../../../../src/rpc/method.ts';
+import { CONFIG_ENTRY_DELETE } from '../../../../src/rpc/methods/config-entry.ts';
+import { any, encode } from '../../../../src/wire/msgpack/schema.ts';
+import { answerOf, ROOT } from '../../../support/acl-agent.ts';
 import {
   type AclCluster,
   type Member,
@@ -188,6 +199,170 @@ describe('/v1/federation/all', () => {
   });
 });
 
+describe('/v1/kv-search', () => {
+  const KEYS = ['app/a/Config', 'app/a/x', 'app/b/config', 'app/c', 'app/d/config', 'apple'];
+  const page = async (query: string, token = ROOT, ask = cluster.send) => {
+    const asked = ask('client', `GET /v1/kv-search?${query}`, { token });
+    return JSON.parse((await cluster.simulation.settle(asked)).text);
+  };
+  beforeAll(async () => {
+    for (const key of KEYS) await cluster.root(`PUT /v1/kv/${key}`, 'x');
+  });
+
+  describe.each(['mobius', 'older'])('with %s servers', (servers) => {
+    const ask = () => (servers === 'older' ? sendToOlder : cluster.send);
+
+    it('pages through the keys that have a part, in any case', async () => {
+      const first = await page('contains=CONF&limit=2', ROOT, ask());
+      expect(first).toEqual({ Keys: ['app/a/Config', 'app/b/config'], Next: 'app/b/config' });
+      const next = await page(`contains=CONF&limit=2&after=${first.Next}`, ROOT, ask());
+      expect(next).toEqual({ Keys: ['app/d/config'], Next: null });
+    });
+
+    it('pages through a folder', async () => {
+      expect(await page('prefix=app/&separator=/&limit=2&after=app/a/', ROOT, ask())).toEqual({
+        Keys: ['app/b/', 'app/c'],
+        Next: 'app/c',
+      });
+    });
+
+    it('fills a page only with keys that the token may read', async () => {
+      const { SecretID } = await cluster.token('key_prefix "app/b/" { policy = "read" }');
+      expect(await page('limit=1', SecretID, ask())).toEqual({
+        Keys: ['app/b/config'],
+        Next: null,
+      });
+    });
+  });
+
+  it('blocks', async () => {
+    const stream = await watch([{ ID: 'k', Path: '/v1/kv-search?prefix=apple' }]);
+    await cluster.root('PUT /v1/kv/apples', 'x');
+    await run(300);
+    expect(stream.take().at(-1)).toMatchObject({ Value: { Keys: ['apple', 'apples'] } });
+    stream.close();
+  });
+
+  it.each(['limit=0', 'limit=10001', 'limit=x', 'filter=a'])('refuses %s', async (query) => {
+    expect((await cluster.ask('leader', `GET /v1/kv-search?${query}`)).status).toBe(400);
+  });
+});
+
+/** Sends a request to an agent whose servers lack the new methods, and ignore `delete-cas`. */
+const sendToOlder: AclCluster['send'] = (at, line, asked = {}) => {
+  const { context } = cluster.agents[at];
+  const rpc = callerBy((method, request, by) => {
+    if (/SearchKeys|DryRun/.test(method.name)) throw new Error(unknownMethodText(method.name));
+    const plain = method.name === 'ConfigEntry.Delete' ? { ...request, Op: 'delete' } : request;
+    return context.rpc.call(method, plain, by);
+  });
+  const [method = '', target = ''] = line.split(' ');
+  const older = { ...context, rpc, cache: new AgentCache(context.clock) };
+  return answerOf({ context: older }, method, target, asked);
+};
+
+describe('config entries', () => {
+  const SPLITTER = 'Kind = "service-splitter"\r\nName = "api"\r\nSplits = [{ Weight = 100 }]';
+  const DEFAULTS = 'Kind = "service-defaults"\nName = "api"\nProtocol = "http"';
+  const ENTRY = '/v1/config/service-defaults/api';
+  const dryRun = (body: unknown, query = '') =>
+    cluster.root<ConfigDryRun>(`POST /v1/config-dry-run${query}`, body, 'secondary');
+  const indexNow = async () => (await cluster.root<{ ModifyIndex: 0 }>(`GET ${ENTRY}`)).ModifyIndex;
+
+  it('a dry run has the refusal of the write, which depends on other entries', async () => {
+    const { Error: refusal, Checked } = await dryRun(SPLITTER);
+    expect([refusal, Checked]).toEqual([expect.stringContaining('does not permit'), 'all']);
+    const written = await cluster.ask('leader', 'PUT /v1/config', { token: ROOT, body: SPLITTER });
+    expect(written.text).toBe(refusal);
+    expect(await cluster.root('PUT /v1/config', `\ufeff${DEFAULTS}`)).toBe(true);
+    expect(await dryRun(SPLITTER)).toMatchObject({ Error: null, Entry: { Name: 'api' } });
+  });
+
+  it('a dry run writes nothing, also with the next write', async () => {
+    const before = await cluster.root(`GET ${ENTRY}`);
+    expect(await dryRun(DEFAULTS.replace('http', 'grpc'))).toMatchObject({
+      Entry: { Protocol: 'grpc' },
+      Current: before,
+    });
+    await cluster.root('PUT /v1/config', { Kind: 'service-defaults', Name: 'other' });
+    expect(await cluster.root(`GET ${ENTRY}`)).toEqual(before);
+    expect(await cluster.root('GET /v1/config/service-splitter')).toEqual([]);
+  });
+
+  it.each([
+    ['Kind = ', '', /./],
+    [`${DEFAULTS}\nColour = "red"`, '', /invalid config key "Colour"/],
+    [DEFAULTS, '?cas=1', /has changed/],
+  ])('a dry run names fault %#', async (body, query, text) => {
+    expect((await dryRun(body, query)).Error).toMatch(text);
+  });
+
+  it('with older servers, a dry run checks the entry alone, and the token', async () => {
+    const ask = (token: string, body: string) =>
+      cluster.simulation.settle(sendToOlder('client', 'POST /v1/config-dry-run', { token, body }));
+    expect(JSON.parse((await ask(ROOT, SPLITTER.replace('100', '50'))).text)).toMatchObject({
+      Error: expect.stringContaining('100'),
+      Checked: 'entry',
+    });
+    expect((await ask('', DEFAULTS)).status).toBe(403);
+  });
+
+  it.each(['mobius', 'older'])('are deleted by index with %s servers', async (servers) => {
+    await cluster.root('PUT /v1/config', DEFAULTS);
+    const send = servers === 'older' ? sendToOlder : cluster.send;
+    const remove = async (cas: number) => {
+      const sent = send('secondary', `DELETE ${ENTRY}?cas=${cas}`, { token: ROOT });
+      return (await cluster.simulation.settle(sent)).text;
+    };
+    const index = await indexNow();
+    expect([await remove(index - 1), await remove(index)]).toEqual(['false', 'true']);
+    expect((await cluster.ask('leader', `GET ${ENTRY}`, { token: ROOT })).status).toBe(404);
+  });
+
+  it('the server compares the index of `delete-cas`, as agents of Consul send it', async () => {
+    await cluster.root('PUT /v1/config', DEFAULTS);
+    const [Kind, Name] = ['service-defaults', 'api'];
+    const remove = (ModifyIndex: number) => {
+      const Entry = configEntryRow(encode(any, { Kind, Name, ModifyIndex }));
+      const request = { Kind, Datacenter: 'dc1', Op: 'delete-cas', Token: ROOT, Entry };
+      const { rpc } = cluster.agents.client.context;
+      return cluster.simulation.settle(rpc.call(CONFIG_ENTRY_DELETE, request));
+    };
+    expect(await remove(1)).toEqual({ Deleted: false });
+    expect(await remove(await indexNow())).toEqual({ Deleted: true });
+  });
+});
+
+describe('a one-time code', () => {
+  const MAKE = 'POST /v1/acl/one-time-code';
+  const make = async () => (await cluster.root<OneTimeCode>(MAKE, undefined, 'client')).Code;
+  const use = (Code: string, at: Member = 'client') =>
+    cluster.ask(at, `${MAKE}/exchange`, { body: { Code } });
+
+  it('gives the token once, at its agent', async () => {
+    const code = await make();
+    expect((await use(code, 'leader')).status).toBe(403);
+    expect(JSON.parse((await use(code)).text)).toEqual({ SecretID: ROOT });
+    expect((await use(code)).status).toBe(403);
+  });
+
+  it('ends after a minute, or with the eighth later code of its token', async () => {
+    const codes = [];
+    for (let count = 0; count < 9; count += 1) codes.push(await make());
+    const statusOf = async (code = '') => (await use(code)).status;
+    expect([await statusOf(codes[0]), await statusOf(codes[1])]).toEqual([403, 200]);
+    await run(60_000);
+    expect(await statusOf(codes[8])).toBe(403);
+  });
+
+  it('is not made for an unknown token, or for the default token of the agent', async () => {
+    expect((await cluster.ask('client', MAKE, { token: 'unknown' })).status).toBe(403);
+    await cluster.root('PUT /v1/agent/token/default', { Token: ROOT }, 'follower');
+    expect((await cluster.ask('follower', MAKE)).status).toBe(400);
+    await cluster.root('PUT /v1/agent/token/default', { Token: '' }, 'follower');
+  });
+});
+
 it('a datacenter that does not answer holds up no other', async () => {
   cluster.simulation.network.partition(['secondary'], ['leader', 'follower', 'client']);
   const remote = { ID: 'far', Path: `${SERVICES.Path}?dc=dc2` };
@@ -200,7 +375,7 @@ it('a datacenter that does not answer holds up no other', async () => {
   ]);
   expect(cluster.agents.leader.context.clock.monotonic() - began).toBeLessThan(1_100);
   await run(5_000);
-  expect(stream.take()).toMatchObject([{ ID: 'far', Error: { Status: 504 } }]);
+  expect(stream.take()[0]).toMatchObject({ ID: 'far', Error: { Status: 504 } });
   cluster.simulation.network.heal();
   await run(45_000);
   expect(stream.take().at(-1)).toMatchObject({ ID: 'far', Reset: true });

@@ -1,0 +1,89 @@
+/**
+ * `/v1/acl/one-time-code`: hands a token to a browser without putting it in an address. Codes are
+ * kept in the memory of the agent that has made them.
+ */
+
+import { ACL_DISABLED } from '../../../acl/errors.ts';
+import * as input from '../../../model/json/input.ts';
+import type { HttpContext } from '../context.ts';
+import {
+  type HttpAnswer,
+  HttpError,
+  type HttpRequest,
+  jsonAnswer,
+  prefixedBadRequest,
+} from '../message.ts';
+import { requestToken } from '../options.ts';
+import type { Route } from '../router.ts';
+import type { ExchangedCode, OneTimeCode } from '../watch/protocol.ts';
+import { prefixedBody } from './body.ts';
+
+const CODE_BYTES = 24;
+const VALID_MS = 60_000;
+/** At the first limit the oldest code of the token is dropped, at the second a new one is refused. */
+const CODES_PER_TOKEN_MAX = 8;
+const CODES_MAX = 1_024;
+const NO_STORE = { 'Cache-Control': 'no-store' };
+
+const exchangeInput = input.object({ Code: input.str }, { name: 'Exchange', unknown: 'refuse' });
+
+export const ONE_TIME_CODE_ROUTES: readonly Route<HttpContext>[] = [
+  { path: '/v1/acl/one-time-code', methods: ['POST'], writes: 'nothing', handler: create },
+  { path: '/v1/acl/one-time-code/exchange', methods: ['POST'], writes: 'nothing', handler: use },
+];
+
+interface Kept {
+  readonly secret: string;
+  /** On the monotonic clock. */
+  readonly untilMs: number;
+}
+
+/** By the cache of their agent. A simulated request has a cache of its own, and sees none. */
+const CODES = new WeakMap<object, Map<string, Kept>>();
+
+/** The codes that are still valid, the oldest first. */
+function codesOf({ cache, clock, acls }: HttpContext): Map<string, Kept> {
+  if (acls === undefined) throw new HttpError(401, ACL_DISABLED);
+  const codes = CODES.get(cache) ?? new Map<string, Kept>();
+  CODES.set(cache, codes);
+  for (const [code, { untilMs }] of codes) {
+    if (untilMs > clock.monotonic()) break;
+    codes.delete(code);
+  }
+  return codes;
+}
+
+async function create(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
+  const { acls, clock, random } = context;
+  const codes = codesOf(context);
+  // Never the agent's default token: callers may use it, but must not learn its secret.
+  const secret = requestToken(http);
+  if (secret === '') throw prefixedBadRequest('send the token that the code is to stand for');
+  await acls?.resolve(secret);
+  const own = [...codes].filter(([, kept]) => kept.secret === secret);
+  for (const [code] of own.slice(0, 1 - CODES_PER_TOKEN_MAX)) codes.delete(code);
+  if (codes.size >= CODES_MAX) {
+    throw new HttpError(429, `this agent has ${CODES_MAX} unused codes: try again in a minute`);
+  }
+  const made: OneTimeCode = {
+    Code: Buffer.from(random.bytes(CODE_BYTES)).toString('base64url'),
+    ExpiresAt: new Date(clock.now() + VALID_MS).toISOString(),
+  };
+  codes.set(made.Code, { secret, untilMs: clock.monotonic() + VALID_MS });
+  return jsonAnswer(JSON.stringify(made), NO_STORE);
+}
+
+async function use(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
+  const { Code } = await prefixedBody(http, exchangeInput);
+  const codes = codesOf(context);
+  const kept = codes.get(Code);
+  codes.delete(Code);
+  if (kept === undefined) {
+    throw new HttpError(
+      403,
+      'the code is used, too old, or of another agent: run "mobius ui" again',
+    );
+  }
+  const exchanged: ExchangedCode = { SecretID: kept.secret };
+  return jsonAnswer(JSON.stringify(exchanged), NO_STORE);
+}

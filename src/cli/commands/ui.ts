@@ -1,0 +1,61 @@
+/** `ui`: opens the agent's page in a browser, logged in with the token of the command. */
+
+import type { OneTimeCode } from '../../api/http/watch/protocol.ts';
+import { UnexpectedStatusError } from '../../wire/http/client.ts';
+import type { Disk } from '../../world/world.ts';
+import { AGENT_FLAGS, type AgentApi, attempt, tokenOf, urlOf, withAgentApi } from '../agent-api.ts';
+import { type Command, CommandError, UsageError } from '../command.ts';
+
+/** Resolves to false if no browser can be started. */
+type OpenBrowser = (url: string) => Promise<boolean>;
+
+const ACLS_DISABLED = 401;
+
+export function uiCommand(disk: Disk, openBrowser: OpenBrowser): Command {
+  return {
+    path: ['ui'],
+    synopsis: 'Opens the web page of an agent, logged in with your token',
+    parameters: '',
+    flags: [
+      ...AGENT_FLAGS,
+      { name: 'print', kind: 'bool', help: 'Only print the address; open no browser.' },
+    ],
+    run: withAgentApi(disk, async (api, flags, terminal) => {
+      if (flags.rest.length > 0) throw new UsageError('ui takes no arguments');
+      const agent = urlOf(flags, terminal).replace(/\/+$/, '');
+      if (!/^https?:/.test(agent)) {
+        throw new CommandError(`A browser cannot open ${agent}: name a port with -http-addr`);
+      }
+      const page = agent + (await pagePath(api));
+      const hasToken = (await tokenOf(flags, terminal, disk)) !== '';
+      const code = hasToken ? await attempt('Error logging in', () => codeFrom(api)) : null;
+      const url = code === null ? page : `${page}#code=${code}`;
+      if (flags.bool('print')) terminal.out(`${url}\n`);
+      else if (await openBrowser(url)) terminal.out(`Opening ${page} in your browser.\n`);
+      else terminal.out(`Open ${url}${code === null ? '' : ' within a minute; it works once'}\n`);
+      return 0;
+    }),
+  };
+}
+
+/** An agent that serves the page redirects to it from `/`. */
+async function pagePath(api: AgentApi): Promise<string> {
+  const { headers } = await attempt('Error querying the agent', () =>
+    api.ask({ method: 'GET', path: '/' }),
+  );
+  const path = headers['location'];
+  if (typeof path === 'string' && path.startsWith('/')) return path;
+  throw new CommandError('This agent serves no page: start it with -ui, or set ui_config.enabled');
+}
+
+/** `null` if there is nothing to log in to, or the agent makes no codes. */
+async function codeFrom(api: AgentApi): Promise<string | null> {
+  try {
+    const made: OneTimeCode = JSON.parse((await api.post('/v1/acl/one-time-code')).toString());
+    return made.Code;
+  } catch (error) {
+    const status = error instanceof UnexpectedStatusError ? error.status : 0;
+    if (status === ACLS_DISABLED || status === 404) return null;
+    throw error;
+  }
+}
