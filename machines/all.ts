@@ -11,6 +11,7 @@ import { listenersMachine } from './agent/listeners.ts';
 import { localServicesMachine } from './agent/local-services.ts';
 import { reloadMachine } from './agent/reload.ts';
 import { demoMachine } from './demo/demo.ts';
+import { charterWatchMachine } from './federation/charter-watch.ts';
 import { federationSupportMachine } from './federation/federation-support.ts';
 import { floodJoinerMachine } from './federation/flood-joiner.ts';
 import { gatewayLocatorMachine } from './federation/gateway-locator.ts';
@@ -87,6 +88,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   leaderDutiesMachine,
   replicatorMachine,
   primaryAnnouncerMachine,
+  charterWatchMachine,
   primaryJoinMachine,
   federationAntiEntropyMachine,
   federationPrunerMachine,

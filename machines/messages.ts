@@ -51,6 +51,7 @@ export const STANDING_FACTS: ReadonlySet<string> = new Set([
   'leadership.lost',
   'links.changed',
   'local-view.changed',
+  'members.exclude',
   'primary-path.changed',
   'raft.changed',
   'wan-members.changed',

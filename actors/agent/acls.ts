@@ -41,10 +41,11 @@ export function serverAcls(
   const { enabled, defaultPolicy, downPolicy, keyListPolicy } = plan.acls;
   if (!enabled) return null;
   forwarder.leaving = tokenStripper(store);
-  const { datacenter, primaryDatacenter } = plan;
+  const { datacenter } = plan;
+  const { role } = base;
   const common = { store, clock: world.clock, datacenter, defaultPolicy };
   const own = new StoreTokens({ ...common, log: base.log.child('acl') });
-  const tokens =
+  const tokens = role.perReign(({ primaryDatacenter }) =>
     datacenter === primaryDatacenter
       ? own
       : new SecondaryTokens({
@@ -54,16 +55,17 @@ export function serverAcls(
           primaryDatacenter,
           downPolicy,
           tokenTtlMs: plan.acls.tokenTtlMs,
-          replicatesTokens: plan.acls.tokenReplication,
-        });
+          replicatesTokens: role.replicatesTokens,
+        }),
+  );
   const fresh = { ...common, rpc: forwarder, ahead: () => datacentersAhead(base, store) };
   const resolve = onceCaughtUp(
     base,
-    withNewTokens(fresh, (secret) => tokens.resolve(secret)),
+    withNewTokens(fresh, (secret) => tokens().resolve(secret)),
   );
   return {
     resolve: timedResolve(resolve, base.metrics, world.clock),
-    tokenOf: (secret) => tokens.tokenOf(secret),
+    tokenOf: (secret) => tokens().tokenOf(secret),
     settings: { keyListPolicy },
     defaultPolicy,
     downPolicy,
@@ -73,12 +75,12 @@ export function serverAcls(
 }
 
 /** Where a token may exist before this server has it. */
-function datacentersAhead({ plan, views }: Foundation, store: StoreSource): readonly string[] {
-  const { datacenter, primaryDatacenter: primary } = plan;
+function datacentersAhead({ role, views }: Foundation, store: StoreSource): readonly string[] {
+  const { datacenter, primaryDatacenter: primary } = role;
   const raft = views.raft();
   const follows = raft?.leader !== undefined && raft.role !== 'leader';
   const copies =
-    datacenter !== primary && plan.acls.tokenReplication && hasJoined(store.view(), primary);
+    datacenter !== primary && role.replicatesTokens && hasJoined(store.view(), primary);
   return [...(follows ? [datacenter] : []), ...(copies ? [primary] : [])];
 }
 
@@ -114,18 +116,17 @@ export function restoredGuard(deps: EndpointDeps, { resolve }: ServerAcls): Pick
 
 /** Duties of the leader for tokens. In secondaries replication removes the global ones. */
 export function tokenDuties(
-  { plan, world, log }: Foundation,
+  { plan, role, world, log }: Foundation,
   { store, raftApply }: ConsensusParts,
 ): readonly ChildSpec[] {
   if (!plan.acls.enabled) return [];
-  const primary = plan.datacenter === plan.primaryDatacenter;
   return [
     tokenExpiryDuty({
       log: log.child('leader-duties').child('token-expiry'),
       clock: world.clock,
       store,
       raftApply,
-      scopes: primary ? ['local', 'global'] : ['local'],
+      scopes: role.isPrimary ? ['local', 'global'] : ['local'],
     }),
   ];
 }
@@ -172,17 +173,19 @@ export function agentAcls(
 
 /** The barrier for a new leader. In the primary datacenter it also writes the first ACL objects. */
 export function barrierOf(
-  { plan, world }: Foundation,
+  { plan, role, world }: Foundation,
   {
     consensus,
     store,
     raftApply,
   }: Pick<ConsensusParts, 'store' | 'raftApply'> & { readonly consensus: LeaderBarrier },
 ): LeaderBarrier {
-  const { enabled, initialManagement } = plan.acls;
-  if (!enabled || plan.datacenter !== plan.primaryDatacenter) return consensus;
+  if (!plan.acls.enabled) return consensus;
+  // In the file of a secondary the setting had no effect, and a promotion must not give it one.
+  const initialManagement = role.configured === plan.datacenter ? plan.acls.initialManagement : '';
   const { clock, random } = world;
-  return leaderBarrier(consensus, () =>
-    writeInitialAcls({ store, raftApply, clock, random, initialManagement }),
-  );
+  return leaderBarrier(consensus, async () => {
+    if (role.isPrimary)
+      await writeInitialAcls({ store, raftApply, clock, random, initialManagement });
+  });
 }

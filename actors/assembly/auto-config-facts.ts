@@ -14,14 +14,14 @@ import type { Foundation } from './foundation.ts';
 /** `undefined` if the server sends no settings. */
 export function autoConfigFacts(base: Foundation): AutoConfigFacts | undefined {
   const { plan, tls, clusterWorld } = base;
-  const { autoConfig, datacenter, primaryDatacenter } = plan;
+  const { autoConfig, datacenter } = plan;
   if (!autoConfig.authorization.enabled) return undefined;
   const { network, clock } = clusterWorld;
   return {
     autoConfig,
     settings: () => ({
       Datacenter: datacenter,
-      PrimaryDatacenter: primaryDatacenter,
+      PrimaryDatacenter: base.role.primaryDatacenter,
       ACL: aclSettings(base),
       Gossip: gossipSettings(base),
       TLS: tlsSettings(base),

@@ -43,16 +43,18 @@ export interface EndpointSources {
   readonly autopilot: AutopilotBoard;
   readonly status: StatusSources;
   readonly federationStatesSupported: () => boolean;
-  readonly replication: ReplicationFacts | undefined;
+  readonly replication: () => ReplicationFacts | undefined;
 }
 
 export function endpointDeps(sources: EndpointSources): EndpointDeps {
   const { base, consensus, lockDelays } = sources;
   const post = base.bus.postFor('agent');
   return {
-    ...endpointSettings(base.plan),
+    ...endpointSettings(base),
     acls: sources.acls,
-    replication: sources.replication,
+    get replication() {
+      return sources.replication();
+    },
     autoEncrypt: base.plan.autoEncrypt.allowTls ? base.tls : null,
     autoConfig: autoConfigFacts(base),
     status: sources.status,
@@ -87,12 +89,17 @@ export function endpointDeps(sources: EndpointSources): EndpointDeps {
   };
 }
 
-function endpointSettings(plan: AgentPlan) {
-  const { datacenter, primaryDatacenter, http, sessionTtlMinMs } = plan;
+function endpointSettings({ plan, role }: Foundation) {
+  const { datacenter, http, sessionTtlMinMs } = plan;
   return {
     datacenter,
     domain: plan.domain,
-    connect: { enabled: plan.connect.enabled, primary: datacenter === primaryDatacenter },
+    connect: {
+      enabled: plan.connect.enabled,
+      get primary() {
+        return role.isPrimary;
+      },
+    },
     queryTimes: { defaultMs: http.defaultQueryTimeMs, maxMs: http.maxQueryTimeMs },
     sessionTtlMinMs,
   };

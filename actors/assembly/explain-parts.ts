@@ -10,11 +10,11 @@ import type { ServedMethod } from '../../src/rpc/method.ts';
 import { federationExplainEndpoints } from '../../src/server/endpoints/federation-explain.ts';
 import { serviceDumpByKind } from '../../src/state/store/read/health.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
-import type { Foundation } from './foundation.ts';
+import { type Foundation, replicationToken } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
 export function explainMethods(
-  { plan, clusterWorld: world, tls, views, tokens }: Foundation,
+  { plan, role, clusterWorld: world, tls, views, tokens }: Foundation,
   store: StoreSource,
   { dialer, pool, router }: ServerRpcParts,
 ): readonly ServedMethod[] {
@@ -26,11 +26,14 @@ export function explainMethods(
     pool,
     rpc: router.forwarder,
     router: () => router.view(),
-    primaryGateways: plan.join.primaryGateways.addresses,
+    get primaryGateways() {
+      const hasMoved = role.primaryDatacenter !== role.configured;
+      return hasMoved ? [] : plan.join.primaryGateways.addresses;
+    },
     profile: () => ({
       Datacenter: plan.datacenter,
       Node: plan.node.name,
-      Primary: plan.primaryDatacenter,
+      Primary: role.primaryDatacenter,
       Domain: plan.domain,
       ThroughGateways: plan.connect.meshGatewayWanFederation,
       Acls: plan.acls.enabled,
@@ -42,7 +45,11 @@ export function explainMethods(
     }),
     wan: () => views.wan,
     gossip: () => ({ ...plan.gossip, keys: views.wanKeys }),
-    token: () => ({ ...plan.acls, secret: tokens.secret('replication') }),
+    token: () => ({
+      ...plan.acls,
+      tokenReplication: role.replicatesTokens,
+      secret: replicationToken({ role, tokens }),
+    }),
     downSinceMs: (datacenter) => {
       const link = views.links.view().get(datacenter);
       return link?.state === 'down' ? link.sinceMs : 0;

@@ -1,6 +1,7 @@
 /** Duties of the leader, and on federated servers the connections to other datacenters. */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import type { Reign } from '../../src/federation/charter/role.ts';
 import { AclReplicationState } from '../../src/federation/replication/acl-status.ts';
 import { Copies } from '../../src/federation/replication/copies.ts';
 import { SupportLatch } from '../../src/federation/support.ts';
@@ -15,17 +16,27 @@ import { connectCaDuty } from '../leader/connect-ca.ts';
 import { federationDuties } from '../leader/leader-duties.ts';
 import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
-import type { Foundation } from './foundation.ts';
+import { type Foundation, replicationToken } from './foundation.ts';
 import type { PrimaryParts } from './primary-parts.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
 export interface FederationParts {
   readonly supported: () => boolean;
   /** `undefined` in the primary datacenter. */
-  readonly replication: ReplicationFacts | undefined;
+  readonly replication: () => ReplicationFacts | undefined;
   readonly children: readonly ChildSpec[];
-  /** Children of `leader-duties`, there only while this server leads. */
-  readonly duties: readonly ChildSpec[];
+  /** Children of `leader-duties` in the present role, there only while this server leads. */
+  readonly duties: () => readonly ChildSpec[];
+}
+
+/** What lasts when the primary moves. */
+interface Lasting {
+  readonly base: Foundation;
+  readonly raft: ConsensusParts;
+  readonly rpc: ServerRpcParts;
+  readonly primary: PrimaryParts;
+  readonly latch: SupportLatch;
+  readonly copies: Copies;
 }
 
 export function federationParts(
@@ -34,43 +45,11 @@ export function federationParts(
   rpc: ServerRpcParts,
   primary: PrimaryParts,
 ): FederationParts {
-  const { plan, world, bus, log } = base;
+  const { plan, bus, log } = base;
   const { datacenter, primaryDatacenter } = plan;
   const latch = new SupportLatch();
-  const dutyLog = log.child('leader-duties');
-  const join: JoinBoard = { losses: [] };
-  const token = (): string => base.tokens.secret('replication');
-  const acls = replicatedAcls(base);
-  const copies = publishedCopies(base);
-  const { checked } = primary;
-  const federation = federationDuties({
-    copies,
-    post: bus.postFor('federation-replicator'),
-    log: dutyLog.child('federation'),
-    clock: world.clock,
-    random: world.random,
-    rpc: checked,
-    unchecked: rpc.router.forwarder,
-    raftApply: raft.raftApply,
-    store: raft.store,
-    support: latch,
-    datacenter,
-    node: plan.node.name,
-    primaryDatacenter,
-    verifyLeader: () => raft.consensus.verifyLeader(),
-    knownDatacenters: () => rpc.router.view().datacenters.map(({ name }) => name),
-    token,
-    acls: acls && { state: acls.state, tokens: plan.acls.tokenReplication },
-    board: join,
-    lanMembers: () => base.views.lan?.members.values() ?? [],
-  });
-  const authority = plan.connect.enabled ? [authorityDuty(base, raft, checked, copies)] : [];
-  const entries = plan.definitions.configEntries;
-  const configured =
-    entries.length > 0 && datacenter === primaryDatacenter
-      ? [configBootstrapDuty({ ...raft, log: dutyLog, entries, datacenter })]
-      : [];
-  const duties = [...authority, ...configured, ...federation, ...primary.duties];
+  const lasting = { base, raft, rpc, primary, latch, copies: publishedCopies(base) };
+  const current = base.role.perReign((reign) => partsOfReign(lasting, reign));
   const support = createFederationSupportActor({
     log: log.child('federation-support'),
     store: raft.store,
@@ -83,25 +62,65 @@ export function federationParts(
   const wan = plan.ports.serfWan !== null;
   return {
     supported: () => latch.latched,
-    replication:
-      datacenter === primaryDatacenter
-        ? undefined
-        : { primary: primaryDatacenter, join, acls, checked },
-    duties,
+    replication: () => current().replication,
+    duties: () => current().duties(),
     children: [
       child('federation-support', support, { input: { datacenter, primaryDatacenter } }),
-      ...(wan ? [child('flood-joiner', flood, { input: { datacenter } }), primary.announcer] : []),
+      ...(wan
+        ? [child('flood-joiner', flood, { input: { datacenter } }), ...primary.children]
+        : []),
     ],
   };
 }
 
+function partsOfReign({ base, rpc, primary, latch, copies, ...lasting }: Lasting, reign: Reign) {
+  const { plan, role, world, bus } = base;
+  const { datacenter, primaryDatacenter } = reign;
+  const isPrimary = datacenter === primaryDatacenter;
+  const { checked, raftApply } = primary.copying(reign);
+  const raft = { ...lasting.raft, raftApply };
+  const log = base.log.child('leader-duties');
+  const join: JoinBoard = { losses: [] };
+  const acls = isPrimary ? undefined : replicatedAcls(base, reign);
+  const entries = plan.definitions.configEntries;
+  const hasEntries = entries.length > 0 && isPrimary && role.configured === datacenter;
+  const duties = (): readonly ChildSpec[] => [
+    ...(plan.connect.enabled ? [authorityDuty(base, raft, checked, copies)] : []),
+    ...(hasEntries ? [configBootstrapDuty({ ...raft, log, entries, datacenter })] : []),
+    ...federationDuties({
+      copies,
+      post: bus.postFor('federation-replicator'),
+      log: log.child('federation'),
+      clock: world.clock,
+      random: world.random,
+      rpc: checked,
+      unchecked: rpc.router.forwarder,
+      raftApply,
+      store: raft.store,
+      support: latch,
+      datacenter,
+      node: plan.node.name,
+      primaryDatacenter,
+      verifyLeader: () => raft.consensus.verifyLeader(),
+      knownDatacenters: () => rpc.router.view().datacenters.map(({ name }) => name),
+      token: () => replicationToken(base),
+      acls: acls && { state: acls.state, tokens: role.replicatesTokens },
+      board: join,
+      lanMembers: () => base.views.lan?.members.values() ?? [],
+    }),
+    ...primary.duties(),
+  ];
+  const replication = isPrimary ? undefined : { primary: primaryDatacenter, join, acls, checked };
+  return { duties, replication };
+}
+
 /** The pauses of copying end when the primary answers again, and when a setting has changed. */
-function publishedCopies({ plan, world, bus, views, tokens }: Foundation): Copies {
+function publishedCopies({ role, world, bus, views, tokens }: Foundation): Copies {
   const copies = new Copies(world.clock);
   views.copies = () => copies.view();
   bus.receive<'datacenter.recovered' | 'configuration.reloaded'>('replicators', (message) => {
     if (message.type === 'configuration.reloaded') message.reply.answer(null);
-    else if (message.datacenter !== plan.primaryDatacenter) return;
+    else if (message.datacenter !== role.primaryDatacenter) return;
     copies.wake();
   });
   tokens.onChange(() => copies.wake());
@@ -109,7 +128,7 @@ function publishedCopies({ plan, world, bus, views, tokens }: Foundation): Copie
 }
 
 function authorityDuty(
-  { plan, world, log, tokens }: Foundation,
+  { plan, role, world, log, tokens }: Foundation,
   raft: ConsensusParts,
   rpc: RpcCaller,
   copies: Copies,
@@ -123,18 +142,21 @@ function authorityDuty(
     raftApply: raft.raftApply,
     store: raft.store,
     datacenter: plan.datacenter,
-    primaryDatacenter: plan.primaryDatacenter,
+    primaryDatacenter: role.primaryDatacenter,
     settings: { provider: plan.connect.caProvider, config: configInFile(plan.connect.caConfig) },
-    token: () => tokens.secret('replication'),
+    token: () => replicationToken({ role, tokens }),
   });
 }
 
 /** State of the ACL replication in a secondary datacenter; `undefined` where there is none. */
-function replicatedAcls({ plan, world, tokens }: Foundation): ReplicatedAcls | undefined {
-  const { datacenter, primaryDatacenter, acls } = plan;
-  if (!acls.enabled || datacenter === primaryDatacenter) return undefined;
+function replicatedAcls(
+  base: Foundation,
+  { primaryDatacenter }: Reign,
+): ReplicatedAcls | undefined {
+  const { plan, role, world } = base;
+  if (!plan.acls.enabled) return undefined;
   const state = new AclReplicationState(world.clock);
-  state.started(primaryDatacenter, acls.tokenReplication ? 'tokens' : 'policies');
-  const localTokens = (): boolean => acls.tokenReplication && tokens.secret('replication') !== '';
+  state.started(primaryDatacenter, role.replicatesTokens ? 'tokens' : 'policies');
+  const localTokens = (): boolean => role.replicatesTokens && replicationToken(base) !== '';
   return { state, localTokens };
 }

@@ -5,6 +5,7 @@
 
 import type { AgentTokens } from '../../src/acl/agent-tokens.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
+import type { Role } from '../../src/federation/charter/role.ts';
 import type { FetchLimit } from '../../src/rpc/fetch-limit.ts';
 import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import { addressTest, filteredNetwork } from '../../src/world/filtered-network.ts';
@@ -17,6 +18,8 @@ import type { AgentViews } from './views.ts';
 
 export interface Foundation {
   readonly plan: AgentPlan;
+  /** The present primary. `plan` has the configured one, which a move replaces. */
+  readonly role: Role;
   readonly world: World;
   /** Dials members and servers from the address that this node binds to. */
   readonly clusterWorld: World;
@@ -40,4 +43,9 @@ export function worldAccepting(world: World, cidrs: readonly string[], log: Log)
   const refused = (from: { readonly address: string }, kind: string): void =>
     log.warn('refused by the list of allowed networks', { from: from.address, kind });
   return { ...world, network: filteredNetwork(world.network, addressTest(cidrs), refused) };
+}
+
+/** The secret with which this server copies its primary; `''` if it has none. */
+export function replicationToken({ role, tokens }: Pick<Foundation, 'role' | 'tokens'>): string {
+  return tokens.secret('replication') || role.grantedToken;
 }

@@ -24,7 +24,7 @@ import type { Foundation } from './foundation.ts';
 export function leaderSpec(
   base: Foundation,
   raft: ConsensusParts & LeaderBarrier,
-  duties: readonly ChildSpec[],
+  duties: () => readonly ChildSpec[],
 ): ChildSpec {
   const { plan, bus, log, views } = base;
   const logic = createLeaderDutiesActor({

@@ -23,7 +23,7 @@ export function linksSpec(
   const gateways = (to: string): Dialed => {
     const { local, fallback } = picker.choices;
     const published = federationState(store.view(), to).result?.MeshGateways ?? [];
-    const configured = to === primaryDatacenter ? fallback : [];
+    const configured = to === picker.choices.primaryDatacenter ? fallback : [];
     const remote = mergeSorted(published.map(wanAddress), configured);
     return { from: datacenter, to, local, remote };
   };
@@ -38,6 +38,7 @@ export function linksSpec(
     ownFault: () =>
       invalidity(tls.configured(), { datacenter, node: plan.node.name }, world.clock.now()),
     store,
+    configuredPrimary: primaryDatacenter,
     ...(plan.connect.meshGatewayWanFederation && { gateways }),
   });
   return child('links', logic, { input: { datacenter, primaryDatacenter } });

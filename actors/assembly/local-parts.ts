@@ -111,9 +111,8 @@ function countsOf({ services, checks }: LocalView): LocalCounts {
 }
 
 /** Whether this server is the leader and replicates the ACL objects of another datacenter. */
-function replicatesAcls({ plan, views }: Foundation): boolean {
-  const isSecondary = plan.datacenter !== plan.primaryDatacenter;
-  return plan.acls.enabled && isSecondary && views.raft()?.role === 'leader';
+function replicatesAcls({ plan, role, views }: Foundation): boolean {
+  return plan.acls.enabled && !role.isPrimary && views.raft()?.role === 'leader';
 }
 
 function storeFor({ plan, world: { disk, clock } }: Foundation, log: Log): LocalStore {

@@ -1,6 +1,11 @@
-/** How a primary proves its identity, how a secondary checks it, and how both announce it. */
+/**
+ * How a primary proves its identity, how a secondary checks it, how both announce it, and how they
+ * change their roles.
+ */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { storedCharter } from '../../src/federation/charter/charter.ts';
+import { type Reign, withCurrentPrimary } from '../../src/federation/charter/role.ts';
 import {
   announcedConflicts,
   silentDatacenters,
@@ -15,11 +20,15 @@ import { allUnderstand } from '../../src/federation/support.ts';
 import type { PrimaryStamp } from '../../src/model/primary-stamp.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';
 import type { LocalSnapshots } from '../../src/rpc/snapshots.ts';
+import { fenced, fencedApply } from '../../src/server/primary/fence.ts';
 import { LineageKeeper } from '../../src/server/primary/lineage.ts';
-import { restorePrimary } from '../../src/server/primary/restore.ts';
+import { keepingCharter, restorePrimary } from '../../src/server/primary/restore.ts';
 import { stamping } from '../../src/server/primary/stamping.ts';
+import { Succession } from '../../src/server/primary/succession.ts';
+import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import { createPrimaryAnnouncerActor } from '../federation/primary-announcer.ts';
 import { foreignAuthoritiesDuty } from '../leader/foreign-authorities.ts';
+import { charterParts } from './charter-parts.ts';
 import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import type { Foundation } from './foundation.ts';
@@ -28,22 +37,23 @@ import type { ServerRpcParts } from './rpc-parts.ts';
 /** Serf tag of servers that store system metadata (since Consul 1.9). */
 const METADATA_TAG = 'ft_si';
 
-interface RoleParts {
-  /** Resolves when a new leader may answer as the leader. */
+export interface PrimaryParts {
+  /** Resolves when a leader may answer as the leader, in the present role of its datacenter. */
   readonly barrier: () => Promise<void>;
-  readonly stamping: (method: ServedMethod) => ServedMethod;
+  /** Adds stamps to what secondaries copy, and holds global writes during a move. */
+  readonly served: (method: ServedMethod) => ServedMethod;
+  /** For the commands of endpoints. */
+  readonly raftApply: RaftApply;
   /** A stamp with the whole history. */
   readonly stamp: () => Promise<PrimaryStamp | null>;
   readonly snapshots: Pick<LocalSnapshots, 'restoring'>;
-  readonly duties: readonly ChildSpec[];
-  /** Conflicts that only a duty of the leader finds. */
-  readonly found: () => readonly PrimaryConflict[];
-}
-
-export interface PrimaryParts extends RoleParts {
-  /** For all calls whose answers a secondary copies. */
-  readonly checked: CheckedCalls;
-  readonly announcer: ChildSpec;
+  /** For all calls whose answers a secondary copies in that reign, and for writing them. */
+  readonly copying: (reign: Reign) => { checked: CheckedCalls; raftApply: RaftApply };
+  readonly methods: readonly ServedMethod[];
+  /** Those of the present role. */
+  readonly duties: () => readonly ChildSpec[];
+  /** For servers with a WAN pool. */
+  readonly children: readonly ChildSpec[];
 }
 
 export function primaryParts(
@@ -51,82 +61,108 @@ export function primaryParts(
   raft: ConsensusParts,
   rpc: ServerRpcParts,
 ): PrimaryParts {
-  const { plan, world, views, bus, log } = base;
-  const { datacenter, primaryDatacenter } = plan;
-  const { store, raftApply } = raft;
-  const role = datacenter === primaryDatacenter ? ofPrimary(base, raft, rpc) : ofSecondary(raft);
+  const { plan, role, views } = base;
+  const { store, consensus } = raft;
+  const common = commonDeps(base, raft, rpc);
+  const mayRecord = (): boolean => allUnderstand(views.lan, plan.datacenter, METADATA_TAG);
+  const lineage = new LineageKeeper({ ...common, consensus, mayRecord });
+  const throughGateways = plan.connect.meshGatewayWanFederation;
+  const succession = new Succession({ ...common, lineage, throughGateways });
+  const charter = charterParts(base, rpc, { ...common, succession });
+  const authorities = publishedConflicts(base, common);
+  const stamps = {
+    store,
+    lineage,
+    isPrimary: () => role.isPrimary,
+    isReady: () => common.isReady() && storedCharter(store.view()).arrival === undefined,
+  };
+  return {
+    barrier: async () => {
+      await consensus.barrier();
+      await succession.settle();
+      if (role.isPrimary) await lineage.leads();
+    },
+    served: (method) => fenced(stamping(method, stamps), common),
+    raftApply: fencedApply(common),
+    stamp: () => lineage.settle().then(() => lineage.stamp(() => true)),
+    snapshots: {
+      restoring: (shared, replace) => {
+        const replaceAll = () => keepingCharter(common, replace);
+        if (!role.isPrimary) return replaceAll();
+        return restorePrimary({ ...common, lineage }, shared, replaceAll);
+      },
+    },
+    copying: (reign) => copying(common, rpc, reign, succession.copyingIn(reign)),
+    methods: charter.methods,
+    duties: () => [
+      ...(role.isPrimary && plan.connect.enabled ? [authorities] : []),
+      ...charter.duties,
+    ],
+    children: [announcerSpec(base, raft), charter.watch],
+  };
+}
+
+function commonDeps(
+  { plan, role, world, views, log }: Foundation,
+  { store, raftApply, consensus }: ConsensusParts,
+  { router }: ServerRpcParts,
+) {
+  return {
+    datacenter: plan.datacenter,
+    role,
+    store,
+    raftApply,
+    rpc: router.forwarder,
+    log: log.child('primary'),
+    clock: world.clock,
+    random: world.random,
+    isReady: (): boolean => views.readyForConsistentReads,
+    barrier: (): Promise<void> => consensus.barrier(),
+  };
+}
+
+type Common = ReturnType<typeof commonDeps>;
+
+function copying(
+  { rpc, store, clock }: Common,
+  { router }: ServerRpcParts,
+  { primaryDatacenter }: Reign,
+  raftApply: RaftApply,
+) {
+  const server = (): string | undefined =>
+    router.view().datacenters.find(({ name }) => name === primaryDatacenter)?.servers[0]?.node;
+  const checked = new CheckedCalls({ rpc, store, raftApply, clock, primaryDatacenter, server });
+  return { checked, raftApply };
+}
+
+/** Sets `views.primary`. Returns the duty that finds the conflicts which no tag shows. */
+function publishedConflicts({ role, views }: Foundation, common: Common): ChildSpec {
+  let found: readonly PrimaryConflict[] = [];
   views.primary = () => {
-    const view = store.view();
-    const own = identityConflict(view, plan);
-    const others = [...announcedConflicts(views.wan, view, plan), ...role.found()];
+    const view = common.store.view();
+    const own = identityConflict(view, role);
+    const ofDuty = role.isPrimary && common.isReady() ? found : [];
+    const others = [...announcedConflicts(views.wan, view, role), ...ofDuty];
     return {
-      identity: knownPrimary(view, plan),
+      identity: knownPrimary(view, role),
       conflicts: own === null ? others : [own, ...others],
     };
   };
-  const announcer = createPrimaryAnnouncerActor({
-    post: bus.postFor('primary-announcer'),
-    log: log.child('primary-announcer'),
-    store,
-    datacenter,
-    primaryDatacenter,
-  });
-  const checked = new CheckedCalls({
-    rpc: rpc.router.forwarder,
-    store,
-    raftApply,
-    clock: world.clock,
-    primaryDatacenter,
-    server: () =>
-      rpc.router.view().datacenters.find(({ name }) => name === primaryDatacenter)?.servers[0]
-        ?.node,
-  });
-  return {
-    ...role,
-    checked,
-    announcer: child('primary-announcer', announcer),
-  };
-}
-
-function ofSecondary({ consensus }: ConsensusParts): RoleParts {
-  return {
-    barrier: () => consensus.barrier(),
-    stamping: (method) => method,
-    stamp: async () => null,
-    snapshots: {},
-    duties: [],
-    found: () => [],
-  };
-}
-
-function ofPrimary(base: Foundation, raft: ConsensusParts, { router }: ServerRpcParts): RoleParts {
-  const { plan, world, views } = base;
-  const { store, raftApply, consensus } = raft;
-  const { datacenter } = plan;
-  const log = base.log.child('primary');
-  const common = { datacenter, store, raftApply, log, clock: world.clock, random: world.random };
-  const mayRecord = (): boolean => allUnderstand(views.lan, datacenter, METADATA_TAG);
-  const lineage = new LineageKeeper({ ...common, consensus, mayRecord });
-  const isReady = (): boolean => views.readyForConsistentReads;
-  const barrier = (): Promise<void> => consensus.barrier();
-  let found: readonly PrimaryConflict[] = [];
-  const authorities = foreignAuthoritiesDuty({
+  return foreignAuthoritiesDuty({
     ...common,
-    rpc: router.forwarder,
-    silent: () => silentDatacenters(views.wan, datacenter),
+    silent: () => silentDatacenters(views.wan, role.datacenter),
     publish: (conflicts) => {
       found = conflicts;
     },
   });
-  return {
-    barrier: () => barrier().then(() => lineage.leads()),
-    stamping: (method) => stamping(method, { store, lineage, isReady }),
-    stamp: () => lineage.settle().then(() => lineage.stamp(() => true)),
-    snapshots: {
-      restoring: (shared, replaceAll) =>
-        restorePrimary({ ...common, lineage, barrier }, shared, replaceAll),
-    },
-    duties: plan.connect.enabled ? [authorities] : [],
-    found: () => (isReady() ? found : []),
-  };
+}
+
+function announcerSpec({ role, bus, log }: Foundation, { store }: ConsensusParts): ChildSpec {
+  const deps = withCurrentPrimary(role, {
+    post: bus.postFor('primary-announcer'),
+    log: log.child('primary-announcer'),
+    store,
+    datacenter: role.datacenter,
+  });
+  return child('primary-announcer', createPrimaryAnnouncerActor(deps));
 }

@@ -1,12 +1,15 @@
 /** The RPC parts of an agent: dialer, connection pool, router, and on servers the methods. */
 
+import { withCurrentPrimary } from '../../src/federation/charter/role.ts';
 import type { FailoverPicker } from '../../src/federation/gateway-picker.ts';
 import { unknownFieldLog } from '../../src/model/unknown-fields.ts';
 import { RpcPool } from '../../src/rpc/client/pool.ts';
 import { createDialer, type Dialer } from '../../src/rpc/dialer.ts';
+import { RpcError } from '../../src/rpc/method.ts';
 import { RequestLimit } from '../../src/rpc/server/request-limit.ts';
 import { RpcServer } from '../../src/rpc/server/server.ts';
 import { createSnapshots, type SnapshotCaller } from '../../src/rpc/snapshots.ts';
+import type { TlsFacts } from '../../src/world/world.ts';
 import { createRpcRouterActor, type RpcRouter } from '../rpc/rpc-router.ts';
 import type { Foundation } from './foundation.ts';
 
@@ -37,7 +40,11 @@ export function clientRpcParts(base: Foundation): RpcParts {
 }
 
 /** The registry is empty at first: the methods depend on parts that are built later. */
-export function serverRpcParts(base: Foundation, picker: FailoverPicker): ServerRpcParts {
+export function serverRpcParts(
+  base: Foundation,
+  picker: FailoverPicker,
+  refusalOf: (peer: TlsFacts | undefined) => string | undefined,
+): ServerRpcParts {
   const dialer = dialerOf(base, picker);
   const pool = poolOf(base, dialer);
   const limit = requestLimit(base, () => router.view().leading);
@@ -48,16 +55,20 @@ export function serverRpcParts(base: Foundation, picker: FailoverPicker): Server
     admit: (method, remote) => limit.admit(method, remote),
     dispatch: (served, request, origin) => {
       base.metrics.count('rpc.request');
+      const refusal = refusalOf(origin.tls);
+      if (refusal !== undefined) return Promise.reject(new RpcError(refusal));
       return router.forwarder.dispatch(served, request, origin);
     },
   });
   const post = base.bus.postFor('rpc-router');
-  const router = createRpcRouterActor({
-    ...routerDeps(base, pool),
-    registry: server.registry,
-    leaves: (datacenter) => base.metrics.count('rpc.cross-dc', { datacenter }),
-    doubted: (datacenter) => post.send('links', { type: 'link.doubted', datacenter }),
-  });
+  const router = createRpcRouterActor(
+    withCurrentPrimary(base.role, {
+      ...routerDeps(base, pool),
+      registry: server.registry,
+      leaves: (datacenter) => base.metrics.count('rpc.cross-dc', { datacenter }),
+      doubted: (datacenter) => post.send('links', { type: 'link.doubted', datacenter }),
+    }),
+  );
   return { dialer, pool, router, server, limit };
 }
 

@@ -9,6 +9,8 @@ import type { BootstrapInput } from '../../machines/server/bootstrap.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { joinHostPort, splitHostPort } from '../../src/base/text/host-port.ts';
+import { removalRefusal } from '../../src/federation/charter/refusal.ts';
+import { withCurrentPrimary } from '../../src/federation/charter/role.ts';
 import type { Fault } from '../../src/federation/diagnosis/fault.ts';
 import { gatewayReasons } from '../../src/federation/diagnosis/reasons.ts';
 import { createGatewayPicker, type FailoverPicker } from '../../src/federation/gateway-picker.ts';
@@ -36,7 +38,7 @@ import type { Store } from '../../src/state/store/store.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';
 import type { GrpcServer } from '../../src/wire/grpc/server.ts';
 import { checkFreePort } from '../../src/world/free-port.ts';
-import type { ByteStream, Endpoint } from '../../src/world/world.ts';
+import type { ByteStream, Endpoint, TlsFacts } from '../../src/world/world.ts';
 import { restoredGuard, serverAcls, tokenDuties } from '../agent/acls.ts';
 import { createGatewayLocatorActor } from '../federation/gateway-locator.ts';
 import { createLinkCounts } from '../federation/packet-links.ts';
@@ -93,8 +95,10 @@ export interface ServerParts {
 export async function serverParts(base: Foundation): Promise<ServerParts> {
   await checkServerPort(base);
   const picker = gatewayPicker(base, () => raft.store.view());
-  const rpc = serverRpcParts(base, picker);
+  const refusalOf = removedPeers(base, () => raft.store.view());
+  const rpc = serverRpcParts(base, picker, refusalOf);
   const raft: ConsensusParts = consensusParts(base, rpc.dialer);
+  base.role.readFrom(raft.store);
   base.views.raft = () => raft.consensus.view();
   const acls = serverAcls(base, raft.store, rpc.router.forwarder);
   const primary = primaryParts(base, raft, rpc);
@@ -116,6 +120,7 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
   const deps = endpointDeps({
     status,
     ...raft,
+    raftApply: primary.raftApply,
     base,
     acls,
     rpc: rpc.router.forwarder,
@@ -149,12 +154,12 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
         status,
         addServerMetrics(base.metrics, status, () => board.state),
       ),
-      leaderSpec(base, { ...raft, barrier: primary.barrier }, [
+      leaderSpec(base, { ...raft, barrier: primary.barrier }, () => [
         ...storeDuties(base, raft),
         ...tokenDuties(base, raft),
         autopilotDuty(base, raft, rpc, board),
-        ...federation.duties,
-        ...(federated && !isSecondary(base) ? [pusherSpec(base, raft.store, rpc, primary)] : []),
+        ...federation.duties(),
+        ...(federated && base.role.isPrimary ? [pusherSpec(base, raft.store, rpc, primary)] : []),
         federationChecksDuty({
           ...raft,
           log: base.log.child('federation-checks'),
@@ -162,7 +167,7 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
           links: base.views.links,
         }),
       ]),
-      portSpec(base, { ...rpc, snapshots }, grpcServer(base, rpc, deps)),
+      portSpec(base, { ...rpc, snapshots }, grpcServer(base, rpc, deps), refusalOf),
     ],
     wan: [
       ...(wan === undefined ? [] : [wan.transport]),
@@ -172,8 +177,12 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
   };
 }
 
-function isSecondary({ plan }: Foundation): boolean {
-  return plan.datacenter !== plan.primaryDatacenter;
+type PeerRefusal = (peer: TlsFacts | undefined) => string | undefined;
+
+function removedPeers({ plan, tls }: Foundation, stored: () => StoreReader): PeerRefusal {
+  const isServerOf = (peer: TlsFacts, name: string): boolean => tls.isServerOf(peer, name);
+  const deps = { datacenter: plan.datacenter, stored, isServerOf };
+  return (peer) => removalRefusal(deps, peer);
 }
 
 /** Adds the methods that this server answers, and accepts certificates that it signs for agents. */
@@ -186,15 +195,18 @@ function serveMethods(
 ): void {
   const { plan, metrics, world, tls } = base;
   const { server } = rpc;
-  const explaining = guardedAll(deps, explainMethods(base, raft.store, rpc));
+  const explaining = guardedAll(deps, [
+    ...explainMethods(base, raft.store, rpc),
+    ...primary.methods,
+  ]);
   for (const method of [...serverEndpoints(deps), ...explaining]) {
-    server.registry.add(timedMethod(primary.stamping(method), metrics, world.clock));
+    server.registry.add(timedMethod(primary.served(method), metrics, world.clock));
   }
   for (const method of insecureEndpoints(deps)) server.insecureRegistry.add(method);
   if (plan.autoEncrypt.allowTls || plan.autoConfig.authorization.enabled) {
     tls.trustMesh(() => caRoots(raft.store.view()).result.map(({ RootCert }) => RootCert));
   }
-  if (plan.connect.meshGatewayWanFederation && isSecondary(base)) {
+  if (plan.connect.meshGatewayWanFederation) {
     server.registry.add(pushEndpoint(base, raft));
   }
 }
@@ -263,6 +275,7 @@ function locatorSpec(
     post: bus.postFor('gateway-locator'),
     log: log.child('gateway-locator'),
     store,
+    configuredPrimary: plan.primaryDatacenter,
     picker,
   });
   return child('gateway-locator', logic, {
@@ -291,14 +304,15 @@ function pusherSpec(
   return child('federation-pusher', logic, { input: { datacenter } });
 }
 
-function pushEndpoint({ plan, tls }: Foundation, raft: ConsensusParts): ServedMethod {
-  return federationPushEndpoint({
-    primaryDatacenter: plan.primaryDatacenter,
-    store: raft.store,
-    raftApply: raft.raftApply,
-    leading: () => raft.consensus.view().role === 'leader',
-    isServerOf: (facts, datacenter) => tls.isServerOf(facts, datacenter),
-  });
+function pushEndpoint({ role, tls }: Foundation, raft: ConsensusParts): ServedMethod {
+  return federationPushEndpoint(
+    withCurrentPrimary(role, {
+      store: raft.store,
+      raftApply: raft.raftApply,
+      leading: () => raft.consensus.view().role === 'leader',
+      isServerOf: (facts: TlsFacts, datacenter: string) => tls.isServerOf(facts, datacenter),
+    }),
+  );
 }
 
 function routerSpec({ plan, world }: Foundation, rpc: ServerRpcParts): ChildSpec {
@@ -352,7 +366,12 @@ function grpcServer(base: Foundation, rpc: ServerRpcParts, deps: EndpointDeps): 
 const noGrpc = (): Promise<void> =>
   Promise.reject(new Error('gRPC conn opened but gRPC RPC is disabled'));
 
-function portSpec(base: Foundation, rpc: ServerParts['rpc'], grpc: GrpcServer): ChildSpec {
+function portSpec(
+  base: Foundation,
+  rpc: ServerParts['rpc'],
+  grpc: GrpcServer,
+  refusalOf: PeerRefusal,
+): ChildSpec {
   const { plan, bus, log, tls } = base;
   const portLog = log.child('alpn-listener');
   let { limits } = plan;
@@ -365,6 +384,7 @@ function portSpec(base: Foundation, rpc: ServerParts['rpc'], grpc: GrpcServer): 
       post: bus.postFor('alpn-listener'),
       tls,
       rpc: rpc.server,
+      refusalOf,
       serveGrpc: plan.limits.streaming ? (stream) => grpc.serve(stream) : noGrpc,
       serveSnapshot: snapshotServer(base, rpc.snapshots),
       gossip: plan.connect.meshGatewayWanFederation ? 'taken' : 'refused',

@@ -9,6 +9,7 @@ import { nodeIdOf } from '../../src/agent/identity.ts';
 import type { HttpContext } from '../../src/api/http/context.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { ReadAgain } from '../../src/config/reload.ts';
+import { Role } from '../../src/federation/charter/role.ts';
 import { FetchLimit } from '../../src/rpc/fetch-limit.ts';
 import type { TlsMaterial } from '../../src/wire/tls/configurator.ts';
 import { boundNetwork } from '../../src/world/bound-network.ts';
@@ -154,6 +155,7 @@ async function layFoundation({
   const fetches = new FetchLimit(world.clock, fetchRules(plan));
   return {
     plan,
+    role: new Role(plan),
     world,
     clusterWorld: { ...world, network: boundNetwork(world.network, plan.addresses.bind) },
     log,

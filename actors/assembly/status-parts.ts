@@ -23,15 +23,17 @@ function serversIn(view: MembersView | undefined): readonly ServerFacts[] {
 }
 
 export function statusSources(
-  { plan, world, clusterWorld, views, tls }: Foundation,
+  { plan, role, world, clusterWorld, views, tls }: Foundation,
   { store, consensus }: ConsensusParts,
   { router, pool }: ServerRpcParts,
 ): StatusSources {
-  const { datacenter, primaryDatacenter } = plan;
+  const { datacenter } = plan;
   const node = plan.node.name;
   return {
     datacenter,
-    primaryDatacenter,
+    get primaryDatacenter() {
+      return role.primaryDatacenter;
+    },
     node,
     needsOnePrimary: plan.connect.meshGatewayWanFederation || plan.acls.enabled,
     clock: world.clock,

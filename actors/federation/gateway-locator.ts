@@ -12,6 +12,8 @@ export interface GatewayLocatorDeps {
   readonly post: Post<'gateway-locator'>;
   readonly log: Log;
   readonly store: StoreSource;
+  /** Absent: the primary never moves. */
+  readonly configuredPrimary?: string;
   /** Selects a gateway for each connection of this server. */
   readonly picker: Pick<FailoverPicker, 'update'>;
 }
@@ -20,7 +22,7 @@ const CHOICES_RECEIVERS = receiversOf('gateway-locator', 'gateways.changed');
 
 export function createGatewayLocatorActor(deps: GatewayLocatorDeps): typeof gatewayLocatorMachine {
   return gatewayLocatorMachine.provide({
-    actors: { storeWatch: createStoreWatch(deps.store) },
+    actors: { storeWatch: createStoreWatch(deps.store, deps.configuredPrimary) },
     actions: {
       tell: (_, { news }) => {
         for (const item of news) tell(deps, item);

@@ -5,10 +5,12 @@ import type { StoreSource } from '../../src/state/store/store.ts';
 import { createLinkActor, type LinkDeps } from './link.ts';
 import { createStoreWatch } from './store-watch.ts';
 
-export function createLinksActor(deps: LinkDeps & { readonly store: StoreSource }) {
+export function createLinksActor(
+  deps: LinkDeps & { readonly store: StoreSource; readonly configuredPrimary?: string },
+) {
   const { logic, forget } = createLinkActor(deps);
   return linksMachine.provide({
-    actors: { link: logic, storeWatch: createStoreWatch(deps.store) },
+    actors: { link: logic, storeWatch: createStoreWatch(deps.store, deps.configuredPrimary) },
     actions: { forget: (_, { datacenter }) => forget(datacenter) },
   });
 }

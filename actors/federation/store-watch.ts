@@ -2,6 +2,7 @@
 
 import { fromCallback } from 'xstate';
 import type { FederationStatesChanged } from '../../machines/federation/gateway-locator.types.ts';
+import { charterIn, moveInEffect } from '../../src/federation/charter/charter.ts';
 import { GATEWAY_KIND } from '../../src/federation/gateway-addresses.ts';
 import { serviceDumpByKind } from '../../src/state/store/read/health.ts';
 import { federationStates } from '../../src/state/store/read/small-tables.ts';
@@ -9,12 +10,18 @@ import type { StoreSource } from '../../src/state/store/store.ts';
 import { type StoreReader, WatchingReader } from '../../src/state/store/view.ts';
 import { WatchSet } from '../../src/state/store/watch.ts';
 
-/** An actor that sends `federation-states.changed` at once and after each change. */
-export function createStoreWatch(store: StoreSource) {
+/**
+ * An actor that sends `federation-states.changed` at once and after each change. It names the
+ * present primary if it gets the `configured` one.
+ */
+export function createStoreWatch(store: StoreSource, configured?: string) {
   const changed = (reader: StoreReader): FederationStatesChanged => ({
     type: 'federation-states.changed',
     records: federationStates(reader).result,
     ownGateways: serviceDumpByKind(reader, GATEWAY_KIND).result,
+    ...(configured && {
+      primaryDatacenter: moveInEffect(charterIn(reader), configured)?.To ?? configured,
+    }),
   });
   return fromCallback(({ sendBack }) => followStore(store, changed, sendBack));
 }

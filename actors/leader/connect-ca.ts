@@ -19,6 +19,7 @@ import {
   lacksRootKey,
   NO_ROOT_KEY,
 } from '../../src/server/ca/authority.ts';
+import { comingRoot } from '../../src/server/ca/handover.ts';
 import { foundAuthority, maintainAuthority } from '../../src/server/ca/primary.ts';
 import { adoptRoots } from '../../src/server/ca/secondary.ts';
 import type { Log } from '../../src/world/log/log.ts';
@@ -69,7 +70,7 @@ function createConnectCaActor(deps: ConnectCaDeps): typeof connectCaMachine {
     },
     actions: {
       announceFounded: () => {
-        if (lacksRootKey(deps.store))
+        if (lacksRootKey(deps.store) && comingRoot(deps.store.view()) === '')
           log.warn(`this primary signs no intermediates: ${NO_ROOT_KEY}`);
         else log.info('initialized primary datacenter CA with provider');
       },

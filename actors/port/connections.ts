@@ -76,6 +76,8 @@ export interface PortConnectionsOptions {
   readonly post: Post<'alpn-listener'>;
   readonly tls: TlsConfigurator;
   readonly rpc: RpcService;
+  /** Why the peer with this certificate is not served; `undefined` if it is. */
+  readonly refusalOf?: (peer: ByteStream['tls']) => string | undefined;
   /** Serves gRPC on a connection. Resolves when the connection has closed. */
   readonly serveGrpc: (stream: ByteStream) => Promise<void>;
   /** Serves a connection on which a client saves or restores one snapshot. */
@@ -246,7 +248,13 @@ export class PortConnections {
 
   #handOver(id: number, connection: Unsorted, protocol: PortProtocol | null): void {
     if (protocol === null) throw new Error(`connection ${id} handed over without a protocol`);
-    const { counts } = this.#options;
+    const { counts, refusalOf } = this.#options;
+    // Calls are refused one by one, so that the caller gets the reason.
+    const refusal = protocol.startsWith('rpc-') ? undefined : refusalOf?.(connection.stream.tls);
+    if (refusal !== undefined) {
+      this.#refuse(id, connection, refusal);
+      return;
+    }
     giveBack(connection, 1);
     this.#settle(id, connection);
     const counted = protocol !== 'gossip-packet' && protocol !== 'gossip-stream';

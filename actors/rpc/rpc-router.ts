@@ -79,7 +79,9 @@ export function createRpcRouterActor(deps: RpcRouterDeps): RpcRouter {
   const forwarder = new RpcForwarder({
     role: deps.role,
     node: deps.node,
-    primaryDatacenter: deps.primaryDatacenter,
+    get primaryDatacenter() {
+      return deps.primaryDatacenter;
+    },
     pool,
     ...(deps.registry !== undefined && { registry: deps.registry }),
     view: () => latest,

@@ -67,19 +67,26 @@ const sameLists = (a: GatewayChoices, b: GatewayChoices): boolean =>
 const sameChoices = (a: GatewayChoices, b: GatewayChoices): boolean =>
   sameLists(a, b) &&
   equal(a.fallback, b.fallback) &&
+  a.primaryDatacenter === b.primaryDatacenter &&
   a.mode === b.mode &&
   a.populated === b.populated;
 
 function located(context: LocatorContext, event: FederationStatesChanged): LocatorContext {
-  return changed(context, {
-    choices: { ...gatewayLists(event, context.choices), populated: true },
-  });
+  const { configured, choices } = context;
+  const { primaryDatacenter = configured.primary } = event;
+  const fallback = primaryDatacenter === configured.primary ? configured.gateways : [];
+  const lists = gatewayLists(event, { datacenter: choices.datacenter, primaryDatacenter });
+  return changed(context, { choices: { ...lists, primaryDatacenter, fallback, populated: true } });
 }
 
 function withFallback(context: LocatorContext, addresses: readonly string[]): LocatorContext {
   const fallback = mergeSorted(addresses);
-  if (equal(fallback, context.choices.fallback)) return changed(context, {});
+  const configured = { ...context.configured, gateways: fallback };
+  const hasMoved = configured.primary !== context.choices.primaryDatacenter;
+  if (hasMoved || equal(fallback, context.choices.fallback))
+    return changed(context, { configured });
   return changed(context, {
+    configured,
     choices: { fallback },
     news: [{ kind: 'fallback', addresses: fallback }],
   });
@@ -156,6 +163,7 @@ export const gatewayLocatorMachine = s.createMachine({
   options: { maxIterations: 1000 },
   context: ({ input }) => ({
     choices: noChoices(input),
+    configured: { primary: input.primaryDatacenter, gateways: [] },
     leading: false,
     failures: 0,
     learned: false,

@@ -11,6 +11,8 @@ export interface FederationStatesChanged {
   readonly records: readonly FederationState[];
   /** Services of kind mesh-gateway in the local catalog. */
   readonly ownGateways: readonly CheckServiceNode[];
+  /** Absent: the configured one. */
+  readonly primaryDatacenter?: string;
 }
 
 export type LocatorEvent =
@@ -49,6 +51,8 @@ export interface GatewayFault {
 
 export interface LocatorContext {
   readonly choices: GatewayChoices;
+  /** `primary_gateways` lead to the primary of the settings, and not to a later one. */
+  readonly configured: { readonly primary: string; readonly gateways: readonly string[] };
   /** Only a leader replicates, so only a leader can judge the path through the local gateways. */
   readonly leading: boolean;
   /** Failed fetches in a row; reset to 0 when leadership begins. */

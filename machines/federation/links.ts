@@ -54,7 +54,9 @@ function withNews(context: LinksContext, event: LinksEvent): LinksContext {
   }
   if (event.type !== 'federation-states.changed') return context;
   const withGateways = event.records.filter(({ MeshGateways }) => MeshGateways?.length);
-  return { ...context, recorded: withGateways.map(({ Datacenter }) => Datacenter.toLowerCase()) };
+  const recorded = withGateways.map(({ Datacenter }) => Datacenter.toLowerCase());
+  const { primaryDatacenter = context.primaryDatacenter } = event;
+  return { ...context, recorded, primaryDatacenter };
 }
 
 function wanted(context: LinksContext): ByDatacenter {

@@ -105,6 +105,7 @@ export function aliveNode(work: Work, alive: Alive, origin: 'bootstrap' | 'pool'
   }
   if (origin === 'pool') {
     const candidate = { ...claim, tags: decodeTags(claim.meta), left: false };
+    if (work.values.excluded.includes(candidate.tags['dc'] ?? '')) return;
     const refusal = refusalOf(work.config.admission, [candidate]);
     if (refusal !== null) {
       ignoreAlive(work, alive.Node, refusal);

@@ -267,6 +267,7 @@ export const poolMachine = s.createMachine({
         ...traffic,
         'members.join': { actions: handle },
         'members.force-leave': { actions: handle },
+        'members.exclude': { actions: handle },
         'user-event.fire': { actions: handle },
         'query.start': { actions: handle },
         'query.respond': { actions: handle },

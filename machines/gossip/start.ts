@@ -70,6 +70,7 @@ export function initialState(input: PoolInput): PoolState {
     queryQueue: [],
     eventQueue: [],
     missing: [],
+    excluded: [],
     reapAtMs: nowMs + config.serf.reapIntervalMs,
     reconnectAtMs: nowMs + config.serf.reconnectIntervalMs,
     savedClock: 0n,

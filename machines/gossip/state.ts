@@ -239,6 +239,8 @@ export interface PoolState {
   readonly logs: LogAllowance;
   /** Another member has claimed the name of this node. The pool must be asked about it. */
   readonly conflicted: boolean;
+  /** Datacenters whose members are ignored. */
+  readonly excluded: readonly string[];
   /** Another member has the name of this node, and the pool did not decide for this node. */
   readonly ousted: boolean;
 }

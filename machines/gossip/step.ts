@@ -10,6 +10,7 @@ import type { Endpoint } from '../../src/world/world.ts';
 import type { Message } from '../messages.ts';
 import type { GossipPeer, IncomingPacket } from '../routes/gossip.ts';
 import { answering, type Effects, refusing } from './effects.ts';
+import { exclude } from './exclusion.ts';
 import { aliveNode, broadcastAlive, deadNode, suspectNode } from './nodes.ts';
 import {
   ackReceived,
@@ -61,7 +62,7 @@ export type PoolEvent =
   | { readonly type: 'pool.leave' }
   | { readonly type: 'pool.depart' }
   | { readonly type: 'tick' }
-  | Message<'packets.received' | 'packets.failed'>
+  | Message<'packets.received' | 'packets.failed' | 'members.exclude'>
   | PoolCommand
   | {
       readonly type: 'addresses.resolved';
@@ -128,6 +129,9 @@ function handle(work: Work, event: PoolEvent): void {
       return;
     case 'addresses.resolved':
       addressesResolved(work, event.joinId, event.peers, event.errors);
+      return;
+    case 'members.exclude':
+      exclude(work, event.datacenters);
       return;
     case 'pool.start':
       startPool(work, event.input.snapshot);

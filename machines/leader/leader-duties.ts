@@ -6,6 +6,8 @@
  * A supervisor restarts a duty that fails. If it gives up, all duties start again after a pause.
  * Reads and session timers continue during the pause. A failing duty never ends the leadership, nor
  * does a failed call to another datacenter.
+ *
+ * When the primary moves, the duties stop, and those of the new role start after another barrier.
  */
 
 import { fromPromise, setup } from 'xstate';
@@ -18,11 +20,11 @@ const BARRIER_PAUSE_MS = 1000;
 /** Pause before the duties are started again after their supervisor has given up. */
 export const DUTIES_PAUSE_MS = 10_000;
 
-export type LeaderDutiesEvent = Message<'leadership.gained' | 'leadership.lost'>;
+export type LeaderDutiesEvent = Message<'leadership.gained' | 'leadership.lost' | 'primary.moved'>;
 
 export interface LeaderDutiesInput {
-  /** In order of start; stopped in reverse. */
-  readonly duties: readonly ChildSpec[];
+  /** Those of the datacenter's present role, in order of start; stopped in reverse. */
+  readonly duties: () => readonly ChildSpec[];
 }
 
 /** Repeated failures of the duties must be visible, but must not stop anything else. */
@@ -75,6 +77,7 @@ export const leaderDutiesMachine = s.createMachine({
   states: {
     following: {},
     preparing: {
+      on: { 'primary.moved': { target: 'preparing', reenter: true } },
       invoke: {
         src: 'barrier',
         onDone: 'leading',
@@ -91,13 +94,28 @@ export const leaderDutiesMachine = s.createMachine({
     leading: {
       entry: ['startServing', 'announceLeader'],
       exit: ['stopServing', 'announceLoss'],
+      on: { 'primary.moved': '.changing' },
       initial: 'working',
       states: {
+        changing: {
+          invoke: {
+            src: 'barrier',
+            onDone: 'working',
+            onError: {
+              target: 'hesitating',
+              actions: {
+                type: 'announceBarrierFailure',
+                params: ({ event }) => ({ error: event.error }),
+              },
+            },
+          },
+        },
+        hesitating: { after: { barrierPause: 'changing' } },
         working: {
           invoke: {
             src: 'supervisor',
             id: 'duties',
-            input: ({ context }) => dutiesPlan(context.duties),
+            input: ({ context }) => dutiesPlan(context.duties()),
             onError: {
               target: 'resting',
               actions: {

@@ -30,6 +30,8 @@ export interface FederationMessages {
   /** A fetch of the primary's federation states succeeded. */
   'replication.succeeded': { readonly index: number };
   'replication.failed': { readonly error: string };
+  /** The stored charter names another primary. */
+  'primary.moved': { readonly primary: string };
   /** A retry-join has used up its attempts. The agent ends with status 1. */
   'retry-join.exhausted': { readonly error: string };
 }
@@ -40,6 +42,7 @@ const WHY = {
   outcome: 'shows whether the local gateways lead to the primary',
   unreachable: 'a gateway could not be dialed',
   doubted: 'the link tries a new connection',
+  charter: 'only a leader stores a newer charter',
   exhausted: 'retry_max is used up: the agent ends',
 } as const;
 
@@ -223,6 +226,26 @@ export const FEDERATION_ROUTES = [
     type: 'tags.set',
     to: 'gossip.wan',
     why: 'the primary as this datacenter knows it',
+  },
+  {
+    from: 'gossip.wan',
+    type: 'wan-members.changed',
+    to: 'charter-watch',
+    why: 'whether another datacenter announces a newer charter',
+  },
+  { from: 'raft', type: 'leadership.gained', to: 'charter-watch', why: WHY.charter },
+  { from: 'raft', type: 'leadership.lost', to: 'charter-watch', why: WHY.charter },
+  {
+    from: 'charter-watch',
+    type: 'primary.moved',
+    to: 'leader-duties',
+    why: 'the duties of the new role replace those of the old one',
+  },
+  {
+    from: 'charter-watch',
+    type: 'members.exclude',
+    to: 'gossip.wan',
+    why: 'removed datacenters stay out of the pool',
   },
   { from: 'retry-join.lan', type: 'retry-join.exhausted', to: 'agent', why: WHY.exhausted },
   { from: 'retry-join.wan', type: 'retry-join.exhausted', to: 'agent', why: WHY.exhausted },

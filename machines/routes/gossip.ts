@@ -102,6 +102,8 @@ export interface GossipMessages {
    * afterwards.
    */
   'members.leave': { readonly reply: Reply<null> };
+  /** All datacenters whose members are dropped and kept out from now on. */
+  'members.exclude': { readonly datacenters: readonly string[] };
   /** Change a failed member to left; `prune` also removes it from the member list. */
   'members.force-leave': {
     readonly name: string;

@@ -3,6 +3,7 @@
  * Two groups with one name would overwrite each other's federation state without end.
  */
 
+import { textOf } from '../base/errors/text.ts';
 import { DCSpecificRequest } from '../model/blocks.ts';
 import type { FaultStatus } from '../model/federation-status.ts';
 import { NO_EPOCH } from '../model/primary-stamp.ts';
@@ -10,6 +11,7 @@ import type { RpcPool } from '../rpc/client/pool.ts';
 import { STAMPED_ROOTS } from '../rpc/methods/copied.ts';
 import { STATUS_CLAIM_NAME } from '../rpc/methods/federation-status.ts';
 import { pause } from '../world/pause.ts';
+import { removalRemedy, WAS_REMOVED } from './charter/refusal.ts';
 import type { Fault } from './diagnosis/fault.types.ts';
 import { anyServerEntry } from './join-addresses.ts';
 import { namesOf, type StatusSources } from './status/server-report.ts';
@@ -29,9 +31,16 @@ export async function claimName(sources: StatusSources, pool: RpcPool): Promise<
     (await takesClaims(pool, primaryDatacenter))
       ? pool.call(anyServerEntry(primaryDatacenter), STATUS_CLAIM_NAME, claim)
       : [];
+  const removal = {
+    ID: 'agreement.removed',
+    Hop: 'agreement',
+    Datacenter: primaryDatacenter,
+    Cause: `${datacenter} ${WAS_REMOVED}.`,
+    Remedy: `${removalRemedy(datacenter)}.`,
+  };
   const none = (): readonly FaultStatus[] => [];
   const [objection] = await Promise.race([
-    objections().catch(none),
+    objections().catch((error) => (textOf(error).includes(WAS_REMOVED) ? [removal] : [])),
     pause(clock, LIMIT_MS).then(none),
   ]);
   if (objection === undefined) return null;

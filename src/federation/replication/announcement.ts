@@ -6,6 +6,7 @@
 import type { Tags } from '../../model/consul-tags.ts';
 import type { MembersView } from '../../model/member.ts';
 import type { StoreReader } from '../../state/store/view.ts';
+import { charterIn, generationOf } from '../charter/charter.ts';
 import { type PrimaryConflict, restoreRemedy } from './conflict.ts';
 import { type DatacenterNames, followedOf, knownPrimary, lineageIn } from './identity.ts';
 
@@ -13,17 +14,45 @@ import { type DatacenterNames, followedOf, knownPrimary, lineageIn } from './ide
 const NAME = 'primary';
 const IDENTITY = 'primary_id';
 const REFUSED = 'primary_refused';
+/** `<generation>/<revision>` of the charter, if there is one. */
+const CHARTER = 'charter';
+
+/** As much of a charter as shows whether another one may be newer. */
+export interface Edition {
+  readonly primary: string;
+  readonly generation: number;
+  readonly revision: number;
+}
+
+export function editionOf(reader: StoreReader, names: DatacenterNames): Edition {
+  const charter = charterIn(reader);
+  const { primaryDatacenter: primary } = names;
+  return { primary, generation: generationOf(charter), revision: charter.Revision };
+}
+
+/** The datacenters that announce a charter which may be newer than `own`. */
+export function aheadOf(view: MembersView | undefined, own: Edition): readonly string[] {
+  const datacenter = view?.members.get(view.self)?.tags['dc'] ?? '';
+  const ahead = remoteTags(view, datacenter).filter((tags) => {
+    const [generation = 0, revision = 0] = (tags[CHARTER] ?? '').split('/').map(Number);
+    if (generation !== own.generation) return generation > own.generation;
+    return revision > own.revision || (generation > 0 && tags[NAME] !== own.primary);
+  });
+  return [...new Set(ahead.map((tags) => tags['dc'] ?? ''))];
+}
 
 /** The tags that this server should have about its primary. */
 export function announcementOf(reader: StoreReader, names: DatacenterNames): Tags {
   const { datacenter, primaryDatacenter } = names;
   const known = knownPrimary(reader, names);
+  const { generation, revision } = editionOf(reader, names);
   const refused =
     datacenter === primaryDatacenter ? undefined : followedOf(reader, primaryDatacenter)?.refused;
   return {
     [NAME]: primaryDatacenter,
     ...(known?.clusterId && { [IDENTITY]: `${known.clusterId}/${known.generation}` }),
     ...(refused && { [REFUSED]: `${refused.why}/${refused.epoch}` }),
+    ...(revision > 0 && { [CHARTER]: `${generation}/${revision}` }),
   };
 }
 
@@ -34,11 +63,11 @@ export function announcementOf(reader: StoreReader, names: DatacenterNames): Tag
 export function tagsToSet(view: MembersView | undefined, wanted: Tags): Tags | null {
   const own = view?.members.get(view.self);
   if (view === undefined || own?.status !== 'alive') return null;
-  const { [NAME]: name, [IDENTITY]: identity, [REFUSED]: refused, ...others } = own.tags;
-  const isSame =
-    name === wanted[NAME] && identity === wanted[IDENTITY] && refused === wanted[REFUSED];
+  const keys = [NAME, IDENTITY, REFUSED, CHARTER];
+  const isSame = keys.every((key) => own.tags[key] === wanted[key]);
   if (isSame || remoteTags(view, own.tags['dc'] ?? '').length === 0) return null;
-  return { ...others, ...wanted };
+  const others = Object.entries(own.tags).filter(([key]) => !keys.includes(key));
+  return { ...Object.fromEntries(others), ...wanted };
 }
 
 /** The tags of the living servers of other datacenters. */
@@ -77,6 +106,11 @@ function otherName(
   const { datacenter: own, primaryDatacenter: ours } = names;
   const { dc: datacenter = '', [NAME]: theirs } = tags;
   if (theirs === undefined || theirs === ours) return null;
+  // One of the two has not taken the charter of the other yet.
+  const charter = charterIn(reader);
+  const [moved = 0] = (tags[CHARTER] ?? '').split('/').map(Number);
+  const wasPrimary = charter.Moves.some(({ From }) => From === theirs);
+  if (moved > generationOf(charter) || (moved < generationOf(charter) && wasPrimary)) return null;
   const cause =
     own === ours && datacenter === theirs
       ? `${own} and ${datacenter} both call themselves primary: neither copies from the other`

@@ -92,7 +92,7 @@ export function knownPrimary(reader: StoreReader, names: DatacenterNames): Prima
 /** Rows are immutable, so each is parsed once. */
 const PARSED = new WeakMap<SystemMetadataEntry, unknown>();
 
-function recordIn(reader: StoreReader, key: string): unknown {
+export function recordIn(reader: StoreReader, key: string): unknown {
   const row = systemMetadata(reader, key).result;
   if (row === null) return null;
   if (!PARSED.has(row)) PARSED.set(row, JSON.parse(row.Value));
@@ -105,7 +105,7 @@ export type WriteCommand = (...command: Parameters<RaftApply>) => Promise<unknow
 export async function writeRecord(
   raftApply: WriteCommand,
   Key: string,
-  record: Followed | Lineage | null,
+  record: object | null,
 ): Promise<void> {
   const Entry = SystemMetadataEntry.of({ Key, Value: JSON.stringify(record) });
   const request = SystemMetadataRequest.of({ Op: record === null ? 'delete' : 'upsert', Entry });

@@ -229,7 +229,7 @@ async function crossSignedBy(
   deps: AuthorityDeps,
   stored: CAConfiguration,
   wanted: CAConfiguration,
-  { certPem }: MadeRoot,
+  { certPem }: Pick<MadeRoot, 'certPem'>,
 ): Promise<readonly string[]> {
   const active = activeRoot(caRoots(deps.store.view()).result);
   if (active === undefined || wanted.ForceWithoutCrossSigning) return [];
@@ -251,7 +251,7 @@ async function crossSignedBy(
 }
 
 /** Keeps only the keys of the active root, under an ID that Consul finds. */
-async function settleState(deps: AuthorityDeps, config: CAConfiguration): Promise<void> {
+export async function settleState(deps: AuthorityDeps, config: CAConfiguration): Promise<void> {
   const used = stateInUse(deps.store, config, true);
   if (used === undefined) {
     throw new Error(
@@ -282,7 +282,7 @@ async function fillState(
 }
 
 /** Returns the configured root, or creates one with the configured key or a new one. */
-async function makeRoot(deps: AuthorityDeps, config: CAConfiguration): Promise<MadeRoot> {
+export async function makeRoot(deps: AuthorityDeps, config: CAConfiguration): Promise<MadeRoot> {
   const { clock, random } = deps;
   const given = readProviderConfig(config.Config);
   try {

@@ -2,15 +2,17 @@
 
 import type { StoreSource } from '../../state/store/store.ts';
 
-/** The latest change of each authority, by its store. */
-const last = new WeakMap<StoreSource, Promise<unknown>>();
-
-/** Runs `change` after all earlier ones have succeeded or failed. */
-export function inTurn<T>(store: StoreSource, change: () => Promise<T>): Promise<T> {
-  const turn = (last.get(store) ?? Promise.resolve()).then(change);
-  last.set(
-    store,
-    turn.catch(() => {}),
-  );
-  return turn;
+/** A function that runs `change` after all earlier ones of that store have succeeded or failed. */
+export function serializer(): <T>(store: StoreSource, change: () => Promise<T>) => Promise<T> {
+  const last = new WeakMap<StoreSource, Promise<unknown>>();
+  return (store, change) => {
+    const turn = (last.get(store) ?? Promise.resolve()).then(change);
+    last.set(
+      store,
+      turn.catch(() => {}),
+    );
+    return turn;
+  };
 }
+
+export const inTurn = serializer();

@@ -10,7 +10,7 @@ import { RpcError, type RpcMethod, type ServedMethod } from '../../rpc/method.ts
 import { hasTokens } from '../../rpc/tokens/secondary-tokens.ts';
 import { hasJoined } from '../../state/fsm/primary-join.ts';
 import { tokenByAccessor } from '../../state/store/index.ts';
-import type { EndpointDeps, ReplicationFacts } from './deps.ts';
+import type { EndpointDeps, ReplicatedAcls, ReplicationFacts } from './deps.ts';
 
 interface Place extends ReplicationFacts {
   /** Whether this datacenter may have local tokens. */
@@ -74,12 +74,10 @@ export function withPrimary(
   deps: EndpointDeps,
   methods: readonly ServedMethod[],
 ): readonly ServedMethod[] {
-  const { replication, store, rpc } = deps;
-  const acls = replication?.acls;
-  if (replication === undefined || acls === undefined) return methods;
+  const { store, rpc } = deps;
   const accessorIsLocal = (accessor: string): boolean =>
     tokenByAccessor(store.view(), accessor).result?.Local === true;
-  const place = (): Place => {
+  const place = (replication: ReplicationFacts, acls: ReplicatedAcls): Place => {
     const view = store.view();
     const some = hasTokens(view);
     // Tokens from before this datacenter joined the primary still belong to it.
@@ -92,8 +90,10 @@ export function withPrimary(
     const method = served.method as RpcMethod<object, unknown>;
     return {
       method: served.method,
-      handle: async (request, origin) => {
-        if (rule(request as TokenRequest, place()) === 'here')
+      handle: (request, origin) => {
+        const { replication } = deps;
+        if (replication?.acls === undefined) return served.handle(request, origin);
+        if (rule(request as TokenRequest, place(replication, replication.acls)) === 'here')
           return served.handle(request, origin);
         // Local tokens of the primary are not valid here.
         const which = method.name === 'ACL.TokenList' ? { IncludeLocal: false } : {};

@@ -1,5 +1,6 @@
 /** `ConnectCA.*` on a server. Intermediates are signed in the primary datacenter only. */
 
+import { charterIn } from '../../federation/charter/charter.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import { readProviderConfig } from '../../model/ca/provider-config.ts';
 import { CAConfiguration, CASignRequest, type IssuedCert } from '../../model/connect-ca.ts';
@@ -32,7 +33,6 @@ const CHANGES = {
 } as const;
 
 export function connectCaEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
-  const { primary } = deps.connect;
   const signLimited = leafSigner(deps);
   return [
     serve(CONNECT_CA_ROOTS, async (request, origin) => {
@@ -70,16 +70,20 @@ export function connectCaEndpoints(deps: EndpointDeps): readonly ServedMethod[] 
         rpc.call(PRIMARY_CA_SIGN_INTERMEDIATE, CASignRequest.of({ CSR, Token }));
       const checked = deps.replication?.checked ?? rpc;
       const primaryRoots = () => checked.call(PRIMARY_CA_ROOTS, DCSpecificRequest.of({}));
+      const { primary } = deps.connect;
       const how = { store, raftApply, clock, random, primary, sign, primaryRoots };
       const change = await configureAuthority(how, Config ?? CAConfiguration.zero());
       if (change !== 'none') deps.log.info(CHANGES[change]);
       return null;
     }),
 
-    serve(CONNECT_CA_SIGN_INTERMEDIATE, async (request) => {
+    serve(CONNECT_CA_SIGN_INTERMEDIATE, async (request, { signal, hops }) => {
       requireConnect(deps);
-      if (!primary) throw new RpcError(NOT_PRIMARY);
-      return signForSecondary(deps, request.CSR);
+      if (deps.connect.primary) return signForSecondary(deps, request.CSR);
+      // Datacenters of Consul go on asking a former primary until their files are changed.
+      const { Moves } = charterIn(deps.store.view());
+      if (!Moves.some(({ From }) => From === deps.datacenter)) throw new RpcError(NOT_PRIMARY);
+      return deps.rpc.call(PRIMARY_CA_SIGN_INTERMEDIATE, request, signal, hops);
     }),
   ];
 }

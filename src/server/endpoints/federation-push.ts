@@ -24,8 +24,9 @@ export interface FederationPushDeps {
 }
 
 export function federationPushEndpoint(deps: FederationPushDeps): ServedMethod {
-  const { primaryDatacenter, store, raftApply } = deps;
+  const { store, raftApply } = deps;
   return serve(STAMPED_PUSH, async ({ State, PrimaryStamp: stamp }, { tls }) => {
+    const { primaryDatacenter } = deps;
     if (tls === undefined || !deps.isServerOf(tls, primaryDatacenter)) {
       throw new RpcError(`only a server of ${primaryDatacenter} may push its federation state`);
     }

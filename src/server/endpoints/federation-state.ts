@@ -3,6 +3,8 @@
  * there); reads serve this datacenter's copy.
  */
 
+import { charterIn } from '../../federation/charter/charter.ts';
+import { removedText } from '../../federation/charter/refusal.ts';
 import type { CheckServiceNode } from '../../model/catalog.ts';
 import { FederationStateRequest } from '../../model/federation-state.ts';
 import { FEDERATION_STATES_DISABLED } from '../../rpc/errors.ts';
@@ -72,6 +74,10 @@ function preparedApply(
   }
   if (Op !== 'upsert' && Op !== 'delete') {
     throw new RpcError(`Invalid federation state operation: ${Op}`);
+  }
+  const name = State.Datacenter.toLowerCase();
+  if (Op === 'upsert' && charterIn(deps.store.view()).Removed.includes(name)) {
+    throw new RpcError(removedText(name));
   }
   if (Op !== 'upsert' || !isZeroTime(State.UpdatedAt)) return request;
   return { ...request, State: { ...State, UpdatedAt: goTimeFromUnixMs(deps.clock.now()) } };

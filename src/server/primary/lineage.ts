@@ -62,6 +62,21 @@ export class LineageKeeper {
     });
   }
 
+  /** Begins the history of a datacenter that a move has made the primary. Can be repeated. */
+  succeed(generation: number): Promise<void> {
+    return this.#inTurn(async () => {
+      const { store, raftApply } = this.#deps;
+      await this.#closeBootstrap();
+      const [followed, before] = [followedIn(store.view()), lineageIn(store.view())];
+      if ((before?.generation ?? 0) < generation) {
+        const clusterId = followed?.clusterId ?? before?.clusterId;
+        await this.#write({ clusterId, generation, earlier: [], restoredAtMs: 0 });
+      }
+      await recordJoined(raftApply, '');
+      if (followed !== null) await writeRecord(raftApply, FOLLOWED_ROW, null);
+    });
+  }
+
   /** Whether the store has the epoch of the current leader. */
   get isSettled(): boolean {
     const { store, consensus } = this.#deps;

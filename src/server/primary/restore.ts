@@ -4,6 +4,9 @@
  * local tokens belong to another datacenter, and those of the primary stay.
  */
 
+import { changeIn, writeChange } from '../../federation/charter/change.ts';
+import { charterIn, storedCharter, writeCharter } from '../../federation/charter/charter.ts';
+import { isNewer, isSameMove } from '../../federation/charter/order.ts';
 import {
   type AclKind,
   aclDifference,
@@ -14,7 +17,7 @@ import {
 import { replicationWrites } from '../../federation/replication/acl-writes.ts';
 import { reachConfigEntries } from '../../federation/replication/config-detour.ts';
 import { configReplicationSteps } from '../../federation/replication/config-entries.ts';
-import { followedIn } from '../../federation/replication/identity.ts';
+import { followedIn, lineageIn } from '../../federation/replication/identity.ts';
 import { FederationStateRequest } from '../../model/federation-state.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { closeOlderIntentions } from '../../state/fsm/intention-format.ts';
@@ -59,6 +62,26 @@ export async function restorePrimary(
     }
     await takeCopies(deps, shared);
     return (followedIn(shared)?.generation ?? 0) + 1;
+  });
+}
+
+/** A snapshot brings back data. It undoes no move or removal, and resumes none. */
+export async function keepingCharter(
+  { store, raftApply, datacenter }: Pick<PrimaryRestoreDeps, 'store' | 'raftApply' | 'datacenter'>,
+  replaceAll: () => Promise<void>,
+): Promise<void> {
+  const { charter } = storedCharter(store.view());
+  const clusterId = (followedIn(store.view()) ?? lineageIn(store.view()))?.clusterId ?? '';
+  await replaceAll();
+  if (changeIn(store.view()) !== null) await writeChange(raftApply, null);
+  const restored = charterIn(store.view());
+  if (!isNewer(charter, restored)) return;
+  const move = charter.Moves.at(-1);
+  // A primary takes up its role in the rest of the restore.
+  const descends = move?.To !== datacenter && !isSameMove(move, restored.Moves.at(-1));
+  await writeCharter(raftApply, {
+    charter,
+    ...(descends && { arrival: { clusterId, crossSigned: [] } }),
   });
 }
 

@@ -8,6 +8,7 @@ import type { LineageKeeper } from './lineage.ts';
 export interface StampingDeps {
   readonly store: StoreSource;
   readonly lineage: LineageKeeper;
+  readonly isPrimary: () => boolean;
   /** Whether this server leads, and has applied all that former leaders committed. */
   readonly isReady: () => boolean;
 }
@@ -19,7 +20,7 @@ export function stamping(served: ServedMethod, deps: StampingDeps): ServedMethod
   return {
     method: method as ServedMethod['method'],
     handle: (request, origin) =>
-      (request as CopyRequest).PrimaryEpoch
+      (request as CopyRequest).PrimaryEpoch && deps.isPrimary()
         ? stamped(served, deps, request as CopyRequest, origin)
         : served.handle(request, origin),
   };
@@ -35,6 +36,7 @@ async function stamped(
   const stamp = () => lineage.stamp((epoch) => epoch === request.PrimaryEpoch);
   let { MinQueryIndex } = request;
   for (;;) {
+    if (!deps.isPrimary()) return (await served.handle(request, origin)) as CopyReply;
     if (isReady() && !lineage.isSettled) await lineage.settle();
     const before = stamp();
     // The caller's index is of another epoch, and may never be reached in this one.
@@ -42,6 +44,8 @@ async function stamped(
     const { restores } = store.view();
     const wasReady = isReady();
     const reply = (await served.handle({ ...request, MinQueryIndex }, origin)) as CopyReply;
+    // The primary has moved while the query waited.
+    if (!deps.isPrimary()) return reply;
     const maySettleNow = !wasReady && isReady() && !lineage.isSettled;
     // Stamp and answer must be of the same state.
     if (store.view().restores === restores && !maySettleNow)

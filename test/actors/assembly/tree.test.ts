@@ -102,6 +102,7 @@ describe('the tree of an agent', () => {
           federation-support
           flood-joiner
           primary-announcer
+          charter-watch
           upkeep
           leader-duties
           alpn-listener

@@ -52,7 +52,9 @@ async function elected() {
     bus,
     input: {
       ...{ strategy: 'one-for-one', intensity: 5, periodMs: 10_000, backoffMs: [100, 1000] },
-      children: [{ id: 'leader-duties', logic: leader, input: { duties }, ...always }],
+      children: [
+        { id: 'leader-duties', logic: leader, input: { duties: () => duties }, ...always },
+      ],
     },
   });
   const view = membersView('lan', []);

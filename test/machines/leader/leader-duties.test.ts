@@ -4,7 +4,7 @@ import { leaderDutiesMachine } from '../../../machines/leader/leader-duties.ts';
 import { modelTest } from '../../support/model-test.ts';
 import { createStepper } from '../../support/step.ts';
 
-const input = { duties: [] };
+const input = { duties: () => [] };
 const gained = { type: 'leadership.gained', term: 1 };
 const lost = { type: 'leadership.lost', term: 1 };
 const passed = { type: 'xstate.done.actor.0.leader-duties.preparing' };
@@ -12,6 +12,9 @@ const failed = {
   type: 'xstate.error.actor.0.leader-duties.preparing',
   error: new Error('leadership lost'),
 };
+const moved = { type: 'primary.moved', primary: 'west' };
+const changed = { type: 'xstate.done.actor.0.leader-duties.leading.changing' };
+const notChanged = { ...failed, type: 'xstate.error.actor.0.leader-duties.leading.changing' };
 const gaveUp = { type: 'xstate.error.actor.duties', error: new Error('supervisor gave up') };
 const waited = (delay: string, state: string) => ({
   type: `xstate.after.${delay}.leader-duties.${state}`,
@@ -35,6 +38,8 @@ test('every state and transition is reachable', () => {
     events: (snapshot: AnyMachineSnapshot) => [
       gained,
       lost,
+      moved,
+      ...(snapshot.matches({ leading: 'changing' }) ? [changed, notChanged] : []),
       ...(snapshot.matches('preparing') ? [passed, failed] : []),
       ...(snapshot.matches({ leading: 'working' }) ? [gaveUp] : []),
     ],
@@ -46,6 +51,13 @@ test('reads, session timers and duties begin with one barrier, and end with lead
     value: 'following',
     did: [[], ['startServing', 'announceLeader'], ['stopServing', 'announceLoss']],
   });
+});
+
+test('when the primary moves, the duties change and reads go on', () => {
+  expect(run([gained, passed, moved]).value).toEqual({ leading: 'changing' });
+  const { value, did } = run([gained, passed, moved, changed]);
+  expect(value).toEqual({ leading: 'working' });
+  expect(did.slice(2)).toEqual([[], []]);
 });
 
 test('a leader repeats a failed barrier', () => {

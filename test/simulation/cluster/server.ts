@@ -313,7 +313,7 @@ export class SimulatedServer implements Callee {
           sessionTimers: timers,
           sessions: () => sessions(fsm.store.view()).result,
         }),
-        { duties },
+        { duties: () => duties },
       ),
     ];
     bus.receive<'user-event.fire'>('gossip.lan', ({ reply }) => reply.answer(0n));

@@ -1,0 +1,44 @@
+/** One short text that is equal in two datacenters if they have the same shared data. */
+
+import { createHash } from 'node:crypto';
+import { ANONYMOUS_ACCESSOR, GLOBAL_MANAGEMENT, RESERVED_PREFIX } from '../../acl/builtin.ts';
+import { configEntryFields } from '../../model/config-entry.ts';
+import { caRoots, configEntries } from '../../state/store/read/small-tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { REPLICATED_POLICIES, REPLICATED_ROLES, REPLICATED_TOKENS } from '../replication/acl.ts';
+
+const DIGEST_DIGITS = 32;
+
+/** Config entries, policies, roles, global tokens and the active root; not their indexes. */
+export function sharedDigest(reader: StoreReader): string {
+  const hex = (hash: Uint8Array | null): string => Buffer.from(hash ?? []).toString('hex');
+  const entries = configEntries(reader).result.map((entry) =>
+    JSON.stringify(configEntryFields({ ...entry, CreateIndex: 0, ModifyIndex: 0 }), canonical),
+  );
+  const rules = [...REPLICATED_POLICIES.local(reader), ...REPLICATED_ROLES.local(reader)]
+    .filter(({ ID }) => isCopied(ID))
+    .map(({ ID, Hash }) => `${ID} ${hex(Hash)}`);
+  const tokens = REPLICATED_TOKENS.local(reader)
+    .filter(({ AccessorID }) => isCopied(AccessorID))
+    .map(({ AccessorID, Hash, CreateTime: { unixSeconds, nanoseconds } }) =>
+      [AccessorID, hex(Hash), unixSeconds, nanoseconds].join(' '),
+    );
+  const root = caRoots(reader).result.find(({ Active }) => Active)?.ID ?? '';
+  const hash = createHash('sha256');
+  for (const line of [...entries, ...rules, ...tokens, root].sort()) hash.update(`${line}\n`);
+  return hash.digest('hex').slice(0, DIGEST_DIGITS);
+}
+
+/** Built-in objects of other versions stay in a secondary although its primary lacks them. */
+function isCopied(id: string): boolean {
+  if (id === ANONYMOUS_ACCESSOR || id === GLOBAL_MANAGEMENT.ID) return true;
+  return id !== '' && !id.startsWith(RESERVED_PREFIX);
+}
+
+/** The order of keys depends on the way that a value has taken. */
+function canonical(_: string, value: unknown): unknown {
+  if (typeof value === 'bigint') return String(value);
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+  const pairs = value instanceof Map ? [...value] : Object.entries(value);
+  return Object.fromEntries(pairs.sort(([a], [b]) => (a < b ? -1 : 1)));
+}

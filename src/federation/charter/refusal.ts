@@ -1,0 +1,29 @@
+/** How servers refuse a removed datacenter, which they know by the name in its certificates. */
+
+import type { StoreReader } from '../../state/store/view.ts';
+import type { TlsFacts } from '../../world/world.ts';
+import { charterIn } from './charter.ts';
+
+export const WAS_REMOVED = 'was removed from the federation';
+
+export function removalRemedy(name: string): string {
+  return `To let it in again, invite it, or run "mobius federation admit ${name}" in another datacenter`;
+}
+
+export function removedText(name: string): string {
+  return `${name} ${WAS_REMOVED}. ${removalRemedy(name)}`;
+}
+
+export interface RefusalDeps {
+  readonly datacenter: string;
+  readonly stored: () => StoreReader;
+  readonly isServerOf: (tls: TlsFacts, datacenter: string) => boolean;
+}
+
+/** `undefined` unless the peer is a server of a removed datacenter. */
+export function removalRefusal(deps: RefusalDeps, tls: TlsFacts | undefined): string | undefined {
+  if (tls === undefined) return undefined;
+  const name = charterIn(deps.stored()).Removed.find((removed) => deps.isServerOf(tls, removed));
+  if (name === undefined || deps.isServerOf(tls, deps.datacenter)) return undefined;
+  return removedText(name);
+}

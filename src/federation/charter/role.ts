@@ -1,0 +1,100 @@
+/** Which datacenter is the primary now: the configured one, unless the stored charter has moved it. */
+
+import type { Move } from '../../model/charter.ts';
+import { tokenByAccessor } from '../../state/store/read/acl.ts';
+import type { StoreSource } from '../../state/store/store.ts';
+import type { DatacenterNames } from '../replication/identity.ts';
+import { charterIn, moveInEffect } from './charter.ts';
+
+/** The time between two moves. */
+export interface Reign extends DatacenterNames {
+  /** Of the move that began it; 0 before the first. */
+  readonly generation: number;
+}
+
+export interface RoleSettings extends DatacenterNames {
+  readonly acls: { readonly tokenReplication: boolean };
+}
+
+/** Its properties change while the agent runs, so they must be read at each use. */
+export class Role implements DatacenterNames {
+  readonly datacenter: string;
+  readonly #settings: RoleSettings;
+  #store: Pick<StoreSource, 'view'> | undefined;
+  #reign: Reign;
+
+  constructor(settings: RoleSettings) {
+    const { datacenter, primaryDatacenter } = settings;
+    this.datacenter = datacenter;
+    this.#settings = settings;
+    this.#reign = { datacenter, primaryDatacenter, generation: 0 };
+  }
+
+  /** Client agents have no store. Their servers route all calls. */
+  readFrom(store: Pick<StoreSource, 'view'>): void {
+    this.#store = store;
+  }
+
+  /** `primary_datacenter` */
+  get configured(): string {
+    return this.#settings.primaryDatacenter;
+  }
+
+  /** The same object until the next move. */
+  get reign(): Reign {
+    const move = this.#store && moveInEffect(charterIn(this.#store.view()), this.configured);
+    const primaryDatacenter = move?.To ?? this.configured;
+    const generation = move?.Generation ?? 0;
+    const last = this.#reign;
+    if (last.primaryDatacenter !== primaryDatacenter || last.generation !== generation) {
+      this.#reign = { datacenter: this.datacenter, primaryDatacenter, generation };
+    }
+    return this.#reign;
+  }
+
+  get primaryDatacenter(): string {
+    return this.reign.primaryDatacenter;
+  }
+
+  get isPrimary(): boolean {
+    return this.primaryDatacenter === this.datacenter;
+  }
+
+  /** A former primary has all global tokens, and keeps them current without a setting. */
+  get replicatesTokens(): boolean {
+    return this.#settings.acls.tokenReplication || this.#departure() !== undefined;
+  }
+
+  /** The secret with which a former primary copies if it has no replication token; else `''`. */
+  get grantedToken(): string {
+    const view = this.#store?.view();
+    const tokens = (this.#departure()?.Tokens ?? []).map(
+      (accessor) => view && tokenByAccessor(view, accessor).result,
+    );
+    return tokens.find((token) => token)?.SecretID ?? '';
+  }
+
+  /** A function that calls `make` once in each reign. */
+  perReign<Made>(make: (reign: Reign) => Made): () => Made {
+    let last: { readonly reign: Reign; readonly made: Made } | undefined;
+    return () => {
+      const { reign } = this;
+      if (last?.reign !== reign) last = { reign, made: make(reign) };
+      return last.made;
+    };
+  }
+
+  #departure(): Move | undefined {
+    const moves = this.#store === undefined ? [] : charterIn(this.#store.view()).Moves;
+    return moves.findLast(({ From }) => From === this.datacenter);
+  }
+}
+
+/** Gives `target` a `primaryDatacenter` that is always that of `names`. A spread would freeze it. */
+export function withCurrentPrimary<Target extends object>(
+  names: Pick<DatacenterNames, 'primaryDatacenter'>,
+  target: Target,
+): Target & Pick<DatacenterNames, 'primaryDatacenter'> {
+  const current = { enumerable: true, get: () => names.primaryDatacenter };
+  return Object.defineProperty(target, 'primaryDatacenter', current) as Target & DatacenterNames;
+}

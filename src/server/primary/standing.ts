@@ -1,0 +1,120 @@
+/** Tells other datacenters where this one stands, and asks them. */
+
+import { textOf } from '../../base/errors/text.ts';
+import { departureIn } from '../../federation/charter/change.ts';
+import { storedCharter } from '../../federation/charter/charter.ts';
+import { sharedDigest } from '../../federation/charter/digest.ts';
+import type { Role } from '../../federation/charter/role.ts';
+import type { CopyStatus } from '../../federation/replication/copies.ts';
+import { followedIn, knownPrimary } from '../../federation/replication/identity.ts';
+import { type Standing, StandingRequest } from '../../model/standing.ts';
+import { type RpcCaller, type ServedMethod, serve } from '../../rpc/method.ts';
+import { STATUS_STANDING } from '../../rpc/methods/federation-change.ts';
+import { tokenBySecret } from '../../state/store/read/acl.ts';
+import { caRoots } from '../../state/store/read/small-tables.ts';
+import type { StoreSource } from '../../state/store/store.ts';
+import type { Clock } from '../../world/world.ts';
+import { comingRoot } from '../ca/handover.ts';
+import { offerIn, type Succession } from './succession.ts';
+
+const ANSWER_LIMIT_MS = 4000;
+
+export interface StandingDeps {
+  readonly role: Role;
+  readonly store: StoreSource;
+  readonly rpc: RpcCaller;
+  readonly clock: Clock;
+  readonly succession: Succession;
+  readonly barrier: () => Promise<void>;
+  readonly copies: () => readonly CopyStatus[];
+  readonly mesh: boolean;
+  readonly acls: boolean;
+  /** The secret of the replication token. */
+  readonly token: () => string;
+}
+
+/** Rejects if the leader of the datacenter has not answered within a few seconds. */
+async function askStanding(
+  { rpc, clock }: Pick<StandingDeps, 'rpc' | 'clock'>,
+  request: Partial<StandingRequest> & Pick<StandingRequest, 'Datacenter'>,
+  signal: AbortSignal,
+): Promise<Standing> {
+  const late = new AbortController();
+  const text = `${request.Datacenter} has not answered within ${ANSWER_LIMIT_MS / 1000} s`;
+  const timer = clock.setTimeout(() => late.abort(), ANSWER_LIMIT_MS);
+  // A call that waits for a dial does not end with its signal.
+  const ended = new Promise<never>((_, reject) => {
+    late.signal.addEventListener('abort', () => reject(new Error(text)));
+  });
+  try {
+    const either = AbortSignal.any([signal, late.signal]);
+    return await Promise.race([
+      ended,
+      rpc.call(STATUS_STANDING, StandingRequest.of(request), either),
+    ]);
+  } finally {
+    clock.clearTimeout(timer);
+  }
+}
+
+/** Takes what the datacenter `from` has that is newer. */
+export async function catchUp(
+  deps: StandingDeps,
+  from: string,
+  signal: AbortSignal,
+): Promise<void> {
+  await deps.succession.consider(await askStanding(deps, { Datacenter: from }, signal));
+}
+
+/**
+ * It needs no token. A caller can only have this leader ask another datacenter, by a connection that
+ * the leader opens and checks itself.
+ */
+export function standingEndpoint(deps: StandingDeps): ServedMethod {
+  return serve(STATUS_STANDING, async ({ From, WithDigest }, { signal }) => {
+    let Trouble = '';
+    if (From !== '') {
+      await catchUp(deps, From, signal).catch((error) => {
+        Trouble = textOf(error);
+      });
+    }
+    await deps.barrier();
+    const Digest = WithDigest ? sharedDigest(deps.store.view()) : '';
+    return { ...ownStanding(deps), Digest, Trouble };
+  });
+}
+
+function ownStanding(deps: StandingDeps): Standing {
+  const { role, store } = deps;
+  const view = store.view();
+  const { charter, arrival } = storedCharter(view);
+  const followed = followedIn(view);
+  const token = tokenBySecret(view, deps.token()).result;
+  const copies = deps.copies();
+  return {
+    Datacenter: role.datacenter,
+    Primary: role.primaryDatacenter,
+    ClusterID: arrival?.clusterId ?? knownPrimary(view, role)?.clusterId ?? '',
+    Charter: charter,
+    Settled: arrival === undefined,
+    MovingTo: departureIn(view)?.name ?? '',
+    Offer: offerIn(store),
+    ComingRoot: comingRoot(view),
+    RootIDs: caRoots(view).result.map(({ ID }) => ID),
+    Digest: '',
+    Index: followed?.index ?? 0,
+    AtMs: followed?.atMs ?? 0,
+    Copies: copies.map(({ kind, state, index, lastError }) => ({
+      Kind: kind,
+      State: state,
+      Index: index,
+      Error: lastError,
+    })),
+    Asks: copies.some(({ stoppedBy }) => stoppedBy === 'consent' || stoppedBy === 'identity'),
+    Mesh: deps.mesh,
+    Acls: deps.acls,
+    CopiesTokens: role.replicatesTokens,
+    Token: token === null || token.Local ? '' : token.AccessorID,
+    Trouble: '',
+  };
+}

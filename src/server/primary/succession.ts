@@ -1,0 +1,224 @@
+/**
+ * How the leader of a datacenter takes a newer charter, and takes up the role that it gives. The one
+ * write of the charter decides the role; what follows from it can be repeated by the next leader.
+ */
+
+import { departureIn } from '../../federation/charter/change.ts';
+import {
+  charterIn,
+  moveInEffect,
+  type StoredCharter,
+  storedCharter,
+  writeCharter,
+} from '../../federation/charter/charter.ts';
+import { sharedDigest } from '../../federation/charter/digest.ts';
+import { isNewer, isSameMove, mayBeAhead, withMove } from '../../federation/charter/order.ts';
+import type { Reign, Role } from '../../federation/charter/role.ts';
+import {
+  FOLLOWED_ROW,
+  followedIn,
+  knownPrimary,
+  LINEAGE_ROW,
+  writeRecord,
+} from '../../federation/replication/identity.ts';
+import type { Charter, Move } from '../../model/charter.ts';
+import type { Offer, Standing } from '../../model/standing.ts';
+import { hasJoined, recordJoined } from '../../state/fsm/primary-join.ts';
+import type { RaftApply } from '../../state/fsm/raft-apply.ts';
+import { federationState } from '../../state/store/read/small-tables.ts';
+import type { StoreSource } from '../../state/store/store.ts';
+import type { Log } from '../../world/log/log.ts';
+import type { Clock, Random } from '../../world/world.ts';
+import { lacksRootKey } from '../ca/authority.ts';
+import { activateRoot, keepSigning, prepareRoot, publishRoot } from '../ca/handover.ts';
+import { grantToken } from './granted-token.ts';
+import type { LineageKeeper } from './lineage.ts';
+import { inCharterTurn } from './turn.ts';
+
+export interface SuccessionDeps {
+  readonly role: Role;
+  readonly store: StoreSource;
+  readonly raftApply: RaftApply;
+  readonly lineage: Pick<LineageKeeper, 'succeed'>;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+  /** Resolves when this server leads and its store has everything that was submitted before. */
+  readonly barrier: () => Promise<void>;
+  /** Whether other datacenters are reached by the gateways in their federation states. */
+  readonly throughGateways: boolean;
+}
+
+export class Succession {
+  readonly #deps: SuccessionDeps;
+  #isTakingOver = false;
+
+  constructor(deps: SuccessionDeps) {
+    this.#deps = deps;
+  }
+
+  /** For the writes of replicators: what is late must not change the data of the next reign. */
+  copyingIn(reign: Reign): RaftApply {
+    const { role, raftApply } = this.#deps;
+    return async (type, codec, request) => {
+      if (this.#isTakingOver || role.reign !== reign) throw new Error('the primary is changing');
+      return raftApply(type, codec, request);
+    };
+  }
+
+  /** Acts on the standing of another datacenter. Rejects if an offer cannot be taken yet. */
+  async consider(theirs: Standing): Promise<void> {
+    const { role, store } = this.#deps;
+    const ours = () => charterIn(store.view());
+    if (ours().Removed.includes(theirs.Datacenter) && !isNewer(theirs.Charter, ours())) return;
+    if (isNewer(theirs.Charter, ours())) await this.#inTurn(() => this.#follow(theirs));
+    const isAsked = theirs.MovingTo === role.datacenter;
+    if (!isAsked || theirs.Datacenter !== role.primaryDatacenter) return;
+    const { Offer: offer } = theirs;
+    if (offer === null) await prepareRoot(this.#deps);
+    else await this.#inTurn(() => this.#accept(offer, theirs.ClusterID));
+  }
+
+  /** Makes this datacenter the primary without the former one. */
+  force(move: Move): Promise<void> {
+    const { store } = this.#deps;
+    return this.#inTurn(async () => {
+      if (lacksRootKey(store)) await prepareRoot(this.#deps);
+      await this.#withoutCopying(async () => {
+        const ours = charterIn(store.view());
+        const charter = withMove(ours, { ...move, Digest: sharedDigest(store.view()) });
+        if (isNewer(charter, ours)) await this.#write(charter, this.#clusterId());
+      });
+    });
+  }
+
+  /** Must be called by a leader whose store is current, before its duties start. */
+  settle(): Promise<void> {
+    const { store, role, raftApply } = this.#deps;
+    return inCharterTurn(store, async () => {
+      const { arrival, ...stored } = storedCharter(store.view());
+      if (arrival === undefined) return;
+      const move = moveInEffect(stored.charter, role.configured);
+      if (move?.To === role.datacenter) await this.#rise(move, arrival.crossSigned);
+      else if (move !== undefined) await this.#descend(move, arrival.clusterId, stored);
+      await writeCharter(raftApply, stored);
+    });
+  }
+
+  async #follow(theirs: Standing): Promise<void> {
+    const { store, role, raftApply, throughGateways } = this.#deps;
+    const view = store.view();
+    const stored = storedCharter(view);
+    const { Charter: charter } = theirs;
+    if (!isNewer(charter, stored.charter) || !this.#isOfSameFederation(theirs)) return;
+    const move = charter.Moves.at(-1);
+    if (move === undefined || isSameMove(move, stored.charter.Moves.at(-1))) {
+      return writeCharter(raftApply, { ...stored, charter });
+    }
+    // A new datacenter has the gateways of the former primary only, until it has copied from that.
+    const isNew = !role.isPrimary && federationState(view, role.primaryDatacenter).result === null;
+    if (throughGateways && isNew && federationState(view, move.To).result === null) return;
+    if (role.isPrimary && move.To !== role.datacenter) await keepSigning(this.#deps);
+    if (!role.isPrimary && move.To === role.datacenter) await prepareRoot(this.#deps);
+    await this.#write(charter, theirs.ClusterID, [], this.#aheadUntilMs(charter));
+  }
+
+  /** Datacenters that are each their own primary may share a WAN pool. */
+  #isOfSameFederation({ Charter: charter, Primary, ClusterID }: Standing): boolean {
+    const { role } = this.#deps;
+    const move = moveInEffect(charter, role.configured);
+    if ((move?.To ?? role.configured) !== Primary) return false;
+    // A former primary that has lost its disk has another cluster ID.
+    if (role.isPrimary && Primary !== role.datacenter) return true;
+    return [ClusterID, ''].includes(this.#clusterId());
+  }
+
+  #clusterId(): string {
+    const { store, role } = this.#deps;
+    const view = store.view();
+    const arriving = storedCharter(view).arrival?.clusterId;
+    return arriving ?? knownPrimary(view, role)?.clusterId ?? '';
+  }
+
+  /** `undefined` if the data of the new primary may replace that of this datacenter. */
+  #aheadUntilMs(next: Charter): number | undefined {
+    const { store, role } = this.#deps;
+    const view = store.view();
+    const { charter, aheadUntilMs, arrival } = storedCharter(view);
+    const isCopy =
+      role.isPrimary || hasJoined(view, role.primaryDatacenter) || (arrival && !aheadUntilMs);
+    if (!isCopy) return aheadUntilMs ?? 1;
+    const own = { datacenter: role.datacenter, charter, digest: sharedDigest(view) };
+    if (!mayBeAhead(own, next)) return undefined;
+    const forcedAtMs = next.Moves.findLast(({ Forced }) => Forced)?.AtMs;
+    return (role.isPrimary ? forcedAtMs : followedIn(view)?.atMs) || 1;
+  }
+
+  async #accept({ Charter: charter, CrossSigned }: Offer, clusterId: string): Promise<void> {
+    const { store } = this.#deps;
+    if (!isNewer(charter, charterIn(store.view()))) return;
+    await this.#withoutCopying(async () => {
+      // A replicator may have been writing an older answer when the primary compared.
+      if (sharedDigest(store.view()) !== charter.Moves.at(-1)?.Digest) {
+        throw new Error('it has not copied all writes yet');
+      }
+      await this.#write(charter, clusterId, CrossSigned);
+    });
+  }
+
+  async #withoutCopying(change: () => Promise<void>): Promise<void> {
+    this.#isTakingOver = true;
+    try {
+      await this.#deps.barrier();
+      await change();
+    } finally {
+      this.#isTakingOver = false;
+    }
+  }
+
+  #write(
+    charter: Charter,
+    clusterId: string,
+    crossSigned: readonly string[] = [],
+    aheadUntilMs?: number,
+  ): Promise<void> {
+    return writeCharter(this.#deps.raftApply, {
+      charter,
+      arrival: { clusterId, crossSigned },
+      ...(aheadUntilMs !== undefined && { aheadUntilMs }),
+    });
+  }
+
+  async #rise(move: Move, crossSigned: readonly string[]): Promise<void> {
+    const { lineage, log } = this.#deps;
+    await lineage.succeed(move.Generation);
+    await grantToken(this.#deps, move);
+    await (move.Forced ? publishRoot(this.#deps) : activateRoot(this.#deps, crossSigned));
+    log.info('this datacenter is the primary now', { former: move.From, forced: move.Forced });
+  }
+
+  async #descend(move: Move, clusterId: string, { aheadUntilMs }: StoredCharter): Promise<void> {
+    const { raftApply, log } = this.#deps;
+    const { To: name, Generation: generation } = move;
+    await keepSigning(this.#deps);
+    await recordJoined(raftApply, aheadUntilMs === undefined ? name : '');
+    await writeRecord(raftApply, LINEAGE_ROW, null);
+    const start = { name, clusterId, generation, epoch: '', index: 0, atMs: 0 };
+    await writeRecord(raftApply, FOLLOWED_ROW, start);
+    log.info('this datacenter follows another primary now', { primary: name, former: move.From });
+  }
+
+  #inTurn(change: () => Promise<void>): Promise<void> {
+    const { store, barrier } = this.#deps;
+    return inCharterTurn(store, () => barrier().then(change));
+  }
+}
+
+/** What a primary offers once it has stopped its global writes for good. */
+export function offerIn(store: StoreSource): Offer | null {
+  const view = store.view();
+  const departure = departureIn(view);
+  if (departure?.phase !== 'released') return null;
+  const move = { ...departure.move, Digest: sharedDigest(view) };
+  return { Charter: withMove(charterIn(view), move), CrossSigned: departure.crossSigned ?? [] };
+}
