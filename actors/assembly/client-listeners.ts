@@ -88,6 +88,7 @@ async function proxyListener(
         : { addresses: plan.addresses.grpcTls, port: grpcTls, tls, clientCertificate },
     datacenter: plan.datacenter,
     domain: plan.domain.replace(/\.$/, ''),
+    altDomain: plan.altDomain,
     agentAddress: plan.addresses.advertiseLan,
     rpc,
     services: local,

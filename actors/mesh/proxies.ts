@@ -9,7 +9,9 @@ import type { ExposedChecks } from '../../src/agent/local/definitions.ts';
 import { checkPaths } from '../../src/agent/local/exposed-checks.ts';
 import { sameValue } from '../../src/base/same-value.ts';
 import { watchEnvoyGateway } from '../../src/mesh/watch/envoy-gateway.ts';
+import { watchIngressGateway } from '../../src/mesh/watch/ingress-watch.ts';
 import { watchSidecar } from '../../src/mesh/watch/sidecar-watch.ts';
+import { watchTerminatingGateway } from '../../src/mesh/watch/terminating-watch.ts';
 import type { MakeResources, ProxyWatch, WatchDeps } from '../../src/mesh/watch/watch.ts';
 import { encodeResources, type ResourceSet } from '../../src/mesh/xds/encoded.ts';
 import type { NodeService } from '../../src/model/catalog.ts';
@@ -18,6 +20,8 @@ import { createProxyWatchActor } from './proxy-watch.ts';
 
 const WATCHES: ReadonlyMap<string, ProxyWatch> = new Map([
   ['mesh-gateway', watchEnvoyGateway],
+  ['terminating-gateway', watchTerminatingGateway],
+  ['ingress-gateway', watchIngressGateway],
   ['connect-proxy', watchSidecar],
 ]);
 

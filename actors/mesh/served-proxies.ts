@@ -13,6 +13,7 @@ import { ProxyStreams } from './streams.ts';
 export interface ServedProxiesDeps extends ProxyCallsDeps {
   readonly datacenter: string;
   readonly domain: string;
+  readonly altDomain?: string | undefined;
   /** The address from which the checks of services connect. */
   readonly agentAddress: string;
   readonly services: LocalServices;

@@ -15,7 +15,7 @@ import { CONNECT_CA_ROOTS, CONNECT_CA_SIGN } from '../rpc/methods/connect-ca.ts'
 import { sequence } from '../wire/tls/pki/der.ts';
 import { createKey } from '../wire/tls/pki/keys.ts';
 import { createRequest } from '../wire/tls/pki/request.ts';
-import { attribute, extension, OID, uriName } from '../wire/tls/pki/x509.ts';
+import { attribute, dnsName, extension, OID, uriName } from '../wire/tls/pki/x509.ts';
 import type { Clock, Random } from '../world/world.ts';
 
 const POLL_NS = 600e9;
@@ -29,11 +29,15 @@ export interface CertificateDeps {
   readonly token?: string;
 }
 
-/** Creates a key and requests its certificate. Rejects if the datacenter has no authority yet. */
+/**
+ * Creates a key and requests its certificate, which is also valid for the DNS names in `hosts`.
+ * Rejects if the datacenter has no authority yet.
+ */
 export async function signService(
   deps: CertificateDeps,
   service: string,
   signal: AbortSignal,
+  hosts: readonly string[] = [],
 ): Promise<IssuedCert> {
   const { rpc, datacenter, random } = deps;
   const read = DCSpecificRequest.of({ Datacenter: datacenter });
@@ -41,7 +45,10 @@ export async function signService(
   const identity: MeshIdentity = { kind: 'service', host: TrustDomain, datacenter, name: service };
   const key = createKey(random);
   const subject = sequence(attribute(OID.commonName, commonName(identity)));
-  const names = extension(OID.subjectAltName, sequence(uriName(identityUri(identity))));
+  const names = extension(
+    OID.subjectAltName,
+    sequence(...hosts.map(dnsName), uriName(identityUri(identity))),
+  );
   const request = CASignRequest.of({
     Datacenter: datacenter,
     CSR: createRequest(subject, key, [names]),

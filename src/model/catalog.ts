@@ -138,6 +138,8 @@ export const GatewayService = record('GatewayService', {
   KeyFile: optional(str),
   SNI: optional(str),
   FromWildcard: optional(bool),
+  /** Consul's agents take this setting of a terminating gateway from here. */
+  AutoHostRewrite: field(bool, { since: '1.19', internal: true }),
   ...RaftIndex.fields,
 });
 export type GatewayService = TypeOf<typeof GatewayService>;

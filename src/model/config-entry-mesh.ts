@@ -91,7 +91,8 @@ export function meshComplaint({ TLS, HTTP }: MeshEntry): string | null {
   );
 }
 
-function tlsComplaint(at: string, tls: MeshTls | null | undefined): string | null {
+/** `at` is the path of the settings, for the text. */
+export function tlsComplaint(at: string, tls: MeshTls | null | undefined): string | null {
   if (tls == null) return null;
   const { TLSMinVersion: min, TLSMaxVersion: max } = tls;
   const suites = tls.CipherSuites ?? [];

@@ -1,14 +1,25 @@
 /** Validates config entries of gateways, with Consul's error texts. */
 
-import type { IngressGatewayEntry, TerminatingGatewayEntry } from './gateway-entries.ts';
+import type {
+  GatewayTls,
+  HeaderChanges,
+  IngressGatewayEntry,
+  IngressListener,
+  IngressService,
+  TerminatingGatewayEntry,
+} from './gateway-entries.ts';
+import {
+  gatewayTlsComplaint,
+  listenerTls,
+  listenerTlsComplaint,
+  serviceTlsComplaint,
+} from './ingress-tls.ts';
+import { healthComplaint } from './upstream-settings.ts';
 
 const PROTOCOLS = ['tcp', 'http', 'http2', 'grpc'];
 const EVERY_SERVICE = '*';
 const HOST_CHARACTERS_MAX = 254;
 const LABEL_CHARACTERS_MAX = 63;
-
-type Listener = NonNullable<IngressGatewayEntry['Listeners']>[number];
-type ListedService = NonNullable<Listener['Services']>[number];
 
 /** Converts protocols to lower case; the default is TCP. */
 export function normalizedIngress(entry: IngressGatewayEntry): IngressGatewayEntry {
@@ -20,41 +31,45 @@ export function normalizedIngress(entry: IngressGatewayEntry): IngressGatewayEnt
 }
 
 /** Why a normalized entry is refused; `undefined` for a valid one. */
-export function ingressComplaint({ Listeners, TLS }: IngressGatewayEntry): string | undefined {
+export function ingressComplaint(entry: IngressGatewayEntry): string | undefined {
+  const { Listeners, TLS, Defaults } = entry;
+  const check = Defaults?.PassiveHealthCheck;
+  const general = gatewayTlsComplaint(TLS) ?? (check ? healthComplaint(check) : null);
+  if (general !== null) return general;
   const ports = new Set<number>();
   for (const listener of Listeners ?? []) {
     if (ports.has(listener.Port)) return `port ${listener.Port} declared on two listeners`;
     ports.add(listener.Port);
-    const complaint = listenerComplaint(listener, TLS.Enabled);
+    const complaint = listenerComplaint(listener, TLS) ?? listenerTlsComplaint(TLS, listener);
     if (complaint !== undefined) return complaint;
   }
   return undefined;
 }
 
-function listenerComplaint(
-  { Port, Protocol, Services }: Listener,
-  tls: boolean,
-): string | undefined {
+function listenerComplaint(listener: IngressListener, tls: GatewayTls): string | undefined {
+  const { Port, Protocol, Services } = listener;
   const services = Services ?? [];
   if (!PROTOCOLS.includes(Protocol)) {
     return `protocol must be 'tcp', 'http', 'http2', or 'grpc'. '${Protocol}' is an unsupported protocol`;
   }
   if (services.length === 0) return `No service declared for listener with port ${Port}`;
   const place = `(listener on port ${Port})`;
-  if (Protocol !== 'http' && services.length > 1) {
+  if (Protocol === 'tcp' && services.length > 1) {
     return `Multiple services per listener are only supported for protocol = 'http' ${place}`;
   }
   const hosts = new Set<string>();
   for (const service of services) {
     const complaint =
-      serviceComplaint(service, Protocol, place) ?? hostsComplaint(service, hosts, tls, place);
+      serviceComplaint(service, Protocol, place) ??
+      hostsComplaint(service, hosts, tls.Enabled, place) ??
+      settingsComplaint(service, listener, tls);
     if (complaint !== undefined) return complaint;
   }
   return undefined;
 }
 
 function serviceComplaint(
-  { Name, Hosts }: ListedService,
+  { Name, Hosts }: IngressService,
   protocol: string,
   place: string,
 ): string | undefined {
@@ -72,9 +87,43 @@ function serviceComplaint(
   return undefined;
 }
 
+function settingsComplaint(
+  service: IngressService,
+  listener: IngressListener,
+  tls: GatewayTls,
+): string | undefined {
+  const { Name, RequestHeaders, ResponseHeaders, PassiveHealthCheck: check } = service;
+  const place = `(service ${JSON.stringify(Name)} on listener on port ${listener.Port})`;
+  const complaint =
+    headersComplaint('request', RequestHeaders, listener.Protocol) ??
+    headersComplaint('response', ResponseHeaders, listener.Protocol) ??
+    (check && healthComplaint(check));
+  if (complaint !== null) return `${complaint} ${place}`;
+  return serviceTlsComplaint(listenerTls(tls, listener), service, place);
+}
+
+/** A header name (RFC 9110, 5.1). */
+const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
+
+/** Envoy would refuse all routes of the listener for one header that it cannot change. */
+function headersComplaint(
+  of: 'request' | 'response',
+  changes: HeaderChanges | null,
+  protocol: string,
+): string | null {
+  const given = [...Object.entries(changes?.Add ?? {}), ...Object.entries(changes?.Set ?? {})];
+  const names = [...given.map(([name]) => name), ...(changes?.Remove ?? [])];
+  if (names.length === 0) return null;
+  if (protocol === 'tcp') return `${of} headers only valid for http, http2 and grpc protocols`;
+  const fixed = names.find((name) => !TOKEN.test(name) || name.toLowerCase() === 'host');
+  if (fixed !== undefined) return `${of} header ${JSON.stringify(fixed)} cannot be changed`;
+  const [broken] = given.find(([, value]) => /[\0\r\n]/.test(value)) ?? [];
+  return broken === undefined ? null : `${of} header ${JSON.stringify(broken)} must be one line`;
+}
+
 /** Adds the hosts to `seen`, which contains those of the whole listener. */
 function hostsComplaint(
-  { Hosts }: ListedService,
+  { Hosts }: IngressService,
   seen: Set<string>,
   tls: boolean,
   place: string,

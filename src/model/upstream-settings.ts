@@ -135,7 +135,7 @@ export function balanceComplaint(name: string, value: string): string | null {
   return value === '' || value === 'exact_balance' ? null : `invalid value for ${name}: ${value}`;
 }
 
-function healthComplaint(check: PassiveHealthCheck): string | null {
+export function healthComplaint(check: PassiveHealthCheck): string | null {
   const wrong = (setting: string): string => `passive health check ${setting}`;
   const percentage = 'must be a percentage between 0 and 100';
   if (check.Interval < 0) return wrong('interval cannot be negative');

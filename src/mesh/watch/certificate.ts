@@ -14,6 +14,7 @@ const RETRY_MAX_MS = 10_000;
 export function keepCertificate(
   deps: CertificateDeps & { readonly log: Log },
   service: string,
+  hosts: readonly string[],
 ): Keep<IssuedCert> {
   return async (publish, signal) => {
     let current: IssuedCert | undefined;
@@ -21,7 +22,7 @@ export function keepCertificate(
     while (!signal.aborted) {
       try {
         if (current !== undefined) await whenDue(deps, current, signal);
-        const next = await signService(deps, service, signal);
+        const next = await signService(deps, service, signal, hosts);
         if (signal.aborted) return;
         current = next;
         publish(current);

@@ -5,31 +5,27 @@
 
 import { centralRequest, withCentralSettings } from '../../agent/local/central-settings.ts';
 import type { AccessLogs } from '../../model/access-logs.ts';
-import type { DCSpecificRequest, QueryMeta, QueryOptions } from '../../model/blocks.ts';
+import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
 import type { NodeService } from '../../model/catalog.ts';
 import type { MeshEntry } from '../../model/config-entry-mesh.ts';
 import type { IssuedCert } from '../../model/connect-ca.ts';
-import { type Intention, IntentionQueryRequest } from '../../model/intention.ts';
-import { unknownConditions } from '../../model/intention-enforced.ts';
+import type { Intention } from '../../model/intention.ts';
 import type { ExposePath } from '../../model/service-parts.ts';
 import type { RpcMethod } from '../../rpc/method.ts';
 import { CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG } from '../../rpc/methods/config-entry.ts';
-import { CONNECT_CA_ROOTS } from '../../rpc/methods/connect-ca.ts';
-import { INTENTION_MATCH } from '../../rpc/methods/intention.ts';
 import {
   type LastingResources,
   lastingResources,
   sidecarResources,
 } from '../xds/sidecar/resources.ts';
 import type { ExposedPath, SidecarState } from '../xds/sidecar/state.ts';
-import { keepCertificate } from './certificate.ts';
 import { GatheredReads, type Watch, type WatchListener } from './gathered-reads.ts';
+import { certificateOf, intentionsTo, meshCertificate, NO_ROOTS, rootsOf } from './identity.ts';
 import { meshEntry } from './mesh-entry.ts';
 import { upstreamReads } from './upstream-reads.ts';
 import { changesOnlyEndpoints, UpstreamsWatch, waitsForUpstreams } from './upstreams-watch.ts';
-import { localRead, type MakeResources, type ProxyWatch, type WatchDeps } from './watch.ts';
+import type { MakeResources, ProxyWatch, WatchDeps } from './watch.ts';
 
-const NAMESPACE = 'default';
 const EXPOSED_PROTOCOL = 'http';
 
 export const watchSidecar: ProxyWatch = (sidecar, deps, listener) =>
@@ -39,7 +35,6 @@ class SidecarWatch {
   readonly #sidecar: NodeService;
   readonly #deps: WatchDeps;
   readonly #listener: WatchListener<MakeResources>;
-  readonly #read: DCSpecificRequest;
   readonly #reads: GatheredReads;
   readonly #upstreams: UpstreamsWatch;
 
@@ -48,12 +43,9 @@ class SidecarWatch {
    * holder, so that a configuration which is still due from an older state does not fill it.
    */
   #lasting: { resources?: LastingResources } = {};
-  #trustDomain = '';
-  #rootsPem = '';
+  #roots = NO_ROOTS;
   #certificate: IssuedCert | undefined;
   #intentions: readonly Intention[] = [];
-  /** The unknown fields of intentions that were logged last. */
-  #unknown = '';
   #mesh: MeshEntry | undefined;
   /** The registration merged with the central configuration; `undefined` until that has arrived. */
   #merged: NodeService['Proxy'] | undefined;
@@ -63,7 +55,6 @@ class SidecarWatch {
     this.#sidecar = sidecar;
     this.#deps = deps;
     this.#listener = listener;
-    this.#read = localRead(deps);
     this.#reads = new GatheredReads({
       waitsFor: waitsForUpstreams,
       answered: (key) => {
@@ -102,36 +93,19 @@ class SidecarWatch {
   }
 
   #followIdentity(): void {
-    const { reads } = this.#deps;
-    this.#follow('roots', CONNECT_CA_ROOTS, this.#read, (answer) => {
-      this.#trustDomain = answer.TrustDomain;
-      this.#rootsPem = (answer.Roots ?? []).map(({ RootCert }) => withNewline(RootCert)).join('');
-      // A new datacenter has no certificate authority for a while.
-      if (answer.ActiveRootID === '') return;
-      const take = (certificate: IssuedCert): void => {
-        this.#certificate = certificate;
-      };
-      const keep = keepCertificate(this.#deps, this.#service);
-      const key = `certificate ${this.#service}`;
-      this.#reads.begin('certificate', (changed) => reads.share(key, changed, keep), take);
+    this.#reads.begin('roots', rootsOf(this.#deps), (roots) => {
+      this.#roots = roots;
+      if (!roots.canSign) return;
+      this.#reads.begin('certificate', certificateOf(this.#deps, this.#service), (issued) => {
+        this.#certificate = issued;
+      });
     });
   }
 
   #followIntentions(): void {
-    const Entries = [{ Namespace: NAMESPACE, Name: this.#service }];
-    const request = {
-      ...IntentionQueryRequest.zero(),
-      ...this.#read,
-      Match: { Type: 'destination', Entries },
-    };
-    this.#follow('intentions', INTENTION_MATCH, request, ({ Matches }) => {
-      this.#intentions = Matches?.[0] ?? [];
-      const fields = unknownConditions(this.#intentions);
-      if (fields.length > 0 && fields.join() !== this.#unknown) {
-        const text = 'intentions with unsupported fields deny: remove the fields to allow calls';
-        this.#deps.log.warn(text, { proxy: this.#sidecar.ID, fields });
-      }
-      this.#unknown = fields.join();
+    const follow = intentionsTo(this.#deps, this.#service, this.#sidecar.ID);
+    this.#reads.begin('intentions', follow, (intentions) => {
+      this.#intentions = intentions;
     });
   }
 
@@ -164,10 +138,9 @@ class SidecarWatch {
     const { Address, Port } = this.#sidecar;
     const proxy = this.#merged;
     if (this.#certificate === undefined || proxy === undefined) return undefined;
-    const { CertPEM, PrivateKeyPEM } = this.#certificate;
     return {
       datacenter,
-      trustDomain: this.#trustDomain,
+      trustDomain: this.#roots.trustDomain,
       proxy: {
         address: Address,
         port: Port,
@@ -180,11 +153,7 @@ class SidecarWatch {
           ...checkPaths.map((path) => ({ ...exposedPath(path), callers: [agentAddress] })),
         ],
       },
-      certificate: {
-        chainPem: withNewline(CertPEM),
-        keyPem: withNewline(PrivateKeyPEM),
-        rootsPem: this.#rootsPem,
-      },
+      certificate: meshCertificate(this.#certificate, this.#roots),
       intentions: this.#intentions,
       intentionsDefault,
       mesh: this.#mesh,
@@ -200,8 +169,4 @@ function exposedPath(path: ExposePath): ExposedPath {
     localPathPort: path.LocalPathPort,
     protocol: path.Protocol || EXPOSED_PROTOCOL,
   };
-}
-
-function withNewline(pem: string): string {
-  return pem === '' || pem.endsWith('\n') ? pem : `${pem}\n`;
 }

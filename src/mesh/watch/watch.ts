@@ -25,6 +25,7 @@ export interface WatchDeps {
   readonly datacenter: string;
   /** DNS domain without the trailing dot. */
   readonly domain: string;
+  readonly altDomain?: string | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;

@@ -68,7 +68,6 @@ export interface Cluster {
   };
   readonly commonLbConfig?: { readonly healthyPanicThreshold: object };
   readonly circuitBreakers?: { readonly thresholds?: readonly CircuitThresholds[] };
-  readonly dnsRefreshRate?: Duration;
   readonly dnsLookupFamily?: 'V4_ONLY';
   readonly outlierDetection?: OutlierDetection;
   readonly upstreamConnectionOptions?: { readonly tcpKeepalive: TcpKeepalive };
@@ -140,6 +139,10 @@ export interface VirtualHost {
   readonly name: string;
   readonly domains: readonly string[];
   readonly routes: readonly Route[];
+  readonly requestHeadersToAdd?: readonly object[];
+  readonly requestHeadersToRemove?: readonly string[];
+  readonly responseHeadersToAdd?: readonly object[];
+  readonly responseHeadersToRemove?: readonly string[];
 }
 
 export interface Route {
@@ -164,6 +167,8 @@ export interface RouteAction {
   };
   readonly hashPolicy?: readonly object[];
   readonly prefixRewrite?: string;
+  /** Sets `Host` to the host name of the endpoint, if it has one. */
+  readonly autoHostRewrite?: { readonly value: boolean };
   readonly timeout?: Duration;
   readonly idleTimeout?: Duration;
   readonly retryPolicy?:

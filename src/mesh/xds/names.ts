@@ -33,3 +33,8 @@ export function serverName(node: string, datacenter: string, domain: string): st
 export function queryName(query: string, datacenter: string, trustDomain: string): string {
   return `${query}.default.${datacenter}.query.${trustDomain}`;
 }
+
+/** A service in the names of statistics, with its namespace and partition. */
+export function statisticsName(service: string, datacenter: string): string {
+  return `${service}.default.default.${datacenter}`;
+}

@@ -1,16 +1,11 @@
 /** The clusters of a mesh gateway: remote datacenters, and the local servers and services. */
 
-import { preferFederating, type ServiceInstance } from '../../../federation/gateway/instances.ts';
-import type { Resolver } from '../../../federation/gateway/snapshot.ts';
-import { remoteDatacenters } from '../../../federation/gateway/snapshot.ts';
-import { type Cluster, EDS_BY_ADS, milliseconds, type TcpKeepalive } from '../envoy.ts';
-import { assignment } from '../load-assignment.ts';
+import { type Resolver, remoteDatacenters } from '../../../federation/gateway/snapshot.ts';
+import type { Cluster } from '../envoy.ts';
+import { byStream, keptAlive } from '../gateway/clusters.ts';
+import type { GatewayOptions } from '../gateway/options.ts';
 import { datacenterName, serverName, serversName, serviceName } from '../names.ts';
-import { namedGateways, remoteEndpoint } from './endpoints.ts';
-import type { GatewayOptions, Keepalive } from './options.ts';
 import { type MeshGatewayState, serviceNames } from './state.ts';
-
-const DNS_REFRESH_MS = 10_000;
 
 export function meshGatewayClusters(
   state: MeshGatewayState,
@@ -25,64 +20,12 @@ export function meshGatewayClusters(
 
 function remoteClusters(state: MeshGatewayState, options: GatewayOptions): readonly Cluster[] {
   const { domain, trustDomain, exposesServers } = state;
-  return remoteDatacenters(state).flatMap((dc) => {
-    const named = namedGateways(state, dc);
-    const all = remoteCluster(datacenterName(dc, trustDomain), named, options);
-    if (!exposesServers) return [all];
-    return [all, remoteCluster(serversName(dc, domain), preferFederating(named), options)];
-  });
-}
-
-function remoteCluster(
-  name: string,
-  named: readonly ServiceInstance[],
-  options: GatewayOptions,
-): Cluster {
-  const { connectTimeoutMs, keepalive } = options;
-  const common = {
-    ...(named.length > 0 ? resolvedByName(name, named, options) : byStream(name, connectTimeoutMs)),
-  };
-  if (keepalive === undefined) return common;
-  return { ...common, upstreamConnectionOptions: { tcpKeepalive: keepaliveOf(keepalive) } };
-}
-
-function byStream(name: string, connectTimeoutMs: number): Cluster {
-  return {
-    name,
-    type: 'EDS',
-    edsClusterConfig: EDS_BY_ADS,
-    connectTimeout: milliseconds(connectTimeoutMs),
-    outlierDetection: {},
-  };
-}
-
-/**
- * Envoy accepts one host name for such a cluster: that of the first healthy gateway, else the last.
- */
-function resolvedByName(
-  name: string,
-  gateways: readonly ServiceInstance[],
-  { connectTimeoutMs, dnsDiscovery }: GatewayOptions,
-): Cluster {
-  const endpoints = gateways.map(remoteEndpoint);
-  const chosen = endpoints.find((one) => one.healthStatus === 'HEALTHY') ?? endpoints.at(-1);
-  return {
-    name,
-    type: dnsDiscovery,
-    connectTimeout: milliseconds(connectTimeoutMs),
-    loadAssignment: assignment(name, chosen === undefined ? [] : [chosen]),
-    dnsRefreshRate: milliseconds(DNS_REFRESH_MS),
-    dnsLookupFamily: 'V4_ONLY',
-    outlierDetection: {},
-  };
-}
-
-function keepaliveOf({ time, interval, probes }: Keepalive): TcpKeepalive {
-  return {
-    ...(time > 0 && { keepaliveTime: { value: time } }),
-    ...(interval > 0 && { keepaliveInterval: { value: interval } }),
-    ...(probes > 0 && { keepaliveProbes: { value: probes } }),
-  };
+  return remoteDatacenters(state)
+    .flatMap((dc) => [
+      datacenterName(dc, trustDomain),
+      ...(exposesServers ? [serversName(dc, domain)] : []),
+    ])
+    .map((name) => ({ ...byStream(name, options.connectTimeoutMs), ...keptAlive(options) }));
 }
 
 /** The name for any server is added as soon as one is known: other datacenters join through it. */

@@ -7,7 +7,6 @@ import {
   wanAddress,
 } from '../../../federation/gateway/instances.ts';
 import { gatewaysOf, remoteDatacenters } from '../../../federation/gateway/snapshot.ts';
-import { ipFamily } from '../../../model/ip.ts';
 import type { ClusterLoadAssignment, LbEndpoint } from '../envoy.ts';
 import { assignment, endpointAt, weighed } from '../load-assignment.ts';
 import { datacenterName, serverName, serversName, serviceName } from '../names.ts';
@@ -17,18 +16,15 @@ export function meshGatewayEndpoints(state: MeshGatewayState): readonly ClusterL
   return [...remoteEndpoints(state), ...serverEndpoints(state), ...serviceEndpoints(state)];
 }
 
-/** Omits datacenters whose gateways have host names: Envoy resolves these, see their clusters. */
 function remoteEndpoints(state: MeshGatewayState): readonly ClusterLoadAssignment[] {
   const { domain, trustDomain } = state;
-  return remoteDatacenters(state)
-    .filter((dc) => namedGateways(state, dc).length === 0)
-    .flatMap((dc) => {
-      const gateways = gatewaysOf(state, dc);
-      const all = assignment(datacenterName(dc, trustDomain), gateways.map(remoteEndpoint));
-      if (!state.exposesServers) return [all];
-      const federating = preferFederating(gateways);
-      return [all, assignment(serversName(dc, domain), federating.map(remoteEndpoint))];
-    });
+  return remoteDatacenters(state).flatMap((dc) => {
+    const gateways = gatewaysOf(state, dc);
+    const all = assignment(datacenterName(dc, trustDomain), gateways.map(remoteEndpoint));
+    if (!state.exposesServers) return [all];
+    const federating = preferFederating(gateways);
+    return [all, assignment(serversName(dc, domain), federating.map(remoteEndpoint))];
+  });
 }
 
 /** Servers detect by themselves which of them are alive, so all are included, without weights. */
@@ -61,14 +57,6 @@ function serviceEndpoints(state: MeshGatewayState): readonly ClusterLoadAssignme
   });
 }
 
-/**
- * The gateways of a datacenter that have host names, which Envoy resolves by DNS. If there are any,
- * gateways with IP addresses are ignored, since one cluster cannot have both.
- */
-export function namedGateways(state: MeshGatewayState, dc: string): readonly ServiceInstance[] {
-  return gatewaysOf(state, dc).filter((gateway) => ipFamily(wanAddress(gateway).host) === 0);
-}
-
-export function remoteEndpoint(gateway: ServiceInstance): LbEndpoint {
+function remoteEndpoint(gateway: ServiceInstance): LbEndpoint {
   return weighed(gateway, wanAddress(gateway), false);
 }

@@ -3,7 +3,6 @@
  * name (SNI). The last filter chain accepts every name that is the name of a cluster.
  */
 
-import type { TaggedAddress } from '../../../federation/gateway/instances.ts';
 import { remoteDatacenters } from '../../../federation/gateway/snapshot.ts';
 import {
   type FilterChain,
@@ -13,45 +12,21 @@ import {
   TLS_INSPECTOR,
   tcpProxy,
 } from '../envoy.ts';
+import { addressesToBind } from '../gateway/addresses.ts';
+import type { GatewayOptions } from '../gateway/options.ts';
 import { datacenterName, serverName, serversName } from '../names.ts';
-import type { GatewayOptions } from './options.ts';
 import type { MeshGatewayState } from './state.ts';
 
 export function meshGatewayListeners(
   state: MeshGatewayState,
   options: GatewayOptions,
 ): readonly Listener[] {
-  return addressesToBind(state, options).map(([name, { Address, Port }]) => ({
+  return addressesToBind(state.proxy, options).map(([name, { Address, Port }]) => ({
     name: `${name}:${Address}:${Port}`,
     address: socketAddress(Address, Port),
     filterChains: chains(state, name),
     listenerFilters: [TLS_INSPECTOR],
   }));
-}
-
-/** In a fixed order, without duplicate addresses: the first name is used. */
-function addressesToBind(
-  { proxy }: MeshGatewayState,
-  options: GatewayOptions,
-): readonly (readonly [name: string, TaggedAddress])[] {
-  const own = { Address: proxy.address || '0.0.0.0', Port: proxy.port };
-  const wanted = [
-    ...(options.noDefaultBind ? [] : [['default', own] as const]),
-    ...(options.bindTaggedAddresses ? sorted(proxy.taggedAddresses) : []),
-    ...sorted(options.bindAddresses),
-  ];
-  const byAddress = new Map<string, readonly [string, TaggedAddress]>();
-  for (const entry of wanted) {
-    const key = `${entry[1].Address} ${entry[1].Port}`;
-    if (!byAddress.has(key)) byAddress.set(key, entry);
-  }
-  return [...byAddress.values()];
-}
-
-function sorted(
-  addresses: Readonly<Record<string, TaggedAddress>>,
-): readonly (readonly [string, TaggedAddress])[] {
-  return Object.entries(addresses).sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
 function chains(state: MeshGatewayState, bind: string): readonly FilterChain[] {

@@ -1,17 +1,10 @@
 /** The input for the configuration of a mesh gateway, as one immutable value. */
 
-import type { ServiceInstance, TaggedAddress } from '../../../federation/gateway/instances.ts';
+import type { ServiceInstance } from '../../../federation/gateway/instances.ts';
 import type { GatewaySnapshot, Subset } from '../../../federation/gateway/snapshot.ts';
 import { CHECK_SERVICE_NODE_FIELDS } from '../../../model/filter/fields.ts';
 import { compileFilter } from '../../../model/filter/filter.ts';
-
-/** The registration of the gateway; its `config` includes the proxy defaults. */
-export interface GatewayProxy {
-  readonly address: string;
-  readonly port: number;
-  readonly taggedAddresses: Readonly<Record<string, TaggedAddress>>;
-  readonly config: Readonly<Record<string, unknown>> | null;
-}
+import type { GatewayProxy } from '../gateway/options.ts';
 
 export interface MeshGatewayState extends Omit<GatewaySnapshot, 'proxyDefaults'> {
   readonly proxy: GatewayProxy;

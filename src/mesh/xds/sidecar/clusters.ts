@@ -22,6 +22,7 @@ import {
   type UpstreamOptions,
 } from './options.ts';
 import type {
+  CallerState,
   ExposedPath,
   QueryUpstream,
   ServiceUpstream,
@@ -37,15 +38,15 @@ export const LOCAL_APP = 'local_app';
 const LOCALHOST = '127.0.0.1';
 
 export function sidecarClusters(state: SidecarState, options: SidecarOptions): Clusters {
-  return [
-    localApp(state, options),
-    ...exposedClusters(state, options),
-    ...state.upstreams.flatMap((upstream) =>
-      upstream.kind === 'service'
-        ? serviceClusters(state, upstream)
-        : [queryCluster(state, upstream)],
-    ),
-  ];
+  return [localApp(state, options), ...exposedClusters(state, options), ...upstreamClusters(state)];
+}
+
+export function upstreamClusters(state: CallerState): Clusters {
+  return state.upstreams.flatMap((upstream) =>
+    upstream.kind === 'service'
+      ? serviceClusters(state, upstream)
+      : [queryCluster(state, upstream)],
+  );
 }
 
 function localApp({ proxy }: SidecarState, options: SidecarOptions): Clusters[number] {
@@ -97,7 +98,7 @@ export function exposedCluster(
   return own ? `exposed_cluster_${localPathPort}` : LOCAL_APP;
 }
 
-function serviceClusters(state: SidecarState, upstream: ServiceUpstream): Clusters {
+function serviceClusters(state: CallerState, upstream: ServiceUpstream): Clusters {
   const { chain } = upstream;
   const options = readUpstreamOptions(upstream.config);
   const clusters = resolvedClusters(chain).flatMap((resolved) => [
@@ -126,7 +127,7 @@ function clusterOfClusters({ cluster, connectTimeoutMs, members }: Resolved): Cl
 }
 
 function memberClusters(
-  { trustDomain, ...tls }: SidecarState,
+  { trustDomain, ...tls }: CallerState,
   { chain }: ServiceUpstream,
   { node, connectTimeoutMs, members }: Resolved,
   options: UpstreamOptions,
@@ -151,7 +152,7 @@ function memberClusters(
   });
 }
 
-function queryCluster(state: SidecarState, upstream: QueryUpstream): Clusters[number] {
+function queryCluster(state: CallerState, upstream: QueryUpstream): Clusters[number] {
   const { trustDomain } = state;
   const options = readUpstreamOptions(upstream.config);
   const name = queryName(upstream.query, upstream.datacenter, trustDomain);
@@ -176,7 +177,7 @@ function queryCluster(state: SidecarState, upstream: QueryUpstream): Clusters[nu
 
 const HTTP_OPTIONS = 'envoy.extensions.upstreams.http.v3.HttpProtocolOptions';
 
-function http2Options(protocol: string): Pick<Cluster, 'typedExtensionProtocolOptions'> {
+export function http2Options(protocol: string): Pick<Cluster, 'typedExtensionProtocolOptions'> {
   if (!isHttp2(protocol)) return {};
   const options: TypedConfig = extension(HTTP_OPTIONS, HTTP_OPTIONS, {
     explicitHttpConfig: { http2ProtocolOptions: {} },

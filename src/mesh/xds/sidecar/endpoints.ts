@@ -2,19 +2,21 @@
 
 import { addressFrom, type ServiceInstance } from '../../../federation/gateway/instances.ts';
 import { ipFamily } from '../../../model/ip.ts';
-import { type Way, waysTo } from '../../ways.ts';
+import { gatewayDatacenter, type Way, waysTo } from '../../ways.ts';
 import { CLUSTER_TYPE, type ClusterLoadAssignment, type LbEndpoint } from '../envoy.ts';
 import { assignment, weighed } from '../load-assignment.ts';
 import { queryName } from '../names.ts';
 import { SharedValues } from '../shared-values.ts';
 import { readUserResource } from '../user-resource.ts';
 import { readUpstreamOptions } from './options.ts';
-import type { QueryUpstream, ServiceUpstream, SidecarState } from './state.ts';
+import type { CallerState, QueryUpstream, ServiceUpstream } from './state.ts';
 import { isDefaultChain, resolvedClusters } from './targets.ts';
+
+type HopKind = 'instances' | 'gateways';
 
 const ENDPOINTS = new SharedValues<readonly ServiceInstance[], readonly LbEndpoint[]>();
 
-export function sidecarEndpoints(state: SidecarState): readonly ClusterLoadAssignment[] {
+export function sidecarEndpoints(state: CallerState): readonly ClusterLoadAssignment[] {
   return state.upstreams.flatMap((upstream) =>
     upstream.kind === 'service'
       ? serviceEndpoints(state, upstream)
@@ -23,7 +25,7 @@ export function sidecarEndpoints(state: SidecarState): readonly ClusterLoadAssig
 }
 
 function serviceEndpoints(
-  state: SidecarState,
+  state: CallerState,
   upstream: ServiceUpstream,
 ): readonly ClusterLoadAssignment[] {
   const { clusterJson } = readUpstreamOptions(upstream.config);
@@ -34,9 +36,10 @@ function serviceEndpoints(
   return resolvedClusters(upstream.chain).flatMap(({ members }) => {
     const targets = members.map(({ target }) => target);
     const ways = waysTo(targets, upstream, state.datacenter);
-    return members.flatMap(({ cluster }, at) => {
+    return members.flatMap(({ cluster, target }, at) => {
       const [name, way] = [userName ?? cluster, ways[at]];
-      if (way !== undefined) return [assignment(name, wayEndpoints(way, state.datacenter))];
+      const isDirect = gatewayDatacenter(target, state.datacenter) === undefined;
+      if (way !== undefined) return [assignment(name, wayEndpoints(way, state.datacenter, isDirect ? 'instances' : 'gateways'))];
       // Envoy keeps the endpoints that it has. If it has none, a cluster with failover must not
       // wait for a datacenter that does not answer.
       return members.length === 1 ? [] : [{ ...assignment(name, []), isPlaceholder: true }];
@@ -44,15 +47,15 @@ function serviceEndpoints(
   });
 }
 
-function wayEndpoints({ hops, onlyPassing, usable }: Way, own: string): readonly LbEndpoint[] {
-  const endpoints = endpointsOf(hops, own, onlyPassing);
+function wayEndpoints({ hops, onlyPassing, usable }: Way, own: string, kind: HopKind): readonly LbEndpoint[] {
+  const endpoints = endpointsOf(hops, own, onlyPassing, kind);
   if (usable === 'healthy') return endpoints;
   const healthStatus = usable === 'all' ? 'HEALTHY' : 'UNHEALTHY';
   return endpoints.map((one) => ({ ...one, healthStatus }));
 }
 
 function queryEndpoints(
-  { datacenter, trustDomain }: SidecarState,
+  { datacenter, trustDomain }: CallerState,
   upstream: QueryUpstream,
 ): readonly ClusterLoadAssignment[] {
   const { clusterJson } = readUpstreamOptions(upstream.config);
@@ -60,18 +63,22 @@ function queryEndpoints(
     clusterJson === ''
       ? queryName(upstream.query, upstream.datacenter, trustDomain)
       : readUserResource(CLUSTER_TYPE, clusterJson).name;
-  return [assignment(name, endpointsOf(upstream.instances, datacenter, false))];
+  return [assignment(name, endpointsOf(upstream.instances, datacenter, false, 'instances'))];
 }
 
-/** Omits instances with host names, because Envoy rejects a whole list that contains one. */
+/**
+ * Omits instances with host names: one of them would put the whole list into the cluster, which
+ * would then be replaced at each change. Gateways are few, and often behind a load balancer.
+ */
 function endpointsOf(
   instances: readonly ServiceInstance[],
   own: string,
   onlyPassing: boolean,
+  kind: HopKind,
 ): readonly LbEndpoint[] {
-  return ENDPOINTS.from(instances, `${own} ${onlyPassing}`, () =>
+  return ENDPOINTS.from(instances, `${own} ${onlyPassing} ${kind}`, () =>
     instances
-      .filter((one) => ipFamily(addressFrom(own, one).host) !== 0)
+      .filter((one) => kind === 'gateways' || ipFamily(addressFrom(own, one).host) !== 0)
       .map((one) => weighed(one, addressFrom(own, one), onlyPassing)),
   );
 }

@@ -13,7 +13,7 @@ import {
   tcpProxy,
   type WrittenByUser,
 } from '../envoy.ts';
-import { queryName } from '../names.ts';
+import { queryName, statisticsName } from '../names.ts';
 import { readUserResource } from '../user-resource.ts';
 import { exposedCluster } from './clusters.ts';
 import { httpFilter, routesTo } from './http.ts';
@@ -26,7 +26,7 @@ import type {
   SidecarState,
   UpstreamState,
 } from './state.ts';
-import { clusterOf, isDefaultChain } from './targets.ts';
+import { firstCluster, isDefaultChain } from './targets.ts';
 
 const LOCALHOST = '127.0.0.1';
 const ANY_ADDRESS = '0.0.0.0';
@@ -71,14 +71,11 @@ function upstreamListener(
 }
 
 function toService({ id, chain }: ServiceUpstream, tracing: object | undefined): Extension {
-  const { ServiceName, Namespace, Datacenter, Protocol, StartNode } = chain;
-  const host = `${ServiceName}.${Namespace}.default.${Datacenter}`;
+  const { ServiceName, Datacenter, Protocol } = chain;
+  const host = statisticsName(ServiceName, Datacenter);
   const statPrefix = `upstream.${host}`;
-  const target = chain.Nodes?.[StartNode]?.Resolver?.Target ?? '';
-  if (!isHttp(Protocol)) return tcpProxy(clusterOf(chain, target), statPrefix);
-  const routes = isDefaultChain(chain)
-    ? routesTo(clusterOf(chain, target), { routes: id, host })
-    : id;
+  if (!isHttp(Protocol)) return tcpProxy(firstCluster(chain), statPrefix);
+  const routes = isDefaultChain(chain) ? routesTo(firstCluster(chain), { routes: id, host }) : id;
   return httpFilter({ protocol: Protocol, statPrefix, routes, tracing });
 }
 

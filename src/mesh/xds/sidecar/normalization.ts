@@ -8,7 +8,13 @@ import {
   type MeshEntry,
   UNDERSCORES_ACTIONS,
 } from '../../../model/config-entry-mesh.ts';
+import type { Extension } from '../envoy.ts';
 import { type OpaqueSettings, recordOf } from '../settings.ts';
+
+/** The HTTP filter of a listener whose requests are checked against intentions. */
+export function normalized(filter: Extension, mesh: MeshEntry | undefined): Extension {
+  return { ...filter, typedConfig: { ...filter.typedConfig, ...normalizing({}, mesh) } };
+}
 
 /** The settings of an HTTP connection manager, with those that the `mesh` entry asks for. */
 export function normalizing(

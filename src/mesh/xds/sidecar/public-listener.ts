@@ -18,7 +18,7 @@ import { recordOf } from '../settings.ts';
 import { readUserMessage, readUserResource } from '../user-resource.ts';
 import { LOCAL_APP } from './clusters.ts';
 import { CALLER_TO_METADATA, HTTP_FILTER_TYPE, httpFilter, routesTo } from './http.ts';
-import { normalizing } from './normalization.ts';
+import { normalized, normalizing } from './normalization.ts';
 import { isHttp, type SidecarOptions } from './options.ts';
 import { connectionAccess, requestAccess } from './rbac.ts';
 import type { SidecarState } from './state.ts';
@@ -79,7 +79,7 @@ function toServiceByHttp(state: SidecarState, options: SidecarOptions): Extensio
     forwardsCertificate: tellsCaller,
     tracing: tracingOf(options),
   });
-  return { ...filter, typedConfig: { ...filter.typedConfig, ...normalizing({}, state.mesh) } };
+  return normalized(filter, state.mesh);
 }
 
 /** The user's settings for tracing; `undefined` if there are none. */

@@ -1,19 +1,29 @@
 /** Makes the complete configuration of an Envoy that is a sidecar. */
 
 import type { ProxyResources } from '../envoy.ts';
+import { withHostNames } from '../host-names.ts';
 import { sidecarClusters } from './clusters.ts';
 import { sidecarEndpoints } from './endpoints.ts';
 import { sidecarListeners } from './listeners.ts';
 import { readSidecarOptions } from './options.ts';
 import { sidecarRoutes } from './routes.ts';
-import type { SidecarState } from './state.ts';
+import type { CallerState, SidecarState } from './state.ts';
 
 /** `lasting`: the previous result, if only instances and gateways have changed since. */
 export function sidecarResources(
   state: SidecarState,
   lasting: LastingResources = lastingResources(state),
 ): ProxyResources {
-  return { ...lasting, endpoints: sidecarEndpoints(state) };
+  return withUpstreamEndpoints(state, lasting);
+}
+
+/** Mesh gateways behind a load balancer have a host name, of which every address is used. */
+export function withUpstreamEndpoints(
+  state: CallerState,
+  lasting: LastingResources,
+): ProxyResources {
+  const targets = { clusters: lasting.clusters, endpoints: sidecarEndpoints(state) };
+  return { ...lasting, ...withHostNames(targets, 'STRICT_DNS') };
 }
 
 /** The resources that do not depend on the instances of services and gateways. */

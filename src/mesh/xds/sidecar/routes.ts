@@ -39,7 +39,7 @@ export function sidecarRoutes({ upstreams }: SidecarState): readonly RouteConfig
   });
 }
 
-function routesOf(chain: CompiledDiscoveryChain): readonly Route[] {
+export function routesOf(chain: CompiledDiscoveryChain): readonly Route[] {
   const start = nodeOf(chain, chain.StartNode);
   if (start.Type !== 'router') return [{ match: EVERYTHING, route: actionOf(chain, start) }];
   return (start.Routes ?? []).map(({ Definition, NextNode }) => ({

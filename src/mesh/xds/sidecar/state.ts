@@ -22,6 +22,12 @@ export interface SidecarState {
   readonly upstreams: readonly UpstreamState[];
 }
 
+/** What the clusters and endpoints of upstreams are made from; ingress gateways have it too. */
+export type CallerState = Pick<
+  SidecarState,
+  'datacenter' | 'trustDomain' | 'certificate' | 'mesh' | 'upstreams'
+>;
+
 export type IntentionsDefault = 'allow' | 'deny';
 
 /** The registration of the proxy, merged with the central configuration. */

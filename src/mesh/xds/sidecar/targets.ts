@@ -43,6 +43,11 @@ export function clusterOf(chain: CompiledDiscoveryChain, targetId: string): stri
   return chain.CustomizationHash === '' ? name : `${chain.CustomizationHash}~${name}`;
 }
 
+/** The cluster of a chain that neither routes nor splits requests. */
+export function firstCluster(chain: CompiledDiscoveryChain): string {
+  return clusterOf(chain, chain.Nodes?.[chain.StartNode]?.Resolver?.Target ?? '');
+}
+
 /** Whether no config entry changes the routing: there is one resolver, for the service itself. */
 export function isDefaultChain(chain: CompiledDiscoveryChain): boolean {
   const resolver = chain.Nodes?.[chain.StartNode]?.Resolver;

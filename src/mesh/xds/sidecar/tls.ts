@@ -35,7 +35,7 @@ export function upstreamTls(
     sanType: 'URI',
     matcher: { exact },
   }));
-  return extension('tls', `${MESSAGES}UpstreamTlsContext`, {
+  return clientTls({
     commonTlsContext: commonContext(certificate, mesh?.TLS?.Outgoing, {
       matchTypedSubjectAltNames,
     }),
@@ -45,18 +45,29 @@ export function upstreamTls(
 
 /** For connections from other services, which must present a certificate. */
 export function downstreamTls({ certificate, mesh }: TlsSource, protocol: string): Extension {
-  const alpnProtocols = isHttp2(protocol)
-    ? ['h2', 'http/1.1']
-    : isHttp(protocol)
-      ? ['http/1.1']
-      : [];
+  return serverTls(commonContext(certificate, mesh?.TLS?.Incoming, {}), protocol, 'required');
+}
+
+export function clientTls(context: object): Extension {
+  return extension('tls', `${MESSAGES}UpstreamTlsContext`, context);
+}
+
+export function serverTls(
+  context: object,
+  protocol: string,
+  clientCertificate: 'required' | 'not required',
+): Extension {
+  const alpnProtocols = [
+    ...(isHttp2(protocol) ? ['h2'] : []),
+    ...(isHttp(protocol) ? ['http/1.1'] : []),
+  ];
   return extension('tls', `${MESSAGES}DownstreamTlsContext`, {
-    commonTlsContext: { ...commonContext(certificate, mesh?.TLS?.Incoming, {}), alpnProtocols },
-    requireClientCertificate: { value: true },
+    commonTlsContext: { ...context, alpnProtocols },
+    requireClientCertificate: { value: clientCertificate === 'required' },
   });
 }
 
-function commonContext(
+export function commonContext(
   { chainPem, keyPem, rootsPem }: MeshCertificate,
   tls: MeshTls | null | undefined,
   validation: object,
@@ -70,7 +81,7 @@ function commonContext(
   };
 }
 
-function parametersOf({ TLSMinVersion: min, TLSMaxVersion, CipherSuites }: MeshTls): object {
+export function parametersOf({ TLSMinVersion: min, TLSMaxVersion, CipherSuites }: MeshTls): object {
   // As a client, Envoy goes no higher than TLS 1.2 unless it is told to.
   const isOpen = TLSMaxVersion === '' || TLSMaxVersion === 'TLS_AUTO';
   const max = isOpen && min === 'TLSv1_3' ? min : TLSMaxVersion;

@@ -91,8 +91,13 @@ function linksOf(row: ConfigEntryRow): readonly GatewayService[] {
   };
   if (row.Kind === TERMINATING_GATEWAY) {
     const { Services } = decode(TerminatingGatewayEntry, row.body);
-    return (Services ?? []).map(({ Name, ...files }) =>
-      GatewayService.of({ ...common, ...files, Service: { Name } }),
+    return (Services ?? []).map(({ Name, DisableAutoHostRewrite, ...files }) =>
+      GatewayService.of({
+        ...common,
+        ...files,
+        Service: { Name },
+        AutoHostRewrite: !DisableAutoHostRewrite,
+      }),
     );
   }
   const { Listeners } = decode(IngressGatewayEntry, row.body);

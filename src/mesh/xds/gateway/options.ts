@@ -1,7 +1,16 @@
-/** The settings in a gateway's `proxy.config`. */
+/** The registration of a gateway of any kind, and the settings in its `proxy.config`. */
 
 import type { TaggedAddress } from '../../../federation/gateway/instances.ts';
+import type { DnsDiscovery } from '../host-names.ts';
 import { type OpaqueSettings, recordOf, Settings } from '../settings.ts';
+
+/** The registration of the gateway; its `config` includes the proxy defaults. */
+export interface GatewayProxy {
+  readonly address: string;
+  readonly port: number;
+  readonly taggedAddresses: Readonly<Record<string, TaggedAddress>>;
+  readonly config: Readonly<Record<string, unknown>> | null;
+}
 
 export interface GatewayOptions {
   readonly connectTimeoutMs: number;
@@ -11,8 +20,8 @@ export interface GatewayOptions {
   readonly bindTaggedAddresses: boolean;
   /** Additional listeners by name. */
   readonly bindAddresses: Readonly<Record<string, TaggedAddress>>;
-  readonly dnsDiscovery: 'LOGICAL_DNS' | 'STRICT_DNS';
-  /** For connections to remote datacenters; `undefined` = no keepalive. */
+  readonly dnsDiscovery: DnsDiscovery;
+  /** For connections to remote datacenters and external services; `undefined` = no keepalive. */
   readonly keepalive: Keepalive | undefined;
 }
 
@@ -33,7 +42,9 @@ export function readGatewayOptions(config: OpaqueSettings | null | undefined): G
     bindTaggedAddresses: read.flag('envoy_gateway_bind_tagged_addresses'),
     bindAddresses: read.addresses('envoy_gateway_bind_addresses'),
     dnsDiscovery:
-      read.value('envoy_dns_discovery_type') === 'strict_dns' ? 'STRICT_DNS' : 'LOGICAL_DNS',
+      read.text('envoy_dns_discovery_type').toLowerCase() === 'strict_dns'
+        ? 'STRICT_DNS'
+        : 'LOGICAL_DNS',
     keepalive: read.flag('envoy_gateway_remote_tcp_enable_keepalive')
       ? {
           time: read.number('envoy_gateway_remote_tcp_keepalive_time'),
@@ -52,14 +63,19 @@ class GatewaySettings extends Settings {
 
   addresses(key: string): Readonly<Record<string, TaggedAddress>> {
     const found: Record<string, TaggedAddress> = {};
-    for (const [name, entry] of Object.entries(recordOf(this.value(key)))) {
-      const fields = lowerCased(recordOf(entry));
+    for (const [name, entry] of blocksOf(this.value(key))) {
+      const fields = lowerCased(Object.fromEntries(blocksOf(entry)));
       const port = Number(fields['port']);
       if (typeof fields['address'] !== 'string' || !(port > 0 && port < 65_536)) continue;
       found[name] = { Address: fields['address'], Port: port };
     }
     return found;
   }
+}
+
+/** In HCL, a map may be a list of blocks. */
+function blocksOf(value: unknown): readonly (readonly [string, unknown])[] {
+  return [value].flat().flatMap((block) => Object.entries(recordOf(block)));
 }
 
 function lowerCased(record: OpaqueSettings): OpaqueSettings {

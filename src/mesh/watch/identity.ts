@@ -1,0 +1,71 @@
+/** What a proxy needs to act as a service: the roots, a certificate, and the intentions. */
+
+import type { IssuedCert } from '../../model/connect-ca.ts';
+import { type Intention, IntentionQueryRequest } from '../../model/intention.ts';
+import { unknownConditions } from '../../model/intention-enforced.ts';
+import { CONNECT_CA_ROOTS } from '../../rpc/methods/connect-ca.ts';
+import { INTENTION_MATCH } from '../../rpc/methods/intention.ts';
+import type { MeshCertificate } from '../xds/sidecar/tls.ts';
+import { keepCertificate } from './certificate.ts';
+import type { Follow } from './gathered-reads.ts';
+import { localRead, query, type WatchDeps } from './watch.ts';
+
+export interface Roots {
+  readonly trustDomain: string;
+  readonly pem: string;
+  /** A new datacenter has no certificate authority for a while. */
+  readonly canSign: boolean;
+}
+
+export const NO_ROOTS: Roots = { trustDomain: '', pem: '', canSign: false };
+
+export function rootsOf(deps: WatchDeps): Follow<Roots> {
+  return query(deps, CONNECT_CA_ROOTS, localRead(deps), (answer) => ({
+    trustDomain: answer.TrustDomain,
+    pem: (answer.Roots ?? []).map(({ RootCert }) => withNewline(RootCert)).join(''),
+    canSign: answer.ActiveRootID !== '',
+  }));
+}
+
+/** `hosts` are further names in the certificate. */
+export function certificateOf(
+  deps: WatchDeps,
+  service: string,
+  hosts: readonly string[] = [],
+): Follow<IssuedCert> {
+  const key = `certificate ${JSON.stringify([service, hosts])}`;
+  return (changed) => deps.reads.share(key, changed, keepCertificate(deps, service, hosts));
+}
+
+export function meshCertificate(issued: IssuedCert, roots: Roots): MeshCertificate {
+  return {
+    chainPem: withNewline(issued.CertPEM),
+    keyPem: withNewline(issued.PrivateKeyPEM),
+    rootsPem: roots.pem,
+  };
+}
+
+/** The intentions that match a service. `proxy` is the ID for the log. */
+export function intentionsTo(
+  deps: WatchDeps,
+  service: string,
+  proxy: string,
+): Follow<readonly Intention[]> {
+  const Match = { Type: 'destination', Entries: [{ Namespace: 'default', Name: service }] };
+  const request = { ...IntentionQueryRequest.zero(), ...localRead(deps), Match };
+  let logged = '';
+  return query(deps, INTENTION_MATCH, request, ({ Matches }) => {
+    const intentions = Matches?.[0] ?? [];
+    const fields = unknownConditions(intentions);
+    if (fields.length > 0 && fields.join() !== logged) {
+      const text = 'intentions with unsupported fields deny: remove the fields to allow calls';
+      deps.log.warn(text, { proxy, fields });
+    }
+    logged = fields.join();
+    return intentions;
+  });
+}
+
+function withNewline(pem: string): string {
+  return pem === '' || pem.endsWith('\n') ? pem : `${pem}\n`;
+}

@@ -1,0 +1,100 @@
+/** The listeners of an ingress gateway: one for each port of its entry, at each of its addresses. */
+
+import type { GatewayTls, SecretSource } from '../../../model/gateway-entries.ts';
+import { withAccessLogs } from '../access-logs.ts';
+import {
+  type FilterChain,
+  type Listener,
+  milliseconds,
+  socketAddress,
+  TLS_INSPECTOR,
+  tcpProxy,
+} from '../envoy.ts';
+import { addressesToBind } from '../gateway/addresses.ts';
+import { readGatewayOptions } from '../gateway/options.ts';
+import { statisticsName } from '../names.ts';
+import { httpFilter } from '../sidecar/http.ts';
+import { isHttp, readSidecarOptions } from '../sidecar/options.ts';
+import { tracingOf } from '../sidecar/public-listener.ts';
+import { firstCluster } from '../sidecar/targets.ts';
+import { commonContext, parametersOf, serverTls } from '../sidecar/tls.ts';
+import {
+  type IngressPort,
+  type IngressState,
+  type RoutedService,
+  routesName,
+  serverNamesOf,
+} from './state.ts';
+
+type Port = IngressPort<RoutedService>;
+
+const SDS_TIMEOUT_MS = 5_000;
+
+export function ingressListeners(state: IngressState, ports: readonly Port[]): readonly Listener[] {
+  const bound = addressesToBind(state.proxy, readGatewayOptions(state.proxy.config));
+  const addresses = new Set(bound.map(([, { Address }]) => Address));
+  return ports.flatMap((port) => {
+    const byRequest = isHttp(port.protocol);
+    const filterChains = byRequest ? httpChains(state, port) : tcpChains(state, port);
+    const name = byRequest ? port.protocol : port.services[0]?.name;
+    const readsNames = filterChains.some(({ filterChainMatch }) => filterChainMatch !== undefined);
+    return Array.from(addresses, (address) => {
+      const listener: Listener = {
+        name: `${name}:${address}:${port.port}`,
+        address: socketAddress(address, port.port),
+        filterChains,
+        ...(readsNames && { listenerFilters: [TLS_INSPECTOR] }),
+        trafficDirection: 'OUTBOUND',
+      };
+      return withAccessLogs(listener, state.accessLogs);
+    });
+  });
+}
+
+function tcpChains(state: IngressState, { services, tls, protocol }: Port): readonly FilterChain[] {
+  return services.slice(0, 1).map(({ chain }) => {
+    const statPrefix = `upstream.${statisticsName(chain.ServiceName, chain.Datacenter)}`;
+    return {
+      filters: [tcpProxy(firstCluster(chain), statPrefix)],
+      ...secured(state, tls, protocol),
+    };
+  });
+}
+
+/** A service with its own certificate has its own chain. All others share the last one. */
+function httpChains(state: IngressState, { port, protocol, ...own }: Port): readonly FilterChain[] {
+  const tracing = tracingOf(readSidecarOptions(state.proxy.config ?? {}));
+  const chain = (routes: string, tls: GatewayTls): FilterChain => ({
+    filters: [httpFilter({ protocol, statPrefix: `ingress_upstream_${routes}`, routes, tracing })],
+    ...secured(state, tls, protocol),
+  });
+  const separate = own.services.flatMap((service) => {
+    if (service.tls === null) return [];
+    const filterChainMatch = { serverNames: serverNamesOf(service) };
+    return [{ filterChainMatch, ...chain(routesName(port, service), service.tls) }];
+  });
+  if (separate.length === own.services.length) return separate;
+  return [...separate, chain(routesName(port), own.tls)];
+}
+
+function secured(
+  { certificate }: IngressState,
+  tls: GatewayTls,
+  protocol: string,
+): Pick<FilterChain, 'transportSocket'> {
+  if (tls.SDS === null && !tls.Enabled) return {};
+  const context =
+    tls.SDS === null
+      ? commonContext(certificate, tls, {})
+      : { tlsParams: parametersOf(tls), tlsCertificateSdsSecretConfigs: [secretOf(tls.SDS)] };
+  return { transportSocket: serverTls(context, protocol, 'not required') };
+}
+
+function secretOf({ ClusterName, CertResource }: SecretSource): object {
+  const service = {
+    envoyGrpc: { clusterName: ClusterName },
+    timeout: milliseconds(SDS_TIMEOUT_MS),
+  };
+  const apiConfigSource = { apiType: 'GRPC', transportApiVersion: 'V3', grpcServices: [service] };
+  return { name: CertResource, sdsConfig: { apiConfigSource, resourceApiVersion: 'V3' } };
+}

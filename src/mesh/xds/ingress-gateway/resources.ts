@@ -1,0 +1,53 @@
+/**
+ * The configuration of an Envoy that is an ingress gateway. Towards the mesh it is a sidecar whose
+ * upstreams are the services of its listeners.
+ */
+
+import type { IngressLimits } from '../../../model/gateway-entries.ts';
+import type { OpaqueMap } from '../../../model/opaque.ts';
+import { upstreamClusters } from '../sidecar/clusters.ts';
+import type { LastingResources } from '../sidecar/resources.ts';
+import { ingressListeners } from './listeners.ts';
+import { ingressRoutes } from './routes.ts';
+import { type IngressState, routedPorts } from './state.ts';
+
+export function lastingIngressResources(state: IngressState): LastingResources {
+  const ports = routedPorts(state);
+  return {
+    clusters: distinctClusters(state),
+    listeners: ingressListeners(state, ports),
+    routes: ports.flatMap(ingressRoutes),
+  };
+}
+
+/** The chains of several services may lead to one cluster. It has the limits of its own service. */
+function distinctClusters(state: IngressState): LastingResources['clusters'] {
+  const clusters = new Map<string, LastingResources['clusters'][number]>();
+  for (const upstream of state.upstreams) {
+    for (const cluster of upstreamClusters({ ...state, upstreams: [upstream] })) {
+      const isOwn = `.${cluster.name.replace(/.*~/, '')}`.includes(`.${upstream.id}.default.`);
+      if (isOwn || !clusters.has(cluster.name)) clusters.set(cluster.name, cluster);
+    }
+  }
+  return [...clusters.values()];
+}
+
+/** The limits of a service, or else the defaults, as the `Config` of an upstream. */
+export function limitsAsConfig(own: IngressLimits, defaults: IngressLimits | null): OpaqueMap {
+  const [check, usual] = [own.PassiveHealthCheck, defaults?.PassiveHealthCheck];
+  return {
+    limits: {
+      MaxConnections: own.MaxConnections || defaults?.MaxConnections || null,
+      MaxPendingRequests: own.MaxPendingRequests || defaults?.MaxPendingRequests || null,
+      MaxConcurrentRequests: own.MaxConcurrentRequests || defaults?.MaxConcurrentRequests || null,
+    },
+    passive_health_check: {
+      Interval: check?.Interval || usual?.Interval || null,
+      MaxFailures: check?.MaxFailures || usual?.MaxFailures || null,
+      EnforcingConsecutive5xx:
+        check?.EnforcingConsecutive5xx ?? usual?.EnforcingConsecutive5xx ?? null,
+      MaxEjectionPercent: check?.MaxEjectionPercent ?? usual?.MaxEjectionPercent ?? null,
+      BaseEjectionTime: check?.BaseEjectionTime ?? usual?.BaseEjectionTime ?? null,
+    },
+  };
+}

@@ -1,0 +1,29 @@
+/** Makes the complete configuration of an Envoy that is a terminating gateway. */
+
+import type { ProxyResources } from '../envoy.ts';
+import { readGatewayOptions } from '../gateway/options.ts';
+import { withHostNames } from '../host-names.ts';
+import type { LastingResources } from '../sidecar/resources.ts';
+import { externalCluster, externalEndpoints } from './clusters.ts';
+import { terminatingListeners, terminatingRoutes } from './listeners.ts';
+import { destinationsOf, type TerminatingState } from './state.ts';
+
+/** The resources that stay the same while each service has some instance. */
+export function lastingTerminatingResources(state: TerminatingState): LastingResources {
+  const options = readGatewayOptions(state.proxy.config);
+  const destinations = destinationsOf(state);
+  return {
+    clusters: destinations.map((one) => externalCluster(one, options)),
+    listeners: terminatingListeners(state, destinations, options),
+    routes: destinations.flatMap(terminatingRoutes),
+  };
+}
+
+export function terminatingResources(
+  state: TerminatingState,
+  lasting: LastingResources,
+): ProxyResources {
+  const { dnsDiscovery } = readGatewayOptions(state.proxy.config);
+  const endpoints = destinationsOf(state).map(externalEndpoints);
+  return { ...lasting, ...withHostNames({ clusters: lasting.clusters, endpoints }, dnsDiscovery) };
+}
