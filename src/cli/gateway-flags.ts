@@ -6,9 +6,11 @@
 import { parseGoDuration } from '../base/go/duration.ts';
 import { NS_PER_MS } from '../base/time.ts';
 import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
+import type { Address } from '../federation/gateway/instances.ts';
 import {
   GatewayArgumentError,
   makeRegistration,
+  parseAddress,
   type Registration,
 } from '../federation/gateway/registration.ts';
 import type { World } from '../world/world.ts';
@@ -17,7 +19,11 @@ import { CommandError } from './command.ts';
 export const DEFAULT_GATEWAY_SERVICE = 'mesh-gateway';
 
 export const GATEWAY_FLAGS: readonly FlagSpec[] = [
-  { name: 'gateway', kind: 'string', help: 'Kind of the gateway: `mesh`.' },
+  {
+    name: 'gateway',
+    kind: 'string',
+    help: 'Kind of the gateway: `mesh`; with Envoy also `ingress` or `terminating`.',
+  },
   { name: 'mesh-gateway', kind: 'bool', help: 'Old form of -gateway=mesh.' },
   {
     name: 'register',
@@ -32,8 +38,7 @@ export const GATEWAY_FLAGS: readonly FlagSpec[] = [
   {
     name: 'service',
     kind: 'string',
-    help: 'Name of the gateway as a service.',
-    fallback: DEFAULT_GATEWAY_SERVICE,
+    help: 'Name of the gateway as a service; by default its kind, such as `mesh-gateway`.',
   },
   {
     name: 'proxy-id',
@@ -75,6 +80,7 @@ export function checkGatewayFlags(flags: Flags): GatewayWish {
     if (kind !== 'mesh') throw refusal("'-expose-servers' can only be used for mesh gateways");
     if (!registers) throw refusal("'-expose-servers' requires '-register'");
   }
+  if (kind === 'api') throw refusal('mobius has no API gateways: use -gateway=ingress');
   if (kind !== '' && !['terminating', 'mesh', 'ingress'].includes(kind)) {
     throw refusal('Gateway must be one of: terminating, mesh, or ingress');
   }
@@ -83,8 +89,12 @@ export function checkGatewayFlags(flags: Flags): GatewayWish {
 }
 
 /** The registration that the flags describe. */
-export function registrationOf(flags: Flags, world: Pick<World, 'network'>): Registration {
-  const service = flags.string('service') || DEFAULT_GATEWAY_SERVICE;
+export function registrationOf(
+  flags: Flags,
+  world: Pick<World, 'network'>,
+  usualName = DEFAULT_GATEWAY_SERVICE,
+): Registration {
+  const service = flags.string('service') || usualName;
   const deregisterAfter = flags.string('deregister-after-critical') ?? '6h';
   durationMs(flags, 'deregister-after-critical', '6h');
   const request = {
@@ -96,8 +106,17 @@ export function registrationOf(flags: Flags, world: Pick<World, 'network'>): Reg
     exposesServers: flags.bool('expose-servers'),
     deregisterAfter,
   };
+  return orRefusal(() => makeRegistration(request, world.network.interfaces()));
+}
+
+/** The value of `-address`; without the flag, its host is ''. */
+export function lanAddressOf(flags: Flags, world: Pick<World, 'network'>): Address {
+  return orRefusal(() => parseAddress(flags.string('address') ?? '', world.network.interfaces()));
+}
+
+function orRefusal<Result>(make: () => Result): Result {
   try {
-    return makeRegistration(request, world.network.interfaces());
+    return make();
   } catch (error) {
     if (error instanceof GatewayArgumentError) throw refusal(error.message, error);
     throw error;

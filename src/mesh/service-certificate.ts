@@ -14,8 +14,9 @@ import type { RpcCaller } from '../rpc/method.ts';
 import { CONNECT_CA_ROOTS, CONNECT_CA_SIGN } from '../rpc/methods/connect-ca.ts';
 import { sequence } from '../wire/tls/pki/der.ts';
 import { createKey } from '../wire/tls/pki/keys.ts';
+import { dnsName } from '../wire/tls/pki/name-constraints.ts';
 import { createRequest } from '../wire/tls/pki/request.ts';
-import { attribute, dnsName, extension, OID, uriName } from '../wire/tls/pki/x509.ts';
+import { attribute, extension, OID, uriName } from '../wire/tls/pki/x509.ts';
 import type { Clock, Random } from '../world/world.ts';
 
 const POLL_NS = 600e9;

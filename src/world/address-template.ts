@@ -114,7 +114,7 @@ function steps(): readonly [string, TemplateFunction][] {
 }
 
 /** The built-in functions of Go's template language that address templates can use. */
-const LANGUAGE: readonly [string, TemplateFunction][] = [
+export const LANGUAGE: readonly [string, TemplateFunction][] = [
   ['printf', (format, ...values) => formatted(text(format), values)],
   ['print', (...values) => values.map(printed).join('')],
   ['len', (value) => (isList(value) ? value.length : text(value).length)],
@@ -128,7 +128,7 @@ const LANGUAGE: readonly [string, TemplateFunction][] = [
 
 function attributeOf(name: string, item: Value | undefined): string {
   if (!isList(item)) {
-    if (typeof item === 'object') return attribute(item, name);
+    if (typeof item === 'object' && 'address' in item) return attribute(item, name);
     return fail(`unable to obtain attribute ${name} from ${JSON.stringify(item)}`);
   }
   const [first] = item;

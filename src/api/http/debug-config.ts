@@ -92,7 +92,10 @@ function network({ addresses, ports, translateWanAddresses }: AgentPlan): Settin
     ExposeMaxPort: ports.expose?.max ?? 0,
     ExposeMinPort: ports.expose?.min ?? 0,
     GRPCAddrs: listeners(addresses.grpc, ports.grpc),
-    GRPCPort: ports.grpc ?? -1,
+    // Programs that take the agent for a Consul before 1.14 look for the port with TLS here too.
+    GRPCPort: ports.grpc ?? ports.grpcTls ?? -1,
+    GRPCTLSAddrs: listeners(addresses.grpcTls, ports.grpcTls),
+    GRPCTLSPort: ports.grpcTls ?? -1,
     HTTPAddrs: listeners(addresses.http, ports.http),
     HTTPPort: ports.http ?? -1,
     HTTPSAddrs: listeners(addresses.https, ports.https),

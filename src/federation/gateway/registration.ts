@@ -143,7 +143,7 @@ export function listenAddresses(service: {
  * Parses `ip`, `ip:port`, `[ip6]:port` or `host:port`; '' gives an empty host. Templates are
  * expanded.
  */
-function parseAddress(given: string, interfaces: readonly HostInterface[]): Address {
+export function parseAddress(given: string, interfaces: readonly HostInterface[]): Address {
   if (given === '') return { host: '', port: GATEWAY_PORT };
   const refuse = (reason: string): GatewayArgumentError =>
     new GatewayArgumentError(`Error parsing address ${JSON.stringify(given)}: ${reason}`);

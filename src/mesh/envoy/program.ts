@@ -10,6 +10,9 @@ const SIGNAL_EXIT = 128;
 /** Passed on. At SIGUSR1, Envoy opens its access logs again. */
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR1'] as const;
 
+/** Arguments with which the caller decides about hot restarts. */
+const HOT_RESTART = /^--(restart-epoch|disable-hot-restart)(=|$)/;
+
 /** The first `envoy` in the folders of `path`; `undefined` if there is none. */
 export async function findEnvoy(path: string, disk: Disk): Promise<string | undefined> {
   for (const folder of path.split(delimiter).filter((name) => name !== '')) {
@@ -94,7 +97,9 @@ function guard(pid: number): () => void {
 /** Runs Envoy until it ends, and resolves to its exit code. */
 export async function runEnvoy({ binary, bootstrap, args }: EnvoyRun): Promise<number> {
   const feeder = await feed(bootstrap);
-  const child = spawn(binary, ['--config-path', feeder.path, '--disable-hot-restart', ...args], {
+  // Without this flag, two Envoys on one host take each other for a restart. Envoy refuses it twice.
+  const restarts = args.some((arg) => HOT_RESTART.test(arg)) ? [] : ['--disable-hot-restart'];
+  const child = spawn(binary, ['--config-path', feeder.path, ...restarts, ...args], {
     stdio: 'inherit',
   });
   const endGuard = child.pid === undefined ? () => {} : guard(child.pid);

@@ -39,7 +39,13 @@ function serviceEndpoints(
     return members.flatMap(({ cluster, target }, at) => {
       const [name, way] = [userName ?? cluster, ways[at]];
       const isDirect = gatewayDatacenter(target, state.datacenter) === undefined;
-      if (way !== undefined) return [assignment(name, wayEndpoints(way, state.datacenter, isDirect ? 'instances' : 'gateways'))];
+      if (way !== undefined)
+        return [
+          assignment(
+            name,
+            wayEndpoints(way, state.datacenter, isDirect ? 'instances' : 'gateways'),
+          ),
+        ];
       // Envoy keeps the endpoints that it has. If it has none, a cluster with failover must not
       // wait for a datacenter that does not answer.
       return members.length === 1 ? [] : [{ ...assignment(name, []), isPlaceholder: true }];
@@ -47,7 +53,11 @@ function serviceEndpoints(
   });
 }
 
-function wayEndpoints({ hops, onlyPassing, usable }: Way, own: string, kind: HopKind): readonly LbEndpoint[] {
+function wayEndpoints(
+  { hops, onlyPassing, usable }: Way,
+  own: string,
+  kind: HopKind,
+): readonly LbEndpoint[] {
   const endpoints = endpointsOf(hops, own, onlyPassing, kind);
   if (usable === 'healthy') return endpoints;
   const healthStatus = usable === 'all' ? 'HEALTHY' : 'UNHEALTHY';
