@@ -4,6 +4,7 @@ import type { AnyStateMachine } from 'xstate';
 import { agentMachine } from './agent/agent.ts';
 import { autoConfigMachine } from './agent/auto-config.ts';
 import { autoEncryptMachine } from './agent/auto-encrypt.ts';
+import { certificateRenewalMachine } from './agent/certificate-renewal.ts';
 import { checkMachine } from './agent/check.ts';
 import { checksMachine } from './agent/checks.ts';
 import { coordinateSenderMachine } from './agent/coordinate-sender.ts';
@@ -68,6 +69,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   memberReconcilerMachine,
   connectCaMachine,
   configBootstrapMachine,
+  certificateRenewalMachine,
   periodicDutyMachine,
   tombstoneGcMachine,
   coordinateBatcherMachine,

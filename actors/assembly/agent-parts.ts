@@ -25,6 +25,7 @@ import { clientParts } from './client-parts.ts';
 import type { Foundation } from './foundation.ts';
 import { joinParts } from './join-parts.ts';
 import { localParts } from './local-parts.ts';
+import { managedParts } from './managed-parts.ts';
 import { lanParts } from './pools.ts';
 import { serverParts } from './server-parts.ts';
 import { namesIn, type TreeParts } from './tree.ts';
@@ -89,7 +90,11 @@ export async function agentParts(base: Foundation, control: AgentControl): Promi
     state: server?.state ?? [],
     server: server?.children ?? [],
     pools: [...(server?.wan ?? []), lan.transport, lan.pool],
-    local: [...local.children, ...coordinateParts(base, caller)],
+    local: [
+      ...local.children,
+      ...coordinateParts(base, caller),
+      ...managedParts(base, server?.store),
+    ],
     listeners,
     joiners: joinParts(base, server),
   };

@@ -25,6 +25,7 @@ import type { AutopilotBoard } from '../leader/autopilot.ts';
 import { caughtUpSinceStart } from '../server/caught-up.ts';
 import { autoConfigFacts } from './auto-config-facts.ts';
 import type { Foundation } from './foundation.ts';
+import { invitingFacts } from './managed-parts.ts';
 
 const FIRE_TIMEOUT_MS = 10_000;
 /** Longer than a query of a pool takes: 16 gossip intervals for each digit of the pool size. */
@@ -57,6 +58,7 @@ export function endpointDeps(sources: EndpointSources): EndpointDeps {
     },
     autoEncrypt: base.plan.autoEncrypt.allowTls ? base.tls : null,
     autoConfig: autoConfigFacts(base),
+    inviting: invitingFacts(base),
     status: sources.status,
     store: sources.store,
     rpc: sources.rpc,

@@ -6,6 +6,7 @@
 import type { AgentTokens } from '../../src/acl/agent-tokens.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { Role } from '../../src/federation/charter/role.ts';
+import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
 import type { FetchLimit } from '../../src/rpc/fetch-limit.ts';
 import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import { addressTest, filteredNetwork } from '../../src/world/filtered-network.ts';
@@ -26,6 +27,8 @@ export interface Foundation {
   readonly log: Log;
   /** Set for `auto_config.enabled`. */
   readonly readWith?: ReadWith;
+  /** Set on a node of a federation that `start` has set up. */
+  readonly managed?: ManagedNode | undefined;
   readonly bus: Bus;
   readonly nodeId: string;
   readonly tls: TlsConfigurator;

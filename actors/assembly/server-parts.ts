@@ -66,6 +66,7 @@ import { federationParts } from './federation-parts.ts';
 import { type Foundation, worldAccepting } from './foundation.ts';
 import { leaderSpec, storeDuties } from './leader-parts.ts';
 import { linksSpec } from './link-parts.ts';
+import { joinService, withFounding } from './managed-parts.ts';
 import { wanParts } from './pools.ts';
 import { type PrimaryParts, primaryParts } from './primary-parts.ts';
 import { type RpcParts, type ServerRpcParts, serverRpcParts } from './rpc-parts.ts';
@@ -154,7 +155,7 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
         status,
         addServerMetrics(base.metrics, status, () => board.state),
       ),
-      leaderSpec(base, { ...raft, barrier: primary.barrier }, () => [
+      leaderSpec(base, { ...raft, barrier: withFounding(deps, primary.barrier) }, () => [
         ...storeDuties(base, raft),
         ...tokenDuties(base, raft),
         autopilotDuty(base, raft, rpc, board),
@@ -167,7 +168,7 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
           links: base.views.links,
         }),
       ]),
-      portSpec(base, { ...rpc, snapshots }, grpcServer(base, rpc, deps), refusalOf),
+      portSpec(base, { ...rpc, snapshots }, deps, refusalOf),
     ],
     wan: [
       ...(wan === undefined ? [] : [wan.transport]),
@@ -369,9 +370,10 @@ const noGrpc = (): Promise<void> =>
 function portSpec(
   base: Foundation,
   rpc: ServerParts['rpc'],
-  grpc: GrpcServer,
+  deps: EndpointDeps,
   refusalOf: PeerRefusal,
 ): ChildSpec {
+  const grpc = grpcServer(base, rpc, deps);
   const { plan, bus, log, tls } = base;
   const portLog = log.child('alpn-listener');
   let { limits } = plan;
@@ -387,6 +389,7 @@ function portSpec(
       refusalOf,
       serveGrpc: plan.limits.streaming ? (stream) => grpc.serve(stream) : noGrpc,
       serveSnapshot: snapshotServer(base, rpc.snapshots),
+      serveJoin: joinService(deps),
       gossip: plan.connect.meshGatewayWanFederation ? 'taken' : 'refused',
       reconfigure: (read) => {
         limits = read.limits;

@@ -10,6 +10,7 @@ import type { HttpContext } from '../../src/api/http/context.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { ReadAgain } from '../../src/config/reload.ts';
 import { Role } from '../../src/federation/charter/role.ts';
+import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
 import { FetchLimit } from '../../src/rpc/fetch-limit.ts';
 import type { TlsMaterial } from '../../src/wire/tls/configurator.ts';
 import { boundNetwork } from '../../src/world/bound-network.ts';
@@ -43,6 +44,8 @@ export interface StartRequest {
   readonly readAgain?: () => Promise<ReadAgain>;
   /** Needed for `auto_config.enabled`. */
   readonly readWith?: ReadWith;
+  /** The folder of a node that `start` has set up: it renews its certificate, and may invite. */
+  readonly managed?: ManagedNode | undefined;
   /** Loopback address of the inspector; absent: it is not started. */
   readonly inspectAt?: Endpoint;
 }
@@ -137,6 +140,7 @@ async function layFoundation({
   world,
   log,
   readWith,
+  managed,
   sent,
   bus,
 }: Beginning): Promise<Foundation> {
@@ -160,6 +164,7 @@ async function layFoundation({
     clusterWorld: { ...world, network: boundNetwork(world.network, plan.addresses.bind) },
     log,
     ...(readWith && { readWith }),
+    managed,
     bus,
     nodeId,
     tls,

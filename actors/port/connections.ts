@@ -13,6 +13,8 @@ import type {
 } from '../../machines/port/connection.types.ts';
 import type { Post } from '../../machines/routes.ts';
 import { textOf } from '../../src/base/errors/text.ts';
+import { JOIN_ALPN } from '../../src/federation/joining/channel.ts';
+import { offeredProtocols } from '../../src/server/port/hello.ts';
 import { receivePackets } from '../../src/server/port/packet-link.ts';
 import { refusalLog } from '../../src/server/port/refusal-log.ts';
 import { WatchedStream } from '../../src/server/port/watched-stream.ts';
@@ -61,6 +63,7 @@ export function createPortCounts(): PortCounts {
       raft: 0,
       'rpc-multi': 0,
       'rpc-insecure': 0,
+      join: 0,
       snapshot: 0,
       grpc: 0,
       'gossip-packet': 0,
@@ -82,6 +85,8 @@ export interface PortConnectionsOptions {
   readonly serveGrpc: (stream: ByteStream) => Promise<void>;
   /** Serves a connection on which a client saves or restores one snapshot. */
   readonly serveSnapshot: (stream: ByteStream) => void;
+  /** Serves an invited host, which has no certificate yet. Absent: such hosts are refused. */
+  readonly serveJoin?: ((stream: ByteStream) => Promise<void>) | undefined;
   readonly gossip: 'taken' | 'refused';
   readonly perClientMax?: () => number;
   readonly handshakeTimeoutMs?: number;
@@ -213,12 +218,16 @@ export class PortConnections {
   async #startTls(id: number, connection: Unsorted, mode: TlsMode): Promise<void> {
     const { tls, network } = this.#options;
     const timeoutMs = this.#options.handshakeTimeoutMs ?? HANDSHAKE_TIMEOUT_MS;
-    const options = tlsOptions(tls, mode, timeoutMs);
+    giveBack(connection, mode === 'native' ? 0 : 1);
+    const left = (): void => connection.send({ type: 'peer.left' });
+    const mayJoin = mode === 'native' && this.#options.serveJoin !== undefined;
+    const joins = mayJoin && (await offeredProtocols(connection.stream, left)).includes(JOIN_ALPN);
+    if (!this.#unsorted.has(id)) return;
+    const options = joins ? joinOptions(tls, timeoutMs) : tlsOptions(tls, mode, timeoutMs);
     if (options === undefined) {
       connection.send({ type: 'tls.failed', text: 'there is no certificate any more' });
       return;
     }
-    giveBack(connection, mode === 'native' ? 0 : 1);
     try {
       const secure = await network.tlsServer(connection.stream, options);
       if (!this.#unsorted.has(id)) {
@@ -284,6 +293,11 @@ export class PortConnections {
         break;
       case 'rpc-insecure':
         rpc.serveInsecure(stream);
+        break;
+      case 'join':
+        this.#options
+          .serveJoin?.(stream)
+          .catch((error) => this.#logRefusal(stream.remote, textOf(error)));
         break;
       case 'raft':
         post.send('raft', { type: 'raft.accepted', stream });
@@ -367,6 +381,12 @@ function tlsOptions(
 ): TlsServerOptions | undefined {
   if (mode === 'native') return tls.incomingAlpn(timeoutMs);
   return mode === 'insecure' ? tls.incomingInsecure(timeoutMs) : tls.incomingRpc(timeoutMs);
+}
+
+/** No certificate is requested, and no other protocol can be negotiated. */
+function joinOptions(tls: TlsConfigurator, timeoutMs: number): TlsServerOptions | undefined {
+  const options = tls.incomingInsecure(timeoutMs);
+  return options && { ...options, alpn: [JOIN_ALPN] };
 }
 
 /** Behind a gateway all peers have the same address, so there the certificate identifies them. */

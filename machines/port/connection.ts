@@ -40,6 +40,7 @@ const BY_ALPN: ReadonlyMap<string, PortProtocol> = new Map([
   ['consul/rpc-grpc', 'grpc'],
   ['consul/wan-gossip/packet', 'gossip-packet'],
   ['consul/wan-gossip/stream', 'gossip-stream'],
+  ['mobius/join', 'join'],
 ]);
 
 /** Reasons of refusal, in Consul's words where Consul has a text. */

@@ -6,6 +6,7 @@ export type PortProtocol =
   | 'raft'
   | 'rpc-multi'
   | 'rpc-insecure'
+  | 'join'
   | 'snapshot'
   | 'grpc'
   | 'gossip-packet'

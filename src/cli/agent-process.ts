@@ -33,6 +33,12 @@ export interface AgentSurroundings {
   readonly abort: () => void;
 }
 
+export interface StartSurroundings extends AgentSurroundings {
+  readonly output: 'terminal' | 'pipe';
+  /** The command that started this program. */
+  readonly program: string;
+}
+
 export interface AgentRun {
   readonly plan: AgentPlan;
   readonly material: TlsMaterial;
@@ -42,6 +48,7 @@ export interface AgentRun {
   readonly readAgain?: () => Promise<ReadAgain>;
   /** Reads the configuration with settings from servers as defaults (`auto_config`). */
   readonly readWith?: StartRequest['readWith'];
+  readonly managed?: StartRequest['managed'];
   readonly inspectAt: Endpoint | undefined;
   /** Called as soon as the agent serves requests. A rejection does not end the agent. */
   readonly started: (agent: RunningAgent) => void;
@@ -59,6 +66,7 @@ export async function runAgent(surroundings: AgentSurroundings, run: AgentRun): 
       material,
       world,
       log,
+      managed: run.managed,
       ...(readAgain === undefined ? {} : { readAgain }),
       ...(readWith === undefined ? {} : { readWith }),
       ...(inspectAt === undefined ? {} : { inspectAt }),

@@ -21,9 +21,9 @@ export interface NodeFacts {
   };
 }
 
-const DEFAULT_API = 'http://127.0.0.1:8500';
+export const DEFAULT_API = 'http://127.0.0.1:8500';
 
-function apiOf({ addresses, ports }: AgentPlan): string {
+export function apiOf({ addresses, ports }: AgentPlan): string {
   const [host = ''] = addresses.http;
   return `http://${host.includes(':') ? `[${host}]` : host}:${ports.http}`;
 }

@@ -27,6 +27,7 @@ import { HEALTH_ROUTES } from './handlers/health.ts';
 import { INTENTION_ROUTES } from './handlers/intentions.ts';
 import { INTERNAL_UI_ROUTES } from './handlers/internal-ui.ts';
 import { INTERNAL_UI_SERVICE_ROUTES } from './handlers/internal-ui-services.ts';
+import { INVITATION_ROUTES } from './handlers/invitations.ts';
 import { KEYRING_ROUTES } from './handlers/keyring.ts';
 import { KV_ROUTES } from './handlers/kv.ts';
 import { KV_SEARCH_ROUTES } from './handlers/kv-search.ts';
@@ -75,6 +76,7 @@ export const HTTP_ROUTE_TABLE: RouteTable<HttpContext> = new RouteTable(
     ...FEDERATION_STATUS_ROUTES,
     watchRoute(() => HTTP_ROUTE_TABLE),
     allDatacentersRoute(() => HTTP_ROUTE_TABLE),
+    ...INVITATION_ROUTES,
     ...CONFIG_ROUTES,
     ...CONNECT_CA_ROUTES,
     ...CONNECT_LEAF_ROUTES,

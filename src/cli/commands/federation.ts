@@ -3,8 +3,13 @@
 import type { World } from '../../world/world.ts';
 import type { Command } from '../command.ts';
 import { federationExplainCommand } from './federation-explain.ts';
+import { invitationCommands } from './federation-invite.ts';
 import { federationStatusCommand } from './federation-status.ts';
 
 export function federationCommands(world: World): readonly Command[] {
-  return [federationStatusCommand(world), federationExplainCommand(world.disk)];
+  return [
+    federationStatusCommand(world),
+    federationExplainCommand(world.disk),
+    ...invitationCommands(world),
+  ];
 }

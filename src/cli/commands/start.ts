@@ -17,8 +17,10 @@ import { STATUS_LEADER } from '../../rpc/methods/status.ts';
 import type { Log } from '../../world/log/log.ts';
 import { pause } from '../../world/pause.ts';
 import type { World } from '../../world/world.ts';
-import { type AgentSurroundings, openLogOf, runAgent } from '../agent-process.ts';
+import { openLogOf, runAgent, type StartSurroundings } from '../agent-process.ts';
 import { type Command, CommandError } from '../command.ts';
+import { FEDERATION_FLAGS, isFederated } from '../federated/flags.ts';
+import { startFederated } from '../federated/start.ts';
 import { otherFolder, readyFields, refusalText, welcome } from '../first-steps.ts';
 import { inspectAddress, inspectFlags } from '../inspect-flags.ts';
 
@@ -32,7 +34,7 @@ const FLAGS: readonly FlagSpec[] = [
   {
     name: 'address',
     kind: 'string',
-    help: 'Loopback address of the node.',
+    help: 'Address of the node: loopback, or in a federation any of the host (default there: its private one).',
     fallback: DEFAULT_ADDRESS,
   },
   {
@@ -41,6 +43,7 @@ const FLAGS: readonly FlagSpec[] = [
     help: 'Folder for the data; made when missing.',
     fallback: DEFAULT_FOLDER,
   },
+  ...FEDERATION_FLAGS,
   { name: 'log-json', kind: 'bool', help: 'Write JSON lines on a terminal too.' },
   {
     name: 'log-level',
@@ -50,27 +53,25 @@ const FLAGS: readonly FlagSpec[] = [
   ...inspectFlags('agent'),
 ];
 
-export interface StartSurroundings extends AgentSurroundings {
-  readonly output: 'terminal' | 'pipe';
-  /** The command that started this program. */
-  readonly program: string;
-}
-
 export function startCommand(surroundings: StartSurroundings): Command {
   const { world, hostname, program } = surroundings;
   return {
     path: ['start'],
-    synopsis: 'Starts one server on this machine, without any configuration (also: no command)',
+    synopsis:
+      'Starts a server without any configuration, alone or in a federation (also: no command)',
     parameters: '',
     flags: FLAGS,
     async run(flags, terminal) {
+      const folder = flags.string('data-dir') ?? DEFAULT_FOLDER;
+      if (await isFederated(flags, world.disk, folder)) {
+        return startFederated(surroundings, { flags, terminal, folder, logging: logFlags(flags) });
+      }
       const loaded = await loadPlan(requestOf(flags, surroundings.output), world, hostname);
       if (!loaded.ok) {
         const isFolder = loaded.issues.some(({ key }) => key === 'data_dir');
         throw new CommandError(isFolder ? `${loaded.text}\n${otherFolder(program)}` : loaded.text);
       }
       const { plan } = loaded;
-      const folder = flags.string('data-dir') ?? DEFAULT_FOLDER;
       const log = openLogOf(surroundings, plan);
       const beganMs = world.clock.monotonic();
       const continues = await hasData(folder, world);
@@ -98,7 +99,7 @@ function requestOf(flags: Flags, output: StartSurroundings['output']): LoadReque
   if (!isLoopback(address)) {
     throw new CommandError(
       `-address must be a loopback address, got ${address}: whoever reaches this node may change ` +
-        'everything. `agent` runs servers for other machines, with encryption and certificates.',
+        'everything. With -wan-address the node has certificates and ACLs, and takes any address.',
     );
   }
   const settings: Fragment = new Map<string, unknown>([
@@ -108,8 +109,8 @@ function requestOf(flags: Flags, output: StartSurroundings['output']): LoadReque
     ['client_addr', address],
     ['ui_config.enabled', true],
     ['data_dir', flags.string('data-dir') ?? DEFAULT_FOLDER],
-    ['log_level', flags.string('log-level') ?? (output === 'terminal' ? 'warn' : 'info')],
-    ...(flags.has('log-json') ? [['log_json', flags.bool('log-json')] as const] : []),
+    ['log_level', output === 'terminal' ? 'warn' : 'info'],
+    ...logFlags(flags),
   ]);
   const none: Fragment = new Map();
   return {
@@ -120,6 +121,13 @@ function requestOf(flags: Flags, output: StartSurroundings['output']): LoadReque
     others: settings,
     pieces: [],
   };
+}
+
+function logFlags(flags: Flags): Fragment {
+  return new Map<string, unknown>([
+    ...(flags.has('log-level') ? [['log_level', flags.string('log-level')] as const] : []),
+    ...(flags.has('log-json') ? [['log_json', flags.bool('log-json')] as const] : []),
+  ]);
 }
 
 /** Whether the folder contains the data of a node. */

@@ -1,10 +1,11 @@
-/** `tls ca create` and `tls cert create`, with Consul's file names, numbering and messages. */
+/** `tls ca create`, `tls cert create` and `tls cert renew`, with Consul's file names and messages. */
 
 import { fileErrorText } from '../../base/errors/file.ts';
-import type { Flags } from '../../config/flag-syntax.ts';
+import { textOf } from '../../base/errors/text.ts';
+import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import type { CertificateRequest, Issued } from '../../wire/tls/pki/certificate.ts';
 import type { Clock, Disk, Random } from '../../world/world.ts';
-import { type Command, CommandError, type Terminal } from '../command.ts';
+import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 
 /** The parts of `World` that the commands use. */
 export interface TlsWorld {
@@ -24,6 +25,21 @@ const SERVER_WARNING = `==> WARNING: Server Certificates grants authority to bec
     cluster keeps, root keys and ACL tokens included. Give it to
     server hosts alone and guard it as you guard the CA key.
 `;
+
+const CA_FLAGS: readonly FlagSpec[] = [
+  {
+    name: 'ca',
+    kind: 'string',
+    help: 'Certificate file of the CA.',
+    fallback: '#DOMAIN#-agent-ca.pem',
+  },
+  {
+    name: 'key',
+    kind: 'string',
+    help: 'Key file of the CA.',
+    fallback: '#DOMAIN#-agent-ca-key.pem',
+  },
+];
 
 export function tlsCommands(world: TlsWorld): readonly Command[] {
   return [
@@ -80,20 +96,20 @@ export function tlsCommands(world: TlsWorld): readonly Command[] {
           kind: 'list',
           help: 'Further IP address in the certificate. May be repeated.',
         },
-        {
-          name: 'ca',
-          kind: 'string',
-          help: 'Certificate file of the CA.',
-          fallback: '#DOMAIN#-agent-ca.pem',
-        },
-        {
-          name: 'key',
-          kind: 'string',
-          help: 'Key file of the CA.',
-          fallback: '#DOMAIN#-agent-ca-key.pem',
-        },
+        ...CA_FLAGS,
       ],
       run: (flags, terminal) => createCertificateFiles(world, flags, terminal),
+    },
+    {
+      path: ['tls', 'cert', 'renew'],
+      synopsis: 'Renews certificates in place, with the same names and keys',
+      parameters: 'FILE...',
+      flags: [
+        { name: 'days', kind: 'int', help: 'Validity in days; by default that of the old one.' },
+        { name: 'domain', kind: 'string', help: 'Domain of the cluster.', fallback: 'consul' },
+        ...CA_FLAGS,
+      ],
+      run: (flags, terminal) => renewCertificateFiles(world, flags, terminal),
     },
   ];
 }
@@ -142,12 +158,7 @@ async function createCertificateFiles(
   const dc = flags.string('dc') ?? 'dc1';
   const domain = flags.string('domain') ?? 'consul';
   const files = await unusedFiles(world.disk, `${dc}-${kind}-${domain}`);
-  const caFile = (flags.string('ca') ?? '#DOMAIN#-agent-ca.pem').replace('#DOMAIN#', domain);
-  const keyFile = (flags.string('key') ?? '#DOMAIN#-agent-ca-key.pem').replace('#DOMAIN#', domain);
-  const ca = {
-    certPem: await readText(world.disk, caFile, 'Error reading CA'),
-    keyPem: await readText(world.disk, keyFile, 'Error reading CA key'),
-  };
+  const { ca, caFile, keyFile } = await readAuthority(world, flags);
   if (kind === 'server') terminal.out(SERVER_WARNING);
   terminal.out(`==> Using ${caFile} and ${keyFile}\n`);
   const { createCertificate, PkiError } = await pki();
@@ -162,6 +173,46 @@ async function createCertificateFiles(
     if (error instanceof PkiError) throw new CommandError(error.message, { cause: error });
     throw error;
   }
+}
+
+async function readAuthority(world: TlsWorld, flags: Flags) {
+  const domain = flags.string('domain') ?? 'consul';
+  const caFile = (flags.string('ca') ?? '#DOMAIN#-agent-ca.pem').replace('#DOMAIN#', domain);
+  const keyFile = (flags.string('key') ?? '#DOMAIN#-agent-ca-key.pem').replace('#DOMAIN#', domain);
+  const ca = {
+    certPem: await readText(world.disk, caFile, 'Error reading CA'),
+    keyPem: await readText(world.disk, keyFile, 'Error reading CA key'),
+  };
+  return { ca, caFile, keyFile };
+}
+
+/** No file is changed unless all can be renewed. */
+async function renewCertificateFiles(
+  world: TlsWorld,
+  flags: Flags,
+  terminal: Terminal,
+): Promise<number> {
+  if (flags.rest.length === 0) throw new UsageError('Name the files of the certificates.');
+  const days = flags.has('days') ? positiveDays(flags, 0) : undefined;
+  const { ca, caFile, keyFile } = await readAuthority(world, flags);
+  const { renewCertificate } = await import('../../wire/tls/pki/renewal.ts');
+  const making = { random: world.random, nowMs: world.clock.now() };
+  const renewed = [];
+  for (const file of flags.rest) {
+    const old = await readText(world.disk, file, 'Error reading certificate');
+    try {
+      renewed.push({ file, ...renewCertificate(old, days, ca, making) });
+    } catch (cause) {
+      throw new CommandError(`Cannot renew ${file} with ${caFile}: ${textOf(cause)}`, { cause });
+    }
+  }
+  terminal.out(`==> Using ${caFile} and ${keyFile}\n`);
+  for (const { file, pem, notAfterMs } of renewed) {
+    await write(world.disk, file, pem, CERT_MODE);
+    terminal.out(`==> Renewed ${file} until ${new Date(notAfterMs).toISOString().slice(0, 10)}\n`);
+  }
+  terminal.out('==> An agent uses its new certificate after "mobius reload"\n');
+  return 0;
 }
 
 function kindOf(flags: Flags): CertificateKind {

@@ -12,6 +12,7 @@ import { autoConfigEndpoint } from './auto-config.ts';
 import { requireConnect } from './connect-ca.ts';
 import type { EndpointDeps } from './deps.ts';
 import { guardedAll } from './index.ts';
+import { renewalEndpoint } from './invitations.ts';
 
 const NOT_ALLOWED = 'AutoEncrypt.AllowTLS must be enabled in order to use this endpoint';
 const FOREIGN = 'insecure dialing prohibited between datacenters';
@@ -36,5 +37,6 @@ export function insecureEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
     }),
 
     autoConfigEndpoint(deps),
+    renewalEndpoint(deps),
   ]);
 }

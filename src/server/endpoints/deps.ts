@@ -5,6 +5,7 @@
 
 import type { AutoConfigAuthorization } from '../../acl/login/assertions.ts';
 import type { DownPolicy } from '../../acl/token-cache.ts';
+import type { ManagedNode } from '../../federation/joining/node-folder.ts';
 import type { AclReplicationState } from '../../federation/replication/acl-status.ts';
 import type { CheckedCalls } from '../../federation/replication/checked-calls.ts';
 import type { StatusSources } from '../../federation/status/server-report.ts';
@@ -128,6 +129,14 @@ export interface AutoConfigFacts {
   callLeader(address: string, request: AutoConfigRequest): Promise<AutoConfigResponse>;
 }
 
+/** What a server that `start` has set up passes on to the hosts that it invites. */
+export interface InvitingFacts {
+  readonly node: ManagedNode;
+  /** The key in use, base64. */
+  readonly gossipKey: () => string;
+  readonly replicationToken: () => string;
+}
+
 /** The index in the file that allows another bootstrap of ACLs. */
 export interface BootstrapReset {
   /** 0 if the file does not exist or contains no number. */
@@ -177,6 +186,8 @@ export interface EndpointDeps {
   readonly autoEncrypt: AutoEncryptFacts | null;
   /** Absent unless `auto_config.authorization.enabled` is set. */
   readonly autoConfig?: AutoConfigFacts | undefined;
+  /** Absent on servers that were set up by hand. */
+  readonly inviting?: InvitingFacts | undefined;
   /** Absent: the methods of the federation's status are not served. */
   readonly status?: StatusSources;
   /** Without `dryRun`, the dry run of config entries is not served. */

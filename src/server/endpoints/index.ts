@@ -15,6 +15,7 @@ import { federationStatusEndpoints } from './federation-status.ts';
 import { healthEndpoints } from './health.ts';
 import { intentionEndpoints } from './intention.ts';
 import { coordinateEndpoints, internalEndpoints } from './internal.ts';
+import { invitationEndpoints } from './invitations.ts';
 import { keyringEndpoints } from './keyring.ts';
 import { kvsEndpoints } from './kvs.ts';
 import { meshServiceEndpoints } from './mesh-services.ts';
@@ -38,6 +39,7 @@ export function serverEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
     ...statusEndpoints(deps),
     ...operatorEndpoints(deps),
     ...primaryJoinEndpoints(deps),
+    ...invitationEndpoints(deps),
     ...federationStateEndpoints(deps),
     ...federationStatusEndpoints(deps),
     ...internalEndpoints(deps),

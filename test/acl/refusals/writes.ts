@@ -160,6 +160,9 @@ const OPERATOR: readonly Write[] = [
   ['DELETE /v1/operator/raft/peer?address=10.0.0.2:8300'],
   ['PUT /v1/operator/autopilot/configuration', {}],
   ['PUT /v1/operator/primary-join?primary=dc1', {}],
+  ['PUT /v1/operator/federation/invitations?name=north'],
+  ['PUT /v1/operator/federation/invitations?name=app&kind=client'],
+  ['DELETE /v1/operator/federation/invitations?id=5f1c09a27be4'],
   ...['POST', 'PUT', 'DELETE'].map(
     (verb): Write => [`${verb} /v1/operator/keyring`, { Key: GOSSIP_KEY }],
   ),
@@ -246,6 +249,8 @@ export const OPEN: Readonly<Record<string, string>> = {
   'ACL.Logout': 'the same',
   'AutoConfig.InitialConfiguration': 'the JWT is the proof',
   'AutoEncrypt.Sign': 'has the check of ConnectCA.Sign, on the port for agents without certificate',
+  'Invitation.Redeem': 'the secret of the invitation is the proof',
+  'Invitation.RenewCertificate': 'needs node:write, on the port for agents without certificate',
   'FederationState.Push': 'the certificate of a server of the primary is the proof',
   'POST /v1/acl/rules/translate': 'a read',
   'POST /v1/internal/acl/authorize': 'a read',

@@ -133,6 +133,7 @@ describe('a connection to the server port', () => {
     ['consul/wan-gossip/stream', 'handOver gossip-stream'],
     ['consul/rpc-gossip', `refuse ${REFUSALS.protocol}`],
     ['consul/rpc-grpc', 'handOver grpc'],
+    ['mobius/join', 'handOver join'],
     [null, `refuse ${REFUSALS.protocol}`],
   ])('ALPN %s: %s', (value, expected) => {
     expect(outcome(rules(), byte(0x16), alpn(value))).toBe(expected);

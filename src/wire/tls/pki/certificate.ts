@@ -8,6 +8,7 @@ import { X509Certificate } from 'node:crypto';
 import { DAY_MS } from '../../../base/time.ts';
 import type { Random } from '../../../world/world.ts';
 import { type Der, objectIdentifier, sequence, taggedBytes, truth } from './der.ts';
+import { extensionsOf, isExtension } from './extensions.ts';
 import { addressBytes } from './ip-bytes.ts';
 import { createKey } from './keys.ts';
 import {
@@ -19,9 +20,11 @@ import {
 } from './name-constraints.ts';
 import { PkiError } from './pki-error.ts';
 import {
+  type Authority,
   attribute,
   critical,
   extension,
+  type Issue,
   type Issued,
   issue,
   KEY_USAGE,
@@ -30,6 +33,7 @@ import {
   type Making,
   OID,
   readCa,
+  subjectOf,
   uriName,
   usage,
 } from './x509.ts';
@@ -102,35 +106,67 @@ export function createCa(request: CaRequest, making: Making): Issued {
  * names.
  */
 export function createCertificate(request: CertificateRequest, ca: Issued, making: Making): Issued {
-  const authority = readCa(ca);
-  refuseForbiddenNames(request.dnsNames, authority.certificate);
   const key = createKey(making.random);
+  const content = { ...request, ...validity(making.nowMs, request.days), ownerSpki: key.spki };
+  return { certPem: signCertificate(content, ca, making.random), keyPem: key.pem };
+}
+
+export interface CertificateContent extends Omit<CertificateRequest, 'days'> {
+  readonly notBeforeMs: number;
+  readonly notAfterMs: number;
+  /** SubjectPublicKeyInfo of the owner. */
+  readonly ownerSpki: Uint8Array;
+}
+
+/** The PEM text of a certificate for a key that exists already. Throws like `createCertificate`. */
+export function signCertificate(content: CertificateContent, ca: Issued, random: Random): string {
+  const authority = readCa(ca);
+  refuseForbiddenNames(content.dnsNames, authority.certificate);
   const names = [
-    ...request.dnsNames.map(dnsName),
-    ...request.ipAddresses.map((address) => taggedBytes(7, addressBytes(address))),
+    ...content.dnsNames.map(dnsName),
+    ...content.ipAddresses.map((address) => taggedBytes(7, addressBytes(address))),
   ];
   const extensions = [
     usage([KEY_USAGE.digitalSignature, KEY_USAGE.keyEncipherment]),
-    ...(request.extendedUsage.length === 0 ? [] : [extendedUsage(request.extendedUsage)]),
+    ...(content.extendedUsage.length === 0 ? [] : [extendedUsage(content.extendedUsage)]),
     critical(OID.basicConstraints, sequence()),
-    ...keyIds(keyIdOf(key), authority.keyId),
+    ...keyIds(keyIdOf({ spki: content.ownerSpki }), authority.keyId),
     ...(names.length === 0 ? [] : [extension(OID.subjectAltName, sequence(...names))]),
   ];
-  const certPem = issue({
-    ...validity(making.nowMs, request.days),
-    serial: createSerial(making.random),
-    issuer: authority.subject,
-    subject: sequence(attribute(OID.commonName, request.commonName)),
-    extensions,
-    ownerSpki: key.spki,
-    signer: authority.signer,
-  });
-  if (!new X509Certificate(certPem).verify(authority.certificate.publicKey)) {
-    throw new PkiError(
-      'x509: certificate signed by unknown authority (the CA key does not belong to the CA certificate)',
-    );
-  }
-  return { certPem, keyPem: key.pem };
+  const subject = sequence(attribute(OID.commonName, content.commonName));
+  return signedBy(authority, { ...content, subject, extensions }, random);
+}
+
+/**
+ * Signs a certificate again: subject, key and extensions stay, issuer and validity are new. This
+ * renews a certificate, or cross-signs a CA. Throws like `createCertificate`.
+ */
+export function signAgain(
+  certificate: X509Certificate,
+  { notBeforeMs, notAfterMs }: Pick<CertificateContent, 'notBeforeMs' | 'notAfterMs'>,
+  ca: Issued,
+  random: Random,
+): string {
+  const authority = readCa(ca);
+  const extensions = [
+    ...extensionsOf(certificate.raw).filter((one) => !isExtension(one, OID.authorityKeyId)),
+    ...keyIds(authority.keyId, authority.keyId).slice(1),
+  ];
+  const ownerSpki = certificate.publicKey.export({ type: 'spki', format: 'der' });
+  const subject = subjectOf(certificate.raw);
+  return signedBy(authority, { notBeforeMs, notAfterMs, ownerSpki, subject, extensions }, random);
+}
+
+function signedBy(
+  { subject: issuer, signer, certificate }: Authority,
+  content: Omit<Issue, 'serial' | 'issuer' | 'signer'>,
+  random: Random,
+): string {
+  const certPem = issue({ ...content, serial: createSerial(random), issuer, signer });
+  if (new X509Certificate(certPem).verify(certificate.publicKey)) return certPem;
+  throw new PkiError(
+    'x509: certificate signed by unknown authority (the CA key does not belong to the CA certificate)',
+  );
 }
 
 function refuseForbiddenNames(names: readonly string[], ca: X509Certificate): void {

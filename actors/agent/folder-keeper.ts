@@ -1,0 +1,102 @@
+/**
+ * Keeps the folder of a node that `start` has set up in line with its datacenter: the trusted CAs,
+ * the CA that it signs with, and the servers to join. A start needs them before there is a store.
+ */
+
+import { fromPromise } from 'xstate';
+import { periodicDutyMachine } from '../../machines/leader/periodic-duty.ts';
+import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { textOf } from '../../src/base/errors/text.ts';
+import { charterIn } from '../../src/federation/charter/charter.ts';
+import { trustedAuthorities } from '../../src/federation/joining/access.ts';
+import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
+import { serverAddresses } from '../../src/server/joining/host.ts';
+import { storedAuthority } from '../../src/server/joining/records.ts';
+import { policies } from '../../src/state/store/read/acl.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
+import type { StoreView } from '../../src/state/store/view.ts';
+import type { Log } from '../../src/world/log/log.ts';
+import { child } from '../assembly/child.ts';
+import type { Foundation } from '../assembly/foundation.ts';
+
+const LOOK_INTERVAL_MS = 250;
+
+export function folderKeeperSpec(
+  base: Foundation,
+  node: ManagedNode,
+  store: StoreSource | undefined,
+): ChildSpec {
+  const log = base.log.child('folder-keeper');
+  const keeper = new FolderKeeper(base, node, log);
+  let lastFailure = '';
+  const look = async (): Promise<void> => {
+    await keeper.keepServers();
+    // Until then the store has only the last snapshot, which may be older than the files.
+    if (store !== undefined && base.views.raft()?.leader)
+      await keeper.keepAuthorities(store.view());
+    lastFailure = '';
+  };
+  const logic = periodicDutyMachine.provide({
+    actors: { run: fromPromise(look) },
+    actions: {
+      announceFailure: (_, { error }) => {
+        if (textOf(error) !== lastFailure) log.error('failed to update the data folder', { error });
+        lastFailure = textOf(error);
+      },
+    },
+  });
+  return child('folder-keeper', logic, { input: { intervalMs: LOOK_INTERVAL_MS } });
+}
+
+class FolderKeeper {
+  readonly #base: Foundation;
+  readonly #node: ManagedNode;
+  readonly #log: Log;
+  /** What the files were last compared with. */
+  readonly #seen: { members?: unknown; authority?: string; policies?: string; material?: unknown } =
+    {};
+
+  constructor(base: Foundation, node: ManagedNode, log: Log) {
+    this.#base = base;
+    this.#node = node;
+    this.#log = log;
+  }
+
+  async keepServers(): Promise<void> {
+    const members = this.#base.views.lan?.members;
+    if (members === undefined || members === this.#seen.members) return;
+    const others = [...members.values()].filter(({ name }) => name !== this.#node.record.node);
+    const servers = serverAddresses(others, 'gossip');
+    if (servers.length > 0) await this.#node.change({ servers });
+    this.#seen.members = members;
+  }
+
+  async keepAuthorities(view: StoreView): Promise<void> {
+    const own = storedAuthority(view, 'agent-ca');
+    if (own === undefined) return;
+    if (own.certPem !== this.#seen.authority) {
+      if ((await this.#node.files.authority())?.certPem !== own.certPem)
+        await this.#node.files.keepAuthority(own);
+      await this.#node.change({ founding: false });
+      this.#seen.authority = own.certPem;
+    }
+    await this.#keepTrust(view, own.certPem);
+  }
+
+  async #keepTrust(view: StoreView, ownPem: string): Promise<void> {
+    const { tls, plan } = this.#base;
+    const version = `${view.restores} ${policies(view).index} ${charterIn(view).Removed.join()}`;
+    if (version === this.#seen.policies && tls.configured() === this.#seen.material) return;
+    const trusted = trustedAuthorities(view, plan.datacenter);
+    const text = [...trusted.values()].join('');
+    // A new secondary has not copied the policies yet, and keeps the CAs of its invitation.
+    if (trusted.get(plan.datacenter) === ownPem && text !== tls.configured().caPem[0]) {
+      await this.#node.files.write('trusted', text);
+      // The others are those of `ca_path`.
+      tls.update({ ...tls.configured(), caPem: [text, ...tls.configured().caPem.slice(1)] });
+      this.#log.info('the trusted CAs have changed', { datacenters: [...trusted.keys()] });
+    }
+    this.#seen.policies = version;
+    this.#seen.material = tls.configured();
+  }
+}

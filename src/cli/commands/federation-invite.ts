@@ -1,0 +1,152 @@
+/** `federation invite`, `federation invitations` and `federation revoke`. */
+
+import { z } from 'zod';
+import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
+import { looksLikeInvitation, readInvitation } from '../../federation/joining/invitation.ts';
+import type { InvitationKind } from '../../model/invitation.ts';
+import type { World } from '../../world/world.ts';
+import { AGENT_FLAGS, type AgentApi, attempt } from '../agent-api.ts';
+import { columns } from '../columns.ts';
+import { type Command, type Terminal, UsageError } from '../command.ts';
+import { consulOrderOf, writeConsulFiles } from '../federated/consul-files.ts';
+import { DATA_DIR_FLAG, withOperatorApi } from '../federated/operator-api.ts';
+
+const PATH = '/v1/operator/federation/invitations';
+
+const Status = z.object({
+  ID: z.string(),
+  Kind: z.string(),
+  Name: z.string(),
+  State: z.string(),
+  ExpiresAt: z.string(),
+  UsedBy: z.string(),
+});
+const Invited = Status.extend({ Invitation: z.string(), Servers: z.array(z.string()) });
+
+const COMMON_FLAGS: readonly FlagSpec[] = [
+  { name: 'datacenter', kind: 'string', help: 'Datacenter to ask; by default that of the agent.' },
+  DATA_DIR_FLAG,
+  ...AGENT_FLAGS,
+];
+
+export function invitationCommands(world: World): readonly Command[] {
+  return [
+    {
+      path: ['federation', 'invite'],
+      synopsis: 'Prints an invitation with which a datacenter, a server or a client agent joins',
+      parameters: 'NAME',
+      flags: [
+        { name: 'server', kind: 'bool', help: 'NAME is a new server of an existing datacenter.' },
+        {
+          name: 'client',
+          kind: 'bool',
+          help: 'NAME is a new client agent of an existing datacenter.',
+        },
+        {
+          name: 'ttl',
+          kind: 'duration',
+          help: 'Time until the invitation expires.',
+          fallback: '1h',
+        },
+        {
+          name: 'for-consul',
+          kind: 'string',
+          help: 'NAME is a datacenter of Consul servers: write their files into this folder.',
+        },
+        {
+          name: 'node',
+          kind: 'string',
+          help: 'With -for-consul: node name of the server; by default NAME-1.',
+        },
+        ...COMMON_FLAGS,
+      ],
+      run: withOperatorApi(world.disk, (api, flags, terminal) =>
+        invite(world, api, flags, terminal),
+      ),
+    },
+    {
+      path: ['federation', 'invitations'],
+      synopsis: 'Lists the invitations that a datacenter has issued',
+      parameters: '',
+      flags: COMMON_FLAGS,
+      run: withOperatorApi(world.disk, list),
+    },
+    {
+      path: ['federation', 'revoke'],
+      synopsis: 'Revokes an invitation that has not been used',
+      parameters: 'ID',
+      flags: COMMON_FLAGS,
+      run: withOperatorApi(world.disk, revoke),
+    },
+  ];
+}
+
+function kindOf(flags: Flags): InvitationKind {
+  const chosen = (['server', 'client'] as const).filter((kind) => flags.bool(kind));
+  if (chosen.length + Number(flags.has('for-consul')) > 1) {
+    throw new UsageError('Only one of -server, -client and -for-consul can be given.');
+  }
+  if (flags.has('node') && !flags.has('for-consul'))
+    throw new UsageError('-node requires -for-consul.');
+  return chosen[0] ?? 'datacenter';
+}
+
+async function invite(
+  world: World,
+  api: AgentApi,
+  flags: Flags,
+  terminal: Terminal,
+): Promise<number> {
+  const [name] = flags.rest;
+  if (name === undefined || flags.rest.length > 1)
+    throw new UsageError('One name is needed, after the flags.');
+  const kind = kindOf(flags);
+  const consul = flags.has('for-consul') ? await consulOrderOf(flags, name, world.disk) : undefined;
+  const body = await attempt(`Error inviting ${name}`, () =>
+    api.put(PATH, { kind, name, ttl: flags.string('ttl') }),
+  );
+  const invited = Invited.parse(JSON.parse(body.toString('utf8')));
+  if (consul !== undefined) {
+    const invitation = { ...readInvitation(invited.Invitation), addresses: invited.Servers };
+    terminal.out(
+      await attempt(`Error inviting ${name}`, () => writeConsulFiles(world, consul, invitation)),
+    );
+    return 0;
+  }
+  terminal.out(`${invited.Invitation}\n`);
+  const gateway = kind === 'datacenter' ? ' -wan-address=HOST:8443' : '';
+  terminal.err(
+    `Invitation ${invited.ID} for the ${kind} ${invited.Name} works once, until ${invited.ExpiresAt}. Keep it secret.\n` +
+      `On the new host: mobius start -join=INVITATION -address=IP${gateway}\n`,
+  );
+  return 0;
+}
+
+async function list(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
+  if (flags.rest.length > 0) throw new UsageError('This command takes no arguments.');
+  const body = await attempt('Error listing invitations', () => api.get(PATH));
+  const rows = z
+    .array(Status)
+    .parse(JSON.parse(body.toString('utf8')))
+    .map(({ ID, Kind, Name, State, ExpiresAt, UsedBy }) => [
+      ID,
+      Kind,
+      Name,
+      State,
+      ExpiresAt,
+      UsedBy,
+    ]);
+  terminal.out(`${columns([['ID', 'Kind', 'Name', 'State', 'Expires', 'Used by'], ...rows])}\n`);
+  return 0;
+}
+
+async function revoke(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
+  const [given] = flags.rest;
+  if (given === undefined || flags.rest.length > 1)
+    throw new UsageError('One ID is needed; "federation invitations" lists them.');
+  const id = looksLikeInvitation(given) ? readInvitation(given).id : given;
+  const body = await attempt('Error revoking the invitation', () => api.delete(PATH, { id }));
+  const { Kind, Name } = Status.parse(JSON.parse(body.toString('utf8')));
+  terminal.out(`Revoked the invitation for the ${Kind} ${Name}\n`);
+  return 0;
+}

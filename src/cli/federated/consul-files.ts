@@ -1,0 +1,108 @@
+/**
+ * `federation invite -for-consul`: redeems an invitation in the name of Consul servers, which cannot
+ * do so themselves, and writes their files. Their keys are made here, and never reach a server.
+ */
+
+import { DAY_MS } from '../../base/time.ts';
+import type { Flags } from '../../config/flag-syntax.ts';
+import { createAuthority, proofOf, signAgent } from '../../federation/joining/authority.ts';
+import { type Invitation, nameComplaint } from '../../federation/joining/invitation.ts';
+import { redeem } from '../../federation/joining/redeem.ts';
+import { memberSettings } from '../../federation/joining/settings.ts';
+import type { Grant } from '../../model/invitation.ts';
+import type { Issued, Making } from '../../wire/tls/pki/certificate.ts';
+import { createKey } from '../../wire/tls/pki/keys.ts';
+import type { Disk, World } from '../../world/world.ts';
+import { CommandError } from '../command.ts';
+
+/** Consul does not renew them. */
+const CERTIFICATE_LIFE_MS = 365 * DAY_MS;
+const TRUSTED_FILE = 'trusted-cas.pem';
+
+export interface ConsulOrder {
+  readonly folder: string;
+  readonly node: string;
+}
+
+/** Checks all that can be checked before the invitation is made. */
+export async function consulOrderOf(
+  flags: Flags,
+  datacenter: string,
+  disk: Disk,
+): Promise<ConsulOrder> {
+  const folder = flags.string('for-consul') ?? '';
+  const node = (flags.string('node') ?? `${datacenter}-1`).toLowerCase();
+  const complaint = nameComplaint('node', node);
+  if (complaint !== undefined)
+    throw new CommandError(`Choose another name with -node: ${complaint}.`);
+  if (folder === '' || ((await disk.exists(folder)) && (await disk.list(folder)).length > 0)) {
+    throw new CommandError(
+      `-for-consul needs a new or empty folder, got ${JSON.stringify(folder)}`,
+    );
+  }
+  return { folder, node };
+}
+
+/** Resolves with the steps for the operator. */
+export async function writeConsulFiles(
+  world: World,
+  order: ConsulOrder,
+  invitation: Invitation,
+): Promise<string> {
+  const { folder, node } = order;
+  const datacenter = invitation.name;
+  await world.disk.makeDirectory(folder);
+  const making = { random: world.random, nowMs: world.clock.now() };
+  const authority = createAuthority(datacenter, making);
+  const claim = { Node: node, CSR: proofOf(authority.keyPem), Authority: authority.certPem };
+  const grant = await redeem(world, invitation, claim);
+  for (const [name, text] of Object.entries(
+    filesOf({ datacenter, node, grant, authority }, making),
+  )) {
+    await world.disk.writeFileAtomic(`${folder}/${name}`, Buffer.from(text));
+  }
+  return `Wrote the files of ${datacenter} into ${folder}. They contain keys and tokens. Move the folder to ${node}, and run there:
+
+  consul agent -config-file=consul.json -data-dir=data -bind=IP -bootstrap-expect=1
+  consul connect envoy -gateway=mesh -register -expose-servers -address=IP:8443 -wan-address=HOST:8443 -token-file=gateway.token
+
+The certificate is valid for a year. "mobius tls cert renew ${node}.pem" in that folder renews it.
+`;
+}
+
+interface ConsulServer {
+  readonly datacenter: string;
+  readonly node: string;
+  readonly grant: Grant;
+  readonly authority: Issued;
+}
+
+function filesOf(
+  { datacenter, node, grant, authority }: ConsulServer,
+  making: Making,
+): Record<string, string> {
+  const key = createKey(making.random);
+  const subject = { role: 'server', datacenter, node } as const;
+  const certPem = signAgent({ ...subject, spki: key.spki }, CERTIFICATE_LIFE_MS, authority, making);
+  const member = {
+    ...subject,
+    primary: grant.Primary,
+    primaryGateways: grant.PrimaryGateways,
+    gossipKey: grant.GossipKey,
+    agentToken: grant.AgentToken,
+    replicationToken: grant.ReplicationToken,
+  };
+  const files = { ca_file: TRUSTED_FILE, cert_file: `${node}.pem`, key_file: `${node}-key.pem` };
+  // Envoy gets its configuration by gRPC.
+  const settings = { ...memberSettings(member, files), ports: { grpc: 8502 } };
+  return {
+    'consul.json': `${JSON.stringify(settings, null, 2)}\n`,
+    [TRUSTED_FILE]: [...grant.Authorities, grant.Endorser].join(''),
+    [files.cert_file]: certPem + grant.Endorsement,
+    [files.key_file]: key.pem,
+    // The names that `tls cert create` and `tls cert renew` look for.
+    'consul-agent-ca.pem': authority.certPem,
+    'consul-agent-ca-key.pem': authority.keyPem,
+    'gateway.token': `${grant.GatewayToken}\n`,
+  };
+}

@@ -1,0 +1,102 @@
+/** The flags of `start` for a node of a federation, and their checks. */
+
+import { parseGoDurationMs } from '../../base/go/duration.ts';
+import { joinHostPort } from '../../base/text/host-port.ts';
+import { DAY_MS, SECOND_MS } from '../../base/time.ts';
+import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
+import { NodeFolder } from '../../federation/joining/node-folder.ts';
+import { ipFamily } from '../../model/ip.ts';
+import type { Disk } from '../../world/world.ts';
+import { CommandError } from '../command.ts';
+
+const GATEWAY_PORT = 8443;
+const LIFE_MIN_MS = 30 * SECOND_MS;
+const LIFE_MAX_MS = 3650 * DAY_MS;
+
+export const FEDERATION_FLAGS: readonly FlagSpec[] = [
+  {
+    name: 'wan-address',
+    kind: 'string',
+    help: 'HOST:PORT at which other datacenters reach this host. Runs a gateway, with TLS and ACLs.',
+  },
+  {
+    name: 'join',
+    kind: 'string',
+    help: 'An invitation from `federation invite`; @FILE reads it from a file, - from stdin.',
+  },
+  {
+    name: 'datacenter',
+    kind: 'string',
+    help: 'Name of the first datacenter of a federation.',
+    fallback: 'dc1',
+  },
+  {
+    name: 'node',
+    kind: 'string',
+    help: 'Name of the node in a federation; by default that of the host.',
+  },
+  {
+    name: 'config-file',
+    kind: 'list',
+    help: 'File with more settings for a node of a federation. May be repeated.',
+  },
+  {
+    name: 'certificate-ttl',
+    kind: 'duration',
+    help: 'Life of the certificates that this server signs. Invited hosts take it over.',
+    fallback: '2160h',
+  },
+  {
+    name: 'print-config',
+    kind: 'bool',
+    help: 'Print the settings of a node of a federation as a file for `agent`, and exit.',
+  },
+];
+
+/** Throws if a flag that needs a federation is given without one. */
+export async function isFederated(flags: Flags, disk: Disk, folder: string): Promise<boolean> {
+  if (flags.has('wan-address') || flags.has('join')) return true;
+  // The agent reports a folder that cannot be used.
+  if (await new NodeFolder(disk, folder).has('record').catch(() => false)) return true;
+  const stray = FEDERATION_FLAGS.find(({ name }) => flags.has(name));
+  if (stray === undefined) return false;
+  throw new CommandError(
+    `-${stray.name} is for a node of a federation, and ${folder} holds none. Add -wan-address to ` +
+      'begin a federation, or -join to join one.',
+  );
+}
+
+export function addressOf(flags: Flags): string | undefined {
+  const address = flags.string('address');
+  if (address === undefined || (ipFamily(address) !== 0 && !isAny(address))) return address;
+  throw new CommandError(
+    `-address must be one IP address of this host, without a port, got ${address}`,
+  );
+}
+
+/** With the default port if it has none. */
+export function wanAddressOf(flags: Flags): string | undefined {
+  const text = flags.string('wan-address');
+  if (text === undefined) return undefined;
+  const [, bracketed, plain, digits] =
+    ipFamily(text) === 6 ? [text, text] : (/^(?:\[(.+)\]|([\w.-]+))(?::(\d+))?$/.exec(text) ?? []);
+  const host = plain ?? (bracketed !== undefined && ipFamily(bracketed) === 6 ? bracketed : '');
+  const port = Number(digits ?? GATEWAY_PORT);
+  if (host !== '' && !isAny(host) && port >= 1 && port <= 65_535) return joinHostPort(host, port);
+  throw new CommandError(
+    '-wan-address must be the name or address at which other datacenters reach this host, with a ' +
+      `port, such as east.example.com:8443, got ${JSON.stringify(text)}`,
+  );
+}
+
+export function certificateLifeOf(flags: Flags): number | undefined {
+  const text = flags.string('certificate-ttl');
+  if (text === undefined) return undefined;
+  const ms = parseGoDurationMs(text) ?? 0;
+  if (ms >= LIFE_MIN_MS && ms <= LIFE_MAX_MS) return Math.round(ms);
+  throw new CommandError(`-certificate-ttl must be between 30s and 87600h, got ${text}`);
+}
+
+function isAny(host: string): boolean {
+  return host === '0.0.0.0' || host === '::';
+}

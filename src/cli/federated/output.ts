@@ -1,0 +1,74 @@
+/** What `start` prints for a node of a federation. */
+
+import { joinHostPort } from '../../base/text/host-port.ts';
+import { MOBIUS_VERSION } from '../../base/version.ts';
+import type { ManagedNode } from '../../federation/joining/node-folder.ts';
+import { apiOf, DEFAULT_API, type NodeFacts, readyFields } from '../first-steps.ts';
+import { gatewayEndpoint } from './gateway.ts';
+
+export interface FederatedFacts extends NodeFacts {
+  readonly node: ManagedNode;
+  /** Absolute path of the management token; absent if this folder has none. */
+  readonly tokenFile: string | undefined;
+}
+
+/** One word for a shell. */
+export function quoted(text: string): string {
+  return /^[\w./:@-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
+}
+
+function suggestions({ program, plan, tokenFile }: FederatedFacts): readonly string[] {
+  const api = apiOf(plan);
+  return [
+    ...(api === DEFAULT_API ? [] : [`export CONSUL_HTTP_ADDR=${quoted(api)}`]),
+    `export CONSUL_HTTP_TOKEN_FILE=${quoted(tokenFile ?? 'management.token')}`,
+    `${program} federation status`,
+    `${program} federation invite NAME`,
+  ];
+}
+
+function gatewayText({ plan, node: { record } }: FederatedFacts): string | undefined {
+  if (record.wanAddress === '') return undefined;
+  const { address, port } = gatewayEndpoint(plan, record.wanAddress);
+  return `${joinHostPort(address, port)}, for other datacenters ${record.wanAddress}`;
+}
+
+export function federatedWelcome(facts: FederatedFacts): string {
+  const { plan, folder, continues, tokenFile, agent, readyMs } = facts;
+  const rows = [
+    ['HTTP API', `${apiOf(plan)} (needs a token)`],
+    ['Gateway', gatewayText(facts)],
+    [
+      'Token',
+      tokenFile
+        ? `${tokenFile} has all rights, in every datacenter`
+        : 'copy management.token from the first server of the federation',
+    ],
+    ['Data', `${folder} (${continues ? 'goes on with what was there' : 'new'})`],
+    ['Inspector', agent.inspector?.url],
+  ] as const;
+  const role = plan.role === 'server' ? 'server' : 'client agent';
+  return [
+    `mobius ${MOBIUS_VERSION}: ${role} ${plan.node.name} in datacenter ${plan.datacenter}, ready in ${(readyMs / 1000).toFixed(1)} s`,
+    '',
+    ...rows.flatMap(([label, text]) => (text === undefined ? [] : `  ${label.padEnd(11)}${text}`)),
+    '',
+    'Try, in another terminal:',
+    '',
+    ...suggestions(facts).map((line) => `  ${line}`),
+    '',
+    'Ctrl-C stops the node. The same command starts it again, with its data.',
+    '\n',
+  ].join('\n');
+}
+
+/** The same facts as fields of a log line. */
+export function federatedFields(facts: FederatedFacts): Readonly<Record<string, unknown>> {
+  return {
+    ...readyFields(facts),
+    role: facts.plan.role,
+    gateway: gatewayText(facts),
+    management_token_file: facts.tokenFile,
+    try: suggestions(facts),
+  };
+}

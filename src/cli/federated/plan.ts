@@ -1,0 +1,55 @@
+/** The plan of a node of a federation: its own settings, then `-config-file`, then the flags. */
+
+import { type Fragment, mergeFragments } from '../../config/fragment.ts';
+import { type LoadedPlan, loadPlan } from '../../config/load.ts';
+import { parseSource } from '../../config/sources.ts';
+import type { ManagedNode } from '../../federation/joining/node-folder.ts';
+import { FIXED_KEYS, nodeSettings, type Settings } from '../../federation/joining/settings.ts';
+import { parseKeyRing } from '../../wire/gossip/keyring.ts';
+import type { Disk, World } from '../../world/world.ts';
+
+export interface PlanSources {
+  readonly paths: readonly string[];
+  /** Overridden by the files. */
+  readonly defaults: Fragment;
+  readonly flags: Fragment;
+}
+
+/** The gossip key may have been rotated since the join. */
+export async function currentSettings(node: ManagedNode, disk: Disk): Promise<Settings> {
+  const path = `${node.files.folder}/serf/local.keyring`;
+  const text = (await disk.exists(path))
+    ? Buffer.from(await disk.readFile(path)).toString('utf8')
+    : '';
+  const ring = parseKeyRing(text);
+  const key = ring.ok ? ring.value.keys[0] : undefined;
+  return nodeSettings(node, key ? Buffer.from(key).toString('base64') : node.record.gossipKey);
+}
+
+/** `settings` stay the same for the life of the process, so that a reload finds no change in them. */
+export async function loadNodePlan(
+  settings: Settings,
+  sources: PlanSources,
+  world: World,
+): Promise<LoadedPlan> {
+  const own = parseSource('start', JSON.stringify(settings), 'json').fragment;
+  const request = {
+    mode: 'normal',
+    paths: sources.paths,
+    format: undefined,
+    lists: mergeFragments([own, sources.defaults]),
+    others: sources.flags,
+    pieces: [],
+  } as const;
+  // The host's name is not needed: the settings name the node.
+  const loaded = await loadPlan(request, world, '');
+  if (!loaded.ok) return loaded;
+  const changed = FIXED_KEYS.filter(
+    (key) => own.has(key) && loaded.settings.get(key) !== own.get(key),
+  );
+  if (changed.length === 0) return loaded;
+  const text =
+    `-config-file may not change ${changed.join(', ')}: "start" manages these settings. ` +
+    'To manage them yourself, run "agent" with the output of "start -print-config".';
+  return { ok: false, text, places: [], warnings: loaded.warnings, issues: [] };
+}

@@ -1,0 +1,178 @@
+/** Opens the node that the data folder holds, or sets up the one that the flags of `start` ask for. */
+
+import { fileErrorText } from '../../base/errors/file.ts';
+import { textOf } from '../../base/errors/text.ts';
+import { textOfFile } from '../../base/text/file.ts';
+import { splitHostPort } from '../../base/text/host-port.ts';
+import type { Flags } from '../../config/flag-syntax.ts';
+import { CERTIFICATE_LIFE_MS } from '../../federation/joining/authority.ts';
+import {
+  type Invitation,
+  JoinRefusal,
+  looksLikeInvitation,
+  nameComplaint,
+  readInvitation,
+} from '../../federation/joining/invitation.ts';
+import { ManagedNode, NodeFolder } from '../../federation/joining/node-folder.ts';
+import { found, join, type Place } from '../../federation/joining/setup.ts';
+import { codeOf } from '../../world/errors.ts';
+import { checkFreePort } from '../../world/free-port.ts';
+import type { World } from '../../world/world.ts';
+import type { StartSurroundings } from '../agent-process.ts';
+import { CommandError, type Terminal } from '../command.ts';
+import { addressOf, certificateLifeOf, wanAddressOf } from './flags.ts';
+
+export interface StartOrder {
+  readonly flags: Flags;
+  readonly terminal: Terminal;
+  readonly folder: string;
+}
+
+export interface Prepared {
+  readonly node: ManagedNode;
+  readonly data: 'new' | 'continued';
+}
+
+export async function prepareNode(
+  surroundings: StartSurroundings,
+  order: StartOrder,
+): Promise<Prepared> {
+  const { disk } = surroundings.world;
+  const { flags, folder } = order;
+  const files = new NodeFolder(disk, folder);
+  const existed = await disk.exists(folder);
+  const giveBack = await surroundings.lockFolder(folder);
+  try {
+    const invitation = await invitationOf(surroundings.world, order);
+    const kept = await ManagedNode.open(files);
+    const node = kept ?? (await newNode(surroundings, flags, files, invitation));
+    if (kept !== undefined) refuseOtherNode(kept, flags, invitation);
+    await applyFlags(node, flags);
+    return { node, data: kept === undefined ? 'new' : 'continued' };
+  } catch (error) {
+    if (!(error instanceof JoinRefusal)) throw error;
+    throw new CommandError(`Cannot join: ${error.message}.`, { cause: error });
+  } finally {
+    await giveBack();
+    if (!existed && (await disk.list(folder)).length === 0) await disk.remove(folder);
+  }
+}
+
+async function invitationOf(
+  { disk }: World,
+  { flags, terminal }: StartOrder,
+): Promise<Invitation | undefined> {
+  const given = flags.string('join');
+  if (given === undefined) return undefined;
+  if (given === '' || looksLikeInvitation(given)) return readInvitation(given);
+  const path = given.replace(/^@/, '');
+  const bytes = await (given === '-' ? terminal.readInput() : disk.readFile(path)).catch(
+    (cause: unknown) => {
+      // Without the @, it is more likely the rest of an invitation, which must not be printed.
+      if (path === given) return Buffer.from(given);
+      throw new JoinRefusal(fileErrorText('open', path, cause), { cause });
+    },
+  );
+  const read = textOfFile(bytes);
+  return readInvitation(read.ok ? read.text : '');
+}
+
+async function newNode(
+  { world, hostname }: StartSurroundings,
+  flags: Flags,
+  files: NodeFolder,
+  invitation: Invitation | undefined,
+): Promise<ManagedNode> {
+  const { folder } = files;
+  if ((await world.disk.exists(`${folder}/raft`)) || (await world.disk.exists(`${folder}/serf`))) {
+    throw new CommandError(
+      `${folder} holds the data of a node without a federation, and is left as it is. Name an empty ` +
+        'folder with -data-dir; "kv export" and "kv import" move keys there.',
+    );
+  }
+  const place = placeOf(flags, hostname, invitation);
+  const lifeMs = certificateLifeOf(flags) ?? CERTIFICATE_LIFE_MS;
+  await checkAddress(world, place);
+  if (invitation === undefined) return found(world, files, place, lifeMs);
+  refuseForRole(invitation.kind, flags);
+  if (invitation.kind === 'datacenter' && place.wanAddress === '') {
+    throw new CommandError(
+      `A new datacenter needs -wan-address: the HOST:PORT at which ${invitation.host} reaches this host.`,
+    );
+  }
+  return join(world, files, place, invitation).catch((error: unknown) => {
+    if (error instanceof JoinRefusal || codeOf(error) !== undefined) throw error;
+    const text = `Cannot join: ${textOf(error)}.\nCheck that this host reaches that address, then run the same command again.`;
+    throw new CommandError(text, { cause: error });
+  });
+}
+
+function placeOf(flags: Flags, hostname: string, invitation: Invitation | undefined): Place {
+  const isNode = invitation !== undefined && invitation.kind !== 'datacenter';
+  const bound = {
+    datacenter: isNode ? invitation.host : invitation?.name,
+    node: isNode ? invitation.name : undefined,
+  };
+  const fallback = { datacenter: 'dc1', node: hostname.split('.')[0] ?? '' };
+  const name = (what: 'datacenter' | 'node'): string => {
+    const chosen = (flags.string(what) ?? bound[what] ?? fallback[what]).toLowerCase();
+    if (chosen !== (bound[what] ?? chosen)) {
+      throw new JoinRefusal(`the invitation is for the ${what} ${bound[what]}, not for ${chosen}`);
+    }
+    const complaint = nameComplaint(what, chosen);
+    if (complaint === undefined) return chosen;
+    throw new CommandError(`Choose another name with -${what}: ${complaint}.`);
+  };
+  return {
+    datacenter: name('datacenter'),
+    node: name('node'),
+    address: addressOf(flags) ?? '',
+    wanAddress: wanAddressOf(flags) ?? '',
+  };
+}
+
+/** Finds the most common mistakes before an invitation is spent. */
+async function checkAddress({ network }: World, { address, wanAddress }: Place): Promise<void> {
+  const port = wanAddress === '' ? 0 : splitHostPort(wanAddress).port;
+  try {
+    if (address !== '') await checkFreePort(network, { address, port });
+  } catch (cause) {
+    const remedy =
+      codeOf(cause) === 'EADDRNOTAVAIL'
+        ? '-address must be an address of this host. Behind NAT, the public one belongs in -wan-address.'
+        : 'The gateway listens on -address, at the port of -wan-address: choose one that is free, and above 1023.';
+    throw new CommandError(`${textOf(cause)}\n${remedy}`);
+  }
+}
+
+function refuseForRole(role: string, flags: Flags): void {
+  const stray = ['wan-address', 'certificate-ttl'].find((name) => flags.has(name));
+  if (role !== 'client' || stray === undefined) return;
+  throw new CommandError(`-${stray} is for servers, and this node is a client agent.`);
+}
+
+/** The command that has set up a node starts it again, also with its used invitation. */
+function refuseOtherNode(
+  { record, files }: ManagedNode,
+  flags: Flags,
+  invitation: Invitation | undefined,
+): void {
+  const differs = (what: 'datacenter' | 'node') =>
+    (flags.string(what)?.toLowerCase() ?? record[what]) !== record[what];
+  const isOther = invitation !== undefined && invitation.id !== record.invitation;
+  if (!isOther && !differs('datacenter') && !differs('node')) return;
+  throw new CommandError(
+    `${files.folder} holds the node ${record.node} of ${record.datacenter}, which cannot take ` +
+      `another ${isOther ? 'invitation' : 'name'}. Start it without that flag, or name an empty folder with -data-dir.`,
+  );
+}
+
+function applyFlags(node: ManagedNode, flags: Flags): Promise<void> {
+  const { record } = node;
+  refuseForRole(record.role, flags);
+  return node.change({
+    address: addressOf(flags) ?? record.address,
+    wanAddress: wanAddressOf(flags) ?? record.wanAddress,
+    certificateLifeMs: certificateLifeOf(flags) ?? record.certificateLifeMs,
+  });
+}

@@ -1,0 +1,59 @@
+/** Waits for the steps after which a node of a federation is of use. */
+
+import type { RunningAgent } from '../../../actors/assembly/start.ts';
+import { SECOND_MS } from '../../base/time.ts';
+import { GATEWAY_SERVICE } from '../../federation/joining/access.ts';
+import type { NodeRecord } from '../../federation/joining/node-folder.ts';
+import { ACLTokenGetRequest } from '../../model/acl-rpc.ts';
+import { ACL_TOKEN_READ } from '../../rpc/methods/acl.ts';
+import type { Log } from '../../world/log/log.ts';
+import { pauseUnless } from '../../world/pause.ts';
+import type { Clock } from '../../world/world.ts';
+
+const LOOK_MS = 50;
+const WARNING_AFTER_MS = 15 * SECOND_MS;
+
+export interface Waiting {
+  readonly agent: RunningAgent;
+  readonly record: NodeRecord;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Aborted when the agent ends. */
+  readonly signal: AbortSignal;
+}
+
+/** That takes a leader, and in a new secondary an answer of the primary. */
+export function untilTokenIsKnown(waiting: Waiting): Promise<void> {
+  const { agent, record, signal } = waiting;
+  const request = ACLTokenGetRequest.of({
+    Datacenter: record.datacenter,
+    TokenID: record.agentToken,
+    TokenIDType: 'secret',
+  });
+  const isKnown = () =>
+    agent.context.rpc.call(ACL_TOKEN_READ, request, signal).then(
+      ({ Token }) => Token !== null,
+      () => false,
+    );
+  return until(
+    waiting,
+    isKnown,
+    'no leader has accepted the token of this node: start the other servers of the datacenter, or run "federation status"',
+  );
+}
+
+/** A gateway registers when it listens. */
+export function untilGatewayListens(waiting: Waiting): Promise<void> {
+  const isRegistered = async () => waiting.agent.context.local.view().services.has(GATEWAY_SERVICE);
+  return until(waiting, isRegistered, 'the gateway does not listen');
+}
+
+async function until(
+  { clock, log, signal }: Waiting,
+  holds: () => Promise<boolean>,
+  cause: string,
+) {
+  const warning = clock.setTimeout(() => log.warn('not ready yet', { cause }), WARNING_AFTER_MS);
+  while (!signal.aborted && !(await holds())) await pauseUnless(signal, clock, LOOK_MS);
+  clock.clearTimeout(warning);
+}

@@ -1,0 +1,176 @@
+/** `start` for a node of a federation: sets it up once, then runs the agent and its gateway. */
+
+import { resolve } from 'node:path';
+import type { RunningAgent } from '../../../actors/assembly/start.ts';
+import type { GatewayProcess } from '../../../actors/gateway/gateway-process.ts';
+import { textOf } from '../../base/errors/text.ts';
+import type { Fragment } from '../../config/fragment.ts';
+import type { AgentPlan } from '../../config/plan.ts';
+import { type ReadAgain, readAgain } from '../../config/reload.ts';
+import type { ManagedNode } from '../../federation/joining/node-folder.ts';
+import { HttpClient } from '../../wire/http/client.ts';
+import { checkFreePort } from '../../world/free-port.ts';
+import type { Log } from '../../world/log/log.ts';
+import {
+  logSettingsOf,
+  openLogOf,
+  runAgent,
+  type StartSurroundings,
+  unlessInterrupted,
+} from '../agent-process.ts';
+import { CommandError } from '../command.ts';
+import { apiOf, refusalText } from '../first-steps.ts';
+import { inspectAddress } from '../inspect-flags.ts';
+import { gatewayEndpoint, startOwnGateway } from './gateway.ts';
+import { federatedFields, federatedWelcome } from './output.ts';
+import { currentSettings, loadNodePlan } from './plan.ts';
+import { type Prepared, prepareNode, type StartOrder } from './prepare.ts';
+import { printConfig } from './print-config.ts';
+import { untilGatewayListens, untilTokenIsKnown } from './readiness.ts';
+
+type Order = StartOrder & { readonly logging: Fragment };
+
+export async function startFederated(
+  surroundings: StartSurroundings,
+  order: Order,
+): Promise<number> {
+  if (order.flags.bool('print-config')) return printConfig(surroundings, order);
+  const { program, signals, world } = surroundings;
+  const beganMs = world.clock.monotonic();
+  try {
+    const early = { error: (text: string) => order.terminal.err(`${text}\n`) };
+    const prepared = await unlessInterrupted(prepareNode(surroundings, order), signals, early);
+    await run(surroundings, order, { ...prepared, beganMs });
+    return 0;
+  } catch (error) {
+    const isComplete = error instanceof CommandError && error.cause === undefined;
+    if (isComplete) throw error;
+    throw new CommandError(refusalText(error, { program, folder: order.folder }), { cause: error });
+  }
+}
+
+async function run(
+  surroundings: StartSurroundings,
+  order: Order,
+  prepared: Prepared & { readonly beganMs: number },
+) {
+  const { world, output, program } = surroundings;
+  const { flags, terminal, folder } = order;
+  const { node } = prepared;
+  const settings = await currentSettings(node, world.disk);
+  const sources = {
+    paths: flags.list('config-file'),
+    defaults: new Map<string, unknown>([['log_level', output === 'terminal' ? 'warn' : 'info']]),
+    flags: order.logging,
+  };
+  const load = () => loadNodePlan(settings, sources, world);
+  const loaded = await load();
+  if (!loaded.ok) throw new CommandError(loaded.text);
+  const { plan } = loaded;
+  await checkGateway(surroundings, plan, node);
+  await node.change({ api: apiOf(plan) });
+  const log = openLogOf(surroundings, plan);
+  // Only files can cause a warning that the operator could act on.
+  const ofOwn = (await loadNodePlan(settings, { ...sources, paths: [] }, world)).warnings;
+  for (const warning of loaded.warnings) if (!ofOwn.includes(warning)) log.warn(warning);
+  const reload = async (): Promise<ReadAgain> => {
+    const read = await readAgain(load, loaded.settings);
+    const warnings = read.warnings.filter((warning) => !ofOwn.includes(warning));
+    return { ...read, warnings, accepted: () => log.setLevel(logSettingsOf(read.plan).level) };
+  };
+  const tokenFile = (await node.files.has('managementToken'))
+    ? resolve(node.files.path('managementToken'))
+    : undefined;
+  const greet = (agent: RunningAgent): void => {
+    const readyMs = Math.round(world.clock.monotonic() - prepared.beganMs);
+    const facts = {
+      program,
+      plan,
+      folder,
+      continues: prepared.data === 'continued',
+      readyMs,
+      agent,
+      node,
+      tokenFile,
+    };
+    if (plan.log.json ?? output === 'pipe') log.info('ready', federatedFields(facts));
+    else terminal.out(federatedWelcome(facts));
+  };
+  let beside: Promise<Error | undefined> = Promise.resolve(undefined);
+  await runAgent(surroundings, {
+    plan,
+    material: loaded.tls,
+    // The gateway writes to the log until it has ended.
+    log: { ...log, close: () => beside.then(() => log.close()) },
+    managed: node,
+    readAgain: reload,
+    inspectAt: inspectAddress(flags, 'agent'),
+    started: (agent) => {
+      beside = accompany({ surroundings, agent, node, log }, () => greet(agent));
+    },
+  });
+  const failure = await beside;
+  if (failure !== undefined) throw failure;
+}
+
+async function checkGateway(
+  { world }: StartSurroundings,
+  plan: AgentPlan,
+  { record }: ManagedNode,
+) {
+  if (record.wanAddress === '') return;
+  if (plan.ports.http === null || plan.addresses.http[0]?.startsWith('unix:')) {
+    throw new CommandError(
+      'The gateway needs the HTTP API: keep ports.http, and an IP address first in addresses.http.',
+    );
+  }
+  await checkFreePort(world.network, gatewayEndpoint(plan, record.wanAddress));
+}
+
+interface Company {
+  readonly surroundings: StartSurroundings;
+  readonly agent: RunningAgent;
+  readonly node: ManagedNode;
+  readonly log: Log;
+}
+
+/** Runs the gateway for as long as the agent runs. Resolves with the failure that has ended both. */
+async function accompany(
+  { surroundings: { world }, agent, node, log }: Company,
+  ready: () => void,
+) {
+  const over = new AbortController();
+  const ended = agent.ended.catch(() => {}).then(() => over.abort());
+  const { record, files } = node;
+  const waiting = { agent, record, log, clock: world.clock, signal: over.signal };
+  const known = untilTokenIsKnown(waiting);
+  let gateway: GatewayProcess | undefined;
+  let client: HttpClient | undefined;
+  try {
+    if (record.wanAddress !== '') {
+      // Later starts need no leader for the gateway, and other datacenters must not wait for one.
+      if (record.founding || !agent.context.local.view().services.size) await known;
+      const token = (await files.read('gatewayToken')).trim();
+      if (over.signal.aborted) return undefined;
+      client = new HttpClient({ url: apiOf(agent.plan), token, verify: true });
+      gateway = startOwnGateway({
+        world,
+        log,
+        plan: agent.plan,
+        wanAddress: record.wanAddress,
+        client,
+      });
+    }
+    const steps = [known, gateway && untilGatewayListens(waiting)];
+    void Promise.all(steps).then(() => over.signal.aborted || ready());
+    await Promise.race([ended, gateway?.ended ?? ended]);
+    await gateway?.shutdown();
+    return undefined;
+  } catch (error) {
+    void agent.root.shutdown();
+    const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
+    return new CommandError(`The gateway has failed: ${textOf(cause)}`);
+  } finally {
+    client?.close();
+  }
+}

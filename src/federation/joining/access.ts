@@ -1,0 +1,93 @@
+/**
+ * The ACL objects of a datacenter that has joined by invitation. One of them carries its CA
+ * certificate: policies reach all datacenters, survive a change of the primary, and only
+ * `acl = "write"` changes them, which is just what the list of trusted CAs needs.
+ */
+
+import type { ACLPolicy, ACLToken } from '../../model/acl.ts';
+import { policies } from '../../state/store/read/acl.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { charterIn } from '../charter/charter.ts';
+import { isAuthorityOf } from './authority.ts';
+
+export const GATEWAY_SERVICE = 'mesh-gateway';
+const AUTHORITY_PREFIX = 'agent-ca-';
+
+export type PolicyContent = Pick<ACLPolicy, 'Name' | 'Description' | 'Rules' | 'Datacenters'>;
+
+export const REPLICATION_POLICY: PolicyContent = {
+  Name: 'federation-replication',
+  Description: 'Lets a secondary datacenter copy the primary',
+  Rules: `acl      = "write"
+operator = "write"
+service_prefix "" {
+  policy     = "read"
+  intentions = "read"
+}
+`,
+  Datacenters: null,
+};
+
+export const DISCOVERY_POLICY: PolicyContent = {
+  Name: 'federation-discovery',
+  Description: 'Lets a mesh gateway find servers, services and other gateways',
+  Rules: 'service_prefix "" { policy = "read" }\nnode_prefix "" { policy = "read" }\n',
+  Datacenters: null,
+};
+
+export function gatewayPolicy(datacenter: string): PolicyContent {
+  return {
+    Name: `federation-gateway-${datacenter}`,
+    Description: `Lets a mesh gateway of ${datacenter} register itself`,
+    Rules: `service "${GATEWAY_SERVICE}" { policy = "write" }\nagent_prefix "" { policy = "read" }\n`,
+    Datacenters: [datacenter],
+  };
+}
+
+/** It grants nothing: its rules are the certificate as a comment. */
+export function authorityPolicy(datacenter: string, certPem: string): PolicyContent {
+  return {
+    Name: AUTHORITY_PREFIX + datacenter,
+    Description: `The CA of the agents of ${datacenter}. Servers trust it while this policy exists`,
+    Rules: certPem.replace(/^(?=.)/gm, '# '),
+    Datacenters: null,
+  };
+}
+
+/**
+ * The CAs that the servers of `own` trust, by datacenter: not those of removed ones, and none that
+ * could sign the names of another one.
+ */
+export function trustedAuthorities(reader: StoreReader, own: string): ReadonlyMap<string, string> {
+  const { Removed } = charterIn(reader);
+  const found = policies(reader)
+    .result.filter(({ Name }) => Name.startsWith(AUTHORITY_PREFIX))
+    .map(
+      ({ Name, Rules }) =>
+        [Name.slice(AUTHORITY_PREFIX.length), Rules.replace(/^# /gm, '')] as const,
+    )
+    .filter(([datacenter]) => datacenter === own || !Removed.includes(datacenter))
+    .filter(([datacenter, pem]) => isAuthorityOf(datacenter, pem));
+  return new Map(found.sort(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+export type TokenUse = 'gateway' | 'replication' | `agent ${string}`;
+
+export function tokenDescription(datacenter: string, use: TokenUse): string {
+  return `${descriptionPrefix(datacenter)}${use}`;
+}
+
+function descriptionPrefix(datacenter: string): string {
+  return `Datacenter ${datacenter}: `;
+}
+
+export function isTokenOf(
+  datacenter: string,
+  { Description }: Pick<ACLToken, 'Description'>,
+): boolean {
+  const use = Description.slice(descriptionPrefix(datacenter).length);
+  return (
+    Description.startsWith(descriptionPrefix(datacenter)) &&
+    /^(gateway|replication|agent \S+)$/.test(use)
+  );
+}

@@ -1,0 +1,110 @@
+/**
+ * The CAs of the agents. Each datacenter has one that may sign only its own names. So it renews its
+ * certificates without the primary, no key leaves it, and the others can stop trusting it.
+ */
+
+import { createHash, X509Certificate } from 'node:crypto';
+import { DAY_MS, HOUR_MS } from '../../base/time.ts';
+import {
+  createCa,
+  type Issued,
+  type Making,
+  signAgain,
+  signCertificate,
+} from '../../wire/tls/pki/certificate.ts';
+import { sequence } from '../../wire/tls/pki/der.ts';
+import { parseSigningKey } from '../../wire/tls/pki/keys.ts';
+import { readPermittedDomains } from '../../wire/tls/pki/name-constraints.ts';
+import { validityOf } from '../../wire/tls/pki/renewal.ts';
+import { createRequest } from '../../wire/tls/pki/request.ts';
+
+export const DOMAIN = 'consul';
+export const CERTIFICATE_LIFE_MS = 90 * DAY_MS;
+const AUTHORITY_DAYS = 30 * 365;
+/** Certificates begin in the past, for hosts whose clock is behind: by this, or 5 % of their life. */
+const CLOCK_SLACK_MS = HOUR_MS;
+
+export interface Subject {
+  readonly role: 'server' | 'client';
+  readonly datacenter: string;
+  readonly node: string;
+  /** SubjectPublicKeyInfo. */
+  readonly spki: Uint8Array;
+}
+
+function domainsOf(datacenter: string): readonly string[] {
+  return [`server.${datacenter}.${DOMAIN}`, `client.${datacenter}.${DOMAIN}`, 'localhost'];
+}
+
+export function createAuthority(datacenter: string, making: Making): Issued {
+  return createRoot(`Agents of ${datacenter}`.slice(0, 64), domainsOf(datacenter), making);
+}
+
+/** A CA that cross-signs those of new datacenters, for Consul servers, whose trust is a file. */
+export function createEndorser(making: Making): Issued {
+  return createRoot('Datacenters of the federation', [DOMAIN, 'localhost'], making);
+}
+
+function createRoot(commonName: string, permittedDomains: readonly string[], making: Making) {
+  const request = { days: AUTHORITY_DAYS, commonName, permittedDomains };
+  return createCa(request, { ...making, nowMs: making.nowMs - CLOCK_SLACK_MS });
+}
+
+export function endorse(authorityPem: string, endorser: Issued, { random }: Making): string {
+  const authority = new X509Certificate(authorityPem);
+  return signAgain(authority, validityOf(authority), endorser, random);
+}
+
+/** Whether the text is exactly one CA certificate, which can sign only names of `datacenter`. */
+export function isAuthorityOf(datacenter: string, pem: string): boolean {
+  try {
+    const certificate = new X509Certificate(pem);
+    const permitted = readPermittedDomains(certificate.raw) ?? [];
+    return (
+      certificate.toString() === pem &&
+      certificate.ca &&
+      certificate.verify(certificate.publicKey) &&
+      permitted.join() === domainsOf(datacenter).join()
+    );
+  } catch {
+    return false;
+  }
+}
+
+export function pinOf(certPem: string): string {
+  return createHash('sha256').update(new X509Certificate(certPem).raw).digest('hex');
+}
+
+export function spkiOf(certPem: string): Buffer {
+  return new X509Certificate(certPem).publicKey.export({ type: 'spki', format: 'der' });
+}
+
+/** A certificate request that only proves possession of the key. The signer chooses the names. */
+export function proofOf(keyPem: string): string {
+  return createRequest(sequence(), parseSigningKey(keyPem), []);
+}
+
+export function signAgent(subject: Subject, lifeMs: number, ca: Issued, making: Making): string {
+  const commonName = `${subject.role}.${subject.datacenter}.${DOMAIN}`;
+  const nodeNames = subject.role === 'server' ? [`${subject.node}.${commonName}`] : [];
+  const content = {
+    commonName,
+    dnsNames: [...nodeNames, commonName, 'localhost'],
+    ipAddresses: ['127.0.0.1'],
+    extendedUsage: ['serverAuth', 'clientAuth'],
+    notBeforeMs: making.nowMs - Math.min(CLOCK_SLACK_MS, lifeMs / 20),
+    notAfterMs: making.nowMs + lifeMs,
+    ownerSpki: subject.spki,
+  } as const;
+  return signCertificate(content, ca, making.random);
+}
+
+/**
+ * Milliseconds until a certificate has lived two thirds of its life. 0 after that, and also before
+ * its beginning, which means that the clock was set back.
+ */
+export function renewalInMs(certPem: string, nowMs: number): number {
+  const { notBeforeMs, notAfterMs } = validityOf(new X509Certificate(certPem));
+  if (nowMs < notBeforeMs) return 0;
+  return Math.max(0, Math.ceil(notBeforeMs + ((notAfterMs - notBeforeMs) * 2) / 3 - nowMs));
+}

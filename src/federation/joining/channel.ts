@@ -1,0 +1,70 @@
+/**
+ * The protocol of a host that has no certificate yet: TLS to the server port, selected by ALPN,
+ * then one question and one answer. Gateways forward it by its server name, like all others.
+ */
+
+import { RedeemReply, RedeemRequest } from '../../model/invitation.ts';
+import type { Codec } from '../../wire/msgpack/codec.ts';
+import { decode, encode, pointer, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
+import type { ByteStream, Clock } from '../../world/world.ts';
+
+export const JOIN_ALPN = 'mobius/join';
+const LENGTH_BYTES = 4;
+
+/** Without `Redeem`, it asks only for the CA certificate. */
+export const JoinQuestion = struct({ Redeem: pointer(RedeemRequest) });
+export type JoinQuestion = TypeOf<typeof JoinQuestion>;
+
+export const JoinAnswer = struct({
+  Authority: str,
+  ...RedeemReply.fields,
+  /** Why the server cannot decide now. */
+  Failure: str,
+});
+export type JoinAnswer = TypeOf<typeof JoinAnswer>;
+
+export function sendMessage<T>(stream: ByteStream, codec: Codec<T>, message: T): void {
+  const body = encode(codec, message);
+  const length = Buffer.alloc(LENGTH_BYTES);
+  length.writeUInt32BE(body.length);
+  stream.write(Buffer.concat([length, body]));
+}
+
+export interface MessageLimits {
+  readonly clock: Clock;
+  readonly bytesMax: number;
+  readonly timeoutMs: number;
+}
+
+/** Reads one message, and ignores what follows it. */
+export async function receiveMessage<T>(
+  stream: ByteStream,
+  codec: Codec<T>,
+  { clock, bytesMax, timeoutMs }: MessageLimits,
+): Promise<T> {
+  const body = await new Promise<Buffer>((resolve, reject) => {
+    let held: Buffer | undefined = Buffer.alloc(0);
+    const end = (outcome: Buffer | Error): void => {
+      held = undefined;
+      clock.clearTimeout(timer);
+      if (outcome instanceof Error) reject(outcome);
+      else resolve(outcome);
+    };
+    const timer = clock.setTimeout(
+      () => end(new Error(`no message within ${timeoutMs} ms`)),
+      timeoutMs,
+    );
+    const closed = (cause?: Error): void => end(cause ?? new Error('the connection was closed'));
+    const data = (chunk: Uint8Array): void => {
+      if (held === undefined) return;
+      held = Buffer.concat([held, chunk]);
+      if (held.length < LENGTH_BYTES) return;
+      const length = held.readUInt32BE();
+      if (length > bytesMax) end(new Error(`a message of ${length} bytes exceeds ${bytesMax}`));
+      else if (held.length >= LENGTH_BYTES + length)
+        end(held.subarray(LENGTH_BYTES, LENGTH_BYTES + length));
+    };
+    stream.listen({ data, end: closed, closed });
+  });
+  return decode(codec, body);
+}

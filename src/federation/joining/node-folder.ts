@@ -1,0 +1,139 @@
+/**
+ * What `start` keeps about a node of a federation, in `federation/` of the data folder. The record
+ * is written last, so a folder that has it is complete.
+ */
+
+import { z } from 'zod';
+import { textOf } from '../../base/errors/text.ts';
+import type { Issued } from '../../wire/tls/pki/certificate.ts';
+import type { Disk } from '../../world/world.ts';
+
+const PUBLIC_MODE = 0o644;
+const SECRET_MODE = 0o600;
+
+const FILES = {
+  record: ['federation/node.json', SECRET_MODE],
+  trusted: ['federation/trusted-cas.pem', PUBLIC_MODE],
+  certificate: ['federation/agent.pem', PUBLIC_MODE],
+  key: ['federation/agent-key.pem', SECRET_MODE],
+  authority: ['federation/ca.pem', PUBLIC_MODE],
+  authorityKey: ['federation/ca-key.pem', SECRET_MODE],
+  gatewayToken: ['federation/gateway.token', SECRET_MODE],
+  managementToken: ['management.token', SECRET_MODE],
+} as const;
+
+export type NodeFile = keyof typeof FILES;
+
+const NodeRecord = z.object({
+  role: z.enum(['server', 'client']),
+  datacenter: z.string(),
+  node: z.string(),
+  /** The ID of the invitation; empty on the first server of a federation. */
+  invitation: z.string(),
+  /** Whether this is the first server of its datacenter, and has not stored its CA in raft yet. */
+  founding: z.boolean(),
+  /** Empty: the private address of the host. */
+  address: z.string(),
+  /** Empty: the node runs no gateway. */
+  wanAddress: z.string(),
+  /** The URL of the HTTP API at the last start. */
+  api: z.string(),
+  /** These three are as at the join. Later changes are in raft and in the key ring. */
+  primary: z.string(),
+  primaryGateways: z.array(z.string()).readonly(),
+  gossipKey: z.string(),
+  /** Gossip addresses of the other servers, as last seen. */
+  servers: z.array(z.string()).readonly(),
+  certificateLifeMs: z.number(),
+  /** Sent after the certificate of a server. */
+  endorsement: z.string(),
+  agentToken: z.string(),
+  replicationToken: z.string(),
+});
+export type NodeRecord = Readonly<z.infer<typeof NodeRecord>>;
+
+export class NodeFolder {
+  /** The data folder. */
+  readonly folder: string;
+  readonly #disk: Disk;
+
+  constructor(disk: Disk, folder: string) {
+    this.#disk = disk;
+    this.folder = folder;
+  }
+
+  path(file: NodeFile): string {
+    return `${this.folder}/${FILES[file][0]}`;
+  }
+
+  has(file: NodeFile): Promise<boolean> {
+    return this.#disk.exists(this.path(file));
+  }
+
+  async read(file: NodeFile): Promise<string> {
+    return Buffer.from(await this.#disk.readFile(this.path(file))).toString('utf8');
+  }
+
+  async write(file: NodeFile, text: string): Promise<void> {
+    await this.#disk.makeDirectory(`${this.folder}/federation`);
+    await this.#disk.writeFileAtomic(this.path(file), Buffer.from(text), FILES[file][1]);
+  }
+
+  /** The CA of the datacenter with its key; client agents have none. */
+  async authority(): Promise<Issued | undefined> {
+    if (!(await this.has('authority'))) return undefined;
+    return { certPem: await this.read('authority'), keyPem: await this.read('authorityKey') };
+  }
+
+  async keepAuthority({ certPem, keyPem }: Issued): Promise<void> {
+    await this.write('authorityKey', keyPem);
+    await this.write('authority', certPem);
+  }
+
+  /** Removes the keys of a join that has not been completed. */
+  discard(): Promise<void> {
+    return this.#disk.remove(`${this.folder}/federation`);
+  }
+}
+
+/** A complete folder, with its record. */
+export class ManagedNode {
+  readonly files: NodeFolder;
+  #record: NodeRecord;
+
+  private constructor(files: NodeFolder, record: NodeRecord) {
+    this.files = files;
+    this.#record = record;
+  }
+
+  /** Resolves to `undefined` if the folder has no record. */
+  static async open(files: NodeFolder): Promise<ManagedNode | undefined> {
+    if (!(await files.has('record'))) return undefined;
+    try {
+      return new ManagedNode(files, NodeRecord.parse(JSON.parse(await files.read('record'))));
+    } catch (cause) {
+      throw new Error(`${files.path('record')} cannot be read: ${textOf(cause)}`, { cause });
+    }
+  }
+
+  static async create(files: NodeFolder, record: NodeRecord): Promise<ManagedNode> {
+    await files.write('record', recordText(record));
+    return new ManagedNode(files, record);
+  }
+
+  get record(): NodeRecord {
+    return this.#record;
+  }
+
+  /** Writes only if something differs. */
+  async change(changes: Partial<NodeRecord>): Promise<void> {
+    const record = { ...this.#record, ...changes };
+    if (recordText(record) === recordText(this.#record)) return;
+    await this.files.write('record', recordText(record));
+    this.#record = record;
+  }
+}
+
+function recordText(record: NodeRecord): string {
+  return `${JSON.stringify(record, null, 2)}\n`;
+}

@@ -1,0 +1,100 @@
+/**
+ * The joining side of an invitation. The secret is sent only to a server whose certificate is from
+ * the pinned CA, which is fetched first and compared.
+ */
+
+import { textOf } from '../../base/errors/text.ts';
+import { splitHostPort } from '../../base/text/host-port.ts';
+import { printable } from '../../base/text/printable.ts';
+import { doubledPauseMs, SECOND_MS } from '../../base/time.ts';
+import type { Grant, RedeemRequest } from '../../model/invitation.ts';
+import { pause } from '../../world/pause.ts';
+import type { World } from '../../world/world.ts';
+import { DOMAIN, isAuthorityOf, pinOf } from './authority.ts';
+import { JOIN_ALPN, JoinAnswer, JoinQuestion, receiveMessage, sendMessage } from './channel.ts';
+import { type Invitation, JoinRefusal } from './invitation.ts';
+
+const CONNECT_MS = 5 * SECOND_MS;
+const ANSWER_MS = 20 * SECOND_MS;
+/** Room for the CA certificates of a thousand datacenters. */
+const ANSWER_BYTES_MAX = 1024 * 1024;
+/** No new round of tries begins after this time. It covers an election, or a gateway's start. */
+const PATIENCE_MS = 20 * SECOND_MS;
+
+type JoinWorld = Pick<World, 'network' | 'clock'>;
+export type Claim = Pick<RedeemRequest, 'Node' | 'CSR' | 'Authority'>;
+
+/** Rejects with a `JoinRefusal`, or with another error if no server has decided. */
+export async function redeem(
+  world: JoinWorld,
+  invitation: Invitation,
+  claim: Claim,
+): Promise<Grant> {
+  const { clock } = world;
+  const untilMs = clock.monotonic() + PATIENCE_MS;
+  for (let round = 1; ; round += 1) {
+    const errors: unknown[] = [];
+    for (const address of invitation.addresses) {
+      try {
+        return await redeemAt(world, address, invitation, claim);
+      } catch (error) {
+        if (error instanceof JoinRefusal) throw error;
+        errors.push(error);
+      }
+    }
+    const texts = errors.map((error, at) => `${invitation.addresses[at]}: ${textOf(error)}`);
+    if (errors.every((error) => error instanceof OtherAuthority))
+      throw new JoinRefusal(texts.join('; '));
+    if (clock.monotonic() >= untilMs) {
+      throw new Error(`no server of ${invitation.host} has answered (${texts.join('; ')})`);
+    }
+    await pause(clock, doubledPauseMs(round, 250, 2 * SECOND_MS));
+  }
+}
+
+class OtherAuthority extends Error {}
+
+async function redeemAt(world: JoinWorld, address: string, invitation: Invitation, claim: Claim) {
+  const { host, pin, id: ID, secret: Secret, kind: Kind, name: Name } = invitation;
+  const { Authority } = await ask(world, { address, host, caPem: [] }, { Redeem: null });
+  if (!isAuthorityOf(host, Authority) || pinOf(Authority) !== pin) {
+    throw new OtherAuthority(
+      `the server there does not have the CA that the invitation names, so the secret was not ` +
+        `sent. Either ${host} was set up again, or the address leads to another host`,
+    );
+  }
+  const Redeem = { ID, Secret, Kind, Name, ...claim };
+  const answer = await ask(world, { address, host, caPem: [Authority] }, { Redeem });
+  if (answer.Grant !== null) return answer.Grant;
+  if (answer.Refusal !== '') throw new JoinRefusal(printable(answer.Refusal));
+  throw new Error(printable(answer.Failure));
+}
+
+interface Target {
+  readonly address: string;
+  readonly host: string;
+  /** Empty: the server is not verified. */
+  readonly caPem: readonly string[];
+}
+
+async function ask({ network, clock }: JoinWorld, target: Target, question: JoinQuestion) {
+  const plain = await network.connectTcp({
+    ...splitHostPort(target.address),
+    timeoutMs: CONNECT_MS,
+  });
+  const stream = await network.tlsClient(plain, {
+    caPem: target.caPem,
+    verify: target.caPem.length === 0 ? 'none' : 'name',
+    servername: `server.${target.host}.${DOMAIN}`,
+    alpn: [JOIN_ALPN],
+    minVersion: 'TLSv1.3',
+    handshakeTimeoutMs: CONNECT_MS,
+  });
+  try {
+    sendMessage(stream, JoinQuestion, question);
+    const limits = { clock, bytesMax: ANSWER_BYTES_MAX, timeoutMs: ANSWER_MS };
+    return await receiveMessage(stream, JoinAnswer, limits);
+  } finally {
+    stream.destroy();
+  }
+}

@@ -1,0 +1,116 @@
+/** Fills the data folder of a new node: as the first of a federation, or from an invitation. */
+
+import type { Grant } from '../../model/invitation.ts';
+import { randomUuid } from '../../model/uuid.ts';
+import type { Issued } from '../../wire/tls/pki/certificate.ts';
+import { createKey, parseSigningKey } from '../../wire/tls/pki/keys.ts';
+import type { World } from '../../world/world.ts';
+import { createAuthority, isAuthorityOf, proofOf, signAgent } from './authority.ts';
+import { type Invitation, JoinRefusal } from './invitation.ts';
+import { ManagedNode, type NodeFolder, type NodeRecord } from './node-folder.ts';
+import { redeem } from './redeem.ts';
+
+const GOSSIP_KEY_BYTES = 32;
+
+type SetupWorld = Pick<World, 'network' | 'clock' | 'random'>;
+
+/** What the operator of the host decides. */
+export type Place = Pick<NodeRecord, 'datacenter' | 'node' | 'address' | 'wanAddress'>;
+
+export async function found(
+  world: SetupWorld,
+  files: NodeFolder,
+  place: Place,
+  certificateLifeMs: number,
+): Promise<ManagedNode> {
+  const { random } = world;
+  const authority = await authorityFor(world, files, place.datacenter);
+  await files.write('managementToken', `${randomUuid(random)}\n`);
+  const grant: Grant = {
+    Primary: place.datacenter,
+    PrimaryGateways: [],
+    Servers: [],
+    GossipKey: Buffer.from(random.bytes(GOSSIP_KEY_BYTES)).toString('base64'),
+    Authorities: [authority.certPem],
+    Certificate: '',
+    CertificateLifeMs: certificateLifeMs,
+    Endorsement: '',
+    Endorser: '',
+    AgentToken: randomUuid(random),
+    GatewayToken: randomUuid(random),
+    ReplicationToken: randomUuid(random),
+  };
+  return complete(world, files, { ...place, role: 'server', invitation: '' }, grant, authority);
+}
+
+/**
+ * The key is on disk before the invitation is used, and the servers repeat their answer to the
+ * holder of that key. So a join that was cut off can be repeated. A refused one leaves no file.
+ */
+export async function join(
+  world: SetupWorld,
+  files: NodeFolder,
+  place: Place,
+  invitation: Invitation,
+): Promise<ManagedNode> {
+  const isRepeated = (await files.has('key')) || (await files.has('authority'));
+  const authority =
+    invitation.kind === 'datacenter'
+      ? await authorityFor(world, files, place.datacenter)
+      : undefined;
+  const CSR = proofOf(authority?.keyPem ?? (await keyFor(world, files)));
+  const claim = { Node: place.node, CSR, Authority: authority?.certPem ?? '' };
+  const grant = await redeem(world, invitation, claim).catch(async (error: unknown) => {
+    if (error instanceof JoinRefusal && !isRepeated) await files.discard();
+    throw error;
+  });
+  const role = invitation.kind === 'client' ? 'client' : 'server';
+  return complete(world, files, { ...place, role, invitation: invitation.id }, grant, authority);
+}
+
+async function authorityFor({ random, clock }: SetupWorld, files: NodeFolder, datacenter: string) {
+  const kept = await files.authority();
+  if (kept !== undefined && isAuthorityOf(datacenter, kept.certPem)) return kept;
+  // Otherwise a crash could leave the old certificate beside the new key.
+  await files.discard();
+  const authority = createAuthority(datacenter, { random, nowMs: clock.now() });
+  await files.keepAuthority(authority);
+  return authority;
+}
+
+async function keyFor({ random }: SetupWorld, files: NodeFolder): Promise<string> {
+  if (!(await files.has('key'))) await files.write('key', createKey(random).pem);
+  return files.read('key');
+}
+
+/** `authority` is given for the first server of a datacenter, which signs for itself. */
+async function complete(
+  world: SetupWorld,
+  files: NodeFolder,
+  own: Place & Pick<NodeRecord, 'role' | 'invitation'>,
+  grant: Grant,
+  authority: Issued | undefined,
+): Promise<ManagedNode> {
+  const subject = { ...own, spki: parseSigningKey(await keyFor(world, files)).spki };
+  const making = { random: world.random, nowMs: world.clock.now() };
+  const certPem =
+    authority === undefined
+      ? grant.Certificate
+      : signAgent(subject, grant.CertificateLifeMs, authority, making);
+  await files.write('certificate', certPem + grant.Endorsement);
+  await files.write('trusted', grant.Authorities.join(''));
+  if (own.role === 'server') await files.write('gatewayToken', `${grant.GatewayToken}\n`);
+  return ManagedNode.create(files, {
+    ...own,
+    founding: authority !== undefined,
+    api: '',
+    primary: grant.Primary,
+    primaryGateways: grant.PrimaryGateways,
+    gossipKey: grant.GossipKey,
+    servers: grant.Servers,
+    certificateLifeMs: grant.CertificateLifeMs,
+    endorsement: grant.Endorsement,
+    agentToken: grant.AgentToken,
+    replicationToken: grant.ReplicationToken,
+  });
+}

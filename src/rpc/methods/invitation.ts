@@ -1,0 +1,66 @@
+/** `Invitation.…`: how datacenters, servers and client agents join with one line. */
+
+import { DCSpecificRequest } from '../../model/blocks.ts';
+import {
+  CertificateRenewal,
+  InvitationStatus,
+  InviteReply,
+  InviteRequest,
+  RedeemReply,
+  RedeemRequest,
+  RevokeRequest,
+} from '../../model/invitation.ts';
+import { list, str } from '../../wire/msgpack/schema.ts';
+import type { RpcMethod } from '../method.ts';
+import { type Needs, NOTHING } from '../needs.ts';
+
+/** An invited server reads all tokens. */
+const INVITES: Needs<unknown, never> = { rights: () => [['operator:write'], ['acl:write']] };
+
+export const INVITE_NODE: RpcMethod<InviteRequest, InviteReply> = {
+  name: 'Invitation.InviteNode',
+  request: InviteRequest,
+  reply: InviteReply,
+  needs: INVITES,
+};
+
+export const INVITE_DATACENTER: RpcMethod<InviteRequest, InviteReply> = {
+  ...INVITE_NODE,
+  name: 'Invitation.InviteDatacenter',
+  routing: { to: 'primary', access: 'write' },
+};
+
+export const INVITATION_LIST: RpcMethod<DCSpecificRequest, readonly InvitationStatus[]> = {
+  name: 'Invitation.List',
+  request: DCSpecificRequest,
+  reply: list(InvitationStatus),
+  needs: { rights: () => [['operator:read']] },
+  routing: { to: 'leader', staleness: 'refused' },
+};
+
+export const INVITATION_REVOKE: RpcMethod<RevokeRequest, InvitationStatus> = {
+  name: 'Invitation.Revoke',
+  request: RevokeRequest,
+  reply: InvitationStatus,
+  needs: { rights: () => [['operator:write']] },
+};
+
+/** From the server that a joining host has reached to its leader. The secret is the proof. */
+export const INVITATION_REDEEM: RpcMethod<RedeemRequest, RedeemReply> = {
+  name: 'Invitation.Redeem',
+  request: RedeemRequest,
+  reply: RedeemReply,
+  needs: NOTHING,
+};
+
+/**
+ * For an invited client agent. On connections of type byte 7, since its certificate may have
+ * expired; gateways do not forward those.
+ */
+export const INVITATION_RENEW: RpcMethod<CertificateRenewal, string> = {
+  name: 'Invitation.RenewCertificate',
+  request: CertificateRenewal,
+  reply: str,
+  needs: { rights: ({ Node }) => [['node:write', Node]] },
+  routing: { to: 'here' },
+};

@@ -1,0 +1,54 @@
+/** `Invitation.…` on a server. */
+
+import { signAgent } from '../../federation/joining/authority.ts';
+import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
+import * as method from '../../rpc/methods/invitation.ts';
+import { readRequest } from '../../wire/tls/pki/request.ts';
+import { hostOf } from '../joining/host.ts';
+import { invite, revoke } from '../joining/inviting.ts';
+import { statusOf, storedInvitations } from '../joining/records.ts';
+import { redeemInvitation } from '../joining/redeeming.ts';
+import type { EndpointDeps } from './deps.ts';
+import { readable } from './read.ts';
+
+export function invitationEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+  let turn: Promise<unknown> = Promise.resolve();
+  /** One change at a time, on a store that is current: an invitation must work only once. */
+  const inTurn = <T>(change: () => Promise<T>): Promise<T> => {
+    const done = turn
+      .then(() => readable(deps, { AllowStale: false, RequireConsistent: true }))
+      .then(change);
+    turn = done.catch(() => {});
+    return done;
+  };
+  return [
+    serve(method.INVITE_DATACENTER, (request) =>
+      inTurn(() => invite(hostOf(deps), 'datacenter', request)),
+    ),
+    serve(method.INVITE_NODE, (request) => {
+      const { Kind } = request;
+      if (Kind === 'server' || Kind === 'client')
+        return inTurn(() => invite(hostOf(deps), Kind, request));
+      throw new RpcError(`Kind must be datacenter, server or client, got ${JSON.stringify(Kind)}`);
+    }),
+    serve(method.INVITATION_LIST, () =>
+      inTurn(async () =>
+        storedInvitations(deps.store.view()).map((one) => statusOf(one, deps.clock.now())),
+      ),
+    ),
+    serve(method.INVITATION_REVOKE, ({ ID }) => inTurn(() => revoke(deps, ID))),
+    serve(method.INVITATION_REDEEM, (request) =>
+      inTurn(() => redeemInvitation(hostOf(deps), request)),
+    ),
+  ];
+}
+
+export function renewalEndpoint(deps: EndpointDeps): ServedMethod {
+  return serve(method.INVITATION_RENEW, ({ Node: node, CSR }) => {
+    const host = hostOf(deps);
+    const { datacenter, random, clock } = deps;
+    const subject = { role: 'client', datacenter, node, spki: readRequest(CSR).spki } as const;
+    const { certificateLifeMs } = host.node.record;
+    return signAgent(subject, certificateLifeMs, host.authority, { random, nowMs: clock.now() });
+  });
+}

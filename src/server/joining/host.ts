@@ -1,0 +1,88 @@
+/** What a server knows about its datacenter when it invites, or answers an invited host. */
+
+import { joinHostPort } from '../../base/text/host-port.ts';
+import { charterIn } from '../../federation/charter/charter.ts';
+import { carriesServers, wanAddress } from '../../federation/gateway-addresses.ts';
+import { serverOfMember } from '../../model/consul-tags.ts';
+import type { InvitationKind } from '../../model/invitation.ts';
+import type { Member } from '../../model/member.ts';
+import { RpcError } from '../../rpc/method.ts';
+import { federationState } from '../../state/store/read/small-tables.ts';
+import type { Issued } from '../../wire/tls/pki/certificate.ts';
+import type { EndpointDeps, InvitingFacts } from '../endpoints/deps.ts';
+import { storedAuthority } from './records.ts';
+
+export interface Host extends InvitingFacts {
+  readonly deps: EndpointDeps;
+  readonly authority: Issued;
+}
+
+/** Throws an `RpcError` on a server that cannot invite. */
+export function hostOf(deps: EndpointDeps): Host {
+  const { inviting, datacenter } = deps;
+  if (inviting === undefined) {
+    throw new RpcError(
+      `invitations need servers that were set up by "mobius start -wan-address" or by an ` +
+        `invitation, and this one of ${datacenter} was set up by hand`,
+    );
+  }
+  const authority = storedAuthority(deps.store.view(), 'agent-ca');
+  if (authority === undefined)
+    throw new RpcError(`${datacenter} has not stored its CA yet: try again`);
+  return { ...inviting, deps, authority };
+}
+
+export function primaryOf({ deps }: Host): string {
+  return deps.replication?.primary ?? deps.datacenter;
+}
+
+/** WAN addresses. The stored state follows a gateway that has just started with some delay. */
+export function primaryGateways(host: Host): readonly string[] {
+  const { deps, node } = host;
+  const primary = primaryOf(host);
+  const stored = (federationState(deps.store.view(), primary).result?.MeshGateways ?? [])
+    .filter(carriesServers)
+    .map(wanAddress);
+  const own = primary === deps.datacenter ? [node.record.wanAddress] : [];
+  const atJoin =
+    stored.length === 0 && primary === node.record.primary ? node.record.primaryGateways : [];
+  return [...new Set([...own, ...stored, ...atJoin])].filter((address) => address !== '');
+}
+
+/** Addresses of the living servers among `members`. */
+export function serverAddresses(
+  members: Iterable<Member>,
+  port: 'server' | 'gossip',
+): readonly string[] {
+  return [...members]
+    .flatMap((member) => {
+      const server = member.status === 'alive' ? serverOfMember(member) : null;
+      if (server === null) return [];
+      return joinHostPort(server.address, port === 'server' ? server.port : member.port);
+    })
+    .sort();
+}
+
+/** Why a host cannot join under this name now; `undefined` if it can. */
+export function obstacle(host: Host, kind: InvitationKind, name: string): string | undefined {
+  const { deps } = host;
+  if (kind !== 'datacenter') {
+    const isTaken = [...(deps.lanMembers?.() ?? [])].some(
+      (member) => member.name.toLowerCase() === name && member.status === 'alive',
+    );
+    return isTaken
+      ? `${deps.datacenter} has a running node named ${name}: choose another name`
+      : undefined;
+  }
+  const primary = primaryOf(host);
+  if (primary !== deps.datacenter) {
+    return `${deps.datacenter} is no longer the primary datacenter: get a new invitation from ${primary}`;
+  }
+  const isKnown =
+    deps.datacenters().includes(name) || federationState(deps.store.view(), name).result !== null;
+  if (!isKnown || charterIn(deps.store.view()).Removed.includes(name)) return undefined;
+  return (
+    `the federation has a datacenter named ${name}. Add a server to it with "mobius federation ` +
+    `invite -server -datacenter=${name} NODE", or run "mobius federation remove ${name}" first`
+  );
+}

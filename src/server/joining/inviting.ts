@@ -1,0 +1,130 @@
+/** Creates and revokes invitations, on the leader. */
+
+import { createHash } from 'node:crypto';
+import { goDurationText } from '../../base/go/duration.ts';
+import { DAY_MS, HOUR_MS, NS_PER_MS } from '../../base/time.ts';
+import { pinOf } from '../../federation/joining/authority.ts';
+import {
+  INVITATION_ID_BYTES,
+  INVITATION_SECRET_BYTES,
+  invitationText,
+  nameComplaint,
+} from '../../federation/joining/invitation.ts';
+import type {
+  InvitationKind,
+  InvitationStatus,
+  InviteReply,
+  InviteRequest,
+} from '../../model/invitation.ts';
+import { RpcError } from '../../rpc/method.ts';
+import type { EndpointDeps } from '../endpoints/deps.ts';
+import { type Host, obstacle, primaryGateways, serverAddresses } from './host.ts';
+import {
+  deleteInvitation,
+  statusOf,
+  storedInvitation,
+  storedInvitations,
+  storeInvitation,
+} from './records.ts';
+
+const DEFAULT_LIFE_MS = HOUR_MS;
+const LIFE_MAX_MS = 30 * DAY_MS;
+/** How long after its end a refusal can still give the reason. */
+const REMEMBERED_MS = 7 * DAY_MS;
+/** At this number the oldest closed ones are forgotten early. If all are open, no more are made. */
+const INVITATIONS_MAX = 1000;
+const ADDRESSES_MAX = 5;
+
+export function hashOf(content: string | Uint8Array): string {
+  return createHash('sha256').update(content).digest('hex');
+}
+
+export async function invite(
+  host: Host,
+  kind: InvitationKind,
+  request: InviteRequest,
+): Promise<InviteReply> {
+  const { deps } = host;
+  const name = request.Name.toLowerCase();
+  const lifeMs = request.LifeMs || DEFAULT_LIFE_MS;
+  const Servers = serverAddresses(deps.lanMembers?.() ?? [], 'server');
+  const addresses = (kind === 'datacenter' ? primaryGateways(host) : Servers).slice(
+    0,
+    ADDRESSES_MAX,
+  );
+  const refusal =
+    nameComplaint(kind === 'datacenter' ? 'datacenter' : 'node', name) ??
+    obstacle(host, kind, name);
+  if (refusal !== undefined) throw new RpcError(refusal);
+  if (lifeMs > LIFE_MAX_MS) {
+    throw new RpcError(`an invitation lasts at most ${goDurationText(LIFE_MAX_MS * NS_PER_MS)}`);
+  }
+  if (addresses.length === 0) {
+    throw new RpcError(
+      `${deps.datacenter} has no gateway: start one of its servers with -wan-address`,
+    );
+  }
+  await makeRoom(deps, kind, name);
+  const hex = (bytes: number): string => Buffer.from(deps.random.bytes(bytes)).toString('hex');
+  const [id, secret] = [hex(INVITATION_ID_BYTES), hex(INVITATION_SECRET_BYTES)];
+  const nowMs = Math.floor(deps.clock.now());
+  const record = {
+    id,
+    kind,
+    name,
+    secretHash: hashOf(secret),
+    expiresAtMs: nowMs + lifeMs,
+    wrongTries: 0,
+  };
+  await storeInvitation(deps.raftApply, record);
+  const pin = pinOf(host.authority.certPem);
+  const Invitation = invitationText({
+    kind,
+    name,
+    host: deps.datacenter,
+    addresses,
+    pin,
+    id,
+    secret,
+  });
+  deps.log.info('invitation created', { id, kind, name });
+  return { ...statusOf(record, nowMs), Invitation, Servers };
+}
+
+/** Forgets old invitations, and revokes earlier ones for the name, so that only one host gets it. */
+async function makeRoom(deps: EndpointDeps, kind: InvitationKind, name: string): Promise<void> {
+  const { store, raftApply, clock } = deps;
+  const all = storedInvitations(store.view());
+  let count = all.length;
+  for (const record of all) {
+    const isOpen = statusOf(record, clock.now()).State === 'open';
+    const isRival =
+      record.name === name && (record.kind === 'datacenter') === (kind === 'datacenter');
+    if (record.expiresAtMs + REMEMBERED_MS < clock.now() || (!isOpen && count >= INVITATIONS_MAX)) {
+      await deleteInvitation(raftApply, record);
+      count -= 1;
+    } else if (isRival && record.revoked === undefined && clock.now() < record.expiresAtMs) {
+      await storeInvitation(raftApply, { ...record, revoked: `by a newer one for ${name}` });
+    }
+  }
+  if (count < INVITATIONS_MAX) return;
+  throw new RpcError(`${INVITATIONS_MAX} invitations are open: use or revoke some of them first`);
+}
+
+export async function revoke(deps: EndpointDeps, id: string): Promise<InvitationStatus> {
+  const record = storedInvitation(deps.store.view(), id);
+  if (record === undefined) {
+    throw new RpcError(`${deps.datacenter} has no invitation with the ID ${JSON.stringify(id)}`);
+  }
+  if (record.used !== undefined) {
+    const remedy =
+      record.kind === 'datacenter'
+        ? `"mobius federation remove ${record.name}" removes the datacenter`
+        : `delete its token, and run "mobius force-leave ${record.name}"`;
+    throw new RpcError(`the invitation was used by ${record.used.node}: ${remedy}`);
+  }
+  const revoked = { ...record, revoked: 'by an operator' };
+  await storeInvitation(deps.raftApply, revoked);
+  deps.log.info('invitation revoked', { id, name: record.name });
+  return statusOf(revoked, deps.clock.now());
+}

@@ -1,0 +1,84 @@
+/**
+ * Invitations and CA keys in the store. They are system metadata, which Consul servers keep too,
+ * which no route shows, and which is not replicated to other datacenters.
+ */
+
+import type { InvitationKind, InvitationStatus } from '../../model/invitation.ts';
+import { SystemMetadataEntry, SystemMetadataRequest } from '../../model/system-metadata.ts';
+import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { systemMetadata, systemMetadataEntries } from '../../state/store/read/small-tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import type { Issued } from '../../wire/tls/pki/certificate.ts';
+import type { RaftApply } from '../endpoints/deps.ts';
+
+const INVITATION_PREFIX = 'invitation-';
+
+export interface InvitationRecord {
+  readonly id: string;
+  readonly kind: InvitationKind;
+  readonly name: string;
+  /** SHA-256 of the secret, hex. */
+  readonly secretHash: string;
+  readonly expiresAtMs: number;
+  readonly wrongTries: number;
+  /** Why it was revoked, as the end of a sentence. */
+  readonly revoked?: string;
+  /** `keyHash` is the SHA-256 of the public key that has used it. */
+  readonly used?: { readonly node: string; readonly keyHash: string };
+  /** Set when its tokens were written. A repeated join then writes none again. */
+  readonly granted?: true;
+}
+
+/** `agent-ca` signs for the agents of this datacenter, `agent-ca-endorser` for new datacenters. */
+export type AuthorityRow = 'agent-ca' | 'agent-ca-endorser';
+
+export function storedAuthority(reader: StoreReader, row: AuthorityRow): Issued | undefined {
+  return read<Issued>(reader, row);
+}
+
+export function storeAuthority(raftApply: RaftApply, row: AuthorityRow, ca: Issued): Promise<void> {
+  return write(raftApply, 'upsert', row, ca);
+}
+
+export function storedInvitation(reader: StoreReader, id: string): InvitationRecord | undefined {
+  return read<InvitationRecord>(reader, INVITATION_PREFIX + id);
+}
+
+/** In the order in which they expire. */
+export function storedInvitations(reader: StoreReader): readonly InvitationRecord[] {
+  return systemMetadataEntries(reader)
+    .result.filter(({ Key }) => Key.startsWith(INVITATION_PREFIX))
+    .map(({ Value }) => JSON.parse(Value) as InvitationRecord)
+    .sort((a, b) => a.expiresAtMs - b.expiresAtMs);
+}
+
+export function storeInvitation(raftApply: RaftApply, record: InvitationRecord): Promise<void> {
+  return write(raftApply, 'upsert', INVITATION_PREFIX + record.id, record);
+}
+
+export function deleteInvitation(raftApply: RaftApply, { id }: InvitationRecord): Promise<void> {
+  return write(raftApply, 'delete', INVITATION_PREFIX + id, null);
+}
+
+export function statusOf(record: InvitationRecord, nowMs: number): InvitationStatus {
+  const unused = record.revoked ? 'revoked' : nowMs >= record.expiresAtMs ? 'expired' : 'open';
+  return {
+    ID: record.id,
+    Kind: record.kind,
+    Name: record.name,
+    State: record.used ? 'used' : unused,
+    ExpiresAt: new Date(record.expiresAtMs).toISOString().replace(/\.\d+Z$/, 'Z'),
+    UsedBy: record.used?.node ?? '',
+  };
+}
+
+function read<T>(reader: StoreReader, key: string): T | undefined {
+  const row = systemMetadata(reader, key).result;
+  return row === null ? undefined : (JSON.parse(row.Value) as T);
+}
+
+async function write(raftApply: RaftApply, Op: 'upsert' | 'delete', Key: string, value: unknown) {
+  const Entry = SystemMetadataEntry.of({ Key, Value: JSON.stringify(value) });
+  const request = SystemMetadataRequest.of({ Op, Entry });
+  await raftApply(COMMAND_TYPES.SystemMetadata, SystemMetadataRequest, request);
+}

@@ -1,0 +1,194 @@
+/**
+ * Answers an invited host, on the leader. The invitation is first bound to the host's key. All
+ * later steps can be repeated, so that host gets the same answer after a crash of either side.
+ */
+
+import { charterIn } from '../../federation/charter/charter.ts';
+import {
+  isTokenOf,
+  tokenDescription,
+  trustedAuthorities,
+} from '../../federation/joining/access.ts';
+import {
+  createEndorser,
+  endorse,
+  isAuthorityOf,
+  signAgent,
+  spkiOf,
+} from '../../federation/joining/authority.ts';
+import { JoinRefusal, nameComplaint } from '../../federation/joining/invitation.ts';
+import { ACLTokenBatchDeleteRequest } from '../../model/acl.ts';
+import { Grant, type RedeemReply, type RedeemRequest } from '../../model/invitation.ts';
+import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { PkiError } from '../../wire/tls/pki/pki-error.ts';
+import { readRequest } from '../../wire/tls/pki/request.ts';
+import type { EndpointDeps } from '../endpoints/deps.ts';
+import { admitDatacenter } from '../primary/removals.ts';
+import { allTokens, writeDatacenterAccess, writeNodeToken } from './access-writes.ts';
+import { type Host, obstacle, primaryGateways, primaryOf, serverAddresses } from './host.ts';
+import { hashOf } from './inviting.ts';
+import {
+  type InvitationRecord,
+  statusOf,
+  storeAuthority,
+  storedAuthority,
+  storedInvitation,
+  storeInvitation,
+} from './records.ts';
+
+/** Wrong secrets after which an invitation is revoked. */
+const WRONG_TRIES_MAX = 5;
+const ASK_AGAIN = 'get a new one with "mobius federation invite"';
+
+type User = NonNullable<InvitationRecord['used']>;
+
+export async function redeemInvitation(host: Host, request: RedeemRequest): Promise<RedeemReply> {
+  try {
+    const record = await authenticated(host.deps, request);
+    const spki = provenKey(record, request);
+    const used = { node: request.Node, keyHash: hashOf(spki) };
+    await bind(host, record, used);
+    const own =
+      record.kind === 'datacenter'
+        ? await datacenterGrant(host, request)
+        : await nodeGrant(host, record.kind, request.Node, spki);
+    await storeInvitation(host.deps.raftApply, { ...record, used, granted: true });
+    return { Grant: Grant.of({ ...commonGrant(host), ...own }), Refusal: '' };
+  } catch (error) {
+    if (!(error instanceof JoinRefusal || error instanceof PkiError)) throw error;
+    return { Grant: null, Refusal: error.message };
+  }
+}
+
+/** Without the secret, a caller learns nothing about the invitation. */
+async function authenticated(deps: EndpointDeps, { ID, Secret }: RedeemRequest) {
+  const record = storedInvitation(deps.store.view(), ID);
+  if (record?.secretHash === hashOf(Secret)) return record;
+  if (record !== undefined && statusOf(record, deps.clock.now()).State === 'open') {
+    const wrongTries = record.wrongTries + 1;
+    const end = wrongTries >= WRONG_TRIES_MAX && {
+      revoked: `after ${wrongTries} tries with a wrong secret`,
+    };
+    await storeInvitation(deps.raftApply, { ...record, wrongTries, ...end });
+  }
+  throw new JoinRefusal(
+    `${deps.datacenter} does not know this invitation: it was altered, or ended long ago; ${ASK_AGAIN}`,
+  );
+}
+
+/** The public key of the caller. */
+function provenKey({ kind, name }: InvitationRecord, request: RedeemRequest): Buffer {
+  const asked = kind === 'datacenter' ? request.Name : request.Node;
+  if (request.Kind !== kind || asked !== name) {
+    throw new JoinRefusal(
+      `the invitation is for the ${kind} ${name}, not for the ${request.Kind} ${asked}`,
+    );
+  }
+  const complaint = nameComplaint('node', request.Node);
+  if (complaint !== undefined) throw new JoinRefusal(complaint);
+  const { spki } = readRequest(request.CSR);
+  if (kind !== 'datacenter') return spki;
+  if (isAuthorityOf(name, request.Authority) && spkiOf(request.Authority).equals(spki)) return spki;
+  throw new JoinRefusal(`the CA of a new datacenter must be limited to the names of ${name}`);
+}
+
+async function bind(host: Host, record: InvitationRecord, used: User) {
+  const { deps } = host;
+  const { id, kind, name } = record;
+  const refused = (why: string) => new JoinRefusal(`the invitation ${why}; ${ASK_AGAIN}`);
+  if (record.used !== undefined && !isRepetition(deps, record, used)) {
+    throw refused(`was used already, by ${record.used.node}`);
+  }
+  if (record.revoked !== undefined) throw refused(`was revoked ${record.revoked}`);
+  if (deps.clock.now() >= record.expiresAtMs)
+    throw refused(`expired at ${statusOf(record, 0).ExpiresAt}`);
+  const why = obstacle(host, kind, name);
+  if (why !== undefined) throw new JoinRefusal(why);
+  if (record.used !== undefined) return;
+  await deleteFormerTokens(deps, record);
+  await storeInvitation(deps.raftApply, { ...record, used });
+  deps.log.info('invitation used', { id, kind, name, node: used.node });
+}
+
+/** Whether the same host asks again. After a removal, or the deletion of its token, it may not. */
+function isRepetition(
+  deps: EndpointDeps,
+  record: InvitationRecord,
+  { node, keyHash }: User,
+): boolean {
+  if (record.used?.keyHash !== keyHash || record.used.node !== node) return false;
+  const datacenter = record.kind === 'datacenter' ? record.name : deps.datacenter;
+  if (record.granted && charterIn(deps.store.view()).Removed.includes(datacenter)) return false;
+  const own = tokenDescription(datacenter, `agent ${node}`);
+  return (
+    !record.granted || allTokens(deps.store.view()).some(({ Description }) => Description === own)
+  );
+}
+
+/** A former holder of the name keeps no rights. */
+async function deleteFormerTokens(deps: EndpointDeps, { kind, name }: InvitationRecord) {
+  const ofNode = tokenDescription(deps.datacenter, `agent ${name}`);
+  const TokenIDs = allTokens(deps.store.view())
+    .filter((token) =>
+      kind === 'datacenter' ? isTokenOf(name, token) : token.Local && token.Description === ofNode,
+    )
+    .map(({ AccessorID }) => AccessorID);
+  if (TokenIDs.length === 0) return;
+  await deps.raftApply(COMMAND_TYPES.ACLTokenDelete, ACLTokenBatchDeleteRequest, { TokenIDs });
+}
+
+function commonGrant(host: Host): Partial<Grant> {
+  return {
+    Primary: primaryOf(host),
+    GossipKey: host.gossipKey(),
+    CertificateLifeMs: host.node.record.certificateLifeMs,
+  };
+}
+
+async function datacenterGrant(host: Host, request: RedeemRequest): Promise<Partial<Grant>> {
+  const { deps } = host;
+  const { Name: datacenter, Node: node, Authority: authorityPem } = request;
+  const making = { random: deps.random, nowMs: deps.clock.now() };
+  let endorser = storedAuthority(deps.store.view(), 'agent-ca-endorser');
+  if (endorser === undefined) {
+    endorser = createEndorser(making);
+    await storeAuthority(deps.raftApply, 'agent-ca-endorser', endorser);
+  }
+  const tokens = await writeDatacenterAccess(deps, { datacenter, node, authorityPem });
+  // Only now, when the CA of a former holder of the name has been replaced.
+  await admitDatacenter(deps, datacenter);
+  return {
+    ...tokens,
+    PrimaryGateways: primaryGateways(host),
+    Authorities: [...trustedAuthorities(deps.store.view(), deps.datacenter).values()],
+    Endorsement: endorse(authorityPem, endorser, making),
+    Endorser: endorser.certPem,
+  };
+}
+
+async function nodeGrant(
+  host: Host,
+  role: 'server' | 'client',
+  node: string,
+  spki: Buffer,
+): Promise<Partial<Grant>> {
+  const { deps, authority } = host;
+  const { record, files } = host.node;
+  const subject = { role, node, spki, datacenter: deps.datacenter };
+  const making = { random: deps.random, nowMs: deps.clock.now() };
+  const ofClient = {
+    Servers: serverAddresses(deps.lanMembers?.() ?? [], 'gossip'),
+    Authorities: [authority.certPem],
+    Certificate: signAgent(subject, record.certificateLifeMs, authority, making),
+    AgentToken: await writeNodeToken(deps, node),
+  };
+  if (role === 'client') return ofClient;
+  return {
+    ...ofClient,
+    Authorities: [await files.read('trusted')],
+    Endorsement: record.endorsement,
+    PrimaryGateways: primaryGateways(host),
+    GatewayToken: (await files.read('gatewayToken')).trim(),
+    ReplicationToken: host.replicationToken(),
+  };
+}
