@@ -25,6 +25,9 @@ export interface HttpListenerDeps {
   >;
   /** The limits of the last reload. */
   readonly limits: () => AgentPlan['limits'];
+  /** For the web page. Both can change while the agent runs. */
+  readonly primary: () => string;
+  readonly inspectorUrl: () => string;
   readonly tls: Pick<TlsConfigurator, 'incomingHttps'>;
   readonly world: Pick<World, 'clock' | 'disk' | 'network'>;
   readonly context: HttpContext;
@@ -78,7 +81,8 @@ export async function openHttpListener(deps: HttpListenerDeps): Promise<readonly
   return opened;
 }
 
-function routesOf({ plan, world, context }: HttpListenerDeps): typeof HTTP_ROUTE_TABLE {
+function routesOf(deps: HttpListenerDeps): typeof HTTP_ROUTE_TABLE {
+  const { plan, world, context } = deps;
   const { enabled, path, folder, dashboards } = plan.http.page;
   if (folder !== '') return withPage(HTTP_ROUTE_TABLE, path, folderPage(world.disk, folder));
   if (!enabled) return HTTP_ROUTE_TABLE;
@@ -86,6 +90,12 @@ function routesOf({ plan, world, context }: HttpListenerDeps): typeof HTTP_ROUTE
     path,
     dashboards,
     datacenter: context.agent.own.datacenter,
+    get primary() {
+      return deps.primary();
+    },
+    get inspector() {
+      return deps.inspectorUrl();
+    },
     acls: context.acls !== undefined,
     domain: (context.agent.domains[0] ?? 'consul').replace(/\.$/, ''),
   });

@@ -61,6 +61,8 @@ async function httpListener(
   const listeners = await openHttpListener({
     plan,
     limits: () => limits,
+    primary: () => base.role.primaryDatacenter,
+    inspectorUrl: () => base.inspectorUrl?.() ?? '',
     tls,
     world,
     context,

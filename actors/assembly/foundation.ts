@@ -29,6 +29,8 @@ export interface Foundation {
   readonly readWith?: ReadWith;
   /** Set on a node of a federation that `start` has set up. */
   readonly managed?: ManagedNode | undefined;
+  /** Empty while no inspector runs. */
+  readonly inspectorUrl?: () => string;
   readonly bus: Bus;
   readonly nodeId: string;
   readonly tls: TlsConfigurator;

@@ -82,7 +82,8 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
   const early = given.plan.autoConfig.enabled ? await openInspector(begin) : undefined;
   const request = { ...begin, ...(await sentConfiguration(begin, early?.inspect)) };
   const { plan, world } = request;
-  const base = await layFoundation(request);
+  let inspector = early;
+  const base = { ...(await layFoundation(request)), inspectorUrl: () => inspector?.url ?? '' };
   if (plan.autoEncrypt.tls && plan.role === 'client') await awaitFirstCertificate(base);
   let ending: AgentEnding = { kind: 'stopped' };
   const { parts, context } = await agentParts(base, {
@@ -101,7 +102,7 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
   });
   const tree = agentTree(parts, base);
   for (const id of namesIn(tree.children)) housed.add(id);
-  const inspector = early ?? (await openInspector(request));
+  inspector ??= await openInspector(request);
   const root = startRoot({
     logic: createSupervisorActor({ log }),
     input: tree,

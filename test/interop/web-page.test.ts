@@ -5,8 +5,12 @@
  */
 
 import { afterAll, afterEach, beforeAll, describe, expect } from 'vitest';
+import { accessTests } from './page/access.ts';
 import { CHROMIUM } from './page/browser.ts';
+import { keyTests } from './page/keys.ts';
 import { PageLab } from './page/lab.ts';
+import { meshTests } from './page/mesh.ts';
+import { operateTests } from './page/operate.ts';
 import { shellTests } from './page/shell.ts';
 import { skipLoudly } from './program.ts';
 
@@ -19,4 +23,8 @@ describe.skipIf(CHROMIUM === undefined)('the web page', () => {
   afterAll(() => lab.stop());
 
   describe('shell', () => shellTests(lab));
+  describe('keys', () => keyTests(lab));
+  describe('intentions and config entries', () => meshTests(lab));
+  describe('access', () => accessTests(lab));
+  describe('operate', () => operateTests(lab));
 });

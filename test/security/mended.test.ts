@@ -136,6 +136,7 @@ describe('an agent with ACLs', () => {
     const world = createNodeWorld();
     const [listener] = await openHttpListener({
       ...{ context, world, disk: world.disk, log: silentLog, limits: () => plan.limits },
+      ...{ primary: () => plan.primaryDatacenter, inspectorUrl: () => '' },
       tls: { incomingHttps: () => undefined },
       plan: {
         ...plan,

@@ -8,11 +8,11 @@ import { type Route, RouteTable } from '../http/router.ts';
 import type { PageFiles } from './files.ts';
 import type { PageSettings } from './settings.ts';
 
-/** The editor writes style elements. No script may be inline, or assign markup. */
+/** No script or style may be inline, and no script may assign markup. */
 const CONTENT_POLICY = [
   "default-src 'none'",
   "script-src 'self'",
-  "style-src 'self' 'unsafe-inline'",
+  "style-src 'self'",
   "img-src 'self' data:",
   "connect-src 'self'",
   "base-uri 'self'",

@@ -3,6 +3,10 @@ export interface PageSettings {
   /** The path of the page, with a slash at both ends. */
   readonly path: string;
   readonly datacenter: string;
+  /** The datacenter that writes config entries, intentions and global ACL objects. */
+  readonly primary: string;
+  /** The address of the agent's inspector; empty if it has none. */
+  readonly inspector: string;
   readonly acls: boolean;
   /** The DNS domain, without a final dot. */
   readonly domain: string;

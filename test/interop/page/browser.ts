@@ -107,5 +107,5 @@ export async function flawsOf(page: Page, name: string): Promise<readonly string
 async function takePicture(page: Page, name: string): Promise<void> {
   if (PICTURES === undefined) return;
   mkdirSync(PICTURES, { recursive: true });
-  await page.screenshot({ path: join(PICTURES, `${name}.png`) });
+  await page.screenshot({ path: join(PICTURES, `${name}.png`), caret: 'initial' });
 }

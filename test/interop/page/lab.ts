@@ -35,7 +35,15 @@ export class PageLab {
   async start(): Promise<void> {
     const token = this.tokens.management;
     const at = [`-bind=${OPEN_ADDRESS}`, `-client=${OPEN_ADDRESS}`];
-    this.#lone = startProgram(['agent', '-dev', '-node=lone', '-log-level=warn', ...at]);
+    this.#lone = startProgram([
+      'agent',
+      '-dev',
+      '-node=lone',
+      '-log-level=warn',
+      ...at,
+      '-inspect',
+      '-inspect-port=0',
+    ]);
     this.#browser = await startBrowser();
     this.#federation = await RunningFederation.start({
       servers: [1, 1],
@@ -63,8 +71,10 @@ export class PageLab {
     );
   }
 
-  origin(user: User): string {
-    return user === 'open' ? `http://${OPEN_ADDRESS}:8500` : this.federation.server(1).http;
+  origin(user: User, datacenter = 1): string {
+    return user === 'open'
+      ? `http://${OPEN_ADDRESS}:8500`
+      : this.federation.server(datacenter).http;
   }
 
   /** Calls the API and returns the text of its answer. Text and bytes are sent as they are. */
@@ -86,9 +96,13 @@ export class PageLab {
   }
 
   /** Opens `/ui/` + `path` in a new tab, which is closed after the test. */
-  async open(path: string, user: User = 'management'): Promise<Page> {
+  async open(path: string, user: User = 'management', datacenter = 1): Promise<Page> {
     if (this.#browser === undefined) throw new Error('the browser has not started');
-    const tab = await openTab(this.#browser, `${this.origin(user)}/ui/${path}`, this.tokens[user]);
+    const tab = await openTab(
+      this.#browser,
+      `${this.origin(user, datacenter)}/ui/${path}`,
+      this.tokens[user],
+    );
     this.#tabs.push(tab);
     return tab.page;
   }

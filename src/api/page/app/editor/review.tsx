@@ -1,0 +1,164 @@
+/** What every editor shows around its draft: buttons, the review, and a conflict. */
+
+import type { ComponentChildren } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import type { Right } from '../data/rights.ts';
+import { Button } from '../parts/controls.tsx';
+import { Dialog } from '../parts/dialog.tsx';
+import { Command } from '../parts/marks.tsx';
+import { Failure, Notice } from '../parts/states.tsx';
+import { go } from '../shell/address.ts';
+import { Difference } from './code.tsx';
+import { isSame, type Write } from './editing.ts';
+import type { Editing } from './use-editing.ts';
+
+interface DraftButtonsProps<Content> {
+  readonly editing: Editing<Content>;
+  readonly needs?: Right | undefined;
+  /** Where the page goes when the draft of a new object is dropped. */
+  readonly leaveTo?: string | undefined;
+}
+
+export function DraftButtons<Content>({ editing, needs, leaveTo }: DraftButtonsProps<Content>) {
+  const discard = (): void => {
+    editing.send({ type: 'discard' });
+    if (leaveTo !== undefined) go(leaveTo);
+  };
+  return (
+    <>
+      <Button onClick={discard}>Discard</Button>
+      <Button kind="primary" needs={needs} onClick={() => editing.send({ type: 'review' })}>
+        {editing.state === 'checking' ? 'Checking…' : 'Review'}
+      </Button>
+    </>
+  );
+}
+
+interface ReviewProps<Content> {
+  readonly editing: Editing<Content>;
+  /** The object, as in "Save …". */
+  readonly name: string;
+  readonly textOf: (content: Content) => string;
+  readonly command: (write: Write<Content>) => string;
+  /** The draft with the changes of both clients; `null` if they contradict each other. */
+  readonly merge?: (base: Content, mine: Content, theirs: Content) => Content | null;
+  /** Consequences that the difference does not show. */
+  readonly children?: ComponentChildren;
+}
+
+/** Place it above the draft: it also shows why a write was refused, or will meet a conflict. */
+export function Review<Content>(props: ReviewProps<Content>) {
+  const { state, base, stored, draft, refusal } = props.editing;
+  if (draft === null) return null;
+  return (
+    <>
+      {!isSame(base, stored) && (
+        <Notice tone="warning">
+          Another client {deed(props.editing)} this while you were editing. The review shows both
+          versions.
+        </Notice>
+      )}
+      {refusal !== null && <Refusal error={refusal} />}
+      {(state === 'reviewing' || state === 'saving') && <Saving {...props} draft={draft} />}
+      {state === 'conflict' && <Conflict {...props} draft={draft} />}
+    </>
+  );
+}
+
+function Refusal({ error }: { readonly error: unknown }) {
+  const box = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    box.current?.scrollIntoView({ block: 'nearest' });
+  }, [error]);
+  return (
+    <div ref={box}>
+      <Failure error={error} />
+    </div>
+  );
+}
+
+function deed<Content>({ base, stored }: Editing<Content>): string {
+  return stored.content === null ? 'deleted' : base.content === null ? 'created' : 'changed';
+}
+
+type DialogProps<Content> = ReviewProps<Content> & { readonly draft: Content };
+
+function Saving<Content>({
+  editing,
+  name,
+  textOf,
+  command,
+  draft,
+  children,
+}: DialogProps<Content>) {
+  const { stored, state, send } = editing;
+  const verb = stored.content === null ? 'Create' : 'Save';
+  const back = () => send({ type: 'back' });
+  return (
+    <Dialog
+      title={`${verb} ${name}`}
+      size="wide"
+      onClose={back}
+      onSubmit={() => send({ type: 'save' })}
+      actions={
+        <>
+          <Button onClick={back}>Keep editing</Button>
+          <Button submit kind="primary" disabled={state === 'saving'}>
+            {verb}
+          </Button>
+        </>
+      }
+    >
+      <Difference
+        label="The change"
+        before={stored.content === null ? '' : textOf(stored.content)}
+        after={textOf(draft)}
+      />
+      {children}
+      <div class="field">
+        <span class="muted">The same in a terminal</span>
+        <Command text={command({ base: stored, draft })} />
+      </div>
+    </Dialog>
+  );
+}
+
+function Conflict<Content>({ editing, name, textOf, merge, draft }: DialogProps<Content>) {
+  const { base, stored, send } = editing;
+  const [before, theirs] = [base, stored].map(({ content }) => (content ? textOf(content) : ''));
+  const both = base.content && stored.content && merge?.(base.content, draft, stored.content);
+  const rebase = (content: Content) => () => send({ type: 'rebase', draft: content });
+  return (
+    <Dialog
+      title={`Another client ${deed(editing)} ${name}`}
+      size="wide"
+      onClose={() => send({ type: 'back' })}
+      actions={
+        <>
+          <Button onClick={() => send({ type: 'back' })}>Keep editing</Button>
+          <Button onClick={rebase(draft)}>Use only mine</Button>
+          {both && (
+            <Button kind="primary" onClick={rebase(both)}>
+              Merge both
+            </Button>
+          )}
+        </>
+      }
+    >
+      <p class="muted">
+        Nothing of yours is saved yet. {both && 'The two changes are in different lines. '}You will
+        see the result before it is written.
+      </p>
+      <div class="side-by-side">
+        <div class="stack">
+          <h3>Their change</h3>
+          <Difference label="Their change" before={before ?? ''} after={theirs ?? ''} />
+        </div>
+        <div class="stack">
+          <h3>Your change</h3>
+          <Difference label="Your change" before={before ?? ''} after={textOf(draft)} />
+        </div>
+      </div>
+    </Dialog>
+  );
+}

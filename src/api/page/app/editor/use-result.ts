@@ -1,0 +1,26 @@
+import { useLayoutEffect, useState } from 'preact/hooks';
+import { token } from '../data/client.ts';
+
+interface Result<Value> {
+  readonly value?: Value;
+  readonly error?: unknown;
+}
+
+/** Runs `read` again when an input or the token changes. Until it ends, the last result stays. */
+export function useResult<Value>(
+  read: () => Promise<Value>,
+  inputs: readonly unknown[],
+): Result<Value> {
+  const [result, setResult] = useState<Result<Value>>({});
+  useLayoutEffect(() => {
+    let isWanted = true;
+    read().then(
+      (value) => isWanted && setResult({ value }),
+      (error: unknown) => isWanted && setResult({ error }),
+    );
+    return () => {
+      isWanted = false;
+    };
+  }, [token.value, ...inputs]);
+  return result;
+}

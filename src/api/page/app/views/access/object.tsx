@@ -1,0 +1,241 @@
+/** One ACL object. The API has no `cas` for these, so a write first reads the object again. */
+
+import { useState } from 'preact/hooks';
+import { ApiError, call, withQuery } from '../../data/client.ts';
+import { useLive } from '../../data/live.ts';
+import { login } from '../../data/login.ts';
+import { settings } from '../../data/settings.ts';
+import { Difference } from '../../editor/code.tsx';
+import { isSame, type Outcome, type Version, type Write } from '../../editor/editing.ts';
+import { DraftButtons, Review } from '../../editor/review.tsx';
+import { ABSENT, type Editing, editingHook } from '../../editor/use-editing.ts';
+import { Button } from '../../parts/controls.tsx';
+import { proposeChange, toast } from '../../parts/dialog.tsx';
+import { Page } from '../../parts/page.tsx';
+import { Empty, Failure, Loading, Notice } from '../../parts/states.tsx';
+import { go, href, parameter } from '../../shell/address.ts';
+import { deleteCommand, writeCommand } from './commands.ts';
+import { Details } from './details.tsx';
+import { Form } from './form.tsx';
+import {
+  type AclKind,
+  type AclObject,
+  AUTH_METHODS,
+  BINDING_RULES,
+  bodyOf,
+  idOf,
+  isBuiltIn,
+  isLocal,
+  POLICIES,
+  pathOf,
+  type Settings,
+  settingsIn,
+  settingsText,
+  TOKENS,
+  titleOf,
+} from './objects.ts';
+import { capital, MAY_WRITE, pluralOf } from './parts.tsx';
+
+const useAclEditing = editingHook<Settings>();
+
+/** A token or policy that does not exist has the status 403. */
+const isMissing = (error: unknown): boolean =>
+  error instanceof ApiError && (error.status === 404 || error.message.includes('ACL not found'));
+
+function versionOf(kind: AclKind, object: AclObject | undefined): Version<Settings> {
+  return object ? { content: settingsIn(kind, object), index: object.ModifyIndex } : ABSENT;
+}
+
+function read(kind: AclKind, id: string, dc: string): Promise<AclObject | undefined> {
+  return call<AclObject>('GET', withQuery(pathOf(kind, id), { dc })).catch((error: unknown) => {
+    if (isMissing(error)) return undefined;
+    throw error;
+  });
+}
+
+/** The list that an object is in. For a binding rule, that is its auth method. */
+function listOf(kind: AclKind, { AuthMethod = '' }: Pick<Settings, 'AuthMethod'>, dc: string) {
+  return kind === BINDING_RULES
+    ? {
+        title: AuthMethod || 'Auth methods',
+        href: href(['access', AUTH_METHODS.many, AuthMethod], { dc }),
+      }
+    : { title: pluralOf(kind.many), href: href(['access', kind.many]) };
+}
+
+async function check({ draft }: Write<Settings>): Promise<void> {
+  bodyOf(null, draft);
+}
+
+export function NewObject({ kind }: { readonly kind: AclKind }) {
+  const [chosenDc, setDc] = useState(parameter('dc') || settings.datacenter);
+  const first =
+    kind === BINDING_RULES ? { ...kind.blank, AuthMethod: parameter('method') } : kind.blank;
+  const dcOf = (draft: Settings | null) =>
+    isLocal(kind, draft ?? {}) ? chosenDc : settings.primary;
+  const editing = useAclEditing({
+    id: `new ${kind.one} ${parameter('method')}`,
+    stored: ABSENT,
+    first,
+    check,
+    async write({ draft }) {
+      const dc = dcOf(draft);
+      // The server would replace an auth method of this name without a word.
+      if (kind.id === 'Name' && draft.Name && (await read(kind, draft.Name, dc))) {
+        throw new Error(`${dc} has an auth method with this name already.`);
+      }
+      const made = await call<AclObject>('PUT', withQuery(pathOf(kind, null), { dc }), {
+        json: bodyOf(null, draft),
+      });
+      toast(`Created the ${kind.noun}`);
+      go(href(['access', kind.many, idOf(kind, made)], { dc }), 'replace');
+      return { written: true, stored: versionOf(kind, made) };
+    },
+  });
+  const list = listOf(kind, first, chosenDc);
+  return (
+    <Page
+      title={`New ${kind.noun}`}
+      trail={[list]}
+      actions={<DraftButtons editing={editing} needs={MAY_WRITE} leaveTo={list.href} />}
+    >
+      <Draft kind={kind} editing={editing} dc={dcOf(editing.draft)} object={null} onDc={setDc} />
+    </Page>
+  );
+}
+
+interface DraftProps {
+  readonly kind: AclKind;
+  readonly editing: Editing<Settings>;
+  readonly dc: string;
+  readonly object: AclObject | null;
+  readonly onDc?: (dc: string) => void;
+}
+
+function Draft({ kind, editing, dc, object, onDc }: DraftProps) {
+  const { draft, send } = editing;
+  if (draft === null) return null;
+  return (
+    <div class="form">
+      <Review
+        editing={editing}
+        name={`the ${kind.noun} ${draft.Name ?? ''}`.trim()}
+        textOf={(content) => settingsText(kind, content)}
+        command={() => writeCommand(kind, dc, object, draft)}
+      >
+        <OwnTokenWarning object={object} />
+      </Review>
+      <Form
+        {...{ kind, draft, dc, onDc }}
+        refusal={editing.refusal}
+        onChange={(changes) => send({ type: 'draft.changed', draft: { ...draft, ...changes } })}
+        onSubmit={() => send({ type: 'review' })}
+      />
+    </div>
+  );
+}
+
+function OwnTokenWarning({ object }: { readonly object: AclObject | null }) {
+  const own = login.value.context.identity?.AccessorID;
+  return own && object?.AccessorID === own ? (
+    <Notice tone="warning">You are logged in with this token.</Notice>
+  ) : null;
+}
+
+async function update(
+  kind: AclKind,
+  id: string,
+  dc: string,
+  { base, draft }: Write<Settings>,
+): Promise<Outcome<Settings>> {
+  const now = await read(kind, id, dc);
+  if (!isSame(base, versionOf(kind, now))) return { written: false, stored: versionOf(kind, now) };
+  if (now === undefined) throw new Error(`This ${kind.noun} was deleted. Create a new one.`);
+  const saved = await call<AclObject>('PUT', withQuery(pathOf(kind, id), { dc }), {
+    json: bodyOf(now, draft),
+  });
+  return { written: true, stored: versionOf(kind, saved) };
+}
+
+function proposeDeletion(kind: AclKind, object: AclObject, dc: string): void {
+  const id = idOf(kind, object);
+  void proposeChange({
+    title: `Delete the ${kind.noun} ${titleOf(kind, object)}`,
+    verb: 'Delete',
+    danger: true,
+    shown: (
+      <>
+        <p>{kind.onDeletion} This cannot be undone.</p>
+        <OwnTokenWarning object={object} />
+        <Difference
+          label="The change"
+          before={settingsText(kind, settingsIn(kind, object))}
+          after=""
+        />
+      </>
+    ),
+    command: deleteCommand(kind, dc, id),
+    done: `Deleted the ${kind.noun}`,
+    run: () =>
+      call('DELETE', withQuery(pathOf(kind, id), { dc })).then(() =>
+        go(listOf(kind, object, dc).href),
+      ),
+  });
+}
+
+export function OneObject({ kind, id }: { readonly kind: AclKind; readonly id: string }) {
+  const dc = parameter('dc') || settings.datacenter;
+  const { value: object, error } = useLive<AclObject>(withQuery(pathOf(kind, id), { dc }));
+  const owner = isLocal(kind, object ?? {}) ? dc : settings.primary;
+  const editing = useAclEditing({
+    id: `${kind.one} ${dc} ${id}`,
+    stored: versionOf(kind, object),
+    check,
+    write: (wish) => update(kind, id, owner, wish),
+    onSaved: () => toast(`Saved the ${kind.noun}`),
+  });
+  const { content } = editing.stored;
+  const actions = object && content && (
+    <>
+      {kind === TOKENS && (
+        <Button href={href(['access', 'try'], { token: id, dc })}>Try a request</Button>
+      )}
+      {!isBuiltIn(id) && (
+        <Button needs={MAY_WRITE} onClick={() => proposeDeletion(kind, object, owner)}>
+          Delete
+        </Button>
+      )}
+      {!(isBuiltIn(id) && kind === POLICIES) && (
+        <Button
+          kind="primary"
+          icon="edit"
+          needs={MAY_WRITE}
+          onClick={() => editing.send({ type: 'edit', draft: content })}
+        >
+          Edit
+        </Button>
+      )}
+    </>
+  );
+  return (
+    <Page
+      title={object ? titleOf(kind, object) : capital(kind.noun)}
+      trail={[listOf(kind, object ?? {}, dc)]}
+      actions={editing.draft ? <DraftButtons editing={editing} needs={MAY_WRITE} /> : actions}
+    >
+      {error &&
+        (isMissing(error) ? (
+          <Empty icon="access" title={`${dc} has no such ${kind.noun}`} />
+        ) : (
+          <Failure error={error} />
+        ))}
+      {editing.draft ? (
+        <Draft kind={kind} editing={editing} dc={owner} object={object ?? null} />
+      ) : object ? (
+        <Details kind={kind} object={object} dc={dc} />
+      ) : (
+        !error && <Loading />
+      )}
+    </Page>
+  );
+}

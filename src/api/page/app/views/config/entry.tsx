@@ -1,0 +1,241 @@
+/** One config entry, as HCL or JSON. The server checks a draft before the review. */
+
+import { messageOf } from '../../data/client.ts';
+import { type Part, useEverywhere } from '../../data/live.ts';
+import { settings } from '../../data/settings.ts';
+import { Code, CodeEditor, Difference } from '../../editor/code.tsx';
+import { Copies, isWaiting } from '../../editor/copies.tsx';
+import { merged } from '../../editor/difference.ts';
+import type { Outcome, Version, Write } from '../../editor/editing.ts';
+import { Select } from '../../editor/fields.tsx';
+import { DraftButtons, Review } from '../../editor/review.tsx';
+import { ABSENT, type Editing, editingHook } from '../../editor/use-editing.ts';
+import { Button } from '../../parts/controls.tsx';
+import { proposeChange, toast } from '../../parts/dialog.tsx';
+import { CopyButton } from '../../parts/marks.tsx';
+import { Facts, Page, Section, Tabs } from '../../parts/page.tsx';
+import { Empty, Gaps, Loading } from '../../parts/states.tsx';
+import { go, href, hrefWith, parameter } from '../../shell/address.ts';
+import { deleteEntryCommand, writeEntryCommand } from './commands.ts';
+import {
+  type ConfigEntry,
+  entryText,
+  type Format,
+  faultLine,
+  nameOf,
+  settingsOf,
+} from './entry-text.ts';
+import { KINDS } from './kinds.ts';
+import { deleteEntry, entryRoute, readEntry, rightToWrite, tryEntry, writeEntry } from './store.ts';
+
+const useEntryEditing = editingHook<string>();
+
+export const digestOf = (entry: ConfigEntry): string => JSON.stringify(settingsOf(entry));
+const chosenFormat = (): Format => (parameter('format') === 'json' ? 'json' : 'hcl');
+const textOf = (entry: ConfigEntry): string => entryText(settingsOf(entry), chosenFormat());
+const trail = () => [{ title: 'Config entries', href: href(['config']) }];
+
+function versionOf(entry: ConfigEntry | null | undefined): Version<string> {
+  return entry ? { content: textOf(entry), index: entry.ModifyIndex ?? 0 } : ABSENT;
+}
+
+/** `shown` is called with the entry after it was written. */
+async function write(
+  { base, draft }: Write<string>,
+  shown: (entry: ConfigEntry) => void,
+): Promise<Outcome<string>> {
+  const entry = await tryEntry(draft);
+  const written = await writeEntry(draft, base.index);
+  const stored = versionOf(await readEntry(entry.Kind, nameOf(entry)));
+  if (written) {
+    toast(`Saved ${entry.Kind}/${nameOf(entry)}`);
+    shown(entry);
+  }
+  return { written, stored };
+}
+
+function Formats() {
+  const tabs = (['hcl', 'json'] as const).map((format) => ({
+    title: format.toUpperCase(),
+    href: hrefWith({ format: format === 'hcl' ? '' : format }),
+    current: format === chosenFormat(),
+  }));
+  return <Tabs label="Format" tabs={tabs} />;
+}
+
+function Form({ editing, name }: { readonly editing: Editing<string>; readonly name: string }) {
+  const { draft, refusal, send } = editing;
+  if (draft === null) return null;
+  return (
+    <>
+      <Review
+        editing={editing}
+        name={name}
+        textOf={(text) => text}
+        merge={merged}
+        command={({ base }) => writeEntryCommand(draft, base.index)}
+      />
+      <CodeEditor
+        label="Config entry"
+        autofocus
+        text={draft}
+        language={draft.trimStart().startsWith('{') ? 'json' : 'hcl'}
+        faultLine={refusal === null ? null : faultLine(draft, messageOf(refusal))}
+        onChange={(text) => send({ type: 'draft.changed', draft: text })}
+        onSubmit={() => send({ type: 'review' })}
+      />
+    </>
+  );
+}
+
+export function NewEntry({ kind }: { readonly kind: string }) {
+  const format = parameter('format');
+  const id = `new ${kind} ${format}`;
+  const editing = useEntryEditing({
+    id,
+    stored: ABSENT,
+    first: textOf({ Kind: kind, ...KINDS[kind]?.example }),
+    check: async ({ draft }) => void (await tryEntry(draft)),
+    write: (wish) =>
+      write(wish, (entry) =>
+        go(href(['config', entry.Kind, nameOf(entry)], { format }), 'replace'),
+      ),
+  });
+  return (
+    <Page
+      title="New entry"
+      trail={trail()}
+      actions={<DraftButtons editing={editing} leaveTo={href(['config'])} />}
+      tools={
+        <>
+          <Select
+            label="Kind"
+            value={kind}
+            choices={Object.keys(KINDS)}
+            onChange={(other) => go(href(['config', other], { format }), 'replace')}
+          />
+          <Formats />
+          <span class="muted">{KINDS[kind]?.purpose}</span>
+        </>
+      }
+    >
+      <Form key={id} editing={editing} name="the config entry" />
+    </Page>
+  );
+}
+
+function proposeDeletion(entry: ConfigEntry): void {
+  const name = `${entry.Kind}/${nameOf(entry)}`;
+  void proposeChange({
+    title: `Delete ${name}`,
+    verb: 'Delete',
+    danger: true,
+    shown: (
+      <>
+        <p>It is deleted in all datacenters.</p>
+        <Difference label="The change" before={textOf(entry)} after="" />
+      </>
+    ),
+    command: deleteEntryCommand(entry),
+    done: `Deleted ${name}`,
+    async run() {
+      if (!(await deleteEntry(entry)))
+        throw new Error('Another client has changed this entry. Cancel to see it.');
+      go(href(['config']));
+    },
+  });
+}
+
+export function Entry({ kind, name }: { readonly kind: string; readonly name: string }) {
+  const parts = useEverywhere<ConfigEntry>(entryRoute(kind, name));
+  const primary = parts.find(({ dc }) => dc === settings.primary)?.value;
+  const editing = useEntryEditing({
+    id: `${kind}/${name} ${chosenFormat()}`,
+    stored: versionOf(primary),
+    async check({ draft }) {
+      const entry = await tryEntry(draft);
+      if (entry.Kind === kind && nameOf(entry) === name) return;
+      throw new Error(
+        `The ${entry.Kind === kind ? '"Name"' : '"Kind"'} of an entry cannot change. Create a new entry instead.`,
+      );
+    },
+    write: (wish) => write(wish, () => {}),
+  });
+  const needs = rightToWrite(kind, name);
+  const { content } = editing.stored;
+  const actions = primary && content !== null && kind in KINDS && (
+    <>
+      <Button needs={needs} onClick={() => proposeDeletion(primary)}>
+        Delete
+      </Button>
+      <Button
+        kind="primary"
+        icon="edit"
+        needs={needs}
+        onClick={() => editing.send({ type: 'edit', draft: content })}
+      >
+        Edit
+      </Button>
+    </>
+  );
+  return (
+    <Page
+      title={name}
+      trail={trail()}
+      note={kind}
+      actions={editing.draft === null ? actions : <DraftButtons editing={editing} needs={needs} />}
+    >
+      <Gaps parts={parts} />
+      {editing.draft === null ? (
+        <Stored parts={parts} />
+      ) : (
+        <Form editing={editing} name={`${kind}/${name}`} />
+      )}
+    </Page>
+  );
+}
+
+function Stored({ parts }: { readonly parts: readonly Part<ConfigEntry>[] }) {
+  const copies = new Map(parts.flatMap(({ dc, value }) => (value ? [[dc, value] as const] : [])));
+  const [dc, entry] =
+    [...copies].find(([name]) => name === settings.primary) ?? [...copies][0] ?? [];
+  if (entry === undefined) {
+    if (isWaiting(parts)) return <Loading />;
+    return parts.some(({ error }) => error?.status === 404) ? (
+      <Empty icon="config" title="There is no such entry" />
+    ) : null;
+  }
+  const text = textOf(entry);
+  const behind = [...copies].filter(([, copy]) => digestOf(copy) !== digestOf(entry));
+  return (
+    <>
+      <Facts
+        facts={{
+          Purpose: KINDS[entry.Kind]?.purpose,
+          [`Modify index in ${dc}`]: entry.ModifyIndex,
+          Datacenters: <Copies parts={parts} copies={copies} digest={digestOf} />,
+        }}
+      />
+      <Section
+        title="Settings"
+        actions={
+          <>
+            <Formats />
+            <CopyButton text={text} label="Copy the entry" />
+          </>
+        }
+      >
+        <Code label="Config entry" text={text} language={chosenFormat()} />
+      </Section>
+      {behind.map(([other, copy]) => (
+        <Section
+          key={other}
+          title={`Not yet in ${other}`}
+          actions={<a href={href([''])}>See the replication</a>}
+        >
+          <Difference label={`Not yet in ${other}`} before={textOf(copy)} after={text} />
+        </Section>
+      ))}
+    </>
+  );
+}

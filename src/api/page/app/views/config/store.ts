@@ -1,0 +1,50 @@
+/** Reads and writes of config entries. An index counts only in the primary, which makes all writes. */
+
+import type { ConfigDryRun } from '../../../../http/watch/protocol.ts';
+import { ApiError, call, withQuery } from '../../data/client.ts';
+import type { Right } from '../../data/rights.ts';
+import { settings } from '../../data/settings.ts';
+import { type ConfigEntry, nameOf } from './entry-text.ts';
+
+export function entryRoute(kind: string, name: string): string {
+  return `/v1/config/${encodeURIComponent(kind)}/${encodeURIComponent(name)}`;
+}
+
+export async function readEntry<Entry = ConfigEntry>(
+  kind: string,
+  name: string,
+): Promise<Entry | null> {
+  try {
+    return await call<Entry>('GET', withQuery(entryRoute(kind, name), { dc: settings.primary }));
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 404) return null;
+    throw error;
+  }
+}
+
+/** The entry that the text describes. Rejects with the reason if it would be refused. */
+export async function tryEntry(body: string): Promise<ConfigEntry> {
+  const run = await call<ConfigDryRun<ConfigEntry>>('POST', '/v1/config-dry-run', { body });
+  if (run.Error === null && run.Entry !== null) return run.Entry;
+  // The server lists its reasons in the form of Go's multierror.
+  const reasons = (run.Error ?? '').replace(/\d+ errors? occurred:\s+\* /, '').split('\n\t* ');
+  throw new Error(reasons.join('; ').trim());
+}
+
+/** `false` if the entry is no longer at the index. */
+export function writeEntry(body: string, cas: number): Promise<boolean> {
+  return call('PUT', withQuery('/v1/config', { cas }), { body });
+}
+
+export function deleteEntry(entry: ConfigEntry): Promise<boolean> {
+  return call(
+    'DELETE',
+    withQuery(entryRoute(entry.Kind, nameOf(entry)), { cas: entry.ModifyIndex }),
+  );
+}
+
+export function rightToWrite(kind: string, name: string): Right {
+  if (kind === 'service-intentions') return { resource: 'intention', access: 'write', name };
+  if (kind.startsWith('service-')) return { resource: 'service', access: 'write', name };
+  return { resource: 'mesh', access: 'write' };
+}

@@ -1,0 +1,290 @@
+/** One intention, and the form that creates or changes it. */
+
+import { withQuery } from '../../data/client.ts';
+import { useEverywhere, useLive } from '../../data/live.ts';
+import { settings } from '../../data/settings.ts';
+import { Difference } from '../../editor/code.tsx';
+import { command } from '../../editor/command.ts';
+import { Copies, isWaiting } from '../../editor/copies.tsx';
+import { TextField } from '../../editor/fields.tsx';
+import { DraftButtons, Review } from '../../editor/review.tsx';
+import { ABSENT, type Editing, editingHook } from '../../editor/use-editing.ts';
+import { Button } from '../../parts/controls.tsx';
+import { proposeChange, toast } from '../../parts/dialog.tsx';
+import { Facts, Page, Section } from '../../parts/page.tsx';
+import { Empty, Gaps, Loading, Notice } from '../../parts/states.tsx';
+import { go, href, parameter } from '../../shell/address.ts';
+import { writeEntryCommand } from '../config/commands.ts';
+import { entryText } from '../config/entry-text.ts';
+import { entryRoute, rightToWrite } from '../config/store.ts';
+import { ActionBadge, intentionHref, serviceName, Verdict } from './marks.tsx';
+import { BLANK_RULE, Permissions } from './permissions.tsx';
+import { useServiceNames } from './question.tsx';
+import {
+  entryWith,
+  type Intention,
+  type IntentionsEntry,
+  intentionIn,
+  intentionText,
+  matchText,
+} from './rules.ts';
+import { checkIntention, deleteIntention, KIND, versionIn, writeIntention } from './store.ts';
+
+const useIntentionEditing = editingHook<Intention>();
+const trail = () => [{ title: 'Intentions', href: href(['intentions']) }];
+const nameOf = ({ SourceName, DestinationName }: Intention) =>
+  `${serviceName(SourceName)} → ${serviceName(DestinationName)}`;
+
+export function NewIntention() {
+  const [SourceName, DestinationName] = [parameter('from'), parameter('to')];
+  const editing = useIntentionEditing({
+    id: `new ${SourceName} ${DestinationName}`,
+    stored: ABSENT,
+    first: { SourceName, DestinationName, Action: 'allow' },
+    check: checkIntention,
+    write: writeIntention,
+    onSaved({ content }) {
+      toast('Saved the intention');
+      go(content ? intentionHref(content) : href(['intentions']), 'replace');
+    },
+  });
+  const name = editing.draft?.DestinationName;
+  return (
+    <Page
+      title="New intention"
+      trail={trail()}
+      actions={
+        <DraftButtons
+          editing={editing}
+          needs={name ? rightToWrite(KIND, name) : undefined}
+          leaveTo={href(['intentions'])}
+        />
+      }
+    >
+      {editing.draft && <Form editing={editing} draft={editing.draft} names="open" />}
+    </Page>
+  );
+}
+
+function proposeDeletion(intention: Intention): void {
+  void proposeChange({
+    title: `Delete ${nameOf(intention)}`,
+    verb: 'Delete',
+    danger: true,
+    shown: (
+      <>
+        <p>
+          An intention with * or the default then decides about these calls, in all datacenters.
+        </p>
+        <Difference label="The change" before={intentionText(intention)} after="" />
+      </>
+    ),
+    command: command('intention delete', {}, intention.SourceName, intention.DestinationName),
+    done: 'Deleted the intention',
+    run: () => deleteIntention(intention).then(() => go(href(['intentions']))),
+  });
+}
+
+export function OneIntention({
+  source,
+  destination,
+}: {
+  readonly source: string;
+  readonly destination: string;
+}) {
+  const parts = useEverywhere<IntentionsEntry>(entryRoute(KIND, destination));
+  const editing = useIntentionEditing({
+    id: JSON.stringify([source, destination]),
+    stored: versionIn(parts.find(({ dc }) => dc === settings.primary)?.value ?? null, source),
+    check: checkIntention,
+    write: writeIntention,
+    onSaved: () => toast('Saved the intention'),
+  });
+  const copies = new Map(
+    parts.flatMap(({ dc, value = null }) =>
+      [intentionIn(value, source) ?? []].flat().map((one) => [dc, one] as const),
+    ),
+  );
+  const { content } = editing.stored;
+  const shown = content ?? [...copies.values()][0];
+  const needs = rightToWrite(KIND, destination);
+  const actions = content && (
+    <>
+      <Button needs={needs} onClick={() => proposeDeletion(content)}>
+        Delete
+      </Button>
+      <Button
+        kind="primary"
+        icon="edit"
+        needs={needs}
+        onClick={() => editing.send({ type: 'edit', draft: content })}
+      >
+        Edit
+      </Button>
+    </>
+  );
+  const service = (name: string) =>
+    name === '*' ? serviceName(name) : <a href={href(['services', name])}>{name}</a>;
+  return (
+    <Page
+      title={nameOf({ SourceName: source, DestinationName: destination })}
+      trail={trail()}
+      actions={editing.draft ? <DraftButtons editing={editing} needs={needs} /> : actions}
+    >
+      <Gaps parts={parts} />
+      {editing.draft ? (
+        <Form editing={editing} draft={editing.draft} names="fixed" />
+      ) : shown ? (
+        <>
+          <div class="call">
+            <div class="card">
+              <small class="muted">Source</small>
+              {service(source)}
+            </div>
+            <span class="call-line">
+              <Verdict intention={shown} />
+            </span>
+            <div class="card">
+              <small class="muted">Destination</small>
+              {service(destination)}
+            </div>
+          </div>
+          <Facts
+            facts={{
+              Description: shown.Description,
+              Datacenters: (
+                <Copies parts={parts} copies={copies} digest={(one) => JSON.stringify(one)} />
+              ),
+              'Config entry': (
+                <a href={href(['config', KIND, destination])}>
+                  {KIND}/{destination}
+                </a>
+              ),
+            }}
+          />
+          {shown.Permissions && (
+            <Section
+              title="HTTP rules"
+              note="The first that matches decides; if none does, the default."
+            >
+              <ol class="rules">
+                {shown.Permissions.map((rule) => (
+                  <li>
+                    <ActionBadge action={rule.Action} />
+                    <code>{matchText(rule)}</code>
+                  </li>
+                ))}
+              </ol>
+            </Section>
+          )}
+        </>
+      ) : isWaiting(parts) ? (
+        <Loading />
+      ) : (
+        parts.some(({ error }) => error?.status !== 403) && (
+          <Empty icon="intentions" title="There is no such intention">
+            <Button
+              icon="plus"
+              needs={needs}
+              href={href(['intentions', 'create'], { from: source, to: destination })}
+            >
+              Create it
+            </Button>
+          </Empty>
+        )
+      )}
+    </Page>
+  );
+}
+
+const CHOICES = [
+  ['allow', 'Allow', 'All connections.'],
+  ['deny', 'Deny', 'No connection.'],
+  ['rules', 'By request', 'By path, method and header. The destination must use HTTP or gRPC.'],
+] as const;
+
+interface FormProps {
+  readonly editing: Editing<Intention>;
+  readonly draft: Intention;
+  readonly names: 'open' | 'fixed';
+}
+
+function Form({ editing, draft, names }: FormProps) {
+  const suggestions = ['*', ...useServiceNames()];
+  const route = withQuery(entryRoute(KIND, draft.DestinationName), { dc: settings.primary });
+  const entry =
+    useLive<IntentionsEntry>(editing.state === 'editing' ? undefined : route).value ?? null;
+  const set = (next: Intention) => editing.send({ type: 'draft.changed', draft: next });
+  const { Action, Permissions: rules, ...rest } = draft;
+  const disabled = names === 'fixed';
+  const withIds = entry?.Sources.filter(({ LegacyID }) => LegacyID) ?? [];
+  return (
+    <div class="form">
+      <Review
+        editing={editing}
+        name={nameOf(draft)}
+        textOf={intentionText}
+        command={() =>
+          writeEntryCommand(
+            entryText(entryWith(entry, draft, draft), 'hcl'),
+            entry?.ModifyIndex ?? 0,
+          )
+        }
+      >
+        {withIds.length > 0 && (
+          <Notice tone="warning">
+            The intentions to {draft.DestinationName} lose their IDs
+            {withIds.some(({ LegacyMeta }) => LegacyMeta) && ' and their metadata'}. After that,{' '}
+            <code>mobius intention create</code> cannot add one to this service;{' '}
+            <code>mobius config write</code> can.
+          </Notice>
+        )}
+      </Review>
+      <div class="form-row">
+        <TextField
+          label="Source"
+          hint="The service that calls; * for all."
+          autofocus
+          {...{ disabled, suggestions }}
+          value={draft.SourceName}
+          onChange={(SourceName) => set({ ...draft, SourceName })}
+        />
+        <TextField
+          label="Destination"
+          hint="The service that is called; * for all."
+          {...{ disabled, suggestions }}
+          value={draft.DestinationName}
+          onChange={(DestinationName) => set({ ...draft, DestinationName })}
+        />
+      </div>
+      <div class="form-row" role="radiogroup" aria-label="Action">
+        {CHOICES.map(([choice, title, text]) => (
+          <label key={choice} class="choice">
+            <input
+              type="radio"
+              name="action"
+              checked={choice === (Action ?? 'rules')}
+              onChange={() =>
+                set(
+                  choice === 'rules'
+                    ? { ...rest, Permissions: editing.base.content?.Permissions ?? [BLANK_RULE] }
+                    : { ...rest, Action: choice },
+                )
+              }
+            />
+            <strong>{title}</strong>
+            <small class="muted">{text}</small>
+          </label>
+        ))}
+      </div>
+      {rules && (
+        <Permissions rules={rules} onChange={(next) => set({ ...rest, Permissions: next })} />
+      )}
+      <TextField
+        label="Description"
+        value={draft.Description}
+        onChange={(Description) => set({ ...draft, Description })}
+      />
+    </div>
+  );
+}

@@ -1,0 +1,32 @@
+import { counted } from '../../data/words.ts';
+import { Icon } from '../../parts/icon.tsx';
+import { Badge } from '../../parts/marks.tsx';
+import { href } from '../../shell/address.ts';
+import type { Action, Intention } from './rules.ts';
+
+export const serviceName = (name: string): string => (name === '*' ? 'All services' : name);
+
+/** Intentions from a peer have no form here; their config entry shows them. */
+export function intentionHref({ SourceName, DestinationName, SourcePeer }: Intention): string {
+  return SourcePeer
+    ? href(['config', 'service-intentions', DestinationName])
+    : href(['intentions', SourceName, DestinationName]);
+}
+
+export function ActionBadge({ action }: { readonly action: Action }) {
+  return (
+    <Badge tone={action === 'allow' ? 'passing' : 'critical'}>
+      <Icon name={action === 'allow' ? 'arrow' : 'close'} />
+      {action}
+    </Badge>
+  );
+}
+
+export function Verdict({
+  intention: { Action, Permissions = [] },
+}: {
+  readonly intention: Intention;
+}) {
+  if (Action) return <ActionBadge action={Action} />;
+  return <Badge tone="accent">{counted(Permissions.length, 'HTTP rule')}</Badge>;
+}

@@ -1,0 +1,100 @@
+/** "May a call b?", with the intention that decides, those that it overrides, and the default. */
+
+import { request, withQuery } from '../../data/client.ts';
+import { useLive } from '../../data/live.ts';
+import { settings } from '../../data/settings.ts';
+import { command } from '../../editor/command.ts';
+import { TextInput } from '../../editor/fields.tsx';
+import { useResult } from '../../editor/use-result.ts';
+import { Command } from '../../parts/marks.tsx';
+import { Failure, Notice } from '../../parts/states.tsx';
+import { parameter, setParameters } from '../../shell/address.ts';
+import { intentionHref, serviceName, Verdict } from './marks.tsx';
+import { type Action, covering, type Intention, matchText } from './rules.ts';
+
+export function useServiceNames(): readonly string[] {
+  const { value = {} } = useLive<Readonly<Record<string, unknown>>>('/v1/catalog/services');
+  return Object.keys(value).filter((name) => !name.endsWith('-sidecar-proxy'));
+}
+
+export function Question({ names }: { readonly names: readonly string[] }) {
+  const input = (name: 'from' | 'to', label: string) => (
+    <TextInput
+      label={label}
+      placeholder={label.toLowerCase()}
+      suggestions={names}
+      value={parameter(name)}
+      onChange={(text) => setParameters({ [name]: text })}
+    />
+  );
+  return (
+    <div class="question push">
+      May {input('from', 'Source')} call {input('to', 'Destination')} ?
+    </div>
+  );
+}
+
+interface AnswerProps {
+  readonly source: string;
+  readonly destination: string;
+  readonly dc: string;
+  /** Those of `dc`. */
+  readonly intentions: readonly Intention[];
+}
+
+export function Answer({ source, destination, dc, intentions }: AnswerProps) {
+  const { value, error } = useResult(async () => {
+    const path = withQuery('/v1/connect/intentions/check', { source, destination, dc });
+    const response = await request('GET', path);
+    const { Allowed }: { Allowed: boolean } = await response.json();
+    const policy = response.headers.get('X-Consul-Default-Acl-Policy');
+    const fallback: Action = policy === 'deny' ? 'deny' : 'allow';
+    return { Allowed, fallback, source, destination };
+  }, [source, destination, dc, intentions]);
+  if (error) return <Failure error={error} />;
+  if (value === undefined) return null;
+  const chain = covering(intentions, value.source, value.destination);
+  const rules = chain[0]?.Permissions ?? [];
+  const call = `${value.source} ${value.Allowed ? 'may' : 'may not'} call ${value.destination}`;
+  return (
+    <Notice tone={rules.length > 0 ? 'info' : value.Allowed ? 'passing' : 'warning'}>
+      <div class="stack">
+        <strong>
+          {rules.length > 0
+            ? 'It depends on the request: the first rule that matches decides.'
+            : `${value.Allowed ? 'Yes' : 'No'}, ${call}.`}
+        </strong>
+        <ol class="chain">
+          {chain.map((one, at) => (
+            <li key={intentionHref(one)}>
+              <a href={intentionHref(one)}>
+                {serviceName(one.SourceName)} → {serviceName(one.DestinationName)}
+              </a>
+              <Verdict intention={one} />
+              <span class="muted">
+                {at > 0
+                  ? 'overridden'
+                  : rules.map((rule) => `${rule.Action} ${matchText(rule)}`).join('; ') ||
+                    'decides'}
+              </span>
+            </li>
+          ))}
+          <li>
+            <span>The default{settings.acls ? ' of the ACLs' : ' without ACLs'}</span>
+            <Verdict
+              intention={{ SourceName: '*', DestinationName: '*', Action: value.fallback }}
+            />
+            <span class="muted">
+              {chain.length === 0
+                ? 'decides'
+                : rules.length > 0
+                  ? 'for other requests'
+                  : 'overridden'}
+            </span>
+          </li>
+        </ol>
+        <Command text={command('intention check', { datacenter: dc }, source, destination)} />
+      </div>
+    </Notice>
+  );
+}

@@ -1,0 +1,137 @@
+/** Intentions: which one decides, and how a change becomes a change of their config entry. */
+
+import { type ConfigEntry, settingsOf } from '../config/entry-text.ts';
+
+export type Action = 'allow' | 'deny';
+
+export interface HeaderMatch {
+  readonly Name: string;
+  readonly Present?: boolean;
+  readonly Exact?: string;
+  readonly Prefix?: string;
+  readonly Suffix?: string;
+  readonly Contains?: string;
+  readonly Regex?: string;
+  readonly Invert?: boolean;
+  readonly IgnoreCase?: boolean;
+}
+
+export interface HttpMatch {
+  readonly PathExact?: string;
+  readonly PathPrefix?: string;
+  readonly PathRegex?: string;
+  readonly Methods?: readonly string[];
+  readonly Header?: readonly HeaderMatch[];
+}
+
+export interface Permission {
+  readonly Action: Action;
+  readonly HTTP?: HttpMatch;
+}
+
+/** It has an action or permissions, never both. */
+interface Rule {
+  readonly Action?: Action;
+  readonly Permissions?: readonly Permission[];
+  readonly Description?: string;
+}
+
+export interface Intention extends Rule {
+  readonly ID?: string;
+  readonly SourceName: string;
+  readonly DestinationName: string;
+  readonly SourcePeer?: string;
+}
+
+interface Source extends Rule {
+  readonly Name: string;
+  readonly Peer?: string;
+  /** Intentions of the older API, and of `mobius intention create`, have these two. */
+  readonly LegacyID?: string;
+  readonly LegacyMeta?: Readonly<Record<string, string>>;
+}
+
+export interface IntentionsEntry extends ConfigEntry {
+  readonly Name: string;
+  readonly Sources: readonly Source[];
+}
+
+export const PATH_MATCHES = { PathPrefix: 'begins with', PathExact: 'is', PathRegex: 'matches' };
+export const HEADER_MATCHES = {
+  Exact: 'is',
+  Prefix: 'begins with',
+  Suffix: 'ends with',
+  Contains: 'contains',
+  Regex: 'matches',
+  Present: 'is present',
+};
+
+/** Only the fields that a user sets, in one order, so that two intentions compare as JSON. */
+export function ruleOf({ Action, Permissions, Description }: Rule): Rule {
+  return {
+    ...(Permissions?.length ? { Permissions } : Action && { Action }),
+    ...(Description && { Description }),
+  };
+}
+
+const isFrom = (name: string) => (source: Source) => source.Name === name && !source.Peer;
+
+export function intentionIn(entry: IntentionsEntry | null, source: string): Intention | null {
+  const found = entry?.Sources.find(isFrom(source));
+  if (entry === null || found === undefined) return null;
+  return { SourceName: source, DestinationName: entry.Name, ...ruleOf(found) };
+}
+
+/** The entry with this rule for the source, or without the source if the rule is `null`. */
+export function entryWith(
+  entry: IntentionsEntry | null,
+  { SourceName, DestinationName }: Intention,
+  rule: Rule | null,
+): ConfigEntry {
+  // The server refuses this field in an entry.
+  const sources = (entry?.Sources ?? []).map(({ LegacyMeta: _, ...source }): Source => source);
+  const at = sources.findIndex(isFrom(SourceName));
+  const changed = rule === null ? [] : [{ Name: SourceName, ...ruleOf(rule) }];
+  return settingsOf({
+    ...(entry ?? { Kind: 'service-intentions', Name: DestinationName }),
+    Sources: at < 0 ? [...sources, ...changed] : sources.toSpliced(at, 1, ...changed),
+  });
+}
+
+/** The intentions that cover a call; the first decides. An exact destination counts most. */
+export function covering(
+  all: readonly Intention[],
+  source: string,
+  destination: string,
+): readonly Intention[] {
+  const rank = (one: Intention): number =>
+    (one.DestinationName === '*' ? 2 : 0) + (one.SourceName === '*' ? 1 : 0);
+  return all
+    .filter((one) => !one.SourcePeer && [source, '*'].includes(one.SourceName))
+    .filter((one) => [destination, '*'].includes(one.DestinationName))
+    .sort((a, b) => rank(a) - rank(b));
+}
+
+export function matchText({ HTTP = {} }: Permission): string {
+  const path = HTTP.PathExact || (HTTP.PathPrefix && `${HTTP.PathPrefix}…`);
+  const headers = (HTTP.Header ?? []).map((header) => {
+    const fields = new Map(Object.entries(header));
+    const [field = '', verb] = Object.entries(HEADER_MATCHES).find(([f]) => fields.get(f)) ?? [];
+    const value = field === 'Present' ? '' : ` ${JSON.stringify(fields.get(field) ?? '')}`;
+    return `${header.Invert ? 'unless' : 'if'} ${header.Name} ${verb ?? 'is'}${value}`;
+  });
+  return [HTTP.Methods?.join(', '), path || (HTTP.PathRegex && `~ ${HTTP.PathRegex}`), ...headers]
+    .filter(Boolean)
+    .join(' ');
+}
+
+/** The intention as lines, for a difference. */
+export function intentionText(intention: Intention): string {
+  const { SourceName, DestinationName, Action, Permissions = [], Description } = intention;
+  const rules = Permissions.map((one) => `${one.Action} ${matchText(one)}`);
+  return [
+    `${SourceName} → ${DestinationName}`,
+    ...(rules.length > 0 ? rules : [`${Action} all connections`]),
+    ...(Description ? [`description: ${Description}`] : []),
+  ].join('\n');
+}

@@ -1,0 +1,62 @@
+/**
+ * An intention is written as a change of its destination's config entry, which has `cas`. A change
+ * of another source of that entry is no conflict: the write is repeated on top of it.
+ */
+
+import { call } from '../../data/client.ts';
+import { isSame, type Outcome, type Version, type Write } from '../../editor/editing.ts';
+import { deleteEntry, readEntry, tryEntry, writeEntry } from '../config/store.ts';
+import { entryWith, type Intention, type IntentionsEntry, intentionIn } from './rules.ts';
+
+export const KIND = 'service-intentions';
+const ATTEMPTS_MAX = 5;
+const BUSY = 'Other clients keep changing the intentions to this service. Try again.';
+
+const entryOf = ({ DestinationName }: Intention) =>
+  readEntry<IntentionsEntry>(KIND, DestinationName);
+
+export function versionIn(entry: IntentionsEntry | null, source: string): Version<Intention> {
+  return { content: intentionIn(entry, source), index: entry?.ModifyIndex ?? 0 };
+}
+
+export async function checkIntention({ draft }: Write<Intention>): Promise<void> {
+  if (draft.SourceName === '' || draft.DestinationName === '') {
+    throw new Error('Name a source and a destination; * stands for all services.');
+  }
+  await tryEntry(JSON.stringify(entryWith(await entryOf(draft), draft, draft)));
+}
+
+export async function writeIntention({
+  base,
+  draft,
+}: Write<Intention>): Promise<Outcome<Intention>> {
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    const entry = await entryOf(draft);
+    const stored = versionIn(entry, draft.SourceName);
+    if (!isSame(base, stored)) return { written: false, stored };
+    if (await writeEntry(JSON.stringify(entryWith(entry, draft, draft)), stored.index)) {
+      return { written: true, stored: versionIn(await entryOf(draft), draft.SourceName) };
+    }
+  }
+  throw new Error(BUSY);
+}
+
+export async function deleteIntention(shown: Intention): Promise<void> {
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    const entry = await entryOf(shown);
+    const stored = versionIn(entry, shown.SourceName);
+    if (entry === null || !isSame(stored, { content: shown, index: 0 })) {
+      throw new Error('Another client has changed this intention. Cancel to see it.');
+    }
+    if (await removeFrom(entry, shown)) return;
+  }
+  throw new Error(BUSY);
+}
+
+function removeFrom(entry: IntentionsEntry, intention: Intention): Promise<boolean> {
+  if (entry.Sources.length === 1) return deleteEntry(entry);
+  const id = entry.Sources.find(({ Name }) => Name === intention.SourceName)?.LegacyID;
+  // Only this route, which has no `cas`, leaves the other intentions their IDs.
+  if (id) return call('DELETE', `/v1/connect/intentions/${id}`);
+  return writeEntry(JSON.stringify(entryWith(entry, intention, null)), entry.ModifyIndex ?? 0);
+}

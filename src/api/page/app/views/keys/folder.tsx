@@ -1,0 +1,194 @@
+/** The keys of a folder in all datacenters, a page at a time; with a search, those at any depth. */
+
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import type { KeyPage } from '../../../../http/watch/protocol.ts';
+import { withQuery } from '../../data/client.ts';
+import { type Part, useDatacenters, useEverywhere } from '../../data/live.ts';
+import { settings } from '../../data/settings.ts';
+import { counted } from '../../data/words.ts';
+import { command } from '../../editor/command.ts';
+import { hasAnswer, isWaiting } from '../../editor/copies.tsx';
+import { Button, DatacenterFilter, TextFilter } from '../../parts/controls.tsx';
+import { Icon } from '../../parts/icon.tsx';
+import { Badge } from '../../parts/marks.tsx';
+import { Page } from '../../parts/page.tsx';
+import { Empty, Gaps, Loading } from '../../parts/states.tsx';
+import { type Column, Table } from '../../parts/table.tsx';
+import { hrefWith, parameter, setParameters } from '../../shell/address.ts';
+import { proposeUndo, undoable } from './changes.tsx';
+import { type KeyRow, mergedPages } from './pages.ts';
+import { headOf, keyHref } from './places.ts';
+import { isFolder } from './store.ts';
+import { type Transfer, TransferDialog } from './transfer.tsx';
+
+const PAGE_KEYS = 1000;
+const TYPING_PAUSE_MS = 200;
+
+/** The search of the address, once the typing has paused: each one reads all keys. */
+function useSearch(): string {
+  const typed = parameter('q');
+  const [search, setSearch] = useState(typed);
+  useEffect(() => {
+    if (typed === search) return;
+    const timer = setTimeout(() => {
+      setParameters({ after: '' });
+      setSearch(typed);
+    }, TYPING_PAUSE_MS);
+    return () => clearTimeout(timer);
+  }, [typed]);
+  return search;
+}
+
+export function Folder({ path }: { readonly path: string }) {
+  const [dc, after, contains] = [parameter('dc'), parameter('after'), useSearch()];
+  const query = { prefix: path, contains, separator: contains ? '' : '/', limit: PAGE_KEYS, after };
+  const parts = useEverywhere<KeyPage>(withQuery('/v1/kv-search', query), dc);
+  const { rows, next } = useMemo(() => mergedPages(parts), [parts]);
+  const [transfer, setTransfer] = useState<Transfer>();
+  const others = useDatacenters().filter((name) => name !== here());
+  function here(): string {
+    return dc || (parts.find(({ value }) => value?.Keys.length)?.dc ?? settings.datacenter);
+  }
+  // A token may have rights only further down, so these buttons follow the rows, not this folder.
+  const open = (name: Transfer) => (
+    <Button
+      kind="quiet"
+      disabled={name !== 'Import' && rows.length === 0}
+      onClick={() => setTransfer(name)}
+    >
+      {name}
+    </Button>
+  );
+  const needs = { resource: 'key', access: 'write', name: path, dc: here() } as const;
+  return (
+    <Page
+      {...headOf(path, dc)}
+      layout="list"
+      note={
+        rows.length > 0 &&
+        `${counted(rows.length, 'entry', 'entries')}${next === null ? '' : ' and more'}`
+      }
+      actions={
+        <>
+          {undoable.value.length > 0 && (
+            <Button onClick={() => proposeUndo(undoable.value)}>Undo</Button>
+          )}
+          <Button
+            kind="primary"
+            icon="plus"
+            needs={path === '' ? undefined : needs}
+            href={keyHref(path, { dc, new: 1 })}
+          >
+            New key
+          </Button>
+        </>
+      }
+      tools={
+        <>
+          <TextFilter label={path === '' ? 'Search all keys' : 'Search below this folder'} />
+          <DatacenterFilter />
+          <div class="folder-actions push">
+            {others.length > 0 && (
+              <Button kind="quiet" href={keyHref(path, { dc: here(), compare: others[0] })}>
+                Compare
+              </Button>
+            )}
+            {open('Copy')}
+            {path !== '' && open('Move')}
+            {open('Import')}
+            {open('Export')}
+            {path !== '' && open('Delete')}
+          </div>
+        </>
+      }
+    >
+      <Gaps parts={parts} />
+      {isWaiting(parts) && <Loading />}
+      {hasAnswer(parts) && (
+        <Rows key={`${after} ${contains}`} {...{ path, rows, parts, contains }} />
+      )}
+      {(next !== null || after !== '') && (
+        <div class="list-foot">
+          <span class="muted cut">{after === '' ? 'From the beginning' : `After ${after}`}</span>
+          <span class="push" />
+          <Button disabled={after === ''} href={hrefWith({ after: '' })}>
+            First page
+          </Button>
+          <Button disabled={next === null} href={hrefWith({ after: next ?? '' })}>
+            Next page
+          </Button>
+        </div>
+      )}
+      {transfer && (
+        <TransferDialog
+          transfer={transfer}
+          dc={here()}
+          path={path}
+          onClose={() => setTransfer(undefined)}
+        />
+      )}
+    </Page>
+  );
+}
+
+interface RowsProps {
+  readonly path: string;
+  readonly rows: readonly KeyRow[];
+  readonly parts: readonly Part<KeyPage>[];
+  readonly contains: string;
+}
+
+function Rows({ path, rows, parts, contains }: RowsProps) {
+  const dc = parameter('dc');
+  const columns: readonly Column<KeyRow>[] = [
+    {
+      title: 'Key',
+      width: '2fr',
+      cell: ({ key }) => (
+        <span class={isFolder(key) ? 'key-name folder' : 'key-name'}>
+          <Icon name={isFolder(key) ? 'folder' : 'file'} />
+          <span class="cut">{marked(key.slice(path.length), contains)}</span>
+        </span>
+      ),
+    },
+    {
+      title: 'Datacenters',
+      cell: ({ datacenters }) => datacenters.map((name) => <Badge key={name}>{name}</Badge>),
+    },
+  ];
+  const example = command('kv put', { datacenter: dc }, `${path || 'app/'}greeting`, 'hello');
+  return (
+    <Table
+      label="Keys"
+      rows={rows.filter(({ key }) => key !== path)}
+      columns={columns}
+      rowKey={({ key }) => key}
+      href={({ key, datacenters }) => keyHref(key, { dc: isFolder(key) ? dc : datacenters[0] })}
+      isOld={({ datacenters }) =>
+        parts.every((part) => part.error || !datacenters.includes(part.dc))
+      }
+      empty={
+        contains ? (
+          <Empty title="No key matches">The search covers whole paths, and ignores case.</Empty>
+        ) : (
+          <Empty icon="keys" title="No keys here" command={example}>
+            {settings.acls && 'Keys that the token may not read are not listed.'}
+          </Empty>
+        )
+      }
+    />
+  );
+}
+
+function marked(name: string, search: string) {
+  const at = search === '' ? -1 : name.toLowerCase().indexOf(search.toLowerCase());
+  if (at < 0) return name;
+  const end = at + search.length;
+  return (
+    <>
+      {name.slice(0, at)}
+      <mark>{name.slice(at, end)}</mark>
+      {name.slice(end)}
+    </>
+  );
+}

@@ -1,0 +1,193 @@
+/** The first step of copy, move, import, export and deletion: from where, and to where. */
+
+import { useState } from 'preact/hooks';
+import { useDatacenters } from '../../data/live.ts';
+import { counted } from '../../data/words.ts';
+import { command, intoFile } from '../../editor/command.ts';
+import { download, FileButton, SelectField, TextField } from '../../editor/fields.tsx';
+import { Button } from '../../parts/controls.tsx';
+import { Dialog, toast } from '../../parts/dialog.tsx';
+import { Command } from '../../parts/marks.tsx';
+import { Failure } from '../../parts/states.tsx';
+import { go } from '../../shell/address.ts';
+import { proposeSteps } from './changes.tsx';
+import { type Entry, exportText, FOLDER_KEYS_MAX, importedEntries } from './pairs.ts';
+import { keyHref, parentOf } from './places.ts';
+import { copying, deleting, moving, type Place, writing } from './plan.ts';
+import { isFolder, readPairs } from './store.ts';
+
+export type Transfer = 'Copy' | 'Move' | 'Import' | 'Export' | 'Delete';
+
+interface Wish {
+  readonly dc: string;
+  readonly path: string;
+  readonly toDc: string;
+  readonly toPath: string;
+  readonly file: { readonly name: string; readonly bytes: Uint8Array } | undefined;
+}
+
+/** What follows when the form has closed. */
+type Next = () => unknown;
+
+const nameOf = (path: string): string => path || 'all keys';
+const fileOf = ({ dc, path }: Wish) =>
+  `${`${dc}-${path}`.replace(/\W+/g, '-').replace(/-$/, '')}.json`;
+const exporting = ({ dc, path }: Wish) =>
+  command('kv export', { datacenter: dc }, ...(path ? [path] : []));
+
+async function source({ dc, path }: Wish): Promise<Place> {
+  const pairs = await readPairs(dc, path);
+  if (pairs.length === 0) throw new Error(`${dc} has no key at ${path || '/'} that you may read.`);
+  return { datacenter: dc, path, pairs };
+}
+
+function destinationOf({ path, toPath }: Wish): string {
+  const given = toPath.replace(/^\/+/, '');
+  if (isFolder(path)) return isFolder(given) ? given : `${given}/`;
+  return isFolder(given) ? given + path.slice(parentOf(path).length) : given;
+}
+
+async function prepareCopy(wish: Wish, verb: 'Copy' | 'Move'): Promise<Next> {
+  const { dc, path, toDc } = wish;
+  const toPath = destinationOf(wish);
+  if (dc === toDc && path === toPath) throw new Error('Choose another path or datacenter.');
+  const [from, pairs] = await Promise.all([source(wish), readPairs(toDc, toPath)]);
+  const steps = (verb === 'Copy' ? copying : moving)(from, {
+    datacenter: toDc,
+    path: toPath,
+    pairs,
+  });
+  if (steps.length === 0) throw new Error('The destination has these values already.');
+  const piped = `${exporting(wish)} | ${command('kv import', { datacenter: toDc }, '-')}`;
+  const proposal = {
+    verb,
+    subject: `${nameOf(path)} to ${path === toPath ? toDc : toPath || '/'}`,
+    done: `${verb === 'Copy' ? 'Copied' : 'Moved'} ${counted(from.pairs.length, 'key')}`,
+    summary: verb === 'Copy' && path === toPath ? piped : undefined,
+    steps,
+  };
+  return async () => (await proposeSteps(proposal)) && go(keyHref(toPath, { dc: toDc }));
+}
+
+function sharedFolder(entries: readonly Entry[]): string {
+  let folder = parentOf(entries[0]?.key ?? '');
+  for (const { key } of entries) while (!key.startsWith(folder)) folder = parentOf(folder);
+  return folder;
+}
+
+async function prepareImport({ dc, toPath: prefix, file }: Wish): Promise<Next> {
+  if (file === undefined) throw new Error('Choose a file first.');
+  const entries = importedEntries(file.bytes).map((one) => ({ ...one, key: prefix + one.key }));
+  if (entries.length > FOLDER_KEYS_MAX) {
+    throw new Error(
+      `The file has more than ${counted(FOLDER_KEYS_MAX, 'key')}. Use \`mobius kv import\`.`,
+    );
+  }
+  const steps = writing(dc, entries, await readPairs(dc, sharedFolder(entries)));
+  if (steps.length === 0) throw new Error(`${dc} has all keys of this file already.`);
+  const summary = command('kv import', { datacenter: dc, prefix }, `@${file.name}`);
+  const done = `Imported ${counted(steps.length, 'key')}`;
+  return () => proposeSteps({ verb: 'Import', subject: file.name, done, steps, summary });
+}
+
+async function prepareExport(wish: Wish): Promise<Next> {
+  const { pairs } = await source(wish);
+  download(exportText(pairs), fileOf(wish));
+  return () => toast(`Exported ${counted(pairs.length, 'key')}`);
+}
+
+async function prepareDeletion(wish: Wish): Promise<Next> {
+  const { dc, path } = wish;
+  const steps = deleting(dc, (await source(wish)).pairs);
+  const summary = command('kv delete', { datacenter: dc, recurse: true }, path);
+  const done = `Deleted ${counted(steps.length, 'key')}`;
+  const proposal = { verb: 'Delete', subject: nameOf(path), done, steps, summary };
+  return async () => (await proposeSteps(proposal)) && go(keyHref(parentOf(path)));
+}
+
+const PREPARE: Readonly<Record<Transfer, (wish: Wish) => Promise<Next>>> = {
+  Copy: (wish) => prepareCopy(wish, 'Copy'),
+  Move: (wish) => prepareCopy(wish, 'Move'),
+  Import: prepareImport,
+  Export: prepareExport,
+  Delete: prepareDeletion,
+};
+
+interface TransferProps {
+  readonly transfer: Transfer;
+  readonly dc: string;
+  readonly path: string;
+  readonly onClose: () => void;
+}
+
+export function TransferDialog({ transfer, dc, path, onClose }: TransferProps) {
+  const datacenters = useDatacenters();
+  const toPath = transfer === 'Import' ? '' : path;
+  const [wish, setWish] = useState<Wish>({ dc, path, toDc: dc, toPath, file: undefined });
+  const [attempt, setAttempt] = useState<'running' | { readonly error: unknown }>();
+  const change = (changes: Partial<Wish>) => setWish((before) => ({ ...before, ...changes }));
+  const submit = (): void => {
+    setAttempt('running');
+    PREPARE[transfer](wish).then(
+      (next) => {
+        onClose();
+        next();
+      },
+      (error: unknown) => setAttempt({ error }),
+    );
+  };
+  const isCopy = transfer === 'Copy' || transfer === 'Move';
+  return (
+    <Dialog
+      title={transfer === 'Import' ? 'Import keys' : `${transfer} ${nameOf(path)}`}
+      onClose={onClose}
+      onSubmit={submit}
+      actions={
+        <>
+          <Button onClick={onClose}>Cancel</Button>
+          <Button submit kind="primary" disabled={attempt === 'running'}>
+            {transfer === 'Export' ? 'Download' : 'Review'}
+          </Button>
+        </>
+      }
+    >
+      <div class="form-row">
+        <SelectField
+          label={isCopy ? 'From datacenter' : 'Datacenter'}
+          value={wish.dc}
+          choices={datacenters}
+          onChange={(name) => change({ dc: name })}
+        />
+        {isCopy && (
+          <SelectField
+            label="To datacenter"
+            value={wish.toDc}
+            choices={datacenters}
+            onChange={(toDc) => change({ toDc })}
+          />
+        )}
+      </div>
+      {transfer === 'Import' && (
+        <div class="row">
+          <FileButton onFile={(bytes, name) => change({ file: { bytes, name } })}>
+            Choose a file
+          </FileButton>
+          <span class="muted">{wish.file?.name ?? 'As Export or mobius kv export writes it'}</span>
+        </div>
+      )}
+      {(isCopy || transfer === 'Import') && (
+        <TextField
+          label={isCopy ? 'To path' : 'Prefix'}
+          hint={
+            isCopy ? undefined : 'It is put before each key of the file, which has whole paths.'
+          }
+          autofocus={isCopy}
+          value={wish.toPath}
+          onChange={(text) => change({ toPath: text })}
+        />
+      )}
+      {transfer === 'Export' && <Command text={intoFile(exporting(wish), fileOf(wish))} />}
+      {typeof attempt === 'object' && <Failure error={attempt.error} />}
+    </Dialog>
+  );
+}

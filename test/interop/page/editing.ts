@@ -1,0 +1,31 @@
+// Steps that the tests of all editing views take.
+
+import { readFileSync } from 'node:fs';
+import type { Locator, Page } from 'playwright-core';
+
+export function press(within: Page | Locator, name: string): Promise<void> {
+  const named = { name, exact: true };
+  return within.getByRole('button', named).or(within.getByRole('link', named)).first().click();
+}
+
+/** Replaces the text of the editor, as by pasting. */
+export async function write(page: Page, text: string): Promise<void> {
+  await page.locator('.cm-content').press('Control+a');
+  await page.keyboard.insertText(text);
+}
+
+/** Presses the button of the open dialog, and waits until that dialog has closed. */
+export async function confirm(page: Page, verb: string): Promise<void> {
+  const button = page.getByRole('dialog').getByRole('button', { name: verb, exact: true });
+  await button.click();
+  await button.waitFor({ state: 'detached' });
+}
+
+export async function downloaded(page: Page, action: () => Promise<void>): Promise<Buffer> {
+  const [file] = await Promise.all([page.waitForEvent('download'), action()]);
+  return readFileSync(await file.path());
+}
+
+export function chooseFile(page: Page, name: string, buffer: Buffer): Promise<void> {
+  return page.locator('[type=file]').setInputFiles({ name, mimeType: 'text/plain', buffer });
+}
