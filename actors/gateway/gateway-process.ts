@@ -54,6 +54,7 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
     post: bus.postFor('gateway'),
     listenAt: deps.listenAt,
     own: deps.own,
+    mesh: agent.mesh,
     trouble: () => agent.trouble(),
   });
   const post = bus.postFor('proxy-watch');
@@ -61,7 +62,10 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
     clock: world.clock,
     log,
     watch: (_, listener) =>
-      watchGateway({ exposesServers: deps.exposesServers, reads: agent }, listener),
+      watchGateway(
+        { exposesServers: deps.exposesServers, reads: agent, mesh: agent.mesh },
+        listener,
+      ),
     publish: (_, snapshot) => post.send('gateway', { type: 'gateway-snapshot.changed', snapshot }),
   });
   const input: SupervisorInput = {

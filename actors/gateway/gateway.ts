@@ -6,8 +6,10 @@ import type { Post } from '../../machines/routes.ts';
 import { toError } from '../../src/base/errors/text.ts';
 import type { GatewayCounters } from '../../src/federation/gateway/counters.ts';
 import type { Address } from '../../src/federation/gateway/instances.ts';
+import type { MeshClient } from '../../src/federation/gateway/mesh-reads.ts';
 import { GatewayProxy, isLoopback } from '../../src/federation/gateway/proxy.ts';
 import { buildRoutes, knownNames } from '../../src/federation/gateway/routes.ts';
+import { ServiceRoutes } from '../../src/federation/gateway/service-routes.ts';
 import type { GatewayTrouble } from '../../src/wire/wanfed/inquiry.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { Listener, Network, World } from '../../src/world/world.ts';
@@ -19,6 +21,7 @@ export interface GatewayDeps {
   readonly listenAt: readonly Address[];
   /** The gateway's own addresses: a route that leads to one of them is a loop. */
   readonly own: readonly Address[];
+  readonly mesh: MeshClient;
   /** Why the agent cannot be read now. */
   readonly trouble: () => GatewayTrouble;
 }
@@ -35,7 +38,8 @@ export function createGatewayActor(deps: GatewayDeps): {
   readonly counters: () => GatewayCounters;
 } {
   const { world, log } = deps;
-  let proxy = createProxy(deps);
+  const services = new ServiceRoutes(deps.mesh, world.clock);
+  let proxy = createProxy(deps, services);
   let listeners: readonly Listener[] = [];
   let shown = '';
   const logic = gatewayMachine.provide({
@@ -43,6 +47,7 @@ export function createGatewayActor(deps: GatewayDeps): {
       applyRoutes: (_, { snapshot }) => {
         const routes = buildRoutes(snapshot, deps.own);
         proxy.update(routes, snapshot);
+        services.update(snapshot);
         const names = knownNames(routes, NAMES_SHOWN_MAX);
         if (names.join() === shown) return;
         shown = names.join();
@@ -80,7 +85,7 @@ export function createGatewayActor(deps: GatewayDeps): {
         const { active } = proxy.counters;
         if (active > 0) log.info('waits for open connections', { active, timeoutMs });
         void proxy.drain(timeoutMs).then(() => {
-          proxy = createProxy(deps);
+          proxy = createProxy(deps, services);
           tell(self, { type: 'drain.finished' });
         });
       },
@@ -92,13 +97,17 @@ export function createGatewayActor(deps: GatewayDeps): {
   return { logic, counters: () => proxy.counters };
 }
 
-function createProxy({ world, log, own, trouble }: GatewayDeps): GatewayProxy {
+function createProxy(
+  { world, log, own, trouble }: GatewayDeps,
+  services: ServiceRoutes,
+): GatewayProxy {
   const loopback = own.find(({ host }) => isLoopback(host))?.host;
   return new GatewayProxy({
     network: world.network,
     clock: world.clock,
     log,
     trouble,
+    services,
     ...(loopback === undefined ? {} : { loopback }),
   });
 }

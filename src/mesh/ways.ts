@@ -43,7 +43,7 @@ export function waysTo(
   );
 }
 
-function usableHops({ hops, onlyPassing, usable }: Way): readonly ServiceInstance[] {
+export function usableHops({ hops, onlyPassing, usable }: Way): readonly ServiceInstance[] {
   if (usable === 'healthy') return hops.filter((hop) => weightOf(hop, onlyPassing) > 0);
   return usable === 'all' ? hops : [];
 }

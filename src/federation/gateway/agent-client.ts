@@ -16,6 +16,7 @@ import {
   parseSelf,
 } from './answers.ts';
 import type { ServiceInstance } from './instances.ts';
+import { createMeshClient, type MeshClient } from './mesh-reads.ts';
 import type { Registration } from './registration.ts';
 import type { InstancesByDatacenter } from './snapshot.ts';
 
@@ -26,7 +27,8 @@ export interface AgentClient {
   readonly watchAgent: Watch<AgentFacts>;
   readonly watchServers: Watch<readonly ServiceInstance[]>;
   readonly watchGateways: Watch<InstancesByDatacenter>;
-  /** Why the watches fail now. */
+  readonly mesh: MeshClient;
+  /** Why the watches of agent, servers and gateways fail now. */
   trouble(): GatewayTrouble;
   register(registration: Registration): Promise<void>;
   /** Whether the agent has this service. Rejects if the agent cannot be reached. */
@@ -94,6 +96,7 @@ export function createAgentClient(options: AgentClientOptions): AgentClient {
     watchGateways: withRereads(
       watch('/v1/internal/federation-states/mesh-gateways?stale', parseInstancesByDatacenter),
     ),
+    mesh: createMeshClient(agent),
     trouble: () => outages.trouble,
     register: (registration) => agent.register(registration),
     knows: (id) =>

@@ -18,12 +18,15 @@ const instance = z.object({
     TaggedAddresses: textMap,
   }),
   Service: z.object({
+    Kind: z.optional(z.string()),
     ID: z.string(),
     Service: z.string(),
     Address: z.string(),
     Port: z.number(),
     Meta: textMap,
     TaggedAddresses: taggedAddresses,
+    Weights: z.nullish(z.object({ Passing: z.number(), Warning: z.number() })),
+    Proxy: z.nullish(z.object({ DestinationServiceName: z.optional(z.string()) })),
     ModifyIndex: z.optional(z.number()),
   }),
   Checks: z.nullish(z.array(z.object({ Status: z.string() }))),
@@ -32,7 +35,13 @@ const instance = z.object({
 const instances = z.nullable(z.array(instance));
 const instancesByDatacenter = z.nullable(z.record(z.string(), instances));
 
-/** The body of `/v1/health/service/<name>`. */
+/** The request for the instances that accept mesh traffic for a service, or for a subset of it. */
+export function connectPath(service: string, filter: string): string {
+  const path = `/v1/health/connect/${encodeURIComponent(service)}?stale`;
+  return filter === '' ? path : `${path}&filter=${encodeURIComponent(filter)}`;
+}
+
+/** The body of `/v1/health/service/<name>` and of `connectPath`. */
 export function parseInstances(body: unknown): readonly ServiceInstance[] {
   return instances.parse(body) ?? [];
 }

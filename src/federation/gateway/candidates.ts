@@ -1,6 +1,6 @@
 /**
  * Determines the order in which the addresses of a route are tried: healthy before unhealthy ones;
- * within each group, those with a recent failure last; otherwise round-robin.
+ * within each group, those with a recent failure last; otherwise in turns, or by weight.
  */
 
 import { doubledPauseMs } from '../../base/time.ts';
@@ -16,6 +16,11 @@ const PENALTY_MAX_MS = 30_000;
 
 /** Maximum number of addresses with remembered failures; beyond it, the oldest is dropped. */
 const REMEMBERED_MAX = 1_024;
+/** Beyond this number of routes, all start with their first turn again. */
+const ROUTES_MAX = 50_000;
+
+/** Its multiples spread evenly over any weights, and in no rhythm that routes could share. */
+const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
 
 interface Penalty {
   readonly until: number;
@@ -24,18 +29,44 @@ interface Penalty {
 
 export class Candidates {
   readonly #penalties = new Map<string, Penalty>();
-  #turn = 0;
+  /** The connections of each route so far. A shared count would skip addresses. */
+  readonly #turns = new Map<string, number>();
 
   /** Returns the addresses to try, best first. `nowMs` is monotonic. */
-  order(route: Route, nowMs: number): readonly Address[] {
-    this.#turn = (this.#turn + 1) % 0x40000000;
-    return [route.healthy, route.unhealthy].flatMap((addresses) => {
-      const turned = rotated(addresses, this.#turn);
-      const waiting = (address: Address): boolean =>
-        (this.#penalties.get(addressText(address))?.until ?? 0) > nowMs;
-      if (!turned.some(waiting)) return turned;
-      return [...turned.filter((a) => !waiting(a)), ...turned.filter(waiting)];
+  order({ name, healthy, unhealthy, weights }: Route, nowMs: number): readonly Address[] {
+    if (healthy.length + unhealthy.length < 2) return [...healthy, ...unhealthy];
+    const turn = ((this.#turns.get(name) ?? 0) + 1) % 0x40000000;
+    if (this.#turns.size >= ROUTES_MAX) this.#turns.clear();
+    this.#turns.set(name, turn);
+    const inTurn = (addresses: readonly Address[]) =>
+      this.#failedLast(rotated(addresses, turn), nowMs);
+    const first =
+      weights === undefined
+        ? inTurn(healthy)
+        : this.weighted(healthy, weights, (turn * GOLDEN_RATIO) % 1, nowMs);
+    return [...first, ...inTurn(unhealthy)];
+  }
+
+  /** The same for addresses with weights: `share`, from 0 to 1, selects the first one. */
+  weighted<One extends Address>(
+    addresses: readonly One[],
+    weights: readonly number[],
+    share: number,
+    nowMs: number,
+  ): readonly One[] {
+    let rest = share * weights.reduce((sum, weight) => sum + weight, 0);
+    const first = weights.findIndex((weight) => {
+      rest -= weight;
+      return rest < 0;
     });
+    return this.#failedLast(rotated(addresses, Math.max(first, 0)), nowMs);
+  }
+
+  #failedLast<One extends Address>(addresses: readonly One[], nowMs: number): readonly One[] {
+    if (this.#penalties.size === 0) return addresses;
+    const waiting = (address: Address): boolean =>
+      (this.#penalties.get(addressText(address))?.until ?? 0) > nowMs;
+    return [...addresses.filter((one) => !waiting(one)), ...addresses.filter(waiting)];
   }
 
   failed(address: Address, nowMs: number): void {

@@ -11,6 +11,7 @@ export interface ServiceInstance {
     readonly TaggedAddresses?: Readonly<Record<string, string>> | null | undefined;
   };
   readonly Service: {
+    readonly Kind?: string | undefined;
     readonly ID: string;
     readonly Service: string;
     readonly Address: string;

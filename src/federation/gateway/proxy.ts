@@ -35,7 +35,8 @@ import {
   type Route,
   type RouteTable,
 } from './routes.ts';
-import { type Splice, splice } from './splice.ts';
+import type { ServiceRoutes } from './service-routes.ts';
+import { discard, type Splice, splice } from './splice.ts';
 
 /** Maximum number of known names in the warning about an unknown one. */
 const NAMES_SHOWN_MAX = 12;
@@ -51,6 +52,8 @@ export interface GatewayProxyOptions {
    * reject the gateway.
    */
   readonly loopback?: string;
+  /** Absent: only the routes of `update` are known. */
+  readonly services?: Pick<ServiceRoutes, 'find'>;
   /** Why the routes cannot be kept up to date. */
   readonly trouble?: () => GatewayTrouble;
 }
@@ -235,9 +238,22 @@ class Connection {
       void this.#answer(this.#options.answerTo({ from, serverName: outcome.hello.serverName }));
       return;
     }
+    const name = outcome.hello.serverName ?? '';
+    const toService = this.#options.services?.find(name);
+    if (toService !== undefined) {
+      void toService.then((route) => this.#connectService(name, route));
+      return;
+    }
     const route = this.#options.routeFor(outcome.hello);
     if (typeof route === 'string') this.#refuse(route);
     else void this.#connect(route);
+  }
+
+  async #connectService(name: string, route: Route | string): Promise<void> {
+    if (this.#over) return;
+    if (typeof route !== 'string') return this.#connect(route);
+    this.#options.complain('connection to a service refused', name, { name, reason: route });
+    this.#refuse('unreachable');
   }
 
   async #connect(route: Route): Promise<void> {
@@ -355,9 +371,4 @@ class Connection {
 /** Loopback addresses of IPv4: 127.0.0.0/8 (RFC 1122, 3.2.1.3). */
 export function isLoopback(host: string): boolean {
   return host.startsWith('127.');
-}
-
-function discard(stream: ByteStream): void {
-  stream.listen({ data: () => {} });
-  stream.destroy();
 }

@@ -1,7 +1,8 @@
 /**
  * Maps server names to addresses. The names are those of Consul's server certificates, which peers
  * send as SNI: `server.<dc>.<domain>` for any server of a datacenter, `<node>.server.<dc>.<domain>`
- * for a specific one.
+ * for a specific one. The names of a datacenter's services end in `<dc>.internal.<trust domain>`;
+ * `service-routes.ts` has those of the local one.
  */
 
 import { joinHostPort } from '../../base/text/host-port.ts';
@@ -19,9 +20,11 @@ import { type GatewaySnapshot, gatewaysOf, remoteDatacenters } from './snapshot.
 export interface Route {
   /** Consul's name for the cluster: `server.dc2.consul`, `node1.server.dc1.consul`. */
   readonly name: string;
-  readonly leads: 'to a server' | 'to all servers' | 'to another datacenter';
+  readonly leads: 'to a server' | 'to all servers' | 'to another datacenter' | 'to a service';
   /** Addresses without a critical check. */
   readonly healthy: readonly Address[];
+  /** The share of each healthy address; equal ones when absent. */
+  readonly weights?: readonly number[];
   /** Tried if no healthy address responds, since the health information may be outdated. */
   readonly unhealthy: readonly Address[];
 }
@@ -39,9 +42,14 @@ export const NO_ROUTES: RouteTable = { exact: new Map(), below: new Map() };
 export function buildRoutes(snapshot: GatewaySnapshot, own: readonly Address[]): RouteTable {
   const exact = new Map<string, Route>();
   const below = new Map<string, Route>();
-  if (!snapshot.exposesServers) return { exact, below };
   const ownKeys = new Set(own.map(addressText));
   const notOwn = (address: Address): boolean => !ownKeys.has(addressText(address));
+  for (const dc of snapshot.trustDomain === '' ? [] : remoteDatacenters(snapshot)) {
+    const name = meshName(dc, snapshot.trustDomain);
+    const gateways = gatewaysOf(snapshot, dc);
+    below.set(name, route(name, 'to another datacenter', gateways, wanAddress, notOwn));
+  }
+  if (!snapshot.exposesServers) return { exact, below };
 
   const servers = [...snapshot.servers].sort((a, b) => (a.Node.Node < b.Node.Node ? -1 : 1));
   const ownName = serverName(snapshot.datacenter, snapshot.domain);
@@ -82,6 +90,11 @@ export function knownNames(table: RouteTable, max: number): readonly string[] {
 /** `host:port`, with brackets around IPv6. */
 export function addressText({ host, port }: Address): string {
   return joinHostPort(host, port);
+}
+
+/** The end of the names of all services in a datacenter. */
+export function meshName(dc: string, trustDomain: string): string {
+  return `${dc}.internal.${trustDomain}`.toLowerCase();
 }
 
 function serverName(dc: string, domain: string): string {

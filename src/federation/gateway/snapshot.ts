@@ -30,6 +30,8 @@ interface ServiceParts {
   readonly trustDomain: string;
   /** Instances that accept mesh traffic, by the name of the service behind them. */
   readonly services: ReadonlyMap<string, readonly ServiceInstance[]>;
+  /** In place of `services`, for a gateway that reads instances when a connection needs them. */
+  readonly serviceNames?: readonly string[];
   readonly resolvers: ReadonlyMap<string, Resolver>;
   /** The `Config` of `proxy-defaults`. */
   readonly proxyDefaults: Readonly<Record<string, unknown>>;

@@ -57,3 +57,9 @@ export function splice(
     },
   };
 }
+
+/** Closes a stream that has no listener yet. */
+export function discard(stream: ByteStream): void {
+  stream.listen({ data: () => {} });
+  stream.destroy();
+}

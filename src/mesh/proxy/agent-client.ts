@@ -2,19 +2,21 @@
 
 import * as z from 'zod/mini';
 import { AgentOutages } from '../../federation/gateway/agent-outages.ts';
+import { readIdentity } from '../../model/ca/identity.ts';
 import { AgentHttp, type Outages } from '../../wire/http/agent-client.ts';
 import { type HttpClient, UnexpectedStatusError } from '../../wire/http/client.ts';
 import type { Log } from '../../world/log/log.ts';
 import { limitedWarnings } from '../../world/log/repeats.ts';
 import type { Clock, TlsIdentity } from '../../world/world.ts';
-import { type MeshInstance, parseMeshInstances, parseQueryInstances } from './instances.ts';
 import type { ProxyRegistration } from './registration.ts';
-import { type ProxySettings, parseProxySettings, type UpstreamSettings } from './settings.ts';
+import { type ProxySettings, parseProxySettings } from './settings.ts';
 
 /** The certificate of the service, and the roots that sign those of other services. */
 export interface ProxyIdentity {
   readonly leaf: TlsIdentity;
   readonly rootsPem: readonly string[];
+  /** That of the certificate. The token of a service may not ask the agent for it. */
+  readonly datacenter: string;
 }
 
 export interface Decision {
@@ -28,12 +30,16 @@ export interface ProxyAgentOptions {
   readonly log: Log;
 }
 
-const leafAnswer = z.object({ CertPEM: z.string(), PrivateKeyPEM: z.string() });
+const leafAnswer = z.object({
+  CertPEM: z.string(),
+  PrivateKeyPEM: z.string(),
+  ServiceURI: z.string(),
+});
 const rootsAnswer = z.object({ Roots: z.array(z.object({ RootCert: z.string() })) });
 const decisionAnswer = z.object({ Authorized: z.boolean(), Reason: z.string() });
 
 /** A refused request needs a change by the operator; other failures end by themselves. */
-function isRefusal(error: unknown): error is UnexpectedStatusError {
+export function isRefusal(error: unknown): error is UnexpectedStatusError {
   return error instanceof UnexpectedStatusError && error.status < 500;
 }
 
@@ -54,8 +60,6 @@ function outagesOf(log: Log, clock: Clock): Outages {
 /** Each watch reports at once and after every change, until the returned function is called. */
 export class ProxyAgentClient extends AgentHttp {
   readonly #outages: Outages;
-  /** The last known instances, by the path of the request. */
-  readonly #instances = new Map<string, readonly MeshInstance[]>();
 
   constructor(options: ProxyAgentOptions) {
     super(options.client, options.clock);
@@ -70,9 +74,10 @@ export class ProxyAgentClient extends AgentHttp {
 
   watchIdentity(service: string, changed: (identity: ProxyIdentity) => void): () => void {
     let leaf: TlsIdentity | undefined;
+    let datacenter = '';
     let rootsPem: readonly string[] | undefined;
     const report = (): void => {
-      if (leaf !== undefined && rootsPem !== undefined) changed({ leaf, rootsPem });
+      if (leaf !== undefined && rootsPem !== undefined) changed({ leaf, rootsPem, datacenter });
     };
     const ends = [
       this.watch('/v1/agent/connect/ca/roots', this.#outages, (body) => {
@@ -83,7 +88,8 @@ export class ProxyAgentClient extends AgentHttp {
         `/v1/agent/connect/ca/leaf/${encodeURIComponent(service)}`,
         this.#outages,
         (body) => {
-          const { CertPEM: certPem, PrivateKeyPEM: keyPem } = leafAnswer.parse(body);
+          const { CertPEM: certPem, PrivateKeyPEM: keyPem, ServiceURI } = leafAnswer.parse(body);
+          datacenter = readIdentity(ServiceURI)?.datacenter ?? '';
           leaf = { certPem, keyPem };
           report();
         },
@@ -99,26 +105,6 @@ export class ProxyAgentClient extends AgentHttp {
     const question = { Target: service, ClientCertURI: uri, ClientCertSerial: serialNumber };
     const body = await this.json('POST', '/v1/agent/connect/authorize', question);
     return decisionAnswer.parse(body);
-  }
-
-  /** Healthy instances of an upstream; the last known ones while the agent does not answer. */
-  async instances({ by, name, datacenter }: UpstreamSettings): Promise<readonly MeshInstance[]> {
-    const dc = datacenter === '' ? '' : `&dc=${encodeURIComponent(datacenter)}`;
-    const id = encodeURIComponent(name);
-    const path =
-      by === 'service'
-        ? `/v1/health/connect/${id}?passing=1&stale${dc}`
-        : `/v1/query/${id}/execute?connect=true&stale${dc}`;
-    const parse = by === 'service' ? parseMeshInstances : parseQueryInstances;
-    try {
-      const found = parse(await this.json('GET', path));
-      this.#instances.set(path, found);
-      return found;
-    } catch (error) {
-      const known = isRefusal(error) ? undefined : this.#instances.get(path);
-      if (known === undefined) throw error;
-      return known;
-    }
   }
 
   /** Passes the check of a registration; false if the proxy must be registered again. */

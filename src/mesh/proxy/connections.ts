@@ -1,30 +1,28 @@
 /**
  * The data path of a built-in proxy. An inbound connection needs a certificate of the mesh and the
- * agent's permission, and goes on to the local service without TLS. An outbound one gets TLS, and
- * the certificate of the other side must be that of the requested service.
+ * agent's permission, and goes on to the local service without TLS. `dialer.ts` opens the outbound
+ * ones.
  */
 
 import { textOf } from '../../base/errors/text.ts';
-import { joinHostPort } from '../../base/text/host-port.ts';
-import { splice } from '../../federation/gateway/splice.ts';
+import { discard, splice } from '../../federation/gateway/splice.ts';
 import { TlsError } from '../../world/errors.ts';
 import type { Log } from '../../world/log/log.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../world/log/repeats.ts';
 import type { ByteStream, World } from '../../world/world.ts';
 import type { ProxyAgentClient, ProxyIdentity } from './agent-client.ts';
-import { identityProblem, type MeshInstance } from './instances.ts';
+import type { UpstreamDialer } from './dialer.ts';
 import type { InboundSettings, ListenerSettings, UpstreamSettings } from './settings.ts';
 
 /** Further connections are closed at once. */
 const CONNECTIONS_MAX = 20_000;
-/** Instances that are tried for one connection. */
-const ATTEMPTS_MAX = 3;
 const MIN_VERSION = 'TLSv1.2';
 
 export interface ConnectionsOptions {
-  readonly world: Pick<World, 'network' | 'clock' | 'random'>;
+  readonly world: Pick<World, 'network' | 'clock'>;
   readonly log: Log;
-  readonly agent: Pick<ProxyAgentClient, 'authorize' | 'instances'>;
+  readonly agent: Pick<ProxyAgentClient, 'authorize'>;
+  readonly dialer: Pick<UpstreamDialer, 'dial'>;
 }
 
 /** The two streams of one proxied connection: that of the client, and that to the service. */
@@ -118,56 +116,11 @@ export class ProxyConnections {
     upstream: UpstreamSettings,
   ): Promise<Pair> {
     try {
-      const found = await this.#options.agent.instances(upstream);
-      if (found.length === 0) throw new Error('no healthy instances found');
-      const tried = this.#someOf(found);
-      const timeoutMs = Math.ceil(upstream.connectTimeoutMs / tried.length);
-      const problems: string[] = [];
-      for (const instance of tried) {
-        try {
-          return [near, await this.#dial(instance, identity, timeoutMs)];
-        } catch (error) {
-          const { host, port } = instance.address;
-          problems.push(`${joinHostPort(host, port)}: ${textOf(error)}`);
-        }
-      }
-      throw new Error(problems.join('; '));
+      return [near, await this.#options.dialer.dial(upstream, identity)];
     } catch (error) {
       discard(near);
       throw error;
     }
-  }
-
-  /** `timeoutMs` includes the TLS handshake. */
-  async #dial(
-    instance: MeshInstance,
-    { leaf, rootsPem }: ProxyIdentity,
-    timeoutMs: number,
-  ): Promise<ByteStream> {
-    const { clock, network } = this.#options.world;
-    const untilMs = clock.monotonic() + timeoutMs;
-    const plain = await network.connectTcp({ ...instance.address, timeoutMs });
-    const far = await network.tlsClient(plain, {
-      caPem: rootsPem,
-      identity: leaf,
-      verify: 'chain',
-      minVersion: MIN_VERSION,
-      handshakeTimeoutMs: Math.max(1, Math.ceil(untilMs - clock.monotonic())),
-    });
-    const problem = identityProblem(far.tls?.peer?.uris ?? [], instance);
-    if (problem === undefined) return far;
-    discard(far);
-    throw new Error(problem);
-  }
-
-  /** A few random instances, so that the load spreads over all of them. */
-  #someOf(instances: readonly MeshInstance[]): readonly MeshInstance[] {
-    const rest = [...instances];
-    const count = Math.min(ATTEMPTS_MAX, rest.length);
-    return Array.from({ length: count }, () => {
-      const at = Math.floor(this.#options.world.random.float() * rest.length);
-      return rest.splice(at, 1)[0] as MeshInstance;
-    });
   }
 }
 
@@ -184,9 +137,4 @@ const UNCOUNTED = { forward: () => {}, backward: () => {} } as const;
 /** `0a:1b`, as Consul writes serial numbers. */
 function colonHex(hex: string): string {
   return hex.toLowerCase().match(/../g)?.join(':') ?? '';
-}
-
-function discard(stream: ByteStream): void {
-  stream.listen({ data: () => {} });
-  stream.destroy();
 }

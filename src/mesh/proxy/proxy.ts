@@ -2,17 +2,20 @@
 
 import type { ProxyIdentity } from './agent-client.ts';
 import { type ConnectionsOptions, ProxyConnections } from './connections.ts';
+import { type DialerOptions, UpstreamDialer } from './dialer.ts';
 import { type OpenedListeners, ProxyListeners } from './listeners.ts';
 import type { ProxySettings } from './settings.ts';
 
 export class ConnectProxy {
   readonly #connections: ProxyConnections;
+  readonly #dialer: UpstreamDialer;
   readonly #listeners: ProxyListeners;
   #identity: ProxyIdentity | undefined;
   #service = '';
 
-  constructor(options: ConnectionsOptions) {
-    this.#connections = new ProxyConnections(options);
+  constructor(options: Omit<ConnectionsOptions, 'dialer'> & DialerOptions) {
+    this.#dialer = new UpstreamDialer(options);
+    this.#connections = new ProxyConnections({ ...options, dialer: this.#dialer });
     this.#listeners = new ProxyListeners(options.world.network, (stream, listener) => {
       const identity = this.#identity;
       if (identity === undefined) stream.destroy();
@@ -26,9 +29,15 @@ export class ConnectProxy {
   }
 
   /** Opens and closes listeners until they are those of the settings. */
-  follow({ service, listeners }: ProxySettings): Promise<OpenedListeners> {
+  async follow({ service, listeners }: ProxySettings): Promise<OpenedListeners> {
     this.#service = service;
-    return this.#listeners.set(listeners);
+    const opened = await this.#listeners.set(listeners);
+    const identity = this.#identity;
+    // Upstreams are read at once, so that they can be reached even if the agent stops.
+    for (const { settings } of opened.open) {
+      if (identity && settings.kind === 'upstream') this.#dialer.upstream(settings, identity);
+    }
+    return opened;
   }
 
   /** Closes all listeners and connections, and forgets the identity. */

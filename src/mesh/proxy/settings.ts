@@ -28,6 +28,9 @@ export interface UpstreamSettings {
   readonly name: string;
   /** '' = the agent's own. */
   readonly datacenter: string;
+  /** These replace the settings of the discovery chain. */
+  readonly gatewayMode?: string;
+  readonly protocol?: string;
   readonly connectTimeoutMs: number;
 }
 
@@ -62,6 +65,7 @@ const upstream = z.object({
   DestinationPeer: z.optional(z.string()),
   DestinationPartition: z.optional(z.string()),
   Datacenter: z.optional(z.string()),
+  MeshGateway: z.nullish(z.object({ Mode: z.optional(z.string()) })),
   LocalBindAddress: z.optional(z.string()),
   LocalBindPort: z.optional(z.number()),
   Config: z.nullish(z.record(z.string(), z.unknown())),
@@ -117,12 +121,15 @@ function reasonToOmit(one: Upstream): string | undefined {
 }
 
 function settingsOf(one: Upstream): UpstreamSettings {
+  const protocol = one.Config?.['protocol'];
   return {
     kind: 'upstream',
     at: { host: one.LocalBindAddress || UPSTREAM_HOST, port: one.LocalBindPort ?? 0 },
     by: one.DestinationType === 'prepared_query' ? 'prepared query' : 'service',
     name: one.DestinationName,
     datacenter: one.Datacenter ?? '',
+    ...(one.MeshGateway?.Mode && { gatewayMode: one.MeshGateway.Mode }),
+    ...(typeof protocol === 'string' && { protocol }),
     connectTimeoutMs: milliseconds(one.Config, 'connect_timeout_ms') || UPSTREAM_CONNECT_TIMEOUT_MS,
   };
 }

@@ -29,11 +29,15 @@ export interface GatewayReads {
 }
 
 /** The further reads of a gateway that carries the traffic of services. */
-export interface ServiceReads {
+export interface MeshReads {
   readonly trustDomain: Follow<string>;
   readonly resolvers: Follow<GatewaySnapshot['resolvers']>;
-  readonly proxyDefaults: Follow<GatewaySnapshot['proxyDefaults']>;
   readonly serviceNames: Follow<readonly string[]>;
+}
+
+/** Those of an Envoy, which needs all instances before the first connection. */
+export interface ServiceReads extends MeshReads {
+  readonly proxyDefaults: Follow<GatewaySnapshot['proxyDefaults']>;
   /** The instances that accept mesh traffic for a service. */
   readonly instancesOf: (service: string) => Follow<Instances>;
   readonly remoteDatacenters: Follow<readonly string[]>;
@@ -44,8 +48,10 @@ export interface ServiceReads {
 export interface GatewayWatchOptions {
   readonly exposesServers: boolean;
   readonly reads: GatewayReads;
-  /** Absent: the gateway carries only the traffic of servers. */
+  /** The snapshot waits for these reads. */
   readonly services?: ServiceReads;
+  /** In place of `services`: the traffic of servers waits for none of these reads. */
+  readonly mesh?: MeshReads;
 }
 
 export function watchGateway(
@@ -62,7 +68,7 @@ class GatewayWatch {
   readonly #remoteGateways = new Map<string, Instances>();
 
   constructor(options: GatewayWatchOptions, listener: WatchListener<GatewaySnapshot>) {
-    const { exposesServers, reads, services } = options;
+    const { exposesServers, reads, services, mesh } = options;
     this.#known = {
       ...NO_SERVICES,
       datacenter: '',
@@ -85,14 +91,16 @@ class GatewayWatch {
     this.reads.gather(() => {
       this.reads.begin('agent', reads.watchAgent, (facts) => Object.assign(this.#known, facts));
       if (services !== undefined) this.#followServices(services);
-      if (!exposesServers) return;
-      this.#follow('servers', reads.watchServers);
-      this.#follow('federationGateways', reads.watchGateways);
+      if (mesh !== undefined) this.#followMesh(mesh);
+      if (exposesServers) this.#follow('servers', reads.watchServers);
+      if (exposesServers) this.#follow('federationGateways', reads.watchGateways);
+      else if (mesh !== undefined) this.#followStates(reads);
     });
   }
 
   /** Remote datacenters may be reachable only through this gateway, so it must not wait for them. */
   #waitsFor(key: string): Waiting {
+    if (key.startsWith('mesh ')) return this.#known.exposesServers ? 'never' : 'a while';
     const [, datacenter] = /^gateways (.*)/.exec(key) ?? [];
     if (datacenter === undefined) return 'always';
     return this.#known.federationGateways.has(datacenter) ? 'never' : 'a while';
@@ -108,6 +116,25 @@ class GatewayWatch {
     this.reads.begin('datacenters', reads.remoteDatacenters, (names) =>
       this.#followEach('gateways', names, reads.gatewaysOf, this.#remoteGateways),
     );
+  }
+
+  /** Without the resolvers, a default subset would be ignored: the trust domain waits for them. */
+  #followMesh(reads: MeshReads): void {
+    this.reads.begin('mesh resolvers', reads.resolvers, (resolvers) => {
+      this.#known.resolvers = resolvers;
+      this.reads.begin('mesh roots', reads.trustDomain, (trustDomain) => {
+        this.#known.trustDomain = trustDomain;
+      });
+    });
+    this.reads.begin('mesh services', reads.serviceNames, (names) => {
+      this.#known.serviceNames = names;
+    });
+  }
+
+  #followStates(reads: GatewayReads): void {
+    this.reads.begin('mesh gateways', reads.watchGateways, (gateways) => {
+      this.#known.federationGateways = gateways;
+    });
   }
 
   #follow<Part extends keyof GatewaySnapshot>(

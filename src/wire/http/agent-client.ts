@@ -1,8 +1,9 @@
 /** The client of a program that runs beside its agent: a gateway or a sidecar. */
 
 import { followQuery, type Mark, paced } from '../../world/follow-query.ts';
+import { pauseUnless } from '../../world/pause.ts';
 import type { Clock } from '../../world/world.ts';
-import type { HttpClient } from './client.ts';
+import { CONNECTIONS_MAX, type HttpClient } from './client.ts';
 
 const REQUEST_TIMEOUT_MS = 10_000;
 
@@ -18,6 +19,16 @@ const SILENCE_MAX_MS = (WAIT_S + WAIT_S / 16 + 10) * 1000;
 const RETRY_FIRST_MS = 250;
 const RETRY_MAX_MS = 1_000;
 
+/** The other connections stay free for watches, registrations and the check of intentions. */
+const LOOKUPS_MAX = CONNECTIONS_MAX / 2;
+
+export interface WatchPace {
+  /** How long a query blocks. */
+  readonly waitS: number;
+  /** Time from an answer to the next query. */
+  readonly pauseMs: number;
+}
+
 export interface Outages {
   failed(path: string, error: unknown): void;
   read(path: string): void;
@@ -26,6 +37,8 @@ export interface Outages {
 export class AgentHttp {
   readonly #client: Pick<HttpClient, 'expectOk'>;
   readonly #clock: Clock;
+  #lookups = 0;
+  readonly #queued: (() => void)[] = [];
 
   constructor(client: Pick<HttpClient, 'expectOk'>, clock: Clock) {
     this.#client = client;
@@ -37,6 +50,19 @@ export class AgentHttp {
     const body = content === undefined ? {} : { body: JSON.stringify(content) };
     const request = { method, path, timeoutMs: REQUEST_TIMEOUT_MS, ...body };
     return JSON.parse((await this.#client.expectOk(request)).body.toString('utf8') || 'null');
+  }
+
+  /** A read of which there may be thousands at once: they take turns. With `content`, a POST. */
+  async lookUp(path: string, content?: object): Promise<unknown> {
+    if (this.#lookups < LOOKUPS_MAX) this.#lookups += 1;
+    else await new Promise<void>((resolve) => this.#queued.push(resolve));
+    try {
+      return await this.json(content === undefined ? 'GET' : 'POST', path, content);
+    } finally {
+      const next = this.#queued.shift();
+      if (next === undefined) this.#lookups -= 1;
+      else next();
+    }
   }
 
   async register(registration: object): Promise<void> {
@@ -51,7 +77,12 @@ export class AgentHttp {
    * Calls `changed` with the JSON at `path`, at once and after every change, until the returned
    * function is called. If `changed` throws, the read counts as failed.
    */
-  watch(path: string, outages: Outages, changed: (body: unknown) => void): () => void {
+  watch(
+    path: string,
+    outages: Outages,
+    changed: (body: unknown) => void,
+    { waitS, pauseMs }: WatchPace = { waitS: WAIT_S, pauseMs: 0 },
+  ): () => void {
     const stopping = new AbortController();
     const { signal } = stopping;
     let latest: string | undefined;
@@ -63,7 +94,7 @@ export class AgentHttp {
         const last = typeof after === 'string' ? `hash=${after}` : `index=${after}`;
         const { body, headers } = await this.#client.expectOk({
           method: 'GET',
-          path: `${path}${path.includes('?') ? '&' : '?'}${last}&wait=${WAIT_S}s`,
+          path: `${path}${path.includes('?') ? '&' : '?'}${last}&wait=${waitS}s`,
           signal,
           timeoutMs: SILENCE_MAX_MS,
         });
@@ -75,7 +106,8 @@ export class AgentHttp {
         // The resources of the agent itself have a content hash in place of an index.
         return headers['x-consul-contenthash'] || (Number.isSafeInteger(index) ? index : 0);
       },
-      answered: paced(this.#clock, signal),
+      answered:
+        pauseMs > 0 ? () => pauseUnless(signal, this.#clock, pauseMs) : paced(this.#clock, signal),
       failed: (error) => outages.failed(path, error),
     });
     return () => stopping.abort();

@@ -34,6 +34,15 @@ class KnownAgent implements AgentClient {
   #servers: readonly ServiceInstance[];
   readonly registered: string[] = [];
   forgetful = false;
+  /** No read of services is ever answered, and servers must not notice that. */
+  readonly mesh: AgentClient['mesh'] = {
+    trustDomain: () => () => {},
+    resolvers: () => () => {},
+    serviceNames: () => () => {},
+    problem: () => '',
+    instances: () => new Promise(() => {}),
+    mayRead: () => new Promise(() => {}),
+  };
 
   constructor(dc: string, servers: readonly ServiceInstance[], gateways: InstancesByDatacenter) {
     this.#dc = dc;

@@ -11,7 +11,7 @@ import { modelTest } from '../../support/model-test.ts';
 
 const settingsFor = (service: string): ProxySettings => ({ service, listeners: [], omitted: [] });
 const [web, changedWeb, api] = [settingsFor('web'), settingsFor('web'), settingsFor('api')];
-const identity = { leaf: { certPem: 'c', keyPem: 'k' }, rootsPem: ['r'] };
+const identity = { leaf: { certPem: 'c', keyPem: 'k' }, rootsPem: ['r'], datacenter: 'dc1' };
 const identityRead = { type: 'identity.read', identity } as const;
 const read = (settings: ProxySettings) => ({ type: 'settings.read', settings }) as const;
 const set = (settings: ProxySettings, ...problems: readonly string[]) =>

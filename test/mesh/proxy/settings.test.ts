@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { identityProblem, parseQueryInstances } from '../../../src/mesh/proxy/instances.ts';
+import { identityProblem } from '../../../src/mesh/proxy/dialer.ts';
 import { proxyRegistration } from '../../../src/mesh/proxy/registration.ts';
 import { parseProxySettings } from '../../../src/mesh/proxy/settings.ts';
 import { parseUpstreamFlag } from '../../../src/mesh/proxy/upstream-flag.ts';
@@ -76,31 +76,6 @@ it.each([
 });
 
 describe('instances of an upstream', () => {
-  const proxy = {
-    Node: { Address: '10.0.0.1', Datacenter: 'dc1' },
-    Service: {
-      Service: 'api-proxy',
-      Address: '',
-      Port: 21_000,
-      Proxy: { DestinationServiceName: 'api' },
-    },
-  };
-  const native = {
-    Node: { Address: '10.0.0.2', Datacenter: 'dc1' },
-    Service: { Service: 'api', Address: '10.0.0.3', Port: 90, Connect: { Native: true } },
-  };
-  const plain = {
-    Node: { Address: '10.0.0.2', Datacenter: 'dc1' },
-    Service: { Service: 'api', Address: '', Port: 90 },
-  };
-
-  it('are proxies and services with TLS of their own', () => {
-    expect(parseQueryInstances({ Nodes: [proxy, native, plain] })).toEqual([
-      { address: { host: '10.0.0.1', port: 21_000 }, datacenter: 'dc1', service: 'api' },
-      { address: { host: '10.0.0.3', port: 90 }, datacenter: 'dc1', service: 'api' },
-    ]);
-  });
-
   it.each([
     [['spiffe://a.consul/ns/default/dc/dc1/svc/api'], undefined],
     [['spiffe://b.consul/ns/default/dc/DC1/svc/API'], undefined],

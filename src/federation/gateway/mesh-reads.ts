@@ -1,0 +1,90 @@
+/** What the built-in gateway reads from its agent to carry the traffic of services. */
+
+import * as z from 'zod/mini';
+import { textOf } from '../../base/errors/text.ts';
+import type { AgentHttp, Outages } from '../../wire/http/agent-client.ts';
+import { UnexpectedStatusError } from '../../wire/http/client.ts';
+import { connectPath, parseInstances } from './answers.ts';
+import type { ServiceInstance } from './instances.ts';
+import type { Resolver } from './snapshot.ts';
+
+type Watch<Content> = (changed: (content: Content) => void) => () => void;
+
+export interface MeshClient {
+  readonly trustDomain: Watch<string>;
+  readonly resolvers: Watch<ReadonlyMap<string, Resolver>>;
+  readonly serviceNames: Watch<readonly string[]>;
+  /** Why one of these watches fails now; '' if none does. */
+  problem(): string;
+  /** The instances that accept mesh traffic: proxies, native services, terminating gateways. */
+  instances(service: string, filter: string): Promise<readonly ServiceInstance[]>;
+  /** Whether the token may read the service. Without the right, its instances are only hidden. */
+  mayRead(service: string): Promise<boolean>;
+}
+
+/** A change of rights ends no blocking query, so these are short. */
+const WAIT_S = 60;
+/** The list is long, changes often, and only tells services from mistyped names. */
+const NAMES_PAUSE_MS = 5_000;
+
+const roots = z.object({ TrustDomain: z.string() });
+const names = z.nullable(z.record(z.string(), z.unknown()));
+const subset = z.object({ Filter: z.optional(z.string()), OnlyPassing: z.optional(z.boolean()) });
+const resolvers = z.nullable(
+  z.array(
+    z.object({
+      Name: z.string(),
+      DefaultSubset: z.optional(z.string()),
+      Subsets: z.nullish(z.record(z.string(), subset)),
+    }),
+  ),
+);
+
+export function createMeshClient(agent: AgentHttp): MeshClient {
+  // Failures are logged with the connections that they refuse: many gateways carry no services.
+  const problems = new Map<string, string>();
+  const outages: Outages = {
+    failed: (path, error) => void problems.set(path, `${path}: ${textOf(error)}`),
+    read: (path) => void problems.delete(path),
+  };
+  const watch =
+    <Content>(path: string, parse: (body: unknown) => Content, pauseMs = 0): Watch<Content> =>
+    (changed) =>
+      agent.watch(path, outages, (body) => changed(parse(body)), { waitS: WAIT_S, pauseMs });
+  return {
+    trustDomain: watch('/v1/connect/ca/roots?stale', (body) => roots.parse(body).TrustDomain),
+    resolvers: watch('/v1/config/service-resolver?stale', parseResolvers),
+    serviceNames: watch(
+      '/v1/catalog/services?stale',
+      (body) => Object.keys(names.parse(body) ?? {}),
+      NAMES_PAUSE_MS,
+    ),
+    problem: () => [...problems.values()].join('; '),
+    instances: async (service, filter) =>
+      parseInstances(await agent.lookUp(connectPath(service, filter))),
+    mayRead: (service) =>
+      agent.lookUp(`/v1/config/service-resolver/${encodeURIComponent(service)}?stale`).then(
+        () => true,
+        (error: unknown) => !(error instanceof UnexpectedStatusError && error.status === 403),
+      ),
+  };
+}
+
+/** Only the subsets: the built-in gateway has its own timeouts and order of instances. */
+function parseResolvers(body: unknown): ReadonlyMap<string, Resolver> {
+  return new Map(
+    (resolvers.parse(body) ?? []).map(({ Name, DefaultSubset = '', Subsets }) => {
+      const subsets = Object.entries(Subsets ?? {}).map(
+        ([name, { Filter = '', OnlyPassing = false }]) =>
+          [name, { filter: Filter, onlyPassing: OnlyPassing }] as const,
+      );
+      const resolver: Resolver = {
+        defaultSubset: DefaultSubset,
+        subsets: Object.fromEntries(subsets),
+        connectTimeoutMs: 0,
+        loadBalancer: { policy: '', choiceCount: 0 },
+      };
+      return [Name, resolver];
+    }),
+  );
+}

@@ -1,0 +1,148 @@
+/**
+ * Routes to the services of the local datacenter, whose server names are
+ * `[<subset>.]<service>.default.<dc>.internal.<trust domain>`. The instances of a service are read
+ * from its first connection on, so that thousands of idle services cost nothing.
+ */
+
+import { textOf } from '../../base/errors/text.ts';
+import { RecentReads } from '../../wire/http/recent-reads.ts';
+import { type BucketRules, fullBucket, takeToken } from '../../world/token-bucket.ts';
+import type { Clock } from '../../world/world.ts';
+import { lanAddress, type ServiceInstance, weightOf } from './instances.ts';
+import type { MeshClient } from './mesh-reads.ts';
+import { meshName, type Route } from './routes.ts';
+import type { GatewaySnapshot, Resolver, Subset } from './snapshot.ts';
+
+/** Beyond this number of names, the one that was used longest ago is forgotten. */
+const REMEMBERED_MAX = 20_000;
+/**
+ * Any client can send any name, so names that the catalog does not list are looked up at this rate.
+ * Some are valid: new services, and those of which only a proxy is registered.
+ */
+const UNLISTED_LOOKUPS: BucketRules = { rate: 20, burst: 100 };
+const ALL: Subset = { filter: '', onlyPassing: false };
+
+interface Target {
+  readonly service: string;
+  readonly subset: Subset;
+}
+
+interface Remembered {
+  readonly reads: RecentReads;
+  /** The last answer; a text says why there is no instance. */
+  outcome: Route | string;
+}
+
+export class ServiceRoutes {
+  readonly #agent: Pick<MeshClient, 'instances' | 'mayRead' | 'problem'>;
+  readonly #clock: Clock;
+  readonly #remembered = new Map<string, Remembered>();
+  #unlisted = fullBucket(UNLISTED_LOOKUPS);
+  #datacenter = '';
+  /** The end of all local names; '' while the services are not known. */
+  #suffix = '';
+  #listed: ReadonlySet<string> = new Set();
+  #resolvers: ReadonlyMap<string, Resolver> = new Map();
+
+  constructor(agent: Pick<MeshClient, 'instances' | 'mayRead' | 'problem'>, clock: Clock) {
+    this.#agent = agent;
+    this.#clock = clock;
+  }
+
+  /** Server names arrive in lower case. */
+  update({ datacenter, trustDomain, resolvers, serviceNames = [] }: GatewaySnapshot): void {
+    this.#datacenter = datacenter;
+    this.#suffix = trustDomain === '' ? '' : `.default.${meshName(datacenter, trustDomain)}`;
+    this.#listed = new Set(serviceNames.map((name) => name.toLowerCase()));
+    this.#resolvers = new Map([...resolvers].map(([name, one]) => [name.toLowerCase(), one]));
+  }
+
+  /** The route, or why there is none. `undefined` if this is not the name of a local service. */
+  find(serverName: string): Promise<Route | string> | undefined {
+    if (this.#suffix === '') {
+      if (!serverName.includes(`.default.${this.#datacenter}.internal.`)) return undefined;
+      const problem = this.#agent.problem() || 'the mesh has no certificate authority yet';
+      return Promise.resolve(`the services cannot be read: ${problem}`);
+    }
+    if (!serverName.endsWith(this.#suffix)) return undefined;
+    const labels = serverName.slice(0, -this.#suffix.length);
+    return labels === '' ? undefined : this.#lookUp(serverName, this.#targetOf(labels));
+  }
+
+  /** The name of a service may contain dots, that of a subset may not. */
+  #targetOf(labels: string): Target {
+    const [, first = '', rest = ''] = /^([^.]+)\.(.+)$/.exec(labels) ?? [];
+    const subset = subsetOf(this.#resolvers.get(rest), first);
+    if (subset !== undefined) return { service: rest, subset };
+    const resolver = this.#resolvers.get(labels);
+    return { service: labels, subset: subsetOf(resolver, resolver?.defaultSubset ?? '') ?? ALL };
+  }
+
+  async #lookUp(name: string, target: Target): Promise<Route | string> {
+    const key = `${name} ${JSON.stringify(target.subset)}`;
+    const isListed = this.#listed.has(target.service);
+    const known = this.#remembered.get(key);
+    if (known === undefined && !isListed && !this.#mayLookUpUnlisted()) {
+      return `the catalog lists no service ${target.service}`;
+    }
+    const remembered = known ?? this.#follow(name, target);
+    this.#remembered.delete(key);
+    this.#remembered.set(key, remembered);
+    const [oldest = key] = this.#remembered.keys();
+    if (this.#remembered.size > REMEMBERED_MAX) this.#remembered.delete(oldest);
+
+    await remembered.reads.refresh();
+    if (typeof remembered.outcome === 'string') await remembered.reads.settled();
+    if (typeof remembered.outcome === 'string' && !isListed) this.#remembered.delete(key);
+    return remembered.outcome;
+  }
+
+  #mayLookUpUnlisted(): boolean {
+    const { bucket } = takeToken(this.#unlisted, UNLISTED_LOOKUPS, this.#clock.monotonic());
+    if (bucket.tokens < 0) return false;
+    this.#unlisted = bucket;
+    return true;
+  }
+
+  #follow(name: string, target: Target): Remembered {
+    const remembered: Remembered = { reads: new RecentReads(this.#clock), outcome: '' };
+    remembered.reads.follow({
+      ask: () => this.#ask(name, target),
+      answered: (outcome) => {
+        remembered.outcome = outcome;
+      },
+      // A known route stays while the agent or its servers do not answer.
+      failed: (error) => {
+        if (typeof remembered.outcome !== 'string') return;
+        remembered.outcome = `the instances cannot be read: ${textOf(error)}`;
+      },
+    });
+    return remembered;
+  }
+
+  async #ask(name: string, { service, subset }: Target): Promise<Route | string> {
+    const instances = await this.#agent.instances(service, subset.filter);
+    const route = routeTo(name, instances, subset);
+    if (route.healthy.length > 0) return route;
+    if (instances.length > 0) return `no instance of ${service} is healthy`;
+    if (await this.#agent.mayRead(service)) return `${service} has no such instance in the mesh`;
+    return `the token of the gateway lacks service:read for ${service}; give it service_prefix "" { policy = "read" }`;
+  }
+}
+
+function subsetOf(resolver: Resolver | undefined, name: string): Subset | undefined {
+  return resolver !== undefined && Object.hasOwn(resolver.subsets, name)
+    ? resolver.subsets[name]
+    : undefined;
+}
+
+function routeTo(name: string, instances: readonly ServiceInstance[], subset: Subset): Route {
+  const usable = instances.filter((one) => weightOf(one, subset.onlyPassing) > 0);
+  return {
+    name,
+    leads: 'to a service',
+    healthy: usable.map(lanAddress),
+    weights: usable.map((one) => weightOf(one, subset.onlyPassing)),
+    unhealthy: [],
+  };
+}

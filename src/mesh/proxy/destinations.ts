@@ -1,0 +1,114 @@
+/** Where a new connection to an upstream goes: through its discovery chain to addresses. */
+
+import { NS_PER_MS } from '../../base/time.ts';
+import {
+  type Address,
+  addressFrom,
+  type ServiceInstance,
+  weightOf,
+} from '../../federation/gateway/instances.ts';
+import type {
+  CompiledDiscoveryChain,
+  DiscoveryGraphNode,
+  DiscoveryTarget,
+} from '../../model/discovery-chain.ts';
+import { gatewayDatacenter, usableHops, type Way, waysTo } from '../ways.ts';
+import type { QueryUpstream, ServiceUpstream, UpstreamState } from '../xds/sidecar/state.ts';
+
+/** An instance, or a gateway that leads to instances. */
+export interface Hop extends Address {
+  readonly weight: number;
+  /** The identity that the certificate of the other side must have. */
+  readonly datacenter: string;
+  readonly service: string;
+}
+
+/** One target of a resolver. */
+export interface Destination {
+  readonly hops: readonly Hop[];
+  /** Gateways route by it. */
+  readonly serverName?: string;
+  /** Of a resolver that a config entry defines. */
+  readonly connectTimeoutMs?: number;
+  readonly isLocal: boolean;
+  /** Why there is no hop. */
+  readonly lack: string;
+}
+
+const NO_INSTANCES = 'no healthy instances found';
+
+/** In the order of failover. `share` is a random number from 0 to 1, which selects among splits. */
+export function destinationsOf(
+  upstream: UpstreamState,
+  own: string,
+  share: number,
+): readonly Destination[] {
+  return upstream.kind === 'service'
+    ? chainDestinations(upstream, own, share)
+    : [queryDestination(upstream, own)];
+}
+
+function chainDestinations(
+  upstream: ServiceUpstream,
+  own: string,
+  share: number,
+): readonly Destination[] {
+  const { chain } = upstream;
+  const resolver = lastNode(chain, chain.StartNode, share)?.Resolver;
+  if (!resolver) return [];
+  const ids = [resolver.Target, ...(resolver.Failover?.Targets ?? [])];
+  const targets = ids.flatMap((id) => chain.Targets?.[id] ?? []);
+  const ways = waysTo(targets, upstream, own);
+  return targets.map((target, at) => {
+    const way = ways[at];
+    const identity = { datacenter: target.Datacenter, service: target.Service };
+    return {
+      hops: (way ? usableHops(way) : []).map((one) => ({ ...placeOf(one, own), ...identity })),
+      serverName: target.SNI,
+      ...(!resolver.Default && { connectTimeoutMs: resolver.ConnectTimeout / NS_PER_MS }),
+      isLocal: target.Datacenter === own,
+      lack: lackOf(target, way, own),
+    };
+  });
+}
+
+/** Requests are not read here, so a router takes its last route, which matches all of them. */
+function lastNode(
+  chain: CompiledDiscoveryChain,
+  name: string,
+  share: number,
+): DiscoveryGraphNode | undefined {
+  const node = chain.Nodes?.[name];
+  let rest = share * 100;
+  const splits = (node?.Splits ?? []).filter(({ Weight }) => Weight > 0);
+  const split = splits.find(({ Weight }) => {
+    rest -= Weight;
+    return rest < 0;
+  });
+  const next = node?.Routes?.at(-1) ?? split ?? splits.at(-1);
+  return next === undefined ? node : lastNode(chain, next.NextNode, share);
+}
+
+function lackOf(target: DiscoveryTarget, way: Way | undefined, own: string): string {
+  if (way === undefined) return `${target.Datacenter} has not answered`;
+  const through = gatewayDatacenter(target, own);
+  if (through === undefined || way.hops.length > 0) {
+    return target.Datacenter === own ? NO_INSTANCES : `${NO_INSTANCES} in ${target.Datacenter}`;
+  }
+  return `no mesh gateway of ${through} is known: start one, and let the token read it and its node`;
+}
+
+function queryDestination({ instances }: QueryUpstream, own: string): Destination {
+  const hops = instances
+    .filter((one) => weightOf(one, false) > 0)
+    .map((one) => ({
+      ...placeOf(one, own),
+      datacenter: one.Node.Datacenter || own,
+      service: one.Service.Proxy?.DestinationServiceName || one.Service.Service,
+    }));
+  return { hops, isLocal: false, lack: NO_INSTANCES };
+}
+
+function placeOf(one: ServiceInstance, own: string): Address & Pick<Hop, 'weight'> {
+  return { ...addressFrom(own, one), weight: Math.max(weightOf(one, false), 1) };
+}

@@ -1,0 +1,149 @@
+/** The reads behind one upstream of a built-in proxy, over the HTTP API of its agent. */
+
+import * as z from 'zod/mini';
+import { textOf } from '../../base/errors/text.ts';
+import { parseJson } from '../../base/json/parse.ts';
+import { NS_PER_MS } from '../../base/time.ts';
+import {
+  connectPath,
+  parseInstances,
+  parseInstancesByDatacenter,
+} from '../../federation/gateway/answers.ts';
+import type { ServiceInstance } from '../../federation/gateway/instances.ts';
+import { CompiledDiscoveryChain, type DiscoveryTarget } from '../../model/discovery-chain.ts';
+import { readLoose } from '../../model/json/input.ts';
+import { inputOf } from '../../model/json/record-input.ts';
+import { isLinkDown } from '../../rpc/router-view.ts';
+import type { AgentHttp } from '../../wire/http/agent-client.ts';
+import { RecentReads } from '../../wire/http/recent-reads.ts';
+import type { Clock } from '../../world/world.ts';
+import type { Follow } from '../watch/gathered-reads.ts';
+import type { ChainQuestion, TargetInstances, UpstreamReads } from '../watch/upstreams-watch.ts';
+import { isRefusal } from './agent-client.ts';
+
+type Instances = readonly ServiceInstance[];
+
+const USUAL_GATEWAY = 'mesh-gateway';
+
+const chainInput = inputOf(CompiledDiscoveryChain);
+const place = z.looseObject({ Peer: z.optional(z.string()), Partition: z.optional(z.string()) });
+const chainAnswer = z.object({ Chain: z.looseObject({ Targets: z.record(z.string(), place) }) });
+const queryAnswer = z.object({ Nodes: z.unknown() });
+
+export class HttpUpstreamReads implements UpstreamReads {
+  readonly datacenter: string;
+  /** Reads that the local datacenter answers. */
+  readonly near: RecentReads;
+  /** Reads that cross the WAN. Connections to local instances do not wait for them. */
+  readonly far: RecentReads;
+  readonly #agent: Pick<AgentHttp, 'lookUp'>;
+  readonly #problems = new Map<object, string>();
+
+  constructor(agent: Pick<AgentHttp, 'lookUp'>, clock: Clock, datacenter: string) {
+    this.datacenter = datacenter;
+    this.near = new RecentReads(clock);
+    this.far = new RecentReads(clock);
+    this.#agent = agent;
+  }
+
+  /** Why reads have failed the last time. */
+  get problems(): readonly string[] {
+    return [...new Set(this.#problems.values())];
+  }
+
+  chain(question: ChainQuestion): Follow<CompiledDiscoveryChain> {
+    const { Name, EvaluateInDatacenter, OverrideMeshGateway, OverrideProtocol } = question;
+    const where = `compile-dc=${encodeURIComponent(EvaluateInDatacenter)}`;
+    const path = `/v1/discovery-chain/${encodeURIComponent(Name)}?stale&${where}`;
+    const OverrideConnectTimeout = `${question.OverrideConnectTimeout / NS_PER_MS}ms`;
+    const overrides = { OverrideMeshGateway, OverrideProtocol, OverrideConnectTimeout };
+    const ask = async () => parseChain(await this.#agent.lookUp(path, overrides));
+    return (changed) => this.#follow(this.datacenter, ask, changed);
+  }
+
+  instancesOf({ Service, Datacenter, Subset }: DiscoveryTarget): Follow<TargetInstances> {
+    const path = `${connectPath(Service, Subset.Filter)}&dc=${encodeURIComponent(Datacenter)}`;
+    const ask = async () => parseInstances(await this.#agent.lookUp(path));
+    return (changed) => {
+      let instances: Instances | undefined;
+      const answered = (found: Instances): void => {
+        instances = found;
+        changed({ instances, isCutOff: false });
+      };
+      return this.#follow(Datacenter, ask, answered, (error) => {
+        if (isRefusal(error)) answered([]);
+        else if (isLinkDown(textOf(error))) changed({ instances, isCutOff: true });
+      });
+    };
+  }
+
+  gatewaysOf(datacenter: string): Follow<Instances> {
+    return (changed) => this.#follow(datacenter, () => this.#gateways(datacenter), changed);
+  }
+
+  query(name: string, datacenter: string): Follow<Instances> {
+    const where = `dc=${encodeURIComponent(datacenter)}`;
+    const path = `/v1/query/${encodeURIComponent(name)}/execute?connect=true&stale&${where}`;
+    const ask = async () => parseInstances(queryAnswer.parse(await this.#agent.lookUp(path)).Nodes);
+    return (changed) =>
+      this.#follow(datacenter, ask, changed, (error) => {
+        if (isRefusal(error)) changed([]);
+      });
+  }
+
+  /**
+   * The HTTP API does not list services by kind, but the federation states have all gateways. That
+   * of the local datacenter returns through the primary, so it only supplies the names.
+   */
+  async #gateways(datacenter: string): Promise<Instances> {
+    const states = await this.#agent
+      .lookUp('/v1/internal/federation-states/mesh-gateways?stale')
+      // Old servers have no such states. Any other cause fails the next read too.
+      .then(parseInstancesByDatacenter, () => undefined);
+    const stated = states?.get(datacenter) ?? [];
+    if (datacenter !== this.datacenter && stated.length > 0) return stated;
+    const names = new Set([USUAL_GATEWAY, ...stated.map(({ Service }) => Service.Service)]);
+    const query = `stale&dc=${encodeURIComponent(datacenter)}`;
+    const lists = await Promise.all(
+      Array.from(names, (name) =>
+        this.#agent.lookUp(`/v1/health/service/${encodeURIComponent(name)}?${query}`),
+      ),
+    );
+    return lists.flatMap(parseInstances).filter(({ Service }) => Service.Kind === 'mesh-gateway');
+  }
+
+  /** After a failure, the last answer stays in use. */
+  #follow<Answer>(
+    datacenter: string,
+    ask: () => Promise<Answer>,
+    changed: (answer: Answer) => void,
+    failed: (error: unknown) => void = () => {},
+  ): () => void {
+    const key = {};
+    const end = (datacenter === this.datacenter ? this.near : this.far).follow({
+      ask,
+      answered: (answer) => {
+        this.#problems.delete(key);
+        changed(answer);
+      },
+      failed: (error) => {
+        this.#problems.set(key, textOf(error));
+        failed(error);
+      },
+    });
+    return () => {
+      this.#problems.delete(key);
+      end();
+    };
+  }
+}
+
+/** Omits targets in peers and partitions: they must not lead to local services of the same name. */
+function parseChain(body: unknown): CompiledDiscoveryChain {
+  const { Chain } = chainAnswer.parse(body);
+  const reachable = Object.entries(Chain.Targets).filter(
+    ([, { Peer, Partition }]) => !Peer && (!Partition || Partition === 'default'),
+  );
+  const text = JSON.stringify({ ...Chain, Targets: Object.fromEntries(reachable) });
+  return readLoose(chainInput, parseJson(text), []);
+}

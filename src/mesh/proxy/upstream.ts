@@ -1,0 +1,76 @@
+/** One upstream of a built-in proxy. It has the watch that an Envoy has, with other reads. */
+
+import { Upstream } from '../../model/catalog.ts';
+import type { AgentHttp } from '../../wire/http/agent-client.ts';
+import type { Clock } from '../../world/world.ts';
+import { GatheredReads } from '../watch/gathered-reads.ts';
+import { UpstreamsWatch } from '../watch/upstreams-watch.ts';
+import { type Destination, destinationsOf } from './destinations.ts';
+import { UPSTREAM_CONNECT_TIMEOUT_MS, type UpstreamSettings } from './settings.ts';
+import { HttpUpstreamReads } from './upstream-reads.ts';
+
+export interface ProxyUpstreamDeps {
+  readonly agent: Pick<AgentHttp, 'lookUp'>;
+  readonly clock: Clock;
+  /** The datacenter of the proxy. */
+  readonly datacenter: string;
+}
+
+export class ProxyUpstream {
+  readonly #reads: HttpUpstreamReads;
+  readonly #watch: UpstreamsWatch;
+
+  /** Reads once. Nothing runs between connections, so there is nothing to stop. */
+  constructor({ agent, clock, datacenter }: ProxyUpstreamDeps, settings: UpstreamSettings) {
+    this.#reads = new HttpUpstreamReads(agent, clock, datacenter);
+    // Each connection takes the state of its moment, so no change needs to be reported.
+    const gathered = new GatheredReads({
+      waitsFor: () => 'never',
+      incomplete: () => {},
+      complete: () => {},
+    });
+    this.#watch = new UpstreamsWatch(this.#reads, gathered);
+    this.#watch.follow([upstreamOf(settings)]);
+  }
+
+  /** Why reads have failed the last time. */
+  get problems(): readonly string[] {
+    return this.#reads.problems;
+  }
+
+  /** By answers that are at most two seconds old, or else by the last ones. */
+  async destinations(share: number): Promise<readonly Destination[]> {
+    const { near, far } = this.#reads;
+    const farRead = far.refresh();
+    await near.refresh();
+    const known = this.#destinations(share);
+    if (known[0]?.isLocal && known[0].hops.length > 0) return known;
+    // The second call waits for the targets that a new chain has added.
+    await Promise.all([farRead, far.refresh()]);
+    return this.#destinations(share);
+  }
+
+  /** By the answers that are under way now, however long they take. */
+  async latestDestinations(share: number): Promise<readonly Destination[]> {
+    await this.#reads.near.settled();
+    await this.#reads.far.settled();
+    return this.#destinations(share);
+  }
+
+  #destinations(share: number): readonly Destination[] {
+    const [state] = this.#watch.states();
+    return state === undefined ? [] : destinationsOf(state, this.#reads.datacenter, share);
+  }
+}
+
+function upstreamOf(settings: UpstreamSettings): Upstream {
+  const { by, name, datacenter, gatewayMode = '', protocol = '', connectTimeoutMs } = settings;
+  const timeoutMs = connectTimeoutMs === UPSTREAM_CONNECT_TIMEOUT_MS ? 0 : connectTimeoutMs;
+  return Upstream.of({
+    DestinationType: by === 'service' ? 'service' : 'prepared_query',
+    DestinationName: name,
+    Datacenter: datacenter,
+    MeshGateway: { Mode: gatewayMode },
+    Config: { protocol, connect_timeout_ms: timeoutMs },
+  });
+}
