@@ -10,6 +10,7 @@ import {
   NETWORK,
   type Program,
   pause,
+  startCommand,
   startProgram,
   temporaryFolder,
   until,
@@ -24,6 +25,10 @@ export interface RunningOptions {
   readonly config?: (server: DemoServer) => Readonly<Record<string, unknown>>;
   /** Path of the Envoy for the gateways; without it they are the built-in ones. */
   readonly envoy?: string;
+  /** With `envoy`: the datacenters that start with built-in gateways all the same. */
+  readonly builtIn?: readonly number[];
+  /** Path of a real Consul that runs in place of this process. */
+  readonly consulFor?: (id: string) => string | undefined;
   /** With ACLs: the token of the gateways, and of `ask`. */
   readonly token?: string;
 }
@@ -55,6 +60,7 @@ export function envoyArgs(binary: string, dc: number, address: string): readonly
 
 export class RunningFederation {
   readonly plan: DemoPlan;
+  readonly #options: RunningOptions;
   readonly #folder = temporaryFolder();
   readonly #arguments = new Map<string, readonly string[]>();
   readonly #programs = new Map<string, Program>();
@@ -62,6 +68,7 @@ export class RunningFederation {
   readonly #token: string | undefined;
 
   private constructor(options: RunningOptions) {
+    this.#options = options;
     this.#token = options.token;
     const plan = planDemo({
       network: NETWORK,
@@ -97,15 +104,23 @@ export class RunningFederation {
     const standing = new RunningFederation(options);
     await standing.#files.write(standing.plan);
     for (const id of standing.#arguments.keys()) standing.up(id);
-    await standing.healthy(STAND_LIMIT_MS);
+    await standing.healthy(STAND_LIMIT_MS).catch(async (error: unknown) => {
+      await standing.stop();
+      throw error;
+    });
     return standing;
   }
 
   /** Adds a gateway to the plan: `dc1-gateway`, `dc1-gateway-1`, …; each has its own address. */
-  addGateway(dc: number, number: number, proxyId = 'mesh-gateway'): string {
+  addGateway(
+    dc: number,
+    number: number,
+    proxyId = 'mesh-gateway',
+    builtIn = this.#options.builtIn?.includes(dc) ?? false,
+  ): string {
     const id = number === 0 ? `dc${dc}-gateway` : `dc${dc}-gateway-${number}`;
     const address = `${NETWORK}.${dc}.${GATEWAY_HOST + number}`;
-    const { envoy } = this.plan.settings;
+    const envoy = builtIn ? undefined : this.plan.settings.envoy;
     this.plans(id, [
       'connect',
       ...(envoy === undefined ? ['gateway'] : ['envoy', ...envoyArgs(envoy, dc, address)]),
@@ -134,7 +149,8 @@ export class RunningFederation {
     const args = this.#arguments.get(id);
     if (args === undefined) throw new Error(`no process ${id} is planned`);
     if (this.#programs.has(id)) throw new Error(`${id} runs already`);
-    this.#programs.set(id, startProgram(args));
+    const consul = this.#options.consulFor?.(id);
+    this.#programs.set(id, consul === undefined ? startProgram(args) : startCommand(consul, args));
   }
 
   async kill(id: string): Promise<void> {
