@@ -9,6 +9,7 @@ import type { BootstrapInput } from '../../machines/server/bootstrap.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { joinHostPort, splitHostPort } from '../../src/base/text/host-port.ts';
+import { ChangeLog } from '../../src/federation/changes/log.ts';
 import { removalRefusal } from '../../src/federation/charter/refusal.ts';
 import { withCurrentPrimary } from '../../src/federation/charter/role.ts';
 import type { Fault } from '../../src/federation/diagnosis/fault.ts';
@@ -50,6 +51,7 @@ import { createFederationPusherActor } from '../leader/federation-pusher.ts';
 import { createAlpnListenerActor } from '../port/alpn-listener.ts';
 import { createPortCounts } from '../port/connections.ts';
 import { createBootstrapActor } from '../server/bootstrap.ts';
+import { changeLogSpec } from '../server/change-log.ts';
 import { createCoordinateBatcherActor } from '../server/coordinate-batcher.ts';
 import {
   addServerMetrics,
@@ -130,7 +132,8 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
     federationStatesSupported: () => federation.supported(),
     replication: federation.replication,
   });
-  serveMethods(base, raft, rpc, deps, primary);
+  const changes = new ChangeLog(base.world.clock);
+  serveMethods(base, raft, rpc, { ...deps, changes }, primary);
   const federated = base.plan.connect.meshGatewayWanFederation;
   const wanPort = base.plan.ports.serfWan;
   const wan = wanPort === null ? undefined : await wanParts(base, wanPort, WAN_LISTENERS);
@@ -154,6 +157,11 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
         base.log.child('upkeep'),
         status,
         addServerMetrics(base.metrics, status, () => board.state),
+      ),
+      changeLogSpec(
+        base.log.child('change-log'),
+        { ...status, members: (pool) => base.views[pool] },
+        changes,
       ),
       leaderSpec(base, { ...raft, barrier: withFounding(deps, primary.barrier) }, () => [
         ...storeDuties(base, raft),

@@ -83,6 +83,7 @@ function bodyDifferences(exchange: RecordedExchange, answer: Answer, expand: Exp
     free: patterns(exchange.volatile),
     unordered: patterns(exchange.unordered ?? []),
     expand,
+    later: exchange.request.path.startsWith('/v1/internal/ui/') ? LATER_UI_FIELDS : [],
   };
   return compareJson(expected, answer.json, [], rules);
 }
@@ -101,6 +102,8 @@ interface Rules {
   readonly free: readonly PathPattern[];
   readonly unordered: readonly PathPattern[];
   readonly expand: Expand;
+  /** Keys that may be present although they were not recorded. */
+  readonly later: readonly string[];
 }
 
 function compareJson(
@@ -185,6 +188,15 @@ function compareSets(
 /** Servers announce a feature and their primary in tags of their own, beside Consul's. */
 const OWN_TAGS = ['ft_mesh', 'ft_status', 'primary', 'primary_id'];
 
+/** What Consul has added to the routes of its page since 1.9, which the recordings are of. */
+const LATER_UI_FIELDS = [
+  'TransparentProxy',
+  'ConnectNative',
+  'Source',
+  'DefaultAllow',
+  'consul-version',
+];
+
 function compareObjects(
   expected: JsonObject,
   actual: JsonObject,
@@ -201,7 +213,8 @@ function compareObjects(
   const wanted = new Set(Object.keys(expected).map(rules.expand));
   for (const key of Object.keys(actual)) {
     if (OWN_TAGS.includes(key) && at.at(-1) === 'Tags') continue;
-    if (!wanted.has(key)) found.push(`${pathText([...at, key])} is not expected`);
+    if (!wanted.has(key) && !rules.later.includes(key))
+      found.push(`${pathText([...at, key])} is not expected`);
   }
   return found;
 }

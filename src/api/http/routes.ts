@@ -20,6 +20,7 @@ import { COORDINATE_ROUTES } from './handlers/coordinate.ts';
 import { DISCOVERY_CHAIN_ROUTES } from './handlers/discovery-chain.ts';
 import { EVENT_ROUTES } from './handlers/event.ts';
 import { allDatacentersRoute } from './handlers/federation-all.ts';
+import { FEDERATION_CHANGE_ROUTES } from './handlers/federation-changes.ts';
 import { FEDERATION_EXPLAIN_ROUTES } from './handlers/federation-explain.ts';
 import { FEDERATION_STATE_ROUTES } from './handlers/federation-states.ts';
 import { FEDERATION_STATUS_ROUTES } from './handlers/federation-status.ts';
@@ -74,6 +75,7 @@ export const HTTP_ROUTE_TABLE: RouteTable<HttpContext> = new RouteTable(
     ...FEDERATION_STATE_ROUTES,
     ...FEDERATION_EXPLAIN_ROUTES,
     ...FEDERATION_STATUS_ROUTES,
+    ...FEDERATION_CHANGE_ROUTES,
     watchRoute(() => HTTP_ROUTE_TABLE),
     allDatacentersRoute(() => HTTP_ROUTE_TABLE),
     ...INVITATION_ROUTES,

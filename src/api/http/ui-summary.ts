@@ -35,6 +35,8 @@ export interface ServiceSummary {
     readonly AssociatedServiceCount: number;
     readonly Addresses: readonly string[];
   };
+  /** Whether an instance speaks Connect itself. */
+  readonly ConnectNative: boolean;
 }
 
 const NONE: readonly string[] = [];
@@ -59,6 +61,7 @@ export class Summaries {
   names: readonly string[] = NONE;
   /** Services that have a proxy. */
   readonly proxied = new Set<string>();
+  readonly #native = new Set<number>();
   readonly #at = new Map<string, number>();
   readonly #kinds: string[] = [];
   readonly #datacenters: string[] = [];
@@ -104,6 +107,7 @@ export class Summaries {
       else nodes.push(node);
       this.#addTags(at, tags);
     }
+    if (service.Connect.Native) this.#native.add(at);
     const source = service.Meta?.[EXTERNAL_SOURCE] ?? '';
     if (source !== '') this.#rareOf(at).sources.add(source);
   }
@@ -207,6 +211,7 @@ export class Summaries {
       ChecksWarning: this.#warning[at] as number,
       ChecksCritical: this.#critical[at] as number,
       GatewayConfig: { AssociatedServiceCount: 0, Addresses: [...(rare?.addresses ?? [])] },
+      ConnectNative: this.#native.has(at),
     };
   }
 }
@@ -253,5 +258,5 @@ function addAddresses(found: Summaries, link: GatewayService, domains: readonly 
   if (link.Port === 0) return;
   const named = link.Hosts ?? [];
   const hosts = named.length > 0 ? named : domains.map((domain) => `${Name}.ingress.${domain}`);
-  for (const host of hosts) found.addAddress(Name, `${host}:${link.Port}`);
+  for (const host of hosts) found.addAddress(Name, `${host.replace(/\.+$/, '')}:${link.Port}`);
 }

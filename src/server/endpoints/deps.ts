@@ -5,6 +5,7 @@
 
 import type { AutoConfigAuthorization } from '../../acl/login/assertions.ts';
 import type { DownPolicy } from '../../acl/token-cache.ts';
+import type { ChangeLog } from '../../federation/changes/log.ts';
 import type { ManagedNode } from '../../federation/joining/node-folder.ts';
 import type { AclReplicationState } from '../../federation/replication/acl-status.ts';
 import type { CheckedCalls } from '../../federation/replication/checked-calls.ts';
@@ -190,6 +191,8 @@ export interface EndpointDeps {
   readonly inviting?: InvitingFacts | undefined;
   /** Absent: the methods of the federation's status are not served. */
   readonly status?: StatusSources;
+  /** Absent: the last changes are not served. */
+  readonly changes?: ChangeLog;
   /** Without `dryRun`, the dry run of config entries is not served. */
   readonly store: StoreSource & Partial<DryRunStore>;
   /** Absent: Consul's defaults. */

@@ -10,6 +10,7 @@ import { configEntryEndpoints } from './config-entry.ts';
 import { connectCaEndpoints } from './connect-ca.ts';
 import type { EndpointDeps } from './deps.ts';
 import { discoveryChainEndpoints } from './discovery-chain.ts';
+import { federationChangeEndpoints } from './federation-changes.ts';
 import { federationStateEndpoints } from './federation-state.ts';
 import { federationStatusEndpoints } from './federation-status.ts';
 import { healthEndpoints } from './health.ts';
@@ -42,6 +43,7 @@ export function serverEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
     ...invitationEndpoints(deps),
     ...federationStateEndpoints(deps),
     ...federationStatusEndpoints(deps),
+    ...federationChangeEndpoints(deps),
     ...internalEndpoints(deps),
     ...meshServiceEndpoints(deps),
     ...keyringEndpoints(deps),

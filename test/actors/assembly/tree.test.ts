@@ -104,6 +104,7 @@ describe('the tree of an agent', () => {
           primary-announcer
           charter-watch
           upkeep
+          change-log
           leader-duties
           alpn-listener
         supervisor.pools  one-for-one, 5

@@ -116,7 +116,11 @@ function contextOf(store: CountedStore, clock: WorkingClock): HttpContext {
     call: async (method, request, by) =>
       (await methods.get(method.name)?.handle(request, new OwnCall(by))) as never,
   };
-  const agent = { own: { datacenter: 'dc1', node: 'n1', segment: '' }, defaultToken: () => '' };
+  const agent = {
+    own: { datacenter: 'dc1', node: 'n1', segment: '' },
+    defaultToken: () => '',
+    members: () => [],
+  };
   return { rpc, clock, agent } as unknown as HttpContext;
 }
 

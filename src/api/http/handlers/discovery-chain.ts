@@ -60,11 +60,16 @@ async function chain(http: HttpRequest, context: HttpContext): Promise<HttpAnswe
       Name,
       EvaluateInDatacenter: http.query.get('compile-dc'),
       EvaluateInNamespace: 'default',
-      EvaluateInPartition: null,
+      EvaluateInPartition: namesPartition(http) ? 'default' : null,
       Datacenter: datacenter,
     }),
     answer: ({ Chain }, headers) => jsonAnswer(`{"Chain":${shownChain.text(Chain)}}`, headers),
   });
+}
+
+/** Such a client expects the IDs of Consul 1.11 and later, which have the partition in them. */
+function namesPartition({ query, headers }: HttpRequest): boolean {
+  return query.has('partition') || headers['x-consul-partition'] !== undefined;
 }
 
 async function overridesOf(http: HttpRequest): Promise<InputOf<typeof overridesInput>> {

@@ -211,7 +211,7 @@ function enterpriseOnly(what: string, namespace: string): Error {
   return new Error(`Invalid ${what} ${text}: Namespaces is a Consul Enterprise feature`);
 }
 
-/** `?source=` and `?destination=`, each a name or `default/<name>`. */
+/** `?source=` and `?destination=`, each a name. */
 function namesOf({ query }: HttpRequest) {
   const foreign: Partial<Record<Side, string>> = {};
   const [source, destination] = (['source', 'destination'] as const).map((side) => {
@@ -232,9 +232,13 @@ function namesOf({ query }: HttpRequest) {
   };
 }
 
-/** A name without a namespace is in `default`, the only one. */
+/** `[[partition/]namespace/]name`, where both may be empty or `default`, the only ones. */
 function nameIn(parameter: string, text: string) {
-  const [first = '', second, ...more] = text.split('/');
+  // Taken for a namespace, it would make a write apply to the local service of that name.
+  if (/^peer:.*\//.test(text)) {
+    throw prefixedBadRequest(`${parameter} ${JSON.stringify(text)}: mobius has no cluster peering`);
+  }
+  const [first = '', second, ...more] = text.replace(/^(default)?\/(?=.*\/)/i, '').split('/');
   if (more.length > 0) {
     throw new Error(
       `${parameter} ${JSON.stringify(text)} is invalid: input can contain at most one '/'`,

@@ -8,7 +8,7 @@ import type {
 import { IntentionQueryRequest } from '../../../model/intention.ts';
 import { intentionJson } from '../../../model/json/intention.ts';
 import { sequence } from '../../../model/json/output.ts';
-import { IntentionDecisionSummary } from '../../../model/topology.ts';
+import { BY_REGISTRATION, IntentionDecisionSummary } from '../../../model/topology.ts';
 import * as method from '../../../rpc/methods/internal.ts';
 import { inTurns, type Steps } from '../../../world/turns.ts';
 import type { HttpContext } from '../context.ts';
@@ -93,6 +93,7 @@ function* listedOf(
         AssociatedServiceCount: behind.get(Name) ?? 0,
         Addresses: GatewayConfig.Addresses,
       },
+      ConnectNative: summary.ConnectNative,
       ConnectedWithProxy: summaries.proxied.has(Name),
       ConnectedWithGateway: InstanceCount > 0 && withGateway.has(Name),
     };
@@ -152,8 +153,13 @@ async function topology(http: HttpRequest, context: HttpContext): Promise<HttpAn
         inTurns(linkedOf(...side), clock, http.signal);
       const services = {
         Protocol: found?.MetricsProtocol ?? '',
-        Upstreams: await linked(found?.Upstreams, found?.UpstreamDecisions),
-        Downstreams: await linked(found?.Downstreams, found?.DownstreamDecisions),
+        TransparentProxy: found?.TransparentProxy ?? false,
+        Upstreams: await linked(found?.Upstreams, found?.UpstreamDecisions, found?.UpstreamSources),
+        Downstreams: await linked(
+          found?.Downstreams,
+          found?.DownstreamDecisions,
+          found?.DownstreamSources,
+        ),
         FilteredByACLs,
       };
       return longAnswer(topologyJson, services, headers, clock);
@@ -164,9 +170,12 @@ async function topology(http: HttpRequest, context: HttpContext): Promise<HttpAn
 function* linkedOf(
   nodes: readonly CheckServiceNode[] | null | undefined,
   decisions: Readonly<Record<string, IntentionDecisionSummary>> | null | undefined,
+  sources: Readonly<Record<string, string>> | null | undefined,
 ): Steps<readonly LinkedService[]> {
   return [...(yield* summarize(nodes ?? []))].filter(isShownInTopology).map((summary) => ({
     ...summary,
+    // Servers before Consul 1.10 send none, and know no other.
+    Source: sources?.[summary.Name] ?? BY_REGISTRATION,
     Intention: decisions?.[summary.Name] ?? IntentionDecisionSummary.zero(),
   }));
 }

@@ -1,5 +1,6 @@
 /** `/v1/internal/ui/…`: nodes as the UI lists them. Nothing is proxied, as there is no UI here. */
 
+import type { NodeInfo } from '../../../model/catalog.ts';
 import { sequence } from '../../../model/json/output.ts';
 import { INTERNAL_NODE_DUMP, INTERNAL_NODE_INFO } from '../../../rpc/methods/internal.ts';
 import type { HttpContext } from '../context.ts';
@@ -39,7 +40,7 @@ async function nodes(http: HttpRequest, context: HttpContext): Promise<HttpAnswe
       NodeMetaFilters: null,
       Source: querySource(http, context.agent.own),
     }),
-    answer: shown(nodesJson, ({ Dump }) => Dump),
+    answer: shown(nodesJson, ({ Dump }) => withVersions(Dump ?? [], http, context)),
   });
 }
 
@@ -57,11 +58,27 @@ async function node(http: HttpRequest, context: HttpContext): Promise<HttpAnswer
       Node,
     }),
     answer: ({ Dump }, headers) => {
-      const [found] = Dump ?? [];
+      const [found] = withVersions(Dump ?? [], http, context);
       if (found === undefined) return emptyAnswer(404);
       return jsonAnswer(nodeInfoJson.text(found), headers);
     },
   });
+}
+
+/** As in Consul, a node that has not registered its version gets the one that gossip knows. */
+function* withVersions(
+  nodes: Iterable<NodeInfo>,
+  { query }: HttpRequest,
+  { agent }: HttpContext,
+): IterableIterator<NodeInfo> {
+  const datacenter = query.get('dc') || agent.own.datacenter;
+  const isLocal = datacenter === agent.own.datacenter;
+  const members = agent.members(isLocal ? 'lan' : 'wan');
+  const builds = new Map(members.map(({ name, tags }) => [name, tags['build']]));
+  for (const node of nodes) {
+    const version = builds.get(isLocal ? node.Node : `${node.Node}.${datacenter}`)?.split(':')[0];
+    yield version ? { ...node, Meta: { 'consul-version': version, ...node.Meta } } : node;
+  }
 }
 
 async function metricsProxy(): Promise<never> {

@@ -19,6 +19,7 @@ const summaryFields = {
     AssociatedServiceCount: omit(int),
     Addresses: omit(list(str)),
   }),
+  ConnectNative: bool,
 };
 
 export const serviceSummaryJson = object<ServiceSummary>(summaryFields);
@@ -35,13 +36,17 @@ export const listedServiceJson = object<ListedService>({
 });
 
 export interface LinkedService extends ServiceSummary {
+  /** Why the two are linked. */
+  readonly Source: string;
   readonly Intention: IntentionDecisionSummary;
 }
 
 const linkedServicesJson = list(
   object<LinkedService>({
     ...summaryFields,
+    Source: str,
     Intention: object<IntentionDecisionSummary>({
+      DefaultAllow: bool,
       Allowed: bool,
       HasPermissions: bool,
       ExternalSource: str,
@@ -52,6 +57,7 @@ const linkedServicesJson = list(
 
 export interface ShownTopology {
   readonly Protocol: string;
+  readonly TransparentProxy: boolean;
   readonly Upstreams: readonly LinkedService[];
   readonly Downstreams: readonly LinkedService[];
   readonly FilteredByACLs: boolean;
@@ -59,6 +65,7 @@ export interface ShownTopology {
 
 export const topologyJson = object<ShownTopology>({
   Protocol: str,
+  TransparentProxy: bool,
   Upstreams: linkedServicesJson,
   Downstreams: linkedServicesJson,
   FilteredByACLs: bool,

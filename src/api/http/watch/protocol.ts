@@ -102,9 +102,9 @@ export interface ConfigDryRun<Entry = Readonly<Record<string, unknown>>> {
   readonly Checked: 'all' | 'entry';
 }
 
-/** `GET /v1/federation/changes` answers with the last 500 of these, the oldest first; blocks. */
+/** `GET /v1/federation/changes?dc=` has the last 100 of each kind, the oldest first; blocks. */
 export interface FederationChange {
-  /** Counts the changes that this agent has seen. */
+  /** Counts the changes that the answering server has seen. */
   readonly ID: number;
   /** RFC 3339. */
   readonly Time: string;
@@ -116,6 +116,8 @@ export interface FederationChange {
   readonly Health: 'passing' | 'warning' | 'critical';
   /** One sentence. */
   readonly Text: string;
+  readonly Node?: string;
+  readonly Service?: string;
 }
 
 /**

@@ -57,23 +57,9 @@ function requireOwn(ids: readonly string[] | null, links: ACLToken['Policies']):
   return ids ?? [];
 }
 
-const RESOURCES: ReadonlySet<string> = new Set([
-  'acl',
-  'agent',
-  'event',
-  'intention',
-  'key',
-  'keyring',
-  'node',
-  'operator',
-  'query',
-  'service',
-  'session',
-]);
-
 /** Throws an RpcError for an unknown resource or access level. */
 function allows(may: Authorizer, { Resource, Segment, Access }: ACLAuthorizationRequest): boolean {
-  if (!RESOURCES.has(Resource)) {
+  if (!isRight(`${Resource}:read`)) {
     throw new RpcError(`Invalid ACL resource requested: ${JSON.stringify(Resource)}`);
   }
   const right = `${Resource}:${Access.toLowerCase()}`;

@@ -4,7 +4,11 @@ import type { CheckServiceNode, ServiceInfo } from '../../../model/catalog.ts';
 import { IngressGatewayEntry } from '../../../model/gateway-entries.ts';
 import type { Intention } from '../../../model/intention.ts';
 import { ANY_SERVICE } from '../../../model/intention-rules.ts';
-import { IntentionDecisionSummary, type ServiceTopology } from '../../../model/topology.ts';
+import {
+  BY_REGISTRATION,
+  IntentionDecisionSummary,
+  type ServiceTopology,
+} from '../../../model/topology.ts';
 import { decode } from '../../../wire/msgpack/schema.ts';
 import type { Steps } from '../../../world/turns.ts';
 import type { Indexed } from '../blocking-query.ts';
@@ -40,11 +44,13 @@ export function serviceTopology(
   const isIngress = kind === INGRESS_GATEWAY;
   // Read at once, so that a blocking query watches the intentions and the protocol.
   const rest = {
-    UpstreamDecisions: decisions(upstreams, (other) => decisionOn(reader, name, other, otherwise)),
-    DownstreamDecisions: decisions(downstreams, (other) =>
-      decisionOn(reader, other, name, otherwise),
-    ),
+    UpstreamDecisions: byName(upstreams, (other) => decisionOn(reader, name, other, otherwise)),
+    DownstreamDecisions: byName(downstreams, (other) => decisionOn(reader, other, name, otherwise)),
     MetricsProtocol: isIngress ? ingressProtocol(reader, name) : protocolOfService(reader, name),
+    // Registrations of transparent proxies are refused.
+    TransparentProxy: false,
+    UpstreamSources: byName(upstreams, () => BY_REGISTRATION),
+    DownstreamSources: byName(downstreams, () => BY_REGISTRATION),
   };
   function* topology(): Steps<ServiceTopology> {
     return { Upstreams: yield* up.result, Downstreams: yield* down.result, ...rest };
@@ -139,11 +145,11 @@ function instancesOf(
   return { index: Math.max(0, ...found.map(({ index }) => index)), result: all() };
 }
 
-function decisions(
+function byName<T>(
   names: readonly string[],
-  decide: (name: string) => IntentionDecisionSummary,
-): Readonly<Record<string, IntentionDecisionSummary>> {
-  return Object.fromEntries(names.map((name) => [name, decide(name)]));
+  make: (name: string) => T,
+): Readonly<Record<string, T>> {
+  return Object.fromEntries(names.map((name) => [name, make(name)]));
 }
 
 function decisionOn(
@@ -153,10 +159,12 @@ function decisionOn(
   otherwise: 'allow' | 'deny',
 ): IntentionDecisionSummary {
   const { result } = decidingIntention(reader, { source, destination });
-  if (result === null) return IntentionDecisionSummary.of({ Allowed: otherwise === 'allow' });
+  const DefaultAllow = otherwise === 'allow';
+  if (result === null) return IntentionDecisionSummary.of({ Allowed: DefaultAllow, DefaultAllow });
   const HasPermissions = (result.Permissions ?? []).length > 0;
   return {
     Allowed: result.Action === 'allow' && !HasPermissions,
+    DefaultAllow,
     HasPermissions,
     ExternalSource: result.Meta?.[EXTERNAL_SOURCE] ?? '',
     HasExact: result.SourceName !== ANY_SERVICE && result.DestinationName !== ANY_SERVICE,

@@ -1,26 +1,25 @@
 /** The routes for pages and dashboards, on one simulated federation with ACLs. */
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { AgentCache } from '../../../../src/api/http/agent-cache.ts';
 import { httpGuards } from '../../../../src/api/http/guards.ts';
 import type {
   ConfigDryRun,
+  FederationChange,
   OneTimeCode,
   RowsLine,
   Watch,
 } from '../../../../src/api/http/watch/protocol.ts';
 import { configEntryRow } from '../../../../src/model/config-entry.ts';
-import { unknownMethodText } from '../../../../src/rpc/errors.ts';
-import { callerBy } from '../../../../src/rpc/method.ts';
 import { CONFIG_ENTRY_DELETE } from '../../../../src/rpc/methods/config-entry.ts';
 import { any, encode } from '../../../../src/wire/msgpack/schema.ts';
-import { answerOf, ROOT } from '../../../support/acl-agent.ts';
+import { ROOT } from '../../../support/acl-agent.ts';
 import {
   type AclCluster,
   type Member,
   START_MS,
   startAclCluster,
 } from '../../../support/acl-cluster.ts';
+import { olderServers } from './older-servers.ts';
 import { openStream } from './stream.ts';
 
 let cluster: AclCluster;
@@ -29,6 +28,7 @@ beforeAll(async () => {
 }, START_MS);
 afterAll(() => cluster.stop());
 
+const sendToOlder = olderServers(() => cluster);
 const run = (ms: number) => cluster.simulation.run(ms);
 const Index = expect.any(Number);
 const SERVICES = { ID: 's', Path: '/v1/internal/ui/services' };
@@ -248,19 +248,6 @@ describe('/v1/kv-search', () => {
   });
 });
 
-/** Sends a request to an agent whose servers lack the new methods, and ignore `delete-cas`. */
-const sendToOlder: AclCluster['send'] = (at, line, asked = {}) => {
-  const { context } = cluster.agents[at];
-  const rpc = callerBy((method, request, by) => {
-    if (/SearchKeys|DryRun/.test(method.name)) throw new Error(unknownMethodText(method.name));
-    const plain = method.name === 'ConfigEntry.Delete' ? { ...request, Op: 'delete' } : request;
-    return context.rpc.call(method, plain, by);
-  });
-  const [method = '', target = ''] = line.split(' ');
-  const older = { ...context, rpc, cache: new AgentCache(context.clock) };
-  return answerOf({ context: older }, method, target, asked);
-};
-
 describe('config entries', () => {
   const SPLITTER = 'Kind = "service-splitter"\r\nName = "api"\r\nSplits = [{ Weight = 100 }]';
   const DEFAULTS = 'Kind = "service-defaults"\nName = "api"\nProtocol = "http"';
@@ -360,6 +347,125 @@ describe('a one-time code', () => {
     await cluster.root('PUT /v1/agent/token/default', { Token: ROOT }, 'follower');
     expect((await cluster.ask('follower', MAKE)).status).toBe(400);
     await cluster.root('PUT /v1/agent/token/default', { Token: '' }, 'follower');
+  });
+});
+
+describe('/v1/federation/changes', () => {
+  const PATH = '/v1/federation/changes';
+  const changes = async (token = ROOT): Promise<FederationChange[]> =>
+    JSON.parse((await cluster.ask('leader', `GET ${PATH}`, { token })).text);
+  const texts = (all: readonly FederationChange[]) => all.map(({ Text }) => Text);
+  const check = async (Status: string, ids = ['up']) => {
+    const Checks = ids.map((CheckID) => ({ CheckID, Name: CheckID, ServiceID: 'db', Status }));
+    const body = { Node: 'n1', Address: '10.9.0.1', Service: { Service: 'db' }, Checks };
+    await cluster.root('PUT /v1/catalog/register', body);
+    await run(1_200);
+  };
+
+  it('has what happened before it was asked', async () => {
+    expect(texts(await changes())).toEqual(
+      expect.arrayContaining([
+        'leader is the leader of dc1.',
+        'client of dc1 is alive.',
+        'secondary of dc2 is alive.',
+        'dc1 reaches dc2.',
+      ]),
+    );
+  });
+
+  it('blocks until a check or a gateway changes', async () => {
+    const stream = await watch([{ ID: 'c', Path: PATH }], { at: 'client' });
+    stream.take();
+    await check('critical');
+    await check('passing');
+    const Service = { Service: 'gw', Kind: 'mesh-gateway', Address: '10.9.0.1', Port: 8443 };
+    await cluster.root('PUT /v1/catalog/register', { Node: 'n1', Address: '10.9.0.1', Service });
+    await run(1_200);
+    const lines = stream.take() as RowsLine<FederationChange>[];
+    expect(lines.flatMap(({ Set: rows }) => Object.values(rows))).toEqual(
+      expect.arrayContaining([
+        expect.objectContaining({ Text: 'The check "up" of db on n1 is critical.', Name: 'db' }),
+        expect.objectContaining({ Text: 'The check "up" of db on n1 is passing.' }),
+        expect.objectContaining({ Kind: 'gateway', Name: 'gw' }),
+      ]),
+    );
+    stream.close();
+    await cluster.root('PUT /v1/catalog/deregister', { Node: 'n1', ServiceID: 'gw' });
+  });
+
+  it('shows only what the token may read', async () => {
+    const seen = async (rules: string) => {
+      const all = await changes((await cluster.token(rules)).SecretID);
+      return [...new Set(all.map(({ Kind }) => Kind))].sort();
+    };
+    const nodes = 'node "n1" { policy = "read" }\nnode "client" { policy = "read" }';
+    expect(await seen('service "db" { policy = "read" }')).toEqual([]);
+    expect(await seen(nodes)).toEqual(['member']);
+    expect(await seen(`${nodes}\nservice "db" { policy = "read" }`)).toEqual(['health', 'member']);
+    expect(await seen('operator = "read"')).toEqual(['gateway', 'leader', 'link']);
+  });
+
+  it('keeps the leader when many checks fail', async () => {
+    await check(
+      'warning',
+      Array.from({ length: 150 }, (_, at) => `c${at}`),
+    );
+    const all = await changes();
+    expect(all.filter(({ Kind }) => Kind === 'health')).toHaveLength(100);
+    expect(texts(all)).toContain('leader is the leader of dc1.');
+  });
+});
+
+describe('what the page of Consul 1.16 needs', () => {
+  it('may ask for the rights to every resource', async () => {
+    const asked = ['peering', 'mesh'].map((Resource) => ({ Resource, Access: 'write' }));
+    const answers = await cluster.root('POST /v1/internal/acl/authorize', asked);
+    expect(answers).toMatchObject([{ Allow: true }, { Allow: true }]);
+  });
+
+  it('names intentions with partition and namespace', async () => {
+    const exact = (source: string) => `/v1/connect/intentions/exact?source=${source}&destination=b`;
+    await cluster.root(`PUT ${exact('default/default/a')}`, { Action: 'allow' });
+    for (const source of ['a', '/default/a', '//a', 'default/default/a']) {
+      expect(await cluster.root(`GET ${exact(source)}`)).toMatchObject({ SourceName: 'a' });
+    }
+    const put = (source: string) =>
+      cluster.ask('leader', `PUT ${exact(source)}`, { token: ROOT, body: { Action: 'allow' } });
+    expect((await put('other/default/c')).status).toBe(500);
+    expect((await put('peer:other/c')).status).toBe(400);
+  });
+
+  it.each([
+    ['', 'x.default.dc1'],
+    ['?partition=default', 'x.default.default.dc1'],
+  ])('a chain asked for with "%s" has the target %s', async (query, id) => {
+    const chain = await cluster.root(`GET /v1/discovery-chain/x${query}`);
+    expect(chain).toMatchObject({ Chain: { Targets: { [id]: { ID: id } } } });
+  });
+
+  it('has versions of nodes, labels of the topology, and addresses without a dot', async () => {
+    const Upstreams = [{ DestinationName: 'native', LocalBindPort: 1 }];
+    const proxy = { DestinationServiceName: 'front', Upstreams };
+    for (const Service of [
+      { Service: 'native', Connect: { Native: true } },
+      { Service: 'front-proxy', Kind: 'connect-proxy', Port: 1, Proxy: proxy },
+    ]) {
+      await cluster.root('PUT /v1/catalog/register', { Node: 'n1', Address: '10.9.0.1', Service });
+    }
+    expect(await cluster.root('GET /v1/internal/ui/service-topology/front?kind=')).toMatchObject({
+      TransparentProxy: false,
+      Upstreams: [
+        { ConnectNative: true, Source: 'proxy-registration', Intention: { DefaultAllow: false } },
+      ],
+    });
+    const Meta = { 'consul-version': expect.stringMatching(/^1\.\d+\.\d+$/) };
+    expect(await cluster.root('GET /v1/internal/ui/node/client')).toMatchObject({ Meta });
+    expect(await cluster.root('GET /v1/internal/ui/nodes?dc=dc2')).toMatchObject([{ Meta }]);
+    const Listeners = [{ Port: 8080, Services: [{ Name: 'native' }] }];
+    await cluster.root('PUT /v1/config', { Kind: 'ingress-gateway', Name: 'in', Listeners });
+    expect(await cluster.root('GET /v1/internal/ui/gateway-services-nodes/in')).toMatchObject([
+      { GatewayConfig: { Addresses: ['native.ingress.dc1.consul:8080'] } },
+    ]);
   });
 });
 

@@ -1,0 +1,44 @@
+/** `/v1/federation/changes` */
+
+import { DCSpecificRequest } from '../../../model/blocks.ts';
+import { Change } from '../../../model/federation-change.ts';
+import { list } from '../../../model/json/output.ts';
+import { jsonOf } from '../../../model/json/record-output.ts';
+import { OPERATOR_CHANGES } from '../../../rpc/methods/federation-changes.ts';
+import type { HttpContext } from '../context.ts';
+import { type HttpAnswer, HttpError, type HttpRequest, jsonAnswer } from '../message.ts';
+import { ownOrOtherwise } from '../own-methods.ts';
+import { answerRead } from '../read.ts';
+import type { Route } from '../router.ts';
+
+const changesJson = list(jsonOf(Change));
+
+export const FEDERATION_CHANGE_ROUTES: readonly Route<HttpContext>[] = [
+  { path: '/v1/federation/changes', methods: ['GET'], handler: changes },
+];
+
+function changes(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
+  return ownOrOtherwise(context, {
+    key: `${OPERATOR_CHANGES.name} ${http.query.get('dc')}`,
+    own: () =>
+      answerRead(http, context, {
+        method: OPERATOR_CHANGES,
+        failedMeta: 'none',
+        consistency: 'none',
+        cached: 'none',
+        // The changes are read from the memory of a server, and need no leader.
+        request: ({ datacenter: Datacenter, options: { Token, MinQueryIndex, MaxQueryTime } }) =>
+          DCSpecificRequest.of({
+            Datacenter,
+            Token,
+            MinQueryIndex,
+            MaxQueryTime,
+            AllowStale: true,
+          }),
+        answer: ({ Changes }, headers) => jsonAnswer(changesJson.text(Changes), headers),
+      }),
+    otherwise: () => {
+      throw new HttpError(501, 'these servers keep no changes: they are of Consul, or older');
+    },
+  });
+}

@@ -1,0 +1,35 @@
+/** Turns the present states of a subject into changes, by comparing them with the last ones. */
+
+import type { Steps } from '../../world/turns.ts';
+import type { NewChange } from './log.ts';
+import type { State, Subject } from './subjects.ts';
+
+export class Comparison {
+  readonly #subject: Subject;
+  #version: readonly unknown[] = [];
+  #states: ReadonlyMap<string, State> = new Map();
+
+  constructor(subject: Subject) {
+    this.#subject = subject;
+  }
+
+  /** The changes since the last call. */
+  *changes(): Steps<readonly NewChange[]> {
+    const version = this.#subject.version();
+    if (version.every((value, at) => value === this.#version[at])) return [];
+    const states = new Map<string, State>();
+    const changed: State[] = [];
+    for (const state of this.#subject.states()) {
+      states.set(state.key, state);
+      if (this.#states.get(state.key)?.stage !== state.stage) changed.push(state);
+      yield;
+    }
+    for (const [key, last] of this.#states) {
+      const gone = states.has(key) ? null : this.#subject.gone(last);
+      if (gone !== null) changed.push({ ...last, ...gone });
+      yield;
+    }
+    [this.#version, this.#states] = [version, states];
+    return changed;
+  }
+}

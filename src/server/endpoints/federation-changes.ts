@@ -1,0 +1,19 @@
+/** `Operator.Changes` on a server. */
+
+import { NS_PER_MS } from '../../base/time.ts';
+import { type ServedMethod, serve } from '../../rpc/method.ts';
+import { OPERATOR_CHANGES } from '../../rpc/methods/federation-changes.ts';
+import { queryTimeMs } from '../../state/store/blocking-query.ts';
+import type { EndpointDeps } from './deps.ts';
+import { queryMeta } from './read.ts';
+
+export function federationChangeEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+  const { changes } = deps;
+  if (changes === undefined) return [];
+  return [
+    serve(OPERATOR_CHANGES, async ({ MinQueryIndex, MaxQueryTime }, { signal }) => {
+      await changes.wait(MinQueryIndex, queryTimeMs(MaxQueryTime / NS_PER_MS, deps), signal);
+      return { Changes: changes.all(), ...queryMeta(deps, changes.index) };
+    }),
+  ];
+}

@@ -1,0 +1,106 @@
+/** `ui`, and `-datacenter=all`, against an agent with prepared answers. */
+
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { catalogCommands } from '../../src/cli/commands/catalog.ts';
+import { uiCommand } from '../../src/cli/commands/ui.ts';
+import { runCommandLine } from '../../src/cli/run.ts';
+import { createMemoryDisk } from '../../src/world/memory-disk.ts';
+import { createMemoryTerminal } from '../support/terminal.ts';
+
+type Prepared = readonly [status: number, body: unknown, headers?: Record<string, string>];
+
+let answers: Record<string, Prepared> = {};
+let opened: string[] = [];
+let agent = '';
+const server = createServer((request, response) => {
+  const [status, body, headers] = answers[request.url ?? ''] ?? [404, ''];
+  response.writeHead(status, headers).end(JSON.stringify(body));
+});
+
+beforeAll(async () => {
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  agent = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+});
+afterAll(() => void server.close());
+
+async function run(line: string, hasBrowser = true) {
+  const disk = createMemoryDisk();
+  const terminal = createMemoryTerminal({ CONSUL_HTTP_ADDR: agent });
+  const ui = uiCommand(disk, async (url) => hasBrowser && opened.push(url) > 0);
+  const commands = [ui, ...catalogCommands(disk)];
+  const exit = await runCommandLine('mobius', commands, line.split(' '), terminal);
+  return { exit, out: terminal.stdout(), err: terminal.stderr() };
+}
+
+describe('ui', () => {
+  beforeEach(() => {
+    opened = [];
+    answers = {
+      '/': [301, '', { Location: '/page/' }],
+      '/v1/acl/one-time-code': [200, { Code: 'c0de' }],
+    };
+  });
+
+  it('opens the page at its path, with a code in place of the token', async () => {
+    expect(await run('ui -token=secret')).toMatchObject({ exit: 0 });
+    expect(opened).toEqual([`${agent}/page/#code=c0de`]);
+  });
+
+  it('prints the address if it is asked to, or has no browser', async () => {
+    expect((await run('ui -print')).out).toBe(`${agent}/page/\n`);
+    expect((await run('ui -token=secret', false)).out).toContain('#code=c0de within a minute');
+    expect(opened).toEqual([]);
+  });
+
+  it('needs no code without ACLs, and names a token that is refused', async () => {
+    answers['/v1/acl/one-time-code'] = [401, 'ACL support disabled'];
+    expect((await run('ui -print -token=secret')).out).toBe(`${agent}/page/\n`);
+    answers['/v1/acl/one-time-code'] = [403, 'ACL not found'];
+    expect((await run('ui -token=secret')).err).toContain('ACL not found');
+  });
+
+  it('says how to turn the page on', async () => {
+    answers['/'] = [200, 'Consul Agent'];
+    expect(await run('ui')).toMatchObject({ exit: 1, err: expect.stringContaining('with -ui') });
+  });
+});
+
+describe('-datacenter=all', () => {
+  const EAST = { Datacenter: 'east', Value: { web: ['b', 'a'], db: [] } };
+  const WEST = { Datacenter: 'west', Value: { web: [] } };
+  const NORTH = { Datacenter: 'north', Error: { Status: 504, Message: 'no answer for 5s' } };
+  const SERVICES = '/v1/federation/all/catalog/services';
+  beforeEach(() => {
+    answers = { '/v1/catalog/datacenters': [200, ['east']], [SERVICES]: [200, [EAST, WEST]] };
+  });
+
+  it('lists each service with its datacenter', async () => {
+    const { exit, out } = await run('catalog services -datacenter=all -tags');
+    const rows = out.split('\n').map((row) => row.trim().replace(/ +/g, ' '));
+    expect([exit, rows]).toEqual([0, ['db east', 'web east a,b', 'web west', '']]);
+  });
+
+  it('names a datacenter that does not answer, and exits with 2', async () => {
+    const Value = [{ Node: 'n1', ID: '', Address: '10.0.0.1', Datacenter: 'east' }];
+    answers['/v1/federation/all/catalog/nodes'] = [200, [{ ...EAST, Value }, NORTH]];
+    expect(await run('catalog nodes -datacenter=all')).toEqual({
+      exit: 2,
+      out: expect.stringMatching(/n1 +10.0.0.1 +east/),
+      err: 'No answer from north: no answer for 5s\n',
+    });
+  });
+
+  it('means the datacenter of that name if there is one; * then means all', async () => {
+    answers['/v1/catalog/datacenters'] = [200, ['all']];
+    answers['/v1/catalog/services?dc=all'] = [200, { own: [] }];
+    expect((await run('catalog services -datacenter=all')).out).toBe('own\n');
+    expect((await run('catalog services -datacenter=*')).out).toContain('west');
+  });
+
+  it('says so if the agent lacks the route', async () => {
+    answers = { '/v1/catalog/datacenters': [200, ['east']] };
+    expect((await run('catalog nodes -datacenter=all')).err).toContain('name one with -datacenter');
+  });
+});
