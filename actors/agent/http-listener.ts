@@ -97,6 +97,7 @@ function routesOf(deps: HttpListenerDeps): typeof HTTP_ROUTE_TABLE {
       return deps.inspectorUrl();
     },
     acls: context.acls !== undefined,
+    defaultPolicy: context.acls?.defaultPolicy ?? 'allow',
     domain: (context.agent.domains[0] ?? 'consul').replace(/\.$/, ''),
   });
   return withPage(HTTP_ROUTE_TABLE, path, page);

@@ -8,6 +8,8 @@ export interface PageSettings {
   /** The address of the agent's inspector; empty if it has none. */
   readonly inspector: string;
   readonly acls: boolean;
+  /** What holds where no intention does. */
+  readonly defaultPolicy: 'allow' | 'deny';
   /** The DNS domain, without a final dot. */
   readonly domain: string;
   /** `ui_config.dashboard_url_templates` */

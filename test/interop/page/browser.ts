@@ -20,7 +20,8 @@ const FLAGS = [
   '--disable-component-update',
   '--disable-sync',
 ];
-const WAIT_MS = 40_000;
+/** The limit of each wait, also for `expect.poll`. */
+export const WAIT = { timeout: 40_000 };
 const THEMES = ['light', 'dark'] as const;
 const WCAG = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'];
 const WIDE = { width: 1200, height: 700 };
@@ -47,7 +48,7 @@ export async function openTab(browser: Browser, url: string, token = ''): Promis
     reducedMotion: 'reduce',
     storageState: { cookies: [], origins: token === '' ? [] : [{ origin, localStorage }] },
   });
-  context.setDefaultTimeout(WAIT_MS);
+  context.setDefaultTimeout(WAIT.timeout);
   const page = await context.newPage();
   const faults: string[] = [];
   page.on('pageerror', (error) => faults.push(`script error: ${error.stack}`));
@@ -68,6 +69,14 @@ export async function openTab(browser: Browser, url: string, token = ''): Promis
   page.on('framenavigated', (frame) => checkAddress(frame.url()));
   await page.goto(url);
   return { page, faults };
+}
+
+/** Goes to `/ui/` + `path` as the history of the browser does, which is faster than a new tab. */
+export async function visit(page: Page, path: string): Promise<void> {
+  const address = JSON.stringify(`/ui/${path}`);
+  await page.evaluate(
+    `history.pushState(null, '', ${address}); dispatchEvent(new Event('popstate'))`,
+  );
 }
 
 /**

@@ -10,6 +10,7 @@ import { openTab, startBrowser, type Tab } from './browser.ts';
 export const MARKUP = '<img src=x onerror=alert(1)>';
 
 const OPEN_ADDRESS = `${NETWORK}.9.1`;
+const INSPECTED = ['-inspect', '-inspect-port=0'];
 const WEAK_RULES = `service "web" { policy = "read" }
 node_prefix "" { policy = "read" }
 key_prefix "public/" { policy = "read" }`;
@@ -34,16 +35,7 @@ export class PageLab {
 
   async start(): Promise<void> {
     const token = this.tokens.management;
-    const at = [`-bind=${OPEN_ADDRESS}`, `-client=${OPEN_ADDRESS}`];
-    this.#lone = startProgram([
-      'agent',
-      '-dev',
-      '-node=lone',
-      '-log-level=warn',
-      ...at,
-      '-inspect',
-      '-inspect-port=0',
-    ]);
+    const lone = this.startLone();
     this.#browser = await startBrowser();
     this.#federation = await RunningFederation.start({
       servers: [1, 1],
@@ -66,9 +58,27 @@ export class PageLab {
     await this.api('PUT', '/v1/acl/policy', { Name: 'weak', Rules: WEAK_RULES });
     const weak = { SecretID: this.tokens.weak, Description: 'weak', Policies: [{ Name: 'weak' }] };
     await this.api('PUT', '/v1/acl/token', weak);
+    await lone;
+  }
+
+  async startLone(): Promise<void> {
+    const at = [`-bind=${OPEN_ADDRESS}`, `-client=${OPEN_ADDRESS}`];
+    this.#lone = startProgram([
+      'agent',
+      '-dev',
+      '-node=lone',
+      '-log-level=warn',
+      ...at,
+      ...INSPECTED,
+    ]);
     await until('the lone agent', 60_000, () =>
       this.api('GET', '/v1/catalog/nodes', undefined, 'open').then(Boolean, () => false),
     );
+  }
+
+  /** It loses its data. */
+  async stopLone(): Promise<void> {
+    if (this.#lone !== undefined) await killProgram(this.#lone);
   }
 
   origin(user: User, datacenter = 1): string {
@@ -117,6 +127,6 @@ export class PageLab {
 
   async stop(): Promise<void> {
     await this.#browser?.close();
-    await Promise.all([this.#federation?.stop(), this.#lone && killProgram(this.#lone)]);
+    await Promise.all([this.#federation?.stop(), this.stopLone()]);
   }
 }

@@ -11,9 +11,11 @@ import { render } from 'preact';
 import { startLogin } from './data/login.ts';
 import { startStream } from './data/stream.ts';
 import { followAddress } from './shell/address.ts';
+import { followKeys } from './shell/keyboard.ts';
 import { Shell } from './shell/shell.tsx';
 
 startLogin();
 followAddress();
+followKeys();
 startStream();
 render(<Shell />, document.body);

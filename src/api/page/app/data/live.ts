@@ -51,10 +51,13 @@ export function useEverywhere<Value>(path: string | undefined, only = ''): reado
   return kept.parts;
 }
 
-/** Reads a GET route once, and again after `reload` or with another token. */
-export function useRead<Value>(path: string | undefined): Live<Value> & { reload(): void } {
+/** Reads a GET route once, and again after `reload`, with another token or another `version`. */
+export function useRead<Value>(
+  path: string | undefined,
+  version = '',
+): Live<Value> & { reload(): void } {
   const [round, setRound] = useState(0);
-  const asked = `${token.value} ${path}`;
+  const asked = `${token.value} ${path} ${version}`;
   const [got, setGot] = useState<{ asked: string; state: Live<Value> }>();
   useLayoutEffect(() => {
     if (path === undefined) return;

@@ -77,11 +77,19 @@ async function toClipboard(text: string): Promise<void> {
   document.execCommand('copy');
 }
 
+/** Browsers would break a line after the hyphen of a flag. */
+const FLAG = /(?<= )(-[\w-]{1,24}=?)/;
+const FLAGGED_LENGTH_MAX = 2_000;
+
+function unbroken(piece: string, at: number) {
+  return at % 2 === 0 ? piece : <span key={at}>{piece}</span>;
+}
+
 /** A command for a terminal, with a button that copies it. */
 export function Command({ text }: { readonly text: string }) {
   return (
     <div class="command">
-      <code>{text}</code>
+      <code>{text.length > FLAGGED_LENGTH_MAX ? text : text.split(FLAG).map(unbroken)}</code>
       <CopyButton text={text} label="Copy the command" />
     </div>
   );

@@ -14,6 +14,10 @@ import { Age, Command, type Health } from './marks.tsx';
 /** Whether the login dialog is open. */
 export const asksForToken = signal(false);
 
+export function askForToken(): void {
+  asksForToken.value = true;
+}
+
 interface EmptyProps {
   readonly title: string;
   readonly icon?: IconName;
@@ -102,13 +106,7 @@ function Refused({ error }: { readonly error: ApiError }) {
           </>
         )}
         <div class="row">
-          <Button
-            onClick={() => {
-              asksForToken.value = true;
-            }}
-          >
-            {isAnonymous ? 'Log in' : 'Use another token'}
-          </Button>
+          <Button onClick={askForToken}>{isAnonymous ? 'Log in' : 'Use another token'}</Button>
         </div>
       </div>
     </div>
@@ -162,5 +160,43 @@ export function Gaps({ parts }: { readonly parts: readonly Part<unknown>[] }) {
         </Notice>
       ))}
     </div>
+  );
+}
+
+interface NoRowsProps {
+  readonly parts: readonly Part<unknown>[];
+  /** The count of rows before the filters. */
+  readonly all: number;
+  /** For a list that has no rows at all. */
+  readonly children: ComponentChildren;
+}
+
+/** In place of a list without rows: it is loading, has failed, is filtered, or is empty. */
+export function NoRows({ parts, all, children }: NoRowsProps) {
+  if (all > 0) {
+    return (
+      <Empty title="Nothing matches these filters">
+        <Button href={location.pathname}>Clear the filters</Button>
+      </Empty>
+    );
+  }
+  if (parts.every(({ error }) => error !== undefined)) return null;
+  if (parts.every(({ value }) => value === undefined)) return <Loading />;
+  if (settings.acls && token.value === '') {
+    return (
+      <Empty icon="lock" title="Nothing here may be read without a token">
+        <Button kind="primary" onClick={askForToken}>
+          Log in
+        </Button>
+      </Empty>
+    );
+  }
+  return (
+    <>
+      {children}
+      {settings.acls && (
+        <p class="muted hidden-rows">The list has only what your token may read.</p>
+      )}
+    </>
   );
 }

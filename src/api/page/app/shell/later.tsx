@@ -17,7 +17,13 @@ function NotLoaded() {
 }
 
 /** Draws a component whose script is loaded when it is first needed. */
-export function Later({ load }: { readonly load: Load }) {
+export function Later({
+  load,
+  waiting = Loading,
+}: {
+  readonly load: Load;
+  readonly waiting?: FunctionComponent;
+}) {
   const [, redraw] = useState({});
   useLayoutEffect(() => {
     if (loaded.has(load)) return;
@@ -28,6 +34,6 @@ export function Later({ load }: { readonly load: Load }) {
         redraw({});
       });
   }, [load]);
-  const View = loaded.get(load) ?? Loading;
+  const View = loaded.get(load) ?? waiting;
   return <View />;
 }

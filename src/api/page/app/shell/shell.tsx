@@ -12,12 +12,16 @@ import { Overlays } from '../parts/dialog.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { Age } from '../parts/marks.tsx';
 import { Page } from '../parts/page.tsx';
-import { asksForToken, Empty, Loading } from '../parts/states.tsx';
+import { askForToken, asksForToken, Empty, Loading } from '../parts/states.tsx';
 import { VIEWS } from '../views/table.ts';
 import { href, place } from './address.ts';
+import { isSearching } from './keyboard.ts';
 import { Later } from './later.tsx';
 import { LoginDialog } from './login-dialog.tsx';
 import { switchTheme } from './theme.ts';
+
+const loadSearch = () => import('./search.tsx');
+const Nothing = () => null;
 
 export function Shell() {
   // This watch keeps the stream open in every view, so that a lost agent is noticed.
@@ -30,6 +34,7 @@ export function Shell() {
         <Current />
       </main>
       <Login />
+      {isSearching.value && <Later load={loadSearch} waiting={Nothing} />}
       <Overlays />
     </div>
   );
@@ -42,6 +47,14 @@ function Sidebar() {
         <img src="assets/icon.svg" alt="" width="22" height="22" />
         mobius
       </a>
+      <Button
+        icon="search"
+        onClick={() => {
+          isSearching.value = true;
+        }}
+      >
+        Search <kbd class="push">/</kbd>
+      </Button>
       <nav aria-label="Views">
         {VIEWS.map(({ id, title, icon }) => (
           <a key={id} href={href([id])} aria-current={place.value.view === id ? 'page' : undefined}>
@@ -67,13 +80,7 @@ function TokenButton() {
   const { secret, identity } = login.value.context;
   const name = identity?.Description || identity?.AccessorID.slice(0, 8) || 'Your token';
   return (
-    <Button
-      kind={secret === '' ? 'plain' : 'quiet'}
-      icon="user"
-      onClick={() => {
-        asksForToken.value = true;
-      }}
-    >
+    <Button kind={secret === '' ? 'plain' : 'quiet'} icon="user" onClick={askForToken}>
       <span class="cut">{secret === '' ? 'Log in' : name}</span>
     </Button>
   );
@@ -96,7 +103,7 @@ function Lost() {
     <div class="lost" role="alert">
       <Icon name="warning" />
       <span>
-        <strong>{lost.value.why || 'The agent does not answer.'}</strong> Last heard{' '}
+        <strong>{lost.value.why || 'The agent does not answer.'}</strong> Last answer{' '}
         <Age at={lost.value.heardAt} /> ago; what you see may be out of date.
       </span>
       <Button onClick={retryNow}>Try now</Button>

@@ -1,5 +1,204 @@
-import { Page } from '../../parts/page.tsx';
+/** The first screen: one sentence, what to do about it, the drawing, and the last changes. */
+
+import './federation.css';
+import { useState } from 'preact/hooks';
+import type { FederationChange } from '../../../../http/watch/protocol.ts';
+import { useLive } from '../../data/live.ts';
+import { commandLine, counted } from '../../data/words.ts';
+import { Button } from '../../parts/controls.tsx';
+import { Icon } from '../../parts/icon.tsx';
+import { Age, Badge, Command, Status } from '../../parts/marks.tsx';
+import { Page, Section, Tabs } from '../../parts/page.tsx';
+import { Loaded } from '../../parts/states.tsx';
+import { hrefWith, parameter } from '../../shell/address.ts';
+import { Box } from './box.tsx';
+import { Hops } from './hops.tsx';
+import { Drawing, Matrix } from './map.tsx';
+import { Remedy } from './remedy.tsx';
+import { type Federation, type Finding, type Way, wayFor, waysOf } from './status.ts';
+
+/** From this many datacenters on, arrows cannot be told apart. */
+const MATRIX_FROM = 9;
+const CHANGES_SHOWN = 8;
 
 export function View() {
-  return <Page title="Federation" />;
+  const live = useLive<Federation>('/v1/federation/status');
+  const count = live.value?.Datacenters.length ?? 0;
+  const form = parameter('form') || (count >= MATRIX_FROM ? 'matrix' : 'map');
+  const tabs = [
+    { title: 'Map', href: hrefWith({ form: 'map' }), current: form !== 'matrix' },
+    { title: 'Matrix', href: hrefWith({ form: 'matrix' }), current: form === 'matrix' },
+  ];
+  return (
+    <Page title="Federation" actions={count > 1 && <Tabs label="Form" tabs={tabs} />}>
+      <Loaded live={live}>{(status) => <Whole status={status} form={form} />}</Loaded>
+    </Page>
+  );
+}
+
+function Whole({ status, form }: { readonly status: Federation; readonly form: string }) {
+  const ways = waysOf(status);
+  const chosen = ways.find(({ from, to }) => from === parameter('from') && to === parameter('to'));
+  const hasGateways = status.Datacenters.some(({ Gateways }) => Gateways.length > 0);
+  const Form = ways.length === 0 ? Alone : form === 'matrix' ? Matrix : Drawing;
+  return (
+    <>
+      <div class="federation">
+        <Headline status={status} ways={ways} />
+        <Form status={status} ways={ways} />
+      </div>
+      <MoreFindings findings={status.Findings.slice(1)} ways={ways} />
+      <Changes />
+      {chosen && <Hops way={chosen} hasGateways={hasGateways} />}
+    </>
+  );
+}
+
+interface StatusProps {
+  readonly status: Federation;
+  readonly ways: readonly Way[];
+}
+
+function Headline({ status, ways }: StatusProps) {
+  const [first] = status.Findings;
+  const health = first?.Health ?? 'passing';
+  const all = status.Datacenters;
+  const servers = all.flatMap(({ Servers }) => Servers).filter(({ Status }) => Status !== 'left');
+  const gateways = all.flatMap(({ Gateways }) => Gateways);
+  return (
+    <div class={`headline is-${health}`}>
+      <span class="headline-mark" role="img" aria-label={health}>
+        <Icon name={health} />
+      </span>
+      <div>
+        <h2 aria-live="polite">{status.Summary}</h2>
+        {first === undefined ? (
+          <p class="muted">
+            {counted(servers.length, 'server')} and {counted(gateways.length, 'gateway')}, as seen
+            from {status.Datacenter}.
+          </p>
+        ) : (
+          <Advice finding={first} />
+        )}
+      </div>
+      {first && <Explain finding={first} ways={ways} />}
+    </div>
+  );
+}
+
+function Advice({ finding: { Since, Fault } }: { readonly finding: Finding }) {
+  return (
+    <div class="advice muted">
+      {Since && (
+        <p>
+          For <Age at={Since} />.{' '}
+        </p>
+      )}
+      <Remedy text={Fault?.Remedy ?? ''} />
+    </div>
+  );
+}
+
+function Explain({ finding, ways }: { readonly finding: Finding; readonly ways: readonly Way[] }) {
+  const way = wayFor(finding, ways);
+  return way ? <Button href={hrefWith({ from: way.from, to: way.to })}>Explain</Button> : null;
+}
+
+interface FindingsProps {
+  readonly findings: readonly Finding[];
+  readonly ways: readonly Way[];
+}
+
+function MoreFindings({ findings, ways }: FindingsProps) {
+  if (findings.length === 0) return null;
+  return (
+    <Section title="Also wrong" note={findings.length}>
+      <ul class="lines">
+        {findings.map((finding) => (
+          <li key={finding.Fault?.Cause}>
+            <Status health={finding.Health} />
+            <div>
+              <p>{finding.Fault?.Cause}</p>
+              <Advice finding={finding} />
+            </div>
+            <Explain finding={finding} ways={ways} />
+          </li>
+        ))}
+      </ul>
+    </Section>
+  );
+}
+
+function Alone({ status, ways }: StatusProps) {
+  const [one] = status.Datacenters;
+  if (one === undefined) return null;
+  const other = one.Name === 'dc2' ? 'dc3' : 'dc2';
+  return (
+    <div class="map alone">
+      <Box one={one} status={status} ways={ways} />
+      <section class="box next">
+        <h3>Add a second datacenter</h3>
+        <ol>
+          {one.Gateways.length === 0 && (
+            <li>
+              <p>Start the first one with an address that the other can reach.</p>
+              <Command text={commandLine('start', '-address=IP', '-wan-address=HOST:8443')} />
+            </li>
+          )}
+          <li>
+            <p>Make an invitation here. It works once.</p>
+            <Command text={commandLine('federation', 'invite', other)} />
+          </li>
+          <li>
+            <p>Start the other host with it. It then appears on this page.</p>
+            <Command
+              text={commandLine(
+                'start',
+                '-join=INVITATION',
+                '-address=IP',
+                '-wan-address=HOST:8443',
+              )}
+            />
+          </li>
+        </ol>
+      </section>
+    </div>
+  );
+}
+
+function Changes() {
+  const live = useLive<readonly FederationChange[]>('/v1/federation/changes');
+  const [showsAll, setShowsAll] = useState(false);
+  const all = [...(live.value ?? [])].sort((a, b) => b.ID - a.ID);
+  const more = !showsAll && all.length > CHANGES_SHOWN && (
+    <Button kind="quiet" onClick={() => setShowsAll(true)}>
+      Show all {all.length}
+    </Button>
+  );
+  return (
+    <Section title="Last changes" actions={more}>
+      <Loaded live={live}>
+        {() =>
+          all.length === 0 ? (
+            <p class="muted">
+              None yet. Changes of leaders, members, gateways, links and health appear here.
+            </p>
+          ) : (
+            <ul class="lines">
+              {(showsAll ? all : all.slice(0, CHANGES_SHOWN)).map((change) => (
+                <li key={change.ID}>
+                  <Status health={change.Health} />
+                  <div>{change.Text}</div>
+                  <Badge>{change.Datacenter}</Badge>
+                  <span class="muted when">
+                    <Age at={change.Time} /> ago
+                  </span>
+                </li>
+              ))}
+            </ul>
+          )
+        }
+      </Loaded>
+    </Section>
+  );
 }

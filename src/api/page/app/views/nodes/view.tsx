@@ -1,24 +1,150 @@
-import { useEverywhere } from '../../data/live.ts';
-import { DatacenterFilter } from '../../parts/controls.tsx';
+/** All nodes of all datacenters, or one of them. */
+
+import { useMemo } from 'preact/hooks';
+import {
+  type CatalogNode,
+  type Check,
+  healthOfChecks,
+  MEMBER_CHECK,
+  matcher,
+  NODES,
+  RANK,
+} from '../../data/catalog.ts';
+import { withQuery } from '../../data/client.ts';
+import { type Part, useEverywhere } from '../../data/live.ts';
+import { byText, counted } from '../../data/words.ts';
+import { HealthFilter, pairsOf, Trouble } from '../../parts/checks.tsx';
+import { DatacenterFilter, TextFilter } from '../../parts/controls.tsx';
+import { Status } from '../../parts/marks.tsx';
 import { Page } from '../../parts/page.tsx';
-import { Gaps } from '../../parts/states.tsx';
-import { Table } from '../../parts/table.tsx';
-import { parameter } from '../../shell/address.ts';
+import { Empty, Gaps, NoRows } from '../../parts/states.tsx';
+import { type Column, Table } from '../../parts/table.tsx';
+import { href, parameter, place } from '../../shell/address.ts';
+import { memberState, NodeView, versionOf } from './node.tsx';
+
+const CHECKS = withQuery('/v1/health/state/any', {
+  filter: `Status != passing or CheckID == ${MEMBER_CHECK}`,
+});
+
+interface Row {
+  readonly dc: string;
+  readonly node: CatalogNode;
+  readonly checks: readonly Check[];
+  readonly health: keyof typeof RANK;
+  readonly isServer: boolean;
+  readonly isOld: boolean;
+}
+
+const COLUMNS: readonly Column<Row>[] = [
+  {
+    title: 'Node',
+    width: '1.3fr',
+    cell: (row) => <Status health={row.health}>{row.node.Node}</Status>,
+  },
+  { title: 'Datacenter', width: '80px', cell: (row) => row.dc },
+  { title: 'Address', cell: (row) => <code>{row.node.Address}</code> },
+  {
+    title: 'Agent',
+    width: '112px',
+    wide: true,
+    cell({ checks, isServer }) {
+      const state = memberState(checks);
+      if (state === undefined) return <span class="muted">none</span>;
+      return `${isServer ? 'server' : 'client'}, ${state}`;
+    },
+  },
+  { title: 'Version', width: '64px', wide: true, cell: (row) => versionOf(row.node) },
+  {
+    title: 'Failing check',
+    width: '2fr',
+    wide: true,
+    cell({ checks, health }) {
+      const check = checks.find(({ Status }) => Status !== 'passing' && Status === health);
+      return check && <Trouble check={check} />;
+    },
+  },
+];
 
 export function View() {
-  const parts = useEverywhere<readonly { Node: string }[]>('/v1/catalog/nodes', parameter('dc'));
-  const rows = parts.flatMap(({ dc, value = [] }) => value.map(({ Node }) => ({ dc, Node })));
+  const [name] = place.value.rest;
+  return name ? <NodeView key={name} name={name} /> : <List />;
+}
+
+function rowsOf(
+  { dc, value = [], error }: Part<readonly CatalogNode[]>,
+  checks: readonly Check[] = [],
+  servers: readonly CatalogNode[] = [],
+): readonly Row[] {
+  const byNode = new Map(value.map(({ Node }): [string, Check[]] => [Node, []]));
+  for (const check of checks) byNode.get(check.Node)?.push(check);
+  return value.map((node) => {
+    const own = byNode.get(node.Node) ?? [];
+    const isOld = error !== undefined;
+    const isServer = servers.some(({ Node }) => Node === node.Node);
+    return {
+      dc,
+      node,
+      checks: own,
+      health: isOld ? 'unknown' : healthOfChecks(own),
+      isServer,
+      isOld,
+    };
+  });
+}
+
+function List() {
+  const [only, text = '', health] = ['dc', 'q', 'health'].map(parameter);
+  const parts = useEverywhere<readonly CatalogNode[]>(NODES, only);
+  const checks = useEverywhere<readonly Check[]>(CHECKS, only);
+  const servers = useEverywhere<readonly CatalogNode[]>('/v1/catalog/service/consul', only);
+  const all = useMemo(
+    () =>
+      parts
+        .flatMap((part, at) => rowsOf(part, checks[at]?.value, servers[at]?.value))
+        .sort(
+          (a, b) =>
+            RANK[a.health] - RANK[b.health] ||
+            byText(a.dc, b.dc) ||
+            byText(a.node.Node, b.node.Node),
+        ),
+    [parts, checks, servers],
+  );
+  const matches = matcher(text);
+  const rows = all.filter(
+    ({ node, health: own }) =>
+      (!health || own === health) &&
+      (!text || matches([node.Node, node.Address, ...pairsOf(node.Meta)])),
+  );
   return (
-    <Page title="Nodes" layout="list" tools={<DatacenterFilter />}>
+    <Page
+      title="Nodes"
+      note={all.length > 0 ? counted(rows.length, 'node') : undefined}
+      layout="list"
+      tools={
+        <>
+          <TextFilter label="Filter by name, address or meta" />
+          <DatacenterFilter />
+          <HealthFilter />
+        </>
+      }
+    >
       <Gaps parts={parts} />
       <Table
         label="Nodes"
         rows={rows}
-        rowKey={({ dc, Node }) => `${dc}/${Node}`}
-        columns={[
-          { title: 'Node', cell: (row) => row.Node },
-          { title: 'Datacenter', cell: (row) => row.dc },
-        ]}
+        columns={COLUMNS}
+        rowKey={({ dc, node }) => `${dc} ${node.Node}`}
+        href={({ dc, node }) => href(['nodes', node.Node], { dc })}
+        isOld={(row) => row.isOld}
+        empty={
+          <NoRows parts={parts} all={all.length}>
+            <Empty
+              icon="nodes"
+              title="No nodes"
+              command="mobius agent -data-dir=data -retry-join=SERVER"
+            />
+          </NoRows>
+        }
       />
     </Page>
   );

@@ -1,0 +1,71 @@
+/** Health checks, and other parts that services and nodes have in common. */
+
+import { type Check, RANK, type Texts } from '../data/catalog.ts';
+import { byText } from '../data/words.ts';
+import { ChoiceFilter } from './controls.tsx';
+import { Badge, Status } from './marks.tsx';
+
+interface ChecksProps {
+  readonly checks: readonly Check[];
+  /** Where a check is, if the view does not say. */
+  readonly place?: (check: Check) => string;
+}
+
+export function Checks({ checks, place }: ChecksProps) {
+  const sorted = [...checks].sort(
+    (a, b) => RANK[a.Status] - RANK[b.Status] || byText(a.CheckID, b.CheckID),
+  );
+  if (sorted.length === 0) return <p class="muted">No checks.</p>;
+  return (
+    <ul class="lines">
+      {sorted.map((check) => (
+        <li key={`${place?.(check)} ${check.CheckID}`}>
+          <Status health={check.Status} />
+          <div>
+            <p>
+              {check.Name} <span class="muted">{place?.(check)}</span>
+            </p>
+            {check.Notes && <p class="muted">{check.Notes}</p>}
+            {check.Output && <pre tabIndex={0}>{check.Output.trim()}</pre>}
+          </div>
+          {check.Type && <Badge>{check.Type}</Badge>}
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+/** Why something is sick, in one line. */
+export function Trouble({ check }: { readonly check: Check }) {
+  const text = check.Output.trim() || check.Notes;
+  return (
+    <span title={text}>
+      <span class={check.Status}>{check.Name}</span> <span class="muted">{text.slice(0, 300)}</span>
+    </span>
+  );
+}
+
+export function Tags({ tags }: { readonly tags: readonly string[] | null }) {
+  return (
+    <>
+      {tags?.map((tag) => (
+        <Badge key={tag}>{tag}</Badge>
+      ))}
+    </>
+  );
+}
+
+/** `name=value` for each entry that has a value. */
+export function pairsOf(texts: Texts | null): readonly string[] {
+  return Object.entries(texts ?? {}).flatMap(([name, value]) => (value ? `${name}=${value}` : []));
+}
+
+export function HealthFilter() {
+  const choices = [
+    ['', 'Any health'],
+    ['critical', 'Critical'],
+    ['warning', 'Warning'],
+    ['passing', 'Passing'],
+  ] as const;
+  return <ChoiceFilter label="Health" name="health" choices={choices} />;
+}

@@ -1,0 +1,174 @@
+/** The federation as a drawing, and as a matrix. Each direction is a link to its hops. */
+
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { Icon } from '../../parts/icon.tsx';
+import { Status } from '../../parts/marks.tsx';
+import { hrefWith } from '../../shell/address.ts';
+import { Box, Boxes } from './box.tsx';
+import { type Arrow, arrowOf, ringOf } from './ring.ts';
+import { type Federation, healthOf, type Station, type Way, wayOf } from './status.ts';
+
+/** With more datacenters, a round trip is written only on the arrow under the pointer. */
+const LABELLED_MAX = 4;
+/** The distance of a gateway from the end of its arrow. */
+const GATEWAY_PX = 22;
+
+function useWidth() {
+  const ref = useRef<HTMLDivElement>(null);
+  const [width, setWidth] = useState(0);
+  useLayoutEffect(() => {
+    const observer = new ResizeObserver(() => setWidth(ref.current?.clientWidth ?? 0));
+    if (ref.current) observer.observe(ref.current);
+    return () => observer.disconnect();
+  }, []);
+  return { ref, width };
+}
+
+function WayLink({ way }: { readonly way: Way }) {
+  const { from, to, health, label } = way;
+  return (
+    <a
+      class={`way-label ${health}`}
+      href={hrefWith({ from, to })}
+      aria-label={`${from} to ${to}: ${label}`}
+    >
+      {(health === 'critical' || health === 'warning') && <Icon name={health} />}
+      {label}
+    </a>
+  );
+}
+
+interface MapProps {
+  readonly status: Federation;
+  readonly ways: readonly Way[];
+}
+
+export function Drawing({ status, ways }: MapProps) {
+  const { ref, width } = useWidth();
+  const all = status.Datacenters;
+  const ring = ringOf(all.length, width);
+  const centreOf = (name: string) =>
+    ring.centres[all.findIndex(({ Name }) => Name === name)] ?? { x: 0, y: 0 };
+  const hasGateways = all.some(({ Gateways }) => Gateways.length > 0);
+  const isDense = all.length > LABELLED_MAX;
+  return (
+    <>
+      <div ref={ref} class={`map${isDense ? ' dense' : ''}`} style={{ height: `${ring.height}px` }}>
+        {width > 0 &&
+          all.map((one) => {
+            const { x, y } = centreOf(one.Name);
+            const style = {
+              left: `${x}px`,
+              top: `${y}px`,
+              width: `${ring.box.width}px`,
+              height: `${ring.box.height}px`,
+            };
+            return (
+              <div key={one.Name} class="placed" style={style}>
+                {ring.form === 'full' ? (
+                  <Box one={one} status={status} ways={ways} />
+                ) : (
+                  <div class={`box small is-${healthOf(one)}`} title={one.Name}>
+                    <Status health={healthOf(one)}>{one.Name}</Status>
+                  </div>
+                )}
+              </div>
+            );
+          })}
+        {width > 0 &&
+          ways.map((way) => {
+            const arrow = arrowOf(ring, centreOf(way.from), centreOf(way.to));
+            // Labels of a pair, and of two pairs that cross, must not meet.
+            const { x, y } = arrow.at(
+              Math.abs(Math.sin((arrow.degrees * Math.PI) / 180)) < 0.1 ? 0.5 : 0.33,
+            );
+            return (
+              <div key={`${way.from} ${way.to}`} class={`way is-${way.health}`}>
+                <Line way={way} arrow={arrow} hasGateways={hasGateways && !isDense} />
+                <span class="placed" style={{ left: `${x}px`, top: `${y}px` }}>
+                  <WayLink way={way} />
+                </span>
+              </div>
+            );
+          })}
+      </div>
+      {width > 0 && ring.form === 'compact' && <Boxes status={status} ways={ways} />}
+    </>
+  );
+}
+
+interface LineProps {
+  readonly way: Way;
+  readonly arrow: Arrow;
+  readonly hasGateways: boolean;
+}
+
+/** It is drawn along the x axis, and then turned. Each new answer sends a dot along it. */
+function Line({ way, arrow, hasGateways }: LineProps) {
+  const { length, degrees } = arrow;
+  const start = arrow.at(0);
+  const stations: Record<Station, number> = {
+    caller: 4,
+    exit: GATEWAY_PX / 2,
+    network: length * 0.68,
+    entry: length - GATEWAY_PX,
+    callee: length - 6,
+  };
+  const cut = way.health === 'critical' && way.broken ? stations[way.broken.at] : undefined;
+  return (
+    <svg aria-hidden="true">
+      <g transform={`translate(${start.x} ${start.y}) rotate(${degrees})`}>
+        <path class="reach" d={`M0 0H${length}`} />
+        <path class="line" d={`M0 0H${cut ?? length}`} />
+        {way.health === 'passing' && (
+          <path key={way.link?.LastSuccess} class="pulse" d={`M0 0H${length}`} pathLength={100} />
+        )}
+        {cut !== undefined && <path class="line beyond" d={`M${cut} 0H${length}`} />}
+        <path class="head" d={`M${length - 6} -4.5l6 4.5-6 4.5`} />
+        {hasGateways &&
+          [stations.exit, stations.entry].map((x) => <circle key={x} class="stop" cx={x} r={3} />)}
+        {cut !== undefined && (
+          <g class="cross" transform={`translate(${cut} 0) rotate(${-degrees})`}>
+            <circle r={8} />
+            <path d="M-3-3l6 6m0-6-6 6" />
+          </g>
+        )}
+      </g>
+    </svg>
+  );
+}
+
+export function Matrix({ status, ways }: MapProps) {
+  const all = status.Datacenters;
+  return (
+    <>
+      <div class="matrix">
+        <table aria-label="Round trips from the datacenter of the row to that of the column">
+          <thead>
+            <tr>
+              <th scope="col">From \ to</th>
+              {all.map(({ Name }) => (
+                <th key={Name} scope="col">
+                  {Name}
+                </th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {all.map((from) => (
+              <tr key={from.Name}>
+                <th scope="row">
+                  <Status health={healthOf(from)}>{from.Name}</Status>
+                </th>
+                {all.map((to) => (
+                  <td key={to.Name}>{to !== from && <WayLink way={wayOf(from, to)} />}</td>
+                ))}
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+      <Boxes status={status} ways={ways} />
+    </>
+  );
+}

@@ -1,0 +1,148 @@
+/** The JSON of `/v1/federation/status`, and what the drawing concludes from it. */
+
+export type Verdict = 'passing' | 'warning' | 'critical';
+
+export interface Fault {
+  readonly ID: string;
+  readonly Hop: string;
+  readonly Datacenter: string;
+  readonly Cause: string;
+  readonly Remedy: string;
+}
+
+export interface Finding {
+  readonly Health: Verdict;
+  readonly Since?: string;
+  readonly Fault?: Fault;
+}
+
+export interface Link extends Finding {
+  readonly To: string;
+  readonly State: string;
+  readonly Node: string;
+  readonly Server?: string;
+  readonly Via?: string;
+  readonly RoundTripMs: number | null;
+  readonly LastSuccess?: string;
+}
+
+export interface Gateway extends Finding {
+  readonly ID: string;
+  readonly Node: string;
+  readonly Address: string;
+  readonly WANAddress: string;
+}
+
+export interface Copy extends Finding {
+  readonly Kind: string;
+  readonly State: string;
+  readonly LagMs: number;
+}
+
+export interface Certificate extends Finding {
+  readonly Kind: string;
+  readonly Node: string;
+  readonly NotAfter: string;
+}
+
+export interface Datacenter {
+  readonly Name: string;
+  readonly Report: 'current' | 'old' | 'missing' | 'unsupported';
+  readonly ReportedAt?: string;
+  readonly Leader: string;
+  readonly Servers: readonly { readonly Node: string; readonly Status: string }[];
+  readonly Gateways: readonly Gateway[];
+  readonly Links: readonly Link[];
+  readonly Copies: readonly Copy[];
+  readonly Certificates: readonly Certificate[];
+  readonly Findings: readonly Finding[];
+}
+
+export interface Federation {
+  readonly Healthy: boolean;
+  readonly Summary: string;
+  readonly Datacenter: string;
+  readonly Primary: string;
+  readonly Findings: readonly Finding[];
+  readonly Datacenters: readonly Datacenter[];
+}
+
+/** The stations of a call from one datacenter to another, in their order. */
+export const STATIONS = ['caller', 'exit', 'network', 'entry', 'callee'] as const;
+export type Station = (typeof STATIONS)[number];
+
+/** One direction between two datacenters. */
+export interface Way {
+  readonly from: string;
+  readonly to: string;
+  /** `unknown`: `from` does not report, or has had no answer yet. */
+  readonly health: Verdict | 'unknown';
+  /** `0.8 ms`, `down`, … */
+  readonly label: string;
+  /** Absent unless `from` reports now. */
+  readonly link: Link | undefined;
+  readonly broken: { readonly at: Station; readonly finding: Finding } | undefined;
+}
+
+export function wayOf(from: Datacenter, to: Datacenter): Way {
+  const link = from.Report === 'current' ? from.Links.find(({ To }) => To === to.Name) : undefined;
+  const ends = { from: from.Name, to: to.Name, link };
+  // The leader notices a dead gateway before the link does.
+  const exit = lastGatewayDown(from);
+  const entry = lastGatewayDown(to);
+  if (link !== undefined && (exit ?? entry) !== undefined) {
+    const broken = { at: exit ? 'exit' : 'entry', finding: exit ?? entry ?? link } as const;
+    return { ...ends, health: 'critical', label: 'down', broken };
+  }
+  const broken = link?.Fault && { at: stationOf(link.Fault, from.Name), finding: link };
+  if (link === undefined) return { ...ends, health: 'unknown', label: 'no report', broken };
+  if (link.State === 'down') return { ...ends, health: 'critical', label: 'down', broken };
+  if (link.State === 'unknown') return { ...ends, health: 'unknown', label: 'waiting', broken };
+  const label = link.State === 'up' ? roundTrip(link.RoundTripMs) : link.State;
+  return { ...ends, health: link.Health, label, broken };
+}
+
+function lastGatewayDown({ Report, Gateways }: Datacenter): Gateway | undefined {
+  return Report === 'current' ? Gateways.find(({ Health }) => Health === 'critical') : undefined;
+}
+
+export function waysOf({ Datacenters: all }: Federation): readonly Way[] {
+  return all.flatMap((from) => all.filter((to) => to !== from).map((to) => wayOf(from, to)));
+}
+
+export function stationOf({ ID, Hop, Datacenter }: Fault, from: string): Station {
+  const isLocal = Datacenter === from;
+  if (ID.startsWith('gateway.') || Hop === 'gateway' || ID === 'tcp.refused') {
+    return isLocal ? 'exit' : 'entry';
+  }
+  if (['resolve', 'tcp', 'large-packet'].includes(Hop)) return 'network';
+  if (Hop === 'address') return isLocal ? 'caller' : 'entry';
+  return isLocal ? 'caller' : 'callee';
+}
+
+export function roundTrip(ms: number | null): string {
+  return ms === null ? 'up' : `${ms.toFixed(ms < 10 ? 1 : 0)} ms`;
+}
+
+/** Only what is wrong inside the datacenter; its links have their own arrows. */
+export function healthOf(one: Datacenter): Verdict | 'unknown' {
+  if (one.Report !== 'current') {
+    const isCut = one.Findings.some(({ Health }) => Health === 'critical');
+    return isCut ? 'critical' : 'unknown';
+  }
+  return worst([...one.Gateways, ...one.Copies, ...one.Certificates, ...one.Findings]);
+}
+
+export function worst(findings: readonly Finding[]): Verdict {
+  const has = (health: Verdict): boolean => findings.some(({ Health }) => Health === health);
+  return has('critical') ? 'critical' : has('warning') ? 'warning' : 'passing';
+}
+
+/** The direction that `explain` should walk for a finding, if there is one. */
+export function wayFor({ Fault: fault }: Finding, ways: readonly Way[]): Way | undefined {
+  const broken = ways.filter((way) => way.broken !== undefined);
+  return (
+    broken.find((way) => way.broken?.finding.Fault?.Cause === fault?.Cause) ??
+    broken.find(({ from, to }) => [from, to].includes(fault?.Datacenter ?? ''))
+  );
+}

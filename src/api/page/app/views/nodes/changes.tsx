@@ -1,0 +1,98 @@
+/** The changes that can be made to a node. Each is shown first. */
+
+import { call, withQuery } from '../../data/client.ts';
+import { settings } from '../../data/settings.ts';
+import { commandLine, counted, quoted } from '../../data/words.ts';
+import { proposeChange } from '../../parts/dialog.tsx';
+import { Notice } from '../../parts/states.tsx';
+import { go, href } from '../../shell/address.ts';
+
+export function switchMaintenance(name: string, to: 'on' | 'off'): void {
+  const isOn = to === 'on';
+  void proposeChange({
+    title: `${isOn ? 'Begin' : 'End'} maintenance of ${name}`,
+    shown: (
+      <p>
+        {isOn
+          ? 'All its services become critical, and leave the answers of DNS and the mesh. They keep running.'
+          : 'Its services return to the answers of DNS and the mesh, if their checks pass.'}
+      </p>
+    ),
+    command: commandLine('maint', isOn ? '-enable' : '-disable'),
+    verb: isOn ? 'Begin' : 'End',
+    danger: isOn,
+    run: () => call('PUT', `/v1/agent/maintenance?enable=${isOn}`),
+    done: `Maintenance has ${isOn ? 'begun' : 'ended'}.`,
+  });
+}
+
+export function forceLeave(name: string): void {
+  void proposeChange({
+    title: `Force ${name} out`,
+    shown: (
+      <p>
+        The other agents stop trying to reach it, and it leaves the catalog with its services. If it
+        starts again, it joins as before.
+      </p>
+    ),
+    command: commandLine('force-leave', name.startsWith('-') && '--', name),
+    verb: 'Force out',
+    danger: true,
+    run: () => call('PUT', `/v1/agent/force-leave/${encodeURIComponent(name)}`),
+    done: `${name} is forced out.`,
+  });
+}
+
+interface Registered {
+  readonly name: string;
+  readonly dc: string;
+  readonly state: 'alive' | 'failed' | undefined;
+  readonly services: number;
+}
+
+export function deregister({ name, dc, state, services }: Registered): void {
+  const json = { Datacenter: dc, Node: name };
+  void proposeChange({
+    title: `Deregister ${name}`,
+    shown: (
+      <>
+        <p>
+          The node leaves the catalog of {dc}, with {counted(services, 'service')}, its checks and
+          its sessions.
+        </p>
+        {state !== undefined && (
+          <Notice tone="warning">
+            {state === 'alive'
+              ? 'Its agent is alive, and will register it again. To remove it for good, run "mobius leave" there.'
+              : 'Gossip still knows its agent, so the leader will register it again. To remove it for good, force it out.'}
+          </Notice>
+        )}
+      </>
+    ),
+    command: curlLine('/v1/catalog/deregister', json),
+    verb: 'Deregister',
+    danger: true,
+    run: () => call('PUT', '/v1/catalog/deregister', { json }),
+    done: `${name} is deregistered.`,
+  }).then((isMade) => isMade && go(href(['nodes'])));
+}
+
+export function endSession(id: string, behavior: string, dc: string): void {
+  const path = withQuery(`/v1/session/destroy/${id}`, { dc });
+  void proposeChange({
+    title: 'End the session',
+    shown: <p>The keys that it has locked are {behavior === 'delete' ? 'deleted' : 'released'}.</p>,
+    command: curlLine(path),
+    verb: 'End the session',
+    danger: true,
+    run: () => call('PUT', path),
+    done: 'The session has ended.',
+  });
+}
+
+/** For the writes that have no command of their own. */
+function curlLine(path: string, json?: unknown): string {
+  const header = settings.acls ? ' -H "X-Consul-Token: $CONSUL_HTTP_TOKEN"' : '';
+  const body = json === undefined ? '' : ` -d ${quoted(JSON.stringify(json))}`;
+  return `curl -X PUT${header}${body} ${quoted(location.origin + path)}`;
+}

@@ -1,0 +1,221 @@
+/** Callers and upstreams of a service in all datacenters, each with the intention that decides. */
+
+import type { ComponentChildren } from 'preact';
+import {
+  healthOfChecks,
+  healthOfSummary,
+  type Instance,
+  type ServiceSummary,
+} from '../../data/catalog.ts';
+import { withQuery } from '../../data/client.ts';
+import { type Part, useEverywhere, useLive } from '../../data/live.ts';
+import { settings } from '../../data/settings.ts';
+import { byText } from '../../data/words.ts';
+import { type Health, Status } from '../../parts/marks.tsx';
+import { Section } from '../../parts/page.tsx';
+import { href } from '../../shell/address.ts';
+
+/** The height of a neighbour with the gap below it, as in the styles. */
+const STEP_PX = 60;
+/** Each upstream costs a watch. */
+const SHOWN_MAX = 30;
+
+interface Neighbours {
+  readonly Upstreams: readonly ServiceSummary[] | null;
+  readonly Downstreams: readonly ServiceSummary[] | null;
+}
+
+interface Intention {
+  readonly SourceName: string;
+  readonly DestinationName: string;
+  readonly Action?: string;
+}
+
+interface Decision {
+  readonly health: Health;
+  readonly text: string;
+}
+
+interface Neighbour {
+  readonly name: string;
+  readonly dc: string;
+  /** Absent if no list of its datacenter has it. */
+  readonly summary?: ServiceSummary;
+}
+
+interface TopologyProps {
+  readonly name: string;
+  readonly kind: string;
+  readonly health: Health;
+  /** The datacenters in which the service has instances. */
+  readonly dcs: readonly string[];
+  readonly proxies: readonly Part<readonly Instance[]>[];
+}
+
+/** The intentions that name a service at one end, the one with the highest precedence first. */
+function useIntentions(by: 'source' | 'destination', name: string) {
+  const path = withQuery('/v1/connect/intentions/match', { by, name });
+  const { value } = useLive<Readonly<Record<string, readonly Intention[] | null>>>(path);
+  return value && (value[name] ?? []);
+}
+
+function decisionOf(
+  all: readonly Intention[] | undefined,
+  source: string,
+  destination: string,
+): Decision {
+  if (all === undefined) return { health: 'unknown', text: 'intention not known' };
+  const found = all.find(
+    (one) =>
+      [source, '*'].includes(one.SourceName) && [destination, '*'].includes(one.DestinationName),
+  );
+  const by = found ? `by ${found.SourceName} → ${found.DestinationName}` : 'by default';
+  const action = found ? found.Action : settings.defaultPolicy;
+  if (!action) return { health: 'warning', text: `some requests, ${by}` };
+  return action === 'allow'
+    ? { health: 'passing', text: `allowed ${by}` }
+    : { health: 'critical', text: `denied ${by}` };
+}
+
+function distinct(all: readonly Neighbour[]): readonly Neighbour[] {
+  const byName = new Map(all.map((one) => [`${one.name} ${one.dc}`, one]));
+  return [...byName].sort(([a], [b]) => byText(a, b)).map(([, one]) => one);
+}
+
+export function Topology({ name, kind, health, dcs, proxies }: TopologyProps) {
+  const escaped = encodeURIComponent(name);
+  const isGateway = kind === 'ingress-gateway' || kind === 'terminating-gateway';
+  const parts = useEverywhere<Neighbours>(
+    kind === '' ? `/v1/internal/ui/service-topology/${escaped}?kind=` : undefined,
+  );
+  const linked = useEverywhere<readonly ServiceSummary[] | null>(
+    isGateway ? `/v1/internal/ui/gateway-services-nodes/${escaped}` : undefined,
+  );
+  const inbound = useIntentions('destination', name);
+  const outbound = useIntentions('source', name);
+  const listed = (dc: string, list: readonly ServiceSummary[] | null | undefined) =>
+    (list ?? []).map((summary) => ({ name: summary.Name, dc, summary }));
+  // The topology of a datacenter ignores in which datacenter an upstream is; the proxies say it.
+  const declared = proxies.flatMap(({ dc, value = [] }) =>
+    value
+      .flatMap(({ Service }) => Service.Proxy?.Upstreams ?? [])
+      .filter((one) => one.DestinationType !== 'prepared_query')
+      .map((one) => ({ name: one.DestinationName, dc: one.Datacenter || dc, from: dc })),
+  );
+  const routed = parts
+    .filter(({ dc }) => proxies.some((part) => part.dc === dc))
+    .flatMap(({ dc, value }) => listed(dc, value?.Upstreams))
+    .filter((one) => !declared.some(({ name, from }) => name === one.name && from === one.dc));
+  const callers = distinct(parts.flatMap(({ dc, value }) => listed(dc, value?.Downstreams)));
+  const upstreams = distinct([
+    ...declared,
+    ...routed,
+    ...linked.flatMap(({ dc, value }) => listed(dc, value)),
+  ]);
+  if (callers.length + upstreams.length === 0) return null;
+  const left = callers
+    .slice(0, SHOWN_MAX)
+    .map((one) => ({ one, decision: decisionOf(inbound, one.name, name) }));
+  const right = upstreams.slice(0, SHOWN_MAX).map((one) => ({
+    one,
+    // A terminating gateway calls for others, so no intention names it.
+    decision: kind === 'terminating-gateway' ? LINKED : decisionOf(outbound, name, one.name),
+  }));
+  const hidden = callers.length + upstreams.length - left.length - right.length;
+  const rows = Math.max(left.length, right.length);
+  return (
+    <Section
+      title="Callers and upstreams"
+      note={hidden > 0 ? `${hidden} more are not drawn` : undefined}
+    >
+      <div class="topology">
+        <Side label="Callers" none="No callers" edges={left} />
+        <Curves edges={left} rows={rows} side="in" />
+        <div class="neighbour self">
+          <Status health={health}>{name}</Status>
+          <small class="muted cut">{dcs.join(', ') || 'no instances'}</small>
+        </div>
+        <Curves edges={right} rows={rows} side="out" />
+        <Side label="Upstreams" none="No upstreams" edges={right} />
+      </div>
+    </Section>
+  );
+}
+
+const LINKED: Decision = { health: 'passing', text: 'linked to this gateway' };
+
+type Edges = readonly { readonly one: Neighbour; readonly decision: Decision }[];
+
+function Side({
+  label,
+  none,
+  edges,
+}: {
+  readonly label: string;
+  readonly none: string;
+  readonly edges: Edges;
+}) {
+  if (edges.length === 0) return <p class="muted nobody">{none}</p>;
+  return (
+    <ul aria-label={label}>
+      {edges.map(({ one, decision }) => (
+        <li key={`${one.name} ${one.dc}`}>
+          <Card one={one}>
+            <small class={`cut ${decision.health === 'passing' ? 'muted' : decision.health}`}>
+              {decision.text}
+            </small>
+          </Card>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+function Card({
+  one: { name, dc, summary },
+  children,
+}: {
+  readonly one: Neighbour;
+  readonly children: ComponentChildren;
+}) {
+  const path = withQuery(`/v1/health/service/${encodeURIComponent(name)}`, { dc });
+  const { value, error } = useLive<readonly Instance[]>(summary ? undefined : path);
+  const read =
+    value?.length && !error ? healthOfChecks(value.flatMap(({ Checks }) => Checks)) : 'unknown';
+  return (
+    <a class="neighbour" href={href(['services', name])}>
+      <span class="neighbour-name">
+        <Status health={summary ? healthOfSummary(summary) : read}>{name}</Status>
+        <small class="muted">{dc}</small>
+      </span>
+      {children}
+    </a>
+  );
+}
+
+function Curves({
+  edges,
+  rows,
+  side,
+}: {
+  readonly edges: Edges;
+  readonly rows: number;
+  readonly side: 'in' | 'out';
+}) {
+  const height = rows * STEP_PX;
+  const middle = height / 2;
+  return (
+    <svg class="curves" width="72" height={height} aria-hidden="true">
+      {edges.map(({ one, decision }, at) => {
+        const y = middle + (at - (edges.length - 1) / 2) * STEP_PX;
+        const [from, to] = side === 'in' ? [y, middle] : [middle, y];
+        return (
+          <g key={`${one.name} ${one.dc}`} class={`curve-${decision.health}`}>
+            <path d={`M0 ${from}C36 ${from} 30 ${to} 68 ${to}`} />
+            <path class="tip" d={`M63 ${to - 4}l5 4-5 4`} />
+          </g>
+        );
+      })}
+    </svg>
+  );
+}
