@@ -215,9 +215,12 @@ const GROUPS: readonly CommandGroup[] = [
         onSignals(interrupted);
         process.on('exit', ended);
       };
+      const { onTypedLine } = await import('./cli/typed-lines.ts');
+      const onLine = (typed: (line: string) => void): void =>
+        void onTypedLine(process, world.programs, typed);
       // The demo starts its servers from the same file.
       const script = process.argv[1] ?? '';
-      return [demoCommand({ world, script, program, temporary: tmpdir(), watch })];
+      return [demoCommand({ world, script, program, temporary: tmpdir(), watch, onLine })];
     },
   },
 ];

@@ -1,7 +1,7 @@
 /** Binds the demo machine to files, child processes, the agents' API and the terminal. */
 
 import { type ActorRefFrom, createActor, type InspectionEvent } from 'xstate';
-import { type DemoEnding, type DemoEvent, demoMachine } from '../../machines/demo/demo.ts';
+import { type DemoEnding, demoMachine } from '../../machines/demo/demo.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import {
   type Check,
@@ -12,13 +12,12 @@ import {
 } from '../../src/federation/demo/checks.ts';
 import type { DemoFiles } from '../../src/federation/demo/files.ts';
 import { LogFiles } from '../../src/federation/demo/log-files.ts';
-import { type DemoPlan, demoService } from '../../src/federation/demo/plan.ts';
+import type { DemoPlan } from '../../src/federation/demo/plan.ts';
 import { Children, type ChildSpec } from '../../src/federation/demo/processes.ts';
-import { HttpClient } from '../../src/wire/http/client.ts';
 import type { World } from '../../src/world/world.ts';
+import { Checker } from './checker.ts';
+import { DemoServices } from './services.ts';
 
-const CHECK_INTERVAL_MS = 100;
-const CHECK_TIMEOUT_MS = 5_000;
 const CONVERGE_TIMEOUT_MS = 120_000;
 
 /** Receives the progress of the demo, to show it to the user. */
@@ -27,6 +26,7 @@ export interface DemoReporter {
   check(check: Check, outcome: CheckOutcome): void;
   milestone(milestone: Milestone): void;
   verified(pids: ReadonlyMap<string, number>): void;
+  gateway(id: string, state: 'stopped' | 'started'): void;
 }
 
 export interface DemoDeps {
@@ -45,6 +45,8 @@ export interface RunningDemo {
   /** Resolves when all processes have stopped and the cleanup is done. */
   readonly ended: Promise<DemoEnding>;
   interrupt(): void;
+  /** Stops a gateway, or starts it again. Has no effect before the federation stands. */
+  switchGateway(id: string): void;
   /** Kills the child processes at once; for use when this process exits. */
   kill(): void;
 }
@@ -61,7 +63,14 @@ export function startDemo(deps: DemoDeps): RunningDemo {
       line: (text) => logs.append(process.id, text),
       exited: (text) => actor.send({ type: 'child.exited', id: process.id, text }),
     });
-  const checker = new Checker(deps, checks, (event) => actor.send(event), start);
+  const services = new DemoServices();
+  const checker = new Checker({
+    ...{ clock: deps.world.clock, plan: deps.plan, checks },
+    send: (event) => actor.send(event),
+    asked: (check, outcome) => deps.reporter.check(check, outcome),
+    filled: (dc) => deps.plan.sidecars.filter((one) => one.dc === dc).forEach(start),
+  });
+  const gateways = gatewaySwitch(deps, children, start);
   const actor: ActorRefFrom<typeof demoMachine> = createActor(
     demoMachine.provide({
       actions: {
@@ -74,16 +83,23 @@ export function startDemo(deps: DemoDeps): RunningDemo {
         },
         startProcesses: () => {
           startAll(deps, start);
-          queueMicrotask(() => actor.send({ type: 'started' }));
+          services.open(deps.world, deps.plan).then(
+            () => actor.send({ type: 'started' }),
+            (error) => actor.send({ type: 'failed', text: textOf(error) }),
+          );
         },
-        beginChecking: () => checker.begin(),
+        beginChecking: () => checker.goOn([]),
         stopChecking: () => checker.end(),
         announceVerified: () => {
           announce(milestonesOf(checks));
           deps.reporter.verified(children.pids());
         },
+        stopGateway: (_, { id }) => gateways.stop(id),
+        startGateway: (_, { id }) => gateways.start(id),
         stopProcesses: () => {
-          void cleanUp(deps, children, logs).then(() => actor.send({ type: 'stopped' }));
+          void cleanUp(deps, children, [services, logs]).then(() =>
+            actor.send({ type: 'stopped' }),
+          );
         },
       },
     }),
@@ -97,7 +113,10 @@ export function startDemo(deps: DemoDeps): RunningDemo {
   );
   const ended = new Promise<DemoEnding>((resolve, reject) => {
     actor.subscribe({
-      next: ({ context }) => announce(context.reached),
+      next: (snapshot) => {
+        announce(snapshot.context.reached);
+        if (snapshot.matches('converging')) checker.goOn(snapshot.context.reached);
+      },
       complete: () => resolve(actor.getSnapshot().output ?? { kind: 'interrupted' }),
       error: reject,
     });
@@ -106,7 +125,33 @@ export function startDemo(deps: DemoDeps): RunningDemo {
   return {
     ended,
     interrupt: () => actor.send({ type: 'interrupted' }),
+    switchGateway: (id) => actor.send({ type: 'gateway.switched', id }),
     kill: () => children.kill(),
+  };
+}
+
+/** Stops and starts gateways in the order of the calls, because a new one needs the old ports. */
+function gatewaySwitch(
+  { plan, reporter }: DemoDeps,
+  children: Children,
+  start: (process: DemoProcess) => void,
+) {
+  // Killed as in a crash, it stays registered. An Envoy would outlive its killed parent.
+  const signal = plan.settings.envoy === undefined ? 'SIGKILL' : 'SIGTERM';
+  let last = Promise.resolve();
+  return {
+    stop(id: string): void {
+      last = last.then(async () => {
+        await children.stopOne(id, signal);
+        reporter.gateway(id, 'stopped');
+      });
+    },
+    start(id: string): void {
+      last = last.then(() => {
+        plan.gateways.filter((one) => one.id === id).forEach(start);
+        reporter.gateway(id, 'started');
+      });
+    },
   };
 }
 
@@ -114,12 +159,12 @@ export function startDemo(deps: DemoDeps): RunningDemo {
 async function cleanUp(
   { reporter, files }: DemoDeps,
   children: Children,
-  logs: LogFiles,
+  opened: readonly { close(): Promise<void> }[],
 ): Promise<void> {
   reporter.phase('stopping');
   try {
     await children.stop();
-    await logs.close();
+    for (const one of opened) await one.close();
     await files.end();
   } catch (error) {
     reporter.phase(`clean-up: ${textOf(error)}`);
@@ -143,98 +188,4 @@ function startAll({ plan, reporter }: DemoDeps, start: (process: DemoProcess) =>
       plan.datacenters.join(', '),
   );
   for (const { id, args } of [...plan.servers, ...plan.gateways]) start({ id, args });
-}
-
-/** Runs the checks that do not pass yet, each again after a pause, until stopped. */
-class Checker {
-  readonly #deps: DemoDeps;
-  readonly #checks: readonly Check[];
-  readonly #send: (event: DemoEvent) => void;
-  readonly #start: (process: DemoProcess) => void;
-  readonly #clients = new Map<string, HttpClient>();
-  #active = false;
-
-  constructor(
-    deps: DemoDeps,
-    checks: readonly Check[],
-    send: (event: DemoEvent) => void,
-    start: (process: DemoProcess) => void,
-  ) {
-    this.#deps = deps;
-    this.#checks = checks;
-    this.#send = send;
-    this.#start = start;
-  }
-
-  begin(): void {
-    this.#active = true;
-    for (const check of this.#checks) this.#ask(check);
-    for (const dc of this.#deps.plan.datacenters) this.#register(dc);
-  }
-
-  end(): void {
-    this.#active = false;
-    for (const client of this.#clients.values()) client.close();
-  }
-
-  #ask(check: Check): void {
-    check
-      .ask((base, path) => this.#json(base, path))
-      .catch((error): CheckOutcome => ({ holds: false, why: textOf(error) }))
-      .then((outcome) => {
-        if (!this.#active) return;
-        this.#deps.reporter.check(check, outcome);
-        if (!outcome.holds) this.#again(() => this.#ask(check));
-        this.#send({ type: 'check.asked', id: check.id, outcome });
-      })
-      .catch((error) => this.#send({ type: 'failed', text: textOf(error) }));
-  }
-
-  /**
-   * Registers the datacenter's example service at its first server, as a user would, and then
-   * starts its Envoy.
-   */
-  #register(dc: string): void {
-    const { plan } = this.#deps;
-    const server = plan.servers.find((candidate) => candidate.dc === dc);
-    if (server === undefined || !this.#active) return;
-    const body = JSON.stringify(demoService(plan, server));
-    this.#client(server.http)
-      .expectOk({
-        method: 'PUT',
-        path: '/v1/agent/service/register',
-        body,
-        timeoutMs: CHECK_TIMEOUT_MS,
-      })
-      .then(
-        () => {
-          const sidecar = plan.sidecars.find((candidate) => candidate.dc === dc);
-          if (sidecar !== undefined && this.#active) this.#start(sidecar);
-        },
-        () => this.#again(() => this.#register(dc)),
-      );
-  }
-
-  #again(work: () => void): void {
-    this.#deps.world.clock.setTimeout(() => {
-      if (this.#active) work();
-    }, CHECK_INTERVAL_MS);
-  }
-
-  async #json(base: string, path: string): Promise<unknown> {
-    const answer = await this.#client(base).expectOk({
-      method: 'GET',
-      path,
-      timeoutMs: CHECK_TIMEOUT_MS,
-    });
-    return JSON.parse(answer.body.toString('utf8'));
-  }
-
-  #client(base: string): HttpClient {
-    const existing = this.#clients.get(base);
-    if (existing !== undefined) return existing;
-    const client = new HttpClient({ url: base });
-    this.#clients.set(base, client);
-    return client;
-  }
 }

@@ -1,6 +1,9 @@
 // The demo as a new user runs it: it works, ends, leaves nothing behind, and explains errors.
 
-import { readdirSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
   figure,
@@ -10,10 +13,21 @@ import {
   type Program,
   processesNaming,
   runProgram,
+  startCommand,
   startProgram,
   temporaryFolder,
   until,
 } from './program.ts';
+
+const ERROR_LEVEL = 50;
+const BUNDLE = fileURLToPath(new URL('../../dist/main.js', import.meta.url));
+/** Starts a command in a network of its own whose only address is 127.0.0.1, as on macOS. */
+const ONE_ADDRESS = [
+  ...['-rn', 'sh', '-c'],
+  'ip link set lo up && ip addr add 127.0.0.1/32 dev lo && ip addr del 127.0.0.1/8 dev lo && exec "$@"',
+  '--',
+];
+const hasNamespaces = spawnSync('unshare', [...ONE_ADDRESS, 'true']).status === 0;
 
 let temporary = temporaryFolder();
 let demo: Program | undefined;
@@ -68,10 +82,21 @@ async function standing(): Promise<{ readonly demo: Program; readonly pids: Even
 describe('the demo ends by itself', () => {
   test('with two datacenters', async () => {
     const { code, lines } = await runProgram(args('--once'), temporary.path);
+    expect(lines[0]).toBe(`The federation, live: http://${NETWORK}.1.1:8500/ui/`);
+    expect(lines.join('\n')).toContain('✓ hello-dc1 calls hello-dc2');
     expect(lines.join('\n')).toContain('the federation stands');
     expect(code).toBe(0);
     expectNothingLeft();
     figure(`demo --once, 2 datacenters with 1 server each: ${lines.at(-1)?.trim()}`);
+  });
+
+  test.skipIf(!hasNamespaces)('where 127.0.0.1 is the only address', async () => {
+    const command = [...ONE_ADDRESS, process.execPath, BUNDLE, 'demo', '--once'];
+    demo = startCommand('unshare', command, { ...process.env, TMPDIR: temporary.path });
+    expect((await demo.ended).code, demo.lines.join('\n')).toBe(0);
+    expect(demo.lines[0]).toContain('http://127.0.0.1:');
+    expect(demo.lines.join('\n')).toContain('✓ hello-dc2 calls hello-dc1');
+    expectNothingLeft();
   });
 
   test('with three datacenters of three servers, and complete data on all of them', async () => {
@@ -97,6 +122,37 @@ describe('the demo ends by itself', () => {
     const stands = seen.find(({ event }) => event === 'verified')?.ms;
     figure(`demo --once, 3 datacenters with 3 servers each stand after ${stands} ms`);
   });
+});
+
+test('the demo starts without an error in its logs, and a typed number stops and starts a gateway', async () => {
+  const typed = join(temporary.path, 'typed');
+  spawnSync('mkfifo', [typed]);
+  // Opened for writing too, so that the input does not end after the first line.
+  const command = ['-c', 'exec "$@" <>"$0"', typed, process.execPath, BUNDLE, ...args('--json')];
+  demo = startCommand('sh', command, { ...process.env, TMPDIR: temporary.path });
+  const { lines } = demo;
+  await until('the demo stands', 120_000, () => lines.some((line) => line.includes('"verified"')));
+  const logs = readdirSync(temporary.path, { recursive: true, encoding: 'utf8' })
+    .filter((file) => /^[^/]+\/[^/]+\.log$/.test(file))
+    .map((file) => readFileSync(join(temporary.path, file), 'utf8'));
+  expect(logs).toHaveLength(6);
+  const logged = logs.join('').match(/^\{"level":\d+.*/gm) ?? [];
+  expect(logged.length).toBeGreaterThan(20);
+  expect(logged.filter((line) => JSON.parse(line).level >= ERROR_LEVEL)).toEqual([]);
+  const answers = (url: string) =>
+    fetch(url).then(
+      ({ ok }) => ok,
+      () => false,
+    );
+  expect(await answers(`http://${NETWORK}.1.1:8500/ui/`)).toBe(true);
+  expect(await answers(`http://${NETWORK}.1.1:8599`)).toBe(true);
+  const calls = () => answers(`http://${NETWORK}.1.50:9191`);
+  expect(await calls()).toBe(true);
+  writeFileSync(typed, '2\n');
+  await until('the gateway has stopped', 30_000, () => events(lines).at(-1)?.event === 'gateway');
+  expect(await calls()).toBe(false);
+  writeFileSync(typed, '2\n');
+  await until('calls pass again', 90_000, calls);
 });
 
 describe('the demo is stopped', () => {

@@ -11,7 +11,9 @@ const GATEWAY_HOST = 100;
 const GATEWAY_LAN_PORT = 8443;
 const GATEWAY_WAN_PORT = 8444;
 const HTTP_PORT = 8500;
-const OPEN_TO_ALL: readonly number[] = [HTTP_PORT, GATEWAY_LAN_PORT];
+const SIDECAR_PORT = 21_000;
+/** Also the port of the services, and that of a sidecar's upstream. */
+const OPEN_TO_ALL: readonly number[] = [HTTP_PORT, GATEWAY_LAN_PORT, SIDECAR_PORT, 8080, 9191];
 const TCP = 6;
 const UDP = 17;
 
@@ -129,7 +131,7 @@ describe.skipIf(!python || !root)('packets on the loopback device', () => {
       expect(crossing.filter(({ protocol }) => protocol !== TCP).map(text)).toEqual([]);
 
       // Detects processes that do not use their own address as source. Clients of an agent's API
-      // may have any address, and so do an agent's own checks of a gateway.
+      // may have any address, and so do an agent's own checks, and sidecars.
       const strangers = flows.filter(
         ({ from, to }) => (from.datacenter === 0) !== (to.datacenter === 0),
       );
@@ -153,6 +155,10 @@ describe.skipIf(!python || !root)('packets on the loopback device', () => {
       const inside = flows.filter(({ from, to }) => from.datacenter === to.datacenter);
       expect(inside.some(({ protocol }) => protocol === UDP) || servers === 1).toBe(true);
       expect(inside.some(({ to }) => to.port === GATEWAY_LAN_PORT)).toBe(true);
+      const carried = inside.filter(
+        ({ from, to }) => from.host === GATEWAY_HOST && to.port === SIDECAR_PORT,
+      );
+      expect(new Set(carried.map(({ to }) => to.datacenter)).size).toBe(datacenters);
       const packets = flows.reduce((sum, flow) => sum + flow.packets, 0);
       figure(`${packets} packets seen, ${dropped} missed; between datacenters, packets:`);
       for (const line of table(crossing)) figure(`  ${line}`);

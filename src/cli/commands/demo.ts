@@ -5,12 +5,13 @@ import { startDemo } from '../../../actors/demo/demo.ts';
 import { type Inspector, startInspector } from '../../../actors/inspector.ts';
 import { textOf } from '../../base/errors/text.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
+import { DEMO_NETWORK, hasAddresses, ONE_ADDRESS } from '../../federation/demo/addresses.ts';
 import { createDemoFiles } from '../../federation/demo/files.ts';
 import {
   DATACENTERS_MAX,
-  DEMO_NETWORK,
   type DemoPlan,
   demoInspectorAt,
+  demoPageUrl,
   inspectors,
   planDemo,
   SERVERS_MAX,
@@ -36,6 +37,8 @@ export interface DemoSurroundings {
   readonly temporary: string;
   /** Calls `interrupted` at the first SIGINT, SIGTERM or SIGHUP, and `ended` at process exit. */
   watch(interrupted: () => void, ended: () => void): void;
+  /** Calls `typed` with each line of standard input. */
+  onLine(typed: (line: string) => void): void;
 }
 
 export function demoCommand(surroundings: DemoSurroundings): Command {
@@ -54,10 +57,10 @@ export function demoCommand(surroundings: DemoSurroundings): Command {
       {
         name: 'network',
         kind: 'string',
-        help: 'First two bytes of the loopback addresses.',
+        help: `First two bytes of the loopback addresses, or ${ONE_ADDRESS} to use only that one.`,
         fallback: DEMO_NETWORK,
       },
-      { name: 'envoy', kind: 'bool', help: 'Run Envoys as gateways.' },
+      { name: 'envoy', kind: 'bool', help: 'Run Envoys as gateways and sidecars.' },
       {
         name: 'envoy-binary',
         kind: 'string',
@@ -86,7 +89,7 @@ async function run(
   const envoy = wantsEnvoy ? await namedEnvoy(flags, terminal, world.disk) : undefined;
   const datacenters = count(flags, 'datacenters', 2, DATACENTERS_MAX);
   const servers = count(flags, 'servers', 1, SERVERS_MAX);
-  const network = networkOf(flags);
+  const network = await networkOf(flags, world);
   const mode = flags.bool('once') ? 'once' : 'stay';
   const suffix = Buffer.from(world.random.bytes(FOLDER_NAME_BYTES)).toString('hex');
   const folder = `${surroundings.temporary}/mobius-demo-${suffix}`;
@@ -96,7 +99,7 @@ async function run(
     servers,
     folder,
     encrypt: Buffer.from(world.random.bytes(GOSSIP_KEY_BYTES)).toString('base64'),
-    inspect: flags.bool('inspect'),
+    inspect: flags.bool('inspect') || (mode === 'stay' && 'first'),
     ...(envoy !== undefined && { envoy }),
   });
   const beganMs = world.clock.monotonic();
@@ -105,6 +108,7 @@ async function run(
   const reporter = flags.bool('json')
     ? jsonReport(sink)
     : textReport(plan, mode, surroundings.program, sink);
+  reporter.page(demoPageUrl(plan));
   const inspector = flags.bool('inspect') ? await openInspector(plan, world) : undefined;
   if (inspector !== undefined) reporter.inspector(inspector.url);
   const demo = startDemo({
@@ -120,6 +124,13 @@ async function run(
     () => demo.interrupt(),
     () => demo.kill(),
   );
+  if (mode === 'stay') {
+    surroundings.onLine((line) => {
+      const gateway = plan.gateways[Number(line.trim().replace(/^dc/, '')) - 1];
+      if (gateway !== undefined) demo.switchGateway(gateway.id);
+      else if (line.trim() !== '') terminal.err(`Type a number from 1 to ${datacenters}.\n`);
+    });
+  }
   const ending = await demo.ended;
   await inspector?.close();
   reporter.ended(ending);
@@ -153,11 +164,14 @@ function count(flags: Flags, name: string, fallback: number, max: number): numbe
   return value;
 }
 
-function networkOf(flags: Flags): string {
+async function networkOf(flags: Flags, world: World): Promise<string> {
   const network = flags.string('network') ?? DEMO_NETWORK;
+  if (network === ONE_ADDRESS) return network;
   const second = /^127\.(\d{1,3})$/.exec(network)?.[1];
   if (second === undefined || Number(second) > 255) {
     throw new CommandError(`-network must look like ${DEMO_NETWORK}, got ${network}`);
   }
-  return network;
+  if (await hasAddresses(world.network, network)) return network;
+  if (!flags.has('network')) return ONE_ADDRESS;
+  throw new CommandError(`this machine has no addresses in ${network}: run it without -network`);
 }

@@ -1,11 +1,18 @@
 /**
  * Defines when a demo federation works, as a list of requests to the agents' HTTP API. Each check
- * is repeated until it passes.
+ * is repeated until it passes. It begins when the milestones before its own are reached, so that it
+ * asks nothing that has to fail, and causes no errors in the logs.
  */
 
-import { type DemoPlan, type DemoServer, type DemoSidecar, demoServiceName } from './plan.ts';
+import {
+  type DemoPlan,
+  type DemoServer,
+  type DemoSidecar,
+  demoServiceName,
+  firstServers,
+} from './plan.ts';
 
-/** Milestones in the order of their importance to users. */
+/** In the order in which they depend on each other. */
 const MILESTONES = [
   'servers up',
   'leaders elected',
@@ -14,6 +21,7 @@ const MILESTONES = [
   'federation states replicated',
   'every datacenter answers for every other',
   'services found from everywhere',
+  'services call each other through gateways',
   'services call each other through Envoys',
 ] as const;
 
@@ -51,12 +59,8 @@ export function demoChecks(plan: DemoPlan): readonly Check[] {
     ...plan.servers.map((server) => statesComplete(server, plan)),
     ...plan.servers.flatMap((server) => answersFor(server, plan)),
     ...plan.servers.flatMap((server) => servicesFound(server, plan)),
-    ...plan.sidecars.map(serviceCalled),
+    ...plan.sidecars.map((sidecar) => serviceCalled(sidecar, plan)),
   ];
-}
-
-function firstServers(plan: DemoPlan): readonly DemoServer[] {
-  return plan.datacenters.flatMap((dc) => plan.servers.find((server) => server.dc === dc) ?? []);
 }
 
 function serverUp(server: DemoServer): Check {
@@ -144,7 +148,12 @@ function answersFor(server: DemoServer, plan: DemoPlan): readonly Check[] {
     id: `${server.id} answers for ${dc}`,
     milestone: 'every datacenter answers for every other',
     ask: async (agent): Promise<CheckOutcome> => {
-      const nodes = await agent(server.http, `/v1/catalog/nodes?dc=${dc}`);
+      // Unlike a plain read, this one reports a datacenter that is not reached yet in its answer.
+      const all = listOf(await agent(server.http, '/v1/federation/all/catalog/nodes'));
+      const answer = all.find((one) => field(one, 'Datacenter') === dc);
+      const failure = field(field(answer, 'Error'), 'Message');
+      if (failure !== undefined) return { holds: false, why: String(failure) };
+      const nodes = field(answer, 'Value');
       return lengthOf(nodes) >= plan.settings.servers
         ? { holds: true, detail: `${lengthOf(nodes)} nodes` }
         : { holds: false, why: `${lengthOf(nodes)} of ${plan.settings.servers} nodes` };
@@ -166,15 +175,19 @@ function servicesFound(server: DemoServer, plan: DemoPlan): readonly Check[] {
   }));
 }
 
-/** The demo services are the agents' HTTP APIs, whose response contains their datacenter. */
-function serviceCalled({ dc, upstream }: DemoSidecar): Check {
+function serviceCalled({ dc, upstream }: DemoSidecar, plan: DemoPlan): Check {
   const [caller, called] = [demoServiceName(dc), demoServiceName(upstream.dc)];
+  const server = firstServers(plan).find((one) => one.dc === dc)?.http ?? '';
   return {
     id: `${caller} calls ${called}`,
-    milestone: 'services call each other through Envoys',
+    milestone: `services call each other through ${plan.settings.envoy ? 'Envoys' : 'gateways'}`,
     ask: async (agent) => {
-      const self = await agent(upstream.url, '/v1/agent/self');
-      const answering = field(field(self, 'Config'), 'Datacenter');
+      const sidecars = await agent(
+        server,
+        `/v1/health/connect/${called}?passing&dc=${upstream.dc}`,
+      );
+      if (lengthOf(sidecars) === 0) return { holds: false, why: `${called} has no sidecar yet` };
+      const answering = field(await agent(upstream.url, '/'), 'Datacenter');
       return answering === upstream.dc
         ? { holds: true, detail: `${upstream.url} is answered in ${upstream.dc}` }
         : { holds: false, why: `answered in ${answering}` };

@@ -2,10 +2,12 @@
  * Plans a demo federation: its processes, their addresses and their configuration. Pure, so that
  * the plan can be shown and tested without starting anything.
  *
- * Every process has its own loopback address, `<network>.<datacenter>.<process>`, and also uses it
- * as source address. Each server rejects connections from addresses outside its datacenter, so that
- * a connection that bypasses the gateways fails visibly.
+ * Every process uses its own address as source address. Each server rejects connections from
+ * addresses outside its datacenter, so that a connection that bypasses the gateways fails visibly.
  */
+
+import type { Endpoint } from '../../world/world.ts';
+import { type DemoHost, demoHost, HOSTS, ONE_ADDRESS } from './addresses.ts';
 
 /**
  * Maximum numbers of datacenters and servers: each number is one byte of an address, and a
@@ -14,25 +16,11 @@
 export const DATACENTERS_MAX = 9;
 export const SERVERS_MAX = 9;
 
-/** The first two bytes of the demo's addresses. */
-export const DEMO_NETWORK = '127.77';
-
-const GATEWAY_HOST = 100;
-const GATEWAY_LAN_PORT = 8443;
-const GATEWAY_WAN_PORT = 8444;
-const HTTP_PORT = 8500;
-const LAN_PORT = 8301;
-const INSPECT_PORT = 8599;
-const GRPC_PORT = 8502;
-const ENVOY_ADMIN_PORT = 19_000;
-const SIDECAR_HOST = 50;
-const SIDECAR_PORT = 21_000;
-const UPSTREAM_PORT = 9191;
 /** Envoy selects its source address itself. */
 const ENVOY_SOURCE = '127.0.0.1/32';
 
 export interface DemoSettings {
-  /** First two bytes of all addresses: `127.77`. */
+  /** First two bytes of all addresses, `127.77`; or `ONE_ADDRESS`. */
   readonly network: string;
   readonly datacenters: number;
   /** Number of servers per datacenter. */
@@ -41,9 +29,9 @@ export interface DemoSettings {
   readonly folder: string;
   /** Gossip key, base64. */
   readonly encrypt: string;
-  /** Whether every process serves an inspector page. */
-  readonly inspect: boolean;
-  /** The Envoy binary for the gateways; if absent, they use the built-in gateway. */
+  /** Whether servers and gateways serve an inspector page: all, none, or the first server. */
+  readonly inspect: boolean | 'first';
+  /** The Envoy binary for gateways and sidecars; if absent, they are the built-in ones. */
   readonly envoy?: string;
 }
 
@@ -77,7 +65,7 @@ export interface DemoGateway {
   readonly args: readonly string[];
 }
 
-/** The Envoy sidecar of a datacenter's service, started after the service is registered. */
+/** The sidecar of a datacenter's service, started after the service is registered. */
 export interface DemoSidecar {
   readonly kind: 'sidecar';
   readonly id: string;
@@ -94,7 +82,7 @@ export interface DemoPlan {
   readonly datacenters: readonly string[];
   readonly servers: readonly DemoServer[];
   readonly gateways: readonly DemoGateway[];
-  /** Empty without an Envoy. */
+  /** Empty with one datacenter. */
   readonly sidecars: readonly DemoSidecar[];
 }
 
@@ -103,23 +91,19 @@ export function demoServiceName(dc: string): string {
   return `hello-${dc}`;
 }
 
-/**
- * The registration of the service. With an Envoy it is called, and the HTTP API of the datacenter's
- * first server responds.
- */
-export function demoService(plan: DemoPlan, { dc, address }: DemoServer): object {
-  const sidecar = plan.sidecars.find((candidate) => candidate.dc === dc);
-  const service = { Name: demoServiceName(dc), Address: address };
-  if (sidecar === undefined) return { ...service, Port: 80 };
-  return { ...service, Port: HTTP_PORT, Connect: { SidecarService: sidecar.registration } };
+/** The server of each datacenter at which its services are registered. */
+export function firstServers(plan: DemoPlan): readonly DemoServer[] {
+  return plan.datacenters.flatMap((dc) => plan.servers.find((server) => server.dc === dc) ?? []);
+}
+
+/** The web page of the first server. */
+export function demoPageUrl(plan: DemoPlan): string {
+  return `${plan.servers[0]?.http}/ui/`;
 }
 
 /** Address of the demo's own inspector page. Datacenter numbers begin at 1, so 0 is free. */
-export function demoInspectorAt(plan: DemoPlan): {
-  readonly address: string;
-  readonly port: number;
-} {
-  return { address: `${plan.settings.network}.0.1`, port: INSPECT_PORT };
+export function demoInspectorAt(plan: DemoPlan): Endpoint {
+  return demoHost(plan.settings.network, 0, 1).at('inspector');
 }
 
 /** The processes with an inspector page. */
@@ -147,11 +131,10 @@ export function planDemo(settings: DemoSettings): DemoPlan {
   const servers = datacenters.flatMap((dc, index) =>
     numbers(settings.servers).map((n) => planServer(settings, dc, index + 1, n, primaryGateway)),
   );
-  const { envoy } = settings;
   const sidecars =
-    envoy === undefined || datacenters.length === 1
+    datacenters.length === 1
       ? []
-      : datacenters.map((dc, index) => planSidecar({ ...settings, envoy }, dc, index + 1));
+      : datacenters.map((dc, index) => planSidecar(settings, dc, index + 1));
   return { settings, datacenters, servers, gateways, sidecars };
 }
 
@@ -181,8 +164,9 @@ function planServer(
   primaryGateway: string,
 ): DemoServer {
   const id = `${dc}-server${number}`;
-  const address = `${settings.network}.${dcNumber}.${number}`;
-  const { folder } = settings;
+  const { folder, network } = settings;
+  const host = demoHost(network, dcNumber, number);
+  const { address } = host;
   const configPath = `${folder}/${id}.json`;
   const secondary = dcNumber > 1;
   const config = {
@@ -202,14 +186,12 @@ function planServer(
     verify_outgoing: true,
     verify_server_hostname: true,
     connect: { enabled: true, enable_mesh_gateway_wan_federation: true },
-    ...(settings.envoy === undefined ? {} : { ports: { grpc: GRPC_PORT } }),
+    ui_config: { enabled: true },
+    ...portsOf(settings, host),
     performance: { raft_multiplier: 1 },
-    ...allowedOnly([
-      `${settings.network}.${dcNumber}.0/24`,
-      ...(settings.envoy === undefined ? [] : [ENVOY_SOURCE]),
-    ]),
+    ...allowedOnly(settings, dcNumber),
     ...(settings.servers > 1
-      ? { retry_join: [`${settings.network}.${dcNumber}.1:${LAN_PORT}`], retry_interval: '1s' }
+      ? { retry_join: [demoHost(network, dcNumber, 1).text('serf_lan')], retry_interval: '1s' }
       : {}),
     ...(secondary
       ? {
@@ -219,22 +201,34 @@ function planServer(
         }
       : {}),
   };
+  const isFirst = dcNumber === 1 && number === 1;
+  const isInspected = settings.inspect === 'first' ? isFirst : settings.inspect;
+  const inspected = isInspected ? inspection(host) : NOT_INSPECTED;
   return {
     kind: 'server',
     id,
     dc,
     node: id,
     address,
-    http: `http://${address}:${HTTP_PORT}`,
+    http: `http://${host.text('http')}`,
     config,
     configPath,
-    ...inspection(settings, address),
-    args: ['agent', '-config-file', configPath, ...inspectArgs(settings, address)],
+    inspector: inspected.url,
+    args: ['agent', '-config-file', configPath, ...inspected.args],
   };
 }
 
+function portsOf({ network, envoy }: DemoSettings, host: DemoHost): object {
+  const shared = ['http', 'server', 'serf_lan', 'serf_wan', 'dns'] as const;
+  const names = [...(network === ONE_ADDRESS ? shared : []), ...(envoy ? ['grpc' as const] : [])];
+  if (names.length === 0) return {};
+  return { ports: Object.fromEntries(names.map((name) => [name, host.at(name).port])) };
+}
+
 /** Separates the datacenters like a firewall: a server accepts only addresses of its own one. */
-function allowedOnly(networks: readonly string[]): Readonly<Record<string, unknown>> {
+function allowedOnly({ network, envoy }: DemoSettings, dcNumber: number): object {
+  if (network === ONE_ADDRESS) return {};
+  const networks = [`${network}.${dcNumber}.0/24`, ...(envoy === undefined ? [] : [ENVOY_SOURCE])];
   return {
     server_allowed_cidrs: networks,
     serf_lan_allowed_cidrs: networks,
@@ -243,88 +237,88 @@ function allowedOnly(networks: readonly string[]): Readonly<Record<string, unkno
 }
 
 function planGateway(settings: DemoSettings, dc: string, dcNumber: number): DemoGateway {
-  const agent = `${settings.network}.${dcNumber}.1`;
-  const address = `${settings.network}.${dcNumber}.${GATEWAY_HOST}`;
-  const lan = `${address}:${GATEWAY_LAN_PORT}`;
-  const wan = `${address}:${GATEWAY_WAN_PORT}`;
+  const host = demoHost(settings.network, dcNumber, HOSTS.gateway);
+  const [lan, wan] = [host.text('gatewayLan'), host.text('gatewayWan')];
+  // Envoy has its own admin port instead.
+  const isInspected = settings.inspect === true && settings.envoy === undefined;
+  const inspected = isInspected ? inspection(host) : NOT_INSPECTED;
   return {
     kind: 'gateway',
     id: `${dc}-gateway`,
     dc,
-    address,
+    address: host.address,
     lan,
     wan,
-    ...(settings.envoy === undefined ? inspection(settings, address) : { inspector: null }),
+    inspector: inspected.url,
     args: [
-      'connect',
-      ...(settings.envoy === undefined ? ['gateway'] : envoyArgs(settings.envoy, agent, address)),
+      ...proxyArgs(settings, 'gateway', dcNumber, host),
       '-gateway=mesh',
       '-register',
       '-expose-servers',
-      `-http-addr=${agent}:${HTTP_PORT}`,
       `-address=${lan}`,
       `-wan-address=${wan}`,
-      // Envoy has its own admin port instead.
-      ...(settings.envoy === undefined ? inspectArgs(settings, address) : []),
+      ...inspected.args,
     ],
   };
 }
 
 /** Each service calls the one in the next datacenter; the last one calls the first. */
-function planSidecar(
-  settings: DemoSettings & { readonly envoy: string },
-  dc: string,
-  dcNumber: number,
-): DemoSidecar {
-  const agent = `${settings.network}.${dcNumber}.1`;
-  const address = `${settings.network}.${dcNumber}.${SIDECAR_HOST}`;
+function planSidecar(settings: DemoSettings, dc: string, dcNumber: number): DemoSidecar {
+  const host = demoHost(settings.network, dcNumber, HOSTS.sidecar);
   const other = `dc${(dcNumber % settings.datacenters) + 1}`;
   const upstream = {
     DestinationName: demoServiceName(other),
     Datacenter: other,
-    LocalBindAddress: address,
-    LocalBindPort: UPSTREAM_PORT,
+    LocalBindAddress: host.address,
+    LocalBindPort: host.at('upstream').port,
     MeshGateway: { Mode: 'local' },
   };
+  const LocalServiceAddress = demoHost(settings.network, dcNumber, HOSTS.services).address;
   return {
     kind: 'sidecar',
     id: `${dc}-sidecar`,
     dc,
     registration: {
-      Address: address,
-      Port: SIDECAR_PORT,
-      Proxy: { LocalServiceAddress: agent, Upstreams: [upstream] },
+      Address: host.address,
+      Port: host.at('sidecar').port,
+      // The usual check would notice only after 10 s that the sidecar listens.
+      Checks: [{ Name: 'Sidecar listens', TCP: host.text('sidecar'), Interval: '1s' }],
+      Proxy: { LocalServiceAddress, Upstreams: [upstream], Config: { bind_address: host.address } },
     },
-    upstream: { dc: other, url: `http://${address}:${UPSTREAM_PORT}` },
-    args: [
-      'connect',
-      ...envoyArgs(settings.envoy, agent, address),
-      `-sidecar-for=${demoServiceName(dc)}`,
-      `-http-addr=${agent}:${HTTP_PORT}`,
-    ],
+    upstream: { dc: other, url: `http://${host.text('upstream')}` },
+    args: [...proxyArgs(settings, 'proxy', dcNumber, host), `-sidecar-for=${demoServiceName(dc)}`],
   };
 }
 
-function envoyArgs(binary: string, agent: string, address: string): readonly string[] {
+/** The command of a gateway or a sidecar, and how it finds the first server of its datacenter. */
+function proxyArgs(
+  { network, envoy }: DemoSettings,
+  builtIn: 'gateway' | 'proxy',
+  dcNumber: number,
+  host: DemoHost,
+): readonly string[] {
+  const agent = demoHost(network, dcNumber, 1);
+  const http = `-http-addr=${agent.text('http')}`;
+  if (envoy === undefined) return ['connect', builtIn, http];
   return [
-    'envoy',
-    `-envoy-binary=${binary}`,
-    `-grpc-addr=${agent}:${GRPC_PORT}`,
-    `-admin-bind=${address}:${ENVOY_ADMIN_PORT}`,
+    ...['connect', 'envoy', http, `-envoy-binary=${envoy}`],
+    ...[`-grpc-addr=${agent.text('grpc')}`, `-admin-bind=${host.text('envoyAdmin')}`],
   ];
 }
 
-function inspection(
-  settings: DemoSettings,
-  address: string,
-): { readonly inspector: string | null } {
-  return { inspector: settings.inspect ? `http://${address}:${INSPECT_PORT}` : null };
+interface Inspection {
+  readonly url: string | null;
+  readonly args: readonly string[];
 }
 
-function inspectArgs(settings: DemoSettings, address: string): readonly string[] {
-  return settings.inspect
-    ? ['-inspect', `-inspect-address=${address}`, `-inspect-port=${INSPECT_PORT}`]
-    : [];
+const NOT_INSPECTED: Inspection = { url: null, args: [] };
+
+function inspection(host: DemoHost): Inspection {
+  const { address, port } = host.at('inspector');
+  return {
+    url: `http://${address}:${port}`,
+    args: ['-inspect', `-inspect-address=${address}`, `-inspect-port=${port}`],
+  };
 }
 
 function certificatePath(folder: string, id: string, part: 'cert' | 'key'): string {

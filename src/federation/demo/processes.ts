@@ -26,6 +26,7 @@ export class Children {
   readonly #script: string;
   readonly #clock: Clock;
   readonly #running = new Map<string, ChildProcess>();
+  readonly #killed = new WeakSet<ChildProcess>();
   #stopping = false;
 
   /** `script`: the bundle that children run, with the Node binary of this process. */
@@ -35,6 +36,7 @@ export class Children {
   }
 
   start(spec: ChildSpec): void {
+    if (this.#stopping) return;
     const child = spawn(process.execPath, [this.#script, ...spec.args], {
       // Children detect by the closed channel that the demo has ended, for whatever reason.
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
@@ -58,7 +60,8 @@ export class Children {
     child.on('error', (error) => hearError(error.message));
     child.on('close', (code, signal) => {
       this.#running.delete(spec.id);
-      if (!this.#stopping) spec.exited(lastWords(code, signal, { kept, lastError }));
+      if (this.#stopping || this.#killed.has(child)) return;
+      spec.exited(lastWords(code, signal, { kept, lastError }));
     });
   }
 
@@ -71,10 +74,18 @@ export class Children {
     );
   }
 
+  /** Ends one child on purpose. Resolves when its ports are free. */
+  async stopOne(id: string, signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
+    const child = this.#running.get(id);
+    if (child === undefined) return;
+    this.#killed.add(child);
+    await this.#end(child, signal);
+  }
+
   /** Stops all children and resolves when all have ended. */
   async stop(): Promise<void> {
     this.#stopping = true;
-    await Promise.all([...this.#running.values()].map((child) => this.#end(child)));
+    await Promise.all([...this.#running.values()].map((child) => this.#end(child, 'SIGTERM')));
   }
 
   /** Kills all remaining children immediately; called when this process exits. */
@@ -82,7 +93,7 @@ export class Children {
     for (const child of this.#running.values()) child.kill('SIGKILL');
   }
 
-  #end(child: ChildProcess): Promise<void> {
+  #end(child: ChildProcess, signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
     return new Promise((resolve) => {
       const timer = this.#clock.setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
       child.once('close', () => {
@@ -92,7 +103,7 @@ export class Children {
       if (child.exitCode !== null || child.signalCode !== null) {
         this.#clock.clearTimeout(timer);
         resolve();
-      } else child.kill('SIGTERM');
+      } else child.kill(signal);
     });
   }
 }

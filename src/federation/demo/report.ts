@@ -1,7 +1,8 @@
 /** Prints the demo's progress: one line per event with its time, or one JSON object per line. */
 
+import { ONE_ADDRESS } from './addresses.ts';
 import type { Check, CheckOutcome, Milestone } from './checks.ts';
-import { type DemoPlan, inspectors } from './plan.ts';
+import { type DemoPlan, demoPageUrl, demoServiceName, inspectors } from './plan.ts';
 
 export interface ReportSink {
   out(text: string): void;
@@ -10,6 +11,9 @@ export interface ReportSink {
 }
 
 export interface Report {
+  /** The address of the web page. */
+  page(url: string): void;
+  gateway(id: string, state: 'stopped' | 'started'): void;
   phase(text: string): void;
   check(check: Check, outcome: CheckOutcome): void;
   milestone(milestone: Milestone): void;
@@ -31,6 +35,15 @@ export function textReport(
     sink.out(`${seconds} s  ${text}\n`);
   };
   return {
+    page: (url) => {
+      sink.out(`The federation, live: ${url}\n\n`);
+      if (plan.settings.network !== ONE_ADDRESS) return;
+      say(`all processes share ${ONE_ADDRESS}, so nothing blocks the direct way between servers`);
+    },
+    gateway: (id, state) => {
+      const number = plan.gateways.findIndex((one) => one.id === id) + 1;
+      say(`${id} ${state}${state === 'stopped' ? `; ${number} and Enter starts it again` : ''}`);
+    },
     phase: say,
     check: (check, outcome) => {
       if (outcome.holds) say(`  ✓ ${check.id} (${outcome.detail})`);
@@ -41,7 +54,7 @@ export function textReport(
       if (mode === 'stay') sink.out(suggestions(plan, program, pids));
     },
     inspector: (url) => {
-      say(`see it: ${url}`);
+      say(`inspectors: ${url}`);
       for (const { name, url: at } of inspectors(plan)) say(`  ${name.padEnd(14)} ${at}`);
     },
     ended: (ending) => {
@@ -56,22 +69,27 @@ function suggestions(plan: DemoPlan, program: string, pids: ReadonlyMap<string, 
   const last = plan.servers.at(-1);
   const gateway = plan.gateways[0];
   if (first === undefined || last === undefined || gateway === undefined) return '';
-  const calls = plan.sidecars.map(
-    ({ upstream }) =>
-      `  curl '${upstream.url}/v1/agent/self?pretty'   # ${upstream.dc} answers, through Envoys\n`,
-  );
+  const calls = plan.sidecars.map(({ dc, upstream }) => {
+    const [caller, called] = [demoServiceName(dc), demoServiceName(upstream.dc)];
+    return `  curl ${upstream.url}   # ${caller} calls ${called}, through both gateways\n`;
+  });
   const ways = plan.gateways.map((gateway) => `  ${gateway.dc}: ${gateway.wan}\n`).join('');
+  const inspector = first.inspector === null ? '' : `Its actors:  ${first.inspector}\n`;
+  const choices = plan.gateways.map(({ dc }, at) => `${at + 1} for ${dc}`).join(', ');
   return `
-The only ports reachable between the datacenters:
+The only ports used between the datacenters:
 ${ways}
 Try, in another terminal:
 
-  ${program} members -wan -http-addr=${last.http}
-  curl '${last.http}/v1/health/service/hello-${first.dc}?dc=${first.dc}&pretty'
-  curl '${first.http}/v1/internal/federation-states?pretty'
+  ${program} federation status -http-addr=${last.http}
+  ${program} catalog services -datacenter=all -http-addr=${last.http}
 ${calls.join('')}
 ${gateway.id} is process ${pids.get(gateway.id) ?? '?'}. Files and logs: ${plan.settings.folder}
 Ctrl-C stops everything. Without -keep, it also removes the files.
+
+The page:    ${demoPageUrl(plan)}
+${inspector}
+Watch it break and heal: a number and Enter stops or starts a gateway (${choices}).
 `;
 }
 
@@ -81,6 +99,8 @@ export function jsonReport(sink: ReportSink): Report {
     sink.out(`${JSON.stringify({ ms: Math.round(sink.elapsedMs()), ...fields })}\n`);
   };
   return {
+    page: (url) => say({ event: 'page', url }),
+    gateway: (id, state) => say({ event: 'gateway', id, state }),
     phase: (text) => say({ event: 'phase', text }),
     check: (check, outcome) => {
       if (outcome.holds) say({ event: 'check', id: check.id, detail: outcome.detail });

@@ -22,6 +22,7 @@ const EVENTS: readonly DemoEvent[] = [
   holds('a up'),
   holds('a leads'),
   { type: 'check.asked', id: 'a up', outcome: { holds: false, why: 'no' } },
+  { type: 'gateway.switched', id: 'dc1-gateway' },
   { type: 'interrupted' },
   { type: 'stopped' },
 ];
@@ -37,7 +38,8 @@ test('the model reaches every state and transition of the demo', () => {
       pending: ReadonlyMap<string, string>;
       ending: { kind: string };
       mode: string;
-    }) => [[...context.pending.keys()], context.ending.kind, context.mode],
+      stoppedGateways: readonly string[];
+    }) => [[...context.pending.keys()], context.ending.kind, context.mode, context.stoppedGateways],
   });
 });
 
