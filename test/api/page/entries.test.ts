@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { copyStates } from '../../../src/api/page/app/editor/replication.ts';
 import {
   entryText,
   faultLine,
@@ -76,3 +77,24 @@ it('a change of one intention keeps the other sources and the metadata of the en
   });
   expect(entryWith(entry, names, null)['Sources']).toEqual([other]);
 });
+
+it.each([
+  ['new', 'new', 'up to date', 'up to date'],
+  ['new', 'old', 'up to date', 'behind'],
+  ['new', 404, 'up to date', 'missing'],
+  [404, 'old', 'deleted', 'behind'],
+  ['new', 504, 'up to date', 'unknown'],
+  [504, 'old', 'unknown', 'unknown'],
+])(
+  'with %s in the primary and %s in a secondary, they are %s and %s',
+  (first, second, ...states) => {
+    const answers = [first, second].map((got, at) => ({
+      dc: `dc${at + 1}`,
+      // A datacenter that does not answer keeps its last value.
+      value: typeof got === 'string' ? got : got === 404 ? undefined : 'new',
+      error: typeof got === 'string' ? undefined : { status: got },
+    }));
+    const digestIn = (name: string) => answers.find(({ dc }) => dc === name)?.value;
+    expect(copyStates('dc1', answers, digestIn).map(([, state]) => state)).toEqual(states);
+  },
+);

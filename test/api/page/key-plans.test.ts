@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { mergedPages } from '../../../src/api/page/app/views/keys/pages.ts';
 import {
   exportText,
   importedEntries,
@@ -104,4 +105,19 @@ it('a comparison ignores indexes, and finds values, flags and missing keys', () 
     ['flags', 'here', 'there', 'value'],
     1,
   ]);
+});
+
+it('a page of all datacenters ends where the shortest page of one ends', () => {
+  const page = mergedPages([
+    { dc: 'dc1', value: { Keys: ['a', 'c/'], Next: 'c/' } },
+    { dc: 'dc2', value: { Keys: ['a', 'd'], Next: null } },
+    { dc: 'dc3', value: undefined },
+  ]);
+  expect(page).toEqual({
+    rows: [
+      { key: 'c/', datacenters: ['dc1'] },
+      { key: 'a', datacenters: ['dc1', 'dc2'] },
+    ],
+    next: 'c/',
+  });
 });

@@ -174,9 +174,20 @@ export function keyTests(lab: PageLab): void {
       () => page.getByRole('searchbox').fill(nameOf(last).slice(5)),
       last,
     );
-    if (MANY_KEYS <= 10_000) return;
-    await press(page, 'Export');
-    await press(page, 'Download');
-    await page.getByText('has more than 10,000 keys').waitFor();
+    await press(page, 'Delete');
+    await press(page, 'Review');
+    if (MANY_KEYS > 10_000) return page.getByText('has more than 10,000 keys').waitFor();
+
+    // The deletion takes several transactions, and stops at the one with a changed key.
+    await page.getByText('This deletes').waitFor();
+    await put(nameOf(300), 'changed', 'open');
+    await press(page.getByRole('dialog'), 'Delete');
+    await page.getByText(`has changed "${nameOf(300)}". 256 of ${MANY_KEYS} changes`).waitFor();
+    const count = async () => JSON.parse(await get('many/?keys', 'open')).length;
+    expect(await count()).toBe(MANY_KEYS - 256);
+    await press(page, 'Cancel');
+    await press(page, 'Undo');
+    await confirm(page, 'Undo');
+    expect(await count()).toBe(MANY_KEYS);
   });
 }

@@ -33,7 +33,7 @@ export function meshTests(lab: PageLab): void {
     await page.getByLabel('Match of the header').selectOption('Present');
     await page.getByLabel('Description').fill(MARKUP);
     await press(page, 'Review');
-    await page.getByText("PathPrefix doesn't start with '/'").waitFor();
+    await page.getByText("Rule 1: PathPrefix doesn't start with '/'").waitFor();
     expect(await flawsOf(page, 'intention-edit')).toEqual([]);
     await page.getByLabel('Path', { exact: true }).fill('/sales');
     await press(page, 'Review');
@@ -48,7 +48,7 @@ export function meshTests(lab: PageLab): void {
       { Name: 'till', Description: MARKUP, Permissions: [{ Action: 'allow', HTTP }] },
       { Name: '*', Action: 'deny' },
     ]);
-    await page.getByText('POST /sales… if x-till is present').waitFor();
+    await page.getByText('POST /sales* if x-till is present').waitFor();
     expect(await flawsOf(page, 'intention')).toEqual([]);
   });
 

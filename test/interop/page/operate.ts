@@ -32,20 +32,11 @@ export function operateTests(lab: PageLab): void {
   });
 
   it('follows the log, and links to the inspector', async () => {
-    const page = await lab.open('operate/log?level=debug', 'open');
-    const line = page.getByRole('log').getByText(MARKUP).first();
-    await expect
-      .poll(
-        async () => {
-          // The agent logs a request that fails with the status 500.
-          await expect(lab.api('PUT', `/v1/kv/x?flags=${MARKUP}`, '', 'open')).rejects.toThrow(
-            '500',
-          );
-          return line.isVisible();
-        },
-        { timeout: 40_000, interval: 300 },
-      )
-      .toBe(true);
+    const page = await lab.open('operate', 'open');
+    await Promise.all([page.waitForResponse(/agent\/monitor/), press(page, 'Log')]);
+    // The agent logs a request that fails with the status 500.
+    await expect(lab.api('PUT', `/v1/kv/x?flags=${MARKUP}`, '', 'open')).rejects.toThrow('500');
+    await page.getByRole('log').getByText(MARKUP).waitFor();
     expect(await flawsOf(page, 'operate-log')).toEqual([]);
     await press(page, 'Inspector');
     const address = await page

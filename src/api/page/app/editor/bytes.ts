@@ -1,7 +1,10 @@
 /** Values are kept as base64, as the API has them, and become text only if that loses nothing. */
 
 export function bytesOf(base64: string): Uint8Array<ArrayBuffer> {
-  return Uint8Array.from(atob(base64), (char) => char.charCodeAt(0));
+  const text = atob(base64);
+  const bytes = new Uint8Array(text.length);
+  for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
+  return bytes;
 }
 
 export function base64Of(content: Uint8Array | string): string {

@@ -15,7 +15,7 @@ import {
   syntaxHighlighting,
 } from '@codemirror/language';
 import { search, searchKeymap } from '@codemirror/search';
-import { Compartment, EditorState, type Extension } from '@codemirror/state';
+import { Compartment, EditorState, type Extension, Transaction } from '@codemirror/state';
 import {
   Decoration,
   EditorView,
@@ -36,6 +36,7 @@ export interface EditorOptions {
 }
 
 export interface Editor {
+  /** It does not call `onChange`. */
   setText(text: string): void;
   setLanguage(language: Language): void;
   /** Marks a line, counted from 1, until the text changes. */
@@ -95,8 +96,9 @@ export function openEditor(host: HTMLElement, options: EditorOptions): Editor {
       EditorView.clipboardInputFilter.of((text) => text.replace(/\r?\n/g, separator)),
       EditorView.contentAttributes.of({ 'aria-label': options.label, tabindex: '0' }),
       EditorView.lineWrapping,
-      EditorView.updateListener.of(({ docChanged, state }) => {
-        if (docChanged) options.onChange(state.sliceDoc());
+      EditorView.updateListener.of(({ docChanged, state, transactions }) => {
+        const isTyped = !transactions.some((one) => one.annotation(Transaction.remote));
+        if (docChanged && isTyped) options.onChange(state.sliceDoc());
       }),
       EditorState.transactionExtender.of(({ docChanged }) =>
         docChanged ? { effects: fault.reconfigure([]) } : null,
@@ -116,7 +118,10 @@ export function openEditor(host: HTMLElement, options: EditorOptions): Editor {
   return {
     setText(text) {
       if (text === view.state.sliceDoc()) return;
-      view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: text } });
+      view.dispatch({
+        changes: { from: 0, to: view.state.doc.length, insert: text },
+        annotations: Transaction.remote.of(true),
+      });
     },
     setLanguage: (name) => view.dispatch({ effects: language.reconfigure(LANGUAGES[name]()) }),
     markFault(line) {

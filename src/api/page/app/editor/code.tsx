@@ -105,6 +105,11 @@ const TAGS = { same: 'span', removed: 'del', added: 'ins' } as const;
 
 export function Difference({ label, before, after }: DifferenceProps) {
   const rows = useMemo(() => differenceOf(before, after), [before, after]);
+  // A carriage return is marked only where it could be the whole difference of a line.
+  const changed = new Set(
+    rows.flatMap((row) => (row.kind === 'added' || row.kind === 'removed' ? [row.text] : [])),
+  );
+  const carriageReturn = [...changed].some((text) => changed.has(`${text}\r`)) ? '^M' : '';
   if (rows.length === 0) return <p class="muted">No difference.</p>;
   return (
     <section class="code difference" aria-label={label} tabIndex={0}>
@@ -115,7 +120,7 @@ export function Difference({ label, before, after }: DifferenceProps) {
         const Tag = TAGS[row.kind];
         return (
           <div class={`code-line ${row.kind}`} data-line={row.line}>
-            <Tag data-sign={SIGNS[row.kind]}>{row.text.replaceAll('\r', '␍')}</Tag>
+            <Tag data-sign={SIGNS[row.kind]}>{row.text.replaceAll('\r', carriageReturn)}</Tag>
           </div>
         );
       })}

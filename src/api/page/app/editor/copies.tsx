@@ -4,6 +4,7 @@ import type { Part } from '../data/live.ts';
 import { settings } from '../data/settings.ts';
 import { Icon } from '../parts/icon.tsx';
 import { Badge, type Health } from '../parts/marks.tsx';
+import { type CopyState, copyStates } from './replication.ts';
 
 export interface Copied<Row> {
   readonly id: string;
@@ -23,7 +24,8 @@ export function gathered<Row>(
       const id = idOf(row, dc);
       const found = all.get(id) ?? { id, row, copies: new Map() };
       if (dc === settings.primary) found.row = row;
-      all.set(id, found).get(id)?.copies.set(dc, row);
+      found.copies.set(dc, row);
+      all.set(id, found);
     }
   }
   return [...all.values()];
@@ -39,23 +41,19 @@ interface CopiesProps<Row> {
 /** More datacenters than this that have the object are only counted. */
 const NAMED_MAX = 3;
 
+const HEALTH: Readonly<Record<CopyState, Health>> = {
+  'up to date': 'passing',
+  behind: 'warning',
+  missing: 'warning',
+  deleted: 'warning',
+  unknown: 'unknown',
+};
+
 export function Copies<Row>({ parts, copies, digest }: CopiesProps<Row>) {
-  const hasAnswered = ({ value, error }: Part<unknown>) =>
-    error === undefined ? value !== undefined : error.status === 404;
-  const isPrimaryKnown = parts.some((part) => part.dc === settings.primary && hasAnswered(part));
-  const digestIn = (dc: string) => {
+  const states = copyStates(settings.primary, parts, (dc) => {
     const row = copies.get(dc);
     return row === undefined ? undefined : digest(row);
-  };
-  const wanted = digestIn(settings.primary);
-  const states = parts.map((part): readonly [string, Health, string] => {
-    const { dc } = part;
-    if (!hasAnswered(part) || !(isPrimaryKnown || copies.has(dc)))
-      return [dc, 'unknown', 'unknown'];
-    if (!copies.has(dc)) return [dc, 'warning', wanted === undefined ? 'deleted' : 'missing'];
-    if (!isPrimaryKnown || digestIn(dc) === wanted) return [dc, 'passing', ''];
-    return [dc, 'warning', 'behind'];
-  });
+  }).map(([dc, state]) => [dc, HEALTH[state], state === 'up to date' ? '' : state] as const);
   const odd = states.filter(([, health]) => health !== 'passing');
   const equal = states.length - odd.length;
   const shown =

@@ -200,7 +200,7 @@ export function OneIntention({
 const CHOICES = [
   ['allow', 'Allow', 'All connections.'],
   ['deny', 'Deny', 'No connection.'],
-  ['rules', 'By request', 'By path, method and header. The destination must use HTTP or gRPC.'],
+  ['rules', 'By request', 'By path, method and header, for HTTP and gRPC services.'],
 ] as const;
 
 interface FormProps {

@@ -113,7 +113,7 @@ export function covering(
 }
 
 export function matchText({ HTTP = {} }: Permission): string {
-  const path = HTTP.PathExact || (HTTP.PathPrefix && `${HTTP.PathPrefix}…`);
+  const path = HTTP.PathExact || (HTTP.PathPrefix && `${HTTP.PathPrefix}*`);
   const headers = (HTTP.Header ?? []).map((header) => {
     const fields = new Map(Object.entries(header));
     const [field = '', verb] = Object.entries(HEADER_MATCHES).find(([f]) => fields.get(f)) ?? [];

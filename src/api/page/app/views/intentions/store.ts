@@ -3,7 +3,7 @@
  * of another source of that entry is no conflict: the write is repeated on top of it.
  */
 
-import { call } from '../../data/client.ts';
+import { ApiError, call, messageOf } from '../../data/client.ts';
 import { isSame, type Outcome, type Version, type Write } from '../../editor/editing.ts';
 import { deleteEntry, readEntry, tryEntry, writeEntry } from '../config/store.ts';
 import { entryWith, type Intention, type IntentionsEntry, intentionIn } from './rules.ts';
@@ -23,7 +23,15 @@ export async function checkIntention({ draft }: Write<Intention>): Promise<void>
   if (draft.SourceName === '' || draft.DestinationName === '') {
     throw new Error('Name a source and a destination; * stands for all services.');
   }
-  await tryEntry(JSON.stringify(entryWith(await entryOf(draft), draft, draft)));
+  const entry = entryWith(await entryOf(draft), draft, draft);
+  await tryEntry(JSON.stringify(entry)).catch((cause: unknown) => {
+    if (cause instanceof ApiError) throw cause;
+    // The form shows one source of the entry, and counts its rules from 1.
+    const reason = messageOf(cause)
+      .replace(/Sources\[\d+\]\./, '')
+      .replace(/Permissions\[(\d+)\]\.(HTTP\.)?/, (_, at) => `Rule ${Number(at) + 1}: `);
+    throw new Error(reason, { cause });
+  });
 }
 
 export async function writeIntention({

@@ -26,7 +26,7 @@ export function contentText(content: Content | null): string {
   if (content === null) return '';
   const { value, flags } = content;
   const text = textOf(value) ?? `(binary, ${sizeText(sizeOf(value))}, checksum ${checksum(value)})`;
-  return flags === '0' ? text : `(flags ${flags})\n${text}`;
+  return flags === '0' ? text : `${text}\n(flags ${flags})`;
 }
 
 /** FNV-1a. It only lets a reader tell two binary values of one size apart. */
@@ -57,7 +57,7 @@ const COLUMNS: readonly Column<Step>[] = [
       </span>
     ),
   },
-  { title: 'Datacenter', cell: ({ datacenter }) => datacenter },
+  { title: 'Datacenter', width: '88px', cell: ({ datacenter }) => datacenter },
   {
     title: 'Size',
     width: '80px',

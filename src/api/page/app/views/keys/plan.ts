@@ -20,7 +20,7 @@ export interface MadeStep extends Step {
 }
 
 /** The limits of `PUT /v1/txn`; the second is the default of `limits.txn_max_req_len`. */
-const OPERATIONS_MAX = 128;
+export const OPERATIONS_MAX = 128;
 const BODY_BYTES_MAX = 524_288;
 
 export function isSameContent(a: Content | null, b: Content | null): boolean {
@@ -55,7 +55,7 @@ export interface Place {
   readonly pairs: readonly Pair[];
 }
 
-function renamed(from: Place, to: Place): readonly Entry[] {
+export function renamed(from: Place, to: Pick<Place, 'path'>): readonly Entry[] {
   return from.pairs
     .map((pair) => ({ ...pair, key: to.path + pair.key.slice(from.path.length) }))
     .filter(({ key }) => key !== '');

@@ -5,7 +5,13 @@ import { ApiError, call, request, withQuery } from '../../data/client.ts';
 import { counted } from '../../data/words.ts';
 import { bytesOf } from '../../editor/bytes.ts';
 import { FOLDER_KEYS_MAX, fitsInPath, type Pair, pairsOf } from './pairs.ts';
-import { type MadeStep, type Step, transactionsOf, transactionText } from './plan.ts';
+import {
+  type MadeStep,
+  OPERATIONS_MAX,
+  type Step,
+  transactionsOf,
+  transactionText,
+} from './plan.ts';
 
 /** A key does not have the index that a step expects. */
 export class StaleError extends Error {}
@@ -16,29 +22,60 @@ export function keyRoute(key: string): string {
   return `/v1/kv/${key.split('/').map(encodeURIComponent).join('/')}`;
 }
 
-/** A failed transaction answers 409 whatever the reason, and gives the reasons as JSON. */
-async function transact(dc: string, body: string): Promise<readonly Pair[]> {
+interface Failure {
+  readonly OpIndex: number;
+  readonly What: string;
+}
+
+interface Transacted {
+  readonly pairs: readonly Pair[];
+  readonly missing: readonly number[];
+}
+
+const isMissing = ({ What }: Failure): boolean => What.endsWith("doesn't exist");
+
+/**
+ * The results, or the places of the operations whose key does not exist. A failed transaction
+ * answers 409 whatever the reason, and gives the reasons as JSON.
+ */
+async function transact(dc: string, body: string): Promise<Transacted> {
   try {
-    return pairsOf(await (await request('PUT', withQuery('/v1/txn', { dc }), { body })).text());
+    const response = await request('PUT', withQuery('/v1/txn', { dc }), { body });
+    return { pairs: pairsOf(await response.text()), missing: [] };
   } catch (cause) {
     if (!(cause instanceof ApiError) || cause.status !== 409) throw cause;
-    const errors: readonly { What: string }[] = JSON.parse(cause.message).Errors;
-    const what = errors[0]?.What ?? cause.message;
+    const failures: readonly Failure[] = JSON.parse(cause.message).Errors;
+    const what = failures.find((one) => !isMissing(one))?.What;
+    if (what === undefined) return { pairs: [], missing: failures.map(({ OpIndex }) => OpIndex) };
     const [, key] = /key (".*"), index is stale$/.exec(what) ?? [];
     if (key !== undefined) throw new StaleError(`Another client has changed ${key}.`, { cause });
-    const status = /^Permission denied/.test(what) ? 403 : /doesn't exist$/.test(what) ? 404 : 409;
-    throw new ApiError(status, what, cause.asked, { cause });
+    throw new ApiError(/^Permission denied/.test(what) ? 403 : 409, what, cause.asked, { cause });
   }
 }
 
-const reading = (Verb: string, Key: string): string => JSON.stringify([{ KV: { Verb, Key } }]);
+function reading(Verb: 'get' | 'get-tree', keys: readonly string[]): string {
+  return JSON.stringify(keys.map((Key) => ({ KV: { Verb, Key } })));
+}
+
+/** Those of the keys that exist, however many others their folders have. */
+export async function readKeys(dc: string, keys: readonly string[]): Promise<readonly Pair[]> {
+  const found: Pair[] = [];
+  for (let at = 0; at < keys.length; at += OPERATIONS_MAX) {
+    for (let left = keys.slice(at, at + OPERATIONS_MAX); left.length > 0; ) {
+      const { pairs, missing } = await transact(dc, reading('get', left));
+      found.push(...pairs);
+      left = missing.length === 0 ? [] : left.filter((_, place) => !missing.includes(place));
+    }
+  }
+  return found;
+}
 
 export async function readKey(dc: string, key: string): Promise<Pair | null> {
   try {
     // A transaction leaves out a key that the token may not read; the plain route refuses it.
     const [pair] = fitsInPath(key)
       ? pairsOf(await (await request('GET', withQuery(keyRoute(key), { dc }))).text())
-      : await transact(dc, reading('get', key));
+      : await readKeys(dc, [key]);
     return pair ?? null;
   } catch (error) {
     if (error instanceof ApiError && error.status === 404) return null;
@@ -56,7 +93,7 @@ export async function readPairs(dc: string, path: string): Promise<readonly Pair
         'that this page handles at once. Choose a folder inside it, or use `mobius kv`.',
     );
   }
-  return transact(dc, reading('get-tree', path));
+  return (await transact(dc, reading('get-tree', [path]))).pairs;
 }
 
 /** Adds each step to `made` when it is made, so that the caller knows them after a failure. */
@@ -68,8 +105,8 @@ async function makeTogether(steps: readonly Step[], made: MadeStep[]): Promise<v
   const [first] = steps;
   if (first === undefined) return;
   try {
-    const results = await transact(first.datacenter, transactionText(steps));
-    const indexes = new Map(results.map(({ key, index }) => [key, index]));
+    const { pairs } = await transact(first.datacenter, transactionText(steps));
+    const indexes = new Map(pairs.map(({ key, index }) => [key, index]));
     made.push(...steps.map((step) => ({ ...step, index: indexes.get(step.key) ?? 0 })));
   } catch (error) {
     if (!(error instanceof ApiError) || error.status !== 413) throw error;

@@ -13,8 +13,8 @@ import { go } from '../../shell/address.ts';
 import { proposeSteps } from './changes.tsx';
 import { type Entry, exportText, FOLDER_KEYS_MAX, importedEntries } from './pairs.ts';
 import { keyHref, parentOf } from './places.ts';
-import { copying, deleting, moving, type Place, writing } from './plan.ts';
-import { isFolder, readPairs } from './store.ts';
+import { copying, deleting, moving, type Place, renamed, writing } from './plan.ts';
+import { isFolder, readKeys, readPairs } from './store.ts';
 
 export type Transfer = 'Copy' | 'Move' | 'Import' | 'Export' | 'Delete';
 
@@ -29,6 +29,7 @@ interface Wish {
 /** What follows when the form has closed. */
 type Next = () => unknown;
 
+const keysOf = (entries: readonly Entry[]) => entries.map(({ key }) => key);
 const nameOf = (path: string): string => path || 'all keys';
 const fileOf = ({ dc, path }: Wish) =>
   `${`${dc}-${path}`.replace(/\W+/g, '-').replace(/-$/, '')}.json`;
@@ -51,7 +52,8 @@ async function prepareCopy(wish: Wish, verb: 'Copy' | 'Move'): Promise<Next> {
   const { dc, path, toDc } = wish;
   const toPath = destinationOf(wish);
   if (dc === toDc && path === toPath) throw new Error('Choose another path or datacenter.');
-  const [from, pairs] = await Promise.all([source(wish), readPairs(toDc, toPath)]);
+  const from = await source(wish);
+  const pairs = await readKeys(toDc, keysOf(renamed(from, { path: toPath })));
   const steps = (verb === 'Copy' ? copying : moving)(from, {
     datacenter: toDc,
     path: toPath,
@@ -69,12 +71,6 @@ async function prepareCopy(wish: Wish, verb: 'Copy' | 'Move'): Promise<Next> {
   return async () => (await proposeSteps(proposal)) && go(keyHref(toPath, { dc: toDc }));
 }
 
-function sharedFolder(entries: readonly Entry[]): string {
-  let folder = parentOf(entries[0]?.key ?? '');
-  for (const { key } of entries) while (!key.startsWith(folder)) folder = parentOf(folder);
-  return folder;
-}
-
 async function prepareImport({ dc, toPath: prefix, file }: Wish): Promise<Next> {
   if (file === undefined) throw new Error('Choose a file first.');
   const entries = importedEntries(file.bytes).map((one) => ({ ...one, key: prefix + one.key }));
@@ -83,7 +79,7 @@ async function prepareImport({ dc, toPath: prefix, file }: Wish): Promise<Next> 
       `The file has more than ${counted(FOLDER_KEYS_MAX, 'key')}. Use \`mobius kv import\`.`,
     );
   }
-  const steps = writing(dc, entries, await readPairs(dc, sharedFolder(entries)));
+  const steps = writing(dc, entries, await readKeys(dc, keysOf(entries)));
   if (steps.length === 0) throw new Error(`${dc} has all keys of this file already.`);
   const summary = command('kv import', { datacenter: dc, prefix }, `@${file.name}`);
   const done = `Imported ${counted(steps.length, 'key')}`;

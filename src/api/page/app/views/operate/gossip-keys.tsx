@@ -119,7 +119,7 @@ function Keys({
           rowKey={({ pool, key }) => `${pool} ${key}`}
         />
       </Section>
-      <Section title="Replace a key" note="Each step reaches all pools of all datacenters.">
+      <Section title="Replace a key" note="Set OLD_KEY to the key in use. Each step reaches all datacenters.">
         <Command text={ROTATION} />
       </Section>
     </>

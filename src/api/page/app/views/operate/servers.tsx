@@ -23,7 +23,7 @@ interface Peer {
 
 interface Health {
   readonly Healthy: boolean;
-  readonly Version: string;
+  readonly LastTerm: number;
   readonly LastIndex: number;
 }
 
@@ -104,7 +104,7 @@ const COLUMNS: readonly Column<Row>[] = [
     ),
   },
   { title: 'Address', width: '1.5fr', wide: true, cell: ({ Address }) => <code>{Address}</code> },
-  { title: 'Version', wide: true, cell: ({ Version }) => Version },
+  { title: 'Term', wide: true, align: 'end', cell: ({ LastTerm }) => LastTerm },
   { title: 'Last index', wide: true, align: 'end', cell: ({ LastIndex }) => LastIndex },
   { title: '', width: '108px', align: 'end', cell: action },
 ];
