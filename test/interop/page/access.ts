@@ -2,7 +2,7 @@
 
 import { generateKeyPairSync } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { flawsOf } from './browser.ts';
+import { flawsOf, visit } from './browser.ts';
 import { confirm, press, write } from './editing.ts';
 import { MARKUP, type PageLab } from './lab.ts';
 
@@ -77,7 +77,7 @@ export function accessTests(lab: PageLab): void {
     ]);
 
     const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-    await page.goto(`${lab.origin('management')}/ui/access/auth-methods/create?dc=dc2`);
+    await visit(page, 'access/auth-methods/create?dc=dc2');
     await page.getByLabel('Name', { exact: true }).fill('ci');
     await write(
       page,

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 import { figure } from '../program.ts';
-import { flawsOf } from './browser.ts';
+import { flawsOf, visit } from './browser.ts';
 import { chooseFile, confirm, downloaded, press, write } from './editing.ts';
 import { MARKUP, type PageLab, type User } from './lab.ts';
 
@@ -16,11 +16,11 @@ export function keyTests(lab: PageLab): void {
   const get = (key: string, user?: User) => lab.api('GET', `/v1/kv/${key}`, undefined, user);
 
   it('lists and searches all datacenters, and compares two', async () => {
-    await put('shop/eu/price', '12');
-    await put('shop/settings.json', '{\n  "currency": "EUR",\n  "open": true\n}');
-    await put('shop/settings.json?dc=dc2', '{\n  "currency": "USD",\n  "open": true\n}');
-    await put(`shop/${encodeURIComponent(MARKUP)}?dc=dc2`, MARKUP);
-    const page = await lab.open('dc1/kv/shop/');
+    await put('bakery/eu/price', '12');
+    await put('bakery/settings.json', '{\n  "currency": "EUR",\n  "open": true\n}');
+    await put('bakery/settings.json?dc=dc2', '{\n  "currency": "USD",\n  "open": true\n}');
+    await put(`bakery/${encodeURIComponent(MARKUP)}?dc=dc2`, MARKUP);
+    const page = await lab.open('dc1/kv/bakery/');
     await page.getByRole('row', { name: 'settings.json dc1' }).waitFor();
     await page.getByLabel('Datacenter', { exact: true }).selectOption('');
     await page.getByRole('row', { name: `${MARKUP} dc2` }).waitFor();
@@ -33,7 +33,7 @@ export function keyTests(lab: PageLab): void {
     await press(page, 'Copy all to dc2');
     await confirm(page, 'Copy');
     await page.getByText('1 different, 2 equal').waitFor();
-    expect(await get('shop/settings.json?dc=dc2&raw')).toContain('EUR');
+    expect(await get('bakery/settings.json?dc=dc2&raw')).toContain('EUR');
   });
 
   it('merges an edit with that of another client, and keeps line ends and flags', async () => {
@@ -65,7 +65,7 @@ export function keyTests(lab: PageLab): void {
   });
 
   it('overwrites no change that arrives while its write is on the way', async () => {
-    const page = await lab.open('keys/race/?new=1', 'open');
+    const page = await lab.open('dc1/kv/race/create', 'open');
     await page.getByLabel('Key', { exact: true }).fill('race/key');
     await write(page, 'mine');
     // A draft is still there after a visit to another view.
@@ -141,7 +141,7 @@ export function keyTests(lab: PageLab): void {
     await page.getByRole('link', { name: 'public/' }).click();
     await press(page, 'motd');
     await page.getByRole('button', { name: 'Edit', disabled: true }).waitFor();
-    await page.goto(`${lab.origin('weak')}/ui/keys/secret/motd`);
+    await visit(page, 'keys/secret/motd');
     await page.getByText(/key "secret\/motd" \{\s+policy = "read"/).waitFor();
   });
 

@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest';
 import { entryText } from '../../../src/api/page/app/views/config/entry-text.ts';
 import { KINDS } from '../../../src/api/page/app/views/config/kinds.ts';
-import { flawsOf } from './browser.ts';
+import { flawsOf, visit } from './browser.ts';
 import { confirm, press, write } from './editing.ts';
 import { MARKUP, type PageLab } from './lab.ts';
 
@@ -62,9 +62,7 @@ export function meshTests(lab: PageLab): void {
       .filter({ hasText: /^All services → vault.*overridden$/ })
       .waitFor();
     expect(await flawsOf(page, 'intentions')).toEqual([]);
-    await page.goto(
-      `${lab.origin('management')}/ui/dc1/intentions/default:default:clerk:default:default:vault`,
-    );
+    await visit(page, 'dc1/intentions/default:default:clerk:default:default:vault');
     await press(page, 'Delete');
     await confirm(page, 'Delete');
     await page.getByLabel('Source').fill('clerk');
@@ -124,7 +122,7 @@ export function meshTests(lab: PageLab): void {
     await press(page, 'Delete');
     await confirm(page, 'Delete');
     await lab.api('DELETE', '/v1/config/service-defaults/web', undefined, 'open');
-    await page.goto(`${lab.origin('open')}/ui/intentions?from=a&to=b`);
+    await visit(page, 'intentions?from=a&to=b');
     await page.getByText('Yes, a may call b.').waitFor();
   });
 

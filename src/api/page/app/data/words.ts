@@ -14,9 +14,17 @@ export function span(ms: number): string {
   return counted(Math.round(seconds / 86_400), 'day');
 }
 
+/** Characters that a terminal acts on or hides when they are pasted; a line feed is none. */
+export const UNPASTABLE = /[^\P{C}\n]/u;
+
 /** A word for a POSIX shell. */
 export function quoted(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+  if (/^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word)) return word;
+  const whole = `'${word.replaceAll("'", "'\\''")}'`;
+  return whole.replace(new RegExp(`${UNPASTABLE.source}+`, 'gu'), (hidden) => {
+    const octal = [...new TextEncoder().encode(hidden)].map((byte) => `\\${byte.toString(8)}`);
+    return `'"$(printf '${octal.join('')}')"'`;
+  });
 }
 
 /** A `mobius` command for a POSIX shell. Words that are `false` or `undefined` are left out. */

@@ -79,7 +79,8 @@ async function toClipboard(text: string): Promise<void> {
 
 /** Browsers would break a line after the hyphen of a flag. */
 const FLAG = /(?<= )(-[\w-]{1,24}=?)/;
-const FLAGGED_LENGTH_MAX = 2_000;
+/** A command can hold a value of 700 kB, whose layout would take seconds. */
+const SHOWN_LENGTH_MAX = 10_000;
 
 function unbroken(piece: string, at: number) {
   return at % 2 === 0 ? piece : <span key={at}>{piece}</span>;
@@ -89,7 +90,10 @@ function unbroken(piece: string, at: number) {
 export function Command({ text }: { readonly text: string }) {
   return (
     <div class="command">
-      <code>{text.length > FLAGGED_LENGTH_MAX ? text : text.split(FLAG).map(unbroken)}</code>
+      <code>
+        {text.slice(0, SHOWN_LENGTH_MAX).split(FLAG).map(unbroken)}
+        {text.length > SHOWN_LENGTH_MAX && <i>{'\n'}… The button copies the whole command.</i>}
+      </code>
       <CopyButton text={text} label="Copy the command" />
     </div>
   );

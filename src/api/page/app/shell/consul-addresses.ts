@@ -27,11 +27,9 @@ export function fromConsul(segments: readonly string[]): Translated | undefined 
       return at('nodes', ...named);
     case 'kv':
       if (rest.at(-1) === 'edit') return at('keys', ...rest.slice(0, -1));
-      return at(
-        'keys',
-        ...(['create', ''].includes(rest.at(-1) ?? '') ? rest.slice(0, -1) : rest),
-        '',
-      );
+      if (rest.at(-1) === 'create')
+        return { ...at('keys', ...rest.slice(0, -1), ''), query: { dc, new: '1' } };
+      return at('keys', ...(rest.at(-1) === '' ? rest.slice(0, -1) : rest), '');
     case 'intentions':
       return at('intentions', ...named);
     case 'acls':

@@ -16,6 +16,7 @@ import { settings } from '../data/settings.ts';
 import { Dialog } from '../parts/dialog.tsx';
 import { Icon, type IconName } from '../parts/icon.tsx';
 import { askForToken } from '../parts/states.tsx';
+import { keyHref } from '../views/keys/places.ts';
 import { VIEWS } from '../views/table.ts';
 import { go, href } from './address.ts';
 import { isSearching } from './keyboard.ts';
@@ -49,6 +50,11 @@ const ACTIONS: readonly Hit[] = [
     note: '',
     run: () => go(href(['services'], { health: 'critical' })),
   },
+  { icon: 'plus', title: 'New key', note: '', run: () => go(keyHref('', { new: 1 })) },
+  { icon: 'plus', title: 'New intention', note: '', run: opens(['intentions', 'create']) },
+  { icon: 'plus', title: 'New config entry', note: '', run: opens(['config', 'service-defaults']) },
+  { icon: 'download', title: 'Save a snapshot', note: '', run: opens(['operate', 'snapshots']) },
+  { icon: 'operate', title: 'Follow the log', note: '', run: opens(['operate', 'log']) },
   { icon: 'theme', title: 'Switch the theme', note: '', run: switchTheme },
   ...(settings.acls
     ? [{ icon: 'user' as const, title: 'Log in or out', note: '', run: askForToken }]
@@ -94,7 +100,7 @@ function useKeys(query: string): readonly Hit[] {
           icon: 'keys',
           title: key,
           note: `Key in ${dc}`,
-          run: opens(['keys', ...key.split('/')], dc),
+          run: () => go(keyHref(key, { dc })),
         }),
       ),
   );

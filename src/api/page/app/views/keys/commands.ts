@@ -1,7 +1,8 @@
 /** The changes of keys as commands. */
 
+import { UNPASTABLE } from '../../data/words.ts';
 import { textOf } from '../../editor/bytes.ts';
-import { command, curlPut, UNPASTABLE, withInput } from '../../editor/command.ts';
+import { command, curlPut, withInput } from '../../editor/command.ts';
 import { fitsInPath } from './pairs.ts';
 import { type Step, transactionText } from './plan.ts';
 

@@ -119,7 +119,10 @@ function Keys({
           rowKey={({ pool, key }) => `${pool} ${key}`}
         />
       </Section>
-      <Section title="Replace a key" note="Set OLD_KEY to the key in use. Each step reaches all datacenters.">
+      <Section
+        title="Replace a key"
+        note="Set OLD_KEY to the key in use. Each step reaches all datacenters."
+      >
         <Command text={ROTATION} />
       </Section>
     </>
