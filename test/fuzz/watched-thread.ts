@@ -4,6 +4,7 @@
  */
 
 import { Worker } from 'node:worker_threads';
+import { stopwatch } from './engine/stopwatch.ts';
 import type { Order, Report, Shared } from './thread-messages.ts';
 
 /** No correct decoder takes this long. */
@@ -60,13 +61,13 @@ export class WatchedThread {
   #watch(hangs: () => void): NodeJS.Timeout {
     const counter = new Int32Array(this.#shared.counter);
     let seen = Atomics.load(counter, 0);
-    let since = performance.now();
+    let isLate = stopwatch(HANG_MS);
     return setInterval(() => {
       const now = Atomics.load(counter, 0);
       if (now !== seen) {
         seen = now;
-        since = performance.now();
-      } else if (performance.now() - since > HANG_MS) hangs();
+        isLate = stopwatch(HANG_MS);
+      } else if (isLate()) hangs();
     }, LOOK_MS);
   }
 

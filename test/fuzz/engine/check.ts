@@ -5,6 +5,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { hash32 } from '../../../src/world/simulated/random.ts';
+import { stopwatch } from './stopwatch.ts';
 import { allowed, Broken, type Target } from './target.ts';
 import { weigh } from './weigh.ts';
 
@@ -50,18 +51,18 @@ function timeMsMax(input: Uint8Array): number {
 
 function checkTime(target: Target, input: Uint8Array): void {
   for (let tries = 0; tries < TIME_TRIES; tries++) {
-    const started = performance.now();
+    const isLate = stopwatch(timeMsMax(input));
     target.read([input]);
-    if (performance.now() - started <= timeMsMax(input)) return;
+    if (!isLate()) return;
   }
   throw tooSlow(input);
 }
 
 async function checkTimeLater(target: Target, input: Uint8Array): Promise<void> {
   for (let tries = 0; tries < TIME_TRIES; tries++) {
-    const started = performance.now();
+    const isLate = stopwatch(timeMsMax(input));
     await target.read([input]);
-    if (performance.now() - started <= timeMsMax(input)) return;
+    if (!isLate()) return;
   }
   throw tooSlow(input);
 }

@@ -5,6 +5,7 @@ import { check } from './check.ts';
 import type { Coverage } from './coverage.ts';
 import { minimise } from './minimise.ts';
 import { below, mutate } from './mutate.ts';
+import { stopwatch } from './stopwatch.ts';
 import { type Target, textBytes } from './target.ts';
 
 /** Inputs between two checks of the coverage. */
@@ -58,9 +59,10 @@ class FuzzSession {
   async run(): Promise<Summary> {
     const { coverage, target, kept, seconds } = this.#options;
     const started = performance.now();
+    const isOver = stopwatch(seconds * 1000);
     coverage.reset();
     let finding = await this.#readKnown([...target.seeds(), ...kept]);
-    while (finding === undefined && performance.now() - started < seconds * 1000) {
+    while (finding === undefined && !isOver()) {
       finding = await this.#batch();
     }
     const tookSeconds = (performance.now() - started) / 1000;
