@@ -20,6 +20,7 @@ export interface ProbeAnswer {
   /** `200 OK` */
   readonly statusText: string;
   readonly location: string | null;
+  readonly retryAfter: string | null;
   /** The end of the body, limited to the requested number of bytes. */
   readonly body: Buffer;
 }
@@ -27,19 +28,27 @@ export interface ProbeAnswer {
 const HEAD_BYTES_MAX = 64 * 1024;
 /** The rest of a longer body is not read. */
 const BODY_BYTES_MAX = 1024 * 1024;
+/** Strict servers refuse these methods without a length, even of 0 (RFC 9110, 8.6). */
+const WITH_CONTENT = ['POST', 'PUT', 'PATCH'];
+/** Answers that may come before the final one; 101 is final itself. */
+const INTERIM = /^HTTP\/1\.[01] 1(?!01)\d\d/;
+const BODILESS = /^HTTP\/1\.[01] (101|204|304)/;
 
-/** Rejects if the stream ends before the response headers do, or if the response is not HTTP. */
+/**
+ * Rejects if the stream ends before the response headers do, or if the response is not HTTP. Once
+ * they are there the status counts, however the stream ends.
+ */
 export function probeHttp(
   stream: ByteStream,
   request: ProbeRequest,
   bodyBytesMax: number,
 ): Promise<ProbeAnswer> {
   return new Promise((resolve, reject) => {
-    const reader = new AnswerReader();
-    const finish = (): void => {
+    const reader = new AnswerReader(request.method);
+    const finish = (error?: Error): void => {
       stream.destroy();
       const answer = reader.answer(bodyBytesMax);
-      if (answer === null) reject(new Error('unexpected end of the answer'));
+      if (answer === null) reject(error ?? new Error('unexpected end of the answer'));
       else resolve(answer);
     };
     stream.listen({
@@ -51,8 +60,8 @@ export function probeHttp(
           reject(error as Error);
         }
       },
-      end: finish,
-      closed: (error) => (error === undefined ? finish() : reject(error)),
+      end: () => finish(),
+      closed: finish,
     });
     stream.write(Buffer.from(requestText(request)));
   });
@@ -68,7 +77,8 @@ function requestText({ method, target, host, header, body }: ProbeRequest): stri
   add('User-Agent', 'Consul Health Check');
   add('Accept', 'text/plain, text/*, */*');
   add('Connection', 'close');
-  if (body !== '') add('Content-Length', String(Buffer.byteLength(body)));
+  if (body !== '' || WITH_CONTENT.includes(method))
+    add('Content-Length', String(Buffer.byteLength(body)));
   for (const [name, values] of Object.entries(header)) {
     for (const value of values) lines.push(`${name}: ${value.replace(/[\r\n]+/g, ' ')}`);
   }
@@ -76,19 +86,25 @@ function requestText({ method, target, host, header, body }: ProbeRequest): stri
 }
 
 class AnswerReader {
+  readonly #method: string;
   #bytes: Buffer = Buffer.alloc(0);
   #head: { readonly lines: readonly string[]; readonly end: number } | null = null;
+
+  constructor(method: string) {
+    this.#method = method;
+  }
 
   /** Returns true if the response is complete or has reached the size limit. */
   take(chunk: Uint8Array): boolean {
     this.#bytes = Buffer.concat([this.#bytes, chunk]);
     if (this.#head === null) this.#readHead();
     if (this.#head === null) return false;
+    if (this.#method === 'HEAD' || BODILESS.test(this.#head.lines[0] ?? '')) return true;
     const got = this.#bytes.length - this.#head.end;
     if (got >= BODY_BYTES_MAX) return true;
     const length = this.#header('content-length');
     if (length !== null) return got >= Number(length);
-    return this.#isChunked() && this.#bytes.subarray(this.#head.end).includes('\r\n0\r\n');
+    return this.#isChunked() && unchunked(this.#bytes.subarray(this.#head.end)).complete;
   }
 
   answer(bodyBytesMax: number): ProbeAnswer | null {
@@ -97,23 +113,30 @@ class AnswerReader {
     const found = /^HTTP\/1\.[01] (\d{3})(.*)$/.exec(line);
     if (found === null) return null;
     const raw = this.#bytes.subarray(this.#head.end);
-    const body = this.#isChunked() ? unchunked(raw) : raw;
+    const body = this.#isChunked() ? Buffer.concat(unchunked(raw).parts) : raw;
     return {
       status: Number(found[1]),
       statusText: `${found[1]}${found[2]}`.trimEnd(),
       location: this.#header('location'),
+      retryAfter: this.#header('retry-after'),
       body: body.subarray(Math.max(body.length - bodyBytesMax, 0)),
     };
   }
 
+  /** Lines may end in LF alone, as shell scripts write them (RFC 9112, 2.2). */
   #readHead(): void {
-    const end = this.#bytes.indexOf('\r\n\r\n');
-    if (end >= 0) {
-      const lines = this.#bytes.subarray(0, end).toString('latin1').split('\r\n');
-      if (!lines[0]?.startsWith('HTTP/1.')) throw new Error('malformed HTTP response');
-      this.#head = { lines, end: end + 4 };
-    } else if (this.#bytes.length > HEAD_BYTES_MAX) {
-      throw new Error('malformed HTTP response: headers are too long');
+    for (;;) {
+      const text = this.#bytes.toString('latin1', 0, HEAD_BYTES_MAX);
+      const blank = /\r?\n\r?\n/.exec(text);
+      if (blank === null && text.length < HEAD_BYTES_MAX) return;
+      if (blank === null) throw new Error('malformed HTTP response: headers are too long');
+      if (!text.startsWith('HTTP/1.')) throw new Error('malformed HTTP response');
+      const end = blank.index + blank[0].length;
+      if (!INTERIM.test(text)) {
+        this.#head = { lines: text.slice(0, blank.index).split(/\r?\n/), end };
+        return;
+      }
+      this.#bytes = this.#bytes.subarray(end);
     }
   }
 
@@ -128,16 +151,14 @@ class AnswerReader {
   }
 }
 
-function unchunked(raw: Buffer): Buffer {
+function unchunked(raw: Buffer): { readonly parts: readonly Buffer[]; readonly complete: boolean } {
   const parts: Buffer[] = [];
-  let at = 0;
-  for (;;) {
+  for (let at = 0; ; ) {
     const lineEnd = raw.indexOf('\r\n', at);
-    if (lineEnd < 0) break;
-    const size = Number.parseInt(raw.subarray(at, lineEnd).toString('latin1'), 16);
-    if (!(size > 0)) break;
+    if (lineEnd < 0) return { parts, complete: false };
+    const size = Number.parseInt(raw.toString('latin1', at, lineEnd), 16);
+    if (!(size > 0)) return { parts, complete: true };
     parts.push(raw.subarray(lineEnd + 2, lineEnd + 2 + size));
     at = lineEnd + 2 + size + 2;
   }
-  return Buffer.concat(parts);
 }

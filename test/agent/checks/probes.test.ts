@@ -2,7 +2,7 @@
 
 import { createSocket } from 'node:dgram';
 import { createServer as createHttp, type RequestListener } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
 import type { ProbeTls } from '../../../src/agent/checks/probes/connect.ts';
 import { probe } from '../../../src/agent/checks/probes.ts';
@@ -136,4 +136,56 @@ it('treats silence of a UDP service as passing, and a closed port as critical', 
   });
   await new Promise<void>((resolve) => socket.close(resolve));
   expect(await run({ UDP: at })).toMatchObject({ status: 'critical' });
+});
+
+/** A server that answers with bytes of its own choice, and leaves the connection open. */
+async function raw(answer: (socket: Socket, request: string) => void): Promise<number> {
+  const server = createServer((socket) => {
+    socket.on('error', () => {}).once('data', (request) => answer(socket, String(request)));
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  closers.push(() => server.close());
+  return (server.address() as AddressInfo).port;
+}
+
+const OK = 'HTTP/1.1 200 OK\r\n';
+
+it.each([
+  [
+    'interim answers',
+    `HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early\r\nLink: x\r\n\r\n${OK}Content-Length: 2\r\n\r\nok`,
+    'GET',
+    'ok',
+  ],
+  ['lines that end in LF', 'HTTP/1.1 200 OK\nContent-Length: 2\n\nok', 'GET', 'ok'],
+  ['status 204', 'HTTP/1.1 204 No Content\r\n\r\n', 'GET', ''],
+  ['the length of a body that HEAD leaves out', `${OK}Content-Length: 9\r\n\r\n`, 'HEAD', ''],
+  ['no chunks', `${OK}Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n`, 'GET', ''],
+])('passes at once a service that answers with %s', async (_, answer, Method, output) => {
+  const port = await raw((socket) => socket.write(answer));
+  const result = await run({ HTTP: `http://127.0.0.1:${port}/`, Method, Timeout: '10m' });
+  expect([result.status, result.output.split('Output: ')[1]]).toEqual(['passing', output]);
+});
+
+it('goes by the status when the body is cut off or never ends', async () => {
+  const begun = `${OK}Content-Length: 9\r\n\r\nok`;
+  const reset = await raw((socket) =>
+    socket.write(begun, () => setTimeout(() => socket.resetAndDestroy(), 100)),
+  );
+  const endless = await raw((socket) => socket.write(begun));
+  const silent = await raw(() => {});
+  const results = await Promise.all(
+    [reset, endless, silent].map((port) => run({ HTTP: `http://127.0.0.1:${port}/` })),
+  );
+  expect(results.map(({ status }) => status)).toEqual(['passing', 'passing', 'critical']);
+  expect(results[2]?.output).toContain('context deadline exceeded');
+});
+
+it('sends the length of an empty POST, and dials this host if the address names none', async () => {
+  const port = await raw((socket, request) =>
+    socket.end(request.includes('Content-Length: 0\r\n') ? `${OK}\r\n` : 'HTTP/1.1 411 No\r\n\r\n'),
+  );
+  expect(await run({ HTTP: `http://:${port}/`, Method: 'POST' })).toMatchObject({
+    status: 'passing',
+  });
 });

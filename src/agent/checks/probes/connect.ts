@@ -29,12 +29,14 @@ const CONNECT_TEXTS: Readonly<Record<string, string>> = {
 export class TimeLimit {
   readonly over: Promise<never>;
   readonly end: () => void;
+  passed = false;
   #stream: ByteStream | null = null;
 
   constructor(world: World, timeoutMs: number, text: string) {
     let timer: ReturnType<World['clock']['setTimeout']> | null = null;
     this.over = new Promise((_resolve, reject) => {
       timer = world.clock.setTimeout(() => {
+        this.passed = true;
         this.#stream?.destroy();
         reject(new Error(text));
       }, timeoutMs);
@@ -47,6 +49,7 @@ export class TimeLimit {
 
   watch(stream: ByteStream): ByteStream {
     this.#stream = stream;
+    if (this.passed) stream.destroy();
     return stream;
   }
 }

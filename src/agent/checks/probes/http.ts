@@ -2,6 +2,7 @@
 
 import { textOf } from '../../../base/errors/text.ts';
 import { type ProbeAnswer, probeHttp } from '../../../wire/http/probe.ts';
+import { pause } from '../../../world/pause.ts';
 import type { ByteStream } from '../../../world/world.ts';
 import type { ProbeRun } from '../../local/definitions.ts';
 import { dial, type ProbeWorld, secured, TimeLimit } from './connect.ts';
@@ -10,6 +11,8 @@ import type { ProbeResult } from './result.ts';
 type HttpRun = Extract<ProbeRun, { kind: 'http' }>;
 
 const REDIRECTS_MAX = 10;
+/** Time for a closed stream to report its end. */
+const CLOSING_MS = 50;
 const TOO_LATE = 'context deadline exceeded (Client.Timeout exceeded while awaiting headers)';
 
 export async function probeHttpCheck(
@@ -19,7 +22,10 @@ export async function probeHttpCheck(
 ): Promise<ProbeResult> {
   const limit = new TimeLimit(deps.world, run.timeoutMs, TOO_LATE);
   try {
-    const answer = await Promise.race([follow(deps, run, outputBytesMax, limit), limit.over]);
+    const answering = follow(deps, run, outputBytesMax, limit);
+    const answer = await Promise.race([answering, limit.over]).catch((error: unknown) =>
+      answerCutShort(deps, answering, error),
+    );
     const text = answer.body.toString('utf8');
     return {
       status: statusOf(answer.status),
@@ -32,6 +38,20 @@ export async function probeHttpCheck(
   } finally {
     limit.end();
   }
+}
+
+/**
+ * The time limit closes the stream. If the headers had arrived, that ends a body which goes on for
+ * ever, and the status still counts.
+ */
+async function answerCutShort(
+  { world }: ProbeWorld,
+  answering: Promise<ProbeAnswer>,
+  error: unknown,
+): Promise<ProbeAnswer> {
+  const answer = await Promise.race([answering.catch(() => {}), pause(world.clock, CLOSING_MS)]);
+  if (answer === undefined) throw error;
+  return answer;
 }
 
 function statusOf(code: number): ProbeResult['status'] {
@@ -50,7 +70,8 @@ async function follow(
   outputBytesMax: number,
   limit: TimeLimit,
 ): Promise<ProbeAnswer> {
-  let url = new URL(run.url);
+  // Go dials this host for an address without one, such as `http://:8080/`.
+  let url = new URL(run.url.replace(/^(https?:\/\/)(?=:\d)/, '$1127.0.0.1'));
   let { method, body, header: given } = run;
   for (let redirects = 0; ; redirects++) {
     const stream = limit.watch(await connect(deps, run, url));
@@ -60,6 +81,7 @@ async function follow(
     const answer = await probeHttp(stream, request, outputBytesMax);
     const redirected = [301, 302, 303, 307, 308].includes(answer.status);
     if (!redirected || answer.location === null || run.redirects === 'report') return answer;
+    if (limit.passed) throw new Error(TOO_LATE);
     if (redirects >= REDIRECTS_MAX) throw new Error(`stopped after ${REDIRECTS_MAX} redirects`);
     const next = new URL(answer.location, url);
     if (!isWithin(next.hostname, url.hostname)) given = withoutSecrets(given);
