@@ -1,13 +1,20 @@
-/** One HTTP request to an identity provider. */
+/** HTTP requests to an identity provider. */
 
 import { textOf } from '../../base/errors/text.ts';
 import { type ProbeAnswer, probeHttp } from '../../wire/http/probe.ts';
 import { readSystemRoots } from '../../wire/tls/system-roots.ts';
+import { pause } from '../../world/pause.ts';
 import type { ByteStream, TimerId } from '../../world/world.ts';
 import { type LoginDeps, LoginError } from './auth-method.ts';
 
 const ANSWER_MS_MAX = 10_000;
 const ANSWER_BYTES_MAX = 1024 * 1024;
+const REQUESTS_MAX = 5;
+const REDIRECTS = [301, 302, 303, 307, 308];
+/** Kubernetes' usual answer under load, with the seconds to wait in `Retry-After`. */
+const TOO_MANY = 429;
+/** A client waits for the login meanwhile. */
+const BUSY_MS_MAX = 5_000;
 
 export interface ProviderRequest {
   readonly url: string;
@@ -26,12 +33,35 @@ export interface ProviderAnswer {
   readonly text: string;
 }
 
-/** Redirects are not followed. Rejects with a `LoginError` if there is no response in time. */
+/**
+ * Follows the redirects of a request without credentials, but not from https to http, and asks
+ * again when the provider is busy. Rejects with a `LoginError` if there is no response in time.
+ */
 export async function askProvider(
   deps: LoginDeps,
   request: ProviderRequest,
 ): Promise<ProviderAnswer> {
-  const url = urlOf(request.url);
+  const mayMove = request.header === undefined && request.body === undefined;
+  let url = urlOf(request.url);
+  for (let requests = 1; ; requests += 1) {
+    const { status, statusText, body, location, retryAfter } = await askOnce(deps, request, url);
+    const next = mayMove && REDIRECTS.includes(status) ? redirectOf(url, location) : undefined;
+    const busyMs = status === TOO_MANY ? Number(retryAfter ?? Number.NaN) * 1000 : Number.NaN;
+    if (requests === REQUESTS_MAX || (next === undefined && !(busyMs <= BUSY_MS_MAX))) {
+      return { status, statusText, text: body.toString('utf8') };
+    }
+    if (next === undefined) await pause(deps.clock, busyMs);
+    else url = next;
+  }
+}
+
+function redirectOf(from: URL, location: string | null): URL | undefined {
+  if (location === null || !URL.canParse(location, from.href)) return undefined;
+  const to = new URL(location, from);
+  return to.protocol === 'https:' || to.protocol === from.protocol ? to : undefined;
+}
+
+async function askOnce(deps: LoginDeps, request: ProviderRequest, url: URL): Promise<ProbeAnswer> {
   const open: { stream?: ByteStream } = {};
   let timer: TimerId | undefined;
   const late = new Promise<never>((_, reject) => {
@@ -54,8 +84,7 @@ export async function askProvider(
     return probeHttp(open.stream, asked, ANSWER_BYTES_MAX);
   };
   try {
-    const { status, statusText, body } = await Promise.race([answered(), late]);
-    return { status, statusText, text: body.toString('utf8') };
+    return await Promise.race([answered(), late]);
   } catch (cause) {
     const verb = request.body === undefined ? 'Get' : 'Post';
     throw new LoginError(`${verb} "${request.url}": ${textOf(cause)}`, { cause });

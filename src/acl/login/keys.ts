@@ -23,6 +23,9 @@ const KEYS_MS_MAX = 5 * 60_000;
  * them.
  */
 const PAUSE_MS = 1_000;
+/** While the provider fails, its last keys are trusted for this long, and it is asked less often. */
+const OUTAGE_MS_MAX = 24 * 3_600_000;
+const OUTAGE_PAUSE_MS = 10_000;
 
 /** Reads keys or certificates in PEM. Throws a `LoginError` for any other text. */
 export function keysOfPem(texts: readonly string[]): readonly NamedKey[] {
@@ -40,6 +43,7 @@ export function keysOfPem(texts: readonly string[]): readonly NamedKey[] {
 /** The key set (JWKS) that is published at `url`. */
 export function publishedKeys(deps: LoginDeps, url: string, caPem: string): KeySource {
   let known: { readonly keys: readonly NamedKey[]; readonly atMs: number } | undefined;
+  let failedAtMs = Number.NEGATIVE_INFINITY;
   let pending: Promise<readonly NamedKey[]> | undefined;
   const ask = async (): Promise<readonly NamedKey[]> => {
     const { status, statusText, text } = await askProvider(deps, { url, caPem });
@@ -48,16 +52,28 @@ export function publishedKeys(deps: LoginDeps, url: string, caPem: string): KeyS
     known = { keys, atMs: deps.clock.monotonic() };
     return keys;
   };
+  const knownWithin = (ms: number): readonly NamedKey[] | undefined =>
+    known !== undefined && sinceMs(deps, known.atMs) < ms ? known.keys : undefined;
+  const usableMs = (which: 'known' | 'again'): number => {
+    if (sinceMs(deps, failedAtMs) < OUTAGE_PAUSE_MS) return OUTAGE_MS_MAX;
+    return which === 'again' ? PAUSE_MS : KEYS_MS_MAX;
+  };
   return {
-    keys(which) {
-      const age = known === undefined ? Number.POSITIVE_INFINITY : sinceMs(deps, known.atMs);
-      if (known !== undefined && age < (which === 'again' ? PAUSE_MS : KEYS_MS_MAX)) {
-        return Promise.resolve(known.keys);
-      }
+    async keys(which) {
+      const usable = knownWithin(usableMs(which));
+      if (usable !== undefined) return usable;
       pending ??= ask().finally(() => {
         pending = undefined;
       });
-      return pending;
+      try {
+        return await pending;
+      } catch (error) {
+        failedAtMs = deps.clock.monotonic();
+        // If the known keys did not match either, the failure is the better explanation.
+        const last = which === 'known' ? knownWithin(OUTAGE_MS_MAX) : undefined;
+        if (last === undefined) throw error;
+        return last;
+      }
     },
   };
 }
