@@ -197,6 +197,8 @@ export interface UdpSocket {
 }
 
 export interface UdpListener {
+  /** The only peer of the socket. Systems report a closed port, to `failed`, only to such sockets. */
+  readonly peer?: Endpoint;
   received(datagram: Uint8Array, from: Endpoint): void;
   failed?(error: Error, to: Endpoint): void;
 }
@@ -299,7 +301,7 @@ export interface DiskFile {
   /** Writes all of `chunks`, in order, at `offset`. Durable only after `sync`. */
   write(offset: number, chunks: readonly Uint8Array[]): Promise<void>;
   /**
-   * Writes the chunk with one system call (O_DSYNC); it is durable when the promise resolves. The
+   * Writes the chunk, on Linux with one system call; it is durable when the promise resolves. The
    * chunk must not be changed afterwards.
    */
   writeDurably(offset: number, chunk: Uint8Array): Promise<void>;

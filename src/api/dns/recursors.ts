@@ -120,6 +120,7 @@ async function overUdp(exchange: Exchange): Promise<Uint8Array> {
   const waiting = new Waiting(exchange);
   const address = recursor.address.includes(':') ? '::' : '0.0.0.0';
   const listener: UdpListener = {
+    peer: recursor,
     received: (datagram, from) => {
       const sender = from.port === recursor.port && from.address === recursor.address;
       if (sender && answers(datagram, asked)) waiting.resolve(datagram);

@@ -25,7 +25,7 @@ import { labelsBelow, parseQuestionName, type QuestionName } from './question-na
 import type { Recursors, Transport } from './recursors.ts';
 import { type Request, readRequest } from './request.ts';
 import type { DnsSettings } from './settings.ts';
-import { UDP_BYTES_DEFAULT } from './truncate.ts';
+import { type Records, shortened, UDP_BYTES_DEFAULT } from './truncate.ts';
 
 /** Longest chain of aliases in this zone that is followed. */
 const ALIASES_MAX = 3;
@@ -232,12 +232,22 @@ export class Responder {
     const composed = compose(this.#composing, prepared, { question, datagramBytes });
     let flags = request.flags | FLAG.authoritative | composed.code;
     if (this.#settings.recursors.length > 0) flags |= FLAG.recursionAvailable;
-    if (composed.cut) flags |= FLAG.truncated;
-    if (edns === null) return this.#write({ ...request, flags }, composed);
     const scope =
       prepared.kind === 'service' && composed.code === RCODE.ok ? prepared.scope : 'everybody';
-    const additionals = [...composed.additionals, ednsRecord(edns, scope)];
-    return this.#write({ ...request, flags }, { ...composed, additionals });
+    const options = edns === null ? [] : [ednsRecord(edns, scope)];
+    const write = ({ answers, additionals }: Records, cut: number): Uint8Array =>
+      this.#write(
+        { ...request, flags: flags | cut },
+        { answers, authorities: composed.authorities, additionals: [...additionals, ...options] },
+      );
+    const whole = write(composed, composed.cut ? FLAG.truncated : 0);
+    const bytesMax = Math.max(datagramBytes ?? Infinity, UDP_BYTES_DEFAULT);
+    if (whole.length <= bytesMax) return whole;
+    const part = shortened(composed, (records) => write(records, 0).length <= bytesMax);
+    // Any instances of a service will do; of other answers the client needs all, over TCP.
+    const enough =
+      prepared.kind === 'service' && !this.#settings.enableTruncate ? 1 : composed.answers.length;
+    return write(part, composed.cut || part.answers.length < enough ? FLAG.truncated : 0);
   }
 
   #write(

@@ -31,6 +31,20 @@ export function fitStream(records: Records, sizeOf: SizeOf): Records {
   return cutTo(records, { bytesMax, searchMax: bytesMax }, sizeOf);
 }
 
+/**
+ * The last word on a datagram, whatever it answers: Consul's rule leaves too little room for EDNS,
+ * and covers only services. Additional records that no answer needs are left out first.
+ */
+export function shortened(all: Records, fits: (records: Records) => boolean): Records {
+  let [count, beyond] = [0, all.answers.length + 1];
+  while (beyond - count > 1) {
+    const middle = (count + beyond) >>> 1;
+    if (fits(firstAnswers(all, middle, all))) count = middle;
+    else beyond = middle;
+  }
+  return firstAnswers(all, count, all);
+}
+
 interface Limits {
   readonly bytesMax: number;
   /** Limit for the binary search. */

@@ -135,8 +135,14 @@ function bindUdp(at: Endpoint, listener: UdpListener): Promise<UdpSocket> {
     socket.once('error', failed);
     socket.bind({ address: at.address, port: at.port }, () => {
       socket.off('error', failed);
-      socket.on('error', (error) => listener.failed?.(error, at));
-      resolve(openedUdp(socket, listener, at.address));
+      const { peer } = listener;
+      socket.on('error', (error) => listener.failed?.(error, peer ?? at));
+      const opened = (error?: Error): void => {
+        if (error === undefined) resolve(openedUdp(socket, listener, at.address));
+        else socket.close(() => failed(error));
+      };
+      if (peer === undefined) opened();
+      else socket.connect(peer.port, peer.address, opened);
     });
   });
 }
@@ -160,7 +166,9 @@ function openedUdp(socket: DatagramSocket, listener: UdpListener, address: strin
         listener.failed?.(systemErrorFrom(code, `write udp ${endpointText(to)}`), to);
       if (!open) return;
       try {
-        socket.send(datagram, to.port, to.address, (error) => error && failed(error));
+        const sent = (error: Error | null): void => void (error && failed(error));
+        if (listener.peer === undefined) socket.send(datagram, to.port, to.address, sent);
+        else socket.send(datagram, sent);
       } catch (error) {
         failed(error);
       }

@@ -1,7 +1,10 @@
 /** Goal: queries for other zones are sent to recursors, and only their answers are accepted. */
 
 import { describe, expect, it } from 'vitest';
+import { Recursors } from '../../../src/api/dns/recursors.ts';
 import { FIRST_QUESTION_MS, IDLE_MS } from '../../../src/api/dns/tcp-connection.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
+import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import { type DnsFixture, dnsFixture, UPSTREAM } from '../../support/dns-fixture.ts';
 import { questionBytes } from '../../support/dns-messages.ts';
 
@@ -64,6 +67,22 @@ describe('a query for another zone', () => {
     const fixture = await dnsFixture({ recursors: [NOBODY, UPSTREAM] });
     await upstream(fixture, (question) => [answered(question)]);
     expect((await fixture.ask(OUTSIDE)).flags).toBe('8180');
+  });
+
+  it('does not wait for a recursor whose port is closed, with real sockets', async () => {
+    const world = createNodeWorld();
+    const at = { address: '127.0.0.1', port: 0 };
+    const open = await world.network.bindUdp(at, {
+      received: (question, from) => open.send(answered(question), from),
+    });
+    const closed = await world.network.bindUdp(at, { received: () => {} });
+    await closed.close();
+    const recursors = [closed.endpoint, open.endpoint];
+    const policy = { recursors, recursorOrder: 'given', recursorTimeoutMs: 600_000 } as const;
+    const question = questionBytes(OUTSIDE);
+    const answer = await new Recursors(world, silentLog).ask(question, 'udp', policy);
+    expect(answer).toEqual(answered(question));
+    await open.close();
   });
 
   it('fails when no recursor answers, and when there is none', async () => {

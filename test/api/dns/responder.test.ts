@@ -110,3 +110,38 @@ describe('all instances of a service', () => {
     expect(Math.max(...counts.values())).toBeLessThan(373);
   });
 });
+
+describe('a datagram', () => {
+  it('is never longer than the client allows, with the record of EDNS counted', async () => {
+    const { store, ask } = await dnsFixture();
+    const names = Array.from({ length: 16 }, (_, at) => 'w'.repeat(at + 1));
+    for (let number = 1; number <= 100; number += 1) {
+      store.node(`n${number}`, { Address: `10.0.0.${number}` });
+      for (const Service of names) store.service(`n${number}`, { ID: Service, Service });
+    }
+    const subnet = { family: 1, prefixLength: 24, address: Uint8Array.of(10, 0, 0, 0) };
+    for (const name of names) {
+      for (const more of [{}, { subnet }]) {
+        const { bytes } = await ask({
+          name: `${name}.service.consul`,
+          type: 'A',
+          udpBytes: 1232,
+          ...more,
+        });
+        expect(bytes).toBeLessThanOrEqual(1232);
+        expect(bytes).toBeGreaterThan(1190);
+      }
+    }
+  });
+
+  it('about a node leaves out additional records, and is marked if answers do not fit', async () => {
+    const { store, ask } = await dnsFixture();
+    const Meta = Object.fromEntries([...'abcdefgh'].map((key) => [key, 'x'.repeat(100)]));
+    store.node('big', { Address: '10.0.0.1', NodeMeta: Meta });
+    const address = await ask({ name: 'big.node.consul', type: 'A' });
+    expect([address.flags, address.answers.length, address.additionals]).toEqual(['8500', 1, []]);
+    const texts = await ask({ name: 'big.node.consul', type: 'TXT' });
+    expect([texts.flags, texts.answers.length]).toEqual(['8700', 4]);
+    expect(texts.bytes).toBeLessThanOrEqual(512);
+  });
+});
