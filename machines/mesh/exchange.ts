@@ -37,7 +37,8 @@ interface TypeState {
   } | null;
   /** Sent regardless of Envoy's version: Envoy requested them by name, or has dropped them. */
   readonly due: ReadonlySet<string>;
-  readonly answered: boolean;
+  /** The nonce of the last response; clients repeat it when they change their names. */
+  readonly nonce: string;
   /** The resources at the time when a response was refused. */
   readonly refused: ResourcesOfType | null;
 }
@@ -62,7 +63,7 @@ const UNASKED: TypeState = {
   accepted: new Map(),
   pending: null,
   due: new Set(),
-  answered: false,
+  nonce: '',
   refused: null,
 };
 
@@ -97,8 +98,7 @@ export function takeRequest(
   resources: ResourceSet,
 ): ExchangeState {
   const before = state.types.get(request.type);
-  const { pending } = before ?? UNASKED;
-  const outdated = request.nonce !== '' && request.nonce !== pending?.nonce;
+  const outdated = request.nonce !== '' && request.nonce !== before?.nonce;
   // Its names are outdated: the request that answers the response under way will have newer ones.
   if (outdated && state.form === 'whole state') return state;
   const settled = outdated || request.nonce === '' ? before : settle(before, request, resources);
@@ -178,14 +178,15 @@ export function respond(state: ExchangeState, resources: ResourceSet): Step {
     const available = resources.get(type) ?? NONE;
     const next =
       state.form === 'changes' ? changes(known, available, part) : whole(known, available, part);
-    const isFirst = !known.answered && (type === CLUSTER_TYPE || wanted(known, available).size > 0);
+    const isFirst =
+      known.nonce === '' && (type === CLUSTER_TYPE || wanted(known, available).size > 0);
     if (next.resources.length === 0 && next.removed.length === 0 && !isFirst) continue;
     sent += 1;
     const nonce = sent.toString(16).padStart(8, '0');
     responses.push({ type, nonce, ...next });
     types.set(type, {
       ...known,
-      answered: true,
+      nonce,
       due: without(known.due, new Set(next.resources.map(({ name }) => name))),
       refused: known.refused === available ? available : null,
       pending: {

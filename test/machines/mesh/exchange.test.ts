@@ -209,6 +209,16 @@ describe('in the state-of-the-world protocol', () => {
     expect(stream.change(changed)).toEqual(['endpoints a1 b2']);
   });
 
+  it('a client that repeats the last nonce later gets the names that it adds', () => {
+    const stream = new Stream(setOf({ endpoints: ['a1', 'b1'] }), 'whole state');
+    stream.request(ENDPOINT_TYPE, { names: ['a'] });
+    const nonce = stream.nonce(ENDPOINT_TYPE);
+    expect(stream.accept(ENDPOINT_TYPE, { names: ['a'] })).toEqual([]);
+    expect(stream.request(ENDPOINT_TYPE, { nonce, names: ['a', 'b'] })).toEqual([
+      'endpoints a1 b1',
+    ]);
+  });
+
   it('a request with the nonce of an older response is ignored', () => {
     const stream = new Stream(setOf({ endpoints: ['a1', 'b1'] }), 'whole state');
     stream.request(ENDPOINT_TYPE, { names: ['a'] });
