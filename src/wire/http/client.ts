@@ -4,6 +4,7 @@
  */
 
 import http from 'node:http';
+import { trustAnchors } from '../../world/trust-anchors.ts';
 import { WritePace } from '../../world/write-pace.ts';
 
 /** Address of the agent's API, and how to connect to it. */
@@ -206,7 +207,7 @@ function target(url: string): { secure: boolean; options: http.RequestOptions } 
 
 function tlsOptions(address: AgentAddress): import('node:https').AgentOptions {
   return {
-    ...(address.caPem === undefined ? {} : { ca: address.caPem }),
+    ...(address.caPem === undefined ? {} : { ca: trustAnchors([address.caPem]) }),
     ...(address.certPem === undefined ? {} : { cert: address.certPem }),
     ...(address.keyPem === undefined ? {} : { key: address.keyPem }),
     ...(address.serverName === undefined ? {} : { servername: address.serverName }),

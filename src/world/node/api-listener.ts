@@ -5,6 +5,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import type { ApiAcceptor, SocketFile } from '../api-sockets.ts';
 import { endpointText, systemErrorFrom } from '../errors.ts';
+import { trustAnchors } from '../trust-anchors.ts';
 import type { ApiListener, ApiListenOptions, Endpoint, TlsServerOptions } from '../world.ts';
 import { SESSION_MEGABYTES_MAX } from './http2-server.ts';
 
@@ -80,7 +81,7 @@ function secure(
 function contextOf(tls: TlsServerOptions | undefined) {
   if (tls === undefined) return {};
   return {
-    ca: [...tls.caPem],
+    ca: trustAnchors(tls.caPem),
     cert: tls.identity.certPem,
     key: tls.identity.keyPem,
     minVersion: tls.minVersion,

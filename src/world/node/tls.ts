@@ -14,6 +14,7 @@ import {
 } from 'node:tls';
 import { textOf } from '../../base/errors/text.ts';
 import { codeOf, systemErrorFrom, TlsError, type TlsFailure } from '../errors.ts';
+import { trustAnchors } from '../trust-anchors.ts';
 import type {
   ByteStream,
   CertificateSummary,
@@ -113,7 +114,7 @@ export class TlsContexts {
     return remember(this.#clients, `${options.minVersion}|${options.ciphers}|${key}`, () =>
       orBadIdentity(stream, () =>
         createSecureContext({
-          ca: [...options.caPem],
+          ca: trustAnchors(options.caPem),
           minVersion: options.minVersion,
           ...(options.ciphers ? { ciphers: options.ciphers } : {}),
           ...(options.identity
@@ -129,7 +130,7 @@ export class TlsContexts {
     if (idle) return idle;
     return orBadIdentity(stream, () =>
       createServer({
-        ca: [...options.caPem],
+        ca: trustAnchors(options.caPem),
         cert: options.identity.certPem,
         key: options.identity.keyPem,
         requestCert: options.clientCertificate === 'require',
