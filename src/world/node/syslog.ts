@@ -4,79 +4,83 @@
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
 
-/** Severity numbers (RFC 5424, 6.2.1), with Consul's mapping of log levels. */
-const SEVERITIES = { debug: 6, info: 5, warn: 4, error: 3 } as const;
+/** Syslog's names of severities, with Consul's mapping of log levels. */
+const SEVERITIES = { debug: 'info', info: 'notice', warn: 'warning', error: 'err' } as const;
 /** Limit of bytes that are buffered while `logger` stalls; further lines are dropped. */
 const WAITING_BYTES_MAX = 1024 * 1024;
 const AGAIN_MS = 1_000;
 
-/** Facility numbers (RFC 5424, 6.2.1). */
-const FACILITIES: ReadonlyMap<string, number> = new Map([
-  ...[
-    'KERN',
-    'USER',
-    'MAIL',
-    'DAEMON',
-    'AUTH',
-    'SYSLOG',
-    'LPR',
-    'NEWS',
-    'UUCP',
-    'CRON',
-    'AUTHPRIV',
-    'FTP',
-  ].map((name, number): [string, number] => [name, number]),
-  ...Array.from({ length: 8 }, (_, place): [string, number] => [`LOCAL${place}`, 16 + place]),
-]);
+const SOCKET = '/dev/log';
 
+/** RFC 5424, 6.2.1. */
+const FACILITY = /^(kern|user|mail|daemon|auth|syslog|lpr|news|uucp|cron|authpriv|ftp|local[0-7])$/;
+
+type Level = keyof typeof SEVERITIES;
+
+/** Runs a `logger` for each level: only util-linux's takes the level from each line. */
 export class Syslog {
-  readonly #facility: number;
+  readonly #facility: string;
   readonly #failed: (error: Error) => void;
-  #logger: ChildProcess | undefined;
-  #startedMs = 0;
+  readonly #loggers = new Map<Level, ChildProcess>();
+  #endedAtMs = Number.NEGATIVE_INFINITY;
+  #reported = '';
+  #closing = false;
 
-  /** Throws a RangeError for an unknown facility. Calls `failed` when `logger` cannot be run. */
+  /** Throws a RangeError for an unknown facility. Calls `failed` once for each cause of lost lines. */
   constructor(facility: string, failed: (error: Error) => void) {
-    const number = FACILITIES.get(facility.toUpperCase());
-    if (number === undefined) throw new RangeError(`invalid syslog facility: ${facility}`);
-    this.#facility = number;
+    this.#facility = facility.toLowerCase();
+    if (!FACILITY.test(this.#facility))
+      throw new RangeError(`invalid syslog facility: ${facility}`);
     this.#failed = failed;
-    this.#start();
+    // `logger` drops its lines without a word then.
+    if (process.platform === 'linux' && !existsSync(SOCKET)) {
+      failed(new Error(`${SOCKET} is missing: start a syslog daemon, or turn enable_syslog off`));
+    }
   }
 
   /** Writes one line, given without its newline. */
-  write(level: keyof typeof SEVERITIES, line: string): void {
-    if (this.#logger === undefined) this.#start();
-    const input = this.#logger?.stdin;
+  write(level: Level, line: string): void {
+    const input = (this.#loggers.get(level) ?? this.#start(level))?.stdin;
     if (input == null || input.writableLength > WAITING_BYTES_MAX) return;
-    input.write(`<${this.#facility * 8 + SEVERITIES[level]}>${line}\n`);
+    input.write(`${line}\n`);
   }
 
-  /** Resolves when `logger` has received everything and has exited. */
-  close(): Promise<void> {
-    const logger = this.#logger;
-    if (logger === undefined) return Promise.resolve();
-    return new Promise((resolve) => {
-      logger.once('close', () => resolve());
-      logger.stdin?.end();
-    });
+  /** Resolves when each `logger` has received everything and has exited. */
+  async close(): Promise<void> {
+    this.#closing = true;
+    const ended = (logger: ChildProcess): Promise<void> =>
+      new Promise((resolve) => logger.once('close', () => resolve()).stdin?.end());
+    await Promise.all([...this.#loggers.values()].map(ended));
   }
 
-  /** Starts `logger`, but not again within `AGAIN_MS`. */
-  #start(): void {
-    if (performance.now() - this.#startedMs < AGAIN_MS && this.#startedMs > 0) return;
-    this.#startedMs = performance.now();
-    const logger = spawn('logger', ['--prio-prefix', '--tag', 'mobius'], {
+  /** Starts none within `AGAIN_MS` after one has ended. */
+  #start(level: Level): ChildProcess | undefined {
+    if (this.#closing || performance.now() - this.#endedAtMs < AGAIN_MS) return undefined;
+    const priority = `${this.#facility}.${SEVERITIES[level]}`;
+    const logger = spawn('logger', ['-t', 'mobius', '-p', priority], {
       stdio: ['pipe', 'ignore', 'ignore'],
       // Ctrl-C in the terminal must only end the agent, which still has to log its last lines.
       detached: true,
     });
-    this.#logger = logger;
+    this.#loggers.set(level, logger);
+    let cause: Error | undefined;
     logger.stdin.on('error', () => {});
-    logger.on('error', this.#failed);
-    logger.on('close', () => {
-      if (this.#logger === logger) this.#logger = undefined;
+    logger.on('error', (error) => {
+      cause = error;
     });
+    logger.on('close', (code, signal) => {
+      this.#loggers.delete(level);
+      this.#endedAtMs = performance.now();
+      if (!this.#closing)
+        this.#report(cause ?? new Error(`logger has ended with ${code ?? signal}`));
+    });
+    return logger;
+  }
+
+  #report(error: Error): void {
+    if (error.message !== this.#reported) this.#failed(error);
+    this.#reported = error.message;
   }
 }
