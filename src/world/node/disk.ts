@@ -20,6 +20,8 @@ import { plainBytes } from './stream.ts';
 
 const OPEN_FLAGS = { read: 'r', write: 'r+', create: 'a+', exclusive: 'wx+' } as const;
 const DURABLE_FLAGS = constants.O_WRONLY | constants.O_DSYNC;
+/** On macOS `O_DSYNC` leaves the data in the drive's cache; Node's `datasync` flushes that too. */
+const FLAG_IS_DURABLE = process.platform === 'linux';
 
 /** Only the owner can access new files and folders, because they hold keys and tokens. */
 const FILE_MODE = 0o600;
@@ -144,6 +146,7 @@ class NodeFile implements DiskFile {
   }
 
   writeDurably(offset: number, chunk: Uint8Array): Promise<void> {
+    if (!FLAG_IS_DURABLE) return this.write(offset, [chunk]).then(() => this.sync());
     return attempt(`write ${this.path}`, async () => {
       // If the handle is already open, the write starts before this function returns, in parallel
       // to what the caller does next.

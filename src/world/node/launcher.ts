@@ -10,6 +10,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSyn
 import { dirname, join } from 'node:path';
 import { Script } from 'node:vm';
 import { tuneForRequests, tuneForStart } from './engine.ts';
+import { unsupported } from './supported.ts';
 
 /** Digest of the bundle, for the name of the cache file: V8 itself only compares source lengths. */
 declare const BUNDLE_DIGEST: string;
@@ -19,13 +20,19 @@ declare const BUNDLE_DIGEST: string;
  * then; later V8 drops what is no longer used.
  */
 const STARTED_MS = 5_000;
+/** First words of the commands that keep a data folder. */
+const KEEP_DATA = ['agent', 'start', 'demo'];
 
 // As in `main.ts`, but before the time that the bundle takes to compile.
 process.on('SIGUSR1', () => {});
 
 const word = firstWord();
 const short = join(__dirname, 'commands', `${word}.cjs`);
-if (existsSync(short)) require(short);
+const refusal = unsupported(process, KEEP_DATA.includes(word) ? 'agent' : 'other');
+if (refusal !== undefined) {
+  process.stderr.write(`${refusal}\n`);
+  process.exitCode = 1;
+} else if (existsSync(short)) require(short);
 else startWhole();
 
 /**

@@ -1,0 +1,18 @@
+import { expect, it } from 'vitest';
+import { unsupported } from '../../src/world/node/supported.ts';
+
+it.each(['v18.20.4', 'v20.19.9'])('Node %s gets the version that is needed', (version) => {
+  expect(unsupported({ platform: 'linux', version }, 'other')).toContain(
+    'needs Node 20.20 or later',
+  );
+});
+
+it.each(['v20.20.0', 'v22.1.0', 'v26.10.0'])('Node %s will do', (version) => {
+  expect(unsupported({ platform: 'darwin', version }, 'agent')).toBeUndefined();
+});
+
+it('Windows runs commands, and sends agents to WSL', () => {
+  const windows = { platform: 'win32', version: 'v24.0.0' } as const;
+  expect(unsupported(windows, 'other')).toBeUndefined();
+  expect(unsupported(windows, 'agent')).toContain('WSL');
+});
