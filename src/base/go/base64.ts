@@ -1,6 +1,6 @@
 /** Base64 as Go's standard decoder accepts it: padded, line breaks skipped, errors with offset. */
 
-const DIGIT = /[A-Za-z0-9+/]/;
+const NO_DIGIT = /[^A-Za-z0-9+/]/g;
 const PAD = '=';
 
 export type Base64Outcome =
@@ -17,14 +17,15 @@ export function decodeGoBase64(text: string): Base64Outcome {
 /** The offset at which Go's decoder reports an error; `null` when the text is valid. */
 function corruptAt(text: string): number | null {
   let digits = 0;
-  for (let at = 0; at < text.length; at++) {
-    const char = text.charAt(at);
-    if (isBreak(char)) continue;
-    if (char === PAD) return paddingFault(text, at, digits);
-    if (!DIGIT.test(char)) return at;
-    digits = (digits + 1) % 4;
+  for (let from = 0; ; ) {
+    NO_DIGIT.lastIndex = from;
+    const at = NO_DIGIT.exec(text)?.index ?? text.length;
+    digits = (digits + at - from) % 4;
+    if (at === text.length) return digits === 0 ? null : text.length - digits;
+    if (text.charAt(at) === PAD) return paddingFault(text, at, digits);
+    if (!isBreak(text.charAt(at))) return at;
+    from = at + 1;
   }
-  return digits === 0 ? null : text.length - digits;
 }
 
 /**

@@ -91,6 +91,16 @@ export interface Authority {
 
 /** Reads a CA. Throws a `PkiError` for PEM texts that cannot be used. */
 export function readCa(ca: Issued): Authority {
+  if (lastRead?.certPem !== ca.certPem || lastRead.keyPem !== ca.keyPem) {
+    lastRead = { certPem: ca.certPem, keyPem: ca.keyPem, authority: parseCa(ca) };
+  }
+  return lastRead.authority;
+}
+
+/** One CA signs nearly everything, and to parse it takes longer than to sign. */
+let lastRead: (Issued & { readonly authority: Authority }) | undefined;
+
+function parseCa(ca: Issued): Authority {
   const block = decodePem(ca.certPem);
   const signer = parseSigningKey(ca.keyPem);
   if (block === undefined) throw new PkiError('no PEM-encoded data found');
