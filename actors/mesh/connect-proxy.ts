@@ -5,6 +5,7 @@ import { type ConnectProxyEvent, connectProxyMachine } from '../../machines/mesh
 import type { Post } from '../../machines/routes.ts';
 import type { ProxyAgentClient } from '../../src/mesh/proxy/agent-client.ts';
 import type { OpenListener } from '../../src/mesh/proxy/listeners.ts';
+import { envoyEntries } from '../../src/mesh/proxy/needs-envoy.ts';
 import { ConnectProxy } from '../../src/mesh/proxy/proxy.ts';
 import type { ProxySettings } from '../../src/mesh/proxy/settings.ts';
 import { endpointText } from '../../src/world/errors.ts';
@@ -25,7 +26,14 @@ export interface ConnectProxyDeps {
 
 export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectProxyMachine {
   const { agent, log, source, world } = deps;
-  const proxy = new ConnectProxy({ world, log, agent });
+  const named = new Set<string>();
+  const needsEnvoy = (parts: readonly string[]): void => {
+    for (const part of parts) {
+      if (!named.has(part)) log.warn(`needs an Envoy: ${part}`);
+      named.add(part);
+    }
+  };
+  const proxy = new ConnectProxy({ world, log, agent, needsEnvoy });
   const warn = limitedWarnings(log, world.clock);
   /** The listeners that were logged last, as JSON. */
   let shown = '';
@@ -34,6 +42,7 @@ export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectP
       settings: fromCallback(({ sendBack }) => {
         const changed = (settings: ProxySettings): void => {
           for (const reason of settings.omitted) log.error(`left out: ${reason}`);
+          needsEnvoy(settings.needsEnvoy ?? []);
           sendBack({ type: 'settings.read', settings });
         };
         if (typeof source === 'string') return agent.watchSettings(source, changed);
@@ -61,6 +70,7 @@ export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectP
         if (text === shown) return;
         shown = text;
         log.info(`proxy for ${settings.service} listens`, addressesOf(open));
+        void envoyEntries(agent, settings.service).then(needsEnvoy);
         const inbound = open.filter((one) => one.settings.kind === 'inbound');
         if (inbound.length === 0 || !deps.registers) return;
         const endpoints = inbound.map(({ endpoint }) => endpoint);
@@ -83,7 +93,9 @@ export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectP
 function addressesOf(open: readonly OpenListener[]): Readonly<Record<string, unknown>> {
   const inbound = open.find(({ settings }) => settings.kind === 'inbound');
   const upstreams = open.flatMap(({ settings, endpoint }) =>
-    settings.kind === 'upstream' ? [`${settings.name} at ${endpointText(endpoint)}`] : [],
+    settings.kind === 'upstream'
+      ? [`${settings.name} at ${settings.socket?.path ?? endpointText(endpoint)}`]
+      : [],
   );
   return {
     ...(inbound !== undefined && { public: endpointText(inbound.endpoint) }),

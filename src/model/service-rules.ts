@@ -6,6 +6,8 @@ import type { ExposePath } from './service-parts.ts';
 
 const LOOPBACK = '127.0.0.1';
 const PORT_MAX = 65_535;
+/** The address of a unix socket holds no more on Linux. */
+const SOCKET_PATH_BYTES_MAX = 107;
 const DESTINATION_TYPES = ['', 'service', 'prepared_query'];
 const EXPOSED_PROTOCOLS = ['', 'http', 'http2'];
 
@@ -37,6 +39,7 @@ function proxyComplaints(service: NodeService): string[] {
     found.push('A Proxy cannot also be Connect Native, only typical services');
   return [
     ...found,
+    ...socketComplaints(service.Proxy.LocalServiceSocketPath),
     ...upstreamComplaints(service.Proxy.Upstreams ?? []),
     ...exposeComplaints(service.Proxy.Expose.Paths ?? []),
   ];
@@ -56,7 +59,8 @@ function upstreamComplaints(upstreams: readonly Upstream[]): string[] {
       ) ??
       repeated(
         binds,
-        joinHostPort(upstream.LocalBindAddress || LOOPBACK, upstream.LocalBindPort),
+        upstream.LocalBindSocketPath ||
+          joinHostPort(upstream.LocalBindAddress || LOOPBACK, upstream.LocalBindPort),
         (bind) =>
           'upstreams cannot contain duplicates by local bind address and port; ' +
           `${JSON.stringify(bind)} is specified twice`,
@@ -71,7 +75,20 @@ function upstreamComplaint(upstream: Upstream): string | undefined {
     return `unknown upstream destination type: ${JSON.stringify(upstream.DestinationType)}`;
   }
   if (upstream.DestinationName === '') return 'upstream destination name cannot be empty';
-  return upstream.LocalBindPort === 0 ? 'upstream local bind port cannot be zero' : undefined;
+  const { LocalBindPort: port, LocalBindSocketPath: path, LocalBindSocketMode: mode } = upstream;
+  if (path === '' && port === 0) return 'upstream local bind port cannot be zero';
+  if (path !== '' && port !== 0) {
+    return 'only one of upstream local bind port or local socket path can be defined and nonzero';
+  }
+  if (mode !== '' && (path === '' || !/^0?[0-7]{3}$/.test(mode))) {
+    return `upstream local bind socket mode ${JSON.stringify(mode)} must be octal, as in "0660", and needs a socket path`;
+  }
+  return socketComplaints(path)[0];
+}
+
+function socketComplaints(path: string): string[] {
+  if (Buffer.byteLength(path) <= SOCKET_PATH_BYTES_MAX) return [];
+  return [`socket path ${JSON.stringify(path)} is longer than ${SOCKET_PATH_BYTES_MAX} bytes`];
 }
 
 function upstreamKey(upstream: Upstream): string {
@@ -135,6 +152,9 @@ function gatewayComplaints(service: NodeService, kind: string): string[] {
   }
   if (proxy.LocalServicePort !== 0) {
     found.push(`The Proxy.LocalServicePort configuration is invalid for a ${kind}`);
+  }
+  if (proxy.LocalServiceSocketPath !== '') {
+    found.push(`The Proxy.LocalServiceSocketPath configuration is invalid for a ${kind}`);
   }
   if ((proxy.Upstreams ?? []).length > 0) {
     found.push(`The Proxy.Upstreams configuration is invalid for a ${kind}`);

@@ -14,6 +14,8 @@ export function boundNetwork(network: Network, sourceAddress: string): Network {
     listenApi: (options, acceptor) => network.listenApi(options, acceptor),
     connectTcp: (options) => network.connectTcp({ sourceAddress, ...options }),
     bindUdp: (at, listener) => network.bindUdp(at, listener),
+    listenUnix: (file, accepted) => network.listenUnix(file, accepted),
+    connectUnix: (path) => network.connectUnix(path),
     tlsClient: (stream, options) => network.tlsClient(stream, options),
     tlsServer: (stream, options) => network.tlsServer(stream, options),
     http2Client: (stream) => network.http2Client(stream),

@@ -47,6 +47,8 @@ export function filteredNetwork(
     // The API has guards of its own, and its clients are not members of the datacenter.
     listenApi: (options, acceptor) => network.listenApi(options, acceptor),
     connectTcp: (options) => network.connectTcp(options),
+    listenUnix: (file, accepted) => network.listenUnix(file, accepted),
+    connectUnix: (path) => network.connectUnix(path),
     tlsClient: (stream, options) => network.tlsClient(stream, options),
     tlsServer: (stream, options) => network.tlsServer(stream, options),
     http2Client: (stream) => network.http2Client(stream),

@@ -260,6 +260,9 @@ export interface Network {
   /** Listens for clients of the HTTP API. Rejects like `listenTcp`. */
   listenApi(options: ApiListenOptions, acceptor: ApiAcceptor): Promise<ApiListener>;
   connectTcp(options: ConnectOptions): Promise<ByteStream>;
+  /** Replaces a socket that is at the path. The address of its endpoint is `unix://` with the path. */
+  listenUnix(file: SocketFile, accepted: (stream: ByteStream) => void): Promise<Listener>;
+  connectUnix(path: string): Promise<ByteStream>;
   bindUdp(at: Endpoint, listener: UdpListener): Promise<UdpSocket>;
   /** Runs the client side of a TLS handshake over `stream`, which must not be used afterwards. */
   tlsClient(stream: ByteStream, options: TlsClientOptions): Promise<ByteStream>;

@@ -1,8 +1,9 @@
 // Services call each other across datacenters through every pairing of built-in proxies and Envoys,
 // and go on when gateways are killed. The tests share one federation, and build on each other.
 
+import { statSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Line, MeshLab, PATIENT_MS, steadyCalls } from './mesh-lab.ts';
+import { Line, MeshLab, PATIENT_MS, type Place, steadyCalls } from './mesh-lab.ts';
 import {
   allAnswer,
   expectDenyBlocks,
@@ -12,20 +13,25 @@ import {
   startPairings,
 } from './mesh-pairings.ts';
 import { envoyPeer, pathOr } from './peers/find.ts';
-import { figure, until } from './program.ts';
+import { figure, temporaryFolder, until } from './program.ts';
 import { wanAddress } from './running-federation.ts';
 
 const envoy = pathOr('calls across datacenters between built-in proxies and Envoys', envoyPeer());
 
 describe.skipIf(envoy === null)('services in dc1 call services in dc2', () => {
   let lab: MeshLab;
+  let folder: ReturnType<typeof temporaryFolder>;
   let pairings: readonly Pairing[];
 
   beforeAll(async () => {
+    folder = temporaryFolder();
     lab = await MeshLab.start({ servers: [1, 1], envoy: envoy ?? '', builtIn: [1, 2] });
     pairings = await startPairings(lab, 1, 2);
   }, 2 * PATIENT_MS);
-  afterAll(() => lab?.stop());
+  afterAll(async () => {
+    await lab?.stop();
+    folder.remove();
+  });
 
   test('through built-in gateways, on their ports only', async () => {
     await allAnswer(lab, pairings);
@@ -34,6 +40,30 @@ describe.skipIf(envoy === null)('services in dc1 call services in dc2', () => {
   });
 
   test('unless an intention denies it', () => expectDenyBlocks(lab, pairings));
+
+  test('from and to unix sockets, and behind a terminating gateway', async () => {
+    await lab.outsideService(2, 'bank');
+    for (const sidecar of KINDS) {
+      const socket = `${folder.path}/db-${sidecar}`;
+      await lab.service({ dc: 2, name: `db-${sidecar}`, sidecar, socket });
+    }
+    const calls = KINDS.map(async (sidecar, at) => {
+      const [DestinationName, path] = [`db-${KINDS[1 - at]}`, `${folder.path}/to-${sidecar}`];
+      const way = { DestinationName, Datacenter: 'dc2', MeshGateway: { Mode: 'local' } };
+      const upstreams = [{ ...way, LocalBindSocketPath: path, LocalBindSocketMode: '0640' }, { ...way, DestinationName: 'bank' }];
+      const [, bank] = await lab.service({ dc: 1, name: `shop-${sidecar}`, sidecar, upstreams });
+      await lab.answers({ path }, `${DestinationName} in dc2`);
+      expect((statSync(path).mode & 0o777).toString(8)).toBe('640');
+      await lab.answers(bank as Place, 'bank in dc2');
+    });
+    await Promise.all(calls);
+    await lab.federation.kill('dc2-exit');
+    for (const kind of KINDS) {
+      await Promise.all(
+        [`dc1-shop-${kind}`, `dc2-db-${kind}`].map((id) => lab.federation.kill(id)),
+      );
+    }
+  });
 
   test.each([
     { dc: 2, kinds: ['built-in', 'envoy'] },

@@ -72,12 +72,7 @@ export class MeshLab {
    */
   async service(options: ServiceOptions): Promise<readonly Place[]> {
     const { dc, name, sidecar, upstreams = [], socket } = options;
-    const host = `${NETWORK}.${dc}.${FIRST_HOST + this.#apps.length}`;
-    const app = createServer((caller) => {
-      caller.on('error', () => {});
-      caller.on('data', () => caller.write(`${name} in dc${dc}`));
-    });
-    this.#apps.push(app.listen(socket ? { path: socket } : { host, port: SERVICE_PORT }));
+    const host = this.#startApp(dc, name, socket);
     const Upstreams = upstreams.map((upstream, at) =>
       'LocalBindSocketPath' in upstream
         ? upstream
@@ -105,6 +100,31 @@ export class MeshLab {
         ? { path: String(upstream.LocalBindSocketPath) }
         : { host, port: FIRST_UPSTREAM_PORT + at },
     );
+  }
+
+  /** Starts a service without a sidecar, and an Envoy as its terminating gateway. */
+  async outsideService(dc: number, name: string): Promise<void> {
+    const host = this.#startApp(dc, name);
+    const Service = { Service: name, Port: SERVICE_PORT };
+    await this.put(dc, '/v1/catalog/register', { Node: 'outside', Address: host, Service });
+    const Services = [{ Name: name }];
+    await this.put(1, '/v1/config', { Kind: 'terminating-gateway', Name: 'exit', Services });
+    const where = [`-address=${host}:8443`, `-http-addr=${NETWORK}.${dc}.1:8500`];
+    const envoy = [...envoyArgs(this.#envoy, dc, host), '--', '--concurrency', '1'];
+    const flags = ['-gateway=terminating', '-register', '-service=exit', ...where, ...envoy];
+    this.federation.plans(`dc${dc}-exit`, ['connect', 'envoy', ...flags]);
+    this.federation.up(`dc${dc}-exit`);
+  }
+
+  /** Returns its address. */
+  #startApp(dc: number, name: string, socket?: string): string {
+    const host = `${NETWORK}.${dc}.${FIRST_HOST + this.#apps.length}`;
+    const app = createServer((caller) => {
+      caller.on('error', () => {});
+      caller.on('data', () => caller.write(`${name} in dc${dc}`));
+    });
+    this.#apps.push(app.listen(socket ? { path: socket } : { host, port: SERVICE_PORT }));
+    return host;
   }
 
   /** Replaces the first gateway of a datacenter with one of this kind, at the same addresses. */

@@ -77,16 +77,16 @@ it('keeps what describes a node or service, and its changes', async () => {
     MergeCentralConfig: true,
   });
   for (const text of ['a', 'b']) {
-    const Service = later(NodeService.of({ Service: 'web' }), { SocketPath: text });
+    const Service = later(NodeService.of({ Service: 'web' }), { Locality: { Zone: text } });
     const request = RegisterRequest.of({ Node: 'n', Address: '10.9.0.1', Service });
     await call(CATALOG_REGISTER, later(request, { Locality: { Zone: text } }));
     const [found] = (await call(HEALTH_SERVICE_NODES, read)).Nodes ?? [];
     expect([laterOf(found?.Node), laterOf(found?.Service)]).toEqual([
       { Locality: { Zone: text } },
-      { SocketPath: text },
+      { Locality: { Zone: text } },
     ]);
   }
-  expect(linesAbout(cluster.logs.follower, 'NodeService.SocketPath')).not.toEqual([]);
+  expect(linesAbout(cluster.logs.follower, 'NodeService.Locality')).not.toEqual([]);
 });
 
 it('keeps them in a token that a secondary copies, and in its snapshot', async () => {

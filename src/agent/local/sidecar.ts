@@ -4,7 +4,7 @@
  */
 
 import { joinHostPort } from '../../base/text/host-port.ts';
-import type { NodeService } from '../../model/catalog.ts';
+import type { ConnectProxyConfig, NodeService } from '../../model/catalog.ts';
 import {
   CHECK_TIMEOUT_DEFAULT_MS,
   type CheckDefinition,
@@ -58,10 +58,20 @@ function sidecarService(sidecar: NodeService, parent: NodeService): NodeService 
       ...proxy,
       DestinationServiceName: proxy.DestinationServiceName || parent.Service,
       DestinationServiceID: proxy.DestinationServiceID || parent.ID,
-      LocalServiceAddress: proxy.LocalServiceAddress || LOOPBACK,
-      LocalServicePort: Math.max(proxy.LocalServicePort, 0) || parent.Port,
+      ...localService(proxy, parent),
     },
     LocallyRegisteredAsSidecar: true,
+  };
+}
+
+/** A port in the description of the sidecar has precedence over the socket of its service. */
+function localService(proxy: ConnectProxyConfig, parent: NodeService): Partial<ConnectProxyConfig> {
+  const port = Math.max(proxy.LocalServicePort, 0);
+  const path = proxy.LocalServiceSocketPath || (port === 0 ? parent.SocketPath : '');
+  if (path !== '') return { LocalServiceSocketPath: path };
+  return {
+    LocalServiceAddress: proxy.LocalServiceAddress || LOOPBACK,
+    LocalServicePort: port || parent.Port,
   };
 }
 
@@ -110,7 +120,8 @@ function defaultChecks(
   parentId: string,
 ): readonly CheckDefinition[] {
   // A proxy with its own address listens only there.
-  const address = joinHostPort(service.Address || service.Proxy.LocalServiceAddress, service.Port);
+  const host = service.Address || service.Proxy.LocalServiceAddress || LOOPBACK;
+  const address = joinHostPort(host, service.Port);
   const definition = (place: number, name: string, run: CheckRun): CheckDefinition => ({
     origin,
     id: `service:${service.ID}:${place}`,

@@ -75,7 +75,8 @@ const CHECK: Shape = [
 const UPSTREAM: Shape = [
   ...optional('DestinationType', 'DestinationNamespace'),
   ...text('DestinationName'),
-  ...optional('Datacenter', 'LocalBindAddress', 'LocalBindPort', 'Config'),
+  ...optional('Datacenter', 'LocalBindAddress', 'LocalBindPort'),
+  ...optional('LocalBindSocketPath', 'LocalBindSocketMode', 'Config'),
   MESH_GATEWAY,
 ];
 
@@ -86,7 +87,7 @@ const EXPOSED_PATH: Shape = [
 
 const PROXY: Shape = [
   ...optional('DestinationServiceName', 'DestinationServiceID'),
-  ...optional('LocalServiceAddress', 'LocalServicePort', 'Config'),
+  ...optional('LocalServiceAddress', 'LocalServicePort', 'LocalServiceSocketPath', 'Config'),
   { name: 'Upstreams', inner: UPSTREAM },
   MESH_GATEWAY,
   object('Expose', [...optional('Checks'), { name: 'Paths', inner: EXPOSED_PATH }]),
@@ -98,7 +99,7 @@ const SERVICE: Shape = [
   ...nullable('Tags', 'Meta'),
   ...number('Port'),
   ...text('Address'),
-  ...optional('TaggedAddresses'),
+  ...optional('SocketPath', 'TaggedAddresses'),
   object('Weights', number('Passing', 'Warning')),
   ...truth('EnableTagOverride'),
   ...optional('CreateIndex', 'ModifyIndex', 'ContentHash'),

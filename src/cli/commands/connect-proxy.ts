@@ -46,7 +46,11 @@ const FLAGS: readonly FlagSpec[] = [
   },
   { name: 'service', kind: 'string', help: 'Name of the service, if the proxy is not registered.' },
   { name: 'listen', kind: 'string', help: 'Address for other services, such as :8443.' },
-  { name: 'service-addr', kind: 'string', help: 'Address of the service; needed for -listen.' },
+  {
+    name: 'service-addr',
+    kind: 'string',
+    help: 'Address of the service, or unix://PATH; needed for -listen.',
+  },
   {
     name: 'upstream',
     kind: 'list',
@@ -151,6 +155,7 @@ async function setupOf(
   return { source, registration };
 }
 
+const UNIX = 'unix://';
 const PREPARING = 'Error preparing configuration: ';
 const REGISTER_NEEDS =
   'Failed initializing registration: -register may only be specified with -service and -listen';
@@ -172,6 +177,10 @@ function inboundOf(flags: Flags): InboundSettings | undefined {
     throw refusal(
       `${PREPARING}-service-addr must be specified with -listen so the proxy knows the backend service address.`,
     );
+  }
+  if (service.startsWith(UNIX)) {
+    const inbound = inboundSettings(splitListen(flags), { host: '', port: 0 });
+    return { ...inbound, serviceSocket: service.slice(UNIX.length) };
   }
   return inboundSettings(splitListen(flags), splitFlag('service-addr', service));
 }

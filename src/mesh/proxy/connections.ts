@@ -87,7 +87,7 @@ export class ProxyConnections {
     stream: ByteStream,
     service: string,
     { leaf, rootsPem }: ProxyIdentity,
-    { service: to, connectTimeoutMs, handshakeTimeoutMs }: InboundSettings,
+    { service: to, serviceSocket, connectTimeoutMs, handshakeTimeoutMs }: InboundSettings,
   ): Promise<Pair> {
     const { agent, world } = this.#options;
     const near = await world.network.tlsServer(stream, {
@@ -103,6 +103,7 @@ export class ProxyConnections {
       const serial = colonHex(near.tls?.peer?.serialNumber ?? '');
       const { Authorized: allowed, Reason: reason } = await agent.authorize(service, uri, serial);
       if (!allowed) throw new Error(`${uri} is denied: ${reason}`);
+      if (serviceSocket) return [near, await world.network.connectUnix(serviceSocket)];
       return [near, await world.network.connectTcp({ ...to, timeoutMs: connectTimeoutMs })];
     } catch (error) {
       discard(near);

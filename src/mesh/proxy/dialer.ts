@@ -21,6 +21,8 @@ const ATTEMPTS_MAX = 3;
 export interface DialerOptions {
   readonly world: Pick<World, 'network' | 'clock' | 'random'>;
   readonly agent: Pick<AgentHttp, 'lookUp'>;
+  /** Called with settings that have no effect, again and again. */
+  readonly needsEnvoy: (parts: readonly string[]) => void;
 }
 
 /** What one connection has tried so far. */
@@ -42,10 +44,10 @@ export class UpstreamDialer {
 
   /** The first call starts its reads. */
   upstream(settings: UpstreamSettings, { datacenter }: ProxyIdentity): ProxyUpstream {
-    const { agent, world } = this.#options;
+    const { agent, world, needsEnvoy } = this.#options;
     const upstream =
       this.#upstreams.get(settings) ??
-      new ProxyUpstream({ agent, clock: world.clock, datacenter }, settings);
+      new ProxyUpstream({ agent, clock: world.clock, datacenter, needsEnvoy }, settings);
     this.#upstreams.set(settings, upstream);
     return upstream;
   }

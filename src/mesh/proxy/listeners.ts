@@ -1,6 +1,7 @@
 /** The open listeners of a built-in proxy. They follow its settings one change at a time. */
 
 import { textOf } from '../../base/errors/text.ts';
+import { sameValue } from '../../base/same-value.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import type { ByteStream, Endpoint, Listener, Network } from '../../world/world.ts';
 import type { ListenerSettings } from './settings.ts';
@@ -17,14 +18,14 @@ export interface OpenListener {
 }
 
 export class ProxyListeners {
-  readonly #network: Pick<Network, 'listenTcp'>;
+  readonly #network: Pick<Network, 'listenTcp' | 'listenUnix'>;
   readonly #accepted: (stream: ByteStream, settings: ListenerSettings) => void;
-  /** By their settings as JSON: a changed listener is another one. */
+  /** By their place. A listener stays open while its other settings change. */
   readonly #open = new Map<string, OpenListener & { readonly close: Listener['close'] }>();
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(
-    network: Pick<Network, 'listenTcp'>,
+    network: Pick<Network, 'listenTcp' | 'listenUnix'>,
     accepted: (stream: ByteStream, settings: ListenerSettings) => void,
   ) {
     this.#network = network;
@@ -39,28 +40,48 @@ export class ProxyListeners {
   }
 
   async #change(wanted: readonly ListenerSettings[]): Promise<OpenedListeners> {
-    const byKey = new Map(wanted.map((settings) => [JSON.stringify(settings), settings]));
-    for (const [key, listener] of this.#open) {
-      if (byKey.has(key)) continue;
-      this.#open.delete(key);
+    const places = new Set(wanted.map(placeOf));
+    for (const [place, listener] of this.#open) {
+      if (places.has(place)) continue;
+      this.#open.delete(place);
       await listener.close();
     }
     const problems: string[] = [];
-    for (const [key, settings] of byKey) {
-      if (this.#open.has(key)) continue;
-      const { host: address, port } = settings.at;
+    for (const settings of wanted) {
+      const place = placeOf(settings);
       try {
-        const accept = (stream: ByteStream): void => this.#accepted(stream, settings);
-        const listener = await this.#network.listenTcp({ address, port }, accept);
-        const { endpoint } = listener;
-        this.#open.set(key, { settings, endpoint, close: () => listener.close() });
+        if (!places.delete(place)) throw new Error('another listener of this proxy is there');
+        await this.#keep(place, settings);
       } catch (error) {
-        problems.push(`${nameOf(settings)} at ${joinHostPort(address, port)}: ${textOf(error)}`);
+        problems.push(`${nameOf(settings)} at ${place}: ${textOf(error)}`);
       }
     }
     const open = [...this.#open.values()].map(({ endpoint, settings }) => ({ endpoint, settings }));
     return { open, problems };
   }
+
+  async #keep(place: string, settings: ListenerSettings): Promise<void> {
+    const known = this.#open.get(place);
+    if (known !== undefined) {
+      // Equal settings keep their object, and with it the last known instances.
+      if (!sameValue(known.settings, settings)) this.#open.set(place, { ...known, settings });
+      return;
+    }
+    const accept = (stream: ByteStream): void =>
+      this.#accepted(stream, this.#open.get(place)?.settings ?? settings);
+    const { host: address, port } = settings.at;
+    const listener =
+      settings.kind === 'upstream' && settings.socket !== undefined
+        ? await this.#network.listenUnix({ ...settings.socket, user: '', group: '' }, accept)
+        : await this.#network.listenTcp({ address, port }, accept);
+    const { endpoint } = listener;
+    this.#open.set(place, { settings, endpoint, close: () => listener.close() });
+  }
+}
+
+function placeOf(settings: ListenerSettings): string {
+  const socket = settings.kind === 'upstream' ? settings.socket : undefined;
+  return socket?.path ?? joinHostPort(settings.at.host, settings.at.port);
 }
 
 function nameOf(settings: ListenerSettings): string {

@@ -2,6 +2,8 @@
 
 import * as z from 'zod/mini';
 import type { Address } from '../../federation/gateway/instances.ts';
+import { Settings } from '../xds/settings.ts';
+import { envoySettings } from './needs-envoy.ts';
 
 /** Consul's defaults. */
 const LOCAL_CONNECT_TIMEOUT_MS = 1_000;
@@ -16,6 +18,8 @@ export interface InboundSettings {
   readonly at: Address;
   /** Address of the service that this proxy stands for. */
   readonly service: Address;
+  /** A unix socket in place of that address. */
+  readonly serviceSocket?: string;
   readonly connectTimeoutMs: number;
   readonly handshakeTimeoutMs: number;
 }
@@ -24,6 +28,8 @@ export interface InboundSettings {
 export interface UpstreamSettings {
   readonly kind: 'upstream';
   readonly at: Address;
+  /** A unix socket in place of `at`. `mode` is octal, or ''. */
+  readonly socket?: { readonly path: string; readonly mode: string };
   readonly by: 'service' | 'prepared query';
   readonly name: string;
   /** '' = the agent's own. */
@@ -42,6 +48,8 @@ export interface ProxySettings {
   readonly listeners: readonly ListenerSettings[];
   /** Why upstreams of the registration are left out, one text each. */
   readonly omitted: readonly string[];
+  /** Parts of the registration that have no effect here. */
+  readonly needsEnvoy?: readonly string[];
 }
 
 /** The settings of an inbound listener, with defaults for what is absent. */
@@ -68,7 +76,14 @@ const upstream = z.object({
   MeshGateway: z.nullish(z.object({ Mode: z.optional(z.string()) })),
   LocalBindAddress: z.optional(z.string()),
   LocalBindPort: z.optional(z.number()),
+  LocalBindSocketPath: z.optional(z.string()),
+  LocalBindSocketMode: z.optional(z.string()),
   Config: z.nullish(z.record(z.string(), z.unknown())),
+});
+
+const expose = z.object({
+  Checks: z.optional(z.boolean()),
+  Paths: z.nullish(z.array(z.object({ Path: z.optional(z.string()) }))),
 });
 
 const registration = z.object({
@@ -81,6 +96,9 @@ const registration = z.object({
       DestinationServiceName: z.string(),
       LocalServiceAddress: z.optional(z.string()),
       LocalServicePort: z.optional(z.number()),
+      LocalServiceSocketPath: z.optional(z.string()),
+      Mode: z.optional(z.string()),
+      Expose: z.nullish(expose),
       Config: z.nullish(z.record(z.string(), z.unknown())),
       Upstreams: z.nullish(z.array(upstream)),
     }),
@@ -94,7 +112,13 @@ export function parseProxySettings(body: unknown): ProxySettings {
   const { Kind, Service, Address, Port, Proxy: proxy } = registration.parse(body);
   if (Kind !== 'connect-proxy' || !proxy) throw new Error(`${Service} is not a connect proxy`);
   const own = { host: proxy.LocalServiceAddress ?? '', port: proxy.LocalServicePort ?? 0 };
-  const inbound = inboundSettings({ host: Address, port: Port }, own, {
+  const config = new Settings(proxy.Config);
+  const at = {
+    host: config.text('bind_address') || Address,
+    port: config.number('bind_port') || Port,
+  };
+  const serviceSocket = proxy.LocalServiceSocketPath;
+  const inbound = inboundSettings(at, own, {
     connectMs: milliseconds(proxy.Config, 'local_connect_timeout_ms'),
     handshakeMs: milliseconds(proxy.Config, 'handshake_timeout_ms'),
   });
@@ -102,12 +126,21 @@ export function parseProxySettings(body: unknown): ProxySettings {
   return {
     service: proxy.DestinationServiceName,
     listeners: [
-      ...(Port > 0 ? [inbound] : []),
+      ...(Port > 0 ? [{ ...inbound, ...(serviceSocket && { serviceSocket }) }] : []),
       ...upstreams.filter(({ reason }) => reason === undefined).map(({ one }) => settingsOf(one)),
     ],
     omitted: upstreams.flatMap(({ one, reason }) =>
       reason === undefined ? [] : [`upstream ${one.DestinationName} ${reason}`],
     ),
+    needsEnvoy: [
+      ...envoySettings(proxy.Config, 'the proxy'),
+      ...(proxy.Mode === 'transparent' ? ['the mode transparent'] : []),
+      ...(proxy.Expose?.Checks ? ['the exposed checks'] : []),
+      ...(proxy.Expose?.Paths ?? []).map(({ Path }) => `the exposed path ${Path}`),
+      ...upstreams.flatMap(({ one }) =>
+        envoySettings(one.Config, `upstream ${one.DestinationName}`),
+      ),
+    ],
   };
 }
 
@@ -117,14 +150,16 @@ function reasonToOmit(one: Upstream): string | undefined {
   if (one.DestinationPartition && one.DestinationPartition !== 'default') {
     return `is in the partition ${one.DestinationPartition}, which needs an Envoy`;
   }
-  return one.LocalBindPort ? undefined : 'has no local_bind_port';
+  return one.LocalBindPort || one.LocalBindSocketPath ? undefined : 'has no local_bind_port';
 }
 
 function settingsOf(one: Upstream): UpstreamSettings {
+  const { LocalBindSocketPath: path, LocalBindSocketMode: mode = '' } = one;
   const protocol = one.Config?.['protocol'];
   return {
     kind: 'upstream',
     at: { host: one.LocalBindAddress || UPSTREAM_HOST, port: one.LocalBindPort ?? 0 },
+    ...(path && { socket: { path, mode } }),
     by: one.DestinationType === 'prepared_query' ? 'prepared query' : 'service',
     name: one.DestinationName,
     datacenter: one.Datacenter ?? '',

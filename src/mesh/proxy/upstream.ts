@@ -6,6 +6,7 @@ import type { Clock } from '../../world/world.ts';
 import { GatheredReads } from '../watch/gathered-reads.ts';
 import { UpstreamsWatch } from '../watch/upstreams-watch.ts';
 import { type Destination, destinationsOf } from './destinations.ts';
+import { envoyPartsOf } from './needs-envoy.ts';
 import { UPSTREAM_CONNECT_TIMEOUT_MS, type UpstreamSettings } from './settings.ts';
 import { HttpUpstreamReads } from './upstream-reads.ts';
 
@@ -14,6 +15,8 @@ export interface ProxyUpstreamDeps {
   readonly clock: Clock;
   /** The datacenter of the proxy. */
   readonly datacenter: string;
+  /** Called with the parts of the discovery chain that have no effect, after each read. */
+  readonly needsEnvoy?: (parts: readonly string[]) => void;
 }
 
 export class ProxyUpstream {
@@ -21,11 +24,18 @@ export class ProxyUpstream {
   readonly #watch: UpstreamsWatch;
 
   /** Reads once. Nothing runs between connections, so there is nothing to stop. */
-  constructor({ agent, clock, datacenter }: ProxyUpstreamDeps, settings: UpstreamSettings) {
+  constructor(
+    { agent, clock, datacenter, needsEnvoy }: ProxyUpstreamDeps,
+    settings: UpstreamSettings,
+  ) {
     this.#reads = new HttpUpstreamReads(agent, clock, datacenter);
-    // Each connection takes the state of its moment, so no change needs to be reported.
+    // Each connection takes the state of its moment, so only chains are looked at here.
     const gathered = new GatheredReads({
       waitsFor: () => 'never',
+      answered: (key) => {
+        const [state] = key.startsWith('chain ') ? this.#watch.states() : [];
+        if (state?.kind === 'service') needsEnvoy?.(envoyPartsOf(state.chain));
+      },
       incomplete: () => {},
       complete: () => {},
     });

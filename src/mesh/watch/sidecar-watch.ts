@@ -146,6 +146,7 @@ class SidecarWatch {
         port: Port,
         localServiceAddress: proxy.LocalServiceAddress,
         localServicePort: proxy.LocalServicePort,
+        localServiceSocket: proxy.LocalServiceSocketPath,
         config: proxy.Config ?? {},
         accessLogs: this.#accessLogs,
         exposedPaths: [

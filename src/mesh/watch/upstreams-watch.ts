@@ -158,9 +158,11 @@ export class UpstreamsWatch {
 
   #upstreamState(upstream: Upstream): UpstreamState | undefined {
     const id = upstreamId(upstream);
+    const { LocalBindSocketPath: path, LocalBindSocketMode: mode } = upstream;
     const common = {
       id,
       bind: { address: upstream.LocalBindAddress, port: upstream.LocalBindPort },
+      ...(path !== '' && { socket: { path, mode } }),
       config: upstream.Config ?? {},
     };
     if (isQuery(upstream.DestinationType)) {

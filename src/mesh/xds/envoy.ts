@@ -29,8 +29,13 @@ export interface SocketAddress {
   readonly socketAddress: { readonly address: string; readonly portValue: number };
 }
 
+/** A unix socket. A `mode` of 0 leaves the system's default. */
+export interface PipeAddress {
+  readonly pipe: { readonly path: string; readonly mode?: number };
+}
+
 export interface LbEndpoint {
-  readonly endpoint: { readonly address: SocketAddress };
+  readonly endpoint: { readonly address: SocketAddress | PipeAddress };
   readonly healthStatus?: 'HEALTHY' | 'UNHEALTHY';
   readonly loadBalancingWeight?: OptionalNumber;
 }
@@ -120,7 +125,7 @@ export interface FilterChain {
 
 export interface Listener {
   readonly name: string;
-  readonly address: SocketAddress;
+  readonly address: SocketAddress | PipeAddress;
   readonly filterChains: readonly FilterChain[];
   readonly listenerFilters?: readonly Extension[];
   readonly trafficDirection?: 'INBOUND' | 'OUTBOUND';

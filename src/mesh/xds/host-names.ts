@@ -47,6 +47,9 @@ function namedIn(list: ClusterLoadAssignment): readonly LbEndpoint[] {
   return NAMED.from(list, '', () =>
     list.endpoints
       .flatMap(({ lbEndpoints }) => lbEndpoints)
-      .filter(({ endpoint }) => ipFamily(endpoint.address.socketAddress.address) === 0),
+      .filter(
+        ({ endpoint: { address } }) =>
+          'socketAddress' in address && ipFamily(address.socketAddress.address) === 0,
+      ),
   );
 }

@@ -297,7 +297,7 @@ export interface ObjectRules<F> {
 
 /**
  * Keys that later releases always send. They are ignored if they are empty, and refused otherwise:
- * a service with a socket path or a peer must not be registered without them.
+ * a service with a partition or a peer must not be registered without them.
  */
 const LATER_NAMES = new Set(
   [
@@ -309,7 +309,6 @@ const LATER_NAMES = new Set(
     'H2PingUseTLS',
     'UDP',
     'OSService',
-    'SocketPath',
     'FailuresBeforeWarning',
     'DisableRedirects',
     'TLSServerName',
@@ -318,9 +317,6 @@ const LATER_NAMES = new Set(
     'DestinationPartition',
     'Mode',
     'TransparentProxy',
-    'LocalServiceSocketPath',
-    'LocalBindSocketPath',
-    'LocalBindSocketMode',
     'EnvoyExtensions',
     'AccessLogs',
     'PeerMeta',

@@ -97,7 +97,7 @@ function sameContext(a: TlsServerOptions, b: TlsServerOptions | undefined): bool
   );
 }
 
-async function listen(server: Server, at: Endpoint | SocketFile): Promise<Endpoint> {
+export async function listen(server: Server, at: Endpoint | SocketFile): Promise<Endpoint> {
   if ('path' in at) await removeOldSocket(at.path);
   await new Promise<void>((resolve, reject) => {
     const failed = (error: Error): void =>

@@ -20,6 +20,7 @@ import { http2Server } from './http2-server.ts';
 import { interfaces } from './interfaces.ts';
 import { NodeStream, plainBytes } from './stream.ts';
 import { TlsContexts, tlsClient, tlsServer } from './tls.ts';
+import { connectUnix, listenUnix } from './unix-sockets.ts';
 
 /** Holds a gossip burst while the event loop is busy (memberlist also requests 2 MiB). */
 const UDP_RECEIVE_BUFFER_BYTES = 2 * 1024 * 1024;
@@ -40,6 +41,8 @@ export function createNodeNetwork(): Network {
     listenTcp,
     listenApi,
     connectTcp,
+    listenUnix,
+    connectUnix,
     bindUdp,
     tlsClient: (stream, options) => tlsClient(contexts, stream, options),
     tlsServer: (stream, options) => tlsServer(contexts, stream, options),

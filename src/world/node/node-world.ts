@@ -44,6 +44,8 @@ function loadedNetwork(): Network {
     listenTcp: async (...given) => (await network()).listenTcp(...given),
     listenApi: async (...given) => (await network()).listenApi(...given),
     connectTcp: async (...given) => (await network()).connectTcp(...given),
+    listenUnix: async (...given) => (await network()).listenUnix(...given),
+    connectUnix: async (...given) => (await network()).connectUnix(...given),
     bindUdp: async (...given) => (await network()).bindUdp(...given),
     tlsClient: async (...given) => (await network()).tlsClient(...given),
     tlsServer: async (...given) => (await network()).tlsServer(...given),

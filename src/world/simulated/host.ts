@@ -219,6 +219,8 @@ function createNetwork(
     connectTcp: (options) => whenAlive(() => fabric.connectTcp(station, options)),
     bindUdp: (at, listener) => whenAlive(() => fabric.bindUdp(station, at, guarded(listener))),
     listenApi: (options, acceptor) => listenApi({ ...deps, network }, options, acceptor),
+    listenUnix: ({ path }) => Promise.reject(systemError('ENOTSUP', `listen unix ${path}`)),
+    connectUnix: (path) => Promise.reject(systemError('ENOTSUP', `dial unix ${path}`)),
     http2Client: (stream) => whenAlive(async () => http2Client(deps.clock, stream)),
     http2Server: (stream, accepted) => whenAlive(() => http2Server(deps.clock, stream, accepted)),
     askUdp: async () => {

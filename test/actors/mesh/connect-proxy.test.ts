@@ -187,6 +187,72 @@ describe('built-in sidecar proxies', () => {
     await shop.stop();
   });
 
+  it('name at the start what needs an Envoy, and follow splits and subsets', async () => {
+    const entries = [
+      { Kind: 'proxy-defaults', Name: 'global', Config: { protocol: 'http' } },
+      {
+        Kind: 'service-resolver',
+        Name: 'cart',
+        Subsets: { a: { Filter: 'Service.Meta.v == a' }, b: { Filter: 'Service.Meta.v == b' } },
+      },
+      {
+        Kind: 'service-splitter',
+        Name: 'cart',
+        Splits: [
+          { Weight: 50, ServiceSubset: 'a' },
+          { Weight: 50, ServiceSubset: 'b' },
+        ],
+      },
+      {
+        Kind: 'service-router',
+        Name: 'cart',
+        Routes: [{ Match: { HTTP: { PathPrefix: '/x' } }, Destination: { Service: 'other' } }],
+      },
+      {
+        Kind: 'service-intentions',
+        Name: 'till',
+        Sources: [{ Name: 'web', Permissions: [{ Action: 'allow', HTTP: { PathExact: '/' } }] }],
+      },
+    ];
+    for (const entry of entries) await put('config', entry);
+    const proxy = (Name: string, Port: number, Meta: object, more: object) =>
+      put('agent/service/register', { Kind: 'connect-proxy', Name, Port, Meta, Proxy: more });
+    const service = { LocalServiceAddress: HOST, LocalServicePort: 9_090 };
+    await proxy('cart-a', 23_000, { v: 'a' }, { DestinationServiceName: 'cart', ...service });
+    const bind = { LocalBindAddress: HOST, LocalBindPort: 9_696 };
+    await proxy(
+      'till-proxy',
+      23_001,
+      {},
+      {
+        DestinationServiceName: 'till',
+        Config: { envoy_prometheus_bind_addr: ':9102' },
+        Expose: { Paths: [{ Path: '/metrics', ListenerPort: 21_500, LocalPathPort: 80 }] },
+        Upstreams: [
+          { DestinationName: 'cart', ...bind, Config: { limits: { max_connections: 1 } } },
+        ],
+      },
+    );
+    const [cart, till] = [start('cart-a'), start('till-proxy')];
+    await simulation.run(10_000);
+    const answers = new Set<string>();
+    for (let call = 0; call < 12; call += 1) answers.add(await ask(9_696, 'x'));
+    // The subset b has no instance.
+    expect(answers).toEqual(new Set(['echo x', '']));
+    const named = till.log.lines.flatMap(
+      ({ text }) => /^needs an Envoy: (.*)/.exec(text)?.[1] ?? [],
+    );
+    expect(named.sort()).toEqual([
+      'the exposed path /metrics',
+      'the permissions of web: its connections are denied',
+      'the routes of cart: all connections take the default route',
+      'the setting envoy_prometheus_bind_addr of the proxy',
+      'the setting limits of upstream cart',
+      'the split of requests to cart: connections are split instead',
+    ]);
+    await Promise.all([cart.stop(), till.stop()]);
+  });
+
   it('reject a server with the certificate of another service', async () => {
     const inbound = inboundSettings({ host: HOST, port: 22_001 }, { host: HOST, port: 9_090 });
     const thief = start({ service: 'thief', listeners: [inbound], omitted: [] });

@@ -169,7 +169,7 @@ describe('JSON input', () => {
     expect(said()).toBe(text);
   });
 
-  it.each(['"PeerName":"partner"', '"Partition":"other"', '"Service":{"SocketPath":"/run/x"}'])(
+  it.each(['"PeerName":"partner"', '"Partition":"other"', '"Service":{"Locality":{"Zone":"a"}}'])(
     'rejects %s, which would otherwise be changed silently',
     (field) => {
       expect(() => read.decodeJson(request, `{"Node":"n",${field}}`)).toThrow('unknown field');

@@ -72,6 +72,8 @@ function upstream(DestinationType: string, DestinationName: string, LocalBindPor
     Config: null,
     MeshGateway: { Mode: '' },
     IngressHosts: null,
+    LocalBindSocketPath: '',
+    LocalBindSocketMode: '',
   };
 }
 

@@ -62,7 +62,10 @@ function localCluster(
   { proxy }: Pick<SidecarState, 'proxy'>,
   { localConnectTimeoutMs, maxInboundConnections }: SidecarOptions,
 ): Cluster {
-  const endpoint = endpointAt({ host: proxy.localServiceAddress || LOCALHOST, port });
+  const path = name === LOCAL_APP ? proxy.localServiceSocket : undefined;
+  const endpoint = path
+    ? { endpoint: { address: { pipe: { path } } } }
+    : endpointAt({ host: proxy.localServiceAddress || LOCALHOST, port });
   const thresholds = [{ maxConnections: { value: maxInboundConnections } }];
   return {
     name,

@@ -39,7 +39,7 @@ export function sidecarListeners(
     publicListener(state, options),
     ...state.proxy.exposedPaths.map((path) => exposedListener(state, path, options)),
     ...state.upstreams
-      .filter(({ bind }) => bind.port !== 0)
+      .filter(({ bind, socket }) => bind.port !== 0 || socket !== undefined)
       .map((upstream) => upstreamListener(state, upstream, options)),
   ];
 }
@@ -49,7 +49,7 @@ function upstreamListener(
   upstream: UpstreamState,
   options: SidecarOptions,
 ): Listener | WrittenByUser {
-  const { id, bind, config, kind } = upstream;
+  const { id, bind, socket, config, kind } = upstream;
   const { listenerJson, balancesOutbound, protocol } = readUpstreamOptions(config);
   // Configured routes take precedence over a listener that the user has written.
   if (listenerJson !== '' && (kind !== 'service' || isDefaultChain(upstream.chain))) {
@@ -61,8 +61,10 @@ function upstreamListener(
       ? toService(upstream, tracingOf(options))
       : toQuery(state, upstream, protocol, tracingOf(options));
   const listener: Listener = {
-    name: `${id}:${address}:${bind.port}`,
-    address: socketAddress(address, bind.port),
+    name: socket ? `${id}:${socket.path}` : `${id}:${address}:${bind.port}`,
+    address: socket
+      ? { pipe: { path: socket.path, mode: Number.parseInt(socket.mode, 8) || 0 } }
+      : socketAddress(address, bind.port),
     filterChains: [{ filters: [filter] }],
     trafficDirection: 'OUTBOUND',
     ...(balancesOutbound && { connectionBalanceConfig: { exactBalance: {} } }),

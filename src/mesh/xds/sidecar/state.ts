@@ -36,6 +36,8 @@ export interface SidecarProxy {
   readonly port: number;
   readonly localServiceAddress: string;
   readonly localServicePort: number;
+  /** A unix socket in place of address and port. */
+  readonly localServiceSocket?: string;
   readonly config: OpaqueSettings;
   readonly exposedPaths: readonly ExposedPath[];
   readonly accessLogs: AccessLogs | null;
@@ -60,6 +62,8 @@ interface Upstream {
   readonly id: string;
   /** Where the service connects to the upstream; port 0 = no listener. */
   readonly bind: { readonly address: string; readonly port: number };
+  /** A unix socket in place of `bind`. `mode` is octal, or ''. */
+  readonly socket?: { readonly path: string; readonly mode: string };
   readonly config: OpaqueSettings;
 }
 

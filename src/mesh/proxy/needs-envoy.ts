@@ -1,0 +1,66 @@
+/** What is configured for a service and has no effect on the built-in proxy, one text each. */
+
+import * as z from 'zod/mini';
+import type { CompiledDiscoveryChain } from '../../model/discovery-chain.ts';
+import type { AgentHttp } from '../../wire/http/agent-client.ts';
+import type { OpaqueSettings } from '../xds/settings.ts';
+
+const ENVOY_KEYS =
+  /^(envoy_|balance_|limits$|passive_health_check$|max_inbound_connections$|local_(request|idle)_timeout_ms$)/;
+
+/** `owner`: the proxy or one of its upstreams. */
+export function envoySettings(config: OpaqueSettings | null | undefined, owner: string): string[] {
+  return Object.entries(config ?? {})
+    .filter(([key, value]) => ENVOY_KEYS.test(key) && isSet(value))
+    .map(([key]) => `the setting ${key} of ${owner}`);
+}
+
+function isSet(value: unknown): boolean {
+  return typeof value === 'object' ? Object.values(value ?? {}).some(isSet) : Boolean(value);
+}
+
+export function envoyPartsOf(chain: CompiledDiscoveryChain): readonly string[] {
+  const nodes = Object.values(chain.Nodes ?? {});
+  const name = chain.ServiceName;
+  const parts = nodes.flatMap(({ Routes, Splits, LoadBalancer }) => [
+    (Routes ?? []).length > 1 && `the routes of ${name}: all connections take the default route`,
+    (Splits ?? []).length > 1 && `the split of requests to ${name}: connections are split instead`,
+    LoadBalancer?.Policy &&
+      LoadBalancer.Policy !== 'random' &&
+      `the load balancing ${LoadBalancer.Policy} of ${name}: instances are chosen at random`,
+  ]);
+  return [...new Set(parts.flatMap((part) => part || []))];
+}
+
+const intention = z.object({ SourceName: z.string(), Permissions: z.nullish(z.array(z.any())) });
+const matches = z.record(z.string(), z.nullable(z.array(intention)));
+const defaults = z.object({
+  AccessLogs: z.nullish(z.object({ Enabled: z.optional(z.boolean()) })),
+});
+const mesh = z.object({ TLS: z.optional(z.unknown()) });
+
+/** Never rejects: an entry that does not exist or cannot be read gives no text. */
+export async function envoyEntries(
+  agent: Pick<AgentHttp, 'lookUp'>,
+  service: string,
+): Promise<readonly string[]> {
+  const read = (path: string, textsOf: (body: unknown) => readonly string[]) =>
+    agent
+      .lookUp(path)
+      .then(textsOf)
+      .catch(() => []);
+  const name = encodeURIComponent(service);
+  return [
+    ...(await read(`/v1/connect/intentions/match?stale&by=destination&name=${name}`, (body) =>
+      (matches.parse(body)[service] ?? [])
+        .filter(({ Permissions }) => (Permissions ?? []).length > 0)
+        .map(({ SourceName }) => `the permissions of ${SourceName}: its connections are denied`),
+    )),
+    ...(await read('/v1/config/proxy-defaults/global?stale', (body) =>
+      defaults.parse(body).AccessLogs?.Enabled ? ['the access logs of proxy-defaults'] : [],
+    )),
+    ...(await read('/v1/config/mesh/mesh?stale', (body) =>
+      isSet(mesh.parse(body).TLS) ? ['the TLS settings of the mesh entry'] : [],
+    )),
+  ];
+}
