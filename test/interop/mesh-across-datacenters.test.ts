@@ -50,7 +50,10 @@ describe.skipIf(envoy === null)('services in dc1 call services in dc2', () => {
     const calls = KINDS.map(async (sidecar, at) => {
       const [DestinationName, path] = [`db-${KINDS[1 - at]}`, `${folder.path}/to-${sidecar}`];
       const way = { DestinationName, Datacenter: 'dc2', MeshGateway: { Mode: 'local' } };
-      const upstreams = [{ ...way, LocalBindSocketPath: path, LocalBindSocketMode: '0640' }, { ...way, DestinationName: 'bank' }];
+      const upstreams = [
+        { ...way, LocalBindSocketPath: path, LocalBindSocketMode: '0640' },
+        { ...way, DestinationName: 'bank' },
+      ];
       const [, bank] = await lab.service({ dc: 1, name: `shop-${sidecar}`, sidecar, upstreams });
       await lab.answers({ path }, `${DestinationName} in dc2`);
       expect((statSync(path).mode & 0o777).toString(8)).toBe('640');

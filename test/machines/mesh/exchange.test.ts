@@ -323,3 +323,22 @@ describe('an Envoy that answers slowly', () => {
     );
   });
 });
+
+it.each([
+  ['has none', {}, 1],
+  ['has the same', { a: '0' }, 1],
+  ['has endpoints from before a restart', { a: '1' }, 0],
+])('a placeholder for an Envoy that %s', (_, known, sent) => {
+  const placeholder = { name: 'a', version: '0', bytes: NO_BYTES, isPlaceholder: true };
+  const resources: ResourceSet = new Map([[ENDPOINT_TYPE, new Map([['a', placeholder]])]]);
+  const request = {
+    type: ENDPOINT_TYPE,
+    nonce: '',
+    refusal: '',
+    names: ['a'],
+    unsubscribed: [],
+    known,
+  };
+  const state = takeRequest(startExchange('changes'), request, resources);
+  expect(respond(state, resources).responses.flatMap((one) => one.resources)).toHaveLength(sent);
+});
