@@ -30,6 +30,7 @@ import { autopilotMachine } from './leader/autopilot.ts';
 import { configBootstrapMachine } from './leader/config-bootstrap.ts';
 import { connectCaMachine } from './leader/connect-ca.ts';
 import { federationAntiEntropyMachine } from './leader/federation-anti-entropy.ts';
+import { federationChangeMachine } from './leader/federation-change.ts';
 import { federationPrunerMachine } from './leader/federation-pruner.ts';
 import { federationPusherMachine } from './leader/federation-pusher.ts';
 import { leaderDutiesMachine } from './leader/leader-duties.ts';
@@ -91,6 +92,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   replicatorMachine,
   primaryAnnouncerMachine,
   charterWatchMachine,
+  federationChangeMachine,
   primaryJoinMachine,
   federationAntiEntropyMachine,
   federationPrunerMachine,

@@ -1,9 +1,15 @@
 /** The actors and methods that change the charter of the federation, and follow it. */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { charterIn } from '../../src/federation/charter/charter.ts';
+import { foreignDatacenters } from '../../src/federation/replication/announcement.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';
-import { catchUp, type StandingDeps, standingEndpoint } from '../../src/server/primary/standing.ts';
+import { federationChangeEndpoints } from '../../src/server/endpoints/federation-change.ts';
+import type { StepDeps } from '../../src/server/primary/change-steps.ts';
+import { catchUp, standingEndpoint } from '../../src/server/primary/standing.ts';
+import { federationStates } from '../../src/state/store/read/small-tables.ts';
 import { createCharterWatchActor } from '../federation/charter-watch.ts';
+import { federationChangeDuty } from '../leader/federation-change.ts';
 import { child } from './child.ts';
 import { type Foundation, replicationToken } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
@@ -16,12 +22,30 @@ export interface CharterParts {
 
 export function charterParts(
   base: Foundation,
-  _rpc: ServerRpcParts,
-  given: Omit<StandingDeps, 'copies' | 'mesh' | 'acls' | 'token'>,
+  { router }: ServerRpcParts,
+  given: Pick<
+    StepDeps,
+    'role' | 'store' | 'rpc' | 'raftApply' | 'barrier' | 'succession' | 'clock' | 'random' | 'log'
+  >,
 ): CharterParts {
   const { plan, role, views, bus, log } = base;
-  const deps = {
+  const known = (): readonly string[] => {
+    const view = given.store.view();
+    const names = [
+      role.datacenter,
+      role.primaryDatacenter,
+      ...router.view().datacenters.map(({ name }) => name),
+      ...federationStates(view).result.map(({ Datacenter }) => Datacenter.toLowerCase()),
+    ];
+    return [...new Set(names)].filter((name) => !charterIn(view).Removed.includes(name)).sort();
+  };
+  const board = { waiting: '' };
+  const deps: StepDeps = {
     ...given,
+    known,
+    foreign: () => foreignDatacenters(views.wan),
+    isReachable: (name) => views.links.view().get(name)?.state === 'up',
+    throughGateways: plan.connect.meshGatewayWanFederation,
     copies: () => views.copies(),
     mesh: plan.connect.enabled,
     acls: plan.acls.enabled,
@@ -36,8 +60,8 @@ export function charterParts(
   });
   const input = { primary: role.configured, generation: 0, revision: 0 };
   return {
-    methods: [standingEndpoint(deps)],
-    duties: [],
+    methods: [standingEndpoint(deps), ...federationChangeEndpoints(deps, board)],
+    duties: [federationChangeDuty(deps, board)],
     watch: child('charter-watch', watch, { input }),
   };
 }

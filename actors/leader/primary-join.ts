@@ -2,6 +2,7 @@
 
 import { fromPromise } from 'xstate';
 import { primaryJoinMachine } from '../../machines/leader/primary-join.ts';
+import { storedCharter } from '../../src/federation/charter/charter.ts';
 import {
   type AclKind,
   aclDifference,
@@ -42,6 +43,7 @@ import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import { policies as policiesOf } from '../../src/state/store/read/acl.ts';
 import { configEntries } from '../../src/state/store/read/small-tables.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';
+import type { GoTime } from '../../src/wire/msgpack/time.ts';
 import { pauseUnless } from '../../src/world/pause.ts';
 import { primaryOf } from './acl-replicators.ts';
 import { primaryEntries } from './config-replicator.ts';
@@ -189,7 +191,11 @@ async function losses(deps: PrimaryJoinDeps, signal: AbortSignal): Promise<reado
   return found;
 }
 
-type Version = { readonly ModifyIndex: number; readonly Hash: Uint8Array | null };
+type Version = {
+  readonly ModifyIndex: number;
+  readonly Hash: Uint8Array | null;
+  readonly CreateTime?: GoTime;
+};
 
 async function ownObjects<Listed extends Version, Row extends Version>(
   deps: PrimaryJoinDeps,
@@ -198,8 +204,20 @@ async function ownObjects<Listed extends Version, Row extends Version>(
 ): Promise<readonly Loss[]> {
   try {
     const { rows } = await kind.list(primaryOf(deps), 0, signal);
-    const { gone } = aclDifference(kind, rows, kind.local(deps.store.view()), 0);
-    return gone.map((row) => ({ kind: kind.one, name: kind.title(row) }));
+    const view = deps.store.view();
+    const local = kind.local(view);
+    const { gone, changed } = aclDifference(kind, rows, local, 0);
+    const { aheadUntilMs } = storedCharter(view);
+    // After a forced move, the primary may also lack changes and deletions.
+    const undone = aheadUntilMs === undefined ? [] : changed;
+    const byId = new Map(local.map((row) => [kind.id(row), row]));
+    const replaced = undone.flatMap((row) => byId.get(kind.id(row)) ?? []);
+    const revived = undone
+      .filter((row) => !byId.has(kind.id(row)))
+      .filter(({ CreateTime: at }) => at && at.unixSeconds * 1000 < (aheadUntilMs ?? 0))
+      .map((row) => `${kind.id(row)} (deleted here; it would be valid again)`);
+    const names = [...[...gone, ...replaced].map(kind.title), ...revived];
+    return names.map((name) => ({ kind: kind.one, name }));
   } catch (cause) {
     throw new Error(`failed to retrieve remote ACL ${kind.many}: ${reasonOf(cause)}`, { cause });
   }

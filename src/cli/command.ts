@@ -18,6 +18,8 @@ export interface Terminal {
    * Does nothing without a terminal.
    */
   status?(text: string): void;
+  /** Resolves with the line that the user types. Absent without a terminal. */
+  readonly ask?: ((question: string) => Promise<string>) | undefined;
   /** Reads standard input to its end, for commands that accept `-`. */
   readInput(): Promise<Buffer>;
 }

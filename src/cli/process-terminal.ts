@@ -11,7 +11,7 @@ const COLUMNS_DEFAULT = 80;
 
 type Streams = Pick<NodeJS.Process, 'stdin' | 'stdout' | 'stderr' | 'env'>;
 
-/** Node opens standard input when `streams.stdin` is first read, so only `readInput` does that. */
+/** Node opens standard input when `streams.stdin` is first read, so only its readers do that. */
 export function createProcessTerminal(streams: Streams): Terminal {
   const { stdout, stderr, env } = streams;
   let statusIsShown = false;
@@ -37,10 +37,29 @@ export function createProcessTerminal(streams: Streams): Terminal {
       stderr.write(printableLines(text).slice(0, (stderr.columns || COLUMNS_DEFAULT) - 1));
       statusIsShown = text !== '';
     },
+    get ask() {
+      if (!stderr.isTTY || !streams.stdin.isTTY) return undefined;
+      return (question: string) => {
+        write(stderr, question);
+        return nextLine(streams.stdin);
+      };
+    },
     async readInput() {
       const chunks: Buffer[] = [];
       for await (const chunk of streams.stdin) chunks.push(chunk as Buffer);
       return Buffer.concat(chunks);
     },
   };
+}
+
+/** A terminal delivers whole lines. Resolves with `''` at the end of the input. */
+function nextLine(stdin: Streams['stdin']): Promise<string> {
+  if (stdin.readableEnded) return Promise.resolve('');
+  return new Promise((resolve) => {
+    const take = (line?: Buffer): void => {
+      stdin.off('data', take).off('end', take).pause();
+      resolve(line?.toString() ?? '');
+    };
+    stdin.on('data', take).on('end', take).resume();
+  });
 }

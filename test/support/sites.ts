@@ -108,6 +108,26 @@ export class Site {
     }
   }
 
+  /** The same by a power failure. */
+  crash(only?: number): void {
+    for (const [at, host] of this.hosts.entries()) {
+      if ((only ?? at) === at && this.#agents.delete(at)) host.crash();
+    }
+  }
+
+  get isRunning(): boolean {
+    return this.#agents.size > 0;
+  }
+
+  /** The number of a server that leads; 0 if there is none. */
+  get leader(): number {
+    const state = (agent: RunningAgent) => agent.root.actor.system.get('leader-duties');
+    return (
+      [...this.#agents].find(([, agent]) => state(agent)?.getSnapshot().matches('leading'))?.[0] ??
+      0
+    );
+  }
+
   async restart(): Promise<void> {
     this.kill();
     await this.start();

@@ -21,6 +21,7 @@ import { DISCOVERY_CHAIN_ROUTES } from './handlers/discovery-chain.ts';
 import { EVENT_ROUTES } from './handlers/event.ts';
 import { allDatacentersRoute } from './handlers/federation-all.ts';
 import { FEDERATION_CHANGE_ROUTES } from './handlers/federation-changes.ts';
+import { CHARTER_CHANGE_ROUTES } from './handlers/charter-change.ts';
 import { FEDERATION_EXPLAIN_ROUTES } from './handlers/federation-explain.ts';
 import { FEDERATION_STATE_ROUTES } from './handlers/federation-states.ts';
 import { FEDERATION_STATUS_ROUTES } from './handlers/federation-status.ts';
@@ -76,6 +77,7 @@ export const HTTP_ROUTE_TABLE: RouteTable<HttpContext> = new RouteTable(
     ...FEDERATION_EXPLAIN_ROUTES,
     ...FEDERATION_STATUS_ROUTES,
     ...FEDERATION_CHANGE_ROUTES,
+    ...CHARTER_CHANGE_ROUTES,
     watchRoute(() => HTTP_ROUTE_TABLE),
     allDatacentersRoute(() => HTTP_ROUTE_TABLE),
     ...INVITATION_ROUTES,

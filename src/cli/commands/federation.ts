@@ -2,6 +2,7 @@
 
 import type { World } from '../../world/world.ts';
 import type { Command } from '../command.ts';
+import { federationChangeCommands } from './federation-change.ts';
 import { federationExplainCommand } from './federation-explain.ts';
 import { invitationCommands } from './federation-invite.ts';
 import { federationStatusCommand } from './federation-status.ts';
@@ -11,5 +12,6 @@ export function federationCommands(world: World): readonly Command[] {
     federationStatusCommand(world),
     federationExplainCommand(world.disk),
     ...invitationCommands(world),
+    ...federationChangeCommands(world),
   ];
 }

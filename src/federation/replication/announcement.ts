@@ -84,6 +84,14 @@ export function silentDatacenters(view: MembersView | undefined, own: string): r
   return [...new Set(all.map((tags) => tags['dc'] ?? ''))].filter((dc) => !announcing.has(dc));
 }
 
+/** Datacenters with a living server that follows no charter. One that is alone announces nothing. */
+export function foreignDatacenters(view: MembersView | undefined): readonly string[] {
+  const own = view?.members.get(view.self)?.tags['dc'] ?? '';
+  const servers = remoteTags(view, own).length === 0 ? [] : remoteTags(view, '');
+  const silent = servers.filter((tags) => !(NAME in tags));
+  return [...new Set(silent.map((tags) => tags['dc'] ?? ''))].sort();
+}
+
 /** At most one conflict for each other datacenter. */
 export function announcedConflicts(
   view: MembersView | undefined,

@@ -14,11 +14,12 @@ import {
   activeRoot,
   hasRootKey,
   providerIds,
+  samePem,
   stateInUse,
   write,
 } from './authority.ts';
 import { createIntermediateRequest, rootRecord, validityOf } from './certificates.ts';
-import { makeRoot, settleState, signForSecondary } from './primary.ts';
+import { crossSignedBy, makeRoot, settleState, signForSecondary } from './primary.ts';
 import { rotatedOut } from './roots.ts';
 import { inTurn } from './serialized-changes.ts';
 
@@ -47,6 +48,18 @@ function isYoung(certPem: string, nowMs: number): boolean {
   if (certPem === '') return false;
   const { fromMs, untilMs } = validityOf(certPem);
   return nowMs < (fromMs + untilMs) / 2;
+}
+
+/** In the old primary: the certificates that lead from the future root to the trusted ones. */
+export function crossSignRoot(deps: AuthorityDeps, certPem: string): Promise<readonly string[]> {
+  return inTurn(deps.store, async () => {
+    const view = deps.store.view();
+    const config = caConfiguration(view).result;
+    const active = activeRoot(caRoots(view).result);
+    if (config === null || active === undefined || samePem(active.RootCert, certPem)) return [];
+    const wanted = { ...config, ForceWithoutCrossSigning: false };
+    return crossSignedBy(deps, config, wanted, { certPem });
+  });
 }
 
 /** Adds the future root to the trusted ones. It signs nothing yet. */

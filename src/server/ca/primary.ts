@@ -225,7 +225,7 @@ async function rotate(
 }
 
 /** The new root signed by the old one, and the valid cross-signed certificates of earlier roots. */
-async function crossSignedBy(
+export async function crossSignedBy(
   deps: AuthorityDeps,
   stored: CAConfiguration,
   wanted: CAConfiguration,

@@ -24,6 +24,13 @@ export function admitDatacenter(deps: RemovalDeps, name: string): Promise<boolea
   });
 }
 
+export function recordRemoval(deps: RemovalDeps, name: string): Promise<void> {
+  return inCharterTurn(deps.store, async () => {
+    const { Removed } = charterIn(deps.store.view());
+    if (!Removed.includes(name)) await writeRemoved(deps, [...Removed, name].sort());
+  });
+}
+
 function writeRemoved({ store, raftApply }: RemovalDeps, Removed: readonly string[]) {
   const stored = storedCharter(store.view());
   const charter = { ...stored.charter, Revision: stored.charter.Revision + 1, Removed };

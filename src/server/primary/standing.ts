@@ -34,7 +34,7 @@ export interface StandingDeps {
 }
 
 /** Rejects if the leader of the datacenter has not answered within a few seconds. */
-async function askStanding(
+export async function askStanding(
   { rpc, clock }: Pick<StandingDeps, 'rpc' | 'clock'>,
   request: Partial<StandingRequest> & Pick<StandingRequest, 'Datacenter'>,
   signal: AbortSignal,
@@ -84,7 +84,7 @@ export function standingEndpoint(deps: StandingDeps): ServedMethod {
   });
 }
 
-function ownStanding(deps: StandingDeps): Standing {
+export function ownStanding(deps: StandingDeps): Standing {
   const { role, store } = deps;
   const view = store.view();
   const { charter, arrival } = storedCharter(view);

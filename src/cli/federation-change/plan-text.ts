@@ -1,0 +1,43 @@
+/** The plan of a promotion or a removal, as the commands print it. */
+
+import { printable } from '../../base/text/printable.ts';
+import type { ChangePlan, CopyPosition } from '../../model/charter-change.ts';
+import { columns } from '../columns.ts';
+
+const RELATIONS: Readonly<Record<string, string>> = {
+  target: 'becomes the primary',
+  same: 'has the same data',
+  behind: 'has less',
+  ahead: 'has more',
+  unknown: 'cannot be compared',
+};
+
+/** Empty if it has no lines. */
+export function section(title: string, lines: readonly string[]): string {
+  if (lines.length === 0) return '';
+  return `${title}\n${lines.map((line) => `  - ${printable(line)}\n`).join('')}\n`;
+}
+
+export function planText(plan: ChangePlan, name: string): string {
+  const tokens = plan.Tokens.map(({ AccessorID, Description }) => `${AccessorID} ${Description}`);
+  return [
+    positionsText(plan),
+    plan.Refusals.length > 0 ? '' : section('Steps:', plan.Steps),
+    plan.Refusals.length > 0 ? '' : section('Warnings:', plan.Warnings),
+    section(`${name} still holds:`, plan.Secrets),
+    section(`Tokens that were made for ${name}:`, tokens),
+    section('By hand, in datacenters of Consul:', plan.ConsulSteps),
+  ].join('');
+}
+
+function positionsText({ Primary, Positions }: ChangePlan): string {
+  if (Positions.length === 0) return '';
+  const row = ({ Datacenter, Index, CopiedAt, Relation }: CopyPosition): readonly string[] => [
+    Datacenter,
+    Index === 0 ? '-' : String(Index),
+    CopiedAt || '-',
+    RELATIONS[Relation] ?? Relation,
+  ];
+  const head = ['Datacenter', `Index of ${Primary}`, 'Copied at', ''];
+  return `${columns([head, ...Positions.map(row)])}\n\n`;
+}

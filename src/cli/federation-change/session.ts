@@ -1,0 +1,119 @@
+/** What `federation promote`, `remove` and `admit` share: the plan, the question, the progress. */
+
+import { textOf } from '../../base/errors/text.ts';
+import type { Flags } from '../../config/flag-syntax.ts';
+import type { ChangePlan, ChangeProgress } from '../../model/charter-change.ts';
+import { isUnknownMethod } from '../../rpc/errors.ts';
+import { UnexpectedStatusError } from '../../wire/http/client.ts';
+import { pause } from '../../world/pause.ts';
+import type { Clock } from '../../world/world.ts';
+import type { AgentApi, Query } from '../agent-api.ts';
+import { CommandError, type Terminal } from '../command.ts';
+import { planText, section } from './plan-text.ts';
+
+const PATH = '/v1/operator/federation';
+const REFUSED = 409;
+const POLL_MS = 100;
+const ANSWER_LIMIT_MS = 60_000;
+/** The command ends after this time in one phase. The change goes on without it. */
+const PHASE_LIMIT_MS = 60_000;
+
+const PHASES: Readonly<Record<string, (name: string) => string>> = {
+  preparing: (name) => `Preparing ${name}`,
+  draining: (name) => `Holding global writes until ${name} has all`,
+  released: (name) => `Handing over to ${name}`,
+  taking: (name) => `Making ${name} the primary`,
+  removing: (name) => `Recording the removal of ${name}`,
+  spreading: () => 'Waiting for all datacenters to follow',
+  trusting: () => 'Publishing the new CA root',
+  revoking: () => 'Finishing',
+};
+
+export interface Session {
+  readonly api: Pick<AgentApi, 'ask' | 'get' | 'put' | 'post' | 'delete'>;
+  readonly clock: Clock;
+  readonly flags: Pick<Flags, 'bool'>;
+  readonly terminal: Terminal;
+  readonly verb: 'promote' | 'remove' | 'admit';
+  readonly name: string;
+}
+
+/** Throws if the change is refused. */
+export async function request(session: Session, query: Query): Promise<ChangePlan> {
+  const { api, terminal, verb, name } = session;
+  const asked = { path: `${PATH}/${verb}`, query: { ...query, name }, timeoutMs: ANSWER_LIMIT_MS };
+  const { status, body } = await api.ask({ method: 'PUT', ...asked });
+  const text = body.toString('utf8');
+  if (status !== 200 && status !== REFUSED) throw new CommandError(failure(session, status, text));
+  const plan = JSON.parse(text) as ChangePlan;
+  if (plan.Refusals.length === 0) return plan;
+  terminal.out(planText(plan, name));
+  throw new CommandError(section('Nothing was changed:', plan.Refusals).trimEnd());
+}
+
+function failure({ verb, name, flags }: Session, status: number, text: string): string {
+  const error = `Error: cannot ${verb} ${name}: ${new UnexpectedStatusError(status, text).message}`;
+  const isForced = verb === 'promote' && flags.bool('force');
+  const asked = isForced ? name : 'the primary';
+  if (status === 403) return `${error}\nThe token needs operator:write and acl:write.`;
+  if (status === 404 || isUnknownMethod(text)) {
+    return `${error}\nThis agent or ${asked} is Consul, or an earlier release. docs/moving.md has the steps by hand.`;
+  }
+  if (isForced) return `${error}\nCheck the name, or run the command in ${name} itself.`;
+  return `${error}\nIf the primary is lost, "mobius federation promote -force NAME" makes another datacenter the primary.`;
+}
+
+/** Throws unless the operator agrees. */
+export async function confirm({ flags, terminal }: Session, question: string): Promise<void> {
+  if (flags.bool('yes')) return;
+  if (terminal.ask === undefined) {
+    throw new CommandError(
+      'Nothing was changed: there is no terminal to ask on. Add -yes to agree.',
+    );
+  }
+  if (!(await agrees(terminal, question))) throw new CommandError('Nothing was changed.');
+}
+
+export async function agrees(terminal: Terminal, question: string): Promise<boolean> {
+  return /^y(es)?$/i.test((await terminal.ask?.(`${question} [y/N] `))?.trim() ?? '');
+}
+
+/** Prints each phase. Resolves when the change is done, and throws if it has failed. */
+export async function follow(
+  session: Session,
+  { RunsIn }: ChangePlan,
+  begun: ChangeProgress,
+): Promise<ChangeProgress> {
+  const { api, clock, terminal, name } = session;
+  let [progress, shown, waiting, sinceMs] = [begun, '', '', 0];
+  for (;;) {
+    if (progress.ID !== begun.ID) throw new CommandError('Another change has replaced this one.');
+    if (progress.Phase === 'done') return progress;
+    if (progress.Phase === 'failed') throw new CommandError(`Failed: ${progress.Error}`);
+    if (progress.Phase !== shown) {
+      [shown, sinceMs] = [progress.Phase, clock.monotonic()];
+      terminal.out(`==> ${PHASES[shown]?.(name) ?? shown}\n`);
+    }
+    if (clock.monotonic() - sinceMs > PHASE_LIMIT_MS) throw stuck(session, shown, RunsIn, waiting);
+    terminal.status?.(waiting);
+    await pause(clock, POLL_MS);
+    try {
+      const body = await api.get(`${PATH}/change`, { dc: RunsIn });
+      progress = JSON.parse(body.toString('utf8')) as ChangeProgress;
+      waiting = progress.Waiting;
+    } catch (error) {
+      // Its leader may be changing; the next one goes on.
+      waiting = textOf(error);
+    }
+  }
+}
+
+function stuck({ name }: Session, phase: string, runsIn: string, waiting: string): CommandError {
+  const wayOut =
+    phase === 'released'
+      ? ` No datacenter takes global writes until then. If ${name} is lost, run "mobius federation promote -force ${runsIn}".`
+      : '';
+  return new CommandError(
+    `Not finished: ${waiting}\nThe change goes on in ${runsIn}. Run the command again to wait for it.${wayOut}`,
+  );
+}

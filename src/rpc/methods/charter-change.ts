@@ -1,0 +1,47 @@
+/** The methods by which a datacenter is promoted, removed or admitted again. */
+
+import { DCSpecificRequest } from '../../model/blocks.ts';
+import { ChangePlan, ChangeProgress, ChangeRequest } from '../../model/charter-change.ts';
+import { Standing, StandingRequest } from '../../model/standing.ts';
+import type { RpcMethod } from '../method.ts';
+import { NOTHING } from '../needs.ts';
+
+/** Between leaders, which have no token for each other. */
+export const STATUS_STANDING: RpcMethod<StandingRequest, Standing> = {
+  name: 'Status.Standing',
+  request: StandingRequest,
+  reply: Standing,
+  needs: NOTHING,
+  routing: { to: 'leader', access: 'read' },
+};
+
+export type ChangeMethod = RpcMethod<ChangeRequest, ChangePlan>;
+
+/** A plan needs the same rights as the change: it lists tokens and policies. */
+function inPrimary(name: string): ChangeMethod {
+  return {
+    name,
+    request: ChangeRequest,
+    reply: ChangePlan,
+    needs: { rights: () => [['operator:write'], ['acl:write']] },
+    routing: { to: 'primary', access: 'write' },
+  };
+}
+
+export const OPERATOR_PROMOTE = inPrimary('Operator.FederationPromote');
+export const OPERATOR_REMOVE = inPrimary('Operator.FederationRemove');
+export const OPERATOR_ADMIT = inPrimary('Operator.FederationAdmit');
+
+/** A forced promotion of the datacenter that answers. */
+export const OPERATOR_TAKE_OVER: ChangeMethod = {
+  ...inPrimary('Operator.FederationTakeOver'),
+  routing: { to: 'leader', access: 'write', datacenter: ({ Name }) => Name.toLowerCase() },
+};
+
+export const OPERATOR_CHANGE_PROGRESS: RpcMethod<DCSpecificRequest, ChangeProgress> = {
+  name: 'Operator.FederationChange',
+  request: DCSpecificRequest,
+  reply: ChangeProgress,
+  needs: { rights: () => [['operator:read']] },
+  routing: { to: 'leader', staleness: 'refused' },
+};

@@ -1,0 +1,130 @@
+/** `Operator.Federation…` on a server: plans a change, stores its first phase, and reports on it. */
+
+import { type Change, changeIn, writeChange } from '../../federation/charter/change.ts';
+import { charterIn } from '../../federation/charter/charter.ts';
+import { ChangePlan, ChangeProgress, type ChangeRequest } from '../../model/charter-change.ts';
+import { randomUuid } from '../../model/uuid.ts';
+import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
+import * as method from '../../rpc/methods/federation-change.ts';
+import type { StepDeps } from '../primary/change-steps.ts';
+import { type Proposal, planMove, planTakeover } from '../primary/promotion-plan.ts';
+import { planRemoval } from '../primary/removal-plan.ts';
+import { admitDatacenter } from '../primary/removals.ts';
+import { inCharterTurn } from '../primary/turn.ts';
+
+/** What only the leader's memory has. */
+export interface ChangeBoard {
+  waiting: string;
+}
+
+type Kind = 'move' | 'takeover' | 'removal';
+type Planner = (request: ChangeRequest, signal: AbortSignal) => Promise<Proposal>;
+
+export function federationChangeEndpoints(
+  deps: StepDeps,
+  board: ChangeBoard,
+): readonly ServedMethod[] {
+  const { store } = deps;
+  const changing = (served: method.ChangeMethod, kind: Kind, planner: Planner): ServedMethod =>
+    serve(served, async (given, { signal }) => {
+      const request = await checked(deps, given, kind);
+      const running = runningChange(deps);
+      if (running !== null && kindOf(running) === kind && running.name === request.Name) {
+        return planOf(deps, { Progress: progressOf(running, board) });
+      }
+      if (running !== null && kind !== 'takeover') return planOf(deps, busyWith(running));
+      const { reign } = deps.role;
+      const before = changeIn(store.view());
+      const { change, ...plan } = await planner(request, signal);
+      if (request.Plan || change === undefined || plan.Refusals?.length) return planOf(deps, plan);
+      const begun = { ...change, id: randomUuid(deps.random) };
+      await begin(
+        deps,
+        begun,
+        () => reign === deps.role.reign && before === changeIn(store.view()),
+      );
+      return planOf(deps, { ...plan, Progress: progressOf(begun, { waiting: '' }) });
+    });
+  return [
+    changing(method.OPERATOR_PROMOTE, 'move', ({ Name }, signal) => planMove(deps, Name, signal)),
+    changing(method.OPERATOR_TAKE_OVER, 'takeover', (_, signal) => planTakeover(deps, signal)),
+    changing(method.OPERATOR_REMOVE, 'removal', (asked, signal) =>
+      planRemoval(deps, asked, signal),
+    ),
+    serve(method.OPERATOR_ADMIT, async (given) =>
+      admit(deps, await checked(deps, given, 'removal')),
+    ),
+    serve(method.OPERATOR_CHANGE_PROGRESS, async () => {
+      await deps.barrier();
+      const change = changeIn(store.view());
+      return change === null ? ChangeProgress.zero() : progressOf(change, board);
+    }),
+  ];
+}
+
+async function checked(deps: StepDeps, request: ChangeRequest, kind: Kind): Promise<ChangeRequest> {
+  const { role, barrier } = deps;
+  await barrier();
+  if (kind !== 'takeover' && !role.isPrimary) {
+    throw new RpcError(`the primary has just moved to ${role.primaryDatacenter}: try again`);
+  }
+  return { ...request, Name: request.Name.toLowerCase() };
+}
+
+function runningChange({ store }: StepDeps): Change | null {
+  const change = changeIn(store.view());
+  return change === null || change.phase === 'done' || change.phase === 'failed' ? null : change;
+}
+
+function kindOf({ move }: Change): Kind {
+  if (move === undefined) return 'removal';
+  return move.Forced ? 'takeover' : 'move';
+}
+
+function busyWith(change: Change): Partial<ChangePlan> {
+  const words = { move: 'promote', takeover: 'promote -force', removal: 'remove' }[kindOf(change)];
+  const command = `"mobius federation ${words} ${change.name}"`;
+  return { Refusals: [`${command} is under way. Run it again to wait for its end.`] };
+}
+
+/** The survey takes seconds, in which another operator may have begun a change. */
+function begin(deps: StepDeps, change: Change, isUnchanged: () => boolean): Promise<void> {
+  return inCharterTurn(deps.store, async () => {
+    await deps.barrier();
+    if (!isUnchanged()) throw new RpcError('the federation has changed in the meantime: try again');
+    await writeChange(deps.raftApply, change);
+    const { name: datacenter, phase } = change;
+    deps.log.info('an operator has begun a change of the federation', { datacenter, phase });
+  });
+}
+
+async function admit(deps: StepDeps, { Name, Plan }: ChangeRequest): Promise<ChangePlan> {
+  const running = runningChange(deps);
+  if (running !== null) return planOf(deps, busyWith(running));
+  const { Removed } = charterIn(deps.store.view());
+  if (!Removed.includes(Name)) {
+    if (deps.known().includes(Name)) return planOf(deps, {});
+    const others = Removed.length === 0 ? 'No name is' : `Only ${Removed.join(', ')} is`;
+    return planOf(deps, { Refusals: [`${Name} was not removed. ${others} kept out.`] });
+  }
+  if (!Plan && (await admitDatacenter(deps, Name))) {
+    deps.log.info('an operator has admitted a removed datacenter', { datacenter: Name });
+  }
+  return planOf(deps, { Steps: [`All datacenters let servers of ${Name} join again.`] });
+}
+
+function planOf({ role }: StepDeps, parts: Partial<ChangePlan>): ChangePlan {
+  return ChangePlan.of({ Primary: role.primaryDatacenter, RunsIn: role.datacenter, ...parts });
+}
+
+function progressOf(change: Change, { waiting }: ChangeBoard): ChangeProgress {
+  return {
+    ID: change.id,
+    Name: change.name,
+    Phase: change.phase,
+    Waiting: waiting,
+    Error: change.error ?? '',
+    Unanswered: change.unanswered ?? [],
+    Asking: change.asking ?? [],
+  };
+}

@@ -1,0 +1,133 @@
+/** What a removal would do, and what the datacenter still holds afterwards. Nothing is written here. */
+
+import { GLOBAL_MANAGEMENT } from '../../acl/builtin.ts';
+import { charterIn } from '../../federation/charter/charter.ts';
+import { REPLICATED_TOKENS } from '../../federation/replication/acl.ts';
+import type { ACLToken } from '../../model/acl.ts';
+import { configEntryFields } from '../../model/config-entry.ts';
+import type { ChangeRequest } from '../../model/charter-change.ts';
+import { policies, roles } from '../../state/store/read/acl.ts';
+import { preparedQueries } from '../../state/store/read/prepared-query.ts';
+import { configEntries } from '../../state/store/read/small-tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { stepsAfterRemoval } from './consul-steps.ts';
+import type { PlanDeps, Proposal } from './promotion-plan.ts';
+import { listed, type Survey, survey, unknownText } from './survey.ts';
+
+/** Most names in one warning. */
+const NAMED_MAX = 20;
+
+/** On the leader of the primary. */
+export async function planRemoval(
+  deps: PlanDeps,
+  { Name: name, DeleteTokens, Token }: ChangeRequest,
+  signal: AbortSignal,
+): Promise<Proposal> {
+  const { role, store } = deps;
+  if (name === role.datacenter) {
+    const remedy = 'Make another datacenter the primary first: "mobius federation promote NAME".';
+    return { Refusals: [`${name} is the primary. ${remedy}`] };
+  }
+  if (![...deps.known(), ...charterIn(store.view()).Removed].includes(name)) {
+    return { Refusals: [unknownText(deps, name)] };
+  }
+  if (deps.foreign().includes(role.datacenter)) {
+    const remedy = `Upgrade them, or stop ${name} and use "force-leave -wan -prune".`;
+    const cause = `${role.datacenter} has servers of Consul or of an earlier release, which know no removal.`;
+    return { Refusals: [`${cause} ${remedy}`] };
+  }
+  const found = await survey(deps, {}, signal);
+  const view = store.view();
+  const made = tokensOf(view, name, found).filter(({ SecretID }) => SecretID !== Token);
+  const tokens = DeleteTokens ? made.map(({ AccessorID }) => AccessorID) : [];
+  const silent = [...found.silent.keys()].filter((other) => other !== name);
+  return {
+    change: { name, phase: 'removing', tokens },
+    Steps: [
+      `All datacenters drop the servers and gateways of ${name}, and refuse it until it is admitted or invited again.`,
+      ...(tokens.length > 0 ? [`The tokens that were made for ${name} are deleted.`] : []),
+    ],
+    Warnings: [
+      ...(deps.isReachable(name) ? [`${name} is running. It goes on alone, with its data.`] : []),
+      ...mentions(view, name, made),
+      ...silent.map((other) => `${other} does not answer. It drops ${name} when it is back.`),
+    ],
+    Secrets: secretsOf(deps, name, view),
+    Tokens: made.map(({ AccessorID, Description }) => ({ AccessorID, Description })),
+    ConsulSteps: stepsAfterRemoval(deps, name),
+  };
+}
+
+/** Global tokens that only this datacenter has a use for. */
+function tokensOf(view: StoreReader, name: string, found: Survey): readonly ACLToken[] {
+  const others = [...found.answers.values()].filter(({ Datacenter }) => Datacenter !== name);
+  const inUse = new Set(others.map(({ Token }) => Token));
+  const granted = charterIn(view).Moves.flatMap(({ From, Tokens }) =>
+    From === name ? Tokens.slice(0, 1) : [],
+  );
+  // Secondaries that were set up by hand often share one replication token.
+  const knowsAll = [...found.silent.keys(), ...found.foreign].every((other) => other === name);
+  const own = [...granted, ...(knowsAll ? [found.answers.get(name)?.Token] : [])];
+  return REPLICATED_TOKENS.local(view)
+    .filter((token) => !inUse.has(token.AccessorID))
+    .filter((token) => !token.Policies?.some(({ ID }) => ID === GLOBAL_MANAGEMENT.ID))
+    .filter((token) => own.includes(token.AccessorID) || isValidOnlyIn(name, token));
+}
+
+function isValidOnlyIn(name: string, token: ACLToken): boolean {
+  const { Policies, Roles, Rules, ServiceIdentities, NodeIdentities } = token;
+  if (Policies?.length || Roles?.length || Rules !== '') return false;
+  const places = [
+    ...(ServiceIdentities ?? []).flatMap((one) => (one.Datacenters?.length ? one.Datacenters : '')),
+    ...(NodeIdentities ?? []).map(({ Datacenter }) => Datacenter),
+  ];
+  return places.length > 0 && places.every((place) => place === name);
+}
+
+function mentions(view: StoreReader, name: string, made: readonly ACLToken[]): readonly string[] {
+  const naming = <Row>(rows: readonly Row[]) => rows.filter((row) => names(row, name));
+  const found = [
+    ...configEntries(view)
+      .result.filter((entry) => names(configEntryFields(entry), name))
+      .map(({ Kind, Name }) => `${Kind} ${Name}`),
+    ...naming(preparedQueries(view).result).map(({ ID, Name }) => `prepared query ${Name || ID}`),
+    ...naming(policies(view).result).map(({ Name }) => `policy ${Name}`),
+    ...naming(roles(view, '').result).map(({ Name }) => `role ${Name}`),
+    ...naming(REPLICATED_TOKENS.local(view))
+      .filter(({ AccessorID }) => !made.some((token) => token.AccessorID === AccessorID))
+      .map(({ AccessorID }) => `token ${AccessorID}`),
+  ];
+  if (found.length === 0) return [];
+  const more = found.length > NAMED_MAX ? `, and ${found.length - NAMED_MAX} more` : '';
+  return [`These name ${name}, and stay as they are: ${listed(found.slice(0, NAMED_MAX))}${more}.`];
+}
+
+/** Whether a field `Datacenter` or `Datacenters`, at any depth, has the name. */
+function names(value: unknown, name: string): boolean {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return false;
+  return Object.entries(value).some(([key, inner]) =>
+    key === 'Datacenter' || key === 'Datacenters'
+      ? [inner].flat().includes(name)
+      : names(inner, name),
+  );
+}
+
+function secretsOf(deps: PlanDeps, name: string, view: StoreReader): readonly string[] {
+  const wasPrimary = charterIn(view).Moves.some(({ From }) => From === name);
+  const signer = wasPrimary ? 'The key of an earlier root of the mesh, and an' : 'An';
+  return [
+    'The gossip key, if there is one. -replace-gossip-key replaces it.',
+    'The certificates of its servers, if they use TLS. The others refuse them by their name.',
+    ...(deps.acls
+      ? [
+          'Its replication token, which may write all ACLs. -delete-tokens deletes the tokens that were made for it.',
+          'The secrets of all global tokens, management tokens too. Only new tokens end that.',
+        ]
+      : []),
+    ...(deps.mesh
+      ? [
+          `${signer} intermediate, with which it can sign for any service. A new root ("mobius connect ca set-config") ends that after twice the lifetime of leaf certificates.`,
+        ]
+      : []),
+  ];
+}
