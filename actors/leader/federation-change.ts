@@ -7,7 +7,7 @@ import {
 } from '../../machines/leader/federation-change.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { changeIn } from '../../src/federation/charter/change.ts';
-import type { ChangeBoard } from '../../src/server/endpoints/federation-change.ts';
+import type { ChangeBoard } from '../../src/server/endpoints/charter-change.ts';
 import { runStep, type StepDeps } from '../../src/server/primary/change-steps.ts';
 import { child } from '../assembly/child.ts';
 import { followStore } from '../federation/store-watch.ts';

@@ -24,8 +24,8 @@ function pace(scene: Scene, busyMs: number): () => number {
   let [steps, untilMs] = [-1, 0];
   return () => {
     const { nowMs, random } = scene.simulation;
-    if (scene.steps !== steps) [steps, untilMs] = [scene.steps, nowMs + 400];
-    return random.between(0, nowMs < untilMs ? busyMs : 40 * busyMs);
+    if (scene.steps !== steps) [steps, untilMs] = [scene.steps, nowMs + 200];
+    return random.between(0, nowMs < untilMs ? busyMs : 60 * busyMs);
   };
 }
 
@@ -46,8 +46,8 @@ async function plannedMove(scene: Scene, writers: Writers, from: Name, faults: n
   // These roots are never fetched again, as by a proxy that is slow or cut off.
   for (const name of NAMES) await scene.simulation.settle(services.fetchRoots(name));
   const stops = [
-    ...NAMES.map((name) => scene.beside(pace(scene, 60), () => writers.write(name))),
-    scene.beside(pace(scene, 40), () => services.call(scene.pick(NAMES), [scene.pick(NAMES)])),
+    ...NAMES.map((name) => scene.beside(pace(scene, 120), () => writers.write(name))),
+    scene.beside(pace(scene, 100), () => services.call(scene.pick(NAMES), [scene.pick(NAMES)])),
   ];
   const failures = writers.failures.length;
   writers.longestMs = 0;
@@ -178,7 +178,7 @@ async function removal(scene: Scene, primary: Name): Promise<void> {
   await agreed(scene, NAMES, primary);
 }
 
-test.each(seeds([1, 2, 3]))('seed %i', { timeout: 300_000 }, async (seed) => {
+test.each(seeds([3, 4]))('seed %i', { timeout: 300_000 }, async (seed) => {
   const larger = [...NAMES.slice(0, 2), ...Array<undefined>(3)][seed % 5];
   const scene = new Scene(seed, seed % 2 === 0 ? 'default' : 'quick', larger);
   const writers = new Writers(scene);

@@ -1,4 +1,4 @@
-/** Lets the commands for invitations use the management token that `start` has left in its folder. */
+/** Lets the commands that change a federation use the management token that `start` has left in its folder. */
 
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { ManagedNode, NodeFolder } from '../../federation/joining/node-folder.ts';

@@ -98,7 +98,7 @@ export async function follow(
     terminal.status?.(waiting);
     await pause(clock, POLL_MS);
     try {
-      const body = await api.get(`${PATH}/change`, { dc: RunsIn });
+      const body = await api.get(`${PATH}/progress`, { dc: RunsIn });
       progress = JSON.parse(body.toString('utf8')) as ChangeProgress;
       waiting = progress.Waiting;
     } catch (error) {

@@ -77,7 +77,10 @@ export async function admit(session: Session): Promise<void> {
   const plan = await request(session, { plan: flags.bool('plan') });
   if (plan.Steps.length === 0) terminal.out(`${name} is a member already.\n`);
   else if (flags.bool('plan')) terminal.out(planText(plan, name));
-  else terminal.out(`${name} is admitted. Its running servers join within a minute.\n`);
+  else
+    terminal.out(
+      `${name} is admitted. Its servers join again if their gossip key and tokens are still valid.\n`,
+    );
 }
 
 function underWay({ Phase, Waiting }: ChangeProgress): string {

@@ -39,7 +39,7 @@ export const OPERATOR_TAKE_OVER: ChangeMethod = {
 };
 
 export const OPERATOR_CHANGE_PROGRESS: RpcMethod<DCSpecificRequest, ChangeProgress> = {
-  name: 'Operator.FederationChange',
+  name: 'Operator.FederationProgress',
   request: DCSpecificRequest,
   reply: ChangeProgress,
   needs: { rights: () => [['operator:read']] },

@@ -55,6 +55,9 @@ export function adoptRoots(
     const config = await establishConfig(deps, settings, () => '');
     const state = await establishState(deps, config, false);
     const clusterId = clusterIdOf(primary);
+    // A leaf under a new root needs that root's cross-signature, which comes with the roots.
+    const isRotated = state.IntermediateCert !== '' && !samePem(state.RootCert, active.RootCert);
+    if (isRotated) await writeRoots(deps, { ...config, ClusterID: clusterId }, primary);
     const outcome = await keepIntermediate(deps, { state, active, clusterId, config }).then(
       () => 'kept' as const,
       (error: unknown) => ({ error }),

@@ -5,7 +5,7 @@ import { charterIn } from '../../federation/charter/charter.ts';
 import { ChangePlan, ChangeProgress, type ChangeRequest } from '../../model/charter-change.ts';
 import { randomUuid } from '../../model/uuid.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
-import * as method from '../../rpc/methods/federation-change.ts';
+import * as method from '../../rpc/methods/charter-change.ts';
 import type { StepDeps } from '../primary/change-steps.ts';
 import { type Proposal, planMove, planTakeover } from '../primary/promotion-plan.ts';
 import { planRemoval } from '../primary/removal-plan.ts';

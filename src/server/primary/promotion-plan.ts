@@ -3,7 +3,9 @@
 import { type Change, departureIn } from '../../federation/charter/change.ts';
 import { charterIn, generationOf } from '../../federation/charter/charter.ts';
 import { isNewer } from '../../federation/charter/order.ts';
+import { tokenDescription } from '../../federation/joining/access.ts';
 import { timeText } from '../../federation/links/faults.ts';
+import { REPLICATED_TOKENS } from '../../federation/replication/acl.ts';
 import { identityConflict } from '../../federation/replication/conflict.ts';
 import { knownPrimary } from '../../federation/replication/identity.ts';
 import { crossSigns, readProviderConfig } from '../../model/ca/provider-config.ts';
@@ -50,7 +52,7 @@ export async function planMove(deps: PlanDeps, to: string, signal: AbortSignal):
       `${from} holds global writes until ${to} has copied all of them.`,
       `${to} becomes the primary, and gets the writes that were held.`,
       `${listed(deps.known().filter((name) => name !== to && !found.foreign.includes(name)))}: copy from ${to} from then on.`,
-      ...(deps.acls ? [`${to} makes a replication token for ${from}, unless it has one.`] : []),
+      ...(move.Tokens.length > 0 ? [`${to} makes a replication token for ${from}.`] : []),
     ],
     Warnings: [...leftBehind(deps, to), ...followerWarnings(deps, found, move)],
     ConsulSteps: stepsAfterMove(deps, move),
@@ -113,7 +115,11 @@ function moveTo(deps: PlanDeps, target: Standing, how: Pick<Move, 'Forced' | 'Be
   const From = role.primaryDatacenter;
   const earlier = charter.Moves.findLast((move) => move.From === From)?.Tokens[0] ?? '';
   const granted = tokenByAccessor(view, earlier).result?.AccessorID ?? randomUuid(random);
-  const hasOwn = role.isPrimary && deps.token() !== role.grantedToken;
+  const hasOwn = role.isPrimary
+    ? deps.token() !== role.grantedToken
+    : REPLICATED_TOKENS.local(view).some(
+        (one) => one.Description === tokenDescription(From, 'replication'),
+      );
   const needsToken = deps.acls && From !== target.Datacenter && !hasOwn;
   const known = Math.max(1, generationOf(charter), knownPrimary(view, role)?.generation ?? 0);
   return {

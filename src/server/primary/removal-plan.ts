@@ -2,10 +2,11 @@
 
 import { GLOBAL_MANAGEMENT } from '../../acl/builtin.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
+import { gatewayPolicy, isTokenOf } from '../../federation/joining/access.ts';
 import { REPLICATED_TOKENS } from '../../federation/replication/acl.ts';
 import type { ACLToken } from '../../model/acl.ts';
-import { configEntryFields } from '../../model/config-entry.ts';
 import type { ChangeRequest } from '../../model/charter-change.ts';
+import { configEntryFields } from '../../model/config-entry.ts';
 import { policies, roles } from '../../state/store/read/acl.ts';
 import { preparedQueries } from '../../state/store/read/prepared-query.ts';
 import { configEntries } from '../../state/store/read/small-tables.ts';
@@ -71,7 +72,10 @@ function tokensOf(view: StoreReader, name: string, found: Survey): readonly ACLT
   return REPLICATED_TOKENS.local(view)
     .filter((token) => !inUse.has(token.AccessorID))
     .filter((token) => !token.Policies?.some(({ ID }) => ID === GLOBAL_MANAGEMENT.ID))
-    .filter((token) => own.includes(token.AccessorID) || isValidOnlyIn(name, token));
+    .filter(
+      (token) =>
+        own.includes(token.AccessorID) || isTokenOf(name, token) || isValidOnlyIn(name, token),
+    );
 }
 
 function isValidOnlyIn(name: string, token: ACLToken): boolean {
@@ -91,7 +95,9 @@ function mentions(view: StoreReader, name: string, made: readonly ACLToken[]): r
       .result.filter((entry) => names(configEntryFields(entry), name))
       .map(({ Kind, Name }) => `${Kind} ${Name}`),
     ...naming(preparedQueries(view).result).map(({ ID, Name }) => `prepared query ${Name || ID}`),
-    ...naming(policies(view).result).map(({ Name }) => `policy ${Name}`),
+    ...naming(policies(view).result)
+      .filter(({ Name }) => Name !== gatewayPolicy(name).Name)
+      .map(({ Name }) => `policy ${Name}`),
     ...naming(roles(view, '').result).map(({ Name }) => `role ${Name}`),
     ...naming(REPLICATED_TOKENS.local(view))
       .filter(({ AccessorID }) => !made.some((token) => token.AccessorID === AccessorID))
@@ -117,7 +123,7 @@ function secretsOf(deps: PlanDeps, name: string, view: StoreReader): readonly st
   const signer = wasPrimary ? 'The key of an earlier root of the mesh, and an' : 'An';
   return [
     'The gossip key, if there is one. -replace-gossip-key replaces it.',
-    'The certificates of its servers, if they use TLS. The others refuse them by their name.',
+    'The certificates of its servers, if they use TLS. The others refuse them from now on.',
     ...(deps.acls
       ? [
           'Its replication token, which may write all ACLs. -delete-tokens deletes the tokens that were made for it.',

@@ -30,7 +30,7 @@ export async function faultAtSomePhase(
   else if (kind === 'cut off')
     for (const one of others) network.partition(site.names, sites[one].names);
   else network.partition(site.names, other, kind === 'one way' ? 'there' : 'both');
-  await simulation.run(scene.pick([random.between(0, 2000), random.between(0, 25_000)]));
+  await simulation.run(random.between(0, scene.pick([1000, 4000, 25_000])));
   network.heal();
   lasting?.keep();
   if (name !== lasting?.name) await site.start();

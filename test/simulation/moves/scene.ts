@@ -1,6 +1,8 @@
 /** Three datacenters with ACLs, set up as by hand, and an operator who changes their federation. */
 
 import type { ChangePlan, ChangeProgress } from '../../../src/model/charter-change.ts';
+import { type Standing, StandingRequest } from '../../../src/model/standing.ts';
+import { STATUS_STANDING } from '../../../src/rpc/methods/charter-change.ts';
 import { pause } from '../../../src/world/pause.ts';
 import { createSimulation, type Simulation } from '../../../src/world/simulated/simulation.ts';
 import type { Clock } from '../../../src/world/world.ts';
@@ -13,6 +15,8 @@ export type Name = (typeof NAMES)[number];
 const PATH = '/v1/operator/federation';
 /** Longer than a server holds a write. The promises of a killed server never settle. */
 const ANSWER_LIMIT_MS = 30_000;
+/** That a secondary copies. */
+const KINDS = 6;
 const NO_ANSWER: Answered = { status: 0, text: 'no answer', headers: {} };
 
 export class Scene {
@@ -57,16 +61,19 @@ export class Scene {
   async untilWhole(names: readonly Name[], primary: Name): Promise<void> {
     for (const name of names) {
       await this.sites[name].until(`${name} to copy ${primary}`, async () => {
-        const { status, text } = await this.ask(name, 'GET', '/v1/federation/status');
-        if (status !== 200) return false;
-        const { Primary, Datacenters } = JSON.parse(text) as Status;
-        const own = Datacenters.find((one) => one.Name === name);
-        const reaches = (to: Name): boolean =>
-          to === name || Boolean(own?.Links.some(({ To, State }) => To === to && State === 'up'));
+        const own = await this.#standing(name, name);
         const copies = own?.Copies.filter(({ State }) => State === 'current').length;
-        return Primary === primary && names.every(reaches) && copies === (name === primary ? 0 : 6);
+        if (own?.Primary !== primary || copies !== (name === primary ? 0 : KINDS)) return false;
+        for (const to of names) if ((await this.#standing(name, to)) === undefined) return false;
+        return true;
       });
     }
+  }
+
+  #standing(at: Name, Datacenter: Name): Promise<Standing | undefined> {
+    const { rpc } = this.sites[at].agent.context;
+    const asked = rpc.call(STATUS_STANDING, StandingRequest.of({ Datacenter }));
+    return this.simulation.settle(asked.catch(() => undefined));
   }
 
   /** For loops that run beside the scenario. The status is 0 without an answer. */
@@ -119,7 +126,7 @@ export class Scene {
   async ended(at: Name): Promise<ChangeProgress> {
     let progress: ChangeProgress | undefined;
     await this.sites[at].until('the end of the change', async () => {
-      const { status, text } = await this.ask(at, 'GET', `${PATH}/change`);
+      const { status, text } = await this.ask(at, 'GET', `${PATH}/progress`);
       progress = status === 200 ? (JSON.parse(text) as ChangeProgress) : undefined;
       return progress?.Phase === 'done' || progress?.Phase === 'failed';
     });
@@ -150,12 +157,3 @@ export class Scene {
 }
 
 const STEP = /^(promotion|removal) of a datacenter|^the primary datacenter has moved/;
-
-interface Status {
-  readonly Primary: string;
-  readonly Datacenters: readonly {
-    readonly Name: string;
-    readonly Links: readonly { readonly To: string; readonly State: string }[];
-    readonly Copies: readonly { readonly State: string }[];
-  }[];
-}

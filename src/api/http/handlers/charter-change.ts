@@ -1,9 +1,9 @@
-/** `/v1/operator/federation/{promote,remove,admit,change}` */
+/** `/v1/operator/federation/{promote,remove,admit,progress}` */
 
 import { parseGoBool } from '../../../base/go/bool.ts';
 import { ChangePlan, ChangeProgress, ChangeRequest } from '../../../model/charter-change.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
-import * as method from '../../../rpc/methods/federation-change.ts';
+import * as method from '../../../rpc/methods/charter-change.ts';
 import type { HttpContext } from '../context.ts';
 import { type HttpAnswer, type HttpRequest, jsonAnswer, prefixedBadRequest } from '../message.ts';
 import type { Route } from '../router.ts';
@@ -37,7 +37,7 @@ export const CHARTER_CHANGE_ROUTES: readonly Route<HttpContext>[] = [
     methods: ['PUT'],
     handler: (http, context) => change(method.OPERATOR_ADMIT, http, context),
   },
-  { path: `${PATH}/change`, methods: ['GET'], handler: progress },
+  { path: `${PATH}/progress`, methods: ['GET'], handler: progress },
 ];
 
 function isSet({ query }: HttpRequest, name: string): boolean {

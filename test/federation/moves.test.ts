@@ -94,7 +94,7 @@ test('a move is planned, refused, agreed to, and survives a restore', {
   expect(await run('admit south')).toContain('south was not removed');
   const typo = await north.ask('PUT', '/v1/operator/federation/promote?name=west&plan=yes');
   expect(typo.status).toBe(400);
-  expect(await east.json('GET', '/v1/operator/federation/change')).toMatchObject({ Phase: '' });
+  expect(await east.json('GET', '/v1/operator/federation/progress')).toMatchObject({ Phase: '' });
 
   const before = await west.saveSnapshot();
   const complaints = () => [east, west, north].flatMap((site) => site.logged('warn', 'error'));
