@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -117,5 +118,49 @@ describe('tls commands', () => {
     ]);
     if (openssl.status !== 0) return;
     expect(openssl.stdout.toString()).toMatch(/CN = Mine[\s\S]*URI:spiffe:\/\/abc\.consul/);
+  });
+});
+
+describe('tls cert renew', () => {
+  const FILE = 'east-server-consul-0.pem';
+  const text = async (path: string) => Buffer.from(await disk.readFile(path)).toString('utf8');
+  const daysOf = ({ validFrom, validTo }: X509Certificate): number =>
+    Math.round((Date.parse(validTo) - Date.parse(validFrom)) / 86_400_000);
+
+  beforeEach(async () => {
+    await run('tls ca create -days=100');
+    await run('tls cert create -server -dc=east -node=east-1 -days=10 -additional-ipaddress=10.1.0.11');
+  });
+
+  it.each([
+    ['', 10],
+    ['-days=30 ', 30],
+    ['-days=500 ', 100],
+  ])('keeps names, key and chain, and with "%s" lasts %i days', async (flags, days) => {
+    const [old, ca] = [await text(FILE), await text('consul-agent-ca.pem')];
+    await disk.writeFileAtomic(FILE, Buffer.from(old + ca));
+    expect(await run(`tls cert renew ${flags}${FILE}`)).toMatchObject({ exit: 0, stderr: '' });
+    const [before, after] = [new X509Certificate(old), new X509Certificate(await text(FILE))];
+    const kept = ({ subject, subjectAltName, keyUsage }: X509Certificate) => [subject, subjectAltName, keyUsage];
+    expect(kept(after)).toEqual(kept(before));
+    expect(after.publicKey.equals(before.publicKey)).toBe(true);
+    expect(after.serialNumber).not.toBe(before.serialNumber);
+    expect(after.checkIssued(new X509Certificate(ca))).toBe(true);
+    expect(daysOf(after)).toBe(days);
+    expect((await text(FILE)).endsWith(ca)).toBe(true);
+  });
+
+  it.each([
+    ['other-agent-ca.pem', 'it is the certificate of a CA'],
+    ['dc1-client-other-0.pem', 'another CA has issued it'],
+    ['east-server-consul-0-key.pem', 'it holds no certificate'],
+    ['missing.pem', 'no such file'],
+  ])('changes no file if one is %s', async (file, reason) => {
+    await run('tls ca create -domain=other');
+    await run('tls cert create -client -domain=other');
+    const old = await text(FILE);
+    const { exit, stderr } = await run(`tls cert renew ${FILE} ${file}`);
+    expect([exit, await text(FILE)]).toEqual([1, old]);
+    expect(stderr).toContain(reason);
   });
 });

@@ -1,0 +1,122 @@
+/** Simulated hosts that set themselves up, and run, as `start -wan-address` and `start -join` do. */
+
+import { setMaxListeners } from 'node:events';
+import { type RunningAgent, startAgent } from '../../actors/assembly/start.ts';
+import { startOwnGateway } from '../../src/cli/federated/gateway.ts';
+import { currentSettings, loadNodePlan } from '../../src/cli/federated/plan.ts';
+import { untilGatewayListens, untilTokenIsKnown } from '../../src/cli/federated/readiness.ts';
+import { type Invitation, readInvitation } from '../../src/federation/joining/invitation.ts';
+import { ManagedNode, NodeFolder } from '../../src/federation/joining/node-folder.ts';
+import { found, join } from '../../src/federation/joining/setup.ts';
+import { createMemoryLog } from '../../src/world/log/log.ts';
+import type { SimulatedHost, Simulation } from '../../src/world/simulated/simulation.ts';
+import { createSimulatedClient } from './whole/agent-client.ts';
+
+export const INVITATIONS = '/v1/operator/federation/invitations';
+const START_MS = 120_000;
+
+type Verb = 'GET' | 'PUT' | 'DELETE';
+
+export class InvitedHost {
+  readonly name: string;
+  readonly host: SimulatedHost;
+  readonly log = createMemoryLog();
+  readonly #simulation: Simulation;
+  readonly #address: string;
+  readonly #wanAddress: string;
+  #running: { readonly agent: RunningAgent; readonly gone: AbortController } | undefined;
+
+  constructor(simulation: Simulation, name: string, address: string, gateway: 'gateway' | 'none') {
+    this.name = name;
+    this.#simulation = simulation;
+    this.#address = address;
+    this.#wanAddress = gateway === 'none' ? '' : `${address}:8443`;
+    this.host = simulation.host({ name, addresses: [{ address, segment: 'all' }] });
+  }
+
+  get files(): NodeFolder {
+    return new NodeFolder(this.host.world.disk, '/data');
+  }
+
+  /** Starts the first server of a federation. Resolves with the management token. */
+  async found(datacenter: string, certificateLifeMs: number): Promise<string> {
+    await this.#simulation.settle(found(this.host.world, this.files, this.#place(datacenter), certificateLifeMs));
+    await this.start();
+    return (await this.#simulation.settle(this.files.read('managementToken'))).trim();
+  }
+
+  /** Only fills the folder; the caller runs the simulation. */
+  redeem(invitation: Invitation, world = this.host.world): Promise<ManagedNode> {
+    const datacenter = invitation.kind === 'datacenter' ? invitation.name : invitation.host;
+    return join(world, this.files, this.#place(datacenter), invitation);
+  }
+
+  async join(invitation: Invitation): Promise<void> {
+    await this.#simulation.settle(this.redeem(invitation));
+    await this.start();
+  }
+
+  start(): Promise<void> {
+    return this.#simulation.settle(this.begin(), START_MS);
+  }
+
+  /** Resolves when the node is ready; the caller runs the simulation. */
+  async begin(): Promise<void> {
+    const { world } = this.host;
+    const { log, files } = this;
+    const managed = await ManagedNode.open(files);
+    if (managed === undefined) throw new Error(`${this.name} has not joined`);
+    const sources = { paths: [], defaults: new Map(), flags: new Map() };
+    const loaded = await loadNodePlan(await currentSettings(managed, world.disk), sources, world);
+    if (!loaded.ok) throw new Error(loaded.text);
+    const { plan } = loaded;
+    const agent = await startAgent({ plan, material: loaded.tls, world, log, managed });
+    const gone = new AbortController();
+    setMaxListeners(1000, gone.signal);
+    this.#running = { agent, gone };
+    const waiting = { agent, record: managed.record, clock: world.clock, log, signal: gone.signal };
+    await untilTokenIsKnown(waiting);
+    if (this.#wanAddress === '') return;
+    const client = this.#client((await files.read('gatewayToken')).trim());
+    startOwnGateway({ world, log, plan, wanAddress: this.#wanAddress, client });
+    await untilGatewayListens(waiting);
+  }
+
+  crash(): void {
+    this.#running?.gone.abort();
+    this.#running = undefined;
+    this.host.crash();
+  }
+
+  async ask(token: string, method: Verb, path: string, body = '') {
+    const answer = await this.#simulation.settle(this.#client(token).request({ method, path, body }));
+    return { status: answer.status, text: answer.body.toString('utf8') };
+  }
+
+  /** `query` is that of the route, such as `name=west&ttl=1m`. */
+  async invite(token: string, query: string): Promise<Invitation> {
+    const { status, text } = await this.ask(token, 'PUT', `${INVITATIONS}?${query}`);
+    if (status !== 200) throw new Error(text);
+    return readInvitation((JSON.parse(text) as { Invitation: string }).Invitation);
+  }
+
+  /** Repeats a read until it succeeds and its text is as `holds` demands. */
+  async until(token: string, path: string, holds: (text: string) => boolean = () => true): Promise<void> {
+    const endMs = this.#simulation.nowMs + 3 * START_MS;
+    for (;;) {
+      const { status, text } = await this.ask(token, 'GET', path);
+      if (status === 200 && holds(text)) return;
+      if (this.#simulation.nowMs > endMs) throw new Error(`${path} at ${this.name}: ${status} ${text}`);
+      await this.#simulation.run(500);
+    }
+  }
+
+  #client(token: string) {
+    const atWork = () => this.#running && { context: this.#running.agent.context, gone: this.#running.gone.signal };
+    return createSimulatedClient(atWork, this.host.world.clock, token);
+  }
+
+  #place(datacenter: string) {
+    return { datacenter, node: this.name, address: this.#address, wanAddress: this.#wanAddress };
+  }
+}
