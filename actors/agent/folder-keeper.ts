@@ -1,6 +1,7 @@
 /**
  * Keeps the folder of a node that `start` has set up in line with its datacenter: the trusted CAs,
- * the CA that it signs with, and the servers to join. A start needs them before there is a store.
+ * the CA that it signs with, the servers to join and the gossip key. A start needs them before
+ * there is a store.
  */
 
 import { fromPromise } from 'xstate';
@@ -12,14 +13,22 @@ import { trustedAuthorities } from '../../src/federation/joining/access.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
 import { serverAddresses } from '../../src/server/joining/host.ts';
 import { storedAuthority } from '../../src/server/joining/records.ts';
+import { blockingQuery } from '../../src/state/store/blocking-query.ts';
+import { systemMetadataEntries } from '../../src/state/store/read/small-tables.ts';
+import { pauseUnless } from '../../src/world/pause.ts';
 import { policies } from '../../src/state/store/read/acl.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
-import type { StoreView } from '../../src/state/store/view.ts';
+import type { StoreReader, StoreView } from '../../src/state/store/view.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { child } from '../assembly/child.ts';
 import type { Foundation } from '../assembly/foundation.ts';
 
-const LOOK_INTERVAL_MS = 250;
+/** Longest wait for a change of the store. Members and keys are read again after it. */
+const LOOK_MS = 2_000;
+const PAUSE_MS = 20;
+const OTHER_AUTHORITY =
+  'the store has another CA than this server, so the restored snapshot is of another setup: ' +
+  'start with the folder "federation" of that setup';
 
 export function folderKeeperSpec(
   base: Foundation,
@@ -29,8 +38,16 @@ export function folderKeeperSpec(
   const log = base.log.child('folder-keeper');
   const keeper = new FolderKeeper(base, node, log);
   let lastFailure = '';
-  const look = async (): Promise<void> => {
+  let index = 0;
+  const look = async ({ signal }: { readonly signal: AbortSignal }): Promise<void> => {
+    // A new datacenter dials right after its join, so its CA must be trusted at once.
+    if (store === undefined) await pauseUnless(signal, base.world.clock, LOOK_MS);
+    else {
+      const options = { minQueryIndex: index, maxQueryTimeMs: LOOK_MS, signal };
+      ({ index } = await blockingQuery({ ...base.world, store }, options, watched));
+    }
     await keeper.keepServers();
+    await keeper.keepGossipKey();
     // Until then the store has only the last snapshot, which may be older than the files.
     if (store !== undefined && base.views.raft()?.leader)
       await keeper.keepAuthorities(store.view());
@@ -45,7 +62,11 @@ export function folderKeeperSpec(
       },
     },
   });
-  return child('folder-keeper', logic, { input: { intervalMs: LOOK_INTERVAL_MS } });
+  return child('folder-keeper', logic, { input: { intervalMs: PAUSE_MS } });
+}
+
+function watched(reader: StoreReader) {
+  return { index: Math.max(1, policies(reader).index, systemMetadataEntries(reader).index), result: null };
 }
 
 class FolderKeeper {
@@ -71,12 +92,19 @@ class FolderKeeper {
     this.#seen.members = members;
   }
 
+  async keepGossipKey(): Promise<void> {
+    const [key] = this.#base.views.lanKeys;
+    const gossipKey = Buffer.from(key ?? []).toString('base64');
+    if (key && gossipKey !== this.#node.record.gossipKey) await this.#node.change({ gossipKey });
+  }
+
   async keepAuthorities(view: StoreView): Promise<void> {
     const own = storedAuthority(view, 'agent-ca');
     if (own === undefined) return;
     if (own.certPem !== this.#seen.authority) {
-      if ((await this.#node.files.authority())?.certPem !== own.certPem)
-        await this.#node.files.keepAuthority(own);
+      const kept = await this.#node.files.authority();
+      if (kept === undefined) await this.#node.files.keepAuthority(own);
+      else if (kept.certPem !== own.certPem) throw new Error(OTHER_AUTHORITY);
       await this.#node.change({ founding: false });
       this.#seen.authority = own.certPem;
     }

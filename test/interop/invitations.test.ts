@@ -1,6 +1,6 @@
 // `start` and `federation invite` as an operator uses them, with real processes on loopback.
 
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { figure, NETWORK, type Program, pause, until } from './program.ts';
@@ -15,6 +15,7 @@ const hosts = new Hosts();
 const [east, west, app, other] = [hosts.host('east'), hosts.host('west'), hosts.host('app'), hosts.host('other')];
 let token = '';
 let used = '';
+let eastProgram: Program;
 let westProgram: Program;
 
 const get = (address: string, path: string) => fetch(`http://${address}:8500${path}`, { headers: { 'X-Consul-Token': token } });
@@ -25,7 +26,7 @@ async function stop({ child, ended }: Program): Promise<void> {
 }
 
 beforeAll(async () => {
-  await east.start(`-datacenter=east -certificate-ttl=1m ${place(EAST)}`);
+  eastProgram = await east.start(`-datacenter=east -certificate-ttl=1m ${place(EAST)}`);
   token = east.managementToken();
   used = await east.output('federation invite west');
   westProgram = await west.start(`-join=${used} -node=west-1 ${place(WEST)}`);
@@ -99,6 +100,20 @@ test('goes on with the same command, and takes more settings from a file', async
   writeFileSync(join(west.folder, 'more.hcl'), 'node_meta { rack = "r7" }');
   westProgram = await west.start(`-join=${used} -node=west-1 ${place(WEST)} -config-file=more.hcl`);
   await until('the setting', READY_MS, async () => (await (await get(EAST, '/v1/catalog/nodes?dc=west')).text()).includes('r7'));
+});
+
+test('restores a lone primary from a copy of its folder and a snapshot', async () => {
+  const api = `-http-addr=${EAST}:8500 -token=${token}`;
+  await east.output(`snapshot save ${api} east.snap`);
+  await stop(eastProgram);
+  const data = join(east.folder, 'mobius-data');
+  for (const name of readdirSync(data).filter((one) => !/^(federation|management.token)$/.test(one))) {
+    rmSync(join(data, name), { recursive: true });
+  }
+  eastProgram = await east.start('');
+  await east.output(`snapshot restore ${api} east.snap`);
+  await untilReaches(EAST, 'west', token);
+  await untilReaches(APP, 'east', token);
 });
 
 test('prints files with which `agent` and `connect gateway` take over', async () => {

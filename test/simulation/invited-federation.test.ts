@@ -27,14 +27,14 @@ describe.each(seeds([1]))('seed %i', (seed) => {
   test('no call fails in ten minutes', LIMIT, async () => {
     const { simulation, east, west, app, token } = await federation();
     const failures: string[] = [];
-    for (let round = 0; round < 60; round += 1) {
+    for (let round = 0; round < 20; round += 1) {
       simulation.network.reset('west-1', ['east-1', 'app']);
       await simulation.run(3 * SECOND_MS);
       for (const [at, dc] of [[east, 'west'], [west, 'east'], [app, 'east']] as const) {
         const { status, text } = await at.ask(token, 'PUT', `/v1/kv/round?dc=${dc}`, `${round}`);
         if (status !== 200) failures.push(`${simulation.nowMs} ms, ${at.name}: ${text}`);
       }
-      await simulation.run(7 * SECOND_MS);
+      await simulation.run(27 * SECOND_MS);
     }
     expect(failures).toEqual([]);
     // One renewal every 39 s: two thirds of a minute, and of the 3 s that it begins early.

@@ -3,17 +3,25 @@
 import { setMaxListeners } from 'node:events';
 import { type RunningAgent, startAgent } from '../../actors/assembly/start.ts';
 import { startOwnGateway } from '../../src/cli/federated/gateway.ts';
-import { currentSettings, loadNodePlan } from '../../src/cli/federated/plan.ts';
+import { loadNodePlan } from '../../src/cli/federated/plan.ts';
 import { untilGatewayListens, untilTokenIsKnown } from '../../src/cli/federated/readiness.ts';
 import { type Invitation, readInvitation } from '../../src/federation/joining/invitation.ts';
 import { ManagedNode, NodeFolder } from '../../src/federation/joining/node-folder.ts';
-import { found, join } from '../../src/federation/joining/setup.ts';
+import { nodeSettings } from '../../src/federation/joining/settings.ts';
+import { found, foundAgainIfEmpty, join } from '../../src/federation/joining/setup.ts';
 import { createMemoryLog } from '../../src/world/log/log.ts';
 import type { SimulatedHost, Simulation } from '../../src/world/simulated/simulation.ts';
 import { createSimulatedClient } from './whole/agent-client.ts';
 
 export const INVITATIONS = '/v1/operator/federation/invitations';
 const START_MS = 120_000;
+
+/** Idle gossip is most of the cost of a long simulation. */
+const QUIET_GOSSIP = new Map([
+  ['gossip_lan.gossip_interval', '1s'],
+  ['gossip_lan.probe_interval', '3s'],
+  ['gossip_wan.gossip_interval', '2s'],
+]);
 
 type Verb = 'GET' | 'PUT' | 'DELETE';
 
@@ -66,8 +74,9 @@ export class InvitedHost {
     const { log, files } = this;
     const managed = await ManagedNode.open(files);
     if (managed === undefined) throw new Error(`${this.name} has not joined`);
-    const sources = { paths: [], defaults: new Map(), flags: new Map() };
-    const loaded = await loadNodePlan(await currentSettings(managed, world.disk), sources, world);
+    await foundAgainIfEmpty(world, managed);
+    const sources = { paths: [], defaults: QUIET_GOSSIP, flags: new Map() };
+    const loaded = await loadNodePlan(await nodeSettings(managed), sources, world);
     if (!loaded.ok) throw new Error(loaded.text);
     const { plan } = loaded;
     const agent = await startAgent({ plan, material: loaded.tls, world, log, managed });

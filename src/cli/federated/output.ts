@@ -37,6 +37,7 @@ export function federatedWelcome(facts: FederatedFacts): string {
   const { plan, folder, continues, tokenFile, agent, readyMs } = facts;
   const rows = [
     ['HTTP API', `${apiOf(plan)} (needs a token)`],
+    ['Web page', `${apiOf(plan)}/ui/`],
     ['Gateway', gatewayText(facts)],
     [
       'Token',

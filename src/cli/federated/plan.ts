@@ -3,27 +3,14 @@
 import { type Fragment, mergeFragments } from '../../config/fragment.ts';
 import { type LoadedPlan, loadPlan } from '../../config/load.ts';
 import { parseSource } from '../../config/sources.ts';
-import type { ManagedNode } from '../../federation/joining/node-folder.ts';
-import { FIXED_KEYS, nodeSettings, type Settings } from '../../federation/joining/settings.ts';
-import { parseKeyRing } from '../../wire/gossip/keyring.ts';
-import type { Disk, World } from '../../world/world.ts';
+import { FIXED_KEYS, type Settings } from '../../federation/joining/settings.ts';
+import type { World } from '../../world/world.ts';
 
 export interface PlanSources {
   readonly paths: readonly string[];
   /** Overridden by the files. */
   readonly defaults: Fragment;
   readonly flags: Fragment;
-}
-
-/** The gossip key may have been rotated since the join. */
-export async function currentSettings(node: ManagedNode, disk: Disk): Promise<Settings> {
-  const path = `${node.files.folder}/serf/local.keyring`;
-  const text = (await disk.exists(path))
-    ? Buffer.from(await disk.readFile(path)).toString('utf8')
-    : '';
-  const ring = parseKeyRing(text);
-  const key = ring.ok ? ring.value.keys[0] : undefined;
-  return nodeSettings(node, key ? Buffer.from(key).toString('base64') : node.record.gossipKey);
 }
 
 /** `settings` stay the same for the life of the process, so that a reload finds no change in them. */

@@ -14,7 +14,7 @@ import {
   readInvitation,
 } from '../../federation/joining/invitation.ts';
 import { ManagedNode, NodeFolder } from '../../federation/joining/node-folder.ts';
-import { found, join, type Place } from '../../federation/joining/setup.ts';
+import { found, foundAgainIfEmpty, join, type Place } from '../../federation/joining/setup.ts';
 import { codeOf } from '../../world/errors.ts';
 import { checkFreePort } from '../../world/free-port.ts';
 import type { World } from '../../world/world.ts';
@@ -48,6 +48,7 @@ export async function prepareNode(
     const node = kept ?? (await newNode(surroundings, flags, files, invitation));
     if (kept !== undefined) refuseOtherNode(kept, flags, invitation);
     await applyFlags(node, flags);
+    await foundAgainIfEmpty(surroundings.world, node);
     return { node, data: kept === undefined ? 'new' : 'continued' };
   } catch (error) {
     if (!(error instanceof JoinRefusal)) throw error;

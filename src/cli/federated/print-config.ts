@@ -3,11 +3,11 @@
 import { resolve } from 'node:path';
 import { joinHostPort, splitHostPort } from '../../base/text/host-port.ts';
 import { ManagedNode, NodeFolder } from '../../federation/joining/node-folder.ts';
+import { nodeSettings } from '../../federation/joining/settings.ts';
 import type { StartSurroundings } from '../agent-process.ts';
 import { CommandError } from '../command.ts';
 import { DEFAULT_API } from '../first-steps.ts';
 import { quoted } from './output.ts';
-import { currentSettings } from './plan.ts';
 import type { StartOrder } from './prepare.ts';
 
 /** It changes nothing, so the node may be running. */
@@ -22,7 +22,7 @@ export async function printConfig(
     );
   }
   const { record, files } = node;
-  terminal.out(`${JSON.stringify(await currentSettings(node, world.disk), null, 2)}\n`);
+  terminal.out(`${JSON.stringify(await nodeSettings(node), null, 2)}\n`);
   const paths = ['FILE', ...flags.list('config-file')].map(
     (path) => `-config-file=${quoted(path)}`,
   );

@@ -8,6 +8,7 @@ import type { Fragment } from '../../config/fragment.ts';
 import type { AgentPlan } from '../../config/plan.ts';
 import { type ReadAgain, readAgain } from '../../config/reload.ts';
 import type { ManagedNode } from '../../federation/joining/node-folder.ts';
+import { nodeSettings } from '../../federation/joining/settings.ts';
 import { HttpClient } from '../../wire/http/client.ts';
 import { checkFreePort } from '../../world/free-port.ts';
 import type { Log } from '../../world/log/log.ts';
@@ -23,7 +24,7 @@ import { apiOf, refusalText } from '../first-steps.ts';
 import { inspectAddress } from '../inspect-flags.ts';
 import { gatewayEndpoint, startOwnGateway } from './gateway.ts';
 import { federatedFields, federatedWelcome } from './output.ts';
-import { currentSettings, loadNodePlan } from './plan.ts';
+import { loadNodePlan } from './plan.ts';
 import { type Prepared, prepareNode, type StartOrder } from './prepare.ts';
 import { printConfig } from './print-config.ts';
 import { untilGatewayListens, untilTokenIsKnown } from './readiness.ts';
@@ -57,7 +58,7 @@ async function run(
   const { world, output, program } = surroundings;
   const { flags, terminal, folder } = order;
   const { node } = prepared;
-  const settings = await currentSettings(node, world.disk);
+  const settings = await nodeSettings(node);
   const sources = {
     paths: flags.list('config-file'),
     defaults: new Map<string, unknown>([['log_level', output === 'terminal' ? 'warn' : 'info']]),
@@ -106,7 +107,7 @@ async function run(
     readAgain: reload,
     inspectAt: inspectAddress(flags, 'agent'),
     started: (agent) => {
-      beside = accompany({ surroundings, agent, node, log }, () => greet(agent));
+      beside = accompany({ surroundings, agent, node, log, data: prepared.data }, () => greet(agent));
     },
   });
   const failure = await beside;
@@ -127,16 +128,15 @@ async function checkGateway(
   await checkFreePort(world.network, gatewayEndpoint(plan, record.wanAddress));
 }
 
-interface Company {
+interface Company extends Prepared {
   readonly surroundings: StartSurroundings;
   readonly agent: RunningAgent;
-  readonly node: ManagedNode;
   readonly log: Log;
 }
 
 /** Runs the gateway for as long as the agent runs. Resolves with the failure that has ended both. */
 async function accompany(
-  { surroundings: { world }, agent, node, log }: Company,
+  { surroundings: { world }, agent, node, log, data }: Company,
   ready: () => void,
 ) {
   const over = new AbortController();
@@ -149,7 +149,7 @@ async function accompany(
   try {
     if (record.wanAddress !== '') {
       // Later starts need no leader for the gateway, and other datacenters must not wait for one.
-      if (record.founding || !agent.context.local.view().services.size) await known;
+      if (record.founding || data === 'new') await known;
       const token = (await files.read('gatewayToken')).trim();
       if (over.signal.aborted) return undefined;
       client = new HttpClient({ url: apiOf(agent.plan), token, verify: true });

@@ -38,9 +38,10 @@ const NodeRecord = z.object({
   wanAddress: z.string(),
   /** The URL of the HTTP API at the last start. */
   api: z.string(),
-  /** These three are as at the join. Later changes are in raft and in the key ring. */
+  /** These two are as at the join. Later moves of the primary are in raft. */
   primary: z.string(),
   primaryGateways: z.array(z.string()).readonly(),
+  /** The key in use, as last seen. */
   gossipKey: z.string(),
   /** Gossip addresses of the other servers, as last seen. */
   servers: z.array(z.string()).readonly(),

@@ -75,9 +75,7 @@ export function memberSettings(
   };
 }
 
-/** `gossipKey` is the one in use now. */
-export async function nodeSettings(node: ManagedNode, gossipKey: string): Promise<Settings> {
-  const { record, files } = node;
+export async function nodeSettings({ record, files }: ManagedNode): Promise<Settings> {
   // Only at first: a leader would create the token again after an operator has deleted it.
   const management =
     record.founding && record.invitation === ''
@@ -89,7 +87,7 @@ export async function nodeSettings(node: ManagedNode, gossipKey: string): Promis
     key_file: files.path('key'),
   };
   return {
-    ...memberSettings({ ...record, gossipKey }, certificates, management),
+    ...memberSettings(record, certificates, management),
     data_dir: files.folder,
     ui_config: { enabled: true },
     ...(record.address !== '' && { bind_addr: record.address }),

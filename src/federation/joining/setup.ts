@@ -68,6 +68,20 @@ export async function join(
   return complete(world, files, { ...place, role, invitation: invitation.id }, grant, authority);
 }
 
+/**
+ * The only server of a datacenter begins a new raft group if it has lost its data, so that a
+ * snapshot can be restored. A server that has known others waits for them.
+ */
+export async function foundAgainIfEmpty({ disk, random }: Pick<World, 'disk' | 'random'>, node: ManagedNode): Promise<void> {
+  const { record, files } = node;
+  const isAlone = record.role === 'server' && record.servers.length === 0;
+  if (!isAlone || (await disk.exists(`${files.folder}/raft`))) return;
+  if (record.invitation === '' && !(await files.has('managementToken'))) {
+    await files.write('managementToken', `${randomUuid(random)}\n`);
+  }
+  await node.change({ founding: true });
+}
+
 async function authorityFor({ random, clock }: SetupWorld, files: NodeFolder, datacenter: string) {
   const kept = await files.authority();
   if (kept !== undefined && isAuthorityOf(datacenter, kept.certPem)) return kept;

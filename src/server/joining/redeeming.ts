@@ -78,7 +78,7 @@ async function authenticated(deps: EndpointDeps, { ID, Secret }: RedeemRequest) 
 
 /** The public key of the caller. */
 function provenKey({ kind, name }: InvitationRecord, request: RedeemRequest): Buffer {
-  const asked = kind === 'datacenter' ? request.Name : request.Node;
+  const asked = request.Kind === 'datacenter' ? request.Name : request.Node;
   if (request.Kind !== kind || asked !== name) {
     throw new JoinRefusal(
       `the invitation is for the ${kind} ${name}, not for the ${request.Kind} ${asked}`,
