@@ -14,12 +14,12 @@ import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
 import { serverAddresses } from '../../src/server/joining/host.ts';
 import { storedAuthority } from '../../src/server/joining/records.ts';
 import { blockingQuery } from '../../src/state/store/blocking-query.ts';
-import { systemMetadataEntries } from '../../src/state/store/read/small-tables.ts';
-import { pauseUnless } from '../../src/world/pause.ts';
 import { policies } from '../../src/state/store/read/acl.ts';
+import { systemMetadataEntries } from '../../src/state/store/read/small-tables.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { StoreReader, StoreView } from '../../src/state/store/view.ts';
 import type { Log } from '../../src/world/log/log.ts';
+import { pauseUnless } from '../../src/world/pause.ts';
 import { child } from '../assembly/child.ts';
 import type { Foundation } from '../assembly/foundation.ts';
 
@@ -66,7 +66,10 @@ export function folderKeeperSpec(
 }
 
 function watched(reader: StoreReader) {
-  return { index: Math.max(1, policies(reader).index, systemMetadataEntries(reader).index), result: null };
+  return {
+    index: Math.max(1, policies(reader).index, systemMetadataEntries(reader).index),
+    result: null,
+  };
 }
 
 class FolderKeeper {

@@ -129,7 +129,9 @@ describe('tls cert renew', () => {
 
   beforeEach(async () => {
     await run('tls ca create -days=100');
-    await run('tls cert create -server -dc=east -node=east-1 -days=10 -additional-ipaddress=10.1.0.11');
+    await run(
+      'tls cert create -server -dc=east -node=east-1 -days=10 -additional-ipaddress=10.1.0.11',
+    );
   });
 
   it.each([
@@ -141,7 +143,11 @@ describe('tls cert renew', () => {
     await disk.writeFileAtomic(FILE, Buffer.from(old + ca));
     expect(await run(`tls cert renew ${flags}${FILE}`)).toMatchObject({ exit: 0, stderr: '' });
     const [before, after] = [new X509Certificate(old), new X509Certificate(await text(FILE))];
-    const kept = ({ subject, subjectAltName, keyUsage }: X509Certificate) => [subject, subjectAltName, keyUsage];
+    const kept = ({ subject, subjectAltName, keyUsage }: X509Certificate) => [
+      subject,
+      subjectAltName,
+      keyUsage,
+    ];
     expect(kept(after)).toEqual(kept(before));
     expect(after.publicKey.equals(before.publicKey)).toBe(true);
     expect(after.serialNumber).not.toBe(before.serialNumber);

@@ -8,7 +8,9 @@ import { killProgram, type Program, startCommand, temporaryFolder, until } from 
 
 const MOBIUS = [process.execPath, fileURLToPath(new URL('../../dist/main.js', import.meta.url))];
 const ENVIRONMENT = {
-  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('CONSUL_HTTP'))),
+  ...Object.fromEntries(
+    Object.entries(process.env).filter(([name]) => !name.startsWith('CONSUL_HTTP')),
+  ),
   CHECKPOINT_DISABLE: '1',
 };
 export const READY_MS = 120_000;
@@ -62,7 +64,9 @@ export class Host {
   async start(flags: string): Promise<Program> {
     const program = this.background(`start ${flags}`.trim());
     const isReady = (): boolean => program.lines.some((line) => line.includes('"msg":"ready"'));
-    await until('the start', READY_MS, () => isReady() || program.child.exitCode !== null).catch(() => {});
+    await until('the start', READY_MS, () => isReady() || program.child.exitCode !== null).catch(
+      () => {},
+    );
     if (!isReady()) throw new Error(`start ${flags}:\n${program.lines.slice(-30).join('\n')}`);
     return program;
   }

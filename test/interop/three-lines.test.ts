@@ -36,7 +36,9 @@ async function namespace(): Promise<number> {
 }
 
 function within(pid: number, script: string, input = ''): string {
-  return execFileSync('nsenter', ['-t', `${pid}`, '-n', '-m', 'sh', '-ec', script], { input }).toString();
+  return execFileSync('nsenter', ['-t', `${pid}`, '-n', '-m', 'sh', '-ec', script], {
+    input,
+  }).toString();
 }
 
 async function behindNat(name: keyof typeof PUBLIC, router: number): Promise<Host> {
@@ -73,8 +75,12 @@ test.skipIf(!HAS_NAMESPACES)('three lines give a secure federation behind NAT', 
   expect(invitation).toMatch(/^mobius1_[\w-]+\n$/);
   await west.start(second.replace('INVITATION', invitation.trim()).replace('10.2.0.11', PRIVATE));
   const token = `-token=${east.managementToken()}`;
-  for (const [host, other] of [[west, 'east'], [east, 'west']] as const) {
-    const reads = async () => (await host.run(`catalog nodes -datacenter=${other} ${token}`)).stdout.includes(PRIVATE);
+  for (const [host, other] of [
+    [west, 'east'],
+    [east, 'west'],
+  ] as const) {
+    const reads = async () =>
+      (await host.run(`catalog nodes -datacenter=${other} ${token}`)).stdout.includes(PRIVATE);
     await until(`a read of ${other}`, READY_MS, reads);
   }
   figure(`from the first line until both read each other: ${Date.now() - beganMs} ms`);
@@ -87,6 +93,9 @@ test.skipIf(!HAS_NAMESPACES)('three lines give a secure federation behind NAT', 
   const open = `kv get -http-addr=${PRIVATE}:8500 ${token} greeting`;
   expect((await west.run(open)).stderr).toContain('connection refused');
   for (const router of routers) {
-    expect(within(router, 'nft list table ip nat').match(/packets \d+/g)).toEqual(['packets 0', 'packets 0']);
+    expect(within(router, 'nft list table ip nat').match(/packets \d+/g)).toEqual([
+      'packets 0',
+      'packets 0',
+    ]);
   }
 });

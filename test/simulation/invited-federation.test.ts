@@ -30,7 +30,11 @@ describe.each(seeds([1]))('seed %i', (seed) => {
     for (let round = 0; round < 20; round += 1) {
       simulation.network.reset('west-1', ['east-1', 'app']);
       await simulation.run(3 * SECOND_MS);
-      for (const [at, dc] of [[east, 'west'], [west, 'east'], [app, 'east']] as const) {
+      for (const [at, dc] of [
+        [east, 'west'],
+        [west, 'east'],
+        [app, 'east'],
+      ] as const) {
         const { status, text } = await at.ask(token, 'PUT', `/v1/kv/round?dc=${dc}`, `${round}`);
         if (status !== 200) failures.push(`${simulation.nowMs} ms, ${at.name}: ${text}`);
       }
@@ -45,27 +49,34 @@ describe.each(seeds([1]))('seed %i', (seed) => {
     }
   });
 
-  test('a datacenter grows and renews without the primary and its first server', LIMIT, async () => {
-    const { simulation, east, west, app, token } = await federation();
-    east.crash();
-    const added = [2, 3].map((n) => new InvitedHost(simulation, `west-${n}`, `10.2.0.1${n}`, 'gateway'));
-    for (const server of added) await server.join(await west.invite(token, `name=${server.name}&kind=server`));
-    const voters = (text: string): number => text.split('"Voter":true').length - 1;
-    await west.until(token, '/v1/operator/raft/configuration', (text) => voters(text) === 3);
-    west.crash();
-    await app.until(token, '/v1/operator/raft/configuration', (text) => voters(text) === 2);
-    await simulation.run(10 * SECOND_MS);
+  test(
+    'a datacenter grows and renews without the primary and its first server',
+    LIMIT,
+    async () => {
+      const { simulation, east, west, app, token } = await federation();
+      east.crash();
+      const added = [2, 3].map(
+        (n) => new InvitedHost(simulation, `west-${n}`, `10.2.0.1${n}`, 'gateway'),
+      );
+      for (const server of added)
+        await server.join(await west.invite(token, `name=${server.name}&kind=server`));
+      const voters = (text: string): number => text.split('"Voter":true').length - 1;
+      await west.until(token, '/v1/operator/raft/configuration', (text) => voters(text) === 3);
+      west.crash();
+      await app.until(token, '/v1/operator/raft/configuration', (text) => voters(text) === 2);
+      await simulation.run(10 * SECOND_MS);
 
-    // All certificates expire while nothing runs.
-    for (const host of [...added, app]) host.crash();
-    await simulation.run(60 * MINUTE_MS);
-    await simulation.settle(Promise.all([...added, app].map((host) => host.begin())));
-    const late = new InvitedHost(simulation, 'late', '10.2.0.21', 'none');
-    await late.join(await app.invite(token, 'name=late&kind=client'));
-    await late.until(token, '/v1/catalog/nodes', (text) => text.includes('"late"'));
+      // All certificates expire while nothing runs.
+      for (const host of [...added, app]) host.crash();
+      await simulation.run(60 * MINUTE_MS);
+      await simulation.settle(Promise.all([...added, app].map((host) => host.begin())));
+      const late = new InvitedHost(simulation, 'late', '10.2.0.21', 'none');
+      await late.join(await app.invite(token, 'name=late&kind=client'));
+      await late.until(token, '/v1/catalog/nodes', (text) => text.includes('"late"'));
 
-    await east.start();
-    await app.until(token, '/v1/catalog/nodes?dc=east');
-    await east.until(token, '/v1/catalog/nodes?dc=west', (text) => text.includes('"late"'));
-  });
+      await east.start();
+      await app.until(token, '/v1/catalog/nodes?dc=east');
+      await east.until(token, '/v1/catalog/nodes?dc=west', (text) => text.includes('"late"'));
+    },
+  );
 });

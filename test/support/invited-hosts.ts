@@ -48,7 +48,9 @@ export class InvitedHost {
 
   /** Starts the first server of a federation. Resolves with the management token. */
   async found(datacenter: string, certificateLifeMs: number): Promise<string> {
-    await this.#simulation.settle(found(this.host.world, this.files, this.#place(datacenter), certificateLifeMs));
+    await this.#simulation.settle(
+      found(this.host.world, this.files, this.#place(datacenter), certificateLifeMs),
+    );
     await this.start();
     return (await this.#simulation.settle(this.files.read('managementToken'))).trim();
   }
@@ -98,7 +100,9 @@ export class InvitedHost {
   }
 
   async ask(token: string, method: Verb, path: string, body = '') {
-    const answer = await this.#simulation.settle(this.#client(token).request({ method, path, body }));
+    const answer = await this.#simulation.settle(
+      this.#client(token).request({ method, path, body }),
+    );
     return { status: answer.status, text: answer.body.toString('utf8') };
   }
 
@@ -110,18 +114,24 @@ export class InvitedHost {
   }
 
   /** Repeats a read until it succeeds and its text is as `holds` demands. */
-  async until(token: string, path: string, holds: (text: string) => boolean = () => true): Promise<void> {
+  async until(
+    token: string,
+    path: string,
+    holds: (text: string) => boolean = () => true,
+  ): Promise<void> {
     const endMs = this.#simulation.nowMs + 3 * START_MS;
     for (;;) {
       const { status, text } = await this.ask(token, 'GET', path);
       if (status === 200 && holds(text)) return;
-      if (this.#simulation.nowMs > endMs) throw new Error(`${path} at ${this.name}: ${status} ${text}`);
+      if (this.#simulation.nowMs > endMs)
+        throw new Error(`${path} at ${this.name}: ${status} ${text}`);
       await this.#simulation.run(500);
     }
   }
 
   #client(token: string) {
-    const atWork = () => this.#running && { context: this.#running.agent.context, gone: this.#running.gone.signal };
+    const atWork = () =>
+      this.#running && { context: this.#running.agent.context, gone: this.#running.gone.signal };
     return createSimulatedClient(atWork, this.host.world.clock, token);
   }
 

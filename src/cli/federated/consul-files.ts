@@ -64,8 +64,9 @@ export async function writeConsulFiles(
   return `Wrote the files of ${datacenter} into ${folder}. They contain keys and tokens. Move the folder to ${node}, and run there:
 
   consul agent -config-file=consul.json -data-dir=data -bind=IP -bootstrap-expect=1
-  consul connect envoy -gateway=mesh -register -expose-servers -address=IP:8443 -wan-address=HOST:8443 -token-file=gateway.token
+  mobius connect gateway -gateway=mesh -register -expose-servers -address=IP:8443 -wan-address=HOST:8443 -token-file=gateway.token
 
+"consul connect envoy" can be the gateway too, with the same flags, if the agent has a gRPC port.
 The certificate is valid for a year. "mobius tls cert renew ${node}.pem" in that folder renews it.
 `;
 }
@@ -93,8 +94,7 @@ function filesOf(
     replicationToken: grant.ReplicationToken,
   };
   const files = { ca_file: TRUSTED_FILE, cert_file: `${node}.pem`, key_file: `${node}-key.pem` };
-  // Envoy gets its configuration by gRPC.
-  const settings = { ...memberSettings(member, files), ports: { grpc: 8502 } };
+  const settings = memberSettings(member, files);
   return {
     'consul.json': `${JSON.stringify(settings, null, 2)}\n`,
     [TRUSTED_FILE]: [...grant.Authorities, grant.Endorser].join(''),

@@ -25,7 +25,7 @@ export function withOperatorApi(disk: Disk, work: ApiWork): Command['run'] {
   };
 }
 
-/** The token goes only to the agent of its folder. */
+/** The folder's token goes only to its agent, and no other token goes there unless it was named. */
 async function variablesOf(
   disk: Disk,
   flags: Flags,
@@ -46,8 +46,7 @@ async function variablesOf(
   if (named !== api && `http://${named}` !== api) return {};
   const needsToken =
     (await tokenOf(flags, terminal, disk)) === '' && (await files.has('managementToken'));
-  return {
-    CONSUL_HTTP_ADDR: api,
-    ...(needsToken && { CONSUL_HTTP_TOKEN_FILE: files.path('managementToken') }),
-  };
+  if (needsToken)
+    return { CONSUL_HTTP_ADDR: api, CONSUL_HTTP_TOKEN_FILE: files.path('managementToken') };
+  return flags.has('data-dir') ? { CONSUL_HTTP_ADDR: api } : {};
 }

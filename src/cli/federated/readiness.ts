@@ -57,3 +57,24 @@ async function until(
   while (!signal.aborted && !(await holds())) await pauseUnless(signal, clock, LOOK_MS);
   clock.clearTimeout(warning);
 }
+
+/**
+ * A node registers itself before any server knows its token, and tries again. Until `end` is called
+ * or the start takes too long, these failures are expected, and logged at level debug.
+ */
+export function quietAtFirst(log: Log, clock: Clock): { readonly log: Log; end(): void } {
+  let untilMs = clock.monotonic() + WARNING_AFTER_MS;
+  const child = (name: string): Log => {
+    const own = log.child(name);
+    if (name !== 'local-services') return own;
+    const at =
+      (level: 'warn' | 'error'): Log['warn'] =>
+      (text, fields) =>
+        own[clock.monotonic() < untilMs ? 'debug' : level](text, fields);
+    return { ...own, warn: at('warn'), error: at('error') };
+  };
+  const end = (): void => {
+    untilMs = 0;
+  };
+  return { log: { ...log, child }, end };
+}

@@ -27,7 +27,9 @@ import { federatedFields, federatedWelcome } from './output.ts';
 import { loadNodePlan } from './plan.ts';
 import { type Prepared, prepareNode, type StartOrder } from './prepare.ts';
 import { printConfig } from './print-config.ts';
-import { untilGatewayListens, untilTokenIsKnown } from './readiness.ts';
+import { quietAtFirst, untilGatewayListens, untilTokenIsKnown } from './readiness.ts';
+
+const STOP_SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
 type Order = StartOrder & { readonly logging: Fragment };
 
@@ -38,16 +40,15 @@ export async function startFederated(
   if (order.flags.bool('print-config')) return printConfig(surroundings, order);
   const { program, signals, world } = surroundings;
   const beganMs = world.clock.monotonic();
-  try {
-    const early = { error: (text: string) => order.terminal.err(`${text}\n`) };
-    const prepared = await unlessInterrupted(prepareNode(surroundings, order), signals, early);
-    await run(surroundings, order, { ...prepared, beganMs });
-    return 0;
-  } catch (error) {
-    const isComplete = error instanceof CommandError && error.cause === undefined;
-    if (isComplete) throw error;
-    throw new CommandError(refusalText(error, { program, folder: order.folder }), { cause: error });
-  }
+  const explained = (cause: unknown): never => {
+    throw new CommandError(refusalText(cause, { program, folder: order.folder }), { cause });
+  };
+  const early = { error: (text: string) => order.terminal.err(`${text}\n`) };
+  const prepared = await unlessInterrupted(prepareNode(surroundings, order), signals, early).catch(
+    (error: unknown) => (error instanceof CommandError ? Promise.reject(error) : explained(error)),
+  );
+  await run(surroundings, order, { ...prepared, beganMs }).catch(explained);
+  return 0;
 }
 
 async function run(
@@ -82,7 +83,9 @@ async function run(
   const tokenFile = (await node.files.has('managementToken'))
     ? resolve(node.files.path('managementToken'))
     : undefined;
+  const quiet = quietAtFirst(log, world.clock);
   const greet = (agent: RunningAgent): void => {
+    quiet.end();
     const readyMs = Math.round(world.clock.monotonic() - prepared.beganMs);
     const facts = {
       program,
@@ -102,12 +105,14 @@ async function run(
     plan,
     material: loaded.tls,
     // The gateway writes to the log until it has ended.
-    log: { ...log, close: () => beside.then(() => log.close()) },
+    log: { ...quiet.log, close: () => beside.then(() => log.close()) },
     managed: node,
     readAgain: reload,
     inspectAt: inspectAddress(flags, 'agent'),
     started: (agent) => {
-      beside = accompany({ surroundings, agent, node, log, data: prepared.data }, () => greet(agent));
+      beside = accompany({ surroundings, agent, node, log, data: prepared.data }, () =>
+        greet(agent),
+      );
     },
   });
   const failure = await beside;
@@ -136,11 +141,15 @@ interface Company extends Prepared {
 
 /** Runs the gateway for as long as the agent runs. Resolves with the failure that has ended both. */
 async function accompany(
-  { surroundings: { world }, agent, node, log, data }: Company,
+  { surroundings: { world, signals }, agent, node, log, data }: Company,
   ready: () => void,
 ) {
   const over = new AbortController();
-  const ended = agent.ended.catch(() => {}).then(() => over.abort());
+  const stop = (): void => over.abort();
+  const ended = new Promise((resolve) => over.signal.addEventListener('abort', resolve));
+  void agent.ended.then(stop, stop);
+  // The gateway stops first, so that it does not report the loss of its agent.
+  for (const signal of STOP_SIGNALS) signals.on(signal, stop);
   const { record, files } = node;
   const waiting = { agent, record, log, clock: world.clock, signal: over.signal };
   const known = untilTokenIsKnown(waiting);
@@ -172,5 +181,6 @@ async function accompany(
     return new CommandError(`The gateway has failed: ${textOf(cause)}`);
   } finally {
     client?.close();
+    for (const signal of STOP_SIGNALS) signals.off(signal, stop);
   }
 }

@@ -72,7 +72,10 @@ export async function join(
  * The only server of a datacenter begins a new raft group if it has lost its data, so that a
  * snapshot can be restored. A server that has known others waits for them.
  */
-export async function foundAgainIfEmpty({ disk, random }: Pick<World, 'disk' | 'random'>, node: ManagedNode): Promise<void> {
+export async function foundAgainIfEmpty(
+  { disk, random }: Pick<World, 'disk' | 'random'>,
+  node: ManagedNode,
+): Promise<void> {
   const { record, files } = node;
   const isAlone = record.role === 'server' && record.servers.length === 0;
   if (!isAlone || (await disk.exists(`${files.folder}/raft`))) return;

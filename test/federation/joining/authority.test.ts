@@ -1,13 +1,19 @@
 /** Goal: what the CAs of datacenters may sign, as OpenSSL judges it in real handshakes. */
 
+import { X509Certificate } from 'node:crypto';
 import { afterAll, expect, it } from 'vitest';
 import { DAY_MS } from '../../../src/base/time.ts';
-import { createAuthority, createEndorser, endorse, renewalInMs, signAgent } from '../../../src/federation/joining/authority.ts';
+import {
+  createAuthority,
+  createEndorser,
+  endorse,
+  renewalInMs,
+  signAgent,
+} from '../../../src/federation/joining/authority.ts';
 import { type Issued, signAgain } from '../../../src/wire/tls/pki/certificate.ts';
 import { createKey } from '../../../src/wire/tls/pki/keys.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import type { Listener } from '../../../src/world/world.ts';
-import { X509Certificate } from 'node:crypto';
 
 const { network, random } = createNodeWorld();
 const making = { random, nowMs: Math.floor(Date.now() / 1000) * 1000 };
@@ -30,10 +36,16 @@ async function isAccepted(certPem: string, datacenter: string, trusted: readonly
     );
   });
   listeners.push(listener);
-  const plain = await network.connectTcp({ host: '127.0.0.1', port: listener.endpoint.port, timeoutMs: 60_000 });
+  const plain = await network.connectTcp({
+    host: '127.0.0.1',
+    port: listener.endpoint.port,
+    timeoutMs: 60_000,
+  });
   const caPem = trusted.map((ca) => ca.certPem);
   const servername = `one.server.${datacenter}.consul`;
-  const secure = await network.tlsClient(plain, { ...basis, caPem, verify: 'name', servername }).catch(() => null);
+  const secure = await network
+    .tlsClient(plain, { ...basis, caPem, verify: 'name', servername })
+    .catch(() => null);
   secure?.destroy();
   return secure !== null;
 }
@@ -50,7 +62,9 @@ it('does not let one datacenter sign for another', async () => {
   const validity = { notBeforeMs: making.nowMs, notAfterMs: making.nowMs + DAY_MS };
   const foreign = signAgain(new X509Certificate(serverOf('east', east)), validity, west, random);
   expect(await isAccepted(foreign, 'east', [east, west])).toBe(false);
-  expect(await isAccepted(foreign + endorse(west.certPem, endorser, making), 'east', [endorser])).toBe(false);
+  expect(
+    await isAccepted(foreign + endorse(west.certPem, endorser, making), 'east', [endorser]),
+  ).toBe(false);
 });
 
 it('renews at two thirds of the life, and at once after the clock was set back', () => {

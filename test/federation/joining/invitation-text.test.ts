@@ -1,6 +1,11 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { type Invitation, invitationText, JoinRefusal, readInvitation } from '../../../src/federation/joining/invitation.ts';
+import {
+  type Invitation,
+  invitationText,
+  JoinRefusal,
+  readInvitation,
+} from '../../../src/federation/joining/invitation.ts';
 
 const RUNS = { seed: 1, numRuns: 300 };
 const INVITATION: Invitation = {

@@ -5,7 +5,11 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { DAY_MS } from '../../../src/base/time.ts';
 import { createAuthority, proofOf } from '../../../src/federation/joining/authority.ts';
 import { JOIN_ALPN } from '../../../src/federation/joining/channel.ts';
-import { type Invitation, invitationText, JoinRefusal } from '../../../src/federation/joining/invitation.ts';
+import {
+  type Invitation,
+  invitationText,
+  JoinRefusal,
+} from '../../../src/federation/joining/invitation.ts';
 import { redeem } from '../../../src/federation/joining/redeem.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import type { ByteStream, World } from '../../../src/world/world.ts';
@@ -52,7 +56,10 @@ function tapped({ host: { world } }: InvitedHost, heard: (bytes: Uint8Array) => 
       listen: (listener) => listen({ ...listener, data: (bytes) => hear(bytes, listener.data) }),
     } satisfies Partial<ByteStream>);
   };
-  return { ...world, network: { ...world.network, tlsClient, connectTcp: (to) => world.network.connectTcp(to) } };
+  return {
+    ...world,
+    network: { ...world.network, tlsClient, connectTcp: (to) => world.network.connectTcp(to) },
+  };
 }
 
 describe('an invitation is refused', () => {
@@ -64,7 +71,9 @@ describe('an invitation is refused', () => {
 
   it('for one of two hosts that use it at the same time', async () => {
     const invitation = await east.invite(token, 'name=race');
-    const ends = await simulation.settle(Promise.allSettled([newHost(), newHost()].map((host) => host.redeem(invitation))));
+    const ends = await simulation.settle(
+      Promise.allSettled([newHost(), newHost()].map((host) => host.redeem(invitation))),
+    );
     expect(ends.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
   });
 
@@ -86,10 +95,16 @@ describe('an invitation is refused', () => {
     const invitation = await east.invite(token, 'name=app&kind=client');
     expect(await refusal(invitation)).toMatch(/for the client app, not for the client host-/);
     const own = newHost('app');
-    expect(await refusal({ ...invitation, kind: 'server' }, own)).toContain('not for the server app');
-    expect(await refusal({ ...invitation, kind: 'datacenter' })).toContain('not for the datacenter app');
+    expect(await refusal({ ...invitation, kind: 'server' }, own)).toContain(
+      'not for the server app',
+    );
+    expect(await refusal({ ...invitation, kind: 'datacenter' })).toContain(
+      'not for the datacenter app',
+    );
     const other = await east.invite(token, 'name=south');
-    expect(await refusal({ ...other, name: 'north' })).toContain('datacenter south, not for the datacenter north');
+    expect(await refusal({ ...other, name: 'north' })).toContain(
+      'datacenter south, not for the datacenter north',
+    );
     const { record, files } = await simulation.settle(own.redeem(invitation));
     expect(record).toMatchObject({ role: 'client', replicationToken: '' });
     expect(await simulation.settle(files.has('gatewayToken'))).toBe(false);
@@ -108,13 +123,18 @@ describe('an invitation is refused', () => {
   it('by the host, before it sends the secret to a server of another CA', async () => {
     const other = newHost();
     await other.found('east', DAY_MS);
-    const invitation = { ...(await east.invite(token, 'name=misled')), addresses: [`10.2.0.${hosts}:8443`] };
+    const invitation = {
+      ...(await east.invite(token, 'name=misled')),
+      addresses: [`10.2.0.${hosts}:8443`],
+    };
     const host = newHost();
     let sent = '';
     const world = tapped(host, (bytes) => {
       sent += Buffer.from(bytes).toString('latin1');
     });
-    await expect(simulation.settle(host.redeem(invitation, world))).rejects.toThrow('does not have the CA');
+    await expect(simulation.settle(host.redeem(invitation, world))).rejects.toThrow(
+      'does not have the CA',
+    );
     expect(sent).toContain('BEGIN CERTIFICATE');
     expect(sent).not.toContain(invitation.secret);
     other.crash();
@@ -127,7 +147,9 @@ describe('an invitation is refused', () => {
     const [own, foreign] = [createAuthority('greedy', making), createAuthority('east', making)];
     for (const Authority of [foreign.certPem, own.certPem, foreign.certPem + own.certPem]) {
       const claim = { Node: 'one', CSR: proofOf(foreign.keyPem), Authority };
-      await expect(simulation.settle(redeem(world, invitation, claim))).rejects.toThrow('limited to the names of greedy');
+      await expect(simulation.settle(redeem(world, invitation, claim))).rejects.toThrow(
+        'limited to the names of greedy',
+      );
     }
   });
 });
@@ -136,14 +158,22 @@ it.each(['datacenter', 'server'])('sends no private key to or from a new %s', as
   const host = newHost(`secret-${kind}`);
   const invitation = await east.invite(token, `name=${host.name}&kind=${kind}`);
   const chunks: Uint8Array[] = [Buffer.from(invitationText(invitation).slice(8), 'base64url')];
-  const { record } = await simulation.settle(host.redeem(invitation, tapped(host, (bytes) => chunks.push(bytes))));
+  const { record } = await simulation.settle(
+    host.redeem(
+      invitation,
+      tapped(host, (bytes) => chunks.push(bytes)),
+    ),
+  );
   const capture = Buffer.concat(chunks);
   expect(capture.includes(record.agentToken)).toBe(true);
   expect(capture.includes('PRIVATE KEY') || capture.includes(token)).toBe(false);
   const keys = [east.files.read('key'), east.files.read('authorityKey'), host.files.read('key')];
   if (kind === 'datacenter') keys.push(host.files.read('authorityKey'));
   for (const pem of await simulation.settle(Promise.all(keys))) {
-    const scalar = Buffer.from(createPrivateKey(pem).export({ format: 'jwk' }).d ?? '', 'base64url');
+    const scalar = Buffer.from(
+      createPrivateKey(pem).export({ format: 'jwk' }).d ?? '',
+      'base64url',
+    );
     expect(capture.includes(scalar) || capture.includes(pem.split('\n')[1] ?? '')).toBe(false);
   }
 });
@@ -199,13 +229,26 @@ it('lists invitations without their secrets, and only with a token', async () =>
 it.each([
   ['a long question', [JOIN_ALPN], Uint8Array.of(0, 1, 0, 0)],
   ['silence', [JOIN_ALPN], new Uint8Array()],
-  ['a call of RPC', ['consul/rpc-single', JOIN_ALPN], Buffer.from('\x82\xadServiceMethod\xabStatus.Ping\xa3Seq\x01\x80', 'latin1')],
+  [
+    'a call of RPC',
+    ['consul/rpc-single', JOIN_ALPN],
+    Buffer.from('\x82\xadServiceMethod\xabStatus.Ping\xa3Seq\x01\x80', 'latin1'),
+  ],
 ])('closes the connection of a host without certificate after %s', async (_, alpn, bytes) => {
   const { network } = newHost().host.world;
   const talk = async () => {
     const plain = await network.connectTcp({ host: '10.1.0.11', port: 8443, timeoutMs: 1000 });
-    const basis = { caPem: [], verify: 'none', minVersion: 'TLSv1.3', handshakeTimeoutMs: 1000 } as const;
-    const stream = await network.tlsClient(plain, { ...basis, servername: 'server.east.consul', alpn });
+    const basis = {
+      caPem: [],
+      verify: 'none',
+      minVersion: 'TLSv1.3',
+      handshakeTimeoutMs: 1000,
+    } as const;
+    const stream = await network.tlsClient(plain, {
+      ...basis,
+      servername: 'server.east.consul',
+      alpn,
+    });
     stream.write(bytes);
     const heard = await new Promise((resolve) => {
       stream.listen({ data: resolve, end: () => resolve(null), closed: () => resolve(null) });
