@@ -9,11 +9,14 @@ import type { StoreSource } from '../state/store/store.ts';
 import { after } from '../world/maybe-promise.ts';
 import { inTurns, type Steps } from '../world/turns.ts';
 import type { Clock } from '../world/world.ts';
+import { FilteredAnswers, type RightsWatch } from './changed-rights.ts';
 import { RpcError, type RpcOrigin, type ServedMethod } from './method.ts';
 import type { Demand, NeedsSettings } from './needs.ts';
 
 /** Number of rows that are filtered at once. Longer lists are filtered in turns. */
 const SHORT_LIST_MAX = 100;
+
+const RIGHTS_CHANGED = new Error('the rights of the token have changed');
 
 export interface Guard {
   /** The rights of a token. Throws or rejects if the token is unknown. */
@@ -24,6 +27,7 @@ export interface Guard {
 export interface GuardDeps {
   readonly store: StoreSource;
   readonly clock: Clock;
+  readonly rights: Pick<RightsWatch, 'watch'>;
   /**
    * Resolves when the store is current enough for this request, including the token. Returns `null`
    * if it already is.
@@ -34,6 +38,7 @@ export interface GuardDeps {
 export function guarded(served: ServedMethod, guard: Guard, deps: GuardDeps): ServedMethod {
   const { method, handle } = served;
   const { needs } = method;
+  const filtered = new FilteredAnswers(deps.store);
 
   /** `null`: the method ignores tokens. */
   function allowed(request: unknown): Authorizer | null | Promise<Authorizer> {
@@ -62,11 +67,42 @@ export function guarded(served: ServedMethod, guard: Guard, deps: GuardDeps): Se
     if (may === null) return handle(request, origin);
     const refused = needs.refused?.(request, may, deps.store.view()) ?? null;
     if (refused !== null) return refused;
-    return after(handle(request, origin), (reply) => {
-      if (!waits(request)) return shown(request, origin, reply, may);
-      // The token may have lost rights during the blocking query.
-      return after(allowed(request), (still) => shown(request, origin, reply, still));
-    });
+    const indexMin = filtered.indexMin(tokenOf(request), may);
+    const reply = waits(request)
+      ? awaited(request, origin, may, indexMin)
+      : after(handle(request, origin), (whole) => shown(request, origin, whole, may));
+    return indexMin === 0 ? reply : after(reply, (seen) => withIndexMin(seen, indexMin));
+  }
+
+  async function awaited(request: unknown, origin: RpcOrigin, may: Authorizer, indexMin: number) {
+    const atOnce = { ...(request as object), MinQueryIndex: 0 };
+    if (indexMin > minQueryIndexOf(request)) return answer(atOnce, origin, may);
+    const whole = await (needs.shown === undefined
+      ? handle(request, origin)
+      : unlessRightsChange(request, origin, may));
+    // The token may have lost rights during the blocking query.
+    if (whole !== RIGHTS_CHANGED) return shown(request, origin, whole, await allowed(request));
+    // Notes whether the old rights hid something: the client may have its answer from another server.
+    await shown(request, origin, await handle(atOnce, origin), may);
+    return answer(atOnce, origin, await allowed(request));
+  }
+
+  async function unlessRightsChange(request: unknown, origin: RpcOrigin, may: Authorizer) {
+    const { signal } = origin;
+    const over = new AbortController();
+    const left = (): void => over.abort(signal.reason);
+    const unwatch = deps.rights.watch(tokenOf(request), may, () => over.abort(RIGHTS_CHANGED));
+    if (signal.aborted) left();
+    signal.addEventListener('abort', left);
+    try {
+      return await handle(request, { ...origin, signal: over.signal });
+    } catch (error) {
+      if (over.signal.reason === RIGHTS_CHANGED) return RIGHTS_CHANGED;
+      throw error;
+    } finally {
+      signal.removeEventListener('abort', left);
+      unwatch();
+    }
   }
 
   function shown(
@@ -77,7 +113,11 @@ export function guarded(served: ServedMethod, guard: Guard, deps: GuardDeps): Se
   ): unknown {
     if (may === null || needs.shown === undefined) return reply;
     const seen = needs.shown(reply, may, request);
-    return isSteps(seen) ? finished(seen, deps.clock, origin) : seen;
+    if (seen === reply) return seen;
+    return after(isSteps(seen) ? finished(seen, deps.clock, origin) : seen, (part) => {
+      if (part !== reply) filtered.note(tokenOf(request), may);
+      return part;
+    });
   }
 
   return {
@@ -103,6 +143,16 @@ function tokenOf(request: unknown): string {
   return (request as { readonly Token?: string } | null)?.Token ?? '';
 }
 
+function minQueryIndexOf(request: unknown): number {
+  return (request as { readonly MinQueryIndex?: number } | null)?.MinQueryIndex ?? 0;
+}
+
 function waits(request: unknown): boolean {
-  return ((request as { readonly MinQueryIndex?: number } | null)?.MinQueryIndex ?? 0) > 0;
+  return minQueryIndexOf(request) > 0;
+}
+
+/** A reply without an index, or with 0, is none that clients wait on. */
+function withIndexMin(reply: unknown, indexMin: number): unknown {
+  const { Index = 0 } = reply as { readonly Index?: number };
+  return Index > 0 && Index < indexMin ? { ...(reply as object), Index: indexMin } : reply;
 }

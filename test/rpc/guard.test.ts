@@ -26,12 +26,13 @@ const METHODS: readonly AnyMethod[] = [
 ].filter((method) => typeof method === 'object' && 'needs' in method);
 
 const ORIGIN = { remote: null, signal: new AbortController().signal };
+const UNCHANGING = { watch: () => () => {} };
 const SETTINGS = { keyListPolicy: true };
 
 async function call(method: AnyMethod, policy: string): Promise<unknown> {
   const authorizer = new PolicyAuthorizer([parseRules(policy)], 'deny');
   const store = new StoreHarness().store;
-  const deps = { store, clock: new ManualClock(), untilCurrent: () => null };
+  const deps = { store, clock: new ManualClock(), rights: UNCHANGING, untilCurrent: () => null };
   const guard = { resolve: () => authorizer, settings: SETTINGS };
   const handler = serve(method, async () => method.reply.zero());
   return guarded(handler, guard, deps).handle(method.request.zero(), ORIGIN);
@@ -64,6 +65,7 @@ describe('a list of which the caller may see a part', () => {
     const deps = {
       store: new StoreHarness().store,
       clock: new WorkingClock(),
+      rights: UNCHANGING,
       untilCurrent: () => null,
     };
     const guard = { resolve: () => authorizer, settings: { keyListPolicy: false } };

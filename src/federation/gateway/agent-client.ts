@@ -62,7 +62,7 @@ export function createAgentClient(options: AgentClientOptions): AgentClient {
     <Content>(path: string, parse: (body: unknown) => Content): Watch<Content> =>
     (changed) =>
       agent.watch(path, outages, (body) => changed(parse(body)));
-  // A change of rights ends no blocking query. So an answer that was filtered for lack of rights
+  // On Consul's servers a change of rights ends no blocking query. So an answer that was filtered
   // must be read again when the servers, which need the same rights, become visible.
   const rereads = new Set<() => void>();
   let seesServers = true;

@@ -1,5 +1,6 @@
 /** All RPC methods of a server, bound to their dependencies. */
 
+import { RightsWatch } from '../../rpc/changed-rights.ts';
 import { guarded } from '../../rpc/guard.ts';
 import type { ServedMethod } from '../../rpc/method.ts';
 import { explainEndpoints } from './acl/explain.ts';
@@ -68,5 +69,6 @@ export function guardedAll(
     const { AllowStale = false } = (request ?? {}) as { readonly AllowStale?: boolean };
     return untilReadable(deps, { AllowStale, RequireConsistent: false });
   };
-  return methods.map((served) => guarded(served, acls, { store, clock, untilCurrent }));
+  const rights = new RightsWatch({ store, clock, resolve: (secret) => acls.resolve(secret) });
+  return methods.map((served) => guarded(served, acls, { store, clock, rights, untilCurrent }));
 }
