@@ -35,6 +35,12 @@ const SOCKET_OPTIONS = {
   keepAliveInitialDelay: KEEP_ALIVE_MS,
 } as const;
 
+/**
+ * The probes of the dialing side keep a connection alive in NATs, and do not reset the timer of the
+ * other side. With equal times, each idle connection between datacenters would carry twice as many.
+ */
+const ACCEPTED_OPTIONS = { ...SOCKET_OPTIONS, keepAliveInitialDelay: 4 * KEEP_ALIVE_MS } as const;
+
 export function createNodeNetwork(): Network {
   const contexts = new TlsContexts();
   return {
@@ -56,7 +62,7 @@ export function createNodeNetwork(): Network {
 
 function listenTcp(at: Endpoint, accepted: (stream: ByteStream) => void): Promise<Listener> {
   return new Promise((resolve, reject) => {
-    const server = createServer(SOCKET_OPTIONS, (socket) => accepted(new NodeStream(socket)));
+    const server = createServer(ACCEPTED_OPTIONS, (socket) => accepted(new NodeStream(socket)));
     // Later errors mean that a connection could not be accepted, for example because there are too
     // many open files. The listener stays open.
     server.on('error', (error) => {
