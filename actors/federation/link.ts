@@ -2,7 +2,7 @@
 
 import type { AnyActorRef } from 'xstate';
 import { linkMachine } from '../../machines/federation/link.ts';
-import type { LinkContext, LinkEvent } from '../../machines/federation/link.types.ts';
+import type { LinkContext, LinkEvent, Overlap } from '../../machines/federation/link.types.ts';
 import { type Post, receiversOf } from '../../machines/routes.ts';
 import { goDurationText } from '../../src/base/go/duration.ts';
 import { NS_PER_SECOND, SECOND_MS } from '../../src/base/time.ts';
@@ -39,6 +39,10 @@ export interface LinkDeps {
 const RECOVERY_RECEIVERS = receiversOf('links', 'datacenter.recovered');
 /** While a datacenter answers but is not joined, only every n-th probe makes a handshake. */
 const UNJOINED_PROBES = 5;
+/** Of all links together. Beyond it, each link has one probe at a time. */
+const PROBES_MAX = 10;
+/** With one way only, a second probe helps if the first has lost a packet. */
+const PROBES_OF_ONE_WAY = 2;
 
 type Args = { readonly context: LinkContext; readonly self: AnyActorRef };
 
@@ -58,7 +62,12 @@ export function createLinkActor(deps: LinkDeps) {
       publish: (args, { link }) => bound(args).publish(link),
       ping: (args) => bound(args).ping(),
       lookForBytes: (args) => bound(args).lookForBytes(),
-      probe: (args, { turn }) => void bound(args).probe(turn),
+      probe: (args, { turn, overlap }) => {
+        const binding = bound(args);
+        const all = [...bindings.values()].reduce((sum, { probes }) => sum + probes, 0);
+        const mayOverlap = all < PROBES_MAX && binding.gainsBy(overlap);
+        if (binding.probes === 0 || mayOverlap) void binding.probe(turn);
+      },
       audit: (args) => void bound(args).audit(),
       dropSilent: (args) => bound(args).prober.dropSilent(),
       announceRecovery: (args) => bound(args).announceRecovery(args.context.answer?.server),
@@ -79,6 +88,8 @@ class LinkBinding {
   readonly #deps: LinkDeps;
   readonly #ends: Pick<Dialed, 'from' | 'to'>;
   #answersUnjoined = false;
+  /** Probes in progress that began after the last answer. */
+  #probes = { count: 0 };
 
   constructor(deps: LinkDeps, { from, to }: LinkContext, self: AnyActorRef) {
     this.self = self;
@@ -88,7 +99,10 @@ class LinkBinding {
       datacenter: to,
       pool: deps.pool,
       clock: deps.clock,
-      answered: (answer) => this.#tell({ type: 'answered', answer }),
+      answered: (answer) => {
+        this.#probes = { count: 0 };
+        this.#tell({ type: 'answered', answer });
+      },
       lost: () => this.#tell({ type: 'connection.lost' }),
     });
   }
@@ -114,7 +128,20 @@ class LinkBinding {
     if (this.prober.busy) this.#tell({ type: 'connection.busy' });
   }
 
+  get probes(): number {
+    return this.#probes.count;
+  }
+
+  gainsBy(overlap: Overlap): boolean {
+    if (overlap !== 'to try other ways') return overlap === 'to notice a return';
+    const { local = [], remote = [] } = this.#deps.gateways?.(this.#ends.to) ?? {};
+    const hasChoice = [this.#servers(), local, remote].some(({ length }) => length > 1);
+    return hasChoice || this.probes < PROBES_OF_ONE_WAY;
+  }
+
   async probe(turn: number): Promise<void> {
+    const probes = this.#probes;
+    probes.count += 1;
     const servers = this.#servers();
     const server = servers[turn % servers.length];
     try {
@@ -123,6 +150,8 @@ class LinkBinding {
     } catch (error) {
       this.#answersUnjoined = false;
       this.#tell({ type: 'probe.failed', fault: this.#faultOf(error, server) });
+    } finally {
+      probes.count -= 1;
     }
   }
 

@@ -13,7 +13,7 @@ import { HOUR_MS, SECOND_MS } from '../../src/base/time.ts';
 import type { Fault } from '../../src/federation/diagnosis/fault.types.ts';
 import { lostServersFault, silenceFault } from '../../src/federation/links/faults.ts';
 import type { Answer, Link, LinkState } from '../../src/federation/links/view.ts';
-import type { LinkContext, LinkEvent, LinkInput } from './link.types.ts';
+import type { LinkContext, LinkEvent, LinkInput, Overlap } from './link.types.ts';
 
 /** These three add up to the time in which a black hole is noticed: less than ten seconds. */
 const PING_EVERY_MS = 7_200;
@@ -23,6 +23,11 @@ const VERDICT_MS = 1_700;
 /** On long paths the limits grow: a new connection through two gateways takes five round trips. */
 const SLOW_ROUND_TRIPS = 3;
 const VERDICT_ROUND_TRIPS = 8;
+/**
+ * One late answer raises the limits too, up to this round trip. On busy hosts each false alarm costs
+ * handshakes, which make the next answers later still.
+ */
+const LATE_ANSWER_MAX_MS = SECOND_MS;
 /** Pause between the probes of a link in doubt. Each may take another server and gateway. */
 const STAGGER_MS = 200;
 /** Failed probes after which no more are started, unless the datacenter has more servers. */
@@ -43,6 +48,11 @@ const ROUND_TRIPS_KEPT = 3;
 /** The median, which one repeated segment does not change. */
 function roundTripOf({ roundTrips }: LinkContext): number | null {
   return [...roundTrips].sort((a, b) => a - b)[(roundTrips.length - 1) >> 1] ?? null;
+}
+
+function expectedMs(context: LinkContext): number {
+  const late = Math.min(Math.max(...context.roundTrips), LATE_ANSWER_MAX_MS);
+  return Math.max(roundTripOf(context) ?? 0, late);
 }
 
 function flawOf(context: LinkContext): Fault | null {
@@ -90,8 +100,11 @@ const s = setup({
     ping: () => {},
     /** Answered by `connection.busy`, or not at all. */
     lookForBytes: () => {},
-    /** Dials the server at this place in the order of calls: `answered` or `probe.failed`. */
-    probe: (_, _params: { readonly turn: number }) => {},
+    /**
+     * Dials the server at this place in the order of calls: `answered` or `probe.failed`. It may be
+     * left out while another probe is in progress.
+     */
+    probe: (_, _params: { readonly turn: number; readonly overlap: Overlap }) => {},
     /** Answered by `audit.finished`. */
     audit: () => {},
     /** Closes the connections to the datacenter that do not answer. */
@@ -101,6 +114,7 @@ const s = setup({
   guards: {
     flawed: ({ context }) => flawOf(context) !== null,
     flawless: ({ context }) => flawOf(context) === null,
+    wasOnlyLate: ({ event }) => event.type === 'answered' && event.answer.connection === 'in use',
     dialsFail: ({ context }) => context.dialFault !== null,
     mayProbe: ({ context }) => context.failed < failuresMax(context),
     lastProbeFailed: ({ context }) =>
@@ -109,9 +123,8 @@ const s = setup({
       event.type === 'gossip.changed' && context.gossip.servers === 0 && event.gossip.servers > 0,
   },
   delays: {
-    slow: ({ context }) => Math.max(PING_SLOW_MS, SLOW_ROUND_TRIPS * (roundTripOf(context) ?? 0)),
-    verdict: ({ context }) =>
-      Math.max(VERDICT_MS, VERDICT_ROUND_TRIPS * (roundTripOf(context) ?? 0)),
+    slow: ({ context }) => Math.max(PING_SLOW_MS, SLOW_ROUND_TRIPS * expectedMs(context)),
+    verdict: ({ context }) => Math.max(VERDICT_MS, VERDICT_ROUND_TRIPS * expectedMs(context)),
     pause: PING_EVERY_MS,
     stagger: STAGGER_MS,
     retry: RETRY_MS,
@@ -129,10 +142,16 @@ const publish = (state: LinkState) =>
     type: 'publish',
     params: ({ context }: With) => ({ link: reportOf(context, state) }),
   }) as const;
-const probe = [
-  { type: 'probe', params: ({ context }: With) => ({ turn: context.started }) } as const,
+const probe = (overlapOf: (context: LinkContext) => Overlap) => [
+  {
+    type: 'probe',
+    params: ({ context }: With) => ({ turn: context.started, overlap: overlapOf(context) }),
+  } as const,
   s.assign(({ context }) => ({ started: context.started + 1 })),
 ];
+const probeOtherWay = probe(() => 'to try other ways');
+/** A host that TCP reaches has the earlier handshake. If it is busy, more would keep it so. */
+const probeAgain = probe(({ fault }) => (fault?.hop === 'tcp' ? 'to notice a return' : 'never'));
 const note = s.assign(({ context, event }) => {
   if (event.type === 'gossip.changed') return { gossip: event.gossip };
   if (event.type === 'answered') return withAnswer(context, event.answer);
@@ -149,7 +168,7 @@ const probing = {
   initial: 'probing',
   states: {
     probing: {
-      entry: probe,
+      entry: probeAgain,
       after: { retry: { target: 'probing', reenter: true } },
       on: { 'gateways.changed': { target: 'probing', reenter: true } },
     },
@@ -211,9 +230,12 @@ export const linkMachine = s.createMachine({
               after: { slow: { target: 'doubting', actions: 'lookForBytes' } },
             },
             doubting: {
-              entry: [forgetProbes, ...probe],
+              entry: [forgetProbes, ...probeOtherWay],
               on: {
-                answered: { target: 'resting', actions: [note, 'dropSilent', 'announceRecovery'] },
+                answered: [
+                  { guard: 'wasOnlyLate', target: 'resting', actions: note },
+                  { target: 'resting', actions: [note, 'dropSilent', 'announceRecovery'] },
+                ],
                 'connection.busy': 'resting',
                 'probe.failed': [
                   { guard: 'lastProbeFailed', target: '#link.down', actions: countFailure },
@@ -229,7 +251,7 @@ export const linkMachine = s.createMachine({
                       guard: 'mayProbe',
                       target: 'probing',
                       reenter: true,
-                      actions: probe,
+                      actions: probeOtherWay,
                     },
                   },
                 },

@@ -33,6 +33,9 @@ export interface LinkContext extends LinkInput {
   readonly failed: number;
 }
 
+/** Why a probe would begin before the earlier ones have ended. */
+export type Overlap = 'to try other ways' | 'to notice a return' | 'never';
+
 export type LinkEvent =
   | { readonly type: 'gossip.changed'; readonly gossip: GossipFacts }
   | { readonly type: 'gateways.changed' }

@@ -48,7 +48,7 @@ export class Prober {
     this.#watch(session);
     this.#bytesAtPing = session.receivedBytes;
     const round = this.#round;
-    this.#measure(server, session).then(
+    this.#measure(server, session, 'in use').then(
       (answer) => this.#take(round, answer),
       // The end of the connection is reported by its watch.
       () => {},
@@ -60,7 +60,7 @@ export class Prober {
     const round = this.#round;
     try {
       await this.#deps.pool.renew(server, async (session) => {
-        const answer = await this.#measure(server, session);
+        const answer = await this.#measure(server, session, 'new');
         if (round !== this.#round) return 'close';
         this.#watch(session);
         this.#take(round, answer);
@@ -100,12 +100,17 @@ export class Prober {
     this.#watched = undefined;
   }
 
-  async #measure({ node }: RpcServerEntry, session: YamuxSession): Promise<Answer> {
+  async #measure(
+    { node }: RpcServerEntry,
+    session: YamuxSession,
+    connection: Answer['connection'],
+  ): Promise<Answer> {
     const { clock } = this.#deps;
     const beganAtMs = clock.monotonic();
     await session.ping();
     const roundTripMs = clock.monotonic() - beganAtMs;
-    return { server: node, via: endpointText(session.remote), roundTripMs, atMs: clock.now() };
+    const via = endpointText(session.remote);
+    return { server: node, via, connection, roundTripMs, atMs: clock.now() };
   }
 
   #take(round: number, answer: Answer): void {

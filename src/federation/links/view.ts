@@ -31,6 +31,7 @@ export interface Link {
 
 /** The answer to a ping. */
 export interface Answer extends Pick<Link, 'server' | 'via'> {
+  readonly connection: 'in use' | 'new';
   readonly roundTripMs: number;
   /** Unix milliseconds. */
   readonly atMs: number;

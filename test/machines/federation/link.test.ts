@@ -4,7 +4,7 @@ import { linkMachine } from '../../../machines/federation/link.ts';
 import type { LinkContext, LinkEvent } from '../../../machines/federation/link.types.ts';
 import { linksMachine } from '../../../machines/federation/links.ts';
 import { silenceFault } from '../../../src/federation/links/faults.ts';
-import type { Link } from '../../../src/federation/links/view.ts';
+import type { Answer, Link } from '../../../src/federation/links/view.ts';
 import type { Member, MemberStatus } from '../../../src/model/member.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { MEMBER_VERSIONS } from '../../support/member-versions.ts';
@@ -12,9 +12,9 @@ import { modelTest } from '../../support/model-test.ts';
 
 const INPUT = { from: 'east', to: 'west', gossip: { servers: 1, lost: [] } };
 
-const answered = (roundTripMs = 20): LinkEvent => ({
+const answered = (roundTripMs = 20, connection: Answer['connection'] = 'new'): LinkEvent => ({
   type: 'answered',
-  answer: { server: 'a', via: '10.0.0.9:443', roundTripMs, atMs: 1 },
+  answer: { server: 'a', via: '10.0.0.9:443', connection, roundTripMs, atMs: 1 },
 });
 const faultOf = (id: string) => ({ ...silenceFault(INPUT), id });
 const failed = (id = 'tcp.refused'): LinkEvent => ({ type: 'probe.failed', fault: faultOf(id) });
@@ -34,7 +34,7 @@ function running() {
         seen.link = link;
       },
       ping: noted('ping'),
-      probe: noted('probe'),
+      probe: (_, { overlap }) => void effects.push('probe', overlap),
       audit: noted('audit'),
       announceRecovery: noted('recovered'),
     },
@@ -50,6 +50,7 @@ describe('a link', () => {
       inputs: [INPUT],
       events: [
         answered(),
+        answered(20, 'in use'),
         failed(),
         gossip(0),
         gossip(2, 'b'),
@@ -83,6 +84,27 @@ describe('a link', () => {
     actor.send(answered(600));
     await clock.advance(12_000);
     expect(seen.link?.state).toBe('up');
+  });
+
+  it('renews nothing after a late answer, and waits longer for the next one', async () => {
+    const { clock, actor, seen, count } = running();
+    for (const _ of [1, 2]) actor.send(answered());
+    await clock.advance(8_200);
+    actor.send(answered(1_000, 'in use'));
+    expect(count('recovered')).toBe(1);
+    const probes = count('probe');
+    await clock.advance(10_000);
+    expect([seen.link?.state, count('probe')]).toEqual(['up', probes]);
+  });
+
+  it('sends no second handshake to a server that has not answered the first', async () => {
+    const { clock, actor, count } = running();
+    actor.send({ type: 'probe.failed', fault: { ...faultOf('server.silent'), hop: 'tls' } });
+    await clock.advance(3_000);
+    expect(count('to notice a return')).toBe(0);
+    actor.send(failed('tcp.silent'));
+    await clock.advance(3_000);
+    expect(count('to notice a return')).toBe(3);
   });
 
   it('is not down while one probe is still on its way', async () => {
