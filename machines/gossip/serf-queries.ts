@@ -17,7 +17,7 @@ import {
 import type { GossipPeer } from '../routes/gossip.ts';
 import { answering } from './effects.ts';
 import { witnessed } from './lamport.ts';
-import { sendSerf } from './outbox.ts';
+import { peerOf, sendSerf } from './outbox.ts';
 import { conflictMember, judgeConflict } from './serf-conflict.ts';
 import { answerKeyQuery, encodeKeyResponse, keyOperationOf, keyOutcome } from './serf-keys.ts';
 import { broadcastSerf } from './serf-members.ts';
@@ -106,7 +106,20 @@ export function startQuery(
   });
   queryReceived(work, query);
   broadcastSerf(work, 'queryQueue', encoded);
+  if (owner.kind === 'keys' && owner.without.length > 0) sendAround(work, owner.without, encoded);
   return null;
+}
+
+/**
+ * A broadcast is sent a few times, to random members. If many of them are cut off, it often misses
+ * one of the rest. So those get the query directly too.
+ */
+function sendAround(work: Work, cutOff: readonly string[], query: Uint8Array): void {
+  for (const node of work.nodes.current.values()) {
+    const isAsked = node.state === 'alive' || node.state === 'suspect';
+    if (!isAsked || node.name === work.config.name || cutOff.includes(node.name)) continue;
+    sendSerf(work, peerOf(node), query);
+  }
 }
 
 /**

@@ -99,7 +99,7 @@ describe('three servers and two gateways in each datacenter', { timeout: 120_000
     process.kill(pid, 'SIGSTOP');
     await shows('a black hole', [
       async () => (await status(1)).Datacenters[1]?.Report === 'old',
-      async () => (await failing(1)).includes('federation:link:dc2'),
+      async () => /federation:link:dc2[^}]*"critical"/.test(await failing(1)),
       async () => /^consul_federation_link_up{datacenter="dc2"} 0$/m.test(await metrics(1)),
     ]);
     const keys = await runProgram(command('keyring', '-list'));

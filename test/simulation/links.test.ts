@@ -88,6 +88,13 @@ describe.each(seeds([1]))('seed %i', { timeout: 120_000 }, (seed) => {
     expect((await operator.check(west, 'federation:link:dc1'))?.Status).toBe('critical');
     expect((await operator.status(west)).Healthy).toBe(false);
 
+    // Half of the pool is cut off, and takes half of the broadcasts with it.
+    for (let list = 0; list < 12; list++) {
+      const askedAtMs = simulation.nowMs;
+      expect((await operator.ask(east, '/v1/operator/keyring')).status).toBe(200);
+      expect(simulation.nowMs - askedAtMs).toBeLessThan(1_000);
+    }
+
     const { gauges, counters, samples } = west.atWork?.context.metrics.totals() ?? {};
     const names = [gauges, counters, samples].flatMap(
       (list) => list?.map(({ name }) => name) ?? [],
