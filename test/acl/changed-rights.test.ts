@@ -1,7 +1,13 @@
 /** Goal: a client that follows a filtered list by its index learns of rights that its token gains. */
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type AclAgent, type Answered, answerOf, ROOT, startAclAgent } from '../support/acl-agent.ts';
+import {
+  type AclAgent,
+  type Answered,
+  answerOf,
+  ROOT,
+  startAclAgent,
+} from '../support/acl-agent.ts';
 
 const LIST = '/v1/kv/?keys';
 const indexOf = ({ headers }: Answered): number => Number(headers['X-Consul-Index']);
@@ -17,7 +23,10 @@ async function write<T>(path: string, body: unknown): Promise<T> {
 
 async function reader(...prefixes: readonly string[]) {
   const Name = `reader-${++tokens}`;
-  const { ID } = await write<{ ID: string }>('/v1/acl/policy', { Name, Rules: reading(...prefixes) });
+  const { ID } = await write<{ ID: string }>('/v1/acl/policy', {
+    Name,
+    Rules: reading(...prefixes),
+  });
   const { SecretID: token, AccessorID } = await write<Record<'SecretID' | 'AccessorID', string>>(
     '/v1/acl/token',
     { Policies: [{ ID }] },
@@ -28,11 +37,16 @@ async function reader(...prefixes: readonly string[]) {
       write(`/v1/acl/policy/${ID}`, { Name, Rules: reading(...more) }),
     remove: () => agent.ask('DELETE', `/v1/acl/token/${AccessorID}`, { token: ROOT }),
     /** The answer of a blocking query, if it comes within a second after `meanwhile`. */
-    async after(index: number, meanwhile?: () => Promise<unknown>): Promise<Answered | undefined> {
+    async waitFrom(
+      index: number,
+      meanwhile?: () => Promise<unknown>,
+    ): Promise<Answered | undefined> {
       let answer: Answered | undefined;
-      void answerOf(agent.running, 'GET', `${LIST}&index=${index}&wait=1m`, { token }).then((one) => {
-        answer = one;
-      });
+      void answerOf(agent.running, 'GET', `${LIST}&index=${index}&wait=1m`, { token }).then(
+        (one) => {
+          answer = one;
+        },
+      );
       await agent.simulation.run(100);
       await meanwhile?.();
       await agent.simulation.run(1_000);
@@ -56,34 +70,50 @@ afterAll(() => agent.stop());
 
 describe('a blocking query for a filtered list', () => {
   test('ends with a higher index when rights are gained, and the next one waits', async () => {
-    const { read, after, grant } = await reader('a');
+    const { read, waitFrom, grant } = await reader('a');
     const first = indexOf(await read());
-    expect(await after(first)).toBeUndefined();
-    const second = await news(after(first, () => grant('a', 'b')), first, ['a', 'b']);
+    expect(await waitFrom(first)).toBeUndefined();
+    const second = await news(
+      waitFrom(first, () => grant('a', 'b')),
+      first,
+      ['a', 'b'],
+    );
     expect(indexOf(await read())).toBe(second);
-    expect(await after(second)).toBeUndefined();
-    const third = await news(after(second, () => grant('')), second, ['a', 'b', 'c']);
-    await news(after(third, () => write('/v1/kv/c', 'again')), third, ['a', 'b', 'c']);
+    expect(await waitFrom(second)).toBeUndefined();
+    const third = await news(
+      waitFrom(second, () => grant('')),
+      second,
+      ['a', 'b', 'c'],
+    );
+    await news(
+      waitFrom(third, () => write('/v1/kv/c', 'again')),
+      third,
+      ['a', 'b', 'c'],
+    );
   });
 
   test('does not wait if they were gained between two queries', async () => {
-    const { read, after, grant } = await reader('a');
+    const { read, waitFrom, grant } = await reader('a');
     const index = indexOf(await read());
     await grant('');
-    await news(after(index), index, ['a', 'b', 'c']);
+    await news(waitFrom(index), index, ['a', 'b', 'c']);
   });
 
   test('also ends if the first answer came from another server', async () => {
     const index = indexOf(await agent.ask('GET', LIST, { token: ROOT }));
-    const { after, grant } = await reader('a');
-    await news(after(index, () => grant('')), index, ['a', 'b', 'c']);
+    const { waitFrom, grant } = await reader('a');
+    await news(
+      waitFrom(index, () => grant('')),
+      index,
+      ['a', 'b', 'c'],
+    );
   });
 
   test('goes on when other tokens change, and is refused when its own is deleted', async () => {
-    const { read, after, remove } = await reader('a');
+    const { read, waitFrom, remove } = await reader('a');
     const index = indexOf(await read());
-    expect(await after(index, () => reader('b'))).toBeUndefined();
-    expect((await after(index, remove))?.status).toBe(403);
+    expect(await waitFrom(index, () => reader('b'))).toBeUndefined();
+    expect((await waitFrom(index, remove))?.status).toBe(403);
   });
 });
 
