@@ -50,6 +50,7 @@ export function explainMethods(
       tokenReplication: role.replicatesTokens,
       secret: replicationToken({ role, tokens }),
     }),
+    refusal: () => views.links.refusal,
     downSinceMs: (datacenter) => {
       const link = views.links.view().get(datacenter);
       return link?.state === 'down' ? link.sinceMs : 0;

@@ -6,6 +6,7 @@ import { unknownFieldLog } from '../../src/model/unknown-fields.ts';
 import { RpcPool } from '../../src/rpc/client/pool.ts';
 import { createDialer, type Dialer } from '../../src/rpc/dialer.ts';
 import { RpcError } from '../../src/rpc/method.ts';
+import type { RpcServerEntry } from '../../src/rpc/router-view.ts';
 import { RequestLimit } from '../../src/rpc/server/request-limit.ts';
 import { RpcServer } from '../../src/rpc/server/server.ts';
 import { createSnapshots, type SnapshotCaller } from '../../src/rpc/snapshots.ts';
@@ -78,8 +79,13 @@ function requestLimit(base: Foundation, leading: () => boolean): RequestLimit {
   return new RequestLimit(plan.limits.requests, deps);
 }
 
-function poolOf({ plan, world }: Foundation, dialer: Dialer): RpcPool {
-  return new RpcPool({ dialer, clock: world.clock, datacenter: plan.datacenter });
+function poolOf({ plan: { datacenter }, world, views }: Foundation, dialer: Dialer): RpcPool {
+  const lacks = ({ node, datacenter: dc }: RpcServerEntry, feature: string): boolean => {
+    const member =
+      dc === datacenter ? views.lan?.members.get(node) : views.wan?.members.get(`${node}.${dc}`);
+    return member !== undefined && member.tags[`ft_${feature}`] !== '1';
+  };
+  return new RpcPool({ dialer, clock: world.clock, datacenter, lacks });
 }
 
 function dialerOf(base: Foundation, picker: FailoverPicker | undefined): Dialer {

@@ -1,11 +1,10 @@
 /** The views of a server that its status, checks and metrics are read from. */
 
-import { silentDatacenters } from '../../src/federation/replication/announcement.ts';
+import { joinHostPort } from '../../src/base/text/host-port.ts';
 import { GatewayDials } from '../../src/federation/status/gateways.ts';
 import type { StatusSources } from '../../src/federation/status/server-report.ts';
 import { type ServerFacts, serverOfMember } from '../../src/model/consul-tags.ts';
 import type { MembersView } from '../../src/model/member.ts';
-import { unknownMethodText } from '../../src/rpc/errors.ts';
 import { RpcError } from '../../src/rpc/method.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import type { Foundation } from './foundation.ts';
@@ -50,15 +49,14 @@ export function statusSources(
       new Set(
         [...consensus.view().configuration.servers, ...serversIn(views.lan)].map(({ id }) => id),
       ),
-    isForeign: (name) => silentDatacenters(views.wan, datacenter).includes(name),
+    ownAddresses: () => [
+      ...consensus.view().configuration.servers.map(({ address }) => address),
+      ...serversIn(views.lan).map(({ address, port }) => joinHostPort(address, port)),
+    ],
     callServer: async (name, method, request, signal) => {
       const own = router.view().datacenters.find((known) => known.name === datacenter);
       const server = own?.servers.find((known) => known.node === name);
       if (server === undefined) throw new RpcError(`gossip does not list ${name} as alive`);
-      // Consul logs an error for each call of a method that it lacks.
-      const lacks = ({ shortName, features }: ServerFacts) =>
-        shortName === name && !features['status'];
-      if (serversIn(views.lan).some(lacks)) throw new RpcError(unknownMethodText(method.name));
       return pool.call(server, method, request, signal && { signal });
     },
   };

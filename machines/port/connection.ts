@@ -33,6 +33,7 @@ const BY_BYTE: ReadonlyMap<number, PortProtocol> = new Map([
 
 /** ALPN protocols that are served. `consul/rpc-gossip` is offered, as in Consul, and discarded. */
 const BY_ALPN: ReadonlyMap<string, PortProtocol> = new Map([
+  ['mobius/rpc-single', 'rpc-single'],
   ['consul/rpc-single', 'rpc-single'],
   ['consul/raft', 'raft'],
   ['consul/rpc-multi', 'rpc-multi'],

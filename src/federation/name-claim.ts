@@ -4,16 +4,18 @@
  */
 
 import { textOf } from '../base/errors/text.ts';
-import { DCSpecificRequest } from '../model/blocks.ts';
-import type { FaultStatus } from '../model/federation-status.ts';
+import { DatacentersRequest, DCSpecificRequest } from '../model/blocks.ts';
 import { NO_EPOCH } from '../model/primary-stamp.ts';
 import type { RpcPool } from '../rpc/client/pool.ts';
+import { CATALOG_LIST_DATACENTERS } from '../rpc/methods/catalog.ts';
 import { STAMPED_ROOTS } from '../rpc/methods/copied.ts';
 import { STATUS_CLAIM_NAME } from '../rpc/methods/federation-status.ts';
+import { STATUS_PEERS } from '../rpc/methods/status.ts';
 import { pause } from '../world/pause.ts';
 import { removalRemedy, WAS_REMOVED } from './charter/refusal.ts';
 import type { Fault } from './diagnosis/fault.types.ts';
 import { anyServerEntry } from './join-addresses.ts';
+import { sameNameFault } from './links/faults.ts';
 import { namesOf, type StatusSources } from './status/server-report.ts';
 
 const LIMIT_MS = 3_000;
@@ -23,29 +25,42 @@ const LIMIT_MS = 3_000;
  * answer: a datacenter that was lost can be built again under its name.
  */
 export async function claimName(sources: StatusSources, pool: RpcPool): Promise<Fault | null> {
-  const { datacenter, primaryDatacenter, clock } = sources;
+  const { primaryDatacenter, clock } = sources;
   if (sources.servers('wan').some((server) => server.datacenter === primaryDatacenter)) return null;
+  const objection = askByClaim(sources, pool).catch((error) =>
+    textOf(error).includes(WAS_REMOVED) ? removedFault(sources) : askForPeers(sources, pool),
+  );
+  return Promise.race([objection.catch(() => null), pause(clock, LIMIT_MS).then(() => null)]);
+}
+
+function removedFault({ datacenter }: StatusSources): Fault {
+  const [cause, remedy] = [`${datacenter} ${WAS_REMOVED}.`, `${removalRemedy(datacenter)}.`];
+  return { id: 'agreement.removed', hop: 'agreement', datacenter, cause, remedy };
+}
+
+/** Compares node IDs. Rejects unless the primary and the other group both have the method. */
+async function askByClaim(sources: StatusSources, pool: RpcPool): Promise<Fault | null> {
+  const { datacenter, primaryDatacenter } = sources;
+  if (!(await takesClaims(pool, primaryDatacenter))) throw new Error('the primary takes no claims');
   const Nodes = namesOf(sources.servers('lan'));
   const claim = { Datacenter: datacenter, IDs: [...sources.ownIds()], Nodes };
-  const objections = async (): Promise<readonly FaultStatus[]> =>
-    (await takesClaims(pool, primaryDatacenter))
-      ? pool.call(anyServerEntry(primaryDatacenter), STATUS_CLAIM_NAME, claim)
-      : [];
-  const removal = {
-    ID: 'agreement.removed',
-    Hop: 'agreement',
-    Datacenter: primaryDatacenter,
-    Cause: `${datacenter} ${WAS_REMOVED}.`,
-    Remedy: `${removalRemedy(datacenter)}.`,
-  };
-  const none = (): readonly FaultStatus[] => [];
-  const [objection] = await Promise.race([
-    objections().catch((error) => (textOf(error).includes(WAS_REMOVED) ? [removal] : [])),
-    pause(clock, LIMIT_MS).then(none),
-  ]);
+  const [objection] = await pool.call(anyServerEntry(primaryDatacenter), STATUS_CLAIM_NAME, claim);
   if (objection === undefined) return null;
   const { ID: id, Cause: cause, Remedy: remedy } = objection;
   return { id, hop: 'agreement', datacenter, cause, remedy };
+}
+
+/** Compares the addresses of raft peers, which every Consul gives without a token. */
+async function askForPeers(sources: StatusSources, pool: RpcPool): Promise<Fault | null> {
+  const { datacenter: Datacenter, primaryDatacenter } = sources;
+  const primary = anyServerEntry(primaryDatacenter);
+  // Consul logs a warning for a call to a datacenter that it does not know.
+  const known = await pool.call(primary, CATALOG_LIST_DATACENTERS, DatacentersRequest.of({}));
+  if (!known.includes(Datacenter)) return null;
+  const peers = await pool.call(primary, STATUS_PEERS, DCSpecificRequest.of({ Datacenter }));
+  const own = sources.ownAddresses();
+  if (peers.length === 0 || peers.some((address) => own.includes(address))) return null;
+  return sameNameFault(Datacenter, peers, namesOf(sources.servers('lan')));
 }
 
 /**

@@ -62,7 +62,7 @@ export function serverTags(facts: ServerTagFacts, pool: 'lan' | 'wan'): Tags {
   // Knows the `mesh` entry and the newer header rules, although its build is that of Consul 1.9.
   if (pool === 'lan') tags['ft_mesh'] = '1';
   // Answers the methods of `federation status` and `federation explain`.
-  if (pool === 'lan') tags['ft_status'] = '1';
+  tags['ft_status'] = '1';
   if (pool === 'lan' && facts.wanJoinPort !== null) {
     tags['wan_join_port'] = String(facts.wanJoinPort);
   }

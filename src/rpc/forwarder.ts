@@ -225,7 +225,8 @@ export class RpcForwarder implements RpcCaller {
   ): Promise<Reply> {
     // Too many hops: servers forward the call in a loop.
     if ((origin.hops ?? 0) >= HOPS_MAX) throw new RpcError(NO_PATH_TO_DATACENTER);
-    const [server] = remoteServers(view, name);
+    const servers = remoteServers(view, name);
+    const server = this.#firstWith(method, servers) ?? servers[0];
     this.#options.leaves?.(name);
     return this.#callServer(server, method, this.leaving(request), origin);
   }
@@ -299,13 +300,22 @@ export class RpcForwarder implements RpcCaller {
       () => {
         const view = this.#options.view();
         const own = view.datacenters.find(({ name }) => name === view.datacenter);
-        const [server] = own?.servers ?? [];
+        const server = this.#firstWith(method, own?.servers ?? []) ?? own?.servers[0];
         if (server === undefined) return Promise.reject(new RpcError(NO_SERVERS));
         return this.#unanswered.ask(server.node, access, (control) =>
           this.#callServer(server, method, request, origin, control),
         );
       },
     );
+  }
+
+  /** In a datacenter of mixed servers, only some have the methods of a feature. */
+  #firstWith(
+    method: { readonly feature?: string },
+    servers: readonly RpcServerEntry[],
+  ): RpcServerEntry | undefined {
+    if (method.feature === undefined) return undefined;
+    return servers.find((server) => !this.#options.pool.lacks(server, method));
   }
 
   /**

@@ -21,6 +21,8 @@ export interface RpcMethod<Request, Reply> {
   readonly needs: Needs<Request, Reply>;
   /** Which server answers. Absent: the leader rule, by the request's own fields. */
   readonly routing?: RpcRouting<Request>;
+  /** Only servers with the tag `ft_<feature>` have it. Consul logs an error for each call of it. */
+  readonly feature?: string;
 }
 
 /**

@@ -8,6 +8,10 @@ import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { answerOf, startOn } from '../support/acl-agent.ts';
 
 // The server `old` and the datacenter `west` lack the methods of the status, and the newer tags.
+const OLD = vi.hoisted(() => ({
+  node_name: 'old',
+  node_id: '00000000-0000-4000-8000-000000000001',
+}));
 const refused = vi.hoisted((): string[] => []);
 vi.mock('../../src/server/endpoints/federation-status.ts', async (original) => {
   const real = await original<typeof import('../../src/server/endpoints/federation-status.ts')>();
@@ -30,11 +34,11 @@ vi.mock('../../src/server/endpoints/federation-status.ts', async (original) => {
 });
 vi.mock('../../src/model/consul-tags.ts', async (original) => {
   const real = await original<typeof import('../../src/model/consul-tags.ts')>();
-  const serverOfMember: typeof real.serverOfMember = (member) => {
-    const server = real.serverOfMember(member);
-    return server?.shortName === 'old' ? { ...server, features: { fs: 1, si: 1 } } : server;
+  const serverTags: typeof real.serverTags = (facts, pool) => {
+    const { ft_mesh, ft_status, ...older } = real.serverTags(facts, pool);
+    return facts.nodeId === OLD.node_id ? older : real.serverTags(facts, pool);
   };
-  return { ...real, serverOfMember };
+  return { ...real, serverTags };
 });
 vi.mock('../../src/federation/replication/announcement.ts', async (original) => {
   const real = await original<typeof import('../../src/federation/replication/announcement.ts')>();
@@ -80,7 +84,7 @@ async function statusBeside(...others: readonly object[]): Promise<Seen> {
 const WEST = { datacenter: 'west', bootstrap: true, retry_join_wan: ['10.0.0.1'] };
 
 it('never asks an older server of its own datacenter, and makes no check critical beside it', async () => {
-  const old = { node_name: 'old', retry_join: ['10.0.0.1'] };
+  const old = { ...OLD, retry_join: ['10.0.0.1'] };
   const { Datacenters, Findings, checksAfterLoss } = await statusBeside(old, {
     ...WEST,
     node_name: 'w1',
@@ -92,8 +96,8 @@ it('never asks an older server of its own datacenter, and makes no check critica
   expect(refused).toEqual([]);
 });
 
-it('asks a datacenter of older servers only once', async () => {
-  const { Datacenters } = await statusBeside({ ...WEST, node_name: 'old' });
+it('never asks a datacenter of older servers', async () => {
+  const { Datacenters } = await statusBeside({ ...WEST, ...OLD });
   expect(Datacenters.map(({ Report }) => Report)).toEqual(['current', 'unsupported']);
-  expect(refused).toEqual(['Operator.DatacenterStatus']);
+  expect(refused).toEqual([]);
 });

@@ -44,9 +44,9 @@ async function read(api: AgentApi, known?: string) {
   const timeoutMs = 2 * WAIT_SECONDS * SECOND_MS;
   const { status, headers, body } = await api.ask({ method: 'GET', path: PATH, query, timeoutMs });
   const text = body.toString('utf8');
-  if (status === 404 || text.includes("can't find method")) {
-    throw new Error('the agent or its server is Consul, or an older mobius. Ask another server');
-  }
+  if (status === 404)
+    throw new Error('this agent is Consul or an earlier version. Ask one of mobius');
+  if (status === 501) throw new Error(text.trim());
   if (status !== 200 && text.trim().endsWith(NO_PATH_TO_DATACENTER)) {
     throw new Error('no datacenter has this name. "mobius catalog datacenters" lists them');
   }

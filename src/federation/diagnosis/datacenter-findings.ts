@@ -58,7 +58,7 @@ export function ownGatewayFindings(self: ServerProfile): readonly Finding[] {
   return fault(
     'gateway.critical',
     `Every gateway of ${datacenter} has a critical check, so its servers use none.`,
-    `Read the checks at /v1/health/state/critical in ${datacenter}, and end a maintenance with "mobius maint -disable".`,
+    `Read the checks at /v1/health/state/critical in ${datacenter}, and end a maintenance with "mobius maint -disable" on that node; add -service=ID for that of a service.`,
   );
 }
 

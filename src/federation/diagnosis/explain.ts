@@ -7,6 +7,7 @@ import { FEDERATION_SURVEY } from '../../rpc/methods/federation-explain.ts';
 import { STATUS_PING } from '../../rpc/methods/status.ts';
 import type { RouterView } from '../../rpc/router-view.ts';
 import { pause } from '../../world/pause.ts';
+import type { Fault } from './fault.types.ts';
 import { callsTo, knownAbout, SURVEY_MS, type SurveyDeps, survey, waysTo } from './survey.ts';
 import { type Side, verdictOf } from './verdict.ts';
 import { type Call, Walk } from './walk.ts';
@@ -21,6 +22,8 @@ const OPEN_CONNECTION_AFTER_MS = 500;
 export interface ExplainDeps extends SurveyDeps {
   readonly pool: Pick<RpcPool, 'call'>;
   router(): RouterView;
+  /** Why the federation does not let this datacenter join; `null` if it does. */
+  refusal(): Fault | null;
 }
 
 /** Ends within `EXPLAIN_MS`. */
@@ -35,7 +38,14 @@ export async function explain(deps: ExplainDeps, from: string, to: string): Prom
     sideOf(to, from),
     isThird ? survey(deps, from) : undefined,
   ]);
-  return verdictOf({ from, to, forward, backward, approach });
+  return verdictOf({
+    from,
+    to,
+    forward,
+    backward,
+    approach,
+    refusal: isThird ? null : deps.refusal(),
+  });
 }
 
 /** Asks a server of `datacenter` to walk to `to`. */

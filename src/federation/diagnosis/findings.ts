@@ -10,6 +10,7 @@ export const RANKS = [
   'settings',
   'certificate',
   'same-name',
+  'refusal',
   'trust',
   'gossip-key',
   'agreement',

@@ -242,8 +242,8 @@ function serverFault(failure: string, { from, to }: Dialed): Fault {
       id: 'server.silent',
       hop: 'tls',
       datacenter: to,
-      cause: `The gateways reach a server of ${to}, but its TLS handshake does not arrive: large packets get lost, or the server hangs.`,
-      remedy: `${mtuRemedy({ from, to })} If the server does not answer "mobius info", restart it.`,
+      cause: `The gateways reach a server of ${to}, but its TLS handshake does not arrive: the server hangs or is overloaded, or large packets get lost.`,
+      remedy: `Run "mobius info" on the servers of ${to}. If one does not answer, restart it. If all do: ${mtuRemedy({ from, to })}`,
     };
   }
   return {

@@ -30,6 +30,8 @@ export interface Way {
   readonly node: string;
   /** Opens the connection if it does not lead through a gateway. */
   readonly dial?: () => Promise<ByteStream>;
+  /** For such a connection: whether the tags of the server show that it can explain. */
+  readonly explains?: boolean;
 }
 
 /** Never rejects. `answered` is called as soon as a server has answered a call. */
@@ -52,13 +54,16 @@ export async function probePath(walk: Walk, way: Way, answered: () => void): Pro
     note({ Resolved: await walk.within(network.resolve(splitHostPort(via).host)), Failed: 'tcp' });
     const stream = await (way.dial === undefined ? throughGateway() : walk.keep(way.dial()));
     note({ Certificate: certificateFacts(stream.tls?.peer), Failed: 'call' });
-    const call = walk.callsOn(stream);
+    const call = walk.callsOn(stream, way.explains);
     startMs = clock.monotonic();
     const leader = await call(STATUS_LEADER, DCSpecificRequest.of({ Datacenter: to }));
     note({ CallMs: clock.monotonic() - startMs, HasLeader: leader !== '', Failed: 'large-packet' });
     answered();
     const Padding = new Uint8Array(LARGE_BYTES);
     const echo = await call(FEDERATION_ECHO, { From: from, Padding }).catch(unlessRefused);
+    // Any server reads a request of this size, and this method ignores the token.
+    const padded = DCSpecificRequest.of({ Datacenter: to, Token: 'x'.repeat(LARGE_BYTES) });
+    if (echo === undefined) await call(STATUS_LEADER, padded).catch(unlessRefused);
     note({ Peer: echo?.Profile ?? null, Failed: '' });
   } catch (error) {
     const wasSilent = !(error instanceof RpcError) && clock.monotonic() - startMs > SILENCE_MS;
@@ -74,7 +79,7 @@ export async function probePath(walk: Walk, way: Way, answered: () => void): Pro
   return { ...seen, Notes: Buffer.concat(traced.notes.map(encodeNote)), NotesEnd: traced.end };
 }
 
-/** A server that does not know the method has still read the whole request. */
+/** A server that refuses a call has still read the whole request. */
 function unlessRefused(error: unknown): undefined {
   if (error instanceof RpcError) return undefined;
   throw error;

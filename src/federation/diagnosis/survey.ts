@@ -93,12 +93,13 @@ function plainWays({ dialer, wan }: SurveyDeps, { Self, To: to }: Survey): reado
   return serversIn(wan())
     .filter(({ datacenter }) => datacenter === to)
     .slice(0, WAYS_MAX)
-    .map(({ shortName: node, address, port }) => ({
+    .map(({ shortName: node, address, port, features }) => ({
       from: Self.Datacenter,
       to,
       via: joinHostPort(address, port),
       source: 'WAN pool',
       node: '',
+      explains: features['status'] === 1,
       dial: () =>
         dialer.dial({ datacenter: to, node, address: { address, port }, kind: 'rpc-single' }),
     }));
@@ -180,9 +181,9 @@ async function probeBeyond(deps: SurveyDeps, walk: Walk, known: Survey, way: Way
 }
 
 /** Calls on a new connection to any server on this way. */
-export async function callsTo(walk: Walk, { via, to, dial }: Way): Promise<Call> {
+export async function callsTo(walk: Walk, { via, to, dial, explains }: Way): Promise<Call> {
   const opening = dial?.() ?? walk.open(via, to, DIAL_KINDS['rpc-single'].alpn);
-  return walk.callsOn(await walk.keep(opening));
+  return walk.callsOn(await walk.keep(opening), explains);
 }
 
 /** Any server forwards this call, though perhaps on a connection that it has opened long ago. */

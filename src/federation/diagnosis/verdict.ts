@@ -19,6 +19,7 @@ import {
   tokenFindings,
   unknownDatacenterFindings,
 } from './datacenter-findings.ts';
+import type { Fault } from './fault.types.ts';
 import { type Failure, type Finding, failed, ok, RANKS, skipped } from './findings.ts';
 import { isAnswered, pathFindings } from './path-findings.ts';
 
@@ -34,6 +35,8 @@ export interface Observations {
   readonly backward: Side;
   /** From a third datacenter toward `from`. */
   readonly approach?: Survey | undefined;
+  /** Why one of the two may not join. Toward Consul, no walk shows that. */
+  readonly refusal?: Fault | null;
 }
 
 interface Direction {
@@ -43,8 +46,16 @@ interface Direction {
   readonly findings: readonly Finding[];
 }
 
-export function verdictOf({ from, to, forward, backward, approach }: Observations): Explanation {
-  const both = [directionOf(from, to, forward, backward), directionOf(to, from, backward, forward)];
+export function verdictOf(observations: Observations): Explanation {
+  const { from, to, forward, backward, approach, refusal } = observations;
+  const both = [
+    directionOf(from, to, forward, backward),
+    directionOf(to, from, backward, forward),
+  ].map((direction) =>
+    direction.from === refusal?.datacenter
+      ? { ...direction, findings: [...direction.findings, failed('refusal', refusal)] }
+      : direction,
+  );
   const isBlind = both.every(({ survey }) => survey === undefined);
   const all = isBlind ? [...both, blindDirection(from, to, approach)] : both;
   const hops = all.flatMap((direction): readonly HopLine[] =>

@@ -2,10 +2,12 @@
 
 import { splitHostPort } from '../../base/text/host-port.ts';
 import { CallStream, decodedAnswer } from '../../rpc/client/call-stream.ts';
+import { DIAL_KINDS } from '../../rpc/dialer.ts';
+import { unknownMethodText } from '../../rpc/errors.ts';
 import { RpcError, type RpcMethod } from '../../rpc/method.ts';
 import { encode } from '../../wire/msgpack/schema.ts';
 import { encodeRequest } from '../../wire/rpc/headers.ts';
-import type { TlsConfigurator } from '../../wire/tls/configurator.ts';
+import { EXPLAIN_ALPN, type TlsConfigurator } from '../../wire/tls/configurator.ts';
 import type { ByteStream, TimerId, World } from '../../world/world.ts';
 
 /** Long enough for two lost packets: the third one is sent after 3 s. */
@@ -79,7 +81,9 @@ export class Walk {
   async secure(stream: ByteStream, datacenter: string, node: string, alpn: string) {
     const target = { datacenter, node: node || '*', alpn };
     const settings = this.deps.tls.outgoingAlpn(target, HANDSHAKE_TIMEOUT_MS);
-    return this.keep(this.deps.world.network.tlsClient(stream, settings));
+    // Before a join there are no tags; the server's choice of protocol shows what it can be asked.
+    const offered = alpn === DIAL_KINDS['rpc-single'].alpn ? [EXPLAIN_ALPN, alpn] : [alpn];
+    return this.keep(this.deps.world.network.tlsClient(stream, { ...settings, alpn: offered }));
   }
 
   /** A connection to any server of the datacenter. */
@@ -87,10 +91,12 @@ export class Walk {
     return this.secure(await this.connect(via), datacenter, '', alpn);
   }
 
-  callsOn(connection: ByteStream): Call {
+  /** `explains`: whether the server has the methods of an explanation. If not, none is sent. */
+  callsOn(connection: ByteStream, explains = connection.tls?.alpn === EXPLAIN_ALPN): Call {
     const stream = new CallStream(connection);
     let sequence = 0;
     return async (method, request) => {
+      if (method.feature && !explains) throw new RpcError(unknownMethodText(method.name));
       sequence += 1;
       const header = { ServiceMethod: method.name, Seq: sequence };
       const sent = encodeRequest(header, encode(method.request, request));

@@ -70,7 +70,7 @@ export function withoutGateways(fault: Fault, ends: Ends, address: string): Faul
   };
 }
 
-/** `first` has the name; `second` uses it too. Both are node names. */
+/** `first` has the name; `second` uses it too. Both are node names or addresses. */
 export function sameNameFault(
   datacenter: string,
   first: readonly string[],

@@ -10,8 +10,7 @@
 import { createHash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { textOf } from '../../base/errors/text.ts';
-import { MINUTE_MS, SECOND_MS } from '../../base/time.ts';
-import { isUnknownMethod } from '../../rpc/errors.ts';
+import { SECOND_MS } from '../../base/time.ts';
 import { pauseUnless } from '../../world/pause.ts';
 import type { Clock } from '../../world/world.ts';
 
@@ -20,8 +19,6 @@ const DIGESTS = 2 ** 21;
 /** How often the views of this server are read during a wait. */
 const LOOK_MS = 250;
 const RETRY_MS = SECOND_MS;
-/** Consul logs each call of a method that it lacks. */
-const UNSUPPORTED_RETRY_MS = 10 * MINUTE_MS;
 
 /** Measurements and wordings. They change all the time, and do not end a wait. */
 const PASSING_FIELDS: ReadonlySet<string> = new Set([
@@ -142,8 +139,7 @@ async function follow<Part>(
     while (!signal.aborted) {
       const known = parts.get(peer) ?? { error: '' };
       if ('error' in known) {
-        const pauseMs = isUnknownMethod(known.error) ? UNSUPPORTED_RETRY_MS : RETRY_MS;
-        await pauseUnless(signal, clock, pauseMs);
+        await pauseUnless(signal, clock, RETRY_MS);
         if (signal.aborted) return;
       }
       const asked = ask(peer, 'index' in known ? known.index : 0, signal);

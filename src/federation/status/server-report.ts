@@ -51,8 +51,8 @@ export interface StatusSources {
   servers(pool: 'lan' | 'wan'): readonly ServerFacts[];
   /** Node IDs of the servers of this datacenter, by raft and by the LAN pool. */
   ownIds(): ReadonlySet<string>;
-  /** Whether the tags of all its servers are those of Consul or an earlier release. */
-  isForeign(datacenter: string): boolean;
+  /** `ip:port` of the same servers. */
+  ownAddresses(): readonly string[];
   /** Calls one server of this datacenter; fails without a call if it is too old to report. */
   callServer<Request, Reply>(
     node: string,

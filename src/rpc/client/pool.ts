@@ -16,6 +16,7 @@ import {
   GETTING_CLIENT,
   LEAD_THREAD,
   MAKING_CALL,
+  unknownMethodText,
 } from '../errors.ts';
 import { withHops } from '../hops.ts';
 import { RpcError, type RpcMethod, routeOf } from '../method.ts';
@@ -43,6 +44,8 @@ export interface PoolOptions {
   readonly clock: Clock;
   /** The local datacenter; absent: all servers count as local. */
   readonly datacenter?: string;
+  /** Whether gossip shows that the server does not have this feature. */
+  readonly lacks?: (server: RpcServerEntry, feature: string) => boolean;
   readonly clientTimeoutMs?: number;
   readonly holdTimeoutMs?: number;
 }
@@ -123,6 +126,7 @@ export class RpcPool {
     options: CallOptions = {},
   ): Promise<Reply> {
     if (server.node === '') throw new RpcError('pool: ConnPool.RPC requires a node name');
+    if (this.lacks(server, method)) throw new RpcError(unknownMethodText(method.name));
     const timeoutMs = this.#timeoutOf(method, request);
     const pooled = this.#idleAt(server) ?? (await this.#acquire(server));
     if (options.control?.cancelled) {
@@ -151,6 +155,11 @@ export class RpcPool {
     } catch (error) {
       throw new RpcError(`${MAKING_CALL}codec.decoder: ${textOf(error)}`, { cause: error });
     }
+  }
+
+  /** Whether the server is known not to have the method. A call of it fails without being sent. */
+  lacks(server: RpcServerEntry, { feature }: { readonly feature?: string }): boolean {
+    return feature !== undefined && (this.#options.lacks?.(server, feature) ?? false);
   }
 
   /**

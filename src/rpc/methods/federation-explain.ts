@@ -23,6 +23,7 @@ export const FEDERATION_EXPLAIN: RpcMethod<ExplainRequest, Explanation> = {
   name: 'Operator.FederationExplain',
   request: ExplainRequest,
   reply: Explanation,
+  feature: 'status',
   needs: { rights: () => [['operator:read']] },
   routing: HERE,
 };
@@ -39,6 +40,7 @@ export const FEDERATION_SURVEY: RpcMethod<SurveyRequest, Survey> = {
   name: 'Operator.FederationSurvey',
   request: SurveyRequest,
   reply: Survey,
+  feature: 'status',
   needs: NOTHING,
   routing: HERE,
 };
@@ -48,6 +50,7 @@ export const FEDERATION_ECHO: RpcMethod<EchoRequest, EchoReply> = {
   name: 'Operator.FederationEcho',
   request: EchoRequest,
   reply: EchoReply,
+  feature: 'status',
   needs: NOTHING,
   routing: HERE,
 };
@@ -57,6 +60,7 @@ export const FEDERATION_COPIES: RpcMethod<DCSpecificRequest, CopyFacts> = {
   name: 'Operator.FederationCopies',
   request: DCSpecificRequest,
   reply: CopyFacts,
+  feature: 'status',
   needs: NOTHING,
   routing: { to: 'leader', staleness: 'refused' },
 };

@@ -26,6 +26,7 @@ export const OPERATOR_SERVER_REPORT: StatusMethod<ServerReport> = {
   name: 'Operator.ServerReport',
   request: DCSpecificRequest,
   reply: ServerReportReply,
+  feature: 'status',
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'here' },
 };
@@ -34,6 +35,7 @@ export const OPERATOR_DATACENTER_STATUS: StatusMethod<DatacenterStatus> = {
   name: 'Operator.DatacenterStatus',
   request: DCSpecificRequest,
   reply: DatacenterStatusReply,
+  feature: 'status',
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'datacenter' },
 };
@@ -42,6 +44,7 @@ export const OPERATOR_FEDERATION_STATUS: StatusMethod<FederationStatus> = {
   name: 'Operator.FederationStatus',
   request: DCSpecificRequest,
   reply: FederationStatusReply,
+  feature: 'status',
   needs: { rights: () => [['operator:read']] },
   routing: { to: 'datacenter' },
 };
@@ -59,6 +62,7 @@ export const STATUS_CERTIFICATES: RpcMethod<EmptyReply, readonly CertificateStat
   name: 'Status.Certificates',
   request: EmptyReply,
   reply: list(CertificateStatus),
+  feature: 'status',
   needs: NOTHING,
   routing: { to: 'here', access: 'read' },
 };
@@ -71,6 +75,7 @@ export const STATUS_CLAIM_NAME: RpcMethod<NameClaim, readonly FaultStatus[]> = {
   name: 'Status.ClaimName',
   request: NameClaim,
   reply: list(FaultStatus),
+  feature: 'status',
   needs: NOTHING,
   routing: { to: 'datacenter', access: 'read' },
 };

@@ -1,7 +1,6 @@
 /** The methods of `src/rpc/methods/federation-status.ts` on a server. */
 
 import { PERMISSION_DENIED } from '../../acl/errors.ts';
-import { textOf } from '../../base/errors/text.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import { sameNameFault, timeText } from '../../federation/links/faults.ts';
 import { datacenterStatus, federationStatus } from '../../federation/status/compose.ts';
@@ -25,7 +24,7 @@ import type {
   ServerReport,
   StatusReply,
 } from '../../model/federation-status.ts';
-import { isUnknownMethod, NO_LEADER, unknownMethodText } from '../../rpc/errors.ts';
+import { NO_LEADER } from '../../rpc/errors.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/federation-status.ts';
 import { NOTHING } from '../../rpc/needs.ts';
@@ -115,9 +114,6 @@ function askingServers(
 
 function askingDatacenters({ rpc, datacenter, clock }: EndpointDeps, sources: StatusSources) {
   const last = new Map<string, DatacenterStatus>();
-  // Consul logs an error for each call of a method that it lacks. Tags alone do not tell, because a
-  // server sets them only after it has joined.
-  const lacking = new Set<string>();
   const peers = (): readonly string[] => [datacenter, ...sources.links().keys()];
   const asking: Asking<DatacenterStatus, FederationStatus> = (token) => {
     for (const name of last.keys()) if (!sources.links().has(name)) last.delete(name);
@@ -126,14 +122,7 @@ function askingDatacenters({ rpc, datacenter, clock }: EndpointDeps, sources: St
       peers,
       ask: async (name, index, signal) => {
         const asked = method.OPERATOR_DATACENTER_STATUS;
-        if (!sources.isForeign(name)) lacking.delete(name);
-        if (lacking.has(name)) throw new RpcError(unknownMethodText(asked.name));
-        const reply = await rpc
-          .call(asked, requestOf(name, token, index), signal)
-          .catch((error) => {
-            if (isUnknownMethod(textOf(error))) lacking.add(name);
-            throw error;
-          });
+        const reply = await rpc.call(asked, requestOf(name, token, index), signal);
         // By this server's clock, so that the age of an old report is right.
         const status = { ...reply.Status, Name: name, ReportedAt: timeText(clock.now()) };
         last.set(name, status);

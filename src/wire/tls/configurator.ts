@@ -53,8 +53,12 @@ export interface AlpnTarget {
   readonly alpn: string;
 }
 
+/** `consul/rpc-single` on a server that has the methods of `federation explain`. */
+export const EXPLAIN_ALPN = 'mobius/rpc-single';
+
 /** ALPN protocols of the server port, in the server's order of preference. */
 export const ALPN_SERVER_ORDER = [
+  EXPLAIN_ALPN,
   'consul/rpc-single',
   'consul/raft',
   'consul/rpc-multi',

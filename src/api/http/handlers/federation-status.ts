@@ -1,17 +1,22 @@
 /** `/v1/federation/status` */
 
+import { textOf } from '../../../base/errors/text.ts';
 import { DCSpecificRequest } from '../../../model/blocks.ts';
 import { FederationStatus } from '../../../model/federation-status.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
+import { isUnknownMethod } from '../../../rpc/errors.ts';
 import {
   OPERATOR_FEDERATION_STATUS,
   OPERATOR_OWN_STATUS,
 } from '../../../rpc/methods/federation-status.ts';
 import type { HttpContext } from '../context.ts';
-import { type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
+import { type HttpAnswer, HttpError, type HttpRequest, jsonAnswer } from '../message.ts';
 import { requestToken } from '../options.ts';
 import { answerRead } from '../read.ts';
 import type { Route } from '../router.ts';
+
+const NOT_OURS =
+  'All servers of that datacenter run Consul or an earlier version, which report no status: ask a datacenter that has a mobius server.';
 
 const statusJson = jsonOf(FederationStatus);
 
@@ -22,7 +27,7 @@ export const FEDERATION_STATUS_ROUTES: readonly Route<HttpContext>[] = [
 async function status(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const token = requestToken(http) || context.agent.defaultToken();
   const recovers = context.acls?.tokens.recovery(token) !== undefined;
-  return answerRead(http, context, {
+  const answer = answerRead(http, context, {
     method: recovers ? OPERATOR_OWN_STATUS : OPERATOR_FEDERATION_STATUS,
     failedMeta: 'none',
     consistency: 'none',
@@ -37,5 +42,8 @@ async function status(http: HttpRequest, context: HttpContext): Promise<HttpAnsw
         AllowStale: true,
       }),
     answer: (reply, headers) => jsonAnswer(statusJson.text(reply.Status), headers),
+  });
+  return Promise.resolve(answer).catch((error: unknown) => {
+    throw isUnknownMethod(textOf(error)) ? new HttpError(501, NOT_OURS) : error;
   });
 }
