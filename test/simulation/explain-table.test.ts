@@ -2,7 +2,7 @@
 
 import { beforeAll, describe, it, vi } from 'vitest';
 import { SimulatedLab } from '../support/faults/simulated-lab.ts';
-import { playRow, ROWS } from '../support/faults/table.ts';
+import { MAINTENANCE, playRow, ROWS } from '../support/faults/table.ts';
 import { seeds } from '../support/seeds.ts';
 
 vi.mock('node:crypto', async (original) => {
@@ -18,6 +18,6 @@ describe.each(seeds([1]))('explain names the cause, and its remedy heals, seed %
     await lab.build();
   }, 60_000);
 
-  for (const row of ROWS)
+  for (const row of [...ROWS, MAINTENANCE])
     it(`when ${row.name}`, async () => void (await playRow(lab, row)), 60_000);
 });

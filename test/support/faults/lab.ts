@@ -48,7 +48,7 @@ export interface ServerSettings {
   readonly replicationToken: string;
   readonly throughGateways: boolean;
   readonly domain: string;
-  readonly certificate: 'valid' | 'expired' | 'not yet valid' | 'of another CA';
+  readonly certificate: 'valid' | 'expired' | 'not yet valid' | 'ends soon' | 'of another CA';
 }
 
 export interface GatewaySettings {
@@ -94,6 +94,23 @@ export interface Ask {
   readonly body?: object;
   readonly server?: number;
 }
+
+/** A command that a remedy quotes, and what an operator adds to it. */
+export interface Order {
+  /** '' if there is none, as when a row is undone after a failure. */
+  readonly remedy: string;
+  /** The first words of the command, after `mobius`. */
+  readonly command: string;
+  readonly site: Site;
+  readonly server?: number;
+  readonly token?: string;
+  /** Replacements of words, such as `TOKEN`. */
+  readonly values?: Readonly<Record<string, string>>;
+  readonly flags?: readonly string[];
+}
+
+/** How long a certificate that ends soon is valid. */
+const ENDS_SOON_MS = 15_000;
 
 const USUAL_SERVER: ServerSettings = {
   primary: 'east',
@@ -145,6 +162,14 @@ export abstract class Lab {
   protected abstract forget(site: Site, number: number, path: string): Promise<void>;
   protected abstract writeFiles(site: Site, number: number): void;
   protected abstract wallsChanged(): void;
+
+  /** Real processes run the command, and resolve with its output. Others do the same by `call`. */
+  follow(_order: Order, call: () => Promise<string>): Promise<string> {
+    return call();
+  }
+
+  /** Real processes replace the server's certificate with one from the command of the remedy. */
+  protected async renewCertificate(_site: Site, _number: number, _remedy: string): Promise<void> {}
 
   /** The networks of the sites cannot reach each other, except for the WAN addresses. */
   subnet(site: Site, side: 'lan' | 'wan'): string {
@@ -202,11 +227,16 @@ export abstract class Lab {
     if (this.#gateways.get(site) !== 'stopped') await this.restartGateways(site);
   }
 
-  async reload(site: Site, change: Partial<ServerSettings>): Promise<void> {
+  async reload(site: Site, change: Partial<ServerSettings>, remedy = ''): Promise<void> {
     this.#servers.set(site, { ...this.#settingsOf(site), ...change });
     for (const server of numbers(this.shape.servers)) {
       this.writeFiles(site, server);
-      await this.must(site, '/v1/agent/reload', { method: 'PUT', token: TOKENS.recovery, server });
+      if (change.certificate === 'valid' && remedy)
+        await this.renewCertificate(site, server, remedy);
+      const token = TOKENS.recovery;
+      await this.follow({ remedy, command: 'reload', site, server, token }, () =>
+        this.must(site, '/v1/agent/reload', { method: 'PUT', token, server }),
+      );
     }
   }
 
@@ -343,8 +373,11 @@ export abstract class Lab {
       ...(pace === 'quick' && servers === 1 && QUICK_ALONE),
       ...(pace === 'quick' && isSecondary && QUICK_SECONDARY),
     };
-    const ca = this.#authority(certificate === 'of another CA' ? 'Other CA' : 'Example CA');
-    const days = { expired: -400, 'not yet valid': 2 }[certificate as string] ?? -1;
+    const ca = this.authority(certificate === 'of another CA' ? 'Other CA' : 'Example CA');
+    const days =
+      { expired: -400, 'not yet valid': 2, 'ends soon': ENDS_SOON_MS / DAY_MS - 365 }[
+        certificate as string
+      ] ?? -1;
     const name = `server.${datacenter}.${domain}`;
     const identity = createCertificate(
       {
@@ -383,7 +416,7 @@ export abstract class Lab {
     return typeof settings === 'object' ? settings : { exposesServers: true, wan: 'own' };
   }
 
-  #authority(commonName: string): Issued {
+  protected authority(commonName: string): Issued {
     const making = { random: this.#random, nowMs: this.now() - 1_000 * DAY_MS };
     const ca = this.#authorities.get(commonName) ?? createCa({ days: 3_650, commonName }, making);
     this.#authorities.set(commonName, ca);

@@ -44,7 +44,13 @@ function lacking(rule: keyof typeof REPLICATION_RULES, instead: string, cause: R
     cause,
     remedy: /^In east, add to its policy/,
     make: (lab) => lab.grant('replication', `${rules}\n${instead}`),
-    mend: (lab, remedy) => lab.grant('replication', `${rules}\n${rulesIn(remedy)}`),
+    mend: async (lab, remedy) => {
+      const all = `${rules}\n${rulesIn(remedy) || REPLICATION_RULES[rule]}`;
+      const flags = ['-name=replication', `-rules=${all}`];
+      await lab.follow({ remedy, command: 'acl policy update', site: 'east', flags }, () =>
+        lab.grant('replication', all).then(String),
+      );
+    },
   };
 }
 
@@ -99,7 +105,7 @@ function invalid(
     remedy: CERTIFICATE,
     fromOutside: NO_GATEWAY_YET,
     make: (lab) => lab.reload('west', { certificate }),
-    mend: (lab) => lab.reload('west', { certificate: 'valid' }),
+    mend: (lab, remedy) => lab.reload('west', { certificate: 'valid' }, remedy),
   };
 }
 
@@ -121,7 +127,13 @@ export const ROWS: readonly Row[] = [
     remedy: /^Create one in east with these rules: acl = "write" operator = "write" service_prefix/,
     fromOutside: NO_GATEWAY_YET,
     make: (lab) => lab.deleteToken('replication'),
-    mend: (lab) => lab.createToken('replication'),
+    mend: async (lab, remedy) => {
+      await lab.createToken('replication');
+      const values = { RECOVERY_TOKEN: TOKENS.recovery, TOKEN: TOKENS.replication };
+      // The new token has the old secret, so the servers can also do without this.
+      const order = { remedy, command: 'acl set-agent-token', site: 'west', values } as const;
+      await lab.follow(order, async () => '');
+    },
   },
   {
     name: 'the token of a gateway is deleted',
@@ -165,7 +177,7 @@ export const ROWS: readonly Row[] = [
         .catch(() => {});
       await lab.restartGateways('west');
     },
-    mend: (lab, remedy) => lab.grant('west', rulesIn(remedy)),
+    mend: (lab, remedy) => lab.grant('west', rulesIn(remedy) || RULES.west),
   },
   invalid('expired', 'east', 'tls.expired', /^The certificate of west-\d in west expired at 20/),
   invalid(
@@ -183,7 +195,7 @@ export const ROWS: readonly Row[] = [
     cause: /^west has certificates from "Other CA", and does not trust "Example CA"/,
     remedy: /^Use the ca_file of east in west, .*"mobius reload"/,
     make: (lab) => lab.restart('west', { certificate: 'of another CA' }, ALL_DATA),
-    mend: (lab) => lab.reload('west', { certificate: 'valid' }),
+    mend: (lab, remedy) => lab.reload('west', { certificate: 'valid' }, remedy),
   },
   {
     name: 'a new datacenter has another gossip key',
@@ -195,7 +207,13 @@ export const ROWS: readonly Row[] = [
     remedy: /^On each agent of west, set encrypt .*delete serf\/\*\.keyring .* restart it/,
     fromOutside: NO_GATEWAY_YET,
     make: (lab) => lab.restart('west', { encrypt: `${'A'.repeat(43)}=` }, ALL_DATA),
-    mend: (lab) => lab.restart('west', { encrypt: GOSSIP_KEY }, KEYRINGS),
+    mend: async (lab, remedy) => {
+      const keys = await lab.follow(
+        { remedy, command: 'keyring', site: 'east' },
+        async () => GOSSIP_KEY,
+      );
+      await lab.restart('west', { encrypt: /\S{43}=/.exec(keys)?.[0] ?? '' }, KEYRINGS);
+    },
   },
   {
     name: 'a new datacenter has no replication token',
@@ -207,7 +225,7 @@ export const ROWS: readonly Row[] = [
     remedy: /set acl.tokens.replication on each server of west and run "mobius reload"/,
     fromOutside: NO_GATEWAY_YET,
     make: (lab) => lab.restart('west', { replicationToken: '' }, ALL_DATA),
-    mend: (lab) => lab.reload('west', { replicationToken: TOKENS.replication }),
+    mend: (lab, remedy) => lab.reload('west', { replicationToken: TOKENS.replication }, remedy),
   },
   {
     name: 'a new datacenter has misspelt primary_datacenter',
@@ -384,6 +402,25 @@ export const ROWS: readonly Row[] = [
   },
 ];
 
+/** It is played alone: a restart or a dead gateway would hide it. */
+export const MAINTENANCE: Row = {
+  name: 'the node of the gateway is in maintenance',
+  changes: ['gateway of west'],
+  at: 'west',
+  id: 'gateway.critical',
+  datacenter: 'west',
+  cause: /^Every gateway of west has a critical check/,
+  remedy: /"mobius maint -disable"/,
+  make: async (lab) => {
+    await lab.must('west', '/v1/agent/maintenance?enable=true', { method: 'PUT' });
+  },
+  mend: async (lab, remedy) => {
+    await lab.follow({ remedy, command: 'maint', site: 'west' }, () =>
+      lab.must('west', '/v1/agent/maintenance?enable=false', { method: 'PUT' }),
+    );
+  },
+};
+
 export function explainRow(lab: Lab, row: Row, at: Site = row.at): Promise<Explanation> {
   const usual = at === 'east' ? (['east', 'west'] as const) : (['west', 'east'] as const);
   const [from, to] = (at === row.at && row.between) || usual;
@@ -421,7 +458,7 @@ export async function playRow(lab: Lab, row: Row): Promise<Explanation> {
     }
   } catch (error) {
     // The next rows share the federation.
-    await row.mend(lab, found.remedy);
+    await row.mend(lab, '');
     throw error;
   }
   await row.mend(lab, found.remedy);

@@ -1,0 +1,50 @@
+/** Judgements of observations that no simulated fault produces at will. */
+
+import { describe, expect, it } from 'vitest';
+import {
+  copyFindings,
+  ownGatewayFindings,
+} from '../../../src/federation/diagnosis/datacenter-findings.ts';
+import { verdictOf } from '../../../src/federation/diagnosis/verdict.ts';
+import { sameNameFault } from '../../../src/federation/links/faults.ts';
+import { GatewayFacts, ServerProfile, Survey } from '../../../src/model/federation-explain.ts';
+
+const WEST = ServerProfile.of({ Datacenter: 'west', Primary: 'east', HasLeader: true });
+
+describe('a copy that fails', () => {
+  const judged = (LagMs: number) => {
+    const Copies = [{ Kind: 'roles', State: 'failing', LagMs, Error: 'no room' }];
+    return copyFindings(Survey.of({ Self: WEST, To: 'east', Copying: { Copies, Conflicts: [] } }));
+  };
+
+  it('is no fault for ten seconds', () => {
+    expect(judged(9_000)).toMatchObject([{ status: 'note' }]);
+  });
+
+  it('is then the cause, with its error', () => {
+    const cause = 'west has not copied roles from east for 11 s: no room';
+    expect(judged(11_000)).toMatchObject([{ fault: { id: 'copy.failing', cause } }]);
+  });
+});
+
+it('blames the checks of gateways only if all are critical', () => {
+  const withChecks = (...critical: readonly boolean[]) => {
+    const Gateways = critical.map((Critical) =>
+      GatewayFacts.of({ ExposesServers: true, Critical }),
+    );
+    return ownGatewayFindings({ ...WEST, ThroughGateways: true, Gateways });
+  };
+  expect(withChecks(true, false)).toEqual([]);
+  expect(withChecks(true, true)).toMatchObject([{ fault: { id: 'gateway.critical' } }]);
+});
+
+it('names the refusal of a join, though the other side cannot be asked', () => {
+  const { id } = verdictOf({
+    from: 'west',
+    to: 'east',
+    forward: { survey: Survey.of({ Self: WEST, To: 'east', Datacenters: ['east', 'west'] }) },
+    backward: { unasked: 'unsupported' },
+    refusal: sameNameFault('west', ['10.0.0.1:8300'], ['twin']),
+  });
+  expect(id).toBe('datacenter.name-taken');
+});
