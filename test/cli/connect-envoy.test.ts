@@ -93,3 +93,175 @@ it('reports a token that may not read the proxy', async () => {
     'failed fetch proxy config from local agent: Unexpected response code: 403 (Permission denied)',
   );
 });
+
+it('uses TLS over a unix socket if a CA for gRPC is named, as Nomad does', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'mobius-ca-'));
+  writeFileSync(join(folder, 'ca.pem'), CA);
+  const line = `-sidecar-for=web -token=${TOKEN} -grpc-addr=unix://alloc/tmp/consul_grpc.sock`;
+  const { stdout } = await run(`${line} -grpc-ca-path=${folder}`);
+  expect(stdout).toContain('"path": "alloc/tmp/consul_grpc.sock"');
+  expect(stdout).toContain('UpstreamTlsContext');
+  expect((await run(`${line} -ca-path=${folder}`)).stdout).not.toContain('UpstreamTlsContext');
+  rmSync(folder, { recursive: true });
+});
+
+const AS_ROOT = '-token=root-token -grpc-addr=127.0.0.1:8502';
+
+/** Runs the command for a proxy with these settings. */
+async function withConfig(Config: object, flags = '') {
+  const proxy = { DestinationServiceName: 'db', Config };
+  await put('agent/service/register', { Kind: 'connect-proxy', Name: 'p', Port: 1, Proxy: proxy });
+  const { exit, stdout, stderr } = await run(`-proxy-id=p ${AS_ROOT} ${flags}`.trim());
+  return { exit, stderr, bootstrap: exit === 0 ? JSON.parse(stdout) : null };
+}
+
+const at = (address: string, port_value: number) => ({ socket_address: { address, port_value } });
+
+it('lets the system select the port of the admin interface, and has no deprecated field', async () => {
+  const { bootstrap, stderr } = await withConfig({}, '-admin-bind=127.0.0.2:0');
+  expect(stderr).toBe('');
+  expect(bootstrap.admin).toEqual({ address: at('127.0.0.2', 0) });
+  expect(bootstrap.static_resources.clusters[0]).not.toHaveProperty('http2_protocol_options');
+});
+
+it('puts the settings of the proxy into the bootstrap', async () => {
+  const { bootstrap, stderr } = await withConfig(
+    {
+      envoy_prometheus_bind_addr: ':9102',
+      envoy_stats_bind_addr: '[::1]:9103',
+      envoy_statsd_url: 'udp://127.0.0.1:8125',
+      envoy_dogstatsd_url: 'unix:///run/dog.sock',
+      envoy_stats_tags: ['Team=a="b"', 'canary', 'local_cluster=mine'],
+      envoy_stats_flush_interval: '1m',
+      envoy_extra_stats_sinks_json: '{"name":"sink"}',
+      envoy_extra_static_clusters_json: '{"name":"one"}, {"name":"two"}',
+      envoy_extra_static_listeners_json: '{"name":"own"}',
+      envoy_tracing_json: '{"http":{"name":"zipkin"}}',
+    },
+    '-prometheus-backend-port=20100 -prometheus-scrape-path=/m -prometheus-cert-file=c -prometheus-key-file=k -prometheus-ca-file=a',
+  );
+  expect(stderr).toBe('');
+  const routes = [
+    { match: { path: '/m' }, route: { cluster: 'prometheus_backend' } },
+    { direct_response: { status: 404 } },
+  ];
+  const filters = [{ typedConfig: { route_config: { virtual_hosts: [{ routes }] } } }];
+  expect(bootstrap).toMatchObject({
+    static_resources: {
+      clusters: ['local_agent', 'one', 'two', 'self_admin', 'prometheus_backend'].map((name) => ({
+        name,
+      })),
+      listeners: [
+        { name: 'own' },
+        {
+          address: at('0.0.0.0', 9102),
+          filter_chains: [{ filters, transportSocket: { name: 'tls' } }],
+        },
+        { address: at('::1', 9103) },
+      ],
+      secrets: [
+        { tlsCertificate: { privateKey: { filename: 'k' } } },
+        { validationContext: { trustedCa: { filename: 'a' } } },
+      ],
+    },
+    stats_sinks: [
+      { typedConfig: { address: at('127.0.0.1', 8125) } },
+      { typedConfig: { address: { pipe: { path: '/run/dog.sock' } } } },
+      { name: 'sink' },
+    ],
+    stats_flush_interval: '60s',
+    tracing: { http: { name: 'zipkin' } },
+  });
+  const tags: readonly { tag_name: string }[] = bootstrap.stats_config.stats_tags;
+  expect(tags.filter(({ tag_name }) => /^(team|canary|local_cluster)$/.test(tag_name))).toEqual([
+    { tag_name: 'team', fixed_value: 'a="b"' },
+    { tag_name: 'canary', fixed_value: '1' },
+    { tag_name: 'local_cluster', fixed_value: 'mine' },
+  ]);
+});
+
+it('takes metrics and access logs from proxy-defaults, unless -no-central-config', async () => {
+  const defaults = { Kind: 'proxy-defaults', Name: 'global' };
+  const Config = { envoy_prometheus_bind_addr: '127.0.0.1:9102' };
+  await put('config', { ...defaults, Config, AccessLogs: { Enabled: true } });
+  const { bootstrap } = await withConfig({});
+  expect(bootstrap.static_resources.listeners).toMatchObject([{ address: at('127.0.0.1', 9102) }]);
+  expect(bootstrap.admin.access_log[0].typedConfig['@type']).toContain('StdoutAccessLog');
+  const without = await withConfig({}, '-no-central-config');
+  expect(without.bootstrap.static_resources).not.toHaveProperty('listeners');
+  await put('config', defaults);
+});
+
+it('fills in a template of the whole bootstrap', async () => {
+  const { bootstrap } = await withConfig(
+    {
+      envoy_stats_config_json: '{"use_all_default_tags":false}',
+      envoy_bootstrap_json_tpl: `{ "id": "{{ .ProxyID }}.Token", "port": {{ .GRPC.AgentPort }},
+      "ns": "{{if ne .Namespace ""}}{{ .Namespace }}{{else}}.None{{end}}",
+      {{- if .TracingConfigJSON }} "tracing": {{ .TracingConfigJSON }}, {{- end }}
+      "logs": [{{ range $at, $log := .AdminAccessLogConfig }}{{if $at}},{{end}}{{ $log }}{{ end }}],
+      "stats": {{ .StatsConfigJSON }} }`,
+    },
+    '-admin-access-log-path=/tmp/admin.log',
+  );
+  expect(bootstrap).toEqual({
+    id: 'p.Token',
+    port: 8502,
+    ns: 'default',
+    logs: [expect.objectContaining({ name: 'envoy.access_loggers.file' })],
+    stats: { use_all_default_tags: false },
+  });
+});
+
+it.each([
+  [
+    { envoy_prometheus_bind_addr: '9102' },
+    'envoy_prometheus_bind_addr: "9102" must be an IP address with a port',
+  ],
+  [
+    { envoy_statsd_url: 'tcp://127.0.0.1:1' },
+    'envoy_statsd_url: it must have the form udp://ip:port',
+  ],
+  [{ envoy_statsd_url: '$STATSD' }, 'envoy_statsd_url: the environment variable STATSD is not set'],
+  [{ envoy_statsd_url: 'udp://$HOST_IP:8125' }, 'the environment variable HOST_IP is not set'],
+  [{ envoy_tracing_json: '{' }, 'invalid envoy_tracing_json: '],
+  [{ envoy_stats_flush_interval: 5 }, 'envoy_stats_flush_interval: 5 must be a string'],
+  [{ envoy_bootstrap_json_tpl: '{{ .Nope }}' }, 'invalid envoy_bootstrap_json_tpl: '],
+])('refuses %j', async (config, complaint) => {
+  expect(await withConfig(config)).toMatchObject({
+    exit: 1,
+    stderr: expect.stringContaining(complaint),
+  });
+});
+
+it('warns of settings without effect', async () => {
+  const config = { envoy_promethues_bind_addr: ':1', envoy_dns_discovery_type: 'strict_dns' };
+  expect((await withConfig(config, '-prometheus-scrape-path=/m')).stderr.split('\n')).toEqual([
+    "Warning: envoy_promethues_bind_addr in the proxy's Config has no effect",
+    'Warning: -prometheus-scrape-path has no effect without envoy_prometheus_bind_addr',
+  ]);
+});
+
+it('registers an ingress gateway, whose check is answered by the listener for /ready', async () => {
+  const { stdout } = await run(`-gateway=ingress -register -address=127.0.0.1:8888 ${AS_ROOT}`);
+  expect(JSON.parse(stdout)).toMatchObject({
+    node: { id: 'ingress-gateway' },
+    static_resources: {
+      listeners: [{ name: 'envoy_ready_listener', address: at('127.0.0.1', 8888) }],
+    },
+  });
+});
+
+it.each([
+  ['-gateway=api', 'mobius has no API gateways'],
+  ['-proxy-id=p -node-name=n', 'consul-dataplane'],
+  ['-proxy-id=p -partition=other', '-partition must be "default"'],
+  ['-proxy-id=web', 'Service web is not a Connect proxy or gateway'],
+  ['-proxy-id=p -envoy-ready-bind-port=1', 'need each other'],
+  ['-proxy-id=p -prometheus-cert-file=c', 'Must provide a CA'],
+])('refuses %s', async (flags, complaint) => {
+  expect(await run(`${flags} ${AS_ROOT}`)).toMatchObject({
+    exit: 1,
+    stderr: expect.stringContaining(complaint),
+  });
+});

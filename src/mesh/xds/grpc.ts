@@ -44,7 +44,15 @@ export function answerXds(call: GrpcStream, accept: (stream: XdsStream) => void)
   const path = call.headers[':path'] ?? '';
   const form = Object.hasOwn(METHODS, path) ? METHODS[path] : undefined;
   if (form !== undefined) accept(streamOf(call, form));
-  else call.end('Unimplemented', `unknown method ${path}`);
+  else call.end('Unimplemented', `unknown method ${path}${reasonOf(path)}`);
+}
+
+/** consul-dataplane and the servers of peers call the same port as Envoys. */
+function reasonOf(path: string): string {
+  if (/^\/hashicorp\.consul\.(dataplane|serverdiscovery)\./.test(path)) {
+    return ': mobius does not serve consul-dataplane; run an agent and `mobius connect envoy`';
+  }
+  return path.includes('.peerstream.') ? ': mobius has no cluster peering' : '';
 }
 
 /** The fields that are read, of both kinds of requests. */

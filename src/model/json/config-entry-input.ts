@@ -46,11 +46,20 @@ const INPUTS: ReadonlyMap<string, input.JsonInput<DecodedEntry>> = new Map<
 export function configEntryOf(body: JsonValue): DecodedEntry {
   const kind = kindOf(body);
   const kindInput = INPUTS.get(kind);
-  if (kindInput === undefined) throw new JsonDecodeError(`invalid config entry kind: ${kind}`);
+  if (kindInput === undefined) {
+    throw new JsonDecodeError(`invalid config entry kind: ${kind}${lackedPart(kind)}`);
+  }
   const unknown: string[] = [];
   const entry = input.readLoose(kindInput, body, unknown);
   if (unknown.length > 0) throw new JsonDecodeError(joinedErrors(unknown.map(invalidKey)));
   return entry;
+}
+
+function lackedPart(kind: string): string {
+  if (/^((bound-)?api-gateway|(http|tcp)-route|(inline|file-system)-certificate)$/.test(kind)) {
+    return '; mobius has no API gateways: use ingress-gateway';
+  }
+  return /^(exported-services|sameness-group)$/.test(kind) ? '; mobius has no cluster peering' : '';
 }
 
 function invalidKey(path: string): string {

@@ -60,6 +60,21 @@ function pythonPeer(requirement: string, program: string): Peer {
   });
 }
 
+/** The program of a package such as `nomad=1.11.3`: the one on this machine, else conda-forge's. */
+export function condaPeer(requirement: string, program: string): Peer {
+  const installed = onPath(program);
+  if (installed !== null) return { path: installed };
+  const folder = join(INSTALLED, requirement.replace(/[=<>].*/, ''));
+  const path = join(folder, 'bin', program);
+  if (existsSync(path)) return { path };
+  if (onPath('micromamba') === null)
+    return { missing: `${program} is not here, nor is micromamba` };
+  const from = ['--override-channels', '--channel=conda-forge'];
+  return attempt(path, () =>
+    run('micromamba', ['create', '--yes', `--prefix=${folder}`, ...from, requirement], tmpdir()),
+  );
+}
+
 /** A folder of Python packages for `PYTHONPATH`, which any Python of this version can use. */
 export function pythonPackages(...requirements: readonly string[]): Peer {
   const path = join(INSTALLED, requirements.join('+'));

@@ -8,7 +8,8 @@ import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 
 const PATH = '/envoy.service.discovery.v3.AggregatedDiscoveryService/DeltaAggregatedResources';
 
-it('encodes only the characters of a refusal that gRPC does not permit', async () => {
+/** The headers of the answer to a call, which is refused if it is one of xDS. */
+async function answerTo(path: string) {
   const listener = await listenXds({
     at: { address: '127.0.0.1', port: 0 },
     ...createNodeWorld(),
@@ -19,7 +20,7 @@ it('encodes only the characters of a refusal that gRPC does not permit', async (
   const client = connect(`http://127.0.0.1:${listener.endpoint.port}`);
   const call = client.request({
     ':method': 'POST',
-    ':path': PATH,
+    ':path': path,
     'content-type': 'application/grpc',
     te: 'trailers',
   });
@@ -27,8 +28,20 @@ it('encodes only the characters of a refusal that gRPC does not permit', async (
     call.on('response', resolve);
     call.on('error', reject);
   });
-  expect(headers['grpc-status']).toBe('7');
-  expect(headers['grpc-message']).toBe(`lacks 'write' on "100 %25 %C3%BC"`);
   client.destroy();
   listener.close();
+  return headers;
+}
+
+it('encodes only the characters of a refusal that gRPC does not permit', async () => {
+  const headers = await answerTo(PATH);
+  expect(headers['grpc-status']).toBe('7');
+  expect(headers['grpc-message']).toBe(`lacks 'write' on "100 %25 %C3%BC"`);
+});
+
+it.each([
+  ['dataplane.DataplaneService/GetSupportedDataplaneFeatures', 'does not serve consul-dataplane'],
+  ['internal.peerstream.PeerStreamService/StreamResources', 'has no cluster peering'],
+])('names the missing part for %s', async (method, text) => {
+  expect((await answerTo(`/hashicorp.consul.${method}`))['grpc-message']).toContain(text);
 });
