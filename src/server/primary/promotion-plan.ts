@@ -241,7 +241,9 @@ function followerWarnings(deps: PlanDeps, found: Survey, { From, To }: Move): re
   const tokenless = [...found.answers.values()].filter(
     (one) => ![From, To].includes(one.Datacenter) && one.CopiesTokens && one.Token === '',
   );
+  const hasUnusable = deps.role.isPrimary && deps.token() !== '' && ownStanding(deps).Token === '';
   return [
+    ...(deps.acls && hasUnusable && From !== To ? [localTokenText(From, To)] : []),
     ...silent.map((name) => `${name} does not answer. It follows ${To} when it is back.`),
     ...(deps.acls ? tokenless.map(({ Datacenter }) => localTokenText(Datacenter, To)) : []),
   ];
