@@ -33,7 +33,7 @@ it.each([
   [[listener('tcp', { Name: 'a' }), listener('tcp', { Name: 'b' })], 'port 1 declared on two'],
   [[listener('udp', { Name: 'a' })], "protocol must be 'tcp', 'http', 'http2', or 'grpc'. 'udp'"],
   [[listener('tcp')], 'No service declared for listener with port 1'],
-  [[listener('grpc', { Name: 'a' }, { Name: 'b' })], 'Multiple services per listener'],
+  [[listener('tcp', { Name: 'a' }, { Name: 'b' })], 'Multiple services per listener'],
   [[listener('tcp', { Name: '*' })], 'Wildcard service name is only valid'],
   [[listener('tcp', { Name: 'a', Hosts: ['h'] })], 'Associating hosts to a service is not'],
   [[listener('http', { Name: '' })], 'Service name cannot be blank (listener on port 1)'],
