@@ -28,6 +28,12 @@ export function apiOf({ addresses, ports }: AgentPlan): string {
   return `http://${host.includes(':') ? `[${host}]` : host}:${ports.http}`;
 }
 
+/** The row for the web page, if the agent serves it. */
+export function pageRows(plan: AgentPlan): readonly (readonly [string, string])[] {
+  const { enabled, path } = plan.http.page;
+  return enabled ? [['Web page', apiOf(plan) + path]] : [];
+}
+
 /** Commands with immediate output. */
 function suggestions({ program, plan }: NodeFacts): readonly string[] {
   const api = apiOf(plan);
@@ -43,6 +49,7 @@ function suggestions({ program, plan }: NodeFacts): readonly string[] {
 export function welcome(facts: NodeFacts): string {
   const { program, plan, folder, continues, agent } = facts;
   const rows: readonly (readonly [string, string])[] = [
+    ...pageRows(plan),
     ['HTTP API', apiOf(plan)],
     ['Data', `${folder} (${continues ? 'goes on with what was there' : 'new'})`],
     ...(agent.inspector === undefined ? [] : [['Inspector', agent.inspector.url] as const]),

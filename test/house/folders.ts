@@ -15,6 +15,6 @@ export const FOLDERS: readonly (readonly [name: string, holds: string])[] = [
   ['server', 'What servers answer and leaders decide: endpoints, the mesh CA, autopilot.'],
   ['mesh', 'What proxies get: watches of the catalog, xDS for Envoy, the built-in sidecar.'],
   ['config', 'Settings: keys, flags and files, and the plan that an agent starts from.'],
-  ['api', 'What users connect to: HTTP, DNS and the inspector.'],
+  ['api', 'What users connect to: HTTP, DNS, the web page and the inspector.'],
   ['cli', 'The commands.'],
 ];

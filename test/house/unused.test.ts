@@ -17,7 +17,7 @@ const sources = [...sourcesIn('src', 'actors', 'machines', 'test')];
 
 it('another file uses each exported name', () => {
   const found = unusedExports([...sources, ...SCRIPTS.map(read)]).filter(
-    (line) => !line.includes('.mjs:') && !/^(src\/api\/page\/app|test\/interop\/page)\//.test(line),
+    (line) => !line.includes('.mjs:'),
   );
   // As one text, so that no line of it is cut.
   if (found.length > 0) expect.fail(found.join('\n'));

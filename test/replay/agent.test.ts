@@ -79,8 +79,8 @@ const OPEN: Readonly<Record<string, readonly string[]>> = {
     'catalog node map form, service:read on the name web',
     'catalog node map form, service:read on the id web-1',
   ],
-  // There is no web page.
-  '31-http-config': ['root redirects to the ui', 'ui metrics proxy off'],
+  // There is no proxy for metrics, so its refusal has one text with and without the web page.
+  '31-http-config': ['ui metrics proxy off'],
 };
 
 /** Later versions of Consul also return the last error, if the first attempts failed. */

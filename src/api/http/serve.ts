@@ -280,7 +280,7 @@ function splitTarget(target: string): { readonly path: string; readonly search: 
   return { path: local.slice(0, mark), search: local.slice(mark + 1) };
 }
 
-function redirect(method: string, path: string, search: string): HttpAnswer {
+export function redirect(method: string, path: string, search: string): HttpAnswer {
   const location = encodePath(path) + (search === '' ? '' : `?${search}`);
   if (method !== 'GET') return emptyAnswer(301, { Location: location });
   const href = location.replaceAll('&', '&amp;').replaceAll('"', '&#34;').replaceAll('<', '&lt;');

@@ -5,6 +5,7 @@ import { gunzipSync } from 'node:zlib';
 import type { Disk } from '../../world/world.ts';
 import { emptyAnswer, type HttpAnswer, type HttpRequest, textAnswer } from '../http/message.ts';
 import { type Route, RouteTable } from '../http/router.ts';
+import { redirect } from '../http/serve.ts';
 import type { PageFiles } from './files.ts';
 import type { PageSettings } from './settings.ts';
 
@@ -52,7 +53,7 @@ export function withPage<Context>(
   source: PageSource,
 ): RouteTable<Context> {
   const handler = (http: HttpRequest): HttpAnswer | Promise<HttpAnswer> => {
-    if (http.path === '/' && path !== '/') return emptyAnswer(301, { Location: path });
+    if (http.path === '/' && path !== '/') return redirect(http.method, path, '');
     // With the page at `/`, a wrong path of the API must still be an error.
     if (!http.path.startsWith(path) || http.path.startsWith('/v1/')) return emptyAnswer(404);
     if (http.method !== 'GET' && http.method !== 'HEAD') {

@@ -3,7 +3,7 @@
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { MOBIUS_VERSION } from '../../base/version.ts';
 import type { ManagedNode } from '../../federation/joining/node-folder.ts';
-import { apiOf, DEFAULT_API, type NodeFacts, readyFields } from '../first-steps.ts';
+import { apiOf, DEFAULT_API, type NodeFacts, pageRows, readyFields } from '../first-steps.ts';
 import { gatewayEndpoint } from './gateway.ts';
 
 export interface FederatedFacts extends NodeFacts {
@@ -36,6 +36,7 @@ function gatewayText({ plan, node: { record } }: FederatedFacts): string | undef
 export function federatedWelcome(facts: FederatedFacts): string {
   const { plan, folder, continues, tokenFile, agent, readyMs } = facts;
   const rows = [
+    ...pageRows(plan),
     ['HTTP API', `${apiOf(plan)} (needs a token)`],
     ['Web page', `${apiOf(plan)}/ui/`],
     ['Gateway', gatewayText(facts)],

@@ -1,4 +1,4 @@
-/** `/v1/internal/ui/…`: nodes as the UI lists them. Nothing is proxied, as there is no UI here. */
+/** `/v1/internal/ui/…`: nodes as the UI lists them. No metrics are proxied. */
 
 import type { NodeInfo } from '../../../model/catalog.ts';
 import { sequence } from '../../../model/json/output.ts';

@@ -153,6 +153,7 @@ export function startStream(): void {
     }
     connection.send({ type: 'watches.changed' });
   });
+  if (document.hidden) connection.send({ type: 'page.hidden' });
   document.addEventListener('visibilitychange', () =>
     connection.send({ type: document.hidden ? 'page.hidden' : 'page.shown' }),
   );

@@ -87,7 +87,7 @@ interface ChangeDialogProps {
   readonly onClose: (outcome: 'made' | 'cancelled') => void;
 }
 
-export function ChangeDialog({ change, onClose }: ChangeDialogProps) {
+function ChangeDialog({ change, onClose }: ChangeDialogProps) {
   const [attempt, setAttempt] = useState<'running' | { readonly error: unknown }>();
   const run = (): void => {
     if (attempt === 'running') return;

@@ -146,7 +146,7 @@ function useHits(query: string): readonly Hit[] {
   return [...found, ...ACTIONS.filter(({ title }) => matcher(query)([title])), ...keys];
 }
 
-export function View() {
+export function SearchBox() {
   const [query, setQuery] = useState('');
   const [wanted, setWanted] = useState(0);
   const hits = useHits(query.trim());

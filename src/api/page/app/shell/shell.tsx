@@ -20,12 +20,19 @@ import { Later } from './later.tsx';
 import { LoginDialog } from './login-dialog.tsx';
 import { switchTheme } from './theme.ts';
 
-const loadSearch = () => import('./search.tsx');
+/** By then the first view is drawn. */
+const SEARCH_AFTER_MS = 1_000;
+
+const loadSearch = async () => ({ View: (await import('./search.tsx')).SearchBox });
 const Nothing = () => null;
 
 export function Shell() {
   // This watch keeps the stream open in every view, so that a lost agent is noticed.
   useDatacenters();
+  useEffect(() => {
+    // Letters that are typed while the search box loads would be lost. A failure shows when it opens.
+    setTimeout(() => loadSearch().catch(() => undefined), SEARCH_AFTER_MS);
+  }, []);
   return (
     <div class="shell">
       <Sidebar />

@@ -110,7 +110,7 @@ export function waysOf({ Datacenters: all }: Federation): readonly Way[] {
   return all.flatMap((from) => all.filter((to) => to !== from).map((to) => wayOf(from, to)));
 }
 
-export function stationOf({ ID, Hop, Datacenter }: Fault, from: string): Station {
+function stationOf({ ID, Hop, Datacenter }: Fault, from: string): Station {
   const isLocal = Datacenter === from;
   if (ID.startsWith('gateway.') || Hop === 'gateway' || ID === 'tcp.refused') {
     return isLocal ? 'exit' : 'entry';

@@ -23,7 +23,7 @@ export interface MadeStep extends Step {
 export const OPERATIONS_MAX = 128;
 const BODY_BYTES_MAX = 524_288;
 
-export function isSameContent(a: Content | null, b: Content | null): boolean {
+function isSameContent(a: Content | null, b: Content | null): boolean {
   return a?.value === b?.value && a?.flags === b?.flags;
 }
 
