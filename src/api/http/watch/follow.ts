@@ -21,6 +21,7 @@ const RETRY_MS = [500, 4_000] as const;
 /** The pause after a change: this, or a multiple of the time that its line took. */
 const PAUSE_MS_MIN = 50;
 const PAUSE_PER_WORK = 4;
+const PAUSE_MS_MAX = 5_000;
 /** A search may read a million keys for a short answer. */
 const SEARCH_PAUSE_MS = 1_000;
 const SEARCH = /^\/v1\/kv-search\?.*\bcontains=[^&]/;
@@ -62,7 +63,7 @@ export async function follow(
     // Some routes have an index and do not block.
     const hasBlocked = next > 0 && (next !== index || answeredAt - askedAt >= route.waitMs / 2);
     const pauseMs = isRead
-      ? Math.max(hasBlocked ? restMs : pollMs, workMs * PAUSE_PER_WORK)
+      ? Math.max(hasBlocked ? restMs : pollMs, Math.min(workMs * PAUSE_PER_WORK, PAUSE_MS_MAX))
       : Math.max(doubledPauseMs(failures, ...RETRY_MS), pollMs - POLL_MS);
     // A lower index means that the store was restored.
     index = next < index ? 0 : next;

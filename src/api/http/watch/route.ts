@@ -39,9 +39,9 @@ const watchInput = input.object(
   { ID: input.str, Path: input.str, Index: input.uint },
   { name: 'Watch', unknown: 'refuse' },
 );
-const requestInput: input.JsonInput<WatchRequest> = input.into(
-  input.object({ Watches: input.list(watchInput) }, { name: 'WatchRequest', unknown: 'refuse' }),
-  ({ Watches }) => ({ Watches: Watches ?? [] }),
+const requestInput = input.object(
+  { Watches: input.list(watchInput) },
+  { name: 'WatchRequest', unknown: 'refuse' },
 );
 
 export function watchRoute(all: AllRoutes): Route<HttpContext> {
@@ -51,7 +51,9 @@ export function watchRoute(all: AllRoutes): Route<HttpContext> {
     methods: ['POST'],
     writes: 'nothing',
     async handler(http, context): Promise<HttpAnswer> {
-      const watches = checked(await prefixedBody(http, requestInput));
+      const { Watches } = await prefixedBody(http, requestInput);
+      if (Watches === null) throw prefixedBadRequest('the body needs a list of "Watches"');
+      const watches = checked({ Watches });
       budgetOf(context).requireRoom(http.remoteAddress, watches.length);
       const outbox = new Outbox();
       const chunks = stream({ http, context, outbox, watches, read: readsOf(http, context) });
