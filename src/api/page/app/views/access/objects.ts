@@ -161,9 +161,9 @@ export function settingsText(kind: AclKind, settings: Settings): string {
 /** The body of the write. Throws an Error if the settings of an auth method are not JSON. */
 export function bodyOf(stored: AclObject | null, { Config, ...settings }: Settings): object {
   const given = Object.entries(settings).map(([field, value]) => [field, value || undefined]);
-  // The server refuses an update that changes these two.
-  const { AuthMethod, ExpirationTime } = stored ?? {};
-  const body = { AuthMethod, ExpirationTime, ...Object.fromEntries(given) };
+  // An update must repeat the first two; a token from before Consul 1.4 would lose its rules.
+  const { AuthMethod, ExpirationTime, Rules } = stored ?? {};
+  const body = { AuthMethod, ExpirationTime, Rules, ...Object.fromEntries(given) };
   try {
     return Config === undefined ? body : { ...body, Config: JSON.parse(Config) };
   } catch (cause) {

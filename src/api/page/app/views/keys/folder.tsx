@@ -44,6 +44,8 @@ export function Folder({ path }: { readonly path: string }) {
   const query = { prefix: path, contains, separator: contains ? '' : '/', limit: PAGE_KEYS, after };
   const parts = useEverywhere<KeyPage>(withQuery('/v1/kv-search', query), dc);
   const { rows, next } = useMemo(() => mergedPages(parts), [parts]);
+  // Consul's page makes a folder as an empty key with the folder's name.
+  const inside = rows.filter(({ key }) => key !== path);
   const [transfer, setTransfer] = useState<Transfer>();
   const others = useDatacenters().filter((name) => name !== here());
   function here(): string {
@@ -65,8 +67,8 @@ export function Folder({ path }: { readonly path: string }) {
       {...headOf(path, dc)}
       layout="list"
       note={
-        rows.length > 0 &&
-        `${counted(rows.length, 'entry', 'entries')}${next === null ? '' : ' and more'}`
+        inside.length > 0 &&
+        `${counted(inside.length, 'entry', 'entries')}${next === null ? '' : ' and more'}`
       }
       actions={
         <>
@@ -105,7 +107,7 @@ export function Folder({ path }: { readonly path: string }) {
       <Gaps parts={parts} />
       {isWaiting(parts) && <Loading />}
       {hasAnswer(parts) && (
-        <Rows key={`${after} ${contains}`} {...{ path, rows, parts, contains }} />
+        <Rows key={`${after} ${contains}`} rows={inside} {...{ path, parts, contains }} />
       )}
       {(next !== null || after !== '') && (
         <div class="list-foot">
@@ -160,7 +162,7 @@ function Rows({ path, rows, parts, contains }: RowsProps) {
   return (
     <Table
       label="Keys"
-      rows={rows.filter(({ key }) => key !== path)}
+      rows={rows}
       columns={columns}
       rowKey={({ key }) => key}
       href={({ key, datacenters }) => keyHref(key, { dc: isFolder(key) ? dc : datacenters[0] })}

@@ -20,7 +20,7 @@ import { Empty, Failure, Gaps, Loading, Notice } from '../../parts/states.tsx';
 import { go, href, parameter } from '../../shell/address.ts';
 import { announce, contentText, proposeSteps, undoable } from './changes.tsx';
 import { stepsCommand } from './commands.ts';
-import { type Content, fitsInPath, isFlags, type Pair } from './pairs.ts';
+import { type Content, fitsInPath, isFlags, type Pair, requireReadable } from './pairs.ts';
 import { headOf, keyHref } from './places.ts';
 import { deleting, type MadeStep, type Step } from './plan.ts';
 import { isFolder, keyRoute, makeSteps, readKey, StaleError } from './store.ts';
@@ -73,9 +73,7 @@ async function check({ base, draft }: Write<Draft>): Promise<void> {
   if (!isFlags(draft.flags)) throw new Error('Flags are a whole number from 0 to 2⁶⁴ − 1.');
   if (base.content !== null) return;
   if (isFolder(draft.key)) throw new Error('The key needs a name after its folder.');
-  if (!fitsInPath(draft.key)) {
-    throw new Error('Clients cannot read a key with an empty part, "..", or hidden characters.');
-  }
+  requireReadable(draft.key);
 }
 
 function merge(base: Draft, mine: Draft, theirs: Draft): Draft | null {

@@ -59,6 +59,12 @@ export function fitsInPath(key: string): boolean {
   return !/^\/|\/\/|(^|\/)\.\.?(\/|$)|[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/u.test(key);
 }
 
+/** Throws an Error for a name that the page should not give to new keys. */
+export function requireReadable(path: string): void {
+  if (fitsInPath(path)) return;
+  throw new Error('Clients cannot read a key with an empty part, "..", or hidden characters.');
+}
+
 export function isFlags(text: string): boolean {
   return /^(0|[1-9]\d{0,19})$/.test(text) && BigInt(text) < 2n ** 64n;
 }

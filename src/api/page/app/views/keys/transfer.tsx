@@ -11,7 +11,13 @@ import { Command } from '../../parts/marks.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { go } from '../../shell/address.ts';
 import { proposeSteps } from './changes.tsx';
-import { type Entry, exportText, FOLDER_KEYS_MAX, importedEntries } from './pairs.ts';
+import {
+  type Entry,
+  exportText,
+  FOLDER_KEYS_MAX,
+  importedEntries,
+  requireReadable,
+} from './pairs.ts';
 import { keyHref, parentOf } from './places.ts';
 import { copying, deleting, moving, type Place, renamed, writing } from './plan.ts';
 import { isFolder, readKeys, readPairs } from './store.ts';
@@ -52,6 +58,7 @@ async function prepareCopy(wish: Wish, verb: 'Copy' | 'Move'): Promise<Next> {
   const { dc, path, toDc } = wish;
   const toPath = destinationOf(wish);
   if (dc === toDc && path === toPath) throw new Error('Choose another path or datacenter.');
+  if (toPath !== path) requireReadable(toPath);
   const from = await source(wish);
   const pairs = await readKeys(toDc, keysOf(renamed(from, { path: toPath })));
   const steps = (verb === 'Copy' ? copying : moving)(from, {
@@ -73,6 +80,7 @@ async function prepareCopy(wish: Wish, verb: 'Copy' | 'Move'): Promise<Next> {
 
 async function prepareImport({ dc, toPath: prefix, file }: Wish): Promise<Next> {
   if (file === undefined) throw new Error('Choose a file first.');
+  requireReadable(prefix);
   const entries = importedEntries(file.bytes).map((one) => ({ ...one, key: prefix + one.key }));
   if (entries.length > FOLDER_KEYS_MAX) {
     throw new Error(
