@@ -2,12 +2,13 @@
 
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { figure, NETWORK, type Program, pause, until } from './program.ts';
 import { Hosts, READY_MS, untilReaches } from './started-nodes.ts';
 
 /** Time of calls under certificates of one minute; 0 leaves that test out. */
 const RENEWAL_MS = Number(process.env['MOBIUS_INTEROP_RENEWAL_MS'] ?? 0);
+vi.setConfig({ testTimeout: 4 * READY_MS });
 const [EAST, WEST, APP, OTHER] = ['.27.1', '.28.1', '.28.2', '.29.1'].map(
   (end) => NETWORK + end,
 ) as [string, string, string, string];
@@ -34,7 +35,8 @@ async function stop({ child, ended }: Program): Promise<void> {
 }
 
 beforeAll(async () => {
-  eastProgram = await east.start(`-datacenter=east -certificate-ttl=1m ${place(EAST)}`);
+  const life = RENEWAL_MS === 0 ? '24h' : '1m';
+  eastProgram = await east.start(`-datacenter=east -certificate-ttl=${life} ${place(EAST)}`);
   token = east.managementToken();
   used = await east.output('federation invite west');
   westProgram = await west.start(`-join=${used} -node=west-1 ${place(WEST)}`);

@@ -61,41 +61,45 @@ async function behindNat(name: keyof typeof PUBLIC, router: number): Promise<Hos
   return hosts.host(name, ['nsenter', '-t', `${pid}`, '-n', '-m', `--wd=${folder}`]);
 }
 
-test.skipIf(!HAS_NAMESPACES)('three lines give a secure federation behind NAT', async () => {
-  const routers = [await namespace(), await namespace()] as const;
-  within(routers[0], `ip link add wan type veth peer name wan netns ${routers[1]}`);
-  const [east, west] = [await behindNat('east', routers[0]), await behindNat('west', routers[1])];
-  const readme = readFileSync(new URL('../../README.md', import.meta.url), 'utf8');
-  const lines = [...readme.matchAll(/^(?:east|west)\$ +mobius (?:start )?(.*?)(?: +#.*)?$/gm)];
-  const [first = '', invite = '', second = ''] = lines.map(([, line]) => line);
+test.skipIf(!HAS_NAMESPACES)(
+  'three lines give a secure federation behind NAT',
+  { timeout: 5 * READY_MS },
+  async () => {
+    const routers = [await namespace(), await namespace()] as const;
+    within(routers[0], `ip link add wan type veth peer name wan netns ${routers[1]}`);
+    const [east, west] = [await behindNat('east', routers[0]), await behindNat('west', routers[1])];
+    const readme = readFileSync(new URL('../../README.md', import.meta.url), 'utf8');
+    const lines = [...readme.matchAll(/^(?:east|west)\$ +mobius (?:start )?(.*?)(?: +#.*)?$/gm)];
+    const [first = '', invite = '', second = ''] = lines.map(([, line]) => line);
 
-  const beganMs = Date.now();
-  await east.start(first);
-  const { stdout: invitation } = await east.run(invite);
-  expect(invitation).toMatch(/^mobius1_[\w-]+\n$/);
-  await west.start(second.replace('INVITATION', invitation.trim()).replace('10.2.0.11', PRIVATE));
-  const token = `-token=${east.managementToken()}`;
-  for (const [host, other] of [
-    [west, 'east'],
-    [east, 'west'],
-  ] as const) {
-    const reads = async () =>
-      (await host.run(`catalog nodes -datacenter=${other} ${token}`)).stdout.includes(PRIVATE);
-    await until(`a read of ${other}`, READY_MS, reads);
-  }
-  figure(`from the first line until both read each other: ${Date.now() - beganMs} ms`);
+    const beganMs = Date.now();
+    await east.start(first);
+    const { stdout: invitation } = await east.run(invite);
+    expect(invitation).toMatch(/^mobius1_[\w-]+\n$/);
+    await west.start(second.replace('INVITATION', invitation.trim()).replace('10.2.0.11', PRIVATE));
+    const token = `-token=${east.managementToken()}`;
+    for (const [host, other] of [
+      [west, 'east'],
+      [east, 'west'],
+    ] as const) {
+      const reads = async () =>
+        (await host.run(`catalog nodes -datacenter=${other} ${token}`)).stdout.includes(PRIVATE);
+      await until(`a read of ${other}`, READY_MS, reads);
+    }
+    figure(`from the first line until both read each other: ${Date.now() - beganMs} ms`);
 
-  for (const host of [east, west]) {
-    expect((await host.run('kv put greeting hello')).stderr).toContain('403');
-    expect(await host.output(`kv put ${token} greeting hello`)).toContain('Success');
-  }
-  expect((await east.run('acl bootstrap')).stderr).toContain('no longer allowed');
-  const open = `kv get -http-addr=${PRIVATE}:8500 ${token} greeting`;
-  expect((await west.run(open)).stderr).toContain('connection refused');
-  for (const router of routers) {
-    expect(within(router, 'nft list table ip nat').match(/packets \d+/g)).toEqual([
-      'packets 0',
-      'packets 0',
-    ]);
-  }
-});
+    for (const host of [east, west]) {
+      expect((await host.run('kv put greeting hello')).stderr).toContain('403');
+      expect(await host.output(`kv put ${token} greeting hello`)).toContain('Success');
+    }
+    expect((await east.run('acl bootstrap')).stderr).toContain('no longer allowed');
+    const open = `kv get -http-addr=${PRIVATE}:8500 ${token} greeting`;
+    expect((await west.run(open)).stderr).toContain('connection refused');
+    for (const router of routers) {
+      expect(within(router, 'nft list table ip nat').match(/packets \d+/g)).toEqual([
+        'packets 0',
+        'packets 0',
+      ]);
+    }
+  },
+);

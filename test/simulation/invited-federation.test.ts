@@ -11,21 +11,21 @@ import { seeds } from '../support/seeds.ts';
 
 const LIMIT = { timeout: 300_000 };
 
-describe.each(seeds([1]))('seed %i', (seed) => {
-  async function federation() {
-    const simulation = createSimulation({ seed });
-    const east = new InvitedHost(simulation, 'east-1', '10.1.0.11', 'gateway');
-    const west = new InvitedHost(simulation, 'west-1', '10.2.0.11', 'gateway');
-    const app = new InvitedHost(simulation, 'app', '10.2.0.20', 'none');
-    const token = await east.found('east', MINUTE_MS);
-    await west.join(await east.invite(token, 'name=west'));
-    await east.until(token, '/v1/catalog/nodes?dc=west');
-    await app.join(await east.invite(token, 'name=app&kind=client&dc=west'));
-    return { simulation, east, west, app, token };
-  }
+async function federation(seed: number) {
+  const simulation = createSimulation({ seed });
+  const east = new InvitedHost(simulation, 'east-1', '10.1.0.11', 'gateway');
+  const west = new InvitedHost(simulation, 'west-1', '10.2.0.11', 'gateway');
+  const app = new InvitedHost(simulation, 'app', '10.2.0.20', 'none');
+  const token = await east.found('east', MINUTE_MS);
+  await west.join(await east.invite(token, 'name=west'));
+  await east.until(token, '/v1/catalog/nodes?dc=west');
+  await app.join(await east.invite(token, 'name=app&kind=client&dc=west'));
+  return { simulation, east, west, app, token };
+}
 
+describe.each(seeds([1]))('seed %i', (seed) => {
   test('no call fails in ten minutes', LIMIT, async () => {
-    const { simulation, east, west, app, token } = await federation();
+    const { simulation, east, west, app, token } = await federation(seed);
     const failures: string[] = [];
     for (let round = 0; round < 20; round += 1) {
       simulation.network.reset('west-1', ['east-1', 'app']);
@@ -48,12 +48,17 @@ describe.each(seeds([1]))('seed %i', (seed) => {
       expect(renewals.length).toBeLessThanOrEqual(18);
     }
   });
+});
 
+// Too long for `npm test`: only `npm run sim:agents` plays it.
+describe.each(seeds([]))('seed %i', (seed) => {
   test(
     'a datacenter grows and renews without the primary and its first server',
     LIMIT,
     async () => {
-      const { simulation, east, west, app, token } = await federation();
+      const { simulation, east, west, app, token } = await federation(seed);
+      // Time for west to copy the tokens.
+      await simulation.run(10 * SECOND_MS);
       east.crash();
       const added = [2, 3].map(
         (n) => new InvitedHost(simulation, `west-${n}`, `10.2.0.1${n}`, 'gateway'),

@@ -3,6 +3,7 @@
  * is written last, so a folder that has it is complete.
  */
 
+import { dirname } from 'node:path';
 import { z } from 'zod';
 import { textOf } from '../../base/errors/text.ts';
 import type { Issued } from '../../wire/tls/pki/certificate.ts';
@@ -76,7 +77,7 @@ export class NodeFolder {
   }
 
   async write(file: NodeFile, text: string): Promise<void> {
-    await this.#disk.makeDirectory(`${this.folder}/federation`);
+    await this.#create();
     await this.#disk.writeFileAtomic(this.path(file), Buffer.from(text), FILES[file][1]);
   }
 
@@ -89,6 +90,16 @@ export class NodeFolder {
   async keepAuthority({ certPem, keyPem }: Issued): Promise<void> {
     await this.write('authorityKey', keyPem);
     await this.write('authority', certPem);
+  }
+
+  /** Durably: a key that an invitation was bound to must survive a power failure. */
+  async #create(): Promise<void> {
+    const path = `${this.folder}/federation`;
+    if (await this.#disk.exists(path)) return;
+    await this.#disk.makeDirectory(path);
+    await this.#disk.syncDirectory(this.folder);
+    // The folder above may not be readable; the data folder is then not new.
+    await this.#disk.syncDirectory(dirname(this.folder)).catch(() => {});
   }
 
   /** Removes the keys of a join that has not been completed. */
