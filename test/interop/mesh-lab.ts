@@ -47,7 +47,12 @@ export class MeshLab {
   static async start({ consul, ...options }: MeshOptions): Promise<MeshLab> {
     const isConsul = (id: string) =>
       consul?.datacenters.some((dc) => id.startsWith(`dc${dc}-server`)) === true;
-    const ofConsul = { disable_update_check: true, ports: { grpc: 8502, grpc_tls: 8503 } };
+    const ofConsul = {
+      disable_update_check: true,
+      ports: { grpc: 8502, grpc_tls: 8503 },
+      // Only mobius has this key.
+      server_allowed_cidrs: undefined,
+    };
     const federation = await RunningFederation.start({
       ...options,
       config: ({ id }) => (isConsul(id) ? ofConsul : {}),
