@@ -22,7 +22,7 @@ export interface MeshClient {
   mayRead(service: string): Promise<boolean>;
 }
 
-/** A change of rights ends no blocking query, so these are short. */
+/** In Consul, a change of rights ends no blocking query, so these are short. */
 const WAIT_S = 60;
 /** The list is long, changes often, and only tells services from mistyped names. */
 const NAMES_PAUSE_MS = 5_000;

@@ -38,9 +38,15 @@ const leafAnswer = z.object({
 const rootsAnswer = z.object({ Roots: z.array(z.object({ RootCert: z.string() })) });
 const decisionAnswer = z.object({ Authorized: z.boolean(), Reason: z.string() });
 
+const TOO_MANY_REQUESTS = 429;
+
 /** A refused request needs a change by the operator; other failures end by themselves. */
 export function isRefusal(error: unknown): error is UnexpectedStatusError {
-  return error instanceof UnexpectedStatusError && error.status < 500;
+  return (
+    error instanceof UnexpectedStatusError &&
+    error.status < 500 &&
+    error.status !== TOO_MANY_REQUESTS
+  );
 }
 
 function outagesOf(log: Log, clock: Clock): Outages {

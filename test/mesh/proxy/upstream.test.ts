@@ -67,6 +67,8 @@ describe('a prepared query', () => {
     expect(await hosts()).toEqual(['10.0.0.1']);
     answers['query'] = new Error('connect ECONNREFUSED');
     expect(await hosts()).toEqual(['10.0.0.1']);
+    answers['query'] = new UnexpectedStatusError(429, 'too many connections');
+    expect(await hosts()).toEqual(['10.0.0.1']);
     answers['query'] = new UnexpectedStatusError(403, 'Permission denied');
     expect(await hosts()).toEqual([]);
     expect(upstream.problems).toEqual(['Unexpected response code: 403 (Permission denied)']);
