@@ -2,7 +2,7 @@
 // mount namespaces of their own, with a firewall and a hosts file that no other process sees.
 
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Explanation } from '../../src/model/federation-explain.ts';
@@ -12,6 +12,7 @@ import {
   type Answer,
   type Ask,
   Lab,
+  type Order,
   type Shape,
   SITES,
   type Site,
@@ -32,6 +33,9 @@ const ENVIRONMENT = { ...process.env, CHECKPOINT_DISABLE: '1', NO_COLOR: '1' };
 const GRPC_PORT = 8502;
 const ADMIN_PORT = 19_000;
 const EXPLAIN_MS_MAX = 10_000;
+const CONSUL_PINGS_MS_MAX = 200_000;
+/** The number of a site's client agent. */
+export const CLIENT = 9;
 
 export const HAS_NAMESPACES =
   spawnSync('unshare', ['-n', '-m', 'sh', '-c', 'nft list tables && ip link && nsenter -V'])
@@ -40,7 +44,7 @@ export const HAS_NAMESPACES =
 export interface Peers {
   /** The Envoy that runs as each gateway. */
   readonly envoy?: string;
-  /** The Consul that runs as the servers of a site. */
+  /** The Consul, or the earlier mobius, that runs as the servers of a site. */
   readonly consul?: { readonly path: string; readonly site: Site };
 }
 
@@ -108,12 +112,21 @@ export class ProcessLab extends Lab {
     return JSON.parse(body) as Explanation;
   }
 
-  /** Runs a command of mobius at the first server of a site. */
-  async command(site: Site, words: readonly string[], rest: readonly string[]) {
+  /** If Consul's periodic ping of a datacenter falls into a fault, it sends no call until the next. */
+  override healed(limitMs = this.#peers.consul && CONSUL_PINGS_MS_MAX): Promise<void> {
+    return super.healed(limitMs);
+  }
+
+  override async follow(order: Order, call: () => Promise<string>): Promise<string> {
+    return order.remedy === '' ? call() : this.#runQuoted(order);
+  }
+
+  /** Runs a command of mobius at an agent of a site. */
+  async command(site: Site, words: readonly string[], rest: readonly string[], agent = 1) {
     const { lines, ended } = this.#run([
       ...MOBIUS,
       ...words,
-      `-http-addr=${this.#socket(site, 1)}`,
+      `-http-addr=${this.#socket(site, agent)}`,
       ...rest,
     ]);
     return { code: (await ended).code, text: lines.join('\n') };
@@ -126,7 +139,7 @@ export class ProcessLab extends Lab {
   async startServer(site: Site, number: number): Promise<void> {
     this.writeFiles(site, number);
     const { consul } = this.#peers;
-    const program = consul?.site === site ? [consul.path] : MOBIUS;
+    const program = consul?.site === site && number !== CLIENT ? [consul.path] : MOBIUS;
     const file = this.#path(`${site}-${number}`, 'server.json');
     this.#programs.set(
       `${site}-${number}`,
@@ -186,6 +199,19 @@ export class ProcessLab extends Lab {
     return this.#peers.consul?.site === 'east' ? 'west' : 'east';
   }
 
+  protected override async renewCertificate(site: Site, number: number, remedy: string) {
+    const folder = mkdtempSync(this.#path('authority'));
+    const { certPem, keyPem } = this.authority('Example CA');
+    writeFileSync(join(folder, 'consul-agent-ca.pem'), certPem);
+    writeFileSync(join(folder, 'consul-agent-ca-key.pem'), keyPem);
+    const node = `${site}-${number}`;
+    // The remedy names one server, and all have the fault.
+    const forNode = remedy.replace(/-node \w+-\d/, `-node ${node}`);
+    await this.#runQuoted({ remedy: forNode, command: 'tls cert create', site }, folder);
+    copyFileSync(join(folder, `${site}-server-consul-0.pem`), this.#path(node, 'cert.pem'));
+    copyFileSync(join(folder, `${site}-server-consul-0-key.pem`), this.#path(node, 'key.pem'));
+  }
+
   protected async forget(site: Site, number: number, path: string): Promise<void> {
     rmSync(this.#path(`${site}-${number}`, 'data', path), { recursive: true, force: true });
   }
@@ -206,7 +232,9 @@ export class ProcessLab extends Lab {
       addresses: { http: this.#socket(site, number) },
       ports: { dns: -1, grpc: this.#peers.envoy === undefined ? -1 : GRPC_PORT },
     };
-    write('server.json', JSON.stringify({ ...config, ...files }));
+    const { bootstrap_expect, primary_gateways, connect, ...ofClient } = config;
+    const own = number === CLIENT ? { ...ofClient, server: false } : config;
+    write('server.json', JSON.stringify({ ...own, ...files }));
   }
 
   protected wallsChanged(): void {
@@ -243,6 +271,19 @@ export class ProcessLab extends Lab {
       throw new Error('unshare has made no network namespace');
     }
     this.#enter = ['nsenter', `--target=${pid}`, '--net', '--mount'];
+  }
+
+  async #runQuoted(order: Order, folder?: string): Promise<string> {
+    const { remedy, command, site, server = 1, token = TOKENS.management } = order;
+    const quoted = new RegExp(`"mobius (${command}[^"]*)"`).exec(remedy)?.[1];
+    if (quoted === undefined) throw new Error(`"mobius ${command}" is not in: ${remedy}`);
+    const words = quoted.split(' ').map((word) => order.values?.[word] ?? word);
+    const place = [`CONSUL_HTTP_ADDR=${this.#socket(site, server)}`, `CONSUL_HTTP_TOKEN=${token}`];
+    const env = ['env', ...(folder === undefined ? [] : ['-C', folder]), ...place];
+    const { lines, ended } = this.#run([...env, ...MOBIUS, ...words, ...(order.flags ?? [])]);
+    const { code } = await ended;
+    if (code !== 0) throw new Error(`"mobius ${quoted}" ended with ${code}: ${lines.join('\n')}`);
+    return lines.join('\n');
   }
 
   #run(words: readonly string[]): Program {

@@ -2,10 +2,10 @@
 // it, and doing what its remedy says must heal the federation.
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { TOKENS } from '../support/faults/lab.ts';
-import { playRow, ROWS, type Row } from '../support/faults/table.ts';
-import { HAS_NAMESPACES, type Peers, ProcessLab } from './fault-lab.ts';
-import { envoyPeer, newerConsulPeer, pathOr } from './peers/find.ts';
+import { type Site, TOKENS } from '../support/faults/lab.ts';
+import { MAINTENANCE, playRow, ROWS, type Row } from '../support/faults/table.ts';
+import { CLIENT, HAS_NAMESPACES, type Peers, ProcessLab } from './fault-lab.ts';
+import { earlierMobiusPeer, envoyPeer, newerConsulPeer, pathOr } from './peers/find.ts';
 import { figure, skipLoudly } from './program.ts';
 
 if (!HAS_NAMESPACES) {
@@ -13,6 +13,7 @@ if (!HAS_NAMESPACES) {
 }
 const envoy = pathOr('faults behind Envoys', envoyPeer());
 const consul = pathOr('faults toward a datacenter of Consul', newerConsulPeer());
+const earlier = pathOr('faults toward a datacenter of an earlier mobius', earlierMobiusPeer());
 
 /** Federations in namespaces of their own do not disturb each other, and mostly wait. */
 const TOGETHER = { concurrent: HAS_NAMESPACES };
@@ -48,10 +49,47 @@ function table(
           async () => {
             await playRow(lab, row);
           },
+          300_000,
         );
       }
     });
   });
+}
+
+const READER = `-token=${TOKENS.reader}`;
+
+/** Waits until `federation status` in a site ends with this code and prints this. */
+async function statusSays(lab: ProcessLab, site: Site, code: number, text: RegExp, agent = 1) {
+  let last = { code: null as number | null, text: '' };
+  const says = async (): Promise<boolean> => {
+    last = await lab.command(site, ['federation', 'status'], [READER], agent);
+    if (last.code === code && text.test(last.text)) return true;
+    await lab.pause(1_000);
+    return false;
+  };
+  await lab.until('the status', says, 60_000).catch(() => {});
+  expect(last).toEqual({ code, text: expect.stringMatching(text) });
+}
+
+/** Neither command may make a server log that it lacks a method. */
+function askingForeign(site: Site): (lab: ProcessLab) => void {
+  const ours = site === 'east' ? 'west' : 'east';
+  return (lab) => {
+    test('and status ask for no method that it lacks, also at its client agent', async () => {
+      await statusSays(lab, ours, 0, /^2 datacenters, all can be reached/);
+      await lab.startServer(site, CLIENT);
+      await statusSays(lab, site, 1, /All servers of that datacenter run Consul or an/, CLIENT);
+      const asked = await lab.command(
+        site,
+        ['federation', 'explain'],
+        [READER, 'east', 'west'],
+        CLIENT,
+      );
+      expect(asked).toEqual({ code: 1, text: expect.stringContaining('which cannot explain') });
+      await lab.stopServer(site, CLIENT);
+      expect(lab.linesOf(`${site}-1`).filter((line) => line.includes("can't find"))).toEqual([]);
+    });
+  };
 }
 
 const RESTARTING = ROWS.filter(({ changes }) =>
@@ -64,20 +102,19 @@ table(
   'faults of tokens, certificates and paths',
   [1, 1],
   {},
-  ROWS.filter((row) => !RESTARTING.includes(row)),
+  [...ROWS.filter((row) => !RESTARTING.includes(row)), MAINTENANCE],
   (lab) => {
     const explain = (...rest: readonly string[]) =>
       lab.command('east', ['federation', 'explain'], rest);
-    const reader = `-token=${TOKENS.reader}`;
 
     test('prints each hop, and exits with 0, 1 or 2', async () => {
-      const well = await explain(reader, 'east', 'west');
+      const well = await explain(READER, 'east', 'west');
       figure(`\n${well.text}`);
       expect(well.text).toMatch(
         /^east -> west\n.*\nwest -> east\n.*\neast and west reach each other\.$/s,
       );
       expect(well.code).toBe(0);
-      const unknown = await explain(reader, '-json', 'east', 'north');
+      const unknown = await explain(READER, '-json', 'east', 'north');
       expect(JSON.parse(unknown.text)).toMatchObject({
         id: 'datacenter.unknown',
         hops: expect.any(Array),
@@ -85,6 +122,28 @@ table(
       expect(unknown.code).toBe(2);
       const refused = await explain('east', 'west');
       expect(refused).toMatchObject({ code: 1, text: expect.stringContaining('operator:read') });
+    });
+
+    test('and status answer at a client agent', async () => {
+      await lab.startServer('west', CLIENT);
+      await statusSays(lab, 'west', 0, /^2 datacenters, all reach each other/, CLIENT);
+      const asked = await lab.command(
+        'west',
+        ['federation', 'explain'],
+        [READER, 'east', 'west'],
+        CLIENT,
+      );
+      expect(asked).toEqual({ code: 0, text: expect.stringMatching(/reach each other\.$/) });
+      await lab.must('west', '/v1/agent/leave', { method: 'PUT', server: CLIENT });
+    });
+
+    test('and status name a certificate that ends while its server runs', async () => {
+      await lab.reload('west', { certificate: 'ends soon' });
+      await statusSays(lab, 'east', 2, /^The .*certificate of west-1 .*expired at/);
+      const { id, remedy } = await lab.explain('west', 'west', 'east', TOKENS.reader);
+      expect(id).toBe('tls.expired');
+      await lab.reload('west', { certificate: 'valid' }, remedy);
+      await lab.healed();
     });
 
     test.skipIf(!HAS_NAMESPACES)(
@@ -99,7 +158,7 @@ table(
         const { code, text } = await lab.command(
           'west',
           ['federation', 'explain'],
-          [reader, 'east', 'west'],
+          [READER, 'east', 'west'],
         );
         figure(`\n${text}\n${logged()}`);
         expect(text).toMatch(
@@ -127,18 +186,41 @@ if (envoy !== null) {
     /gateway is killed/,
     /lacks operator/,
   );
-  table('Envoys as gateways', [1, 1], { envoy }, played.map(outside));
+  table('Envoys as gateways', [1, 1], { envoy }, played.map(outside), (lab) => {
+    test('and status show a killed Envoy, and its return', async () => {
+      await lab.killGateways('west');
+      await statusSays(lab, 'west', 2, /^The only gateway of west, .* is down/);
+      await lab.restartGateways('west');
+      await statusSays(lab, 'east', 0, /^2 datacenters, all reach each other/);
+    });
+  });
+}
+
+const [TWIN] = rows(/second group/) as [Row];
+const TOWARD_FOREIGN_PRIMARY = [
+  ...rows(/lacks operator/, /another gossip key/, /another CA/, /east drops/, /ACLs are off/),
+  ...rows(/of east lacks -expose/),
+  {
+    ...TWIN,
+    cause: /^Two groups of servers call themselves west: [\d.]+:8300 and twin-1/,
+    remedy: /^Give the new group another "datacenter"/,
+  },
+];
+
+if (earlier !== null) {
+  const peers = { consul: { path: earlier, site: 'east' } } as const;
+  table(
+    'a primary of an earlier mobius',
+    [1, 1],
+    peers,
+    TOWARD_FOREIGN_PRIMARY,
+    askingForeign('east'),
+  );
 }
 
 if (consul !== null) {
-  const primary = rows(
-    /lacks operator/,
-    /another gossip key/,
-    /another CA/,
-    /east drops/,
-    /ACLs are off/,
-  );
-  table('a primary of Consul', [1, 1], { consul: { path: consul, site: 'east' } }, primary);
+  const peers = { consul: { path: consul, site: 'east' } } as const;
+  table('a primary of Consul', [1, 1], peers, TOWARD_FOREIGN_PRIMARY, askingForeign('east'));
   const [closed] = rows(/east drops/) as [Row];
   const wayBack: Row = {
     ...closed,
@@ -150,10 +232,13 @@ if (consul !== null) {
     remedy: /^Allow TCP from west to [\d.]+:8443/,
   };
   const secondary = rows(/is expired/, /west refuses/, /large packets/);
-  table('a secondary of Consul', [1, 1], { consul: { path: consul, site: 'west' } }, [
-    ...secondary,
-    wayBack,
-  ]);
+  table(
+    'a secondary of Consul',
+    [1, 1],
+    { consul: { path: consul, site: 'west' } },
+    [...secondary, wayBack],
+    askingForeign('west'),
+  );
 }
 
 table(

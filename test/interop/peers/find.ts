@@ -148,6 +148,12 @@ export function todaysConsulPeer(): Peer {
   return consulIn('CONSUL_BIN_TODAY');
 }
 
+/** A build of an earlier release: the path of its program is in `MOBIUS_BIN_EARLIER`. */
+export function earlierMobiusPeer(): Peer {
+  const path = process.env['MOBIUS_BIN_EARLIER'];
+  return path === undefined ? { missing: 'no program in MOBIUS_BIN_EARLIER' } : { path };
+}
+
 function consulIn(variable: string): Peer {
   const path = process.env[variable];
   if (path === undefined) return { missing: `no consul in ${variable}` };
