@@ -85,7 +85,6 @@ it.each([
   ['dc1/kv/a/', 'keys/a/'],
   ['dc1/kv/a/b/edit', 'keys/a/b'],
   ['dc1/kv/edit/edit', 'keys/edit'],
-  ['dc1/kv/a/create', 'keys/a/'],
   ['dc1/intentions', 'intentions'],
   ['dc1/acls/tokens/ID', 'access/tokens/ID'],
   ['dc1/peers', undefined],
@@ -93,4 +92,11 @@ it.each([
   const found = fromConsul(theirs.split('/'));
   expect(found?.segments.join('/')).toBe(ours);
   if (found !== undefined) expect(found.query).toEqual({ dc: 'dc1' });
+});
+
+it("Consul's address for a new key opens the form in its folder", () => {
+  expect(fromConsul(['dc1', 'kv', 'a', 'create'])).toEqual({
+    segments: ['keys', 'a', ''],
+    query: { dc: 'dc1', new: '1' },
+  });
 });
