@@ -76,7 +76,7 @@ export function obstacle(host: Host, kind: InvitationKind, name: string): string
   }
   const primary = primaryOf(host);
   if (primary !== deps.datacenter) {
-    return `${deps.datacenter} is no longer the primary datacenter: get a new invitation from ${primary}`;
+    return `${deps.datacenter} is not the primary datacenter: get an invitation from ${primary}, after a running move has ended`;
   }
   const isKnown =
     deps.datacenters().includes(name) || federationState(deps.store.view(), name).result !== null;
