@@ -101,9 +101,15 @@ it.each([
   expect(stderr).toMatch(text);
 });
 
-it('rejects deletion by index, a flag of later clients, instead of ignoring it', async () => {
+it('deletes by index only an entry that has it', async () => {
   await run(['config', 'write', 'def.hcl']);
   const url = `${server.target.baseUrl}/v1/config/service-defaults/web`;
-  expect((await fetch(`${url}?cas=1`, { method: 'DELETE' })).status).toBe(400);
+  const { ModifyIndex } = JSON.parse(await (await fetch(url)).text());
+  const remove = (...flags: readonly string[]) =>
+    run(['config', 'delete', '-kind=service-defaults', '-name=web', ...flags]);
+  expect((await remove('-cas')).stderr).toContain('Must specify a -modify-index');
+  expect((await remove('-cas', '-modify-index=1')).stderr).toContain('not deleted');
   expect((await fetch(url)).status).toBe(200);
+  expect((await remove('-cas', `-modify-index=${ModifyIndex}`)).exit).toBe(0);
+  expect((await fetch(url)).status).toBe(404);
 });
