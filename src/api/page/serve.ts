@@ -9,11 +9,11 @@ import { redirect } from '../http/serve.ts';
 import type { PageFiles } from './files.ts';
 import type { PageSettings } from './settings.ts';
 
-/** No script or style may be inline, and no script may assign markup. */
+/** Chromium sets inline styles when typing replaces coloured text. No script may be inline. */
 const CONTENT_POLICY = [
   "default-src 'none'",
   "script-src 'self'",
-  "style-src 'self'",
+  "style-src 'self' 'unsafe-inline'",
   "img-src 'self' data:",
   "connect-src 'self'",
   "base-uri 'self'",

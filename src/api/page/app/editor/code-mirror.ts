@@ -1,8 +1,8 @@
 /**
  * The text editor; a file of its own in the build, which the first edit loads.
  *
- * It lives in a shadow root. There CodeMirror adopts its styles as a constructed sheet, which the
- * content policy allows; in the document it would add a `<style>` element, which the policy refuses.
+ * It lives in a shadow root, where CodeMirror adopts its styles as a constructed sheet and adds no
+ * `<style>` element to the document.
  */
 
 import { defaultKeymap, history, historyKeymap } from '@codemirror/commands';
