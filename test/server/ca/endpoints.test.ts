@@ -7,6 +7,7 @@ import { insecureEndpoints } from '../../../src/server/endpoints/auto-encrypt.ts
 import { connectCaEndpoints } from '../../../src/server/endpoints/connect-ca.ts';
 import type { EndpointDeps } from '../../../src/server/endpoints/deps.ts';
 import { intentionEndpoints } from '../../../src/server/endpoints/intention.ts';
+import { StoreHarness } from '../../support/store-harness.ts';
 
 async function answerOf(
   connect: EndpointDeps['connect'],
@@ -14,7 +15,8 @@ async function answerOf(
   request: unknown,
 ): Promise<string> {
   // Requests are rejected before any other part of the server is used.
-  const deps = { acls: null, connect, autoEncrypt: null } as EndpointDeps;
+  const store: EndpointDeps['store'] = new StoreHarness().store;
+  const deps = { acls: null, connect, autoEncrypt: null, store } as EndpointDeps;
   const served = [
     ...connectCaEndpoints(deps),
     ...intentionEndpoints(deps),

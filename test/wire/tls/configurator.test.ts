@@ -34,7 +34,9 @@ describe('TLS rules', () => {
     );
     expect(configurator({ verifyIncomingRpc: true }).refusesPlaintext()).toBe(true);
     expect(configurator().incomingAlpn(1)?.clientCertificate).toBe('require');
-    expect(configurator().incomingAlpn(1)?.alpn?.[0]).toBe('consul/rpc-single');
+    // Only mobius offers the first, so that Consul's clients get the second.
+    const preferred = ['mobius/rpc-single', 'consul/rpc-single'];
+    expect(configurator().incomingAlpn(1)?.alpn?.slice(0, 2)).toEqual(preferred);
     expect(configurator({}, { ...MATERIAL, caPem: [] }).incomingAlpn(1)).toBeUndefined();
   });
 
