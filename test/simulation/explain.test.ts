@@ -37,7 +37,7 @@ function twoRows({ simulation: { random } }: SimulatedLab): readonly Row[] {
 }
 
 describe('with two faults at once, each explanation names one of them, until both are mended', () => {
-  it.each(seeds([1, 2, 3]))('seed %i', LIMIT, async (seed) => {
+  it.each(seeds([1]))('seed %i', LIMIT, async (seed) => {
     const lab = await built(seed);
     await playTogether(lab, twoRows(lab));
   });

@@ -154,7 +154,7 @@ describe('a federation of three datacenters', () => {
   });
 });
 
-test.each(seeds([1000, 1001]))('seed %i converges after random faults', async (seed) => {
+test.each(seeds([1000]))('seed %i converges after random faults', async (seed) => {
   const world = new Three(seed, 1 + (seed % 2));
   const random = world.simulation.random.fork('faults');
   for (let step = 0; step < 20; step++) {

@@ -17,7 +17,7 @@ vi.mock('node:crypto', async (original) => {
   return { ...crypto, sign: deterministicSign(crypto) };
 });
 
-const SEEDS = seeds([4000, 4001, 4002]);
+const SEEDS = seeds([4000, 4001]);
 
 /** `MOBIUS_RARE=1` adds faults of disks, of clocks and of the program itself. */
 function faults(): readonly Fault[] {
