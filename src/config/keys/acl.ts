@@ -34,7 +34,10 @@ export const ACL_KEYS: KeyTable = {
   'acl.disabled_ttl': duration('2m', lacks(FIXED, '2m', '120s')),
   'acl.enable_token_replication': bool(
     'false',
-    atStart('src/federation/charter/role.ts', 'a secondary datacenter copies global tokens, and may have local ones'),
+    atStart(
+      'src/federation/charter/role.ts',
+      'a secondary datacenter copies global tokens, and may have local ones',
+    ),
   ),
   'acl.enable_token_persistence': bool(
     'false',
