@@ -6,6 +6,9 @@
  * accepted or refused. Clusters and endpoints are sent before the listeners that use them, and a
  * cluster is removed after the listeners that used it. Resources that Envoy has refused are sent
  * again when resources of that type have changed, not before.
+ *
+ * An Envoy asks for listeners once its clusters are ready. It never does if a cluster that is not
+ * ready is replaced by one that finds its endpoints in another way, so such a change waits.
  */
 
 import type { EncodedResource, ResourceSet, ResourcesOfType } from '../../src/mesh/xds/encoded.ts';
@@ -48,6 +51,8 @@ export interface ExchangeState {
   readonly types: ReadonlyMap<string, TypeState>;
   /** Responses sent so far; numbers the next one. */
   readonly sent: number;
+  /** The resources at the last response about clusters, until Envoy asks for listeners. */
+  readonly starting: ResourceSet | null;
 }
 
 export interface Step {
@@ -88,7 +93,7 @@ const FOLLOWED_BY: ReadonlyMap<string, string> = new Map([
 ]);
 
 export function startExchange(form: ExchangeForm): ExchangeState {
-  return { form, types: new Map(), sent: 0 };
+  return { form, types: new Map(), sent: 0, starting: null };
 }
 
 /** Updates the state with a request; `respond` then returns the responses. */
@@ -103,7 +108,8 @@ export function takeRequest(
   if (outdated && state.form === 'whole state') return state;
   const settled = outdated || request.nonce === '' ? before : settle(before, request, resources);
   const next = settled === undefined ? first(request) : subscribed(settled, request, state.form);
-  return { ...state, types: new Map(state.types).set(request.type, next) };
+  const starting = request.type === LISTENER_TYPE ? null : state.starting;
+  return { ...state, starting, types: new Map(state.types).set(request.type, next) };
 }
 
 function first({ names, known }: ProxyRequest): TypeState {
@@ -167,10 +173,11 @@ function subscribed(state: TypeState, request: ProxyRequest, form: ExchangeForm)
 }
 
 /** Returns the responses to send now. */
-export function respond(state: ExchangeState, resources: ResourceSet): Step {
+export function respond(state: ExchangeState, current: ResourceSet): Step {
+  const resources = state.starting === null ? current : safeAtStart(state.starting, current);
   const types = new Map(state.types);
   const responses: ProxyResponse[] = [];
-  let { sent } = state;
+  let { sent, starting } = state;
   for (const { type, part, needs } of ORDER) {
     const known = types.get(type);
     const waits = needs.some((needed) => types.get(needed)?.pending);
@@ -184,6 +191,7 @@ export function respond(state: ExchangeState, resources: ResourceSet): Step {
     sent += 1;
     const nonce = sent.toString(16).padStart(8, '0');
     responses.push({ type, nonce, ...next });
+    if (type === CLUSTER_TYPE && !types.has(LISTENER_TYPE)) starting = resources;
     types.set(type, {
       ...known,
       nonce,
@@ -202,7 +210,16 @@ export function respond(state: ExchangeState, resources: ResourceSet): Step {
       types.set(follower, { ...following, due: union(following.due, again) });
     }
   }
-  return { state: responses.length === 0 ? state : { ...state, types, sent }, responses };
+  return { state: responses.length === 0 ? state : { ...state, types, sent, starting }, responses };
+}
+
+/** The resources that Envoy has begun with, as long as the current ones would stop its start. */
+function safeAtStart(begun: ResourceSet, current: ResourceSet): ResourceSet {
+  const clusters = current.get(CLUSTER_TYPE) ?? NONE;
+  for (const { name, discovery } of begun.get(CLUSTER_TYPE)?.values() ?? []) {
+    if (clusters.has(name) && clusters.get(name)?.discovery !== discovery) return begun;
+  }
+  return current;
 }
 
 type Content = Pick<ProxyResponse, 'resources' | 'removed'>;

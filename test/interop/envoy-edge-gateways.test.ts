@@ -201,11 +201,6 @@ describe.skipIf(envoy === null)(
       startGateway(2, 'terminating', TERMINATING);
       const binds = [`-bind-address=lan=${MESH}:8443`, `-bind-address=wan=127.0.0.1:${NAMED_PORT}`];
       startGateway(2, 'mesh', MESH, `-wan-address=localhost:${NAMED_PORT}`, ...binds);
-      // An Envoy may not finish its start if a cluster with host names changes meanwhile.
-      for (const name of ['terminating-gateway', 'mesh-gateway']) {
-        const path = `health/service/${name}?dc=dc2&passing`;
-        await until(name, WAITING.timeout, async () => (await read(1, path)).includes('"passing"'));
-      }
       startGateway(1, 'ingress', INGRESS);
     }, 300_000);
 

@@ -18,6 +18,8 @@ export interface EncodedResource {
   readonly bytes: Uint8Array;
   /** It does not replace another version that the proxy has. */
   readonly isPlaceholder?: boolean;
+  /** How a cluster finds its endpoints, such as `EDS` or `STRICT_DNS`. */
+  readonly discovery?: string;
 }
 
 /** Resources of one type by name. The same map means the same content. */
@@ -36,7 +38,13 @@ function encode(type: string, name: string, resource: object): EncodedResource {
     const bytes = encodeResource(type, resource);
     const digest = createHash('sha256').update(bytes).digest();
     const version = digest.toString('hex', 0, VERSION_BYTES);
-    return { name, version, bytes, ...('isPlaceholder' in resource && { isPlaceholder: true }) };
+    return {
+      name,
+      version,
+      bytes,
+      ...('isPlaceholder' in resource && { isPlaceholder: true }),
+      ...('type' in resource && { discovery: String(resource.type) }),
+    };
   });
 }
 

@@ -108,6 +108,17 @@ describe('an Envoy that connects', () => {
     expect(stream.accept(LISTENER_TYPE)).toEqual([]);
   });
 
+  it('gets a cluster with another kind of discovery only once it has asked for listeners', () => {
+    const stream = new Stream(setOf({ clusters: ['a1'], endpoints: ['a1'] }));
+    const byDns = { name: 'a', version: '2', bytes: NO_BYTES, discovery: 'STRICT_DNS' };
+    stream.request(CLUSTER_TYPE);
+    expect(stream.change(new Map([[CLUSTER_TYPE, new Map([['a', byDns]])]]))).toEqual([]);
+    expect(stream.accept(CLUSTER_TYPE)).toEqual([]);
+    expect(stream.request(ENDPOINT_TYPE, { names: ['a'] })).toEqual(['endpoints a1']);
+    expect(stream.accept(ENDPOINT_TYPE)).toEqual([]);
+    expect(stream.request(LISTENER_TYPE)).toEqual(['clusters a2']);
+  });
+
   it('receives an answer about clusters even if there are none, since it waits for that', () => {
     const stream = new Stream(setOf({}));
     expect(stream.request(CLUSTER_TYPE)).toEqual(['clusters']);

@@ -48,7 +48,7 @@ function serviceEndpoints(
         ];
       // Envoy keeps the endpoints that it has. If it has none, a cluster with failover must not
       // wait for a datacenter that does not answer. Nor must one whose gateways may turn out to have
-      // host names: an Envoy never finishes its start if a waiting cluster becomes one of DNS.
+      // host names: it becomes a cluster of DNS only after the start of the Envoy.
       return members.length === 1 && isDirect
         ? []
         : [{ ...assignment(name, []), isPlaceholder: true }];
