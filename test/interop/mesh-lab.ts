@@ -52,6 +52,8 @@ export class MeshLab {
       ports: { grpc: 8502, grpc_tls: 8503 },
       // Only mobius has this key.
       server_allowed_cidrs: undefined,
+      // Consul applies it to the addresses of members, also of those behind gateways.
+      serf_wan_allowed_cidrs: undefined,
     };
     const federation = await RunningFederation.start({
       ...options,

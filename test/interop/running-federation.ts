@@ -234,7 +234,8 @@ export class RunningFederation {
       missing = await this.missing();
       return missing.length === 0;
     }).catch((error: Error) => {
-      throw new Error([error.message, ...missing, ...this.fallen()].join('\n'));
+      const logs = this.ids.flatMap((id) => [id, ...this.lines(id).slice(-6)]);
+      throw new Error([error.message, ...missing, ...this.fallen(), ...logs].join('\n'));
     });
   }
 
