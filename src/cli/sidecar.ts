@@ -19,7 +19,10 @@ export function sidecarOf(id: string, services: readonly SidecarCandidate[]): st
       Kind === 'connect-proxy' && proxy?.DestinationServiceID?.toLowerCase() === wanted,
   );
   const [one] = found;
-  if (one === undefined) throw refusal(`No sidecar proxy registered for ${id}`);
+  if (one === undefined) {
+    const hint = '\n    The agent lists no service at all. With ACLs, give a token that may read it.';
+    throw refusal(`No sidecar proxy registered for ${id}${services.length === 0 ? hint : ''}`);
+  }
   if (found.length === 1) return one.ID;
   throw refusal(
     `More than one sidecar proxy registered for ${id}.\n` +

@@ -12,6 +12,7 @@ it('finds the sidecar of a service whatever the case of its ID', () => {
   expect(sidecarOf('web', services)).toBe('Web-sidecar-proxy');
   expect(sidecarOf('Web', services)).toBe('Web-sidecar-proxy');
   expect(() => sidecarOf('db', services)).toThrow('No sidecar proxy registered for db');
+  expect(() => sidecarOf('db', [])).toThrow('With ACLs, give a token');
 });
 
 it('refuses to choose between several sidecars', () => {
