@@ -40,3 +40,16 @@ it.each([
   const ids = ways.map((way) => way && usableHops(way).map(({ Service }) => Service.ID));
   expect(ids.map((list) => list?.join(' '))).toEqual(usable);
 });
+
+it.each([
+  [false, 'healthy'],
+  [true, 'none'],
+])('behind a gateway, a warning with OnlyPassing %s leaves %s usable', (OnlyPassing, usable) => {
+  const warned = instances('a').map((one) => ({ ...one, Checks: [{ Status: 'warning' }] }));
+  const known = {
+    instances: new Map([[far.ID, warned]]),
+    gateways: new Map([['dc2', instances('g')]]),
+  };
+  const target = { ...far, Subset: { Filter: '', OnlyPassing } };
+  expect(waysTo([target], known, 'dc1')).toMatchObject([{ usable }]);
+});

@@ -71,6 +71,15 @@ it('finds services, subsets and default subsets, also with dots and capitals', a
   expect(routes.find('server.dc1.consul')).toBeUndefined();
 });
 
+it('follows a resolver that gets another default subset', async () => {
+  const catalog = { 'api one': [instance(1)], 'api two': [instance(2)] };
+  const { ports, routes } = started(catalog, { resolvers: new Map([['api', RESOLVER]]) });
+  expect(await ports('api')).toEqual([1]);
+  const resolvers = new Map([['api', { ...RESOLVER, defaultSubset: 'v2' }]]);
+  routes.update({ ...snapshot({}), datacenter: 'dc1', trustDomain: 'td.consul', resolvers });
+  expect(await ports('api')).toEqual([2]);
+});
+
 it('says why a name has no route', async () => {
   const { ports } = started({ sick: [instance(1, 'critical')], far: new Error('no leader') });
   expect(await ports('sick')).toBe('no instance of sick is healthy');

@@ -112,6 +112,17 @@ describe('a service', () => {
     expect(await hosts()).toEqual(['10.2.0.2']);
   });
 
+  it('splits connections by weight', async () => {
+    const weights = Object.entries({ dc1: 90, dc2: 0, dc3: 10 });
+    const Splits = weights.map(([NextNode, Weight]) => ({ NextNode, Weight }));
+    const resolvers = weights.map(([Target]) => [Target, { Resolver: { Target } }]);
+    const Nodes = { start: { Splits }, ...Object.fromEntries(resolvers) };
+    const Chain = { ...chainOver(['dc1', 'dc2', 'dc3']).Chain, Nodes };
+    const { upstream } = upstreamOf('api:81', { ...answersOver(), 'discovery-chain': { Chain } });
+    const chosen = await Promise.all([0, 0.89, 0.9, 0.99].map((at) => upstream.destinations(at)));
+    expect(chosen.map(([first]) => first?.serverName)).toEqual(['dc1', 'dc1', 'dc3', 'dc3']);
+  });
+
   it.each([{ Peer: 'east' }, { Partition: 'team' }])('in %j is not the local one', async (more) => {
     const answers = { ...answersOver('dc1'), 'discovery-chain': chainOver(['dc1'], more) };
     expect(await upstreamOf('api:81', answers).hosts()).toEqual([]);

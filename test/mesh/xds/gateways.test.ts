@@ -98,6 +98,11 @@ describe('a terminating gateway', () => {
     ]);
   });
 
+  it('looks for a server name that is an address among the addresses of the certificate', async () => {
+    const { Cluster } = await terminating({ CAFile: '/ca.pem', SNI: '10.0.0.1' });
+    expect(all(Cluster, 'sanType')).toEqual(['IP_ADDRESS']);
+  });
+
   it('warns of a server name without TLS', async () => {
     await terminating({ SNI: 'db.example' });
     expect(warnings()).toContain('SNI of db: without CAFile, connections have no TLS');
