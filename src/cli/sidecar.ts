@@ -20,7 +20,8 @@ export function sidecarOf(id: string, services: readonly SidecarCandidate[]): st
   );
   const [one] = found;
   if (one === undefined) {
-    const hint = '\n    The agent lists no service at all. With ACLs, give a token that may read it.';
+    const hint =
+      '\n    The agent lists no service at all. With ACLs, give a token that may read it.';
     throw refusal(`No sidecar proxy registered for ${id}${services.length === 0 ? hint : ''}`);
   }
   if (found.length === 1) return one.ID;

@@ -68,7 +68,7 @@ describe.skipIf(envoy === null)('an Envoy that starts', () => {
     };
     const listener = await listenXds({
       ...createNodeWorld(),
-      at: { host: ADDRESS, port: 0 },
+      at: { address: ADDRESS, port: 0 },
       answering: async () => (call) => answerXds(call, serve),
       failed: () => {},
     });
