@@ -26,8 +26,8 @@ export interface FederationPusherDeps {
   readonly stamp: () => Promise<PrimaryStamp | null>;
 }
 
-/** Errors of Consul servers: the method does not exist, or ACLs require a token. */
-const REFUSALS = ["can't find method", 'Permission denied'];
+/** The answer of Consul servers to a push. */
+const NO_METHOD = "can't find method";
 
 export function createFederationPusherActor(
   deps: FederationPusherDeps,
@@ -67,7 +67,9 @@ async function push(
   });
   for (const server of servers) {
     try {
-      const { State: known } = await pool.call(server, FEDERATION_STATE_GET, question);
+      const { State: known } = await pool
+        .call(server, FEDERATION_STATE_GET, question)
+        .catch(unknownIfDenied);
       if (known !== null && gatewayText(known) === addresses) return true;
       const stamped = { ...request, PrimaryStamp: await stamp() };
       if (!(await pool.call(server, STAMPED_PUSH, stamped))) continue;
@@ -80,8 +82,17 @@ async function push(
         server: server.node,
         error: text,
       });
-      if (REFUSALS.some((refusal) => text.includes(refusal))) return true;
+      if (text.includes(NO_METHOD)) return true;
     }
   }
   return false;
+}
+
+/**
+ * With ACLs the question needs a token, which a secondary that is cut off may be unable to resolve.
+ * The push needs none, and changes nothing if the secondary has the record.
+ */
+function unknownIfDenied(error: unknown): { readonly State: null } {
+  if (!textOf(error).includes('Permission denied')) throw error;
+  return { State: null };
 }

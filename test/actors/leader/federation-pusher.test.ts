@@ -19,7 +19,7 @@ const MOVED = record('dc1', [gateway({ wan: '2.2.2.2' })]);
 const STALE = record('dc1', [gateway({ wan: '1.1.1.1' })]);
 
 async function calls(
-  known: FederationState | null,
+  known: FederationState | null | Error,
   push: (node: string) => boolean,
 ): Promise<readonly string[]> {
   const harness = new StoreHarness();
@@ -29,7 +29,9 @@ async function calls(
   const pool = {
     call: async ({ node }: { readonly node: string }, { name }: { readonly name: string }) => {
       made.push(`${name.slice('FederationState.'.length)} ${node}`);
-      return name.endsWith('Get') ? { State: known } : push(node);
+      if (!name.endsWith('Get')) return push(node);
+      if (known instanceof Error) throw known;
+      return { State: known };
     },
   } as unknown as RpcPool;
   const clock = new ManualClock();
@@ -56,6 +58,11 @@ test('one with old addresses is sent the record until its leader has accepted it
   const leads = (node: string): boolean => node === 'y';
   expect(await calls(STALE, leads)).toEqual(['Get x', 'Push x', 'Get y', 'Push y']);
   expect(await calls(null, leads)).toEqual(['Get x', 'Push x', 'Get y', 'Push y']);
+});
+
+test('one whose ACLs refuse the question is sent the record', async () => {
+  const denied = new RpcError('rpc error making call: Permission denied');
+  expect(await calls(denied, () => true)).toEqual(['Get x', 'Push x']);
 });
 
 test('one that runs Consul is sent the record once, and then left alone', async () => {
