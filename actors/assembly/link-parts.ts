@@ -14,7 +14,7 @@ import type { Foundation } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
 export function linksSpec(
-  { plan, world, bus, log, metrics, views, tls }: Foundation,
+  { plan, world, bus, log, metrics, views, tls, managed }: Foundation,
   store: Store,
   rpc: ServerRpcParts,
   picker: FailoverPicker,
@@ -27,6 +27,7 @@ export function linksSpec(
     const remote = mergeSorted(published.map(wanAddress), configured);
     return { from: datacenter, to, local, remote };
   };
+  const owner = { datacenter, node: plan.node.name, renews: managed !== undefined };
   const logic = createLinksActor({
     post: bus.postFor('links'),
     log: log.child('links'),
@@ -35,8 +36,7 @@ export function linksSpec(
     pool: rpc.pool,
     router: () => rpc.router.view(),
     board: views.links,
-    ownFault: () =>
-      invalidity(tls.configured(), { datacenter, node: plan.node.name }, world.clock.now()),
+    ownFault: () => invalidity(tls.configured(), owner, world.clock.now()),
     store,
     configuredPrimary: primaryDatacenter,
     ...(plan.connect.meshGatewayWanFederation && { gateways }),

@@ -22,7 +22,7 @@ function serversIn(view: MembersView | undefined): readonly ServerFacts[] {
 }
 
 export function statusSources(
-  { plan, role, world, clusterWorld, views, tls }: Foundation,
+  { plan, role, world, clusterWorld, views, tls, managed }: Foundation,
   { store, consensus }: ConsensusParts,
   { router, pool }: ServerRpcParts,
 ): StatusSources {
@@ -34,6 +34,7 @@ export function statusSources(
       return role.primaryDatacenter;
     },
     node,
+    renews: managed !== undefined,
     needsOnePrimary: plan.connect.meshGatewayWanFederation || plan.acls.enabled,
     clock: world.clock,
     store,

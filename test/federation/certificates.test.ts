@@ -36,6 +36,12 @@ it('names a certificate that is not valid, and the command that makes a new one'
   expect(judged(DAY_MS, 2 * DAY_MS).Fault?.ID).toBe('certificate.not-yet-valid');
 });
 
+it('recommends no command to a server that renews its certificate', () => {
+  const life = { kind: 'server', subject: '', fromMs: 0, untilMs: DAY_MS } as const;
+  const { Fault } = certificateStatus(life, { ...OWNER, renews: true }, DAY_MS - 1);
+  expect(Fault?.Remedy).toMatch(/^west-1 renews it by itself/);
+});
+
 it('of all trusted CAs, watches only the one that has signed', () => {
   const old = createCa({ days: 1 }, { random: createNodeRandom(), nowMs: 0 });
   const identity = testCertificate('server.west.consul');

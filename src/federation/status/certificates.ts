@@ -29,6 +29,8 @@ export interface Lifetime {
 export interface Owner {
   readonly datacenter: string;
   readonly node: string;
+  /** Whether the node signs its own certificate, as a server of `start` does. */
+  readonly renews?: boolean;
 }
 
 /** Parsed once for each reload and each change of the roots. */
@@ -137,12 +139,14 @@ function faultOf({ kind, fromMs, untilMs }: Lifetime, owner: Owner, nowMs: numbe
   return fault('not-yet-valid', `is valid from ${timeText(fromMs)}`, clocks);
 }
 
-function wordsOf(kind: CertificateKind, { datacenter, node }: Owner) {
+function wordsOf(kind: CertificateKind, { datacenter, node, renews }: Owner) {
   const create = `"mobius tls cert create -server -dc ${datacenter} -node ${node}"`;
   return {
     server: {
       name: `The certificate of ${node} in ${datacenter}`,
-      remedy: `Create one with ${create}, then run "mobius reload" on ${node}.`,
+      remedy: renews
+        ? `${node} renews it by itself. Look in its log for the cause, and check its clock and that it can write to its data folder.`
+        : `Create one with ${create}, then run "mobius reload" on ${node}.`,
     },
     ca: {
       name: `The CA of the certificates in ${datacenter}`,

@@ -35,6 +35,8 @@ export interface StatusSources {
   readonly datacenter: string;
   readonly primaryDatacenter: string;
   readonly node: string;
+  /** Whether this server renews its certificate. */
+  readonly renews?: boolean;
   /** Without gateways and ACLs, datacenters that are each their own primary work, but share nothing. */
   readonly needsOnePrimary: boolean;
   readonly clock: Clock;
