@@ -48,7 +48,10 @@ export function agentSelf(
   return {
     nodeId: base.nodeId,
     server: plan.role === 'server',
-    debugConfig: debugConfig(plan, base.nodeId),
+    debugConfig: {
+      ...debugConfig(plan, base.nodeId),
+      PrimaryDatacenter: base.role.primaryDatacenter,
+    },
     coordinate: plan.disableCoordinates ? null : (views.lanCoordinates?.own ?? null),
     member,
     stats: {

@@ -53,9 +53,7 @@ export function endpointDeps(sources: EndpointSources): EndpointDeps {
   return {
     ...endpointSettings(base),
     acls: sources.acls,
-    get replication() {
-      return sources.replication();
-    },
+    replication: sources.replication,
     autoEncrypt: base.plan.autoEncrypt.allowTls ? base.tls : null,
     autoConfig: autoConfigFacts(base),
     inviting: invitingFacts(base),

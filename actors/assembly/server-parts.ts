@@ -133,8 +133,7 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
     replication: federation.replication,
   });
   const changes = new ChangeLog(base.world.clock);
-  // A spread would freeze `deps.replication`, which changes when the primary moves.
-  serveMethods(base, raft, rpc, Object.assign(deps, { changes }), primary);
+  serveMethods(base, raft, rpc, { ...deps, changes }, primary);
   const federated = base.plan.connect.meshGatewayWanFederation;
   const wanPort = base.plan.ports.serfWan;
   const wan = wanPort === null ? undefined : await wanParts(base, wanPort, WAN_LISTENERS);

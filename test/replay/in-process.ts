@@ -141,6 +141,7 @@ export async function startBoxedServer(
   });
   const rpc = { ...caller, isServedHere: () => true };
   const methods = serverEndpoints({
+    replication: () => undefined,
     datacenter: DATACENTER,
     acls: access === 'open' ? null : serverAcls,
     store: fsm.store,

@@ -158,9 +158,10 @@ export class AclDatacenter {
         node: this.node,
         bootstrapReset: { read: async () => 0, remove: async () => {} },
       },
-      ...(this.name === SECONDARY && {
-        replication: { primary: PRIMARY, join, acls, checked: this.#checked },
-      }),
+      replication: () =>
+        this.name === SECONDARY
+          ? { primary: PRIMARY, join, acls, checked: this.#checked }
+          : undefined,
       connect: { enabled: false, primary: true },
       consensus: {
         view: () => ({ leading: true, readyForConsistentReads: true }),

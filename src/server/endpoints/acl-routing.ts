@@ -91,7 +91,7 @@ export function withPrimary(
     return {
       method: served.method,
       handle: (request, origin) => {
-        const { replication } = deps;
+        const replication = deps.replication();
         if (replication?.acls === undefined) return served.handle(request, origin);
         if (rule(request as TokenRequest, place(replication, replication.acls)) === 'here')
           return served.handle(request, origin);

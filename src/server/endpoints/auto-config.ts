@@ -169,7 +169,8 @@ async function withToken(
   settings: AclSettings,
   node: string,
 ): Promise<AclSettings> {
-  const { datacenter, replication } = deps;
+  const { datacenter } = deps;
+  const replication = deps.replication();
   if (replication !== undefined && !replication.acls?.localTokens()) {
     throw new RpcError(
       'Agent Auto Configuration requires local token usage to be enabled in this datacenter: ' +

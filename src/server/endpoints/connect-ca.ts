@@ -68,7 +68,7 @@ export function connectCaEndpoints(deps: EndpointDeps): readonly ServedMethod[] 
       const { store, raftApply, clock, random, rpc } = deps;
       const sign = (CSR: string): Promise<string> =>
         rpc.call(PRIMARY_CA_SIGN_INTERMEDIATE, CASignRequest.of({ CSR, Token }));
-      const checked = deps.replication?.checked ?? rpc;
+      const checked = deps.replication()?.checked ?? rpc;
       const primaryRoots = () => checked.call(PRIMARY_CA_ROOTS, DCSpecificRequest.of({}));
       const { primary } = deps.connect;
       const how = { store, raftApply, clock, random, primary, sign, primaryRoots };

@@ -177,8 +177,8 @@ export interface EndpointDeps {
   readonly datacenter: string;
   /** `null`: ACLs are disabled, and all requests are allowed. */
   readonly acls: ServerAcls | null;
-  /** Absent in the primary datacenter. It changes when the primary moves, like `connect.primary`. */
-  readonly replication?: ReplicationFacts | undefined;
+  /** `undefined` in the primary datacenter. It changes when the primary moves, like `connect.primary`. */
+  readonly replication: () => ReplicationFacts | undefined;
   /** Whether Connect is enabled, and whether this is the primary datacenter. */
   readonly connect: { readonly enabled: boolean; readonly primary: boolean };
   /** The domain in the names of servers. Absent: `consul`. */

@@ -12,7 +12,8 @@ import type { EndpointDeps, ReplicationFacts } from './deps.ts';
 
 export function primaryJoinEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
   const replicated = (): ReplicationFacts => {
-    if (deps.replication !== undefined) return deps.replication;
+    const replication = deps.replication();
+    if (replication !== undefined) return replication;
     throw new RpcError(`${deps.datacenter} is the primary datacenter and joins no other`);
   };
   return [

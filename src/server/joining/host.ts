@@ -33,7 +33,7 @@ export function hostOf(deps: EndpointDeps): Host {
 }
 
 export function primaryOf({ deps }: Host): string {
-  return deps.replication?.primary ?? deps.datacenter;
+  return deps.replication()?.primary ?? deps.datacenter;
 }
 
 /** WAN addresses. The stored state follows a gateway that has just started with some delay. */

@@ -31,6 +31,7 @@ async function answerTo(
   more: Partial<EndpointDeps> = {},
 ): Promise<string> {
   const deps = {
+    replication: () => undefined,
     ...more,
     datacenter: 'dc1',
     clock: { now: () => NOW_S * 1000, monotonic: () => 0 },

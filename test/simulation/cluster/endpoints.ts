@@ -66,6 +66,7 @@ function endpointDeps(parts: Parts, ready: () => boolean): EndpointDeps {
   return {
     datacenter: DATACENTER,
     acls: null,
+    replication: () => undefined,
     connect: { enabled: false, primary: true },
     autoEncrypt: null,
     store: fsm.store,

@@ -82,7 +82,7 @@ async function setAuthMethod(deps: EndpointDeps, given: ACLAuthMethod): Promise<
   if (!['', 'local', 'global'].includes(row.TokenLocality)) {
     throw refused("TokenLocality should be one of 'local' or 'global'");
   }
-  if (row.TokenLocality === 'global' && deps.replication !== undefined) {
+  if (row.TokenLocality === 'global' && deps.replication() !== undefined) {
     throw refused("TokenLocality 'global' can only be used in the primary datacenter");
   }
   await openAuthMethod(row, deps).catch((cause: unknown) => {

@@ -40,9 +40,10 @@ export function loginEndpoints(deps: EndpointDeps, open: OpenMethods): readonly 
       const { result } = tokenBySecret(deps.store.view(), Token);
       if (Token === '' || result === null) throw new RpcError(ACL_NOT_FOUND);
       if (result.AuthMethod === '') throw denied();
-      if (!result.Local && deps.replication !== undefined) {
+      const replication = deps.replication();
+      if (!result.Local && replication !== undefined) {
         // If it were deleted only here, replication would restore it.
-        const passedOn = { ...request, Datacenter: deps.replication.primary };
+        const passedOn = { ...request, Datacenter: replication.primary };
         return deps.rpc.call(method.ACL_LOGOUT, passedOn, origin.signal, origin.hops);
       }
       await deps.raftApply(COMMAND_TYPES.ACLTokenDelete, ACLTokenBatchDeleteRequest, {
@@ -63,7 +64,7 @@ async function login(
   const isGlobal = row.TokenLocality === 'global';
   // Such a method is from before this datacenter joined its primary. Replication would delete the
   // token.
-  if (isGlobal && deps.replication !== undefined) throw new RpcError(ONLY_IN_PRIMARY);
+  if (isGlobal && deps.replication() !== undefined) throw new RpcError(ONLY_IN_PRIMARY);
   const bindings = await bindingsFor(deps, open, row, BearerToken);
   const rights = rightsOf(deps, bindings);
   if (Object.values(rights).every((some) => some.length === 0)) throw denied();
