@@ -40,12 +40,35 @@ async function agreed(scene: Scene, names: readonly Name[], primary: Name) {
   return objects;
 }
 
+/**
+ * Writes at the old primary as soon as it has made its offer. The target may be the primary from
+ * then on, so this write must not be acknowledged before the old primary has stepped down.
+ */
+function writeAtHandover(scene: Scene, writers: Writers, from: Name, to: Name) {
+  const { log } = scene.sites[from];
+  const first = log.lines.length;
+  const hasLogged = (text: string, field: string, value: string): boolean =>
+    log.lines.slice(first).some((line) => line.text === text && line.fields[field] === value);
+  let isSent = false;
+  return scene.beside(
+    () => (isSent ? 1000 : 5),
+    async () => {
+      if (isSent || !hasLogged('promotion of a datacenter', 'phase', 'released')) return;
+      isSent = true;
+      if (!(await writers.write(from, 'create', 'entry'))) return;
+      const hasSteppedDown = hasLogged('the primary datacenter has moved', 'primary', to);
+      expect(hasSteppedDown, `${from} takes a write after its offer to ${to}`).toBe(true);
+    },
+  );
+}
+
 async function plannedMove(scene: Scene, writers: Writers, from: Name, faults: number) {
   const to = scene.pick(without(from));
   const services = new Services(scene);
   // These roots are never fetched again, as by a proxy that is slow or cut off.
   for (const name of NAMES) await scene.simulation.settle(services.fetchRoots(name));
   const stops = [
+    writeAtHandover(scene, writers, from, to),
     ...NAMES.map((name) => scene.beside(pace(scene, 120), () => writers.write(name))),
     scene.beside(pace(scene, 100), () => services.call(scene.pick(NAMES), [scene.pick(NAMES)])),
   ];
@@ -79,7 +102,13 @@ async function plannedMove(scene: Scene, writers: Writers, from: Name, faults: n
   return to;
 }
 
-async function forcedMove(scene: Scene, writers: Writers, lost: Name): Promise<Name> {
+/** `isAhead`: whether `lost` takes writes that no other datacenter copies. */
+async function forcedMove(
+  scene: Scene,
+  writers: Writers,
+  lost: Name,
+  isAhead: boolean,
+): Promise<Name> {
   const { simulation, sites } = scene;
   const left = without(lost);
   const to = scene.pick(left);
@@ -96,7 +125,7 @@ async function forcedMove(scene: Scene, writers: Writers, lost: Name): Promise<N
   cut(scene.pick([[], [to], without(lost, to)]));
   if (scene.pick([true, true, false])) await write(lost);
   cut(left);
-  if (scene.pick([true, false])) await write(lost);
+  if (isAhead) await write(lost);
   await simulation.run(1000);
   const before = new Map<Name, readonly string[]>();
   for (const name of NAMES) before.set(name, await objectsOf(scene, name));
@@ -184,16 +213,13 @@ test.each(seeds([3, 4]))('seed %i', { timeout: 300_000 }, async (seed) => {
   const writers = new Writers(scene);
   await scene.start();
   const faults = () => scene.pick([0, 1, 1, 1, 2]);
+  const force = (lost: Name) => forcedMove(scene, writers, lost, seed % 4 >= 2);
   if (seed % 3 === 0) {
-    await plannedMove(scene, writers, await forcedMove(scene, writers, 'east'), faults());
+    await plannedMove(scene, writers, await force('east'), faults());
     return;
   }
   const primary = await plannedMove(scene, writers, 'east', faults());
   if (seed % 3 === 1) await removal(scene, primary);
-  else
-    await scene.pick([forcedMove, () => plannedMove(scene, writers, primary, faults())])(
-      scene,
-      writers,
-      primary,
-    );
+  else if (scene.pick([true, false])) await force(primary);
+  else await plannedMove(scene, writers, primary, faults());
 });

@@ -257,3 +257,41 @@ it.each([
   };
   expect(await simulation.settle(talk(), 6_000)).toEqual([JOIN_ALPN, null]);
 });
+
+describe('a name has one holder', () => {
+  it('although another host gives the same node name', async () => {
+    const invitation = await east.invite(token, 'name=twin');
+    const [first, second] = [newHost('twin-1'), newHost()];
+    await simulation.settle(first.redeem(invitation));
+    const { world } = second.host;
+    const own = createAuthority('twin', { random: world.random, nowMs: world.clock.now() });
+    const claim = { Node: first.name, CSR: proofOf(own.keyPem), Authority: own.certPem };
+    await expect(simulation.settle(redeem(world, invitation, claim))).rejects.toThrow(
+      'was used already',
+    );
+  });
+
+  it('and the token of the former one ends', async () => {
+    const host = newHost('replaced');
+    const joinAs = async () => {
+      const invitation = await east.invite(token, 'name=replaced&kind=client');
+      return (await simulation.settle(host.redeem(invitation))).record.agentToken;
+    };
+    const [former, present] = [await joinAs(), await joinAs()];
+    expect((await east.ask(former, 'GET', '/v1/acl/token/self')).status).toBe(403);
+    expect((await east.ask(present, 'GET', '/v1/acl/token/self')).status).toBe(200);
+  });
+
+  it('which a revocation does not remove, and a removal keeps out', async () => {
+    const host = newHost();
+    const invitation = await east.invite(token, 'name=gone');
+    await host.join(invitation);
+    await east.until(token, '/v1/catalog/nodes?dc=gone');
+    host.crash();
+    const revoked = await east.ask(token, 'DELETE', `${INVITATIONS}?id=${invitation.id}`);
+    expect(revoked.text).toContain('"mobius federation remove gone"');
+    await east.ask(token, 'PUT', '/v1/operator/federation/remove?name=gone');
+    await east.until(token, '/v1/catalog/datacenters', (text) => !text.includes('gone'));
+    await expect(simulation.settle(host.redeem(invitation))).rejects.toThrow('was used already');
+  });
+});

@@ -24,8 +24,12 @@ export class Writers {
     this.#scene = scene;
   }
 
-  /** Creates an object, or deletes one. */
-  async write(at: Name, only?: 'create' | 'delete', kind = this.#scene.pick(KINDS)): Promise<void> {
+  /** Creates an object, or deletes one. Resolves with whether that was acknowledged. */
+  async write(
+    at: Name,
+    only?: 'create' | 'delete',
+    kind = this.#scene.pick(KINDS),
+  ): Promise<boolean> {
     const old = [...this.kept].findLast(([name]) => name.startsWith(kind));
     if (
       old !== undefined &&
@@ -33,20 +37,21 @@ export class Writers {
     ) {
       this.kept.delete(old[0]);
       if ((await this.#send(at, 'DELETE', old[1])) !== undefined) this.deleted.add(old[0]);
-      return;
+      return this.deleted.has(old[0]);
     }
     this.#count += 1;
     const Name = `${kind}-${this.#count}`;
     if (kind === 'entry') {
       const done = await this.#send(at, 'PUT', '/v1/config', { Kind: 'service-defaults', Name });
       if (done !== undefined) this.kept.set(Name, `/v1/config/service-defaults/${Name}`);
-      return;
+      return done !== undefined;
     }
     const body = kind === 'policy' ? { Name } : { Description: Name };
     const text = await this.#send(at, 'PUT', `/v1/acl/${kind}`, body);
-    if (text === undefined) return;
+    if (text === undefined) return false;
     const { ID, AccessorID } = JSON.parse(text) as { ID?: string; AccessorID?: string };
     this.kept.set(Name, `/v1/acl/${kind}/${AccessorID ?? ID}`);
+    return true;
   }
 
   async #send(at: Name, method: string, path: string, body?: object): Promise<string | undefined> {

@@ -140,7 +140,7 @@ export class Scene {
   }
 
   /** Runs `work` again and again beside the scenario. Returns the function that ends this. */
-  beside(pauseMs: () => number, work: () => Promise<void>): () => Promise<void> {
+  beside(pauseMs: () => number, work: () => Promise<unknown>): () => Promise<void> {
     let isOver = false;
     const loop = (async () => {
       while (!isOver) {
