@@ -38,6 +38,9 @@ test.each(seeds([1]))('seed %i', { timeout: 300_000 }, async (seed) => {
   await isWhole(east);
   const early = await east.invite(token, 'name=north');
 
+  await east.until(token, '/v1/agent/members?wan=1', (text) =>
+    JSON.parse(text).every(({ Tags }: { readonly Tags: object }) => 'primary' in Tags),
+  );
   await change(east, 'promote?name=west');
   for (const at of [east, west]) {
     const self = JSON.parse((await at.ask(token, 'GET', '/v1/agent/self')).text);

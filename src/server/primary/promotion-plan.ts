@@ -105,7 +105,7 @@ export async function planTakeover(deps: PlanDeps, signal: AbortSignal): Promise
 }
 
 function foreignText(name: string): string {
-  return `${name} has servers of Consul or of an earlier release, which change their role only by their files.`;
+  return `${name} has servers of Consul or of an earlier release, which change their role only by their files. If a server has just joined or started, try again: gossip shows its kind after a few seconds.`;
 }
 
 function moveTo(deps: PlanDeps, target: Standing, how: Pick<Move, 'Forced' | 'Behind'>): Move {
