@@ -93,7 +93,8 @@ function lackOf(target: DiscoveryTarget, way: Way | undefined, own: string): str
   if (way === undefined) return `${target.Datacenter} has not answered`;
   const through = gatewayDatacenter(target, own);
   if (through === undefined || way.hops.length > 0) {
-    return target.Datacenter === own ? NO_INSTANCES : `${NO_INSTANCES} in ${target.Datacenter}`;
+    if (target.Datacenter === own) return NO_INSTANCES;
+    return `${NO_INSTANCES} in ${target.Datacenter} (with ACLs, a local token sees none there)`;
   }
   return `no mesh gateway of ${through} is known: start one, and let the token read it and its node`;
 }

@@ -112,6 +112,11 @@ describe('a service', () => {
     expect(await hosts()).toEqual(['10.2.0.2']);
   });
 
+  it('without instances in another datacenter names the token as a cause', async () => {
+    const { upstream } = upstreamOf('api:81', { ...answersOver('dc2'), 'dc=dc2': [] });
+    expect((await upstream.destinations(0))[0]?.lack).toContain('in dc2 (with ACLs, a local token');
+  });
+
   it('splits connections by weight', async () => {
     const weights = Object.entries({ dc1: 90, dc2: 0, dc3: 10 });
     const Splits = weights.map(([NextNode, Weight]) => ({ NextNode, Weight }));
