@@ -235,6 +235,11 @@ describe('/v1/kv-search', () => {
     });
   });
 
+  it('has 100 keys on a page by default', async () => {
+    for (let at = 0; at <= 100; at += 1) await cluster.root(`PUT /v1/kv/many/${at}`, 'x');
+    expect((await page('prefix=many/')).Keys).toHaveLength(100);
+  });
+
   it('blocks', async () => {
     const stream = await watch([{ ID: 'k', Path: '/v1/kv-search?prefix=apple' }]);
     await cluster.root('PUT /v1/kv/apples', 'x');
@@ -340,6 +345,12 @@ describe('a one-time code', () => {
     expect([await statusOf(codes[0]), await statusOf(codes[1])]).toEqual([403, 200]);
     await run(60_000);
     expect(await statusOf(codes[8])).toBe(403);
+  });
+
+  it('outlasts the codes of another token', async () => {
+    const [code, { SecretID: token }] = [await make(), await cluster.token('operator = "read"')];
+    for (let count = 0; count < 9; count += 1) await cluster.ask('client', MAKE, { token });
+    expect((await use(code)).status).toBe(200);
   });
 
   it('is not made for an unknown token, or for the default token of the agent', async () => {
