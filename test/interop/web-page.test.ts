@@ -15,6 +15,7 @@ import { meshTests } from './page/mesh.ts';
 import { operateTests } from './page/operate.ts';
 import { shellTests } from './page/shell.ts';
 import { openShop } from './page/shop.ts';
+import { viewTests } from './page/views.ts';
 import { skipLoudly } from './program.ts';
 
 if (CHROMIUM === undefined) skipLoudly('the web page', 'chromium is not on the PATH');
@@ -26,6 +27,7 @@ describe.skipIf(CHROMIUM === undefined)('the web page', () => {
   afterAll(() => lab.stop());
 
   describe('shell', () => shellTests(lab));
+  describe('views', () => viewTests(lab));
   describe('services and nodes', () => catalogTests(lab));
   describe('federation', () => federationTests(lab));
   describe('keys', () => keyTests(lab));

@@ -31,8 +31,9 @@ export function uiCommand(disk: Disk, openBrowser: OpenBrowser): Command {
       const code = hasToken ? await attempt('Error logging in', () => codeFrom(api)) : null;
       const url = code === null ? page : `${page}#code=${code}`;
       if (flags.bool('print')) terminal.out(`${url}\n`);
-      else if (await openBrowser(url)) terminal.out(`Opening ${page} in your browser.\n`);
-      else terminal.out(`Open ${url}${code === null ? '' : ' within a minute; it works once'}\n`);
+      else if (await openBrowser(url)) {
+        terminal.out(`Opening ${page} in your browser. If it does not open, add -print.\n`);
+      } else terminal.out(`Open ${url}${code === null ? '' : ' within a minute; it works once'}\n`);
       return 0;
     }),
   };

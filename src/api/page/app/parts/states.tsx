@@ -4,9 +4,9 @@ import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { ApiError, type Asked, call, messageOf, token } from '../data/client.ts';
-import type { Live, Part } from '../data/live.ts';
+import { type Live, type Part, useLive } from '../data/live.ts';
 import { settings } from '../data/settings.ts';
-import { href } from '../shell/address.ts';
+import { href, hrefWith } from '../shell/address.ts';
 import { Button } from './controls.tsx';
 import { Icon, type IconName } from './icon.tsx';
 import { Age, Command, type Health } from './marks.tsx';
@@ -131,6 +131,7 @@ export function Loaded<Value>({ live: { value, error }, children }: LoadedProps<
 
 /** Names the datacenters of a list that do not answer, or that refuse the token. */
 export function Gaps({ parts }: { readonly parts: readonly Part<unknown>[] }) {
+  const known = useLive<readonly string[]>('/v1/catalog/datacenters').value;
   const failed = parts.filter(({ error }) => error !== undefined && error.status !== 404);
   const refused = failed.filter(({ error }) => error?.status === 403);
   const isAllRefused = refused.length === parts.length;
@@ -143,6 +144,11 @@ export function Gaps({ parts }: { readonly parts: readonly Part<unknown>[] }) {
           {error?.status === 403 ? (
             <>
               <strong>{dc}</strong> refuses the token: {error.message}
+            </>
+          ) : known?.includes(dc) === false ? (
+            <>
+              There is no datacenter <strong>{dc}</strong>.{' '}
+              <a href={hrefWith({ dc: '' })}>Show all</a>
             </>
           ) : (
             <span title={error?.message}>

@@ -32,7 +32,8 @@ export function ringOf(count: number, width: number): Ring {
     const centres = [50, 250].map((y) => ({ x: width / 2, y }));
     return { form, box, height: 300, centres };
   }
-  const spanY = count === 2 ? 0 : count === 3 ? 236 : count === 4 ? 290 : 400;
+  // Full boxes need this much, or a label hides the cross on the arrow beside it.
+  const spanY = count === 2 ? 0 : count > 4 ? 400 : count === 3 && form === 'compact' ? 236 : 310;
   const padding = count === 2 ? 2 * margin : margin;
   // With an odd count the first is at the top; with an even count, at the top left.
   const start = -Math.PI / 2 - (count % 2 === 0 ? Math.PI / count : 0);
