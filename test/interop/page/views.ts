@@ -44,4 +44,14 @@ export function viewTests(lab: PageLab): void {
     await page.getByRole('link', { name: 'Show all' }).click();
     await page.getByRole('link', { name: 'lone' }).waitFor();
   });
+
+  it('shows the error of a wrong request, and blames no link for it', async () => {
+    const page = await lab.open('config/nonsense/x');
+    await page
+      .getByRole('main')
+      .getByText(/invalid config entry kind/i)
+      .first()
+      .waitFor();
+    expect(await page.getByText('does not answer').count()).toBe(0);
+  });
 }

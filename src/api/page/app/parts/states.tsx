@@ -137,6 +137,12 @@ export function Gaps({ parts }: { readonly parts: readonly Part<unknown>[] }) {
   const isAllRefused = refused.length === parts.length;
   if (failed.length === 0) return null;
   if (isAllRefused) return <Failure error={refused[0]?.error} />;
+  // The same error in the agent's own datacenter and in all others is not that of a link.
+  const own = failed.find(({ dc, error }) => dc === settings.datacenter && error?.status !== 504);
+  const text = own?.error?.message;
+  if (text && parts.every(({ value, error }) => !value && error?.message.endsWith(text))) {
+    return <Failure error={own?.error} />;
+  }
   return (
     <div class="gaps">
       {failed.map(({ dc, value, error, failedAt = 0 }) => (
@@ -144,6 +150,10 @@ export function Gaps({ parts }: { readonly parts: readonly Part<unknown>[] }) {
           {error?.status === 403 ? (
             <>
               <strong>{dc}</strong> refuses the token: {error.message}
+            </>
+          ) : error?.status === 400 || error?.status === 413 ? (
+            <>
+              <strong>{dc}</strong> refuses the request: {error.message}
             </>
           ) : known?.includes(dc) === false ? (
             <>
