@@ -228,10 +228,8 @@ describe('/v1/kv-search', () => {
 
     it('fills a page only with keys that the token may read', async () => {
       const { SecretID } = await cluster.token('key_prefix "app/b/" { policy = "read" }');
-      expect(await page('limit=1', SecretID, ask())).toEqual({
-        Keys: ['app/b/config'],
-        Next: null,
-      });
+      const first = await page('limit=1', SecretID, ask());
+      expect(first).toEqual({ Keys: ['app/b/config'], Next: null });
     });
   });
 
