@@ -79,13 +79,13 @@ function comparable(told: Told, host: string): Told {
 
 const SOME_OF_MANY = /^(many|huge)\./;
 
-function counted(told: Told): object {
+function counted(told: Told) {
   const { answers, additionals } = told;
   const types = [...new Set([...answers, ...additionals].map((line) => line.split(' ')[3]))].sort();
   return { ...told, answers: answers.length, additionals: additionals.length, types };
 }
 
-async function told({ name: { host } }: HttpServer, asking: Asking): Promise<object | null> {
+async function told({ name: { host } }: HttpServer, asking: Asking) {
   const answer = await exchange(host, questionBytes(asking), asking.over);
   if (answer === null) return null;
   const one = comparable(toldBy(answer), host);
@@ -115,7 +115,14 @@ describe.skipIf(consul === null)('DNS answers as Consul does', () => {
     const different: object[] = [];
     for (const asking of QUESTIONS) {
       const [got, wanted] = await Promise.all([told(ours, asking), told(theirs, asking)]);
-      if (JSON.stringify(got) !== JSON.stringify(wanted)) different.push({ asking, got, wanted });
+      const limit = asking.over === 'tcp' ? Infinity : Math.max(asking.udpBytes ?? 0, 512);
+      // Consul 1.9 leaves too little room for the record of EDNS, and sends one answer too many.
+      if (wanted !== null && wanted.bytes > limit && typeof wanted.answers === 'number') {
+        expect(got).toEqual({ ...wanted, answers: wanted.answers - 1, bytes: got?.bytes });
+        expect(got?.bytes).toBeLessThanOrEqual(limit);
+      } else if (JSON.stringify(got) !== JSON.stringify(wanted)) {
+        different.push({ asking, got, wanted });
+      }
     }
     figure(`${QUESTIONS.length - different.length} of ${QUESTIONS.length} answers equal, ${title}`);
     await Promise.all([ours.kill(), theirs.kill()]);
