@@ -125,6 +125,8 @@ async function forcedMove(
   cut(scene.pick([[], [to], without(lost, to)]));
   if (scene.pick([true, true, false])) await write(lost);
   cut(left);
+  // A secondary may never have had a token that is deleted from here on.
+  const deletedEarly = new Set(writers.deleted);
   if (isAhead) await write(lost);
   await simulation.run(1000);
   const before = new Map<Name, readonly string[]>();
@@ -146,7 +148,10 @@ async function forcedMove(
 
   simulation.network.heal();
   await sites[lost].start();
-  for (const name of without(to)) await followsOrAsks(scene, writers, name, to, before);
+  for (const name of without(to)) {
+    const deleted = name === lost ? writers.deleted : deletedEarly;
+    await followsOrAsks(scene, { kept: writers.kept, deleted }, name, to, before);
+  }
   await simulation.settle(writers.write(lost, 'create'));
   const objects = await agreed(scene, NAMES, to);
   for (const name of writers.kept.keys()) if (!objects.includes(name)) writers.kept.delete(name);
@@ -156,7 +161,7 @@ async function forcedMove(
 
 async function followsOrAsks(
   scene: Scene,
-  writers: Writers,
+  writers: Pick<Writers, 'kept' | 'deleted'>,
   name: Name,
   to: Name,
   before: ReadonlyMap<Name, readonly string[]>,
