@@ -64,7 +64,18 @@ function pythonPeer(requirement: string, program: string): Peer {
 export function condaPeer(requirement: string, program: string): Peer {
   const installed = onPath(program);
   if (installed !== null) return { path: installed };
-  const folder = join(INSTALLED, requirement.replace(/[=<>].*/, ''));
+  return fromConda(requirement, join(INSTALLED, requirement.replace(/[=<>].*/, '')), program);
+}
+
+/** The major version of Node's newest release with long-term support. */
+export const NODE_LTS = 26;
+
+/** The newest Node of a major version, from conda-forge; the Node on the PATH is another one. */
+export function nodePeer(major: number): Peer {
+  return fromConda(`nodejs=${major}`, join(INSTALLED, `nodejs-${major}`), 'node');
+}
+
+function fromConda(requirement: string, folder: string, program: string): Peer {
   const path = join(folder, 'bin', program);
   if (existsSync(path)) return { path };
   if (onPath('micromamba') === null)
