@@ -30,6 +30,8 @@ const KEYRINGS = ['serf/local.keyring', 'serf/remote.keyring'];
 /** A datacenter without its data has never joined. */
 const ALL_DATA = [''];
 const HOST = 'gateway.west.example';
+/** A wall that follows the row about HOST may keep east from learning that the name is given up. */
+const GATEWAY = `([\\d.]+|${HOST}):8443`;
 
 const CERTIFICATE = /"mobius tls cert create -server -dc west -node west-\d".*"mobius reload"/;
 
@@ -58,7 +60,7 @@ function rulesIn(remedy: string): string {
   return remedy.slice(remedy.lastIndexOf(': ') + 2);
 }
 
-function walled(site: Site, wall: Wall, id: string, cause: RegExp): Row {
+function walled(site: Site, wall: Wall, id: string, cause: string): Row {
   return {
     name: `a firewall before ${site} ${wall}`,
     changes: [`wall of ${site}`],
@@ -66,8 +68,8 @@ function walled(site: Site, wall: Wall, id: string, cause: RegExp): Row {
     at: site === 'west' ? 'east' : 'west',
     id,
     datacenter: site,
-    cause,
-    remedy: /allow TCP from \w+ to [\d.]+:8443/,
+    cause: new RegExp(cause),
+    remedy: new RegExp(`allow TCP from \\w+ to ${GATEWAY}`),
     make: (lab) => lab.wall(site, wall),
     mend: (lab) => lab.wall(site, 'open'),
   };
@@ -109,10 +111,10 @@ function invalid(
   };
 }
 
-/** Those that write to the primary come first, so that any two can be made in this order. */
 /** An empty datacenter that copies no tokens has none for its gateway, which then does not listen. */
 const NO_GATEWAY_YET = ['tcp.refused', 'gateway.none'];
 
+/** Those that write to the primary come first, so that any two can be made in this order. */
 export const ROWS: readonly Row[] = [
   lacking('operator', '', /lacks operator = "write", so east never learns the gateways of west/),
   lacking('acl', 'acl = "read"', /lacks acl = "write", so tokens are not copied/),
@@ -342,16 +344,16 @@ export const ROWS: readonly Row[] = [
     'west',
     'refuses',
     'tcp.refused',
-    /^The gateway of east is refused at [\d.]+:8443.*, the gateways? of west/,
+    `^The gateway of east is refused at ${GATEWAY}.*, the gateways? of west`,
   ),
-  walled('west', 'drops', 'tcp.silent', /^The gateway of east gets no answer from [\d.]+:8443/),
-  walled('east', 'drops', 'tcp.silent', /^The gateway of west gets no answer from [\d.]+:8443/),
+  walled('west', 'drops', 'tcp.silent', `^The gateway of east gets no answer from ${GATEWAY}`),
+  walled('east', 'drops', 'tcp.silent', `^The gateway of west gets no answer from ${GATEWAY}`),
   {
     ...walled(
       'west',
       'drops large packets',
       'packet.lost',
-      /^TCP connects from east to west .*, but large packets get lost/,
+      '^TCP connects from east to west .*, but large packets get lost',
     ),
     datacenter: 'east',
     remedy: /^Check the MTU between east and west/,
