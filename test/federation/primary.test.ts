@@ -74,7 +74,7 @@ test('a first join logs no warning of replication or the CA, and shows no error'
   expect(await west.json('GET', '/v1/acl/replication')).toMatchObject({
     LastError: '0001-01-01T00:00:00Z',
   });
-  const [clusterId] = (await east.roots()).TrustDomain.split('.');
+  const [clusterId] = (await east.roots()).TrustDomain.split('-');
   const members = await west.json<{ Tags: object }[]>('GET', '/v1/agent/members?wan=1');
   const Tags = { primary: 'east', primary_id: `${clusterId}/1` };
   expect(members).toMatchObject([{ Tags }, { Tags }]);

@@ -101,7 +101,7 @@ describe.skipIf(!installed)('the identity of the primary', () => {
   it('is announced without harm to a Consul secondary', { timeout: LIMIT_MS }, async () => {
     const running = await started(['mobius', 'consul']);
     const { primary, secondary } = running;
-    const announced = `${(await rootsOf(primary)).TrustDomain.split('.')[0]}/1`;
+    const announced = `${(await rootsOf(primary)).TrustDomain.split('-')[0]}/1`;
     await untilHolds(secondary, '/v1/agent/members?wan=1', (members) =>
       (members as { Tags: { primary_id?: string } }[]).some(
         ({ Tags }) => Tags.primary_id === announced,

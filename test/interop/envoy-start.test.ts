@@ -1,5 +1,5 @@
 // A real Envoy finishes its start although its clusters change meanwhile. The stream is served here,
-// so that each change comes right after the first response, which an agent hits only by chance.
+// so that each change comes right after the first response, a moment that an agent rarely meets.
 
 import { spawn } from 'node:child_process';
 import { describe, expect, onTestFinished, test } from 'vitest';

@@ -10,12 +10,15 @@ import { charterIn, generationOf } from '../charter/charter.ts';
 import { type PrimaryConflict, restoreRemedy } from './conflict.ts';
 import { type DatacenterNames, followedOf, knownPrimary, lineageIn } from './identity.ts';
 
-/** The name; `<cluster ID>/<generation>`; `<why>/<epoch>` of what a secondary has refused. */
+/** The name; `<short cluster ID>/<generation>`; `<why>/<epoch>` of what a secondary has refused. */
 const NAME = 'primary';
 const IDENTITY = 'primary_id';
 const REFUSED = 'primary_refused';
 /** `<generation>/<revision>` of the charter, if there is one. */
 const CHARTER = 'charter';
+
+/** Each exchange of the pool's state carries the tags of all servers. Eight digits tell clusters apart. */
+const short = (clusterId = ''): string => clusterId.slice(0, 8);
 
 /** As much of a charter as shows whether another one may be newer. */
 export interface Edition {
@@ -50,7 +53,7 @@ export function announcementOf(reader: StoreReader, names: DatacenterNames): Tag
     datacenter === primaryDatacenter ? undefined : followedOf(reader, primaryDatacenter)?.refused;
   return {
     [NAME]: primaryDatacenter,
-    ...(known?.clusterId && { [IDENTITY]: `${known.clusterId}/${known.generation}` }),
+    ...(known?.clusterId && { [IDENTITY]: `${short(known.clusterId)}/${known.generation}` }),
     ...(refused && { [REFUSED]: `${refused.why}/${refused.epoch}` }),
     ...(revision > 0 && { [CHARTER]: `${generation}/${revision}` }),
   };
@@ -125,7 +128,8 @@ function otherName(
       : `${datacenter} has ${theirs} as its primary, but ${own} has ${ours}`;
   const [clusterId, generation = '0'] = (tags[IDENTITY] ?? '').split('/');
   const known = knownPrimary(reader, names);
-  const lead = clusterId === known?.clusterId ? Number(generation) - (known?.generation ?? 0) : 0;
+  const isSame = clusterId === short(known?.clusterId) && clusterId !== '';
+  const lead = isSame ? Number(generation) - (known?.generation ?? 0) : 0;
   const later = lead > 0 || lead < 0 ? `; ${lead > 0 ? theirs : ours} was made primary last` : '';
   const remedy = `Set the same primary_datacenter on all servers of both, and restart them${later}`;
   return { kind: 'two-primaries', datacenter, cause, remedy };

@@ -1,4 +1,4 @@
-/** Three datacenters with ACLs, set up as by hand, and an operator who changes their federation. */
+/** Three datacenters with ACLs, set up as by hand, and the commands that change their federation. */
 
 import type { ChangePlan, ChangeProgress } from '../../../src/model/charter-change.ts';
 import { type Standing, StandingRequest } from '../../../src/model/standing.ts';
