@@ -4,6 +4,7 @@
  */
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { CONSUL_VERSION } from '../../src/base/version.ts';
 import { catalogCommands } from '../../src/cli/commands/catalog.ts';
 import { clusterCommands } from '../../src/cli/commands/cluster.ts';
 import { debugCommand } from '../../src/cli/commands/debug.ts';
@@ -171,7 +172,7 @@ it.each(STEPS)(
       UNORDERED.includes(name) ? text.split('\n').sort().join('\n') : text;
     const wanted = {
       exit: recorded.exit,
-      stdout: inOrder(shape(recorded.stdout)),
+      stdout: inOrder(shape(recorded.stdout.replaceAll('1.9.1', CONSUL_VERSION))),
       stderr: shape(recorded.stderr),
     };
     const giveUpAt = performance.now() + (SETTLED.includes(name) ? SETTLE_MS : 0);

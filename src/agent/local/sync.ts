@@ -12,6 +12,7 @@ import {
   RegisterRequest,
 } from '../../model/catalog.ts';
 import { type HealthCheck, SERF_HEALTH_CHECK_ID } from '../../model/health-check.ts';
+import { isVirtualTag } from '../../model/virtual-ip.ts';
 import { effectiveService } from './central-settings.ts';
 import type { CheckEntry, LocalState, ServiceEntry } from './state.ts';
 
@@ -93,8 +94,7 @@ function comparedService(entry: ServiceEntry, copy: NodeService): ServiceEntry {
     : local.service;
   const next = service === local.service ? local : { ...local, service };
   const same =
-    entry.sync !== 'pending' &&
-    sameValue(asInCatalog(effectiveService(next)), withoutIndexes(copy));
+    entry.sync !== 'pending' && sameValue(asCompared(effectiveService(next)), asCompared(copy));
   return { ...entry, local: next, sync: same ? 'synced' : 'pending' };
 }
 
@@ -131,9 +131,11 @@ function comparedCheck(entry: CheckEntry, copy: HealthCheck): CheckEntry {
   return { ...entry, sync: waits ? 'output waits' : 'synced' };
 }
 
-/** The catalog does not store which services are sidecars of others. */
-function asInCatalog(service: NodeService): object {
-  return { ...withoutIndexes(service), LocallyRegisteredAsSidecar: false };
+/** The catalog does not store which services are sidecars of others, and adds virtual addresses. */
+function asCompared(service: NodeService): object {
+  const own = Object.entries(service.TaggedAddresses ?? {}).filter(([tag]) => !isVirtualTag(tag));
+  const TaggedAddresses = Object.fromEntries(own);
+  return { ...withoutIndexes(service), TaggedAddresses, LocallyRegisteredAsSidecar: false };
 }
 
 function withoutIndexes<T extends object>(row: T): object {

@@ -92,7 +92,7 @@ function network({ addresses, ports, translateWanAddresses }: AgentPlan): Settin
     ExposeMaxPort: ports.expose?.max ?? 0,
     ExposeMinPort: ports.expose?.min ?? 0,
     GRPCAddrs: listeners(addresses.grpc, ports.grpc),
-    // Programs that take the agent for a Consul before 1.14 look for the port with TLS here too.
+    // Programs older than Consul 1.14 look for the port with TLS here too.
     GRPCPort: ports.grpc ?? ports.grpcTls ?? -1,
     GRPCTLSAddrs: listeners(addresses.grpcTls, ports.grpcTls),
     GRPCTLSPort: ports.grpcTls ?? -1,

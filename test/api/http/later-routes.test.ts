@@ -68,7 +68,7 @@ it.each([
   ['POST', 'peering/token', 500, expect.stringContaining('peering must be enabled')],
   ['GET', 'internal/ui/exported-services', 500, 'must provide PeerName'],
   ['GET', 'internal/ui/exported-services?peer=x', 200, []],
-  ['GET', 'agent/version', 200, expect.objectContaining({ HumanVersion: '1.9.1' })],
+  ['GET', 'agent/version', 200, expect.objectContaining({ HumanVersion: '2.0.0' })],
   ['POST', 'operator/raft/transfer-leader', 500, 'cannot find peer'],
   ['POST', 'operator/raft/transfer-leader?id=abc', 500, 'Could not find address for server id abc'],
 ])('%s %s', async (method, path, status, body) => {

@@ -13,6 +13,7 @@ import type { Transaction } from '../transaction.ts';
 import { deleteCheck } from './check.ts';
 import { MISSING_KEY, MISSING_NODE, quoted, refuse } from './errors.ts';
 import { serviceKey } from './keys.ts';
+import { freeAfterInstance, withVirtualAddresses } from './virtual-assignment.ts';
 
 /** Pairs of service metadata, and sizes in bytes (limits of the protocol). */
 const META_PAIRS_MAX = 64;
@@ -48,9 +49,9 @@ function areWeights(weights: Weights | null): boolean {
 /** Inserts or updates an instance; an unchanged one is not written. */
 export function ensureService(tx: Transaction, node: string, given: NodeService): void {
   const before = tx.first(servicesTable, serviceKey(node, given.ID))?.service;
-  const service = keptService(given);
-  refuseBadMeta(node, service);
+  refuseBadMeta(node, given);
   if (nodeByName(tx, node) === undefined) refuse(MISSING_NODE);
+  const service = withVirtualAddresses(tx, keptService(given));
   if (before !== undefined && sameService(before, service)) return;
   if (service.ID === '') refuse(`failed inserting service: ${MISSING_KEY}`);
   const row = {
@@ -88,6 +89,7 @@ export function deleteService(tx: Transaction, node: string, serviceId: string):
   tx.bump(checksTable.name, servicesTable.name, kindRowName(row.service.Kind));
   if (row.service.Kind === PROXY_KIND && hasUpstreams(row.service)) tx.bump(MESH_TOPOLOGY_ROW);
   leaveName(tx, row.service.Service);
+  freeAfterInstance(tx, row.service);
 }
 
 function hasUpstreams(service: NodeService | undefined): boolean {

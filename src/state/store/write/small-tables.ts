@@ -19,6 +19,7 @@ import {
 import type { Transaction } from '../transaction.ts';
 import { refuseBrokenChains } from './chain-rules.ts';
 import { MISSING_KEY, quoted, refuse } from './errors.ts';
+import { assignForEntry, freeAfterEntry } from './virtual-assignment.ts';
 
 /** Numbers in a coordinate's vector. */
 const COORDINATE_DIMENSIONS = 8;
@@ -66,6 +67,7 @@ export function setConfigEntry(tx: Transaction, entry: ConfigEntryRow): void {
   const before = tx.first(configEntriesTable, configEntriesTable.key(entry));
   refuseSameGatewayName(tx, entry);
   if (entry.Name === '') refuse(NAMELESS[entry.Kind] ?? 'serviceName is required');
+  assignForEntry(tx, entry);
   tx.put(configEntriesTable, {
     ...entry,
     CreateIndex: before?.CreateIndex ?? tx.index,
@@ -106,6 +108,7 @@ export function setConfigEntryCas(tx: Transaction, entry: ConfigEntryRow): boole
 export function deleteConfigEntry(tx: Transaction, entry: ConfigEntryRow): void {
   if (!tx.remove(configEntriesTable, configEntriesTable.key(entry))) return;
   refuseBrokenChains(tx, entry.Kind, entry.Name);
+  freeAfterEntry(tx, entry);
   tx.bump(configEntriesTable.name, ...configEntryRows(entry.Kind));
 }
 
