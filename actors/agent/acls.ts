@@ -7,7 +7,7 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { Authorizer } from '../../src/acl/authorizer.ts';
 import { writeInitialAcls } from '../../src/acl/initial.ts';
 import { tokenStripper } from '../../src/acl/local-token.ts';
-import { StoreTokens } from '../../src/acl/store-tokens.ts';
+import { accessorIn, StoreTokens } from '../../src/acl/store-tokens.ts';
 import type { HttpAcls } from '../../src/api/http/acls.ts';
 import type { RpcForwarder } from '../../src/rpc/forwarder.ts';
 import type { Guard } from '../../src/rpc/guard.ts';
@@ -26,6 +26,8 @@ import { type LeaderBarrier, leaderBarrier } from '../leader/initial-acls.ts';
 import { tokenExpiryDuty } from '../leader/token-expiry.ts';
 import { caughtUpSinceStart } from '../server/caught-up.ts';
 import { timedResolve } from '../server/server-metrics.ts';
+
+type TokenResolver = Pick<HttpAcls, 'resolve' | 'accessorOf'>;
 
 /** After this wait, a request gets the rights that the store has by then. */
 const CATCH_UP_MS = 7_000;
@@ -105,8 +107,9 @@ function onceCaughtUp(
  * The same for the routes of this agent: requests wait until the tokens have been read from its
  * disk.
  */
-export function restoredGuard(deps: EndpointDeps, { resolve }: ServerAcls): Pick<Guard, 'resolve'> {
+export function restoredGuard(deps: EndpointDeps, { resolve }: ServerAcls): TokenResolver {
   return {
+    accessorOf: (secret) => accessorIn(deps.store.view(), secret),
     async resolve(secret) {
       await readable(deps, { AllowStale: true, RequireConsistent: false });
       return resolve(secret);
@@ -150,7 +153,7 @@ function bootstrapReset({ plan: { dataDir }, world: { disk } }: Foundation): Boo
 export function agentAcls(
   { plan, world, tokens }: Foundation,
   rpc: RpcCaller,
-  server: Pick<Guard, 'resolve'> | undefined,
+  server: TokenResolver | undefined,
 ): { readonly acls?: HttpAcls } {
   const { enabled, defaultPolicy, downPolicy, tokenTtlMs, policyTtlMs, roleTtlMs } = plan.acls;
   if (!enabled) return {};
@@ -168,7 +171,9 @@ export function agentAcls(
     });
   const resolve: HttpAcls['resolve'] = (secret) =>
     tokens.recovery(secret) ?? decides.resolve(secret);
-  return { acls: { resolve, tokens, defaultPolicy } };
+  const accessorOf: HttpAcls['accessorOf'] = (secret) =>
+    tokens.recovery(secret) ? '' : (decides.accessorOf?.(secret) ?? '');
+  return { acls: { resolve, accessorOf, tokens, defaultPolicy } };
 }
 
 /** The barrier for a new leader. In the primary datacenter it also writes the first ACL objects. */

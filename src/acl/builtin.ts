@@ -38,6 +38,33 @@ export const GLOBAL_MANAGEMENT: ACLPolicy = hashed(
   }),
 );
 
+const readBlock = (resource: string, more = ''): string =>
+  `${resource}_prefix "" {\n\tpolicy = "read"${more}\n}`;
+
+const GLOBAL_READ_ONLY: ACLPolicy = hashed(
+  ACLPolicy.of({
+    ID: `${RESERVED_PREFIX}02`,
+    Name: 'builtin/global-read-only',
+    Description: 'A built-in policy that grants read-only access to all Consul features',
+    Rules: `
+acl = "read"
+${readBlock('agent')}
+${readBlock('event')}
+${readBlock('key')}
+keyring = "read"
+${readBlock('node')}
+operator = "read"
+mesh = "read"
+peering = "read"
+${readBlock('query')}
+${readBlock('service', '\n\tintentions = "read"')}
+${readBlock('session')}`,
+  }),
+);
+
+/** They can be renamed, but neither deleted nor given other rules. */
+export const BUILTIN_POLICIES: readonly ACLPolicy[] = [GLOBAL_MANAGEMENT, GLOBAL_READ_ONLY];
+
 function hashed(policy: ACLPolicy): ACLPolicy {
   return { ...policy, Hash: policyHash(policy) };
 }

@@ -16,7 +16,8 @@ import {
   type PlainRule,
   type PolicyRules,
 } from './rules.ts';
-import { type LinkTargets, rulesOf, type TokenParts, tokenParts } from './token-rules.ts';
+import { templateKey } from './templates.ts';
+import { type LinkTargets, NO_PARTS, rulesOf, type TokenParts, tokenParts } from './token-rules.ts';
 
 /** A set of rules and its origin. */
 export interface RuleSource {
@@ -44,18 +45,26 @@ export function ruleSources(
   datacenter: string,
   at: LinkTargets,
 ): readonly RuleSource[] {
-  const none: TokenParts = { policies: [], services: [], nodes: [], legacy: '' };
   const sourcesOf = (holder: ACLToken, of: string): readonly RuleSource[] => {
-    const { policies, services, nodes, legacy } = tokenParts(holder, datacenter, at);
+    const { policies, services, nodes, templates, legacy } = tokenParts(holder, datacenter, at);
     const parts: (readonly [string, TokenParts])[] = [
       ...policies.map(
-        (one) => [`policy ${quoted(one.Name)}`, { ...none, policies: [one] }] as const,
+        (one) => [`policy ${quoted(one.Name)}`, { ...NO_PARTS, policies: [one] }] as const,
       ),
       ...services.map(
-        (one) => [`service identity ${quoted(one)}`, { ...none, services: [one] }] as const,
+        (one) => [`service identity ${quoted(one)}`, { ...NO_PARTS, services: [one] }] as const,
       ),
-      ...nodes.map((one) => [`node identity ${quoted(one)}`, { ...none, nodes: [one] }] as const),
-      ...(legacy === '' ? [] : [['rules of the token itself', { ...none, legacy }] as const]),
+      ...nodes.map(
+        (one) => [`node identity ${quoted(one)}`, { ...NO_PARTS, nodes: [one] }] as const,
+      ),
+      ...templates.map(
+        (one) =>
+          [
+            `templated policy ${quoted(templateKey(one))}`,
+            { ...NO_PARTS, templates: [one] },
+          ] as const,
+      ),
+      ...(legacy === '' ? [] : [['rules of the token itself', { ...NO_PARTS, legacy }] as const]),
     ];
     return parts.flatMap(([label, part]) =>
       rulesOf(part).map((rules) => ({ label: `${label}${of}`, rules })),
@@ -68,8 +77,13 @@ export function ruleSources(
   ];
 }
 
-function holderOf({ Policies, ServiceIdentities, NodeIdentities }: ACLRole): ACLToken {
-  return TokenCodec.of({ Policies, ServiceIdentities, NodeIdentities });
+function holderOf({
+  Policies,
+  ServiceIdentities,
+  NodeIdentities,
+  TemplatedPolicies,
+}: ACLRole): ACLToken {
+  return TokenCodec.of({ Policies, ServiceIdentities, NodeIdentities, TemplatedPolicies });
 }
 
 type AnyRule = NamedRule | PlainRule;

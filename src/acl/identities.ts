@@ -45,17 +45,31 @@ export function identityPolicy(
   Datacenters: readonly string[] | null,
 ): ACLPolicy {
   const rules = kind === 'service' ? serviceIdentityRules(name) : nodeIdentityRules(name);
-  const Rules = rules.named
-    .map(({ resource, match, name: of, level }) => {
-      const label = match === 'exact' ? resource : `${resource}_prefix`;
-      return `\n${label} ${JSON.stringify(of)} {\n\tpolicy = "${level}"\n}`;
-    })
-    .join('');
+  const Description = `synthetic policy for ${kind} identity ${JSON.stringify(name)}`;
+  return syntheticPolicy(rules, Description, Datacenters);
+}
+
+/** The rules as the text of a policy. */
+export function rulesText({ plain, named }: PolicyRules): string {
+  const blocks = named.map(({ resource, match, name, level }) => {
+    const label = match === 'exact' ? resource : `${resource}_prefix`;
+    return `\n${label} ${JSON.stringify(name)} {\n\tpolicy = "${level}"\n}`;
+  });
+  return [...plain.map(({ resource, level }) => `\n${resource} = "${level}"`), ...blocks].join('');
+}
+
+/** A policy that is not stored, and shows rules that follow from something else. */
+export function syntheticPolicy(
+  rules: PolicyRules,
+  Description: string,
+  Datacenters: readonly string[] | null,
+): ACLPolicy {
+  const Rules = rulesText(rules);
   const ID = `${Buffer.from(Rules).toString('hex')}${FNV_OFFSET}`;
   const policy = ACLPolicy.of({
     ID,
     Name: `synthetic-policy-${ID}`,
-    Description: `synthetic policy for ${kind} identity ${JSON.stringify(name)}`,
+    Description,
     Rules,
     Datacenters,
   });

@@ -8,6 +8,7 @@ import {
   ACLTokenBatchSetRequest,
   ACLTokenBootstrapRequest,
 } from '../model/acl.ts';
+import { policyHash } from '../model/acl-hash.ts';
 import { randomUuid } from '../model/uuid.ts';
 import { COMMAND_TYPES, type CommandType } from '../state/fsm/command-types.ts';
 import { policyById, tokenBySecret } from '../state/store/read/acl.ts';
@@ -16,7 +17,7 @@ import { ACL_BOOTSTRAP_ROW } from '../state/store/write/acl.ts';
 import type { Codec } from '../wire/msgpack/codec.ts';
 import { goTimeFromUnixMs } from '../wire/msgpack/time.ts';
 import type { Clock, Random } from '../world/world.ts';
-import { ANONYMOUS_SECRET, anonymousToken, GLOBAL_MANAGEMENT, managementToken } from './builtin.ts';
+import { ANONYMOUS_SECRET, anonymousToken, BUILTIN_POLICIES, managementToken } from './builtin.ts';
 
 export interface InitialAclsDeps {
   readonly store: StoreSource;
@@ -33,9 +34,13 @@ export interface InitialAclsDeps {
 
 export async function writeInitialAcls(deps: InitialAclsDeps): Promise<void> {
   const { store, raftApply, clock } = deps;
-  const known = policyById(store.view(), GLOBAL_MANAGEMENT.ID).result;
-  if (known?.Rules !== GLOBAL_MANAGEMENT.Rules) {
-    const Policies = [{ ...GLOBAL_MANAGEMENT, ...(known !== null && { Name: known.Name }) }];
+  const Policies = BUILTIN_POLICIES.flatMap((builtin) => {
+    const known = policyById(store.view(), builtin.ID).result;
+    if (known?.Rules === builtin.Rules) return [];
+    const policy = { ...builtin, Name: known?.Name ?? builtin.Name };
+    return [{ ...policy, Hash: policyHash(policy) }];
+  });
+  if (Policies.length > 0) {
     await raftApply(COMMAND_TYPES.ACLPolicySet, ACLPolicyBatchSetRequest, { Policies });
   }
   await writeInitialManagement(deps);

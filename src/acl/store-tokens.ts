@@ -12,11 +12,12 @@ import type { StoreReader } from '../state/store/view.ts';
 import type { Log } from '../world/log/log.ts';
 import type { Clock } from '../world/world.ts';
 import { type Authorizer, type DefaultPolicy, PolicyAuthorizer } from './authorizer.ts';
-import { ANONYMOUS_SECRET } from './builtin.ts';
+import { ANONYMOUS_ACCESSOR, ANONYMOUS_SECRET } from './builtin.ts';
 import { ACL_NOT_FOUND, ROOT_ACL } from './errors.ts';
 import { expires, isExpired } from './expiry.ts';
 import { doubtsAbout } from './parse.ts';
-import { rulesOf, syntaxOf, type TokenParts, tokenParts } from './token-rules.ts';
+import { templateKey } from './templates.ts';
+import { NO_PARTS, rulesOf, syntaxOf, type TokenParts, tokenParts } from './token-rules.ts';
 
 /**
  * Maximum number of cached tokens, and of cached sets of policies. At the limit all are dropped.
@@ -136,7 +137,11 @@ export class StoreTokens {
   }
 }
 
-const NO_PARTS: TokenParts = { policies: [], services: [], nodes: [], legacy: '' };
+/** The accessor ID of the token with this secret; `''` if the store does not have it. */
+export function accessorIn(reader: StoreReader, secret: string): string {
+  if (secret === '' || secret === ANONYMOUS_SECRET) return ANONYMOUS_ACCESSOR;
+  return reader.first(aclTokensTable, secret)?.AccessorID ?? '';
+}
 
 /** Whether old versions of Consul gave fixed rights to this secret. */
 export function isRootName(secret: string): boolean {
@@ -151,9 +156,12 @@ export function refuseRootNames(secret: string): void {
  * A cache key: two sets of parts with the same key have the same rules. It has no rules in it,
  * because V8 gives all long texts of one length the same hash.
  */
-function setKey({ policies, services, nodes, legacy }: TokenParts, token: ACLToken): string {
+function setKey(
+  { policies, services, nodes, templates, legacy }: TokenParts,
+  token: ACLToken,
+): string {
   const texts = legacy === '' ? policies : [...policies, token];
-  return JSON.stringify([texts.map(numberOf), services, nodes]);
+  return JSON.stringify([texts.map(numberOf), services, nodes, templates.map(templateKey)]);
 }
 
 /** Rows of the store are immutable, so the same object has the same rules. */

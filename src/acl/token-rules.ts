@@ -4,6 +4,7 @@ import type { ACLPolicy, ACLRole, ACLToken } from '../model/acl.ts';
 import { nodeIdentityRules, serviceIdentityRules } from './identities.ts';
 import { parseRules, type RulesSyntax } from './parse.ts';
 import type { PolicyRules } from './rules.ts';
+import { type TemplateUse, templateKey, templateRules } from './templates.ts';
 
 /**
  * Resolves links. `undefined` if the object does not exist any more; the link then grants no
@@ -19,9 +20,18 @@ export interface TokenParts {
   readonly policies: readonly ACLPolicy[];
   readonly services: readonly string[];
   readonly nodes: readonly string[];
+  readonly templates: readonly TemplateUse[];
   /** The rules inside a token that was made before Consul 1.4. */
   readonly legacy: string;
 }
+
+export const NO_PARTS: TokenParts = {
+  policies: [],
+  services: [],
+  nodes: [],
+  templates: [],
+  legacy: '',
+};
 
 export function tokenParts(token: ACLToken, datacenter: string, at: LinkTargets): TokenParts {
   const roles = found(token.Roles, at.role);
@@ -31,12 +41,14 @@ export function tokenParts(token: ACLToken, datacenter: string, at: LinkTargets)
   const policies = holders.flatMap((holder) => found(holder.Policies, at.policy));
   const services = holders.flatMap((holder) => holder.ServiceIdentities ?? []);
   const nodes = holders.flatMap((holder) => holder.NodeIdentities ?? []);
+  const templates = holders.flatMap((holder) => holder.TemplatedPolicies ?? []).filter(validHere);
   return {
     policies: [...new Set(policies)].filter(validHere),
     services: [...new Set(services.filter(validHere).map((one) => one.ServiceName))],
     nodes: [
       ...new Set(nodes.filter((one) => one.Datacenter === datacenter).map((one) => one.NodeName)),
     ],
+    templates: [...new Map(templates.map((use) => [templateKey(use), use])).values()],
     legacy: token.Rules,
   };
 }
@@ -47,6 +59,7 @@ export function rulesOf(parts: TokenParts): readonly PolicyRules[] {
     ...parts.policies.map(rulesOfPolicy),
     ...parts.services.map(serviceIdentityRules),
     ...parts.nodes.map(nodeIdentityRules),
+    ...parts.templates.map(templateRules),
     ...(parts.legacy === '' ? [] : [parseRules(parts.legacy, 'legacy')]),
   ];
 }

@@ -31,7 +31,7 @@ function ids(links: ACLToken['Policies']): readonly string[] {
 }
 
 function identities(
-  holder: Pick<ACLToken, 'ServiceIdentities' | 'NodeIdentities'>,
+  holder: Pick<ACLToken, 'ServiceIdentities' | 'NodeIdentities' | 'TemplatedPolicies'>,
 ): readonly string[] {
   return [
     ...(holder.ServiceIdentities ?? []).flatMap((one) => [
@@ -39,6 +39,12 @@ function identities(
       ...(one.Datacenters ?? []),
     ]),
     ...(holder.NodeIdentities ?? []).flatMap((one) => [one.NodeName, one.Datacenter]),
+    ...(holder.TemplatedPolicies ?? []).flatMap((one) => [
+      one.TemplateID,
+      one.TemplateName,
+      one.TemplateVariables?.Name ?? '',
+      ...(one.Datacenters ?? []),
+    ]),
   ];
 }
 

@@ -3,6 +3,7 @@
 import {
   bool,
   bytes,
+  durationText,
   list,
   map,
   pointer,
@@ -15,7 +16,7 @@ import {
 import { time } from '../wire/msgpack/time.ts';
 import { ACLAuthMethod, ACLBindingRule, ACLPolicy, ACLRole, ACLToken } from './acl.ts';
 import { QueryMeta, QueryOptions, raftIndex, WriteRequest } from './blocks.ts';
-import { optional, record, without } from './record.ts';
+import { field, optional, record, without } from './record.ts';
 
 export const ACLBootstrapRequest = struct(
   {
@@ -81,20 +82,26 @@ export const ACLTokenDeleteRequest = struct({
 });
 export type ACLTokenDeleteRequest = TypeOf<typeof ACLTokenDeleteRequest>;
 
-export const ACLTokenListRequest = struct({
-  IncludeLocal: bool,
-  IncludeGlobal: bool,
-  Policy: str,
-  Role: str,
-  AuthMethod: str,
-  Datacenter: str,
-  ...QueryOptions.fields,
-});
+export const ACLTokenListRequest = struct(
+  {
+    IncludeLocal: bool,
+    IncludeGlobal: bool,
+    Policy: str,
+    Role: str,
+    AuthMethod: str,
+    /** Since Consul 1.17: only tokens with the rights of this service. */
+    ServiceName: str,
+    Datacenter: str,
+    ...QueryOptions.fields,
+  },
+  { omitEmpty: ['ServiceName'] },
+);
 export type ACLTokenListRequest = TypeOf<typeof ACLTokenListRequest>;
 
-/** Lists contain neither secrets nor rules. */
+/** Lists contain no rules. */
 export const ACLTokenListStub = record('ACLTokenListStub', {
-  ...without(ACLToken.fields, 'SecretID', 'Type', 'Rules', 'ExpirationTTL'),
+  ...without(ACLToken.fields, 'Type', 'Rules', 'ExpirationTTL'),
+  SecretID: field(str, { since: '1.10' }),
   Legacy: optional(bool),
 });
 export type ACLTokenListStub = TypeOf<typeof ACLTokenListStub>;
@@ -263,10 +270,11 @@ export type ACLAuthMethodResponse = TypeOf<typeof ACLAuthMethodResponse>;
 export const ACLAuthMethodListRequest = struct({ Datacenter: str, ...QueryOptions.fields });
 export type ACLAuthMethodListRequest = TypeOf<typeof ACLAuthMethodListRequest>;
 
-export const ACLAuthMethodListStub = record(
-  'ACLAuthMethodListStub',
-  without(ACLAuthMethod.fields, 'MaxTokenTTL', 'TokenLocality', 'Config'),
-);
+export const ACLAuthMethodListStub = record('ACLAuthMethodListStub', {
+  ...without(ACLAuthMethod.fields, 'Config'),
+  MaxTokenTTL: field(durationText, { since: '1.10', jsonBefore: 'Name' }),
+  TokenLocality: field(str, { since: '1.10' }),
+});
 export type ACLAuthMethodListStub = TypeOf<typeof ACLAuthMethodListStub>;
 
 export const ACLAuthMethodListResponse = struct({

@@ -25,7 +25,21 @@ const ACLServiceIdentity = record('ACLServiceIdentity', {
 });
 const ACLNodeIdentity = record('ACLNodeIdentity', { NodeName: str, Datacenter: str });
 
+export const ACLTemplateVariables = record('ACLTemplatedPolicyVariables', {
+  Name: optional(str, { jsonKey: 'name' }),
+});
+
+/** The rules of a built-in template, with its variables filled in. */
+export const ACLTemplatedPolicy = record('ACLTemplatedPolicy', {
+  TemplateID: optional(str),
+  TemplateName: optional(str),
+  TemplateVariables: optional(pointer(ACLTemplateVariables)),
+  Datacenters: optional(slice(str)),
+});
+export type ACLTemplatedPolicy = TypeOf<typeof ACLTemplatedPolicy>;
+
 export const ACLToken = record('ACLToken', {
+  Name: field(str, { since: '2.0' }),
   AccessorID: str,
   SecretID: str,
   Description: str,
@@ -33,6 +47,7 @@ export const ACLToken = record('ACLToken', {
   Roles: optional(slice(ACLLink)),
   ServiceIdentities: optional(slice(ACLServiceIdentity)),
   NodeIdentities: optional(slice(ACLNodeIdentity)),
+  TemplatedPolicies: field(slice(ACLTemplatedPolicy), { since: '1.17' }),
   Type: field(str, { internal: true }),
   Rules: optional(str),
   Local: bool,
@@ -64,6 +79,7 @@ export const ACLRole = record('ACLRole', {
   Policies: optional(slice(ACLLink)),
   ServiceIdentities: optional(slice(ACLServiceIdentity)),
   NodeIdentities: optional(slice(ACLNodeIdentity)),
+  TemplatedPolicies: field(slice(ACLTemplatedPolicy), { since: '1.17' }),
   Hash: bytes,
   ...RaftIndex.fields,
 });
@@ -76,6 +92,7 @@ export const ACLBindingRule = record('ACLBindingRule', {
   Selector: str,
   BindType: str,
   BindName: str,
+  BindVars: field(pointer(ACLTemplateVariables), { since: '1.17' }),
   ...RaftIndex.fields,
 });
 export type ACLBindingRule = TypeOf<typeof ACLBindingRule>;
@@ -87,6 +104,7 @@ export const ACLAuthMethod = record('ACLAuthMethod', {
   Description: optional(str),
   MaxTokenTTL: optional(durationText, { jsonBefore: 'Name' }),
   TokenLocality: optional(str),
+  TokenNameFormat: field(str, { since: '2.0' }),
   Config: opaqueMap,
   ...RaftIndex.fields,
 });

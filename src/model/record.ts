@@ -50,6 +50,8 @@ export interface FieldNotes<T = unknown> {
   readonly neverNull?: true | 'always';
   /** In JSON, the field is placed before this one, and not in order of declaration. */
   readonly jsonBefore?: string;
+  /** The key in JSON output of an optional field, if its letter case differs from the name. */
+  readonly jsonKey?: string;
   /** JSON shows this value in place of `null`. */
   readonly usual?: NonNullable<T>;
   /** The number of the field in Consul's protobuf message. Without one, gRPC does not send it. */

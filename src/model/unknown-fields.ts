@@ -29,8 +29,6 @@ const USUAL: ReadonlySet<string> = new Set([
   'HealthCheck.Interval',
   'HealthCheck.Timeout',
   'HealthCheck.ExposedPort',
-  'ACLToken.Name',
-  'ACLAuthMethod.TokenNameFormat',
   // Hints in reads: the answer without them is the same, or has more of what the caller may see.
   'MergeCentralConfig',
   'WithSamenessGroups',

@@ -5,6 +5,9 @@
 
 import type { Authorizer } from '../acl/authorizer.ts';
 import { PERMISSION_DENIED } from '../acl/errors.ts';
+import { lackedRight, refusalText } from '../acl/refusal.ts';
+import { accessorIn } from '../acl/store-tokens.ts';
+import { textOf } from '../base/errors/text.ts';
 import type { StoreSource } from '../state/store/store.ts';
 import { after } from '../world/maybe-promise.ts';
 import { inTurns, type Steps } from '../world/turns.ts';
@@ -56,11 +59,37 @@ export function guarded(served: ServedMethod, guard: Guard, deps: GuardDeps): Se
 
   function permitted(request: unknown, demands: readonly Demand[], may: Authorizer): Authorizer {
     // Without a closure for each request, which would cost as much as the check.
-    let isPermitted = true;
-    for (const [right, name] of demands) isPermitted &&= may.allows(right, name);
-    isPermitted &&= needs.permits?.(request, may, deps.store.view()) ?? true;
-    if (!isPermitted) throw new RpcError(needs.refusal?.(request) ?? PERMISSION_DENIED);
+    for (const demand of demands) {
+      if (!may.allows(demand[0], demand[1])) throw refusal(request, demand);
+    }
+    if (needs.permits?.(request, may, deps.store.view()) === false)
+      throw notPermitted(request, may);
     return may;
+  }
+
+  function notPermitted(request: unknown, may: Authorizer): RpcError {
+    return refusedBy(request, may, (noted) => needs.permits?.(request, noted, deps.store.view()));
+  }
+
+  /** Such a check may be about a stored name, which the refusal must not reveal. */
+  function refusedBy(request: unknown, may: Authorizer, check: (may: Authorizer) => unknown) {
+    const lacked = lackedRight(may, check);
+    return refusal(request, lacked && (contains(request, lacked[1]) ? lacked : [lacked[0]]));
+  }
+
+  function refusal(request: unknown, lacked: Demand | undefined): RpcError {
+    const own = needs.refusal?.(request);
+    if (own !== undefined || lacked === undefined) return new RpcError(own ?? PERMISSION_DENIED);
+    return new RpcError(refusalText(accessorIn(deps.store.view(), tokenOf(request)), ...lacked));
+  }
+
+  function visiblePart(request: unknown, reply: unknown, may: Authorizer): unknown {
+    try {
+      return needs.shown?.(reply, may, request);
+    } catch (error) {
+      if (textOf(error) !== PERMISSION_DENIED) throw error;
+      throw refusedBy(request, may, (noted) => needs.shown?.(reply, noted, request));
+    }
   }
 
   function answer(request: unknown, origin: RpcOrigin, may: Authorizer | null): unknown {
@@ -112,7 +141,7 @@ export function guarded(served: ServedMethod, guard: Guard, deps: GuardDeps): Se
     may: Authorizer | null,
   ): unknown {
     if (may === null || needs.shown === undefined) return reply;
-    const seen = needs.shown(reply, may, request);
+    const seen = visiblePart(request, reply, may);
     if (seen === reply) return seen;
     return after(isSteps(seen) ? finished(seen, deps.clock, origin) : seen, (part) => {
       if (part !== reply) filtered.note(tokenOf(request), may);
@@ -124,6 +153,13 @@ export function guarded(served: ServedMethod, guard: Guard, deps: GuardDeps): Se
     method,
     handle: (request, origin) => after(allowed(request), (may) => answer(request, origin, may)),
   };
+}
+
+/** Whether a text is one of the values of a request, at any depth. */
+function contains(value: unknown, text: string): boolean {
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array)
+    return value === text;
+  return Object.values(value).some((part) => contains(part, text));
 }
 
 function isSteps(shown: unknown): shown is Steps<unknown> {

@@ -78,8 +78,14 @@ test.each([
 
 test('each request needs `acl:write`, except for reading a token by its secret', async () => {
   const token = await created({ Rules: 'acl = "read"' });
-  expect(await ask('PUT', 'acl/create', {}, token)).toBe('403 Permission denied');
-  expect(await ask('GET', 'acl/list', undefined, token)).toBe('403 Permission denied');
-  expect(await ask('PUT', `acl/destroy/${token}`, undefined, token)).toBe('403 Permission denied');
+  expect(await ask('PUT', 'acl/create', {}, token)).toMatch(
+    /^403 Permission denied: .* 'acl:write'$/,
+  );
+  expect(await ask('GET', 'acl/list', undefined, token)).toMatch(
+    /^403 Permission denied: .* 'acl:write'$/,
+  );
+  expect(await ask('PUT', `acl/destroy/${token}`, undefined, token)).toMatch(
+    /^403 Permission denied: .* 'acl:write'$/,
+  );
   expect(await ask('GET', `acl/info/${token}`, undefined, '')).toContain(token);
 });

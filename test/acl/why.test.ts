@@ -109,6 +109,6 @@ it('explains routes that the agent answers itself, without running them', async 
 
 it('explains other tokens only to callers that may read them', async () => {
   const refused = await why(['-accessor-id', '00000000-0000-0000-0000-000000000002', 'KVS.Get']);
-  expect(refused).toContain('403 (Permission denied)');
+  expect(refused).toContain('403 (Permission denied: token with');
   expect(await why(['KVS.Get', 'x'], 'unknown')).toContain('403 (ACL not found)');
 });

@@ -10,6 +10,7 @@ import { loginCommands } from '../../src/cli/commands/acl/login.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
 import { createMemoryDisk } from '../../src/world/memory-disk.ts';
 import { type BoxedServer, startBoxedServer } from '../replay/in-process.ts';
+import { outputOf19 } from '../replay/later-acls.ts';
 import { loadRecording } from '../replay/recording.ts';
 import {
   createMemoryTerminal,
@@ -85,9 +86,9 @@ const RUNS = [...readRecordedRuns('acl'), ...readRecordedRuns('acl-expanded')];
 
 it.each(RUNS.map((one) => [one.command, one] as const))('%s', async (line, recorded) => {
   const { exit, stdout, stderr } = await run(line);
-  expect(ofAnyRun(stderr).trimEnd()).toBe(ofAnyRun(recorded.stderr).trimEnd());
+  expect(ofAnyRun(outputOf19(line, stderr)).trimEnd()).toBe(ofAnyRun(recorded.stderr).trimEnd());
   expect(exit).toBe(recorded.exit);
-  const [ours, theirs] = [ofAnyRun(stdout), ofAnyRun(recorded.stdout)];
+  const [ours, theirs] = [ofAnyRun(outputOf19(line, stdout)), ofAnyRun(recorded.stdout)];
   if (/ list\b/.test(line)) expect(inAnyOrder(ours)).toEqual(inAnyOrder(theirs));
   else expect(ours).toBe(theirs);
 });
@@ -101,6 +102,67 @@ it('keeps the permissions of a token whose description changes, as Consul 1.16',
   expect(more.stdout).toMatch(/- p1\n.* - p2\nService Identities:\n {3}web /);
   const others = await run(`consul acl token update -id ${id} -policy-name p2`);
   expect(others.stdout).not.toContain('- p1');
+});
+
+it('links templated policies by flags and by files', async () => {
+  const id = 'acce5533-0000-4000-8000-000000000006';
+  const web = '-templated-policy builtin/service -var name:web';
+  const created = await run(`consul acl token create -accessor ${id} -name shop ${web}`);
+  expect(created.stdout).toMatch(/^Name: +shop\n/);
+  expect(created.stdout).toContain(
+    'Templated Policies:\n   builtin/service\n      Name: web\n      Datacenters: all\n',
+  );
+  const more = await run(`consul acl token update -id ${id} -append-templated-policy builtin/dns`);
+  expect(more.stdout.match(/builtin\/\w+/g)).toEqual(['builtin/service', 'builtin/dns']);
+  const expanded = await run(`consul acl token read -id ${id} -expanded`);
+  expect(expanded.stdout).toContain('service "web-sidecar-proxy"');
+  const files = {
+    'uses.hcl':
+      'TemplatedPolicy "builtin/node" { Name = "a" }\nTemplatedPolicy "builtin/node" { Name = "b" }',
+    'uses.json': '\ufeff{"TemplatedPolicy":{"builtin/node":[{"Name":"a"},{"Name":"b"}]}}',
+  };
+  for (const [name, text] of Object.entries(files)) {
+    await disk.writeFileAtomic(name, Buffer.from(text));
+    const { stdout } = await run(
+      `consul acl token update -id ${id} -replace-templated-policy-file ${name}`,
+    );
+    expect(
+      stdout
+        .match(/builtin\/\w+\s+Name: \w+/g)
+        ?.join()
+        .replace(/\s+/g, ' '),
+    ).toBe('builtin/node Name: a,builtin/node Name: b');
+  }
+  expect((await run(`consul acl role create -name shop ${web}`)).stdout).toContain('Name: web');
+  const preview = await run('consul acl templated-policy preview -name builtin/node -var name:a');
+  expect(preview.stdout).toContain('node "a" {');
+  expect((await run('consul acl templated-policy list')).stdout).toContain('builtin/dns\n');
+  const read = await run('consul acl templated-policy read -name builtin/node -meta');
+  expect(read.stdout).toContain('node "{{.Name}}"');
+});
+
+it('binds logins to templated policies and to policies, and names their tokens', async () => {
+  const variable = (name: string): string => `\${${name}}`;
+  const method = 'consul acl auth-method create -type jwt -name named -config @method.json';
+  expect((await run(`${method} -token-name-format ${variable('nope')}`)).stderr).toContain(
+    'TokenNameFormat',
+  );
+  await run(`${method} -token-name-format CI-${variable('auth_method_name')}`);
+  const rule = 'consul acl binding-rule create -method named -bind-type';
+  const template = `${rule} templated-policy -bind-name builtin/node`;
+  expect((await run(template)).stderr).toContain('set the variable Name');
+  expect((await run(`${rule} role -bind-name r -bind-vars name=a`)).stderr).toContain(
+    'BindVars cannot',
+  );
+  expect((await run(`${template} -bind-vars name=n1`)).stdout).toContain('- Name: n1');
+  await run(`${rule} policy -bind-name builtin/global-read-only`);
+  await run(`${rule} policy -bind-name missing`);
+  await run('consul login -method named -bearer-token-file good.jwt -token-sink-file named.token');
+  const { stdout } = await run('consul acl token read -self -token-file named.token');
+  expect(stdout).toMatch(/^Name: +CI-named-\d+\n/);
+  expect(stdout).toMatch(
+    /Policies:\n.* - builtin\/global-read-only\nTemplated Policies:\n +builtin\/node\n +Name: n1/,
+  );
 });
 
 it('reports that ACLs are disabled', async () => {

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import Consul from 'consul';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { NO_POLICY, withShortRefusals } from '../replay/later-acls.ts';
 import { AclServer } from './acl-server.ts';
 import type { Maker } from './mixed-datacenter.ts';
 import { consulPeer, debianFiles, goPeer, pathOr, pythonPackages } from './peers/find.ts';
@@ -51,7 +52,10 @@ describe.each(MAKERS)('on a server of %s', (maker) => {
 
   /** Compares one line for each step, without the address, random IDs and indexes. */
   async function expectRecorded(text: string, name: string): Promise<void> {
-    const comparable = text
+    const comparable = withShortRefusals(text)
+      .replace(`404 (${NO_POLICY})`, '403 (ACL not found)')
+      .replace('[builtin/global-read-only global', '[global')
+      .replace('global-management builtin/global-read-only', 'global-management')
       .replaceAll(server.address, '<address>')
       .replaceAll(/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/g, '<id>')
       .replaceAll(/reset index: \d+/g, 'reset index: <index>');

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { PolicyAuthorizer } from '../../src/acl/authorizer.ts';
+import { POLICY_TEMPLATES } from '../../src/acl/templates.ts';
 import { rulesOf, tokenParts } from '../../src/acl/token-rules.ts';
 import { ACLPolicy, ACLRole, ACLToken } from '../../src/model/acl.ts';
 import {
@@ -20,7 +21,9 @@ import {
   textOf,
 } from '../acl/random-policies.ts';
 
-const CONSUL = process.env['CONSUL_BIN'] ?? 'consul';
+/** The newest Consul at hand. Only that of today has templated policies. */
+const TODAY = process.env['CONSUL_BIN_TODAY'];
+const CONSUL = TODAY ?? process.env['CONSUL_BIN'] ?? 'consul';
 const installed = spawnSync(CONSUL, ['version']).status === 0;
 if (!installed) process.stderr.write('SKIPPED: no consul on the PATH or in CONSUL_BIN\n');
 
@@ -74,6 +77,7 @@ interface Holder {
   }[];
   readonly services: readonly string[];
   readonly nodes: readonly string[];
+  readonly templates: readonly { readonly name: string; readonly datacenters: string[] | null }[];
 }
 
 const beginnings = fc.subarray(['a', 'ab', 'b']);
@@ -87,14 +91,29 @@ const holder: fc.Arbitrary<Holder> = fc.record({
   ),
   services: beginnings,
   nodes: beginnings,
+  templates: fc.uniqueArray(
+    fc.record({
+      name: fc.constantFrom(...POLICY_TEMPLATES.keys()),
+      datacenters: fc.constantFrom(null, null, ['dc1'], ['dc2']),
+    }),
+    { maxLength: TODAY === undefined ? 0 : 2, selector: ({ name }) => name },
+  ),
 });
 const tokenWish = fc.record({ own: holder, role: fc.option(holder) });
 
 /** Each token has its own names here: Consul mixes up tokens with equal rules. */
-function identitiesOf({ services, nodes }: Holder, mark: string) {
+function identitiesOf({ services, nodes, templates }: Holder, mark: string) {
   return {
     ServiceIdentities: services.map((name) => ({ ServiceName: name + mark, Datacenters: null })),
     NodeIdentities: nodes.map((name) => ({ NodeName: name + mark, Datacenter: 'dc1' })),
+    ...(templates.length > 0 && {
+      TemplatedPolicies: templates.map(({ name, datacenters }) => ({
+        TemplateID: '',
+        TemplateName: name,
+        TemplateVariables: POLICY_TEMPLATES.get(name)?.variable ? { Name: `t${mark}` } : null,
+        Datacenters: datacenters,
+      })),
+    }),
   };
 }
 
@@ -185,7 +204,8 @@ describe.skipIf(!installed)('a real server', () => {
       });
       const ours = new PolicyAuthorizer(rulesOf(parts), 'deny');
       const sidecars = parts.services.map((name) => `${name}-sidecar-proxy`);
-      const names = [...parts.services, ...sidecars, ...parts.nodes];
+      const templated = marks.flatMap((mark) => [`t${mark}`, `t${mark}-sidecar-proxy`]);
+      const names = [...parts.services, ...sidecars, ...parts.nodes, ...templated];
       const questions = [...QUESTIONS, ...questionsOn(names)];
       const allowed = questions.filter(({ right, name }) => ours.allows(right, name));
       const rules = policies.map(({ Rules }) => Rules).join('\n');

@@ -57,16 +57,16 @@ const logged = (field: string) =>
   );
 
 it('refuses an RPC with such a field, by its name', async () => {
-  const token = later(ACLToken.zero(), { TemplatedPolicies: [{ TemplateName: 'builtin/dns' }] });
+  const token = later(ACLToken.zero(), { Audiences: [{ Name: 'shop' }] });
   const write = ACLTokenSetRequest.of({ Create: true, ACLToken: token });
   const read = later(ServiceSpecificRequest.of({ ServiceName: 'web' }), { PeerName: 'other' });
   for (let time = 0; time < 3; time += 1) {
     await expect(call(ACL_TOKEN_SET, write)).rejects.toThrow(
-      'does not support the field ACLToken.TemplatedPolicies',
+      'does not support the field ACLToken.Audiences',
     );
     await expect(call(HEALTH_SERVICE_NODES, read)).rejects.toThrow('the field PeerName');
   }
-  expect([logged('ACLToken.TemplatedPolicies'), logged('PeerName')]).toEqual([1, 1]);
+  expect([logged('ACLToken.Audiences'), logged('PeerName')]).toEqual([1, 1]);
   const imported = RegisterRequest.of({ Node: 'n', Address: '10.9.0.1', PeerName: 'other' });
   await expect(call(CATALOG_REGISTER, imported)).rejects.toThrow('PeerName');
 });
@@ -92,7 +92,7 @@ it('keeps what describes a node or service, and its changes', async () => {
 it('keeps them in a token that a secondary copies, and in its snapshot', async () => {
   const simulation = createSimulation({ seed: 1 });
   const [primary, secondary] = await aclDatacenters(simulation);
-  const fields = { TemplatedPolicies: [{ TemplateName: 'builtin/dns' }] };
+  const fields = { Audiences: [{ Name: 'shop' }] };
   const ids = { AccessorID: ROOT, SecretID: ROOT, Hash: Buffer.from('hash') };
   const Tokens = [later(ACLToken.of(ids), fields)];
   await primary.raftApply(
@@ -114,7 +114,7 @@ it('keeps them in a token that a secondary copies, and in its snapshot', async (
     index,
   );
   expect(laterOf(restored.store.view().first(aclTokensTable, ROOT))).toEqual(fields);
-  expect(linesAbout(log, 'ACLToken.TemplatedPolicies')).toMatchObject([{ level: 'warn' }]);
+  expect(linesAbout(log, 'ACLToken.Audiences')).toMatchObject([{ level: 'warn' }]);
 });
 
 it.each<[string, unknown, string]>([

@@ -6,6 +6,7 @@
 import type { ExactJson } from '../../src/cli/exact-json.ts';
 import { type Answer, sendRequest } from './client.ts';
 import { differences } from './compare.ts';
+import { withAclsOf19 } from './later-acls.ts';
 import { parsePath, valueAt } from './paths.ts';
 import type { RecordedExchange, RecordedRequest, Recording } from './recording.ts';
 
@@ -94,7 +95,9 @@ class Run {
     const [answer] = await Promise.all([pending, ...beside]);
     this.#capture(exchange.capture, answer);
     return [
-      ...differences(exchange, answer, (text) => this.#expand(text)),
+      ...differences(exchange, withAclsOf19(exchange.request.path, answer), (text) =>
+        this.#expand(text),
+      ),
       ...this.#relations(exchange, answer),
       ...timing(exchange, answer),
     ];

@@ -6,25 +6,51 @@ import { TemplateError } from '../../base/hil/values.ts';
 import type { ACLBindingRule } from '../../model/acl.ts';
 import { compileFilter } from '../../model/filter/filter.ts';
 import { FilterError } from '../../model/filter/parse.ts';
+import { isIdentityName, isPolicyName, isRoleName } from '../names.ts';
+import { POLICY_TEMPLATES, templateComplaint } from '../templates.ts';
 import { type AuthMethod, LoginError, type LoginIdentity } from './auth-method.ts';
 import { filledTemplate } from './template.ts';
 
-export type BindType = 'service' | 'node' | 'role';
+/** The types of binding, each with the test for a valid name. */
+const BIND_TYPES = {
+  service: isIdentityName,
+  node: isIdentityName,
+  role: isRoleName,
+  policy: isPolicyName,
+  'templated-policy': (name: string) => POLICY_TEMPLATES.has(name),
+} as const;
+
+type BindType = keyof typeof BIND_TYPES;
 
 export interface Binding {
   readonly type: BindType;
   readonly name: string;
+  /** Only for a templated policy. */
+  readonly variables: ACLBindingRule['BindVars'];
 }
 
-/** Whether a name is valid for this type of binding. */
-export type NameTest = (type: BindType, name: string) => boolean;
-
 function isBindType(text: string): text is BindType {
-  return text === 'service' || text === 'node' || text === 'role';
+  return Object.hasOwn(BIND_TYPES, text);
+}
+
+/** Throws a `TemplateError`. */
+function bindingOf(
+  type: BindType,
+  { BindName, BindVars }: ACLBindingRule,
+  values: ReadonlyMap<string, string>,
+): Binding {
+  const variables = BindVars && { Name: filledTemplate(BindVars.Name, values) };
+  return { type, name: filledTemplate(BindName, values), variables };
+}
+
+/** Why the template of a binding, or its variable, is invalid; `null` if neither is. */
+function templateFault({ type, name, variables }: Binding): string | null {
+  if (type !== 'templated-policy') return null;
+  return templateComplaint({ TemplateName: name, TemplateVariables: variables });
 }
 
 /** Throws a `LoginError` for a rule that could never bind anything. */
-export function requireBindable(rule: ACLBindingRule, method: AuthMethod, isName: NameTest): void {
+export function requireBindable(rule: ACLBindingRule, method: AuthMethod): void {
   const refused = (why: string): LoginError => new LoginError(`Invalid Binding Rule: ${why}`);
   try {
     compileFilter(rule.Selector, method.selectable);
@@ -38,15 +64,20 @@ export function requireBindable(rule: ACLBindingRule, method: AuthMethod, isName
   if (!isBindType(rule.BindType)) {
     throw refused(`unknown BindType ${JSON.stringify(rule.BindType)}`);
   }
+  if (rule.BindType !== 'templated-policy' && rule.BindVars?.Name) {
+    throw refused('BindVars cannot be set when bind type is not templated-policy.');
+  }
   const sample = new Map(method.variables.map((name) => [name, 'fake']));
-  let name: string;
+  let binding: Binding;
   try {
-    name = filledTemplate(rule.BindName, sample);
+    binding = bindingOf(rule.BindType, rule, sample);
   } catch (cause) {
     if (!(cause instanceof TemplateError)) throw cause;
     throw new LoginError(refused(`invalid BindName: ${cause.message}`).message, { cause });
   }
-  if (!isName(rule.BindType, name)) throw refused('invalid BindName');
+  const fault = templateFault(binding);
+  if (fault !== null) throw refused(`invalid BindName or BindVars: ${fault}`);
+  if (!BIND_TYPES[binding.type](binding.name)) throw refused('invalid BindName');
 }
 
 /** The bindings of all rules whose selector matches. Throws a `LoginError` for an invalid name. */
@@ -54,18 +85,20 @@ export function bindingsOf(
   rules: readonly ACLBindingRule[],
   { selectable }: AuthMethod,
   identity: LoginIdentity,
-  isName: NameTest,
 ): readonly Binding[] {
   const bindings: Binding[] = [];
-  for (const { Selector, BindType, BindName } of rules) {
+  for (const rule of rules) {
+    const { Selector, BindType } = rule;
     if (!isBindType(BindType)) continue;
     if (!compileFilter(Selector, selectable)(identity.selectable)) continue;
-    const name = filledTemplate(BindName, identity.variables);
-    if (!isName(BindType, name)) {
+    const binding = bindingOf(BindType, rule, identity.variables);
+    const fault = templateFault(binding);
+    if (fault !== null) throw new LoginError(fault);
+    if (!BIND_TYPES[BindType](binding.name)) {
       const which = `computed ${JSON.stringify(BindType)} bind name for bind target is invalid`;
-      throw new LoginError(`${which}: ${JSON.stringify(name)}`);
+      throw new LoginError(`${which}: ${JSON.stringify(binding.name)}`);
     }
-    bindings.push({ type: BindType, name });
+    bindings.push(binding);
   }
   return bindings;
 }

@@ -7,7 +7,14 @@ const NO_FUNCTIONS = new Map();
 
 /** Fills in the values, in lower case as in Consul. Throws a `TemplateError`. */
 export function filledTemplate(template: string, values: ReadonlyMap<string, string>): string {
+  return filledAsGiven(
+    template,
+    new Map([...values].map(([name, value]) => [name, value.toLowerCase()])),
+  );
+}
+
+/** Fills in the values in their own letter case. Throws a `TemplateError`. */
+export function filledAsGiven(template: string, variables: ReadonlyMap<string, string>): string {
   if (!template.includes('${')) return template;
-  const variables = new Map([...values].map(([name, value]) => [name, value.toLowerCase()]));
   return evaluateTemplate(parseTemplate(template), { variables, functions: NO_FUNCTIONS });
 }

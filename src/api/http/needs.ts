@@ -6,6 +6,7 @@
 
 import type { Authorizer } from '../../acl/authorizer.ts';
 import { PERMISSION_DENIED } from '../../acl/errors.ts';
+import { refusalText } from '../../acl/refusal.ts';
 import type { IntentionQueryRequest } from '../../model/intention.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { INTENTION_MATCH } from '../../rpc/methods/intention.ts';
@@ -25,6 +26,7 @@ interface RouteNeeds {
 }
 
 const READS_AGENT: RouteNeeds = { rights: ({ agent }) => [['agent:read', agent.own.node]] };
+const READS_ACLS: RouteNeeds = { rights: () => [['acl:read']] };
 const WRITES_AGENT: RouteNeeds = { rights: ({ agent }) => [['agent:write', agent.own.node]] };
 const WRITES_LOCAL: RouteNeeds = {
   seen: ({ local, agent }, may) => ({ local: guardedLocal(local, may, agent.own.node) }),
@@ -85,7 +87,10 @@ const NEEDS: Readonly<Record<string, RouteNeeds>> = {
   // Checked before any cache is read, because the response contains a private key.
   '/v1/agent/connect/ca/leaf/': { rights: (_, name) => [['service:write', name]] },
   '/v1/agent/connect/authorize': { seen: authorizesOwnTarget },
-  '/v1/acl/rules/translate': { rights: () => [['acl:read']] },
+  '/v1/acl/rules/translate': READS_ACLS,
+  '/v1/acl/templated-policies': READS_ACLS,
+  '/v1/acl/templated-policy/name/': READS_ACLS,
+  '/v1/acl/templated-policy/preview/': READS_ACLS,
   '/v1/event/list': {
     seen: ({ agent }, may) => ({
       agent: {
@@ -144,8 +149,12 @@ function guarded(route: Route<HttpContext>, needs: RouteNeeds): Route<HttpContex
       const permitted = async (): Promise<Authorizer> => {
         const may = await acls.resolve(token);
         const rights = needs.rights?.(context, http.path.slice(route.path.length)) ?? [];
-        if (rights.every(([right, name]) => may.allows(right, name))) return may;
-        throw new HttpError(403, refusal(route.path, rights));
+        const lacked = rights.find(([right, name]) => !may.allows(right, name));
+        if (lacked === undefined) return may;
+        throw new HttpError(
+          403,
+          refusal(route.path, (await acls.accessorOf?.(token)) ?? '', lacked),
+        );
       };
       const handle = (request: HttpRequest, may: Authorizer) =>
         route.handler(request, { ...context, ...needs.seen?.(context, may) });
@@ -163,10 +172,11 @@ function guarded(route: Route<HttpContext>, needs: RouteNeeds): Route<HttpContex
   };
 }
 
-/** The error text. Service maintenance names the missing right; profiling returns no text. */
-function refusal(path: string, rights: readonly Demand[]): string {
+/** The error text. Service maintenance has an older one; profiling returns none. */
+function refusal(path: string, accessor: string, [right, name]: Demand): string {
   if (path === '/debug/pprof/') return '';
-  const [right, name] = rights[0] ?? [];
   const named = path === '/v1/agent/service/maintenance/';
-  return named ? `${PERMISSION_DENIED}: Missing ${right} on ${name}` : PERMISSION_DENIED;
+  return named
+    ? `${PERMISSION_DENIED}: Missing ${right} on ${name}`
+    : refusalText(accessor, right, name);
 }

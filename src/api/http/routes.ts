@@ -4,6 +4,7 @@ import type { HttpContext } from './context.ts';
 import { ACL_ROUTES } from './handlers/acl.ts';
 import { ACL_LEGACY_ROUTES } from './handlers/acl-legacy.ts';
 import { ACL_LOGIN_ROUTES } from './handlers/acl-login.ts';
+import { ACL_TEMPLATE_ROUTES } from './handlers/acl-templates.ts';
 import { whyRoute } from './handlers/acl-why.ts';
 import { AGENT_ROUTES } from './handlers/agent.ts';
 import { AGENT_CHECK_ROUTES } from './handlers/agent-checks.ts';
@@ -59,6 +60,7 @@ export const HTTP_ROUTE_TABLE: RouteTable<HttpContext> = new RouteTable(
     ...AGENT_INSIGHT_ROUTES,
     ...ACL_ROUTES,
     ...ACL_LOGIN_ROUTES,
+    ...ACL_TEMPLATE_ROUTES,
     ...ONE_TIME_CODE_ROUTES,
     ...ACL_LEGACY_ROUTES,
     whyRoute(() => HTTP_ROUTE_TABLE),

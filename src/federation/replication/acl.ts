@@ -48,6 +48,8 @@ interface Version {
   readonly Hash: Uint8Array | null;
   /** Only tokens have one. */
   readonly CreateTime?: GoTime;
+  /** The hash of a token does not cover its name. */
+  readonly Name?: string;
 }
 
 /** One command for the state machine. */
@@ -180,12 +182,15 @@ export const REPLICATED_TOKENS: AclKind<ListedToken, ACLToken> = {
   },
 };
 
-type Holder = Pick<ACLRole, 'Policies' | 'ServiceIdentities' | 'NodeIdentities'> &
+type Holder = Pick<
+  ACLRole,
+  'Policies' | 'ServiceIdentities' | 'NodeIdentities' | 'TemplatedPolicies'
+> &
   Partial<Pick<ACLToken, 'Roles'>>;
 
 function linkBytes(holder: Holder): number {
-  const { Policies, Roles, ServiceIdentities, NodeIdentities } = holder;
-  const links = [Policies, Roles, ServiceIdentities, NodeIdentities];
+  const { Policies, Roles, ServiceIdentities, NodeIdentities, TemplatedPolicies } = holder;
+  const links = [Policies, Roles, ServiceIdentities, NodeIdentities, TemplatedPolicies];
   return links.reduce((sum, some) => sum + (some?.length ?? 0) * LINK_BYTES, 0);
 }
 
@@ -206,9 +211,10 @@ export function aclDifference<Listed extends Version, Row extends Version>(
     local: local.filter((row) => kind.id(row) !== ''),
     remoteKey: kind.id,
     localKey: kind.id,
-    differs: ({ ModifyIndex, Hash, CreateTime }, own) =>
+    differs: ({ ModifyIndex, Hash, CreateTime, Name }, own) =>
       ModifyIndex > lastIndex &&
       (!Buffer.from(Hash ?? []).equals(own.Hash ?? Buffer.of()) ||
+        Name !== own.Name ||
         !isSameTime(CreateTime, own.CreateTime)),
   });
   // Built-in objects may be changed, but never deleted.

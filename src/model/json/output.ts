@@ -279,10 +279,12 @@ function isList(value: MsgpackAny): value is readonly MsgpackAny[] {
 /** A field that is left out when empty. */
 export interface OmittedField<T> {
   readonly omit: JsonOutput<T>;
+  /** The key, if it is not the name of the field. */
+  readonly key?: string | undefined;
 }
 
-export function omit<T>(out: JsonOutput<T>): OmittedField<T> {
-  return { omit: out };
+export function omit<T>(out: JsonOutput<T>, key?: string): OmittedField<T> {
+  return { omit: out, key };
 }
 
 export type ObjectField<T> = JsonOutput<T> | OmittedField<T>;
@@ -301,7 +303,7 @@ export function object<T>(fields: { readonly [K in keyof T]?: ObjectField<T[K]> 
     const described = field as ObjectField<unknown>;
     return {
       name: name as keyof T,
-      head: `${jsonString(name)}:`,
+      head: `${jsonString(('omit' in described && described.key) || name)}:`,
       out: 'omit' in described ? described.omit : described,
       omit: 'omit' in described,
     };

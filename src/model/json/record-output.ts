@@ -24,7 +24,7 @@ export function jsonFields<T>(codec: RecordCodec<T>, form: JsonForm = 'catalog')
   const shown = inJsonOrder(recordOf(codec).fields.filter(({ notes }) => notes.internal !== true));
   const entries = shown.map(({ name, codec, notes }) => {
     const out = outputOf(codec, form, notes);
-    return [name, isOmitted(notes, form) ? output.omit(out) : out];
+    return [name, isOmitted(notes, form) ? output.omit(out, notes.jsonKey) : out];
   });
   return Object.fromEntries(entries) as FieldsOf<T>;
 }

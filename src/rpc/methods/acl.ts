@@ -15,7 +15,7 @@ const WRITES: Needs<unknown, never> = { rights: () => [['acl:write']] };
 const TO_PRIMARY = { to: 'primary', access: 'write' } as const;
 
 /** Only callers that may write tokens see their secrets. */
-function redacted(token: ACLToken, may: Authorizer): ACLToken {
+function redacted<Token extends Pick<ACLToken, 'SecretID'>>(token: Token, may: Authorizer): Token {
   return may.allows('acl:write') ? token : { ...token, SecretID: HIDDEN_SECRET };
 }
 
@@ -67,7 +67,13 @@ export const ACL_TOKEN_LIST: RpcMethod<acl.ACLTokenListRequest, acl.ACLTokenList
   name: 'ACL.TokenList',
   request: acl.ACLTokenListRequest,
   reply: acl.ACLTokenListResponse,
-  needs: READS,
+  needs: {
+    rights: () => [['acl:read']],
+    shown: (reply, may) =>
+      may.allows('acl:write')
+        ? reply
+        : { ...reply, Tokens: (reply.Tokens ?? []).map((token) => redacted(token, may)) },
+  },
 };
 
 export const ACL_TOKEN_BATCH_READ: RpcMethod<

@@ -88,6 +88,12 @@ export class RemoteTokens {
     return found.authorizer;
   }
 
+  /** The accessor ID of a token that was just resolved; `''` if `down_policy` has decided. */
+  async accessorOf(secret: string): Promise<string> {
+    const found = await this.#rights.of(secret === '' ? ANONYMOUS_SECRET : secret);
+    return 'instead' in found ? '' : (found.token.value?.AccessorID ?? '');
+  }
+
   /** Reads the token and everything that it links to, except the parts that are still fresh. */
   async #read(secret: string, kept: Rights | undefined): Promise<Rights> {
     let before = kept;

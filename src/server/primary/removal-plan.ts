@@ -82,7 +82,9 @@ function isValidOnlyIn(name: string, token: ACLToken): boolean {
   const { Policies, Roles, Rules, ServiceIdentities, NodeIdentities } = token;
   if (Policies?.length || Roles?.length || Rules !== '') return false;
   const places = [
-    ...(ServiceIdentities ?? []).flatMap((one) => (one.Datacenters?.length ? one.Datacenters : '')),
+    ...[...(ServiceIdentities ?? []), ...(token.TemplatedPolicies ?? [])].flatMap((one) =>
+      one.Datacenters?.length ? one.Datacenters : '',
+    ),
     ...(NodeIdentities ?? []).map(({ Datacenter }) => Datacenter),
   ];
   return places.length > 0 && places.every((place) => place === name);

@@ -48,6 +48,7 @@ describe('the barrier of a new leader', () => {
     expect(secrets()).toEqual(['anonymous', 'root']);
     expect(policies(fsm.store.view()).result.map(({ Name }) => Name)).toEqual([
       'global-management',
+      'builtin/global-read-only',
     ]);
   });
 

@@ -38,15 +38,18 @@ export function aclRoute([path, handlers]: AclRoute): Route<HttpContext> {
   };
 }
 
-/** The response for one object. If it does not exist, tokens and policies get 403, others 404. */
+/** The response for one object. If it does not exist, tokens get 403, others 404. */
 export function oneOrNone<Reply, T>(
   output: JsonOutput<T>,
   of: (reply: Reply) => T | null,
-  none: 'forbidden' | 'not found',
+  none: 'forbidden' | 'no policy' | 'not found',
 ) {
   return (reply: Reply, headers: Readonly<Record<string, string>>): HttpAnswer => {
     const found = of(reply);
     if (found !== null) return jsonAnswer(output.text(found), headers);
+    if (none === 'no policy') {
+      return textAnswer(404, `Requested policy does not exist: ${ACL_NOT_FOUND}`, headers);
+    }
     return none === 'forbidden' ? textAnswer(403, ACL_NOT_FOUND, headers) : emptyAnswer(404);
   };
 }

@@ -131,7 +131,7 @@ async function readPolicy(
       PolicyID,
       PolicyName,
     }),
-    answer: oneOrNone(json.policyJson, ({ Policy }) => Policy, 'forbidden'),
+    answer: oneOrNone(json.policyJson, ({ Policy }) => Policy, 'no policy'),
   });
 }
 
@@ -218,6 +218,7 @@ async function tokens(http: HttpRequest, context: HttpContext): Promise<HttpAnsw
       Policy: http.query.get('policy'),
       Role: http.query.get('role'),
       AuthMethod: http.query.get('authmethod'),
+      ServiceName: http.query.get('servicename'),
     }),
     answer: shown(json.tokensJson, ({ Tokens }) => Tokens),
   });

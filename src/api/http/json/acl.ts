@@ -1,6 +1,13 @@
 /** ACL objects in bodies and answers. */
 
-import { ACLAuthMethod, ACLBindingRule, ACLPolicy, ACLRole, ACLToken } from '../../../model/acl.ts';
+import {
+  ACLAuthMethod,
+  ACLBindingRule,
+  ACLPolicy,
+  ACLRole,
+  ACLTemplateVariables,
+  ACLToken,
+} from '../../../model/acl.ts';
 import {
   ACLAuthMethodListStub,
   ACLAuthorizationRequest,
@@ -69,6 +76,7 @@ export const tokenInput = inputOf(ACLToken);
 export const policyInput = inputOf(ACLPolicy);
 export const roleInput = inputOf(ACLRole);
 export const authMethodInput = inputOf(ACLAuthMethod);
+export const templateVariablesInput = inputOf(ACLTemplateVariables);
 export const bindingRuleInput = inputOf(ACLBindingRule);
 
 export const bootstrapInput = input.object(

@@ -36,11 +36,14 @@ function pairs(row: Row, names: readonly string[], show: 'meta' | 'plain') {
 const SHAPE: Shape = {
   fields: [
     ...['MaxTokenTTL?', 'Name', 'Type', 'DisplayName?', 'Description?', 'TokenLocality?'],
-    ...['Config', 'CreateIndex', 'ModifyIndex'],
+    ...['TokenNameFormat?', 'Config', 'CreateIndex', 'ModifyIndex'],
   ],
   pretty: (row, show) => {
     const names = ['Name', 'Type', 'DisplayName?', 'Description', 'MaxTokenTTL?', 'TokenLocality?'];
-    return `${lines(pairs(row, names, show), 15)}Config:\n${indented(row['Config'] ?? null, 2)}`;
+    const format = row['TokenNameFormat']
+      ? `TokenNameFormat: ${textIn(row, 'TokenNameFormat')}\n`
+      : '';
+    return `${lines(pairs(row, names, show), 15)}${format}Config:\n${indented(row['Config'] ?? null, 2)}`;
   },
   listed: (row, show) => {
     const names = ['Type', 'DisplayName?', 'Description'];
@@ -49,7 +52,7 @@ const SHAPE: Shape = {
 };
 const LIST_SHAPE: Shape = {
   ...SHAPE,
-  fields: SHAPE.fields.filter((name) => !/Config|Token/.test(name)),
+  fields: SHAPE.fields.filter((name) => name !== 'Config'),
 };
 
 const NAME = flag('name', 'string', 'Name of the auth method. Required.');
@@ -78,6 +81,7 @@ const CONTENT: readonly FlagSpec[] = [
     'string',
     'Kind of tokens that a login creates: local (default) or global.',
   ),
+  flag('token-name-format', 'string', 'Template for the names of the tokens that a login creates.'),
   flag('config', 'string', 'Settings of the method as JSON, as @file, or - for standard input.'),
   ...KUBERNETES.map(([spec]) => spec),
 ];
@@ -183,6 +187,7 @@ function said(flags: Flags): Row {
     Description: flags.string('description'),
     MaxTokenTTL: flags.string('max-token-ttl'),
     TokenLocality: flags.string('token-locality'),
+    TokenNameFormat: flags.string('token-name-format'),
   };
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => Boolean(value)));
 }

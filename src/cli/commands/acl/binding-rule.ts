@@ -18,6 +18,7 @@ import {
   required,
   type Shape,
   textIn,
+  variableIn,
   wholeId,
   writeRow,
 } from './objects.ts';
@@ -26,14 +27,18 @@ const VALUES_AT = 14;
 const NAMES = ['AuthMethod', 'Description', 'BindType', 'BindName', 'Selector'];
 
 function body(row: Row, names: readonly string[], show: 'meta' | 'plain'): string {
-  const pairs = names.map((name) => [name, textIn(row, name)] as const);
+  const variable = variableIn(row, 'BindVars');
+  const pairs = names.flatMap((name) => [
+    [name, textIn(row, name)] as const,
+    ...(name === 'BindName' && variable ? [['BindVars', `\n   - Name: ${variable}`] as const] : []),
+  ]);
   return lines([...pairs, ...(show === 'meta' ? metaOf(row) : [])], VALUES_AT);
 }
 
 const SHAPE: Shape = {
   fields: [
     ...['ID', 'Description', 'AuthMethod', 'Selector', 'BindType', 'BindName'],
-    ...['CreateIndex', 'ModifyIndex'],
+    ...['BindVars?', 'CreateIndex', 'ModifyIndex'],
   ],
   pretty: (row, show) => body(row, ['ID', ...NAMES], show),
   listed: (row, show) => `${textIn(row, 'ID')}:\n${inset(body(row, NAMES, show))}`,
@@ -52,19 +57,26 @@ const CONTENT: readonly (readonly [FlagSpec, string])[] = [
     'Selector',
   ],
   [
-    flag('bind-type', 'string', 'What a token is bound to: service (default), node or role.'),
+    flag(
+      'bind-type',
+      'string',
+      'What a token is bound to: service (default), node, role, policy or templated-policy.',
+    ),
     'BindType',
   ],
   [
-    flag(
-      'bind-name',
-      'string',
-      'Name of the service, node or role; may contain variables of the method.',
-    ),
+    flag('bind-name', 'string', 'Name of what is bound; may contain variables of the method.'),
     'BindName',
   ],
 ];
-const CONTENT_FLAGS = CONTENT.map(([spec]) => spec);
+const CONTENT_FLAGS = [
+  ...CONTENT.map(([spec]) => spec),
+  flag(
+    'bind-vars',
+    'list',
+    'Variable of a templated policy, as name=VALUE; may contain variables of the method.',
+  ),
+];
 
 export function bindingRuleCommands(disk: Disk): readonly Command[] {
   return [
@@ -108,7 +120,20 @@ async function ruleAt(api: AgentApi, id: string, refusal: string): Promise<Row> 
 
 function said(flags: Flags): Row {
   const given = CONTENT.filter(([{ name }]) => flags.has(name));
-  return Object.fromEntries(given.map(([{ name }, field]) => [field, flags.string(name)]));
+  const variables = flags.list('bind-vars').map(bindVariable);
+  return {
+    ...Object.fromEntries(given.map(([{ name }, field]) => [field, flags.string(name)])),
+    // Other types have no variables.
+    ...(flags.has('bind-type') &&
+      flags.string('bind-type') !== 'templated-policy' && { BindVars: undefined }),
+    ...(variables.length > 0 && { BindVars: Object.fromEntries(variables) }),
+  };
+}
+
+function bindVariable(text: string): readonly [string, string] {
+  const [, name, value] = /^([^=]+)=(.*)$/.exec(text) ?? [];
+  if (name !== undefined && value !== undefined) return [name, value];
+  throw new CommandError(`Malformed -bind-vars argument ${JSON.stringify(text)}: write name=VALUE`);
 }
 
 function createCommand(disk: Disk): Command {

@@ -10,6 +10,7 @@ import { legacyRules } from './legacy.ts';
 import { ACL_FLAGS, dataOf, FORMAT, flag, formatOf, printOne, type Row } from './objects.ts';
 import { policyCommands } from './policy.ts';
 import { roleCommands } from './role.ts';
+import { templatedPolicyCommands } from './templated-policy.ts';
 import { TOKEN_SHAPE, tokenCommands } from './token.ts';
 import { whyCommand } from './why.ts';
 
@@ -23,6 +24,7 @@ export function aclCommands(disk: Disk): readonly Command[] {
     ...tokenCommands(disk),
     ...authMethodCommands(disk),
     ...bindingRuleCommands(disk),
+    ...templatedPolicyCommands(disk),
     whyCommand(disk),
   ];
 }

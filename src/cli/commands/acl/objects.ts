@@ -125,10 +125,23 @@ export function linksOf(row: Row): string {
     ['Roles', links('Roles')] as const,
     ['Service Identities', services] as const,
     ['Node Identities', nodes] as const,
+    ['Templated Policies', rowsIn(row, 'TemplatedPolicies').map(templateText)] as const,
   ]
     .filter(([, items]) => items.length > 0)
     .map(([title, items]) => `${title}:\n${items.map((item) => `   ${item}\n`).join('')}`)
     .join('');
+}
+
+/** The variable of a templated policy or a binding rule; `''` if it has none. */
+export function variableIn(row: Row, field: 'TemplateVariables' | 'BindVars'): string {
+  return textIn((row[field] ?? {}) as Row, 'name');
+}
+
+function templateText(use: Row): string {
+  const name = variableIn(use, 'TemplateVariables');
+  const datacenters = ((use['Datacenters'] ?? []) as readonly string[]).join(', ') || 'all';
+  const facts = [...(name === '' ? [] : [`Name: ${name}`]), `Datacenters: ${datacenters}`];
+  return [textIn(use, 'TemplateName'), ...facts].join('\n      ');
 }
 
 export function inset(text: string): string {

@@ -1,7 +1,8 @@
 /** Formats the rules of a token's policies, roles and identities for `acl token read -expanded`. */
 
 import { identityPolicy } from '../../../acl/identities.ts';
-import { type Row, rowsIn, textIn } from './objects.ts';
+import { templatePolicy } from '../../../acl/templates.ts';
+import { type Row, rowsIn, textIn, variableIn } from './objects.ts';
 
 type PoliciesById = ReadonlyMap<string, Row>;
 
@@ -29,10 +30,12 @@ function holderText(holder: Row, policies: PoliciesById, indent: string): string
     const where = `Datacenter: ${textIn(one, 'Datacenter')}`;
     return identityText('node', textIn(one, 'NodeName'), where, inner);
   });
+  const templates = rowsIn(holder, 'TemplatedPolicies').map((one) => templateText(one, inner));
   return [
     section('Policies', linked, indent),
     section('Service Identities', services, indent),
     section('Node Identities', nodes, indent),
+    section('Templated Policies', templates, indent),
   ].join('');
 }
 
@@ -59,6 +62,20 @@ function identityText(
   const { Description, Rules } = identityPolicy(kind, name, null);
   return [
     `${indent}Name: ${name} (${where})\n`,
+    `${indent}\tDescription: ${Description}\n`,
+    `${indent}\tRules:${shifted(Rules, `${indent}\t\t`)}\n\n`,
+  ].join('');
+}
+
+function templateText(row: Row, indent: string): string {
+  const Name = variableIn(row, 'TemplateVariables');
+  const use = { TemplateName: textIn(row, 'TemplateName'), TemplateVariables: { Name } };
+  const { Description, Rules } = templatePolicy(use, null);
+  const datacenters = (row['Datacenters'] ?? []) as readonly string[];
+  return [
+    `${indent}${use.TemplateName}\n`,
+    Name === '' ? '' : `${indent}\tName: ${Name}\n`,
+    `${indent}\tDatacenters: ${datacenters.join(', ') || 'all'}\n`,
     `${indent}\tDescription: ${Description}\n`,
     `${indent}\tRules:${shifted(Rules, `${indent}\t\t`)}\n\n`,
   ].join('');

@@ -24,6 +24,7 @@ import {
   wholeId,
   writeRow,
 } from './objects.ts';
+import { CHANGED_TEMPLATES, NEW_TEMPLATES, templateField, VARIABLE } from './template-flags.ts';
 
 const VALUES_AT = 14;
 
@@ -36,7 +37,7 @@ function body(row: Row, names: readonly string[], show: 'meta' | 'plain'): strin
 const SHAPE: Shape = {
   fields: [
     ...['ID', 'Name', 'Description', 'Policies?', 'ServiceIdentities?', 'NodeIdentities?'],
-    ...['Hash', 'CreateIndex', 'ModifyIndex'],
+    ...['TemplatedPolicies?', 'Hash', 'CreateIndex', 'ModifyIndex'],
   ],
   pretty: (row, show) => body(row, ['ID', 'Name', 'Description'], show),
   listed: (row, show) =>
@@ -97,17 +98,28 @@ function createCommand(disk: Disk): Command {
   return printing(disk, SHAPE, {
     path: ['acl', 'role', 'create'],
     synopsis: 'Creates a role: rights that many tokens share',
-    flags: [flag('name', 'string', 'Name of the new role. Required.'), DESCRIPTION, ...LINK_FLAGS],
+    flags: [
+      flag('name', 'string', 'Name of the new role. Required.'),
+      DESCRIPTION,
+      ...LINK_FLAGS,
+      ...NEW_TEMPLATES,
+      VARIABLE,
+    ],
     run: async (api, flags) => {
       const Name = flags.string('name') ?? '';
       if (Name === '') throw new UsageError("Missing require '-name' flag");
-      if (!LINK_FLAGS.some(({ name }) => flags.has(name))) {
+      if (![...LINK_FLAGS, ...NEW_TEMPLATES].some(({ name }) => flags.has(name))) {
         const names = '-policy-name, -policy-id, -service-identity, or -node-identity';
         throw new CommandError(`Cannot create a role without specifying ${names} at least once`);
       }
       formatOf(flags);
       const Description = flags.string('description') ?? '';
-      const role = { Name, Description, ...(await linksIn(api, flags)) };
+      const role = {
+        Name,
+        Description,
+        ...(await linksIn(api, flags)),
+        ...(await templateField(disk, flags)),
+      };
       return attempt('Failed to create new role', () => writeRow(api, '/v1/acl/role', role));
     },
   });
@@ -122,6 +134,7 @@ function updateCommand(disk: Disk): Command {
       flag('name', 'string', 'New name of the role.'),
       DESCRIPTION,
       ...LINK_FLAGS,
+      ...CHANGED_TEMPLATES,
       flag('no-merge', 'bool', 'Reset the settings of the role that are not given.'),
     ],
     run: async (api, flags) => {
@@ -134,8 +147,9 @@ function updateCommand(disk: Disk): Command {
         readOptional(api, path),
       );
       if (before === null) throw new CommandError(`Role not found with ID ${JSON.stringify(ID)}`);
+      const templates = await templateField(disk, flags, flags.bool('no-merge') ? {} : before);
       return attempt(`Error updating role ${JSON.stringify(ID)}`, async () =>
-        writeRow(api, path, { ...(await changed(api, flags, before)), ID }),
+        writeRow(api, path, { ...(await changed(api, flags, before)), ...templates, ID }),
       );
     },
   });

@@ -30,6 +30,7 @@ import {
 } from './objects.ts';
 import { POLICY_SHAPE } from './policy.ts';
 import { rightsText } from './rights.ts';
+import { CHANGED_TEMPLATES, NEW_TEMPLATES, templateField, VARIABLE } from './template-flags.ts';
 
 const VALUES_AT = 18;
 const NOT_EXPANDED =
@@ -62,16 +63,25 @@ function facts(row: Row, more: readonly (readonly [string, string])[]): string {
 
 function idsOf(row: Row): string {
   return lines(
-    ['AccessorID', 'SecretID'].map((name) => [name, textIn(row, name)]),
+    [...(row['Name'] ? ['Name'] : []), 'AccessorID', 'SecretID'].map((name) => [
+      name,
+      textIn(row, name),
+    ]),
     VALUES_AT,
   );
 }
 
-const LINKS = ['Policies?', 'Roles?', 'ServiceIdentities?', 'NodeIdentities?'];
+const LINKS = [
+  'Policies?',
+  'Roles?',
+  'ServiceIdentities?',
+  'NodeIdentities?',
+  'TemplatedPolicies?',
+];
 
 export const TOKEN_SHAPE: Shape = {
   fields: [
-    ...['CreateIndex', 'ModifyIndex', 'AccessorID', 'SecretID', 'Description', ...LINKS],
+    ...['CreateIndex', 'ModifyIndex', 'Name?', 'AccessorID', 'SecretID', 'Description', ...LINKS],
     ...['Local', 'AuthMethod?', 'ExpirationTime?', 'CreateTime', 'Hash?', 'Rules?'],
   ],
   pretty: (row, show) => {
@@ -82,16 +92,15 @@ export const TOKEN_SHAPE: Shape = {
   },
   listed: (row, show) => {
     const legacy = ['Legacy', String(row['Legacy'] === true)] as const;
-    const accessor = lines([['AccessorID', textIn(row, 'AccessorID')]], VALUES_AT);
     const more = show === 'meta' ? metaOf(row) : [];
-    return `${accessor}${facts(row, [legacy, ...more])}${linksOf(row)}`;
+    return `${idsOf(row)}${facts(row, [legacy, ...more])}${linksOf(row)}`;
   },
   parted: '\n',
 };
 const LIST_SHAPE: Shape = {
   ...TOKEN_SHAPE,
   fields: [
-    ...['CreateIndex', 'ModifyIndex', 'AccessorID', 'Description', ...LINKS],
+    ...['CreateIndex', 'ModifyIndex', 'Name?', 'AccessorID', 'SecretID?', 'Description', ...LINKS],
     ...['Local', 'AuthMethod?', 'ExpirationTime?', 'CreateTime', 'Hash', 'Legacy'],
   ],
 };
@@ -118,6 +127,7 @@ const NAMED: readonly FlagSpec[] = [
   flag('accessor-id', 'string', 'Accessor of the token, or its unique beginning.'),
   flag('id', 'string', 'Old name of -accessor-id.'),
 ];
+const NAME = flag('name', 'string', 'Name of the token.');
 const LINK_FLAGS = [...POLICY_LINKS, ...ROLE_LINKS, ...IDENTITIES];
 
 async function tokenId(api: AgentApi, flags: Flags, refusal: string): Promise<string> {
@@ -154,7 +164,7 @@ export function tokenCommands(disk: Disk): readonly Command[] {
     },
     listing(disk, LIST_SHAPE, 'token', {
       path: ['acl', 'token', 'list'],
-      synopsis: 'Lists the tokens, without their secrets',
+      synopsis: 'Lists the tokens; their secrets need the right to write ACLs',
       run: async (api) =>
         (await readRows(api, TOKENS.list)).map((row) => ({ Legacy: false, ...row })),
     }),
@@ -200,6 +210,7 @@ function createCommand(disk: Disk): Command {
     path: ['acl', 'token', 'create'],
     synopsis: 'Creates a token',
     flags: [
+      NAME,
       flag('accessor', 'string', 'Accessor ID of the token, a UUID; random by default.'),
       flag('secret', 'string', 'Secret of the token, a UUID; random by default.'),
       flag('description', 'string', 'What the token is for.'),
@@ -210,9 +221,11 @@ function createCommand(disk: Disk): Command {
         'Lifetime of the token, 1m to 24h; by default it does not expire.',
       ),
       ...LINK_FLAGS,
+      ...NEW_TEMPLATES,
+      VARIABLE,
     ],
     run: async (api, flags) => {
-      if (!LINK_FLAGS.some(({ name }) => flags.has(name))) {
+      if (![...LINK_FLAGS, ...NEW_TEMPLATES].some(({ name }) => flags.has(name))) {
         const names = '-policy-name, -policy-id, -role-name, -role-id, -service-identity';
         const refusal = `Cannot create a token without specifying ${names}, or -node-identity`;
         throw new CommandError(`${refusal} at least once`);
@@ -224,7 +237,9 @@ function createCommand(disk: Disk): Command {
         Description: flags.string('description') ?? '',
         Local: flags.bool('local'),
         ...(flags.has('expires-ttl') && { ExpirationTTL: flags.string('expires-ttl') }),
+        ...(flags.has('name') && { Name: flags.string('name') }),
         ...(await linksIn(api, flags)),
+        ...(await templateField(disk, flags)),
       };
       return attempt('Failed to create new token', () => writeRow(api, '/v1/acl/token', token));
     },
@@ -253,6 +268,8 @@ function updateCommand(disk: Disk): Command {
       ...Object.values(MERGING).map((name) =>
         flag(name, 'bool', 'Keep the existing links of this kind, and add the given ones.'),
       ),
+      NAME,
+      ...CHANGED_TEMPLATES,
       flag('upgrade-legacy', 'bool', 'Replace the rules of a token made before Consul 1.4.'),
     ],
     run: async (api, flags) => {
@@ -270,7 +287,9 @@ function updateCommand(disk: Disk): Command {
         ...before,
         ...(flags.bool('upgrade-legacy') && { Rules: '' }),
         ...(description !== '' && { Description: description }),
+        ...(flags.has('name') && { Name: flags.string('name') }),
         ...(await changedLinks(api, flags, before)),
+        ...(await templateField(disk, flags, before)),
       };
       return attempt(`Failed to update token ${id}`, () =>
         writeRow(api, `/v1/acl/token/${id}`, token),

@@ -3,6 +3,8 @@
 import type { AuthMethod, LoginDeps } from '../../../acl/login/auth-method.ts';
 import { LoginError } from '../../../acl/login/auth-method.ts';
 import { openAuthMethod } from '../../../acl/login/open.ts';
+import { tokenName, USUAL_TOKEN_NAME } from '../../../acl/login/token-name.ts';
+import { isAuthMethodName } from '../../../acl/names.ts';
 import { goDurationText } from '../../../base/go/duration.ts';
 import {
   type ACLAuthMethod,
@@ -15,7 +17,7 @@ import { COMMAND_TYPES } from '../../../state/fsm/command-types.ts';
 import { authMethodByName, authMethods } from '../../../state/store/index.ts';
 import type { EndpointDeps } from '../deps.ts';
 import { answerRead } from '../read.ts';
-import { isAuthMethodName, TTL_MAX_NS, TTL_MIN_NS } from './names.ts';
+import { TTL_MAX_NS, TTL_MIN_NS } from './names.ts';
 import { written } from './policies.ts';
 
 /** Opens a stored auth method, so that it can verify tokens. */
@@ -74,7 +76,11 @@ async function setAuthMethod(deps: EndpointDeps, given: ACLAuthMethod): Promise<
     throw refused("invalid Name. Only alphanumeric characters, '-' and '_' are allowed");
   }
   const before = authMethodByName(deps.store.view(), given.Name).result;
-  const row = { ...given, Type: given.Type || (before?.Type ?? '') };
+  const row = {
+    ...given,
+    Type: given.Type || (before?.Type ?? ''),
+    TokenNameFormat: given.TokenNameFormat || USUAL_TOKEN_NAME,
+  };
   if (before !== null && before.Type !== row.Type) {
     throw new RpcError('the Type field of an Auth Method is immutable');
   }
@@ -85,9 +91,15 @@ async function setAuthMethod(deps: EndpointDeps, given: ACLAuthMethod): Promise<
   if (row.TokenLocality === 'global' && deps.replication() !== undefined) {
     throw refused("TokenLocality 'global' can only be used in the primary datacenter");
   }
-  await openAuthMethod(row, deps).catch((cause: unknown) => {
+  try {
+    const { variables } = await openAuthMethod(row, deps);
+    tokenName(
+      row,
+      variables.map((name) => [name, 'sample']),
+    );
+  } catch (cause) {
     throw cause instanceof LoginError ? refused(cause.message) : cause;
-  });
+  }
   await deps.raftApply(COMMAND_TYPES.ACLAuthMethodSet, ACLAuthMethodBatchSetRequest, {
     AuthMethods: [row],
   });

@@ -16,7 +16,7 @@ import type { StoreReader } from '../../../state/store/view.ts';
 import type { EndpointDeps } from '../deps.ts';
 import { answerRead } from '../read.ts';
 import type { OpenMethods } from './auth-methods.ts';
-import { freshUuid, isBindName } from './names.ts';
+import { freshUuid } from './names.ts';
 import { written } from './policies.ts';
 
 export function bindingRuleEndpoints(
@@ -66,7 +66,7 @@ async function setBindingRule(
   }
   const authMethod = await open(known);
   try {
-    requireBindable(rule, authMethod, isBindName);
+    requireBindable(rule, authMethod);
   } catch (cause) {
     throw cause instanceof LoginError ? new RpcError(cause.message, { cause }) : cause;
   }

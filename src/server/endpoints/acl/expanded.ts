@@ -1,6 +1,7 @@
 /** Finds everything that decides on the rights of a token: its policies, roles and identities. */
 
 import { identityPolicy } from '../../../acl/identities.ts';
+import { templatePolicy } from '../../../acl/templates.ts';
 import type { ACLPolicy, ACLToken } from '../../../model/acl.ts';
 import type { ExpandedTokenInfo } from '../../../model/acl-rpc.ts';
 import { policyById, roleById } from '../../../state/store/index.ts';
@@ -30,6 +31,7 @@ export function expandedToken(
     ...(holder.NodeIdentities ?? []).map(({ NodeName, Datacenter }) =>
       identityPolicy('node', NodeName, [Datacenter]),
     ),
+    ...(holder.TemplatedPolicies ?? []).map((use) => templatePolicy(use, use.Datacenters)),
   ]);
   const byId = new Map(policies.map((policy) => [policy.ID, policy]));
   return {

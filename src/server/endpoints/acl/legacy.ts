@@ -82,8 +82,8 @@ async function setToken(deps: EndpointDeps, given: LegacyACLRequest['ACL']): Pro
 
 /** Whether this API can represent the whole token. It may change only such tokens. */
 function isLegacy(token: ACLToken): boolean {
-  const { Policies, Roles, ServiceIdentities, NodeIdentities } = token;
-  const parts = [Policies, Roles, ServiceIdentities, NodeIdentities];
+  const { Policies, Roles, ServiceIdentities, NodeIdentities, TemplatedPolicies } = token;
+  const parts = [Policies, Roles, ServiceIdentities, NodeIdentities, TemplatedPolicies];
   return (
     token.Type !== '' &&
     token.AuthMethod === '' &&

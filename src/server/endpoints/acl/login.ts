@@ -6,8 +6,15 @@
 import { ACL_NOT_FOUND } from '../../../acl/errors.ts';
 import { LoginError } from '../../../acl/login/auth-method.ts';
 import { type Binding, bindingsOf } from '../../../acl/login/bindings.ts';
+import { tokenName } from '../../../acl/login/token-name.ts';
 import { htmlSafe } from '../../../base/text/json-escape.ts';
-import { type ACLAuthMethod, ACLToken, ACLTokenBatchDeleteRequest } from '../../../model/acl.ts';
+import {
+  type ACLAuthMethod,
+  type ACLLink,
+  ACLTemplatedPolicy,
+  ACLToken,
+  ACLTokenBatchDeleteRequest,
+} from '../../../model/acl.ts';
 import type { ACLLoginParams } from '../../../model/acl-rpc.ts';
 import { RpcError, type ServedMethod, serve } from '../../../rpc/method.ts';
 import * as method from '../../../rpc/methods/acl.ts';
@@ -16,12 +23,12 @@ import { COMMAND_TYPES } from '../../../state/fsm/command-types.ts';
 import {
   authMethodByName,
   bindingRules,
+  policyByName,
   roleByName,
   tokenBySecret,
 } from '../../../state/store/index.ts';
 import type { EndpointDeps } from '../deps.ts';
 import type { OpenMethods } from './auth-methods.ts';
-import { isBindName } from './names.ts';
 import { loginToken } from './tokens.ts';
 
 const ONLY_IN_PRIMARY =
@@ -65,13 +72,15 @@ async function login(
   // Such a method is from before this datacenter joined its primary. Replication would delete the
   // token.
   if (isGlobal && deps.replication() !== undefined) throw new RpcError(ONLY_IN_PRIMARY);
-  const bindings = await bindingsFor(deps, open, row, BearerToken);
+  const { bindings, name } = await bindingsFor(deps, open, row, BearerToken);
   const rights = rightsOf(deps, bindings);
   if (Object.values(rights).every((some) => some.length === 0)) throw denied();
   return loginToken(
     deps,
     ACLToken.of({
       ...rights,
+      // The number tells apart the logins of one identity.
+      Name: `${name}-${Buffer.from(deps.random.bytes(8)).readBigUInt64BE()}`,
       Description: `token created via login${described(Meta)}`,
       Local: !isGlobal,
       AuthMethod: row.Name,
@@ -86,18 +95,21 @@ async function bindingsFor(
   open: OpenMethods,
   row: ACLAuthMethod,
   bearerToken: string,
-): Promise<readonly Binding[]> {
+): Promise<{ readonly bindings: readonly Binding[]; readonly name: string }> {
   const authMethod = await open(row);
   try {
     const identity = await authMethod.verify(bearerToken);
     const rules = bindingRules(deps.store.view(), row.Name).result;
-    return bindingsOf(rules, authMethod, identity, isBindName);
+    return {
+      bindings: bindingsOf(rules, authMethod, identity),
+      name: tokenName(row, identity.variables),
+    };
   } catch (cause) {
     throw cause instanceof LoginError ? new RpcError(cause.message, { cause }) : cause;
   }
 }
 
-/** Roles that do not exist are skipped. */
+/** Roles and policies that do not exist are skipped. */
 function rightsOf(deps: EndpointDeps, bindings: readonly Binding[]) {
   const named = (type: Binding['type']): readonly string[] =>
     bindings.filter((one) => one.type === type).map(({ name }) => name);
@@ -105,11 +117,18 @@ function rightsOf(deps: EndpointDeps, bindings: readonly Binding[]) {
   return {
     ServiceIdentities: named('service').map((ServiceName) => ({ ServiceName, Datacenters: null })),
     NodeIdentities: named('node').map((NodeName) => ({ NodeName, Datacenter: deps.datacenter })),
-    Roles: named('role').flatMap((name) => {
-      const role = roleByName(view, name).result;
-      return role === null ? [] : [{ ID: role.ID, Name: '' }];
-    }),
+    Roles: named('role').flatMap((name) => linkTo(roleByName(view, name).result)),
+    Policies: named('policy').flatMap((name) => linkTo(policyByName(view, name).result)),
+    TemplatedPolicies: bindings
+      .filter(({ type }) => type === 'templated-policy')
+      .map(({ name, variables }) =>
+        ACLTemplatedPolicy.of({ TemplateName: name, TemplateVariables: variables }),
+      ),
   };
+}
+
+function linkTo(target: { readonly ID: string } | null): readonly ACLLink[] {
+  return target === null ? [] : [{ ID: target.ID, Name: '' }];
 }
 
 /** The metadata that the caller sent, as JSON in Go's format. */

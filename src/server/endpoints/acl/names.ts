@@ -1,16 +1,13 @@
 /** Valid names of ACL objects, and the identities that tokens and roles may have. */
 
-import type { BindType } from '../../../acl/login/bindings.ts';
-import type { ACLToken } from '../../../model/acl.ts';
+import { isIdentityName, isPolicyName, isRoleName } from '../../../acl/names.ts';
+import { POLICY_TEMPLATES, templateComplaint, templateKey } from '../../../acl/templates.ts';
+import type { ACLTemplatedPolicy, ACLToken } from '../../../model/acl.ts';
 import { randomUuid } from '../../../model/uuid.ts';
 import { RpcError } from '../../../rpc/method.ts';
 import type { Random } from '../../../world/world.ts';
 
 const ALLOWED = "Only alphanumeric characters, '-' and '_' are allowed";
-const POLICY_NAME_MAX = 128;
-const ROLE_NAME_MAX = 256;
-const IDENTITY_NAME_MAX = 256;
-const AUTH_METHOD_NAME_MAX = 128;
 
 /** Limits for the lifetime of an expiring token, nanoseconds. */
 export const TTL_MIN_NS = 60e9;
@@ -19,33 +16,16 @@ export const TTL_MAX_NS = 24 * 3600e9;
 /** Throws an RpcError for a missing or invalid name. */
 export function requireName(kind: 'Policy' | 'Role', name: string): void {
   if (name === '') throw new RpcError(`Invalid ${kind}: no Name is set`);
-  if (!isName(name, kind === 'Policy' ? POLICY_NAME_MAX : ROLE_NAME_MAX)) {
-    throw new RpcError(`Invalid ${kind}: invalid Name. ${ALLOWED}`);
-  }
+  if (kind === 'Role' ? isRoleName(name) : isPolicyName(name)) return;
+  const allowed = kind === 'Role' ? ALLOWED : ALLOWED.replace("'-'", "a single '/', '-'");
+  throw new RpcError(`Invalid ${kind}: invalid Name. ${allowed}`);
 }
 
-function isName(name: string, lengthMax: number): boolean {
-  return name.length <= lengthMax && /^[A-Za-z0-9_-]+$/.test(name);
-}
-
-export function isAuthMethodName(name: string): boolean {
-  return isName(name, AUTH_METHOD_NAME_MAX);
-}
-
-/** Whether a binding rule may bind to the name. */
-export function isBindName(type: BindType, name: string): boolean {
-  return type === 'role' ? isName(name, ROLE_NAME_MAX) : isIdentityName(name);
-}
-
-function isIdentityName(name: string): boolean {
-  return name.length <= IDENTITY_NAME_MAX && /^[a-z0-9]([a-z0-9_-]*[a-z0-9])?$/.test(name);
-}
-
-type Identities = Pick<ACLToken, 'ServiceIdentities' | 'NodeIdentities'>;
+type Identities = Pick<ACLToken, 'ServiceIdentities' | 'NodeIdentities' | 'TemplatedPolicies'>;
 
 /** The identities without duplicates. Throws an RpcError for an invalid one. */
 export function preparedIdentities(
-  { ServiceIdentities, NodeIdentities }: Identities,
+  { ServiceIdentities, NodeIdentities, TemplatedPolicies }: Identities,
   holder: 'token' | 'local token' | 'role',
 ): Identities {
   const of = holder === 'role' ? 'role' : 'token';
@@ -72,7 +52,33 @@ export function preparedIdentities(
   return {
     ServiceIdentities: mergedServices(ServiceIdentities),
     NodeIdentities: each(sorted(NodeIdentities, nodeKey), nodeKey),
+    TemplatedPolicies: preparedTemplates(TemplatedPolicies ?? [], of),
   };
+}
+
+/** Adds the IDs. Equal uses become one with all their datacenters; none means all. */
+function preparedTemplates(
+  given: readonly ACLTemplatedPolicy[],
+  holder: 'token' | 'role',
+): Identities['TemplatedPolicies'] {
+  const byKey = new Map<string, { use: ACLTemplatedPolicy; places: Set<string> | null }>();
+  for (const use of given) {
+    if (use.TemplateName === '') {
+      throw new RpcError(`templated policy is missing the template name field on this ${holder}`);
+    }
+    const complaint = templateComplaint(use);
+    if (complaint !== null) throw new RpcError(complaint);
+    const merged = byKey.get(templateKey(use)) ?? { use, places: new Set<string>() };
+    byKey.set(templateKey(use), merged);
+    if ((use.Datacenters ?? []).length === 0) merged.places = null;
+    for (const datacenter of use.Datacenters ?? []) merged.places?.add(datacenter);
+  }
+  if (byKey.size === 0) return null;
+  return [...byKey.values()].map(({ use, places }) => ({
+    ...use,
+    TemplateID: POLICY_TEMPLATES.get(use.TemplateName)?.id ?? '',
+    Datacenters: places && [...places],
+  }));
 }
 
 function nodeKey({ NodeName, Datacenter }: { NodeName: string; Datacenter: string }): string {

@@ -1,6 +1,6 @@
 /** `ACL.Policy…` and `ACL.Role…` on a server. */
 
-import { GLOBAL_MANAGEMENT_ID } from '../../../acl/builtin.ts';
+import { BUILTIN_POLICIES } from '../../../acl/builtin.ts';
 import { checkNewRules } from '../../../acl/parse.ts';
 import {
   type ACLPolicy,
@@ -60,10 +60,9 @@ export function policyEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
     serve(method.ACL_POLICY_DELETE, async ({ PolicyID }) => {
       const { result } = policyById(deps.store.view(), PolicyID);
       if (result === null) return '';
-      if (result.ID === GLOBAL_MANAGEMENT_ID) {
-        throw new RpcError(
-          'Delete operation not permitted on the builtin global-management policy',
-        );
+      const builtin = BUILTIN_POLICIES.find(({ ID }) => ID === result.ID);
+      if (builtin !== undefined) {
+        throw new RpcError(`Delete operation not permitted on the builtin ${builtin.Name} policy`);
       }
       await deps.raftApply(COMMAND_TYPES.ACLPolicyDelete, ACLPolicyBatchDeleteRequest, {
         PolicyIDs: [PolicyID],
@@ -81,9 +80,15 @@ async function setPolicy(deps: EndpointDeps, given: ACLPolicy): Promise<ACLPolic
     byId: (id) => policyById(view, id).result,
     byName: (name) => policyByName(view, name).result,
   });
-  if (ID === GLOBAL_MANAGEMENT_ID) {
+  const builtin = BUILTIN_POLICIES.find((one) => one.ID === ID);
+  if (/^builtin\//i.test(given.Name) && given.Name !== builtin?.Name) {
+    throw new RpcError(
+      "Invalid Policy: invalid Name. Names cannot be prefixed with '/' or 'builtin/'",
+    );
+  }
+  if (builtin !== undefined) {
     const fixed = (what: string): RpcError =>
-      new RpcError(`Changing the ${what} the builtin global-management policy is not permitted`);
+      new RpcError(`Changing the ${what} the builtin ${builtin.Name} policy is not permitted`);
     if (given.Datacenters !== null) throw fixed('Datacenters of');
     if (given.Rules !== policyById(view, ID).result?.Rules) throw fixed('Rules for');
   }

@@ -3,6 +3,7 @@
 import { ANONYMOUS_ACCESSOR, RESERVED_PREFIX } from '../../../acl/builtin.ts';
 import { ACL_NOT_FOUND } from '../../../acl/errors.ts';
 import { isExpired } from '../../../acl/expiry.ts';
+import { variableOf } from '../../../acl/templates.ts';
 import { textOf } from '../../../base/errors/text.ts';
 import { goDurationText } from '../../../base/go/duration.ts';
 import { NS_PER_MS } from '../../../base/time.ts';
@@ -28,6 +29,8 @@ import { expandedToken, NOT_EXPANDED } from './expanded.ts';
 import { each, freshUuid, preparedIdentities, TTL_MAX_NS, TTL_MIN_NS } from './names.ts';
 import { policyLinks, roleLinks, written } from './policies.ts';
 
+const ONE_FILTER = 'can only filter by one of policy, role, serviceName, or methodName at a time';
+
 export function tokenEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
   const { clock } = deps;
   return [
@@ -47,14 +50,21 @@ export function tokenEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
 
     serve(method.ACL_TOKEN_LIST, async (request, origin) =>
       answerRead(deps, request, origin, (reader) => {
+        const { Policy, Role, AuthMethod, ServiceName } = request;
+        if ([Policy, Role, AuthMethod, ServiceName].filter(Boolean).length > 1) {
+          throw new RpcError(ONE_FILTER);
+        }
         const { index, result } = tokens(reader, {
           local: request.IncludeLocal,
           global: request.IncludeGlobal,
-          policy: request.Policy,
-          role: request.Role,
-          method: request.AuthMethod,
+          policy: Policy,
+          role: Role,
+          method: AuthMethod,
         });
-        const alive = result.filter((token) => !isExpired(token, clock));
+        const alive = result.filter(
+          (token) =>
+            !isExpired(token, clock) && (ServiceName === '' || isOfService(token, ServiceName)),
+        );
         return { index, result: { Tokens: alive.map(stubOf) } };
       }),
     ),
@@ -95,12 +105,28 @@ async function cloneToken(
   if (source.Rules !== '') throw new RpcError('Cannot clone a legacy ACL with this endpoint');
   const { Policies, Roles, ServiceIdentities, NodeIdentities, Local, ExpirationTime } = source;
   const parts = { Policies, Roles, ServiceIdentities, NodeIdentities, Local, ExpirationTime };
-  const copy = ACLToken.of({ ...parts, Description: description || source.Description });
+  const copy = ACLToken.of({
+    ...parts,
+    TemplatedPolicies: source.TemplatedPolicies,
+    Description: description || source.Description,
+  });
   return setToken(deps, copy, 'create');
 }
 
+/** Whether the token itself has the identity or the templated policy of a service. */
+function isOfService({ ServiceIdentities, TemplatedPolicies }: ACLToken, service: string): boolean {
+  const templated = (TemplatedPolicies ?? []).filter(
+    (use) => use.TemplateName === 'builtin/service',
+  );
+  const names = [
+    ...(ServiceIdentities ?? []).map((one) => one.ServiceName),
+    ...templated.map(variableOf),
+  ];
+  return names.includes(service.toLowerCase());
+}
+
 function stubOf(token: ACLToken): ACLTokenListStub {
-  const { SecretID: _secret, Type: _type, ExpirationTTL: _ttl, Rules, ...shown } = token;
+  const { Type: _type, ExpirationTTL: _ttl, Rules, ...shown } = token;
   return { ...shown, Legacy: Rules !== '' };
 }
 
@@ -152,6 +178,7 @@ export async function loginToken(deps: EndpointDeps, given: ACLToken): Promise<A
   const own = newToken(deps, deps.store.view(), given);
   const prepared = {
     ...own,
+    Policies: each(own.Policies, ({ ID }) => ID),
     Roles: each(own.Roles, ({ ID }) => ID),
     ...preparedIdentities(own, own.Local ? 'local token' : 'token'),
   };

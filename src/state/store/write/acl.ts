@@ -92,8 +92,9 @@ function requireUsable(tx: Transaction, token: ACLToken, options: TokenSetOption
     }
   }
   requireIdentities(token, 'Token');
-  const identities = (token.ServiceIdentities ?? []).length + (token.NodeIdentities ?? []).length;
-  if (options.prohibitUnprivileged && links + identities === 0) refuse(NO_PRIVILEGES);
+  const others = [token.ServiceIdentities, token.NodeIdentities, token.TemplatedPolicies];
+  const hasRights = links > 0 || others.some((some) => (some ?? []).length > 0);
+  if (options.prohibitUnprivileged && !hasRights) refuse(NO_PRIVILEGES);
 }
 
 interface LinkRules {

@@ -10,6 +10,7 @@ import {
   type Settings,
   settingsIn,
   TOKENS,
+  unedited,
   wordsOf,
 } from './objects.ts';
 
@@ -46,6 +47,9 @@ function hasCommand(kind: AclKind, stored: AclObject | null, draft: Settings): b
   if (stored === null) {
     return !kind.fields.includes('Policies') || LINKS.some((field) => isSet(draft, field));
   }
+  // `-no-merge` would remove these fields.
+  const { TemplatedPolicies, BindVars } = unedited(stored, draft);
+  if (kind !== TOKENS && (TemplatedPolicies || BindVars)) return false;
   const before = settingsIn(kind, stored);
   return kind !== TOKENS || kind.fields.every((f) => isSet(draft, f) || !isSet(before, f));
 }
@@ -74,6 +78,7 @@ export function writeCommand(
     datacenter,
     ...(id !== null && { [ID_FLAGS[kind.id]]: id, 'no-merge': kind !== TOKENS }),
     ...Object.fromEntries(flags),
+    'token-name-format': stored?.TokenNameFormat,
   });
   return input ? withInput(line, input) : line;
 }

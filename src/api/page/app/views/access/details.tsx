@@ -22,6 +22,7 @@ import {
   ROLES,
   settingsIn,
   TOKENS,
+  templatesOf,
   titleOf,
   wordsOf,
 } from './objects.ts';
@@ -93,9 +94,15 @@ export function Details({ kind, object, dc }: DetailsProps) {
         <Section
           title="Rights"
           note={
-            !(['Policies', 'Roles', 'ServiceIdentities', 'NodeIdentities'] as const).some(
-              (field) => object[field]?.length,
-            ) && 'None but those of the default policy.'
+            !(
+              [
+                'Policies',
+                'Roles',
+                'ServiceIdentities',
+                'NodeIdentities',
+                'TemplatedPolicies',
+              ] as const
+            ).some((field) => object[field]?.length) && 'None but those of the default policy.'
           }
         >
           <Facts
@@ -104,6 +111,7 @@ export function Details({ kind, object, dc }: DetailsProps) {
               Roles: links(ROLES, 'Roles') || undefined,
               [LABELS.ServiceIdentities]: wordsOf(shown, 'ServiceIdentities').join(', '),
               [LABELS.NodeIdentities]: wordsOf(shown, 'NodeIdentities').join(', '),
+              'Templated policies': templatesOf(object).join(', '),
             }}
           />
         </Section>

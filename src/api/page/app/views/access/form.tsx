@@ -40,7 +40,7 @@ const HINTS: Readonly<Partial<Record<keyof Settings, string>>> = {
 
 const CHOICES = {
   Type: ['jwt', 'kubernetes'],
-  BindType: ['service', 'node', 'role'],
+  BindType: ['service', 'node', 'role', 'policy', 'templated-policy'],
   TokenLocality: ['local', 'global'],
 };
 

@@ -38,7 +38,7 @@ import { capital, MAY_WRITE, pluralOf } from './parts.tsx';
 
 const useAclEditing = editingHook<Settings>();
 
-/** A token or policy that does not exist has the status 403. */
+/** A token that does not exist has the status 403, and on older agents a policy too. */
 const isMissing = (error: unknown): boolean =>
   error instanceof ApiError && (error.status === 404 || error.message.includes('ACL not found'));
 

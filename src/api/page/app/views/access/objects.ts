@@ -30,6 +30,12 @@ export interface Settings {
 }
 
 export interface AclObject extends Omit<Settings, 'Config'> {
+  readonly TemplatedPolicies?: readonly {
+    TemplateName: string;
+    TemplateVariables?: { name?: string };
+  }[];
+  readonly TokenNameFormat?: string;
+  readonly BindVars?: { name?: string };
   readonly ID?: string;
   readonly AccessorID?: string;
   readonly SecretID?: string;
@@ -158,12 +164,38 @@ export function settingsText(kind: AclKind, settings: Settings): string {
     .join('\n');
 }
 
+/** The fields that the form lacks. A write without them would remove them. */
+export function unedited(stored: AclObject | null, settings: Settings): Partial<AclObject> {
+  const { Name, TemplatedPolicies, TokenNameFormat, BindVars } = stored ?? {};
+  return {
+    ...(Name && !('Name' in settings) && { Name }),
+    ...(TemplatedPolicies && { TemplatedPolicies }),
+    ...(TokenNameFormat && { TokenNameFormat }),
+    ...(BindVars && settings.BindType === 'templated-policy' && { BindVars }),
+  };
+}
+
+/** Each as `builtin/service:web`. */
+export function templatesOf({
+  TemplatedPolicies = [],
+}: Pick<AclObject, 'TemplatedPolicies'>): readonly string[] {
+  return TemplatedPolicies.map(({ TemplateName, TemplateVariables }) =>
+    [TemplateName, TemplateVariables?.name].filter(Boolean).join(':'),
+  );
+}
+
 /** The body of the write. Throws an Error if the settings of an auth method are not JSON. */
 export function bodyOf(stored: AclObject | null, { Config, ...settings }: Settings): object {
   const given = Object.entries(settings).map(([field, value]) => [field, value || undefined]);
   // An update must repeat the first two; a token from before Consul 1.4 would lose its rules.
   const { AuthMethod, ExpirationTime, Rules } = stored ?? {};
-  const body = { AuthMethod, ExpirationTime, Rules, ...Object.fromEntries(given) };
+  const body = {
+    AuthMethod,
+    ExpirationTime,
+    Rules,
+    ...unedited(stored, settings),
+    ...Object.fromEntries(given),
+  };
   try {
     return Config === undefined ? body : { ...body, Config: JSON.parse(Config) };
   } catch (cause) {
