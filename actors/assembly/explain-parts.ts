@@ -14,7 +14,7 @@ import { type Foundation, replicationToken } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
 export function explainMethods(
-  { plan, role, clusterWorld: world, tls, views, tokens }: Foundation,
+  { plan, role, clusterWorld: world, tls, views, tokens, managed }: Foundation,
   store: StoreSource,
   { dialer, pool, router }: ServerRpcParts,
 ): readonly ServedMethod[] {
@@ -40,6 +40,7 @@ export function explainMethods(
       HasLeader: views.raft()?.leader !== undefined,
       NowMs: world.clock.now(),
       Certificate: ownCertificate(tls.configured().identity?.certPem),
+      Renews: managed !== undefined,
       Servers: serverNames(views.lan, plan.datacenter),
       Gateways: serviceDumpByKind(store.view(), GATEWAY_KIND).result.map(gatewayFacts),
     }),

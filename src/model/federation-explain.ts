@@ -48,6 +48,8 @@ export const ServerProfile = struct({
   HasLeader: bool,
   NowMs: f64,
   Certificate: pointer(CertificateFacts),
+  /** It renews its certificate by itself, as under `mobius start`. */
+  Renews: bool,
   /** The servers in its LAN pool. */
   Servers: list(ServerName),
   Gateways: list(GatewayFacts),

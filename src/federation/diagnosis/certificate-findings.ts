@@ -41,17 +41,23 @@ function validityFault(
   const node = nodeOf(certificate);
   const owner = `The certificate of ${node} in ${datacenter}`;
   const renew = `a new one with ${renewal(datacenter, node, judge)}, install it on ${node}, and run "mobius reload" there.`;
+  const byItself = `Under "mobius start", ${node} renews it by itself: check the clocks, and look in its log. Otherwise create ${renew}`;
   const common = { hop: 'certificate', datacenter } as const;
   if (judge.NowMs > certificate.ValidToMs) {
     const cause = `${owner} expired at ${timeText(certificate.ValidToMs)}.`;
-    return { ...common, id: 'tls.expired', cause, remedy: `Create ${renew}` };
+    return {
+      ...common,
+      id: 'tls.expired',
+      cause,
+      remedy: judge.Renews ? byItself : `Create ${renew}`,
+    };
   }
   if (judge.NowMs >= certificate.ValidFromMs) return undefined;
   return {
     ...common,
     id: 'tls.not-yet-valid',
     cause: `${owner} is valid from ${timeText(certificate.ValidFromMs)}, and the clock of ${judge.Node} in ${judge.Datacenter} says ${timeText(judge.NowMs)}.`,
-    remedy: `Correct that clock if it is wrong. Otherwise create ${renew}`,
+    remedy: `Correct that clock if it is wrong. ${judge.Renews ? byItself : `Otherwise create ${renew}`}`,
   };
 }
 
@@ -62,7 +68,9 @@ export function trustFault(probe: PathProbe, self: ServerProfile, to: string): F
   const own = `"${self.Certificate?.Issuer ?? 'its CA'}"`;
   const secondary = from === Primary ? to : from;
   const node = secondary === from ? self.Node : peer === null ? 'NODE' : nodeOf(peer);
-  const oneCa = `Use the ca_file of ${Primary} in ${secondary}, create certificates from that CA with ${renewal(secondary, node, self)}, and run "mobius reload".`;
+  const oneCa = self.Renews
+    ? `A datacenter is trusted once it has joined with "mobius federation invite" and the others have copied its CA from ${Primary}. See with "mobius federation status" that ${from} and ${to} are listed and copy; invite one that was removed again.`
+    : `Use the ca_file of ${Primary} in ${secondary}, create certificates from that CA with ${renewal(secondary, node, self)}, and run "mobius reload".`;
   const common = { hop: 'tls', datacenter: secondary } as const;
   const isClosed = probe.Failed === 'call' && Failure !== 'timeout' && Failure !== 'answered';
   if (

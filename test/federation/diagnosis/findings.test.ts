@@ -2,12 +2,22 @@
 
 import { describe, expect, it } from 'vitest';
 import {
+  ownCertificateFindings,
+  trustFault,
+} from '../../../src/federation/diagnosis/certificate-findings.ts';
+import {
   copyFindings,
   ownGatewayFindings,
 } from '../../../src/federation/diagnosis/datacenter-findings.ts';
 import { verdictOf } from '../../../src/federation/diagnosis/verdict.ts';
 import { sameNameFault } from '../../../src/federation/links/faults.ts';
-import { GatewayFacts, ServerProfile, Survey } from '../../../src/model/federation-explain.ts';
+import {
+  CertificateFacts,
+  GatewayFacts,
+  PathProbe,
+  ServerProfile,
+  Survey,
+} from '../../../src/model/federation-explain.ts';
 
 const WEST = ServerProfile.of({ Datacenter: 'west', Primary: 'east', HasLeader: true });
 
@@ -47,4 +57,19 @@ it('names the refusal of a join, though the other side cannot be asked', () => {
     refusal: sameNameFault('west', ['10.0.0.1:8300'], ['twin']),
   });
   expect(id).toBe('datacenter.name-taken');
+});
+
+describe('a server that renews its certificate by itself', () => {
+  const Certificate = CertificateFacts.of({ Names: ['west-1.server.west.consul'], ValidToMs: 1 });
+  const self = { ...WEST, Renews: true, NowMs: 2, Certificate };
+
+  it('is not sent to make one by hand', () => {
+    const [expired] = ownCertificateFindings(self);
+    expect(expired).toHaveProperty(
+      'fault.remedy',
+      expect.stringMatching(/^Under "mobius start", west-1 renews it by itself/),
+    );
+    const probe = PathProbe.of({ Failed: 'tls', Failure: 'untrusted', Certificate });
+    expect(trustFault(probe, self, 'north')?.remedy).toMatch(/"mobius federation invite"/);
+  });
 });
