@@ -58,6 +58,7 @@ export async function openHttpListener(deps: HttpListenerDeps): Promise<readonly
     }),
     connectionsPerClientMax: () => deps.limits().httpMaxConnsPerClient,
     headerBytesMax: plan.http.headerBytesMax,
+    timeoutsMs: plan.http.timeoutsMs,
     failed: failureLog(deps),
     refused: refusalLog(deps),
     unknownField: unknownFieldLog(log),

@@ -14,6 +14,8 @@ export function createAgentTls(plan: AgentPlan, material: TlsMaterial): TlsConfi
       verifyOutgoing: tls.verifyOutgoing || tls.verifyServerHostname,
       verifyServerHostname: tls.verifyServerHostname,
       verifyIncomingHttps: tls.verifyIncomingHttps,
+      https: tls.https,
+      grpc: tls.grpc,
       minVersion: tls.minVersion,
       ...(tls.ciphers === undefined ? {} : { ciphers: tls.ciphers }),
     },

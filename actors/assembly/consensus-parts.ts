@@ -93,6 +93,7 @@ function raftSettings(plan: AgentPlan): RaftSettings {
     snapshotIntervalMs: plan.raft.snapshotIntervalMs,
     snapshotThreshold: plan.raft.snapshotThreshold,
     trailingLogs: plan.raft.trailingLogs,
+    preVote: plan.raft.preVote,
   };
 }
 

@@ -143,6 +143,7 @@ function authorityDuty(
     store: raft.store,
     datacenter: plan.datacenter,
     primaryDatacenter: role.primaryDatacenter,
+    required: plan.connect.required,
     settings: { provider: plan.connect.caProvider, config: configInFile(plan.connect.caConfig) },
     token: () => replicationToken({ role, tokens }),
   });

@@ -3,7 +3,8 @@
 import { fromPromise } from 'xstate';
 import { connectCaMachine } from '../../machines/leader/connect-ca.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import { EpochTracker } from '../../src/federation/replication/checked-calls.ts';
+import { PERMISSION_DENIED } from '../../src/acl/errors.ts';
+import { EpochTracker, NO_AUTHORITY } from '../../src/federation/replication/checked-calls.ts';
 import type { Copies } from '../../src/federation/replication/copies.ts';
 import { FailureLog } from '../../src/federation/replication/failures.ts';
 import { DCSpecificRequest } from '../../src/model/blocks.ts';
@@ -32,6 +33,9 @@ import { publishedCopy } from './replicator.ts';
  */
 const POLL_NANOSECONDS = 600e9;
 
+const NO_RIGHT =
+  'for a mesh, give the replication token operator:write; else set connect.enabled = false';
+
 export interface ConnectCaDeps extends AuthorityDeps {
   readonly log: Log;
   readonly rpc: RpcCaller;
@@ -39,6 +43,8 @@ export interface ConnectCaDeps extends AuthorityDeps {
   readonly datacenter: string;
   readonly primaryDatacenter: string;
   readonly settings: AuthoritySettings;
+  /** Whether it is a fault if the primary has no mesh, or refuses to sign for this datacenter. */
+  readonly required: boolean;
   /** Replication token; empty without ACLs. */
   readonly token: () => string;
 }
@@ -80,8 +86,13 @@ function createConnectCaActor(deps: ConnectCaDeps): typeof connectCaMachine {
         failures.succeeded();
       },
       announceRetry: (_, { error }) => {
-        copies.failed('CA roots', error);
-        failures.failed(error);
+        // Without a mesh that was asked for, there is nothing that should have been copied.
+        const isOff = !deps.required && error.includes(NO_AUTHORITY);
+        const isUnwanted = !deps.required && error.includes(PERMISSION_DENIED);
+        if (isOff || isUnwanted) copies.succeeded('CA roots', 0);
+        else copies.failed('CA roots', error);
+        if (isOff) failures.succeeded();
+        else failures.failed(error, isUnwanted ? { remedy: NO_RIGHT } : {});
       },
     },
   });

@@ -114,7 +114,8 @@ export function electionDue(step: Step): void {
       term: node.term,
     });
   }
-  canvass(step);
+  if (node.settings.preVote === false) stand(step, 'timeout');
+  else canvass(step);
 }
 
 /**

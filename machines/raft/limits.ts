@@ -80,6 +80,8 @@ export interface RaftSettings {
   readonly snapshotThreshold: number;
   /** Entries that stay in the log after a snapshot, for followers that lag. */
   readonly trailingLogs: number;
+  /** `false`: a server stands for election without a pre-vote. */
+  readonly preVote?: boolean;
 }
 
 /** Consul's settings for `performance.raft_multiplier` (1 … 10, 5 unless configured). */

@@ -11,7 +11,6 @@ import { goDurationText } from '../base/go/duration.ts';
 import { HOUR_MS, MINUTE_MS, NS_PER_MS } from '../base/time.ts';
 import { readGatewayAddress } from '../federation/gateway-address.ts';
 import type { RequestLimitRules } from '../rpc/server/request-limit.ts';
-import { cipherChoice } from '../wire/tls/ciphers.ts';
 import type { HostInterface } from '../world/address-template.ts';
 import { aclsOf } from './acl-plan.ts';
 import { AddressReader } from './addresses.ts';
@@ -35,11 +34,11 @@ import type {
   NodePlan,
   PortPlan,
   RaftPlan,
-  TlsPlan,
 } from './plan.ts';
 import { checkRules } from './rules.ts';
 import { Settings } from './settings.ts';
 import { telemetryOf } from './telemetry.ts';
+import { tlsOf } from './tls-plan.ts';
 
 /** Facts about the host that the plan depends on. */
 export interface HostFacts {
@@ -133,7 +132,8 @@ function connectOf(settings: Settings, issues: ConfigIssue[]): AgentPlan['connec
   const implied = ['auto_encrypt.allow_tls', 'auto_config.enabled'].some((key) =>
     settings.bool(key),
   );
-  const enabled = implied || (settings.bool('connect.enabled') ?? false);
+  const asked = implied || settings.bool('connect.enabled');
+  const enabled = asked ?? true;
   const federation = settings.bool('connect.enable_mesh_gateway_wan_federation') ?? false;
   if (federation && !enabled) {
     issues.push(
@@ -146,6 +146,7 @@ function connectOf(settings: Settings, issues: ConfigIssue[]): AgentPlan['connec
   }
   return {
     enabled,
+    required: asked === true || federation,
     meshGatewayWanFederation: federation,
     caProvider: settings.string('connect.ca_provider') ?? 'consul',
     caConfig: settings.opaque('connect.ca_config') ?? {},
@@ -223,57 +224,6 @@ function rangeOf(
     issues.push(buildIssue('port.range', text, `ports.${name}_min_port`));
   }
   return min === null || max === null ? null : { min, max };
-}
-
-function tlsOf(settings: Settings): TlsPlan {
-  const text = (name: string): string | undefined =>
-    settings.string(`tls.internal_rpc.${name}`) ??
-    settings.string(`tls.defaults.${name}`) ??
-    settings.string(name);
-  const truth = (name: 'verify_incoming' | 'verify_outgoing' | 'verify_server_hostname') =>
-    settings.bool(`tls.internal_rpc.${name}`) ??
-    settings.bool(`tls.defaults.${name}`) ??
-    settings.bool(name) ??
-    false;
-  const verifyIncoming = truth('verify_incoming');
-  const verifyServerHostname = truth('verify_server_hostname');
-  const files = {
-    caFile: text('ca_file'),
-    caPath: text('ca_path'),
-    certFile: text('cert_file'),
-    keyFile: text('key_file'),
-    ciphers: ciphersOf(text('tls_cipher_suites')),
-  };
-  const https = given({
-    caFile: settings.string('tls.https.ca_file'),
-    caPath: settings.string('tls.https.ca_path'),
-    certFile: settings.string('tls.https.cert_file'),
-    keyFile: settings.string('tls.https.key_file'),
-  });
-  const version = text('tls_min_version') ?? 'tls12';
-  return {
-    ...given(files),
-    verifyIncoming,
-    verifyIncomingRpc: verifyIncoming || (settings.bool('verify_incoming_rpc') ?? false),
-    verifyIncomingGrpc:
-      settings.bool('tls.grpc.verify_incoming') ??
-      settings.bool('tls.defaults.verify_incoming') ??
-      false,
-    verifyIncomingHttps:
-      settings.bool('tls.https.verify_incoming') ??
-      settings.bool('tls.defaults.verify_incoming') ??
-      (settings.bool('verify_incoming') || settings.bool('verify_incoming_https') || false),
-    verifyOutgoing: truth('verify_outgoing') || verifyServerHostname,
-    verifyServerHostname,
-    minVersion: /^tls(13|v1_3)$/i.test(version) ? 'TLSv1.3' : 'TLSv1.2',
-    ...(Object.keys(https).length > 0 && { https }),
-  };
-}
-
-/** Returns `undefined` for invalid names; `values.ts` rejects them. */
-function ciphersOf(names: string | undefined): string | undefined {
-  const choice = cipherChoice(names ?? '');
-  return choice.ok ? choice.ciphers : undefined;
 }
 
 function gossipOf(settings: Settings, issues: ConfigIssue[]): GossipPlan {
@@ -356,6 +306,7 @@ function raftOf(settings: Settings): RaftPlan {
     snapshotThreshold: settings.int('raft_snapshot_threshold') || 16_384,
     snapshotIntervalMs: settings.durationMs('raft_snapshot_interval') || 30_000,
     trailingLogs: settings.int('raft_trailing_logs') || 10_240,
+    preVote: !settings.bool('raft_prevote_disabled'),
   };
 }
 
@@ -407,6 +358,12 @@ function httpOf(settings: Settings): HttpPlan {
     allowedHosts: settings.list('http_config.allowed_hosts'),
     useCache: settings.bool('http_config.use_cache') ?? true,
     headerBytesMax: positive(settings.int('http_config.max_header_bytes')) ?? 1024 * 1024,
+    timeoutsMs: {
+      idle: positive(settings.durationMs('http_config.idle_timeout')) ?? 0,
+      head: positive(settings.durationMs('http_config.read_header_timeout')) ?? 30_000,
+      body: positive(settings.durationMs('http_config.read_timeout')) ?? 0,
+      answer: positive(settings.durationMs('http_config.write_timeout')) ?? 0,
+    },
     unprintable: settings.bool('disable_http_unprintable_char_filter') ? 'taken' : 'refused',
     sockets: {
       user: settings.string('unix_sockets.user') ?? '',
@@ -467,12 +424,4 @@ function bareDomain(domain: string): string {
 function listOf(value: unknown): readonly unknown[] {
   if (value === undefined || value === null) return [];
   return Array.isArray(value) ? value : [value];
-}
-
-/** The texts that are set and not empty. */
-function given<K extends string>(
-  texts: Readonly<Record<K, string | undefined>>,
-): { readonly [name in K]?: string } {
-  const entries = Object.entries(texts).filter(([, text]) => text !== undefined && text !== '');
-  return Object.fromEntries(entries) as { readonly [name in K]?: string };
 }

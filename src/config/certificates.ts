@@ -5,9 +5,9 @@
  */
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import type { TlsMaterial } from '../wire/tls/configurator.ts';
+import type { ListenerMaterial, TlsMaterial } from '../wire/tls/configurator.ts';
 import { type ConfigIssue, ruleIssue, warning } from './issues.ts';
-import type { AgentPlan } from './plan.ts';
+import type { AgentPlan, TlsFiles } from './plan.ts';
 
 /** Checks the material that `plan` names. `nowMs` is the wall clock. */
 export function checkCertificates(
@@ -15,21 +15,46 @@ export function checkCertificates(
   material: TlsMaterial,
   nowMs: number,
 ): readonly ConfigIssue[] {
-  const { identity } = material;
+  const { tls } = plan;
+  const ofFederation = (certificate: X509Certificate, file: string): readonly ConfigIssue[] =>
+    plan.connect.meshGatewayWanFederation
+      ? federationIssues(plan, material, certificate, file)
+      : [];
+  const issues = [...identityIssues(tls, material, nowMs, ofFederation)];
+  const checked = new Set([pairOf(tls), pairOf({})]);
+  for (const listener of ['https', 'grpc'] as const) {
+    if (checked.has(pairOf(tls[listener]))) continue;
+    checked.add(pairOf(tls[listener]));
+    const own = material[listener];
+    // Without its own files, a listener has the identity that was checked above.
+    if (own === undefined || own.identity === material.identity) continue;
+    issues.push(...identityIssues(tls[listener], own, nowMs, () => []));
+  }
+  return issues;
+}
+
+function pairOf({ certFile, keyFile }: TlsFiles): string {
+  return JSON.stringify([certFile, keyFile]);
+}
+
+function identityIssues(
+  files: TlsFiles,
+  { identity }: ListenerMaterial,
+  nowMs: number,
+  more: (certificate: X509Certificate, file: string) => readonly ConfigIssue[],
+): readonly ConfigIssue[] {
   if (identity === undefined) return [];
-  const file = plan.tls.certFile ?? 'cert_file';
+  const file = files.certFile ?? 'cert_file';
   const certificate = readCertificate(identity.certPem);
   if (certificate === undefined) {
     return [ruleIssue('cert.unreadable', `${file} does not hold a certificate`, 'cert_file')];
   }
   const issues: ConfigIssue[] = [];
   if (!keyFits(certificate, identity.keyPem)) {
-    const text = `${plan.tls.keyFile ?? 'key_file'} is not the key of the certificate in ${file}`;
+    const text = `${files.keyFile ?? 'key_file'} is not the key of the certificate in ${file}`;
     issues.push(ruleIssue('key.unfit', text, 'key_file'));
   }
-  if (plan.connect.meshGatewayWanFederation) {
-    issues.push(...federationIssues(plan, material, certificate, file));
-  }
+  issues.push(...more(certificate, file));
   if (Date.parse(certificate.validTo) < nowMs) {
     const text = `the certificate in ${file} expired on ${certificate.validTo}`;
     issues.push(warning('cert.expired', text));

@@ -1,4 +1,4 @@
-/** Default settings, and those of `-dev`. The values are those of Consul 1.9. */
+/** Default settings, and those of `-dev`. The values are those of Consul. */
 
 import type { Fragment } from './fragment.ts';
 import type { GossipTuning } from './plan.ts';

@@ -1,5 +1,5 @@
 /**
- * Describes every configuration key: all of Consul 1.9, and those added in 1.10 to 1.16. To add a
+ * Describes every configuration key: all of Consul 1.9, and those added up to 2.1. To add a
  * key, or to give one an effect, edit the table of its group in `keys/`. `npm run readme` writes
  * the tables of docs/configuration.md from this list.
  */

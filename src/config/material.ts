@@ -1,12 +1,13 @@
 /** Reads the certificates that a plan names, and reports why a file cannot be used. */
 
 import { fileErrorText } from '../base/errors/file.ts';
-import type { TlsMaterial } from '../wire/tls/configurator.ts';
+import type { ListenerMaterial, TlsMaterial } from '../wire/tls/configurator.ts';
 import { tlsProblem } from '../wire/tls/material.ts';
 import type { Disk } from '../world/world.ts';
 import { readCertificate } from './certificates.ts';
 import { type ConfigIssue, ruleIssue, warning } from './issues.ts';
-import type { AgentPlan, HttpsFiles } from './plan.ts';
+import type { AgentPlan, TlsFiles } from './plan.ts';
+import { haveSameFiles } from './tls-plan.ts';
 
 /**
  * Whether the files must exist. `elsewhere`: the configuration is checked on another host than the
@@ -26,14 +27,14 @@ export async function readMaterial(
 ): Promise<ReadMaterial> {
   const reader = new Reader(disk, place);
   const common = await filesOf(reader, plan.tls);
-  const own = plan.tls.https && (await filesOf(reader, plan.tls.https));
-  // Files that `tls.https` does not set are taken from the common settings.
-  const https = own && {
-    ...common,
-    ...own,
-    caPem: own.caPem.length > 0 ? own.caPem : common.caPem,
+  const ofListener = async (files: TlsFiles): Promise<ListenerMaterial | undefined> => {
+    if (haveSameFiles(files, plan.tls) || haveSameFiles(files, {})) return undefined;
+    const own = await filesOf(reader, files);
+    return { ...common, ...own, caPem: own.caPem.length > 0 ? own.caPem : common.caPem };
   };
-  const material = { ...common, ...(https && { https }) };
+  const https = await ofListener(plan.tls.https);
+  const grpc = await ofListener(plan.tls.grpc);
+  const material = { ...common, ...(https && { https }), ...(grpc && { grpc }) };
   const { issues, missing } = reader;
   if (missing || issues.length > 0) return { material, issues };
   return { material, issues: settingsProblem(plan, material) };
@@ -41,8 +42,8 @@ export async function readMaterial(
 
 async function filesOf(
   reader: Reader,
-  { caFile, caPath, certFile, keyFile }: HttpsFiles,
-): Promise<Omit<TlsMaterial, 'https'>> {
+  { caFile, caPath, certFile, keyFile }: TlsFiles,
+): Promise<ListenerMaterial> {
   const caPem: string[] = [];
   const add = async (key: string, path: string): Promise<void> => {
     const pem = await reader.certificate(key, path);
@@ -61,7 +62,9 @@ async function filesOf(
 /** Reports a `verify_…` setting without the files that it needs. */
 function settingsProblem(plan: AgentPlan, material: TlsMaterial): readonly ConfigIssue[] {
   const given = plan.autoEncrypt.tls || plan.autoConfig.enabled;
-  const text = tlsProblem(plan.tls, material, given ? 'servers' : 'files');
+  const verifyIncomingGrpc = plan.tls.verifyIncomingGrpc && plan.ports.grpcTls !== null;
+  const settings = { ...plan.tls, verifyIncomingGrpc };
+  const text = tlsProblem(settings, material, given ? 'servers' : 'files');
   return text === undefined ? [] : [ruleIssue('tls.material', text)];
 }
 
@@ -78,7 +81,12 @@ class Reader {
   }
 
   refuse(id: string, text: string, key?: string): void {
-    this.issues.push(ruleIssue(id, text, key));
+    this.#add(ruleIssue(id, text, key));
+  }
+
+  /** Several listeners may name the same file. */
+  #add(issue: ConfigIssue): void {
+    if (!this.issues.some(({ text }) => text === issue.text)) this.issues.push(issue);
   }
 
   async certificate(key: string, path: string): Promise<string | undefined> {
@@ -130,7 +138,7 @@ class Reader {
   #unreadable(key: string, path: string, error: unknown): void {
     const text = `${key}: ${fileErrorText('open', path, error)}`;
     if (this.#place === 'here') this.refuse(`${key}.unreadable`, text, key);
-    else this.issues.push(warning(`${key}.unreadable`, `${text} (an agent would not start here)`));
+    else this.#add(warning(`${key}.unreadable`, `${text} (an agent would not start here)`));
     this.missing = true;
   }
 }

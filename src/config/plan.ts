@@ -104,27 +104,28 @@ export interface PortPlan {
   readonly expose: { readonly min: number; readonly max: number } | null;
 }
 
-export interface TlsPlan {
-  readonly caFile?: string;
-  /** Folder of CA files. */
-  readonly caPath?: string;
-  readonly certFile?: string;
-  readonly keyFile?: string;
+/** The files, versions and ciphers at the top are those of the server port and its clients. */
+export interface TlsPlan extends ListenerTlsPlan {
   readonly verifyIncoming: boolean;
   readonly verifyIncomingRpc: boolean;
   readonly verifyIncomingHttps: boolean;
   readonly verifyIncomingGrpc: boolean;
   readonly verifyOutgoing: boolean;
   readonly verifyServerHostname: boolean;
+  /** A listener without a CA, or without a certificate, uses that of the server port. */
+  readonly https: ListenerTlsPlan;
+  readonly grpc: ListenerTlsPlan;
+}
+
+export interface ListenerTlsPlan extends TlsFiles {
   readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
-  /** Files only for HTTPS (`tls.https`); absent: HTTPS uses the common ones. */
-  readonly https?: HttpsFiles;
   /** Allowed TLS 1.2 cipher suites, in OpenSSL's format; absent: OpenSSL's default. */
   readonly ciphers?: string;
 }
 
-export interface HttpsFiles {
+export interface TlsFiles {
   readonly caFile?: string;
+  /** Folder of CA files. */
   readonly caPath?: string;
   readonly certFile?: string;
   readonly keyFile?: string;
@@ -184,6 +185,7 @@ export interface RaftPlan {
   readonly snapshotThreshold: number;
   readonly snapshotIntervalMs: number;
   readonly trailingLogs: number;
+  readonly preVote: boolean;
 }
 
 export interface LimitPlan {
@@ -210,6 +212,8 @@ export interface LimitPlan {
 
 export interface ConnectPlan {
   readonly enabled: boolean;
+  /** Whether a setting asks for the mesh. If none does, a primary without a mesh is no fault. */
+  readonly required: boolean;
   /** WAN federation through mesh gateways. */
   readonly meshGatewayWanFederation: boolean;
   readonly caProvider: string;
@@ -285,6 +289,8 @@ export interface HttpPlan {
   readonly allowedHosts: readonly string[];
   readonly useCache: boolean;
   readonly headerBytesMax: number;
+  /** Time limits of an HTTP/1 connection in each phase; 0 = no limit. */
+  readonly timeoutsMs: Readonly<Record<'idle' | 'head' | 'body' | 'answer', number>>;
   /** What happens to paths with unprintable characters. */
   readonly unprintable: 'refused' | 'taken';
   /** Owner and mode of unix sockets; empty = the system's default. */

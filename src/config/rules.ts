@@ -312,8 +312,14 @@ function ownRules(plan: AgentPlan, settings: Settings): readonly (ConfigIssue | 
       `${FEATURE} requires 'ports.serf_wan', which is switched off`,
     ),
     plan.ports.grpcTls !== null &&
-      (tls.certFile === undefined || tls.keyFile === undefined) &&
-      ruleIssue('grpc_tls', "'ports.grpc_tls' requires 'cert_file' and 'key_file'"),
+      (tls.grpc.certFile ?? tls.certFile) === undefined &&
+      !plan.autoEncrypt.tls &&
+      !plan.autoConfig.enabled &&
+      ruleIssue(
+        'grpc_tls',
+        "'ports.grpc_tls' requires 'cert_file' and 'key_file', or a certificate from the servers " +
+          "('auto_encrypt.tls' or 'auto_config')",
+      ),
     !['TRACE', 'DEBUG', 'INFO', 'WARN', 'ERR', 'ERROR'].includes(level) &&
       ruleIssue('log_level', `Invalid log level: ${settings.string('log_level')}. ${LOG_LEVELS}`),
     (settings.int('retry_max') ?? 0) < 0 &&
@@ -380,10 +386,12 @@ function warnings(plan: AgentPlan, settings: Settings): readonly (ConfigIssue | 
         'should be enabled. It is necessary to turn it off during a migration to TLS, but it ' +
         'should definitely be turned on afterwards.',
     ),
-    warn(
-      /^tls(10|11|v1_0|v1_1)$/i.test(settings.string('tls_min_version') ?? ''),
-      'tls.old',
-      "'tls_min_version': mobius speaks TLS 1.2 and 1.3 only",
+    ...['', 'tls.defaults.', 'tls.internal_rpc.', 'tls.https.', 'tls.grpc.'].map((section) =>
+      warn(
+        /^tls(10|11|v1_0|v1_1)$/i.test(settings.string(`${section}tls_min_version`) ?? ''),
+        'tls.old',
+        `'${section}tls_min_version': mobius speaks TLS 1.2 and 1.3 only`,
+      ),
     ),
     warn(gateways && !on, 'gateways.unused', `'primary_gateways' is not used without ${FEATURE}`),
     warn(

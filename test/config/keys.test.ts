@@ -144,7 +144,7 @@ describe('a documented key', () => {
   });
 });
 
-it('includes all keys of Consul 1.9 and those added until 1.16, with their types', () => {
+it('includes all keys of Consul 1.9 and those added until 2.1, with their types', () => {
   const lines = readFileSync('test/config/fixtures/consul-keys.txt', 'utf8').trim().split('\n');
   const known = (key: string): string => {
     const kind = CONFIG_KEYS.get(key)?.kind;

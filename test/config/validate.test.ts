@@ -403,7 +403,7 @@ describe('federation through mesh gateways', () => {
   const feature = "'connect.enable_mesh_gateway_wan_federation = true'";
   it.each([
     [
-      { connect: { enable_mesh_gateway_wan_federation: true } },
+      { connect: { enabled: false, enable_mesh_gateway_wan_federation: true } },
       "'connect.enable_mesh_gateway_wan_federation=true' requires 'connect.enabled=true'",
     ],
     [{ server: false }, `${feature} requires 'server = true'`],

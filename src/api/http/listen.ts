@@ -6,6 +6,7 @@
 import { setMaxListeners } from 'node:events';
 import type { SocketFile } from '../../world/api-sockets.ts';
 import type { Endpoint, TlsServerOptions, World } from '../../world/world.ts';
+import { DEFAULT_TIMEOUTS, type Timeouts } from './http1/time-limits.ts';
 import type { RouteTable } from './router.ts';
 import { type ServeOptions, serveRequest } from './serve.ts';
 import { type OpenServer, openServer } from './server.ts';
@@ -33,6 +34,7 @@ export interface ListenOptions<Context> extends ServeOptions {
   /** 0 is no limit. A function is called for each connection. */
   readonly connectionsPerClientMax?: number | (() => number);
   readonly headerBytesMax?: number;
+  readonly timeoutsMs?: Timeouts;
   /** Called for each connection or request that is refused because its client has too many. */
   readonly refused?: (address: string, why: string) => void;
 }
@@ -49,6 +51,7 @@ export async function listenHttp<Context>(options: ListenOptions<Context>): Prom
       at: options.at,
       refused: options.refused ?? (() => {}),
       headerBytesMax: options.headerBytesMax ?? HEADER_BYTES_MAX,
+      timeoutsMs: options.timeoutsMs ?? DEFAULT_TIMEOUTS,
       connectionsPerClientMax: typeof max === 'function' ? max : () => max,
       ...(options.tls === undefined ? {} : { tls: options.tls }),
     },

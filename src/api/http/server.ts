@@ -9,12 +9,14 @@ import { ClientConnections, type ConnectionLimits, STREAMS_MAX } from './client-
 import type { Serve } from './exchange.ts';
 import { Http1Connection } from './http1/connection.ts';
 import { RequestBatch } from './http1/request-batch.ts';
+import { intervalOf, type Timeouts } from './http1/time-limits.ts';
 import { exchangeHttp2 } from './http2.ts';
 
 interface ServerOptions extends Pick<ApiListenOptions, 'at' | 'tls'>, ConnectionLimits {
   readonly world: Pick<World, 'clock' | 'network'>;
   /** Larger header blocks are answered with 431. */
   readonly headerBytesMax: number;
+  readonly timeoutsMs: Timeouts;
 }
 
 export interface OpenServer {
@@ -25,9 +27,6 @@ export interface OpenServer {
   /** Stops listening and drops all connections. */
   close(): Promise<void>;
 }
-
-/** Interval of the check for late heads: a head that takes one to two intervals is refused. */
-const LATE_HEAD_MS = 30_000;
 
 /** Rejects when the address cannot be used (`EADDRINUSE`, `EADDRNOTAVAIL`, `EACCES`). */
 export async function openServer(options: ServerOptions, serve: Serve): Promise<OpenServer> {
@@ -62,14 +61,15 @@ export async function openServer(options: ServerOptions, serve: Serve): Promise<
     },
   };
   const listener = await world.network.listenApi({ at, tls, streamsMax: STREAMS_MAX }, acceptor);
-  const refuseLateHeads = (): void => {
-    for (const connection of connections) connection.refuseLateHead();
-    lateHeads = clock.setTimeout(refuseLateHeads, LATE_HEAD_MS);
+  const intervalMs = intervalOf(options.timeoutsMs);
+  const enforceTimeouts = (): void => {
+    for (const connection of connections) connection.enforce(options.timeoutsMs, intervalMs);
+    timer = clock.setTimeout(enforceTimeouts, intervalMs);
   };
-  let lateHeads = clock.setTimeout(refuseLateHeads, LATE_HEAD_MS);
+  let timer = clock.setTimeout(enforceTimeouts, intervalMs);
   /** Resolves once all connections are gone. */
   const closed = (): Promise<void> => {
-    clock.clearTimeout(lateHeads);
+    clock.clearTimeout(timer);
     return listener.close();
   };
   return {

@@ -9,6 +9,7 @@ import type { Fragment } from '../../config/fragment.ts';
 import { loadPlan, requestOfFlags } from '../../config/load.ts';
 import type { AgentPlan } from '../../config/plan.ts';
 import { type ReadAgain, readAgain } from '../../config/reload.ts';
+import { tlsPaths } from '../../config/tls-plan.ts';
 import { type AgentSurroundings, logSettingsOf, openLogOf, runAgent } from '../agent-process.ts';
 import { type Command, CommandError } from '../command.ts';
 import { inspectAddress, inspectFlags } from '../inspect-flags.ts';
@@ -78,8 +79,7 @@ function reloadOnChange(
   configured: readonly string[],
   { tls }: AgentPlan,
 ): () => void {
-  const certificates = [tls.caFile, tls.caPath, tls.certFile, tls.keyFile];
-  const paths = [...configured, ...certificates.filter((path) => path !== undefined)];
+  const paths = [...configured, ...tlsPaths(tls)];
   const post = agent.bus.postFor('process');
   const changed = (): void => post.send('reload', { type: 'reload.requested', signal: 'SIGHUP' });
   return watchFiles({ disk, clock, paths, changed });
@@ -111,7 +111,7 @@ function banner(agent: RunningAgent): string {
     [
       'Encrypt',
       `Gossip: ${plan.gossip.encryptKey !== undefined}, TLS-Outgoing: ${plan.tls.verifyOutgoing}, ` +
-        `TLS-Incoming: ${tlsIn}, Auto-Encrypt-TLS: false`,
+        `TLS-Incoming: ${tlsIn}, Auto-Encrypt-TLS: ${plan.autoEncrypt.tls || plan.autoEncrypt.allowTls}`,
     ],
     ...(agent.inspector === undefined ? [] : [['Inspector', agent.inspector.url] as const]),
   ];

@@ -173,4 +173,29 @@ export const HTTP_KEYS: KeyTable = {
     'performance.grpc_keepalive_interval': duration('30s', lacks('the pace of gRPC is fixed')),
     'performance.grpc_keepalive_timeout': duration('20s', lacks('the pace of gRPC is fixed')),
   }),
+  ...since('after 1.16', {
+    'performance.enable_xds_load_balancing': bool(
+      'false',
+      lacks('proxies stay with the agent that they have connected to'),
+    ),
+    'http_config.read_header_timeout': duration(
+      '30s',
+      atStart(LISTENER, 'time in which the head of an HTTP/1 request must arrive'),
+    ),
+    'http_config.read_timeout': duration(
+      '0s',
+      atStart(LISTENER, 'time in which the body of an HTTP/1 request must arrive; 0: no limit'),
+    ),
+    'http_config.write_timeout': duration(
+      '0s',
+      atStart(
+        LISTENER,
+        'time in which an HTTP/1 request must be answered, also a blocking query or a stream; 0: no limit',
+      ),
+    ),
+    'http_config.idle_timeout': duration(
+      '0s',
+      atStart(LISTENER, 'time after which an unused HTTP/1 connection is closed; 0: no limit'),
+    ),
+  }),
 };

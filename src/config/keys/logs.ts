@@ -20,6 +20,7 @@ const METRICS = 'actors/assembly/agent-parts.ts';
 const LISTENERS = 'actors/assembly/client-listeners.ts';
 const NO_SENDER = 'mobius sends metrics to statsd, statsite and Datadog only';
 const NO_HOST_METRICS = '`/v1/agent/host` has them';
+const OWN_EXPIRY = 'the metrics and warnings about the ends of certificates are fixed';
 
 const CIRCONUS = `api_app api_token api_url broker_id broker_select_tag check_display_name
   check_force_metric_activation check_id check_instance_id check_search_tag check_tags
@@ -108,4 +109,16 @@ export const LOG_KEYS: KeyTable = {
     'audit.rpc_enabled': bool('false', ENTERPRISE),
   }),
   ...since('1.16', { 'telemetry.enable_host_metrics': bool('false', lacks(NO_HOST_METRICS)) }),
+  ...since('after 1.16', {
+    'telemetry.disable_per_tenancy_usage_metrics': bool(
+      'false',
+      lacks('mobius has no namespaces and partitions', true),
+    ),
+    'telemetry.certificate.enabled': bool('true', lacks(OWN_EXPIRY, true)),
+    'telemetry.certificate.cache_duration': duration('5m', lacks(OWN_EXPIRY)),
+    'telemetry.certificate.critical_threshold_days': int('7', lacks(OWN_EXPIRY)),
+    'telemetry.certificate.warning_threshold_days': int('30', lacks(OWN_EXPIRY)),
+    'telemetry.certificate.info_threshold_days': int('90', lacks(OWN_EXPIRY)),
+    'telemetry.certificate.exclude_auto_renewable': bool('false', lacks(OWN_EXPIRY)),
+  }),
 };

@@ -16,7 +16,13 @@ const CA = 'actors/assembly/federation-parts.ts';
 const SERVER = 'actors/assembly/server-parts.ts';
 
 export const MESH_KEYS: KeyTable = {
-  'connect.enabled': bool('false', atStart('src/api/http/debug-config.ts', 'turns the mesh on')),
+  'connect.enabled': bool(
+    '',
+    atStart(
+      'src/api/http/debug-config.ts',
+      '`false` turns the mesh off; if absent it is on, in a secondary datacenter as soon as it is on in the primary',
+    ),
+  ),
   'connect.enable_mesh_gateway_wan_federation': bool(
     'false',
     atStart(SERVER, 'datacenters reach each other through mesh gateways only'),

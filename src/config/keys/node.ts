@@ -111,4 +111,6 @@ export const NODE_KEYS: KeyTable = {
     'reporting.license.enabled': bool('', ENTERPRISE),
     server_rejoin_age_max: duration('168h', lacks('a server may come back after any time')),
   }),
+  ...since('after 1.16', { 'reporting.snapshot_retention_time': duration('', ENTERPRISE) }),
+  ...since('2.1', { feature_gates: opaque('', lacks('mobius has no feature gates')) }),
 };

@@ -79,4 +79,14 @@ export const RAFT_KEYS: KeyTable = {
     'raft_logstore.boltdb.no_freelist_sync': bool('false', lacks(OWN_LOG)),
     'raft_logstore.wal.segment_size_mb': int('64', lacks(OWN_LOG)),
   }),
+  ...since('after 1.16', {
+    raft_prevote_disabled: bool(
+      'false',
+      atStart(RAFT, 'a server stands for election without asking first whether it could win'),
+    ),
+    federation_state_anti_entropy_sync_interval: duration(
+      '',
+      lacks('a leader publishes its gateways whenever they change'),
+    ),
+  }),
 };

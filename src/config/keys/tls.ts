@@ -9,6 +9,7 @@ import {
   list,
   live,
   map,
+  opaque,
   refused,
   since,
   text,
@@ -19,6 +20,8 @@ const LISTENERS = 'actors/assembly/client-listeners.ts';
 const FILES = 'src/config/material.ts';
 const CONFIG = 'actors/agent/auto-config-exchange.ts';
 const AUTHORIZER = 'src/server/endpoints/auto-config.ts';
+
+const SECTIONS = ['defaults', 'internal_rpc', 'https', 'grpc'] as const;
 
 export const TLS_KEYS: KeyTable = {
   ca_file: text('', live(FILES, 'PEM file with the certificates of authorities')),
@@ -97,14 +100,18 @@ export const TLS_KEYS: KeyTable = {
   ...since('1.12', {
     ...stanza('defaults', 'every listener and connection'),
     ...stanza('internal_rpc', 'the server port'),
-    ...stanza('https', undefined),
-    'tls.https.ca_file': text('', live(FILES, '`ca_file` for HTTPS')),
-    'tls.https.ca_path': text('', live(FILES, '`ca_path` for HTTPS')),
-    'tls.https.cert_file': text('', live(FILES, '`cert_file` for HTTPS')),
-    'tls.https.key_file': text('', live(FILES, '`key_file` for HTTPS')),
-    'tls.https.verify_incoming': bool('', atStart(START, '`verify_incoming` for HTTPS')),
-    ...stanza('grpc', undefined),
+    ...stanza('https', 'HTTPS'),
+    ...stanza('grpc', '`ports.grpc_tls`'),
   }),
+  ...since(
+    '2.1',
+    Object.fromEntries(
+      SECTIONS.map((part) => [
+        `tls.${part}.tls_ecdh_curves`,
+        opaque('', lacks('keys are exchanged with the curves that Node offers')),
+      ]),
+    ),
+  ),
 };
 
 /** Keys for checking the JWT of clients that request their settings. */
@@ -150,12 +157,14 @@ function authorizer(): KeyTable {
   };
 }
 
-/** The keys of one section of `tls`. Without a listener, most are accepted but have no effect. */
-function stanza(part: string, listener: string | undefined): KeyTable {
-  const misplaced = lacks('servers are verified only by tls.internal_rpc and tls.defaults');
-  const none = lacks(`${part === 'grpc' ? 'gRPC' : 'HTTPS'} has the settings of tls.defaults`);
-  const file = (effect: string) => (listener ? live(FILES, `${effect} for ${listener}`) : none);
-  const rule = (effect: string) => (listener ? atStart(START, `${effect} for ${listener}`) : none);
+/** The keys of one section of `tls`. */
+function stanza(part: (typeof SECTIONS)[number], listener: string): KeyTable {
+  const file = (effect: string) => live(FILES, `${effect} for ${listener}`);
+  const rule = (effect: string) => atStart(START, `${effect} for ${listener}`);
+  const outgoing = (effect: string) =>
+    part === 'https' || part === 'grpc'
+      ? lacks('servers are verified only by tls.internal_rpc and tls.defaults')
+      : rule(effect);
   return {
     [`tls.${part}.ca_file`]: text('', file('`ca_file`')),
     [`tls.${part}.ca_path`]: text('', file('`ca_path`')),
@@ -169,17 +178,13 @@ function stanza(part: string, listener: string | undefined): KeyTable {
         ? atStart(LISTENERS, 'proxies need a certificate for `ports.grpc_tls`')
         : rule('`verify_incoming`'),
     ),
-    [`tls.${part}.verify_outgoing`]: bool(
-      '',
-      part === 'grpc' ? misplaced : rule('`verify_outgoing`'),
-    ),
-    [`tls.${part}.verify_server_hostname`]: bool(
-      '',
-      listener ? rule('`verify_server_hostname`') : misplaced,
-    ),
+    [`tls.${part}.verify_outgoing`]: bool('', outgoing('`verify_outgoing`')),
+    [`tls.${part}.verify_server_hostname`]: bool('', outgoing('`verify_server_hostname`')),
     [`tls.${part}.use_auto_cert`]: bool(
-      'false',
-      part === 'grpc' ? none : refused('use_auto_cert is only valid in the tls.grpc stanza'),
+      '',
+      part === 'grpc'
+        ? lacks('gRPC always has the certificate from the servers if it has no other', true)
+        : refused('use_auto_cert is only valid in the tls.grpc stanza'),
     ),
   };
 }

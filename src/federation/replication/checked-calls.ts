@@ -51,7 +51,8 @@ type Expected = 'stamp' | 'no stamp';
 type By = AbortSignal | Caller | undefined;
 
 const FROM_LEADER = { MinQueryIndex: 0, AllowStale: false, RequireConsistent: true } as const;
-const NO_AUTHORITY = 'Connect must be enabled';
+/** Part of the error of a datacenter whose mesh is off. */
+export const NO_AUTHORITY = 'Connect must be enabled';
 
 export class CheckedCalls implements RpcCaller {
   readonly #deps: CheckedCallsDeps;

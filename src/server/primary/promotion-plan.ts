@@ -146,7 +146,8 @@ function targetRefusals(deps: PlanDeps, target: Standing): readonly string[] {
   const { datacenter: from } = deps.role;
   if (Primary !== from) return [`${to} has ${Primary} as its primary, not ${from}.`];
   if (Acls !== deps.acls) return [`ACLs are enabled in only one of ${from} and ${to}.`];
-  if (Mesh !== deps.mesh) return [`connect.enabled is set in only one of ${from} and ${to}.`];
+  if (Mesh !== deps.mesh)
+    return [`The mesh (connect.enabled) is on in only one of ${from} and ${to}.`];
   const stopped = Copies.find(({ State }) => State === 'stopped' || State === 'failing');
   if (stopped) return [`${to} does not copy the ${stopped.Kind} of ${from}: ${stopped.Error}`];
   const refusals = tokenCopyRefusal(target);

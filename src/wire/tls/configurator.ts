@@ -12,7 +12,13 @@ import type {
   TlsServerOptions,
 } from '../../world/world.ts';
 
-export interface TlsSettings {
+export interface TlsVersions {
+  readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
+  /** Allowed cipher suites of TLS 1.2 in OpenSSL's format; absent: its defaults. */
+  readonly ciphers?: string;
+}
+
+export interface TlsSettings extends TlsVersions {
   readonly datacenter: string;
   /** As configured; a trailing dot is dropped. */
   readonly domain: string;
@@ -20,19 +26,23 @@ export interface TlsSettings {
   readonly verifyIncomingRpc: boolean;
   readonly verifyOutgoing: boolean;
   readonly verifyServerHostname: boolean;
-  readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
-  /** Allowed cipher suites of TLS 1.2 in OpenSSL's format; absent: its defaults. */
-  readonly ciphers?: string;
   /** Whether HTTPS requires client certificates. */
   readonly verifyIncomingHttps?: boolean;
+  /** Absent: as for the server port. */
+  readonly https?: TlsVersions;
+  readonly grpc?: TlsVersions;
 }
 
 /** Certificates as PEM texts. */
-export interface TlsMaterial {
+export interface ListenerMaterial {
   readonly caPem: readonly string[];
   readonly identity?: TlsIdentity;
-  /** Certificates for HTTPS; absent: the same as for everything else. */
-  readonly https?: Omit<TlsMaterial, 'https'>;
+}
+
+export interface TlsMaterial extends ListenerMaterial {
+  /** Absent: as for the server port. */
+  readonly https?: ListenerMaterial;
+  readonly grpc?: ListenerMaterial;
 }
 
 /** What servers have sent to an agent that requested its certificate. */
@@ -145,7 +155,7 @@ export class TlsConfigurator {
     clientCertificate: TlsServerOptions['clientCertificate'],
     handshakeTimeoutMs: number,
   ): TlsServerOptions | undefined {
-    const options = this.#withoutAlpn(clientCertificate, handshakeTimeoutMs);
+    const options = this.#incomingApi('grpc', clientCertificate, handshakeTimeoutMs);
     return options && { ...options, alpn: ['h2'] };
   }
 
@@ -156,15 +166,24 @@ export class TlsConfigurator {
 
   /** For the HTTP API; `undefined` while there is no certificate to serve. */
   incomingHttps(handshakeTimeoutMs: number): TlsServerOptions | undefined {
+    const clientCertificate = this.#settings.verifyIncomingHttps ? 'require' : 'none';
+    return this.#incomingApi('https', clientCertificate, handshakeTimeoutMs);
+  }
+
+  #incomingApi(
+    listener: 'https' | 'grpc',
+    clientCertificate: TlsServerOptions['clientCertificate'],
+    handshakeTimeoutMs: number,
+  ): TlsServerOptions | undefined {
+    const own = this.#material[listener];
     // The only certificate of a client agent may be the one that servers have sent.
-    const own = this.#material.https;
     const identity = own?.identity ?? this.#material.identity ?? this.#given.identity;
     if (identity === undefined) return undefined;
     return {
       caPem: own?.caPem ?? [...this.#trusted(), ...this.#given.caPem],
       identity,
-      clientCertificate: this.#settings.verifyIncomingHttps ? 'require' : 'none',
-      ...this.#versions(),
+      clientCertificate,
+      ...this.#versions(this.#settings[listener]),
       handshakeTimeoutMs,
     };
   }
@@ -290,8 +309,7 @@ export class TlsConfigurator {
     };
   }
 
-  #versions(): Pick<TlsClientOptions, 'minVersion' | 'ciphers'> {
-    const { minVersion, ciphers } = this.#settings;
+  #versions({ minVersion, ciphers }: TlsVersions = this.#settings): TlsVersions {
     return ciphers === undefined ? { minVersion } : { minVersion, ciphers };
   }
 

@@ -6,6 +6,7 @@ export interface VerifySettings {
   readonly verifyIncoming: boolean;
   readonly verifyIncomingRpc: boolean;
   readonly verifyIncomingHttps?: boolean;
+  readonly verifyIncomingGrpc?: boolean;
   readonly verifyOutgoing: boolean;
 }
 
@@ -18,14 +19,18 @@ export function tlsProblem(
   material: TlsMaterial,
   source: 'files' | 'servers' = 'files',
 ): string | undefined {
-  const noCa = material.caPem.length === 0;
-  if (settings.verifyOutgoing && noCa) {
+  if (settings.verifyOutgoing && material.caPem.length === 0) {
     return 'VerifyOutgoing set, and no CA certificate provided!';
   }
-  const { verifyIncoming, verifyIncomingRpc, verifyIncomingHttps } = settings;
-  if (!verifyIncoming && !verifyIncomingRpc && !verifyIncomingHttps) return undefined;
-  if (noCa) return 'VerifyIncoming set but no CA certificates were provided';
-  if (material.identity !== undefined || source === 'servers') return undefined;
+  const verifying = [
+    ...(settings.verifyIncoming || settings.verifyIncomingRpc ? [material] : []),
+    ...(settings.verifyIncomingHttps ? [material.https ?? material] : []),
+    ...(settings.verifyIncomingGrpc ? [material.grpc ?? material] : []),
+  ];
+  if (verifying.some(({ caPem }) => caPem.length === 0)) {
+    return 'VerifyIncoming set but no CA certificates were provided';
+  }
+  if (source === 'servers' || verifying.every(({ identity }) => identity)) return undefined;
   return (
     'VerifyIncoming requires either a Cert and Key pair in the configuration file, or ' +
     'auto_encrypt/auto_config be enabled'

@@ -14,6 +14,7 @@ import { HeadParser, type RequestHead } from './head.ts';
 import { HeadReader } from './head-reader.ts';
 import { Http1Request, type RequestConnection } from './request.ts';
 import type { BatchedConnection, RequestBatch } from './request-batch.ts';
+import { type Phase, PhaseTime, type Timeouts } from './time-limits.ts';
 
 /** Bytes that may wait for their turn before reading from the client is paused. */
 const AHEAD_BYTES_MAX = 64 * 1024;
@@ -68,7 +69,8 @@ export class Http1Connection implements RequestConnection, BatchedConnection {
   #isProbing = false;
   /** Nothing is read any more. */
   #isOver = false;
-  #isHeadLate = false;
+  #requests = 0;
+  #phaseTime: PhaseTime | undefined;
 
   constructor(socket: ApiSocket, serve: Serve, settings: Http1Settings) {
     this.remoteAddress = socket.remoteAddress ?? '';
@@ -106,10 +108,21 @@ export class Http1Connection implements RequestConnection, BatchedConnection {
     if (this.#request === null && !this.#heads.begun) this.#end();
   }
 
-  /** Call it at intervals: a head that stays incomplete for a whole interval is refused. */
-  refuseLateHead(): void {
-    if (this.#isHeadLate) this.#refuse(408);
-    else this.#isHeadLate = this.#heads.begun;
+  /** Call it after each interval: ends the connection if it has been in one phase for too long. */
+  enforce(timeouts: Timeouts, intervalMs: number): void {
+    const phase = this.#phase();
+    this.#phaseTime ??= new PhaseTime();
+    if (!this.#phaseTime.isOver(phase, this.#requests, timeouts, intervalMs)) return;
+    if (phase === 'answer') this.#socket.destroy();
+    else if (this.#isOver) return;
+    else if (phase === 'idle') this.closeIdle();
+    else this.#refuse(408);
+  }
+
+  #phase(): Phase {
+    if (this.#body !== null) return 'body';
+    if (this.#request !== null || this.#socket.writableLength > 0) return 'answer';
+    return this.#heads.begun ? 'head' : 'idle';
   }
 
   sendContinue(): void {
@@ -170,7 +183,7 @@ export class Http1Connection implements RequestConnection, BatchedConnection {
   #readHead(bytes: Buffer, at: number): number {
     const found = this.#heads.read(bytes, at);
     if (found === 'more') return bytes.length;
-    this.#isHeadLate = false;
+    this.#requests += 1;
     const head = found === 'complete' ? this.#parser.parse(this.#heads.text) : null;
     if (head === null) {
       this.#refuse(found === 'complete' ? 400 : found);
