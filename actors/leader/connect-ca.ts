@@ -82,6 +82,8 @@ function createConnectCaActor(deps: ConnectCaDeps): typeof connectCaMachine {
       },
       announceRotated: () => log.info('CA rotated to new root as the old one has served its time'),
       reportAdopted: (_, { index }) => {
+        // The copy is not listed while the primary has no mesh for this datacenter.
+        copies.begun('CA roots');
         copies.succeeded('CA roots', index);
         failures.succeeded();
       },
@@ -89,7 +91,7 @@ function createConnectCaActor(deps: ConnectCaDeps): typeof connectCaMachine {
         // Without a mesh that was asked for, there is nothing that should have been copied.
         const isOff = !deps.required && error.includes(NO_AUTHORITY);
         const isUnwanted = !deps.required && error.includes(PERMISSION_DENIED);
-        if (isOff || isUnwanted) copies.succeeded('CA roots', 0);
+        if (isOff || isUnwanted) copies.ended('CA roots');
         else copies.failed('CA roots', error);
         if (isOff) failures.succeeded();
         else failures.failed(error, isUnwanted ? { remedy: NO_RIGHT } : {});

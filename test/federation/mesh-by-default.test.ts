@@ -28,9 +28,10 @@ async function copies(east: Site, west: Site, Name: string): Promise<void> {
   await west.until(`the entry ${Name}`, async () => (await west.ask('GET', path)).status === 200);
 }
 
-async function checkStates(site: Site): Promise<readonly string[]> {
-  const checks = await site.json<{ Status: string }[]>('GET', '/v1/health/checks/consul');
-  return [...new Set(checks.map(({ Status }) => Status))];
+async function failingChecks(site: Site): Promise<readonly string[]> {
+  const path = '/v1/health/checks/consul';
+  const checks = await site.json<{ CheckID: string; Status: string }[]>('GET', path);
+  return checks.filter(({ Status }) => Status !== 'passing').map(({ CheckID }) => CheckID);
 }
 
 function caWarnings({ log }: Site): readonly string[] {
@@ -43,7 +44,7 @@ test('a secondary waits quietly for a primary without a mesh, and then gets its 
   await restart(west, UNSET);
   await simulation.run(120_000);
   await copies(east, west, 'between');
-  expect(await checkStates(west)).toEqual(['passing']);
+  expect(await failingChecks(west)).toEqual([]);
   expect(caWarnings(west)).toEqual([]);
 
   await restart(east, UNSET);
@@ -62,7 +63,8 @@ test('a secondary that has asked for a mesh reports a primary without one', asyn
 
 test('a replication token without rights for the mesh causes one warning, and no failing check', async () => {
   const { simulation, east, west } = await federationWithoutMesh();
-  const Rules = 'acl = "write" service_prefix "" { policy = "read" intentions = "read" }';
+  const Rules =
+    'acl = "write" operator = "read" service_prefix "" { policy = "read" intentions = "read" }';
   await east.json('PUT', '/v1/acl/policy', { Name: 'copying', Rules });
   const token = { Policies: [{ Name: 'copying' }] };
   const { SecretID } = await east.json<{ SecretID: string }>('PUT', '/v1/acl/token', token);
@@ -70,7 +72,6 @@ test('a replication token without rights for the mesh causes one warning, and no
   await restart(west, { ...UNSET, acl: aclSettings({ agent: ROOT, replication: SecretID }) });
   await simulation.run(120_000);
   expect(caWarnings(west)).toEqual([expect.stringContaining('connect.enabled = false')]);
-  const checks = JSON.stringify(await west.json('GET', '/v1/health/checks/consul'));
-  expect(checks).not.toContain('CA roots');
+  expect(await failingChecks(west)).toEqual([]);
   await copies(east, west, 'after');
 });

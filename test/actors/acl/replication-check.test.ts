@@ -127,6 +127,7 @@ it('stays while the agent compares its node with the catalog, and ends with the 
   await simulation.run(2 * FULL_SYNC_MS + 10_000);
   expect(await without.checks()).toEqual([
     'federation:agreement',
+    'federation:copy:ca-roots',
     'federation:copy:config-entries',
     'federation:copy:federation-states',
     'federation:link:dc1',
