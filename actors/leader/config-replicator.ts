@@ -7,9 +7,10 @@ import { reachConfigEntries } from '../../src/federation/replication/config-deto
 import { configReplicationSteps } from '../../src/federation/replication/config-entries.ts';
 import { RemoteACLAuthorizationRequest } from '../../src/model/acl-rpc.ts';
 import { CONFIG_ENTRY_KINDS, type ConfigEntryRow, MESH } from '../../src/model/config-entry.ts';
+import { FOREIGN_KINDS } from '../../src/model/config-entry-foreign.ts';
 import { ConfigEntryListAllRequest } from '../../src/model/config-entry-rpc.ts';
 import type { Member } from '../../src/model/member.ts';
-import { featureOfEntry, olderServersComplaint } from '../../src/model/server-versions.ts';
+import { featureOfKind, olderServersComplaint } from '../../src/model/server-versions.ts';
 import { reasonOf } from '../../src/rpc/errors.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { ACL_AUTHORIZE } from '../../src/rpc/methods/acl.ts';
@@ -45,7 +46,7 @@ export async function primaryEntries(
 ): Promise<{ readonly index: number; readonly rows: readonly ConfigEntryRow[] }> {
   const request = ConfigEntryListAllRequest.of({
     Datacenter: primaryDatacenter,
-    Kinds: [...CONFIG_ENTRY_KINDS, MESH],
+    Kinds: [...CONFIG_ENTRY_KINDS, MESH, ...FOREIGN_KINDS.keys()],
     AllowStale: true,
     MinQueryIndex: minIndex,
     Token: token(),
@@ -81,11 +82,10 @@ async function requireFullSight(
   );
 }
 
-/** The `mesh` entry waits for older servers; it must not hold up intentions and other entries. */
+/** Newer kinds wait for older servers; they must not hold up intentions and other entries. */
 function isHarmless(deps: ConfigReplicatorDeps, entry: ConfigEntryRow): boolean {
-  if (entry.Kind !== MESH) return true;
-  const reason = olderServersComplaint(deps.lanMembers?.() ?? [], featureOfEntry(entry));
-  if (reason !== null) deps.log.warn('the mesh entry of the primary is not copied', { reason });
+  const reason = olderServersComplaint(deps.lanMembers?.() ?? [], featureOfKind(entry.Kind));
+  if (reason !== null) deps.log.warn(`the ${entry.Kind} entry of the primary is not copied`, { reason });
   return reason === null;
 }
 

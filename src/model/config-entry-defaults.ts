@@ -1,27 +1,66 @@
 /** `service-defaults` and `proxy-defaults`. */
 
-import { i64, map, pointer, str, struct, type TypeOf } from '../wire/msgpack/schema.ts';
+import { bool, i64, map, pointer, slice, str, struct, type TypeOf, u32 } from '../wire/msgpack/schema.ts';
 import { AccessLogs } from './access-logs.ts';
 import { RaftIndex } from './blocks.ts';
+import { FailoverPolicy, LocalityPolicy } from './config-entry-routing.ts';
 import { opaqueMap } from './opaque.ts';
 import { field, optional, record } from './record.ts';
 import { ExposeConfig, MeshGatewayConfig } from './service-parts.ts';
 import { UpstreamConfiguration } from './upstream-settings.ts';
 
+export const TransparentProxyConfig = record('TransparentProxyConfig', {
+  OutboundListenerPort: optional(i64),
+  DialedDirectly: optional(bool),
+});
+
+/** A change to Envoy's configuration that an agent of Consul makes. */
+export const EnvoyExtension = record('EnvoyExtension', {
+  Name: str,
+  Required: bool,
+  Arguments: field(opaqueMap, { filter: false }),
+  ConsulVersion: str,
+  EnvoyVersion: str,
+});
+export type EnvoyExtension = TypeOf<typeof EnvoyExtension>;
+
+/** Addresses outside the mesh, which transparent proxies reach through a terminating gateway. */
+export const OutsideDestination = record('DestinationConfig', {
+  Addresses: optional(slice(str)),
+  Port: optional(i64),
+});
+
+/** How connections get to the proxy. */
+export const MODE_FIELDS = {
+  /** `direct` or `transparent`. */
+  Mode: field(str, { since: '1.10' }),
+  /** Terraform's provider crashes if the JSON lacks it. */
+  TransparentProxy: field(pointer(TransparentProxyConfig), {
+    since: '1.10',
+    usual: TransparentProxyConfig.zero(),
+  }),
+  /** `strict`, or `permissive`: a transparent proxy also accepts connections without TLS. */
+  MutualTLSMode: field(str, { since: '1.16' }),
+};
+
 export const ServiceDefaultsEntry = record('ServiceConfigEntry', {
   Kind: str,
   Name: str,
   Protocol: str,
+  ...MODE_FIELDS,
   MeshGateway: MeshGatewayConfig,
   Expose: ExposeConfig,
   ExternalSNI: optional(str),
   UpstreamConfig: field(pointer(UpstreamConfiguration), { since: '1.10' }),
+  Destination: field(pointer(OutsideDestination), { since: '1.13' }),
   MaxInboundConnections: field(i64, { since: '1.13' }),
   LocalConnectTimeoutMs: field(i64, { since: '1.14' }),
   LocalRequestTimeoutMs: field(i64, { since: '1.14' }),
   BalanceInboundConnections: field(str, { since: '1.14' }),
+  EnvoyExtensions: field(slice(EnvoyExtension), { since: '1.15' }),
   Meta: optional(map(str)),
   ...RaftIndex.fields,
+  MaxRequestHeadersKB: field(pointer(u32), { since: '1.22' }),
 });
 export type ServiceDefaultsEntry = TypeOf<typeof ServiceDefaultsEntry>;
 
@@ -29,9 +68,13 @@ export const ProxyDefaultsEntry = record('ProxyConfigEntry', {
   Kind: str,
   Name: str,
   Config: opaqueMap,
+  ...MODE_FIELDS,
   MeshGateway: MeshGatewayConfig,
   Expose: ExposeConfig,
-  AccessLogs: field(pointer(AccessLogs), { since: '1.15' }),
+  AccessLogs: field(pointer(AccessLogs), { since: '1.15', usual: AccessLogs.zero() }),
+  EnvoyExtensions: field(slice(EnvoyExtension), { since: '1.15' }),
+  FailoverPolicy: field(pointer(FailoverPolicy), { since: '1.16' }),
+  PrioritizeByLocality: field(pointer(LocalityPolicy), { since: '1.16' }),
   Meta: optional(map(str)),
   ...RaftIndex.fields,
 });
@@ -43,3 +86,12 @@ export const DefaultsEntry = struct({
   ...ProxyDefaultsEntry.fields,
 });
 export type DefaultsEntry = TypeOf<typeof DefaultsEntry>;
+
+/** The extensions of a service's proxies, in the order in which they are applied. */
+export function extensionsOf(
+  own: DefaultsEntry | null,
+  all: DefaultsEntry | null,
+): DefaultsEntry['EnvoyExtensions'] {
+  const both = [...(all?.EnvoyExtensions ?? []), ...(own?.EnvoyExtensions ?? [])];
+  return both.length === 0 ? null : both;
+}

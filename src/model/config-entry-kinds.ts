@@ -1,12 +1,12 @@
 /** All kinds of config entries: their fields, normalization and validation. */
 
-import { joinedErrors } from '../base/errors/joined.ts';
 import type { Codec } from '../wire/msgpack/codec.ts';
 import { type MsgpackAny, MsgpackReader } from '../wire/msgpack/reader.ts';
 import { decode, encode } from '../wire/msgpack/schema.ts';
-import { accessLogsComplaint } from './access-logs.ts';
 import { type ConfigEntryRow, configEntryRow, MESH } from './config-entry.ts';
 import { ProxyDefaultsEntry, ServiceDefaultsEntry } from './config-entry-defaults.ts';
+import { proxyDefaultsComplaint, serviceDefaultsComplaint } from './config-entry-defaults-rules.ts';
+import { FOREIGN_KINDS } from './config-entry-foreign.ts';
 import { MeshEntry, meshComplaint } from './config-entry-mesh.ts';
 import { metaComplaint } from './config-entry-meta-rules.ts';
 import { resolverComplaint } from './config-entry-resolver-rules.ts';
@@ -26,7 +26,7 @@ import {
 import { ServiceIntentions } from './intention.ts';
 import { normalizedSources, sourcesComplaint } from './intention-rules.ts';
 import { BOOKKEEPING, isMap, laterPaths, saysNothing } from './later-fields.ts';
-import { balanceComplaint, normalizedUpstreams, upstreamComplaints } from './upstream-settings.ts';
+import { normalizedUpstreams } from './upstream-settings.ts';
 
 interface AnyEntry {
   readonly Kind: string;
@@ -65,15 +65,6 @@ function kind<Entry extends AnyEntry>(
   return [Kind, { prepare, unknown }];
 }
 
-function serviceDefaultsComplaint(entry: ServiceDefaultsEntry): string | null {
-  const balance = balanceComplaint('balance_inbound_connections', entry.BalanceInboundConnections);
-  const complaints = [
-    ...(balance === null ? [] : [balance]),
-    ...upstreamComplaints(entry.UpstreamConfig),
-  ];
-  return complaints.length === 0 ? null : joinedErrors(complaints);
-}
-
 const unchanged = <Entry>(entry: Entry): Entry => entry;
 
 const KINDS: ReadonlyMap<string, EntryKind> = new Map([
@@ -91,7 +82,7 @@ const KINDS: ReadonlyMap<string, EntryKind> = new Map([
     'proxy-defaults',
     ProxyDefaultsEntry,
     (entry) => ({ ...entry, Name: 'global' }),
-    ({ AccessLogs }) => accessLogsComplaint(AccessLogs),
+    proxyDefaultsComplaint,
   ),
   kind('service-router', ServiceRouterEntry, normalizedRouter, routerComplaint),
   kind('service-splitter', ServiceSplitterEntry, normalizedSplitter, splitterComplaint),
@@ -112,6 +103,10 @@ const KINDS: ReadonlyMap<string, EntryKind> = new Map([
 
 /** A client's entry in the form in which it is stored, or the reason why it is refused. */
 export function keptEntry(row: ConfigEntryRow): ConfigEntryRow | string {
+  const foreign = FOREIGN_KINDS.get(row.Kind);
+  if (foreign !== undefined) {
+    return row.Name === '' ? 'Name is required' : configEntryRow(foreign.normalized(row.body));
+  }
   const entryKind = KINDS.get(row.Kind);
   if (entryKind === undefined) return `invalid config entry kind: ${row.Kind}`;
   const prepared = entryKind.prepare(row.body);

@@ -33,13 +33,20 @@ const BothTls = record('MeshTLSConfig', {
   Outgoing: optional(pointer(MeshTls)),
 });
 
+const MeshPeering = record('PeeringMeshConfig', { PeerThroughMeshGateways: bool });
+
 export const MeshEntry = record('MeshConfigEntry', {
   Kind: str,
   Name: field(str, { internal: true }),
   /** Restricts transparent proxies, which only Consul's agents serve. Its clients always send it. */
   TransparentProxy: record('TransparentProxyMeshConfig', { MeshDestinationsOnly: bool }),
+  /** Whether defaults may be changed to `MutualTLSMode = "permissive"`. */
+  AllowEnablingPermissiveMutualTLS: field(bool, { since: '1.16' }),
+  /** Envoy refuses routes to unknown clusters. The routes of mobius always ask for that. */
+  ValidateClusters: field(bool, { since: '1.20' }),
   TLS: optional(pointer(BothTls)),
   HTTP: optional(pointer(MeshHttp)),
+  Peering: field(pointer(MeshPeering), { since: '1.14' }),
   Meta: optional(map(str)),
   ...RaftIndex.fields,
 });

@@ -2,6 +2,7 @@
 
 import { goDurationText } from '../base/go/duration.ts';
 import { loadBalancerComplaint } from './config-entry-balancer-rules.ts';
+import { failoverPolicyComplaint, localityComplaint } from './config-entry-paid.ts';
 import type {
   ResolverFailover,
   ResolverRedirect,
@@ -15,17 +16,17 @@ const SUBSET = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/;
 
 /** Why an entry is refused; `null` for a valid one. */
 export function resolverComplaint(entry: ServiceResolverEntry): string | null {
-  const { Name, DefaultSubset, ConnectTimeout, LoadBalancer } = entry;
+  const { Name, DefaultSubset, LoadBalancer } = entry;
   if (Name === '') return 'Name is required';
   const complaint = subsetsComplaint(entry);
   if (complaint !== null) return complaint;
   if (DefaultSubset !== '' && !hasSubset(entry, DefaultSubset)) {
     return `DefaultSubset ${JSON.stringify(DefaultSubset)} is not a valid subset`;
   }
-  const wrong = redirectComplaint(entry) ?? failoversComplaint(entry);
+  const wrong = localityComplaint(entry.PrioritizeByLocality) ?? redirectComplaint(entry) ?? failoversComplaint(entry);
   if (wrong !== null) return wrong;
-  if (ConnectTimeout < 0) {
-    return `Bad ConnectTimeout '${goDurationText(ConnectTimeout)}', must be >= 0`;
+  for (const timeout of ['ConnectTimeout', 'RequestTimeout'] as const) {
+    if (entry[timeout] < 0) return `Bad ${timeout} '${goDurationText(entry[timeout])}', must be >= 0`;
   }
   return LoadBalancer === null ? null : loadBalancerComplaint(LoadBalancer);
 }
@@ -80,9 +81,13 @@ function failoversComplaint(entry: ServiceResolverEntry): string | null {
 function failoverComplaint(
   entry: ServiceResolverEntry,
   subset: string,
-  { Service, ServiceSubset, Namespace, Datacenters }: ResolverFailover,
+  failover: ResolverFailover,
 ): string | null {
+  const { Service, ServiceSubset, Namespace, Datacenters, Targets, Policy } = failover;
   if (subset !== EVERY_SUBSET && !hasSubset(entry, subset)) return ': not a valid subset';
+  const paid = failoverPolicyComplaint(Policy);
+  if (paid !== null) return `: ${paid}`;
+  if ((Targets ?? []).length > 0) return targetsComplaint(entry, failover);
   const datacenters = Datacenters ?? [];
   if (Service + ServiceSubset + Namespace === '' && datacenters.length === 0) {
     return ' one of Service, ServiceSubset, Namespace, or Datacenters is required';
@@ -93,4 +98,17 @@ function failoverComplaint(
     return `.ServiceSubset ${quoted} is not a valid subset of ${JSON.stringify(Service)}`;
   }
   return datacenters.includes('') ? '.Datacenters: found empty datacenter' : null;
+}
+
+function targetsComplaint(entry: ServiceResolverEntry, failover: ResolverFailover): string | null {
+  const others = ['Datacenters', 'ServiceSubset', 'Service', 'Namespace'] as const;
+  const other = others.find((name) => (failover[name]?.length ?? 0) > 0);
+  if (other !== undefined) return `: Targets cannot be set with ${other}`;
+  for (const [at, { Service, ServiceSubset }] of (failover.Targets ?? []).entries()) {
+    const own = Service === '' || Service === entry.Name;
+    if (ServiceSubset === '' || !own || hasSubset(entry, ServiceSubset)) continue;
+    const [subset, service] = [JSON.stringify(ServiceSubset), JSON.stringify(entry.Name)];
+    return `.Targets[${at}]: ServiceSubset ${subset} is not a valid subset of ${service}`;
+  }
+  return null;
 }

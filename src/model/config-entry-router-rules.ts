@@ -1,11 +1,14 @@
 /** Validates `service-router` entries, with the error texts of Consul 1.9. */
 
+import { partitionComplaint } from './config-entry-paid.ts';
 import type {
   HttpRouteMatch,
   QueryParamMatch,
+  RouteDestination,
   ServiceRoute,
   ServiceRouterEntry,
 } from './config-entry-routing.ts';
+import { headerChangesComplaint } from './header-changes.ts';
 import { headersComplaint, methodsComplaint } from './http-match-rules.ts';
 
 /** Converts methods to upper case. */
@@ -32,11 +35,24 @@ export function routerComplaint({ Name, Routes }: ServiceRouterEntry): string | 
 
 function routeComplaint({ Match, Destination }: ServiceRoute): string | null {
   const http = Match?.HTTP ?? null;
-  const complaint = http === null ? null : matchComplaint(http);
+  const complaint = (http && matchComplaint(http)) ?? (Destination && destinationComplaint(Destination));
   if (complaint !== null) return complaint;
   const hasPrefix = http !== null && (http.PathExact !== '' || http.PathPrefix !== '');
   if ((Destination?.PrefixRewrite ?? '') === '' || hasPrefix) return null;
   return 'cannot make use of PrefixRewrite without configuring either PathExact or PathPrefix';
+}
+
+/** The names are Envoy's. */
+const RETRY_CONDITIONS: ReadonlySet<string> = new Set([
+  ...['5xx', 'gateway-error', 'reset', 'connect-failure', 'envoy-ratelimited', 'retriable-4xx'],
+  ...['refused-stream', 'cancelled', 'deadline-exceeded', 'internal', 'resource-exhausted'],
+  'unavailable',
+]);
+
+function destinationComplaint(destination: RouteDestination): string | null {
+  const unknown = destination.RetryOn?.find((one) => !RETRY_CONDITIONS.has(one));
+  if (unknown !== undefined) return `contains an invalid retry condition: ${JSON.stringify(unknown)}`;
+  return partitionComplaint(destination) ?? headerChangesComplaint(destination);
 }
 
 function matchComplaint(http: HttpRouteMatch): string | null {

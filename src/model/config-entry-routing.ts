@@ -17,7 +17,8 @@ import {
   u64,
 } from '../wire/msgpack/schema.ts';
 import { RaftIndex } from './blocks.ts';
-import { optional, record } from './record.ts';
+import { HEADER_FIELDS } from './header-changes.ts';
+import { field, optional, record } from './record.ts';
 
 const HeaderMatch = record('ServiceRouteHTTPMatchHeader', {
   Name: str,
@@ -43,6 +44,8 @@ export const HttpRouteMatch = record('ServiceRouteHTTPMatch', {
   PathExact: optional(str),
   PathPrefix: optional(str),
   PathRegex: optional(str),
+  /** Applies to the path. */
+  CaseInsensitive: field(bool, { since: '1.18' }),
   Header: optional(slice(HeaderMatch)),
   QueryParam: optional(slice(QueryParamMatch)),
   Methods: optional(slice(str)),
@@ -57,12 +60,17 @@ export const RouteDestination = record('ServiceRouteDestination', {
   Service: optional(str),
   ServiceSubset: optional(str),
   Namespace: optional(str),
+  Partition: field(str, { since: '1.11' }),
   PrefixRewrite: optional(str),
-  /** Nanoseconds, for the request with all its retries. */
+  /** Nanoseconds, for the request with all its retries. A negative timeout is none. */
   RequestTimeout: optional(durationText, { jsonBefore: 'Service' }),
+  /** Nanoseconds without any data in either direction. */
+  IdleTimeout: field(durationText, { since: '1.15', jsonBefore: 'Service' }),
   NumRetries: optional(u32),
   RetryOnConnectFailure: optional(bool),
+  RetryOn: field(slice(str), { since: '1.14' }),
   RetryOnStatusCodes: optional(slice(u32)),
+  ...HEADER_FIELDS,
 });
 export type RouteDestination = TypeOf<typeof RouteDestination>;
 
@@ -87,6 +95,8 @@ export const ServiceSplit = record('ServiceSplit', {
   Service: optional(str),
   ServiceSubset: optional(str),
   Namespace: optional(str),
+  Partition: field(str, { since: '1.11' }),
+  ...HEADER_FIELDS,
 });
 export type ServiceSplit = TypeOf<typeof ServiceSplit>;
 
@@ -114,11 +124,26 @@ export const ResolverRedirect = record('ServiceResolverRedirect', {
 });
 export type ResolverRedirect = TypeOf<typeof ResolverRedirect>;
 
+const FailoverTarget = record('ServiceResolverFailoverTarget', {
+  Service: optional(str),
+  ServiceSubset: optional(str),
+  Datacenter: optional(str),
+});
+
+/** The free edition tries targets in their order, which is the mode `sequential`. */
+export const FailoverPolicy = record('ServiceResolverFailoverPolicy', { Mode: optional(str) });
+
+/** The free edition has only the mode `none`. */
+export const LocalityPolicy = record('ServiceResolverPrioritizeByLocality', { Mode: optional(str) });
+
 export const ResolverFailover = record('ServiceResolverFailover', {
   Service: optional(str),
   ServiceSubset: optional(str),
   Namespace: optional(str),
   Datacenters: optional(slice(str)),
+  /** In place of the fields above. */
+  Targets: field(slice(FailoverTarget), { since: '1.14' }),
+  Policy: field(pointer(FailoverPolicy), { since: '1.16' }),
 });
 export type ResolverFailover = TypeOf<typeof ResolverFailover>;
 
@@ -164,8 +189,11 @@ export const ServiceResolverEntry = record('ServiceResolverConfigEntry', {
   Redirect: optional(pointer(ResolverRedirect)),
   /** By subset; `*` applies to all subsets that are not named. */
   Failover: optional(map(ResolverFailover)),
+  PrioritizeByLocality: field(pointer(LocalityPolicy), { since: '1.16' }),
   /** Nanoseconds. */
   ConnectTimeout: optional(durationText, { jsonBefore: 'Kind' }),
+  /** Nanoseconds. Applies where no router or splitter comes before the resolver. */
+  RequestTimeout: field(durationText, { since: '1.15', jsonBefore: 'Kind' }),
   LoadBalancer: optional(pointer(LoadBalancer)),
   Meta: optional(map(str)),
   ...RaftIndex.fields,

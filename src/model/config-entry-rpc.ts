@@ -10,6 +10,7 @@ import { MsgpackWriter } from '../wire/msgpack/writer.ts';
 import { AccessLogs } from './access-logs.ts';
 import { QueryMeta, QueryOptions } from './blocks.ts';
 import { type ConfigEntryRow, configEntryBody, configEntryRow } from './config-entry.ts';
+import { EnvoyExtension, MODE_FIELDS, OutsideDestination } from './config-entry-defaults.ts';
 import { opaqueMap } from './opaque.ts';
 import { ExposeConfig, MeshGatewayConfig } from './service-parts.ts';
 
@@ -184,9 +185,13 @@ const ServiceConfigBody = struct(
     MeshGateway: MeshGatewayConfig,
     Expose: ExposeConfig,
     AccessLogs: pointer(AccessLogs),
+    ...MODE_FIELDS,
+    Destination: pointer(OutsideDestination),
+    EnvoyExtensions: slice(EnvoyExtension),
+    Meta: map(str),
     ...QueryMeta.fields,
   },
-  { omitEmpty: ['AccessLogs'] },
+  { omitEmpty: ['AccessLogs', 'Mode', 'TransparentProxy', 'MutualTLSMode', 'Destination', 'EnvoyExtensions', 'Meta'] },
 );
 
 /** The settings that a proxy gets from `service-defaults` and `proxy-defaults`. */

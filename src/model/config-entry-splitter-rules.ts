@@ -1,6 +1,8 @@
 /** Validates `service-splitter` entries, with the error texts of Consul 1.9. */
 
+import { partitionComplaint } from './config-entry-paid.ts';
 import type { ServiceSplitterEntry } from './config-entry-routing.ts';
+import { headerChangesComplaint } from './header-changes.ts';
 import { WEIGHT_STEPS, weightOfSteps, weightSteps } from './split-weights.ts';
 
 const DECIMALS = 6;
@@ -20,7 +22,10 @@ export function splitterComplaint({ Name, Splits }: ServiceSplitterEntry): strin
   if (Name === '') return 'Name is required';
   if (splits.length === 0) return 'no splits configured';
   const seen = new Set<string>();
-  for (const { Service, ServiceSubset, Namespace } of splits) {
+  for (const [at, split] of splits.entries()) {
+    const complaint = partitionComplaint(split) ?? headerChangesComplaint(split);
+    if (complaint !== null) return `Splits[${at}] ${complaint}`;
+    const { Service, ServiceSubset, Namespace } = split;
     const destination =
       `service=${JSON.stringify(Service || Name)}, subset=${JSON.stringify(ServiceSubset)}, ` +
       `namespace=${JSON.stringify(Namespace)}`;

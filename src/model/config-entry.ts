@@ -8,6 +8,7 @@ import { MalformedError, type MsgpackAny, MsgpackReader } from '../wire/msgpack/
 import { encode, str, struct, type TypeOf } from '../wire/msgpack/schema.ts';
 import { MsgpackWriter } from '../wire/msgpack/writer.ts';
 import { RaftIndex } from './blocks.ts';
+import { FOREIGN_KINDS } from './config-entry-foreign.ts';
 
 /** The kind whose entry is encoded as a raw value in the request. */
 const PROXY_DEFAULTS = 'proxy-defaults';
@@ -27,24 +28,15 @@ export const CONFIG_ENTRY_KINDS = [
 /** The kind, and the name of its only entry. */
 export const MESH = 'mesh';
 
-/** Kinds that Consul 1.10 to 1.16 added: agents of these versions request them. */
-const LATER_KINDS: ReadonlySet<string> = new Set([
-  'exported-services',
-  'sameness-group',
-  'api-gateway',
-  'bound-api-gateway',
-  'http-route',
-  'tcp-route',
-  'inline-certificate',
-  'jwt-provider',
-]);
+/** Kinds of cluster peering. Agents of Consul request them. */
+const PEERING_KINDS: ReadonlySet<string> = new Set(['exported-services', 'sameness-group']);
 
 /** Whether entries of the kind may exist: servers of later versions in the cluster write them. */
 export function isReadableKind(kind: string): boolean {
-  return isConfigEntryKind(kind) || LATER_KINDS.has(kind);
+  return isConfigEntryKind(kind) || FOREIGN_KINDS.has(kind) || PEERING_KINDS.has(kind);
 }
 
-/** Whether entries of the kind can be written here. */
+/** Whether entries of the kind have an effect here. */
 export function isConfigEntryKind(kind: string): boolean {
   return kind === MESH || (CONFIG_ENTRY_KINDS as readonly string[]).includes(kind);
 }

@@ -13,7 +13,8 @@ import {
   type TypeOf,
 } from '../wire/msgpack/schema.ts';
 import { QueryMeta, QueryOptions } from './blocks.ts';
-import { LoadBalancer, ResolverSubset, ServiceRoute } from './config-entry-routing.ts';
+import { EnvoyExtension, MODE_FIELDS } from './config-entry-defaults.ts';
+import { LoadBalancer, ResolverSubset, ServiceRoute, ServiceSplit } from './config-entry-routing.ts';
 import { field, optional, record } from './record.ts';
 import { MeshGatewayConfig } from './service-parts.ts';
 
@@ -41,6 +42,7 @@ const DiscoveryFailover = record('DiscoveryFailover', {
 export const DiscoveryResolver = record('DiscoveryResolver', {
   Default: optional(bool),
   ConnectTimeout: field(durationText, { jsonBefore: 'Default' }),
+  RequestTimeout: field(duration, { since: '1.15' }),
   Target: str,
   Failover: optional(pointer(DiscoveryFailover)),
 });
@@ -55,6 +57,8 @@ export type DiscoveryRoute = TypeOf<typeof DiscoveryRoute>;
 
 /** `Weight`: percent. */
 export const DiscoverySplit = record('DiscoverySplit', {
+  /** The split as it is written; of nested splits the innermost, with the headers of all. */
+  Definition: field(pointer(ServiceSplit), { since: '1.11' }),
   Weight: optional(f32),
   NextNode: optional(str),
 });
@@ -72,19 +76,17 @@ export const DiscoveryGraphNode = record('DiscoveryGraphNode', {
 });
 export type DiscoveryGraphNode = TypeOf<typeof DiscoveryGraphNode>;
 
-/** Set only for callers that send a partition. */
-const laterOnly = { since: '1.11', internal: true } as const;
-
 export const DiscoveryTarget = record('DiscoveryTarget', {
   ID: str,
   Service: str,
   ServiceSubset: optional(str),
   Namespace: str,
-  Partition: field(str, laterOnly),
+  Partition: field(str, { since: '1.11' }),
   Datacenter: str,
   MeshGateway: MeshGatewayConfig,
   Subset: ResolverSubset,
-  ConnectTimeout: field(duration, laterOnly),
+  TransparentProxy: MODE_FIELDS.TransparentProxy,
+  ConnectTimeout: field(durationText, { since: '1.12', jsonBefore: 'ID' }),
   External: optional(bool),
   SNI: str,
   Name: str,
@@ -94,11 +96,14 @@ export type DiscoveryTarget = TypeOf<typeof DiscoveryTarget>;
 export const CompiledDiscoveryChain = record('CompiledDiscoveryChain', {
   ServiceName: str,
   Namespace: str,
-  Partition: field(str, laterOnly),
+  Partition: field(str, { since: '1.11' }),
   Datacenter: str,
-  Default: field(bool, laterOnly),
+  Default: field(bool, { since: '1.12' }),
   CustomizationHash: optional(str),
   Protocol: str,
+  /** The `Meta` of the service's defaults. */
+  ServiceMeta: field(map(str), { since: '1.12' }),
+  EnvoyExtensions: field(slice(EnvoyExtension), { since: '1.15' }),
   StartNode: str,
   Nodes: map(DiscoveryGraphNode),
   Targets: map(DiscoveryTarget),

@@ -2,6 +2,7 @@
 
 import { bool, i64, map, pointer, slice, str, type TypeOf, u32 } from '../wire/msgpack/schema.ts';
 import { RaftIndex } from './blocks.ts';
+import { HEADER_FIELDS } from './header-changes.ts';
 import { field, optional, record } from './record.ts';
 import { PassiveHealthCheck } from './upstream-settings.ts';
 
@@ -22,13 +23,6 @@ const GatewayTls = record('GatewayTLSConfig', {
 });
 export type GatewayTls = TypeOf<typeof GatewayTls>;
 
-const HeaderChanges = record('HTTPHeaderModifiers', {
-  Add: optional(map(str)),
-  Set: optional(map(str)),
-  Remove: optional(slice(str)),
-});
-export type HeaderChanges = TypeOf<typeof HeaderChanges>;
-
 const ServiceTls = record('GatewayServiceTLSConfig', { SDS: optional(pointer(SecretSource)) });
 
 /** A limit of 0 is not set. */
@@ -44,8 +38,7 @@ const IngressService = record('IngressService', {
   Name: str,
   Hosts: slice(str),
   TLS: field(pointer(ServiceTls), { since: '1.11' }),
-  RequestHeaders: field(pointer(HeaderChanges), { since: '1.11' }),
-  ResponseHeaders: field(pointer(HeaderChanges), { since: '1.11' }),
+  ...HEADER_FIELDS,
   MaxConnections: field(u32, { since: '1.14' }),
   MaxPendingRequests: field(u32, { since: '1.14' }),
   MaxConcurrentRequests: field(u32, { since: '1.14' }),

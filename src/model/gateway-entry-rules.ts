@@ -2,12 +2,12 @@
 
 import type {
   GatewayTls,
-  HeaderChanges,
   IngressGatewayEntry,
   IngressListener,
   IngressService,
   TerminatingGatewayEntry,
 } from './gateway-entries.ts';
+import { changedNames, headerChangesComplaint } from './header-changes.ts';
 import {
   gatewayTlsComplaint,
   listenerTls,
@@ -92,33 +92,19 @@ function settingsComplaint(
   listener: IngressListener,
   tls: GatewayTls,
 ): string | undefined {
-  const { Name, RequestHeaders, ResponseHeaders, PassiveHealthCheck: check } = service;
+  const { Name, PassiveHealthCheck: check } = service;
   const place = `(service ${JSON.stringify(Name)} on listener on port ${listener.Port})`;
   const complaint =
-    headersComplaint('request', RequestHeaders, listener.Protocol) ??
-    headersComplaint('response', ResponseHeaders, listener.Protocol) ??
+    (listener.Protocol === 'tcp' ? tcpHeadersComplaint(service) : headerChangesComplaint(service)) ??
     (check && healthComplaint(check));
   if (complaint !== null) return `${complaint} ${place}`;
   return serviceTlsComplaint(listenerTls(tls, listener), service, place);
 }
 
-/** A header name (RFC 9110, 5.1). */
-const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
-
-/** Envoy would refuse all routes of the listener for one header that it cannot change. */
-function headersComplaint(
-  of: 'request' | 'response',
-  changes: HeaderChanges | null,
-  protocol: string,
-): string | null {
-  const given = [...Object.entries(changes?.Add ?? {}), ...Object.entries(changes?.Set ?? {})];
-  const names = [...given.map(([name]) => name), ...(changes?.Remove ?? [])];
-  if (names.length === 0) return null;
-  if (protocol === 'tcp') return `${of} headers only valid for http, http2 and grpc protocols`;
-  const fixed = names.find((name) => !TOKEN.test(name) || name.toLowerCase() === 'host');
-  if (fixed !== undefined) return `${of} header ${JSON.stringify(fixed)} cannot be changed`;
-  const [broken] = given.find(([, value]) => /[\0\r\n]/.test(value)) ?? [];
-  return broken === undefined ? null : `${of} header ${JSON.stringify(broken)} must be one line`;
+function tcpHeadersComplaint({ RequestHeaders, ResponseHeaders }: IngressService): string | null {
+  const only = 'headers only valid for http, http2 and grpc protocols';
+  if (changedNames(RequestHeaders).length > 0) return `request ${only}`;
+  return changedNames(ResponseHeaders).length > 0 ? `response ${only}` : null;
 }
 
 /** Adds the hosts to `seen`, which contains those of the whole listener. */

@@ -2,6 +2,9 @@
 
 import { decode } from '../wire/msgpack/schema.ts';
 import { type ConfigEntryRow, MESH } from './config-entry.ts';
+import { DefaultsEntry } from './config-entry-defaults.ts';
+import { FOREIGN_KINDS } from './config-entry-foreign.ts';
+import { ServiceResolverEntry } from './config-entry-routing.ts';
 import { serverOfMember } from './consul-tags.ts';
 import { type IntentionPermission, ServiceIntentions } from './intention.ts';
 import type { Member } from './member.ts';
@@ -10,19 +13,37 @@ import type { Member } from './member.ts';
 export interface MeshFeature {
   readonly name: string;
   readonly since: number;
+  /** Set if servers of mobius that announce Consul 1.9 lack it, even with the tag `ft_mesh`. */
+  readonly byVersionOnly?: true;
 }
 
 /** Servers of Consul 1.9 crash at a log entry of this kind. */
-const MESH_ENTRY: MeshFeature = { name: 'the config entry "mesh"', since: 10 };
+const MESH_SINCE = 10;
 /** Older servers drop these fields, and the rule then matches other requests. */
 const HEADER_RULES: MeshFeature = { name: 'Contains and IgnoreCase in intentions', since: 20 };
 
 /** Older servers skip this log entry, and would keep the config entry. */
 export const DELETE_CAS: MeshFeature = { name: 'deletion of config entries by index', since: 11 };
 
+/** Older servers do not check these settings, and would store an entry that the others refuse. */
+const FAILOVER_TARGETS: MeshFeature = { name: 'Targets in a failover', since: 14, byVersionOnly: true };
+const PERMISSIVE: MeshFeature = { name: 'MutualTLSMode', since: 16, byVersionOnly: true };
+
+/** Set for the kinds that came after Consul 1.9. */
+export function featureOfKind(kind: string): MeshFeature | undefined {
+  const since = kind === MESH ? MESH_SINCE : FOREIGN_KINDS.get(kind)?.since;
+  return since === undefined ? undefined : { name: `the config entry "${kind}"`, since };
+}
+
 export function featureOfEntry({ Kind, body }: ConfigEntryRow): MeshFeature | undefined {
-  if (Kind === MESH) return MESH_ENTRY;
-  if (Kind !== 'service-intentions') return undefined;
+  if (Kind === 'service-resolver') {
+    const rules = Object.values(decode(ServiceResolverEntry, body).Failover ?? {});
+    return rules.some(({ Targets }) => Targets?.length) ? FAILOVER_TARGETS : undefined;
+  }
+  if (Kind === 'service-defaults' || Kind === 'proxy-defaults') {
+    return decode(DefaultsEntry, body).MutualTLSMode === 'permissive' ? PERMISSIVE : undefined;
+  }
+  if (Kind !== 'service-intentions') return featureOfKind(Kind);
   const sources = decode(ServiceIntentions, body).Sources ?? [];
   return featureOfRules(sources.flatMap(({ Permissions }) => Permissions ?? []));
 }
@@ -41,7 +62,8 @@ export function olderServersComplaint(
   if (feature === undefined) return null;
   const older = [...members].flatMap((member) => {
     const server = serverOfMember(member);
-    if (server === null || server.status === 'left' || server.features['mesh'] === 1) return [];
+    if (server === null || server.status === 'left') return [];
+    if (server.features['mesh'] === 1 && !feature.byVersionOnly) return [];
     const [major = 0, minor = 0] = server.version.split('.').map(Number);
     return major > 1 || minor >= feature.since ? [] : [server.name];
   });

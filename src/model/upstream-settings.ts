@@ -6,7 +6,7 @@
 import { joinedErrors } from '../base/errors/joined.ts';
 import { duration, i64, pointer, slice, str, type TypeOf, u32 } from '../wire/msgpack/schema.ts';
 import type { OpaqueMap } from './opaque.ts';
-import { optional, record } from './record.ts';
+import { field, optional, record } from './record.ts';
 import { MeshGatewayConfig } from './service-parts.ts';
 
 export const UpstreamLimits = record('UpstreamLimits', {
@@ -21,6 +21,11 @@ export const PassiveHealthCheck = record('PassiveHealthCheck', {
   Interval: optional(duration),
   MaxFailures: optional(u32),
   EnforcingConsecutive5xx: optional(pointer(u32)),
+  EnforcingConsecutiveGatewayFailure: field(pointer(u32), { since: '2.0' }),
+  /** Takes precedence over `MaxFailures`. */
+  Consecutive5xx: field(pointer(u32), { since: '2.0' }),
+  /** Counts the statuses 502, 503 and 504. */
+  ConsecutiveGatewayFailure: field(pointer(u32), { since: '2.0' }),
   MaxEjectionPercent: optional(pointer(u32)),
   BaseEjectionTime: optional(pointer(duration)),
 });
@@ -141,6 +146,9 @@ export function healthComplaint(check: PassiveHealthCheck): string | null {
   if (check.Interval < 0) return wrong('interval cannot be negative');
   if ((check.EnforcingConsecutive5xx ?? 0) > 100) {
     return wrong(`enforcing_consecutive_5xx ${percentage}`);
+  }
+  if ((check.EnforcingConsecutiveGatewayFailure ?? 0) > 100) {
+    return wrong(`enforcing_consecutive_gateway_failure ${percentage}`);
   }
   if ((check.MaxEjectionPercent ?? 0) > 100) return wrong(`max_ejection_percent ${percentage}`);
   return (check.BaseEjectionTime ?? 0) < 0 ? wrong('base_ejection_time cannot be negative') : null;

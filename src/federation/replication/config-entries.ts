@@ -5,8 +5,8 @@ import {
   ConfigEntryRequest,
   type ConfigEntryRow,
   configEntryFields,
-  MESH,
 } from '../../model/config-entry.ts';
+import { featureOfKind } from '../../model/server-versions.ts';
 import { writeInAnyOrder } from '../../state/fsm/any-order.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import type { RaftApply } from '../../state/fsm/raft-apply.ts';
@@ -61,9 +61,9 @@ export function configDifference(
     local,
     remoteKey: configEntryKey,
     localKey: configEntryKey,
-    // The `mesh` entry may have been left out of earlier rounds.
+    // Entries of newer kinds may have been left out of earlier rounds.
     differs: (entry, own) =>
-      (entry.ModifyIndex > lastIndex || entry.Kind === MESH) && !isSame(entry, own),
+      (entry.ModifyIndex > lastIndex || featureOfKind(entry.Kind) !== undefined) && !isSame(entry, own),
   });
 }
 

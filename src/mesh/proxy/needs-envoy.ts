@@ -2,11 +2,12 @@
 
 import * as z from 'zod/mini';
 import type { CompiledDiscoveryChain } from '../../model/discovery-chain.ts';
+import { changesHeaders } from '../../model/header-changes.ts';
 import type { AgentHttp } from '../../wire/http/agent-client.ts';
 import type { OpaqueSettings } from '../xds/settings.ts';
 
 const ENVOY_KEYS =
-  /^(envoy_|balance_|limits$|passive_health_check$|max_inbound_connections$|local_(request|idle)_timeout_ms$)/;
+  /^(envoy_|balance_|limits$|passive_health_check$|max_inbound_connections$|max_request_headers_kb$|local_(request|idle)_timeout_ms$)/;
 
 /** `owner`: the proxy or one of its upstreams. */
 export function envoySettings(config: OpaqueSettings | null | undefined, owner: string): string[] {
@@ -22,9 +23,11 @@ function isSet(value: unknown): boolean {
 export function envoyPartsOf(chain: CompiledDiscoveryChain): readonly string[] {
   const nodes = Object.values(chain.Nodes ?? {});
   const name = chain.ServiceName;
-  const parts = nodes.flatMap(({ Routes, Splits, LoadBalancer }) => [
+  const parts = nodes.flatMap(({ Routes, Splits, Resolver, LoadBalancer }) => [
     (Routes ?? []).length > 1 && `the routes of ${name}: all connections take the default route`,
     (Splits ?? []).length > 1 && `the split of requests to ${name}: connections are split instead`,
+    Splits?.some(({ Definition }) => changesHeaders(Definition)) && `the changes to headers of requests to ${name}`,
+    Resolver?.RequestTimeout && `the timeout of requests to ${name}`,
     LoadBalancer?.Policy &&
       LoadBalancer.Policy !== 'random' &&
       `the load balancing ${LoadBalancer.Policy} of ${name}: instances are chosen at random`,
@@ -37,7 +40,12 @@ const matches = z.record(z.string(), z.nullable(z.array(intention)));
 const defaults = z.object({
   AccessLogs: z.nullish(z.object({ Enabled: z.optional(z.boolean()) })),
 });
+const extensions = z.object({ EnvoyExtensions: z.nullish(z.array(z.object({ Name: z.string() }))) });
 const mesh = z.object({ TLS: z.optional(z.unknown()) });
+
+function extensionsIn(body: unknown): readonly string[] {
+  return (extensions.parse(body).EnvoyExtensions ?? []).map(({ Name }) => `the extension ${Name}`);
+}
 
 /** Never rejects: an entry that does not exist or cannot be read gives no text. */
 export async function envoyEntries(
@@ -56,9 +64,11 @@ export async function envoyEntries(
         .filter(({ Permissions }) => (Permissions ?? []).length > 0)
         .map(({ SourceName }) => `the permissions of ${SourceName}: its connections are denied`),
     )),
-    ...(await read('/v1/config/proxy-defaults/global?stale', (body) =>
-      defaults.parse(body).AccessLogs?.Enabled ? ['the access logs of proxy-defaults'] : [],
-    )),
+    ...(await read('/v1/config/proxy-defaults/global?stale', (body) => [
+      ...(defaults.parse(body).AccessLogs?.Enabled ? ['the access logs of proxy-defaults'] : []),
+      ...extensionsIn(body),
+    ])),
+    ...(await read(`/v1/config/service-defaults/${name}?stale`, extensionsIn)),
     ...(await read('/v1/config/mesh/mesh?stale', (body) =>
       isSet(mesh.parse(body).TLS) ? ['the TLS settings of the mesh entry'] : [],
     )),

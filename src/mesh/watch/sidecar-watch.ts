@@ -19,6 +19,8 @@ import {
   sidecarResources,
 } from '../xds/sidecar/resources.ts';
 import type { ExposedPath, SidecarState } from '../xds/sidecar/state.ts';
+import type { ServiceConfigResponse } from '../../model/config-entry-rpc.ts';
+import { foreignSettings, needsAuthorizer } from './foreign-settings.ts';
 import { GatheredReads, type Watch, type WatchListener } from './gathered-reads.ts';
 import { certificateOf, intentionsTo, meshCertificate, NO_ROOTS, rootsOf } from './identity.ts';
 import { meshEntry } from './mesh-entry.ts';
@@ -49,6 +51,9 @@ class SidecarWatch {
   #mesh: MeshEntry | undefined;
   /** The registration merged with the central configuration; `undefined` until that has arrived. */
   #merged: NodeService['Proxy'] | undefined;
+  /** The settings that the last warning named. */
+  #foreign = '';
+  #deniesAll = false;
   #accessLogs: AccessLogs | null = null;
 
   constructor(sidecar: NodeService, deps: WatchDeps, listener: WatchListener<MakeResources>) {
@@ -116,8 +121,21 @@ class SidecarWatch {
     this.#follow('defaults', CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG, request, (answer) => {
       this.#merged = withCentralSettings(this.#sidecar, answer).Proxy;
       this.#accessLogs = answer.AccessLogs;
+      this.#noteForeign(answer);
       this.#upstreams.follow(this.#merged.Upstreams ?? []);
     });
+  }
+
+  #noteForeign(defaults: ServiceConfigResponse): void {
+    const settings = foreignSettings(defaults);
+    this.#deniesAll = needsAuthorizer(defaults);
+    if (settings.length > 0 && settings.join() !== this.#foreign) {
+      const text = this.#deniesAll
+        ? 'the proxy denies all calls, because mobius lacks the extension that authorizes them'
+        : 'settings of the defaults have no effect on this proxy';
+      this.#deps.log.warn(text, { proxy: this.#sidecar.ID, settings });
+    }
+    this.#foreign = settings.join();
   }
 
   #publish(): void {
@@ -155,8 +173,8 @@ class SidecarWatch {
         ],
       },
       certificate: meshCertificate(this.#certificate, this.#roots),
-      intentions: this.#intentions,
-      intentionsDefault,
+      intentions: this.#deniesAll ? [] : this.#intentions,
+      intentionsDefault: this.#deniesAll ? 'deny' : intentionsDefault,
       mesh: this.#mesh,
       upstreams: this.#upstreams.states(),
     };

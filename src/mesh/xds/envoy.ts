@@ -90,6 +90,8 @@ export interface OutlierDetection {
   readonly interval?: Duration;
   readonly consecutive_5xx?: OptionalNumber;
   readonly enforcingConsecutive_5xx?: OptionalNumber;
+  readonly consecutiveGatewayFailure?: OptionalNumber;
+  readonly enforcingConsecutiveGatewayFailure?: OptionalNumber;
   readonly maxEjectionPercent?: OptionalNumber;
   readonly baseEjectionTime?: Duration;
 }
@@ -140,17 +142,20 @@ export interface RouteConfiguration {
   readonly validateClusters?: { readonly value: boolean };
 }
 
-export interface VirtualHost {
+export interface VirtualHost extends HeaderOptions {
   readonly name: string;
   readonly domains: readonly string[];
   readonly routes: readonly Route[];
+}
+
+export interface HeaderOptions {
   readonly requestHeadersToAdd?: readonly object[];
   readonly requestHeadersToRemove?: readonly string[];
   readonly responseHeadersToAdd?: readonly object[];
   readonly responseHeadersToRemove?: readonly string[];
 }
 
-export interface Route {
+export interface Route extends HeaderOptions {
   readonly match: RouteMatch;
   readonly route: RouteAction;
 }
@@ -160,6 +165,8 @@ export interface RouteMatch {
   readonly prefix?: string;
   readonly path?: string;
   readonly safeRegex?: object;
+  /** Applies to `prefix` and `path`. */
+  readonly caseSensitive?: { readonly value: boolean };
   readonly headers?: readonly object[];
   readonly queryParameters?: readonly object[];
 }

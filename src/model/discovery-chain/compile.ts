@@ -4,10 +4,11 @@
  * resolvers.
  */
 
+import { extensionsOf } from '../config-entry-defaults.ts';
 import type { CompiledDiscoveryChain } from '../discovery-chain.ts';
 import { ChainError } from './chain-error.ts';
 import { customized } from './customization.ts';
-import { type ChainDraft, type ChainRequest, NAMESPACE, newDraft } from './draft.ts';
+import { type ChainDraft, type ChainRequest, NAMESPACE, newDraft, PARTITION } from './draft.ts';
 import type { ChainEntries } from './entries.ts';
 import { flattened } from './flatten.ts';
 import { requireReadableRequests } from './protocol.ts';
@@ -20,15 +21,17 @@ export function compileChain(request: ChainRequest, entries: ChainEntries): Comp
   const nodes = flattened(draft.nodes, order);
   const kept = new Set(reachable(nodes, first));
   const { protocol, hash } = customized(draft);
-  const { partition = '' } = request;
+  const defaults = entries.serviceDefaults(request.service);
   return {
     ServiceName: request.service,
     Namespace: NAMESPACE,
-    Partition: partition,
-    Default: partition !== '' && isDefault(draft, first),
+    Partition: PARTITION,
+    Default: isDefault(draft, first),
     Datacenter: request.datacenter,
     CustomizationHash: hash,
     Protocol: protocol,
+    ServiceMeta: defaults?.Meta ?? null,
+    EnvoyExtensions: extensionsOf(defaults, entries.proxyDefaults()),
     StartNode: first,
     Nodes: Object.fromEntries([...nodes].filter(([key]) => kept.has(key))),
     Targets: Object.fromEntries(draft.targets),

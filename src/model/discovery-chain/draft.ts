@@ -14,6 +14,8 @@ export interface Overrides {
 export const NO_OVERRIDES: Overrides = { meshGatewayMode: '', protocol: '', connectTimeout: 0 };
 
 export const NAMESPACE = 'default';
+/** The only partition outside of Consul Enterprise. */
+export const PARTITION = 'default';
 
 export interface ChainRequest {
   readonly service: string;

@@ -32,8 +32,13 @@ function ruleOf(
   return Object.hasOwn(rules, subset) ? rules[subset] : undefined;
 }
 
-/** One target for each datacenter of the rule, in its order. */
+/** The targets of the rule, or one for each of its datacenters, in its order. */
 function wantedTargets(target: TargetName, rule: ResolverFailover): readonly TargetName[] {
+  if (rule.Targets !== null && rule.Targets.length > 0) {
+    return rule.Targets.map(({ Service: service, ServiceSubset: subset, Datacenter: datacenter }) =>
+      retargeted(target, { service, subset, datacenter }),
+    );
+  }
   const { Service: service, ServiceSubset: subset, Namespace: namespace } = rule;
   const datacenters = rule.Datacenters ?? [];
   return (datacenters.length === 0 ? [''] : datacenters).map((datacenter) =>

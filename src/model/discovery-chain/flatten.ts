@@ -1,6 +1,8 @@
 /** Merges nested splitters into one, because proxies split a request only once. */
 
+import type { ServiceSplit } from '../config-entry-routing.ts';
 import type { DiscoveryGraphNode, DiscoverySplit } from '../discovery-chain.ts';
+import { bothChanges } from '../header-changes.ts';
 import { sharesOf } from '../split-weights.ts';
 import { ChainError } from './chain-error.ts';
 import type { Nodes } from './walk.ts';
@@ -44,5 +46,18 @@ function partsOf(
     split.Weight,
     inner.map(({ Weight }) => Weight),
   );
-  return inner.map(({ NextNode }, place) => ({ NextNode, Weight: shares[place] ?? 0 }));
+  return inner.map(({ Definition, NextNode }, place) => ({
+    Definition: Definition && withHeadersOf(split.Definition, Definition),
+    Weight: shares[place] ?? 0,
+    NextNode,
+  }));
+}
+
+/** A request passes the outer split first, and its response last. */
+function withHeadersOf(outer: ServiceSplit | null, inner: ServiceSplit): ServiceSplit {
+  return {
+    ...inner,
+    RequestHeaders: bothChanges(outer?.RequestHeaders ?? null, inner.RequestHeaders),
+    ResponseHeaders: bothChanges(inner.ResponseHeaders, outer?.ResponseHeaders ?? null),
+  };
 }

@@ -19,6 +19,7 @@ export function resolverNode(draft: ChainDraft, wanted: TargetName): DiscoveryGr
     Resolver: {
       Default: resolver === null || changesNothing(resolver),
       ConnectTimeout: connectTimeout,
+      RequestTimeout: resolver?.RequestTimeout ?? 0,
       Target: id,
       Failover: failoverOf(draft, resolution),
     },
@@ -35,6 +36,8 @@ function changesNothing(entry: ServiceResolverEntry): boolean {
     entry.Redirect === null &&
     Object.keys(entry.Failover ?? {}).length === 0 &&
     entry.ConnectTimeout === 0 &&
+    entry.RequestTimeout === 0 &&
+    entry.PrioritizeByLocality === null &&
     entry.LoadBalancer === null
   );
 }

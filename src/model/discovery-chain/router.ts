@@ -8,7 +8,7 @@ import {
   type ServiceRouterEntry,
 } from '../config-entry-routing.ts';
 import { DiscoveryGraphNode } from '../discovery-chain.ts';
-import { addNode, type ChainDraft, NAMESPACE, nodeKey, serviceNodeName } from './draft.ts';
+import { addNode, type ChainDraft, NAMESPACE, nodeKey, PARTITION, serviceNodeName } from './draft.ts';
 import { requireSameProtocol, unlessOverridden } from './protocol.ts';
 import { resolverNode } from './resolver.ts';
 import { splitterOrResolver } from './splitter.ts';
@@ -46,6 +46,6 @@ function destinationOf(draft: ChainDraft, { Destination }: ServiceRoute): string
 function everythingTo(Service: string): ServiceRoute {
   return {
     Match: RouteMatch.of({ HTTP: HttpRouteMatch.of({ PathPrefix: '/' }) }),
-    Destination: RouteDestination.of({ Service, Namespace: NAMESPACE }),
+    Destination: RouteDestination.of({ Service, Namespace: NAMESPACE, Partition: PARTITION }),
   };
 }

@@ -66,7 +66,7 @@ function addSplitters(draft: ChainDraft, service: string, entry: ServiceSplitter
     if (nested === null) {
       addResolver(draft, top, split);
     } else {
-      top.splits.push({ Weight: split.Weight, NextNode: splitterKey(draft, next) });
+      top.splits.push({ Definition: split, Weight: split.Weight, NextNode: splitterKey(draft, next) });
       open(next, nested);
     }
   }
@@ -86,7 +86,7 @@ function close(draft: ChainDraft, { service, splits, loadBalancer }: OpenSplitte
 function addResolver(draft: ChainDraft, splitter: OpenSplitter, split: ServiceSplit): void {
   const service = split.Service || splitter.service;
   const node = resolverNode(draft, targetHere(draft, service, { subset: split.ServiceSubset }));
-  splitter.splits.push({ Weight: split.Weight, NextNode: nodeKey(node) });
+  splitter.splits.push({ Definition: split, Weight: split.Weight, NextNode: nodeKey(node) });
   if (splitter.loadBalancer === null && isHashBased(node.LoadBalancer)) {
     splitter.loadBalancer = node.LoadBalancer;
   }

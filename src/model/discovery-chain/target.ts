@@ -3,7 +3,7 @@
 import type { ServiceResolverEntry } from '../config-entry-routing.ts';
 import { DiscoveryTarget } from '../discovery-chain.ts';
 import { ChainError } from './chain-error.ts';
-import { type ChainDraft, NAMESPACE } from './draft.ts';
+import { type ChainDraft, NAMESPACE, PARTITION } from './draft.ts';
 
 /** The parts that identify a target. An empty subset means all instances. */
 export interface TargetName {
@@ -59,10 +59,11 @@ export function addTarget(
     Service: target.service,
     ServiceSubset: target.subset,
     Namespace: target.namespace,
-    Partition: partition,
-    ConnectTimeout: partition === '' ? 0 : connectTimeout,
+    Partition: PARTITION,
+    ConnectTimeout: connectTimeout,
     Datacenter: target.datacenter,
     MeshGateway: { Mode: external ? '' : gatewayMode(draft, target) },
+    TransparentProxy: !external && isDialedDirectly(draft, target) ? DIALED_DIRECTLY : null,
     External: external,
     SNI: external ? sni : Name,
     Name,
@@ -77,10 +78,20 @@ function inPartition(target: TargetName, partition: string): TargetName {
   return { ...target, namespace: `${target.namespace}.${partition}` };
 }
 
-/** Mesh gateways are only used for targets in other datacenters. */
+const DIALED_DIRECTLY = { OutboundListenerPort: 0, DialedDirectly: true };
+
+function isDialedDirectly({ entries }: ChainDraft, { service }: TargetName): boolean {
+  const defaults = [entries.serviceDefaults(service), entries.proxyDefaults()];
+  return defaults.some((one) => one?.TransparentProxy?.DialedDirectly);
+}
+
+/**
+ * Mesh gateways are only used for targets in other datacenters. Callers that send a partition check
+ * that themselves, and get the mode of each target.
+ */
 function gatewayMode(draft: ChainDraft, { service, datacenter }: TargetName): string {
   const { entries, request, customizedBy } = draft;
-  if (datacenter === request.usedIn) return '';
+  if (datacenter === request.usedIn && !request.partition) return '';
   const configured =
     entries.serviceDefaults(service)?.MeshGateway.Mode ||
     (entries.proxyDefaults()?.MeshGateway.Mode ?? '');

@@ -6,6 +6,7 @@ import { parseHcl } from '../../base/text/hcl.ts';
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
 import { MESH } from '../config-entry.ts';
 import { ProxyDefaultsEntry, ServiceDefaultsEntry } from '../config-entry-defaults.ts';
+import { invalidKey, lackedSettings, whyNoKind } from '../config-entry-lacks.ts';
 import { MeshEntry } from '../config-entry-mesh.ts';
 import {
   ServiceResolverEntry,
@@ -47,25 +48,14 @@ export function configEntryOf(body: JsonValue): DecodedEntry {
   const kind = kindOf(body);
   const kindInput = INPUTS.get(kind);
   if (kindInput === undefined) {
-    throw new JsonDecodeError(`invalid config entry kind: ${kind}${lackedPart(kind)}`);
+    throw new JsonDecodeError(`invalid config entry kind: ${kind}${whyNoKind(kind)}`);
   }
   const unknown: string[] = [];
   const entry = input.readLoose(kindInput, body, unknown);
-  if (unknown.length > 0) throw new JsonDecodeError(joinedErrors(unknown.map(invalidKey)));
+  // Consul shows a `Hash` in each entry, so copies of its entries have one.
+  const refused = [...unknown.filter((path) => path !== 'Hash').map(invalidKey), ...lackedSettings(entry)];
+  if (refused.length > 0) throw new JsonDecodeError(joinedErrors(refused));
   return entry;
-}
-
-function lackedPart(kind: string): string {
-  if (/^((bound-)?api-gateway|(http|tcp)-route|(inline|file-system)-certificate)$/.test(kind)) {
-    return '; mobius has no API gateways: use ingress-gateway';
-  }
-  return /^(exported-services|sameness-group)$/.test(kind) ? '; mobius has no cluster peering' : '';
-}
-
-function invalidKey(path: string): string {
-  const enterprise = path.toLowerCase().endsWith('namespace');
-  const why = enterprise ? ', namespaces are a consul enterprise feature' : '';
-  return `invalid config key ${JSON.stringify(path)}${why}`;
 }
 
 function kindOf(body: JsonValue): string {

@@ -26,6 +26,7 @@ const MESH_KINDS: ReadonlySet<string> = new Set([
   'http-route',
   'tcp-route',
   'inline-certificate',
+  'file-system-certificate',
 ]);
 
 export function entryReadRights(kind: string, name: string): readonly Demand[] {

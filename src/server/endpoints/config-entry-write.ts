@@ -1,26 +1,55 @@
 /** Brings config entries from clients into their stored form, and rejects invalid ones. */
 
 import { joinedErrors } from '../../base/errors/joined.ts';
-import type { ConfigEntryRow } from '../../model/config-entry.ts';
+import { type ConfigEntryRow, configEntryFields, isConfigEntryKind } from '../../model/config-entry.ts';
+import { invalidKey, lackedSettings } from '../../model/config-entry-lacks.ts';
+import { jwtProvidersOf } from '../../model/intention-jwt.ts';
+import { configEntries, configEntry, SERVICE_INTENTIONS } from '../../state/store/index.ts';
 import { keptEntry, laterSettings } from '../../model/config-entry-kinds.ts';
 import { type MeshFeature, olderServersComplaint } from '../../model/server-versions.ts';
 import { RpcError } from '../../rpc/method.ts';
 import type { EndpointDeps } from './deps.ts';
 
-/** Throws an `RpcError` for an invalid entry. Keeps the indexes, which check-and-set compares. */
+/** Intentions keep this condition for Consul's proxies. At those of mobius it denies. */
+const JWT = /^(Sources\[\d+\]\.Permissions\[\d+\]\.)?JWT$/;
+
+/** Throws an `RpcError` for an invalid entry. Keeps `ModifyIndex`, which check-and-set compares. */
 export function preparedEntry(row: ConfigEntryRow): ConfigEntryRow {
-  const unknown = laterSettings(row);
+  const unknown = laterSettings(row).filter((path) => !JWT.test(path));
   if (unknown.length > 0) {
-    throw new RpcError(joinedErrors(unknown.map((path) => `invalid config key "${path}"`)));
+    throw new RpcError(joinedErrors(unknown.map(invalidKey)));
   }
   const prepared = keptEntry(row);
   if (typeof prepared === 'string') throw new RpcError(prepared);
-  const { CreateIndex, ModifyIndex } = row;
-  return { ...prepared, CreateIndex, ModifyIndex };
+  return { ...prepared, CreateIndex: 0, ModifyIndex: row.ModifyIndex };
 }
 
 /** Throws an `RpcError` while a server of this datacenter does not know the feature. */
 export function requireFeature(deps: EndpointDeps, feature: MeshFeature | undefined): void {
   const complaint = olderServersComplaint(deps.lanMembers?.() ?? [], feature);
   if (complaint !== null) throw new RpcError(complaint);
+}
+
+/** Only agents of Consul send such entries: the API of mobius refuses them. */
+export function warnOfForeign({ log }: EndpointDeps, row: ConfigEntryRow): void {
+  if (isConfigEntryKind(row.Kind) && lackedSettings(configEntryFields(row)).length === 0) return;
+  const text = 'config entry is stored, but takes full effect only on agents of Consul';
+  log.warn(text, { kind: row.Kind, name: row.Name });
+}
+
+/** A secondary datacenter of Consul could not copy intentions that name an unknown provider. */
+export function requireJwtProviders({ store }: EndpointDeps, row: ConfigEntryRow): void {
+  if (row.Kind !== SERVICE_INTENTIONS) return;
+  for (const name of jwtProvidersOf(row)) {
+    if (configEntry(store.view(), 'jwt-provider', name).result !== null) continue;
+    throw new RpcError(`Referenced JWT Provider does not exist. Provider Name: ${name}`);
+  }
+}
+
+export function refuseUsedProvider({ store }: EndpointDeps, name: string): void {
+  const rows = configEntries(store.view(), SERVICE_INTENTIONS).result;
+  const user = rows.find((row) => jwtProvidersOf(row).includes(name));
+  if (user === undefined) return;
+  const [provider, service] = [JSON.stringify(name), JSON.stringify(user.Name)];
+  throw new RpcError(`the intentions of ${service} use the jwt-provider ${provider}: change them first`);
 }

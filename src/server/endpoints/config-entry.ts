@@ -6,12 +6,13 @@ import {
   type ConfigEntryRow,
   isConfigEntryKind,
   isReadableKind,
-  MESH,
 } from '../../model/config-entry.ts';
 import { ServiceDefaultsEntry } from '../../model/config-entry-defaults.ts';
+import { FOREIGN_KINDS } from '../../model/config-entry-foreign.ts';
+import { whyNoKind } from '../../model/config-entry-lacks.ts';
 import { filterFields } from '../../model/filter/fields.ts';
 import { compileFilter, type Predicate } from '../../model/filter/filter.ts';
-import { DELETE_CAS, featureOfEntry } from '../../model/server-versions.ts';
+import { DELETE_CAS, featureOfEntry, featureOfKind } from '../../model/server-versions.ts';
 import { unknownMethodText } from '../../rpc/errors.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/config-entry.ts';
@@ -25,7 +26,7 @@ import {
   SERVICE_INTENTIONS,
 } from '../../state/store/index.ts';
 import { decode } from '../../wire/msgpack/schema.ts';
-import { preparedEntry, requireFeature } from './config-entry-write.ts';
+import { preparedEntry, refuseUsedProvider, requireFeature, requireJwtProviders, warnOfForeign } from './config-entry-write.ts';
 import type { EndpointDeps } from './deps.ts';
 import { intentionsMayChange } from './intention-write.ts';
 import { answerRead, leadingCurrent, queryMeta } from './read.ts';
@@ -59,6 +60,7 @@ export function configEntryEndpoints(deps: EndpointDeps): readonly ServedMethod[
       const command = await upsertCommand(deps, request);
       if (request.Kind === SERVICE_INTENTIONS) await closeOlderIntentions(deps);
       const response = await deps.raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, command);
+      if (response === true) warnOfForeign(deps, command.Entry);
       return response === true;
     }),
 
@@ -112,15 +114,17 @@ async function upsertCommand(deps: EndpointDeps, request: ConfigEntryRequest) {
   requireKind(request);
   const Entry = preparedEntry(request.Entry);
   requireFeature(deps, featureOfEntry(Entry));
+  requireJwtProviders(deps, Entry);
   if (request.Kind === SERVICE_INTENTIONS) await intentionsMayChange(deps);
   return { ...request, Op: request.Op === 'upsert-cas' ? 'upsert-cas' : 'upsert', Entry };
 }
 
 async function deleteCommand(deps: EndpointDeps, request: ConfigEntryRequest) {
   requireKind(request);
+  if (request.Kind === 'jwt-provider') refuseUsedProvider(deps, request.Entry.Name);
   if (request.Op === 'delete-cas') requireFeature(deps, DELETE_CAS);
   if (request.Kind === SERVICE_INTENTIONS) await intentionsMayChange(deps);
-  if (request.Kind === MESH) requireFeature(deps, featureOfEntry(request.Entry));
+  requireFeature(deps, featureOfKind(request.Kind));
   return { ...request, Op: request.Op === 'delete-cas' ? 'delete-cas' : 'delete' };
 }
 
@@ -143,7 +147,9 @@ async function refusalOf(deps: EndpointDeps, request: ConfigEntryRequest): Promi
 
 /** Consul's servers decode the entry by the kind of the request, and ours by its own. */
 function requireKind({ Kind, Entry }: ConfigEntryRequest): void {
-  if (!isConfigEntryKind(Kind)) throw invalidKind(Kind);
+  // Only Consul's own controller writes a `bound-api-gateway`, and not by this method.
+  const isStored = isConfigEntryKind(Kind) || (FOREIGN_KINDS.has(Kind) && Kind !== 'bound-api-gateway');
+  if (!isStored) throw invalidKind(Kind);
   if (Entry.Kind !== Kind) throw invalidKind(Entry.Kind);
 }
 
@@ -152,5 +158,5 @@ function requireReadableKind(kind: string): void {
 }
 
 function invalidKind(kind: string): RpcError {
-  return new RpcError(`invalid config entry kind: ${kind}`);
+  return new RpcError(`invalid config entry kind: ${kind}${FOREIGN_KINDS.has(kind) ? '' : whyNoKind(kind)}`);
 }

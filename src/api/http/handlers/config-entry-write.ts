@@ -7,7 +7,7 @@ import {
   type ConfigEntryRequest,
   type ConfigEntryRow,
   configEntryRow,
-  isConfigEntryKind,
+  isReadableKind,
 } from '../../../model/config-entry.ts';
 import { keptEntry } from '../../../model/config-entry-kinds.ts';
 import { ConfigEntryQuery } from '../../../model/config-entry-rpc.ts';
@@ -47,7 +47,7 @@ export async function deleteEntry(
   Kind: string,
   Name: string,
 ): Promise<HttpAnswer> {
-  if (!isConfigEntryKind(Kind)) throw badRequest(`invalid config entry kind: ${Kind}`);
+  if (!isReadableKind(Kind)) throw badRequest(`invalid config entry kind: ${Kind}`);
   const cas = http.query.has('cas') ? casIndex(http.query.get('cas')) : null;
   const request = requestOf(http, context, 'delete', { Kind, Name }, cas);
   // Servers before Consul 1.11 would delete without comparing.

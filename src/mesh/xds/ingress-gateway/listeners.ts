@@ -15,7 +15,7 @@ import { readGatewayOptions } from '../gateway/options.ts';
 import { statisticsName } from '../names.ts';
 import { httpFilter } from '../sidecar/http.ts';
 import { isHttp, readSidecarOptions } from '../sidecar/options.ts';
-import { tracingOf } from '../sidecar/public-listener.ts';
+import { httpSettings } from '../sidecar/public-listener.ts';
 import { firstCluster } from '../sidecar/targets.ts';
 import { commonContext, parametersOf, serverTls } from '../sidecar/tls.ts';
 import {
@@ -63,9 +63,9 @@ function tcpChains(state: IngressState, { services, tls, protocol }: Port): read
 
 /** A service with its own certificate has its own chain. All others share the last one. */
 function httpChains(state: IngressState, { port, protocol, ...own }: Port): readonly FilterChain[] {
-  const tracing = tracingOf(readSidecarOptions(state.proxy.config ?? {}));
+  const http = httpSettings(readSidecarOptions(state.proxy.config ?? {}));
   const chain = (routes: string, tls: GatewayTls): FilterChain => ({
-    filters: [httpFilter({ protocol, statPrefix: `ingress_upstream_${routes}`, routes, tracing })],
+    filters: [httpFilter({ protocol, statPrefix: `ingress_upstream_${routes}`, routes, ...http })],
     ...secured(state, tls, protocol),
   });
   const separate = own.services.flatMap((service) => {

@@ -32,6 +32,8 @@ function distinctClusters(state: IngressState): LastingResources['clusters'] {
   return [...clusters.values()];
 }
 
+const MAY_BE_ZERO = ['EnforcingConsecutive5xx', 'EnforcingConsecutiveGatewayFailure', 'Consecutive5xx', 'ConsecutiveGatewayFailure', 'MaxEjectionPercent', 'BaseEjectionTime'] as const;
+
 /** The limits of a service, or else the defaults, as the `Config` of an upstream. */
 export function limitsAsConfig(own: IngressLimits, defaults: IngressLimits | null): OpaqueMap {
   const [check, usual] = [own.PassiveHealthCheck, defaults?.PassiveHealthCheck];
@@ -44,10 +46,7 @@ export function limitsAsConfig(own: IngressLimits, defaults: IngressLimits | nul
     passive_health_check: {
       Interval: check?.Interval || usual?.Interval || null,
       MaxFailures: check?.MaxFailures || usual?.MaxFailures || null,
-      EnforcingConsecutive5xx:
-        check?.EnforcingConsecutive5xx ?? usual?.EnforcingConsecutive5xx ?? null,
-      MaxEjectionPercent: check?.MaxEjectionPercent ?? usual?.MaxEjectionPercent ?? null,
-      BaseEjectionTime: check?.BaseEjectionTime ?? usual?.BaseEjectionTime ?? null,
+      ...Object.fromEntries(MAY_BE_ZERO.map((name) => [name, check?.[name] ?? usual?.[name] ?? null])),
     },
   };
 }

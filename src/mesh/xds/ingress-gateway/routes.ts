@@ -1,7 +1,7 @@
 /** The routes of an ingress gateway: the host selects a service, whose discovery chain follows. */
 
-import type { HeaderChanges } from '../../../model/gateway-entries.ts';
 import type { RouteConfiguration, VirtualHost } from '../envoy.ts';
+import { headerOptions } from '../header-changes.ts';
 import { isHttp } from '../sidecar/options.ts';
 import { routesOf } from '../sidecar/routes.ts';
 import { type IngressPort, type RoutedService, routesName } from './state.ts';
@@ -43,26 +43,10 @@ function hostsOf({ name, settings: { Hosts } }: RoutedService): readonly string[
 }
 
 function virtualHost(service: RoutedService, domains: readonly string[]): VirtualHost {
-  const { RequestHeaders, ResponseHeaders } = service.settings;
   return {
     name: service.name,
     domains,
     routes: routesOf(service.chain),
-    requestHeadersToAdd: addedHeaders(RequestHeaders),
-    requestHeadersToRemove: RequestHeaders?.Remove ?? [],
-    responseHeadersToAdd: addedHeaders(ResponseHeaders),
-    responseHeadersToRemove: ResponseHeaders?.Remove ?? [],
+    ...headerOptions(service.settings),
   };
-}
-
-/** Sorted, so that equal entries give equal routes. */
-function addedHeaders(changes: HeaderChanges | null): readonly object[] {
-  const options = (headers: HeaderChanges['Add'] | undefined, appendAction: string) =>
-    Object.entries(headers ?? {})
-      .sort(([a], [b]) => (a < b ? -1 : 1))
-      .map(([key, value]) => ({ header: { key, value }, appendAction }));
-  return [
-    ...options(changes?.Add, 'APPEND_IF_EXISTS_OR_ADD'),
-    ...options(changes?.Set, 'OVERWRITE_IF_EXISTS_OR_ADD'),
-  ];
 }

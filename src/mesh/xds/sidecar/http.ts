@@ -23,6 +23,8 @@ export interface HttpFilterOptions {
   readonly forwardsCertificate?: boolean;
   /** The user's settings for tracing. */
   readonly tracing?: object | undefined;
+  /** 0 = Envoy's default. */
+  readonly requestHeadersKb?: number;
 }
 
 const HTTP_MANAGER =
@@ -58,8 +60,12 @@ const FORWARDS_CERTIFICATE = {
   },
 };
 
+/** The settings of a proxy that apply to all its HTTP listeners. */
+export type HttpSettings = Pick<HttpFilterOptions, 'tracing' | 'requestHeadersKb'>;
+
 export function httpFilter(options: HttpFilterOptions): Extension {
-  const { protocol, statPrefix, routes, before = [], forwardsCertificate, tracing } = options;
+  const { protocol, statPrefix, routes, before = [], forwardsCertificate } = options;
+  const { tracing, requestHeadersKb } = options;
   return extension('envoy.filters.network.http_connection_manager', HTTP_MANAGER, {
     statPrefix: statPrefix.replaceAll(':', '_'),
     ...(typeof routes === 'string'
@@ -68,6 +74,7 @@ export function httpFilter(options: HttpFilterOptions): Extension {
     httpFilters: [...(protocol === 'grpc' ? GRPC_FILTERS : []), ...before, ROUTER],
     // By default, only requests that the application has marked are traced.
     tracing: tracing ?? { randomSampling: {} },
+    ...(requestHeadersKb ? { maxRequestHeadersKb: { value: requestHeadersKb } } : {}),
     ...(isHttp2(protocol) && { http2ProtocolOptions: {} }),
     ...(forwardsCertificate === true && FORWARDS_CERTIFICATE),
     upgradeConfigs: [{ upgradeType: 'websocket' }],

@@ -22,11 +22,13 @@ export function circuitBreakers(limits: Settings): {
 
 /** Without settings Envoy's defaults apply. */
 export function outlierDetection(check: Settings): OutlierDetection {
-  const failures = check.number('max_failures');
+  const failures = check.number('consecutive_5xx') || check.number('max_failures');
   return {
     ...duration(check, 'interval', 'interval'),
     ...(failures > 0 && { consecutive_5xx: { value: failures } }),
     ...figure(check, 'enforcing_consecutive_5xx', 'enforcingConsecutive_5xx'),
+    ...figure(check, 'consecutive_gateway_failure', 'consecutiveGatewayFailure'),
+    ...figure(check, 'enforcing_consecutive_gateway_failure', 'enforcingConsecutiveGatewayFailure'),
     ...figure(check, 'max_ejection_percent', 'maxEjectionPercent'),
     ...duration(check, 'base_ejection_time', 'baseEjectionTime'),
   };

@@ -16,9 +16,9 @@ import {
 import { queryName, statisticsName } from '../names.ts';
 import { readUserResource } from '../user-resource.ts';
 import { exposedCluster } from './clusters.ts';
-import { httpFilter, routesTo } from './http.ts';
+import { type HttpSettings, httpFilter, routesTo } from './http.ts';
 import { isHttp, readUpstreamOptions, type SidecarOptions } from './options.ts';
-import { publicListener, tracingOf } from './public-listener.ts';
+import { publicListener, httpSettings } from './public-listener.ts';
 import type {
   ExposedPath,
   QueryUpstream,
@@ -58,8 +58,8 @@ function upstreamListener(
   const address = bind.address || LOCALHOST;
   const filter =
     upstream.kind === 'service'
-      ? toService(upstream, tracingOf(options))
-      : toQuery(state, upstream, protocol, tracingOf(options));
+      ? toService(upstream, httpSettings(options))
+      : toQuery(state, upstream, protocol, httpSettings(options));
   const listener: Listener = {
     name: socket ? `${id}:${socket.path}` : `${id}:${address}:${bind.port}`,
     address: socket
@@ -72,20 +72,20 @@ function upstreamListener(
   return withAccessLogs(listener, state.proxy.accessLogs);
 }
 
-function toService({ id, chain }: ServiceUpstream, tracing: object | undefined): Extension {
+function toService({ id, chain }: ServiceUpstream, http: HttpSettings): Extension {
   const { ServiceName, Datacenter, Protocol } = chain;
   const host = statisticsName(ServiceName, Datacenter);
   const statPrefix = `upstream.${host}`;
   if (!isHttp(Protocol)) return tcpProxy(firstCluster(chain), statPrefix);
   const routes = isDefaultChain(chain) ? routesTo(firstCluster(chain), { routes: id, host }) : id;
-  return httpFilter({ protocol: Protocol, statPrefix, routes, tracing });
+  return httpFilter({ protocol: Protocol, statPrefix, routes, ...http });
 }
 
 function toQuery(
   { trustDomain }: SidecarState,
   { id, query, datacenter }: QueryUpstream,
   protocol: string,
-  tracing: object | undefined,
+  http: HttpSettings,
 ): Extension {
   const cluster = queryName(query, datacenter, trustDomain);
   const statPrefix = `upstream.${id}`.replaceAll(':', '_');
@@ -94,7 +94,7 @@ function toQuery(
     protocol,
     statPrefix,
     routes: routesTo(cluster, { routes: id, host: id }),
-    tracing,
+    ...http,
   });
 }
 

@@ -1,5 +1,6 @@
 /** The settings in `proxy.config` of a sidecar and in `config` of its upstreams. */
 
+import { REQUEST_HEADERS_KB_MAX } from '../../../model/config-entry-defaults-rules.ts';
 import { type OpaqueSettings, Settings } from '../settings.ts';
 
 /** Default timeout for opening a connection. */
@@ -18,6 +19,8 @@ export interface SidecarOptions {
   readonly localIdleTimeoutMs: number | undefined;
   /** 0 = no limit. */
   readonly maxInboundConnections: number;
+  /** Limit of all headers of a request; 0 = Envoy's default of 60. */
+  readonly requestHeadersKb: number;
   /** Whether connections are spread evenly over Envoy's threads. */
   readonly balancesInbound: boolean;
   /** Parts of Envoy's configuration that the user has written, as protobuf JSON; '' = none. */
@@ -36,6 +39,7 @@ export function readSidecarOptions(config: OpaqueSettings): SidecarOptions {
     localRequestTimeoutMs: read.optionalNumber('local_request_timeout_ms'),
     localIdleTimeoutMs: read.optionalNumber('local_idle_timeout_ms'),
     maxInboundConnections: read.number('max_inbound_connections'),
+    requestHeadersKb: Math.min(read.number('max_request_headers_kb'), REQUEST_HEADERS_KB_MAX),
     balancesInbound: read.text('balance_inbound_connections') === EVENLY,
     publicListenerJson: read.text('envoy_public_listener_json'),
     localClusterJson: read.text('envoy_local_cluster_json'),

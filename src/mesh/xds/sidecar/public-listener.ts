@@ -17,7 +17,7 @@ import {
 import { recordOf } from '../settings.ts';
 import { readUserMessage, readUserResource } from '../user-resource.ts';
 import { LOCAL_APP } from './clusters.ts';
-import { CALLER_TO_METADATA, HTTP_FILTER_TYPE, httpFilter, routesTo } from './http.ts';
+import { CALLER_TO_METADATA, HTTP_FILTER_TYPE, type HttpSettings, httpFilter, routesTo } from './http.ts';
 import { normalized, normalizing } from './normalization.ts';
 import { isHttp, type SidecarOptions } from './options.ts';
 import { connectionAccess, requestAccess } from './rbac.ts';
@@ -77,16 +77,14 @@ function toServiceByHttp(state: SidecarState, options: SidecarOptions): Extensio
     }),
     before: [requestAccess(state), ...(tellsCaller ? [CALLER_TO_METADATA] : [])],
     forwardsCertificate: tellsCaller,
-    tracing: tracingOf(options),
+    ...httpSettings(options),
   });
   return normalized(filter, state.mesh);
 }
 
-/** The user's settings for tracing; `undefined` if there are none. */
-export function tracingOf({ tracingJson }: SidecarOptions): object | undefined {
-  return tracingJson === ''
-    ? undefined
-    : readUserMessage(`${HTTP_FILTER_TYPE}.Tracing`, tracingJson);
+export function httpSettings({ tracingJson, requestHeadersKb }: SidecarOptions): HttpSettings {
+  if (tracingJson === '') return { requestHeadersKb };
+  return { requestHeadersKb, tracing: readUserMessage(`${HTTP_FILTER_TYPE}.Tracing`, tracingJson) };
 }
 
 /** The user's own listener, with the same TLS, normalization and intentions as the generated one. */

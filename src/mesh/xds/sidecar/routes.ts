@@ -14,13 +14,17 @@ import type {
   DiscoveryGraphNode,
   DiscoverySplit,
 } from '../../../model/discovery-chain.ts';
+import { changesHeaders, type WithHeaderChanges } from '../../../model/header-changes.ts';
 import {
+  type Duration,
+  type HeaderOptions,
   milliseconds,
   type Route,
   type RouteAction,
   type RouteConfiguration,
   type RouteMatch,
 } from '../envoy.ts';
+import { headerOptions } from '../header-changes.ts';
 import { headerMatcher, methodMatcher, regex } from '../matchers.ts';
 import { hashPolicies } from './balancing.ts';
 import { isHttp } from './options.ts';
@@ -41,14 +45,32 @@ export function sidecarRoutes({ upstreams }: SidecarState): readonly RouteConfig
 
 export function routesOf(chain: CompiledDiscoveryChain): readonly Route[] {
   const start = nodeOf(chain, chain.StartNode);
-  if (start.Type !== 'router') return [{ match: EVERYTHING, route: actionOf(chain, start) }];
+  if (start.Type !== 'router') {
+    const route = { ...actionOf(chain, start), ...requestTimeout(start.Resolver?.RequestTimeout ?? 0) };
+    return [{ match: EVERYTHING, route }];
+  }
   return (start.Routes ?? []).map(({ Definition, NextNode }) => ({
     match: matchOf(Definition?.Match?.HTTP ?? null),
     route: {
       ...actionOf(chain, nodeOf(chain, NextNode)),
       ...(Definition?.Destination && treatmentOf(Definition.Destination)),
     },
+    ...headersOf(Definition?.Destination),
   }));
+}
+
+function headersOf(place: WithHeaderChanges | null | undefined): HeaderOptions {
+  return place && changesHeaders(place) ? headerOptions(place) : {};
+}
+
+/** 0 leaves Envoy's default of 15 s. */
+export function requestTimeout(nanoseconds: number): Pick<RouteAction, 'timeout'> {
+  return nanoseconds === 0 ? {} : { timeout: timeoutOf(nanoseconds) };
+}
+
+/** A negative timeout is none, which Envoy writes as 0. */
+function timeoutOf(nanoseconds: number): Duration {
+  return milliseconds(Math.max(nanoseconds, 0) / NS_PER_MS);
 }
 
 function nodeOf(chain: CompiledDiscoveryChain, name: string): DiscoveryGraphNode {
@@ -75,18 +97,20 @@ function sharesOf(
   chain: CompiledDiscoveryChain,
   splits: readonly DiscoverySplit[],
 ): NonNullable<RouteAction['weightedClusters']>['clusters'] {
-  return splits.map(({ Weight, NextNode }) => ({
+  return splits.map(({ Definition, Weight, NextNode }) => ({
     name: clusterOf(chain, nodeOf(chain, NextNode).Resolver?.Target ?? ''),
     weight: { value: Math.round(Weight * WEIGHT_PER_PERCENT) },
+    ...headersOf(Definition),
   }));
 }
 
 function treatmentOf(destination: RouteDestination): Partial<RouteAction> {
-  const { PrefixRewrite, RequestTimeout } = destination;
+  const { PrefixRewrite, RequestTimeout, IdleTimeout } = destination;
   const retryPolicy = retriesOf(destination);
   return {
     ...(PrefixRewrite !== '' && { prefixRewrite: PrefixRewrite }),
-    ...(RequestTimeout > 0 && { timeout: milliseconds(RequestTimeout / NS_PER_MS) }),
+    ...requestTimeout(RequestTimeout),
+    ...(IdleTimeout !== 0 && { idleTimeout: timeoutOf(IdleTimeout) }),
     ...(retryPolicy !== undefined && { retryPolicy }),
   };
 }
@@ -94,13 +118,14 @@ function treatmentOf(destination: RouteDestination): Partial<RouteAction> {
 function retriesOf(destination: RouteDestination): RouteAction['retryPolicy'] {
   const { NumRetries, RetryOnConnectFailure } = destination;
   const codes = destination.RetryOnStatusCodes ?? [];
-  if (NumRetries === 0 && !RetryOnConnectFailure && codes.length === 0) return undefined;
-  const reasons = [
+  const reasons = new Set([
+    ...(destination.RetryOn ?? []),
     ...(RetryOnConnectFailure ? ['connect-failure'] : []),
     ...(codes.length > 0 ? ['retriable-status-codes'] : []),
-  ];
+  ]);
+  if (NumRetries === 0 && reasons.size === 0) return undefined;
   return {
-    retryOn: reasons.join(','),
+    retryOn: [...reasons].join(','),
     ...(NumRetries > 0 && { numRetries: { value: NumRetries } }),
     ...(codes.length > 0 && { retriableStatusCodes: codes }),
   };
@@ -121,10 +146,13 @@ function matchOf(http: HttpRouteMatch | null): RouteMatch {
   };
 }
 
-function pathOf({ PathExact, PathPrefix, PathRegex }: HttpRouteMatch): RouteMatch {
-  if (PathExact !== '') return { path: PathExact };
-  if (PathPrefix !== '') return { prefix: PathPrefix };
-  return PathRegex !== '' ? { safeRegex: regex(PathRegex) } : EVERYTHING;
+function pathOf({ PathExact, PathPrefix, PathRegex, CaseInsensitive }: HttpRouteMatch): RouteMatch {
+  const anyCase = CaseInsensitive && { caseSensitive: { value: false } };
+  if (PathExact !== '') return { path: PathExact, ...anyCase };
+  if (PathPrefix !== '') return { prefix: PathPrefix, ...anyCase };
+  if (PathRegex === '') return EVERYTHING;
+  // Envoy ignores `caseSensitive` for an expression.
+  return { safeRegex: regex(CaseInsensitive ? `(?i)${PathRegex}` : PathRegex) };
 }
 
 function parameterMatcher({ Name, Exact, Regex }: QueryParamMatch): object {

@@ -17,11 +17,12 @@ import { addressesToBind } from '../gateway/addresses.ts';
 import type { GatewayOptions } from '../gateway/options.ts';
 import { statisticsName } from '../names.ts';
 import { hashPolicies } from '../sidecar/balancing.ts';
-import { httpFilter } from '../sidecar/http.ts';
+import { type HttpSettings, httpFilter } from '../sidecar/http.ts';
 import { normalized } from '../sidecar/normalization.ts';
 import { isHttp, readSidecarOptions } from '../sidecar/options.ts';
-import { tracingOf } from '../sidecar/public-listener.ts';
+import { httpSettings } from '../sidecar/public-listener.ts';
 import { connectionAccess, requestAccess } from '../sidecar/rbac.ts';
+import { requestTimeout } from '../sidecar/routes.ts';
 import { downstreamTls } from '../sidecar/tls.ts';
 import type { Destination, TerminatingState } from './state.ts';
 
@@ -30,11 +31,11 @@ export function terminatingListeners(
   destinations: readonly Destination[],
   options: GatewayOptions,
 ): readonly Listener[] {
-  const tracing = tracingOf(readSidecarOptions(state.proxy.config ?? {}));
+  const http = httpSettings(readSidecarOptions(state.proxy.config ?? {}));
   const chains = destinations.map(
     (to): FilterChain => ({
       filterChainMatch: { serverNames: [to.name] },
-      filters: filtersOf(state, to, tracing),
+      filters: filtersOf(state, to, http),
       transportSocket: downstreamTls({ ...to.service, mesh: state.mesh }, 'tcp'),
     }),
   );
@@ -56,7 +57,7 @@ export function terminatingListeners(
 function filtersOf(
   { datacenter, trustDomain, intentionsDefault, mesh }: TerminatingState,
   { name, service }: Destination,
-  tracing: object | undefined,
+  http: HttpSettings,
 ): readonly Extension[] {
   const { protocol, intentions } = service;
   const rules = { intentions, intentionsDefault, trustDomain };
@@ -68,7 +69,7 @@ function filtersOf(
     routes: name,
     before: [requestAccess(rules)],
     forwardsCertificate: !mesh?.HTTP?.SanitizeXForwardedClientCert,
-    tracing,
+    ...http,
   });
   return [normalized(filter, mesh)];
 }
@@ -78,6 +79,7 @@ export function terminatingRoutes({ name, service }: Destination): readonly Rout
   const route = {
     cluster: name,
     hashPolicy: hashPolicies(service.resolver?.LoadBalancer ?? null),
+    ...requestTimeout(service.resolver?.RequestTimeout ?? 0),
     ...(!service.link.DisableAutoHostRewrite && { autoHostRewrite: { value: true } }),
   };
   const host = { name, domains: ['*'], routes: [{ match: { prefix: '/' }, route }] };

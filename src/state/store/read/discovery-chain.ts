@@ -2,6 +2,7 @@
 
 import { ChainError } from '../../../model/discovery-chain/chain-error.ts';
 import { compileChain } from '../../../model/discovery-chain/compile.ts';
+import { PARTITION } from '../../../model/discovery-chain/draft.ts';
 import { protocolOf } from '../../../model/discovery-chain/protocol.ts';
 import type {
   CompiledDiscoveryChain,
@@ -13,9 +14,6 @@ import { configEntriesTable } from '../tables.ts';
 import type { StoreReader } from '../view.ts';
 import { chainEntries, followedEntries } from './chain-entries.ts';
 import { caConfiguration } from './small-tables.ts';
-
-/** The only partition outside of Consul Enterprise. */
-const PARTITION = 'default';
 
 /** `here`: the local datacenter. Throws a `ChainError` when the entries form no valid chain. */
 export function discoveryChain(

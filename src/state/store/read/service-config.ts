@@ -2,7 +2,7 @@
 
 import type { QueryMeta } from '../../../model/blocks.ts';
 import type { ConfigEntryRow } from '../../../model/config-entry.ts';
-import { DefaultsEntry } from '../../../model/config-entry-defaults.ts';
+import { DefaultsEntry, extensionsOf } from '../../../model/config-entry-defaults.ts';
 import type {
   ServiceConfigRequest,
   ServiceConfigResponse,
@@ -32,7 +32,8 @@ export function resolvedServiceConfig(
     return Object.keys(config).length === 0 ? [] : [[name, config] as const];
   });
   const found = upstreams.length > 0;
-  const named = namedUpstreamConfigs(request, { own, all }, (name) =>
+  const modes = modesOf(own, all);
+  const named = namedUpstreamConfigs({ ...request, Mode: request.Mode || modes.Mode }, { own, all }, (name) =>
     defaultsOf(configEntry(reader, 'service-defaults', name).result),
   );
   return {
@@ -45,12 +46,28 @@ export function resolvedServiceConfig(
         Paths: (own.Expose.Paths ?? []).length > 0 ? own.Expose.Paths : all.Expose.Paths,
       },
       AccessLogs: all.AccessLogs,
+      ...modes,
+      Destination: own.Destination,
+      EnvoyExtensions: extensionsOf(own, all),
+      Meta: own.Meta,
       UpstreamConfigs: named ?? (found && ids.length === 0 ? Object.fromEntries(upstreams) : null),
       UpstreamIDConfigs:
         found && ids.length > 0
           ? upstreams.map(([ID, Config]) => ({ Upstream: { ID }, Config }))
           : null,
     },
+  };
+}
+
+function modesOf(own: DefaultsEntry, all: DefaultsEntry): Pick<DefaultsEntry, 'Mode' | 'TransparentProxy' | 'MutualTLSMode'> {
+  const [first, second] = [own.TransparentProxy, all.TransparentProxy];
+  return {
+    Mode: own.Mode || all.Mode,
+    TransparentProxy: (first ?? second) && {
+      OutboundListenerPort: first?.OutboundListenerPort || (second?.OutboundListenerPort ?? 0),
+      DialedDirectly: first?.DialedDirectly || (second?.DialedDirectly ?? false),
+    },
+    MutualTLSMode: own.MutualTLSMode || all.MutualTLSMode,
   };
 }
 
@@ -61,6 +78,7 @@ function proxyConfig(own: DefaultsEntry, all: DefaultsEntry): OpaqueMap | null {
     max_inbound_connections: own.MaxInboundConnections,
     local_connect_timeout_ms: own.LocalConnectTimeoutMs,
     local_request_timeout_ms: own.LocalRequestTimeoutMs,
+    max_request_headers_kb: own.MaxRequestHeadersKB ?? 0,
   };
   let config = all.Config;
   for (const [key, value] of Object.entries(settings)) {

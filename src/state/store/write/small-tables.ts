@@ -20,6 +20,7 @@ import type { Transaction } from '../transaction.ts';
 import { refuseBrokenChains } from './chain-rules.ts';
 import { MISSING_KEY, quoted, refuse } from './errors.ts';
 import { assignForEntry, freeAfterEntry } from './virtual-assignment.ts';
+import { refuseNewlyPermissive } from './permissive-tls.ts';
 
 /** Numbers in a coordinate's vector. */
 const COORDINATE_DIMENSIONS = 8;
@@ -66,6 +67,7 @@ function configEntryRows(kind: string): readonly string[] {
 export function setConfigEntry(tx: Transaction, entry: ConfigEntryRow): void {
   const before = tx.first(configEntriesTable, configEntriesTable.key(entry));
   refuseSameGatewayName(tx, entry);
+  refuseNewlyPermissive(tx, entry, before);
   if (entry.Name === '') refuse(NAMELESS[entry.Kind] ?? 'serviceName is required');
   assignForEntry(tx, entry);
   tx.put(configEntriesTable, {

@@ -1,0 +1,47 @@
+/** Names the part of Consul that a kind or setting belongs to, where mobius lacks that part. */
+
+import type { MsgpackAny } from '../wire/msgpack/reader.ts';
+import { isMap, saysNothing } from './later-fields.ts';
+
+const THROUGH_CONSUL = 'for proxies of Consul, write the entry through an agent of Consul';
+const NO_PEERING = 'mobius has no cluster peering';
+
+/** The rest of the sentence `invalid config entry kind: KIND`. */
+export function whyNoKind(kind: string): string {
+  if (/^((bound-)?api-gateway|(http|tcp)-route|(inline|file-system)-certificate)$/.test(kind)) {
+    return `; mobius has no API gateways: use ingress-gateway, or, ${THROUGH_CONSUL}`;
+  }
+  if (kind === 'jwt-provider') return `; the proxies of mobius check no JWTs: ${THROUGH_CONSUL}`;
+  return /^(exported-services|sameness-group)$/.test(kind) ? `; ${NO_PEERING}` : '';
+}
+
+/** By the last part of a path, in lower case and without `_`. */
+const REASONS: ReadonlyMap<string, string> = new Map([
+  ['partition', 'partitions are a consul enterprise feature'],
+  ['samenessgroup', 'sameness groups are a consul enterprise feature'],
+  ['ratelimits', 'rate limits of services are a consul enterprise feature'],
+  ['regions', 'failover by region is a consul enterprise feature'],
+  ['peer', NO_PEERING],
+  ['jwt', `the proxies of mobius check no JWTs: ${THROUGH_CONSUL}`],
+]);
+
+export function invalidKey(path: string): string {
+  const name = path.replace(/.*\./, '').replaceAll('_', '').toLowerCase();
+  const reason = name.endsWith('namespace')
+    ? 'namespaces are a consul enterprise feature'
+    : REASONS.get(name);
+  return `invalid config key ${JSON.stringify(path)}${reason === undefined ? '' : `, ${reason}`}`;
+}
+
+/** Why mobius does not write an entry with these fields itself, one text for each setting. */
+export function lackedSettings(entry: Readonly<Record<string, MsgpackAny>>): readonly string[] {
+  const { Mode, Destination = null, EnvoyExtensions = null, Peering = null } = entry;
+  const transparent = `mobius has no transparent proxies: list the upstreams, or, ${THROUGH_CONSUL}`;
+  return [
+    Mode === 'transparent' && `Mode cannot be "transparent", ${transparent}`,
+    isMap(Destination) && `Destination cannot be set, ${transparent}`,
+    !saysNothing(EnvoyExtensions) &&
+      `EnvoyExtensions cannot be set, mobius has no extensions of Envoy: ${THROUGH_CONSUL}`,
+    !saysNothing(Peering) && `Peering.PeerThroughMeshGateways cannot be set, ${NO_PEERING}`,
+  ].filter((text) => text !== false);
+}
