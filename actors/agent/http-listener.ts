@@ -9,6 +9,7 @@ import { pageFiles } from '../../src/api/page/files.ts';
 import { builtInPage, folderPage, withPage } from '../../src/api/page/serve.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
+import { intentionsDefault } from '../../src/model/intention-default.ts';
 import { unknownFieldLog } from '../../src/model/unknown-fields.ts';
 import { FEDERATION_STATES_DISABLED } from '../../src/rpc/errors.ts';
 import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
@@ -98,7 +99,7 @@ function routesOf(deps: HttpListenerDeps): typeof HTTP_ROUTE_TABLE {
       return deps.inspectorUrl();
     },
     acls: context.acls !== undefined,
-    defaultPolicy: context.acls?.defaultPolicy ?? 'allow',
+    defaultPolicy: intentionsDefault(context),
     domain: (context.agent.domains[0] ?? 'consul').replace(/\.$/, ''),
   });
   return withPage(HTTP_ROUTE_TABLE, path, page);

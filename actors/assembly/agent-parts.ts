@@ -108,6 +108,7 @@ function apiSettings(plan: AgentPlan) {
   const { http, limits } = plan;
   return {
     prometheus: plan.telemetry.prometheus,
+    intentionPolicy: plan.connect.intentionPolicy,
     coordinates: plan.disableCoordinates ? 'disabled' : 'enabled',
     reads: {
       queryTimes: { defaultMs: http.defaultQueryTimeMs, maxMs: http.maxQueryTimeMs },

@@ -95,6 +95,7 @@ async function proxyListener(
     rpc,
     services: local,
     acls,
+    intentionPolicy: plan.connect.intentionPolicy,
     tokens,
     clock: world.clock,
     network: world.network,

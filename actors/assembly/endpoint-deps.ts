@@ -94,6 +94,7 @@ function endpointSettings({ plan, role }: Foundation) {
   return {
     datacenter,
     domain: plan.domain,
+    intentionPolicy: plan.connect.intentionPolicy,
     connect: {
       enabled: plan.connect.enabled,
       get primary() {

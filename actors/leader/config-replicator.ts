@@ -85,7 +85,8 @@ async function requireFullSight(
 /** Newer kinds wait for older servers; they must not hold up intentions and other entries. */
 function isHarmless(deps: ConfigReplicatorDeps, entry: ConfigEntryRow): boolean {
   const reason = olderServersComplaint(deps.lanMembers?.() ?? [], featureOfKind(entry.Kind));
-  if (reason !== null) deps.log.warn(`the ${entry.Kind} entry of the primary is not copied`, { reason });
+  if (reason !== null)
+    deps.log.warn(`the ${entry.Kind} entry of the primary is not copied`, { reason });
   return reason === null;
 }
 

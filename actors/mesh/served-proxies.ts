@@ -4,6 +4,8 @@ import type { AnyActorRef } from 'xstate';
 import type { HttpAcls } from '../../src/api/http/acls.ts';
 import type { LocalServices } from '../../src/api/http/local-services.ts';
 import { answerXds } from '../../src/mesh/xds/grpc.ts';
+import type { IntentionPolicy } from '../../src/model/intention-default.ts';
+import { intentionsDefault } from '../../src/model/intention-default.ts';
 import type { GrpcStream } from '../../src/wire/grpc/server.ts';
 import type { Random } from '../../src/world/world.ts';
 import { Proxies } from './proxies.ts';
@@ -19,6 +21,8 @@ export interface ServedProxiesDeps extends ProxyCallsDeps {
   readonly services: LocalServices;
   /** Absent: ACLs are disabled. */
   readonly acls?: HttpAcls | undefined;
+  /** `default_intention_policy`, if it is set. */
+  readonly intentionPolicy?: IntentionPolicy | undefined;
   readonly random: Random;
 }
 
@@ -33,8 +37,7 @@ export function serveProxies(deps: ServedProxiesDeps, parent: AnyActorRef): Serv
   const proxies = new Proxies({
     ...deps,
     parent,
-    // Without ACLs, every connection is allowed that no intention denies.
-    intentionsDefault: acls?.defaultPolicy ?? 'allow',
+    intentionsDefault: intentionsDefault(deps),
     callsOf: proxyCalls(deps),
     registered: (id) => services.view().services.get(id)?.service,
     exposedChecks: () => services.view().exposed,

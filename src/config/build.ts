@@ -10,6 +10,7 @@ import { decodeGoBase64 } from '../base/go/base64.ts';
 import { goDurationText } from '../base/go/duration.ts';
 import { HOUR_MS, MINUTE_MS, NS_PER_MS } from '../base/time.ts';
 import { readGatewayAddress } from '../federation/gateway-address.ts';
+import { INTENTION_POLICIES } from '../model/intention-default.ts';
 import type { RequestLimitRules } from '../rpc/server/request-limit.ts';
 import type { HostInterface } from '../world/address-template.ts';
 import { aclsOf } from './acl-plan.ts';
@@ -148,6 +149,9 @@ function connectOf(settings: Settings, issues: ConfigIssue[]): AgentPlan['connec
     enabled,
     required: asked === true || federation,
     meshGatewayWanFederation: federation,
+    intentionPolicy: INTENTION_POLICIES.find(
+      (one) => one === settings.string('default_intention_policy'),
+    ),
     caProvider: settings.string('connect.ca_provider') ?? 'consul',
     caConfig: settings.opaque('connect.ca_config') ?? {},
   };

@@ -7,6 +7,7 @@ import type { AgentTokenName } from '../acl/agent-tokens.ts';
 import type { AutoConfigAuthorization } from '../acl/login/assertions.ts';
 import type { Watch } from '../agent/watch/definition.ts';
 import type { ConfigEntryRow } from '../model/config-entry.ts';
+import type { IntentionPolicy } from '../model/intention-default.ts';
 import type { RequestLimitRules } from '../rpc/server/request-limit.ts';
 import type { DownPolicy } from '../rpc/tokens/remote-tokens.ts';
 import type { MetricFilter } from '../world/metrics/filter.ts';
@@ -216,6 +217,8 @@ export interface ConnectPlan {
   readonly required: boolean;
   /** WAN federation through mesh gateways. */
   readonly meshGatewayWanFederation: boolean;
+  /** Decides calls that match no intention; `undefined`: the default of the ACLs does. */
+  readonly intentionPolicy: IntentionPolicy | undefined;
   readonly caProvider: string;
   readonly caConfig: unknown;
 }

@@ -27,6 +27,11 @@ const CHOICES: Readonly<
     values: ['allow', 'deny'],
     text: (value) => `unexpected ACL default policy value of ${JSON.stringify(value)}`,
   },
+  default_intention_policy: {
+    values: ['', 'allow', 'deny'],
+    text: (value) =>
+      `default_intention_policy must be "allow" or "deny", not ${JSON.stringify(value)}`,
+  },
   'acl.down_policy': {
     values: ['allow', 'deny', 'extend-cache', 'async-cache'],
     text: (value) => `invalid ACL down policy ${JSON.stringify(value)}`,

@@ -39,7 +39,10 @@ function modesComplaint(entry: ServiceDefaultsEntry | ProxyDefaultsEntry): strin
   return oneOf('Mode', 'direct', 'transparent') ?? oneOf('MutualTLSMode', 'strict', 'permissive');
 }
 
-function destinationComplaint({ Destination, UpstreamConfig }: ServiceDefaultsEntry): string | null {
+function destinationComplaint({
+  Destination,
+  UpstreamConfig,
+}: ServiceDefaultsEntry): string | null {
   if (Destination === null) return null;
   if (UpstreamConfig !== null) {
     return 'UpstreamConfig and Destination are mutually exclusive for service defaults';

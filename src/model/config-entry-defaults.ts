@@ -1,6 +1,16 @@
 /** `service-defaults` and `proxy-defaults`. */
 
-import { bool, i64, map, pointer, slice, str, struct, type TypeOf, u32 } from '../wire/msgpack/schema.ts';
+import {
+  bool,
+  i64,
+  map,
+  pointer,
+  slice,
+  str,
+  struct,
+  type TypeOf,
+  u32,
+} from '../wire/msgpack/schema.ts';
 import { AccessLogs } from './access-logs.ts';
 import { RaftIndex } from './blocks.ts';
 import { FailoverPolicy, LocalityPolicy } from './config-entry-routing.ts';

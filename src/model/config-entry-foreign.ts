@@ -24,9 +24,13 @@ const Plain = keepingLater(record('ConfigEntry', HEAD));
 const Reference = keepingLater(record('ResourceReference', { Kind: str }));
 const References = slice(Reference);
 
-const ListenerTls = keepingLater(record('APIGatewayTLSConfiguration', { Certificates: References }));
+const ListenerTls = keepingLater(
+  record('APIGatewayTLSConfiguration', { Certificates: References }),
+);
 const Listener = keepingLater(record('APIGatewayListener', { Protocol: str, TLS: ListenerTls }));
-const Gateway = keepingLater(record('APIGatewayConfigEntry', { ...HEAD, Listeners: slice(Listener) }));
+const Gateway = keepingLater(
+  record('APIGatewayConfigEntry', { ...HEAD, Listeners: slice(Listener) }),
+);
 
 const Path = keepingLater(record('HTTPPathMatch', { Match: str, Value: str }));
 const Match = keepingLater(record('HTTPMatch', { Method: str, Path }));
@@ -36,7 +40,9 @@ const HttpRoute = keepingLater(
   record('HTTPRouteConfigEntry', { ...HEAD, Parents: References, Rules: slice(Rule) }),
 );
 
-const JwtProvider = keepingLater(record('JWTProviderConfigEntry', { ...HEAD, ClockSkewSeconds: i64 }));
+const JwtProvider = keepingLater(
+  record('JWTProviderConfigEntry', { ...HEAD, ClockSkewSeconds: i64 }),
+);
 
 function kind<Entry>(
   since: number,
@@ -72,12 +78,18 @@ function normalizedRule(rule: TypeOf<typeof Rule>): TypeOf<typeof Rule> {
 export const FOREIGN_KINDS: ReadonlyMap<string, ForeignKind> = new Map([
   [
     'api-gateway',
-    kind(15, Gateway, (one) => ({ ...one, Listeners: one.Listeners?.map(normalizedListener) ?? null })),
+    kind(15, Gateway, (one) => ({
+      ...one,
+      Listeners: one.Listeners?.map(normalizedListener) ?? null,
+    })),
   ],
   ['bound-api-gateway', kind(15, Plain)],
   [
     'http-route',
-    kind(15, HttpRoute, (one) => ({ ...withParents(one), Rules: one.Rules?.map(normalizedRule) ?? null })),
+    kind(15, HttpRoute, (one) => ({
+      ...withParents(one),
+      Rules: one.Rules?.map(normalizedRule) ?? null,
+    })),
   ],
   ['tcp-route', kind(15, TcpRoute, withParents)],
   ['inline-certificate', kind(15, Plain)],

@@ -23,10 +23,14 @@ export function resolverComplaint(entry: ServiceResolverEntry): string | null {
   if (DefaultSubset !== '' && !hasSubset(entry, DefaultSubset)) {
     return `DefaultSubset ${JSON.stringify(DefaultSubset)} is not a valid subset`;
   }
-  const wrong = localityComplaint(entry.PrioritizeByLocality) ?? redirectComplaint(entry) ?? failoversComplaint(entry);
+  const wrong =
+    localityComplaint(entry.PrioritizeByLocality) ??
+    redirectComplaint(entry) ??
+    failoversComplaint(entry);
   if (wrong !== null) return wrong;
   for (const timeout of ['ConnectTimeout', 'RequestTimeout'] as const) {
-    if (entry[timeout] < 0) return `Bad ${timeout} '${goDurationText(entry[timeout])}', must be >= 0`;
+    if (entry[timeout] < 0)
+      return `Bad ${timeout} '${goDurationText(entry[timeout])}', must be >= 0`;
   }
   return LoadBalancer === null ? null : loadBalancerComplaint(LoadBalancer);
 }

@@ -35,7 +35,8 @@ export function routerComplaint({ Name, Routes }: ServiceRouterEntry): string | 
 
 function routeComplaint({ Match, Destination }: ServiceRoute): string | null {
   const http = Match?.HTTP ?? null;
-  const complaint = (http && matchComplaint(http)) ?? (Destination && destinationComplaint(Destination));
+  const complaint =
+    (http && matchComplaint(http)) ?? (Destination && destinationComplaint(Destination));
   if (complaint !== null) return complaint;
   const hasPrefix = http !== null && (http.PathExact !== '' || http.PathPrefix !== '');
   if ((Destination?.PrefixRewrite ?? '') === '' || hasPrefix) return null;
@@ -51,7 +52,8 @@ const RETRY_CONDITIONS: ReadonlySet<string> = new Set([
 
 function destinationComplaint(destination: RouteDestination): string | null {
   const unknown = destination.RetryOn?.find((one) => !RETRY_CONDITIONS.has(one));
-  if (unknown !== undefined) return `contains an invalid retry condition: ${JSON.stringify(unknown)}`;
+  if (unknown !== undefined)
+    return `contains an invalid retry condition: ${JSON.stringify(unknown)}`;
   return partitionComplaint(destination) ?? headerChangesComplaint(destination);
 }
 

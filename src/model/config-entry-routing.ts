@@ -134,7 +134,9 @@ const FailoverTarget = record('ServiceResolverFailoverTarget', {
 export const FailoverPolicy = record('ServiceResolverFailoverPolicy', { Mode: optional(str) });
 
 /** The free edition has only the mode `none`. */
-export const LocalityPolicy = record('ServiceResolverPrioritizeByLocality', { Mode: optional(str) });
+export const LocalityPolicy = record('ServiceResolverPrioritizeByLocality', {
+  Mode: optional(str),
+});
 
 export const ResolverFailover = record('ServiceResolverFailover', {
   Service: optional(str),

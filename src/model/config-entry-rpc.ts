@@ -191,7 +191,17 @@ const ServiceConfigBody = struct(
     Meta: map(str),
     ...QueryMeta.fields,
   },
-  { omitEmpty: ['AccessLogs', 'Mode', 'TransparentProxy', 'MutualTLSMode', 'Destination', 'EnvoyExtensions', 'Meta'] },
+  {
+    omitEmpty: [
+      'AccessLogs',
+      'Mode',
+      'TransparentProxy',
+      'MutualTLSMode',
+      'Destination',
+      'EnvoyExtensions',
+      'Meta',
+    ],
+  },
 );
 
 /** The settings that a proxy gets from `service-defaults` and `proxy-defaults`. */

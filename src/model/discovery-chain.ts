@@ -14,7 +14,12 @@ import {
 } from '../wire/msgpack/schema.ts';
 import { QueryMeta, QueryOptions } from './blocks.ts';
 import { EnvoyExtension, MODE_FIELDS } from './config-entry-defaults.ts';
-import { LoadBalancer, ResolverSubset, ServiceRoute, ServiceSplit } from './config-entry-routing.ts';
+import {
+  LoadBalancer,
+  ResolverSubset,
+  ServiceRoute,
+  ServiceSplit,
+} from './config-entry-routing.ts';
 import { field, optional, record } from './record.ts';
 import { MeshGatewayConfig } from './service-parts.ts';
 

@@ -95,7 +95,9 @@ function settingsComplaint(
   const { Name, PassiveHealthCheck: check } = service;
   const place = `(service ${JSON.stringify(Name)} on listener on port ${listener.Port})`;
   const complaint =
-    (listener.Protocol === 'tcp' ? tcpHeadersComplaint(service) : headerChangesComplaint(service)) ??
+    (listener.Protocol === 'tcp'
+      ? tcpHeadersComplaint(service)
+      : headerChangesComplaint(service)) ??
     (check && healthComplaint(check));
   if (complaint !== null) return `${complaint} ${place}`;
   return serviceTlsComplaint(listenerTls(tls, listener), service, place);

@@ -4,7 +4,10 @@ import { decode, pointer, slice, str, struct } from '../wire/msgpack/schema.ts';
 import type { ConfigEntryRow } from './config-entry.ts';
 
 const JWT = pointer(struct({ Providers: slice(struct({ Name: str })) }));
-const Requirements = struct({ JWT, Sources: slice(struct({ Permissions: slice(struct({ JWT })) })) });
+const Requirements = struct({
+  JWT,
+  Sources: slice(struct({ Permissions: slice(struct({ JWT })) })),
+});
 
 /** `row` is an entry of the kind `service-intentions`. */
 export function jwtProvidersOf(row: ConfigEntryRow): readonly string[] {

@@ -26,7 +26,11 @@ const HEADER_RULES: MeshFeature = { name: 'Contains and IgnoreCase in intentions
 export const DELETE_CAS: MeshFeature = { name: 'deletion of config entries by index', since: 11 };
 
 /** Older servers do not check these settings, and would store an entry that the others refuse. */
-const FAILOVER_TARGETS: MeshFeature = { name: 'Targets in a failover', since: 14, byVersionOnly: true };
+const FAILOVER_TARGETS: MeshFeature = {
+  name: 'Targets in a failover',
+  since: 14,
+  byVersionOnly: true,
+};
 const PERMISSIVE: MeshFeature = { name: 'MutualTLSMode', since: 16, byVersionOnly: true };
 
 /** Set for the kinds that came after Consul 1.9. */

@@ -1,5 +1,6 @@
 /** What handlers can use. */
 
+import type { IntentionPolicy } from '../../model/intention-default.ts';
 import type { RpcCaller } from '../../rpc/method.ts';
 import type { SnapshotCaller } from '../../rpc/snapshots.ts';
 import type { QueryTimes } from '../../state/store/blocking-query.ts';
@@ -28,6 +29,8 @@ export interface HttpContext {
   readonly local: LocalServices;
   /** Absent: ACLs are disabled, and every request is allowed. */
   readonly acls?: HttpAcls;
+  /** `default_intention_policy`, if it is set. */
+  readonly intentionPolicy?: IntentionPolicy | undefined;
   readonly cache: AgentCache;
   readonly clock: Clock;
   readonly random: Random;

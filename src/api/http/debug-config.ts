@@ -351,6 +351,7 @@ function connect({ connect: plan, ports, definitions }: AgentPlan): Settings {
     ConnectMeshGatewayWANFederationEnabled: plan.meshGatewayWanFederation,
     ConnectSidecarMaxPort: ports.sidecar?.max ?? 0,
     ConnectSidecarMinPort: ports.sidecar?.min ?? 0,
+    DefaultIntentionPolicy: plan.intentionPolicy ?? '',
   };
 }
 

@@ -48,6 +48,15 @@ export const MESH_KEYS: KeyTable = {
     'peering.enabled': bool('false', lacks('mobius federates, and has no cluster peering')),
     'peering.test_allow_peer_registrations': bool('false', lacks('it is for tests of Consul')),
   }),
+  ...since('1.18', {
+    default_intention_policy: text(
+      '',
+      atStart(
+        'actors/assembly/client-listeners.ts',
+        '`allow` or `deny` for calls that match no intention; unset: as the ACLs do',
+      ),
+    ),
+  }),
   ...since('1.14', {
     'xds.update_max_per_second': float('250', lacks('proxies get updates at once')),
   }),

@@ -63,7 +63,8 @@ export function configDifference(
     localKey: configEntryKey,
     // Entries of newer kinds may have been left out of earlier rounds.
     differs: (entry, own) =>
-      (entry.ModifyIndex > lastIndex || featureOfKind(entry.Kind) !== undefined) && !isSame(entry, own),
+      (entry.ModifyIndex > lastIndex || featureOfKind(entry.Kind) !== undefined) &&
+      !isSame(entry, own),
   });
 }
 

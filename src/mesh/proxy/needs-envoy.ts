@@ -26,7 +26,8 @@ export function envoyPartsOf(chain: CompiledDiscoveryChain): readonly string[] {
   const parts = nodes.flatMap(({ Routes, Splits, Resolver, LoadBalancer }) => [
     (Routes ?? []).length > 1 && `the routes of ${name}: all connections take the default route`,
     (Splits ?? []).length > 1 && `the split of requests to ${name}: connections are split instead`,
-    Splits?.some(({ Definition }) => changesHeaders(Definition)) && `the changes to headers of requests to ${name}`,
+    Splits?.some(({ Definition }) => changesHeaders(Definition)) &&
+      `the changes to headers of requests to ${name}`,
     Resolver?.RequestTimeout && `the timeout of requests to ${name}`,
     LoadBalancer?.Policy &&
       LoadBalancer.Policy !== 'random' &&
@@ -40,7 +41,9 @@ const matches = z.record(z.string(), z.nullable(z.array(intention)));
 const defaults = z.object({
   AccessLogs: z.nullish(z.object({ Enabled: z.optional(z.boolean()) })),
 });
-const extensions = z.object({ EnvoyExtensions: z.nullish(z.array(z.object({ Name: z.string() }))) });
+const extensions = z.object({
+  EnvoyExtensions: z.nullish(z.array(z.object({ Name: z.string() }))),
+});
 const mesh = z.object({ TLS: z.optional(z.unknown()) });
 
 function extensionsIn(body: unknown): readonly string[] {

@@ -5,7 +5,11 @@ import { Settings } from '../xds/settings.ts';
 
 type Defaults = Pick<ServiceConfigResponse, 'Mode' | 'MutualTLSMode' | 'EnvoyExtensions'>;
 
-export function foreignSettings({ Mode, MutualTLSMode, EnvoyExtensions }: Defaults): readonly string[] {
+export function foreignSettings({
+  Mode,
+  MutualTLSMode,
+  EnvoyExtensions,
+}: Defaults): readonly string[] {
   return [
     ...(Mode === 'transparent' ? ['Mode=transparent'] : []),
     ...(MutualTLSMode === 'permissive' ? ['MutualTLSMode=permissive'] : []),

@@ -8,6 +8,7 @@ import type { AccessLogs } from '../../model/access-logs.ts';
 import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
 import type { NodeService } from '../../model/catalog.ts';
 import type { MeshEntry } from '../../model/config-entry-mesh.ts';
+import type { ServiceConfigResponse } from '../../model/config-entry-rpc.ts';
 import type { IssuedCert } from '../../model/connect-ca.ts';
 import type { Intention } from '../../model/intention.ts';
 import type { ExposePath } from '../../model/service-parts.ts';
@@ -19,7 +20,6 @@ import {
   sidecarResources,
 } from '../xds/sidecar/resources.ts';
 import type { ExposedPath, SidecarState } from '../xds/sidecar/state.ts';
-import type { ServiceConfigResponse } from '../../model/config-entry-rpc.ts';
 import { foreignSettings, needsAuthorizer } from './foreign-settings.ts';
 import { GatheredReads, type Watch, type WatchListener } from './gathered-reads.ts';
 import { certificateOf, intentionsTo, meshCertificate, NO_ROOTS, rootsOf } from './identity.ts';

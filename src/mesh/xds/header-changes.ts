@@ -3,7 +3,10 @@
 import type { HeaderChanges, WithHeaderChanges } from '../../model/header-changes.ts';
 import type { HeaderOptions } from './envoy.ts';
 
-export function headerOptions({ RequestHeaders, ResponseHeaders }: WithHeaderChanges): HeaderOptions {
+export function headerOptions({
+  RequestHeaders,
+  ResponseHeaders,
+}: WithHeaderChanges): HeaderOptions {
   return {
     requestHeadersToAdd: addedHeaders(RequestHeaders),
     requestHeadersToRemove: RequestHeaders?.Remove ?? [],

@@ -8,7 +8,14 @@ import {
   type ServiceRouterEntry,
 } from '../config-entry-routing.ts';
 import { DiscoveryGraphNode } from '../discovery-chain.ts';
-import { addNode, type ChainDraft, NAMESPACE, nodeKey, PARTITION, serviceNodeName } from './draft.ts';
+import {
+  addNode,
+  type ChainDraft,
+  NAMESPACE,
+  nodeKey,
+  PARTITION,
+  serviceNodeName,
+} from './draft.ts';
 import { requireSameProtocol, unlessOverridden } from './protocol.ts';
 import { resolverNode } from './resolver.ts';
 import { splitterOrResolver } from './splitter.ts';

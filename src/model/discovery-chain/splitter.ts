@@ -66,7 +66,11 @@ function addSplitters(draft: ChainDraft, service: string, entry: ServiceSplitter
     if (nested === null) {
       addResolver(draft, top, split);
     } else {
-      top.splits.push({ Definition: split, Weight: split.Weight, NextNode: splitterKey(draft, next) });
+      top.splits.push({
+        Definition: split,
+        Weight: split.Weight,
+        NextNode: splitterKey(draft, next),
+      });
       open(next, nested);
     }
   }

@@ -53,7 +53,10 @@ export function configEntryOf(body: JsonValue): DecodedEntry {
   const unknown: string[] = [];
   const entry = input.readLoose(kindInput, body, unknown);
   // Consul shows a `Hash` in each entry, so copies of its entries have one.
-  const refused = [...unknown.filter((path) => path !== 'Hash').map(invalidKey), ...lackedSettings(entry)];
+  const refused = [
+    ...unknown.filter((path) => path !== 'Hash').map(invalidKey),
+    ...lackedSettings(entry),
+  ];
   if (refused.length > 0) throw new JsonDecodeError(joinedErrors(refused));
   return entry;
 }

@@ -1,13 +1,17 @@
 /** Brings config entries from clients into their stored form, and rejects invalid ones. */
 
 import { joinedErrors } from '../../base/errors/joined.ts';
-import { type ConfigEntryRow, configEntryFields, isConfigEntryKind } from '../../model/config-entry.ts';
+import {
+  type ConfigEntryRow,
+  configEntryFields,
+  isConfigEntryKind,
+} from '../../model/config-entry.ts';
+import { keptEntry, laterSettings } from '../../model/config-entry-kinds.ts';
 import { invalidKey, lackedSettings } from '../../model/config-entry-lacks.ts';
 import { jwtProvidersOf } from '../../model/intention-jwt.ts';
-import { configEntries, configEntry, SERVICE_INTENTIONS } from '../../state/store/index.ts';
-import { keptEntry, laterSettings } from '../../model/config-entry-kinds.ts';
 import { type MeshFeature, olderServersComplaint } from '../../model/server-versions.ts';
 import { RpcError } from '../../rpc/method.ts';
+import { configEntries, configEntry, SERVICE_INTENTIONS } from '../../state/store/index.ts';
 import type { EndpointDeps } from './deps.ts';
 
 /** Intentions keep this condition for Consul's proxies. At those of mobius it denies. */
@@ -51,5 +55,7 @@ export function refuseUsedProvider({ store }: EndpointDeps, name: string): void 
   const user = rows.find((row) => jwtProvidersOf(row).includes(name));
   if (user === undefined) return;
   const [provider, service] = [JSON.stringify(name), JSON.stringify(user.Name)];
-  throw new RpcError(`the intentions of ${service} use the jwt-provider ${provider}: change them first`);
+  throw new RpcError(
+    `the intentions of ${service} use the jwt-provider ${provider}: change them first`,
+  );
 }

@@ -26,7 +26,13 @@ import {
   SERVICE_INTENTIONS,
 } from '../../state/store/index.ts';
 import { decode } from '../../wire/msgpack/schema.ts';
-import { preparedEntry, refuseUsedProvider, requireFeature, requireJwtProviders, warnOfForeign } from './config-entry-write.ts';
+import {
+  preparedEntry,
+  refuseUsedProvider,
+  requireFeature,
+  requireJwtProviders,
+  warnOfForeign,
+} from './config-entry-write.ts';
 import type { EndpointDeps } from './deps.ts';
 import { intentionsMayChange } from './intention-write.ts';
 import { answerRead, leadingCurrent, queryMeta } from './read.ts';
@@ -148,7 +154,8 @@ async function refusalOf(deps: EndpointDeps, request: ConfigEntryRequest): Promi
 /** Consul's servers decode the entry by the kind of the request, and ours by its own. */
 function requireKind({ Kind, Entry }: ConfigEntryRequest): void {
   // Only Consul's own controller writes a `bound-api-gateway`, and not by this method.
-  const isStored = isConfigEntryKind(Kind) || (FOREIGN_KINDS.has(Kind) && Kind !== 'bound-api-gateway');
+  const isStored =
+    isConfigEntryKind(Kind) || (FOREIGN_KINDS.has(Kind) && Kind !== 'bound-api-gateway');
   if (!isStored) throw invalidKind(Kind);
   if (Entry.Kind !== Kind) throw invalidKind(Entry.Kind);
 }
@@ -158,5 +165,7 @@ function requireReadableKind(kind: string): void {
 }
 
 function invalidKind(kind: string): RpcError {
-  return new RpcError(`invalid config entry kind: ${kind}${FOREIGN_KINDS.has(kind) ? '' : whyNoKind(kind)}`);
+  return new RpcError(
+    `invalid config entry kind: ${kind}${FOREIGN_KINDS.has(kind) ? '' : whyNoKind(kind)}`,
+  );
 }

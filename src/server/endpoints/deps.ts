@@ -17,6 +17,7 @@ import type {
   SentSettings,
 } from '../../model/auto-config.ts';
 import type { Coordinate, DatacenterMap } from '../../model/coordinate.ts';
+import type { IntentionPolicy } from '../../model/intention-default.ts';
 import type { Member } from '../../model/member.ts';
 import type { AutopilotState } from '../../model/operator.ts';
 import type { Guard } from '../../rpc/guard.ts';
@@ -206,6 +207,8 @@ export interface EndpointDeps {
   readonly random: Random;
   /** Access to the identity providers that verify logins. */
   readonly world: Pick<World, 'network' | 'disk'>;
+  /** `default_intention_policy`, if it is set. */
+  readonly intentionPolicy?: IntentionPolicy | undefined;
   readonly raftApply: RaftApply;
   readonly consensus: ConsensusFacts;
   readonly sessionTimers: SessionTimers;

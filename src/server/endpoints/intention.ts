@@ -6,6 +6,7 @@
 import { INTENTION_FIELDS } from '../../model/filter/fields.ts';
 import { compileFilter } from '../../model/filter/filter.ts';
 import type { Intention, IntentionQueryRequest } from '../../model/intention.ts';
+import { intentionsDefault } from '../../model/intention-default.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/intention.ts';
 import {
@@ -78,7 +79,7 @@ export function intentionEndpoints(deps: EndpointDeps): readonly ServedMethod[] 
       const pair = { source: Check.SourceName, destination: Check.DestinationName };
       await readable(deps, request);
       const { result } = decidingIntention(deps.store.view(), pair);
-      return { Allowed: isAllowed(result, deps.acls?.defaultPolicy ?? 'allow') };
+      return { Allowed: isAllowed(result, intentionsDefault(deps)) };
     }),
   ];
 }

@@ -11,6 +11,7 @@ import type { CoordinateUpdateRequest } from '../../model/coordinate.ts';
 import type { EventFireRequest, EventFireResponse } from '../../model/event.ts';
 import { CHECK_SERVICE_NODE_FIELDS, NODE_INFO_FIELDS } from '../../model/filter/fields.ts';
 import { compileFilter } from '../../model/filter/filter.ts';
+import { intentionsDefault } from '../../model/intention-default.ts';
 import type { ServiceTopology } from '../../model/topology.ts';
 import { RpcError, type RpcOrigin, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as coordinate from '../../rpc/methods/coordinate.ts';
@@ -70,7 +71,7 @@ export function internalEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
           reader,
           ServiceName,
           ServiceKind,
-          deps.acls?.defaultPolicy ?? 'allow',
+          intentionsDefault(deps),
         );
         const reply = (found: ServiceTopology) => ({
           ServiceTopology: found,

@@ -1,5 +1,6 @@
 /** The methods of `Internal.*` that proxies and gateways of Consul 1.10 and later depend on. */
 
+import { intentionsDefault } from '../../model/intention-default.ts';
 import { ipFamily } from '../../model/ip.ts';
 import { type ManualAddressesResponse, ServiceVirtualIP } from '../../model/virtual-ip.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
@@ -18,7 +19,7 @@ import { answerRead } from './read.ts';
 const MANUAL_ADDRESSES_MAX = 8;
 
 export function meshServiceEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
-  const otherwise = deps.acls?.defaultPolicy ?? 'allow';
+  const otherwise = intentionsDefault(deps);
   const upstreams = (
     described: typeof method.INTERNAL_INTENTION_UPSTREAMS,
     read: typeof intentionUpstreams,

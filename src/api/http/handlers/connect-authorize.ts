@@ -5,6 +5,7 @@
 
 import { readIdentity } from '../../../model/ca/identity.ts';
 import { type Intention, IntentionQueryRequest } from '../../../model/intention.ts';
+import { intentionsDefault } from '../../../model/intention-default.ts';
 import { enforcedIntentions } from '../../../model/intention-enforced.ts';
 import { object as objectIn, str as strIn } from '../../../model/json/input.ts';
 import { bool, object, str } from '../../../model/json/output.ts';
@@ -57,13 +58,12 @@ function sourceOf(uri: string): string {
 }
 
 /** Permissions apply to HTTP requests, unknown here: an intention with permissions denies. */
-function decisionOf(intention: Intention | undefined, { acls }: HttpContext) {
+function decisionOf(intention: Intention | undefined, context: HttpContext) {
   if (intention === undefined) {
-    if (acls !== undefined) {
-      const Reason = 'Default behavior configured by ACLs';
-      return { Authorized: acls.defaultPolicy === 'allow', Reason };
-    }
-    return { Authorized: true, Reason: 'ACLs disabled, access is allowed by default' };
+    const Reason = context.intentionPolicy
+      ? 'Default intention policy'
+      : 'Default behavior configured by ACLs';
+    return { Authorized: intentionsDefault(context) === 'allow', Reason };
   }
   const requests = (intention.Permissions ?? []).length;
   const { SourceNS, SourceName, DestinationNS, DestinationName, ID, Precedence, Action } =

@@ -32,7 +32,14 @@ function distinctClusters(state: IngressState): LastingResources['clusters'] {
   return [...clusters.values()];
 }
 
-const MAY_BE_ZERO = ['EnforcingConsecutive5xx', 'EnforcingConsecutiveGatewayFailure', 'Consecutive5xx', 'ConsecutiveGatewayFailure', 'MaxEjectionPercent', 'BaseEjectionTime'] as const;
+const MAY_BE_ZERO = [
+  'EnforcingConsecutive5xx',
+  'EnforcingConsecutiveGatewayFailure',
+  'Consecutive5xx',
+  'ConsecutiveGatewayFailure',
+  'MaxEjectionPercent',
+  'BaseEjectionTime',
+] as const;
 
 /** The limits of a service, or else the defaults, as the `Config` of an upstream. */
 export function limitsAsConfig(own: IngressLimits, defaults: IngressLimits | null): OpaqueMap {
@@ -46,7 +53,9 @@ export function limitsAsConfig(own: IngressLimits, defaults: IngressLimits | nul
     passive_health_check: {
       Interval: check?.Interval || usual?.Interval || null,
       MaxFailures: check?.MaxFailures || usual?.MaxFailures || null,
-      ...Object.fromEntries(MAY_BE_ZERO.map((name) => [name, check?.[name] ?? usual?.[name] ?? null])),
+      ...Object.fromEntries(
+        MAY_BE_ZERO.map((name) => [name, check?.[name] ?? usual?.[name] ?? null]),
+      ),
     },
   };
 }

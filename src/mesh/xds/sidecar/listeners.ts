@@ -18,7 +18,7 @@ import { readUserResource } from '../user-resource.ts';
 import { exposedCluster } from './clusters.ts';
 import { type HttpSettings, httpFilter, routesTo } from './http.ts';
 import { isHttp, readUpstreamOptions, type SidecarOptions } from './options.ts';
-import { publicListener, httpSettings } from './public-listener.ts';
+import { httpSettings, publicListener } from './public-listener.ts';
 import type {
   ExposedPath,
   QueryUpstream,

@@ -17,7 +17,13 @@ import {
 import { recordOf } from '../settings.ts';
 import { readUserMessage, readUserResource } from '../user-resource.ts';
 import { LOCAL_APP } from './clusters.ts';
-import { CALLER_TO_METADATA, HTTP_FILTER_TYPE, type HttpSettings, httpFilter, routesTo } from './http.ts';
+import {
+  CALLER_TO_METADATA,
+  HTTP_FILTER_TYPE,
+  type HttpSettings,
+  httpFilter,
+  routesTo,
+} from './http.ts';
 import { normalized, normalizing } from './normalization.ts';
 import { isHttp, type SidecarOptions } from './options.ts';
 import { connectionAccess, requestAccess } from './rbac.ts';

@@ -46,7 +46,10 @@ export function sidecarRoutes({ upstreams }: SidecarState): readonly RouteConfig
 export function routesOf(chain: CompiledDiscoveryChain): readonly Route[] {
   const start = nodeOf(chain, chain.StartNode);
   if (start.Type !== 'router') {
-    const route = { ...actionOf(chain, start), ...requestTimeout(start.Resolver?.RequestTimeout ?? 0) };
+    const route = {
+      ...actionOf(chain, start),
+      ...requestTimeout(start.Resolver?.RequestTimeout ?? 0),
+    };
     return [{ match: EVERYTHING, route }];
   }
   return (start.Routes ?? []).map(({ Definition, NextNode }) => ({

@@ -21,7 +21,9 @@ import { configEntry } from './small-tables.ts';
 const routerOf = decodedOnce(ServiceRouterEntry);
 const splitterOf = decodedOnce(ServiceSplitterEntry);
 const laterOf = onceFor(laterSettings);
-const resolverOf = onceFor((row) => withoutPeers(decodedEntry(ServiceResolverEntry, row), laterOf(row)));
+const resolverOf = onceFor((row) =>
+  withoutPeers(decodedEntry(ServiceResolverEntry, row), laterOf(row)),
+);
 const defaultsEntryOf = decodedOnce(DefaultsEntry);
 /** Entries that are checked against discovery chains. */
 export const ingressGatewayOf = decodedOnce(IngressGatewayEntry);
@@ -53,7 +55,8 @@ const ELSEWHERE = /^(Redirect|Failover)\b/;
 function withoutPeers(entry: ServiceResolverEntry, later: readonly string[]): ServiceResolverEntry {
   if (later.length === 0 || entry.Failover === null) return entry;
   const rules = Object.entries(entry.Failover).map(([subset, rule]) => {
-    const isLocal = (_: unknown, at: number) => !later.includes(`Failover.${subset}.Targets[${at}].Peer`);
+    const isLocal = (_: unknown, at: number) =>
+      !later.includes(`Failover.${subset}.Targets[${at}].Peer`);
     return [subset, { ...rule, Targets: rule.Targets?.filter(isLocal) ?? null }] as const;
   });
   return { ...entry, Failover: Object.fromEntries(rules) };

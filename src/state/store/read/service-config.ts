@@ -33,8 +33,10 @@ export function resolvedServiceConfig(
   });
   const found = upstreams.length > 0;
   const modes = modesOf(own, all);
-  const named = namedUpstreamConfigs({ ...request, Mode: request.Mode || modes.Mode }, { own, all }, (name) =>
-    defaultsOf(configEntry(reader, 'service-defaults', name).result),
+  const named = namedUpstreamConfigs(
+    { ...request, Mode: request.Mode || modes.Mode },
+    { own, all },
+    (name) => defaultsOf(configEntry(reader, 'service-defaults', name).result),
   );
   return {
     index,
@@ -59,7 +61,10 @@ export function resolvedServiceConfig(
   };
 }
 
-function modesOf(own: DefaultsEntry, all: DefaultsEntry): Pick<DefaultsEntry, 'Mode' | 'TransparentProxy' | 'MutualTLSMode'> {
+function modesOf(
+  own: DefaultsEntry,
+  all: DefaultsEntry,
+): Pick<DefaultsEntry, 'Mode' | 'TransparentProxy' | 'MutualTLSMode'> {
   const [first, second] = [own.TransparentProxy, all.TransparentProxy];
   return {
     Mode: own.Mode || all.Mode,

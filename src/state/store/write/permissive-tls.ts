@@ -20,7 +20,10 @@ export function refuseNewlyPermissive(
 ): void {
   if (entry.CreateIndex !== 0 || !isPermissive(entry)) return;
   if (before !== undefined && isPermissive(before)) return;
-  const row = tx.first(configEntriesTable, configEntriesTable.key({ ...entry, Kind: MESH, Name: MESH }));
+  const row = tx.first(
+    configEntriesTable,
+    configEntriesTable.key({ ...entry, Kind: MESH, Name: MESH }),
+  );
   const mesh = row && tryDecode(MeshEntry, row.body);
   if (mesh?.ok && mesh.value.AllowEnablingPermissiveMutualTLS) return;
   refuse(

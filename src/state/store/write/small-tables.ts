@@ -19,8 +19,8 @@ import {
 import type { Transaction } from '../transaction.ts';
 import { refuseBrokenChains } from './chain-rules.ts';
 import { MISSING_KEY, quoted, refuse } from './errors.ts';
-import { assignForEntry, freeAfterEntry } from './virtual-assignment.ts';
 import { refuseNewlyPermissive } from './permissive-tls.ts';
+import { assignForEntry, freeAfterEntry } from './virtual-assignment.ts';
 
 /** Numbers in a coordinate's vector. */
 const COORDINATE_DIMENSIONS = 8;
