@@ -19,7 +19,7 @@ import { field, optional, record } from './record.ts';
 import { ExposeConfig, MeshGatewayConfig } from './service-parts.ts';
 import { UpstreamConfiguration } from './upstream-settings.ts';
 
-export const TransparentProxyConfig = record('TransparentProxyConfig', {
+const TransparentProxyConfig = record('TransparentProxyConfig', {
   OutboundListenerPort: optional(i64),
   DialedDirectly: optional(bool),
 });

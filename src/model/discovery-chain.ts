@@ -112,6 +112,9 @@ export const CompiledDiscoveryChain = record('CompiledDiscoveryChain', {
   StartNode: str,
   Nodes: map(DiscoveryGraphNode),
   Targets: map(DiscoveryTarget),
+  /** The addresses at which transparent proxies reach the service. */
+  AutoVirtualIPs: field(slice(str), { since: '1.16' }),
+  ManualVirtualIPs: field(slice(str), { since: '1.16' }),
 });
 export type CompiledDiscoveryChain = TypeOf<typeof CompiledDiscoveryChain>;
 

@@ -124,6 +124,7 @@ test('the token with all rights gets all marked data', async () => {
       "/v1/catalog/service/",
       "/v1/config/",
       "/v1/connect/intentions",
+      "/v1/discovery-chain/",
       "/v1/health/checks/",
       "/v1/health/connect/",
       "/v1/health/node/",

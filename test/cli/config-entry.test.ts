@@ -5,6 +5,7 @@ import { configEntryCommands } from '../../src/cli/commands/config-entry.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
 import { createMemoryDisk } from '../../src/world/memory-disk.ts';
 import { type BoxedServer, startBoxedServer } from '../replay/in-process.ts';
+import { entryOf19 } from '../replay/later-entries.ts';
 import { createMemoryTerminal, readRecordedRun } from '../support/terminal.ts';
 
 let server: BoxedServer;
@@ -65,7 +66,7 @@ it.each([
   const { command, exit, stdout, stderr } = readRecordedRun(name);
   const [, echoed = '', line = command] = /^echo '(.*)' \| (.*)$/.exec(command) ?? [];
   const result = await run(line.split(' ').slice(1), echoed);
-  expect({ ...result, stdout: ofAnyRun(result.stdout) }).toEqual({
+  expect({ ...result, stdout: ofAnyRun(entryOf19(result.stdout)) }).toEqual({
     exit,
     stdout: ofAnyRun(stdout),
     stderr: stderr.trimEnd(),

@@ -14,6 +14,7 @@ import {
   startHttpProfile,
   startKeyringProfile,
 } from './agents.ts';
+import { isLaterInEntries } from './later-entries.ts';
 import { loadRecording, type Recording } from './recording.ts';
 import { type FileResult, replay } from './replay.ts';
 import { replayFailures, replayTable } from './table.ts';
@@ -88,6 +89,7 @@ const LATER_FIELD = '$.LastErrorMessage is not expected';
 
 /** Consul 1.9.1 guessed the type of raw values, and answered refused keyring calls with 500. */
 function isMended(exchange: string, difference: string): boolean {
+  if (isLaterInEntries(difference)) return true;
   if (exchange.startsWith('keyring ')) return difference === 'status 403, expected 500';
   const isRaw = /^get (raw|empty value raw|chunked)|^sound/.test(exchange);
   return isRaw && /^header content-type: text\/plain(,| is not)/.test(difference);

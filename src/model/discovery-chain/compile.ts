@@ -35,6 +35,8 @@ export function compileChain(request: ChainRequest, entries: ChainEntries): Comp
     StartNode: first,
     Nodes: Object.fromEntries([...nodes].filter(([key]) => kept.has(key))),
     Targets: Object.fromEntries(draft.targets),
+    AutoVirtualIPs: null,
+    ManualVirtualIPs: null,
   };
 }
 

@@ -110,7 +110,9 @@ it('reports every unknown setting, unless it has its zero value', async () => {
   const resolver = { Kind: 'service-resolver', Name: 'web', Redirect, RequestTimeout: '0s' };
   const { status, text } = await put(resolver);
   expect(status).toBe(400);
-  expect(text).toContain('1 error occurred:\n\t* invalid config key "Redirect.Peer"\n');
+  expect(text).toContain(
+    '1 error occurred:\n\t* invalid config key "Redirect.Peer", mobius has no cluster peering\n',
+  );
 });
 
 it('returns entries of other servers without empty fields, and with times as strings', () => {

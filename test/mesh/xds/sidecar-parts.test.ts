@@ -6,6 +6,7 @@ import type { Listener, ProxyResources } from '../../../src/mesh/xds/envoy.ts';
 import { sidecarResources } from '../../../src/mesh/xds/sidecar/resources.ts';
 import type { SidecarState } from '../../../src/mesh/xds/sidecar/state.ts';
 import { AccessLogs } from '../../../src/model/access-logs.ts';
+import { HttpRouteMatch, RouteDestination } from '../../../src/model/config-entry-routing.ts';
 import type { CompiledDiscoveryChain } from '../../../src/model/discovery-chain.ts';
 import { DiscoveryGraphNode } from '../../../src/model/discovery-chain.ts';
 import { gateway, instance } from '../../support/instances.ts';
@@ -55,6 +56,7 @@ const resolver = (Target: string, failover: readonly string[] = []) => ({
   Resolver: {
     Default: false,
     ConnectTimeout: 3e9,
+    RequestTimeout: 0,
     Target,
     Failover: failover.length === 0 ? null : { Targets: failover },
   },
@@ -69,25 +71,15 @@ describe('a configured discovery chain', () => {
           {
             Definition: {
               Match: {
-                HTTP: {
-                  PathExact: '',
-                  PathPrefix: '/admin',
-                  PathRegex: '',
-                  Header: null,
-                  QueryParam: null,
-                  Methods: ['GET'],
-                },
+                HTTP: HttpRouteMatch.of({ PathPrefix: '/admin', Methods: ['GET'] }),
               },
-              Destination: {
-                Service: '',
-                ServiceSubset: '',
-                Namespace: '',
+              Destination: RouteDestination.of({
                 PrefixRewrite: '/',
                 RequestTimeout: 1.5e9,
                 NumRetries: 3,
                 RetryOnConnectFailure: true,
                 RetryOnStatusCodes: [503],
-              },
+              }),
             },
             NextNode: 'one',
           },
@@ -97,8 +89,8 @@ describe('a configured discovery chain', () => {
       split: {
         Type: 'splitter',
         Splits: [
-          { Weight: 99.5, NextNode: 'one' },
-          { Weight: 0.5, NextNode: 'two' },
+          { Definition: null, Weight: 99.5, NextNode: 'one' },
+          { Definition: null, Weight: 0.5, NextNode: 'two' },
         ],
       },
       one: resolver('api.default.dc1'),

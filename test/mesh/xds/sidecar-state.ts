@@ -2,7 +2,11 @@
 
 import type { ServiceUpstream, SidecarProxy } from '../../../src/mesh/xds/sidecar/state.ts';
 import type { CompiledDiscoveryChain } from '../../../src/model/discovery-chain.ts';
-import { DiscoveryGraphNode, DiscoveryTarget } from '../../../src/model/discovery-chain.ts';
+import {
+  DiscoveryGraphNode,
+  DiscoveryResolver,
+  DiscoveryTarget,
+} from '../../../src/model/discovery-chain.ts';
 import { Intention, IntentionHTTPPermission } from '../../../src/model/intention.ts';
 
 export function sidecar(parts: Partial<SidecarProxy>): SidecarProxy {
@@ -44,13 +48,17 @@ export interface ChainOptions {
 /** The chain of a service without any config entries. */
 export function chain(service: string, options: ChainOptions = {}): CompiledDiscoveryChain {
   const target = chainTarget(service, options);
-  const Resolver = { Default: true, ConnectTimeout: 5e9, Target: target.ID, Failover: null };
+  const Resolver = DiscoveryResolver.of({ Default: true, ConnectTimeout: 5e9, Target: target.ID });
   const name = `resolver:${target.ID}`;
   return {
     ServiceName: service,
     Namespace: 'default',
     Partition: '',
     Default: false,
+    ServiceMeta: null,
+    EnvoyExtensions: null,
+    AutoVirtualIPs: null,
+    ManualVirtualIPs: null,
     Datacenter: target.Datacenter,
     CustomizationHash: options.hash ?? '',
     Protocol: options.protocol ?? 'tcp',

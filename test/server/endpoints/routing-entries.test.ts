@@ -129,7 +129,7 @@ describe('refuses', () => {
     const Redirect = { Service: 'web', Peer: 'partner' };
     const later = { RequestTimeout: 0, Failover: {}, Hash: 7, PrioritizeByLocality: null };
     expect(() => prepared('service-resolver', { ...later, Redirect })).toThrow(
-      '1 error occurred:\n\t* invalid config key "Redirect.Peer"\n\n',
+      '1 error occurred:\n\t* invalid config key "Redirect.Peer", mobius has no cluster peering\n\n',
     );
     expect(prepared('service-resolver', later)).not.toHaveProperty('RequestTimeout');
   });

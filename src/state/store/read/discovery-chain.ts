@@ -8,12 +8,14 @@ import type {
   CompiledDiscoveryChain,
   DiscoveryChainRequest,
 } from '../../../model/discovery-chain.ts';
+import { virtualAddress } from '../../../model/virtual-ip.ts';
 import type { Indexed } from '../blocking-query.ts';
 import { maxIndex } from '../index-rows.ts';
 import { configEntriesTable } from '../tables.ts';
 import type { StoreReader } from '../view.ts';
 import { chainEntries, followedEntries } from './chain-entries.ts';
 import { caConfiguration } from './small-tables.ts';
+import { virtualRow } from './virtual-ip.ts';
 
 /** `here`: the local datacenter. Throws a `ChainError` when the entries form no valid chain. */
 export function discoveryChain(
@@ -40,7 +42,10 @@ export function discoveryChain(
   );
   // The names of targets contain the trust domain, which a secondary takes from its primary.
   const index = Math.max(maxIndex(reader.unwatched, configEntriesTable.name), authority.index);
-  return { index, result };
+  const virtual = virtualRow(reader, request.Name);
+  if (virtual === undefined) return { index, result };
+  const AutoVirtualIPs = [virtualAddress(virtual.IP)];
+  return { index, result: { ...result, AutoVirtualIPs, ManualVirtualIPs: virtual.ManualIPs } };
 }
 
 /** A change further down may have broken the chain: a write only checks chains one step up. */
