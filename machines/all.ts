@@ -39,6 +39,7 @@ import { periodicDutyMachine } from './leader/periodic-duty.ts';
 import { primaryJoinMachine } from './leader/primary-join.ts';
 import { replicatorMachine } from './leader/replicator.ts';
 import { tombstoneGcMachine } from './leader/tombstone-gc.ts';
+import { vaultTokenMachine } from './leader/vault-token.ts';
 import { connectProxyMachine } from './mesh/connect-proxy.ts';
 import { proxyStreamMachine } from './mesh/proxy-stream.ts';
 import { proxyStreamsMachine } from './mesh/proxy-streams.ts';
@@ -69,6 +70,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   bootstrapMachine,
   memberReconcilerMachine,
   connectCaMachine,
+  vaultTokenMachine,
   configBootstrapMachine,
   certificateRenewalMachine,
   periodicDutyMachine,

@@ -25,7 +25,16 @@ export function charterParts(
   { router }: ServerRpcParts,
   given: Pick<
     StepDeps,
-    'role' | 'store' | 'rpc' | 'raftApply' | 'barrier' | 'succession' | 'clock' | 'random' | 'log'
+    | 'role'
+    | 'store'
+    | 'rpc'
+    | 'raftApply'
+    | 'barrier'
+    | 'succession'
+    | 'clock'
+    | 'random'
+    | 'world'
+    | 'log'
   >,
 ): CharterParts {
   const { plan, role, views, bus, log } = base;

@@ -14,6 +14,7 @@ import { createFloodJoinerActor } from '../federation/flood-joiner.ts';
 import { configBootstrapDuty } from '../leader/config-bootstrap.ts';
 import { connectCaDuty } from '../leader/connect-ca.ts';
 import { federationDuties } from '../leader/leader-duties.ts';
+import { vaultTokenDuty } from '../leader/vault-token.ts';
 import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import { type Foundation, replicationToken } from './foundation.ts';
@@ -85,7 +86,7 @@ function partsOfReign({ base, rpc, primary, latch, copies, ...lasting }: Lasting
   const entries = plan.definitions.configEntries;
   const hasEntries = entries.length > 0 && isPrimary && role.configured === datacenter;
   const duties = (): readonly ChildSpec[] => [
-    ...(plan.connect.enabled ? [authorityDuty(base, raft, checked, copies)] : []),
+    ...(plan.connect.enabled ? authorityDuties(base, raft, checked, copies) : []),
     ...(hasEntries ? [configBootstrapDuty({ ...raft, log, entries, datacenter })] : []),
     ...federationDuties({
       copies,
@@ -127,26 +128,31 @@ function publishedCopies({ role, world, bus, views, tokens }: Foundation): Copie
   return copies;
 }
 
-function authorityDuty(
+function authorityDuties(
   { plan, role, world, log, tokens }: Foundation,
   raft: ConsensusParts,
   rpc: RpcCaller,
   copies: Copies,
-): ChildSpec {
-  return connectCaDuty({
+): readonly ChildSpec[] {
+  const deps = {
     copies,
     log: log.child('leader-duties').child('connect-ca'),
     clock: world.clock,
     random: world.random,
+    world,
     rpc,
     raftApply: raft.raftApply,
     store: raft.store,
     datacenter: plan.datacenter,
     primaryDatacenter: role.primaryDatacenter,
     required: plan.connect.required,
-    settings: { provider: plan.connect.caProvider, config: configInFile(plan.connect.caConfig) },
+    settings: {
+      provider: plan.connect.caProvider,
+      config: configInFile(plan.connect.caConfig, plan.connect.caProvider),
+    },
     token: () => replicationToken({ role, tokens }),
-  });
+  };
+  return [connectCaDuty(deps), vaultTokenDuty(deps)];
 }
 
 /** State of the ACL replication in a secondary datacenter; `undefined` where there is none. */

@@ -116,6 +116,7 @@ function commonDeps(
     log: log.child('primary'),
     clock: world.clock,
     random: world.random,
+    world,
     isReady: (): boolean => views.readyForConsistentReads,
     barrier: (): Promise<void> => consensus.barrier(),
   };

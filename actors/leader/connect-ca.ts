@@ -1,7 +1,7 @@
 /** Binds the mesh's certificate authority to the store, raft and the primary's servers. */
 
 import { fromPromise } from 'xstate';
-import { connectCaMachine } from '../../machines/leader/connect-ca.ts';
+import { connectCaMachine, type Tending } from '../../machines/leader/connect-ca.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { PERMISSION_DENIED } from '../../src/acl/errors.ts';
 import { EpochTracker, NO_AUTHORITY } from '../../src/federation/replication/checked-calls.ts';
@@ -23,8 +23,10 @@ import {
 import { comingRoot } from '../../src/server/ca/handover.ts';
 import { foundAuthority, maintainAuthority } from '../../src/server/ca/primary.ts';
 import { adoptRoots } from '../../src/server/ca/secondary.ts';
+import { lacksIntermediate } from '../../src/server/ca/vault/primary.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { child } from '../assembly/child.ts';
+import { followStore } from '../federation/store-watch.ts';
 import { publishedCopy } from './replicator.ts';
 
 /**
@@ -35,6 +37,9 @@ const POLL_NANOSECONDS = 600e9;
 
 const NO_RIGHT =
   'for a mesh, give the replication token operator:write; else set connect.enabled = false';
+const ROOT_REPLACED =
+  'Vault has another root at RootPKIPath than before, which is active now. It is not cross-signed, ' +
+  'so services refuse each other until all have it';
 
 export interface ConnectCaDeps extends AuthorityDeps {
   readonly log: Log;
@@ -63,7 +68,8 @@ function createConnectCaActor(deps: ConnectCaDeps): typeof connectCaMachine {
         await copies.whenWoken(wakes, signal);
         wakes = copies.wakes;
       }),
-      found: fromPromise(() => foundAuthority(deps, deps.settings)),
+      rootMoved: fromPromise(({ signal }) => whenRootMoved(deps, signal)),
+      found: fromPromise((): Promise<Tending> => foundAuthority(deps, deps.settings)),
       tend: fromPromise(() => maintainAuthority(deps)),
       fetch: fromPromise(
         ({ input, signal }: { input: { minIndex: number }; signal: AbortSignal }) =>
@@ -76,11 +82,17 @@ function createConnectCaActor(deps: ConnectCaDeps): typeof connectCaMachine {
     },
     actions: {
       announceFounded: () => {
+        failures.succeeded();
         if (lacksRootKey(deps.store) && comingRoot(deps.store.view()) === '')
           log.warn(`this primary signs no intermediates: ${NO_ROOT_KEY}`);
         else log.info('initialized primary datacenter CA with provider');
       },
-      announceRotated: () => log.info('CA rotated to new root as the old one has served its time'),
+      announceChange: (_, { change }) => {
+        if (change === 'rotated')
+          log.info('CA rotated to new root as the old one has served its time');
+        if (change === 'renewed') log.info('generated new intermediate certificate in Vault');
+        if (change === 'replaced') log.warn(ROOT_REPLACED);
+      },
       reportAdopted: (_, { index }) => {
         // The copy is not listed while the primary has no mesh for this datacenter.
         copies.begun('CA roots');
@@ -104,6 +116,14 @@ function createConnectCaActor(deps: ConnectCaDeps): typeof connectCaMachine {
 export function connectCaDuty(deps: ConnectCaDeps): ChildSpec {
   const role = deps.datacenter === deps.primaryDatacenter ? 'primary' : 'secondary';
   return child('connect-ca', createConnectCaActor(deps), { input: { role } });
+}
+
+function whenRootMoved({ store }: ConnectCaDeps, signal: AbortSignal): Promise<void> {
+  let stop = (): void => {};
+  signal.addEventListener('abort', () => stop());
+  return new Promise<void>((resolve) => {
+    stop = followStore(store, lacksIntermediate, (lacks) => lacks && resolve());
+  }).finally(() => stop());
 }
 
 function fetchRoots(

@@ -1,6 +1,7 @@
 /**
  * The mesh's certificate authority while this server leads. The primary datacenter creates it once
- * and checks it every hour: old roots are removed, and a root near its end is replaced. A secondary
+ * and checks it every hour: old roots are removed, and a root near its end is replaced, as is Vault's
+ * intermediate at half of its life. A secondary
  * follows the primary's roots by a long poll and keeps an intermediate certificate signed by them.
  * A primary that does not answer only causes a retry, never a loss of leadership.
  */
@@ -17,6 +18,12 @@ const TEND_PAUSE_MS = 3_600_000;
 /** Pause after a failure: doubled each time, up to the maximum. */
 const PAUSE_FIRST_MS = 1000;
 const PAUSE_MOST_MS = 30_000;
+
+/**
+ * What a check of the primary's authority has changed. `rotated`: the built-in root. `renewed`: the
+ * intermediate in Vault. `replaced`: Vault has another root than before.
+ */
+export type Tending = 'tended' | 'rotated' | 'renewed' | 'replaced';
 
 export interface ConnectCaInput {
   readonly role: 'primary' | 'secondary';
@@ -38,9 +45,11 @@ const s = setup({
     /** Resolves when another attempt may succeed before the pause after a failure is over. */
     retryEarlier: fromPromise<void>(() => new Promise(() => {})),
     /** Creates the missing parts of the primary's authority. */
-    found: fromPromise<void>(async () => {}),
+    found: fromPromise<Tending>(async () => 'tended'),
+    /** Resolves when a root in Vault has become active without an intermediate. */
+    rootMoved: fromPromise<void>(() => new Promise(() => {})),
     /** Replaces and removes roots that are due. */
-    tend: fromPromise<'rotated' | 'tended'>(async () => 'tended'),
+    tend: fromPromise<Tending>(async () => 'tended'),
     /** Long poll of the primary's roots for a change after `minIndex`. */
     fetch: fromPromise<IndexedCARoots, { readonly minIndex: number }>(() =>
       Promise.reject(new Error('no server to ask')),
@@ -50,7 +59,7 @@ const s = setup({
   },
   actions: {
     announceFounded: () => {},
-    announceRotated: () => {},
+    announceChange: (_, _params: { readonly change: Tending }) => {},
     reportAdopted: (_, _params: { readonly index: number }) => {},
     announceRetry: (_, _params: { readonly error: string }) => {},
   },
@@ -92,22 +101,28 @@ export const connectCaMachine = s.createMachine({
     founding: {
       invoke: {
         src: 'found',
-        onDone: { target: 'founded', actions: 'announceFounded' },
+        onDone: {
+          target: 'founded',
+          actions: [
+            'announceFounded',
+            { type: 'announceChange', params: ({ event }) => ({ change: event.output }) },
+          ],
+        },
         onError: { target: 'backingOff', actions: noteFailure },
       },
     },
-    founded: { entry: noFailures, after: { tendPause: 'tending' } },
+    founded: {
+      entry: noFailures,
+      invoke: { src: 'rootMoved', onDone: 'tending' },
+      after: { tendPause: 'tending' },
+    },
     tending: {
       invoke: {
         src: 'tend',
-        onDone: [
-          {
-            guard: ({ event }) => event.output === 'rotated',
-            target: 'founded',
-            actions: 'announceRotated',
-          },
-          { target: 'founded' },
-        ],
+        onDone: {
+          target: 'founded',
+          actions: { type: 'announceChange', params: ({ event }) => ({ change: event.output }) },
+        },
         onError: { target: 'backingOff', actions: noteFailure },
       },
     },

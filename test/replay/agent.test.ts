@@ -91,6 +91,8 @@ const LATER_FIELD = '$.LastErrorMessage is not expected';
 function isMended(exchange: string, difference: string): boolean {
   if (isLaterInEntries(difference)) return true;
   if (exchange.startsWith('keyring ')) return difference === 'status 403, expected 500';
+  // Consul has stored this default since 1.11.
+  if (exchange === 'configuration') return difference === '$.Config.RootCertTTL is not expected';
   const isRaw = /^get (raw|empty value raw|chunked)|^sound/.test(exchange);
   return isRaw && /^header content-type: text\/plain(,| is not)/.test(difference);
 }

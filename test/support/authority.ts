@@ -11,6 +11,7 @@ import { sequence } from '../../src/wire/tls/pki/der.ts';
 import { createKey } from '../../src/wire/tls/pki/keys.ts';
 import { createRequest } from '../../src/wire/tls/pki/request.ts';
 import { attribute, extension, OID, uriName } from '../../src/wire/tls/pki/x509.ts';
+import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { createNodeRandom } from '../../src/world/node/random.ts';
 import { StoreHarness } from './store-harness.ts';
 
@@ -20,7 +21,7 @@ export interface Datacenter {
   readonly name: string;
   readonly harness: StoreHarness;
   readonly deps: AuthorityDeps;
-  readonly settings: AuthoritySettings;
+  settings: AuthoritySettings;
   /** Operations that were written. */
   readonly ops: string[];
   nowMs: number;
@@ -39,10 +40,11 @@ export function datacenter(name = 'dc1'): Datacenter {
     nowMs: START_MS,
     writesLeft: Number.POSITIVE_INFINITY,
     settings: { provider: 'consul', config: {} },
-    found: () => foundAuthority(made.deps, made.settings),
+    found: async () => void (await foundAuthority(made.deps, made.settings)),
     deps: {
       store: harness.store,
       random: createNodeRandom(),
+      world: createNodeWorld(),
       clock: {
         now: () => made.nowMs,
         monotonic: () => made.nowMs,

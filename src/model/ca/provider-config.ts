@@ -1,14 +1,23 @@
 /**
- * The settings of the built-in CA provider (`connect.ca_config`, `/connect/ca/configuration`),
- * parsed as leniently as in Consul, with its error texts.
+ * The settings of the CA (`connect.ca_config`, `/connect/ca/configuration`), with Consul's error
+ * texts. Those that only Vault has are in `vault-config.ts`.
  */
 
 import { textOf } from '../../base/errors/text.ts';
-import { durationComplaint, goDurationText, parseGoDuration } from '../../base/go/duration.ts';
+import { goDurationText } from '../../base/go/duration.ts';
 import { HOUR_MS, NS_PER_MS } from '../../base/time.ts';
-import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
 import type { KeyKind } from '../../wire/tls/pki/keys.ts';
 import type { OpaqueMap } from '../opaque.ts';
+import {
+  CLUSTER_ID,
+  durationIn,
+  knownIn,
+  numberIn,
+  storedNames,
+  textIn,
+  truthIn,
+} from './settings.ts';
+import { readVaultConfig } from './vault-config.ts';
 
 const YEAR_MS = 365 * 24 * HOUR_MS;
 /** Intermediates are checked every hour and renewed at half their lifetime. */
@@ -16,12 +25,23 @@ const INTERMEDIATE_HOURS_MIN = 3;
 /** Consul's default, which has no effect in Consul. It is ignored here too. */
 const NO_ROTATION = '2160h';
 
-/** The initial configuration of Consul 1.9. */
-export const CONFIG_BY_DEFAULT: OpaqueMap = {
+/** The initial configuration of Consul. Versions after 1.9 ignore `RotationPeriod`. */
+const CONFIG_BY_DEFAULT: OpaqueMap = {
   IntermediateCertTTL: '8760h',
   LeafCertTTL: '72h',
   RotationPeriod: NO_ROTATION,
 };
+
+/** The lifetime of a root that Consul shows by default. */
+const ROOT_HOURS = 87_600;
+
+/** The settings of a new cluster: those of its files, and the defaults. */
+export function withDefaults(config: OpaqueMap): OpaqueMap {
+  const all = { ...CONFIG_BY_DEFAULT, ...config };
+  // An intermediate that outlives the default root was accepted before that default was stored.
+  const fits = (durationIn(all, 'IntermediateCertTTL') ?? 0) <= ROOT_HOURS * HOUR_MS;
+  return fits ? { RootCertTTL: `${ROOT_HOURS}h`, ...all } : all;
+}
 
 export interface ProviderConfig {
   /** PEM text of a key supplied by the operator; empty: one is generated. */
@@ -42,58 +62,9 @@ export interface ProviderConfig {
   readonly requestsAtOnce: number;
 }
 
-const KEYS = [
-  'PrivateKey',
-  'RootCert',
-  'PrivateKeyType',
-  'PrivateKeyBits',
-  'LeafCertTTL',
-  'IntermediateCertTTL',
-  'RootCertTTL',
-  'RotationPeriod',
-  'CSRMaxPerSecond',
-  'CSRMaxConcurrent',
-  'SkipValidate',
-  'DisableCrossSigning',
-] as const;
-type Key = (typeof KEYS)[number];
-
-/** Used only in agent files. Consul stores it with the other settings, but never reads it there. */
-const CLUSTER_ID = 'cluster_id';
-
-const folded = (key: string): string => key.replaceAll('_', '').toLowerCase();
-const BY_FOLDED: ReadonlyMap<string, string> = new Map([
-  ...KEYS.map((key) => [folded(key), key] as const),
-  [folded(CLUSTER_ID), CLUSTER_ID],
-]);
-
-/**
- * Converts the settings to their stored names: `leaf_cert_ttl` in agent files is `LeafCertTTL`.
- * Throws for an unknown name, since its value would have no effect.
- */
-export function storedNames(config: OpaqueMap | null): OpaqueMap {
-  for (const key of Object.keys(config ?? {})) {
-    if (BY_FOLDED.has(folded(key))) continue;
-    throw new Error(`the CA provider "consul" has no setting "${key}"`);
-  }
-  return knownIn(config);
-}
-
-/** The known settings; a configuration stored by another version may contain more. */
-function knownIn(config: OpaqueMap | null): OpaqueMap {
-  const known: [string, MsgpackAny][] = [];
-  for (const [key, value] of Object.entries(config ?? {})) {
-    const name = BY_FOLDED.get(folded(key));
-    if (name === undefined) continue;
-    // Consul's codec stores some strings as bytes.
-    known.push([name, value instanceof Uint8Array ? Buffer.from(value).toString('utf8') : value]);
-  }
-  return Object.fromEntries(known);
-}
-
 /** The CA settings of an agent's file. An HCL block is a list of one element. */
-export function configInFile(block: unknown): OpaqueMap {
-  return storedNames(((Array.isArray(block) ? block[0] : block) ?? {}) as OpaqueMap);
+export function configInFile(block: unknown, provider = 'consul'): OpaqueMap {
+  return storedNames(((Array.isArray(block) ? block[0] : block) ?? {}) as OpaqueMap, provider);
 }
 
 /** The ID of a new cluster from an agent's file; '' if absent. Throws unless it is a UUID. */
@@ -109,12 +80,28 @@ export function clusterIdIn(config: OpaqueMap): string {
 
 /** Why a provider is not supported; `undefined` if it is. */
 export function providerComplaint(provider: string): string | undefined {
-  if (provider === 'consul') return undefined;
-  if (provider !== 'vault' && provider !== 'aws-pca') return `unknown CA provider "${provider}"`;
+  if (provider === 'consul' || provider === 'vault') return undefined;
+  if (provider !== 'aws-pca') return `unknown CA provider "${provider}"`;
   return (
-    `CA provider "${provider}" is not supported: only "consul" is, ` +
+    `CA provider "${provider}" is not supported: use "vault", or "consul", ` +
     'which takes a root and key of your own as RootCert and PrivateKey'
   );
+}
+
+export function isVault(config: { readonly Provider: string } | null): boolean {
+  return config?.Provider === 'vault';
+}
+
+/** Throws an Error if the provider cannot work with these settings. */
+export function checkSettings(provider: string, config: OpaqueMap | null): void {
+  const { rotationMs } = readProviderConfig(config);
+  if (provider !== 'vault') return;
+  readVaultConfig(config);
+  if (rotationMs !== null) {
+    throw new Error(
+      'RotationPeriod has no effect with Vault: another RootPKIPath replaces the root',
+    );
+  }
 }
 
 /** Why the CA settings of an agent's file are invalid; `undefined` if they are valid. */
@@ -122,9 +109,9 @@ export function authorityComplaint(provider: string, block: unknown): string | u
   const complaint = providerComplaint(provider);
   if (complaint !== undefined) return complaint;
   try {
-    const config = configInFile(block);
+    const config = configInFile(block, provider);
     clusterIdIn(config);
-    readProviderConfig(config);
+    checkSettings(provider, config);
     return undefined;
   } catch (error) {
     return textOf(error);
@@ -206,40 +193,4 @@ function rotationIn(config: OpaqueMap): number | null {
     throw new Error(`rotation period must be greater or equal than ${shown(HOUR_MS)}`);
   }
   return rotation;
-}
-
-function textIn(config: OpaqueMap, key: Key, fallback: string): string {
-  const value = config[key] ?? fallback;
-  if (typeof value === 'string') return value;
-  throw undecodable(`'${key}' expected type 'string', got ${shownValue(value)}`);
-}
-
-/** Milliseconds from a text such as `72h` or a number of nanoseconds; `null` if it is not set. */
-function durationIn(config: OpaqueMap, key: Key): number | null {
-  const value = config[key] ?? null;
-  if (value === null) return null;
-  if (typeof value === 'number' || typeof value === 'bigint') return Number(value) / NS_PER_MS;
-  const nanoseconds = typeof value === 'string' ? parseGoDuration(value) : null;
-  if (nanoseconds !== null) return nanoseconds / NS_PER_MS;
-  throw undecodable(`error decoding '${key}': ${durationComplaint(String(value))}`);
-}
-
-function numberIn(config: OpaqueMap, key: Key, fallback: number): number {
-  const value = config[key] ?? fallback;
-  const number = typeof value === 'string' && value.trim() === '' ? Number.NaN : Number(value);
-  if (Number.isFinite(number) && number >= 0) return number;
-  throw undecodable(`cannot parse '${key}' as a number: ${shownValue(value)}`);
-}
-
-function truthIn(config: OpaqueMap, key: Key): boolean {
-  const value = config[key] ?? false;
-  return value === true || value === 'true' || value === 1 || value === '1';
-}
-
-function shownValue(value: MsgpackAny): string {
-  return typeof value === 'string' ? JSON.stringify(value) : `a value of type ${typeof value}`;
-}
-
-function undecodable(complaint: string): Error {
-  return new Error(`error decoding config: 1 error(s) decoding:\n\n* ${complaint}`);
 }

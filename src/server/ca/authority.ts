@@ -4,11 +4,14 @@
  * rotates it (`primary.ts`); secondaries derive theirs from it (`secondary.ts`).
  */
 
-import { createHash } from 'node:crypto';
+import { createHash, X509Certificate } from 'node:crypto';
+import { sameValue } from '../../base/same-value.ts';
 import {
-  CONFIG_BY_DEFAULT,
+  checkSettings,
+  isVault,
   providerComplaint,
   readProviderConfig,
+  withDefaults,
 } from '../../model/ca/provider-config.ts';
 import {
   CAConfiguration,
@@ -22,7 +25,7 @@ import { caConfiguration, caProviderStates, caRoots } from '../../state/store/re
 import type { StoreSource } from '../../state/store/store.ts';
 import type { Codec } from '../../wire/msgpack/codec.ts';
 import { hexPairs } from '../../wire/tls/pki/der.ts';
-import type { Clock, Random } from '../../world/world.ts';
+import type { Clock, Random, World } from '../../world/world.ts';
 import { isKeyOf, type MadeRoot, validityOf } from './certificates.ts';
 
 export interface AuthorityDeps {
@@ -34,7 +37,14 @@ export interface AuthorityDeps {
   ) => Promise<unknown>;
   readonly clock: Clock;
   readonly random: Random;
+  /** The way to Vault, and to the files with its certificates. */
+  readonly world: Pick<World, 'network' | 'disk'>;
 }
+
+/** ID of the provider state that has the root of a future primary, and its key. */
+export const COMING = 'coming-root';
+/** ID of the provider state in which a secondary notes the intermediate that its Vault signs with. */
+const VAULT_STATE = 'vault-intermediate';
 
 /** The CA settings of the agent's configuration, used at the first start of a cluster. */
 export interface AuthoritySettings {
@@ -42,24 +52,32 @@ export interface AuthoritySettings {
   readonly config: OpaqueMap;
 }
 
-/** Returns the stored configuration; writes it first if it is missing or has no cluster ID. */
+/**
+ * Returns the stored configuration; writes it first if it is missing or has no cluster ID. Settings
+ * for Vault that have never worked are replaced by those of the files, where they are corrected.
+ */
 export async function establishConfig(
   deps: AuthorityDeps,
   settings: AuthoritySettings,
   newClusterId: () => string,
 ): Promise<CAConfiguration> {
   const stored = caConfiguration(deps.store.view()).result;
-  const provider = stored?.Provider ?? settings.provider;
-  const complaint = providerComplaint(provider);
+  const inFiles = {
+    Provider: settings.provider,
+    Config: withDefaults(settings.config),
+  };
+  const isUntried = isVault(stored) && caRoots(deps.store.view()).result.length === 0;
+  const kept = isUntried && !sameValue(stored?.Config, inFiles.Config) ? null : stored;
+  const complaint = providerComplaint((kept ?? inFiles).Provider);
   if (complaint !== undefined) throw new Error(complaint);
   const clusterId = stored?.ClusterID || newClusterId();
-  if (stored !== null && stored.ClusterID === clusterId) return stored;
+  if (kept !== null && kept.ClusterID === clusterId) return kept;
   const made = CAConfiguration.of({
-    ...(stored ?? { Provider: provider, Config: { ...CONFIG_BY_DEFAULT, ...settings.config } }),
+    ...(kept ?? inFiles),
     ClusterID: clusterId,
     ModifyIndex: 0,
   });
-  readProviderConfig(made.Config);
+  checkSettings(made.Provider, made.Config);
   await write(deps, { Op: 'set-config', Config: made });
   return caConfiguration(deps.store.view()).result ?? made;
 }
@@ -72,9 +90,18 @@ export async function establishState(
 ): Promise<CAConsulProviderState> {
   const stored = stateInUse(deps.store, config, primary);
   if (stored !== undefined) return stored;
-  const made = CAConsulProviderState.of({ ID: providerIds(config.Config, primary)[0] });
+  const ID = isVault(config) ? VAULT_STATE : providerIds(config.Config, primary)[0];
+  const made = CAConsulProviderState.of({ ID });
   await write(deps, { Op: 'set-provider-state', ProviderState: made });
   return made;
+}
+
+/** Deletes the provider states, with their keys, except for that with this ID. */
+export async function keepOnlyState(deps: AuthorityDeps, id: string | null): Promise<void> {
+  for (const state of caProviderStates(deps.store.view()).result) {
+    if (state.ID === id) continue;
+    await write(deps, { Op: 'delete-provider-state', ProviderState: state });
+  }
 }
 
 /** Writes one command. Rejects if the data to replace has changed in the meantime. */
@@ -163,7 +190,9 @@ export function stateInUse(
   config: CAConfiguration,
   primary: boolean,
 ): CAConsulProviderState | undefined {
-  const states = caProviderStates(store.view()).result;
+  const all = caProviderStates(store.view()).result;
+  if (isVault(config)) return all.find(({ ID }) => ID === VAULT_STATE);
+  const states = all.filter(({ ID }) => ID !== VAULT_STATE);
   const ids = providerIds(config.Config, primary);
   const named = states.find(({ ID }) => ids.includes(ID));
   const active = activeRoot(caRoots(store.view()).result);
@@ -191,6 +220,7 @@ export function hasRootKey(state: CAConsulProviderState): boolean {
 
 /** For a primary: whether there is an active root, and its key is missing. */
 export function lacksRootKey(store: StoreSource): boolean {
+  if (isVault(caConfiguration(store.view()).result)) return false;
   const active = activeRoot(caRoots(store.view()).result);
   const states = caProviderStates(store.view()).result;
   return (
@@ -202,6 +232,11 @@ export function lacksRootKey(store: StoreSource): boolean {
 /** Whether this datacenter has ever had an authority as a primary; its state keeps that ID. */
 export function hasOwnRoot(store: StoreSource): boolean {
   const config = caConfiguration(store.view()).result;
+  if (isVault(config)) {
+    // Vault leaves no state, but the name of an intermediate says which role it was made for.
+    const signer = activeRoot(caRoots(store.view()).result)?.IntermediateCerts?.at(-1);
+    return signer !== undefined && new X509Certificate(signer).subject.startsWith('CN=pri-');
+  }
   const ids = config === null ? [] : providerIds(config.Config, true);
   return caProviderStates(store.view()).result.some(({ ID }) => ids.some((id) => id === ID));
 }

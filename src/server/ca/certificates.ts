@@ -64,7 +64,7 @@ export interface RootRequest {
 }
 
 /** `spiffe://<cluster>.consul`, the URI of a cluster's authority. */
-function authorityUri(clusterId: string): string {
+export function authorityUri(clusterId: string): string {
   return `spiffe://${clusterId}.${TRUST_DOMAIN}`;
 }
 
@@ -201,6 +201,26 @@ export function checkIntermediate(certPem: string, keyPem: string, rootPem: stri
   }
 }
 
+export function isSignedBy(certPem: string, issuerPem: string): boolean {
+  return readCertificate(certPem).verify(readCertificate(issuerPem).publicKey);
+}
+
+/** Whether it is an intermediate of this cluster below this root, in the first half of its life. */
+export function isFreshIntermediate(
+  certPem: string,
+  { rootPem, clusterId }: { readonly rootPem: string; readonly clusterId: string },
+  nowMs: number,
+): boolean {
+  if (certPem === '' || !isSignedBy(certPem, rootPem) || isPastHalf(certPem, nowMs)) return false;
+  const names = readCertificate(certPem).subjectAltName?.split(', ') ?? [];
+  return names.includes(`URI:${authorityUri(clusterId)}`);
+}
+
+export function isPastHalf(certPem: string, nowMs: number): boolean {
+  const { fromMs, untilMs } = validityOf(certPem);
+  return nowMs > (fromMs + untilMs) / 2;
+}
+
 export interface Validity {
   readonly fromMs: number;
   readonly untilMs: number;
@@ -222,13 +242,17 @@ export function signingKeyId(certPem: string): string {
 }
 
 /** The stored record of a root. Throws a `PkiError` if `certPem` is not a certificate. */
-export function rootRecord(certPem: string, clusterId: string): Partial<CARoot> {
+export function rootRecord(
+  certPem: string,
+  clusterId: string,
+  provider = 'consul',
+): Partial<CARoot> {
   const certificate = readCertificate(certPem);
   const { asymmetricKeyType, asymmetricKeyDetails } = certificate.publicKey;
   const rsa = asymmetricKeyType === 'rsa';
   return {
     ID: hexPairs(createHash('sha1').update(certificate.raw).digest()),
-    Name: ROOT_NAME,
+    Name: provider === 'vault' ? 'Vault CA Primary Cert' : ROOT_NAME,
     // The absolute value of a negative serial number, as in Go.
     SerialNumber: BigInt.asUintN(64, BigInt(`0x${certificate.serialNumber.replace('-', '')}`)),
     SigningKeyID: signingKeyId(certPem),
@@ -270,12 +294,20 @@ function curveBits(certificate: X509Certificate): number {
   return CURVE_BITS[certificate.publicKey.asymmetricKeyDetails?.namedCurve ?? ''] ?? 256;
 }
 
-/** `pri-<unique>.consul.ca.<prefix of the cluster id>.consul`. */
 function authoritySubject(rank: 'pri' | 'sec', clusterId: string, random: Random): Der {
+  return sequence(attribute(OID.commonName, authorityName(rank, 'consul', clusterId, random)));
+}
+
+/** `pri-<unique>.<provider>.ca.<prefix of the cluster id>.consul`. */
+export function authorityName(
+  rank: 'pri' | 'sec',
+  provider: 'consul' | 'vault',
+  clusterId: string,
+  random: Random,
+): string {
   const unique = Buffer.from(random.bytes(UNIQUE_BYTES)).readUIntBE(0, UNIQUE_BYTES).toString(36);
   const cluster = clusterId.slice(0, CLUSTER_CHARACTERS);
-  const name = `${rank}-${unique}.consul.ca.${cluster}.${TRUST_DOMAIN}`;
-  return sequence(attribute(OID.commonName, name));
+  return `${rank}-${unique}.${provider}.ca.${cluster}.${TRUST_DOMAIN}`;
 }
 
 function intermediateConstraints(): Der {

@@ -2,11 +2,8 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import { sameValue } from '../../base/same-value.ts';
-import {
-  providerComplaint,
-  readProviderConfig,
-  storedNames,
-} from '../../model/ca/provider-config.ts';
+import { checkSettings, isVault, providerComplaint } from '../../model/ca/provider-config.ts';
+import { storedNames } from '../../model/ca/settings.ts';
 import { CAConfiguration, type IndexedCARoots, STATE_READ_ONLY } from '../../model/connect-ca.ts';
 import { caConfiguration } from '../../state/store/read/small-tables.ts';
 import { lacksRootKey } from './authority.ts';
@@ -35,7 +32,9 @@ export function configureAuthority(
     if (ownState && !sameValue(request.State, stored.State)) throw new Error(STATE_READ_ONLY);
     const wanted = checked(stored, request);
     const mayBringKey = deps.primary && lacksRootKey(deps.store);
-    if (sameValue(wanted.Config, stored.Config) && !mayBringKey) return 'none';
+    // The same settings set a Vault up again that has lost its mounts.
+    const isSame = sameValue(wanted.Config, stored.Config) && !isVault(wanted);
+    if (isSame && !mayBringKey) return 'none';
     if (deps.primary) return changePrimary(deps, stored, wanted);
     await changeSecondary(deps, stored, wanted, deps.primaryRoots);
     return 'updated';
@@ -46,8 +45,8 @@ function checked(stored: CAConfiguration, request: CAConfiguration): CAConfigura
   const complaint = providerComplaint(request.Provider);
   if (complaint !== undefined) throw new Error(`could not initialize provider: ${complaint}`);
   try {
-    const Config = storedNames(request.Config);
-    readProviderConfig(Config);
+    const Config = storedNames(request.Config, request.Provider);
+    checkSettings(request.Provider, Config);
     return CAConfiguration.of({
       ...request,
       Config,

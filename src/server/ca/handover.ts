@@ -1,10 +1,11 @@
 /**
  * The certificate authority when the primary moves. No key travels: the new primary makes a root of
  * its own. In a planned move the old root signs it, as in any rotation. In a forced one it is
- * published first, and the intermediate signs until the other datacenters have it.
+ * published first, and the intermediate signs until the other datacenters have it. With
+ * Vault the root is that of the new primary's `RootPKIPath`, which may be the one in use.
  */
 
-import { readProviderConfig } from '../../model/ca/provider-config.ts';
+import { isVault, readProviderConfig } from '../../model/ca/provider-config.ts';
 import { CAConsulProviderState, CARoot } from '../../model/connect-ca.ts';
 import { caConfiguration, caProviderStates, caRoots } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
@@ -12,19 +13,20 @@ import { createKeyOf } from '../../wire/tls/pki/keys.ts';
 import {
   type AuthorityDeps,
   activeRoot,
+  COMING,
   hasRootKey,
+  keepOnlyState,
   providerIds,
   samePem,
   stateInUse,
   write,
 } from './authority.ts';
-import { createIntermediateRequest, rootRecord, validityOf } from './certificates.ts';
-import { crossSignedBy, makeRoot, settleState, signForSecondary } from './primary.ts';
+import { createIntermediateRequest, isPastHalf, rootRecord } from './certificates.ts';
+import { crossSignedBy } from './cross-signing.ts';
+import { makeRoot, settleState, signForSecondary } from './primary.ts';
 import { rotatedOut } from './roots.ts';
 import { inTurn } from './serialized-changes.ts';
-
-/** ID of the provider state that has the future root and its key. */
-const COMING = 'coming-root';
+import { VaultPki } from './vault/pki.ts';
 
 /** PEM text; `''` if there is none. */
 export function comingRoot(reader: StoreReader): string {
@@ -37,17 +39,15 @@ export function prepareRoot(deps: AuthorityDeps): Promise<void> {
     const view = deps.store.view();
     const config = caConfiguration(view).result;
     if (config === null || activeRoot(caRoots(view).result) === undefined) return;
-    if (isYoung(comingRoot(view), deps.clock.now())) return;
-    const { certPem: RootCert, keyPem: PrivateKey } = await makeRoot(deps, config);
+    const earlier = comingRoot(view);
+    if (!isVault(config) && earlier !== '' && !isPastHalf(earlier, deps.clock.now())) return;
+    const { certPem: RootCert, keyPem: PrivateKey } = isVault(config)
+      ? { certPem: await new VaultPki(deps, config).root(), keyPem: '' }
+      : await makeRoot(deps, config);
+    if (samePem(RootCert, earlier)) return;
     const ProviderState = CAConsulProviderState.of({ ID: COMING, RootCert, PrivateKey });
     await write(deps, { Op: 'set-provider-state', ProviderState });
   });
-}
-
-function isYoung(certPem: string, nowMs: number): boolean {
-  if (certPem === '') return false;
-  const { fromMs, untilMs } = validityOf(certPem);
-  return nowMs < (fromMs + untilMs) / 2;
 }
 
 /** In the old primary: the certificates that lead from the future root to the trusted ones. */
@@ -83,7 +83,8 @@ export function activateRoot(deps: AuthorityDeps, crossSigned: readonly string[]
       await write(deps, { Op: 'set-roots', Index: index, Roots });
     }
     const config = caConfiguration(deps.store.view()).result;
-    if (config !== null) await settleState(deps, config);
+    if (config !== null)
+      await (isVault(config) ? keepOnlyState(deps, null) : settleState(deps, config));
   });
 }
 
@@ -96,7 +97,7 @@ function withComingRoot(
     const certPem = comingRoot(view);
     const config = caConfiguration(view).result;
     if (certPem === '' || config === null) return;
-    await change(CARoot.of(rootRecord(certPem, config.ClusterID)), caRoots(view));
+    await change(CARoot.of(rootRecord(certPem, config.ClusterID, config.Provider)), caRoots(view));
   });
 }
 

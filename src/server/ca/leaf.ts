@@ -93,10 +93,10 @@ export async function signLeaf(deps: LeafDeps, requestPem: string): Promise<Issu
  * The identity to certify. Agents send their request before they know the cluster ID, so it is
  * added here. The identity of a service must belong to this cluster and datacenter.
  */
-function ownIdentity(
+export function ownIdentity(
   { datacenter }: LeafDeps,
   { uris }: ReadRequest,
-  { config }: SigningMaterial,
+  { config }: Pick<SigningMaterial, 'config'>,
 ): MeshIdentity {
   const [uri, ...more] = uris;
   if (uri === undefined || more.length > 0) {
@@ -127,7 +127,7 @@ function ownIdentity(
 const LOOKUP_KINDS = ['service', 'node', 'query', 'connect', 'ingress', 'virtual'];
 
 /** Agents trust the mesh's CA, and know a server by `server.<datacenter>.<domain>` alone. */
-function refuseServerNames({ names }: ReadRequest, domain: string): void {
+export function refuseServerNames({ names }: ReadRequest, domain: string): void {
   const ending = `.${domain.toLowerCase()}`;
   for (const one of names.filter((name) => isTagged(name, DNS_NAME_TAG))) {
     const name = contentOf(one).toString('latin1').toLowerCase().replace(/\.$/, '');

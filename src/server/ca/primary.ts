@@ -5,11 +5,11 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
-import { DAY_MS, MINUTE_MS } from '../../base/time.ts';
-import { clusterIdIn, crossSigns, readProviderConfig } from '../../model/ca/provider-config.ts';
+import { MINUTE_MS } from '../../base/time.ts';
+import { clusterIdIn, isVault, readProviderConfig } from '../../model/ca/provider-config.ts';
 import { type CAConfiguration, CAConsulProviderState, CARoot } from '../../model/connect-ca.ts';
 import { randomUuid } from '../../model/uuid.ts';
-import { caConfiguration, caProviderStates, caRoots } from '../../state/store/read/small-tables.ts';
+import { caConfiguration, caRoots } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { hexPairs } from '../../wire/tls/pki/der.ts';
 import { createKeyOf } from '../../wire/tls/pki/keys.ts';
@@ -20,6 +20,7 @@ import {
   establishConfig,
   establishState,
   hasRootKey,
+  keepOnlyState,
   lacksRootKey,
   NO_ROOT_KEY,
   nextSerial,
@@ -33,18 +34,18 @@ import {
 import {
   checkRoot,
   createRoot,
-  crossSign,
   intermediateComplaint,
   type MadeRoot,
   rootRecord,
   signIntermediate,
   validityOf,
 } from './certificates.ts';
-import { removable, rotatedOut } from './roots.ts';
+import { crossSignedBy } from './cross-signing.ts';
+import { removable, withActiveRoot } from './roots.ts';
 import { inTurn } from './serialized-changes.ts';
+import { VaultPki } from './vault/pki.ts';
+import { changeToVault, followVault, type VaultOutcome } from './vault/primary.ts';
 
-/** Consul's lifetime of a cross-signed root; extended if leaf certificates live longer. */
-const CROSS_SIGNED_MS = 7 * DAY_MS;
 /**
  * Share of a root's lifetime after which it is replaced, so that its certificates do not outlive
  * it.
@@ -55,32 +56,36 @@ const ROOT_LEFT_MS_MIN = 90 * MINUTE_MS;
 
 const UNIQUE_BYTES = 8;
 
-const NO_CROSS_SIGNING =
-  'The current CA Provider does not support cross-signing. ' +
-  'You can try again with ForceWithoutCrossSigningSet but this may cause ' +
-  'disruption - see documentation for more.';
-
 /**
  * Creates the missing parts of the primary's authority (cluster ID, configuration, key and root),
- * and completes the changes that a former leader left unfinished. Rejects for providers other than
- * the built-in one, and if a write fails.
+ * and completes the changes that a former leader left unfinished. Rejects if Vault or a write
+ * fails.
  */
-export function foundAuthority(deps: AuthorityDeps, settings: AuthoritySettings): Promise<void> {
+export function foundAuthority(
+  deps: AuthorityDeps,
+  settings: AuthoritySettings,
+): Promise<VaultOutcome> {
   return inTurn(deps.store, async () => {
     const newId = (): string => clusterIdIn(settings.config) || randomUuid(deps.random);
     const config = await establishConfig(deps, settings, newId);
-    const { index, result } = caRoots(deps.store.view());
-    // An existing root is only replaced by a rotation.
-    if (activeRoot(result) !== undefined) {
-      const used = stateInUse(deps.store, config, true);
-      // A secondary that was made primary goes on with its intermediate.
-      return used === undefined || hasRootKey(used) ? settleState(deps, config) : undefined;
-    }
-    const state = await establishState(deps, config, true);
-    const root = state.RootCert === '' ? await fillState(deps, config, state) : state.RootCert;
-    const made = CARoot.of(rootRecord(root, config.ClusterID));
-    await write(deps, { Op: 'set-roots', Index: index, Roots: [made] });
+    if (isVault(config)) return followVault(deps, config);
+    await foundBuiltIn(deps, config);
+    return 'tended';
   });
+}
+
+async function foundBuiltIn(deps: AuthorityDeps, config: CAConfiguration): Promise<void> {
+  const { index, result } = caRoots(deps.store.view());
+  // An existing root is only replaced by a rotation.
+  if (activeRoot(result) !== undefined) {
+    const used = stateInUse(deps.store, config, true);
+    // A secondary that was made primary goes on with its intermediate.
+    return used === undefined || hasRootKey(used) ? settleState(deps, config) : undefined;
+  }
+  const state = await establishState(deps, config, true);
+  const root = state.RootCert === '' ? await fillState(deps, config, state) : state.RootCert;
+  const made = CARoot.of(rootRecord(root, config.ClusterID));
+  await write(deps, { Op: 'set-roots', Index: index, Roots: [made] });
 }
 
 /**
@@ -89,13 +94,16 @@ export function foundAuthority(deps: AuthorityDeps, settings: AuthoritySettings)
  */
 export async function signForSecondary(deps: AuthorityDeps, requestPem: string): Promise<string> {
   const config = caConfiguration(deps.store.view()).result;
+  if (config !== null && isVault(config)) {
+    checkRequest(requestPem, config);
+    return new VaultPki(deps, config).signIntermediate(requestPem);
+  }
   const state = config && stateInUse(deps.store, config, true);
   if (lacksRootKey(deps.store)) throw new Error(NO_ROOT_KEY);
   if (config === null || !state || state.RootCert === '') {
     throw new Error('internal error: CA provider is nil');
   }
-  const complaint = intermediateComplaint(requestPem, config.ClusterID);
-  if (complaint !== undefined) throw new Error(complaint);
+  checkRequest(requestPem, config);
   return signIntermediate({
     requestPem,
     root: { certPem: state.RootCert, keyPem: state.PrivateKey },
@@ -106,16 +114,22 @@ export async function signForSecondary(deps: AuthorityDeps, requestPem: string):
   });
 }
 
+function checkRequest(requestPem: string, { ClusterID }: CAConfiguration): void {
+  const complaint = intermediateComplaint(requestPem, ClusterID);
+  if (complaint !== undefined) throw new Error(complaint);
+}
+
 /** Applies a checked configuration, and replaces the root if the configuration requires it. */
 export async function changePrimary(
   deps: AuthorityDeps,
   stored: CAConfiguration,
   wanted: CAConfiguration,
 ): Promise<'updated' | 'rotated'> {
+  if (isVault(wanted)) return changeToVault(deps, stored, wanted);
   const given = readProviderConfig(wanted.Config).rootCert;
   const active = activeRoot(caRoots(deps.store.view()).result);
   const isActive = active !== undefined && samePem(given, active.RootCert);
-  const sameRoot = isActive || rootIdentity(stored) === rootIdentity(wanted);
+  const sameRoot = !isVault(stored) && (isActive || rootIdentity(stored) === rootIdentity(wanted));
   const isRemedy = isActive || wanted.ForceWithoutCrossSigning;
   if (sameRoot && active !== undefined && !(isRemedy && lacksRootKey(deps.store))) {
     await replaceConfig(deps, stored, wanted);
@@ -142,7 +156,12 @@ export function restoreTrustDomain(
     const stored = await establishConfig(deps, { provider: 'consul', config: {} }, () => ClusterID);
     const isKnown = caRoots(deps.store.view()).result.some(({ ID }) => ID === active.ID);
     if (stored.ClusterID === ClusterID && isKnown && !lacksRootKey(deps.store)) return 'kept';
-    await rotate(deps, stored, { ...stored, ClusterID }, theirs);
+    await (isVault(stored) ? changeToVault : rotate)(
+      deps,
+      stored,
+      { ...stored, ClusterID },
+      theirs,
+    );
     return 'replaced';
   });
 }
@@ -153,8 +172,8 @@ function rootIdentity({ Config }: CAConfiguration): string {
   return JSON.stringify(privateKey === '' ? keyKind : [privateKey.trim(), rootCert.trim()]);
 }
 
-/** Replaces a root near the end of its lifetime, and removes old roots that are not needed. */
-export function maintainAuthority(deps: AuthorityDeps): Promise<'rotated' | 'tended'> {
+/** Replaces a root or Vault's intermediate when it is due, and removes old roots that are not needed. */
+export function maintainAuthority(deps: AuthorityDeps): Promise<'rotated' | VaultOutcome> {
   return inTurn(deps.store, async () => {
     const config = caConfiguration(deps.store.view()).result;
     const active = activeRoot(caRoots(deps.store.view()).result);
@@ -168,14 +187,15 @@ export function maintainAuthority(deps: AuthorityDeps): Promise<'rotated' | 'ten
     if (kept.length < result.length) {
       await write(deps, { Op: 'set-roots', Index: index, Roots: kept });
     }
+    if (isVault(config)) return followVault(deps, config);
     return due ? 'rotated' : 'tended';
   });
 }
 
-/** Roots supplied by operators are not replaced automatically. */
-function isRotationDue({ Config }: CAConfiguration, { RootCert }: CARoot, nowMs: number): boolean {
-  const { privateKey, rotationMs } = readProviderConfig(Config);
-  if (privateKey !== '') return false;
+/** Roots of operators and of Vault are not replaced automatically. */
+function isRotationDue(config: CAConfiguration, { RootCert }: CARoot, nowMs: number): boolean {
+  const { privateKey, rotationMs } = readProviderConfig(config.Config);
+  if (privateKey !== '' || isVault(config)) return false;
   const { fromMs, untilMs } = validityOf(RootCert);
   const lifeMs = untilMs - fromMs;
   const longestMs = Math.min(lifeMs * ROOT_LIFE_PART, lifeMs - ROOT_LEFT_MS_MIN);
@@ -207,12 +227,10 @@ async function rotate(
   const { index, result } = caRoots(deps.store.view());
   const record = rootRecord(made.certPem, wanted.ClusterID);
   const root = CARoot.of({ ...record, IntermediateCerts: [...crossSigned] });
-  const others = [...result, ...restored.filter(({ ID }) => !result.some((own) => own.ID === ID))]
-    .filter((old) => old.ID !== root.ID)
-    .map((old) => rotatedOut(old, deps.clock.now()));
+  const Roots = withActiveRoot([...result, ...restored], root, deps.clock.now());
   const Config = { ...wanted, ModifyIndex: stored.ModifyIndex };
   try {
-    await write(deps, { Op: 'set-roots-config', Index: index, Roots: [...others, root], Config });
+    await write(deps, { Op: 'set-roots-config', Index: index, Roots, Config });
   } catch (error) {
     // After any other error, the write may still succeed, and then the key is needed.
     if (error instanceof StateChangedError) {
@@ -222,32 +240,6 @@ async function rotate(
   }
   // The new root is active. If the leader steps down here, the next leader completes the cleanup.
   await settleState(deps, wanted).catch(() => {});
-}
-
-/** The new root signed by the old one, and the valid cross-signed certificates of earlier roots. */
-export async function crossSignedBy(
-  deps: AuthorityDeps,
-  stored: CAConfiguration,
-  wanted: CAConfiguration,
-  { certPem }: Pick<MadeRoot, 'certPem'>,
-): Promise<readonly string[]> {
-  const active = activeRoot(caRoots(deps.store.view()).result);
-  if (active === undefined || wanted.ForceWithoutCrossSigning) return [];
-  const old = stateInUse(deps.store, stored, true);
-  // An intermediate cannot sign a root.
-  if (old !== undefined && !hasRootKey(old)) return [];
-  if (old === undefined || !crossSigns(stored.Config)) throw new Error(NO_CROSS_SIGNING);
-  const nowMs = deps.clock.now();
-  const { leafLifetimeMs } = readProviderConfig(stored.Config);
-  const signed = crossSign({
-    certPem,
-    oldRoot: { certPem: old.RootCert, keyPem: old.PrivateKey },
-    serial: await nextSerial(deps),
-    nowMs,
-    lifetimeMs: Math.max(CROSS_SIGNED_MS, 2 * leafLifetimeMs),
-  });
-  const earlier = active.IntermediateCerts ?? [];
-  return [signed, ...earlier.filter((pem) => validityOf(pem).untilMs > nowMs)];
 }
 
 /** Keeps only the keys of the active root, under an ID that Consul finds. */
@@ -264,10 +256,7 @@ export async function settleState(deps: AuthorityDeps, config: CAConfiguration):
   if (used.ID !== ID) {
     await write(deps, { Op: 'set-provider-state', ProviderState: { ...used, ID } });
   }
-  for (const state of caProviderStates(deps.store.view()).result) {
-    if (state.ID === ID) continue;
-    await write(deps, { Op: 'delete-provider-state', ProviderState: state });
-  }
+  await keepOnlyState(deps, ID);
 }
 
 async function fillState(

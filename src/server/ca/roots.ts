@@ -1,7 +1,8 @@
-/** Decides how long a replaced root remains trusted. */
+/** The list of roots: which one signs, and how long a replaced one remains trusted. */
 
 import type { CARoot } from '../../model/connect-ca.ts';
 import { type GoTime, goTimeFromUnixMs, isZeroTime } from '../../wire/msgpack/time.ts';
+import { isSignedBy, validityOf } from './certificates.ts';
 
 /** Consul's rule: a root is removed at its expiry, or two leaf lifetimes after it was replaced. */
 export function removable(root: CARoot, leafLifetimeMs: number, nowMs: number): boolean {
@@ -13,6 +14,21 @@ export function removable(root: CARoot, leafLifetimeMs: number, nowMs: number): 
 /** Marks the root as replaced: it is still trusted, but no longer signs. */
 export function rotatedOut(root: CARoot, nowMs: number): CARoot {
   return root.Active ? { ...root, Active: false, RotatedOutAt: goTimeFromUnixMs(nowMs) } : root;
+}
+
+/** The list in which `root` signs, and the others are replaced. Of two with one ID, the first counts. */
+export function withActiveRoot(roots: readonly CARoot[], root: CARoot, nowMs: number): CARoot[] {
+  const others = roots.filter(
+    ({ ID }, at) => ID !== root.ID && roots.findIndex((one) => one.ID === ID) === at,
+  );
+  return [...others.map((old) => rotatedOut(old, nowMs)), root];
+}
+
+/** The valid certificates that lead from this root to earlier ones. */
+export function crossSignatures({ IntermediateCerts, RootCert }: CARoot, nowMs: number): string[] {
+  return (IntermediateCerts ?? []).filter(
+    (pem) => validityOf(pem).untilMs > nowMs && !isSignedBy(pem, RootCert),
+  );
 }
 
 function unixMs({ unixSeconds }: GoTime): number {

@@ -5,7 +5,7 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import { sameValue } from '../../base/same-value.ts';
-import { readProviderConfig } from '../../model/ca/provider-config.ts';
+import { isVault, readProviderConfig } from '../../model/ca/provider-config.ts';
 import type {
   CAConfiguration,
   CAConsulProviderState,
@@ -20,6 +20,7 @@ import {
   type AuthoritySettings,
   establishConfig,
   establishState,
+  keepOnlyState,
   providerIds,
   replaceConfig,
   samePem,
@@ -29,11 +30,13 @@ import {
 import {
   checkIntermediate,
   createIntermediateRequest,
+  isFreshIntermediate,
+  isPastHalf,
   signingKeyId,
-  validityOf,
 } from './certificates.ts';
 import { removable, rotatedOut } from './roots.ts';
 import { inTurn } from './serialized-changes.ts';
+import { VaultPki } from './vault/pki.ts';
 
 export interface SecondaryDeps extends AuthorityDeps {
   /** Sends a request to the primary for signing; resolves to the certificate as PEM text. */
@@ -62,14 +65,16 @@ export function adoptRoots(
       () => 'kept' as const,
       (error: unknown) => ({ error }),
     );
+    // Without roots, settings for Vault count as untried, and can be corrected in the files.
+    if (outcome !== 'kept' && isVault(config) && state.IntermediateCert === '') throw outcome.error;
     await writeRoots(deps, { ...config, ClusterID: clusterId }, primary);
     if (outcome !== 'kept') throw outcome.error;
   });
 }
 
 /**
- * Applies a checked configuration in a secondary. Another key type requires a new intermediate,
- * which the primary must sign; `primaryRoots` fetches its roots.
+ * Applies a checked configuration in a secondary. Another key type or provider requires a new
+ * intermediate, which the primary must sign; `primaryRoots` fetches its roots.
  */
 export async function changeSecondary(
   deps: SecondaryDeps,
@@ -78,13 +83,15 @@ export async function changeSecondary(
   primaryRoots: () => Promise<IndexedCARoots>,
 ): Promise<void> {
   const [before, after] = [stored, wanted].map(({ Config }) => providerIds(Config, false)[1]);
-  if (before === after) return replaceConfig(deps, stored, wanted);
+  const isSameKind = before === after && stored.Provider === wanted.Provider;
+  if (isSameKind && !isVault(wanted)) return replaceConfig(deps, stored, wanted);
   try {
     const primary = await primaryRoots();
     const state = await establishState(deps, wanted, false);
     const place = { state, active: activeIn(primary), clusterId: clusterIdOf(primary) };
-    await newIntermediate(deps, { ...place, config: wanted });
-    await writeRoots(deps, wanted, primary);
+    await (isSameKind ? keepIntermediate : newIntermediate)(deps, { ...place, config: wanted });
+    await writeRoots(deps, { ...wanted, ClusterID: place.clusterId }, primary);
+    if (stored.Provider !== wanted.Provider) await keepOnlyState(deps, state.ID);
   } catch (cause) {
     const text = `Error updating secondary datacenter CA config: ${textOf(cause)}`;
     throw new Error(text, { cause });
@@ -113,24 +120,36 @@ interface Place {
 async function keepIntermediate(deps: SecondaryDeps, place: Place): Promise<void> {
   const { IntermediateCert, RootCert } = place.state;
   const usable = IntermediateCert !== '' && samePem(RootCert, place.active.RootCert);
-  if (usable && !isPastHalf(IntermediateCert, deps.clock.now())) return;
+  const inVault = isVault(place.config);
+  if (!inVault && usable && !isPastHalf(IntermediateCert, deps.clock.now())) return;
   try {
-    await newIntermediate(deps, place);
+    await (inVault ? intermediateInVault(deps, place, 'keep') : newIntermediate(deps, place));
   } catch (cause) {
     const text = `failed to get an intermediate certificate signed: ${textOf(cause)}`;
     throw new Error(text, { cause });
   }
 }
 
-function isPastHalf(certPem: string, nowMs: number): boolean {
-  const { fromMs, untilMs } = validityOf(certPem);
-  return nowMs > (fromMs + untilMs) / 2;
+/** Vault is asked each time: a leader of Consul, or one that stopped midway, may have renewed it. */
+async function intermediateInVault(
+  deps: SecondaryDeps,
+  { state, active: { RootCert }, clusterId, config }: Place,
+  wish: 'keep' | 'replace',
+): Promise<void> {
+  const pki = new VaultPki(deps, { ...config, ClusterID: clusterId });
+  const held = await pki.prepareIntermediate();
+  const isGood = isFreshIntermediate(held, { rootPem: RootCert, clusterId }, deps.clock.now());
+  const IntermediateCert =
+    isGood && wish === 'keep' ? held : await pki.replaceIntermediate('sec', RootCert, deps.sign);
+  if (samePem(IntermediateCert, state.IntermediateCert) && samePem(RootCert, state.RootCert))
+    return;
+  const ProviderState = { ...state, RootCert, IntermediateCert };
+  await write(deps, { Op: 'set-provider-state', ProviderState });
 }
 
-async function newIntermediate(
-  deps: SecondaryDeps,
-  { state, active, clusterId, config }: Place,
-): Promise<void> {
+async function newIntermediate(deps: SecondaryDeps, place: Place): Promise<void> {
+  const { state, active, clusterId, config } = place;
+  if (isVault(config)) return intermediateInVault(deps, place, 'replace');
   const key = await createKeyOf(readProviderConfig(config.Config).keyKind, deps.random);
   const IntermediateCert = await deps.sign(createIntermediateRequest(clusterId, key, deps.random));
   checkIntermediate(IntermediateCert, key.pem, active.RootCert);

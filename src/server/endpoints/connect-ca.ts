@@ -2,7 +2,7 @@
 
 import { charterIn } from '../../federation/charter/charter.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
-import { readProviderConfig } from '../../model/ca/provider-config.ts';
+import { isVault, readProviderConfig } from '../../model/ca/provider-config.ts';
 import { CAConfiguration, CASignRequest, type IssuedCert } from '../../model/connect-ca.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import {
@@ -20,6 +20,7 @@ import { configureAuthority } from '../ca/configure.ts';
 import { signLeaf } from '../ca/leaf.ts';
 import { signForSecondary } from '../ca/primary.ts';
 import { RequestLimit } from '../ca/request-limit.ts';
+import { signLeafInVault } from '../ca/vault/leaf.ts';
 import type { EndpointDeps } from './deps.ts';
 import { answerRead, readable } from './read.ts';
 
@@ -65,13 +66,13 @@ export function connectCaEndpoints(deps: EndpointDeps): readonly ServedMethod[] 
 
     serve(CONNECT_CA_CONFIGURATION_SET, async ({ Config, Token }) => {
       requireConnect(deps);
-      const { store, raftApply, clock, random, rpc } = deps;
+      const { store, raftApply, clock, random, world, rpc } = deps;
       const sign = (CSR: string): Promise<string> =>
         rpc.call(PRIMARY_CA_SIGN_INTERMEDIATE, CASignRequest.of({ CSR, Token }));
       const checked = deps.replication()?.checked ?? rpc;
       const primaryRoots = () => checked.call(PRIMARY_CA_ROOTS, DCSpecificRequest.of({}));
       const { primary } = deps.connect;
-      const how = { store, raftApply, clock, random, primary, sign, primaryRoots };
+      const how = { store, raftApply, clock, random, world, primary, sign, primaryRoots };
       const change = await configureAuthority(how, Config ?? CAConfiguration.zero());
       if (change !== 'none') deps.log.info(CHANGES[change]);
       return null;
@@ -92,9 +93,12 @@ export function connectCaEndpoints(deps: EndpointDeps): readonly ServedMethod[] 
 export function leafSigner(deps: EndpointDeps): (requestPem: string) => Promise<IssuedCert> {
   const limit = new RequestLimit(deps.clock);
   return async (requestPem) => {
-    const { Config = null } = caConfiguration(deps.store.view()).result ?? {};
-    return limit.run(readProviderConfig(Config), () =>
-      signLeaf({ ...deps, primary: deps.connect.primary }, requestPem),
+    const config = caConfiguration(deps.store.view()).result;
+    const how = { ...deps, primary: deps.connect.primary };
+    return limit.run(readProviderConfig(config?.Config ?? null), () =>
+      config !== null && isVault(config)
+        ? signLeafInVault(how, config, requestPem)
+        : signLeaf(how, requestPem),
     );
   };
 }

@@ -21,6 +21,7 @@ import type { RaftApply } from '../../state/fsm/raft-apply.ts';
 import { caRoots, federationStates } from '../../state/store/read/small-tables.ts';
 import type { Log } from '../../world/log/log.ts';
 import { pauseUnless } from '../../world/pause.ts';
+import type { AuthorityDeps } from '../ca/authority.ts';
 import { activateRoot, comingRoot, crossSignRoot } from '../ca/handover.ts';
 import type { PlanDeps } from './promotion-plan.ts';
 import { recordRemoval } from './removals.ts';
@@ -33,6 +34,7 @@ const PROXIES_MS = 2000;
 
 export interface StepDeps extends PlanDeps {
   readonly raftApply: RaftApply;
+  readonly world: AuthorityDeps['world'];
   readonly log: Log;
 }
 

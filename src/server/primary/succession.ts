@@ -21,15 +21,16 @@ import {
   LINEAGE_ROW,
   writeRecord,
 } from '../../federation/replication/identity.ts';
+import { isVault } from '../../model/ca/provider-config.ts';
 import type { Charter, Move } from '../../model/charter.ts';
 import type { Offer, Standing } from '../../model/standing.ts';
 import { hasJoined, recordJoined } from '../../state/fsm/primary-join.ts';
 import type { RaftApply } from '../../state/fsm/raft-apply.ts';
-import { federationState } from '../../state/store/read/small-tables.ts';
+import { caConfiguration, federationState } from '../../state/store/read/small-tables.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { Clock, Random } from '../../world/world.ts';
-import { lacksRootKey } from '../ca/authority.ts';
+import { type AuthorityDeps, lacksRootKey } from '../ca/authority.ts';
 import { activateRoot, keepSigning, prepareRoot, publishRoot } from '../ca/handover.ts';
 import { grantToken } from './granted-token.ts';
 import type { LineageKeeper } from './lineage.ts';
@@ -42,6 +43,7 @@ export interface SuccessionDeps {
   readonly lineage: Pick<LineageKeeper, 'succeed'>;
   readonly clock: Clock;
   readonly random: Random;
+  readonly world: AuthorityDeps['world'];
   readonly log: Log;
   /** Resolves when this server leads and its store has everything that was submitted before. */
   readonly barrier: () => Promise<void>;
@@ -83,7 +85,8 @@ export class Succession {
   force(move: Move): Promise<void> {
     const { store } = this.#deps;
     return this.#inTurn(async () => {
-      if (lacksRootKey(store)) await prepareRoot(this.#deps);
+      const inVault = isVault(caConfiguration(store.view()).result);
+      if (lacksRootKey(store) || inVault) await prepareRoot(this.#deps);
       await this.#withoutCopying(async () => {
         const ours = charterIn(store.view());
         const charter = withMove(ours, { ...move, Digest: sharedDigest(store.view()) });

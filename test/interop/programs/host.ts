@@ -8,8 +8,8 @@ import { HAS_SANDBOX, openSandbox, type Sandbox } from '../nomad/sandbox.ts';
 import { pathOr, presentPeer, userPeer } from '../peers/find.ts';
 import { type Program, skipLoudly, temporaryFolder } from '../program.ts';
 
-const ROOT = '5ec2e700-0000-4000-8000-00000000000a';
-const MOBIUS = [
+export const ROOT = '5ec2e700-0000-4000-8000-00000000000a';
+export const MOBIUS = [
   process.execPath,
   fileURLToPath(new URL('../../../dist/main.js', import.meta.url)),
 ] as const;

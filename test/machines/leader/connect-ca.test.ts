@@ -18,7 +18,8 @@ it('reaches every state and transition', () => {
     key: ({ lastIndex, failures }) => [lastIndex, Math.min(failures, 2)],
     situationsMax: 2000,
     events: ({ value }) => {
-      if (value === 'founding') return [done('founding'), failed('founding')];
+      if (value === 'founding') return [done('founding', 'tended'), failed('founding')];
+      if (value === 'founded') return [done('founded')];
       if (value === 'tending') {
         return [done('tending', 'tended'), done('tending', 'rotated'), failed('tending')];
       }

@@ -73,7 +73,6 @@ it.each<[OpaqueMap, string]>([
 });
 
 it('reports why other providers are not supported', () => {
-  expect(authorityComplaint('vault', { address: 'x' })).toContain('"vault" is not supported');
   expect(authorityComplaint('aws-pca', {})).toContain('"aws-pca" is not supported');
 });
 

@@ -91,8 +91,8 @@ describe('the primary', () => {
   });
 
   it('supports no other providers', async () => {
-    const vault = foundAuthority(datacenter().deps, { provider: 'vault', config: {} });
-    await expect(vault).rejects.toThrow('CA provider "vault" is not supported');
+    const aws = foundAuthority(datacenter().deps, { provider: 'aws-pca', config: {} });
+    await expect(aws).rejects.toThrow('CA provider "aws-pca" is not supported');
   });
 });
 

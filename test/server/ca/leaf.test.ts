@@ -17,7 +17,8 @@ import { attribute, extension, OID, uriName } from '../../../src/wire/tls/pki/x5
 import { silentLog } from '../../../src/world/log/log.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 
-const { clock, random } = createNodeWorld();
+const world = createNodeWorld();
+const { clock, random } = world;
 
 async function authority(): Promise<LeafDeps> {
   const fsm = new Fsm({ log: silentLog });
@@ -32,7 +33,15 @@ async function authority(): Promise<LeafDeps> {
     if (response instanceof Error) throw response;
     return response;
   };
-  const deps = { store: fsm.store, raftApply, clock, random, datacenter: 'dc1', primary: true };
+  const deps = {
+    store: fsm.store,
+    raftApply,
+    clock,
+    random,
+    world,
+    datacenter: 'dc1',
+    primary: true,
+  };
   await foundAuthority(deps as AuthorityDeps, { provider: 'consul', config: {} });
   return deps;
 }

@@ -1,0 +1,90 @@
+/**
+ * Keeps the leader's token for Vault alive while Vault is the mesh's CA. Certificates are signed
+ * days apart, and a token without renewals would have expired by then.
+ */
+
+import { assign, fromCallback, fromPromise, setup } from 'xstate';
+import { textOf } from '../../src/base/errors/text.ts';
+import { DAY_MS, doubledPauseMs } from '../../src/base/time.ts';
+import type { TokenLease } from '../../src/model/ca/vault-auth.ts';
+
+/** Pause after a failure: doubled each time, up to the maximum. */
+const PAUSE_FIRST_MS = 1000;
+const PAUSE_MOST_MS = 30_000;
+/** Also how often a token that is ending is reported. */
+const HOLD_MOST_MS = DAY_MS;
+
+export type VaultTokenEvent = { readonly type: 'provider.changed'; readonly isVault: boolean };
+
+export interface VaultTokenContext {
+  readonly leftMs: number;
+  readonly failures: number;
+}
+
+const s = setup({
+  types: { context: {} as VaultTokenContext, events: {} as VaultTokenEvent },
+  actors: {
+    /** Sends `provider.changed` at once, and when the address or the credentials change. */
+    provider: fromCallback(() => {}),
+    renew: fromPromise<TokenLease>(() => Promise.reject(new Error('no Vault to ask'))),
+  },
+  actions: {
+    noteLease: assign((_, { leftMs }: TokenLease) => ({ leftMs, failures: 0 })),
+    noteFailure: assign(({ context }) => ({ failures: context.failures + 1 })),
+    reportRenewed: () => {},
+    announceEnd: (_, _params: { readonly leftMs: number }) => {},
+    announceRetry: (_, _params: { readonly error: string }) => {},
+  },
+  delays: {
+    halfOfLease: ({ context }) => Math.min(context.leftMs / 2, HOLD_MOST_MS),
+    backoff: ({ context }) => doubledPauseMs(context.failures, PAUSE_FIRST_MS, PAUSE_MOST_MS),
+  },
+});
+
+export const vaultTokenMachine = s.createMachine({
+  id: 'vault-token',
+  options: { maxIterations: 1000 },
+  context: { leftMs: 0, failures: 0 },
+  invoke: { src: 'provider' },
+  on: {
+    'provider.changed': [
+      { guard: ({ event }) => event.isVault, target: '.renewing' },
+      { target: '.unused' },
+    ],
+  },
+  initial: 'unused',
+  states: {
+    unused: {},
+    renewing: {
+      invoke: {
+        src: 'renew',
+        onDone: [
+          { guard: ({ event }) => event.output.leftMs === 0, target: 'lasting' },
+          {
+            guard: ({ event }) => event.output.isEnding,
+            target: 'ending',
+            actions: { type: 'noteLease', params: ({ event }) => event.output },
+          },
+          {
+            target: 'held',
+            actions: { type: 'noteLease', params: ({ event }) => event.output },
+          },
+        ],
+        onError: {
+          target: 'backingOff',
+          actions: [
+            'noteFailure',
+            { type: 'announceRetry', params: ({ event }) => ({ error: textOf(event.error) }) },
+          ],
+        },
+      },
+    },
+    lasting: { entry: 'reportRenewed' },
+    held: { entry: 'reportRenewed', after: { halfOfLease: 'renewing' } },
+    ending: {
+      entry: { type: 'announceEnd', params: ({ context }) => ({ leftMs: context.leftMs }) },
+      after: { halfOfLease: 'renewing' },
+    },
+    backingOff: { after: { backoff: 'renewing' } },
+  },
+});
