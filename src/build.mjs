@@ -140,6 +140,11 @@ async function buildBundle() {
     plugins: [consolePage, webPage(page)],
   });
   await buildCommands(build, program);
+  await build({
+    ...program,
+    entryPoints: ['src/world/node/direct/worker-main.ts'],
+    outfile: join(commands, 'forwarding-worker.cjs'),
+  });
   const code = inAscii(readFileSync(bundle, 'utf8'));
   writeFileSync(bundle, code);
   for (const name of readdirSync(dist)) if (name.includes('.cache')) rmSync(join(dist, name));

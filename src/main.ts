@@ -1,6 +1,6 @@
 /** The process entry: runs the command that the command line names, with the real `World`. */
 
-import { hostname, tmpdir } from 'node:os';
+import { availableParallelism, hostname, tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import type { AgentSurroundings } from './cli/agent-process.ts';
 import { completionRequest, completions } from './cli/completion.ts';
@@ -19,7 +19,8 @@ process.on('uncaughtException', (error) => {
 // Without a handler, this signal opens Node's debugger to every user of the host.
 process.on('SIGUSR1', () => {});
 
-const world = createNodeWorld();
+// `src/build.mjs` builds the program of this word.
+const world = createNodeWorld({ args: [resolve(process.argv[1] ?? ''), 'forwarding-worker'] });
 
 const terminal = createProcessTerminal(process);
 
@@ -202,7 +203,12 @@ const GROUPS: readonly CommandGroup[] = [
         ...connectCaCommands(world.disk),
         connectEnvoyCommand(world),
         connectExposeCommand(world.disk),
-        connectGatewayCommand({ world, openLog: gatewayLog, watch: onSignals }),
+        connectGatewayCommand({
+          world,
+          openLog: gatewayLog,
+          watch: onSignals,
+          hostCores: availableParallelism(),
+        }),
         connectProxyCommand({ world, openLog, watch: onSignals }),
       ];
     },

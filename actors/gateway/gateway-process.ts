@@ -35,6 +35,8 @@ export interface GatewayProcessDeps {
   /** Absent: the gateway is registered by other means. */
   readonly registration?: Registration;
   readonly drainMs: number;
+  /** How many cores may carry bytes; one when absent. */
+  readonly cores?: number;
   /** Carries the messages, for callers that want to observe them; created here when absent. */
   readonly bus?: Bus;
   readonly inspect?: (event: InspectionEvent) => void;
@@ -55,6 +57,7 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
     listenAt: deps.listenAt,
     own: deps.own,
     mesh: agent.mesh,
+    cores: deps.cores ?? 1,
     trouble: () => agent.trouble(),
   });
   const post = bus.postFor('proxy-watch');

@@ -11,6 +11,7 @@ import { GatewayProxy, isLoopback } from '../../src/federation/gateway/proxy.ts'
 import { buildRoutes, knownNames } from '../../src/federation/gateway/routes.ts';
 import { ServiceRoutes } from '../../src/federation/gateway/service-routes.ts';
 import type { GatewayTrouble } from '../../src/wire/wanfed/inquiry.ts';
+import type { JoinCores } from '../../src/world/join.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { Listener, Network, World } from '../../src/world/world.ts';
 
@@ -22,6 +23,8 @@ export interface GatewayDeps {
   /** The gateway's own addresses: a route that leads to one of them is a loop. */
   readonly own: readonly Address[];
   readonly mesh: MeshClient;
+  /** How many cores may carry bytes. */
+  readonly cores: number;
   /** Why the agent cannot be read now. */
   readonly trouble: () => GatewayTrouble;
 }
@@ -39,7 +42,8 @@ export function createGatewayActor(deps: GatewayDeps): {
 } {
   const { world, log } = deps;
   const services = new ServiceRoutes(deps.mesh, world.clock);
-  let proxy = createProxy(deps, services);
+  const cores = loggedCores(deps);
+  let proxy = createProxy(deps, services, cores);
   let listeners: readonly Listener[] = [];
   let shown = '';
   const logic = gatewayMachine.provide({
@@ -69,6 +73,9 @@ export function createGatewayActor(deps: GatewayDeps): {
             return;
           }
           listeners = opened;
+          const reason = opened[0]?.slowBecause;
+          if (reason)
+            log.info('forwards with plain sockets on one core, which is slower', { reason });
           const endpoints = opened.map((listener) => listener.endpoint);
           tell(self, { type: 'listeners.opened', endpoints });
         });
@@ -85,7 +92,7 @@ export function createGatewayActor(deps: GatewayDeps): {
         const { active } = proxy.counters;
         if (active > 0) log.info('waits for open connections', { active, timeoutMs });
         void proxy.drain(timeoutMs).then(() => {
-          proxy = createProxy(deps, services);
+          proxy = createProxy(deps, services, cores);
           tell(self, { type: 'drain.finished' });
         });
       },
@@ -97,9 +104,20 @@ export function createGatewayActor(deps: GatewayDeps): {
   return { logic, counters: () => proxy.counters };
 }
 
+function loggedCores({ cores: count, log }: GatewayDeps): JoinCores {
+  return {
+    count,
+    changed: (workers, error) => {
+      if (error === undefined) log.info('cores in use', { cores: workers + 1, most: count });
+      else log.error('a forwarding worker has failed, and its connections are closed', { error });
+    },
+  };
+}
+
 function createProxy(
   { world, log, own, trouble }: GatewayDeps,
   services: ServiceRoutes,
+  cores: JoinCores,
 ): GatewayProxy {
   const loopback = own.find(({ host }) => isLoopback(host))?.host;
   return new GatewayProxy({
@@ -108,6 +126,7 @@ function createProxy(
     log,
     trouble,
     services,
+    cores,
     ...(loopback === undefined ? {} : { loopback }),
   });
 }
@@ -121,7 +140,7 @@ async function openAll(
   const opened: Listener[] = [];
   try {
     for (const { host, port } of listenAt) {
-      opened.push(await network.listenTcp({ address: host, port }, accept));
+      opened.push(await network.listenTcp({ address: host, port }, accept, 'join'));
     }
     return opened;
   } catch (error) {

@@ -10,7 +10,7 @@ import type { Network } from './world.ts';
 export function boundNetwork(network: Network, sourceAddress: string): Network {
   if (isUnspecified(sourceAddress)) return network;
   return {
-    listenTcp: (at, accepted) => network.listenTcp(at, accepted),
+    listenTcp: (...given) => network.listenTcp(...given),
     listenApi: (options, acceptor) => network.listenApi(options, acceptor),
     connectTcp: (options) => network.connectTcp({ sourceAddress, ...options }),
     bindUdp: (at, listener) => network.bindUdp(at, listener),
@@ -20,6 +20,7 @@ export function boundNetwork(network: Network, sourceAddress: string): Network {
     tlsServer: (stream, options) => network.tlsServer(stream, options),
     http2Client: (stream) => network.http2Client(stream),
     http2Server: (stream, accepted) => network.http2Server(stream, accepted),
+    join: (...given) => network.join(...given),
     askUdp: (to, datagram) => network.askUdp(to, datagram),
     resolve: (host) => network.resolve(host),
     interfaces: () => network.interfaces(),

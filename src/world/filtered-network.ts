@@ -53,18 +53,23 @@ export function filteredNetwork(
     tlsServer: (stream, options) => network.tlsServer(stream, options),
     http2Client: (stream) => network.http2Client(stream),
     http2Server: (stream, accepted) => network.http2Server(stream, accepted),
+    join: (...given) => network.join(...given),
     askUdp: (to, datagram) => network.askUdp(to, datagram),
     resolve: (host) => network.resolve(host),
     interfaces: () => network.interfaces(),
-    listenTcp: (at, accepted) =>
-      network.listenTcp(at, (stream: ByteStream) => {
-        if (allowed(stream.remote.address)) {
-          accepted(stream);
-          return;
-        }
-        tell(stream.remote, 'connection');
-        stream.destroy();
-      }),
+    listenTcp: (at, accepted, use) =>
+      network.listenTcp(
+        at,
+        (stream: ByteStream) => {
+          if (allowed(stream.remote.address)) {
+            accepted(stream);
+            return;
+          }
+          tell(stream.remote, 'connection');
+          stream.destroy();
+        },
+        use,
+      ),
     bindUdp: (at, listener: UdpListener) =>
       network.bindUdp(at, {
         ...listener,

@@ -8,6 +8,7 @@
  */
 
 import type { ApiAcceptor, SocketFile } from './api-sockets.ts';
+import type { JoinCores, Joined, JoinListener } from './join.ts';
 
 /** Opaque handle of an armed timer. */
 export type TimerId = number | object;
@@ -163,11 +164,17 @@ export interface ConnectOptions {
   readonly timeoutMs: number;
   /** Source address to bind; any when omitted. */
   readonly sourceAddress?: string;
+  readonly use?: StreamUse;
 }
+
+/** `join`: the stream is meant for `Network.join`, which is then faster. It cannot carry TLS. */
+export type StreamUse = 'join';
 
 /** An open listener. `close` stops accepting; accepted streams stay open. */
 export interface Listener {
   readonly endpoint: Endpoint;
+  /** Why its streams for `join` are no faster than others. */
+  readonly slowBecause?: string;
   close(): Promise<void>;
 }
 
@@ -256,7 +263,11 @@ export interface Http2Exchange {
 /** Sockets. Every rejection is a `SystemError`, or a TLS error that contains the peer's reason. */
 export interface Network {
   /** `port` 0 picks a free one. Rejects with `EADDRINUSE`, `EADDRNOTAVAIL`, `EACCES`. */
-  listenTcp(at: Endpoint, accepted: (stream: ByteStream) => void): Promise<Listener>;
+  listenTcp(
+    at: Endpoint,
+    accepted: (stream: ByteStream) => void,
+    use?: StreamUse,
+  ): Promise<Listener>;
   /** Listens for clients of the HTTP API. Rejects like `listenTcp`. */
   listenApi(options: ApiListenOptions, acceptor: ApiAcceptor): Promise<ApiListener>;
   connectTcp(options: ConnectOptions): Promise<ByteStream>;
@@ -268,6 +279,11 @@ export interface Network {
   tlsClient(stream: ByteStream, options: TlsClientOptions): Promise<ByteStream>;
   /** Runs the server side of a TLS handshake over `stream`, which must not be used afterwards. */
   tlsServer(stream: ByteStream, options: TlsServerOptions): Promise<ByteStream>;
+  /**
+   * Forwards bytes between two streams in both directions, with back pressure and half-close.
+   * Neither must be used afterwards. Without `cores`, one core does it.
+   */
+  join(near: ByteStream, far: ByteStream, listener: JoinListener, cores?: JoinCores): Joined;
   /** Opens an HTTP/2 connection over `stream`, which must not be used afterwards. */
   http2Client(stream: ByteStream): Promise<Http2Client>;
   /**

@@ -29,10 +29,14 @@ import {
 import { inspectAddress, inspectFlags } from '../inspect-flags.ts';
 
 const DEFAULT_DRAIN = '10s';
+const DEFAULT_CORES_MAX = 8;
+const CORES_MAX = 256;
 const ANY_ADDRESSES = ['0.0.0.0', '::'];
 
 export interface GatewaySurroundings {
   readonly world: World;
+  /** The cores that this process may use; one when absent. */
+  readonly hostCores?: number;
   /** Opens the log of the running gateway. */
   openLog(): Log;
   /** Calls `interrupted` at the first SIGINT, SIGTERM or SIGHUP. */
@@ -46,6 +50,11 @@ const FLAGS: readonly FlagSpec[] = [
     kind: 'duration',
     help: 'Time that open connections get to finish when the gateway stops.',
     fallback: DEFAULT_DRAIN,
+  },
+  {
+    name: 'cores',
+    kind: 'int',
+    help: 'Cores that may forward bytes under load; by default half of those of the host, up to 8.',
   },
   {
     name: 'prometheus-address',
@@ -65,6 +74,7 @@ export function connectGatewayCommand(surroundings: GatewaySurroundings): Comman
       const { world } = surroundings;
       const registers = checkOwnFlags(flags);
       const drainMs = durationMs(flags, 'drain-time', DEFAULT_DRAIN);
+      const cores = coresOf(flags, surroundings.hostCores ?? 1);
       const log = surroundings.openLog();
       const client = await openHttpClient(flags, terminal, world.disk);
       const agent = createAgentClient({ client, clock: world.clock, log });
@@ -79,6 +89,7 @@ export function connectGatewayCommand(surroundings: GatewaySurroundings): Comman
         log,
         agent,
         drainMs,
+        cores,
         bus,
         ...inspect,
         ...setup,
@@ -97,6 +108,14 @@ export function connectGatewayCommand(surroundings: GatewaySurroundings): Comman
       return 0;
     },
   };
+}
+
+/** The other half is left to the system, which does most of the work for a packet, and the agent. */
+function coresOf(flags: Flags, hostCores: number): number {
+  const half = Math.min(Math.ceil(hostCores / 2), DEFAULT_CORES_MAX);
+  const cores = flags.int('cores') ?? half;
+  if (cores >= 1 && cores <= CORES_MAX) return cores;
+  throw refusal(`-cores must be from 1 to ${CORES_MAX}, and is ${cores}`);
 }
 
 /** Checks early that the ports are free: the listeners open only once servers are known. */

@@ -11,6 +11,7 @@ import {
   type GatewayTrouble,
   inquirerOf,
 } from '../../wire/wanfed/inquiry.ts';
+import { discard, type JoinCores, type Joined, type JoinListener } from '../../world/join.ts';
 import type { Log } from '../../world/log/log.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../world/log/repeats.ts';
 import type { ByteStream, Clock, Network, TimerId } from '../../world/world.ts';
@@ -36,13 +37,14 @@ import {
   type RouteTable,
 } from './routes.ts';
 import type { ServiceRoutes } from './service-routes.ts';
-import { discard, type Splice, splice } from './splice.ts';
 
 /** Maximum number of known names in the warning about an unknown one. */
 const NAMES_SHOWN_MAX = 12;
 
 export interface GatewayProxyOptions {
-  readonly network: Pick<Network, 'connectTcp'>;
+  readonly network: Pick<Network, 'connectTcp' | 'join'>;
+  /** Absent: one core carries all bytes. */
+  readonly cores?: JoinCores;
   readonly clock: Clock;
   readonly log: Log;
   readonly limits?: GatewayLimits;
@@ -60,6 +62,7 @@ export interface GatewayProxyOptions {
 
 export class GatewayProxy {
   readonly #options: GatewayProxyOptions;
+  readonly #shared: ConnectionOptions;
   readonly #limits: GatewayLimits;
   readonly #counters: MutableCounters = createCounters();
   readonly #candidates = new Candidates();
@@ -77,6 +80,17 @@ export class GatewayProxy {
     this.#outages = new RouteOutages(options.log, options.clock);
     this.#warn = limitedWarnings(options.log, options.clock);
     this.#mention = limitedWarnings({ ...options.log, warn: options.log.info }, options.clock);
+    this.#shared = {
+      ...options,
+      limits: this.#limits,
+      counters: this.#counters,
+      candidates: this.#candidates,
+      outages: this.#outages,
+      routeFor: (hello, stream) => this.#routeFor(hello, stream),
+      answerTo: (question) => this.#answerTo(question),
+      complain: this.#warn,
+      finished: (connection) => this.#forget(connection),
+    };
   }
 
   get counters(): GatewayCounters {
@@ -102,17 +116,7 @@ export class GatewayProxy {
       this.#turnAway(stream, 'too many');
       return;
     }
-    const connection = new Connection(stream, {
-      ...this.#options,
-      limits: this.#limits,
-      counters: this.#counters,
-      candidates: this.#candidates,
-      outages: this.#outages,
-      routeFor: (hello) => this.#routeFor(hello, stream),
-      answerTo: (question) => this.#answerTo(question),
-      complain: this.#warn,
-      finished: () => this.#forget(connection),
-    });
+    const connection = new Connection(stream, this.#shared);
     this.#connections.add(connection);
     connection.start();
   }
@@ -185,19 +189,20 @@ interface ConnectionOptions extends GatewayProxyOptions {
   readonly counters: MutableCounters;
   readonly candidates: Candidates;
   readonly outages: RouteOutages;
-  routeFor(hello: ClientHello): Route | RefusalReason;
+  routeFor(hello: ClientHello, stream: ByteStream): Route | RefusalReason;
   answerTo(question: Question): Answer;
   complain(text: string, subject: string, fields: Readonly<Record<string, unknown>>): void;
-  finished(): void;
+  finished(connection: Connection): void;
 }
 
 /** One accepted connection, from its first byte to its end. */
-class Connection {
+class Connection implements JoinListener {
   readonly #near: ByteStream;
   readonly #options: ConnectionOptions;
-  readonly #reader = new ClientHelloReader();
+  /** Dropped when the streams are joined: it takes more memory than all the rest. */
+  #reader: ClientHelloReader | undefined = new ClientHelloReader();
   #timer: TimerId | undefined;
-  #splice: Splice | undefined;
+  #joined: Joined | undefined;
   #over = false;
 
   constructor(near: ByteStream, options: ConnectionOptions) {
@@ -216,13 +221,25 @@ class Connection {
   }
 
   destroy(): void {
-    if (this.#splice) this.#splice.destroy();
+    if (this.#joined) this.#joined.destroy();
     else this.#refuse('closing');
   }
 
+  forward(bytes: number): void {
+    this.#options.counters.bytesForward += bytes;
+  }
+
+  backward(bytes: number): void {
+    this.#options.counters.bytesBackward += bytes;
+  }
+
+  closed(): void {
+    this.#options.finished(this);
+  }
+
   #read(chunk: Uint8Array): void {
-    const outcome = this.#reader.push(chunk);
-    if (outcome.state === 'incomplete') return;
+    const outcome = this.#reader?.push(chunk);
+    if (outcome === undefined || outcome.state === 'incomplete') return;
     this.#stopTimer();
     // Pause until the destination is connected. The reader keeps the bytes received so far.
     this.#near.pause();
@@ -244,7 +261,7 @@ class Connection {
       void toService.then((route) => this.#connectService(name, route));
       return;
     }
-    const route = this.#options.routeFor(outcome.hello);
+    const route = this.#options.routeFor(outcome.hello, this.#near);
     if (typeof route === 'string') this.#refuse(route);
     else void this.#connect(route);
   }
@@ -321,7 +338,7 @@ class Connection {
       const { loopback, network } = this.#options;
       const from =
         loopback !== undefined && isLoopback(address.host) ? { sourceAddress: loopback } : {};
-      return await network.connectTcp({ ...address, timeoutMs, ...from });
+      return await network.connectTcp({ ...address, timeoutMs, use: 'join', ...from });
     } catch (error) {
       if (error instanceof Error) return error;
       return new Error(`dial ${addressText(address)}: ${String(error)}`);
@@ -329,24 +346,12 @@ class Connection {
   }
 
   #join(far: ByteStream): void {
-    const { counters } = this.#options;
+    const { counters, network, cores } = this.#options;
     counters.proxied += 1;
     this.#over = true;
-    const head = this.#reader.bytes;
-    this.#near.unshift(head);
-    this.#splice = splice(
-      this.#near,
-      far,
-      {
-        forward: (bytes) => {
-          counters.bytesForward += bytes;
-        },
-        backward: (bytes) => {
-          counters.bytesBackward += bytes;
-        },
-      },
-      () => this.#options.finished(),
-    );
+    if (this.#reader) this.#near.unshift(this.#reader.bytes);
+    this.#reader = undefined;
+    this.#joined = network.join(this.#near, far, this, cores);
   }
 
   #refuse(reason: RefusalReason): void {
@@ -359,7 +364,7 @@ class Connection {
     if (this.#over) return;
     this.#over = true;
     this.#near.destroy();
-    this.#options.finished();
+    this.closed();
   }
 
   #stopTimer(): void {

@@ -5,8 +5,8 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
-import { discard, splice } from '../../federation/gateway/splice.ts';
 import { TlsError } from '../../world/errors.ts';
+import { discard, type Joined } from '../../world/join.ts';
 import type { Log } from '../../world/log/log.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../world/log/repeats.ts';
 import type { ByteStream, World } from '../../world/world.ts';
@@ -31,7 +31,7 @@ type Pair = readonly [near: ByteStream, far: ByteStream];
 export class ProxyConnections {
   readonly #options: ConnectionsOptions;
   readonly #warn: LimitedWarnings;
-  readonly #open = new Set<{ destroy(): void }>();
+  readonly #open = new Set<Joined>();
   #opening = 0;
   /** Changes when all connections are closed: those that are still opening are then dropped. */
   #era = 0;
@@ -79,7 +79,8 @@ export class ProxyConnections {
   }
 
   #join([near, far]: Pair): void {
-    const joined = splice(near, far, UNCOUNTED, () => this.#open.delete(joined));
+    const closed = (): void => void this.#open.delete(joined);
+    const joined = this.#options.world.network.join(near, far, { ...UNCOUNTED, closed });
     this.#open.add(joined);
   }
 
@@ -104,7 +105,10 @@ export class ProxyConnections {
       const { Authorized: allowed, Reason: reason } = await agent.authorize(service, uri, serial);
       if (!allowed) throw new Error(`${uri} is denied: ${reason}`);
       if (serviceSocket) return [near, await world.network.connectUnix(serviceSocket)];
-      return [near, await world.network.connectTcp({ ...to, timeoutMs: connectTimeoutMs })];
+      return [
+        near,
+        await world.network.connectTcp({ ...to, timeoutMs: connectTimeoutMs, use: 'join' }),
+      ];
     } catch (error) {
       discard(near);
       throw error;

@@ -6,9 +6,9 @@
 import { textOf } from '../../base/errors/text.ts';
 import { Candidates } from '../../federation/gateway/candidates.ts';
 import { addressText } from '../../federation/gateway/routes.ts';
-import { discard } from '../../federation/gateway/splice.ts';
 import { identityUri, readIdentity } from '../../model/ca/identity.ts';
 import type { AgentHttp } from '../../wire/http/agent-client.ts';
+import { discard } from '../../world/join.ts';
 import type { ByteStream, World } from '../../world/world.ts';
 import type { ProxyIdentity } from './agent-client.ts';
 import type { Destination, Hop } from './destinations.ts';

@@ -41,8 +41,9 @@ export class ProxyListeners {
 
   async #change(wanted: readonly ListenerSettings[]): Promise<OpenedListeners> {
     const places = new Set(wanted.map(placeOf));
+    const kinds = new Map(wanted.toReversed().map((one) => [placeOf(one), one.kind]));
     for (const [place, listener] of this.#open) {
-      if (places.has(place)) continue;
+      if (kinds.get(place) === listener.settings.kind) continue;
       this.#open.delete(place);
       await listener.close();
     }
@@ -70,10 +71,12 @@ export class ProxyListeners {
     const accept = (stream: ByteStream): void =>
       this.#accepted(stream, this.#open.get(place)?.settings ?? settings);
     const { host: address, port } = settings.at;
+    // The public listener's streams get TLS first.
+    const use = settings.kind === 'upstream' ? 'join' : undefined;
     const listener =
       settings.kind === 'upstream' && settings.socket !== undefined
         ? await this.#network.listenUnix({ ...settings.socket, user: '', group: '' }, accept)
-        : await this.#network.listenTcp({ address, port }, accept);
+        : await this.#network.listenTcp({ address, port }, accept, use);
     const { endpoint } = listener;
     this.#open.set(place, { settings, endpoint, close: () => listener.close() });
   }

@@ -4,7 +4,7 @@ import { createSocket, type Socket as DatagramSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { connect, createServer, isIP } from 'node:net';
 import { familyOf } from '../addresses.ts';
-import { codeOf, endpointText, systemError, systemErrorFrom } from '../errors.ts';
+import { endpointText, systemError, systemErrorFrom } from '../errors.ts';
 import type {
   ByteStream,
   ConnectOptions,
@@ -15,9 +15,15 @@ import type {
   UdpSocket,
 } from '../world.ts';
 import { listenApi } from './api-listener.ts';
+import { directProblem } from './direct/check.ts';
+import { takeHandle } from './direct/handles.ts';
+import { acceptDirectly, dialDirectly, dialError } from './direct/sockets.ts';
+import type { WorkerSettings } from './direct/spreading.ts';
+import { DirectStream } from './direct/stream.ts';
 import { http2Client } from './http2.ts';
 import { http2Server } from './http2-server.ts';
 import { interfaces } from './interfaces.ts';
+import { createJoin } from './joining.ts';
 import { NodeStream, plainBytes } from './stream.ts';
 import { TlsContexts, tlsClient, tlsServer } from './tls.ts';
 import { connectUnix, listenUnix } from './unix-sockets.ts';
@@ -41,12 +47,27 @@ const SOCKET_OPTIONS = {
  */
 const ACCEPTED_OPTIONS = { ...SOCKET_OPTIONS, keepAliveInitialDelay: 4 * KEEP_ALIVE_MS } as const;
 
-export function createNodeNetwork(): Network {
+export function createNodeNetwork(workers?: WorkerSettings): Network {
   const contexts = new TlsContexts();
+  let checked: Promise<string | undefined> | undefined;
+  const whyPlain = (): Promise<string | undefined> => {
+    checked ??= directProblem();
+    return checked;
+  };
   return {
-    listenTcp,
+    listenTcp: async (at, accepted, use) => {
+      if (use === undefined) return listenTcp(at, accepted, 'socket');
+      const slowBecause = await whyPlain();
+      if (slowBecause === undefined) return listenTcp(at, accepted, 'direct');
+      return { ...(await listenTcp(at, accepted, 'socket')), slowBecause };
+    },
     listenApi,
-    connectTcp,
+    connectTcp: async (options) => {
+      if (options.use === undefined || (await whyPlain())) return connectTcp(options, 'socket');
+      if (isIP(options.host) === 0) return connectTcp(options, 'direct');
+      return dialDirectly(options, KEEP_ALIVE_MS);
+    },
+    join: createJoin(workers),
     listenUnix,
     connectUnix,
     bindUdp,
@@ -60,7 +81,14 @@ export function createNodeNetwork(): Network {
   };
 }
 
-function listenTcp(at: Endpoint, accepted: (stream: ByteStream) => void): Promise<Listener> {
+/** What a stream is made of: a socket of Node, or only its handle. */
+type Make = 'socket' | 'direct';
+
+function listenTcp(
+  at: Endpoint,
+  accepted: (stream: ByteStream) => void,
+  make: Make,
+): Promise<Listener> {
   return new Promise((resolve, reject) => {
     const server = createServer(ACCEPTED_OPTIONS, (socket) => accepted(new NodeStream(socket)));
     // Later errors mean that a connection could not be accepted, for example because there are too
@@ -69,6 +97,8 @@ function listenTcp(at: Endpoint, accepted: (stream: ByteStream) => void): Promis
       reject(systemErrorFrom(error, `listen tcp ${endpointText(at)}`));
     });
     server.listen({ host: at.address, port: at.port }, () => {
+      if (make === 'direct')
+        acceptDirectly(server, ACCEPTED_OPTIONS.keepAliveInitialDelay, accepted);
       const bound = server.address();
       const port = typeof bound === 'object' && bound ? bound.port : at.port;
       resolve({
@@ -81,7 +111,7 @@ function listenTcp(at: Endpoint, accepted: (stream: ByteStream) => void): Promis
   });
 }
 
-function connectTcp(options: ConnectOptions): Promise<ByteStream> {
+function connectTcp(options: ConnectOptions, make: Make): Promise<ByteStream> {
   const attempt = `dial tcp ${endpointText({ address: options.host, port: options.port })}`;
   return new Promise((resolve, reject) => {
     const socket = connect({
@@ -94,13 +124,14 @@ function connectTcp(options: ConnectOptions): Promise<ByteStream> {
     const failed = (error: Error): void => {
       clearTimeout(timer);
       socket.destroy();
-      const verb = codeOf(error) === 'ECONNREFUSED' ? `${attempt}: connect` : attempt;
-      reject(systemErrorFrom(error, verb));
+      reject(dialError(error, attempt));
     };
+    if (make === 'direct') socket.pause();
     socket.once('error', failed);
     socket.once('connect', () => {
       clearTimeout(timer);
-      const stream = new NodeStream(socket);
+      const stream =
+        make === 'direct' ? new DirectStream(takeHandle(socket)) : new NodeStream(socket);
       socket.off('error', failed);
       resolve(stream);
     });

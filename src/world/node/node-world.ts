@@ -2,14 +2,16 @@
 
 import type { Disk, Network, Programs, World } from '../world.ts';
 import { nodeClock } from './clock.ts';
+import type { WorkerSettings } from './direct/spreading.ts';
 import { interfaces } from './interfaces.ts';
 import { createNodeRandom } from './random.ts';
 
-export function createNodeWorld(): World {
+/** `workers`: how the processes are started that let joined streams use more cores. */
+export function createNodeWorld(workers?: WorkerSettings): World {
   return {
     clock: nodeClock,
     random: createNodeRandom(),
-    network: loadedNetwork(),
+    network: loadedNetwork(workers),
     disk: loadedDisk(),
     programs: loadedPrograms(),
   };
@@ -34,10 +36,14 @@ function loadedDisk(): Disk {
   };
 }
 
-function loadedNetwork(): Network {
+function loadedNetwork(workers: WorkerSettings | undefined): Network {
+  let loaded: Network | undefined;
   let loading: Promise<Network> | undefined;
   const network = (): Promise<Network> => {
-    loading ??= import('./network.ts').then(({ createNodeNetwork }) => createNodeNetwork());
+    loading ??= import('./network.ts').then(({ createNodeNetwork }) => {
+      loaded = createNodeNetwork(workers);
+      return loaded;
+    });
     return loading;
   };
   return {
@@ -51,6 +57,10 @@ function loadedNetwork(): Network {
     tlsServer: async (...given) => (await network()).tlsServer(...given),
     http2Client: async (...given) => (await network()).http2Client(...given),
     http2Server: async (...given) => (await network()).http2Server(...given),
+    join: (...given) => {
+      if (loaded === undefined) throw new TypeError('these streams are not of this world');
+      return loaded.join(...given);
+    },
     askUdp: async (...given) => (await network()).askUdp(...given),
     resolve: async (...given) => (await network()).resolve(...given),
     interfaces,

@@ -3,6 +3,7 @@
 import type { Socket } from 'node:net';
 import { endpointText, systemErrorFrom } from '../errors.ts';
 import type { ByteStream, Endpoint, StreamListener, TlsFacts } from '../world.ts';
+import { borrowCopy, giveBack } from './direct/buffers.ts';
 
 /** Converts the error of a socket into the error that the listener receives. */
 export type ErrorReader = (error: Error) => Error;
@@ -10,7 +11,9 @@ export type ErrorReader = (error: Error) => Error;
 /** Detaches and returns the socket of a stream, for TLS or HTTP/2. No received bytes are lost. */
 export function takeSocket(stream: ByteStream): Socket {
   if (!(stream instanceof NodeStream)) {
-    throw new TypeError('a TLS handshake of the node world needs a stream of the node world');
+    throw new TypeError(
+      'a TLS handshake of the node world needs a stream of it that is not for `join`',
+    );
   }
   return stream.release();
 }
@@ -31,6 +34,7 @@ export class NodeStream implements ByteStream {
   #gone = false;
   #goneTold = false;
   #deliveryScheduled = false;
+  #copiesWrites = false;
 
   /** `carrier`: the TCP socket below a TLS socket, if `end` half-closes only that one. */
   constructor(
@@ -74,7 +78,16 @@ export class NodeStream implements ByteStream {
 
   write(chunk: Uint8Array): boolean {
     if (this.#ended || this.#socket.destroyed) return false;
-    return this.#socket.write(chunk);
+    if (!this.#copiesWrites) return this.#socket.write(chunk);
+    const copy = borrowCopy(chunk);
+    return this.#socket.write(copy, (error) => {
+      if (!error) giveBack(copy);
+    });
+  }
+
+  /** From now on, `write` keeps no reference to its chunk. */
+  copyWrites(): void {
+    this.#copiesWrites = true;
   }
 
   end(): void {

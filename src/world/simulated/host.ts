@@ -1,6 +1,7 @@
 /** A simulated host: its addresses, its disk, and the `World` of its current process. */
 
 import { systemError } from '../errors.ts';
+import { JoinedStreams } from '../join.ts';
 import type { Clock, Network, Programs, TimerId, UdpListener, World } from '../world.ts';
 import { listenApi } from './api-listener.ts';
 import { SimulatedDisk } from './disk.ts';
@@ -223,6 +224,7 @@ function createNetwork(
     connectUnix: (path) => Promise.reject(systemError('ENOTSUP', `dial unix ${path}`)),
     http2Client: (stream) => whenAlive(async () => http2Client(deps.clock, stream)),
     http2Server: (stream, accepted) => whenAlive(() => http2Server(deps.clock, stream, accepted)),
+    join: (near, far, listener) => new JoinedStreams(near, far, listener),
     askUdp: async () => {
       throw systemError('ENOTSUP', 'udp');
     },

@@ -1,0 +1,100 @@
+/**
+ * Joins two streams of any world: forwards bytes in both directions, with back pressure and
+ * half-close. Nothing is inspected or stored.
+ */
+
+import type { ByteStream, StreamListener } from './world.ts';
+
+export interface JoinListener {
+  /** Called with the number of bytes from `near` to `far`, and back. */
+  forward(bytes: number): void;
+  backward(bytes: number): void;
+  /** Called once, when both streams are closed; `error` is set if one of them failed. */
+  closed(error?: Error): void;
+}
+
+/** How many cores may carry the bytes of joined streams. Joins share the workers of one object. */
+export interface JoinCores {
+  readonly count: number;
+  /** A further core is in use, or is not any more; `problem` is set if its worker has failed. */
+  changed(workers: number, problem?: Error): void;
+}
+
+export interface Joined {
+  /** Closes both streams. */
+  destroy(error?: Error): void;
+}
+
+export class JoinedStreams implements Joined {
+  readonly #near: ByteStream;
+  readonly #far: ByteStream;
+  readonly #listener: JoinListener;
+  #open = 2;
+  #failure: Error | undefined;
+
+  constructor(near: ByteStream, far: ByteStream, listener: JoinListener) {
+    this.#near = near;
+    this.#far = far;
+    this.#listener = listener;
+    near.listen(new Direction(this, near, far));
+    far.listen(new Direction(this, far, near));
+  }
+
+  destroy(error?: Error): void {
+    this.#near.destroy(error);
+    this.#far.destroy(error);
+  }
+
+  count(from: ByteStream, bytes: number): void {
+    if (from === this.#near) this.#listener.forward(bytes);
+    else this.#listener.backward(bytes);
+  }
+
+  /** One of the streams has closed. */
+  closed(error: Error | undefined): void {
+    this.#failure ??= error;
+    this.#open -= 1;
+    if (this.#open === 0) this.#listener.closed(this.#failure);
+  }
+}
+
+/** The listener of `from`. A class, because closures would double the memory of an idle pair. */
+class Direction implements StreamListener {
+  readonly #pair: JoinedStreams;
+  readonly #from: ByteStream;
+  readonly #to: ByteStream;
+  #ended = false;
+
+  constructor(pair: JoinedStreams, from: ByteStream, to: ByteStream) {
+    this.#pair = pair;
+    this.#from = from;
+    this.#to = to;
+  }
+
+  data(chunk: Uint8Array): void {
+    this.#pair.count(this.#from, chunk.length);
+    if (!this.#to.write(chunk)) this.#from.pause();
+  }
+
+  end(): void {
+    this.#ended = true;
+    this.#to.end();
+  }
+
+  /** The write buffer of `from` is empty again, so `to` may continue reading. */
+  drain(): void {
+    this.#to.resume();
+  }
+
+  closed(error?: Error): void {
+    this.#pair.closed(error);
+    // After a normal end, the other stream must still send its buffered data.
+    if (!this.#ended || error !== undefined) this.#to.destroy(error);
+  }
+}
+
+/** Closes a stream that has no listener yet. */
+export function discard(stream: ByteStream): void {
+  stream.listen({ data: () => {} });
+  stream.destroy();
+}

@@ -1,0 +1,110 @@
+/**
+ * Node's TCP handles, on which its sockets are built. They are not documented, so this file names
+ * all that is used of them, and `check.ts` tries it before the first connection.
+ */
+
+import type { Server, Socket } from 'node:net';
+import { getSystemErrorName } from 'node:util';
+import { systemError } from '../../errors.ts';
+import type { SystemError } from '../../world.ts';
+
+/** Methods return 0, or a negative error number. */
+export interface Handle {
+  readonly fd: number;
+  /** Called with the handle as `this`; `Bindings.readBytes` has the result. */
+  onread: (this: Handle) => void;
+  onconnection: (status: number, accepted: Handle | undefined) => void;
+  /** Ours: what `onread` passes the result to. */
+  reader: { received(bytesOrStatus: number): void };
+  /** All reads go into this buffer. The handle does not keep it alive. */
+  useUserBuffer(buffer: Uint8Array): void;
+  readStart(): number;
+  readStop(): number;
+  writeBuffer(request: Request, bytes: Uint8Array): number;
+  /** Half-closes after the pending writes. */
+  shutdown(request: Request): number;
+  close(closed?: () => void): void;
+  bind(address: string, port: number): number;
+  bind6(address: string, port: number, flags: number): number;
+  connect(request: Request, address: string, port: number): number;
+  connect6(request: Request, address: string, port: number): number;
+  setNoDelay(enabled: boolean): number;
+  setKeepAlive(enabled: boolean, idleSeconds: number): number;
+  getsockname(into: object): number;
+  getpeername(into: object): number;
+}
+
+export interface Request {
+  oncomplete: (status: number) => void;
+}
+
+export interface Bindings {
+  createHandle(): Handle;
+  readonly ConnectRequest: new () => Request;
+  readonly WriteRequest: new () => Request;
+  readonly ShutdownRequest: new () => Request;
+  /** The result of the read that `onread` is called for. */
+  readBytes(): number;
+  /** Whether the last `writeBuffer` has left bytes; only then is `oncomplete` called. */
+  isWritePending(): boolean;
+}
+
+interface Internals {
+  binding(name: 'tcp_wrap'): {
+    readonly TCP: new (kind: number) => Handle;
+    readonly TCPConnectWrap: new () => Request;
+    readonly constants: { readonly SOCKET: number };
+  };
+  binding(name: 'stream_wrap'): {
+    readonly WriteWrap: new () => Request;
+    readonly ShutdownWrap: new () => Request;
+    readonly streamBaseState: Int32Array;
+    readonly kReadBytesOrError: number;
+    readonly kLastWriteWasAsync: number;
+  };
+}
+
+let loaded: Bindings | undefined;
+
+/** Throws if this Node does not offer them. */
+export function bindings(): Bindings {
+  loaded ??= load();
+  return loaded;
+}
+
+function load(): Bindings {
+  const internals = process as unknown as Internals;
+  const tcp = internals.binding('tcp_wrap');
+  const streams = internals.binding('stream_wrap');
+  const { streamBaseState: state, kReadBytesOrError, kLastWriteWasAsync } = streams;
+  return {
+    createHandle: () => new tcp.TCP(tcp.constants.SOCKET),
+    ConnectRequest: tcp.TCPConnectWrap,
+    WriteRequest: streams.WriteWrap,
+    ShutdownRequest: streams.ShutdownWrap,
+    readBytes: () => state[kReadBytesOrError] ?? 0,
+    isWritePending: () => state[kLastWriteWasAsync] !== 0,
+  };
+}
+
+interface Owner {
+  _handle: Handle | null;
+}
+
+export function handleOf(owner: Server | Socket): Handle {
+  const { _handle: handle } = owner as unknown as Owner;
+  if (!handle) throw new TypeError('the socket has no handle');
+  return handle;
+}
+
+/** Takes the handle from a socket that has not begun to read, and ends the rest of the socket. */
+export function takeHandle(socket: Socket): Handle {
+  const handle = handleOf(socket);
+  (socket as unknown as Owner)._handle = null;
+  socket.destroy();
+  return handle;
+}
+
+export function errorOf(status: number, attempt: string): SystemError {
+  return systemError(getSystemErrorName(status), attempt);
+}

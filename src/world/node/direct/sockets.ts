@@ -1,0 +1,69 @@
+/** Accepts and dials TCP connections as direct streams. */
+
+import { isIP, type Server } from 'node:net';
+import { codeOf, endpointText, systemError, systemErrorFrom } from '../../errors.ts';
+import type { ByteStream, ConnectOptions } from '../../world.ts';
+import { bindings, errorOf, type Handle, handleOf } from './handles.ts';
+import { DirectStream } from './stream.ts';
+
+/** Takes over the connections of a server that listens. */
+export function acceptDirectly(
+  server: Server,
+  keepAliveMs: number,
+  accepted: (stream: ByteStream) => void,
+): void {
+  const listening = handleOf(server);
+  // On Linux accepted sockets inherit these options, which saves five system calls for each.
+  const inherit = process.platform === 'linux';
+  if (inherit) setOptions(listening, keepAliveMs);
+  listening.onconnection = (_status, handle) => {
+    // Without a handle, there are too many open files. The listener stays open.
+    if (!handle) return;
+    if (!inherit) setOptions(handle, keepAliveMs);
+    accepted(new DirectStream(handle));
+  };
+}
+
+/** `host` must be an IP address. */
+export function dialDirectly(options: ConnectOptions, keepAliveMs: number): Promise<ByteStream> {
+  const { host, port, sourceAddress, timeoutMs } = options;
+  return new Promise((resolve, reject) => {
+    const handle = bindings().createHandle();
+    const request = new (bindings().ConnectRequest)();
+    const attempt = (): string => `dial tcp ${endpointText({ address: host, port })}`;
+    const fail = (error: Error): void => {
+      clearTimeout(timer);
+      // Closing completes the request too.
+      request.oncomplete = () => {};
+      handle.close();
+      reject(dialError(error, attempt()));
+    };
+    const timer = setTimeout(() => fail(systemError('ETIMEDOUT', attempt())), timeoutMs);
+    request.oncomplete = (status) => {
+      if (status < 0) return fail(errorOf(status, 'connect'));
+      clearTimeout(timer);
+      setOptions(handle, keepAliveMs);
+      resolve(new DirectStream(handle));
+    };
+    const isV6 = isIP(host) === 6;
+    const status =
+      bindSource(handle, sourceAddress, isV6) ||
+      (isV6 ? handle.connect6(request, host, port) : handle.connect(request, host, port));
+    if (status < 0) fail(errorOf(status, 'connect'));
+  });
+}
+
+/** In the words of Go's `net` package. */
+export function dialError(cause: Error, attempt: string): Error {
+  return systemErrorFrom(cause, codeOf(cause) === 'ECONNREFUSED' ? `${attempt}: connect` : attempt);
+}
+
+function bindSource(handle: Handle, address: string | undefined, isV6: boolean): number {
+  if (address === undefined) return 0;
+  return isV6 ? handle.bind6(address, 0, 0) : handle.bind(address, 0);
+}
+
+function setOptions(handle: Handle, keepAliveMs: number): void {
+  handle.setNoDelay(true);
+  handle.setKeepAlive(true, keepAliveMs / 1_000);
+}

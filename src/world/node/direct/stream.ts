@@ -1,0 +1,227 @@
+/**
+ * A TCP handle of Node as a `ByteStream`, without a socket around it. It reads into the shared
+ * buffer and writes to the descriptor; only bytes that the system does not take at once are copied.
+ */
+
+import { writeSync } from 'node:fs';
+import { codeOf, endpointText, systemErrorFrom } from '../../errors.ts';
+import type { ByteStream, Endpoint, StreamListener } from '../../world.ts';
+import { borrowCopy, giveBack, READ_BUFFER } from './buffers.ts';
+import { bindings, errorOf, type Handle } from './handles.ts';
+
+/** libuv's `UV_EOF`. */
+const END_OF_STREAM = -4095;
+
+function onread(this: Handle): void {
+  this.reader.received(bindings().readBytes());
+}
+
+/** `due`: requested or received, but the bytes before it are not through yet. */
+type Half = 'open' | 'due' | 'ended';
+
+export class DirectStream implements ByteStream {
+  readonly #handle: Handle;
+  readonly #fd: number;
+  #listener: StreamListener | undefined;
+  /** Bytes that were put back or arrived in a pause, in order of delivery. */
+  #held: Uint8Array[] | undefined;
+  #lends = false;
+  #paused = false;
+  #reading = false;
+  #incoming: Half = 'open';
+  #outgoing: Half = 'open';
+  #pendingBytes = 0;
+  #life: 'open' | 'closing' | 'closed' | 'reported' = 'open';
+  #error: Error | undefined;
+
+  constructor(handle: Handle) {
+    this.#handle = handle;
+    this.#fd = handle.fd;
+    handle.reader = this;
+    handle.onread = onread;
+    handle.useUserBuffer(READ_BUFFER);
+  }
+
+  /** Each use asks the system. Empty once the stream is closed. */
+  get local(): Endpoint {
+    return this.#endpoint('getsockname');
+  }
+
+  get remote(): Endpoint {
+    return this.#endpoint('getpeername');
+  }
+
+  get bufferedBytes(): number {
+    return this.#pendingBytes;
+  }
+
+  /** Whether both directions are open, and no byte is on its way through this process. */
+  get isAtRest(): boolean {
+    const isOpen = this.#life === 'open' && this.#incoming === 'open' && this.#outgoing === 'open';
+    return isOpen && this.#pendingBytes === 0 && this.#held === undefined;
+  }
+
+  /** From now on, a chunk is valid only during the call of `data`. */
+  lendChunks(): void {
+    this.#lends = true;
+  }
+
+  /** Stops reading and returns the handle, for another process. `destroy` still closes it here. */
+  surrender(): Handle {
+    this.#listener = undefined;
+    this.#setReading(false);
+    return this.#handle;
+  }
+
+  listen(listener: StreamListener): void {
+    this.#listener = listener;
+    this.#paused = false;
+    this.#continue();
+  }
+
+  unshift(chunk: Uint8Array): void {
+    if (chunk.length === 0) return;
+    this.#held = [chunk, ...(this.#held ?? [])];
+    this.#continue();
+  }
+
+  /** Reading stops only if bytes arrive: most pauses end before that. */
+  pause(): void {
+    this.#paused = true;
+  }
+
+  resume(): void {
+    if (!this.#paused) return;
+    this.#paused = false;
+    this.#continue();
+  }
+
+  /** Keeps no reference to `chunk`. */
+  write(chunk: Uint8Array): boolean {
+    if (this.#outgoing !== 'open' || this.#life !== 'open') return false;
+    const sent = this.#pendingBytes === 0 ? this.#writeNow(chunk) : 0;
+    if (sent < chunk.length && this.#life === 'open') this.#writeLater(chunk.subarray(sent));
+    return this.#pendingBytes === 0 && this.#life === 'open';
+  }
+
+  end(): void {
+    if (this.#outgoing !== 'open' || this.#life !== 'open') return;
+    this.#outgoing = 'due';
+    if (this.#incoming === 'ended' && this.#pendingBytes === 0) {
+      this.destroy();
+      return;
+    }
+    const request = new (bindings().ShutdownRequest)();
+    request.oncomplete = () => this.#halfClosed();
+    if (this.#handle.shutdown(request) < 0) this.#halfClosed();
+  }
+
+  destroy(error?: Error): void {
+    if (this.#life !== 'open') return;
+    this.#life = 'closing';
+    this.#error = error;
+    this.#handle.close(() => {
+      this.#life = 'closed';
+      this.#reportClosed();
+    });
+  }
+
+  /** The result of a read. */
+  received(bytes: number): void {
+    if (bytes > 0) {
+      const chunk = this.#lends ? READ_BUFFER.subarray(0, bytes) : READ_BUFFER.slice(0, bytes);
+      if (!this.#paused && this.#held === undefined) {
+        this.#listener?.data(chunk);
+        // Behind a full write buffer more bytes are certain, and would have to be copied.
+        if (this.#paused && this.#lends) this.#setReading(false);
+        return;
+      }
+      this.#held = [...(this.#held ?? []), this.#lends ? chunk.slice() : chunk];
+      this.#setReading(false);
+    } else if (bytes === END_OF_STREAM) {
+      this.#incoming = 'due';
+      this.#deliver();
+    } else if (bytes < 0) this.#fail(bytes);
+  }
+
+  /** Delivers later, in a microtask: a caller of `listen` may not be ready for data yet. */
+  #continue(): void {
+    const isBehind = this.#held !== undefined || this.#incoming === 'due' || this.#life !== 'open';
+    if (isBehind) void Promise.resolve().then(() => this.#deliver());
+    else this.#setReading(true);
+  }
+
+  #deliver(): void {
+    while (this.#listener && !this.#paused && this.#held) {
+      const [chunk, ...rest] = this.#held;
+      this.#held = rest.length > 0 ? rest : undefined;
+      if (chunk) this.#listener.data(chunk);
+    }
+    if (!this.#listener || this.#paused) return;
+    if (this.#life !== 'open') this.#reportClosed();
+    else if (this.#incoming === 'open') this.#setReading(true);
+    else if (this.#incoming === 'due') {
+      this.#incoming = 'ended';
+      this.#listener.end?.();
+      if (this.#outgoing === 'ended') this.destroy();
+    }
+  }
+
+  #setReading(reading: boolean): void {
+    if (reading === this.#reading || this.#life !== 'open') return;
+    this.#reading = reading;
+    const status = reading ? this.#handle.readStart() : this.#handle.readStop();
+    if (status < 0) this.#fail(status);
+  }
+
+  /** Returns the number of bytes that the system has taken. */
+  #writeNow(chunk: Uint8Array): number {
+    try {
+      return writeSync(this.#fd, chunk, 0, chunk.length);
+    } catch (error) {
+      if (codeOf(error) !== 'EAGAIN') this.destroy(systemErrorFrom(error, this.#name()));
+      return 0;
+    }
+  }
+
+  #writeLater(rest: Uint8Array): void {
+    const copy = borrowCopy(rest);
+    const request = new (bindings().WriteRequest)();
+    request.oncomplete = (status) => {
+      this.#pendingBytes -= copy.length;
+      giveBack(copy);
+      if (status < 0) this.#fail(status);
+      else if (this.#pendingBytes === 0) this.#listener?.drain?.();
+    };
+    const status = this.#handle.writeBuffer(request, copy);
+    if (status < 0) this.#fail(status);
+    else if (bindings().isWritePending()) this.#pendingBytes += copy.length;
+    else giveBack(copy);
+  }
+
+  /** As in Node's sockets, a failure shows in the next read: bytes may still be there to read. */
+  #halfClosed(): void {
+    this.#outgoing = 'ended';
+    if (this.#incoming === 'ended') this.destroy();
+  }
+
+  #fail(status: number): void {
+    if (this.#life === 'open') this.destroy(errorOf(status, this.#name()));
+  }
+
+  #reportClosed(): void {
+    if (this.#life !== 'closed' || !this.#listener) return;
+    this.#life = 'reported';
+    this.#listener.closed?.(this.#error);
+  }
+
+  #name(): string {
+    return `tcp ${endpointText(this.local)}->${endpointText(this.remote)}`;
+  }
+
+  #endpoint(call: 'getsockname' | 'getpeername'): Endpoint {
+    const found = { address: '', port: 0 };
+    if (this.#life === 'open') this.#handle[call](found);
+    return { address: found.address, port: found.port };
+  }
+}
