@@ -1,6 +1,6 @@
 /**
- * The pool of watches: one `proxy-watch` for each proxy that has a stream. All streams of a proxy
- * share its configuration.
+ * The pool of watches: one `proxy-watch` for each proxy that has a stream, or has just had one. All
+ * streams of a proxy share its configuration.
  */
 
 import { type Actor, type AnyActorRef, createActor } from 'xstate';
@@ -16,6 +16,7 @@ import type { MakeResources, ProxyWatch, WatchDeps } from '../../src/mesh/watch/
 import { encodeResources, type ResourceSet } from '../../src/mesh/xds/encoded.ts';
 import type { NodeService } from '../../src/model/catalog.ts';
 import type { ExposePath } from '../../src/model/service-parts.ts';
+import type { TimerId } from '../../src/world/world.ts';
 import { createProxyWatchActor } from './proxy-watch.ts';
 
 const WATCHES: ReadonlyMap<string, ProxyWatch> = new Map([
@@ -24,6 +25,9 @@ const WATCHES: ReadonlyMap<string, ProxyWatch> = new Map([
   ['ingress-gateway', watchIngressGateway],
   ['connect-proxy', watchSidecar],
 ]);
+
+/** A proxy that connects again within this time finds its configuration and its certificate. */
+export const KEPT_WITHOUT_STREAM_MS = 60_000;
 
 export interface ProxiesDeps extends Omit<WatchDeps, 'checkPaths' | 'reads' | 'rpc'> {
   /** Reads and calls that are made with the rights of a proxy. */
@@ -44,6 +48,8 @@ interface Proxy {
   registration: NodeService | undefined;
   checkPaths: readonly ExposePath[];
   resources: ResourceSet | undefined;
+  /** Ends the watch; armed while there is no follower. */
+  timer?: TimerId | undefined;
 }
 
 export class Proxies {
@@ -76,11 +82,16 @@ export class Proxies {
   follow(id: string, changed: Follower): () => void {
     const proxy = this.#proxies.get(id) ?? this.#start(id);
     const follower: Follower = (resources) => changed(resources);
+    this.#disarm(proxy);
     proxy.followers.add(follower);
     if (proxy.resources !== undefined) changed(proxy.resources);
     return () => {
       if (!proxy.followers.delete(follower) || proxy.followers.size > 0) return;
-      if (this.#proxies.delete(id)) proxy.actor.send({ type: 'shutdown' });
+      if (this.#proxies.get(id) !== proxy) return;
+      const end = (): void => this.#end(id, proxy);
+      // Any client can name any ID, so only registered proxies are kept.
+      if (proxy.registration === undefined) end();
+      else proxy.timer = this.#deps.clock.setTimeout(end, KEPT_WITHOUT_STREAM_MS);
     };
   }
 
@@ -90,8 +101,18 @@ export class Proxies {
   }
 
   close(): void {
-    for (const { actor } of this.#proxies.values()) actor.send({ type: 'shutdown' });
-    this.#proxies.clear();
+    for (const [id, proxy] of this.#proxies) this.#end(id, proxy);
+  }
+
+  #end(id: string, proxy: Proxy): void {
+    this.#disarm(proxy);
+    this.#proxies.delete(id);
+    proxy.actor.send({ type: 'shutdown' });
+  }
+
+  #disarm(proxy: Proxy): void {
+    if (proxy.timer !== undefined) this.#deps.clock.clearTimeout(proxy.timer);
+    proxy.timer = undefined;
   }
 
   #start(id: string): Proxy {
@@ -121,6 +142,8 @@ export class Proxies {
     if (registration === proxy.registration && sameValue(paths, proxy.checkPaths)) return;
     // Rights are checked by the registration, so the key of another service must not be handed out.
     if (identityOf(registration) !== identityOf(proxy.registration)) proxy.resources = undefined;
+    // A proxy that starts after a change of its registration must not get the earlier listeners.
+    if (proxy.followers.size === 0) proxy.resources = undefined;
     proxy.registration = registration;
     proxy.checkPaths = paths;
     const kind =

@@ -1,13 +1,12 @@
 /** The certificate that servers issue to a client agent (auto-encrypt). */
 
-import { X509Certificate } from 'node:crypto';
 import { commonName, identityUri, type MeshIdentity } from '../model/ca/identity.ts';
 import { sequence, taggedBytes } from '../wire/tls/pki/der.ts';
 import { addressBytes } from '../wire/tls/pki/ip-bytes.ts';
 import { createKey } from '../wire/tls/pki/keys.ts';
 import { dnsName } from '../wire/tls/pki/name-constraints.ts';
 import { createRequest } from '../wire/tls/pki/request.ts';
-import { attribute, extension, OID, uriName } from '../wire/tls/pki/x509.ts';
+import { attribute, extension, OID, periodOf, uriName } from '../wire/tls/pki/x509.ts';
 import type { Random } from '../world/world.ts';
 
 /** A placeholder: servers replace it with the cluster's trust domain. */
@@ -57,14 +56,13 @@ export function createAgentRequest(
 
 /** Milliseconds until the renewal of a certificate; 0 if it is overdue. */
 export function renewInMs(certPem: string, nowMs: number, random: Random): number {
-  const { validFrom, validTo } = new X509Certificate(certPem);
-  const from = Date.parse(validFrom);
-  const lifetimeMs = Date.parse(validTo) - from;
+  const { fromMs: from, untilMs } = periodOf(certPem);
+  const lifetimeMs = untilMs - from;
   const share = RENEW_FROM + (RENEW_TO - RENEW_FROM) * (random.uint32() / 0x1_0000_0000);
   return Math.min(Math.max(from + lifetimeMs * share - nowMs, 0), RENEW_MS_MAX);
 }
 
 /** Whether the certificate has expired. */
 export function isExpired(certPem: string, nowMs: number): boolean {
-  return Date.parse(new X509Certificate(certPem).validTo) <= nowMs;
+  return periodOf(certPem).untilMs <= nowMs;
 }

@@ -91,6 +91,8 @@ export interface TlsFacts {
   readonly servername: string | null;
   /** The verified certificate of the peer; absent when it sent none. */
   readonly peer?: PeerCertificate;
+  /** The handshake has resumed a session; `peer` is from the first one. */
+  readonly resumed?: true;
 }
 
 /** What operators need to know about a certificate. Times are Unix milliseconds. */
@@ -143,6 +145,11 @@ export interface TlsClientOptions {
    * and the end of the answer is lost.
    */
   readonly halfClose?: 'tcp';
+  /**
+   * Offers the session of an earlier connection to the same address and name, with the same roots
+   * and identity. A session ends before any certificate in the chain of either side.
+   */
+  readonly resumes?: true;
 }
 
 export interface TlsServerOptions {

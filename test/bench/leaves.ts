@@ -15,7 +15,7 @@ import { ManyProxies } from './proxies/many-proxies.ts';
 const CALLERS = 16;
 const PROXIES = 300;
 const AWAY_MS = 500;
-const CONNECT_MS = 120_000;
+const CONNECT_MS = 25_000;
 
 const agent = new Agent({ keepAlive: true });
 const usedUs = ({ pids }: Mesh): number => pids.reduce((sum, pid) => sum + cpuNs(pid), 0) / 1_000;

@@ -2,11 +2,13 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
+import { type JoinPath, joiningNetwork } from '../support/joining.ts';
 import { apiCompliance } from './api.ts';
-import type { Bench } from './bench.ts';
+import type { Bench, OpenBench } from './bench.ts';
 import { clockCompliance } from './clock.ts';
 import { diskCompliance } from './disk.ts';
 import { http2Compliance } from './http2.ts';
+import { joinCompliance } from './join.ts';
 import { tcpCompliance } from './tcp.ts';
 import { tlsCompliance } from './tls.ts';
 import { udpCompliance } from './udp.ts';
@@ -21,6 +23,18 @@ async function open(): Promise<Bench> {
   };
 }
 
+/** A world whose TCP streams are all meant for `join`. */
+function forJoining(path: JoinPath): OpenBench {
+  return async () => {
+    const bench = await open();
+    const network = await joiningNetwork(path);
+    return { ...bench, world: { ...bench.world, network } };
+  };
+}
+
+tcpCompliance('node (direct streams)', forJoining('direct'));
+joinCompliance('node (direct streams)', forJoining('direct'));
+joinCompliance('node (plain sockets)', forJoining('plain'));
 clockCompliance('node', open);
 diskCompliance('node', open);
 tcpCompliance('node', open);

@@ -4,6 +4,7 @@ import type { Bench } from './bench.ts';
 import { clockCompliance } from './clock.ts';
 import { diskCompliance } from './disk.ts';
 import { http2Compliance } from './http2.ts';
+import { joinCompliance } from './join.ts';
 import { tcpCompliance } from './tcp.ts';
 import { tlsCompliance } from './tls.ts';
 import { udpCompliance } from './udp.ts';
@@ -23,6 +24,7 @@ async function open(): Promise<Bench> {
 clockCompliance('simulated', open);
 diskCompliance('simulated', open);
 tcpCompliance('simulated', open);
+joinCompliance('simulated', open, 500_000);
 udpCompliance('simulated', open);
 tlsCompliance('simulated', open);
 http2Compliance('simulated', open);

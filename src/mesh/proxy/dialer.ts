@@ -111,6 +111,7 @@ export class UpstreamDialer {
       identity: leaf,
       ...(servername !== undefined && { servername }),
       verify: 'chain',
+      resumes: true,
       minVersion: 'TLSv1.2',
       handshakeTimeoutMs: Math.max(1, Math.ceil(untilMs - clock.monotonic())),
     });

@@ -1,9 +1,8 @@
 /** Determines which key signed a certificate, and whether the datacenter still signs with it. */
 
-import { X509Certificate } from 'node:crypto';
 import { childrenOf, contentOf, hexPairs } from '../../wire/tls/pki/der.ts';
 import { isTagged, readExtension } from '../../wire/tls/pki/extensions.ts';
-import { OID } from '../../wire/tls/pki/x509.ts';
+import { certificateDer, OID } from '../../wire/tls/pki/x509.ts';
 import type { IndexedCARoots } from '../connect-ca.ts';
 
 /** After a change of roots, renewals are spread over this time, as in Consul. */
@@ -21,7 +20,7 @@ export function isSuperseded(certPem: string, { Roots, ActiveRootID }: IndexedCA
 
 /** The authority key ID in the format of `SigningKeyID`; empty if the certificate has none. */
 function authorityKeyId(certPem: string): string {
-  const stated = readExtension(new X509Certificate(certPem).raw, OID.authorityKeyId);
+  const stated = readExtension(certificateDer(certPem), OID.authorityKeyId);
   const id = stated && childrenOf(stated).find((item) => isTagged(item, 0));
   return id === undefined ? '' : hexPairs(contentOf(id));
 }

@@ -29,6 +29,7 @@ import {
   keyIdOf,
   keyIds,
   OID,
+  periodOf,
   readCa,
   subjectOf,
   uriName,
@@ -228,8 +229,7 @@ export interface Validity {
 
 /** The validity period of a certificate, in milliseconds since the Unix epoch. */
 export function validityOf(certPem: string): Validity {
-  const { validFrom, validTo } = readCertificate(certPem);
-  return { fromMs: Date.parse(validFrom), untilMs: Date.parse(validTo) };
+  return periodOf(certPem);
 }
 
 /** The subject key ID of a certificate, in the format of `SigningKeyID`. */

@@ -1,6 +1,5 @@
 /** Issues certificates of services and agents, signed by the datacenter's authority. */
 
-import { X509Certificate } from 'node:crypto';
 import {
   commonName,
   identityUri,
@@ -24,6 +23,7 @@ import {
   keyIdOf,
   keyIds,
   OID,
+  periodOf,
   readCa,
   uriName,
   usage,
@@ -74,7 +74,7 @@ export async function signLeaf(deps: LeafDeps, requestPem: string): Promise<Issu
       CALeafRequest.of({ Op: 'increment-index', Datacenter: deps.datacenter }),
     ),
   );
-  const { validFrom, validTo } = new X509Certificate(leaf);
+  const { fromMs, untilMs } = periodOf(leaf);
   const own = identity.kind === 'service';
   const uri = identityUri(identity);
   return IssuedCert.of({
@@ -82,8 +82,8 @@ export async function signLeaf(deps: LeafDeps, requestPem: string): Promise<Issu
     CertPEM: [leaf, ...material.chain].join(''),
     ...(own ? { Service: identity.name, ServiceURI: uri } : {}),
     ...(own ? {} : { Agent: identity.name, AgentURI: uri }),
-    ValidAfter: goTimeFromUnixMs(Date.parse(validFrom)),
-    ValidBefore: goTimeFromUnixMs(Date.parse(validTo)),
+    ValidAfter: goTimeFromUnixMs(fromMs),
+    ValidBefore: goTimeFromUnixMs(untilMs),
     CreateIndex: index,
     ModifyIndex: index,
   });

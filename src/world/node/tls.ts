@@ -6,24 +6,23 @@ import {
   connect,
   createSecureContext,
   createServer,
-  type DetailedPeerCertificate,
-  type PeerCertificate as NodePeerCertificate,
   type SecureContext,
   type Server,
   type TLSSocket,
 } from 'node:tls';
 import { textOf } from '../../base/errors/text.ts';
-import { codeOf, systemErrorFrom, TlsError, type TlsFailure } from '../errors.ts';
+import { codeOf, endpointText, systemErrorFrom, TlsError, type TlsFailure } from '../errors.ts';
 import { trustAnchors } from '../trust-anchors.ts';
 import type {
   ByteStream,
-  CertificateSummary,
   PeerCertificate,
   TlsClientOptions,
   TlsFacts,
   TlsServerOptions,
 } from '../world.ts';
 import { NodeStream, takeSocket } from './stream.ts';
+import { commonNameOf, summaryOf } from './tls-peers.ts';
+import { ClientSessions, ServerSessions } from './tls-sessions.ts';
 
 /**
  * Cache size for parsed identities, by their PEM texts. Parsing one costs about as much as a
@@ -31,27 +30,21 @@ import { NodeStream, takeSocket } from './stream.ts';
  */
 const CONTEXTS_MAX = 32;
 
-/** Limit of certificates from a leaf to its root; no chain that verifies is longer. */
-const CHAIN_MAX = 100;
-
-/** Peers whose root is remembered, for each context. */
-const ROOTS_MAX = 1024;
-
-/** Idle server contexts kept for each set of options. */
-const IDLE_SERVERS_MAX = 8;
-
 /** Runs the client side. Rejects with a `TlsError`. */
 export async function tlsClient(
   contexts: TlsContexts,
   stream: ByteStream,
   options: TlsClientOptions,
 ): Promise<ByteStream> {
-  const context = contexts.client(options, stream);
+  const { context, sessions } = contexts.client(options, stream);
   const servername = options.servername ?? '';
+  const destination = destinationOf(stream, options);
+  const kept = destination === undefined ? undefined : sessions.find(destination);
   const carrier = takeForHandshake(stream);
   const socket = connect({
     socket: carrier,
     secureContext: context,
+    ...(kept && { session: kept.ticket }),
     // Verified below, so that each kind of failure has its own error.
     rejectUnauthorized: false,
     checkServerIdentity: () => undefined,
@@ -60,19 +53,30 @@ export async function tlsClient(
     ...(servername !== '' && isIP(servername) === 0 ? { servername } : {}),
     ...(options.alpn ? { ALPNProtocols: [...options.alpn] } : {}),
   });
+  const keep = destination === undefined ? undefined : sessions.collect(socket, destination);
   await handshake(socket, 'secureConnect', options.handshakeTimeoutMs);
   socket.allowHalfOpen = true;
-  const refusal = options.verify === 'none' ? undefined : serverRefusal(socket, options);
+  const resumed = socket.isSessionReused() ? kept : undefined;
+  const isToVerify = options.verify !== 'none' && resumed === undefined;
+  const refusal = isToVerify ? serverRefusal(socket, options) : undefined;
   if (refusal) {
     refusal.certificate = summaryOf(socket.getPeerCertificate());
     socket.destroy();
     throw refusal;
   }
+  const peer = isToVerify ? sessions.peerOf(socket) : undefined;
+  if (peer !== undefined) keep?.(peer);
   return new NodeStream(socket, {
-    tls: factsOf(socket, options.servername ?? null, options.verify !== 'none' && context),
+    tls: factsOf(socket, options.servername ?? null, (resumed ?? peer)?.certificate),
     readError: readLateError,
     ...(options.halfClose === 'tcp' && { carrier }),
   });
+}
+
+/** What a session is kept under; `undefined` if none is wanted. It includes what was verified. */
+function destinationOf(stream: ByteStream, options: TlsClientOptions): string | undefined {
+  if (!options.resumes) return undefined;
+  return `${endpointText(stream.remote)} ${options.verify} ${options.servername}`;
 }
 
 /** Runs the server side. Rejects with a `TlsError`. */
@@ -81,20 +85,23 @@ export async function tlsServer(
   stream: ByteStream,
   options: TlsServerOptions,
 ): Promise<ByteStream> {
-  const server = contexts.borrowServer(options, stream);
-  const outcome = await accept(server, takeForHandshake(stream), options.handshakeTimeoutMs);
-  if (!(outcome instanceof TlsError)) {
-    contexts.returnServer(options, server);
-    outcome.allowHalfOpen = true;
-    const servername = typeof outcome.servername === 'string' ? outcome.servername : null;
-    return new NodeStream(outcome, {
-      tls: factsOf(outcome, servername, options.clientCertificate === 'require' && server),
-      readError: readLateError,
-    });
-  }
+  const sessions = contexts.serverSessions(options);
+  const server = sessions.borrowServer() ?? serverOf(options, sessions, stream);
+  const socket = await accept(server, takeForHandshake(stream), options.handshakeTimeoutMs);
   // After a timeout the server may still report the failed handshake, so it is not used again.
-  if (outcome.failure !== 'timeout') contexts.returnServer(options, server);
-  throw outcome;
+  if (!(socket instanceof TlsError && socket.failure === 'timeout')) sessions.returnServer(server);
+  if (socket instanceof TlsError) throw socket;
+  socket.allowHalfOpen = true;
+  const peer = options.clientCertificate === 'require' ? sessions.peerOf(socket) : undefined;
+  if (peer instanceof TlsError) {
+    socket.destroy();
+    throw peer;
+  }
+  const servername = typeof socket.servername === 'string' ? socket.servername : null;
+  return new NodeStream(socket, {
+    tls: factsOf(socket, servername, peer),
+    readError: readLateError,
+  });
 }
 
 /** Disables half-open streams during the handshake, so that a peer that disconnects ends it. */
@@ -104,15 +111,21 @@ function takeForHandshake(stream: ByteStream): Socket {
   return socket;
 }
 
-/** Parsed identities, and servers that each run one handshake at a time. */
-export class TlsContexts {
-  readonly #clients = new Map<string, SecureContext>();
-  readonly #servers = new Map<string, Server[]>();
+interface Client {
+  readonly context: SecureContext;
+  readonly sessions: ClientSessions;
+}
 
-  client(options: TlsClientOptions, stream: ByteStream): SecureContext {
+/** Parsed identities, each with its sessions. */
+export class TlsContexts {
+  readonly #clients = new Map<string, Client>();
+  readonly #servers = new Map<string, ServerSessions>();
+
+  client(options: TlsClientOptions, stream: ByteStream): Client {
     const key = [...options.caPem, options.identity?.certPem, options.identity?.keyPem].join('|');
-    return remember(this.#clients, `${options.minVersion}|${options.ciphers}|${key}`, () =>
-      orBadIdentity(stream, () =>
+    return remember(this.#clients, `${options.minVersion}|${options.ciphers}|${key}`, () => ({
+      sessions: new ClientSessions([...options.caPem, options.identity?.certPem ?? '']),
+      context: orBadIdentity(stream, () =>
         createSecureContext({
           ca: trustAnchors(options.caPem),
           minVersion: options.minVersion,
@@ -122,30 +135,38 @@ export class TlsContexts {
             : {}),
         }),
       ),
-    );
+    }));
   }
 
-  borrowServer(options: TlsServerOptions, stream: ByteStream): Server {
-    const idle = this.#servers.get(serverKey(options))?.pop();
-    if (idle) return idle;
-    return orBadIdentity(stream, () =>
-      createServer({
-        ca: trustAnchors(options.caPem),
-        cert: options.identity.certPem,
-        key: options.identity.keyPem,
-        requestCert: options.clientCertificate === 'require',
-        rejectUnauthorized: options.clientCertificate === 'require',
-        minVersion: options.minVersion,
-        ...(options.ciphers ? { ciphers: options.ciphers } : {}),
-        ...(options.alpn ? { ALPNProtocols: [...options.alpn] } : {}),
-      }),
+  serverSessions(options: TlsServerOptions): ServerSessions {
+    const key = serverKey(options);
+    if (this.#servers.get(key)?.areOver) this.#servers.delete(key);
+    return remember(
+      this.#servers,
+      key,
+      () => new ServerSessions([...options.caPem, options.identity.certPem]),
     );
   }
+}
 
-  returnServer(options: TlsServerOptions, server: Server): void {
-    const idle = remember(this.#servers, serverKey(options), () => []);
-    if (idle.length < IDLE_SERVERS_MAX) idle.push(server);
-  }
+function serverOf(
+  options: TlsServerOptions,
+  { ticketKeys }: ServerSessions,
+  stream: ByteStream,
+): Server {
+  return orBadIdentity(stream, () =>
+    createServer({
+      ca: trustAnchors(options.caPem),
+      cert: options.identity.certPem,
+      key: options.identity.keyPem,
+      ticketKeys,
+      requestCert: options.clientCertificate === 'require',
+      rejectUnauthorized: options.clientCertificate === 'require',
+      minVersion: options.minVersion,
+      ...(options.ciphers ? { ciphers: options.ciphers } : {}),
+      ...(options.alpn ? { ALPNProtocols: [...options.alpn] } : {}),
+    }),
+  );
 }
 
 function serverKey(options: TlsServerOptions): string {
@@ -155,18 +176,13 @@ function serverKey(options: TlsServerOptions): string {
 }
 
 /** The cached value for `key`, created if missing. Above the limit the oldest one is evicted. */
-function remember<T>(
-  kept: Map<string, T>,
-  key: string,
-  make: () => T,
-  most: number = CONTEXTS_MAX,
-): T {
+function remember<T>(kept: Map<string, T>, key: string, make: () => T): T {
   const known = kept.get(key);
   if (known !== undefined) return known;
   const made = make();
   kept.set(key, made);
   const oldest = kept.keys().next().value;
-  if (kept.size > most && oldest !== undefined) kept.delete(oldest);
+  if (kept.size > CONTEXTS_MAX && oldest !== undefined) kept.delete(oldest);
   return made;
 }
 
@@ -307,80 +323,15 @@ function readLateError(error: Error): Error {
   return readTlsError(error, 'after the handshake');
 }
 
-type Context = SecureContext | Server;
-
-/** `verifiedBy` is the context that has verified the peer; false if none has. */
 function factsOf(
   socket: TLSSocket,
   servername: string | null,
-  verifiedBy: Context | false,
+  peer: PeerCertificate | undefined,
 ): TlsFacts {
-  const peer = verifiedBy === false ? undefined : peerOf(socket, verifiedBy);
   return {
     alpn: typeof socket.alpnProtocol === 'string' ? socket.alpnProtocol : null,
     servername,
     ...(peer ? { peer } : {}),
+    ...(socket.isSessionReused() && { resumed: true }),
   };
-}
-
-function peerOf(socket: TLSSocket, context: Context): PeerCertificate | undefined {
-  const certificate = socket.getPeerCertificate();
-  if (!certificate.fingerprint256) return undefined;
-  const fingerprint = hexOf(certificate);
-  return {
-    ...summaryOf(certificate),
-    commonName: commonNameOf(certificate),
-    uris: namesOf(certificate, 'URI:'),
-    serialNumber: certificate.serialNumber,
-    fingerprint,
-    rootFingerprint: rootFingerprintOf(socket, fingerprint, context),
-    extendedKeyUsage: certificate.ext_key_usage ?? [],
-  };
-}
-
-function namesOf(certificate: NodePeerCertificate, kind: 'DNS:' | 'URI:'): readonly string[] {
-  // Node escapes commas within a name, so no name can pass for several.
-  const names = certificate.subjectaltname?.split(', ') ?? [];
-  return names.filter((name) => name.startsWith(kind)).map((name) => name.slice(kind.length));
-}
-
-function summaryOf(certificate: NodePeerCertificate): CertificateSummary {
-  return {
-    dnsNames: namesOf(certificate, 'DNS:'),
-    issuer: String(certificate.issuer?.CN ?? ''),
-    validFromMs: Date.parse(certificate.valid_from),
-    validToMs: Date.parse(certificate.valid_to),
-  };
-}
-
-function hexOf({ fingerprint256 }: NodePeerCertificate): string {
-  return fingerprint256.replaceAll(':', '').toLowerCase();
-}
-
-/** Fingerprints of roots by those of the certificates below them. */
-const ROOTS = new WeakMap<Context, Map<string, string>>();
-
-/** Remembers the result: to read a whole chain takes Node longer than a handshake. */
-function rootFingerprintOf(socket: TLSSocket, fingerprint: string, context: Context): string {
-  const known = ROOTS.get(context) ?? new Map<string, string>();
-  ROOTS.set(context, known);
-  const read = (): string => hexOf(rootOf(socket.getPeerCertificate(true)));
-  return remember(known, fingerprint, read, ROOTS_MAX);
-}
-
-/** The root of a verified chain: the certificate that is its own issuer. */
-function rootOf(certificate: DetailedPeerCertificate): NodePeerCertificate {
-  let last = certificate;
-  for (let depth = 0; depth < CHAIN_MAX; depth += 1) {
-    const issuer: DetailedPeerCertificate | undefined = last.issuerCertificate;
-    if (issuer === undefined || issuer === last) break;
-    last = issuer;
-  }
-  return last;
-}
-
-/** Empty without a certificate, and when the socket is already closed (`null`). */
-function commonNameOf(certificate: NodePeerCertificate | null): string {
-  const name: string | readonly string[] | undefined = certificate?.subject?.CN;
-  return (typeof name === 'string' ? name : name?.[0]) ?? '';
 }

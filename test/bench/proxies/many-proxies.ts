@@ -1,16 +1,19 @@
-/** Many proxies, each with its own connection and stream to the agent (xDS, delta). */
+/**
+ * Many proxies, each with its own connection and stream to the agent (xDS, delta). They use HTTP/2
+ * directly: a gRPC library would take more CPU time than the agent.
+ */
 
-import { Client, type ClientDuplexStream, credentials } from '@grpc/grpc-js';
+import { type ClientHttp2Session, connect } from 'node:http2';
 import { typeOf } from '../../../src/mesh/xds/codec.ts';
 import { CLUSTER_TYPE, ENDPOINT_TYPE, LISTENER_TYPE } from '../../../src/mesh/xds/envoy.ts';
 
 const METHOD = '/envoy.service.discovery.v3.AggregatedDiscoveryService/DeltaAggregatedResources';
 const REQUEST = typeOf('envoy.service.discovery.v3.DeltaDiscoveryRequest');
 const RESPONSE = typeOf('envoy.service.discovery.v3.DeltaDiscoveryResponse');
-/** Node metadata of an Envoy; Consul rejects unknown versions. */
+/** Node metadata of an Envoy; Consul rejects old versions. */
 const ENVOY = {
   userAgentName: 'envoy',
-  userAgentBuildVersion: { version: { majorNumber: 1, minorNumber: 26 } },
+  userAgentBuildVersion: { version: { majorNumber: 1, minorNumber: 40 } },
 };
 
 interface Response {
@@ -19,10 +22,16 @@ interface Response {
   readonly resources: readonly { readonly name: string }[];
 }
 
-type Stream = ClientDuplexStream<object, Response>;
+const HEAD_BYTES = 5;
+const HEADERS = {
+  ':method': 'POST',
+  ':path': METHOD,
+  'content-type': 'application/grpc',
+  te: 'trailers',
+};
 
 export class ManyProxies {
-  readonly #clients: Client[] = [];
+  readonly #clients: ClientHttp2Session[] = [];
   /** Proxies that have received endpoints since the last call of `next`. */
   readonly #told = new Set<string>();
   #wanted = 0;
@@ -33,8 +42,9 @@ export class ManyProxies {
   async connect(at: string, ids: readonly string[], limitMs: number): Promise<void> {
     const all = this.next(ids.length, limitMs);
     for (const id of ids) {
-      const options = { 'grpc.use_local_subchannel_pool': 1 };
-      const client = new Client(at, credentials.createInsecure(), options);
+      const client = connect(`http://${at}`).on('error', (error) =>
+        this.#failures.add(error.message),
+      );
       this.#clients.push(client);
       this.#follow(id, client);
     }
@@ -60,30 +70,45 @@ export class ManyProxies {
   }
 
   close(): void {
-    for (const client of this.#clients) client.close();
+    for (const client of this.#clients) client.destroy();
   }
 
-  #follow(id: string, client: Client): void {
-    const stream: Stream = client.makeBidiStreamRequest(
-      METHOD,
-      (request: object) => Buffer.from(REQUEST.encode(REQUEST.fromObject(request)).finish()),
-      (bytes) => RESPONSE.decode(bytes) as unknown as Response,
-    );
+  #follow(id: string, client: ClientHttp2Session): void {
+    const stream = client.request(HEADERS);
+    const send = (request: object): void => {
+      const message = REQUEST.encode(REQUEST.fromObject(request)).finish();
+      const framed = Buffer.concat([Buffer.alloc(HEAD_BYTES), message]);
+      framed.writeUInt32BE(message.length, 1);
+      stream.write(framed);
+    };
     let asked = false;
-    stream.on('data', ({ typeUrl, nonce, resources }: Response) => {
-      stream.write({ typeUrl, responseNonce: nonce });
+    const received = ({ typeUrl, nonce, resources }: Response): void => {
+      send({ typeUrl, responseNonce: nonce });
       if (typeUrl === CLUSTER_TYPE && !asked) {
         asked = true;
         const upstreams = resources
           .map(({ name }) => name)
           .filter((name) => name.includes('.internal.'));
-        stream.write({ typeUrl: ENDPOINT_TYPE, resourceNamesSubscribe: upstreams });
-        stream.write({ typeUrl: LISTENER_TYPE });
+        send({ typeUrl: ENDPOINT_TYPE, resourceNamesSubscribe: upstreams });
+        send({ typeUrl: LISTENER_TYPE });
       }
       if (typeUrl === ENDPOINT_TYPE && resources.length > 0) this.#heard(id);
+    };
+    let unread = Buffer.alloc(0);
+    stream.on('data', (chunk: Buffer) => {
+      unread = Buffer.concat([unread, chunk]);
+      while (unread.length >= HEAD_BYTES && unread.length >= HEAD_BYTES + unread.readUInt32BE(1)) {
+        const end = HEAD_BYTES + unread.readUInt32BE(1);
+        received(RESPONSE.decode(unread.subarray(HEAD_BYTES, end)) as unknown as Response);
+        unread = unread.subarray(end);
+      }
     });
+    const noteStatus = ({ 'grpc-message': text }: Readonly<Record<string, unknown>>): void => {
+      if (text) this.#failures.add(String(text));
+    };
+    stream.on('response', noteStatus).on('trailers', noteStatus);
     stream.on('error', (error) => this.#failures.add(error.message));
-    stream.write({ node: { id, cluster: 'web', ...ENVOY }, typeUrl: CLUSTER_TYPE });
+    send({ node: { id, cluster: 'web', ...ENVOY }, typeUrl: CLUSTER_TYPE });
   }
 
   #heard(id: string): void {

@@ -9,8 +9,11 @@ import { GATEWAY_LIMITS, type GatewayLimits } from '../../../src/federation/gate
 import { GatewayProxy } from '../../../src/federation/gateway/proxy.ts';
 import { buildRoutes } from '../../../src/federation/gateway/routes.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
-import { createNodeWorld } from '../../../src/world/node/node-world.ts';
+import { nodeClock } from '../../../src/world/node/clock.ts';
+import type { Clock } from '../../../src/world/world.ts';
 import { gateway, server, snapshot } from '../../support/instances.ts';
+import { type JoinPath, joiningNetwork } from '../../support/joining.ts';
+import { ManualClock } from '../../support/manual-clock.ts';
 import { testCa, testCertificate } from '../../support/tls-files.ts';
 
 const NAME = 's1.server.dc1.consul';
@@ -46,8 +49,13 @@ function tlsServer(handler: (socket: tls.TLSSocket) => void): Promise<number> {
   );
 }
 
-async function open(ports: readonly number[], limits: Partial<GatewayLimits> = {}) {
-  const world = createNodeWorld();
+async function openOn(
+  path: JoinPath,
+  ports: readonly number[],
+  limits: Partial<GatewayLimits>,
+  clock: Clock = nodeClock,
+) {
+  const world = { clock, network: await joiningNetwork(path) };
   const log = createMemoryLog();
   const proxy = new GatewayProxy({ ...world, log, limits: { ...GATEWAY_LIMITS, ...limits } });
   const servers = ports.map((port) => server({ node: 's1', address: '127.0.0.1', port }));
@@ -99,7 +107,10 @@ function deferred<T>(): { promise: Promise<T>; resolve: (value: T) => void } {
   return { promise, resolve };
 }
 
-describe('the gateway', () => {
+describe.each(['direct', 'plain'] as const)('the gateway with %s streams', (path) => {
+  const open = (ports: readonly number[], limits: Partial<GatewayLimits> = {}) =>
+    openOn(path, ports, limits);
+
   it('does not change TLS: name, protocol and both certificates are end to end', async () => {
     const seen: unknown[] = [];
     const { proxy, port } = await open([
@@ -221,7 +232,8 @@ describe('the gateway', () => {
   });
 
   it('lets open connections finish when it drains, and closes them after a timeout', async () => {
-    const { port, proxy } = await open([await tlsServer(echo)]);
+    const clock = new ManualClock();
+    const { port, proxy } = await openOn(path, [await tlsServer(echo)], {}, clock);
     const first = await connect(port);
     const second = await connect(port);
     const drained = proxy.drain(100);
@@ -230,8 +242,10 @@ describe('the gateway', () => {
     await closed(first);
     await closed(tls.connect({ host: '127.0.0.1', port, servername: NAME }));
     expect(proxy.counters.refused.closing).toBe(1);
-    await drained;
-    await closed(second);
+    expect(await ask(second, 'still served')).toBe('still served');
+    const cut = closed(second);
+    await clock.advance(100);
+    await Promise.all([drained, cut]);
     expect(proxy.counters.active).toBe(0);
     await proxy.drain(100);
   });

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { Proxies } from '../../../actors/mesh/proxies.ts';
+import { KEPT_WITHOUT_STREAM_MS, Proxies } from '../../../actors/mesh/proxies.ts';
 import { NO_EXPOSED_CHECKS } from '../../../src/agent/local/exposed-checks.ts';
 import { SharedReads } from '../../../src/mesh/watch/shared-reads.ts';
 import type { ResourceSet } from '../../../src/mesh/xds/encoded.ts';
@@ -74,10 +74,10 @@ async function started(registration: NodeService, prepare: (rpc: FakeServers) =>
     exposedChecks: () => registered.exposed,
     agentAddress: '127.0.0.9',
   });
-  proxies.follow('web-proxy', (resources) => seen.push(resources));
+  const unfollow = proxies.follow('web-proxy', (resources) => seen.push(resources));
   await clock.advance(10_000);
   const names = (type: string) => [...(seen.at(-1)?.get(type)?.keys() ?? [])];
-  return { clock, rpc, log, registered, proxies, seen, names };
+  return { clock, rpc, log, registered, proxies, seen, names, unfollow };
 }
 
 const ready = (rpc: FakeServers): void =>
@@ -119,6 +119,37 @@ it('keeps its certificate when the proxy is registered again', async () => {
   await clock.advance(1_000);
   expect(names(CLUSTER_TYPE)).toEqual(['local_app', 'api.default.dc1.internal.td.consul']);
   expect(rpc.asked.filter((name) => name === CONNECT_CA_SIGN.name)).toHaveLength(1);
+});
+
+it('keeps its configuration and its certificate for a minute without a stream', async () => {
+  const { clock, rpc, proxies, seen, unfollow } = await started(sidecarFor(), ready);
+  const signed = (): number => rpc.asked.filter((name) => name === CONNECT_CA_SIGN.name).length;
+  unfollow();
+  await clock.advance(KEPT_WITHOUT_STREAM_MS - 1);
+  const given: ResourceSet[] = [];
+  const unfollowAgain = proxies.follow('web-proxy', (resources) => given.push(resources));
+  expect(given).toEqual(seen);
+  await clock.advance(2 * KEPT_WITHOUT_STREAM_MS);
+  proxies.follow('web-proxy', (resources) => given.push(resources))();
+  expect([given.length, signed()]).toEqual([2, 1]);
+
+  unfollowAgain();
+  await clock.advance(KEPT_WITHOUT_STREAM_MS);
+  proxies.follow('web-proxy', (resources) => given.push(resources));
+  expect(given).toHaveLength(2);
+  await clock.advance(1_000);
+  expect([given.length, signed()]).toEqual([3, 2]);
+});
+
+it('gives a new stream nothing from before a registration that came between streams', async () => {
+  const { clock, registered, proxies, unfollow } = await started(sidecarFor(), ready);
+  unfollow();
+  registered.current = sidecarFor({ DestinationName: 'api' });
+  proxies.registrationsChanged();
+  const given: ResourceSet[] = [];
+  proxies.follow('web-proxy', (resources) => given.push(resources));
+  await clock.advance(1_000);
+  expect(given.map((resources) => resources.get(CLUSTER_TYPE)?.size)).toEqual([2]);
 });
 
 it('keeps its configuration when a setting is invalid, and logs that', async () => {

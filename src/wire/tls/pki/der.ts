@@ -121,6 +121,18 @@ export function contentOf(node: Der): Buffer {
   return Buffer.from(node.value, 'latin1');
 }
 
+/** Reads what `time` writes. Years of two digits are those from 1950 to 2049. */
+export function millisecondsOf(node: Der): number {
+  const digits = contentOf(node).toString('latin1');
+  const century = node.type === Type.UTCTIME ? (digits < '5' ? '20' : '19') : '';
+  const parts = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)Z$/.exec(century + digits);
+  const ms = parts
+    ? Date.parse(`${parts.slice(1, 4).join('-')}T${parts.slice(4).join(':')}Z`)
+    : NaN;
+  if (Number.isNaN(ms)) throw new PkiError('unexpected DER: not a time');
+  return ms;
+}
+
 /** The dotted form of an object identifier. */
 export function dottedOf(node: Der): string {
   const content = contentOf(node);

@@ -5,6 +5,7 @@ import {
   createPrivateKey,
   createPublicKey,
   generateKeyPair,
+  type JsonWebKey,
   type KeyObject,
 } from 'node:crypto';
 import { promisify } from 'node:util';
@@ -30,6 +31,12 @@ const PARAMETERS_BLOCK = /-----BEGIN EC PARAMETERS-----[^-]*-----END EC PARAMETE
  * generator is broken.
  */
 const SCALAR_TRIES_MAX = 16;
+
+/** The SubjectPublicKeyInfo of a key on P-256, up to its point (RFC 5480, 2). */
+const P256_SPKI_HEAD = Buffer.from('3059301306072a8648ce3d020106082a8648ce3d030107034200', 'hex');
+/** A point is this byte, and then x and y (SEC 1, 2.3.3). */
+const UNCOMPRESSED = 4;
+const P256_POINT_BYTES = 65;
 
 interface Curve {
   readonly name: string;
@@ -93,9 +100,27 @@ export function createKey(random: Random, bits: EcBits = 256): CreatedKey {
       ),
     );
     const pem = encodePem(KEY_PEM_TYPE, der);
-    return { pem, ...signingKey(createPrivateKey(pem)) };
+    if (bits !== 256) return { pem, ...signingKey(createPrivateKey(pem)) };
+    const jwk = { ...p256Jwk(point), d: Buffer.from(scalar).toString('base64url') };
+    const key = createPrivateKey({ key: jwk, format: 'jwk' });
+    return { pem, key, spki: Buffer.concat([P256_SPKI_HEAD, point]) };
   }
   throw new Error(`no usable private key in ${SCALAR_TRIES_MAX} tries`);
+}
+
+/** Reads a SubjectPublicKeyInfo. Throws if it is invalid, or of an unknown type. */
+export function readPublicKey(spki: Buffer): KeyObject {
+  const point = spki.subarray(P256_SPKI_HEAD.length);
+  const isP256 = spki.subarray(0, P256_SPKI_HEAD.length).equals(P256_SPKI_HEAD);
+  return isP256 && point.length === P256_POINT_BYTES && point[0] === UNCOMPRESSED
+    ? createPublicKey({ key: p256Jwk(point), format: 'jwk' })
+    : createPublicKey({ key: spki, format: 'der', type: 'spki' });
+}
+
+/** OpenSSL 3.0 takes five times as long for a key in DER or PEM as for its numbers. */
+function p256Jwk(point: Buffer): JsonWebKey {
+  const x = point.toString('base64url', 1, 33);
+  return { kty: 'EC', crv: 'P-256', x, y: point.toString('base64url', 33) };
 }
 
 /** Reads the key of a CA. Throws a `PkiError` with Consul's text. */

@@ -1,6 +1,6 @@
 /** Creates, reads and verifies certificate requests (PKCS #10, RFC 2986). */
 
-import { createPublicKey, verify } from 'node:crypto';
+import { verify } from 'node:crypto';
 import {
   childrenOf,
   contentOf,
@@ -15,7 +15,7 @@ import {
   unsignedInteger,
 } from './der.ts';
 import { isTagged } from './extensions.ts';
-import type { SigningKey } from './keys.ts';
+import { readPublicKey, type SigningKey } from './keys.ts';
 import { decodePem, encodePem } from './pem.ts';
 import { PkiError } from './pki-error.ts';
 import { OID, signed } from './x509.ts';
@@ -120,8 +120,7 @@ function isSigned({ content, algorithm, signature, spki }: Parts): boolean {
   const hash = HASHES.get(algorithm);
   if (hash === undefined) return false;
   try {
-    const key = createPublicKey({ key: spki, format: 'der', type: 'spki' });
-    return verify(hash, content, key, signature);
+    return verify(hash, content, readPublicKey(spki), signature);
   } catch {
     // The key has an unknown type, so no signature of it is valid.
     return false;

@@ -9,6 +9,7 @@ import {
   type Der,
   decodeDer,
   encodeDer,
+  millisecondsOf,
   namedBits,
   nothing,
   objectIdentifier,
@@ -22,7 +23,7 @@ import {
   truth,
   unsignedInteger,
 } from './der.ts';
-import { readExtension } from './extensions.ts';
+import { isTagged, readExtension } from './extensions.ts';
 import { parseSigningKey, type SigningKey } from './keys.ts';
 import { decodePem, encodePem } from './pem.ts';
 import { PkiError } from './pki-error.ts';
@@ -123,6 +124,33 @@ export function subjectOf(der: Buffer): Der {
   const subject = tbs === undefined ? undefined : childrenOf(tbs)[5];
   if (subject === undefined) throw new Error('a certificate without subject');
   return subject;
+}
+
+/** The first certificate of a text. Throws a `PkiError` if there is none. */
+export function certificateDer(pem: string): Buffer {
+  const block = decodePem(
+    pem.slice(Math.max(pem.indexOf(`-----BEGIN ${CERTIFICATE_PEM_TYPE}-`), 0)),
+  );
+  if (block?.type === CERTIFICATE_PEM_TYPE) return block.der;
+  throw new PkiError('no PEM-encoded certificate found');
+}
+
+export interface Period {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+/**
+ * The validity period of a certificate, in milliseconds since the Unix epoch. Node would also parse
+ * its key, which takes longer than to sign it. Throws a `PkiError`.
+ */
+export function periodOf(certPem: string): Period {
+  const [tbs] = childrenOf(decodeDer(certificateDer(certPem)));
+  // After the version, which may be absent: serial number, algorithm, issuer, validity.
+  const period = tbs && childrenOf(tbs).filter((field) => !isTagged(field, 0))[3];
+  const [from, until] = period === undefined ? [] : childrenOf(period);
+  if (!from || !until) throw new PkiError('the certificate has no validity period');
+  return { fromMs: millisecondsOf(from), untilMs: millisecondsOf(until) };
 }
 
 export interface Issue {

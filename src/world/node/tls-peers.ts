@@ -1,0 +1,97 @@
+/** What the certificates of a TLS peer say. */
+
+import { X509Certificate } from 'node:crypto';
+import type {
+  DetailedPeerCertificate,
+  PeerCertificate as NodeCertificate,
+  TLSSocket,
+} from 'node:tls';
+import type { CertificateSummary, PeerCertificate } from '../world.ts';
+
+/** Limit of certificates from a leaf to its root; no chain that verifies is longer. */
+const CHAIN_MAX = 100;
+
+const CERTIFICATE_BLOCK = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+
+export interface VerifiedPeer {
+  readonly certificate: PeerCertificate;
+  /** When the first certificate of its chain expires, in Unix milliseconds. */
+  readonly untilMs: number;
+}
+
+/**
+ * The peer of a full handshake, if it has sent a certificate. `known` is by fingerprints, and gets
+ * the result: to read a whole chain takes Node longer than a handshake.
+ */
+export function readPeer(
+  socket: TLSSocket,
+  known: Map<string, VerifiedPeer>,
+): VerifiedPeer | undefined {
+  const leaf = socket.getPeerCertificate();
+  if (!leaf.fingerprint256) return undefined;
+  const fingerprint = hexOf(leaf);
+  const before = known.get(fingerprint);
+  // A cross-signed certificate may have expired, and the peer now sends another chain.
+  if (before !== undefined && Date.now() < before.untilMs) return before;
+  const chain = chainOf(socket.getPeerCertificate(true));
+  const certificate = {
+    ...summaryOf(leaf),
+    commonName: commonNameOf(leaf),
+    uris: namesOf(leaf, 'URI:'),
+    serialNumber: leaf.serialNumber,
+    fingerprint,
+    rootFingerprint: hexOf(chain.at(-1) ?? leaf),
+    extendedKeyUsage: leaf.ext_key_usage ?? [],
+  };
+  const peer = { certificate, untilMs: Math.min(...chain.map((one) => Date.parse(one.valid_to))) };
+  known.set(fingerprint, peer);
+  return peer;
+}
+
+/** When the next of the certificates in these texts expires, in Unix milliseconds. */
+export function nextExpiryOf(pems: readonly string[]): number {
+  const ends = (pems.join('\n').match(CERTIFICATE_BLOCK) ?? []).map((block) => {
+    try {
+      return Date.parse(new X509Certificate(block).validTo);
+    } catch {
+      // OpenSSL cannot use it either.
+      return 0;
+    }
+  });
+  return Math.min(...ends.filter((endMs) => endMs > Date.now()));
+}
+
+export function summaryOf(certificate: NodeCertificate): CertificateSummary {
+  return {
+    dnsNames: namesOf(certificate, 'DNS:'),
+    issuer: String(certificate.issuer?.CN ?? ''),
+    validFromMs: Date.parse(certificate.valid_from),
+    validToMs: Date.parse(certificate.valid_to),
+  };
+}
+
+/** Empty without a certificate, and when the socket is already closed (`null`). */
+export function commonNameOf(certificate: NodeCertificate | null): string {
+  const name: string | readonly string[] | undefined = certificate?.subject?.CN;
+  return (typeof name === 'string' ? name : name?.[0]) ?? '';
+}
+
+export function hexOf({ fingerprint256 }: { readonly fingerprint256: string }): string {
+  return fingerprint256.replaceAll(':', '').toLowerCase();
+}
+
+function namesOf(certificate: NodeCertificate, kind: 'DNS:' | 'URI:'): readonly string[] {
+  // Node escapes commas within a name, so no name can pass for several.
+  const names = certificate.subjectaltname?.split(', ') ?? [];
+  return names.filter((name) => name.startsWith(kind)).map((name) => name.slice(kind.length));
+}
+
+/** From the leaf to the root, which is its own issuer. */
+function chainOf(leaf: DetailedPeerCertificate): readonly NodeCertificate[] {
+  const chain = [leaf];
+  for (let last = leaf; chain.length < CHAIN_MAX; last = last.issuerCertificate) {
+    if (last.issuerCertificate === undefined || last.issuerCertificate === last) break;
+    chain.push(last.issuerCertificate);
+  }
+  return chain;
+}

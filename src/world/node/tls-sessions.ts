@@ -1,0 +1,115 @@
+/**
+ * TLS sessions, which let a peer skip certificates and signatures in later handshakes. OpenSSL
+ * verifies nothing when it resumes one. So sessions belong to one set of roots and one own
+ * certificate, and end before any of these, or a certificate of their peer, expires.
+ */
+
+import { randomBytes } from 'node:crypto';
+import type { Server, TLSSocket } from 'node:tls';
+import { TlsError } from '../errors.ts';
+import type { PeerCertificate } from '../world.ts';
+import { hexOf, nextExpiryOf, readPeer, type VerifiedPeer } from './tls-peers.ts';
+
+/** After this time, peers must prove again that they have their keys. */
+const SESSION_MS = 3_600_000;
+/** Above this number of peers or destinations, all sessions end. */
+const PEERS_MAX = 4_096;
+/** Idle servers that are kept for each set of options. */
+const IDLE_SERVERS_MAX = 8;
+const TICKET_KEY_BYTES = 48;
+
+/** The sessions that one set of server options has granted. They end together, with their key. */
+export class ServerSessions {
+  readonly ticketKeys = randomBytes(TICKET_KEY_BYTES);
+  /** Each runs one handshake at a time. */
+  readonly #idle: Server[] = [];
+  readonly #peers = new Map<string, VerifiedPeer>();
+  #untilMs: number;
+
+  /** `pems`: the roots, and the server's own chain. */
+  constructor(pems: readonly string[]) {
+    this.#untilMs = Math.min(Date.now() + SESSION_MS, nextExpiryOf(pems));
+  }
+
+  /** Then a new object takes over, and clients fall back to full handshakes. */
+  get areOver(): boolean {
+    return Date.now() >= this.#untilMs || this.#peers.size >= PEERS_MAX;
+  }
+
+  borrowServer(): Server | undefined {
+    return this.#idle.pop();
+  }
+
+  returnServer(server: Server): void {
+    if (this.#idle.length < IDLE_SERVERS_MAX) this.#idle.push(server);
+  }
+
+  /** The client of a completed handshake, or why its session does not count. */
+  peerOf(socket: TLSSocket): PeerCertificate | TlsError | undefined {
+    if (!socket.isSessionReused()) {
+      const peer = readPeer(socket, this.#peers);
+      this.#untilMs = Math.min(this.#untilMs, peer?.untilMs ?? this.#untilMs);
+      return peer?.certificate;
+    }
+    const leaf = socket.getPeerX509Certificate();
+    const peer = leaf && this.#peers.get(hexOf(leaf));
+    // A client can begin a handshake in time, and complete it later.
+    if (peer !== undefined && Date.now() < peer.untilMs) return peer.certificate;
+    return new TlsError('expired', 'x509: the certificate of a resumed session has expired');
+  }
+}
+
+export interface KeptSession {
+  readonly ticket: Buffer;
+  readonly certificate: PeerCertificate;
+  readonly untilMs: number;
+}
+
+/** The sessions that servers have granted to one set of client options. */
+export class ClientSessions {
+  readonly #kept = new Map<string, KeptSession>();
+  readonly #peers = new Map<string, VerifiedPeer>();
+  readonly #pems: readonly string[];
+  #nextExpiryMs = 0;
+
+  /** `pems`: the roots, and the client's own chain. They are parsed for the first session. */
+  constructor(pems: readonly string[]) {
+    this.#pems = pems;
+  }
+
+  /** The session to offer to this destination. */
+  find(destination: string): KeptSession | undefined {
+    const kept = this.#kept.get(destination);
+    return kept !== undefined && Date.now() < kept.untilMs ? kept : undefined;
+  }
+
+  /** The server of a full handshake. */
+  peerOf(socket: TLSSocket): VerifiedPeer | undefined {
+    if (this.#peers.size >= PEERS_MAX) this.#peers.clear();
+    return readPeer(socket, this.#peers);
+  }
+
+  /**
+   * Must be called before the handshake: TLS 1.2 sends its ticket within it, 1.3 afterwards. Returns
+   * the function to call once the server of a full handshake is verified.
+   */
+  collect(socket: TLSSocket, destination: string): (peer: VerifiedPeer) => void {
+    let ticket: Buffer | undefined;
+    let verified: VerifiedPeer | undefined;
+    const keep = (): void => {
+      if (ticket === undefined || verified === undefined) return;
+      if (this.#kept.size >= PEERS_MAX) this.#kept.clear();
+      if (this.#nextExpiryMs <= Date.now()) this.#nextExpiryMs = nextExpiryOf(this.#pems);
+      const untilMs = Math.min(verified.untilMs, this.#nextExpiryMs, Date.now() + SESSION_MS);
+      this.#kept.set(destination, { ticket, certificate: verified.certificate, untilMs });
+    };
+    socket.once('session', (received: Buffer) => {
+      ticket = received;
+      keep();
+    });
+    return (peer) => {
+      verified = peer;
+      keep();
+    };
+  }
+}

@@ -1,0 +1,134 @@
+/** What only the node world has for joined streams: its check, its dials, and its workers. */
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { buildSync } from 'esbuild';
+import { afterAll, describe, expect, it, vi } from 'vitest';
+import type { JoinCores } from '../../src/world/join.ts';
+import { directProblem, NODE_NEWEST_TESTED } from '../../src/world/node/direct/check.ts';
+import { bindings } from '../../src/world/node/direct/handles.ts';
+import { DirectStream } from '../../src/world/node/direct/stream.ts';
+import { createNodeWorld } from '../../src/world/node/node-world.ts';
+import { type Bench, bytes, hear, isClosed } from '../compliance/bench.ts';
+import { exchange, expectIntact, joinedEnds } from '../compliance/join.ts';
+import { temporaryFolder } from '../interop/program.ts';
+import { joiningNetwork } from '../support/joining.ts';
+
+const PATIENT = { timeout: 60_000 };
+
+describe('the check at the start', () => {
+  it('does not try a Node that is newer than the tested ones', async () => {
+    const version = `v${NODE_NEWEST_TESTED + 1}.0.0`;
+    expect(await directProblem({ env: {}, version })).toContain(`this is ${version}`);
+  });
+
+  it('names what has failed', async () => {
+    const broken = vi.spyOn(bindings(), 'createHandle').mockImplementation(() => {
+      throw new Error('no such class');
+    });
+    const problem = await directProblem({ env: {}, version: process.version });
+    broken.mockRestore();
+    expect(problem).toBe('the trial of the faster way has failed: no such class');
+  });
+});
+
+it('dials a host name as a direct stream, and loses nothing that arrives first', async () => {
+  const network = await joiningNetwork('direct');
+  const listener = await network.listenTcp({ address: '127.0.0.1', port: 0 }, (stream) => {
+    stream.listen({ data: () => {}, end: () => stream.end() });
+    stream.write(bytes('welcome'));
+  });
+  const stream = await network.connectTcp({
+    ...listener.endpoint,
+    host: 'localhost',
+    timeoutMs: 30_000,
+  });
+  expect(stream).toBeInstanceOf(DirectStream);
+  stream.end();
+  expect(await hear(stream).until(isClosed)).toMatchObject({
+    text: 'welcome',
+    closings: [undefined],
+  });
+  await listener.close();
+});
+
+describe('workers', () => {
+  const folder = temporaryFolder();
+  afterAll(() => folder.remove());
+  const outfile = join(folder.path, 'worker.cjs');
+  const entryPoints = ['src/world/node/direct/worker-main.ts'];
+  buildSync({ entryPoints, outfile, bundle: true, platform: 'node' });
+
+  /** Two connections that carry bytes until `stop` is called. */
+  async function busy(args: readonly string[]) {
+    const network = await joiningNetwork('direct', { args, busyFrom: 0 });
+    const world = { ...createNodeWorld(), network };
+    const bench: Bench = { world, settle: (it) => it, folder: '', close: async () => {} };
+    const changes: [number, string | undefined][] = [];
+    const cores: JoinCores = {
+      count: 2,
+      changed: (workers, problem) => changes.push([workers, problem?.message]),
+    };
+    const all = [await joinedEnds(bench, cores), await joinedEnds(bench, cores)];
+    return { bench, all, changes, cores };
+  }
+
+  function watchMoves(): () => number {
+    const surrender = vi.spyOn(DirectStream.prototype, 'surrender');
+    surrender.mockClear();
+    return () => surrender.mock.calls.length / 2;
+  }
+
+  it('take over a connection in the midst of its bytes, and report them', PATIENT, async () => {
+    const moves = watchMoves();
+    const { bench, all, changes } = await busy([outfile]);
+    const inWorker = new Map<object, number>();
+    await Promise.all(
+      all.map((ends) =>
+        expectIntact(bench, ends, (sent) => {
+          if (moves() === 0) inWorker.set(ends, sent + 4e6);
+          return sent < (inWorker.get(ends) ?? 0);
+        }),
+      ),
+    );
+    expect(moves()).toBeGreaterThan(0);
+    expect(changes).toEqual([[1, undefined]]);
+  });
+
+  it('close a connection that is destroyed', PATIENT, async () => {
+    const moves = watchMoves();
+    const { bench, all } = await busy([outfile]);
+    const ends = all.flatMap(({ client, server }) => [client, server]);
+    const exchanges = Promise.allSettled(ends.map((end) => exchange(bench, end, () => true)));
+    await expect.poll(moves, PATIENT).toBeGreaterThan(0);
+    for (const { joined } of all) joined.destroy();
+    await Promise.all([exchanges, ...all.map(({ ending }) => ending)]);
+  });
+
+  it('end only their own connections when they are killed', PATIENT, async () => {
+    const moves = watchMoves();
+    const pidFile = join(folder.path, 'pid');
+    const noted = `fs.writeFileSync(${JSON.stringify(pidFile)}, String(process.pid))`;
+    const { bench, all, changes } = await busy([
+      '-e',
+      `${noted}; require(process.argv[1])`,
+      outfile,
+    ]);
+    let isKilled = false;
+    const more = (): boolean => {
+      if (moves() > 0 && !isKilled)
+        isKilled = process.kill(Number(readFileSync(pidFile, 'utf8')), 9);
+      return changes.length < 2;
+    };
+    const ends = await Promise.allSettled(all.map((one) => expectIntact(bench, one, more)));
+    expect(ends.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
+    expect(changes.map(([workers]) => workers)).toEqual([1, 0]);
+    expect(changes[1]?.[1]).toMatch(/SIGKILL|EPIPE|ECONNRESET/);
+  });
+
+  it('that cannot start leave the connections where they are', PATIENT, async () => {
+    const { bench, all, changes } = await busy(['-e', 'process.exit(3)']);
+    await Promise.all(all.map((ends) => expectIntact(bench, ends, () => changes.length < 2)));
+    expect(changes.at(-1)).toEqual([0, 'the worker has ended with code 3']);
+  });
+});
