@@ -11,7 +11,7 @@ import { GatewayProxy, isLoopback } from '../../src/federation/gateway/proxy.ts'
 import { buildRoutes, knownNames } from '../../src/federation/gateway/routes.ts';
 import { ServiceRoutes } from '../../src/federation/gateway/service-routes.ts';
 import type { GatewayTrouble } from '../../src/wire/wanfed/inquiry.ts';
-import type { JoinCores } from '../../src/world/join.ts';
+import type { JoinCores } from '../../src/world/join-types.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { Listener, Network, World } from '../../src/world/world.ts';
 

@@ -3,27 +3,8 @@
  * half-close. Nothing is inspected or stored.
  */
 
+import type { Joined, JoinListener } from './join-types.ts';
 import type { ByteStream, StreamListener } from './world.ts';
-
-export interface JoinListener {
-  /** Called with the number of bytes from `near` to `far`, and back. */
-  forward(bytes: number): void;
-  backward(bytes: number): void;
-  /** Called once, when both streams are closed; `error` is set if one of them failed. */
-  closed(error?: Error): void;
-}
-
-/** How many cores may carry the bytes of joined streams. Joins share the workers of one object. */
-export interface JoinCores {
-  readonly count: number;
-  /** A further core is in use, or is not any more; `problem` is set if its worker has failed. */
-  changed(workers: number, problem?: Error): void;
-}
-
-export interface Joined {
-  /** Closes both streams. */
-  destroy(error?: Error): void;
-}
 
 export class JoinedStreams implements Joined {
   readonly #near: ByteStream;

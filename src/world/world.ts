@@ -8,7 +8,7 @@
  */
 
 import type { ApiAcceptor, SocketFile } from './api-sockets.ts';
-import type { JoinCores, Joined, JoinListener } from './join.ts';
+import type { JoinCores, Joined, JoinListener } from './join-types.ts';
 
 /** Opaque handle of an armed timer. */
 export type TimerId = number | object;

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { JoinCores } from '../../src/world/join.ts';
+import type { JoinCores } from '../../src/world/join-types.ts';
 import type { ByteStream } from '../../src/world/world.ts';
 import { type Bench, bytes, hear, isClosed, type OpenBench, streamPair } from './bench.ts';
 

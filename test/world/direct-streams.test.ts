@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { afterAll, describe, expect, it, vi } from 'vitest';
-import type { JoinCores } from '../../src/world/join.ts';
+import type { JoinCores } from '../../src/world/join-types.ts';
 import { directProblem, NODE_NEWEST_TESTED } from '../../src/world/node/direct/check.ts';
 import { bindings } from '../../src/world/node/direct/handles.ts';
 import { DirectStream } from '../../src/world/node/direct/stream.ts';

@@ -11,7 +11,8 @@ import {
   type GatewayTrouble,
   inquirerOf,
 } from '../../wire/wanfed/inquiry.ts';
-import { discard, type JoinCores, type Joined, type JoinListener } from '../../world/join.ts';
+import { discard } from '../../world/join.ts';
+import type { JoinCores, Joined, JoinListener } from '../../world/join-types.ts';
 import type { Log } from '../../world/log/log.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../world/log/repeats.ts';
 import type { ByteStream, Clock, Network, TimerId } from '../../world/world.ts';

@@ -6,7 +6,8 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import { TlsError } from '../../world/errors.ts';
-import { discard, type Joined } from '../../world/join.ts';
+import { discard } from '../../world/join.ts';
+import type { Joined } from '../../world/join-types.ts';
 import type { Log } from '../../world/log/log.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../world/log/repeats.ts';
 import type { ByteStream, World } from '../../world/world.ts';

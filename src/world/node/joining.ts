@@ -1,6 +1,7 @@
 /** Joins streams of the node world. Direct ones pass their bytes on without a copy. */
 
-import { type JoinCores, JoinedStreams } from '../join.ts';
+import { JoinedStreams } from '../join.ts';
+import type { JoinCores } from '../join-types.ts';
 import type { ByteStream, Network } from '../world.ts';
 import { Spreading, type WorkerSettings } from './direct/spreading.ts';
 import { DirectStream } from './direct/stream.ts';

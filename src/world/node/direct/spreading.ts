@@ -5,7 +5,8 @@
  */
 
 import { toError } from '../../../base/errors/text.ts';
-import { type JoinCores, type Joined, JoinedStreams, type JoinListener } from '../../join.ts';
+import { JoinedStreams } from '../../join.ts';
+import type { JoinCores, Joined, JoinListener } from '../../join-types.ts';
 import type { DirectStream } from './stream.ts';
 import { ForwardingWorker } from './worker.ts';
 import { PERIOD_MS } from './worker-messages.ts';

@@ -3,7 +3,8 @@
  * their bytes, and ends with the parent.
  */
 
-import { type Joined, JoinedStreams } from '../../join.ts';
+import { JoinedStreams } from '../../join.ts';
+import type { Joined } from '../../join-types.ts';
 import type { Handle } from './handles.ts';
 import { DirectStream } from './stream.ts';
 import { type Order, PERIOD_MS, type Report } from './worker-messages.ts';

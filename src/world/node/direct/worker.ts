@@ -1,7 +1,7 @@
 /** One forwarding worker, as its parent sees it. `worker-main.ts` is its program. */
 
 import { type ChildProcess, type SendHandle, spawn } from 'node:child_process';
-import type { JoinListener } from '../../join.ts';
+import type { JoinListener } from '../../join-types.ts';
 import type { DirectStream } from './stream.ts';
 import type { Order, Report } from './worker-messages.ts';
 
