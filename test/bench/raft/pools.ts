@@ -16,7 +16,7 @@ import type { Door } from './write-request.ts';
 const SERVERS = [1, 2, 3];
 const ELECTION_LIMIT_MS = 60_000;
 const ENDING_LIMIT_MS = 15_000;
-const BUNDLE = fileURLToPath(new URL('../../../dist/main.js', import.meta.url));
+export const BUNDLE = fileURLToPath(new URL('../../../dist/main.js', import.meta.url));
 const ETCD_CLIENT_PORT = 2379;
 const ETCD_PEER_PORT = 2380;
 
@@ -35,6 +35,10 @@ export function mobiusKind(profileFolder: string | undefined): Kind {
   const profile =
     profileFolder === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profileFolder}`];
   return consulLike('mobius', 31, [process.execPath, ...profile, BUNDLE]);
+}
+
+export function otherBuildKind(path: string): Kind {
+  return consulLike('mobius', 34, [process.execPath, path]);
 }
 
 export function consulKind(path: string): Kind {
@@ -65,6 +69,7 @@ function consulLike(
         retry_join: SERVERS.map((one) => addressOf(subnet, one)),
         retry_interval: '1s',
         log_level: 'warn',
+        disable_update_check: true,
         performance: { raft_multiplier: 1 },
         limits: { http_max_conns_per_client: 1_000 },
         autopilot: { cleanup_dead_servers: false },

@@ -4,17 +4,26 @@
  */
 
 import { connect, type Socket } from 'node:net';
+import { connect as connectSecurely, type SecureContext } from 'node:tls';
 import type { Request } from './rows.ts';
 
 const PORT = 8500;
-const HEAD_BYTES_MAX = 512;
+export const HTTPS_PORT = 8501;
+const HEAD_BYTES_MAX = 768;
 const LENGTH = '\r\nContent-Length: ';
 /** The end of a chunked response. */
 const LAST_CHUNK = '\r\n0\r\n\r\n';
 const RECEIVED = Buffer.allocUnsafeSlow(256 * 1024);
 
-/** Calls `answered` at the end of each response. Any status but 200 is an error of the socket. */
-export function openConnection(host: string, answered: () => void): Socket {
+/**
+ * Calls `answered` at the end of each response. Any status but 200 is an error of the socket. With
+ * `secureContext` it uses HTTPS.
+ */
+export function openConnection(
+  host: string,
+  answered: () => void,
+  secureContext?: SecureContext,
+): Socket {
   const end = new AnswerEnd();
   const callback = (length: number): boolean => {
     try {
@@ -24,18 +33,22 @@ export function openConnection(host: string, answered: () => void): Socket {
     }
     return true;
   };
-  const socket = connect({
-    host,
-    port: PORT,
-    noDelay: true,
-    onread: { buffer: RECEIVED, callback },
-  });
-  return socket;
+  const options = { host, onread: { buffer: RECEIVED, callback } };
+  const socket =
+    secureContext === undefined
+      ? connect({ ...options, port: PORT })
+      : connectSecurely({ ...options, port: HTTPS_PORT, secureContext, servername: 'localhost' });
+  return socket.setNoDelay();
 }
 
-export function requestText({ method, path, body = '' }: Request, host: string): string {
+/** `headers` are whole lines. */
+export function requestText(
+  { method, path, body = '' }: Request,
+  host: string,
+  headers = '',
+): string {
   const length = method === 'GET' ? '' : `Content-Length: ${body.length}\r\n`;
-  return `${method} ${path} HTTP/1.1\r\nHost: ${host}:${PORT}\r\n${length}\r\n${body}`;
+  return `${method} ${path} HTTP/1.1\r\nHost: ${host}:${PORT}\r\n${headers}${length}\r\n${body}`;
 }
 
 class AnswerEnd {

@@ -1,0 +1,35 @@
+/**
+ * Work that no cache helps with, in a datacenter as it is run in production: a mix of requests at
+ * the top rate and at a low one, a long list, and an agent that does nothing. `CONSUL_BIN_TODAY` is
+ * the Consul to measure too.
+ *
+ *     npm run bench -- everyday
+ *
+ * In brackets is the CPU time of one request in all four agents. `MOBIUS_BENCH_ROWS=idle` (a
+ * regular expression) selects rows, with `MOBIUS_BENCH_SAMPLES` (default 5) samples; those at the
+ * top rate take `MOBIUS_BENCH_SAMPLE_MS` (default 1500). `MOBIUS_BENCH_OTHER=…/dist/main.js` is
+ * another build to compare with.
+ */
+
+import { setup as build } from '../interop/build.ts';
+import { pathOr, todaysConsulPeer } from '../interop/peers/find.ts';
+import { Datacenter } from './everyday/datacenter.ts';
+import { ROWS } from './everyday/rows.ts';
+import { OTHER_BUILD, printRows } from './everyday/turns.ts';
+import { BUNDLE } from './raft/pools.ts';
+
+build();
+const other = process.env['MOBIUS_BENCH_OTHER'];
+const consul = pathOr("Consul's figures", todaysConsulPeer());
+const datacenters = [
+  new Datacenter('mobius', [process.execPath, BUNDLE], 41),
+  ...(other ? [new Datacenter(OTHER_BUILD, [process.execPath, other], 42)] : []),
+  ...(consul === null ? [] : [new Datacenter('Consul 2', [consul], 43)]),
+];
+try {
+  await Promise.all(datacenters.map((datacenter) => datacenter.start()));
+  await printRows(ROWS, datacenters);
+} finally {
+  await Promise.all(datacenters.map((datacenter) => datacenter.end()));
+}
+process.exit();
