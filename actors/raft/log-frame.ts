@@ -15,7 +15,8 @@
 
 import { crc32 } from 'node:zlib';
 import type { LogPoint } from '../../machines/raft/log-view.ts';
-import { encode, struct, tryDecode, u64 } from '../../src/wire/msgpack/schema.ts';
+import { struct, tryDecode, u64 } from '../../src/wire/msgpack/schema.ts';
+import { type MsgpackWriter, writtenParts } from '../../src/wire/msgpack/writer.ts';
 import { LogEntry } from '../../src/wire/raft/log-entry.ts';
 
 /**
@@ -36,6 +37,7 @@ const SEGMENT_MAGIC = Buffer.from('MOBIWAL2', 'latin1');
 export const SEGMENT_HEADER_BYTES = 32;
 const FRAME_MAGIC = Buffer.from([0xf0, 0x6d, 0x62, 0x46]);
 export const FRAME_HEADER_BYTES = 24;
+const BLANK_FRAME_HEADER = new Uint8Array(FRAME_HEADER_BYTES);
 /**
  * The last byte of a frame. With it, a sector that holds only the end of a frame is never empty.
  */
@@ -60,7 +62,7 @@ export function encodeSegmentHeader(header: SegmentHeader): Buffer {
 
 /** Whether a crash while a header was written can have left these bytes. */
 export function isTornSegmentHeader(bytes: Buffer): boolean {
-  return bytes.length < SEGMENT_HEADER_BYTES || isEmpty(bytes, 0, bytes.length, 0);
+  return bytes.length < SEGMENT_HEADER_BYTES || setBits(bytes, 0, bytes.length, 0) === 0;
 }
 
 /** `undefined` when the header is incomplete or damaged. */
@@ -84,34 +86,42 @@ export interface FramePlace {
   readonly salt: number;
 }
 
-export function encodeFrame(records: readonly LogRecord[], place: FramePlace): Buffer {
-  const bodies = records.map(bodyOf);
-  const length = bodies.reduce((sum, body) => sum + RECORD_HEADER_BYTES + body.length, 1);
-  const frame = Buffer.allocUnsafe(FRAME_HEADER_BYTES + length);
-  let at = FRAME_HEADER_BYTES;
-  for (const [number, body] of bodies.entries()) {
-    frame.writeUInt32BE(body.length, at);
-    frame.writeUInt32BE(crc32(body), at + 4);
-    frame[at + 8] = records[number]?.kind === 'entry' ? 0 : 1;
-    frame.set(body, at + RECORD_HEADER_BYTES);
-    at += RECORD_HEADER_BYTES + body.length;
-  }
-  frame[at] = FRAME_END;
-  const payload = frame.subarray(FRAME_HEADER_BYTES);
-  FRAME_MAGIC.copy(frame);
-  frame.writeUInt32BE(length, 4);
-  frame.writeUInt32BE(place.number, 8);
+/** The frame in parts, so that large entries are not copied. */
+export function encodeFrame(records: readonly LogRecord[], place: FramePlace): Uint8Array[] {
+  const parts = writtenParts((writer) => {
+    writer.bytes(BLANK_FRAME_HEADER);
+    for (const record of records) writeRecord(writer, record);
+    writer.byte(FRAME_END);
+  });
+  const [first, ...others] = parts as [Buffer, ...Uint8Array[]];
+  const payload = [first.subarray(FRAME_HEADER_BYTES), ...others];
+  FRAME_MAGIC.copy(first);
+  first.writeUInt32BE(lengthOf(payload), 4);
+  first.writeUInt32BE(place.number, 8);
   const payloadOffset = place.offset + FRAME_HEADER_BYTES;
-  frame.writeUInt32BE(emptyBehindHeader(payload, payloadOffset, STRAY_BITS_MAX), 12);
-  frame.writeUInt32BE(crc32(payload), 16);
-  frame.writeUInt32BE(crc32(frame.subarray(0, 20), place.salt), 20);
-  return frame;
+  first.writeUInt32BE(emptyBehindHeader(payload, payloadOffset, STRAY_BITS_MAX), 12);
+  first.writeUInt32BE(checksumOf(payload), 16);
+  first.writeUInt32BE(crc32(first.subarray(0, 20), place.salt), 20);
+  return parts;
 }
 
-function bodyOf(record: LogRecord): Buffer {
-  return record.kind === 'entry'
-    ? encode(LogEntry, record.entry)
-    : encode(Reset, { Index: record.at.index, Term: record.at.term });
+function writeRecord(writer: MsgpackWriter, record: LogRecord): void {
+  const body = writtenParts((inner) => {
+    if (record.kind === 'entry') LogEntry.encode(inner, record.entry);
+    else Reset.encode(inner, { Index: record.at.index, Term: record.at.term });
+  });
+  writer.u32(lengthOf(body));
+  writer.u32(checksumOf(body));
+  writer.byte(record.kind === 'entry' ? 0 : 1);
+  for (const part of body) writer.bytes(part);
+}
+
+export function lengthOf(parts: readonly Uint8Array[]): number {
+  return parts.reduce((sum, { length }) => sum + length, 0);
+}
+
+function checksumOf(parts: readonly Uint8Array[]): number {
+  return parts.reduce((checksum, part) => crc32(part, checksum), 0);
 }
 
 /** The records of an intact frame, one by one. Returns why the next one cannot be read, if so. */
@@ -141,7 +151,7 @@ export function decodeFrame(segment: Buffer, { offset, number, salt }: FramePlac
   if (end > segment.length) return unread(true, 'the frame is cut off');
   const payload = segment.subarray(start, end);
   if (crc32(payload) !== header.checksum) {
-    const torn = emptyBehindHeader(payload, start, 0) > header.emptySectors;
+    const torn = emptyBehindHeader([payload], start, 0) > header.emptySectors;
     return unread(torn, 'the frame does not check');
   }
   return { ok: true, records: recordsOf(payload.subarray(0, -1)), next: end };
@@ -174,38 +184,59 @@ function frameHeaderAt(bytes: Buffer, offset: number, salt: number): FrameHeader
 function lacksSectorOfHeader(segment: Buffer, offset: number): boolean {
   const reach = offset + FRAME_HEADER_BYTES - 1;
   const end = Math.min(segment.length, reach - (reach % SECTOR_BYTES) + SECTOR_BYTES);
-  return emptySectors(segment.subarray(offset, end), offset, 0) > 0;
+  return emptySectors([segment.subarray(offset, end)], offset, 0) > 0;
 }
 
 /**
  * Counts the empty sectors of a payload, without the sector that it shares with its header: that
  * one was written if the header was.
  */
-function emptyBehindHeader(payload: Buffer, offset: number, strayMax: number): number {
+function emptyBehindHeader(
+  payload: readonly Uint8Array[],
+  offset: number,
+  strayMax: number,
+): number {
   const shared = (SECTOR_BYTES - (offset % SECTOR_BYTES)) % SECTOR_BYTES;
-  return emptySectors(payload.subarray(shared), offset + shared, strayMax);
+  return emptySectors(payload, offset, strayMax, shared);
 }
 
-/** Counts the sectors, whole or in part, of which at most `strayMax` bits are set. */
-function emptySectors(bytes: Buffer, offset: number, strayMax: number): number {
+/**
+ * Counts the sectors, whole or in part, of which at most `strayMax` bits are set. The first
+ * `skipped` bytes are not looked at.
+ */
+function emptySectors(
+  parts: readonly Uint8Array[],
+  offset: number,
+  strayMax: number,
+  skipped = 0,
+): number {
+  const end = offset + lengthOf(parts);
   let count = 0;
-  for (let at = 0; at < bytes.length; ) {
-    const next = Math.min(bytes.length, at + SECTOR_BYTES - ((offset + at) % SECTOR_BYTES));
-    if (isEmpty(bytes, at, next, strayMax)) count += 1;
-    at = next;
+  let bits = 0;
+  let partAt = offset;
+  for (const part of parts) {
+    const partEnd = partAt + part.length;
+    for (let at = Math.max(partAt, offset + skipped); at < partEnd; ) {
+      const next = Math.min(partEnd, at + SECTOR_BYTES - (at % SECTOR_BYTES));
+      bits += setBits(part, at - partAt, next - partAt, strayMax);
+      at = next;
+      // The sector goes on in the next part.
+      if (next % SECTOR_BYTES !== 0 && next !== end) break;
+      if (bits <= strayMax) count += 1;
+      bits = 0;
+    }
+    partAt = partEnd;
   }
   return count;
 }
 
-function isEmpty(bytes: Buffer, from: number, to: number, strayMax: number): boolean {
-  let strayLeft = strayMax;
-  for (let at = from; at < to; at++) {
-    for (let byte = bytes[at] as number; byte !== 0; byte &= byte - 1) {
-      if (strayLeft === 0) return false;
-      strayLeft -= 1;
-    }
+/** Stops counting when there are more than `enough`. */
+function setBits(bytes: Uint8Array, from: number, to: number, enough: number): number {
+  let bits = 0;
+  for (let at = from; at < to && bits <= enough; at++) {
+    for (let byte = bytes[at] as number; byte !== 0; byte &= byte - 1) bits += 1;
   }
-  return true;
+  return bits;
 }
 
 /**

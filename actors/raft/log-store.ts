@@ -22,6 +22,7 @@ import {
   isTornSegmentHeader,
   type LogRecord,
   laterFrameExists,
+  lengthOf,
   SEGMENT_HEADER_BYTES,
 } from './log-frame.ts';
 
@@ -109,7 +110,7 @@ export class LogStore {
       throw error;
     }
     this.#frames += 1;
-    this.#size += frame.length;
+    this.#size += lengthOf(frame);
     const segment = this.#segments.at(-1) as Segment;
     for (const record of records) this.#remember(segment, record);
   }

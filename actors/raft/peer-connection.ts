@@ -27,7 +27,7 @@ export interface ConnectionRequest {
   readonly rpc: RaftRpc;
   readonly term: number;
   /** Called once there is a connection. */
-  encode(): Uint8Array;
+  encode(): readonly Uint8Array[];
   answered(response: RaftResponse['body']): void;
   failed(error: Error): void;
 }
@@ -128,7 +128,7 @@ export class PeerConnection {
     const { request } = owed;
     this.#inFlight.push(owed);
     this.#parser?.expect(request.rpc);
-    stream.write(request.encode());
+    for (const part of request.encode()) stream.write(part);
     this.#watch();
   }
 

@@ -16,7 +16,7 @@ import {
   SNAPSHOT_VERSION_MAX,
 } from '../../src/wire/raft/messages.ts';
 import type { RaftServer } from '../../src/wire/raft/servers.ts';
-import { encodeRequest, ResponseParser } from '../../src/wire/raft/transport.ts';
+import { encodeRequest, ResponseParser, requestParts } from '../../src/wire/raft/transport.ts';
 import type { ByteStream, Clock } from '../../src/world/world.ts';
 import { WritePace } from '../../src/world/write-pace.ts';
 import { PeerConnection, type PeerConnectionOptions, RPC_TIMEOUT_MS } from './peer-connection.ts';
@@ -189,12 +189,14 @@ export class Peer {
  * The request that was encoded last. One request to several peers is sent to them in a row, so it
  * is encoded only once.
  */
-let latest: { readonly body: RaftRequest['body']; readonly bytes: Buffer } | undefined;
+let latest:
+  | { readonly body: RaftRequest['body']; readonly parts: readonly Uint8Array[] }
+  | undefined;
 
-function encodedOnce(request: RaftRequest): Buffer {
+function encodedOnce(request: RaftRequest): readonly Uint8Array[] {
   const { body } = request;
-  if (latest?.body !== body) latest = { body, bytes: encodeRequest(request) };
-  return latest.bytes;
+  if (latest?.body !== body) latest = { body, parts: requestParts(request) };
+  return latest.parts;
 }
 
 function snapshotRequest(

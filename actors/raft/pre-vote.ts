@@ -4,7 +4,7 @@
  */
 
 import type { RaftRequest, RequestPreVoteResponse } from '../../src/wire/raft/messages.ts';
-import { encodeRequest } from '../../src/wire/raft/transport.ts';
+import { requestParts } from '../../src/wire/raft/transport.ts';
 import { ClosedByPeer, PeerConnection, type PeerConnectionOptions } from './peer-connection.ts';
 
 /**
@@ -31,7 +31,7 @@ export function askPreVote(
   lane.send({
     rpc: request.rpc,
     term,
-    encode: () => encodeRequest(request),
+    encode: () => requestParts(request),
     answered: (body) => {
       lane.close();
       responded(body as RequestPreVoteResponse);

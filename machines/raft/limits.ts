@@ -9,8 +9,11 @@
 
 /** Entries in one AppendEntries (hashicorp/raft's MaxAppendEntries). */
 export const APPEND_ENTRIES_MAX = 64;
-/** Bytes of entries in one AppendEntries. A single entry that is larger is sent alone. */
-export const APPEND_BYTES_MAX = 1024 * 1024;
+/**
+ * Bytes of entries in one AppendEntries. A single entry that is larger is sent alone. A large value
+ * then fills most of its request, and the follower's store need not copy it.
+ */
+export const APPEND_BYTES_MAX = 256 * 1024;
 /** Unanswered AppendEntries to one follower; further entries wait in the log. */
 export const IN_FLIGHT_MAX = 128;
 /**

@@ -22,6 +22,8 @@ export interface Clock {
   /** Calls `fn` once, `timeoutMs` from now. Timers due at the same time fire in order of arming. */
   setTimeout(fn: (...args: unknown[]) => void, timeoutMs: number): TimerId;
   clearTimeout(id: TimerId): void;
+  /** Calls `fn` when no microtask is left, before any other event. Absent: use a microtask. */
+  readonly afterMicrotasks?: (fn: () => void) => void;
 }
 
 /** Random numbers. */
@@ -327,10 +329,10 @@ export interface DiskFile {
   /** Writes all of `chunks`, in order, at `offset`. Durable only after `sync`. */
   write(offset: number, chunks: readonly Uint8Array[]): Promise<void>;
   /**
-   * Writes the chunk, on Linux with one system call; it is durable when the promise resolves. The
-   * chunk must not be changed afterwards.
+   * Writes the chunks, on Linux with one system call; they are durable when the promise resolves.
+   * They must not be changed afterwards.
    */
-  writeDurably(offset: number, chunk: Uint8Array): Promise<void>;
+  writeDurably(offset: number, chunks: readonly Uint8Array[]): Promise<void>;
   truncate(size: number): Promise<void>;
   /** Resolves when everything written is durable (fdatasync). */
   sync(): Promise<void>;

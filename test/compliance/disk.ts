@@ -45,13 +45,13 @@ export function diskCompliance(name: string, open: OpenBench): void {
     it('writes durably in parallel with ordinary writes, also several at once', async () => {
       const file = await run(disk.open(at('log'), 'exclusive'));
       await run(file.write(0, [bytes('head')]));
-      const both = [file.writeDurably(4, bytes(' abc'))];
-      both.push(file.writeDurably(8, bytes(' def')));
+      const both = [file.writeDurably(4, [bytes(' abc')])];
+      both.push(file.writeDurably(8, [bytes(' d'), bytes(''), bytes('ef')]));
       await run(Promise.all(both));
-      await run(file.writeDurably(5, bytes('A')));
+      await run(file.writeDurably(5, [bytes('A')]));
       expect(text(await run(file.read(0, 99)))).toBe('head Abc def');
       await run(file.truncate(4));
-      await run(file.writeDurably(4, bytes('!')));
+      await run(file.writeDurably(4, [bytes('!')]));
       await run(file.close());
       expect(text(await run(disk.readFile(at('log'))))).toBe('head!');
     });

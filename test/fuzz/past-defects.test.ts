@@ -137,7 +137,7 @@ describe('errors', () => {
   it('damage inside a valid frame is distinguished from a torn frame', () => {
     const entry = LogEntry.of({ Index: 1, Term: 1, Data: Buffer.from('x') });
     const place = { offset: 0, number: 0, salt: 7 };
-    const frame = encodeFrame([{ kind: 'entry', entry }], place);
+    const frame = Buffer.concat(encodeFrame([{ kind: 'entry', entry }], place));
     expect(decodeFrame(frame.subarray(0, -1), place)).toMatchObject({ torn: true });
     // The last byte of the record is changed, and the checksum of the frame is updated.
     frame[frame.length - 2] = (frame[frame.length - 2] as number) ^ 1;

@@ -11,14 +11,14 @@ it('closes a file only after the durable writes that have begun', async () => {
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const path = join(folder, 'log');
   const file = await nodeDisk.open(path, 'exclusive');
-  await file.writeDurably(0, Buffer.from('a'));
+  await file.writeDurably(0, [Buffer.from('a')]);
   const long = Buffer.alloc(8 * 1024 * 1024, 'b');
   const ended: string[] = [];
   await Promise.all([
-    file.writeDurably(1, long).then(() => ended.push('write')),
+    file.writeDurably(1, [long]).then(() => ended.push('write')),
     file.close().then(() => ended.push('close')),
   ]);
   expect(ended).toEqual(['write', 'close']);
   expect(readFileSync(path).subarray(1).equals(long)).toBe(true);
-  await expect(file.writeDurably(0, Buffer.from('late'))).rejects.toThrow(`write ${path}`);
+  await expect(file.writeDurably(0, [Buffer.from('late')])).rejects.toThrow(`write ${path}`);
 });

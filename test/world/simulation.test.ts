@@ -358,8 +358,8 @@ describe('simulated disk', () => {
       const { disk } = a.world;
       const file = await simulation.settle(disk.open('/log', 'create'));
       await simulation.settle(disk.syncDirectory('/'));
-      await simulation.settle(file.writeDurably(0, bytes('confirmed.')));
-      file.writeDurably(10, bytes('begun')).catch(() => {});
+      await simulation.settle(file.writeDurably(0, [bytes('confirmed.')]));
+      file.writeDurably(10, [bytes('begun')]).catch(() => {});
       await simulation.run((seed % 4) * 0.07);
       a.crash();
       const left = await content(a, simulation, '/log');

@@ -16,6 +16,8 @@ const POOLED_BYTES_MAX = POOL_BYTES / 2;
  * buffer in memory.
  */
 const KEPT_BYTES_MAX = 16 * 1024;
+/** From this length on, a writer that borrows does not copy bytes. */
+const BORROWED_BYTES_MIN = 16 * 1024;
 const MIN_SAFE = BigInt(Number.MIN_SAFE_INTEGER);
 const MAX_SAFE = BigInt(Number.MAX_SAFE_INTEGER);
 
@@ -25,9 +27,15 @@ export class MsgpackWriter {
   /** Start of the current message. Earlier bytes were returned by `take`: never change them. */
   #start = 0;
   #end = 0;
+  readonly #copiedBytesMax: number;
+  /** What was written before `#start`, up to the last borrowed value. */
+  #parts: Uint8Array[] = [];
+  #partsBytes = 0;
 
-  constructor(capacity = INITIAL_BYTES) {
+  /** `borrowed`: large values are not copied, and must not change while the result is in use. */
+  constructor(capacity = INITIAL_BYTES, large: 'copied' | 'borrowed' = 'copied') {
     this.#buffer = Buffer.allocUnsafe(capacity);
+    this.#copiedBytesMax = large === 'copied' ? Number.POSITIVE_INFINITY : BORROWED_BYTES_MIN - 1;
   }
 
   /** Size of the buffer, used or not. */
@@ -37,17 +45,31 @@ export class MsgpackWriter {
 
   /** Bytes written so far. */
   get length(): number {
-    return this.#end - this.#start;
+    return this.#partsBytes + this.#end - this.#start;
   }
 
   /** A copy of the bytes written so far. */
   finish(): Buffer {
     const bytes = Buffer.allocUnsafe(this.length);
-    this.#buffer.copy(bytes, 0, this.#start, this.#end);
+    let at = 0;
+    for (const part of this.#parts) {
+      bytes.set(part, at);
+      at += part.length;
+    }
+    this.#buffer.copy(bytes, at, this.#start, this.#end);
     return bytes;
   }
 
   /** Returns the bytes written so far without copying them. Later writes go after them. */
+  takeParts(): Uint8Array[] {
+    if (this.#parts.length === 0) return [this.take()];
+    const parts = this.#parts;
+    if (this.#end > this.#start) parts.push(this.take());
+    this.reset();
+    return parts;
+  }
+
+  /** The same for bytes among which none are borrowed. */
   take(): Buffer {
     const bytes = this.#buffer.subarray(this.#start, this.#end);
     this.#start = this.#end;
@@ -56,6 +78,9 @@ export class MsgpackWriter {
 
   reset(): void {
     this.#end = this.#start;
+    if (this.#partsBytes === 0) return;
+    this.#parts = [];
+    this.#partsBytes = 0;
   }
 
   nil(): void {
@@ -162,12 +187,22 @@ export class MsgpackWriter {
   /** Bytes as they are, without a header: encoded values, or a constant prefix. */
   bytes(value: Uint8Array): void {
     const { length } = value;
+    if (length > this.#copiedBytesMax) {
+      this.#borrow(value);
+      return;
+    }
     this.#reserve(length);
     const buffer = this.#buffer;
     const start = this.#end;
     if (length > LOOP_BYTES_MAX) buffer.set(value, start);
     else for (let at = 0; at < length; at++) buffer[start + at] = value[at] as number;
     this.#end = start + length;
+  }
+
+  #borrow(value: Uint8Array): void {
+    this.#partsBytes = this.length + value.length;
+    if (this.#end > this.#start) this.#parts.push(this.take());
+    this.#parts.push(value);
   }
 
   /**
@@ -260,7 +295,7 @@ export class MsgpackWriter {
 
   #reserve(extra: number): void {
     if (this.#end + extra <= this.#buffer.length) return;
-    const { length } = this;
+    const length = this.#end - this.#start;
     const size = Math.max(this.#buffer.length, length + extra, length * 2);
     const next = Buffer.allocUnsafe(size);
     this.#buffer.copy(next, 0, this.#start, this.#end);
@@ -274,11 +309,28 @@ let spare: MsgpackWriter | undefined;
 
 /** Returns the bytes that `write` writes. All calls share one writer, except nested ones. */
 export function written(write: (writer: MsgpackWriter) => void): Buffer {
-  const writer = spare ?? new MsgpackWriter(POOL_BYTES);
-  spare = undefined;
-  writer.reset();
-  write(writer);
+  const writer = filledBy(write);
   const bytes = writer.length <= POOLED_BYTES_MAX ? writer.take() : writer.finish();
-  if (writer.capacity <= KEPT_BYTES_MAX) spare = writer;
+  putBack(writer);
   return bytes;
+}
+
+/** The same bytes for a socket or a file. Large values are parts of their own, and not copied. */
+export function writtenParts(write: (writer: MsgpackWriter) => void): Uint8Array[] {
+  const writer = filledBy(write);
+  const parts = writer.takeParts();
+  putBack(writer);
+  return parts;
+}
+
+function filledBy(write: (writer: MsgpackWriter) => void): MsgpackWriter {
+  const writer = spare ?? new MsgpackWriter(POOL_BYTES, 'borrowed');
+  spare = undefined;
+  write(writer);
+  return writer;
+}
+
+function putBack(writer: MsgpackWriter): void {
+  writer.reset();
+  if (writer.capacity <= KEPT_BYTES_MAX) spare = writer;
 }

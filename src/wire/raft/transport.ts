@@ -9,7 +9,7 @@
 
 import type { Codec } from '../msgpack/codec.ts';
 import { str, tryDecode } from '../msgpack/schema.ts';
-import { written } from '../msgpack/writer.ts';
+import { written, writtenParts } from '../msgpack/writer.ts';
 import { type ValueFailure, ValueSplitter } from '../rpc/values.ts';
 import {
   AppendEntriesRequest,
@@ -65,8 +65,13 @@ const RPC_BY_TYPE: readonly RaftRpc[] = [
 
 /** Type byte and object. The state of a snapshot is written after it by the caller. */
 export function encodeRequest(request: RaftRequest): Buffer {
+  return Buffer.concat(requestParts(request));
+}
+
+/** The same bytes without a copy of large entries. */
+export function requestParts(request: RaftRequest): readonly Uint8Array[] {
   const { type, request: codec } = RPCS[request.rpc];
-  return written((writer) => {
+  return writtenParts((writer) => {
     // A type byte is also a small msgpack integer.
     writer.int(type);
     codec.encode(writer, request.body);

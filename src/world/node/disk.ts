@@ -1,6 +1,6 @@
 /** The machine's disk. */
 
-import { write } from 'node:fs';
+import { writev } from 'node:fs';
 import {
   constants,
   type FileHandle,
@@ -145,17 +145,20 @@ class NodeFile implements DiskFile {
     return attempt(`write ${this.path}`, () => writeAll(this.#handle, offset, chunks));
   }
 
-  writeDurably(offset: number, chunk: Uint8Array): Promise<void> {
-    if (!FLAG_IS_DURABLE) return this.write(offset, [chunk]).then(() => this.sync());
+  writeDurably(offset: number, chunks: readonly Uint8Array[]): Promise<void> {
+    if (!FLAG_IS_DURABLE) return this.write(offset, chunks).then(() => this.sync());
     return attempt(`write ${this.path}`, async () => {
       // If the handle is already open, the write starts before this function returns, in parallel
       // to what the caller does next.
       const handle = this.#durable ?? (await this.#openDurable());
-      for (let at = 0; at < chunk.length; ) {
-        const writing = writePart(handle, offset + at, at === 0 ? chunk : chunk.subarray(at));
+      let position = offset;
+      for (let left = withoutFirst(chunks, 0); left.length > 0; ) {
+        const writing = writePart(handle, position, left);
         this.#writing.add(writing);
         try {
-          at += await writing;
+          const written = await writing;
+          position += written;
+          left = withoutFirst(left, written);
         } finally {
           this.#writing.delete(writing);
         }
@@ -194,9 +197,9 @@ class NodeFile implements DiskFile {
 }
 
 /** Resolves with the number of bytes written. The methods of a handle take more CPU time. */
-function writePart({ fd }: FileHandle, offset: number, bytes: Uint8Array): Promise<number> {
+function writePart({ fd }: FileHandle, offset: number, chunks: Uint8Array[]): Promise<number> {
   return new Promise((resolve, reject) => {
-    write(fd, bytes, 0, bytes.length, offset, (error, written) =>
+    writev(fd, chunks, offset, (error, written) =>
       error === null ? resolve(written) : reject(error),
     );
   });

@@ -384,8 +384,9 @@ export class SimulatedDisk {
       truncate: (size) => perform({ kind: 'truncate', path, bytes: 0 }, () => file.truncate(size)),
       sync: () => perform(syncing, sync),
       // Two operations, so that a crash can happen between them.
-      writeDurably: (offset, chunk) =>
+      writeDurably: (offset, chunks) =>
         new Promise((resolve, reject) => {
+          const chunk = Buffer.concat(chunks);
           begin(
             { kind: 'write', path, bytes: chunk.length },
             () => file.write(offset, chunk),

@@ -163,7 +163,7 @@ describe('the write-ahead log', () => {
   it('drops a last write without its last sector, at any offset and however short', async () => {
     const place = { offset: 0, number: 0, salt: 0 };
     const frameBytes = (text: string): number =>
-      encodeFrame(records(entry(2, 1, text)), place).length;
+      Buffer.concat(encodeFrame(records(entry(2, 1, text)), place)).length;
     for (let shared = 1; shared <= 8; shared++) {
       for (let last = 1; last <= 3; last++) {
         const directory = folder();
@@ -271,8 +271,8 @@ describe('the write-ahead log', () => {
         const file = await world.disk.open(path, mode);
         const sync = file.sync.bind(file);
         file.sync = () => (failing ? Promise.reject(new Error('ENOSPC')) : sync());
-        file.writeDurably = async (offset, chunk) => {
-          await file.write(offset, [chunk]);
+        file.writeDurably = async (offset, chunks) => {
+          await file.write(offset, chunks);
           await file.sync();
         };
         return file;

@@ -25,7 +25,7 @@ function scene(timeoutMs?: number) {
   const request = (term: number): ConnectionRequest => ({
     rpc: 'request-vote',
     term,
-    encode: () => Uint8Array.of(term),
+    encode: () => [Uint8Array.of(term)],
     answered: () => told.push(`${term} answered`),
     failed: ({ message }) => told.push(`${term} failed: ${message}`),
   });

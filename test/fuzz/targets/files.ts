@@ -61,13 +61,14 @@ const walFrame: Target = {
   tokens: [Buffer.from([0xf0, 0x6d, 0x62, 0x46]), 'MOBIWAL2', 'Index', 'Data'],
   seeds: () => {
     const entry = LogEntry.of({ Index: 5, Term: 2, Data: Buffer.from('data') });
-    const frame = encodeFrame(
+    const parts = encodeFrame(
       [
         { kind: 'entry', entry },
         { kind: 'reset', at: { index: 4, term: 1 } },
       ],
       PLACE,
     );
+    const frame = Buffer.concat(parts);
     const header = encodeSegmentHeader({ sequence: 1, salt: PLACE.salt, previousBytes: 0 });
     return [
       ...Object.values(MODE).map((mode) => Buffer.concat([Buffer.of(mode), frame])),

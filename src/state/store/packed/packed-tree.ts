@@ -14,6 +14,8 @@ import { type Location, offsetOf, SlabMemory, type Slabs } from './slabs.ts';
 export interface RowForm<Row> {
   /** Bytes that `put` writes at most. */
   bytesMax(row: Row): number;
+  /** Whether the row must be alone in its slab, and is never moved out of it. */
+  needsOwnSlab?(row: Row): boolean;
   /** Writes the row and returns the offset after it. */
   put(into: Buffer, at: number, row: Row): number;
   /** Reads a row. The result may share the slab's bytes, which never change. */
@@ -164,6 +166,8 @@ export class PackedTree<Row> extends PackedRows<Row> implements RowTree<Row> {
    * leaf as garbage, because a million at once would take too long.
    */
   readonly #unburied: (readonly Location[])[] = [];
+  /** The last search, until the next write. A key is nearly always read before it is written. */
+  #found: (LeafPlace & { readonly key: string }) | undefined;
 
   constructor(form: RowForm<Row>) {
     const memory = new SlabMemory();
@@ -172,10 +176,15 @@ export class PackedTree<Row> extends PackedRows<Row> implements RowTree<Row> {
     this.leaves.set('', EMPTY_LEAF);
   }
 
+  override get(key: string): Row | undefined {
+    const { leaf, place } = this.#find(key);
+    return place < 0 ? undefined : this.rowAt(leaf.rows[place] as Location);
+  }
+
   set(key: string, row: Row): void {
     const location = this.#write(key, row);
-    const [low, leaf] = this.leafOf(key);
-    const place = this.placeOf(leaf, key);
+    const { low, leaf, place } = this.#find(key);
+    this.#found = undefined;
     if (place < 0) {
       this.size += 1;
       this.#insert(low, leaf, ~place, location);
@@ -188,8 +197,8 @@ export class PackedTree<Row> extends PackedRows<Row> implements RowTree<Row> {
   }
 
   delete(key: string): void {
-    const [low, leaf] = this.leafOf(key);
-    const place = this.placeOf(leaf, key);
+    const { low, leaf, place } = this.#find(key);
+    this.#found = undefined;
     if (place < 0) return;
     this.size -= 1;
     const gone = leaf.rows[place] as Location;
@@ -200,6 +209,7 @@ export class PackedTree<Row> extends PackedRows<Row> implements RowTree<Row> {
   }
 
   deleteUnder(prefix: string): void {
+    this.#found = undefined;
     const span = this.span(prefix, prefix);
     const cut: [string, Leaf][] = [];
     span.each((leaf, from, to, low) => {
@@ -216,8 +226,20 @@ export class PackedTree<Row> extends PackedRows<Row> implements RowTree<Row> {
     return new FrozenRows(this.form, this.leaves.clone(), this.#memory.freeze(), this.size);
   }
 
+  /** `place` is that of `placeOf`. */
+  #find(key: string): LeafPlace {
+    if (this.#found?.key !== key) {
+      const [low, leaf] = this.leafOf(key);
+      this.#found = { key, low, leaf, place: this.placeOf(leaf, key) };
+    }
+    return this.#found;
+  }
+
   #write(key: string, row: Row): Location {
-    const location = this.#memory.reserve(keyBytesMax(key) + this.form.bytesMax(row));
+    const bytesMax = keyBytesMax(key) + this.form.bytesMax(row);
+    const location = this.form.needsOwnSlab?.(row)
+      ? this.#memory.reserveSlab(bytesMax)
+      : this.#memory.reserve(bytesMax);
     const slab = this.#memory.slabOf(location);
     const at = offsetOf(location);
     const bytes = this.form.put(slab, putKey(slab, at, key), row) - at;

@@ -68,11 +68,16 @@ export class SlabMemory extends Slabs {
       if (bytesMax <= room) return this.#open * SLAB_BYTES + open.usedBytes;
     }
     const size = Math.min(SLAB_BYTES, Math.max(FIRST_SLAB_BYTES, this.#total.usedBytes));
-    if (bytesMax > size / OWN_SLAB_FRACTION) return this.#add(bytesMax) * SLAB_BYTES;
+    if (bytesMax > size / OWN_SLAB_FRACTION) return this.reserveSlab(bytesMax);
     const closed = this.#open;
     this.#open = this.#add(size);
     this.#dropIfDead(closed);
     return this.#open * SLAB_BYTES;
+  }
+
+  /** The same in a new slab that gets no other record. Compaction leaves such slabs alone. */
+  reserveSlab(bytesMax: number): Location {
+    return this.#add(bytesMax) * SLAB_BYTES;
   }
 
   /** Claims the bytes that were written at a reserved location. */
@@ -139,10 +144,10 @@ export class SlabMemory extends Slabs {
     this.list = list;
   }
 
-  /** The closed slab with the largest share of garbage; -1 when none is closed. */
+  /** The closed slab with the largest share of garbage; -1 when none has any. */
   #mostDead(): number {
     let most = -1;
-    let mostFraction = -1;
+    let mostFraction = 0;
     for (const [number, account] of this.#accounts.entries()) {
       if (account === undefined || number === this.#open) continue;
       const fraction = account.deadBytes / account.usedBytes;
