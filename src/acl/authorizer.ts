@@ -76,6 +76,8 @@ export interface Authorizer {
    * `name` is what the rules of the resource refer to; omitted for resources with a single level.
    */
   allows(right: Right, name?: string): boolean;
+  /** Whether every key that begins with `prefix` may be read. Absent: ask for each key. */
+  readsKeysUnder?(prefix: string): boolean;
   /** Whether connections are allowed that no intention matches. */
   readonly allowsByDefault: boolean;
 }
@@ -142,6 +144,10 @@ export class PolicyAuthorizer implements Authorizer {
 
   allows(right: Right, name = ''): boolean {
     return this.#decision(right, name) ?? this.#allowsUnruled(right);
+  }
+
+  readsKeysUnder(prefix: string): boolean {
+    return allUnder(this.#named.key, prefix, grantsRead) ?? this.#allowsUnruled('key:read');
   }
 
   /** `undefined` if no rule decides. */

@@ -36,6 +36,7 @@ import {
   routeOf,
   type ServedMethod,
 } from './method.ts';
+import { passedOn } from './passed-on.ts';
 import { type RouterView, type RpcServerEntry, remoteServers } from './router-view.ts';
 import type { RpcRegistry } from './server/registry.ts';
 
@@ -181,9 +182,10 @@ export class RpcForwarder implements RpcCaller {
     return found.found ? found.served : null;
   }
 
-  /** Answers a request that came in over the wire. */
+  /** Answers a request that came in over the wire. Another server's reply is an `EncodedReply`. */
   async dispatch(served: ServedMethod, request: unknown, origin: RpcOrigin): Promise<unknown> {
-    return await this.#take(served.method, request, origin, (from) => served.handle(request, from));
+    const method = passedOn(served.method);
+    return await this.#take(method, request, origin, (from) => served.handle(request, from));
   }
 
   /** May throw. It is not `async`, which would add three microtasks to each call. */

@@ -7,33 +7,42 @@ import type { Codec, CodecSteps } from '../wire/msgpack/codec.ts';
 import type { FieldCodecs } from '../wire/msgpack/schema.ts';
 import type { Fields } from '../wire/msgpack/struct-code.ts';
 import { EncodedField } from '../wire/msgpack/struct-steps.ts';
+import { after } from '../world/maybe-promise.ts';
 import type { Clock } from '../world/world.ts';
-import { encodedInTurns } from './long-values.ts';
+import { encodedSlices } from './long-values.ts';
 import { countMade, isKept, keepMade, madeOf } from './made-of.ts';
 
 /** Longer lists are encoded while they are sent: they would evict many other answers. */
 export const KEPT_ROWS_MAX = 5_000;
 
-/** A value that `codec.steps` encodes to the same bytes as `reply`. */
-export async function withKeptEncodings(
+/** A value that `codec.steps` encodes to the same bytes as `reply`. Short lists need no promise. */
+export function withKeptEncodings(
   codec: Codec<unknown> & { readonly fields?: FieldCodecs },
   reply: unknown,
   clock: Clock,
-): Promise<unknown> {
-  let fields = reply as Fields;
+): unknown {
+  let fields: Fields | Promise<Fields> = reply as Fields;
   for (const name in codec.fields) {
     const steps = codec.fields[name]?.steps;
-    const list = fields[name];
+    const list = (reply as Fields)[name];
     if (steps === undefined || !isWorthKeeping(list)) continue;
-    let encoding = madeOf(list, steps);
-    if (encoding === undefined) {
-      // The promise is cached, because the next query may wake before it resolves.
-      encoding = encoded(list, steps, clock);
-      keepMade(list, steps, encoding, 0);
-    }
-    fields = { ...fields, [name]: await encoding };
+    fields = after(fields, (before) =>
+      after(keptEncoding(list, steps, clock), (encoding) => ({ ...before, [name]: encoding })),
+    );
   }
   return fields;
+}
+
+function keptEncoding(list: object, steps: CodecSteps<unknown>, clock: Clock): unknown {
+  const known = madeOf(list, steps);
+  if (known !== undefined) return known;
+  const slices = encodedSlices(steps, list, clock);
+  // A promise is cached too, because the next query may wake before it resolves.
+  const encoding = Buffer.isBuffer(slices)
+    ? new EncodedField([counted(list, slices)])
+    : collected(list, slices);
+  keepMade(list, steps, encoding, 0);
+  return encoding;
 }
 
 function isWorthKeeping(list: unknown): list is object {
@@ -41,12 +50,14 @@ function isWorthKeeping(list: unknown): list is object {
   return rows > 0 && rows <= KEPT_ROWS_MAX && isKept(list as object);
 }
 
-async function encoded(list: object, steps: CodecSteps<unknown>, clock: Clock) {
-  const slices: Uint8Array[] = [];
-  for await (const slice of encodedInTurns(steps, list, clock)) {
-    slices.push(slice);
-    // A short slice keeps the whole pool that it is part of in memory.
-    countMade(list, slice.buffer.byteLength);
-  }
-  return new EncodedField(slices);
+async function collected(list: object, slices: AsyncIterable<Buffer>): Promise<EncodedField> {
+  const all: Uint8Array[] = [];
+  for await (const slice of slices) all.push(counted(list, slice));
+  return new EncodedField(all);
+}
+
+function counted(list: object, slice: Buffer): Buffer {
+  // A short slice keeps the whole pool that it is part of in memory.
+  countMade(list, slice.buffer.byteLength);
+  return slice;
 }

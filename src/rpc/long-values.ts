@@ -10,22 +10,43 @@ import type { Clock } from '../world/world.ts';
 /** Minimum size of a slice, bytes. */
 const SLICE_BYTES = 32_768;
 
-/** The bytes of one value in slices. A short value is one slice. */
-export async function* encodedInTurns<T>(
+/** The bytes of one value: at once if it is short, as most are, and otherwise in slices. */
+export function encodedSlices<T>(
   steps: CodecSteps<T>,
   value: T,
   clock: Clock,
-): AsyncGenerator<Buffer> {
+): Buffer | AsyncGenerator<Buffer> {
   const turns = new Turns(clock);
-  const writer = new MsgpackWriter();
-  for (const _ of steps.encode(writer, value)) {
-    if (writer.length >= SLICE_BYTES) {
-      yield writer.finish();
-      writer.reset();
-    }
-    if (turns.over) await turns.next();
+  const writer = spare ?? new MsgpackWriter();
+  spare = undefined;
+  const encoding = steps.encode(writer, value);
+  while (encoding.next().done !== true) {
+    if (writer.length >= SLICE_BYTES || turns.over) return laterSlices(encoding, writer, turns);
   }
-  yield writer.finish();
+  const bytes = taken(writer);
+  if (writer.capacity <= 2 * SLICE_BYTES) spare = writer;
+  return bytes;
+}
+
+/** The writer of the last short value. A new one would have to grow several times. */
+let spare: MsgpackWriter | undefined;
+
+async function* laterSlices(
+  encoding: Generator<undefined>,
+  writer: MsgpackWriter,
+  turns: Turns,
+): AsyncGenerator<Buffer> {
+  do {
+    if (writer.length >= SLICE_BYTES) yield taken(writer);
+    if (turns.over) await turns.next();
+  } while (encoding.next().done !== true);
+  yield taken(writer);
+}
+
+function taken(writer: MsgpackWriter): Buffer {
+  const bytes = writer.finish();
+  writer.reset();
+  return bytes;
 }
 
 /**

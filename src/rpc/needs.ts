@@ -47,11 +47,12 @@ const REFERENCE_BYTES = 8;
 
 /**
  * Filters the rows of a field. Rows of a cached answer are filtered once for all callers with the
- * same rights.
+ * same rights. `passAll` may show that no row has to be looked at.
  */
 export function rowsOf<Request, Reply, Name extends keyof Reply>(
   name: Name,
   passes: (may: Authorizer, row: RowOf<Reply[Name]>, request: Request) => boolean,
+  passAll?: (may: Authorizer, request: Request) => boolean | undefined,
 ): (reply: Reply, may: Authorizer, request: Request) => Reply | Steps<Reply> {
   type Rows = Sequence<RowOf<Reply[Name]>>;
   const withRows = (reply: Reply, rows: Rows | null): Reply =>
@@ -65,6 +66,7 @@ export function rowsOf<Request, Reply, Name extends keyof Reply>(
   }
 
   return (reply, may, request) => {
+    if (passAll?.(may, request) === true) return reply;
     const rows = reply[name] as Rows | null;
     // Cached rows answer a single question, so the result depends on the rights alone.
     const seen = rows && (madeOf(rows, may) as Rows | undefined);

@@ -104,3 +104,21 @@ it('decides the same when some of the policies are large, and shared with other 
     { numRuns: 100, seed: 25 },
   );
 });
+
+it('skips the filter of a list of keys only if each of them may be read', () => {
+  const names = [...new Set(QUESTIONS.map(({ name }) => name))];
+  const defaults = fc.constantFrom('allow' as const, 'deny' as const);
+  fc.assert(
+    fc.property(fc.array(policy, { maxLength: 4 }), defaults, (policies, unruled) => {
+      const parsed = policies.map((one) => parseRules(textOf(one)));
+      const may = new PolicyAuthorizer(parsed, unruled);
+      const ruled = rulesFor(policies, 'key').map(({ name }) => name);
+      for (const prefix of names) {
+        // No rule has this character: such a key gets the level of the longest prefix rule.
+        const keys = [prefix, ...ruled].flatMap((name) => [name, `${name}§`]);
+        const under = keys.filter((key) => key.startsWith(prefix));
+        expect(may.readsKeysUnder(prefix)).toBe(under.every((key) => may.allows('key:read', key)));
+      }
+    }),
+  );
+});

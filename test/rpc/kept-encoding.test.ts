@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 import { KEPT_ROWS_MAX, withKeptEncodings } from '../../src/rpc/kept-encoding.ts';
-import { encodedInTurns } from '../../src/rpc/long-values.ts';
+import { encodedSlices } from '../../src/rpc/long-values.ts';
 import { keepPart } from '../../src/rpc/made-of.ts';
 import type { Codec, CodecSteps } from '../../src/wire/msgpack/codec.ts';
 import { encode, str, struct, u64 } from '../../src/wire/msgpack/schema.ts';
@@ -34,7 +34,9 @@ async function sendToThree(rows: number, answer: 'cached' | 'not cached') {
     const value = await withKeptEncodings(codec, reply, clock);
     const slices: Buffer[] = [];
     const steps = codec.steps as CodecSteps<unknown>;
-    for await (const slice of encodedInTurns(steps, value, clock)) slices.push(slice);
+    const encoded = encodedSlices(steps, value, clock);
+    if (Buffer.isBuffer(encoded)) slices.push(encoded);
+    else for await (const slice of encoded) slices.push(slice);
     expect(Buffer.concat(slices).equals(encode(replyOf(str), reply))).toBe(true);
   };
   await Promise.all([1, 2, 3].map(send));

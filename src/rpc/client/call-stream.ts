@@ -7,6 +7,7 @@ import { ValueSplitter } from '../../wire/rpc/values.ts';
 import type { ByteStream, Clock } from '../../world/world.ts';
 import { STREAM_EOF } from '../errors.ts';
 import { decodedInTurns } from '../long-values.ts';
+import { EncodedReply, UNDECODED } from '../passed-on.ts';
 
 /** The largest response: a list of some million keys. The bytes are held outside V8's heap. */
 const ANSWER_BYTES_MAX = 1024 * 1024 * 1024;
@@ -23,6 +24,7 @@ export function decodedAnswer<Reply>(
   { body }: RpcAnswer,
   clock: Clock,
 ): Reply | Promise<Reply> {
+  if (codec === UNDECODED) return new EncodedReply(Buffer.isBuffer(body) ? [body] : body) as Reply;
   return Buffer.isBuffer(body) ? decodeKeeping(codec, body) : decodedInTurns(codec, body, clock);
 }
 

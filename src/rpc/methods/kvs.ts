@@ -38,7 +38,11 @@ export const KVS_LIST: RpcMethod<KeyRequest, IndexedDirEntryList> = {
   reply: IndexedDirEntryList,
   needs: {
     rights: ({ Key }, { keyListPolicy }) => (keyListPolicy ? [['key:list', Key]] : []),
-    shown: rowsOf('Entries', (may, { Key }) => may.allows('key:read', Key)),
+    shown: rowsOf(
+      'Entries',
+      (may, { Key }) => may.allows('key:read', Key),
+      (may, { Key }) => may.readsKeysUnder?.(Key),
+    ),
   },
 };
 
@@ -48,7 +52,11 @@ export const KVS_LIST_KEYS: RpcMethod<KeyListRequest, IndexedKeyList> = {
   reply: IndexedKeyList,
   needs: {
     rights: ({ Prefix }, { keyListPolicy }) => (keyListPolicy ? [['key:list', Prefix]] : []),
-    shown: rowsOf('Keys', (may, key) => may.allows('key:read', key)),
+    shown: rowsOf(
+      'Keys',
+      (may, key) => may.allows('key:read', key),
+      (may, { Prefix }) => may.readsKeysUnder?.(Prefix),
+    ),
   },
 };
 

@@ -18,18 +18,22 @@ import {
   type ResponseHeader,
 } from '../../wire/rpc/headers.ts';
 import { ValueSplitter } from '../../wire/rpc/values.ts';
+import { after, caught } from '../../world/maybe-promise.ts';
 import type { ByteStream, Clock, Endpoint, TlsFacts } from '../../world/world.ts';
 import { WritePace } from '../../world/write-pace.ts';
 import { hopsOf } from '../hops.ts';
 import { withKeptEncodings } from '../kept-encoding.ts';
-import { encodedInTurns } from '../long-values.ts';
+import { encodedSlices } from '../long-values.ts';
 import { type RpcOrigin, routeOf, type ServedMethod } from '../method.ts';
+import { EncodedReply } from '../passed-on.ts';
 import type { RpcRegistry } from './registry.ts';
 
 /**
  * Limit of pipelined bytes. Beyond it the stream is paused until the current request is answered.
  */
 const PIPELINED_BYTES_MAX = 65_536;
+
+type Slices = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 export interface ConversationOptions {
   readonly registry: RpcRegistry;
@@ -197,8 +201,9 @@ class Conversation {
     const { whenRoom } = this.#options;
     const { steps } = found.served.method.reply;
     const say = (): void => {
-      if (steps === undefined) this.#reply(header, found.served, reply);
-      else void this.#replyInTurns(header, found.served, steps, reply);
+      if (reply instanceof EncodedReply) this.#passOn(header, reply);
+      else if (steps === undefined) this.#reply(header, found.served, reply);
+      else this.#replyLong(header, found.served, steps, reply);
     };
     // Many large responses that are not read by the peer would fill the memory.
     if (whenRoom === undefined || this.#over) say();
@@ -230,18 +235,35 @@ class Conversation {
     this.#conclude(header, '', answer);
   }
 
-  /** A response that may be very long is encoded while it is sent, at the pace of the peer. */
-  async #replyInTurns(
+  #passOn(header: RequestHeader, { pieces }: EncodedReply): void {
+    this.#sendSlices(header, pieces.length === 1 ? (pieces[0] as Uint8Array) : pieces);
+  }
+
+  /** A response that may be very long is encoded while it is sent. */
+  #replyLong(
     header: RequestHeader,
     { method }: ServedMethod,
     steps: CodecSteps<unknown>,
     reply: unknown,
-  ): Promise<void> {
+  ): void {
     const { clock } = this.#options;
+    const send = (value: unknown): void =>
+      this.#sendSlices(header, encodedSlices(steps, value, clock));
+    void caught(
+      () => after(withKeptEncodings(method.reply, reply, clock), send),
+      (error) => this.#fail(header, error),
+    );
+  }
+
+  #sendSlices(header: RequestHeader, body: Uint8Array | Slices): void {
+    if (body instanceof Uint8Array) this.#conclude(header, '', body);
+    else void this.#sendPaced(header, body);
+  }
+
+  async #sendPaced(header: RequestHeader, slices: Slices): Promise<void> {
     let begun = false;
     try {
-      const value = await withKeptEncodings(method.reply, reply, clock);
-      for await (const slice of encodedInTurns(steps, value, clock)) {
+      for await (const slice of slices) {
         const takesMore = begun ? this.#stream.write(slice) : this.#respond(header, '', slice);
         begun = true;
         if (!takesMore) await this.#pace.room();

@@ -8,6 +8,9 @@ import type { Codec, CodecSteps } from './codec.ts';
 import { MsgpackReader } from './reader.ts';
 import { ENTRY_BYTES, map, slice, sliceHeader } from './schema.ts';
 
+/** Short items are handled together until they reach this size: a step costs as much as an item. */
+const STEP_BYTES = 2_048;
+
 /** Every array is a sequence. */
 export interface Sequence<T> extends Iterable<T> {
   /** Absent when the items have to be counted. */
@@ -44,18 +47,25 @@ function sequenceSteps<T>(item: Codec<T>): CodecSteps<Sequence<T> | null> {
         return;
       }
       writer.arrayHeader(value.length ?? (yield* counted(value)));
+      // A list of unknown length is filtered, and may take long to find each of its items.
+      const stepBytes = value.length === undefined || item.steps !== undefined ? 0 : STEP_BYTES;
+      let stepEnd = writer.length + stepBytes;
       for (const element of value) {
         if (item.steps === undefined) item.encode(writer, element);
         else yield* item.steps.encode(writer, element);
+        if (stepBytes > 0 && writer.length < stepEnd) continue;
         yield;
+        stepEnd = writer.length + stepBytes;
       }
     },
     *decode(reader) {
       if (reader.tryNil()) return null;
       const length = sliceHeader(reader);
       const from = reader.offset;
-      for (let left = length; left > 0; left--) {
-        reader.skip();
+      for (let left = length; left > 0; ) {
+        for (const end = reader.offset + STEP_BYTES; left > 0 && reader.offset < end; left--) {
+          reader.skip();
+        }
         yield;
       }
       return new EncodedSequence(item, reader.bytes, from, length);

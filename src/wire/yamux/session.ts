@@ -371,7 +371,8 @@ export class YamuxSession implements StreamPort {
   #scheduleFlush(): void {
     if (this.#flushing || this.#blocked || this.#over) return;
     this.#flushing = true;
-    soon(() => {
+    // Replies to requests that arrived together are ready after different numbers of microtasks.
+    (this.#options.clock.afterMicrotasks ?? soon)(() => {
       this.#flushing = false;
       this.#flush();
     });
