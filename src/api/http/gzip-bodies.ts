@@ -4,7 +4,7 @@
  */
 
 import { promisify } from 'node:util';
-import { gzip, type ZlibOptions } from 'node:zlib';
+import { gzip, gzipSync, type ZlibOptions } from 'node:zlib';
 
 /** Total length of the bodies in the cache before compression, in characters or bytes. */
 const KEPT_MAX = 8 * 1024 * 1024;
@@ -14,6 +14,11 @@ const BODY_MAX = KEPT_MAX / 8;
 /** A third of the time of zlib's default (6), for an eighth more bytes of JSON. */
 export const GZIP_LEVEL = 2;
 
+/** Up to this length, handing a body to another thread costs more than compressing it. */
+const SHORT_BODY_MAX = 8 * 1024;
+/** zlib clears its tables for each body. These are an eighth of the default, and enough. */
+const SHORT_OPTIONS = { level: GZIP_LEVEL, windowBits: 13, memLevel: 5, chunkSize: 2048 };
+
 const gzipAsync = promisify<string | Uint8Array, ZlibOptions, Buffer>(gzip);
 
 export class PackedBodies {
@@ -21,7 +26,7 @@ export class PackedBodies {
   readonly #packed = new Map<string | Uint8Array, Buffer | Promise<Buffer>>();
   #kept = 0;
 
-  /** Returns without a promise if the body has been compressed before. */
+  /** Returns without a promise if the body is short, or has been compressed before. */
   pack(body: string | Uint8Array): Buffer | Promise<Buffer> {
     const known = this.#packed.get(body);
     if (known !== undefined) {
@@ -29,19 +34,22 @@ export class PackedBodies {
       this.#packed.set(body, known);
       return known;
     }
-    const packed = gzipAsync(body, { level: GZIP_LEVEL });
+    const packed =
+      body.length <= SHORT_BODY_MAX
+        ? gzipSync(body, SHORT_OPTIONS)
+        : gzipAsync(body, { level: GZIP_LEVEL });
     if (body.length <= BODY_MAX && isWhole(body)) this.#keep(body, packed);
     return packed;
   }
 
-  #keep(body: string | Uint8Array, packed: Promise<Buffer>): void {
+  #keep(body: string | Uint8Array, packed: Buffer | Promise<Buffer>): void {
     this.#packed.set(body, packed);
     this.#kept += body.length;
     const done = (bytes: Buffer): void => {
       if (this.#packed.get(body) === packed) this.#packed.set(body, bytes);
     };
     // An error goes to the callers of `pack`.
-    packed.then(done, () => {});
+    if (packed instanceof Promise) packed.then(done, () => {});
     for (const oldest of this.#packed.keys()) {
       if (this.#kept <= KEPT_MAX) return;
       this.#packed.delete(oldest);

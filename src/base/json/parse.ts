@@ -43,6 +43,10 @@ const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const BLANK_CODE = 0x20;
 
+const SHORT_TEXT_MAX = 24;
+/** A quote, a backslash or a control character. */
+const NOT_PLAIN = /[^ !#-[\]-\uffff]/g;
+
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const SPACE = 0x20;
 const BLANK = /[ \t\r\n]*/y;
@@ -157,11 +161,18 @@ class Parser {
       if (!(code >= BLANK_CODE)) throw this.#badString();
       if (code === BACKSLASH) escaped = true;
       at += code === BACKSLASH ? 2 : 1;
+      if (!escaped && at - this.#at === SHORT_TEXT_MAX) at = this.#endOfPlain(at);
     }
     const literal = this.#text.slice(this.#at, at + 1);
     const text = escaped ? this.#unescaped(literal) : literal.slice(1, -1);
     this.#at = at + 1;
     return text;
+  }
+
+  /** The search is several times faster than the loop, but takes long to start. */
+  #endOfPlain(from: number): number {
+    NOT_PLAIN.lastIndex = from;
+    return NOT_PLAIN.test(this.#text) ? NOT_PLAIN.lastIndex - 1 : this.#text.length;
   }
 
   #unescaped(literal: string): string {

@@ -329,6 +329,8 @@ export function object<F extends Fields>(fields: F, rules: ObjectRules<F>): Json
   for (const [spelling, name] of Object.entries(rules.alias ?? {})) {
     byFolded.set(folded(spelling), name);
   }
+  // Most clients spell keys as the fields are named, and folding costs more than the lookup.
+  const byExact = new Map(Object.keys(fields).map((name) => [name, byFolded.get(folded(name))]));
   // Copying one zero value is faster than building it again. The nested values that all copies
   // share are never changed.
   let template: Readonly<Record<string, unknown>> | undefined;
@@ -351,7 +353,7 @@ export function object<F extends Fields>(fields: F, rules: ObjectRules<F>): Json
       if (value === null) return read as ObjectOf<F>;
       if (!(value instanceof Map)) throw mismatch(value, path, rules.name);
       for (const [key, one] of value as ReadonlyMap<string, JsonValue>) {
-        const name = byFolded.get(folded(key));
+        const name = byExact.get(key) ?? byFolded.get(folded(key));
         if (name !== undefined) {
           const at = `${path === '' ? rules.name : path}.${name}`;
           read[name] = (fields[name] as JsonInput<unknown>).read(one, at);

@@ -57,7 +57,8 @@ function preparedOps(deps: EndpointDeps, ops: readonly TxnOp[]): PreparedOps {
 }
 
 function preparedOp(deps: EndpointDeps, op: TxnOp): TxnOp {
-  const kinds = Object.entries(op).flatMap(([kind, given]) => (given === null ? [] : [kind]));
+  const kinds: string[] = [];
+  for (const kind in op) if (op[kind as keyof TxnOp] !== null) kinds.push(kind);
   if (kinds.length > 1) {
     throw new RpcError(`an operation has ${kinds.join(' and ')}: give each its own operation`);
   }

@@ -13,7 +13,6 @@ import {
 } from '../../../model/json/input.ts';
 import { inputFields, inputOf } from '../../../model/json/record-input.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
-import { DirEntry } from '../../../model/kv.ts';
 import {
   TxnCheckOp,
   type TxnKVOp,
@@ -40,9 +39,9 @@ const kvInput = into(
     },
     { name: 'KVTxnOp', unknown: 'refuse' },
   ),
-  ({ Verb, Index, ...entry }): TxnKVOp => ({
+  ({ Verb, Key, Value, Flags, Index, Session }): TxnKVOp => ({
     Verb,
-    DirEnt: DirEntry.of({ ...entry, ModifyIndex: Index }),
+    DirEnt: { LockIndex: 0, Key, Flags, Value, Session, CreateIndex: 0, ModifyIndex: Index },
   }),
 );
 

@@ -62,7 +62,7 @@ export function readTxnOp(reader: StoreReader, op: TxnOp): TxnResults {
 
 /** Only `get` verbs return the value. */
 export function kvResult(entry: DirEntry): TxnResults {
-  return [{ ...EMPTY_RESULT, KV: { ...entry, Value: null } }];
+  return [{ KV: { ...entry, Value: null }, Node: null, Service: null, Check: null }];
 }
 
 function readKV(reader: StoreReader, { Verb, DirEnt: wanted }: TxnKVOp): TxnResults {

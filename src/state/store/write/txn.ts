@@ -69,10 +69,9 @@ function applyOp(tx: Transaction, op: TxnOp): TxnResults {
 }
 
 function applyKV(tx: Transaction, { Verb, DirEnt }: TxnKVOp): TxnResults {
+  if (Verb === 'set') return kvResult(kvSet(tx, DirEnt));
   const key = quoted(DirEnt.Key);
   switch (Verb) {
-    case 'set':
-      return kvResult(kvSet(tx, DirEnt));
     case 'delete':
       kvDelete(tx, DirEnt.Key);
       return NO_TXN_RESULT;
