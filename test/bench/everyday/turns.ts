@@ -4,7 +4,7 @@ import { cpus, loadavg } from 'node:os';
 import { cpuNs } from '../gossip/usage.ts';
 import { median } from '../reads/samples.ts';
 
-export const SAMPLES = Number(process.env['MOBIUS_BENCH_SAMPLES'] ?? 5);
+const SAMPLES = Number(process.env['MOBIUS_BENCH_SAMPLES'] ?? 5);
 export const SAMPLE_MS = Number(process.env['MOBIUS_BENCH_SAMPLE_MS'] ?? 1_500);
 const WANTED = new RegExp(process.env['MOBIUS_BENCH_ROWS'] ?? '', 'i');
 
