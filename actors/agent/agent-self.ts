@@ -2,6 +2,7 @@
 
 import { arch, cpus, platform } from 'node:os';
 import type { PoolFigures } from '../../machines/routes/gossip.ts';
+import { catalogMeta } from '../../src/agent/local/sync.ts';
 import type { AgentSelf } from '../../src/api/http/agent-facts.ts';
 import { debugConfig } from '../../src/api/http/debug-config.ts';
 import { CONSUL_VERSION } from '../../src/base/version.ts';
@@ -63,7 +64,7 @@ export function agentSelf(
       ...(raft !== undefined && { raft: raftSection(raft) }),
       ...(pools.wan !== undefined && { serf_wan: poolSection(pools.wan, base) }),
     },
-    meta: { ...meta, 'consul-network-segment': '' },
+    meta: catalogMeta(meta),
     xds:
       plan.ports.grpc === null && plan.ports.grpcTls === null
         ? null

@@ -148,5 +148,6 @@ function nodeFacts({ plan, nodeId }: Foundation): NodeFacts {
       ...tagged,
     },
     meta: catalogMeta(plan.node.meta),
+    locality: plan.node.locality,
   };
 }

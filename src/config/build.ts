@@ -162,7 +162,10 @@ function nodeOf(settings: Settings, hostname: string, issues: ConfigIssue[]): No
   if (id && !/^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(id)) {
     issues.push(ruleIssue('node.id', `specified NodeID "${id}" is not a UUID`, 'node_id'));
   }
+  const Region = settings.string('locality.region') ?? '';
+  const Zone = settings.string('locality.zone') ?? '';
   return {
+    ...(Region + Zone === '' ? {} : { locality: { Region, Zone } }),
     name: (settings.string('node_name') || hostname).trim(),
     ...(id ? { id } : {}),
     meta: settings.map('node_meta'),

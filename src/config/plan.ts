@@ -63,6 +63,7 @@ export interface NodePlan {
    */
   readonly id?: string;
   readonly meta: Readonly<Record<string, string>>;
+  readonly locality?: { readonly Region: string; readonly Zone: string };
 }
 
 export type BootstrapPlan =

@@ -1,13 +1,14 @@
 /** Compares the gateways in a stored federation state with those in the catalog. */
 
-import type { CheckServiceNode, NodeService } from '../model/catalog.ts';
+import type { CheckServiceNode, Node, NodeService } from '../model/catalog.ts';
 import type { HealthCheck } from '../model/health-check.ts';
 
 /**
  * Whether both lists have the same nodes, services and checks in the same order. Raft indexes are
  * ignored. So are check outputs, which change with every run, and the gateway's proxy
  * configuration: other datacenters need neither, and writes are rate-limited. Null and empty values
- * are equal, since peers convert one to the other.
+ * are equal, since peers convert one to the other. Localities and the durations of checks are
+ * ignored too: a primary of Consul 1.9 drops them, and the state would be written without end.
  */
 export function sameGateways(
   a: readonly CheckServiceNode[] | null,
@@ -21,7 +22,7 @@ export function sameGateways(
 
 function sameEntry(a: CheckServiceNode, b: CheckServiceNode | undefined): boolean {
   if (b === undefined) return false;
-  if (!same(unindexed(a.Node), unindexed(b.Node))) return false;
+  if (!same(unplaced(a.Node), unplaced(b.Node))) return false;
   if (!same(reachable(a.Service), reachable(b.Service))) return false;
   const left = a.Checks ?? [];
   const right = b.Checks ?? [];
@@ -33,22 +34,19 @@ function sameEntry(a: CheckServiceNode, b: CheckServiceNode | undefined): boolea
 }
 
 function reachable(service: NodeService | null): unknown {
-  return service === null ? null : unindexed({ ...service, Proxy: null });
+  return service === null ? null : { ...unplaced(service), Proxy: null };
 }
 
-interface Indexed {
-  readonly CreateIndex: number;
-  readonly ModifyIndex: number;
-}
-
-function unindexed<T extends Indexed>(row: T | null): unknown {
+function unplaced(
+  row: Pick<Node, 'CreateIndex' | 'ModifyIndex' | 'Locality'> | null,
+): object | null {
   if (row === null) return null;
-  const { CreateIndex, ModifyIndex, ...rest } = row;
+  const { CreateIndex, ModifyIndex, Locality, ...rest } = row;
   return rest;
 }
 
 function essence(check: HealthCheck): unknown {
-  const { CreateIndex, ModifyIndex, Output, Type, ...rest } = check;
+  const { CreateIndex, ModifyIndex, Output, Type, Interval, Timeout, ...rest } = check;
   return rest;
 }
 

@@ -5,14 +5,14 @@ import { bool, str, type TypeOf } from '../wire/msgpack/schema.ts';
 import { optional, record } from './record.ts';
 
 export const AccessLogs = record('AccessLogsConfig', {
-  Enabled: optional(bool),
+  Enabled: optional(bool, { protobuf: 1 }),
   /** Turns off logs of connections that no filter chain of a listener matches. */
-  DisableListenerLogs: optional(bool),
+  DisableListenerLogs: optional(bool, { protobuf: 2 }),
   /** `''` and `stdout`, `stderr`, `file`. */
-  Type: optional(str),
-  Path: optional(str),
-  JSONFormat: optional(str),
-  TextFormat: optional(str),
+  Type: optional(str, { protobuf: 3 }),
+  Path: optional(str, { protobuf: 4 }),
+  JSONFormat: optional(str, { protobuf: 5 }),
+  TextFormat: optional(str, { protobuf: 6 }),
 });
 export type AccessLogs = TypeOf<typeof AccessLogs>;
 

@@ -49,6 +49,7 @@ export const RegisterRequest = record('RegisterRequest', {
   Service: pointer(NodeService),
   Check: pointer(HealthCheck),
   Checks: slice(HealthCheck),
+  Locality: Node.fields.Locality,
   SkipNodeUpdate: bool,
   ...WriteRequest.fields,
   ...RaftIndex.fields,

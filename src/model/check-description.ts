@@ -23,6 +23,7 @@ export const CheckDescription = record('CheckType', {
   Method: str,
   Body: str,
   TCP: str,
+  TCPUseTLS: bool,
   UDP: str,
   H2PING: str,
   /** `null` = true. */

@@ -1,38 +1,18 @@
 /** `service-defaults` and `proxy-defaults`. */
 
-import {
-  bool,
-  i64,
-  map,
-  pointer,
-  slice,
-  str,
-  struct,
-  type TypeOf,
-  u32,
-} from '../wire/msgpack/schema.ts';
+import { i64, map, pointer, slice, str, struct, type TypeOf, u32 } from '../wire/msgpack/schema.ts';
 import { AccessLogs } from './access-logs.ts';
 import { RaftIndex } from './blocks.ts';
 import { FailoverPolicy, LocalityPolicy } from './config-entry-routing.ts';
 import { opaqueMap } from './opaque.ts';
 import { field, optional, record } from './record.ts';
-import { ExposeConfig, MeshGatewayConfig } from './service-parts.ts';
+import {
+  EnvoyExtension,
+  ExposeConfig,
+  MeshGatewayConfig,
+  TransparentProxyConfig,
+} from './service-parts.ts';
 import { UpstreamConfiguration } from './upstream-settings.ts';
-
-const TransparentProxyConfig = record('TransparentProxyConfig', {
-  OutboundListenerPort: optional(i64),
-  DialedDirectly: optional(bool),
-});
-
-/** A change to Envoy's configuration that an agent of Consul makes. */
-export const EnvoyExtension = record('EnvoyExtension', {
-  Name: str,
-  Required: bool,
-  Arguments: field(opaqueMap, { filter: false }),
-  ConsulVersion: str,
-  EnvoyVersion: str,
-});
-export type EnvoyExtension = TypeOf<typeof EnvoyExtension>;
 
 /** Addresses outside the mesh, which transparent proxies reach through a terminating gateway. */
 export const OutsideDestination = record('DestinationConfig', {

@@ -10,9 +10,9 @@ import { MsgpackWriter } from '../wire/msgpack/writer.ts';
 import { AccessLogs } from './access-logs.ts';
 import { QueryMeta, QueryOptions } from './blocks.ts';
 import { type ConfigEntryRow, configEntryBody, configEntryRow } from './config-entry.ts';
-import { EnvoyExtension, MODE_FIELDS, OutsideDestination } from './config-entry-defaults.ts';
+import { MODE_FIELDS, OutsideDestination } from './config-entry-defaults.ts';
 import { opaqueMap } from './opaque.ts';
-import { ExposeConfig, MeshGatewayConfig } from './service-parts.ts';
+import { EnvoyExtension, ExposeConfig, MeshGatewayConfig } from './service-parts.ts';
 
 /** The kind whose entry is always encoded as a raw value. */
 const PROXY_DEFAULTS = 'proxy-defaults';

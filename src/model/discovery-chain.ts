@@ -13,7 +13,7 @@ import {
   type TypeOf,
 } from '../wire/msgpack/schema.ts';
 import { QueryMeta, QueryOptions } from './blocks.ts';
-import { EnvoyExtension, MODE_FIELDS } from './config-entry-defaults.ts';
+import { MODE_FIELDS } from './config-entry-defaults.ts';
 import {
   LoadBalancer,
   ResolverSubset,
@@ -21,7 +21,7 @@ import {
   ServiceSplit,
 } from './config-entry-routing.ts';
 import { field, optional, record } from './record.ts';
-import { MeshGatewayConfig } from './service-parts.ts';
+import { EnvoyExtension, MeshGatewayConfig } from './service-parts.ts';
 
 /** `EvaluateInPartition`: null from callers before Consul 1.11; later ones may send it empty. */
 export const DiscoveryChainRequest = struct(

@@ -4,6 +4,7 @@ import {
   bool,
   duration,
   durationText,
+  i64,
   map,
   slice,
   str,
@@ -18,11 +19,18 @@ export const HealthCheckDefinition = record(
   'HealthCheckDefinition',
   {
     HTTP: optional(str, { protobuf: 1 }),
+    TLSServerName: field(str, { protobuf: 19, since: '1.10' }),
     TLSSkipVerify: optional(bool, { protobuf: 2 }),
     Header: optional(map(slice(str)), { protobuf: 3 }),
     Method: optional(str, { protobuf: 4 }),
     Body: optional(str, { protobuf: 18 }),
+    DisableRedirects: field(bool, { protobuf: 22, since: '1.12' }),
     TCP: optional(str, { protobuf: 5 }),
+    TCPUseTLS: field(bool, { protobuf: 25, since: '1.17' }),
+    UDP: field(str, { protobuf: 23, since: '1.13' }),
+    H2PING: field(str, { protobuf: 20, since: '1.10' }),
+    OSService: field(str, { protobuf: 24, since: '1.14' }),
+    H2PingUseTLS: field(bool, { protobuf: 21, since: '1.11' }),
     Interval: optional(durationText, { jsonBefore: 'HTTP', protobuf: 6 }),
     OutputMaxSize: optional(u64, { jsonBefore: 'HTTP', protobuf: 9 }),
     Timeout: optional(durationText, { jsonBefore: 'HTTP', protobuf: 7 }),
@@ -34,6 +42,8 @@ export const HealthCheckDefinition = record(
     GRPCUseTLS: optional(bool, { protobuf: 14 }),
     AliasNode: optional(str, { protobuf: 15 }),
     AliasService: optional(str, { protobuf: 16 }),
+    /** For the type `session`: the check passes while its node has a session of this name. */
+    SessionName: field(str, { protobuf: 26, since: '1.21' }),
     TTL: optional(duration, { protobuf: 17 }),
   },
   { unknownKeys: 'refuse values' },
@@ -54,6 +64,11 @@ export const HealthCheck = record(
     ServiceName: field(str, { protobuf: 8 }),
     ServiceTags: field(slice(str), { protobuf: 9, neverNull: true }),
     Type: field(str, { protobuf: 12 }),
+    /** Go durations, from the definition at the agent. */
+    Interval: field(str, { protobuf: 15, since: '1.10' }),
+    Timeout: field(str, { protobuf: 16, since: '1.10' }),
+    /** The port of the proxy through which the check runs. */
+    ExposedPort: field(i64, { protobuf: 14, since: '1.10' }),
     Definition: field(HealthCheckDefinition, { protobuf: 10, filter: false }),
     ...RaftIndex.fields,
   },
@@ -67,6 +82,8 @@ export const HEALTH_WARNING = 'warning';
 export const HEALTH_CRITICAL = 'critical';
 /** Matches any status in queries by state. */
 export const HEALTH_ANY = 'any';
+/** The `Type` of checks whose status follows a session. */
+export const SESSION_CHECK = 'session';
 /** The check that the leader maintains for each member of the LAN pool. */
 export const SERF_HEALTH_CHECK_ID = 'serfHealth';
 /**

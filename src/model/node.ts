@@ -1,8 +1,9 @@
 /** Nodes, as the catalog stores them. */
 
-import { map, str, type TypeOf } from '../wire/msgpack/schema.ts';
+import { map, pointer, str, type TypeOf } from '../wire/msgpack/schema.ts';
 import { RaftIndex } from './blocks.ts';
 import { field, record } from './record.ts';
+import { Locality } from './service-parts.ts';
 
 export const Node = record(
   'Node',
@@ -13,6 +14,7 @@ export const Node = record(
     Datacenter: field(str, { protobuf: 4 }),
     TaggedAddresses: field(map(str), { protobuf: 5 }),
     Meta: field(map(str), { protobuf: 6 }),
+    Locality: field(pointer(Locality), { protobuf: 10, since: '1.16', filter: false }),
     ...RaftIndex.fields,
   },
   { protobuf: { indexes: 7 } },

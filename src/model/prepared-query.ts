@@ -19,9 +19,12 @@ const QueryTemplateOptions = record('QueryTemplateOptions', {
   Regexp: str,
   RemoveEmptyTags: bool,
 });
-export const QueryFailoverOptions = record('QueryFailoverOptions', {
+const QueryFailoverTarget = record('QueryFailoverTarget', { Peer: str, Datacenter: str });
+const QueryFailoverOptions = record('QueryFailoverOptions', {
   NearestN: i64,
   Datacenters: slice(str),
+  /** In place of the two others. */
+  Targets: field(slice(QueryFailoverTarget), { since: '1.14' }),
 });
 const QueryDNSOptions = record('QueryDNSOptions', { TTL: str });
 
@@ -35,6 +38,8 @@ export const ServiceQuery = record('ServiceQuery', {
   NodeMeta: map(str),
   ServiceMeta: map(str),
   Connect: bool,
+  /** Only Consul writes such a query. It finds nothing here. */
+  Peer: field(str, { since: '1.14' }),
 });
 export type ServiceQuery = TypeOf<typeof ServiceQuery>;
 

@@ -13,11 +13,13 @@
 import type { Codec, Shape } from '../wire/msgpack/codec.ts';
 import {
   type FieldCodecs,
+  pointer,
   type StructCodec,
   type StructOf,
   type StructOptions,
   struct,
 } from '../wire/msgpack/schema.ts';
+import { unknownOf } from '../wire/msgpack/unknown-fields.ts';
 
 /**
  * The JSON of a record depends on the response:
@@ -80,7 +82,7 @@ export interface RecordNotes {
   readonly protobuf?: {
     /** The number of the nested message with the Raft indexes. */
     readonly indexes?: number;
-    /** Numbers of nested messages that Consul always sends and that are empty here. */
+    /** Numbers of nested messages that Consul always sends: they are empty where a value is missing. */
     readonly blank?: readonly number[];
   };
 }
@@ -117,6 +119,23 @@ export function record<F extends FieldCodecs>(
     fields: fields as unknown as StructCodec<StructOf<F>>['fields'],
     shape: { kind: 'record' },
     record: { ...others, name, fields: described },
+  };
+}
+
+/** A record that Go always sends and that is nearly always empty: then it is `null` here. */
+export function unlessEmpty<T extends object>(codec: RecordCodec<T>): Codec<T | null> {
+  const { steps: _, ...nilable } = pointer(codec);
+  const isEmpty = (value: T | null): boolean =>
+    value === null ||
+    (unknownOf(value) === undefined &&
+      codec.record.fields.every(({ name, codec }) => codec.isEmpty(value[name as keyof T])));
+  return {
+    ...nilable,
+    isEmpty,
+    decode(reader) {
+      const value = nilable.decode(reader);
+      return isEmpty(value) ? null : value;
+    },
   };
 }
 

@@ -1,4 +1,4 @@
-/** Which servers of a datacenter are too old for a config entry. */
+/** Which servers of a datacenter are too old for a config entry or another write. */
 
 import { decode } from '../wire/msgpack/schema.ts';
 import { type ConfigEntryRow, MESH } from './config-entry.ts';
@@ -26,12 +26,30 @@ const HEADER_RULES: MeshFeature = { name: 'Contains and IgnoreCase in intentions
 export const DELETE_CAS: MeshFeature = { name: 'deletion of config entries by index', since: 11 };
 
 /** Older servers do not check these settings, and would store an entry that the others refuse. */
-const FAILOVER_TARGETS: MeshFeature = {
+export const FAILOVER_TARGETS: MeshFeature = {
   name: 'Targets in a failover',
   since: 14,
   byVersionOnly: true,
 };
 const PERMISSIVE: MeshFeature = { name: 'MutualTLSMode', since: 16, byVersionOnly: true };
+
+/** Older servers would apply the log entries of these in another way. */
+export const SESSION_CHECKS: MeshFeature = {
+  name: 'checks of the type "session"',
+  since: 21,
+  byVersionOnly: true,
+};
+export const GET_OR_EMPTY: MeshFeature = {
+  name: 'the verb "get-or-empty" beside writes',
+  since: 14,
+  byVersionOnly: true,
+};
+/** Those of terminating gateways came with a patch of 1.11. */
+export const ASSIGNED_ADDRESSES: MeshFeature = {
+  name: 'virtual addresses',
+  since: 12,
+  byVersionOnly: true,
+};
 
 /** Set for the kinds that came after Consul 1.9. */
 export function featureOfKind(kind: string): MeshFeature | undefined {

@@ -1,6 +1,7 @@
 /** Small parts of service instances, used by catalog, config entries and definitions. */
 
 import { bool, i64, slice, str, type TypeOf } from '../wire/msgpack/schema.ts';
+import { opaqueMap } from './opaque.ts';
 import { field, optional, record } from './record.ts';
 
 export const ServiceAddress = record('ServiceAddress', {
@@ -38,3 +39,38 @@ export const ExposeConfig = record('ExposeConfig', {
   Paths: optional(slice(ExposePath), { protobuf: 2 }),
 });
 export type ExposeConfig = TypeOf<typeof ExposeConfig>;
+
+/** Where a node or an instance runs. */
+export const Locality = record('Locality', {
+  Region: field(str, { protobuf: 1, omitEmpty: 'catalog' }),
+  Zone: field(str, { protobuf: 2, omitEmpty: 'catalog' }),
+});
+export type Locality = TypeOf<typeof Locality>;
+
+/** One of the named ports of an instance that has several. */
+export const ServicePort = record('ServicePort', {
+  Name: field(str, { protobuf: 1 }),
+  Port: field(i64, { protobuf: 2 }),
+  Default: field(bool, { protobuf: 3 }),
+});
+export type ServicePort = TypeOf<typeof ServicePort>;
+
+/** The port for clients that name none. An instance with `Ports` is stored with the port 0. */
+export function defaultPort(port: number, ports: readonly ServicePort[] | null): number {
+  return port || (ports?.find(({ Default }) => Default)?.Port ?? 0);
+}
+
+export const TransparentProxyConfig = record('TransparentProxyConfig', {
+  OutboundListenerPort: optional(i64, { protobuf: 1 }),
+  DialedDirectly: optional(bool, { protobuf: 2 }),
+});
+
+/** A change to Envoy's configuration that an agent of Consul makes. */
+export const EnvoyExtension = record('EnvoyExtension', {
+  Name: field(str, { protobuf: 1 }),
+  Required: field(bool, { protobuf: 2 }),
+  Arguments: field(opaqueMap, { protobuf: 3, filter: false }),
+  ConsulVersion: field(str, { protobuf: 4 }),
+  EnvoyVersion: field(str, { protobuf: 5 }),
+});
+export type EnvoyExtension = TypeOf<typeof EnvoyExtension>;

@@ -13,6 +13,29 @@ const EXPOSED_PROTOCOLS = ['', 'http', 'http2'];
 
 /** All errors of an instance, in Consul's words; empty for a valid one. */
 export function serviceComplaints(service: NodeService): readonly string[] {
+  return [...portsComplaints(service), ...kindComplaints(service)];
+}
+
+function portsComplaints({ Kind, Port, Ports, Connect }: NodeService): string[] {
+  if (Ports === null || Ports.length === 0) return [];
+  if (Kind !== '') return [`Ports cannot be set for a ${Kind}`];
+  if (Port !== 0) return ['Cannot set both Port and Ports'];
+  if (Connect.Native || Connect.SidecarService !== null) {
+    return ['Ports cannot be set for a service in the mesh: register one service for each port'];
+  }
+  const names = new Set<string>();
+  for (const { Name, Port: number } of Ports) {
+    if (Name.trim() === '') return ['Ports.Name cannot be empty'];
+    if (number <= 0) return ['Ports.Port must be greater than zero'];
+    if (names.has(Name)) return [`Ports.Name ${JSON.stringify(Name)} has to be unique`];
+    names.add(Name);
+  }
+  const defaults = Ports.filter(({ Default }) => Default).length;
+  if (defaults === 0) return ['One of the Ports must be marked as Default'];
+  return defaults > 1 ? ['Only one port can be marked as default'] : [];
+}
+
+function kindComplaints(service: NodeService): readonly string[] {
   switch (service.Kind) {
     case 'connect-proxy':
       return proxyComplaints(service);
@@ -34,7 +57,9 @@ function proxyComplaints(service: NodeService): string[] {
   if (destination === '*') {
     found.push('Proxy.DestinationServiceName must not be a wildcard for Connect proxy services');
   }
-  if (service.Port === 0) found.push('Port must be set for a Connect proxy');
+  if (service.Port === 0 && service.SocketPath === '') {
+    found.push('Port must be set for a Connect proxy');
+  }
   if (service.Connect.Native)
     found.push('A Proxy cannot also be Connect Native, only typical services');
   return [
@@ -50,6 +75,7 @@ function upstreamComplaints(upstreams: readonly Upstream[]): string[] {
   const keys = new Set<string>();
   const binds = new Set<string>();
   for (const upstream of upstreams) {
+    if (upstream.CentrallyConfigured) continue;
     const complaint =
       upstreamComplaint(upstream) ??
       repeated(
@@ -99,7 +125,11 @@ function upstreamKey(upstream: Upstream): string {
     DestinationNamespace,
     Datacenter,
   ].map((text) => JSON.stringify(text));
-  return `[type=${type}, name=${name}, namespace=${namespace}, datacenter=${datacenter}]`;
+  const { DestinationPeer: peer, DestinationPort: port } = upstream;
+  const later = Object.entries({ peer, port })
+    .map(([key, text]) => (text === '' ? '' : `, ${key}=${JSON.stringify(text)}`))
+    .join('');
+  return `[type=${type}, name=${name}, namespace=${namespace}, datacenter=${datacenter}${later}]`;
 }
 
 /** Adds a value to `seen`; returns an error if it is there already. */
@@ -111,11 +141,9 @@ function repeated<T>(seen: Set<T>, value: T, text: (value: T) => string): string
 
 function exposeComplaints(paths: readonly ExposePath[]): string[] {
   const found: (string | undefined)[] = [];
-  const seen = new Set<string>();
   const ports = new Set<number>();
   for (const { Path, ListenerPort, Protocol } of paths) {
     if (Path === '') found.push('expose.paths: empty path exposed');
-    found.push(repeated(seen, Path, () => 'expose.paths: duplicate paths exposed'));
     found.push(
       repeated(ports, ListenerPort, () => 'expose.paths: duplicate listener ports exposed'),
     );

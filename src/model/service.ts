@@ -4,23 +4,33 @@
  */
 
 import { bool, i64, map, pointer, slice, str, type TypeOf } from '../wire/msgpack/schema.ts';
+import { AccessLogs } from './access-logs.ts';
 import { RaftIndex } from './blocks.ts';
 import type { Node } from './node.ts';
 import { opaqueMap } from './opaque.ts';
-import { field, optional, record, without } from './record.ts';
+import { field, optional, record, unlessEmpty, without } from './record.ts';
 import { ServiceDefinition } from './service-definition.ts';
 import {
   DEFAULT_WEIGHTS,
+  defaultPort,
+  EnvoyExtension,
   ExposeConfig,
+  Locality,
   MeshGatewayConfig,
   ServiceAddress,
+  ServicePort,
+  TransparentProxyConfig,
   Weights,
 } from './service-parts.ts';
 
 export const Upstream = record('Upstream', {
   DestinationType: field(str, { protobuf: 1 }),
   DestinationNamespace: optional(str, { protobuf: 2 }),
+  DestinationPartition: field(str, { protobuf: 12, since: '1.11' }),
+  DestinationPeer: field(str, { protobuf: 13, since: '1.13' }),
   DestinationName: field(str, { protobuf: 3 }),
+  /** The name of one of the destination's `Ports`. */
+  DestinationPort: field(str, { protobuf: 14, since: '2.0' }),
   Datacenter: field(str, { protobuf: 4, omitEmpty: 'agent' }),
   LocalBindAddress: optional(str, { protobuf: 5 }),
   LocalBindPort: field(i64, { protobuf: 6 }),
@@ -30,23 +40,29 @@ export const Upstream = record('Upstream', {
   Config: optional(opaqueMap, { protobuf: 7 }),
   MeshGateway: field(MeshGatewayConfig, { protobuf: 8 }),
   IngressHosts: field(slice(str), { internal: true }),
+  /** Added by the agent of a transparent proxy, from config entries. It has no listener. */
+  CentrallyConfigured: field(bool, { protobuf: 9, since: '1.10', filter: false }),
 });
 export type Upstream = TypeOf<typeof Upstream>;
 
 export const ConnectProxyConfig = record(
   'ConnectProxyConfig',
   {
+    EnvoyExtensions: field(slice(EnvoyExtension), { protobuf: 12, since: '1.15' }),
     DestinationServiceName: optional(str, { protobuf: 1 }),
     DestinationServiceID: optional(str, { protobuf: 2 }),
     LocalServiceAddress: optional(str, { protobuf: 3 }),
     LocalServicePort: optional(i64, { protobuf: 4 }),
     LocalServiceSocketPath: field(str, { protobuf: 11, since: '1.10' }),
+    /** `''` and `direct`, or `transparent`. */
+    Mode: field(str, { protobuf: 9, since: '1.10' }),
     Config: optional(opaqueMap, { protobuf: 5 }),
     Upstreams: optional(slice(Upstream), { protobuf: 6 }),
     MeshGateway: field(MeshGatewayConfig, { protobuf: 7 }),
     Expose: field(ExposeConfig, { protobuf: 8 }),
+    TransparentProxy: field(unlessEmpty(TransparentProxyConfig), { protobuf: 10, since: '1.10' }),
+    AccessLogs: field(unlessEmpty(AccessLogs), { protobuf: 13, since: '1.15' }),
   },
-  // The blank messages are for transparent proxies and access logs.
   { protobuf: { blank: [10, 13] } },
 );
 export type ConnectProxyConfig = TypeOf<typeof ConnectProxyConfig>;
@@ -81,9 +97,11 @@ export const NodeService = record(
     TaggedAddresses: optional(map(ServiceAddress), { protobuf: 15 }),
     Meta: field(map(str), { protobuf: 6 }),
     Port: field(i64, { protobuf: 7 }),
-    SocketPath: field(str, { protobuf: 18, since: '1.10' }),
+    Ports: field(slice(ServicePort), { protobuf: 20, since: '1.22' }),
+    SocketPath: field(str, { protobuf: 17, since: '1.10' }),
     Weights: field(pointer(Weights), { protobuf: 8, usual: DEFAULT_WEIGHTS }),
     EnableTagOverride: field(bool, { protobuf: 9 }),
+    Locality: field(pointer(Locality), { protobuf: 19, since: '1.16', filter: false }),
     Proxy: field(ConnectProxyConfig, { protobuf: 11 }),
     Connect: field(ServiceConnect, { protobuf: 12 }),
     LocallyRegisteredAsSidecar: field(bool, { protobuf: 13, internal: true }),
@@ -108,6 +126,7 @@ export const AgentService = record('AgentService', {
   ...instanceFields,
   Meta: field(map(str), { neverNull: true, jsonBefore: 'Address' }),
   Port: field(i64, { jsonBefore: 'Address' }),
+  Ports: field(slice(ServicePort), { since: '1.22', jsonBefore: 'Address' }),
   /** Set only when a single service is requested. */
   ContentHash: optional(str, { jsonBefore: 'Proxy' }),
   /** `null` for services that are no proxies. */
@@ -125,13 +144,19 @@ export const PROXY_KINDS: ReadonlySet<string> = new Set<ServiceKind>([
   'ingress-gateway',
 ]);
 
+/** The instance as clients see it, many of which know only `Port`. */
+export function withDefaultPort(service: NodeService): NodeService {
+  const { Port, Ports } = service;
+  return Ports === null ? service : { ...service, Port: defaultPort(Port, Ports) };
+}
+
 export function agentService(
   service: NodeService,
   datacenter: string,
   contentHash = '',
 ): AgentService {
   return {
-    ...service,
+    ...withDefaultPort(service),
     ContentHash: contentHash,
     Proxy: PROXY_KINDS.has(service.Kind) ? service.Proxy : null,
     Connect: service.Connect.Native ? service.Connect : null,

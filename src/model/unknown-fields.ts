@@ -13,6 +13,8 @@ const DESCRIPTIONS: ReadonlySet<string> = new Set([
   'ServiceConnect',
   'ConnectProxyConfig',
   'Upstream',
+  'ServicePort',
+  'Locality',
   'ExposeConfig',
   'ExposePath',
   'HealthCheck',
@@ -23,12 +25,6 @@ const DESCRIPTIONS: ReadonlySet<string> = new Set([
 
 /** Fields that agents of Consul send in ordinary use. None of them restricts anything. */
 const USUAL: ReadonlySet<string> = new Set([
-  'RegisterRequest.Locality',
-  'Node.Locality',
-  'NodeService.Locality',
-  'HealthCheck.Interval',
-  'HealthCheck.Timeout',
-  'HealthCheck.ExposedPort',
   // Hints in reads: the answer without them is the same, or has more of what the caller may see.
   'MergeCentralConfig',
   'WithSamenessGroups',

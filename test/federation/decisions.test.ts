@@ -77,6 +77,13 @@ describe('whether a record equals the catalog', () => {
     expect(sameGateways([one], [withService({ Proxy: configured })])).toBe(true);
   });
 
+  test('what a primary of Consul 1.9 drops is ignored', () => {
+    const Locality = { Region: 'north', Zone: '' };
+    expect(sameGateways([one], [withNode({ Locality })])).toBe(true);
+    expect(sameGateways([one], [withService({ Locality })])).toBe(true);
+    expect(sameGateways([one], [withCheck({ Interval: '10s', Timeout: '1s' })])).toBe(true);
+  });
+
   test('raft indexes are ignored, null and empty are equal', () => {
     expect(sameGateways([one], [withNode({ CreateIndex: 99, Meta: {} })])).toBe(true);
     expect(sameGateways([one], [withService({ ModifyIndex: 99, Tags: [] })])).toBe(true);

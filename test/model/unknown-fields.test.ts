@@ -71,22 +71,19 @@ it('refuses an RPC with such a field, by its name', async () => {
   await expect(call(CATALOG_REGISTER, imported)).rejects.toThrow('PeerName');
 });
 
-it('keeps what describes a node or service, and its changes', async () => {
+it('keeps what describes a service, and its changes', async () => {
   const read = later(ServiceSpecificRequest.of({ ServiceName: 'web' }), {
     PeerName: '',
     MergeCentralConfig: true,
   });
   for (const text of ['a', 'b']) {
-    const Service = later(NodeService.of({ Service: 'web' }), { Locality: { Zone: text } });
+    const Service = later(NodeService.of({ Service: 'web' }), { Placement: { Rack: text } });
     const request = RegisterRequest.of({ Node: 'n', Address: '10.9.0.1', Service });
-    await call(CATALOG_REGISTER, later(request, { Locality: { Zone: text } }));
+    await call(CATALOG_REGISTER, request);
     const [found] = (await call(HEALTH_SERVICE_NODES, read)).Nodes ?? [];
-    expect([laterOf(found?.Node), laterOf(found?.Service)]).toEqual([
-      { Locality: { Zone: text } },
-      { Locality: { Zone: text } },
-    ]);
+    expect(laterOf(found?.Service)).toEqual({ Placement: { Rack: text } });
   }
-  expect(linesAbout(cluster.logs.follower, 'NodeService.Locality')).not.toEqual([]);
+  expect(linesAbout(cluster.logs.follower, 'NodeService.Placement')).not.toEqual([]);
 });
 
 it('keeps them in a token that a secondary copies, and in its snapshot', async () => {
@@ -123,8 +120,8 @@ it.each<[string, unknown, string]>([
   ['PUT /v1/agent/service/register', { Name: 'a', Connect: { Sidecar: { Port: 1 } } }, 'Sidecar'],
   [
     'PUT /v1/catalog/register',
-    { Node: 'n', Check: { Definition: { TCPUseTLS: true } } },
-    'TCPUseTLS',
+    { Node: 'n', Check: { Definition: { TCPUseQUIC: true } } },
+    'TCPUseQUIC',
   ],
   ['GET /v1/health/service/web?peer=other', undefined, 'peer'],
   ['DELETE /v1/kv/?recurse&partition=other', undefined, 'partition'],

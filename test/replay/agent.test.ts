@@ -67,7 +67,8 @@ const OPEN: Readonly<Record<string, readonly string[]>> = {
   // Consul drops unknown fields and chunked bodies here without a word; the list lacks that session.
   '08-session': ['create unknown field is ignored', 'info after chunked body', 'list'],
   '10-event': ['fire with a chunked body loses the payload'],
-  '22-edges': ['overrides that nobody knows'],
+  // Later versions expose one path at several ports, as the checks of two instances need it.
+  '22-edges': ['proxy with bad exposed paths', 'overrides that nobody knows'],
   '34-acl-permissions': [
     // Consul reports index 1 and no known leader, at once, also to a client that waits for a
     // change. Such a client would repeat its request without a pause.

@@ -96,6 +96,8 @@ function shape(text: string): string {
       .replace(/^(\t\w+ =).*$/gm, '$1')
       // Servers announce one feature of their own among Consul's tags.
       .replace(/ft_(mesh|status)=1,/g, '')
+      // Later versions of Consul add the version to the metadata of a node.
+      .replace(/, consul-version=[\d.]+|,\n +"consul-version": "[\d.]+"/g, '')
       .replace(/ +$/gm, '')
       .replace(/\[usage text of the command follows here\][\s\S]*|Usage: [\s\S]*/, '<usage>')
       .trimEnd()

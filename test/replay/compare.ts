@@ -197,6 +197,12 @@ const LATER_UI_FIELDS = [
   'consul-version',
 ];
 
+/** Later versions of Consul show the version of a node, and the durations of a check. */
+function isLaterInCatalog(key: string, owner: JsonObject, at: readonly Segment[]): boolean {
+  if (key === 'consul-version') return at.at(-1) === 'Meta' || at.at(-1) === 'NodeMeta';
+  return (key === 'Interval' || key === 'Timeout') && 'CheckID' in owner;
+}
+
 function compareObjects(
   expected: JsonObject,
   actual: JsonObject,
@@ -213,6 +219,7 @@ function compareObjects(
   const wanted = new Set(Object.keys(expected).map(rules.expand));
   for (const key of Object.keys(actual)) {
     if (OWN_TAGS.includes(key) && at.at(-1) === 'Tags') continue;
+    if (!wanted.has(key) && isLaterInCatalog(key, actual, at)) continue;
     if (!wanted.has(key) && !rules.later.includes(key))
       found.push(`${pathText([...at, key])} is not expected`);
   }

@@ -1,9 +1,9 @@
 /** One run of a check. Never rejects: a failure is a result. */
 
 import { textOf } from '../../base/errors/text.ts';
-import type { World } from '../../world/world.ts';
+import type { ByteStream, World } from '../../world/world.ts';
 import type { ProbeRun } from '../local/definitions.ts';
-import { dial, dialText, type ProbeWorld, splitAddress } from './probes/connect.ts';
+import { dial, dialText, type ProbeWorld, secured, splitAddress } from './probes/connect.ts';
 import { probeHttpCheck } from './probes/http.ts';
 import { probeGrpc, probePing } from './probes/http2.ts';
 import type { ProbeResult } from './probes/result.ts';
@@ -18,7 +18,7 @@ export function probe(
 ): Promise<ProbeResult> {
   switch (run.kind) {
     case 'tcp':
-      return probeTcp(deps.world, run);
+      return probeTcp(deps, run);
     case 'udp':
       return probeUdp(deps.world, run);
     case 'http':
@@ -37,14 +37,22 @@ interface AddressRun {
   readonly timeoutMs: number;
 }
 
-async function probeTcp(world: World, { address, timeoutMs }: AddressRun): Promise<ProbeResult> {
+async function probeTcp(
+  deps: ProbeWorld,
+  { address, timeoutMs, tls }: Extract<ProbeRun, { kind: 'tcp' }>,
+): Promise<ProbeResult> {
+  let stream: ByteStream | undefined;
   try {
-    const stream = await dial(world, address, timeoutMs);
+    stream = await dial(deps.world, address, timeoutMs);
+    if (tls !== undefined) {
+      stream = await secured(deps, stream, splitAddress(address).host, { ...tls, timeoutMs });
+    }
     stream.listen({ data: () => {} });
-    stream.destroy();
-    return { status: 'passing', output: `TCP connect ${address}: Success` };
+    return { status: 'passing', output: `TCP${tls ? '+TLS' : ''} connect ${address}: Success` };
   } catch (error) {
     return { status: 'critical', output: textOf(error) };
+  } finally {
+    stream?.destroy();
   }
 }
 

@@ -3,6 +3,7 @@
  * run.
  */
 
+import { goDurationText } from '../../base/go/duration.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import type { CheckDescription } from '../../model/check-description.ts';
 import {
@@ -91,6 +92,7 @@ export function checkDefinition(
     failuresBeforeCritical: check.FailuresBeforeCritical,
     deregisterServiceAfterMs: reapAfterMs > 0 ? Math.max(reapAfterMs, DEREGISTER_AFTER_MIN_MS) : 0,
     outputBytesMax: check.OutputMaxSize,
+    ...(check.Timeout > 0 && { shownTimeout: goDurationText(check.Timeout) }),
   };
 }
 
@@ -106,7 +108,9 @@ function checkRun(check: CheckDescription): CheckRun {
   const tls = { tlsSkipVerify: check.TLSSkipVerify, tlsServerName: check.TLSServerName };
   if (TTL > 0) return { kind: 'ttl', ttlMs: TTL / NS_PER_MS };
   if (check.HTTP !== '') return { ...httpRun(check), ...tls, ...timed };
-  if (check.TCP !== '') return { kind: 'tcp', address: check.TCP, ...timed };
+  if (check.TCP !== '') {
+    return { kind: 'tcp', address: check.TCP, ...(check.TCPUseTLS && { tls }), ...timed };
+  }
   if (check.UDP !== '') return { kind: 'udp', address: check.UDP, ...timed };
   if (check.GRPC !== '') {
     return { kind: 'grpc', address: check.GRPC, secure: check.GRPCUseTLS, ...tls, ...timed };

@@ -29,7 +29,9 @@ export type ProbeRun = Timed &
         readonly redirects: 'follow' | 'report';
       } & CheckTls)
     /** `host:port` */
-    | { readonly kind: 'tcp' | 'udp'; readonly address: string }
+    | { readonly kind: 'udp'; readonly address: string }
+    /** With `tls`, the handshake must succeed too. */
+    | { readonly kind: 'tcp'; readonly address: string; readonly tls?: CheckTls }
     /** `host:port`, for gRPC also `host:port/service`. */
     | ({
         readonly kind: 'grpc' | 'h2ping';
@@ -81,6 +83,8 @@ export interface CheckDefinition {
   readonly failuresBeforeCritical: number;
   /** The service is deregistered after the check has been critical for this long; 0 = never. */
   readonly deregisterServiceAfterMs: number;
+  /** The timeout as the catalog shows it; absent if the default applies. */
+  readonly shownTimeout?: string;
   /** 0 = the agent's limit. */
   readonly outputBytesMax: number;
 }

@@ -1,6 +1,11 @@
 /** Converts the description of a service, from a client or a file, to the row to register. */
 
-import { ConnectProxyConfig, DEFAULT_WEIGHTS, NodeService } from '../../model/catalog.ts';
+import {
+  ConnectProxyConfig,
+  DEFAULT_WEIGHTS,
+  defaultPort,
+  NodeService,
+} from '../../model/catalog.ts';
 import type { CheckDescription } from '../../model/check-description.ts';
 import { ipFamily } from '../../model/ip.ts';
 import { isAnyAddress } from '../../model/service-rules.ts';
@@ -63,7 +68,7 @@ function proxyOf(proxy: ConnectProxyConfig): ConnectProxyConfig {
 export function withAddressTags(service: NodeService): NodeService {
   const family = ipFamily(service.Address);
   if (family === 0) return service;
-  const own = { Address: service.Address, Port: service.Port };
+  const own = { Address: service.Address, Port: defaultPort(service.Port, service.Ports) };
   const tags = { [`lan_ipv${family}`]: own, [`wan_ipv${family}`]: own };
   return { ...service, TaggedAddresses: { ...tags, ...service.TaggedAddresses } };
 }

@@ -15,6 +15,7 @@ import {
   withAddressTags,
 } from './described-service.ts';
 import { sidecarRegistration } from './sidecar.ts';
+import { unservedSettings } from './unserved-settings.ts';
 
 export type RegisteredService =
   | ({ readonly ok: true } & Registration)
@@ -67,14 +68,14 @@ function refusal(text: string): Refusal {
   return { ok: false, texts: [text], form: 'plain' };
 }
 
-const NO_API_GATEWAYS = 'mobius has no API gateways: use the kind ingress-gateway';
-
 /** The errors in a service's settings as a proxy, a gateway, or the parent of a sidecar. */
 export function proxyComplaints(body: ServiceDescription): readonly string[] {
   const sidecar = body.Connect?.SidecarService ?? null;
-  // The catalog takes this kind, since agents of Consul can serve it.
-  if (body.Kind === 'api-gateway') return [NO_API_GATEWAYS];
   const row = describedService(body);
+  const unserved = [row, ...(sidecar === null ? [] : [describedService(sidecar)])].flatMap(
+    unservedSettings,
+  );
+  if (unserved.length > 0) return unserved;
   // The rules only check whether there is a sidecar, not its content.
   const Connect = { ...row.Connect, SidecarService: sidecar === null ? null : {} };
   return [...serviceComplaints({ ...row, Connect }), ...nestingComplaints(sidecar)];

@@ -54,6 +54,7 @@ function sidecarService(sidecar: NodeService, parent: NodeService): NodeService 
     Tags: sidecar.Tags?.length ? sidecar.Tags : parent.Tags,
     Meta: Object.keys(sidecar.Meta ?? {}).length > 0 ? sidecar.Meta : parent.Meta,
     Address: sidecar.Address || parent.Address,
+    Locality: sidecar.Locality ?? parent.Locality,
     Proxy: {
       ...proxy,
       DestinationServiceName: proxy.DestinationServiceName || parent.Service,

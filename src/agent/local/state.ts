@@ -4,7 +4,9 @@
  * entry has changed since.
  */
 
+import { goDurationText } from '../../base/go/duration.ts';
 import { sameValue } from '../../base/same-value.ts';
+import { NS_PER_MS } from '../../base/time.ts';
 import { HealthCheck } from '../../model/health-check.ts';
 import { aliasResult } from './alias.ts';
 import { effectiveService } from './central-settings.ts';
@@ -189,7 +191,8 @@ export function checksOfService(state: LocalState, serviceId: string): readonly 
 export function withCheck(state: LocalState, definition: CheckDefinition): LocalState {
   const before = state.checks.get(definition.id)?.local ?? null;
   const service = state.services.get(definition.serviceId)?.local?.service;
-  const keeps = before !== null && before.definition.run.kind === definition.run.kind;
+  const { run } = definition;
+  const keeps = before !== null && before.definition.run.kind === run.kind;
   const check = HealthCheck.of({
     Node: state.node,
     CheckID: definition.id,
@@ -200,7 +203,9 @@ export function withCheck(state: LocalState, definition: CheckDefinition): Local
     ServiceID: definition.serviceId,
     ServiceName: service?.Service ?? '',
     ServiceTags: service?.Tags ?? null,
-    Type: definition.run.kind,
+    Type: run.kind,
+    Interval: 'intervalMs' in run ? goDurationText(Math.round(run.intervalMs * NS_PER_MS)) : '',
+    Timeout: definition.shownTimeout ?? '',
   });
   const checks = new Map(state.checks);
   const token = definition.token || (state.services.get(definition.serviceId)?.token ?? '');

@@ -5,8 +5,10 @@
  */
 
 import { sameValue } from '../../base/same-value.ts';
+import { CONSUL_VERSION } from '../../base/version.ts';
 import {
   DeregisterRequest,
+  type Locality,
   type Node,
   type NodeService,
   RegisterRequest,
@@ -26,6 +28,7 @@ export interface NodeFacts {
   readonly address: string;
   readonly taggedAddresses: Readonly<Record<string, string>>;
   readonly meta: Readonly<Record<string, string>>;
+  readonly locality?: Locality | undefined;
 }
 
 /** The catalog's entries for this node. */
@@ -62,7 +65,8 @@ function isSameNode(facts: NodeFacts, node: Node | null): boolean {
     node !== null &&
     node.ID === facts.id &&
     sameValue(node.TaggedAddresses, facts.taggedAddresses) &&
-    sameValue(node.Meta, facts.meta)
+    sameValue(node.Meta, facts.meta) &&
+    sameValue(node.Locality, facts.locality)
   );
 }
 
@@ -124,7 +128,9 @@ function comparedCheck(entry: CheckEntry, copy: HealthCheck): CheckEntry {
   }
   if (check === undefined || entry.sync === 'pending') return entry;
   const waits = entry.sync === 'output waits';
-  const shown = waits ? { ...copy, Output: check.Output } : copy;
+  // Servers of Consul 1.9 drop the durations, and later ones do not store a change of them.
+  const { Interval, Timeout, Output } = check;
+  const shown = { ...copy, Interval, Timeout, ...(waits && { Output }) };
   if (!sameValue(withoutIndexes(check), withoutIndexes(shown))) {
     return { ...entry, sync: 'pending' };
   }
@@ -201,6 +207,7 @@ function registrar(state: LocalState, facts: NodeFacts) {
         Address: facts.address,
         TaggedAddresses: facts.taggedAddresses,
         NodeMeta: facts.meta,
+        Locality: facts.locality ?? null,
         Service: service?.entry.local ? effectiveService(service.entry.local) : null,
         Check: rows.length === 1 ? (rows[0] ?? null) : null,
         Checks: rows.length > 1 ? rows : null,
@@ -256,7 +263,7 @@ export function withWritten(
   return { ...state, services, checks, nodeSynced };
 }
 
-/** The node's metadata in the catalog. Consul's agents add this key even without a segment. */
+/** The node's metadata in the catalog. Consul's agents add the first key even without a segment. */
 export function catalogMeta(configured: Readonly<Record<string, string>>): Record<string, string> {
-  return { ...configured, 'consul-network-segment': '' };
+  return { ...configured, 'consul-network-segment': '', 'consul-version': CONSUL_VERSION };
 }

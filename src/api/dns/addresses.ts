@@ -1,7 +1,7 @@
 /** Selects the address of a node or an instance, and converts addresses to bytes and names. */
 
 import ipaddr from 'ipaddr.js';
-import type { Node, NodeService } from '../../model/catalog.ts';
+import { defaultPort, type Node, type NodeService } from '../../model/catalog.ts';
 import { ipFamily } from '../../model/ip.ts';
 import { TYPE } from '../../wire/dns/constants.ts';
 
@@ -28,7 +28,12 @@ export function serviceAddress(service: NodeService, datacenter: string, view: V
 
 export function servicePort(service: NodeService, datacenter: string, view: Viewpoint): number {
   const wan = isFar(datacenter, view) ? service.TaggedAddresses?.['wan']?.Port : undefined;
-  return wan || service.Port;
+  return wan || defaultPort(service.Port, service.Ports);
+}
+
+/** `name` is in lower case. */
+export function namedPort({ Ports }: NodeService, name: string): number | undefined {
+  return Ports?.find(({ Name }) => Name.toLowerCase() === name)?.Port;
 }
 
 function isFar(datacenter: string, view: Viewpoint): boolean {

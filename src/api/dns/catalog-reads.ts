@@ -9,6 +9,7 @@ import {
   CATALOG_LIST_NODES,
   CATALOG_NODE_SERVICES,
   CATALOG_SERVICE_NODES,
+  CATALOG_VIRTUAL_IP,
 } from '../../rpc/methods/catalog.ts';
 import { HEALTH_SERVICE_NODES } from '../../rpc/methods/health.ts';
 import { PREPARED_QUERY_EXECUTE } from '../../rpc/methods/prepared-query.ts';
@@ -96,6 +97,13 @@ export class CatalogReads {
     };
     const { ServiceNodes } = await this.#read(CATALOG_SERVICE_NODES, request, 'none');
     return ServiceNodes ?? [];
+  }
+
+  /** `''` when the service has none. */
+  virtualAddress(ServiceName: string): Promise<string> {
+    const { datacenter: Datacenter } = this.#settings;
+    const request = { ...this.#options(), ...ANY_SERVICE, Datacenter, ServiceName };
+    return this.#context.rpc.call(CATALOG_VIRTUAL_IP, request, this.#ended.signal);
   }
 
   /** Runs a prepared query for a client at `ip`. The order of the result must be kept. */

@@ -13,6 +13,7 @@ import { type DnsName, nameOf } from '../../wire/dns/name.ts';
 import {
   addressBytes,
   answersWith,
+  namedPort,
   nodeAddress,
   serviceAddress,
   servicePort,
@@ -35,6 +36,8 @@ export interface InstanceQuestion {
   readonly name: string;
   /** Datacenter of the instances. */
   readonly datacenter: string;
+  /** The name of the port; absent: the default one. */
+  readonly port?: string | undefined;
   /** Seconds. */
   readonly ttl: number;
   readonly settings: DnsSettings;
@@ -69,7 +72,8 @@ export function choiceOf(
   const { Node: node, Service: service } = entry;
   const place = placeOf(entry, asked);
   if (node === null || service === null || place === null) return null;
-  const port = servicePort(service, asked.datacenter, viewOf(asked));
+  const named = asked.port === undefined ? undefined : namedPort(service, asked.port);
+  const port = named ?? servicePort(service, asked.datacenter, viewOf(asked));
   const instance = { node, service, port, weight: weightOf(entry) };
   if (asked.type === TYPE.SRV) return serviceChoice(instance, place, asked, resolved);
   if (place.kind === 'name') return aliasChoice(place.name, asked, resolved);

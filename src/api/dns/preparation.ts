@@ -9,7 +9,7 @@ import { QUERY_NOT_FOUND } from '../../rpc/methods/prepared-query.ts';
 import { RCODE, TYPE } from '../../wire/dns/constants.ts';
 import { addressRecord, type DnsRecord, pointingRecord } from '../../wire/dns/message.ts';
 import { nameOf } from '../../wire/dns/name.ts';
-import { addressBytes, addressText, reversedAddress } from './addresses.ts';
+import { addressBytes, addressText, namedPort, reversedAddress } from './addresses.ts';
 import type { CatalogReads } from './catalog-reads.ts';
 import { type Choice, choiceOf, type InstanceQuestion, nameToResolve } from './instance-records.ts';
 import { nodeRecords } from './node-records.ts';
@@ -23,7 +23,7 @@ const SERVERS = 'consul';
 /** Names with other characters are left out of NS records. */
 const HOST_NAME = /^[A-Za-z0-9\\-]+$/;
 
-const NO_SUCH_NAME = fixedAnswer(RCODE.noSuchName, { authority: 'named' });
+export const NO_SUCH_NAME = fixedAnswer(RCODE.noSuchName, { authority: 'named' });
 
 export interface PreparationDeps {
   readonly settings: DnsSettings;
@@ -69,6 +69,7 @@ async function answerTo(
   if (asked.kind === 'service') return serviceAnswer(deps, question, asked);
   if (asked.kind === 'node') return nodeAnswer(deps, question, asked);
   if (asked.kind === 'query') return queryAnswer(deps, question, asked);
+  if (asked.kind === 'virtual') return virtualAnswer(deps, question, asked);
   if (asked.kind === 'no such name') return NO_SUCH_NAME;
   if (asked.address === null) return fixedAnswer(RCODE.ok);
   const { nodeTtl: ttl } = deps.settings;
@@ -80,11 +81,29 @@ async function serviceAnswer(
   question: PlainQuestion,
   asked: ServiceQuestion,
 ): Promise<Prepared> {
-  const entries = await deps.reads.instances(asked);
+  const { datacenter, port } = asked;
+  const all = await deps.reads.instances(asked);
+  // Only SRV records have a port.
+  const entries =
+    port === undefined || question.type !== TYPE.SRV
+      ? all
+      : all.filter(({ Service }) => Service !== null && namedPort(Service, port) !== undefined);
   if (entries.length === 0) return NO_SUCH_NAME;
   const ttl = deps.settings.serviceTtl(asked.service);
-  const choices = await choicesOf(deps, question, entries, { datacenter: asked.datacenter, ttl });
+  const choices = await choicesOf(deps, question, entries, { datacenter, port, ttl });
   return { kind: 'service', choices: new Draw(choices, 'random'), scope: 'everybody' };
+}
+
+/** As in Consul, a service without a virtual address gets an empty answer. */
+async function virtualAnswer(
+  { reads, settings }: PreparationDeps,
+  { type }: PlainQuestion,
+  { service, cluster }: Extract<QuestionName, { kind: 'virtual' }>,
+): Promise<Prepared> {
+  const isWanted = cluster === 'own' && (type === TYPE.A || type === TYPE.ANY);
+  const address = isWanted ? addressBytes(await reads.virtualAddress(service)) : null;
+  if (address === null) return fixedAnswer(RCODE.ok, { authority: 'named' });
+  return fixedAnswer(RCODE.ok, { answers: [addressRecord({ ttl: settings.nodeTtl }, address)] });
 }
 
 /** The order of the instances is kept: the servers have already selected and sorted them. */
@@ -109,9 +128,9 @@ async function choicesOf(
   { settings, resolve }: PreparationDeps,
   { name, type, depth, behindAliasMax }: PlainQuestion,
   entries: readonly CheckServiceNode[],
-  { datacenter, ttl }: Pick<InstanceQuestion, 'datacenter' | 'ttl'>,
+  { datacenter, port, ttl }: Pick<InstanceQuestion, 'datacenter' | 'port' | 'ttl'>,
 ): Promise<readonly Choice[]> {
-  const asked: InstanceQuestion = { name, type, datacenter, ttl, settings };
+  const asked: InstanceQuestion = { name, type, datacenter, port, ttl, settings };
   const names = new Set(entries.flatMap((entry) => nameToResolve(entry, asked) ?? []));
   const resolved = new Map<string, readonly DnsRecord[]>();
   for (const one of names) {

@@ -6,6 +6,8 @@ export type QuestionName =
   | ServiceQuestion
   | { readonly kind: 'node'; readonly node: string; readonly datacenter: string }
   | { readonly kind: 'query'; readonly query: string; readonly datacenter: string }
+  /** `cluster`: `other` for a peer or a remote datacenter, whose addresses mean nothing here. */
+  | { readonly kind: 'virtual'; readonly service: string; readonly cluster: 'own' | 'other' }
   /** The name contains the address; `null` when its length fits no address. */
   | { readonly kind: 'address'; readonly address: Uint8Array | null }
   | { readonly kind: 'no such name' };
@@ -16,12 +18,14 @@ export interface ServiceQuestion {
   /** `''` = any. */
   readonly tag: string;
   readonly datacenter: string;
+  /** The name of one of the instances' `Ports`; absent: the default port. */
+  readonly port?: string | undefined;
   /** The instances of the service, those that accept mesh connections, or its ingress gateways. */
   readonly instances: 'plain' | 'connect' | 'ingress';
 }
 
 const NO_SUCH_NAME = { kind: 'no such name' } as const;
-const KINDS = ['service', 'connect', 'ingress', 'node', 'query', 'addr'] as const;
+const KINDS = ['service', 'connect', 'ingress', 'node', 'query', 'addr', 'virtual'] as const;
 type Kind = (typeof KINDS)[number];
 
 export interface Zones {
@@ -29,12 +33,16 @@ export interface Zones {
   readonly altDomain: string | null;
 }
 
-/** The labels before our domain; `null` when the name does not end with one of our domains. */
-export function labelsBelow({ domain, altDomain }: Zones, name: string): readonly string[] | null {
-  const zones = altDomain === null ? [domain] : [domain, altDomain];
-  const zone = zones
+/** The longer of our domains that the name ends with. */
+export function zoneOf({ domain, altDomain }: Zones, name: string): string | undefined {
+  return (altDomain === null ? [domain] : [domain, altDomain])
     .filter((one) => name === one || name.endsWith(`.${one}`))
     .sort((a, b) => b.length - a.length)[0];
+}
+
+/** The labels before our domain; `null` when the name does not end with one of our domains. */
+export function labelsBelow(zones: Zones, name: string): readonly string[] | null {
+  const zone = zoneOf(zones, name);
   if (zone === undefined) return null;
   const below = name.slice(0, -zone.length - 1);
   return below === '' ? [] : splitLabels(below);
@@ -54,15 +62,46 @@ export function parseQuestionName(
   const found = kindIn(labels, type);
   if (found === null) return NO_SUCH_NAME;
   const { kind, before, after } = found;
-  const [datacenter = ownDatacenter] = after;
   if (kind === 'addr')
     return before.length === 1 ? addressAsked(before[0] as string) : NO_SUCH_NAME;
-  if (before.length === 0 || after.length > 1) return NO_SUCH_NAME;
+  const place = placeIn(after);
+  const last = before.at(-1);
+  if (last === undefined || place === null) return NO_SUCH_NAME;
+  const { dc: datacenter = ownDatacenter, port } = place;
+  if (kind === 'virtual') {
+    // A single label after this kind is the name of a peer.
+    const isOwn = after.length !== 1 && place.peer === undefined && datacenter === ownDatacenter;
+    return { kind, service: last, cluster: isOwn ? 'own' : 'other' };
+  }
+  if (place.peer !== undefined) return NO_SUCH_NAME;
+  if (kind === 'service')
+    return { ...serviceOf(before), kind, datacenter, port, instances: 'plain' };
+  if (port !== undefined) return NO_SUCH_NAME;
   if (kind === 'node') return { kind, node: before.join('.'), datacenter };
-  if (kind === 'query') return { kind, query: before.join('.'), datacenter };
-  if (kind === 'service') return { ...serviceOf(before), kind, datacenter, instances: 'plain' };
-  const service = before.at(-1) as string;
-  return { kind: 'service', service, tag: '', datacenter, instances: kind };
+  if (kind === 'query') return { kind, query: queryOf(before), datacenter };
+  return { kind: 'service', service: last, tag: '', datacenter, instances: kind };
+}
+
+const PLACE_LABELS = ['dc', 'port', 'peer'] as const;
+type Place = Partial<Record<(typeof PLACE_LABELS)[number], string>>;
+
+/** The labels after the kind: a datacenter alone, or pairs such as `dc2.dc` and `http.port`. */
+function placeIn(labels: readonly string[]): Place | null {
+  if (labels.length === 1) return { dc: labels[0] as string };
+  const place: Place = {};
+  for (let at = 0; at < labels.length; at += 2) {
+    const label = PLACE_LABELS.find((one) => one === labels[at + 1]);
+    if (label === undefined) return null;
+    place[label] = labels[at] as string;
+  }
+  return place;
+}
+
+/** The name of a query may contain dots, or have the form `_name._tcp` of RFC 2782. */
+function queryOf(labels: readonly string[]): string {
+  const isUnderscored =
+    labels[0]?.startsWith('_') && labels.length > 1 && labels.at(-1)?.startsWith('_');
+  return isUnderscored ? labels.slice(0, -1).join('.').slice(1) : labels.join('.');
 }
 
 interface KindPlace {

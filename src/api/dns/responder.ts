@@ -14,6 +14,7 @@ import { type ComposeDeps, compose } from './compose.ts';
 import type { DnsContext } from './context.ts';
 import {
   byAddress,
+  NO_SUCH_NAME,
   type PlainQuestion,
   type PreparationDeps,
   prepare,
@@ -21,7 +22,7 @@ import {
   prepareServers,
 } from './preparation.ts';
 import { type FixedAnswer, fixedAnswer, type Prepared } from './prepared.ts';
-import { labelsBelow, parseQuestionName, type QuestionName } from './question-name.ts';
+import { labelsBelow, parseQuestionName, type QuestionName, zoneOf } from './question-name.ts';
 import type { Recursors, Transport } from './recursors.ts';
 import { type Request, readRequest } from './request.ts';
 import type { DnsSettings } from './settings.ts';
@@ -32,7 +33,6 @@ const ALIASES_MAX = 3;
 /** Most records for the target of an alias, for clients without EDNS. */
 const BEHIND_ALIAS_MAX = 5;
 const REVERSE_ZONE = 'arpa.';
-const SERVERS_KEY = 'servers';
 
 export interface ResponderDeps {
   readonly context: DnsContext;
@@ -66,6 +66,8 @@ export class Responder {
   /** The names of all nodes by their addresses, cached under one key. */
   readonly #nodes: AnswerMemory<ReadonlyMap<string, string>>;
   readonly #composing: ComposeDeps;
+  /** The same with `alt_domain` as the domain; `null` without one. */
+  readonly #composingAlt: ComposeDeps | null;
   readonly #repeats: Repeats;
 
   constructor({ context, settings, recursors, version }: ResponderDeps) {
@@ -87,6 +89,19 @@ export class Responder {
       sizeOf: (question, records, sharing) =>
         this.#writer.sizeOf({ id: 0, flags: 0, question, authorities: [], ...records }, sharing),
     };
+    const { altDomain: domain } = settings;
+    const domainName = domain === null ? null : nameOf(domain);
+    this.#composingAlt =
+      domain === null || domainName === null
+        ? null
+        : { ...this.#composing, settings: { ...settings, domain, domainName } };
+  }
+
+  /** The names in an answer end with the domain of the question, which the client can resolve. */
+  #zoneOf(name: string): ComposeDeps {
+    const alt = this.#composingAlt;
+    const isAlt = alt !== null && zoneOf(this.#settings, name) === alt.settings.domain;
+    return isAlt ? alt : this.#composing;
   }
 
   /** Aborts reads in progress. */
@@ -118,10 +133,10 @@ export class Responder {
     const labels = labelsBelow(this.#settings, name.text);
     if (labels === null) {
       if (forwards) return this.#forward(request, bytes, client);
-      return this.#write({ ...request, flags: request.flags | RCODE.failed }, NO_RECORDS);
+      return this.#write({ ...request, flags: request.flags | RCODE.refused }, NO_RECORDS);
     }
     if (type === TYPE.SOA || type === TYPE.NS) {
-      return this.#tell(request, await this.#servers(), client);
+      return this.#tell(request, await this.#servers(name.text), client);
     }
     if (type === TYPE.AXFR) return this.#tell(request, fixedAnswer(RCODE.notImplemented), client);
     const asked = parseQuestionName(labels, type, datacenter);
@@ -149,23 +164,24 @@ export class Responder {
       asked.datacenter === this.#settings.datacenter;
     return this.#memory.make(
       keyOf(request),
-      () => prepare(this.#preparing(resolve), plain, asked),
+      () => prepare(this.#preparing(plain.name, resolve), plain, asked),
       (made) => local && !aliased && !isFailure(made),
     );
   }
 
-  #preparing(resolve: PreparationDeps['resolve']): PreparationDeps {
+  #preparing(name: string, resolve: PreparationDeps['resolve']): PreparationDeps {
     const failed = (error: unknown): void => this.#failed(error);
-    return { settings: this.#settings, reads: this.#reads, resolve, failed };
+    return { settings: this.#zoneOf(name).settings, reads: this.#reads, resolve, failed };
   }
 
-  #servers(): Promise<Prepared> {
+  #servers(asked: string): Promise<Prepared> {
+    const key = `servers ${this.#zoneOf(asked).settings.domain}`;
     const resolve = (name: string, depth: number) => this.#resolve(name, depth);
-    const kept = this.#memory.get(SERVERS_KEY);
+    const kept = this.#memory.get(key);
     if (kept !== undefined) return Promise.resolve(kept);
     return this.#memory.make(
-      SERVERS_KEY,
-      () => prepareServers(this.#preparing(resolve)),
+      key,
+      () => prepareServers(this.#preparing(asked, resolve)),
       (made) => made.kind === 'servers' && made.servers.size > 0,
     );
   }
@@ -174,7 +190,12 @@ export class Responder {
     const { name, type } = request.question;
     const made = this.#pointers.get(name.text);
     const found = made === undefined ? await this.#pointer(name.text) : made;
-    if (found === null) return this.#forward(request, bytes, client);
+    if (found === null) {
+      const forwards = this.#settings.recursors.length > 0;
+      return forwards
+        ? this.#forward(request, bytes, client)
+        : this.#tell(request, NO_SUCH_NAME, client);
+    }
     return this.#tell(
       request,
       type === TYPE.SOA ? { ...found, authority: 'named' } : found,
@@ -218,7 +239,7 @@ export class Responder {
       depth: depth + 1,
       behindAliasMax: BEHIND_ALIAS_MAX,
     };
-    const deps = this.#preparing((next, so) => this.#resolve(next, so));
+    const deps = this.#preparing(name.text, (next, so) => this.#resolve(next, so));
     const asked = parseQuestionName(labels, TYPE.ANY, this.#settings.datacenter);
     const prepared = await prepare(deps, plain, asked);
     const reception = { question, datagramBytes: UDP_BYTES_DEFAULT };
@@ -229,7 +250,10 @@ export class Responder {
   #tell(request: Request, prepared: Prepared, { transport }: Client): Uint8Array {
     const { question, edns } = request;
     const datagramBytes = transport === 'udp' ? (edns?.udpBytes ?? UDP_BYTES_DEFAULT) : null;
-    const composed = compose(this.#composing, prepared, { question, datagramBytes });
+    const composed = compose(this.#zoneOf(question.name.text), prepared, {
+      question,
+      datagramBytes,
+    });
     let flags = request.flags | FLAG.authoritative | composed.code;
     if (this.#settings.recursors.length > 0) flags |= FLAG.recursionAvailable;
     const scope =

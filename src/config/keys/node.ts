@@ -106,8 +106,14 @@ export const NODE_KEYS: KeyTable = {
   }),
   ...since('1.16', {
     experiments: list('', lacks('mobius has no experiments')),
-    'locality.region': text('', lacks('mobius keeps no localities')),
-    'locality.zone': text('', lacks('mobius keeps no localities')),
+    'locality.region': text(
+      '',
+      atStart('actors/assembly/local-parts.ts', 'the region of this node in the catalog'),
+    ),
+    'locality.zone': text(
+      '',
+      atStart('actors/assembly/local-parts.ts', 'the zone of this node in the catalog'),
+    ),
     'reporting.license.enabled': bool('', ENTERPRISE),
     server_rejoin_age_max: duration('168h', lacks('a server may come back after any time')),
   }),

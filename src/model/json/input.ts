@@ -304,6 +304,7 @@ const LATER_NAMES = new Set(
     'Peer',
     'PeerName',
     'Partition',
+    'SamenessGroup',
     'Locality',
     'H2PING',
     'H2PingUseTLS',

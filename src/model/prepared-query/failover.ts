@@ -2,13 +2,23 @@
 
 import type { ServiceQuery } from '../prepared-query.ts';
 
+type Failover = ServiceQuery['Failover'];
+
+/** The same in the form of Consul before 1.14. Targets that are peers are left out. */
+export function withoutTargets(failover: Failover): Failover {
+  const targets = failover.Targets ?? [];
+  if (targets.length === 0) return failover;
+  const Datacenters = targets.filter(({ Peer }) => Peer === '').map((one) => one.Datacenter);
+  return { ...failover, Datacenters, Targets: null };
+}
+
 /**
  * The `NearestN` nearest datacenters, then those that the query names, in its order and without
  * duplicates. `nearest` contains all known remote datacenters, nearest first; other names are
  * ignored.
  */
 export function failoverDatacenters(
-  { NearestN, Datacenters }: ServiceQuery['Failover'],
+  { NearestN, Datacenters }: Pick<Failover, 'NearestN' | 'Datacenters'>,
   nearest: readonly string[],
 ): readonly string[] {
   const known = new Set(nearest);

@@ -16,8 +16,14 @@ export function queryComplaint(query: PreparedQuery): string | null {
     return `Bad Token '${Token}', it looks like a query definition with a redacted token was submitted`;
   }
   if (Service.Service === '') return 'Must provide a Service name to query';
-  const { NearestN } = Service.Failover;
+  const { NearestN, Datacenters, Targets } = Service.Failover;
   if (NearestN < 0) return `Bad NearestN '${NearestN}', must be >= 0`;
+  if (Targets?.length && (NearestN !== 0 || Datacenters?.length)) {
+    return 'Targets cannot be populated with NearestN or Datacenters';
+  }
+  if (Service.Peer !== '' || Targets?.some(({ Peer }) => Peer !== '')) {
+    return 'Peer: mobius has no cluster peering, name a Datacenter';
+  }
   return nodeMetaComplaint(Service.NodeMeta) ?? ttlComplaint(DNS.TTL);
 }
 

@@ -128,6 +128,11 @@ function mapTexts(
     Failover: {
       ...Failover,
       Datacenters: list('.Failover.Datacenters', Failover.Datacenters),
+      Targets:
+        Failover.Targets?.map((target, at) => ({
+          ...target,
+          Datacenter: map(`.Failover.Targets[${at}].Datacenter`, target.Datacenter),
+        })) ?? null,
     },
     IgnoreCheckIDs: list('.IgnoreCheckIDs', service.IgnoreCheckIDs),
     Near: map('.Near', service.Near),

@@ -97,6 +97,14 @@ export const CATALOG_SERVICE_NODES: RpcMethod<ServiceSpecificRequest, IndexedSer
   },
 };
 
+/** The reply is empty if the service has no virtual address. */
+export const CATALOG_VIRTUAL_IP: RpcMethod<ServiceSpecificRequest, string> = {
+  name: 'Catalog.VirtualIPForService',
+  request: ServiceSpecificRequest,
+  reply: str,
+  needs: { rights: ({ ServiceName }) => [['service:read', ServiceName]] },
+};
+
 export const CATALOG_NODE_SERVICES: RpcMethod<NodeSpecificRequest, IndexedNodeServices> = {
   name: 'Catalog.NodeServices',
   request: NodeSpecificRequest,

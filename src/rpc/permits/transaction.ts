@@ -49,6 +49,7 @@ function mayDo(op: TxnOp, may: Authorizer, stored: StoreReader): boolean {
 function mayDoKV({ Verb, DirEnt }: TxnKVOp, may: Authorizer): boolean {
   switch (Verb) {
     case 'get':
+    case 'get-or-empty':
     case 'get-tree':
       return true;
     case 'check-session':

@@ -2,10 +2,17 @@
 
 import { joinedErrors } from '../../base/errors/joined.ts';
 import type { NodeService, RegisterRequest } from '../../model/catalog.ts';
-import type { HealthCheck, HealthCheckDefinition } from '../../model/health-check.ts';
+import {
+  type HealthCheck,
+  type HealthCheckDefinition,
+  SESSION_CHECK,
+} from '../../model/health-check.ts';
+import { SESSION_CHECKS } from '../../model/server-versions.ts';
 import { isAnyAddress, serviceComplaints } from '../../model/service-rules.ts';
 import { uuidComplaint } from '../../model/uuid.ts';
 import { RpcError } from '../../rpc/method.ts';
+import { requireFeature } from './config-entry-write.ts';
+import type { EndpointDeps } from './deps.ts';
 
 /** The registration as it will be written. Throws an RpcError with Consul's text. */
 export function preparedRegistration(request: RegisterRequest): RegisterRequest {
@@ -62,6 +69,11 @@ function preparedCheck(check: HealthCheck, node: string): HealthCheck {
   };
 }
 
+/** Throws an RpcError for a check of a session while a server would not update it. */
+export function requireKnownCheck(deps: EndpointDeps, { Type }: HealthCheck): void {
+  if (Type === SESSION_CHECK) requireFeature(deps, SESSION_CHECKS);
+}
+
 /** A check without an ID gets its name as the ID. */
 export function withCheckId(check: HealthCheck): HealthCheck {
   return check.CheckID === '' ? { ...check, CheckID: check.Name } : check;
@@ -71,10 +83,13 @@ export function withCheckId(check: HealthCheck): HealthCheck {
 function typeOf(definition: HealthCheckDefinition): string {
   if (definition.HTTP !== '') return 'http';
   if (definition.TCP !== '') return 'tcp';
+  if (definition.UDP !== '') return 'udp';
   if (definition.GRPC !== '') return 'grpc';
   if (definition.TTL > 0) return 'ttl';
   if (definition.DockerContainerID !== '') return 'docker';
   if ((definition.ScriptArgs ?? []).length > 0) return 'script';
   if (definition.AliasNode !== '' || definition.AliasService !== '') return 'alias';
+  if (definition.H2PING !== '') return 'h2ping';
+  if (definition.OSService !== '') return 'os_service';
   return '';
 }

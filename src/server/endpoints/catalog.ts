@@ -30,7 +30,7 @@ import {
 } from '../../state/store/index.ts';
 import { sortedTexts } from '../../world/sorted-texts.ts';
 import type { Steps } from '../../world/turns.ts';
-import { preparedRegistration, refusePeer } from './catalog-write.ts';
+import { preparedRegistration, refusePeer, requireKnownCheck } from './catalog-write.ts';
 import type { EndpointDeps } from './deps.ts';
 import { answerList } from './list.ts';
 import { inCatalogRow, inService, withMergedSettings } from './merged-settings.ts';
@@ -43,7 +43,9 @@ export function catalogEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
 function catalogWrites(deps: EndpointDeps): readonly ServedMethod[] {
   return [
     serve(method.CATALOG_REGISTER, async (request) => {
-      await deps.raftApply(COMMAND_TYPES.Register, RegisterRequest, preparedRegistration(request));
+      const prepared = preparedRegistration(request);
+      for (const check of prepared.Checks ?? []) requireKnownCheck(deps, check);
+      await deps.raftApply(COMMAND_TYPES.Register, RegisterRequest, prepared);
       return {};
     }),
     serve(method.CATALOG_DEREGISTER, async (request) => {

@@ -28,6 +28,7 @@ import { untilReadable } from './read.ts';
 import { sessionEndpoints } from './session.ts';
 import { statusEndpoints } from './status.ts';
 import { txnEndpoints } from './txn.ts';
+import { virtualAddressEndpoints } from './virtual-addresses.ts';
 
 export function serverEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
   const methods = [
@@ -47,6 +48,7 @@ export function serverEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
     ...federationChangeEndpoints(deps),
     ...internalEndpoints(deps),
     ...meshServiceEndpoints(deps),
+    ...virtualAddressEndpoints(deps),
     ...keyringEndpoints(deps),
     ...coordinateEndpoints(deps),
     ...configEntryEndpoints(deps),

@@ -3,7 +3,7 @@
 import { textOf } from '../../base/errors/text.ts';
 import type { QuerySource } from '../../model/blocks.ts';
 import type { CheckServiceNode } from '../../model/catalog.ts';
-import { failoverDatacenters } from '../../model/prepared-query/failover.ts';
+import { failoverDatacenters, withoutTargets } from '../../model/prepared-query/failover.ts';
 import {
   type PreparedQuery,
   PreparedQueryExecuteRemoteRequest,
@@ -46,6 +46,8 @@ async function visibleInstances(
   query: PreparedQuery,
   { Connect, Token }: Wish,
 ): Promise<readonly CheckServiceNode[]> {
+  // Local instances of the same name are not those of the peer.
+  if (query.Service.Peer !== '') return [];
   const found = queryInstances(store.view(), query.Service, Connect);
   const may = acls === null ? null : await acls.resolve(query.Token || Token);
   const visible = may === null ? found : found.filter((one) => seesInstance(may, one));
@@ -150,12 +152,14 @@ async function failedOver(
     .filter((name) => name !== deps.datacenter && !deps.isCutOff(name));
   let reply = here;
   let failovers = 0;
-  for (const datacenter of failoverDatacenters(query.Service.Failover, others)) {
+  const Failover = withoutTargets(query.Service.Failover);
+  for (const datacenter of failoverDatacenters(Failover, others)) {
     failovers += 1;
     const remote = PreparedQueryExecuteRemoteRequest.of({
       ...request,
       Datacenter: datacenter,
-      Query: query,
+      // Older servers refuse `Targets`.
+      Query: { ...query, Service: { ...query.Service, Failover } },
     });
     try {
       reply = await deps.rpc.call(PREPARED_QUERY_EXECUTE_REMOTE, remote, origin.signal);

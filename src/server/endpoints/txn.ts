@@ -1,5 +1,6 @@
 /** `Txn.*` on a server. */
 
+import { GET_OR_EMPTY } from '../../model/server-versions.ts';
 import {
   type TxnError,
   type TxnKVOp,
@@ -11,7 +12,8 @@ import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/txn.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { readTxn } from '../../state/store/index.ts';
-import { preparedService, refuseBadNode, withCheckId } from './catalog-write.ts';
+import { preparedService, refuseBadNode, requireKnownCheck, withCheckId } from './catalog-write.ts';
+import { requireFeature } from './config-entry-write.ts';
 import type { EndpointDeps } from './deps.ts';
 import { leadingCurrent, queryMeta, readable } from './read.ts';
 
@@ -19,6 +21,9 @@ export function txnEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
   return [
     serve(method.TXN_APPLY, async (request) => {
       if (request.Ops?.some(({ KV }) => KV?.Verb === 'lock')) await leadingCurrent(deps);
+      if (request.Ops?.some(({ KV }) => KV?.Verb === 'get-or-empty')) {
+        requireFeature(deps, GET_OR_EMPTY);
+      }
       const { ops, errors } = preparedOps(deps, request.Ops ?? []);
       if (errors.length > 0) return { Results: null, Errors: errors };
       const prepared = { ...request, Ops: ops };
@@ -69,6 +74,7 @@ function preparedOp(deps: EndpointDeps, op: TxnOp): TxnOp {
   } else if (op.Service !== null && op.Service.Verb !== 'get') {
     return { ...op, Service: { ...op.Service, Service: preparedService(op.Service.Service) } };
   } else if (op.Check !== null && op.Check.Verb !== 'get') {
+    requireKnownCheck(deps, op.Check.Check);
     return { ...op, Check: { ...op.Check, Check: withCheckId(op.Check.Check) } };
   }
   return op;

@@ -26,8 +26,11 @@ function messageOfAny(codec: Codec<unknown>): Fields<never> {
   for (const { name, codec, notes } of fields) {
     if (notes.protobuf === undefined) continue;
     const write = kindOf(codec);
+    const whenNull = written.get(notes.protobuf);
     written.set(notes.protobuf, (writer, number, value) =>
-      write(writer, number, value[name] as never),
+      whenNull !== undefined && value[name] === null
+        ? whenNull(writer, number, value)
+        : write(writer, number, value[name] as never),
     );
   }
   const ordered = [...written].sort(([a], [b]) => a - b);

@@ -118,6 +118,7 @@ function register(
       Address: member.address,
       TaggedAddresses: existing?.TaggedAddresses ?? null,
       NodeMeta: existing?.Meta ?? null,
+      Locality: existing?.Locality ?? null,
       Service: service,
       Check: HealthCheck.of({
         Node: member.name,
@@ -149,6 +150,8 @@ function consulService(member: Member): NodeService | null {
       serf_protocol_min: String(member.versions.protocolMin),
       serf_protocol_max: String(member.versions.protocolMax),
       version: server.version,
+      ...(server.grpcPort > 0 && { grpc_port: String(server.grpcPort) }),
+      ...(server.grpcTlsPort > 0 && { grpc_tls_port: String(server.grpcTlsPort) }),
     },
   });
 }

@@ -186,6 +186,7 @@ function registrationOf(node: Node): RegisterRequest {
     Address: node.Address,
     TaggedAddresses: node.TaggedAddresses,
     NodeMeta: node.Meta,
+    Locality: node.Locality,
     CreateIndex: node.CreateIndex,
     ModifyIndex: node.ModifyIndex,
     ...unknownPart(node),

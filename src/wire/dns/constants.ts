@@ -24,6 +24,7 @@ export const RCODE = {
   failed: 2,
   noSuchName: 3,
   notImplemented: 4,
+  refused: 5,
 } as const;
 
 export const FLAG = {

@@ -3,6 +3,7 @@
 import { createSocket } from 'node:dgram';
 import { createServer as createHttp, type RequestListener } from 'node:http';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { createServer as createTls } from 'node:tls';
 import { afterEach, expect, it } from 'vitest';
 import type { ProbeTls } from '../../../src/agent/checks/probes/connect.ts';
 import { probe } from '../../../src/agent/checks/probes.ts';
@@ -12,6 +13,7 @@ import type { ProbeRun } from '../../../src/agent/local/definitions.ts';
 import { decodeJson } from '../../../src/model/json/input.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import { startGrpcHealth } from '../../support/grpc-health.ts';
+import { testCa, testCertificate } from '../../support/tls-files.ts';
 
 const world = createNodeWorld();
 const closers: (() => void)[] = [];
@@ -188,4 +190,20 @@ it('sends the length of an empty POST, and dials this host if the address names 
   expect(await run({ HTTP: `http://:${port}/`, Method: 'POST' })).toMatchObject({
     status: 'passing',
   });
+});
+
+it('passes a TCP check with TLS only after the handshake', async () => {
+  const { certPem: cert, keyPem: key } = testCertificate('db.example');
+  const server = createTls({ cert, key }, (socket) => socket.on('error', () => {}));
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  closers.push(() => server.close());
+  const TCP = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const status = async (more: object) => {
+    const described = { TCP, TCPUseTLS: true, Timeout: '20s', ...more };
+    return (await run(described, 4096, { caPem: [testCa.certPem] })).status;
+  };
+  expect(await status({ TLSServerName: 'db.example' })).toBe('passing');
+  expect(await status({ TLSServerName: 'other.example' })).toBe('critical');
+  expect(await status({ TLSServerName: 'other.example', TLSSkipVerify: true })).toBe('passing');
+  expect(await status({ TCP: await http(() => {}), TLSSkipVerify: true })).toBe('critical');
 });

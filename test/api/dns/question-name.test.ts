@@ -12,6 +12,7 @@ const service = (name: string, more: object = {}) => ({
   instances: 'plain',
   ...more,
 });
+const virtual = (cluster: string) => ({ kind: 'virtual', service: 'web', cluster });
 const none = { kind: 'no such name' };
 
 describe('a name is parsed as', () => {
@@ -34,7 +35,21 @@ describe('a name is parsed as', () => {
     ['7f00.addr.consul.', 'A', { kind: 'address', address: null }],
     ['7f00000x.addr.consul.', 'A', none],
     ['service.consul.', 'A', none],
-    ['web.virtual.consul.', 'A', none],
+    ['web.service.dc2.dc.consul.', 'A', service('web', { datacenter: 'dc2' })],
+    ['web.service.dc.consul.', 'A', service('web', { datacenter: 'dc' })],
+    ['_web._tcp.service.adm.port.consul.', 'SRV', service('web', { port: 'adm' })],
+    ['web.service.dc2.dc.a.port.consul.', 'SRV', service('web', { port: 'a', datacenter: 'dc2' })],
+    ['web.service.adm.port.dc2.consul.', 'SRV', none],
+    ['web.service.other.peer.consul.', 'A', none],
+    ['web.service.other.ns.consul.', 'A', none],
+    ['web.connect.adm.port.consul.', 'SRV', none],
+    ['a.node.dc2.dc.consul.', 'A', { kind: 'node', node: 'a', datacenter: 'dc2' }],
+    ['_a.b._tcp.query.consul.', 'SRV', { kind: 'query', query: 'a.b', datacenter: 'dc1' }],
+    ['web.virtual.consul.', 'A', virtual('own')],
+    ['web.virtual.dc1.dc.consul.', 'A', virtual('own')],
+    ['web.virtual.dc2.dc.consul.', 'A', virtual('other')],
+    ['web.virtual.dc1.consul.', 'A', virtual('other')],
+    ['web.virtual.other.peer.consul.', 'A', virtual('other')],
     ['consul.', 'A', none],
     ['web.service.notconsul.', 'A', null],
     ['.', 'A', null],

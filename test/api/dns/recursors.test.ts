@@ -85,10 +85,10 @@ describe('a query for another zone', () => {
     await open.close();
   });
 
-  it('fails when no recursor answers, and when there is none', async () => {
+  it('fails when no recursor answers, and is refused when there is none', async () => {
     const silent = await dnsFixture({ recursors: [NOBODY] });
     expect((await silent.ask(OUTSIDE)).flags).toBe('8182');
-    expect((await (await dnsFixture()).ask(OUTSIDE)).flags).toBe('8102');
+    expect((await (await dnsFixture()).ask(OUTSIDE)).flags).toBe('8105');
   });
 });
 

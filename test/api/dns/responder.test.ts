@@ -145,3 +145,48 @@ describe('a datagram', () => {
     expect(texts.bytes).toBeLessThanOrEqual(512);
   });
 });
+
+describe('names of later versions', () => {
+  it('have the default port, or the one that they name', async () => {
+    const { store, ask } = await dnsFixture();
+    store.node('a');
+    const Ports = [
+      { Name: 'Admin', Port: 81, Default: false },
+      { Name: 'http', Port: 80, Default: true },
+    ];
+    store.service('a', { Service: 'web', Ports });
+    store.service('a', { Service: 'web', ID: 'plain', Port: 82 });
+    const answers = async (place: string) =>
+      (await ask({ name: `_web._tcp.service.${place}.consul`, type: 'SRV' })).answers.toSorted();
+    const withPort = (port: number) =>
+      expect.stringContaining(`00${port.toString(16)} a.node.dc1.consul.`);
+    expect(await answers('dc1.dc')).toEqual([withPort(80), withPort(82)]);
+    expect(await answers('admin.port')).toEqual([withPort(81)]);
+    expect(await answers('other.port')).toEqual([]);
+  });
+
+  it('stay in the domain of the question', async () => {
+    const { store, ask } = await dnsFixture({ alt_domain: 'example' });
+    store.node('a');
+    store.service('a', { Service: 'consul' });
+    store.service('a', { Service: 'web', Address: '10.0.0.2' });
+    const questions = [
+      ['consul.service.', 'SRV'],
+      ['web.service.', 'SRV'],
+      ['absent.service.', 'A'],
+      ['', 'NS'],
+    ] as const;
+    for (const [labels, type] of questions) {
+      const usual = JSON.stringify(await ask({ name: `${labels}consul`, type }));
+      const other = JSON.stringify(await ask({ name: `${labels}example`, type }));
+      expect(usual).not.toContain('example');
+      expect(other).toContain('example');
+      expect(other).not.toMatch(/consul\.(?!service)/);
+    }
+  });
+
+  it('do not exist for an unknown address, without recursors', async () => {
+    const { ask } = await dnsFixture();
+    expect((await ask({ name: '9.9.9.10.in-addr.arpa', type: 'PTR' })).flags).toBe('8503');
+  });
+});

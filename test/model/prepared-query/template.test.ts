@@ -105,7 +105,7 @@ it('renders every text of the service part, and drops tags that are empty afterw
     IgnoreCheckIDs: ['check:${name.suffix}'],
     NodeMeta: { role: '${name.prefix}' },
     ServiceMeta: { version: '${1 + 1}' },
-    Failover: { NearestN: 2, Datacenters: ['${name.suffix}', 'dc2'] },
+    Failover: { NearestN: 2, Datacenters: ['${name.suffix}', 'dc2'], Targets: null },
   });
   expect(compileTemplate(template).render('geo-db', { Segment: '' }).Service).toEqual(
     ServiceQuery.of({
@@ -114,7 +114,7 @@ it('renders every text of the service part, and drops tags that are empty afterw
       IgnoreCheckIDs: ['check:db'],
       NodeMeta: { role: 'geo-' },
       ServiceMeta: { version: '2' },
-      Failover: { NearestN: 2, Datacenters: ['db', 'dc2'] },
+      Failover: { NearestN: 2, Datacenters: ['db', 'dc2'], Targets: null },
     }),
   );
 });

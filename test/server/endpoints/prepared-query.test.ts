@@ -169,7 +169,11 @@ describe('failover', () => {
     remotes = { dc2: [], dc3: 'No path to datacenter', dc4: ['far'], dc5: ['never'] };
     await create({
       Service: 'none',
-      Failover: { NearestN: 1, Datacenters: ['nowhere', 'dc3', 'dc2', 'dc4', 'dc5'] },
+      Failover: {
+        NearestN: 1,
+        Datacenters: ['nowhere', 'dc3', 'dc2', 'dc4', 'dc5'],
+        Targets: null,
+      },
     });
     const reply = await execute('q');
     expect(asked).toEqual(['dc2', 'dc3', 'dc4']);
@@ -178,7 +182,10 @@ describe('failover', () => {
 
   it('skips a datacenter whose link is down, and gives its place to the next nearest', async () => {
     remotes = { dc2: CUT_OFF, dc3: ['far'] };
-    await create({ Service: 'none', Failover: { NearestN: 1, Datacenters: ['dc2'] } });
+    await create({
+      Service: 'none',
+      Failover: { NearestN: 1, Datacenters: ['dc2'], Targets: null },
+    });
     const reply = await execute('q');
     expect(asked).toEqual(['dc3']);
     expect([names(reply), reply.Datacenter, reply.Failovers]).toEqual([['far'], 'dc3', 1]);
@@ -186,7 +193,7 @@ describe('failover', () => {
 
   it('is not used if there are local instances', async () => {
     remotes = { dc2: ['far'] };
-    await create({ Failover: { NearestN: 3, Datacenters: null } });
+    await create({ Failover: { NearestN: 3, Datacenters: null, Targets: null } });
     expect((await execute('q')).Failovers).toBe(0);
     expect(asked).toEqual([]);
   });
@@ -226,7 +233,11 @@ describe('which query', () => {
   });
 
   it.each([
-    [{ Failover: { NearestN: -1, Datacenters: null } }, {}, "Bad NearestN '-1', must be >= 0"],
+    [
+      { Failover: { NearestN: -1, Datacenters: null, Targets: null } },
+      {},
+      "Bad NearestN '-1', must be >= 0",
+    ],
     [{ NodeMeta: { 'a b': '' } }, {}, 'Key contains invalid characters'],
     [{}, { DNS: { TTL: '-1s' } }, "DNS TTL '-1000000000', must be >=0"],
     [{}, { Token: '<hidden>' }, 'a query definition with a redacted token was submitted'],

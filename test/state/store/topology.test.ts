@@ -6,6 +6,7 @@ import {
   NodeService,
   RegisterRequest,
   ServiceSpecificRequest,
+  Upstream,
 } from '../../../src/model/catalog.ts';
 import { configEntryRow } from '../../../src/model/config-entry.ts';
 import { ManualAddressesRequest } from '../../../src/model/virtual-ip.ts';
@@ -62,19 +63,7 @@ beforeAll(async () => {
 afterAll(() => server.close());
 
 function upstream(DestinationType: string, DestinationName: string, LocalBindPort: number) {
-  return {
-    DestinationType,
-    DestinationNamespace: '',
-    DestinationName,
-    Datacenter: '',
-    LocalBindAddress: '',
-    LocalBindPort,
-    Config: null,
-    MeshGateway: { Mode: '' },
-    IngressHosts: null,
-    LocalBindSocketPath: '',
-    LocalBindSocketMode: '',
-  };
+  return Upstream.of({ DestinationType, DestinationName, LocalBindPort });
 }
 
 async function put(Kind: string, Name: string, fields: Readonly<Record<string, MsgpackAny>>) {
@@ -165,11 +154,13 @@ test('no services are exported to other clusters, and there is an index to wait 
 });
 
 test('addresses are assigned manually only to services with a virtual one', async () => {
-  const assign = (...ManualVIPs: string[]) => {
-    const request = ManualAddressesRequest.of({ Datacenter: 'dc1', Service: 'web', ManualVIPs });
+  const assignTo = (Service: string, ...ManualVIPs: string[]) => {
+    const request = ManualAddressesRequest.of({ Datacenter: 'dc1', Service, ManualVIPs });
     return server.rpc.call(INTERNAL_ASSIGN_MANUAL_SERVICE_VIPS, request);
   };
-  expect(await assign('10.99.0.1')).toEqual({ Found: false, UnassignedFrom: null });
+  const assign = assignTo.bind(null, 'web');
+  expect(await assignTo('absent', '10.99.0.1')).toEqual({ Found: false, UnassignedFrom: null });
+  expect(await assign('10.99.0.1')).toEqual({ Found: true, UnassignedFrom: null });
   await expect(assign('::1')).rejects.toThrow('"::1" is not a valid IPv4 address');
   await expect(assign(...Array(9).fill('10.99.0.1'))).rejects.toThrow('more than 8 manual');
 });

@@ -40,8 +40,10 @@ export const AGENT_CHECK_ROUTES: readonly Route<HttpContext>[] = [
 async function checks(http: HttpRequest, { local }: HttpContext): Promise<HttpAnswer> {
   refuseNamespace(http);
   const passes = checkFilter(http.query.get('filter'));
-  const kept = [...local.view().checks.values()].filter((one) => passes(one.check));
-  const shown = kept.map((one) => [one.check.CheckID, one.check]);
+  const { checks: all, exposed } = local.view();
+  const shown = Array.from(all, ([id, { check }]) => {
+    return [id, { ...check, ExposedPort: exposed.get(id)?.path.ListenerPort ?? 0 }] as const;
+  }).filter(([, check]) => passes(check));
   return jsonAnswer(checksJson.text(Object.fromEntries(shown)));
 }
 

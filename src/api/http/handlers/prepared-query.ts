@@ -4,7 +4,10 @@ import { textOf } from '../../../base/errors/text.ts';
 import { parseGoBool } from '../../../base/go/bool.ts';
 import { jsonString } from '../../../base/text/json-escape.ts';
 import { sequence } from '../../../model/json/output.ts';
+import { withoutTargets } from '../../../model/prepared-query/failover.ts';
+import { queryComplaint } from '../../../model/prepared-query/rules.ts';
 import type { PreparedQuery, PreparedQueryExecuteRequest } from '../../../model/prepared-query.ts';
+import { FAILOVER_TARGETS, olderServersComplaint } from '../../../model/server-versions.ts';
 import * as method from '../../../rpc/methods/prepared-query.ts';
 import type { HttpContext } from '../context.ts';
 import {
@@ -96,15 +99,25 @@ async function one(http: HttpRequest, context: HttpContext): Promise<HttpAnswer>
 
 async function create(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const query = await decodedBody(http, preparedQueryInput);
-  const id = await apply(http, context, 'create', query);
+  const id = await apply(http, context, 'create', forServers(context, query));
   return jsonAnswer(`{"ID":${jsonString(id)}}`);
 }
 
 async function update(http: HttpRequest, context: HttpContext, id: string): Promise<HttpAnswer> {
   const sent = (await http.body()).length > 0;
   const query = sent ? await decodedBody(http, preparedQueryInput) : EMPTY_QUERY;
-  await apply(http, context, 'update', { ...query, ID: id });
+  await apply(http, context, 'update', { ...forServers(context, query), ID: id });
   return emptyAnswer();
+}
+
+/** Servers before Consul 1.14 would ignore `Failover.Targets`: they get a list of datacenters. */
+function forServers({ agent }: HttpContext, query: PreparedQuery): PreparedQuery {
+  const Failover = withoutTargets(query.Service.Failover);
+  if (Failover === query.Service.Failover) return query;
+  if (olderServersComplaint(agent.members('lan'), FAILOVER_TARGETS) === null) return query;
+  const complaint = queryComplaint(query);
+  if (complaint !== null) throw new HttpError(500, `Invalid prepared query: ${complaint}`);
+  return { ...query, Service: { ...query.Service, Failover } };
 }
 
 function apply(

@@ -3,16 +3,19 @@
 import {
   AgentService,
   CheckServiceNode,
+  defaultPort,
   GatewayService,
   Node,
   NodeInfo,
   NodeService,
   ServiceNode,
+  withDefaultPort,
 } from '../../../model/catalog.ts';
 import { Coordinate, DatacenterMap } from '../../../model/coordinate.ts';
 import { CompiledDiscoveryChain } from '../../../model/discovery-chain.ts';
 import { FederationState, FederationStateResponse } from '../../../model/federation-state.ts';
 import { HealthCheck } from '../../../model/health-check.ts';
+import { via } from '../../../model/json/output.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
 import { DirEntry } from '../../../model/kv.ts';
 import { RaftConfigurationResponse } from '../../../model/operator.ts';
@@ -21,9 +24,12 @@ import { Session } from '../../../model/session.ts';
 export const nodeJson = jsonOf(Node);
 export const nodeServiceJson = jsonOf(NodeService);
 export const agentServiceJson = jsonOf(AgentService, 'agent');
-export const catalogServiceJson = jsonOf(ServiceNode);
+export const catalogServiceJson = via(rowWithDefaultPort, jsonOf<ServiceNode>(ServiceNode));
 export const healthCheckJson = jsonOf(HealthCheck);
-export const serviceEntryJson = jsonOf(CheckServiceNode);
+export const serviceEntryJson = via(
+  entryWithDefaultPort,
+  jsonOf<CheckServiceNode>(CheckServiceNode),
+);
 /** An instance in a federation state, or found by a prepared query. */
 export const storedEntryJson = jsonOf(CheckServiceNode, 'stored');
 /** A node with its services and checks, as the UI lists them. */
@@ -40,3 +46,12 @@ export const raftConfigurationJson = jsonOf(RaftConfigurationResponse);
 export const coordinateJson = jsonOf(Coordinate);
 export const datacenterMapJson = jsonOf(DatacenterMap);
 export const chainJson = jsonOf(CompiledDiscoveryChain);
+
+export function entryWithDefaultPort(entry: CheckServiceNode): CheckServiceNode {
+  return entry.Service?.Ports ? { ...entry, Service: withDefaultPort(entry.Service) } : entry;
+}
+
+function rowWithDefaultPort(row: ServiceNode): ServiceNode {
+  const { ServicePort, ServicePorts } = row;
+  return ServicePorts ? { ...row, ServicePort: defaultPort(ServicePort, ServicePorts) } : row;
+}

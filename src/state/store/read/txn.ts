@@ -71,6 +71,8 @@ function readKV(reader: StoreReader, { Verb, DirEnt: wanted }: TxnKVOp): TxnResu
   switch (Verb) {
     case 'get':
       return [{ ...EMPTY_RESULT, KV: entry ?? refuse(`key ${key} doesn't exist`) }];
+    case 'get-or-empty':
+      return [{ ...EMPTY_RESULT, KV: entry ?? { ...wanted, Value: null } }];
     case 'get-tree':
       return reader.scan(kvsTable, wanted.Key).map((KV) => ({ ...EMPTY_RESULT, KV }));
     case 'check-session':

@@ -7,8 +7,14 @@ import type { ServiceVirtualIP } from '../../../model/virtual-ip.ts';
 import { decode } from '../../../wire/msgpack/schema.ts';
 import { serviceVirtualIpsTable } from '../later-tables.ts';
 import { compoundKey, nameKey } from '../table.ts';
-import { configEntriesTable, systemMetadataTable } from '../tables.ts';
+import {
+  configEntriesTable,
+  type ServiceRow,
+  servicesTable,
+  systemMetadataTable,
+} from '../tables.ts';
 import type { StoreReader } from '../view.ts';
+import { configEntries } from './small-tables.ts';
 
 /** `key` is `VIRTUAL_ADDRESSES` or `VIRTUAL_ADDRESSES_OF_GATEWAYS`. */
 export function isAssigning(reader: StoreReader, key: string): boolean {
@@ -24,6 +30,15 @@ export function virtualRow(reader: StoreReader, service: string): ServiceVirtual
 export function meshNameOf({ Kind, Service, Proxy: proxy, Connect }: NodeService): string {
   if (Kind === 'connect-proxy') return proxy.DestinationServiceName;
   return Connect.Native ? Service : '';
+}
+
+/** The instances that show the address of a service: its proxies, and gateways that name it. */
+export function instancesWithAddress(reader: StoreReader, service: string): readonly ServiceRow[] {
+  const gateways = configEntries(reader, 'terminating-gateway')
+    .result.filter((entry) => linkedNames(entry).includes(service))
+    .flatMap(({ Name }) => reader.lookup(servicesTable.by.name, nameKey(Name)))
+    .filter((row) => row.service.Kind === 'terminating-gateway');
+  return [...gateways, ...reader.lookup(servicesTable.by.connect, nameKey(service))];
 }
 
 const KINDS_WITH_ADDRESS: readonly string[] = [

@@ -1,14 +1,13 @@
 /** Writes of checks. A check that is critical or deleted ends the sessions bound to it. */
 
 import { HEALTH_CRITICAL, type HealthCheck } from '../../../model/health-check.ts';
-import { kindRowName, serviceRowName } from '../index-rows.ts';
 import { nodeByName } from '../read/catalog.ts';
 import { same } from '../same.ts';
-import { checksTable, servicesTable, sessionChecksTable } from '../tables.ts';
+import { checksTable, servicesTable } from '../tables.ts';
 import type { Transaction } from '../transaction.ts';
 import { MISSING_KEY, MISSING_NODE, MISSING_SERVICE, quoted, refuse, wrapped } from './errors.ts';
-import { bumpServicesOfNode, checkKey, serviceKey } from './keys.ts';
-import { endSession } from './session.ts';
+import { bumpOwner, checkKey, serviceKey } from './keys.ts';
+import { endSessionsOfCheck } from './session.ts';
 
 /** Writes a check of a registration. It must belong to the registered node. */
 export function ensureCheckOfNode(tx: Transaction, node: string, check: HealthCheck): void {
@@ -50,18 +49,6 @@ function sameCheck(a: HealthCheck, b: HealthCheck): boolean {
   return same({ ...a, CreateIndex: 0, ModifyIndex: 0 }, { ...b, CreateIndex: 0, ModifyIndex: 0 });
 }
 
-/** Updates the index rows of the check's service, or of all services of its node. */
-function bumpOwner(tx: Transaction, check: HealthCheck): void {
-  if (check.ServiceID === '') {
-    bumpServicesOfNode(tx, check.Node);
-    return;
-  }
-  const service = tx.first(servicesTable, serviceKey(check.Node, check.ServiceID))?.service;
-  if (service !== undefined) {
-    tx.bump(serviceRowName(service.Service), kindRowName(service.Kind));
-  }
-}
-
 /** Deletes a check if it exists. */
 export function deleteCheck(tx: Transaction, node: string, checkId: string): void {
   const key = checkKey(node, checkId);
@@ -72,12 +59,6 @@ export function deleteCheck(tx: Transaction, node: string, checkId: string): voi
   tx.remove(checksTable, key);
   tx.bump(checksTable.name);
   endSessionsOfCheck(tx, node, checkId);
-}
-
-function endSessionsOfCheck(tx: Transaction, node: string, checkId: string): void {
-  for (const { session } of tx.scan(sessionChecksTable, `${checkKey(node, checkId)}\0`)) {
-    endSession(tx, session);
-  }
 }
 
 export function ensureCheckCas(tx: Transaction, index: number, check: HealthCheck): boolean {

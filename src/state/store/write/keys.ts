@@ -1,5 +1,6 @@
 /** Keys and index rows that the writes of several tables share. */
 
+import type { HealthCheck } from '../../../model/health-check.ts';
 import { kindRowName, onNode, serviceRowName } from '../index-rows.ts';
 import { compoundKey, nameKey } from '../table.ts';
 import { servicesTable } from '../tables.ts';
@@ -16,6 +17,18 @@ export function checkKey(node: string, checkId: string): string {
 /** Updates the index rows of all services on a node. */
 export function bumpServicesOfNode(tx: Transaction, node: string): void {
   for (const { service } of tx.scan(servicesTable, onNode(node))) {
+    tx.bump(serviceRowName(service.Service), kindRowName(service.Kind));
+  }
+}
+
+/** Updates the index rows of the check's service, or of all services of its node. */
+export function bumpOwner(tx: Transaction, check: HealthCheck): void {
+  if (check.ServiceID === '') {
+    bumpServicesOfNode(tx, check.Node);
+    return;
+  }
+  const service = tx.first(servicesTable, serviceKey(check.Node, check.ServiceID))?.service;
+  if (service !== undefined) {
     tx.bump(serviceRowName(service.Service), kindRowName(service.Kind));
   }
 }

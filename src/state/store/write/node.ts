@@ -30,6 +30,7 @@ export function nodeOf(request: RegisterRequest): Node {
     Datacenter: request.Datacenter,
     TaggedAddresses: request.TaggedAddresses,
     Meta: request.NodeMeta,
+    Locality: request.Locality,
     CreateIndex: request.CreateIndex,
     ModifyIndex: request.ModifyIndex,
     ...unknownPart(request),
@@ -65,6 +66,7 @@ function sameNode(a: Node, b: Node): boolean {
     a.Datacenter === b.Datacenter &&
     same(a.TaggedAddresses, b.TaggedAddresses) &&
     same(a.Meta, b.Meta) &&
+    same(a.Locality, b.Locality) &&
     same(unknownOf(a), unknownOf(b))
   );
 }

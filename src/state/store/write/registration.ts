@@ -38,6 +38,7 @@ function changesNode(tx: Transaction, request: RegisterRequest): boolean {
     node.Datacenter !== request.Datacenter ||
     !same(node.TaggedAddresses, request.TaggedAddresses) ||
     !same(node.Meta, request.NodeMeta) ||
+    !same(node.Locality, request.Locality) ||
     !same(unknownOf(node), unknownOf(request))
   );
 }

@@ -1,8 +1,9 @@
 /** Writes of sessions, and what their end does to the keys they hold. */
 
 import { NS_PER_MS } from '../../../base/time.ts';
-import { HEALTH_CRITICAL } from '../../../model/health-check.ts';
+import { HEALTH_CRITICAL, HEALTH_PASSING, SESSION_CHECK } from '../../../model/health-check.ts';
 import type { Session } from '../../../model/session.ts';
+import { onNode } from '../index-rows.ts';
 import { nodeByName } from '../read/catalog.ts';
 import { nameKey } from '../table.ts';
 import {
@@ -14,7 +15,7 @@ import {
 } from '../tables.ts';
 import type { Transaction } from '../transaction.ts';
 import { MISSING_NODE, refuse } from './errors.ts';
-import { checkKey } from './keys.ts';
+import { bumpOwner, checkKey } from './keys.ts';
 import { kvDelete, kvWrite } from './kv.ts';
 
 const BEHAVIOR_RELEASE = 'release';
@@ -49,13 +50,39 @@ export function createSession(tx: Transaction, session: Session): string {
     ModifyIndex: tx.index,
   });
   tx.bump(sessionsTable.name);
+  updateSessionChecks(tx, session, HEALTH_PASSING, `Session '${session.ID}' in force`);
   return session.ID;
 }
 
 function refuseBadCheck(tx: Transaction, node: string, checkId: string): void {
   const check = tx.first(checksTable, checkKey(node, checkId));
   if (check === undefined) refuse(`Missing check '${checkId}' registration`);
-  else if (check.Status === HEALTH_CRITICAL) refuse(`Check '${checkId}' is in critical state`);
+  // A check of a session is critical until that session exists.
+  else if (check.Status === HEALTH_CRITICAL && check.Type !== SESSION_CHECK) {
+    refuse(`Check '${checkId}' is in critical state`);
+  }
+}
+
+/** Sets the status of the checks that follow sessions of this name. As in Consul, their indexes stay. */
+function updateSessionChecks(
+  tx: Transaction,
+  { Node, Name }: Session,
+  Status: string,
+  Output: string,
+): void {
+  for (const check of tx.scan(checksTable, onNode(Node))) {
+    if (check.Type !== SESSION_CHECK || check.Definition.SessionName !== Name) continue;
+    tx.put(checksTable, { ...check, Status, Output });
+    tx.bump(checksTable.name);
+    bumpOwner(tx, check);
+    if (Status === HEALTH_CRITICAL) endSessionsOfCheck(tx, Node, check.CheckID);
+  }
+}
+
+export function endSessionsOfCheck(tx: Transaction, node: string, checkId: string): void {
+  for (const { session } of tx.scan(sessionChecksTable, `${checkKey(node, checkId)}\0`)) {
+    endSession(tx, session);
+  }
 }
 
 /** Writes the row and its check mappings. */
@@ -84,6 +111,7 @@ export function endSession(tx: Transaction, id: string): void {
   const queries = tx.lookup(preparedQueriesTable.by.session, session.ID);
   for (const query of queries) tx.remove(preparedQueriesTable, nameKey(query.ID));
   if (queries.length > 0) tx.bump(preparedQueriesTable.name);
+  updateSessionChecks(tx, session, HEALTH_CRITICAL, `Session '${session.ID}' is invalid`);
 }
 
 /** Removes only the row, as transactions do: keys, check mappings and queries stay. */

@@ -1,0 +1,44 @@
+/**
+ * Settings of proxies that this agent cannot serve. The catalog takes them, since agents of Consul
+ * can. Here they are refused: without them, connections would go elsewhere or be checked less.
+ */
+
+import type { NodeService, Upstream } from '../../model/catalog.ts';
+
+const NO_API_GATEWAYS = 'mobius has no API gateways: use the kind ingress-gateway';
+const NO_TRANSPARENT = 'mobius has no transparent proxies: list the upstreams, each with a port';
+
+export function unservedSettings({ Kind, Port, SocketPath, Proxy: proxy }: NodeService): string[] {
+  if (Kind === 'api-gateway') return [NO_API_GATEWAYS];
+  const { Mode, TransparentProxy, EnvoyExtensions, AccessLogs, Upstreams } = proxy;
+  return [
+    Kind === 'connect-proxy' &&
+      Port === 0 &&
+      SocketPath !== '' &&
+      'SocketPath: a proxy accepts connections of the mesh only on a port',
+    Mode === 'transparent' && `Proxy.Mode: ${NO_TRANSPARENT}`,
+    !['', 'direct', 'transparent'].includes(Mode) &&
+      `Proxy.Mode: ${JSON.stringify(Mode)} is not a mode: use "direct"`,
+    hasValues(TransparentProxy) && `Proxy.TransparentProxy: ${NO_TRANSPARENT}`,
+    hasValues(EnvoyExtensions) && 'Proxy.EnvoyExtensions: mobius has no extensions of Envoy',
+    hasValues(AccessLogs) && 'Proxy.AccessLogs: set them in the config entry proxy-defaults',
+    ...(Upstreams ?? []).flatMap((upstream, at) =>
+      unservedInUpstream(upstream).map((text) => text && `Proxy.Upstreams[${at}].${text}`),
+    ),
+  ].filter((text) => text !== false);
+}
+
+function unservedInUpstream(upstream: Upstream): readonly (string | false)[] {
+  const { DestinationPeer, DestinationPartition, DestinationPort, CentrallyConfigured } = upstream;
+  return [
+    DestinationPeer !== '' && 'DestinationPeer: mobius has no cluster peering: name a Datacenter',
+    !['', 'default'].includes(DestinationPartition) &&
+      'DestinationPartition: the only partition is "default"',
+    DestinationPort !== '' && 'DestinationPort: services in the mesh have only one port',
+    CentrallyConfigured && `CentrallyConfigured: ${NO_TRANSPARENT}`,
+  ];
+}
+
+function hasValues(value: object | null): boolean {
+  return Object.values(value ?? {}).some(Boolean);
+}
