@@ -38,6 +38,7 @@ async function agentSurroundings(): Promise<AgentSurroundings> {
     world,
     hostname: hostname(),
     introToken: process.env['CONSUL_INTRO_TOKEN'],
+    systemdWaits: Boolean(process.env['NOTIFY_SOCKET']),
     signals: process,
     pid: process.pid,
     lockFolder,

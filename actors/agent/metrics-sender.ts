@@ -34,7 +34,7 @@ export function metricsSenderSpecs(deps: MetricsSenderDeps): readonly ChildSpec[
 function start({ targets, metrics, world, log }: MetricsSenderDeps): () => void {
   const repeats = new Repeats(world.clock);
   const senders = targets.map((target) => {
-    const to = `${target.host}:${target.port}`;
+    const to = target.protocol === 'unixgram' ? target.path : `${target.host}:${target.port}`;
     return new MetricsSender(target, world, (reason) => {
       const times = repeats.happened(to);
       if (times !== undefined) log.warn('metrics are lost', { to, reason, times });

@@ -12,6 +12,7 @@ import { FolderInUseError, type lockFolder } from '../world/node/folder-lock.ts'
 import type { Endpoint, World } from '../world/world.ts';
 import { CommandError } from './command.ts';
 import type { ProcessLog, ProcessLogSettings } from './process-log.ts';
+import { reportReadiness } from './readiness.ts';
 
 /** Readable by other users, since their programs may supervise the agent. */
 const PID_FILE_MODE = 0o644;
@@ -21,6 +22,8 @@ export interface AgentSurroundings {
   readonly hostname: string;
   /** The environment variable `CONSUL_INTRO_TOKEN`. */
   readonly introToken?: string | undefined;
+  /** Whether the environment variable `NOTIFY_SOCKET` is set. */
+  readonly systemdWaits?: boolean;
   readonly signals: SignalSource;
   /** Process ID of this process. */
   readonly pid: number;
@@ -60,6 +63,7 @@ export async function runAgent(surroundings: AgentSurroundings, run: AgentRun): 
   const { world, signals, abort } = surroundings;
   const folder = await takeDataFolder(surroundings, plan);
   const removePidFile = await writePidFile(surroundings, plan);
+  const running = new AbortController();
   try {
     const starting = started({
       plan,
@@ -85,9 +89,11 @@ export async function runAgent(surroundings: AgentSurroundings, run: AgentRun): 
         surroundings.printMetrics(metricsDump(metrics.answered(metrics.interval()))),
     });
     run.started(agent);
+    if (surroundings.systemdWaits) void reportReadiness(agent, world, log, running.signal);
     const ending = await endingOf(agent).finally(unbind);
     if (ending.kind === 'failed') throw new CommandError(`==> ${ending.text}`);
   } finally {
+    running.abort();
     await removePidFile();
     await folder.giveBack();
     await log.close();

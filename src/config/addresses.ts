@@ -8,7 +8,7 @@ import {
   isPrivate,
   isPublic,
 } from '../world/address-template.ts';
-import { buildIssue, type ConfigIssue, valueIssue } from './issues.ts';
+import { buildIssue, type ConfigIssue, valueIssue, warning } from './issues.ts';
 import type { AddressPlan } from './plan.ts';
 import type { Settings } from './settings.ts';
 
@@ -127,8 +127,9 @@ export class AddressReader {
 
   /** The host's addresses that other nodes can reach; loopback only if there are no others. */
   #reachable(wanted: 'ipv4' | 'ipv6'): readonly string[] {
-    const outward = this.#interfaces.filter((item) => !item.internal);
-    const addresses = (outward.length > 0 ? outward : this.#interfaces)
+    const connected = this.#interfaces.filter((item) => !item.noCarrier);
+    const outward = connected.filter((item) => !item.internal);
+    const addresses = (outward.length > 0 ? outward : connected)
       .map((item) => item.address)
       .filter((address) => family(address) === wanted);
     if (wanted === 'ipv6') return addresses.filter(isPublic);
@@ -173,10 +174,22 @@ export class AddressReader {
 
   #expand(key: string, text: string): string | undefined {
     const expansion = expandTemplate(text, this.#interfaces);
-    if (expansion.ok) return expansion.text;
+    if (expansion.ok) {
+      this.#warnOfMissingInterfaces(key, text);
+      return expansion.text;
+    }
     const problem = `${key}: error parsing ${JSON.stringify(text)}: ${expansion.reason}`;
     this.#issues.push(valueIssue('template.invalid', key, problem));
     return undefined;
+  }
+
+  /** A template gives nothing for such an interface, and the agent would start without it. */
+  #warnOfMissingInterfaces(key: string, template: string): void {
+    for (const [, name] of template.matchAll(/GetInterfaceIPs?\s+["`]([^"`]+)["`]/g)) {
+      if (this.#interfaces.some((item) => item.name === name)) continue;
+      const text = `${key}: this host has no interface "${name}" that is up and has an address`;
+      this.#issues.push(warning('template.interface', text));
+    }
   }
 }
 

@@ -16,11 +16,13 @@ export function telemetryOf(
   const named = settings.bool('telemetry.disable_hostname') ? {} : { hostname };
   const target = (
     key: 'statsd_address' | 'statsite_address' | 'dogstatsd_addr',
-    protocol: MetricsTarget['protocol'],
+    protocol: 'udp' | 'tcp',
     form: LineForm,
   ): readonly MetricsTarget[] => {
     const text = settings.string(`telemetry.${key}`) ?? '';
     if (text === '') return [];
+    const path = key === 'dogstatsd_addr' ? /^unix(?:gram)?:\/\/(.+)$/.exec(text)?.[1] : undefined;
+    if (path !== undefined) return [{ protocol: 'unixgram', path, form }];
     const found = /^\[?([^\]]+?)\]?:(\d+)$/.exec(text);
     if (found !== null) {
       return [{ protocol, host: found[1] as string, port: Number(found[2]), form }];

@@ -58,7 +58,8 @@ function sources(all: readonly HostInterface[]): readonly [string, TemplateFunct
     found.map((item) => item.address).join(' ');
   const named = (name: Value | undefined): readonly HostInterface[] =>
     all.filter((item) => item.name === name);
-  const outward = all.filter((item) => !item.internal);
+  // Other hosts cannot reach an interface without carrier: a template must select it itself.
+  const outward = all.filter((item) => !item.internal && !item.noCarrier);
   const privates = outward.filter((item) => isPrivate(item.address));
   const publics = outward.filter((item) => isPublic(item.address));
   const v4 = (items: readonly HostInterface[]): readonly HostInterface[] => {

@@ -10,3 +10,17 @@ export function isUnspecified(address: string): boolean {
 export function familyOf(address: string): 'ipv4' | 'ipv6' {
   return address.includes(':') ? 'ipv6' : 'ipv4';
 }
+
+const MAPPED = '::ffff:';
+
+/** A socket of both families shows the IPv4 peer `a.b.c.d` as `::ffff:a.b.c.d`. */
+export function unmapped(address: string): string {
+  return address.startsWith(MAPPED) && address.includes('.')
+    ? address.slice(MAPPED.length)
+    : address;
+}
+
+/** The form in which a socket of both families takes the address. */
+export function mapped(address: string): string {
+  return familyOf(address) === 'ipv4' ? `${MAPPED}${address}` : address;
+}

@@ -18,7 +18,7 @@ export interface SocketFile {
 
 /** A connection. Without TLS, it can still be written to after the client has ended its side. */
 export interface ApiSocket extends Duplex {
-  /** Absent for a unix socket. */
+  /** Absent for a unix socket. On a wildcard address, that of an IPv4 client needs `unmapped`. */
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;
   /** Closes the connection after what has been written. */

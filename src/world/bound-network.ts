@@ -16,6 +16,7 @@ export function boundNetwork(network: Network, sourceAddress: string): Network {
     bindUdp: (at, listener) => network.bindUdp(at, listener),
     listenUnix: (file, accepted) => network.listenUnix(file, accepted),
     connectUnix: (path) => network.connectUnix(path),
+    sendUnixDatagrams: (path, listener) => network.sendUnixDatagrams(path, listener),
     tlsClient: (stream, options) => network.tlsClient(stream, options),
     tlsServer: (stream, options) => network.tlsServer(stream, options),
     http2Client: (stream) => network.http2Client(stream),

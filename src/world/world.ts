@@ -212,6 +212,17 @@ export interface UdpSocket {
   close(): Promise<void>;
 }
 
+export interface DatagramSinkListener {
+  lost(error: Error): void;
+  /** Nothing is sent any more. */
+  closed(): void;
+}
+
+export interface DatagramSink {
+  send(datagram: Uint8Array): void;
+  close(): void;
+}
+
 export interface UdpListener {
   /** The only peer of the socket. Systems report a closed port, to `failed`, only to such sockets. */
   readonly peer?: Endpoint;
@@ -271,7 +282,10 @@ export interface Http2Exchange {
 
 /** Sockets. Every rejection is a `SystemError`, or a TLS error that contains the peer's reason. */
 export interface Network {
-  /** `port` 0 picks a free one. Rejects with `EADDRINUSE`, `EADDRNOTAVAIL`, `EACCES`. */
+  /**
+   * `port` 0 picks a free one; `0.0.0.0` and `::` each take both families. Rejects with
+   * `EADDRINUSE`, `EADDRNOTAVAIL`, `EACCES`.
+   */
   listenTcp(
     at: Endpoint,
     accepted: (stream: ByteStream) => void,
@@ -283,6 +297,8 @@ export interface Network {
   /** Replaces a socket that is at the path. The address of its endpoint is `unix://` with the path. */
   listenUnix(file: SocketFile, accepted: (stream: ByteStream) => void): Promise<Listener>;
   connectUnix(path: string): Promise<ByteStream>;
+  /** Datagrams to a unix socket, which need not exist yet. */
+  sendUnixDatagrams(path: string, listener: DatagramSinkListener): Promise<DatagramSink>;
   bindUdp(at: Endpoint, listener: UdpListener): Promise<UdpSocket>;
   /** Runs the client side of a TLS handshake over `stream`, which must not be used afterwards. */
   tlsClient(stream: ByteStream, options: TlsClientOptions): Promise<ByteStream>;
@@ -318,6 +334,8 @@ export interface HostAddress {
   readonly internal: boolean;
   /** Prefix length of its network; absent when it is unknown. */
   readonly prefixLength?: number;
+  /** The interface is up, but connected to nothing, as a bridge without containers. */
+  readonly noCarrier?: true;
 }
 
 /** An open file. Offsets and lengths in bytes. */
@@ -403,10 +421,19 @@ export interface Programs {
   run(request: ProgramRequest): Promise<ProgramEnd>;
 }
 
+/** The values of `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`; empty if they are not set. */
+export interface ProxyVariables {
+  readonly http: string;
+  readonly https: string;
+  readonly except: string;
+}
+
 export interface World {
   readonly clock: Clock;
   readonly random: Random;
   readonly network: Network;
   readonly disk: Disk;
   readonly programs: Programs;
+  /** Absent: all HTTP requests are sent directly. */
+  readonly proxies?: ProxyVariables;
 }

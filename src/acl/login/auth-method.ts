@@ -28,6 +28,6 @@ export interface AuthMethod {
 }
 
 export interface LoginDeps {
-  readonly world: Pick<World, 'network' | 'disk'>;
+  readonly world: Pick<World, 'network' | 'disk' | 'proxies'>;
   readonly clock: Clock;
 }

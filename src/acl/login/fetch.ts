@@ -2,6 +2,7 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import { type ProbeAnswer, probeHttp } from '../../wire/http/probe.ts';
+import { openRoute, type Route } from '../../wire/http/route.ts';
 import { readSystemRoots } from '../../wire/tls/system-roots.ts';
 import { pause } from '../../world/pause.ts';
 import type { ByteStream, TimerId } from '../../world/world.ts';
@@ -71,14 +72,18 @@ async function askOnce(deps: LoginDeps, request: ProviderRequest, url: URL): Pro
     }, ANSWER_MS_MAX);
   });
   const answered = async (): Promise<ProbeAnswer> => {
-    open.stream = await connected(deps, url, request.caPem);
+    const route = await connected(deps, url, request.caPem, open);
+    open.stream = route.stream;
     const { body } = request;
     const header = { Accept: 'application/json', 'User-Agent': 'mobius', ...request.header };
     const asked = {
       method: body === undefined ? 'GET' : 'POST',
-      target: `${url.pathname}${url.search}`,
+      target: route.target,
       host: url.host,
-      header: Object.fromEntries(Object.entries(header).map(([name, value]) => [name, [value]])),
+      header: {
+        ...route.header,
+        ...Object.fromEntries(Object.entries(header).map(([name, value]) => [name, [value]])),
+      },
       body: body === undefined ? '' : JSON.stringify(body),
     };
     return probeHttp(open.stream, asked, ANSWER_BYTES_MAX);
@@ -99,17 +104,26 @@ function urlOf(text: string): URL {
   throw new LoginError(`${JSON.stringify(text)} is no URL of http or https`);
 }
 
-async function connected({ world }: LoginDeps, url: URL, caPem: string): Promise<ByteStream> {
-  const secure = url.protocol === 'https:';
-  const host = url.hostname.replace(/^\[|\]$/g, '');
-  const port = Number(url.port) || (secure ? 443 : 80);
-  const stream = await world.network.connectTcp({ host, port, timeoutMs: ANSWER_MS_MAX });
-  if (!secure) return stream;
-  return world.network.tlsClient(stream, {
-    caPem: caPem === '' ? await readSystemRoots(world.disk) : [caPem],
-    servername: host,
-    verify: 'name',
-    minVersion: 'TLSv1.2',
-    handshakeTimeoutMs: ANSWER_MS_MAX,
+/** Sets `open.stream` as soon as there is one, for the time limit. */
+function connected(
+  { world }: LoginDeps,
+  url: URL,
+  caPem: string,
+  open: { stream?: ByteStream },
+): Promise<Route> {
+  return openRoute(world, url, {
+    timeoutMs: ANSWER_MS_MAX,
+    dial: async (host, port) => {
+      open.stream = await world.network.connectTcp({ host, port, timeoutMs: ANSWER_MS_MAX });
+      return open.stream;
+    },
+    secure: async (stream, host) =>
+      world.network.tlsClient(stream, {
+        caPem: caPem === '' ? await readSystemRoots(world.disk) : [caPem],
+        servername: host,
+        verify: 'name',
+        minVersion: 'TLSv1.2',
+        handshakeTimeoutMs: ANSWER_MS_MAX,
+      }),
   });
 }

@@ -1,6 +1,7 @@
 /** Passes a change that a watch has seen to its handler: a program or an HTTP server. */
 
 import { probeHttp } from '../../wire/http/probe.ts';
+import { openRoute } from '../../wire/http/route.ts';
 import { readSystemRoots } from '../../wire/tls/system-roots.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { ByteStream, World } from '../../world/world.ts';
@@ -72,14 +73,24 @@ async function send(
     }, handler.timeoutMs);
   });
   const answered = async (): Promise<string> => {
-    stream = await connect(handler, url, world);
+    const { timeoutMs } = handler;
+    const route = await openRoute(world, url, {
+      timeoutMs,
+      dial: async (host, port) => {
+        stream = await world.network.connectTcp({ host, port, timeoutMs });
+        return stream;
+      },
+      secure: (plain, host) => secured(handler, plain, host, world),
+    });
+    stream = route.stream;
     const answer = await probeHttp(
       stream,
       {
         method: handler.method,
-        target: `${url.pathname}${url.search}`,
+        target: route.target,
         host: url.host,
         header: {
+          ...route.header,
           'User-Agent': ['mobius'],
           'Content-Type': ['application/json'],
           'X-Consul-Index': [index],
@@ -100,22 +111,17 @@ async function send(
   }
 }
 
-async function connect(
+async function secured(
   handler: HttpHandler,
-  url: URL,
+  stream: ByteStream,
+  host: string,
   { network, disk }: World,
 ): Promise<ByteStream> {
-  const secure = url.protocol === 'https:';
-  const host = url.hostname.replace(/^\[|\]$/g, '');
-  const port = Number(url.port) || (secure ? 443 : 80);
-  const { timeoutMs } = handler;
-  const stream = await network.connectTcp({ host, port, timeoutMs });
-  if (!secure) return stream;
   return network.tlsClient(stream, {
     caPem: handler.tlsSkipVerify ? [] : await readSystemRoots(disk),
     servername: host,
     verify: handler.tlsSkipVerify ? 'none' : 'name',
     minVersion: 'TLSv1.2',
-    handshakeTimeoutMs: timeoutMs,
+    handshakeTimeoutMs: handler.timeoutMs,
   });
 }

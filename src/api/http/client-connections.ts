@@ -1,5 +1,6 @@
 /** The connections of a server, and how many connections and HTTP/2 requests each address has. */
 
+import { unmapped } from '../../world/addresses.ts';
 import type { ApiSession, ApiSocket, ApiStream } from '../../world/api-sockets.ts';
 import type { Clock } from '../../world/world.ts';
 
@@ -48,8 +49,8 @@ export class ClientConnections {
     this.#sockets.add(socket);
     socket.once('close', () => this.#sockets.delete(socket));
     // Clients of a unix socket have no address, and are not limited.
-    const address = socket.remoteAddress;
-    if (address === undefined) return;
+    if (socket.remoteAddress === undefined) return;
+    const address = unmapped(socket.remoteAddress);
     const max = this.#limits.connectionsPerClientMax();
     if (this.#connections.admit(address, socket, max)) return;
     this.#limits.refused(address, `it has ${max} connections open already; ${SETTING} allows more`);
@@ -85,7 +86,7 @@ export class ClientConnections {
         return false;
       };
     }
-    const address = socket.remoteAddress ?? '';
+    const address = unmapped(socket.remoteAddress ?? '');
     return (stream) => {
       const max = this.#limits.connectionsPerClientMax() * STREAMS_PER_ALLOWED_CONNECTION;
       if (this.#streams.admit(address, stream, max)) return true;

@@ -359,10 +359,13 @@ function telemetry({ telemetry: plan }: AgentPlan): Settings {
   const { rules, byDefault } = plan.filter;
   const prefixes = (sign: string): readonly string[] =>
     rules.filter((rule) => rule.startsWith(sign)).map((rule) => rule.slice(1));
-  const targetOf = (protocol: 'udp' | 'tcp', tags: 'tags' | 'plain'): string => {
+  const targetOf = (over: 'udp' | 'tcp', tags: 'tags' | 'plain'): string => {
     const found = plan.targets.find(
-      (one) => one.protocol === protocol && (one.form.tags === undefined) === (tags === 'plain'),
+      ({ protocol, form }) =>
+        (protocol === 'tcp') === (over === 'tcp') &&
+        (form.tags === undefined) === (tags === 'plain'),
     );
+    if (found?.protocol === 'unixgram') return `unix://${found.path}`;
     return found === undefined ? '' : joinHostPort(found.host, found.port);
   };
   return {

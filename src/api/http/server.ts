@@ -3,6 +3,7 @@
  * TLS, which also offers HTTP/2. `Serve` answers their requests.
  */
 
+import { unmapped } from '../../world/addresses.ts';
 import type { ApiAcceptor, ApiSession } from '../../world/api-sockets.ts';
 import type { ApiListenOptions, Clock, Endpoint, World } from '../../world/world.ts';
 import { ClientConnections, type ConnectionLimits, STREAMS_MAX } from './client-connections.ts';
@@ -51,7 +52,7 @@ export async function openServer(options: ServerOptions, serve: Serve): Promise<
     http2: (socket, session) => {
       sessions.add(session);
       socket.once('close', () => sessions.delete(session));
-      const { remoteAddress = '' } = socket;
+      const remoteAddress = unmapped(socket.remoteAddress ?? '');
       const admit = clients.streamGuard(socket, session);
       return (stream, headers) => {
         // `close` reports the end of a stream, whatever the reason.

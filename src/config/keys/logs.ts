@@ -90,7 +90,10 @@ export const LOG_KEYS: KeyTable = {
   ),
   'telemetry.dogstatsd_addr': text(
     '',
-    atStart(LISTENERS, 'DogStatsD server that metrics are sent to with tags, over UDP'),
+    atStart(
+      LISTENERS,
+      'DogStatsD server that metrics are sent to with tags: `host:port` for UDP, or `unix://PATH`, which needs `perl`',
+    ),
   ),
   'telemetry.dogstatsd_tags': list(
     '',

@@ -1,16 +1,20 @@
-/** Sends metrics to one server as they are recorded: lines over UDP, or over TCP for statsite. */
+/** Sends metrics to one server as they are recorded: lines in datagrams, or over TCP for statsite. */
 
 import { textOf } from '../../base/errors/text.ts';
 import type { ByteStream, TimerId, UdpSocket, World } from '../world.ts';
 import { type LineForm, type MetricKind, metricLine } from './lines.ts';
 import type { GaugeValue, Series } from './metrics.ts';
 
-export interface MetricsTarget {
+interface HostTarget {
   readonly protocol: 'udp' | 'tcp';
   readonly host: string;
   readonly port: number;
-  readonly form: LineForm;
 }
+
+export type MetricsTarget = { readonly form: LineForm } & (
+  | HostTarget
+  | { readonly protocol: 'unixgram'; readonly path: string }
+);
 
 /** Lines are collected for this long and sent together, as in go-metrics. */
 const FLUSH_MS = 100;
@@ -88,16 +92,29 @@ export class MetricsSender {
       return () => {};
     }
     this.#openedAtMs = clock.monotonic();
-    const open = this.#target.protocol === 'udp' ? this.#bind() : this.#connect();
-    const { write, end } = await open;
+    const { write, end } = await this.#wayTo(this.#target);
     if (this.#stopped) end();
     this.#write = write;
     this.#end = end;
     return write;
   }
 
-  async #bind(): Promise<Way> {
-    const { host, port } = this.#target;
+  #wayTo(target: MetricsTarget): Promise<Way> {
+    if (target.protocol === 'unixgram') return this.#relay(target.path);
+    return target.protocol === 'udp' ? this.#bind(target) : this.#connect(target);
+  }
+
+  async #relay(path: string): Promise<Way> {
+    const sink = await this.#world.network.sendUnixDatagrams(path, {
+      lost: (error) => this.#failed(error.message),
+      closed: () => {
+        this.#write = undefined;
+      },
+    });
+    return { write: (text) => sink.send(Buffer.from(text)), end: () => sink.close() };
+  }
+
+  async #bind({ host, port }: HostTarget): Promise<Way> {
     const { clock, network } = this.#world;
     let address = (await network.resolve(host))[0] ?? host;
     let lookedUpMs = clock.monotonic();
@@ -122,8 +139,7 @@ export class MetricsSender {
     return { write, end: () => void socket.close() };
   }
 
-  async #connect(): Promise<Way> {
-    const { host, port } = this.#target;
+  async #connect({ host, port }: HostTarget): Promise<Way> {
     const stream: ByteStream = await this.#world.network.connectTcp({
       host,
       port,

@@ -1,13 +1,22 @@
 /** The machine's sockets for the HTTP API: a port or a unix socket, in clear text or with TLS. */
 
+import { once } from 'node:events';
 import { chmod, chown, lstat, readFile, rm } from 'node:fs/promises';
-import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
+import {
+  type AddressInfo,
+  createServer,
+  type ListenOptions,
+  type Server,
+  type Socket,
+} from 'node:net';
 import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
+import { isUnspecified } from '../addresses.ts';
 import type { ApiAcceptor, SocketFile } from '../api-sockets.ts';
 import { endpointText, systemErrorFrom } from '../errors.ts';
 import { trustAnchors } from '../trust-anchors.ts';
 import type { ApiListener, ApiListenOptions, Endpoint, TlsServerOptions } from '../world.ts';
 import { SESSION_MEGABYTES_MAX } from './http2-server.ts';
+import { openAt } from './wildcard.ts';
 
 /** After this silence of a client, TCP checks whether it is still connected (Consul). */
 const SILENT_CLIENT_MS = 30_000;
@@ -98,23 +107,23 @@ function sameContext(a: TlsServerOptions, b: TlsServerOptions | undefined): bool
 }
 
 export async function listen(server: Server, at: Endpoint | SocketFile): Promise<Endpoint> {
-  if ('path' in at) await removeOldSocket(at.path);
-  await new Promise<void>((resolve, reject) => {
-    const failed = (error: Error): void =>
-      reject(
-        systemErrorFrom(
-          error,
-          `listen ${'path' in at ? `unix ${at.path}` : `tcp ${endpointText(at)}`}`,
-        ),
-      );
-    // Later errors mean that a connection could not be accepted. The server stays open.
-    server.on('error', failed);
-    server.listen('path' in at ? { path: at.path } : { host: at.address, port: at.port }, resolve);
-  });
+  // Later errors mean that a connection could not be accepted, for example because there are too
+  // many open files. The server stays open.
+  server.on('error', () => {});
+  const open = async (options: ListenOptions, shown: string): Promise<void> => {
+    try {
+      await once(server.listen(options), 'listening');
+    } catch (error) {
+      throw systemErrorFrom(error, `listen ${shown}`);
+    }
+  };
   if (!('path' in at)) {
-    const bound = server.address() as AddressInfo;
-    return { address: bound.address, port: bound.port };
+    await openAt(at.address, (host) => open({ host, port: at.port }, `tcp ${endpointText(at)}`));
+    const { address, port } = server.address() as AddressInfo;
+    return { address: isUnspecified(address) ? at.address : address, port };
   }
+  await removeOldSocket(at.path);
+  await open({ path: at.path }, `unix ${at.path}`);
   try {
     await giveSocket(at);
   } catch (error) {

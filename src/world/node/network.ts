@@ -3,7 +3,7 @@
 import { createSocket, type Socket as DatagramSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { connect, createServer, isIP } from 'node:net';
-import { familyOf } from '../addresses.ts';
+import { familyOf, mapped, unmapped } from '../addresses.ts';
 import { endpointText, systemError, systemErrorFrom } from '../errors.ts';
 import type {
   ByteStream,
@@ -14,7 +14,7 @@ import type {
   UdpListener,
   UdpSocket,
 } from '../world.ts';
-import { listenApi } from './api-listener.ts';
+import { listen, listenApi } from './api-listener.ts';
 import { directProblem } from './direct/check.ts';
 import { takeHandle } from './direct/handles.ts';
 import { acceptDirectly, dialDirectly, dialError } from './direct/sockets.ts';
@@ -27,6 +27,7 @@ import { createJoin } from './joining.ts';
 import { NodeStream, plainBytes } from './stream.ts';
 import { TlsContexts, tlsClient, tlsServer } from './tls.ts';
 import { connectUnix, listenUnix } from './unix-sockets.ts';
+import { openAt } from './wildcard.ts';
 
 /** Holds a gossip burst while the event loop is busy (memberlist also requests 2 MiB). */
 const UDP_RECEIVE_BUFFER_BYTES = 2 * 1024 * 1024;
@@ -70,6 +71,8 @@ export function createNodeNetwork(workers?: WorkerSettings): Network {
     join: createJoin(workers),
     listenUnix,
     connectUnix,
+    sendUnixDatagrams: async (...given) =>
+      (await import('./unix-datagrams.ts')).sendUnixDatagrams(...given),
     bindUdp,
     tlsClient: (stream, options) => tlsClient(contexts, stream, options),
     tlsServer: (stream, options) => tlsServer(contexts, stream, options),
@@ -84,31 +87,22 @@ export function createNodeNetwork(workers?: WorkerSettings): Network {
 /** What a stream is made of: a socket of Node, or only its handle. */
 type Make = 'socket' | 'direct';
 
-function listenTcp(
+async function listenTcp(
   at: Endpoint,
   accepted: (stream: ByteStream) => void,
   make: Make,
 ): Promise<Listener> {
-  return new Promise((resolve, reject) => {
-    const server = createServer(ACCEPTED_OPTIONS, (socket) => accepted(new NodeStream(socket)));
-    // Later errors mean that a connection could not be accepted, for example because there are too
-    // many open files. The listener stays open.
-    server.on('error', (error) => {
-      reject(systemErrorFrom(error, `listen tcp ${endpointText(at)}`));
-    });
-    server.listen({ host: at.address, port: at.port }, () => {
-      if (make === 'direct')
-        acceptDirectly(server, ACCEPTED_OPTIONS.keepAliveInitialDelay, accepted);
-      const bound = server.address();
-      const port = typeof bound === 'object' && bound ? bound.port : at.port;
-      resolve({
-        endpoint: { address: at.address, port },
-        // Does not wait for Node's callback, which is only called when all accepted sockets have
-        // closed. The port is free at once.
-        close: async () => void server.close(),
-      });
-    });
-  });
+  const server = createServer(ACCEPTED_OPTIONS, (socket) => accepted(new NodeStream(socket)));
+  if (make === 'direct') {
+    const { keepAliveInitialDelay } = ACCEPTED_OPTIONS;
+    server.once('listening', () => acceptDirectly(server, keepAliveInitialDelay, accepted));
+  }
+  return {
+    endpoint: await listen(server, at),
+    // Does not wait for Node's callback, which is only called when all accepted sockets have
+    // closed. The port is free at once.
+    close: async () => void server.close(),
+  };
 }
 
 function connectTcp(options: ConnectOptions, make: Make): Promise<ByteStream> {
@@ -163,26 +157,31 @@ function askUdp(to: ConnectOptions, datagram: Uint8Array): Promise<'answered' | 
 }
 
 function bindUdp(at: Endpoint, listener: UdpListener): Promise<UdpSocket> {
+  return openAt(at.address, (bound) => bindUdpTo(bound, at, listener));
+}
+
+function bindUdpTo(bound: string, at: Endpoint, listener: UdpListener): Promise<UdpSocket> {
   return new Promise((resolve, reject) => {
-    const type = familyOf(at.address) === 'ipv6' ? 'udp6' : 'udp4';
+    const type = familyOf(bound) === 'ipv6' ? 'udp6' : 'udp4';
     const socket = createSocket({ type, lookup: isAddress });
+    const asTaken = bound === '::' ? mapped : (address: string) => address;
     socket.on('message', (datagram, from) => {
-      listener.received(plainBytes(datagram), { address: from.address, port: from.port });
+      listener.received(plainBytes(datagram), { address: unmapped(from.address), port: from.port });
     });
     const failed = (error: Error): void => {
-      reject(systemErrorFrom(error, `listen udp ${endpointText(at)}`));
+      socket.close(() => reject(systemErrorFrom(error, `listen udp ${endpointText(at)}`)));
     };
     socket.once('error', failed);
-    socket.bind({ address: at.address, port: at.port }, () => {
+    socket.bind({ address: bound, port: at.port }, () => {
       socket.off('error', failed);
       const { peer } = listener;
       socket.on('error', (error) => listener.failed?.(error, peer ?? at));
       const opened = (error?: Error): void => {
-        if (error === undefined) resolve(openedUdp(socket, listener, at.address));
-        else socket.close(() => failed(error));
+        if (error === undefined) resolve(openedUdp(socket, listener, at.address, asTaken));
+        else failed(error);
       };
       if (peer === undefined) opened();
-      else socket.connect(peer.port, peer.address, opened);
+      else socket.connect(peer.port, asTaken(peer.address), opened);
     });
   });
 }
@@ -196,7 +195,13 @@ function isAddress(
   callback(null, address, isIP(address));
 }
 
-function openedUdp(socket: DatagramSocket, listener: UdpListener, address: string): UdpSocket {
+/** `asTaken` gives the address of a peer in the form that the socket takes. */
+function openedUdp(
+  socket: DatagramSocket,
+  listener: UdpListener,
+  address: string,
+  asTaken: (address: string) => string,
+): UdpSocket {
   socket.setRecvBufferSize(UDP_RECEIVE_BUFFER_BYTES);
   let open = true;
   return {
@@ -207,7 +212,7 @@ function openedUdp(socket: DatagramSocket, listener: UdpListener, address: strin
       if (!open) return;
       try {
         const sent = (error: Error | null): void => void (error && failed(error));
-        if (listener.peer === undefined) socket.send(datagram, to.port, to.address, sent);
+        if (listener.peer === undefined) socket.send(datagram, to.port, asTaken(to.address), sent);
         else socket.send(datagram, sent);
       } catch (error) {
         failed(error);

@@ -14,7 +14,16 @@ export function createNodeWorld(workers?: WorkerSettings): World {
     network: loadedNetwork(workers),
     disk: loadedDisk(),
     programs: loadedPrograms(),
+    proxies: {
+      http: variable('HTTP_PROXY'),
+      https: variable('HTTPS_PROXY'),
+      except: variable('NO_PROXY'),
+    },
   };
+}
+
+function variable(name: string): string {
+  return process.env[name] || process.env[name.toLowerCase()] || '';
 }
 
 // Each of these loads its module on the first call: short commands spend most of their time on
@@ -52,6 +61,7 @@ function loadedNetwork(workers: WorkerSettings | undefined): Network {
     connectTcp: async (...given) => (await network()).connectTcp(...given),
     listenUnix: async (...given) => (await network()).listenUnix(...given),
     connectUnix: async (...given) => (await network()).connectUnix(...given),
+    sendUnixDatagrams: async (...given) => (await network()).sendUnixDatagrams(...given),
     bindUdp: async (...given) => (await network()).bindUdp(...given),
     tlsClient: async (...given) => (await network()).tlsClient(...given),
     tlsServer: async (...given) => (await network()).tlsServer(...given),

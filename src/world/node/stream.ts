@@ -1,6 +1,7 @@
 /** A TCP or TLS socket of Node as a `ByteStream`. */
 
 import type { Socket } from 'node:net';
+import { unmapped } from '../addresses.ts';
 import { endpointText, systemErrorFrom } from '../errors.ts';
 import type { ByteStream, Endpoint, StreamListener, TlsFacts } from '../world.ts';
 import { borrowCopy, giveBack } from './direct/buffers.ts';
@@ -43,8 +44,8 @@ export class NodeStream implements ByteStream {
   ) {
     this.#socket = socket;
     this.#carrier = options.carrier;
-    this.local = { address: socket.localAddress ?? '', port: socket.localPort ?? 0 };
-    this.remote = { address: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
+    this.local = { address: unmapped(socket.localAddress ?? ''), port: socket.localPort ?? 0 };
+    this.remote = { address: unmapped(socket.remoteAddress ?? ''), port: socket.remotePort ?? 0 };
     if (options.tls) this.tls = options.tls;
     const attempt = `tcp ${endpointText(this.local)}->${endpointText(this.remote)}`;
     this.#readError = options.readError ?? ((error) => systemErrorFrom(error, attempt));

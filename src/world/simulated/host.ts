@@ -222,6 +222,7 @@ function createNetwork(
     listenApi: (options, acceptor) => listenApi({ ...deps, network }, options, acceptor),
     listenUnix: ({ path }) => Promise.reject(systemError('ENOTSUP', `listen unix ${path}`)),
     connectUnix: (path) => Promise.reject(systemError('ENOTSUP', `dial unix ${path}`)),
+    sendUnixDatagrams: (path) => Promise.reject(systemError('ENOTSUP', `dial unixgram ${path}`)),
     http2Client: (stream) => whenAlive(async () => http2Client(deps.clock, stream)),
     http2Server: (stream, accepted) => whenAlive(() => http2Server(deps.clock, stream, accepted)),
     join: (near, far, listener) => new JoinedStreams(near, far, listener),

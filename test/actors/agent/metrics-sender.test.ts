@@ -8,7 +8,6 @@ import { metricsSenderSpecs } from '../../../actors/agent/metrics-sender.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
 import type { LineForm } from '../../../src/world/metrics/lines.ts';
 import { Metrics } from '../../../src/world/metrics/metrics.ts';
-import type { MetricsTarget } from '../../../src/world/metrics/sender.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 
 const HOST = '127.0.0.1';
@@ -19,7 +18,7 @@ afterEach(() => {
 });
 
 /** A server that records what it receives. */
-async function listen(protocol: MetricsTarget['protocol']) {
+async function listen(protocol: 'udp' | 'tcp') {
   const got = { text: '' };
   const take = (bytes: Buffer): void => {
     got.text += bytes.toString();
@@ -37,12 +36,7 @@ async function listen(protocol: MetricsTarget['protocol']) {
 }
 
 const prefix = 'consul';
-const FORMS: readonly (readonly [
-  string,
-  MetricsTarget['protocol'],
-  LineForm,
-  readonly string[],
-])[] = [
+const FORMS: readonly (readonly [string, 'udp' | 'tcp', LineForm, readonly string[]])[] = [
   [
     'statsd',
     'udp',

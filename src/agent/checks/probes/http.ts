@@ -2,8 +2,9 @@
 
 import { textOf } from '../../../base/errors/text.ts';
 import { type ProbeAnswer, probeHttp } from '../../../wire/http/probe.ts';
+import { openRoute, type Route } from '../../../wire/http/route.ts';
+import { endpointText } from '../../../world/errors.ts';
 import { pause } from '../../../world/pause.ts';
-import type { ByteStream } from '../../../world/world.ts';
 import type { ProbeRun } from '../../local/definitions.ts';
 import { dial, type ProbeWorld, secured, TimeLimit } from './connect.ts';
 import type { ProbeResult } from './result.ts';
@@ -74,11 +75,10 @@ async function follow(
   let url = new URL(run.url.replace(/^(https?:\/\/)(?=:\d)/, '$1127.0.0.1'));
   let { method, body, header: given } = run;
   for (let redirects = 0; ; redirects++) {
-    const stream = limit.watch(await connect(deps, run, url));
-    const target = `${url.pathname}${url.search}`;
-    const header = { ...credentialsOf(url), ...given };
-    const request = { method, target, host: url.host, header, body };
-    const answer = await probeHttp(stream, request, outputBytesMax);
+    const route = await connect(deps, run, url, limit);
+    const header = { ...route.header, ...credentialsOf(url), ...given };
+    const request = { method, target: route.target, host: url.host, header, body };
+    const answer = await probeHttp(limit.watch(route.stream), request, outputBytesMax);
     const redirected = [301, 302, 303, 307, 308].includes(answer.status);
     if (!redirected || answer.location === null || run.redirects === 'report') return answer;
     if (limit.passed) throw new Error(TOO_LATE);
@@ -114,13 +114,15 @@ function credentialsOf({ username, password }: URL): Readonly<Record<string, rea
   return { Authorization: [`Basic ${Buffer.from(pair).toString('base64')}`] };
 }
 
-async function connect(deps: ProbeWorld, run: HttpRun, url: URL): Promise<ByteStream> {
-  const secure = url.protocol === 'https:';
-  if (!secure && url.protocol !== 'http:') {
+async function connect(deps: ProbeWorld, run: HttpRun, url: URL, limit: TimeLimit): Promise<Route> {
+  if (url.protocol !== 'https:' && url.protocol !== 'http:') {
     throw new Error(`unsupported protocol scheme "${url.protocol.replace(/:$/, '')}"`);
   }
-  const port = Number(url.port) || (secure ? 443 : 80);
-  const stream = await dial(deps.world, `${url.hostname}:${port}`, run.timeoutMs);
-  const host = url.hostname.replace(/^\[|\]$/g, '');
-  return secure ? secured(deps, stream, host, run) : stream;
+  const { timeoutMs } = run;
+  return openRoute(deps.world, url, {
+    timeoutMs,
+    dial: async (address, port) =>
+      limit.watch(await dial(deps.world, endpointText({ address, port }), timeoutMs)),
+    secure: (stream, host) => secured(deps, stream, host, run),
+  });
 }

@@ -3,6 +3,7 @@
  * server; pipelined requests wait for their turn.
  */
 
+import { unmapped } from '../../../world/addresses.ts';
 import type { ApiSocket } from '../../../world/api-sockets.ts';
 import { respond, type Serve } from '../exchange.ts';
 import { probeHalfClosed } from '../half-closed.ts';
@@ -73,7 +74,7 @@ export class Http1Connection implements RequestConnection, BatchedConnection {
   #phaseTime: PhaseTime | undefined;
 
   constructor(socket: ApiSocket, serve: Serve, settings: Http1Settings) {
-    this.remoteAddress = socket.remoteAddress ?? '';
+    this.remoteAddress = unmapped(socket.remoteAddress ?? '');
     this.closing = serve.closing;
     this.#socket = socket;
     this.#serve = serve;

@@ -3,6 +3,7 @@
  * buffer and writes to the descriptor; only bytes that the system does not take at once are copied.
  */
 
+import { unmapped } from '../../addresses.ts';
 import { writeSync } from 'node:fs';
 import { codeOf, endpointText, systemErrorFrom } from '../../errors.ts';
 import type { ByteStream, Endpoint, StreamListener } from '../../world.ts';
@@ -222,6 +223,6 @@ export class DirectStream implements ByteStream {
   #endpoint(call: 'getsockname' | 'getpeername'): Endpoint {
     const found = { address: '', port: 0 };
     if (this.#life === 'open') this.#handle[call](found);
-    return { address: found.address, port: found.port };
+    return { address: unmapped(found.address), port: found.port };
   }
 }

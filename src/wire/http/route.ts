@@ -1,0 +1,102 @@
+/** Opens the way for one HTTP request: to its server, or through the proxy of the environment. */
+
+import { textOf } from '../../base/errors/text.ts';
+import type { ByteStream, World } from '../../world/world.ts';
+import { readSystemRoots } from '../tls/system-roots.ts';
+import { hostOf, portOf, proxyFor } from './proxy-choice.ts';
+
+const HEAD_BYTES_MAX = 64 * 1024;
+
+export type RouteWorld = Pick<World, 'network' | 'disk' | 'proxies'>;
+
+export interface RouteOptions {
+  readonly timeoutMs: number;
+  /** Connects to the server, or to the proxy. The caller destroys the stream at its time limit. */
+  readonly dial: (host: string, port: number) => Promise<ByteStream>;
+  /** Starts TLS with the server. Called for `https` only. */
+  readonly secure: (stream: ByteStream, host: string) => Promise<ByteStream>;
+}
+
+export interface Route {
+  readonly stream: ByteStream;
+  /** For the request line: a proxy needs the whole URL. */
+  readonly target: string;
+  /** Headers that the proxy needs. */
+  readonly header: Readonly<Record<string, readonly string[]>>;
+}
+
+export async function openRoute(
+  world: RouteWorld,
+  url: URL,
+  options: RouteOptions,
+): Promise<Route> {
+  const proxy = proxyFor(url, world.proxies);
+  const target = `${url.pathname}${url.search}`;
+  const stream =
+    proxy === undefined
+      ? await options.dial(hostOf(url), portOf(url))
+      : await reachProxy(world, proxy, options);
+  if (url.protocol === 'https:') {
+    if (proxy !== undefined) await tunnel(stream, url, proxy);
+    return { stream: await options.secure(stream, hostOf(url)), target, header: {} };
+  }
+  if (proxy === undefined) return { stream, target, header: {} };
+  const login = loginOf(proxy);
+  const header = login === undefined ? {} : { 'Proxy-Authorization': [login] };
+  return { stream, target: `${url.origin}${target}`, header };
+}
+
+async function reachProxy(
+  { network, disk }: RouteWorld,
+  proxy: URL,
+  { dial, timeoutMs }: RouteOptions,
+): Promise<ByteStream> {
+  try {
+    const stream = await dial(hostOf(proxy), portOf(proxy));
+    if (proxy.protocol !== 'https:') return stream;
+    return await network.tlsClient(stream, {
+      caPem: await readSystemRoots(disk),
+      servername: hostOf(proxy),
+      verify: 'name',
+      minVersion: 'TLSv1.2',
+      handshakeTimeoutMs: timeoutMs,
+    });
+  } catch (cause) {
+    throw new Error(`proxyconnect tcp: ${textOf(cause)}`, { cause });
+  }
+}
+
+function loginOf({ username, password }: URL): string | undefined {
+  if (username === '' && password === '') return undefined;
+  const pair = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`;
+  return `Basic ${Buffer.from(pair).toString('base64')}`;
+}
+
+/** Resolves when the proxy has connected the stream to the server (RFC 9110, 9.3.6). */
+function tunnel(stream: ByteStream, url: URL, proxy: URL): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const fail = (why: string): void => {
+      reject(new Error(`proxy ${proxy.host}: ${why}`));
+      stream.destroy();
+    };
+    let head = '';
+    stream.listen({
+      data: (chunk) => {
+        head += Buffer.from(chunk).toString('latin1');
+        if (head.length > HEAD_BYTES_MAX) return fail('its headers are too long');
+        // Nothing follows the head, since a TLS server sends nothing before its client does.
+        if (!/\n\r?\n/.test(head)) return;
+        const status = /^HTTP\/1\.[01] (\d{3}.*)/.exec(head)?.[1];
+        if (status?.startsWith('2')) resolve();
+        else fail(status ?? 'malformed HTTP response');
+      },
+      end: () => fail('it has closed the connection'),
+      closed: (error) => fail(error?.message ?? 'no answer'),
+    });
+    const authority = `${url.hostname}:${portOf(url)}`;
+    const login = loginOf(proxy);
+    const lines = [`CONNECT ${authority} HTTP/1.1`, `Host: ${authority}`];
+    if (login !== undefined) lines.push(`Proxy-Authorization: ${login}`);
+    stream.write(Buffer.from(`${lines.join('\r\n')}\r\n\r\n`));
+  });
+}

@@ -1,0 +1,127 @@
+/** Goal: checks and logins use the proxy variables as Go's programs do. */
+
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { createServer as createSecureServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { askProvider } from '../../../src/acl/login/fetch.ts';
+import { probeHttpCheck } from '../../../src/agent/checks/probes/http.ts';
+import { proxyFor } from '../../../src/wire/http/proxy-choice.ts';
+import { createNodeWorld } from '../../../src/world/node/node-world.ts';
+import type { World } from '../../../src/world/world.ts';
+import { testCa, testCertificate } from '../../support/tls-files.ts';
+
+describe('the choice', () => {
+  const chosen = (url: string, except: string): string | undefined =>
+    proxyFor(new URL(url), { http: 'plain:3128', https: 'https://secure', except })?.href;
+
+  it('follows the scheme of the request', () => {
+    expect(chosen('http://a.test', '')).toBe('http://plain:3128/');
+    expect(chosen('https://a.test', '')).toBe('https://secure/');
+    expect(proxyFor(new URL('https://a.test'), { http: 'p', https: '', except: '' })).toBe(
+      undefined,
+    );
+  });
+
+  it.each([
+    ['http://localhost:80', ''],
+    ['http://127.9.9.9', ''],
+    ['http://[::1]', ''],
+    ['http://a.test', '*'],
+    ['http://a.test', 'b.test, A.Test'],
+    ['http://x.a.test', 'a.test'],
+    ['http://x.a.test', '.a.test'],
+    ['http://x.a.test', '*.a.test'],
+    ['https://a.test', 'a.test:443'],
+    ['http://10.1.2.3', '10.1.2.3'],
+    ['http://10.1.2.3', 'fd00::/8,10.0.0.0/8'],
+    ['http://[fd00::1]', 'fd00:0::1'],
+    ['http://[fd00::1]:81', '[fd00::1]:81'],
+  ])('%s is asked directly with NO_PROXY=%s', (url, except) => {
+    expect(chosen(url, except)).toBeUndefined();
+  });
+
+  it.each([
+    ['http://a.test', ',,'],
+    ['http://a.test', '.a.test'],
+    ['http://xa.test', 'a.test'],
+    ['http://a.test', 'a.test:443'],
+    ['http://a.test', '10.0.0.0/8'],
+    ['http://10.1.2.3', '2.3,11.0.0.0/8,10/99'],
+  ])('%s goes to the proxy with NO_PROXY=%s', (url, except) => {
+    expect(chosen(url, except)).toBeDefined();
+  });
+
+  it('names a variable that is not usable, without its password', () => {
+    const variables = { http: 'socks5://me:secret@p', https: '', except: '' };
+    expect(() => proxyFor(new URL('http://a.test'), variables)).toThrow(
+      /^HTTP_PROXY is no URL of http or https$/,
+    );
+  });
+});
+
+describe('through a proxy', () => {
+  const LOGIN = `Basic ${Buffer.from('me:p@ss').toString('base64')}`;
+  const { certPem: cert, keyPem: key } = testCertificate('service.test');
+  let seen: string[];
+  let world: World;
+  const origin = createSecureServer({ cert, key }, ({ url, headers }, response) => {
+    seen.push(`origin: ${url} ${headers['proxy-authorization']}`);
+    response.end('from the origin');
+  });
+  const proxy = createServer(({ method, url, headers }, response) => {
+    seen.push(`${method} ${url} ${headers['proxy-authorization']}`);
+    response.end('from the proxy');
+  }).on('connect', ({ url, headers }, socket) => {
+    seen.push(`CONNECT ${url} ${headers['proxy-authorization']}`);
+    socket.on('error', () => {});
+    if (url?.startsWith('closed')) socket.end('HTTP/1.1 403 Forbidden\r\n\r\n');
+    else if (!url?.startsWith('silent')) {
+      socket.write('HTTP/1.1 200 Connection established\r\n\r\n');
+      origin.emit('connection', socket);
+    }
+  });
+
+  beforeAll(async () => {
+    await once(proxy.listen(0, '127.0.0.1'), 'listening');
+    const address = `me:p%40ss@127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+    world = { ...createNodeWorld(), proxies: { http: address, https: address, except: '' } };
+  });
+  beforeEach(() => {
+    seen = [];
+  });
+  afterAll(() => void proxy.close());
+
+  function check(url: string, timeoutMs = 30_000) {
+    const tls = async () => ({ caPem: [testCa.certPem] });
+    const request = { url, method: 'GET', header: {}, body: '', redirects: 'follow' } as const;
+    const run = { ...request, timeoutMs, tlsServerName: '', tlsSkipVerify: false };
+    return probeHttpCheck({ world, tls }, { kind: 'http', intervalMs: 0, ...run }, 1_000);
+  }
+
+  const askers = {
+    'a check': async (url: string) => (await check(url)).output,
+    'a login': async (url: string) =>
+      (await askProvider({ world, clock: world.clock }, { url, caPem: testCa.certPem })).text,
+  };
+
+  it.each(Object.entries(askers))('%s names the whole URL, or opens a tunnel', async (_, ask) => {
+    expect(await ask('http://service.test:81/a?b')).toContain('from the proxy');
+    expect(await ask('https://service.test/a?b')).toContain('from the origin');
+    expect(seen).toEqual([
+      `GET http://service.test:81/a?b ${LOGIN}`,
+      `CONNECT service.test:443 ${LOGIN}`,
+      'origin: /a?b undefined',
+    ]);
+  });
+
+  it.each([
+    ['https://other.test/', 30_000, /certificate is valid for .*not other.test/],
+    ['https://closed.test/', 30_000, /proxy 127.0.0.1:\d+: 403 Forbidden$/],
+    ['https://silent.test/', 50, /deadline exceeded|i\/o timeout/],
+  ])('a check of %s is critical', async (url, timeoutMs, why) => {
+    const output = expect.stringMatching(why);
+    expect(await check(url, timeoutMs)).toEqual({ status: 'critical', output });
+  });
+});
