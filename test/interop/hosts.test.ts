@@ -90,6 +90,7 @@ describe.skipIf(!permitted)('a server on 0.0.0.0 and a client agent on ::', () =
       'app',
       `bind_addr = "::" advertise_addr = "127.0.0.1" retry_join = ["[::1]:8301"] retry_interval = "200ms"
        addresses { http = "{{ GetInterfaceIP \\"docker0\\" }} {{ GetInterfaceIP \\"eth7\\" }}" }
+       http_config { idle_timeout = "1s" }
        ports { serf_lan = 9301 http = 9500 dns = -1 }`,
       { NOTIFY_SOCKET: path('notify') },
     );
@@ -126,6 +127,11 @@ describe.skipIf(!permitted)('a server on 0.0.0.0 and a client agent on ::', () =
     expect(client.lines.filter((line) => line.includes('no interface'))).toEqual([
       '==> addresses.http: this host has no interface "eth7" that is up and has an address',
     ]);
+  });
+
+  test('close an idle connection after `idle_timeout`', async () => {
+    const closed = `events.once(net.connect(9500, '${BRIDGE}').resume(), 'end')`;
+    expect(await inside(closed)).toEqual([[]]);
   });
 
   test.skipIf(perl === null || notifier === null)('report the join to systemd', async () => {

@@ -3,8 +3,8 @@
  * buffer and writes to the descriptor; only bytes that the system does not take at once are copied.
  */
 
-import { unmapped } from '../../addresses.ts';
 import { writeSync } from 'node:fs';
+import { unmapped } from '../../addresses.ts';
 import { codeOf, endpointText, systemErrorFrom } from '../../errors.ts';
 import type { ByteStream, Endpoint, StreamListener } from '../../world.ts';
 import { borrowCopy, giveBack, READ_BUFFER } from './buffers.ts';
