@@ -172,6 +172,12 @@ export function earlierMobiusPeer(): Peer {
   return path === undefined ? { missing: 'no program in MOBIUS_BIN_EARLIER' } : { path };
 }
 
+/** A build of Terraform's provider for Consul, which no registry of the suite has. */
+export function terraformProviderPeer(): Peer {
+  const path = process.env['TERRAFORM_PROVIDER_CONSUL'];
+  return path === undefined ? { missing: 'no program in TERRAFORM_PROVIDER_CONSUL' } : { path };
+}
+
 function consulIn(variable: string): Peer {
   const path = process.env[variable];
   if (path === undefined) return { missing: `no consul in ${variable}` };

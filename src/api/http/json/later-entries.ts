@@ -4,6 +4,7 @@
  */
 
 import { goDurationText } from '../../../base/go/duration.ts';
+import { FOREIGN_KINDS } from '../../../model/config-entry-foreign.ts';
 import { float32 } from '../../../model/json/output.ts';
 import type { MsgpackAny } from '../../../wire/msgpack/reader.ts';
 
@@ -11,19 +12,26 @@ import type { MsgpackAny } from '../../../wire/msgpack/reader.ts';
 const ALWAYS = new Set(['Kind', 'Name', 'Routes', 'Splits', 'Weight']);
 /** Nanoseconds that clients read as a text, `15s`. */
 const DURATIONS = new Set(['ConnectTimeout', 'RequestTimeout', 'IdleTimeout']);
+const NO_NAMES: ReadonlySet<string> = new Set();
 
-export function shownLater(value: MsgpackAny): MsgpackAny {
-  if (Array.isArray(value)) return value.map(shownLater);
-  if (!isMap(value)) return value;
-  const fields = Object.entries(value).filter(([name, one]) => ALWAYS.has(name) || !isEmpty(one));
-  return Object.fromEntries(fields.map(([name, one]) => [name, shownField(name, one)]));
+type Fields = Readonly<Record<string, MsgpackAny>>;
+
+export function shownLater(entry: Fields & { readonly Kind: string }): MsgpackAny {
+  // The kinds for API gateways and JWTs show their durations as numbers.
+  return shown(entry, FOREIGN_KINDS.has(entry.Kind) ? NO_NAMES : DURATIONS);
 }
 
-function shownField(name: string, value: MsgpackAny): MsgpackAny {
-  if (typeof value === 'number' && DURATIONS.has(name)) return goDurationText(value);
-  return typeof value === 'number' && name === 'Weight'
-    ? Number(float32.text(value))
-    : shownLater(value);
+function shown(value: MsgpackAny, durations: ReadonlySet<string>): MsgpackAny {
+  if (Array.isArray(value)) return value.map((one) => shown(one, durations));
+  if (!isMap(value)) return value;
+  const fields = Object.entries(value).filter(([name, one]) => ALWAYS.has(name) || !isEmpty(one));
+  return Object.fromEntries(fields.map(([name, one]) => [name, shownField(name, one, durations)]));
+}
+
+function shownField(name: string, value: MsgpackAny, durations: ReadonlySet<string>): MsgpackAny {
+  if (typeof value !== 'number') return shown(value, durations);
+  if (durations.has(name)) return goDurationText(value);
+  return name === 'Weight' ? Number(float32.text(value)) : value;
 }
 
 /** Only a map can be empty: a struct always has its fields. */
@@ -32,6 +40,6 @@ function isEmpty(value: MsgpackAny): boolean {
   return isMap(value) ? Object.keys(value).length === 0 : !value;
 }
 
-function isMap(value: MsgpackAny): value is Readonly<Record<string, MsgpackAny>> {
+function isMap(value: MsgpackAny): value is Fields {
   return typeof value === 'object' && value !== null && !(value instanceof Uint8Array);
 }
