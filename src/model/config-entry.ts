@@ -9,6 +9,7 @@ import { encode, str, struct, type TypeOf } from '../wire/msgpack/schema.ts';
 import { MsgpackWriter } from '../wire/msgpack/writer.ts';
 import { RaftIndex } from './blocks.ts';
 import { FOREIGN_KINDS } from './config-entry-foreign.ts';
+import { foreignValue } from './config-entry-foreign-fields.ts';
 
 /** The kind whose entry is encoded as a raw value in the request. */
 const PROXY_DEFAULTS = 'proxy-defaults';
@@ -64,7 +65,8 @@ type EntryHead = TypeOf<typeof EntryHead>;
 
 /** The entry's fields as plain values, with the indexes of the row. */
 export function configEntryFields(row: ConfigEntryRow): Readonly<Record<string, MsgpackAny>> {
-  const fields = new MsgpackReader(row.body).any();
+  const reader = new MsgpackReader(row.body);
+  const fields = FOREIGN_KINDS.has(row.Kind) ? foreignValue(reader) : reader.any();
   const { CreateIndex, ModifyIndex } = row;
   return { ...(fields as Readonly<Record<string, MsgpackAny>>), CreateIndex, ModifyIndex };
 }

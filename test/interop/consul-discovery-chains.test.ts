@@ -27,8 +27,8 @@ const REFERENCES = [
     consul: pathOr("discovery chains as today's Consul compiles them", todaysConsulPeer()),
     fields: 'all',
     network: `${NETWORK}.42`,
-    /** mobius leaves out the hash of an entry, and these empty fields. */
-    ignored: ['Hash', 'Peer', 'AutoPortVirtualIPs', 'ManualVirtualIPs'],
+    /** mobius leaves out the hash of an entry and an empty peer; alone, it assigns no addresses. */
+    ignored: ['Hash', 'Peer', 'AutoVirtualIPs', 'AutoPortVirtualIPs', 'ManualVirtualIPs'],
   },
 ] as const;
 
@@ -47,10 +47,7 @@ function comparable(
     return (value as readonly Json[]).map((one) => comparable(one, isIgnored, path));
   if (typeof value !== 'object' || value === null) return value;
   const fields = Object.entries(value)
-    .filter(
-      ([key, one]) =>
-        !isIgnored(key, `${path}.${key}`) && !(key === 'AutoVirtualIPs' && one === null),
-    )
+    .filter(([key, one]) => !isIgnored(key, `${path}.${key}`))
     .map(([key, one]) => [key, comparable(one, isIgnored, `${path}.${key}`)] as const);
   return Object.fromEntries(fields);
 }

@@ -3,7 +3,8 @@
  * config entries through a primary of mobius, and another secondary of mobius copies them.
  */
 
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { execFileSync } from 'node:child_process';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ask, type Entry, READY_MS, Servers } from './entries/servers.ts';
 import { pathOr, todaysConsulPeer } from './peers/find.ts';
 import { NETWORK } from './program.ts';
@@ -51,6 +52,10 @@ const ENTRIES: readonly Entry[] = [
   },
 ];
 
+const Routes = [{ Kind: 'http-route', Name: 'shop' }];
+const BOUND = { Kind: 'bound-api-gateway', Name: 'edge', Listeners: [{ Name: 'http', Routes }] };
+const Services = { web: Routes };
+
 const read = async (address: string, { Kind, Name }: Entry): Promise<unknown> =>
   JSON.parse((await ask(address, 'GET', `/v1/config/${Kind}/${Name}`)).text);
 const soon = (check: () => Promise<void>) =>
@@ -92,10 +97,42 @@ describe.skipIf(consul === null)('a secondary of Consul', { timeout: 3 * READY_M
     };
     expect((await ask(THEIRS, 'PUT', '/v1/config', changed)).text).toBe('true');
     await soon(async () => expect(await read(THEIRS, changed)).toMatchObject(changed));
-    await soon(async () =>
-      expect(await read(THEIRS, { Kind: 'bound-api-gateway', Name: 'edge' })).toMatchObject({
-        Listeners: [{ Routes: [{ Kind: 'http-route', Name: 'shop' }] }],
-      }),
+    // The secondary's own controller agrees with the binding, and adds what follows from it.
+    await soon(async () => expect(await read(THEIRS, BOUND)).toMatchObject({ ...BOUND, Services }));
+    expect(await read(PRIMARY, BOUND)).toMatchObject(BOUND);
+  });
+});
+
+describe.skipIf(consul === null)('a primary of Consul', { timeout: 3 * READY_MS }, () => {
+  test('has these entries copied by a secondary of mobius, with their status', async () => {
+    const [primary, secondary] = [`${NETWORK}.44.1`, `${NETWORK}.44.2`];
+    const servers = new Servers();
+    onTestFinished(() => servers.close());
+    await servers.start(primary, consul, { primary_datacenter: 'dc1' });
+    await servers.start(secondary, null, {
+      datacenter: 'dc2',
+      primary_datacenter: 'dc1',
+      retry_join_wan: [primary],
+    });
+    const write = async (entry: Entry) =>
+      expect((await ask(primary, 'PUT', '/v1/config', entry)).text).toBe('true');
+    for (const entry of ENTRIES) await write(entry);
+    await soon(async () => expect(await read(secondary, BOUND)).toMatchObject({ Services }));
+    const last = { Kind: 'service-defaults', Name: 'last' };
+    await write(last);
+    for (const entry of [...ENTRIES, last])
+      await soon(async () => expect(await read(secondary, entry)).toMatchObject(entry));
+    // Its command reads the entry with Consul's client library.
+    const command = [
+      'config',
+      'read',
+      `-http-addr=${secondary}:8500`,
+      '-kind=http-route',
+      '-name=shop',
+    ];
+    const shown = JSON.parse(
+      execFileSync(consul ?? '', command, { encoding: 'utf8', env: { CHECKPOINT_DISABLE: '1' } }),
     );
+    expect(shown.Status.Conditions[0].LastTransitionTime).toMatch(/^20\d\d-/);
   });
 });

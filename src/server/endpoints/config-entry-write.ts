@@ -2,15 +2,18 @@
 
 import { joinedErrors } from '../../base/errors/joined.ts';
 import {
+  ConfigEntryRequest,
   type ConfigEntryRow,
   configEntryFields,
   isConfigEntryKind,
 } from '../../model/config-entry.ts';
+import { BINDING_KINDS, bindingChanges } from '../../model/config-entry-binding.ts';
 import { keptEntry, laterSettings } from '../../model/config-entry-kinds.ts';
 import { invalidKey, lackedSettings } from '../../model/config-entry-lacks.ts';
 import { jwtProvidersOf } from '../../model/intention-jwt.ts';
 import { type MeshFeature, olderServersComplaint } from '../../model/server-versions.ts';
 import { RpcError } from '../../rpc/method.ts';
+import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { configEntries, configEntry, SERVICE_INTENTIONS } from '../../state/store/index.ts';
 import type { EndpointDeps } from './deps.ts';
 
@@ -58,4 +61,23 @@ export function refuseUsedProvider({ store }: EndpointDeps, name: string): void 
   throw new RpcError(
     `the intentions of ${service} use the jwt-provider ${provider}: change them first`,
   );
+}
+
+/** Other writes may come between two rounds; the last of them finishes the work. */
+const BINDING_ROUNDS_MAX = 3;
+
+/** Updates the bound entries of API gateways after a write or deletion of this kind. */
+export async function bindGateways(deps: EndpointDeps, kind: string): Promise<void> {
+  if (!BINDING_KINDS.includes(kind)) return;
+  for (let round = 0; round < BINDING_ROUNDS_MAX; round++) {
+    const view = deps.store.view();
+    const changes = bindingChanges((one) => configEntries(view, one).result);
+    if (changes.length === 0) return;
+    await Promise.all(
+      changes.map(({ Op, Entry }) => {
+        const command = { Kind: Entry.Kind, Datacenter: deps.datacenter, Op, Token: '', Entry };
+        return deps.raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, command);
+      }),
+    );
+  }
 }

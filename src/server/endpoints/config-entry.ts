@@ -7,6 +7,7 @@ import {
   isConfigEntryKind,
   isReadableKind,
 } from '../../model/config-entry.ts';
+import { BOUND_GATEWAY } from '../../model/config-entry-binding.ts';
 import { ServiceDefaultsEntry } from '../../model/config-entry-defaults.ts';
 import { FOREIGN_KINDS } from '../../model/config-entry-foreign.ts';
 import { whyNoKind } from '../../model/config-entry-lacks.ts';
@@ -27,6 +28,7 @@ import {
 } from '../../state/store/index.ts';
 import { decode } from '../../wire/msgpack/schema.ts';
 import {
+  bindGateways,
   preparedEntry,
   refuseUsedProvider,
   requireFeature,
@@ -67,12 +69,14 @@ export function configEntryEndpoints(deps: EndpointDeps): readonly ServedMethod[
       if (request.Kind === SERVICE_INTENTIONS) await closeOlderIntentions(deps);
       const response = await deps.raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, command);
       if (response === true) warnOfForeign(deps, command.Entry);
+      await bindGateways(deps, request.Kind);
       return response === true;
     }),
 
     serve(method.CONFIG_ENTRY_DELETE, async (request) => {
       const command = await deleteCommand(deps, request);
       const response = await deps.raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, command);
+      await bindGateways(deps, request.Kind);
       return { Deleted: command.Op === 'delete-cas' ? response === true : null };
     }),
 
@@ -153,9 +157,7 @@ async function refusalOf(deps: EndpointDeps, request: ConfigEntryRequest): Promi
 
 /** Consul's servers decode the entry by the kind of the request, and ours by its own. */
 function requireKind({ Kind, Entry }: ConfigEntryRequest): void {
-  // Only Consul's own controller writes a `bound-api-gateway`, and not by this method.
-  const isStored =
-    isConfigEntryKind(Kind) || (FOREIGN_KINDS.has(Kind) && Kind !== 'bound-api-gateway');
+  const isStored = isConfigEntryKind(Kind) || (FOREIGN_KINDS.has(Kind) && Kind !== BOUND_GATEWAY);
   if (!isStored) throw invalidKind(Kind);
   if (Entry.Kind !== Kind) throw invalidKind(Entry.Kind);
 }

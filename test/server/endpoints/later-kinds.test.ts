@@ -15,6 +15,7 @@ import {
 } from '../../../src/rpc/methods/config-entry.ts';
 import type { MsgpackAny } from '../../../src/wire/msgpack/reader.ts';
 import { any, encode } from '../../../src/wire/msgpack/schema.ts';
+import { MsgpackWriter } from '../../../src/wire/msgpack/writer.ts';
 import { type BoxedServer, startBoxedServer } from '../../replay/in-process.ts';
 
 let server: BoxedServer;
@@ -134,4 +135,42 @@ test('agents of Consul get the modes and extensions of both kinds of defaults', 
       { Upstream: { ServiceName: { Name: '*' } }, Config: { connect_timeout_ms: 9 } },
     ],
   });
+});
+
+test('an API gateway has a bound entry with the routes and certificates of each listener', async () => {
+  const Certificates = [{ Name: 'there' }, { Name: 'missing' }];
+  const Listeners = [
+    { Name: 'shop', Protocol: 'HTTP', Hostname: '*.shop.example', TLS: { Certificates } },
+    { Name: 'all', Protocol: 'http' },
+    { Name: 'db', Protocol: 'tcp' },
+  ];
+  const Parents = [{ Name: 'front' }];
+  await write({ Kind: 'http-route', Name: 'a', Parents, Hostnames: ['www.shop.example'] });
+  await write({ Kind: 'api-gateway', Name: 'front', Listeners });
+  await write({ Kind: 'inline-certificate', Name: 'there' });
+  await write({ Kind: 'http-route', Name: 'b', Parents, Hostnames: ['other.example'] });
+  await write({ Kind: 'http-route', Name: 'c', Parents: [{ Name: 'front', SectionName: 'shop' }] });
+  await write({ Kind: 'http-route', Name: 'd', Parents: [{ Name: 'back' }] });
+  await write({ Kind: 'tcp-route', Name: 'e', Parents });
+  const named = (...names: readonly string[]) => names.map((Name) => ({ Name }));
+  expect(await stored('bound-api-gateway', 'front')).toMatchObject({
+    Listeners: [
+      { Routes: named('a', 'c'), Certificates: named('there') },
+      { Routes: named('a', 'b') },
+      { Routes: named('e') },
+    ],
+  });
+  await remove({ Kind: 'api-gateway', Name: 'front' });
+  expect(await stored('bound-api-gateway', 'front')).toBeNull();
+});
+
+test('a bound entry of Consul can be read, although its services have structs as keys', () => {
+  const writer = new MsgpackWriter();
+  writer.mapHeader(1);
+  writer.string('Services');
+  writer.mapHeader(1);
+  any.encode(writer, { Name: 'web' });
+  any.encode(writer, [{ Name: 'shop' }]);
+  const row = configEntryRow(writer.finish(), 'bound-api-gateway');
+  expect(configEntryFields(row)).toMatchObject({ Services: { web: [{ Name: 'shop' }] } });
 });
