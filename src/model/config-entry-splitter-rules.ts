@@ -25,6 +25,8 @@ export function splitterComplaint({ Name, Splits }: ServiceSplitterEntry): strin
   for (const [at, split] of splits.entries()) {
     const complaint = partitionComplaint(split) ?? headerChangesComplaint(split);
     if (complaint !== null) return `Splits[${at}] ${complaint}`;
+    // Splits with their own headers may share a destination.
+    if (split.RequestHeaders !== null || split.ResponseHeaders !== null) continue;
     const { Service, ServiceSubset, Namespace } = split;
     const destination =
       `service=${JSON.stringify(Service || Name)}, subset=${JSON.stringify(ServiceSubset)}, ` +

@@ -47,7 +47,7 @@ function comparable(
     return (value as readonly Json[]).map((one) => comparable(one, isIgnored, path));
   if (typeof value !== 'object' || value === null) return value;
   const fields = Object.entries(value)
-    .filter(([key, one]) => !isIgnored(key, `${path}.${key}`))
+    .filter(([key]) => !isIgnored(key, `${path}.${key}`))
     .map(([key, one]) => [key, comparable(one, isIgnored, `${path}.${key}`)] as const);
   return Object.fromEntries(fields);
 }

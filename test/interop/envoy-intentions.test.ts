@@ -16,7 +16,14 @@ const API = `${NETWORK}.1.61`;
 const PORT = 21_000;
 const DENIED = '403 RBAC: access denied';
 
-const app = createServer(({ url }, answer) => answer.end(url));
+/** How many of the next requests fail. */
+let failures = 0;
+const app = createServer({ maxHeaderSize: 200_000 }, ({ url, headers }, answer) => {
+  if (headers['x-hang'] !== undefined) return;
+  failures -= 1;
+  answer.writeHead(failures >= 0 ? 503 : 200, { 'x-seen': headers['x-from'] ?? '', 'x-app': '1' });
+  answer.end(url);
+});
 const programs: Program[] = [];
 let web = { CertPEM: '', PrivateKeyPEM: '' };
 
@@ -51,8 +58,8 @@ function ask(
 const becomes = (path: string, text: string) =>
   until(`${path} gives ${text}`, LIMIT_MS, async () => (await ask(path)) === text);
 
-function register(Config: object = {}): Promise<void> {
-  const SidecarService = { Port: PORT, Proxy: { LocalServiceAddress: API, Config } };
+function register(Config: object = {}, Upstreams: readonly object[] = []): Promise<void> {
+  const SidecarService = { Port: PORT, Proxy: { LocalServiceAddress: API, Config, Upstreams } };
   return put('agent/service/register', {
     Name: 'api',
     Address: API,
@@ -70,7 +77,15 @@ async function expectAdminDenied(): Promise<void> {
 describe.skipIf(envoy === null)('a sidecar', { timeout: 2 * LIMIT_MS }, () => {
   beforeAll(async () => {
     app.listen(9090, API);
-    programs.push(startProgram(['agent', '-dev', `-bind=${AGENT}`, `-client=${AGENT}`]));
+    programs.push(
+      startProgram([
+        'agent',
+        '-dev',
+        `-bind=${AGENT}`,
+        `-client=${AGENT}`,
+        '-hcl=default_intention_policy="deny"',
+      ]),
+    );
     await until('a certificate', LIMIT_MS, async () => {
       const leaf = await fetch(`http://${AGENT}:8500/v1/agent/connect/ca/leaf/web`).catch(
         () => null,
@@ -146,6 +161,66 @@ describe.skipIf(envoy === null)('a sidecar', { timeout: 2 * LIMIT_MS }, () => {
     await becomes('/x/../admin', '200 /x/../admin');
     await put('config', { Kind: 'mesh' });
     await becomes('/x/../admin', DENIED);
+  });
+
+  test('follows the headers, timeouts and retries of routers, splitters and resolvers', async () => {
+    const call = (path: string, headers = {}) => fetch(`http://${API}:9191${path}`, { headers });
+    const gives = (status: number, path: string, headers = {}) =>
+      until(
+        `${path} gives ${status}`,
+        LIMIT_MS,
+        async () => (await call(path, headers).catch(() => null))?.status === status,
+      );
+    const write = (kind: string, fields: object) =>
+      put('config', { Kind: `service-${kind}`, Name: 'api', ...fields });
+    const hang = { 'x-hang': '1' };
+    await register({}, [{ DestinationName: 'api', LocalBindAddress: API, LocalBindPort: 9191 }]);
+    await write('defaults', { Protocol: 'http', MaxRequestHeadersKB: 96 });
+    await put('agent/service/register', {
+      Name: 'api-direct',
+      Kind: 'connect-proxy',
+      Address: API,
+      Port: PORT,
+      Proxy: { DestinationServiceName: 'api' },
+    });
+    // No intention matches, and there are no ACLs: `default_intention_policy` decides.
+    await gives(403, '/');
+    await put('connect/intentions/exact?source=api&destination=api', { Action: 'allow' });
+    await gives(200, '/', { 'x-long': 'x'.repeat(70_000) });
+
+    await write('resolver', { RequestTimeout: '50ms' });
+    await until('the timeout of the resolver', LIMIT_MS, async () => {
+      const signal = AbortSignal.timeout(3_000);
+      return (
+        (await fetch(`http://${API}:9191/`, { headers: hang, signal }).catch(() => null))
+          ?.status === 504
+      );
+    });
+
+    const from = (name: string) => ({ RequestHeaders: { Set: { 'x-from': name } } });
+    await write('splitter', {
+      Splits: [{ Weight: 100, ...from('split'), ResponseHeaders: { Remove: ['x-app'] } }],
+    });
+    await write('resolver', { Subsets: { all: {} } });
+    const route = (HTTP: object, more: object) => ({
+      Match: { HTTP: { ...HTTP, CaseInsensitive: true } },
+      Destination: { ServiceSubset: 'all', ...more },
+    });
+    const Routes = [
+      route({ PathPrefix: '/shop' }, { ...from('route'), RetryOn: ['5xx'], NumRetries: 2 }),
+      route({ PathRegex: '/idle.*' }, { RequestTimeout: '-1s', IdleTimeout: '50ms' }),
+    ];
+    await write('router', { Routes });
+    await until(
+      'the route',
+      LIMIT_MS,
+      async () => (await call('/SHOP')).headers.get('x-seen') === 'route',
+    );
+    const { headers } = await call('/');
+    expect([headers.get('x-seen'), headers.get('x-app')]).toEqual(['split', null]);
+    failures = 2;
+    expect((await call('/shop')).status).toBe(200);
+    expect([408, 504]).toContain((await call('/IDLE', hang)).status);
   });
 
   test("guards the user's own listener, also its default chain", async () => {

@@ -6,9 +6,10 @@ import { KEPT_WITHOUT_STREAM_MS, Proxies } from '../../../actors/mesh/proxies.ts
 import { NO_EXPOSED_CHECKS } from '../../../src/agent/local/exposed-checks.ts';
 import { SharedReads } from '../../../src/mesh/watch/shared-reads.ts';
 import type { ResourceSet } from '../../../src/mesh/xds/encoded.ts';
-import { CLUSTER_TYPE, ENDPOINT_TYPE } from '../../../src/mesh/xds/envoy.ts';
+import { CLUSTER_TYPE, ENDPOINT_TYPE, LISTENER_TYPE } from '../../../src/mesh/xds/envoy.ts';
 import { ConnectProxyConfig, NodeService, Upstream } from '../../../src/model/catalog.ts';
 import { IssuedCert } from '../../../src/model/connect-ca.ts';
+import { EnvoyExtension } from '../../../src/model/service-parts.ts';
 import {
   CONFIG_ENTRY_LIST_ALL,
   CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG,
@@ -208,4 +209,19 @@ it('does not give the key of a service to a new stream after the proxy has chang
   const given: ResourceSet[] = [];
   proxies.follow('web-proxy', (resources) => given.push(resources));
   expect(given).toEqual([]);
+});
+
+it('denies all calls while the defaults ask for an authorizer that it lacks', async () => {
+  const { clock, rpc, log, seen } = await started(sidecarFor(), ready);
+  const listeners = () => JSON.stringify([...(seen.at(-1)?.get(LISTENER_TYPE)?.values() ?? [])]);
+  const open = listeners();
+  const withExtension = async (Name: string) => {
+    const EnvoyExtensions = [EnvoyExtension.of({ Name })];
+    rpc.set(CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG, () => ({ EnvoyExtensions }));
+    await clock.advance(1_000);
+    expect(JSON.stringify(log.entries)).toContain(`EnvoyExtensions: ${Name}`);
+    return listeners();
+  };
+  expect(await withExtension('builtin/ext-authz')).not.toBe(open);
+  expect(await withExtension('builtin/lua')).toBe(open);
 });

@@ -113,7 +113,9 @@ async function policyById(http: HttpRequest, context: HttpContext): Promise<Http
 }
 
 async function policyByName(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  return readPolicy(http, context, '', named(http, '/v1/acl/policy/name/', 'policy Name'));
+  // Consul's Go client escapes the name twice. No name contains a `%`.
+  const name = named(http, '/v1/acl/policy/name/', 'policy Name').replace(/%2f/gi, '/');
+  return readPolicy(http, context, '', name);
 }
 
 async function readPolicy(
