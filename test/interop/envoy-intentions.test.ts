@@ -1,4 +1,5 @@
-// Goal: a real Envoy enforces intentions by path and header, however a request spells them.
+// Goal: a real Envoy enforces intentions by path and header, however a request spells them, and
+// treats requests as the config entries say.
 
 import { createServer } from 'node:http';
 import { request } from 'node:https';
@@ -143,6 +144,12 @@ describe.skipIf(envoy === null)('a sidecar', { timeout: 2 * LIMIT_MS }, () => {
     expect(await ask('/staff', { 'x-role': 'night-staff' })).toBe('200 /staff');
   });
 
+  test('denies a caller without an intention, as default_intention_policy says', async () => {
+    const leaf = await fetch(`http://${AGENT}:8500/v1/agent/connect/ca/leaf/other`);
+    const { CertPEM: cert, PrivateKeyPEM: key } = (await leaf.json()) as typeof web;
+    expect(await ask('/open', {}, { cert, key })).toBe(DENIED);
+  });
+
   test('follows the mesh entry', async () => {
     const RequestNormalization = {
       MergeSlashes: true,
@@ -174,8 +181,10 @@ describe.skipIf(envoy === null)('a sidecar', { timeout: 2 * LIMIT_MS }, () => {
     const write = (kind: string, fields: object) =>
       put('config', { Kind: `service-${kind}`, Name: 'api', ...fields });
     const hang = { 'x-hang': '1' };
-    await register({}, [{ DestinationName: 'api', LocalBindAddress: API, LocalBindPort: 9191 }]);
     await write('defaults', { Protocol: 'http', MaxRequestHeadersKB: 96 });
+    await put('connect/intentions/exact?source=api&destination=api', { Action: 'allow' });
+    await register({}, [{ DestinationName: 'api', LocalBindAddress: API, LocalBindPort: 9191 }]);
+    // Without a check, this instance is healthy at once.
     await put('agent/service/register', {
       Name: 'api-direct',
       Kind: 'connect-proxy',
@@ -183,14 +192,11 @@ describe.skipIf(envoy === null)('a sidecar', { timeout: 2 * LIMIT_MS }, () => {
       Port: PORT,
       Proxy: { DestinationServiceName: 'api' },
     });
-    // No intention matches, and there are no ACLs: `default_intention_policy` decides.
-    await gives(403, '/');
-    await put('connect/intentions/exact?source=api&destination=api', { Action: 'allow' });
     await gives(200, '/', { 'x-long': 'x'.repeat(70_000) });
 
     await write('resolver', { RequestTimeout: '50ms' });
     await until('the timeout of the resolver', LIMIT_MS, async () => {
-      const signal = AbortSignal.timeout(3_000);
+      const signal = AbortSignal.timeout(1_000);
       return (
         (await fetch(`http://${API}:9191/`, { headers: hang, signal }).catch(() => null))
           ?.status === 504

@@ -1,5 +1,6 @@
 /** Goal: with Terraform's provider for Consul, each resource applies, and the second plan is empty. */
 
+import { generateKeyPairSync } from 'node:crypto';
 import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -32,6 +33,8 @@ describe.skipIf(!terraform)(WHAT, { timeout: LIMIT_MS }, () => {
     const Policies = [{ Name: 'global-management' }];
     token = JSON.parse(await host.put('acl/token', { Policies })).SecretID;
     cpSync(new URL('terraform', import.meta.url), host.path('shop'), { recursive: true });
+    const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+    host.file('shop/jwt.pem', String(publicKey.export({ type: 'spki', format: 'pem' })));
     mkdirSync(host.path('plugins'));
     symlinkSync(resolve(provider ?? ''), host.path('plugins/terraform-provider-consul'));
     // With this override, Terraform needs no `init` and asks no registry.

@@ -163,6 +163,13 @@ it('servers that would crash at an entry or misread it are named', () => {
   );
   expect(complaint(withHeader({ Contains: 'a' }))).toContain(': nine, sixteen.');
   expect(complaint(withHeader({ Exact: 'a' }))).toBeNull();
+  const entry = (Kind: string, fields = {}) => requestOf(Kind, { Kind, Name: 'a', ...fields });
+  const Failover = { '*': { Targets: [{ Service: 'b' }] } };
+  expect(complaint(entry('service-resolver', { Failover }))).toContain(': nine, ours.');
+  expect(complaint(entry('service-defaults', { MutualTLSMode: 'permissive' }))).toContain(
+    ': nine, ours.',
+  );
+  expect(complaint(entry('file-system-certificate'))).toContain(': nine, sixteen.');
 });
 
 it('a match reads only the entries that it returns', () => {

@@ -65,8 +65,8 @@ resource "consul_acl_auth_method" "nomad" {
   description   = var.round
   max_token_ttl = "5m0s"
   config_json = jsonencode({
-    JWKSURL       = "http://127.0.0.1:4646/.well-known/jwks.json"
-    ClaimMappings = { nomad_service = "service" }
+    JWTValidationPubKeys = [file("jwt.pem")]
+    ClaimMappings        = { nomad_service = "service" }
   })
 }
 

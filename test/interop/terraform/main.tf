@@ -64,6 +64,7 @@ resource "consul_catalog_entry" "old" {
   address = "127.0.0.10"
 
   service {
+    id   = "old"
     name = "old"
     port = 80
   }

@@ -103,8 +103,6 @@ resource "consul_config_entry_service_splitter" "api" {
     weight         = var.round == "first" ? 10 : 50
     service        = "api"
     service_subset = "v2"
-    request_headers {}
-    response_headers {}
   }
 }
 
