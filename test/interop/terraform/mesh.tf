@@ -145,7 +145,8 @@ resource "consul_config_entry_service_intentions" "api" {
     precedence = 9
     permissions {
       action = "allow"
-      http { path_prefix = "/${var.round}" }
+      # The provider (2.23) drops a path_prefix here.
+      http { path_exact = "/${var.round}" }
     }
   }
 }

@@ -219,7 +219,7 @@ it('denies all calls while the defaults ask for an authorizer that it lacks', as
     const EnvoyExtensions = [EnvoyExtension.of({ Name })];
     rpc.set(CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG, () => ({ EnvoyExtensions }));
     await clock.advance(1_000);
-    expect(JSON.stringify(log.records)).toContain(`EnvoyExtensions: ${Name}`);
+    expect(JSON.stringify(log.lines)).toContain(`EnvoyExtensions: ${Name}`);
     return listeners();
   };
   expect(await withExtension('builtin/ext-authz')).not.toBe(open);
