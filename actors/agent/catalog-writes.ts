@@ -5,13 +5,14 @@ import type { SyncWrite } from '../../src/agent/local/sync.ts';
 import { toError } from '../../src/base/errors/text.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { CATALOG_DEREGISTER, CATALOG_REGISTER } from '../../src/rpc/methods/catalog.ts';
-import type { LogFields } from '../../src/world/log/log.ts';
+import type { Log, LogFields } from '../../src/world/log/log.ts';
 import { type BlockedCalls, isBlocked } from './blocked-calls.ts';
 
 export interface CatalogWritesDeps {
   readonly rpc: RpcCaller;
   readonly tokens: AgentTokens;
   readonly blocked: BlockedCalls;
+  readonly log: Log;
 }
 
 export interface WriteOutcome {
@@ -35,6 +36,7 @@ export async function writeAll(
     try {
       await send(deps, write, token);
       deps.blocked.allowed(what, fields);
+      deps.log.debug(`${what} is in the catalog`, fields);
     } catch (error) {
       if (isBlocked(error)) await deps.blocked.blocked(what, fields, token);
       else if (!isGone(write, error)) return { written, error: toError(error) };

@@ -63,6 +63,8 @@ export async function openHttpListener(deps: HttpListenerDeps): Promise<readonly
     failed: failureLog(deps),
     refused: refusalLog(deps),
     unknownField: unknownFieldLog(log),
+    ignoredParameter: unknownFieldLog(log),
+    datacenter: context.agent.own.datacenter,
   } as const;
   const opened: HttpListener[] = [];
   if (plan.ports.https !== null && deps.tls.incomingHttps(0) === undefined) {

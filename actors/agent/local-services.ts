@@ -57,7 +57,7 @@ export function createLocalServicesActor(given: LocalServicesDeps) {
   const { log, tokens, store } = given;
   const { datacenter } = given.facts;
   const blocked = new BlockedCalls({ rpc: given.rpc, log, datacenter });
-  const writing = { rpc: given.rpc, tokens, blocked };
+  const writing = { rpc: given.rpc, tokens, blocked, log };
   const deps = { ...given, rpc: callerWithToken(given.rpc, () => tokens.own()) };
   const upkeep = new LocalUpkeep({ ...deps, datacenter });
   return localServicesMachine.provide({

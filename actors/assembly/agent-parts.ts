@@ -116,6 +116,7 @@ function apiSettings(plan: AgentPlan) {
       cache: http.useCache ? 'used' : 'unused',
       remoteAddresses: plan.translateWanAddresses ? 'wan' : 'lan',
     },
+    keyNames: http.keyNames,
     kvValueBytesMax: limits.kvMaxValueSize,
     txnBytesMax: Math.max(limits.txnMaxReqLen, limits.kvMaxValueSize),
   } as const;

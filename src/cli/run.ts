@@ -10,6 +10,7 @@ import { tinted } from './colours.ts';
 import { type Command, CommandError, type Terminal, UsageError } from './command.ts';
 import { overview } from './help/overview.ts';
 import { listing, reference, usage } from './help/usage.ts';
+import { lackingCommand, lackingFlag, otherScope, scopeFlags } from './lacking.ts';
 
 const UNKNOWN_COMMAND = 127;
 
@@ -20,16 +21,23 @@ export async function runCommandLine(
   args: readonly string[],
   terminal: Terminal,
 ): Promise<number> {
+  const lacking = lackingCommand(args);
+  if (lacking !== undefined) {
+    terminal.err(`${tinted(terminal, 'red', lacking)}\n`);
+    return 1;
+  }
   const found = findCommand(commands, normalised(args));
   if (found === undefined) return answerWithoutCommand(program, commands, args, terminal);
   const { command, rest } = found;
-  const outcome = parseFlags(command.flags, rest);
+  const outcome = parseFlags([...command.flags, ...scopeFlags(command)], rest);
   if (!outcome.ok) {
     if (!outcome.help) terminal.err(`${flagHint(command, outcome.text)}\n`);
     (outcome.help ? terminal.out : terminal.err)(`${usage(program, command)}\n`);
     return outcome.help ? 0 : (command.badFlagsCode ?? 1);
   }
   try {
+    const scope = otherScope(command, outcome.flags);
+    if (scope !== undefined) throw new CommandError(scope);
     return await command.run(new Flags(outcome.flags), terminal);
   } catch (error) {
     terminal.err(`${tinted(terminal, 'red', textOf(error))}\n`);
@@ -114,6 +122,8 @@ function groupOf(commands: readonly Command[], args: readonly string[]): readonl
 function flagHint(command: Command, text: string): string {
   const unknown = /^flag provided but not defined: -(.*)$/.exec(text)?.[1];
   if (unknown === undefined) return text;
+  const lacks = lackingFlag(command, unknown);
+  if (lacks !== undefined) return `The flag -${unknown} is not supported: ${lacks}`;
   const meant = nearest(
     unknown,
     command.flags.map(({ name }) => name),

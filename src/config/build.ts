@@ -372,6 +372,7 @@ function httpOf(settings: Settings): HttpPlan {
       answer: positive(settings.durationMs('http_config.write_timeout')) ?? 0,
     },
     unprintable: settings.bool('disable_http_unprintable_char_filter') ? 'taken' : 'refused',
+    keyNames: settings.bool('disable_kv_key_validation') ? 'any' : 'checked',
     sockets: {
       user: settings.string('unix_sockets.user') ?? '',
       group: settings.string('unix_sockets.group') ?? '',

@@ -297,6 +297,8 @@ export interface HttpPlan {
   readonly timeoutsMs: Readonly<Record<'idle' | 'head' | 'body' | 'answer', number>>;
   /** What happens to paths with unprintable characters. */
   readonly unprintable: 'refused' | 'taken';
+  /** Which names new keys may have. */
+  readonly keyNames: 'checked' | 'any';
   /** Owner and mode of unix sockets; empty = the system's default. */
   readonly sockets: { readonly user: string; readonly group: string; readonly mode: string };
   readonly debugEndpoints: boolean;

@@ -55,7 +55,17 @@ export const WriteRequest = struct({ Token: str });
 export type WriteRequest = TypeOf<typeof WriteRequest>;
 
 /** The client that sent the request, for sorting by round-trip time. */
-export const QuerySource = struct({ Datacenter: str, Segment: str, Node: str, Ip: str });
+export const QuerySource = struct(
+  {
+    Datacenter: str,
+    Segment: str,
+    Node: str,
+    Ip: str,
+    /** `Node` only names the caller: the rows are not sorted by their distance from it. */
+    DisableNode: bool,
+  },
+  { omitEmpty: ['DisableNode'] },
+);
 export type QuerySource = TypeOf<typeof QuerySource>;
 
 export const DCSpecificRequest = struct({

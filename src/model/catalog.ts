@@ -102,13 +102,18 @@ export const NodeServiceListRequest = struct(
 );
 export type NodeServiceListRequest = TypeOf<typeof NodeServiceListRequest>;
 
-export const ServiceDumpRequest = struct({
-  Datacenter: str,
-  ServiceKind: str,
-  UseServiceKind: bool,
-  Source: QuerySource,
-  ...QueryOptions.fields,
-});
+export const ServiceDumpRequest = struct(
+  {
+    Datacenter: str,
+    ServiceKind: str,
+    UseServiceKind: bool,
+    /** The caller needs no links of gateways, and is not woken by their changes. */
+    NodesOnly: bool,
+    Source: QuerySource,
+    ...QueryOptions.fields,
+  },
+  { omitEmpty: ['NodesOnly'] },
+);
 export type ServiceDumpRequest = TypeOf<typeof ServiceDumpRequest>;
 
 export const ChecksInStateRequest = struct({

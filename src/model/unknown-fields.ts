@@ -29,8 +29,6 @@ const USUAL: ReadonlySet<string> = new Set([
   'MergeCentralConfig',
   'WithSamenessGroups',
   'IncludeSameness',
-  'NodesOnly',
-  'DisableNode',
 ]);
 
 /** `name` is `Record.Field`, or only the field for a struct without a name. */
@@ -52,6 +50,7 @@ export function shownFieldName(name: string): string {
 const TEXTS = {
   kept: 'a field that mobius does not know is kept, but has no effect here',
   accepted: 'a request has a field that mobius does not know, and that has no effect here',
+  ignored: 'a URL parameter has no effect on its route',
   refused: 'refused a request with a field that mobius does not know',
 } as const;
 

@@ -42,6 +42,7 @@ export function grpcFixture(more: Partial<GrpcDeps> = {}, admit?: AdmitCall): Gr
     clock,
     random,
     acls: null,
+    rpc: { call: () => Promise.reject(new Error('no other server')) },
     restored: async () => {},
     consensus: { view: () => ({ leading: true }) as ReturnType<GrpcDeps['consensus']['view']> },
     remote: { forward: () => Promise.reject(new Error('no other datacenter')) },

@@ -23,7 +23,7 @@ const STALE_COUNTED_MS = 5_000;
 /** How long a blocking query that refreshes the cache waits for a change. */
 const REFRESH_WAIT_MS = 600_000;
 
-const NO_SOURCE = { Datacenter: '', Segment: '', Node: '', Ip: '' };
+const NO_SOURCE = { Datacenter: '', Segment: '', Node: '', Ip: '', DisableNode: false };
 const ANY_SERVICE = {
   NodeMetaFilters: null,
   ServiceKind: '',
@@ -109,7 +109,13 @@ export class CatalogReads {
   /** Runs a prepared query for a client at `ip`. The order of the result must be kept. */
   execute(query: string, datacenter: string, ip: string): Promise<PreparedQueryExecuteResponse> {
     const { own } = this.#context;
-    const agent = { Datacenter: own.datacenter, Segment: own.segment, Node: own.node, Ip: '' };
+    const agent = {
+      Datacenter: own.datacenter,
+      Segment: own.segment,
+      Node: own.node,
+      Ip: '',
+      DisableNode: false,
+    };
     const request = {
       ...this.#options(),
       Datacenter: datacenter,

@@ -41,6 +41,8 @@ export interface HttpContext {
   readonly coordinates: 'enabled' | 'disabled';
   /** Absent: Consul's defaults. */
   readonly reads?: ReadSettings;
+  /** `any` by `disable_kv_key_validation`. */
+  readonly keyNames?: 'checked' | 'any';
   /** `limits.kv_max_value_size`, bytes. */
   readonly kvValueBytesMax: number;
   /** Largest body of a transaction, bytes: the larger of that and `limits.txn_max_req_len`. */

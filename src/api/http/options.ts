@@ -154,6 +154,7 @@ export function querySource(request: HttpRequest, own: OwnFacts): QuerySource {
     Segment: own.segment,
     Node: near === '_agent' ? own.node : near,
     Ip: '',
+    DisableNode: false,
   };
 }
 

@@ -20,6 +20,10 @@ export class Query {
     return this.#values.has(name);
   }
 
+  names(): Iterable<string> {
+    return this.#values.keys();
+  }
+
   /** Each value with its name. */
   pairs(): [name: string, value: string][] {
     return [...this.#values].flatMap(([name, values]) =>
@@ -51,6 +55,11 @@ function parsed(text: string): Query | null {
     const known = values.get(key);
     if (known === undefined) values.set(key, [value]);
     else known.push(value);
+  }
+  // Another name of `dc`.
+  const datacenter = values.get('datacenter');
+  if (datacenter !== undefined && !values.get('dc')?.[0]) {
+    values.set('dc', datacenter).delete('datacenter');
   }
   return new Query(values);
 }

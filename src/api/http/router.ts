@@ -21,6 +21,8 @@ export interface Route<Context> {
   readonly methodsAt?: (path: string) => readonly Method[];
   /** Set if its `POST` only reads, so that `allow_write_http_from` does not apply. */
   readonly writes?: 'nothing';
+  /** By method: the URL parameters that have an effect. Absent: they are not checked. */
+  readonly parameters?: ReadonlyMap<string, ReadonlySet<string>>;
   readonly handler: Handler<Context>;
 }
 

@@ -26,8 +26,9 @@ export function refuseOtherScopes(
   if (partition !== undefined && partition !== '' && partition !== 'default') {
     throw refusal('X-Consul-Partition', 'admin partitions');
   }
-  if (query === NO_QUERY || route === PEER_ROUTE) return;
+  if (query === NO_QUERY) return;
   for (const [name, own, lacks] of PARAMETERS) {
+    if (name === 'peer' && route === PEER_ROUTE) continue;
     if (query.has(name) && !own.includes(query.get(name))) throw refusal(name, lacks);
   }
 }

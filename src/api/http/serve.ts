@@ -9,6 +9,7 @@ import { textOf, toError } from '../../base/errors/text.ts';
 import { Indenter } from '../../base/json/indent.ts';
 import type { UnknownFieldLog } from '../../model/unknown-fields.ts';
 import { LEADER_RATE_EXCEEDED, RPC_RATE_EXCEEDED, SERVER_RATE_EXCEEDED } from '../../rpc/errors.ts';
+import { after, caught } from '../../world/maybe-promise.ts';
 import type { HttpGuards } from './guards.ts';
 import {
   type BodyLimit,
@@ -20,6 +21,7 @@ import {
   jsonAnswer,
   textAnswer,
 } from './message.ts';
+import { ignoredParameters, withIgnored } from './parameters.ts';
 import { NO_QUERY, parseQuery, percentBytes, percentDecode, type Query } from './query.ts';
 import { cleanPath, type Route, type RouteTable } from './router.ts';
 import { refuseOtherScopes } from './scopes.ts';
@@ -44,6 +46,10 @@ export interface ServeOptions {
    */
   readonly began?: (method: string, route: string) => () => void;
   readonly unknownField?: UnknownFieldLog;
+  /** Called for each URL parameter that has no effect on its route. */
+  readonly ignoredParameter?: UnknownFieldLog;
+  /** Of this agent. */
+  readonly datacenter?: string;
   /** Called for server errors (500), and for requests that `guards` refuse. */
   readonly failed?: (request: RawRequest, error: unknown) => void;
 }
@@ -72,11 +78,7 @@ export function serveRequest<Context>(
     ended?.();
     return isApi ? withApiHeaders(answer, options) : withSettings(answer, options);
   };
-  const fail = (error: unknown): HttpAnswer => {
-    const field = error instanceof HttpError ? UNKNOWN_FIELD.exec(error.message)?.[1] : undefined;
-    if (field !== undefined) options.unknownField?.(field, 'refused', route.path);
-    return finish(errorAnswer(raw, error, options));
-  };
+  const fail = (error: unknown): HttpAnswer => finish(failure(raw, route.path, error, options));
   try {
     const answer = isApi
       ? answerApi(raw, path, search, route, context, options)
@@ -111,6 +113,10 @@ function readPath(
   const written = isKey ? decoded : path;
   const clean = cleanPath(written);
   if (clean === written) return decoded;
+  // Empty parts that only the escaped slashes of a key make are dropped without a redirect, as in
+  // Consul 2: Go's client would follow one with GET, and a write would be lost.
+  if (isKey && cleanPath(path) === path && !/^\/v1\/kv\/\.?(\/|$)|\/\.\.(\/|$)/.test(decoded))
+    return clean;
   // A client that follows the redirect would take its token to a route that a key's name chose.
   if (isKey && !clean.startsWith('/v1/kv/')) {
     return textAnswer(400, 'Bad request: a key name must not lead out of /v1/kv/ by ".."');
@@ -153,8 +159,35 @@ function answerApi<Context>(
     return refused(raw, 'Access is restricted', options);
   }
   refuseOtherScopes(query, raw.headers, route.path);
-  const answer = route.handler(new PathRequest(raw, path, query, guards), context);
-  return query.has('pretty') ? indented(answer) : answer;
+  const request = new PathRequest(raw, path, query, guards);
+  const ignored = ignoredParameters(route, request, options.datacenter);
+  if (ignored.length === 0) return handled(route, request, context);
+  for (const name of ignored) options.ignoredParameter?.(name, 'ignored', route.path);
+  const answer = caught(
+    () => handled(route, request, context),
+    (error) => failure(raw, route.path, error, options),
+  );
+  return after(answer, (ready) => withIgnored(ready, ignored));
+}
+
+function handled<Context>(
+  route: Route<Context>,
+  request: HttpRequest,
+  context: Context,
+): HttpAnswer | Promise<HttpAnswer> {
+  const answer = route.handler(request, context);
+  return request.query.has('pretty') ? indented(answer) : answer;
+}
+
+function failure(
+  raw: RawRequest,
+  route: string,
+  error: unknown,
+  options: ServeOptions,
+): HttpAnswer {
+  const field = error instanceof HttpError ? UNKNOWN_FIELD.exec(error.message)?.[1] : undefined;
+  if (field !== undefined) options.unknownField?.(field, 'refused', route);
+  return errorAnswer(raw, error, options);
 }
 
 /** The response for `OPTIONS`, or a 405. */

@@ -41,11 +41,17 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
       path: ['config', 'list'],
       synopsis: 'Lists the names of the config entries of a kind',
       parameters: '',
-      flags: [...flags, KIND],
+      flags: [
+        ...flags,
+        KIND,
+        { name: 'filter', kind: 'string', help: 'Filter over the entries of service-defaults.' },
+      ],
       run: withAgentApi(disk, async (api, given, terminal) => {
         const kind = required(given, 'kind');
         const text = `Error listing config entries for kind ${JSON.stringify(kind)}`;
-        const body = await attempt(text, () => api.get(`/v1/config/${kind}`));
+        const body = await attempt(text, () =>
+          api.get(`/v1/config/${kind}`, { filter: given.string('filter') }),
+        );
         const entries = JSON.parse(body.toString('utf8')) as readonly { readonly Name: string }[];
         terminal.out(entries.map(({ Name }) => `${Name}\n`).join(''));
         return 0;

@@ -50,8 +50,41 @@ export function serviceCommands(world: FileWorld, hostname: string): readonly Co
         return withAgentApi(world.disk, (api) => deregister(api, ids, terminal))(given, terminal);
       },
     },
+    peerListCommand(world, 'exported'),
+    peerListCommand(world, 'imported'),
     maintCommand(world),
   ];
+}
+
+function peerListCommand(world: FileWorld, way: 'exported' | 'imported'): Command {
+  return {
+    path: ['services', `${way}-services`],
+    synopsis: `Lists the services ${way} by cluster peering, which only Consul has`,
+    parameters: '',
+    flags: [
+      ...AGENT_FLAGS,
+      ...DATACENTER_FLAGS,
+      { name: 'filter', kind: 'string', help: 'Filter over the services.' },
+      {
+        name: 'format',
+        kind: 'string',
+        help: 'Output format: pretty or json.',
+        fallback: 'pretty',
+      },
+    ],
+    run: withAgentApi(world.disk, async (api, flags, terminal) => {
+      const format = flags.string('format') ?? 'pretty';
+      if (format !== 'pretty' && format !== 'json')
+        throw new CommandError(`Unknown format: ${format}`);
+      const body = await attempt(`Error reading ${way} services`, () =>
+        api.get(`/v1/${way}-services`, { filter: flags.string('filter') }),
+      );
+      const found = JSON.parse(body.toString('utf8')) as readonly { readonly Service: string }[];
+      const names = found.map(({ Service }) => Service).join('\n') || `No ${way} services found`;
+      terminal.out(`${format === 'json' ? JSON.stringify(found, null, 4) : names}\n`);
+      return 0;
+    }),
+  };
 }
 
 const REGISTER_FLAGS: readonly FlagSpec[] = [
@@ -59,6 +92,11 @@ const REGISTER_FLAGS: readonly FlagSpec[] = [
   { name: 'name', kind: 'string', help: 'Name of the service.' },
   { name: 'address', kind: 'string', help: 'Address of the service.' },
   { name: 'port', kind: 'int', help: 'Port of the service.' },
+  {
+    name: 'socket',
+    kind: 'string',
+    help: 'Unix socket of the service, in place of address and port.',
+  },
   { name: 'meta', kind: 'list', help: 'Metadata as `key=value`; may be repeated.' },
   { name: 'tag', kind: 'list', help: 'Tag; may be repeated.' },
   {
@@ -101,6 +139,7 @@ function serviceOfFlags(flags: Flags): NamedService {
     Name: flags.string('name') ?? '',
     Address: flags.string('address') ?? '',
     Port: flags.int('port') ?? 0,
+    ...(flags.has('socket') && { SocketPath: flags.string('socket') }),
     Tags: flags.list('tag'),
     Meta: Object.fromEntries(pairsOf(flags.list('meta'))),
     TaggedAddresses: Object.fromEntries(tagged),

@@ -13,6 +13,7 @@ import {
 } from '../agent-api.ts';
 import type { Command, Terminal } from '../command.ts';
 import { byteSize, fileArgument, reading } from '../snapshot-file.ts';
+import { snapshotDecodeCommand } from './snapshot-decode.ts';
 import { snapshotInspectCommand } from './snapshot-inspect.ts';
 
 const COMMON = [...AGENT_FLAGS, ...DATACENTER_FLAGS];
@@ -20,7 +21,12 @@ const COMMON = [...AGENT_FLAGS, ...DATACENTER_FLAGS];
 const STATUS_STEP_BYTES = 1024 * 1024;
 
 export function snapshotCommands(disk: Disk): readonly Command[] {
-  return [saveCommand(disk), restoreCommand(disk), snapshotInspectCommand(disk)];
+  return [
+    saveCommand(disk),
+    restoreCommand(disk),
+    snapshotInspectCommand(disk),
+    snapshotDecodeCommand(disk),
+  ];
 }
 
 function saveCommand(disk: Disk): Command {

@@ -51,6 +51,13 @@ export const HTTP_KEYS: KeyTable = {
     'false',
     atStart(LISTENER, 'allows paths that cannot be printed, to remove old keys'),
   ),
+  disable_kv_key_validation: bool(
+    'false',
+    atStart(
+      'src/api/http/handlers/key-names.ts',
+      'allows new keys with `..`, a leading slash or blanks at an end',
+    ),
+  ),
   default_query_time: duration(
     '5m',
     atStart(PARTS, 'wait time of a blocking query that names none'),

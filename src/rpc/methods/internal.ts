@@ -2,11 +2,13 @@
 
 import { DCSpecificRequest, NodeSpecificRequest } from '../../model/blocks.ts';
 import {
+  IndexedCheckServiceNodes,
   IndexedNodeDump,
   IndexedNodesWithGateways,
   ServiceDumpRequest,
   ServiceSpecificRequest,
 } from '../../model/catalog.ts';
+import { Overview } from '../../model/catalog-sums.ts';
 import {
   EventFireRequest,
   EventFireResponse,
@@ -190,4 +192,25 @@ export const INTERNAL_KEYRING_OPERATION: RpcMethod<KeyringRequest, KeyringRespon
 export const KEYRING_OPERATION_THERE: RpcMethod<KeyringRequest, KeyringResponses> = {
   ...INTERNAL_KEYRING_OPERATION,
   routing: { to: 'datacenter', access: 'write' },
+};
+
+export const INTERNAL_CATALOG_OVERVIEW: RpcMethod<DCSpecificRequest, Overview> = {
+  name: 'Internal.CatalogOverview',
+  request: DCSpecificRequest,
+  reply: Overview,
+  needs: { rights: () => [['operator:read']] },
+};
+
+/** The instances of the gateways of one kind that lead to a service. */
+export const INTERNAL_SERVICE_GATEWAYS: RpcMethod<
+  ServiceSpecificRequest,
+  IndexedCheckServiceNodes
+> = {
+  name: 'Internal.ServiceGateways',
+  request: ServiceSpecificRequest,
+  reply: IndexedCheckServiceNodes,
+  needs: {
+    rights: ({ ServiceName }) => [['service:read', ServiceName]],
+    shown: rowsOf('Nodes', (may, one) => seesInstance(may, one)),
+  },
 };

@@ -2,6 +2,7 @@
 
 import { PERMISSION_DENIED } from '../../acl/errors.ts';
 import { DCSpecificRequest, EmptyReply } from '../../model/blocks.ts';
+import { UsageReply, UsageRequest } from '../../model/catalog-sums.ts';
 import {
   AutopilotConfig,
   AutopilotHealthReply,
@@ -84,4 +85,12 @@ export const OPERATOR_AUTOPILOT_STATE: RpcMethod<DCSpecificRequest, AutopilotSta
   reply: AutopilotState,
   needs: READS_AUTOPILOT,
   routing: { to: 'leader', staleness: 'refused' },
+};
+
+/** Counts all services and nodes, also those that the token may not read. */
+export const OPERATOR_USAGE: RpcMethod<UsageRequest, UsageReply> = {
+  name: 'Operator.Usage',
+  request: UsageRequest,
+  reply: UsageReply,
+  needs: { rights: () => [['operator:read']] },
 };

@@ -33,7 +33,7 @@ export interface RequestLimitDeps {
 const BURST_S = 10;
 
 /** Operators need these even, and above all, when a server has too many requests. */
-const EXEMPT = /^(?:Operator|Status)\./;
+const EXEMPT = /^(?:Operator|Status)\.|\.OperatorService\//;
 
 /** All other methods are reads. */
 const WRITES: ReadonlySet<string> = new Set([

@@ -7,6 +7,7 @@ import { explainEndpoints } from './acl/explain.ts';
 import { aclEndpoints } from './acl/index.ts';
 import { withPrimary } from './acl-routing.ts';
 import { catalogEndpoints } from './catalog.ts';
+import { catalogSumEndpoints } from './catalog-sums.ts';
 import { configEntryEndpoints } from './config-entry.ts';
 import { connectCaEndpoints } from './connect-ca.ts';
 import type { EndpointDeps } from './deps.ts';
@@ -34,6 +35,7 @@ export function serverEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
   const methods = [
     ...aclEndpoints(deps),
     ...catalogEndpoints(deps),
+    ...catalogSumEndpoints(deps),
     ...healthEndpoints(deps),
     ...kvsEndpoints(deps),
     ...sessionEndpoints(deps),

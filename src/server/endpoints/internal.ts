@@ -29,6 +29,8 @@ import {
   serviceDump,
   serviceTopology,
 } from '../../state/store/index.ts';
+import { TERMINATING_GATEWAY } from '../../state/store/read/gateways.ts';
+import { gatewayInstances } from '../../state/store/read/health.ts';
 import type { EndpointDeps } from './deps.ts';
 import { answerList, collected } from './list.ts';
 import { answerRead, queryMeta, withSteps } from './read.ts';
@@ -101,6 +103,18 @@ export function internalEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
       });
     }),
 
+    serve(method.INTERNAL_SERVICE_GATEWAYS, async (request, origin) => {
+      const { ServiceName, ServiceKind } = request;
+      if (ServiceName === '') throw new RpcError('Must provide a service name');
+      if (ServiceKind !== INGRESS_GATEWAY && ServiceKind !== TERMINATING_GATEWAY) {
+        throw new RpcError(`unsupported kind ${JSON.stringify(ServiceKind)}`);
+      }
+      return answerRead(deps, request, origin, (reader) => {
+        const { index, result } = gatewayInstances(reader, ServiceName, ServiceKind);
+        return { index, result: { Nodes: [...result] } };
+      });
+    }),
+
     serve(method.INTERNAL_EVENT_FIRE, (request) => fireEvent(deps, request)),
   ];
 }
@@ -120,7 +134,7 @@ async function answerServiceDump(
     const { index, result } = request.UseServiceKind
       ? instancesOfKind(reader, request.ServiceKind)
       : serviceDump(reader);
-    const gateways = gatewayServices(reader);
+    const gateways = request.NodesOnly ? { index: 0, result: [] } : gatewayServices(reader);
     const Gateways = gateways.result.length === 0 ? null : gateways.result;
     return {
       index: Math.max(index, gateways.index),

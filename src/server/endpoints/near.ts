@@ -18,7 +18,7 @@ export function* sortNear<T>(
   rows: readonly T[],
   nodeOf: (row: T) => string,
 ): Steps<readonly T[]> {
-  if (source.Node === '' || source.Datacenter !== ownDatacenter) return rows;
+  if (source.Node === '' || source.DisableNode || source.Datacenter !== ownDatacenter) return rows;
   const quiet = reader.unwatched;
   const from = coordinateOf(quiet, source.Node);
   if (from === null) return rows;

@@ -25,14 +25,7 @@ export interface PeeringDeps extends Pick<EndpointDeps, 'clock' | 'random' | 'qu
 
 export function peeringService(deps: PeeringDeps): Readonly<Record<string, GrpcHandler>> {
   const refused: GrpcHandler = () => Promise.reject(new GrpcError('FailedPrecondition', DISABLED));
-  const answered =
-    (message: Uint8Array): GrpcHandler =>
-    async (call) => {
-      await newsIsOver(deps, call);
-      call.begin(readHeaders(deps));
-      call.send(message);
-      call.end('OK');
-    };
+  const answered = (message: Uint8Array): GrpcHandler => unchanging(deps, message);
   return {
     TrustBundleListByService: answered(EMPTY_AT_INDEX),
     TrustBundleRead: answered(EMPTY_AT_INDEX),
@@ -42,6 +35,21 @@ export function peeringService(deps: PeeringDeps): Readonly<Record<string, GrpcH
     Establish: refused,
     PeeringDelete: refused,
     PeeringWrite: refused,
+  };
+}
+
+/** `ConfigEntryService`: without peers, no service is exported or imported. */
+export function configEntryService(deps: PeeringDeps): Readonly<Record<string, GrpcHandler>> {
+  const none = unchanging(deps, EMPTY);
+  return { GetResolvedExportedServices: none, GetImportedServices: none };
+}
+
+function unchanging(deps: PeeringDeps, message: Uint8Array): GrpcHandler {
+  return async (call) => {
+    await newsIsOver(deps, call);
+    call.begin(readHeaders(deps));
+    call.send(message);
+    call.end('OK');
   };
 }
 

@@ -1,5 +1,6 @@
 /** The gRPC services of the server port: those that Consul's client agents call. */
 
+import type { RpcCaller } from '../../rpc/method.ts';
 import type { GrpcLimits } from '../../wire/grpc/budget.ts';
 import { GrpcServer } from '../../wire/grpc/server.ts';
 import {
@@ -9,13 +10,15 @@ import {
   type GrpcServices,
 } from '../../wire/grpc/services.ts';
 import type { Network } from '../../world/world.ts';
-import { type PeeringDeps, peeringService } from './peering.ts';
+import { operatorService } from './operator.ts';
+import { configEntryService, type PeeringDeps, peeringService } from './peering.ts';
 import type { RemoteCalls } from './remote-calls.ts';
 import { type SubscriptionDeps, Subscriptions } from './subscribe.ts';
 import { askedDatacenter, decodedRequest, subscribeRequest } from './subscribe-request.ts';
 
 export interface GrpcDeps extends SubscriptionDeps, PeeringDeps {
   readonly datacenter: string;
+  readonly rpc: RpcCaller;
   /** Forwards calls to other datacenters. */
   readonly remote: Pick<RemoteCalls, 'forward'>;
 }
@@ -54,5 +57,7 @@ function grpcServices(deps: GrpcDeps): GrpcServices {
   return {
     'subscribe.StateChangeSubscription': { Subscribe: subscribe },
     'hashicorp.consul.internal.peering.PeeringService': peeringService(deps),
+    'hashicorp.consul.internal.configentry.ConfigEntryService': configEntryService(deps),
+    'hashicorp.consul.internal.operator.OperatorService': operatorService(deps),
   };
 }

@@ -6,6 +6,7 @@
 
 import { readdirSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { LACKING_ROUTES } from '../../../src/api/http/handlers/lacking.ts';
 import { HTTP_ROUTE_TABLE } from '../../../src/api/http/routes.ts';
 import { textOf } from '../../../src/base/errors/text.ts';
 import { signService } from '../../../src/mesh/service-certificate.ts';
@@ -123,7 +124,10 @@ it('has a case for every route that writes', () => {
     const match = HTTP_ROUTE_TABLE.match(target.replace(/\?.*/, ''));
     return `${method} ${match.kind === 'route' ? match.route.path : ''}`;
   });
-  const all = HTTP_ROUTE_TABLE.routes.flatMap(({ path, methods }) =>
+  const served = HTTP_ROUTE_TABLE.routes.filter(
+    ({ path }) => !LACKING_ROUTES.some((one) => one.path === path),
+  );
+  const all = served.flatMap(({ path, methods }) =>
     methods.filter((method) => method !== 'GET').map((method) => `${method} ${path}`),
   );
   expect(all.filter((one) => !tried.includes(one) && !(one in OPEN))).toEqual([]);

@@ -256,6 +256,7 @@ export const OPEN: Readonly<Record<string, string>> = {
   'Invitation.RenewCertificate': 'needs node:write, on the port for agents without certificate',
   'FederationState.Push': 'the certificate of a server of the primary is the proof',
   'POST /v1/acl/rules/translate': 'a read',
+  'POST /v1/acl/templated-policy/preview/': 'a read',
   'POST /v1/internal/acl/authorize': 'a read',
   'POST /v1/internal/acl/why': 'a read',
   'POST /v1/watch': 'a read',

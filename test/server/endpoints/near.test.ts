@@ -5,7 +5,7 @@ import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
 import { atOnce } from '../../../src/world/turns.ts';
 import { StoreHarness } from '../../support/store-harness.ts';
 
-const SOURCE = { Datacenter: 'dc1', Segment: '', Node: 'here', Ip: '' };
+const SOURCE = { Datacenter: 'dc1', Segment: '', Node: 'here', Ip: '', DisableNode: false };
 /** Seconds from `here`. As texts, 10 would come before 2. */
 const DISTANCES = { here: 0, far: 10, near: 2 };
 

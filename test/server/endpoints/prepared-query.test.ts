@@ -91,7 +91,7 @@ function execute(
   name: string,
   more: Partial<PreparedQueryExecuteRequest> = {},
 ): Promise<PreparedQueryExecuteResponse> {
-  const Agent = { Datacenter: 'dc1', Segment: '', Node: 'b', Ip: '' };
+  const Agent = { Datacenter: 'dc1', Segment: '', Node: 'b', Ip: '', DisableNode: false };
   const request = PreparedQueryExecuteRequest.of({ QueryIDOrName: name, Agent, ...more });
   return call(method.PREPARED_QUERY_EXECUTE, request);
 }
@@ -156,7 +156,9 @@ describe('in which order', () => {
     place({ a: 0, b: 1, c: 3 });
     await create({ Near: '_agent' });
     expect(names(await execute('q'))).toEqual(['b', 'a', 'c']);
-    const from = (Node: string, Ip = '') => ({ Source: { Datacenter: '', Segment: '', Node, Ip } });
+    const from = (Node: string, Ip = '') => ({
+      Source: { Datacenter: '', Segment: '', Node, Ip, DisableNode: false },
+    });
     expect(names(await execute('q', from('c')))).toEqual(['c', 'b', 'a']);
     expect(names(await execute('q', { ...from('c'), Limit: 2 }))).toEqual(['c', 'b']);
     expect(names(await execute('q', from('_ip', '10.0.0.97')))).toEqual(['a', 'b', 'c']);

@@ -99,6 +99,7 @@ it.each(seeds([1]))(
       const server = serverPortGrpc(network, {
         ...{ datacenter: 'dc1', store: harness.store, clock, random, acls: null },
         restored: async () => {},
+        rpc: { call: () => Promise.reject(new Error('no other server')) },
         consensus: { view: () => ({ leading: true }) as ReturnType<GrpcDeps['consensus']['view']> },
         remote: { forward: () => Promise.reject(new Error('no other datacenter')) },
       });

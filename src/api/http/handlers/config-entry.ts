@@ -4,7 +4,13 @@ import { sequence } from '../../../model/json/output.ts';
 import * as method from '../../../rpc/methods/config-entry.ts';
 import type { HttpContext } from '../context.ts';
 import { configEntryJson } from '../json/config-entry.ts';
-import { type HttpAnswer, HttpError, type HttpRequest, jsonAnswer } from '../message.ts';
+import {
+  type HttpAnswer,
+  HttpError,
+  type HttpRequest,
+  jsonAnswer,
+  prefixedBadRequest,
+} from '../message.ts';
 import { refuseNamespace } from '../options.ts';
 import { answerRead, shown } from '../read.ts';
 import type { Route } from '../router.ts';
@@ -28,6 +34,9 @@ async function one(http: HttpRequest, context: HttpContext): Promise<HttpAnswer>
     throw new HttpError(404, 'Must provide both a kind and name to delete');
   }
   if (http.method === 'DELETE') return deleteEntry(http, context, kind, name);
+  if (http.query.get('filter') !== '') {
+    throw prefixedBadRequest('unsupported parameter "filter": only lists of entries have a filter');
+  }
   return answerRead(http, context, {
     failedMeta: 'none',
     consistency: 'none',

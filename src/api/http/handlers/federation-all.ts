@@ -15,6 +15,7 @@ import {
 } from '../inner-read.ts';
 import { HttpError, type HttpRequest, jsonAnswer, prefixedBadRequest } from '../message.ts';
 import { queryIndex } from '../options.ts';
+import { ignoredParameters, withIgnored } from '../parameters.ts';
 import type { Route } from '../router.ts';
 import { whileOpen } from '../wait.ts';
 import type { DatacenterAnswer, ReadFailure } from '../watch/protocol.ts';
@@ -36,20 +37,20 @@ export function allDatacentersRoute(all: AllRoutes): Route<HttpContext> {
     path: PATH,
     methods: ['GET'],
     async handler(http, context) {
-      const target = targetOf(http, all);
+      const { target, ignored } = targetOf(http, all);
       const timeoutMs = timeoutOf(http);
       const reads = { read: readsOf(http, context), clock: context.clock, timeoutMs, bytes: 0 };
       const items = await whileOpen(http, async (over) => {
         const names = await datacenters(reads.read, over);
         return Promise.all(names.map((name) => itemOf(name, target, reads, over)));
       });
-      return jsonAnswer(`[${items.join(',')}]`);
+      return withIgnored(jsonAnswer(`[${items.join(',')}]`), ignored);
     },
   };
 }
 
-/** The path and query of the read, up to the value of `dc`. Throws an HttpError. */
-function targetOf(http: HttpRequest, all: AllRoutes): string {
+/** The path and query of the read, up to the value of `dc`, and its parameters without effect. Throws an HttpError. */
+function targetOf(http: HttpRequest, all: AllRoutes) {
   const route = rest(http.path, PATH);
   const match = all().match(`/v1/${route}`);
   if (match.kind !== 'route' || !match.route.methods.includes('GET')) {
@@ -60,7 +61,10 @@ function targetOf(http: HttpRequest, all: AllRoutes): string {
   if (queryIndex(http) > 0) throw prefixedBadRequest('this route does not block: use /v1/watch');
   const passed = http.query.pairs().filter(([name]) => !OWN.includes(name));
   const path = route.split('/').map(encodeURIComponent).join('/');
-  return `/v1/${path}?${new URLSearchParams([...passed, ['dc', '']])}`;
+  return {
+    target: `/v1/${path}?${new URLSearchParams([...passed, ['dc', '']])}`,
+    ignored: ignoredParameters(match.route, http).filter((name) => !OWN.includes(name)),
+  };
 }
 
 function timeoutOf({ query }: HttpRequest): number {

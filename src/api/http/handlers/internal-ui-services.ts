@@ -54,6 +54,7 @@ async function services(http: HttpRequest, context: HttpContext): Promise<HttpAn
       Datacenter: datacenter,
       ServiceKind: '',
       UseServiceKind: false,
+      NodesOnly: false,
       Source: querySource(http, context.agent.own),
     }),
     answer: async ({ Nodes, Gateways }, headers, clock) => {

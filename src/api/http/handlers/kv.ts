@@ -18,6 +18,7 @@ import {
 import { completed, refuseNamespace, requestToken } from '../options.ts';
 import { answerRead, type Read } from '../read.ts';
 import type { Route } from '../router.ts';
+import { isDoubtfulKey, refuseNewKey } from './key-names.ts';
 import { rest } from './path.ts';
 
 const pairsJson = list(kvPairJson);
@@ -113,6 +114,7 @@ async function put(http: HttpRequest, context: HttpContext, key: string): Promis
   const { op, index, session } = putOperation(http);
   const limit = { bytesMax: context.kvValueBytesMax, setting: 'kv_max_value_size' } as const;
   const value = await http.body(limit);
+  if (isDoubtfulKey(key, context)) await refuseNewKey(http, context, key);
   const applied = await apply(http, context, op, {
     LockIndex: 0,
     Key: key,

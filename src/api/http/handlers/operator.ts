@@ -4,6 +4,7 @@ import { textOf } from '../../../base/errors/text.ts';
 import { JsonDecodeError } from '../../../base/json/parse.ts';
 import { decodeJson } from '../../../model/json/input.ts';
 import { RaftRemovePeerRequest } from '../../../model/operator.ts';
+import { isUnknownMethod } from '../../../rpc/errors.ts';
 import * as method from '../../../rpc/methods/operator.ts';
 import type { HttpContext } from '../context.ts';
 import {
@@ -52,7 +53,13 @@ async function raftConfiguration(http: HttpRequest, context: HttpContext): Promi
 async function transferLeader(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const ID = http.query.get('id');
   const request = RaftRemovePeerRequest.of({ ...writeFields(http, context), ID });
-  await context.rpc.call(method.OPERATOR_RAFT_TRANSFER_LEADER, request, http.signal);
+  try {
+    await context.rpc.call(method.OPERATOR_RAFT_TRANSFER_LEADER, request, http.signal);
+  } catch (cause) {
+    if (!isUnknownMethod(textOf(cause))) throw cause;
+    const text = 'a server of Consul transfers its leadership only for agents of Consul';
+    throw new Error(`${text}: send the request to that server`, { cause });
+  }
   return jsonAnswer('{"Success":true}');
 }
 

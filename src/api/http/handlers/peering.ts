@@ -24,12 +24,18 @@ const EMPTY_META = {
 };
 
 export const PEERING_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/peerings', methods: ['GET'], handler: async () => jsonAnswer('[]', EMPTY_META) },
+  { path: '/v1/peerings', methods: ['GET'], handler: none },
+  { path: '/v1/exported-services', methods: ['GET'], handler: none },
+  { path: '/v1/imported-services', methods: ['GET'], handler: none },
   { path: '/v1/peering/token', methods: ['POST'], handler: create },
   { path: '/v1/peering/establish', methods: ['POST'], handler: create },
   { path: ONE, methods: ['GET', 'DELETE'], handler: one },
   { path: '/v1/internal/ui/exported-services', methods: ['GET'], handler: exported },
 ];
+
+function none(): HttpAnswer {
+  return jsonAnswer('[]', EMPTY_META);
+}
 
 /** The services that a peer may use (since Consul 1.14). */
 async function exported({ query }: HttpRequest): Promise<HttpAnswer> {

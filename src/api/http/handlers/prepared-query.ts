@@ -203,7 +203,13 @@ function runRequest(
     Limit: limit(http),
     Connect: false,
     Source: { ...querySource(http, own), Ip: sourceAddress(http) },
-    Agent: { Datacenter: own.datacenter, Segment: own.segment, Node: own.node, Ip: '' },
+    Agent: {
+      Datacenter: own.datacenter,
+      Segment: own.segment,
+      Node: own.node,
+      Ip: '',
+      DisableNode: false,
+    },
   };
 }
 

@@ -23,6 +23,9 @@ import {
 import { metaHeaders, readOptions, requestToken } from '../options.ts';
 import { withDefaultToken } from '../read.ts';
 import type { Route } from '../router.ts';
+import { isDoubtfulKey, refuseNewKey } from './key-names.ts';
+
+const CREATING_VERBS: ReadonlySet<string> = new Set(['set', 'cas', 'lock']);
 
 export const TXN_ROUTES: readonly Route<HttpContext>[] = [
   { path: '/v1/txn', methods: ['PUT'], handler: txn },
@@ -38,6 +41,11 @@ async function write(
   context: HttpContext,
   ops: readonly TxnOp[],
 ): Promise<HttpAnswer> {
+  for (const { KV } of ops) {
+    if (KV === null || !CREATING_VERBS.has(KV.Verb) || !isDoubtfulKey(KV.DirEnt.Key, context))
+      continue;
+    await refuseNewKey(http, context, KV.DirEnt.Key);
+  }
   const reply = await context.rpc.call(
     method.TXN_APPLY,
     {

@@ -64,12 +64,13 @@ const AGENT_TOKENS: Readonly<Record<string, string>> = {
   recovery: 'agent_master',
   replication: 'replication',
   dns: 'dns',
+  config_file_service_registration: 'config_file_service_registration',
 };
 
 function agentTokenCommand(disk: Disk): Command {
   return {
     path: ['acl', 'set-agent-token'],
-    synopsis: 'Gives the agent a token: default, agent, recovery, replication or dns',
+    synopsis: 'Gives the agent a token: default, agent, recovery, replication, dns and others',
     parameters: 'TYPE TOKEN',
     flags: ACL_FLAGS,
     run: withAgentApi(disk, async (api, flags, terminal) => {

@@ -52,6 +52,16 @@ export function ingressInstances(
   return { index, result: joined(reader.unwatched, rows, nodeMeta) };
 }
 
+/** Instances of the gateways of one kind that lead to a service. */
+export function gatewayInstances(
+  reader: StoreReader,
+  service: string,
+  kind: string,
+): Indexed<Selection<CheckServiceNode>> {
+  const { index, rows } = gatewaysBefore(reader, service, kind, 'health');
+  return { index, result: joined(reader.unwatched, rows) };
+}
+
 /** Rows with their nodes and checks: checks of the node first, then those of the instance. */
 function joined(
   reader: StoreReader,

@@ -1,0 +1,33 @@
+/** Routes of parts that mobius lacks. They have the status 404, as in Consul's free edition. */
+
+import type { HttpContext } from '../context.ts';
+import { textAnswer } from '../message.ts';
+import type { Route } from '../router.ts';
+
+/** By part. The paths are below `/v1/`. */
+const LACKING: Readonly<Record<string, readonly string[]>> = {
+  namespaces: ['namespace', 'namespace/', 'namespaces'],
+  'admin partitions': ['partition', 'partition/', 'partitions'],
+  'logins by OIDC in a browser': [
+    'acl/oidc/auth-url',
+    'acl/oidc/callback',
+    'internal/ui/oidc-auth-methods',
+  ],
+  'network areas': ['operator/area', 'operator/area/'],
+  'network segments': ['operator/segment'],
+  'licence, and no reports about its use': ['operator/license', 'operator/utilization'],
+  'audit log': ['operator/audit-hash'],
+  'rate limits for single RPC methods': ['internal/rpc/methods'],
+};
+
+function lacking(path: string, part: string): Route<HttpContext> {
+  const answer = textAnswer(404, `unsupported route ${path}: mobius has no ${part}`);
+  return { path, methods: ['GET', 'PUT', 'POST', 'DELETE'], handler: () => answer };
+}
+
+export const LACKING_ROUTES: readonly Route<HttpContext>[] = [
+  ...Object.entries(LACKING).flatMap(([part, paths]) =>
+    paths.map((path) => lacking(`/v1/${path}`, part)),
+  ),
+  lacking('/api/', 'resources of the second catalog, which Consul has given up'),
+];
