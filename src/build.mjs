@@ -24,6 +24,11 @@ const launcher = join(dist, 'main.js');
 const commands = join(dist, 'commands');
 /** First words of commands that need most of the program. */
 const WHOLE = new Set(['agent', 'start', 'demo', 'connect', 'machines', 'routes']);
+/** A gateway runs for long, and the whole program would add half to its memory. */
+const GATEWAY = {
+  word: 'connect-gateway',
+  modules: ['./cli/commands/connect-gateway.ts', './cli/process-log.ts'],
+};
 const sources = ['src', 'machines', 'actors', 'package.json', 'package-lock.json'];
 
 function newest(path) {
@@ -100,10 +105,10 @@ async function buildCommands(build, options) {
   rmSync(commands, { recursive: true, force: true });
   mkdirSync(commands);
   const short = commandModules().filter(({ word }) => !WHOLE.has(word));
-  for (const { word, modules } of short) {
+  for (const { word, modules } of [...short, GATEWAY]) {
     const outfile = join(commands, `${word}.cjs`);
     const external = ['../mobius.cjs'];
-    await build({ ...options, outfile, external, plugins: [only(modules)] });
+    await build({ ...options, outfile, external, plugins: [only(modules), ...options.plugins] });
     writeFileSync(outfile, inAscii(readFileSync(outfile, 'utf8')));
   }
 }
@@ -139,7 +144,7 @@ async function buildBundle() {
     metafile: true,
     plugins: [consolePage, webPage(page)],
   });
-  await buildCommands(build, program);
+  await buildCommands(build, { ...program, plugins: [consolePage] });
   await build({
     ...program,
     entryPoints: ['src/world/node/direct/worker-main.ts'],

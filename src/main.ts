@@ -193,23 +193,25 @@ const GROUPS: readonly CommandGroup[] = [
   {
     words: ['connect'],
     load: async () => {
+      const { connectGatewayCommand } = await import('./cli/commands/connect-gateway.ts');
+      const { openLog } = await agentSurroundings();
+      const gateway = connectGatewayCommand({
+        world,
+        openLog: () => openLog({ level: 'info' }),
+        watch: onSignals,
+        hostCores: availableParallelism(),
+      });
+      // A gateway has a file of its own, without the modules below.
+      if (process.argv[3] === 'gateway') return [gateway];
       const { connectCaCommands } = await import('./cli/commands/connect-ca.ts');
       const { connectEnvoyCommand } = await import('./cli/commands/connect-envoy.ts');
       const { connectExposeCommand } = await import('./cli/commands/connect-expose.ts');
-      const { connectGatewayCommand } = await import('./cli/commands/connect-gateway.ts');
       const { connectProxyCommand } = await import('./cli/commands/connect-proxy.ts');
-      const { openLog } = await agentSurroundings();
-      const gatewayLog = () => openLog({ level: 'info' });
       return [
         ...connectCaCommands(world.disk),
         connectEnvoyCommand(world),
         connectExposeCommand(world.disk),
-        connectGatewayCommand({
-          world,
-          openLog: gatewayLog,
-          watch: onSignals,
-          hostCores: availableParallelism(),
-        }),
+        gateway,
         connectProxyCommand({ world, openLog, watch: onSignals }),
       ];
     },

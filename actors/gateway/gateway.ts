@@ -127,7 +127,8 @@ function createProxy(
     trouble,
     services,
     cores,
-    ...(loopback === undefined ? {} : { loopback }),
+    // The system uses this one by itself, and finds a port faster if it may also choose the address.
+    ...(loopback === undefined || loopback === '127.0.0.1' ? {} : { loopback }),
   });
 }
 

@@ -17,12 +17,13 @@ import { createKey } from '../wire/tls/pki/keys.ts';
 import { dnsName } from '../wire/tls/pki/name-constraints.ts';
 import { createRequest } from '../wire/tls/pki/request.ts';
 import { attribute, extension, OID, uriName } from '../wire/tls/pki/x509.ts';
-import type { Clock, Random } from '../world/world.ts';
-
-const POLL_NS = 600e9;
+import type { Clock, Random, TimerId } from '../world/world.ts';
+import type { SharedReads } from './watch/shared-reads.ts';
 
 export interface CertificateDeps {
   readonly rpc: RpcCaller;
+  /** All certificates share one query for the roots. */
+  readonly reads: Pick<SharedReads, 'follow' | 'latest'>;
   readonly datacenter: string;
   readonly clock: Clock;
   readonly random: Random;
@@ -40,10 +41,12 @@ export async function signService(
   signal: AbortSignal,
   hosts: readonly string[] = [],
 ): Promise<IssuedCert> {
-  const { rpc, datacenter, random } = deps;
+  const { rpc, reads, datacenter, random } = deps;
   const read = DCSpecificRequest.of({ Datacenter: datacenter });
-  const { TrustDomain } = await rpc.call(CONNECT_CA_ROOTS, read, signal);
-  const identity: MeshIdentity = { kind: 'service', host: TrustDomain, datacenter, name: service };
+  const host =
+    reads.latest(CONNECT_CA_ROOTS, followedRead(datacenter))?.TrustDomain ||
+    (await rpc.call(CONNECT_CA_ROOTS, read, signal)).TrustDomain;
+  const identity: MeshIdentity = { kind: 'service', host, datacenter, name: service };
   const key = createKey(random);
   const subject = sequence(attribute(OID.commonName, commonName(identity)));
   const names = extension(
@@ -61,44 +64,38 @@ export async function signService(
 
 /**
  * Resolves when the certificate should be replaced: because of its age, or because the CA key
- * changed.
+ * changed. Rejects when the signal is aborted.
  */
-export async function whenDue(
-  { rpc, datacenter, clock, random }: CertificateDeps,
+export function whenDue(
+  { reads, datacenter, clock, random }: CertificateDeps,
   { CertPEM }: IssuedCert,
   signal: AbortSignal,
 ): Promise<void> {
-  const over = new AbortController();
-  const ended = AbortSignal.any([signal, over.signal]);
-  const old = wait(clock, renewInMs(CertPEM, clock.now(), random), ended);
-  const replaced = (async (): Promise<void> => {
-    let index = 0;
-    while (!ended.aborted) {
-      const read = { MinQueryIndex: index, MaxQueryTime: POLL_NS, AllowStale: true };
-      const request = DCSpecificRequest.of({ Datacenter: datacenter, ...read });
-      const roots = await rpc.call(CONNECT_CA_ROOTS, request, ended);
-      if (isSuperseded(CertPEM, roots)) break;
-      index = roots.Index;
-    }
-    await wait(clock, random.float() * ROOT_CHANGE_SPREAD_MS, ended);
-  })();
-  try {
-    await Promise.race([old, replaced]);
-  } finally {
-    over.abort(new Error('the certificate is renewed'));
-    // The abort rejects the other promise; that is expected.
-    replaced.catch(() => {});
-  }
-}
-
-function wait(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
+  return new Promise((resolve, reject) => {
+    signal.throwIfAborted();
     const end = (): void => {
-      clock.clearTimeout(timer);
+      clock.clearTimeout(old);
+      forgetChange();
+      unfollow();
       signal.removeEventListener('abort', end);
-      resolve();
+      if (signal.aborted) reject(signal.reason);
+      else resolve();
     };
-    const timer = clock.setTimeout(end, ms);
+    let replaced: TimerId | undefined;
+    const forgetChange = (): void => {
+      if (replaced !== undefined) clock.clearTimeout(replaced);
+      replaced = undefined;
+    };
+    const old = clock.setTimeout(end, renewInMs(CertPEM, clock.now(), random));
+    const unfollow = reads.follow(CONNECT_CA_ROOTS, followedRead(datacenter), (roots) => {
+      // The first answer may be older than the certificate.
+      if (!isSuperseded(CertPEM, roots)) forgetChange();
+      else replaced ??= clock.setTimeout(end, random.float() * ROOT_CHANGE_SPREAD_MS);
+    });
     signal.addEventListener('abort', end);
   });
+}
+
+function followedRead(datacenter: string): DCSpecificRequest {
+  return { ...DCSpecificRequest.zero(), Datacenter: datacenter, AllowStale: true };
 }

@@ -1,34 +1,31 @@
 /**
- * The built-in gateway beside Envoy and HAProxy, each as its own process. Plain bytes follow a real
+ * The built-in gateway beside Envoy, HAProxy, and a bare program that shows Node's ceiling. Plain bytes follow a real
  * ClientHello: the TLS of the two ends is not measured. Arguments add gateways with these flags:
  * `npm run bench -- gateway -cores=4`. `mesh/turns.ts` has the variables for samples and rows.
  */
 
-import { Duplex } from 'node:stream';
-import { connect } from 'node:tls';
-import { listening, MOBIUS, register, startMesh } from './mesh/agents.ts';
-import { startEnvoy, startHaproxy } from './mesh/gateway-peers.ts';
+import { clientHello } from '../support/client-hello.ts';
+import { listening, MOBIUS, register, startBare, startMesh } from './mesh/agents.ts';
+import { type Forwarding, startEnvoy, startHaproxy } from './mesh/gateway-peers.ts';
 import { bytesRow, DIALS_ROW, memoryRow, ROUND_TRIP_ROW, type Way } from './mesh/traffic.ts';
 import { printRows } from './mesh/turns.ts';
 
 const HELD = 5_000;
-
-function clientHello(servername: string): Promise<string> {
-  return new Promise((resolve) => {
-    const write = (chunk: Buffer): void => resolve(chunk.toString('hex'));
-    connect({ socket: new Duplex({ read: () => {}, write }), servername });
-  });
-}
 
 const mesh = await startMesh(MOBIUS);
 await register(mesh, { Name: 'sink', Address: mesh.host, Port: 9000, Connect: { Native: true } });
 const roots = await fetch(`http://${mesh.host}:8500/v1/connect/ca/roots`);
 const { TrustDomain } = (await roots.json()) as { readonly TrustDomain: string };
 const name = `sink.default.dc1.internal.${TrustDomain}`;
-const shared = { name, service: `${mesh.host}:9000`, hello: await clientHello(name) };
+const shared = {
+  name,
+  service: `${mesh.host}:9000`,
+  hello: (await clientHello(name)).toString('hex'),
+};
 
 const ways: Way[] = [];
-const nextAddress = (): string => `${mesh.host}:${9001 + ways.length}`;
+// At other loopback addresses, mobius binds each of its dials to its own, which a real one does not.
+const nextAddress = (): string => `127.0.0.1:${19_001 + ways.length}`;
 for (const flag of ['', ...process.argv.slice(2)]) {
   const to = nextAddress();
   const flags = ['-gateway=mesh', '-register', `-address=${to}`, `-proxy-id=g${ways.length}`];
@@ -36,13 +33,18 @@ for (const flag of ['', ...process.argv.slice(2)]) {
   const pids = [await listening(gateway, to)];
   ways.push({ ...shared, title: flag || 'mobius', side: 'ours', to, pids });
 }
-for (const [title, start] of [
-  ['Envoy', startEnvoy],
-  ['HAProxy', startHaproxy],
+for (const [title, side, start] of [
+  [
+    'bare Node',
+    'ours',
+    ({ to, service }: Forwarding) => startBare('bare-gateway.cjs', to, service),
+  ],
+  ['Envoy', 'peer', startEnvoy],
+  ['HAProxy', 'peer', startHaproxy],
 ] as const) {
   const to = nextAddress();
   const peer = start({ ...shared, to });
-  if (peer) ways.push({ ...shared, title, side: 'peer', to, pids: [await listening(peer, to)] });
+  if (peer) ways.push({ ...shared, title, side, to, pids: [await listening(peer, to)] });
 }
 
 await printRows(ways, [

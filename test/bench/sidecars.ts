@@ -1,15 +1,17 @@
 /**
  * A pair of built-in sidecars beside a pair of Consul's own (`CONSUL_BIN_TODAY`), with mutual TLS.
- * The CPU time is that of the sidecars. `mesh/turns.ts` has the variables for samples and rows.
+ * A bare pair shows Node's ceiling. The CPU time is that of the sidecars. `mesh/turns.ts` has the variables for samples and rows.
  */
 
-import { until } from '../interop/program.ts';
+import { NETWORK, until } from '../interop/program.ts';
+import { testCa, testCertificate } from '../support/tls-files.ts';
 import {
   listening,
   MOBIUS,
   onNewestNode,
   type Product,
   register,
+  startBare,
   startMesh,
   todaysConsul,
 } from './mesh/agents.ts';
@@ -41,6 +43,18 @@ async function startPair(product: Product): Promise<Way> {
   return way;
 }
 
+async function startBarePair(): Promise<Way> {
+  const host = `${NETWORK}.70.1`;
+  const [service, inbound, to] = [`${host}:9000`, `${host}:9001`, `${host}:9002`];
+  const { certPem: cert, keyPem: key } = testCertificate('bare');
+  const pems = JSON.stringify({ ca: testCa.certPem, cert, key });
+  const pids = [
+    await listening(startBare('bare-sidecar.cjs', 'in', inbound, service, pems), inbound),
+    await listening(startBare('bare-sidecar.cjs', 'out', to, inbound, pems), to),
+  ];
+  return { title: 'bare Node', side: 'ours', to, service, hello: '', pids };
+}
+
 const ways = await Promise.all([MOBIUS, ...onNewestNode(), ...todaysConsul()].map(startPair));
-await printRows(ways, [bytesRow(1), bytesRow(32), DIALS_ROW]);
+await printRows([...ways, await startBarePair()], [bytesRow(1), bytesRow(32), DIALS_ROW]);
 process.exit(0);

@@ -4,12 +4,14 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { DAY_MS } from '../../src/base/time.ts';
 import { signService, whenDue } from '../../src/mesh/service-certificate.ts';
+import { SharedReads } from '../../src/mesh/watch/shared-reads.ts';
 import { CARoot, IndexedCARoots, IssuedCert } from '../../src/model/connect-ca.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { hexPairs, sequence } from '../../src/wire/tls/pki/der.ts';
 import { type CreatedKey, createKey } from '../../src/wire/tls/pki/keys.ts';
 import { readRequest } from '../../src/wire/tls/pki/request.ts';
 import { attribute, issue, keyIdOf, keyIds, OID } from '../../src/wire/tls/pki/x509.ts';
+import { silentLog } from '../../src/world/log/log.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
@@ -54,7 +56,13 @@ function servers(clock: ManualClock) {
 async function held() {
   const clock = new ManualClock();
   const { rpc, rotate } = servers(clock);
-  const deps = { rpc, datacenter: 'dc1', clock, random };
+  const deps = {
+    rpc,
+    reads: new SharedReads(rpc, clock, silentLog),
+    datacenter: 'dc1',
+    clock,
+    random,
+  };
   const { signal } = new AbortController();
   const certificate = await signService(deps, 'web', signal);
   let due = false;

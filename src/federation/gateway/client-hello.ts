@@ -29,14 +29,15 @@ export type HelloOutcome =
   | { readonly state: 'complete'; readonly hello: ClientHello }
   | { readonly state: 'refused'; readonly reason: HelloRefusal };
 
+const NO_BYTES = new Uint8Array(0);
 const INCOMPLETE: HelloOutcome = { state: 'incomplete' };
 
 export class ClientHelloReader {
-  #buffer = new Uint8Array(1024);
+  #buffer: Uint8Array = NO_BYTES;
   #length = 0;
   /** Offset of the next record. */
   #recordAt = 0;
-  #message = new Uint8Array(0);
+  #message: Uint8Array = NO_BYTES;
   #outcome: HelloOutcome = INCOMPLETE;
 
   /** All bytes received so far, to be forwarded. */
@@ -44,7 +45,7 @@ export class ClientHelloReader {
     return this.#buffer.subarray(0, this.#length);
   }
 
-  /** Parses the next bytes. After `complete` or `refused`, the outcome no longer changes. */
+  /** Parses the next bytes, and may keep `chunk`. After `complete` or `refused`, the outcome no longer changes. */
   push(chunk: Uint8Array): HelloOutcome {
     this.#append(chunk);
     while (this.#outcome.state === 'incomplete') {
@@ -59,6 +60,12 @@ export class ClientHelloReader {
 
   #append(chunk: Uint8Array): void {
     const needed = this.#length + chunk.length;
+    // Nearly always the first chunk is the only one, and needs no copy.
+    if (this.#length === 0) {
+      this.#buffer = chunk;
+      this.#length = needed;
+      return;
+    }
     if (needed > this.#buffer.length) {
       const grown = new Uint8Array(Math.max(needed, this.#buffer.length * 2));
       grown.set(this.#buffer.subarray(0, this.#length));
@@ -85,9 +92,8 @@ export class ClientHelloReader {
   }
 
   #takeFragment(fragment: Uint8Array): boolean {
-    const message = new Uint8Array(this.#message.length + fragment.length);
-    message.set(this.#message);
-    message.set(fragment, this.#message.length);
+    const message =
+      this.#message.length === 0 ? fragment : Buffer.concat([this.#message, fragment]);
     this.#message = message;
     if (message[0] !== MESSAGE_CLIENT_HELLO) return this.#refuse('not a ClientHello');
     if (message.length < MESSAGE_HEADER_BYTES) return true;
@@ -110,17 +116,17 @@ export class ClientHelloReader {
 /** Parses a ClientHello (RFC 8446, 4.1.2; the same in TLS 1.2); `undefined` if it is malformed. */
 function readHello(body: Uint8Array): ClientHello | undefined {
   const fields = new Fields(body);
-  fields.take(2 + RANDOM_BYTES);
+  fields.skip(2 + RANDOM_BYTES);
   fields.vector(1);
   fields.vector(2);
   fields.vector(1);
   let serverName: string | null = null;
   let alpn: readonly string[] = [];
   // In TLS 1.2, a ClientHello may end here, without extensions.
-  const extensions = new Fields(fields.left > 0 ? fields.vector(2) : new Uint8Array(0));
+  const extensions = fields.left > 0 ? fields.vector(2) : new Fields(NO_BYTES);
   while (extensions.ok && extensions.left > 0) {
-    const type = uint16(extensions.take(2), 0);
-    const content = new Fields(extensions.vector(2));
+    const type = extensions.number(2);
+    const content = extensions.vector(2);
     if (type === EXTENSION_SERVER_NAME) {
       const name = readServerName(content);
       if (name === undefined) return undefined;
@@ -135,29 +141,28 @@ function readHello(body: Uint8Array): ClientHello | undefined {
 }
 
 function readServerName(content: Fields): string | undefined {
-  const list = new Fields(content.vector(2));
+  const list = content.vector(2);
   let name: string | undefined;
   while (list.ok && list.left > 0) {
-    const type = list.take(1)[0];
-    const bytes = list.vector(2);
-    if (type === NAME_TYPE_HOST && name === undefined) name = asciiName(bytes);
+    const type = list.number(1);
+    const { text } = list.vector(2);
+    if (type === NAME_TYPE_HOST && name === undefined) name = asciiName(text);
   }
   return list.ok && content.ok ? name : undefined;
 }
 
 function readProtocols(content: Fields): readonly string[] | undefined {
-  const list = new Fields(content.vector(2));
+  const list = content.vector(2);
   const names: string[] = [];
   while (list.ok && list.left > 0) {
-    names.push(Buffer.from(list.vector(1)).toString('latin1'));
+    names.push(list.vector(1).text);
   }
   return list.ok && content.ok ? names : undefined;
 }
 
 /** Accepts only visible ASCII, so that the name is safe in a log line. */
-function asciiName(bytes: Uint8Array): string | undefined {
-  if (bytes.length === 0 || bytes.some((byte) => byte <= 0x20 || byte >= 0x7f)) return undefined;
-  return Buffer.from(bytes).toString('latin1').toLowerCase();
+function asciiName(text: string): string | undefined {
+  return /^[!-~]+$/.test(text) ? text.toLowerCase() : undefined;
 }
 
 function uint16(bytes: Uint8Array, at: number): number {
@@ -167,29 +172,43 @@ function uint16(bytes: Uint8Array, at: number): number {
 /** Reads fields in order. If bytes are missing, `ok` becomes false and later fields are empty. */
 class Fields {
   readonly #bytes: Uint8Array;
-  #at = 0;
+  readonly #end: number;
+  #at: number;
   ok = true;
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, start = 0, end = bytes.length) {
     this.#bytes = bytes;
+    this.#at = start;
+    this.#end = end;
   }
 
   get left(): number {
-    return this.ok ? this.#bytes.length - this.#at : 0;
+    return this.ok ? this.#end - this.#at : 0;
   }
 
-  take(length: number): Uint8Array {
-    if (this.left < length) {
-      this.ok = false;
-      return new Uint8Array(0);
-    }
-    this.#at += length;
-    return this.#bytes.subarray(this.#at - length, this.#at);
+  /** What is left, with one character for each byte. */
+  get text(): string {
+    const { buffer, byteOffset } = this.#bytes;
+    return Buffer.from(buffer, byteOffset + this.#at, this.left).toString('latin1');
   }
 
-  /** Reads a length of `width` (1 or 2) bytes, and then that many bytes. */
-  vector(width: 1 | 2): Uint8Array {
-    const head = this.take(width);
-    return this.take(width === 1 ? (head[0] ?? 0) : uint16(head, 0));
+  /** Returns false if fewer bytes are left. */
+  skip(length: number): boolean {
+    if (this.left < length) this.ok = false;
+    else this.#at += length;
+    return this.ok;
+  }
+
+  number(width: 1 | 2): number {
+    const at = this.#at;
+    if (!this.skip(width)) return 0;
+    return width === 1 ? (this.#bytes[at] ?? 0) : uint16(this.#bytes, at);
+  }
+
+  /** Reads a length of `width` bytes, and then that many bytes. */
+  vector(width: 1 | 2): Fields {
+    const length = this.number(width);
+    const start = this.#at;
+    return new Fields(this.#bytes, start, this.skip(length) ? start + length : start);
   }
 }

@@ -22,7 +22,6 @@ export function keepCertificate(
     while (!signal.aborted) {
       try {
         if (current !== undefined) await whenDue(deps, current, signal);
-        if (signal.aborted) return;
         const next = await signService(deps, service, signal, hosts);
         if (signal.aborted) return;
         current = next;

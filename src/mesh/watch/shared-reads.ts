@@ -86,7 +86,16 @@ export class SharedReads {
     );
   }
 
-  /** The same for a request that cannot block: it is repeated every `everyMs` milliseconds. */
+  /** The last answer to a request that is followed now, if there is one. */
+  latest<Request extends QueryOptions, Reply extends QueryMeta>(
+    method: RpcMethod<Request, Reply>,
+    request: Request,
+  ): Reply | undefined {
+    const state = this.#followed.get(keyOf(method, request))?.latest?.answer;
+    return (state as OverLink<Reply> | undefined)?.answer;
+  }
+
+  /** Like `follow`, for a request that cannot block: it is repeated every `everyMs` milliseconds. */
   poll<Request, Reply>(
     method: RpcMethod<Request, Reply>,
     request: Request,

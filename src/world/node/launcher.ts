@@ -27,7 +27,8 @@ const KEEP_DATA = ['agent', 'start', 'demo'];
 process.on('SIGUSR1', () => {});
 
 const word = firstWord();
-const short = join(__dirname, 'commands', `${word}.cjs`);
+const isGateway = word === 'connect' && process.argv[3] === 'gateway';
+const short = join(__dirname, 'commands', `${isGateway ? 'connect-gateway' : word}.cjs`);
 const refusal = unsupported(process, KEEP_DATA.includes(word) ? 'agent' : 'other');
 if (refusal !== undefined) {
   process.stderr.write(`${refusal}\n`);

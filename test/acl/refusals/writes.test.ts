@@ -10,8 +10,10 @@ import { LACKING_ROUTES } from '../../../src/api/http/handlers/lacking.ts';
 import { HTTP_ROUTE_TABLE } from '../../../src/api/http/routes.ts';
 import { textOf } from '../../../src/base/errors/text.ts';
 import { signService } from '../../../src/mesh/service-certificate.ts';
+import { SharedReads } from '../../../src/mesh/watch/shared-reads.ts';
 import type { CASignRequest } from '../../../src/model/connect-ca.ts';
 import { callerBy, type RpcCaller, type RpcMethod, routeOf } from '../../../src/rpc/method.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
 import { answerOf, ROOT } from '../../support/acl-agent.ts';
 import {
   type AclCluster,
@@ -74,7 +76,15 @@ beforeAll(async () => {
   for (const write of WRITES) await send('leader', write, seen);
   const { rpc, clock, random } = cluster.agents.leader.context;
   const signed: Call[] = [];
-  const deps = { rpc: recording(rpc, signed), clock, random, datacenter: 'dc1', token: ROOT };
+  const reads = new SharedReads(rpc, clock, silentLog);
+  const deps = {
+    rpc: recording(rpc, signed),
+    reads,
+    clock,
+    random,
+    datacenter: 'dc1',
+    token: ROOT,
+  };
   await cluster.simulation.settle(signService(deps, 'db', new AbortController().signal));
   const { CSR } = (signed.at(-1) as Call)[1] as CASignRequest;
   calls = [

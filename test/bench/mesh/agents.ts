@@ -3,6 +3,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { setup as build } from '../../interop/build.ts';
 import { NODE_LTS, nodePeer, pathOr, todaysConsulPeer } from '../../interop/peers/find.ts';
 import {
@@ -51,6 +52,12 @@ export function onNewestNode(): readonly Product[] {
 export function todaysConsul(): readonly Product[] {
   const consul = pathOr("Consul's figures", todaysConsulPeer());
   return consul ? [{ title: 'Consul', side: 'peer', command: [consul] }] : [];
+}
+
+/** Runs a program of this folder. */
+export function startBare(file: string, ...args: readonly string[]): Program {
+  const path = fileURLToPath(new URL(file, import.meta.url));
+  return startCommand(process.execPath, [path, ...args], {});
 }
 
 let meshes = 0;

@@ -5,11 +5,13 @@
 
 import type { X509Certificate } from 'node:crypto';
 import { signService, whenDue } from '../../../src/mesh/service-certificate.ts';
+import { SharedReads } from '../../../src/mesh/watch/shared-reads.ts';
 import { DCSpecificRequest } from '../../../src/model/blocks.ts';
 import { isSuperseded } from '../../../src/model/ca/signer.ts';
 import type { IndexedCARoots, IssuedCert } from '../../../src/model/connect-ca.ts';
 import type { RpcCaller } from '../../../src/rpc/method.ts';
 import { CONNECT_CA_ROOTS } from '../../../src/rpc/methods/connect-ca.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
 import type { SeededRandom } from '../../../src/world/simulated/random.ts';
 import type { Clock } from '../../../src/world/world.ts';
 import { type Chain, leadsTo, readCertificates, readChain } from '../certificate-chain.ts';
@@ -102,7 +104,8 @@ export class MeshService {
   }
 
   async #keepCertificate(name: string, rpc: RpcCaller, signal: AbortSignal): Promise<void> {
-    const deps = { rpc, datacenter: this.#dc, clock: this.#clock, random: this.#random };
+    const reads = new SharedReads(rpc, this.#clock, silentLog);
+    const deps = { rpc, reads, datacenter: this.#dc, clock: this.#clock, random: this.#random };
     while (!signal.aborted) {
       if (this.#certificate !== undefined) await whenDue(deps, this.#certificate, signal);
       if (signal.aborted) return;

@@ -1,8 +1,11 @@
 /** `/v1/agent/connect/ca/leaf/<service>`: the certificate and key of a service, renewed in time. */
 
 import { signService, whenDue } from '../../../mesh/service-certificate.ts';
+import { SharedReads } from '../../../mesh/watch/shared-reads.ts';
 import { IssuedCert } from '../../../model/connect-ca.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
+import { silentLog } from '../../../world/log/log.ts';
+import type { AgentCache } from '../agent-cache.ts';
 import type { HttpContext } from '../context.ts';
 import { type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
 import { readOptions } from '../options.ts';
@@ -19,12 +22,22 @@ export const CONNECT_LEAF_ROUTES: readonly Route<HttpContext>[] = [
 
 const leafJson = jsonOf(IssuedCert);
 
+/** By the cache, whose entries are their followers. */
+const READS = new WeakMap<AgentCache, SharedReads>();
+
+/** Failures are not logged: a request for a certificate is answered with its own. */
+function readsOf({ cache, rpc, clock }: HttpContext): SharedReads {
+  const reads = READS.get(cache) ?? new SharedReads(rpc, clock, silentLog);
+  READS.set(cache, reads);
+  return reads;
+}
+
 async function leaf(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const service = rest(http.path, LEAF_PATH);
   const { options, cache } = withDefaultToken(readOptions(http, context.agent.own), context);
   const { datacenter } = context.agent.own;
   const { rpc, clock, random } = context;
-  const deps = { rpc, datacenter, clock, random, token: options.Token };
+  const deps = { rpc, reads: readsOf(context), datacenter, clock, random, token: options.Token };
   let current: IssuedCert | undefined;
   const cached = await whileOpen(http, (signal) =>
     context.cache.get<IssuedCert>(

@@ -23,8 +23,13 @@ export function setOf(...items: readonly Der[]): Der {
   return asn1.create(Class.UNIVERSAL, Type.SET, true, [...items]);
 }
 
+/** All identifiers that are written are constants of this program. */
+const IDENTIFIERS = new Map<string, string>();
+
 export function objectIdentifier(dotted: string): Der {
-  return primitive(Type.OID, asn1.oidToDer(dotted).getBytes());
+  const content = IDENTIFIERS.get(dotted) ?? asn1.oidToDer(dotted).getBytes();
+  IDENTIFIERS.set(dotted, content);
+  return primitive(Type.OID, content);
 }
 
 export function truth(value: boolean): Der {

@@ -4,6 +4,7 @@ import {
   createECDH,
   createPrivateKey,
   createPublicKey,
+  type ECDH,
   generateKeyPair,
   type JsonWebKey,
   type KeyObject,
@@ -150,9 +151,13 @@ function signingKey(key: KeyObject): SigningKey {
   return { key, spki: createPublicKey(key).export({ type: 'spki', format: 'der' }) };
 }
 
+/** By curve: to set one up takes as long as to use it. */
+const CALCULATORS = new Map<string, ECDH>();
+
 /** `undefined` when the scalar is 0 or not below the order of the curve. */
 function publicPoint({ name }: Curve, scalar: Uint8Array): Buffer | undefined {
-  const ecdh = createECDH(name);
+  const ecdh = CALCULATORS.get(name) ?? createECDH(name);
+  CALCULATORS.set(name, ecdh);
   try {
     ecdh.setPrivateKey(scalar);
     return ecdh.getPublicKey();

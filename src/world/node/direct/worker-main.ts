@@ -87,3 +87,7 @@ process.on('disconnect', () => process.exit(0));
 // Without a handler, SIGUSR1 opens Node's debugger.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR1']) process.on(signal, () => {});
 send({ kind: 'ready' });
+if (process.send === undefined) {
+  process.stderr.write('A gateway starts this program by itself: run "connect gateway".\n');
+  process.exitCode = 1;
+}
