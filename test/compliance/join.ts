@@ -11,6 +11,11 @@ export async function joinedEnds(bench: Bench, cores?: JoinCores, head = '') {
   const [first, second] = [await streamPair(bench), await streamPair(bench)];
   await Promise.all([first.close(), second.close()]);
   first.server.unshift(bytes(head));
+  const between = countedJoin(bench, first.server, second.client, cores);
+  return { client: first.client, server: second.server, ...between };
+}
+
+export function countedJoin(bench: Bench, near: ByteStream, far: ByteStream, cores?: JoinCores) {
   const counts = { forward: 0, backward: 0 };
   let closed: (error?: Error) => void = () => {};
   const ending = new Promise<Error | undefined>((resolve) => {
@@ -20,8 +25,8 @@ export async function joinedEnds(bench: Bench, cores?: JoinCores, head = '') {
     counts[direction] += amount;
   };
   const listener = { forward: count('forward'), backward: count('backward'), closed };
-  const joined = bench.world.network.join(first.server, second.client, listener, cores);
-  return { client: first.client, server: second.server, joined, counts, ending };
+  const joined = bench.world.network.join(near, far, listener, cores);
+  return { joined, counts, ending };
 }
 
 /** Bytes without a short period, so that one from another place or connection shows. */

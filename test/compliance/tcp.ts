@@ -54,6 +54,15 @@ export function tcpCompliance(name: string, open: OpenBench): void {
       expect(heard.text).toBe('early bird');
     });
 
+    it('keeps an end that arrived before there was a listener', async () => {
+      const { client, server } = await streamPair(bench);
+      client.end();
+      const marker = hear(client);
+      server.write(bytes('x'));
+      await bench.settle(marker.until((h) => h.text === 'x'));
+      await bench.settle(hear(server).until((h) => h.ended));
+    });
+
     it('hands a stream over after bytes were put back', async () => {
       const { client, server } = await streamPair(bench);
       client.write(bytes('Xhello '));

@@ -3,15 +3,24 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
-import { afterAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { JoinCores } from '../../src/world/join-types.ts';
 import { directProblem, NODE_NEWEST_TESTED } from '../../src/world/node/direct/check.ts';
 import { bindings } from '../../src/world/node/direct/handles.ts';
 import { DirectStream } from '../../src/world/node/direct/stream.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
-import { type Bench, bytes, hear, isClosed } from '../compliance/bench.ts';
-import { exchange, expectIntact, joinedEnds } from '../compliance/join.ts';
-import { temporaryFolder } from '../interop/program.ts';
+import type { ByteStream, Network } from '../../src/world/world.ts';
+import {
+  authority,
+  type Bench,
+  bytes,
+  hear,
+  identity,
+  isClosed,
+  streamPair,
+} from '../compliance/bench.ts';
+import { countedJoin, exchange, expectIntact, joinedEnds } from '../compliance/join.ts';
+import { pause, temporaryFolder } from '../interop/program.ts';
 import { joiningNetwork } from '../support/joining.ts';
 
 const PATIENT = { timeout: 60_000 };
@@ -50,6 +59,57 @@ it('dials a host name as a direct stream, and loses nothing that arrives first',
     closings: [undefined],
   });
   await listener.close();
+});
+
+describe('a TLS stream that is joined to a direct stream', () => {
+  /** As a sidecar joins them. `early` runs before the join. */
+  async function sidecar(early: (client: ByteStream) => Promise<void> = async () => {}) {
+    const world = createNodeWorld();
+    const bench: Bench = { world, settle: (it) => it, folder: '', close: async () => {} };
+    const direct = { ...bench, world: { ...world, network: await network } };
+    const [outer, inner] = [await streamPair(bench), await streamPair(direct)];
+    await Promise.all([outer.close(), inner.close()]);
+    const both = { caPem: [authority], minVersion: 'TLSv1.2', handshakeTimeoutMs: 30_000 } as const;
+    const [client, near] = await Promise.all([
+      world.network.tlsClient(outer.client, { ...both, verify: 'chain' }),
+      world.network.tlsServer(outer.server, {
+        ...both,
+        identity: identity('server'),
+        clientCertificate: 'none',
+      }),
+    ]);
+    await early(client);
+    return { bench, client, server: inner.server, ...countedJoin(bench, near, inner.client) };
+  }
+  let network: Promise<Network>;
+  beforeAll(() => {
+    network = joiningNetwork('direct');
+  });
+
+  it(
+    'keeps the bytes of several connections apart, while their readers pause',
+    PATIENT,
+    async () => {
+      const all = [await sidecar(), await sidecar()];
+      await Promise.all(all.map((ends) => expectIntact(ends.bench, ends, (sent) => sent < 8e6)));
+    },
+  );
+
+  it.each([0, 5, 300_000])(
+    'forwards %i bytes and an end that came before the join',
+    async (size) => {
+      const { client, server, ending } = await sidecar(async (early) => {
+        early.write(new Uint8Array(size));
+        early.end();
+        await pause(20);
+      });
+      const atClient = hear(client);
+      expect((await hear(server).until((h) => h.ended)).bytes).toBe(size);
+      server.write(bytes('answer'));
+      server.end();
+      expect([(await atClient.until(isClosed)).text, await ending]).toEqual(['answer', undefined]);
+    },
+  );
 });
 
 describe('workers', () => {

@@ -5,6 +5,7 @@ import { unmapped } from '../addresses.ts';
 import { endpointText, systemErrorFrom } from '../errors.ts';
 import type { ByteStream, Endpoint, StreamListener, TlsFacts } from '../world.ts';
 import { borrowCopy, giveBack } from './direct/buffers.ts';
+import { GatheredReads } from './direct/gathered-reads.ts';
 
 /** Converts the error of a socket into the error that the listener receives. */
 export type ErrorReader = (error: Error) => Error;
@@ -36,6 +37,9 @@ export class NodeStream implements ByteStream {
   #goneTold = false;
   #deliveryScheduled = false;
   #copiesWrites = false;
+  #gathered: GatheredReads | undefined;
+  /** The peer has half-closed, and the listener does not know it yet. */
+  #endIsDue = false;
 
   /** `carrier`: the TCP socket below a TLS socket, if `end` half-closes only that one. */
   constructor(
@@ -51,6 +55,7 @@ export class NodeStream implements ByteStream {
     this.#readError = options.readError ?? ((error) => systemErrorFrom(error, attempt));
     socket.on('error', this.#onError);
     socket.on('close', this.#onClose);
+    socket.on('end', this.#onEnd);
   }
 
   get bufferedBytes(): number {
@@ -62,7 +67,6 @@ export class NodeStream implements ByteStream {
     this.#listener = listener;
     this.#paused = false;
     if (first) {
-      this.#socket.on('end', this.#onEnd);
       this.#socket.on('drain', this.#onDrain);
       this.#socket.pause();
       this.#socket.on('data', this.#onData);
@@ -91,6 +95,19 @@ export class NodeStream implements ByteStream {
     this.#copiesWrites = true;
   }
 
+  /** From now on, a chunk is valid only during the call of `data`. Only before the first `listen`. */
+  lendChunks(): void {
+    const socket = this.#socket;
+    if (this.#listener || socket.destroyed || socket.readableEnded) return;
+    const early: Buffer | null = socket.readableLength > 0 ? socket.read() : null;
+    if (early) this.#returned.push(plainBytes(early));
+    this.#gathered = new GatheredReads(socket, (lent) => {
+      if (this.#paused || this.#returned.length > 0) this.#returned.push(lent.slice());
+      else this.#listener?.data(lent);
+      if (this.#paused) this.#gathered?.setReading(false);
+    });
+  }
+
   end(): void {
     if (this.#ended) return;
     this.#ended = true;
@@ -109,6 +126,10 @@ export class NodeStream implements ByteStream {
   destroy(error?: Error): void {
     this.#error ??= error;
     this.#socket.destroy();
+    if (!this.#gathered) return;
+    // The bytes that are held no longer delay `closed`.
+    this.#gathered = undefined;
+    if (this.#gone) queueMicrotask(() => this.#tellGone());
   }
 
   pause(): void {
@@ -144,9 +165,17 @@ export class NodeStream implements ByteStream {
   };
 
   readonly #onEnd = (): void => {
-    this.#listener?.end?.();
+    // Node reports the end also in a pause, and knows nothing of the bytes that are held here.
+    this.#endIsDue = true;
+    if (!this.#paused && this.#returned.length === 0) this.#tellEnd();
     this.#closeIfOver();
   };
+
+  #tellEnd(): void {
+    if (!this.#endIsDue || !this.#listener || this.#goneTold) return;
+    this.#endIsDue = false;
+    this.#listener.end?.();
+  }
 
   /** Node does not close a TLS socket by itself if only its carrier was ended. */
   #closeIfOver(): void {
@@ -163,6 +192,9 @@ export class NodeStream implements ByteStream {
 
   readonly #onClose = (): void => {
     this.#gone = true;
+    // After a normal end, bytes that were read in a pause are still delivered.
+    if (this.#gathered && !this.#error && this.#returned.length > 0) return;
+    if (this.#returned.length === 0) this.#tellEnd();
     this.#tellGone();
   };
 
@@ -189,8 +221,10 @@ export class NodeStream implements ByteStream {
       this.#listener.data(chunk);
     }
     if (!this.#listener || this.#paused) return;
+    this.#tellEnd();
     if (this.#gone) this.#tellGone();
     else this.#socket.resume();
+    this.#gathered?.setReading(true);
   }
 }
 

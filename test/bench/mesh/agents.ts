@@ -18,6 +18,16 @@ import type { Entrant } from './turns.ts';
 
 const START_MS = 60_000;
 
+/**
+ * Node runs with its own defaults: extra certificates would count as memory, and the host's settings
+ * of OpenSSL, which Consul does not read, may choose a slower key exchange.
+ */
+const ENVIRONMENT = {
+  PATH: process.env['PATH'],
+  CHECKPOINT_DISABLE: '1',
+  OPENSSL_CONF: '/dev/null',
+};
+
 export interface Product extends Entrant {
   readonly command: readonly string[];
 }
@@ -57,7 +67,7 @@ export function todaysConsul(): readonly Product[] {
 /** Runs a program of this folder. */
 export function startBare(file: string, ...args: readonly string[]): Program {
   const path = fileURLToPath(new URL(file, import.meta.url));
-  return startCommand(process.execPath, [path, ...args], {});
+  return startCommand(process.execPath, [path, ...args], ENVIRONMENT);
 }
 
 let meshes = 0;
@@ -67,10 +77,11 @@ export async function startMesh(product: Product): Promise<Mesh> {
   meshes += 1;
   const [server, host] = [`${NETWORK}.${70 + meshes}.1`, `${NETWORK}.${70 + meshes}.2`];
   const [program = '', ...first] = product.command;
-  // Certificates of the system would count as memory of each process.
-  const env = { PATH: process.env['PATH'], CHECKPOINT_DISABLE: '1' };
   const run = (...args: readonly string[]): Program =>
-    startCommand(program, [...first, ...args], { ...env, CONSUL_HTTP_ADDR: `${host}:8500` });
+    startCommand(program, [...first, ...args], {
+      ...ENVIRONMENT,
+      CONSUL_HTTP_ADDR: `${host}:8500`,
+    });
   const authority = { enabled: true, ca_config: { csr_max_per_second: 0, csr_max_concurrent: 0 } };
   const serving = { server: true, bootstrap: true, performance: { raft_multiplier: 1 } };
   const agents = [
