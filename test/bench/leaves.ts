@@ -15,7 +15,7 @@ import { ManyProxies } from './proxies/many-proxies.ts';
 const CALLERS = 16;
 const PROXIES = 300;
 const AWAY_MS = 500;
-const CONNECT_MS = 25_000;
+const CONNECT_MS = 120_000;
 
 const agent = new Agent({ keepAlive: true });
 const usedUs = ({ pids }: Mesh): number => pids.reduce((sum, pid) => sum + cpuNs(pid), 0) / 1_000;
@@ -34,6 +34,7 @@ function newLeaf({ host }: Mesh): Promise<void> {
 const LEAVES: Row<Mesh> = {
   title: 'Leaves/s',
   better: 'more',
+  warmUps: 4,
   sample: async (mesh) => {
     const [began, cpuBefore, first] = [performance.now(), usedUs(mesh), services];
     const caller = async (): Promise<void> => {
@@ -68,6 +69,7 @@ async function registerAll(mesh: Mesh): Promise<void> {
 const RECONNECTION: Row<Mesh> = {
   title: `${PROXIES} proxies connect again, ms`,
   better: 'less',
+  warmUps: 3,
   sample: async (mesh) => {
     if (!crowds.has(mesh)) await registerAll(mesh);
     crowds.get(mesh)?.close();

@@ -61,6 +61,7 @@ export function bytesRow(connections: number, when = ''): Row<Way> {
   return {
     title: `MB/s on ${connections}${when}`,
     better: 'more',
+    warmUps: when === '' ? 1 : 0,
     sample: async (way) => {
       const { value, cpuUs } = await send(way, 'bytes', connections);
       return { value: value / 1e6, cpuUs: cpuUs * 1e6 };
@@ -81,6 +82,7 @@ export const ROUND_TRIP_ROW: Row<Way> = {
 export const DIALS_ROW: Row<Way> = {
   title: 'New connections/s',
   better: 'more',
+  warmUps: 4,
   sample: (way) => send(way, 'dials', 16),
 };
 
@@ -88,7 +90,8 @@ export function memoryRow(connections: number): Row<Way> {
   return {
     title: `MiB with ${connections} idle connections`,
     better: 'less',
-    once: true,
+    warmUps: 0,
+    samples: 1,
     sample: async (way) => ({ value: (await send(way, 'hold', connections)).mib }),
   };
 }

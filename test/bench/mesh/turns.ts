@@ -4,7 +4,7 @@ import { cpus, loadavg } from 'node:os';
 import { median } from '../reads/samples.ts';
 
 const SAMPLES = Number(process.env['MOBIUS_BENCH_SAMPLES'] ?? 5);
-export const SAMPLE_MS = Number(process.env['MOBIUS_BENCH_SAMPLE_MS'] ?? 1_000);
+export const SAMPLE_MS = Number(process.env['MOBIUS_BENCH_SAMPLE_MS'] ?? 600);
 /** Only rows whose title matches are measured. */
 const ROWS = new RegExp(process.env['MOBIUS_BENCH_ROWS'] ?? '');
 
@@ -23,8 +23,10 @@ export interface Sample {
 export interface Row<Program> {
   readonly title: string;
   readonly better: 'more' | 'less';
-  /** Without it, one sample that does not count comes first, and then the usual number. */
-  readonly once?: true;
+  /** Samples that come first and do not count, because code is still being compiled; else one. */
+  readonly warmUps?: number;
+  /** If it is not the usual number. */
+  readonly samples?: number;
   sample(program: Program): Promise<Sample>;
 }
 
@@ -47,7 +49,8 @@ export async function printRows<Program extends Entrant>(
 
 async function inTurns<Program>(programs: readonly Program[], row: Row<Program>) {
   const found = new Map(programs.map((program): [Program, Sample[]] => [program, []]));
-  for (let round = row.once ? SAMPLES : 0; round <= SAMPLES; round++) {
+  const { warmUps = 1, samples = SAMPLES } = row;
+  for (let round = 1 - warmUps; round <= samples; round++) {
     // Alternates the direction, so that no program always follows the same one.
     for (const program of round % 2 === 0 ? programs : programs.toReversed()) {
       const sample = await row.sample(program);
