@@ -184,10 +184,13 @@ export class HttpServer {
   }
 }
 
-/** One of our servers, with all its files below `folder`. */
-export function ourServer(folder: string, name: ServerName, more: object): HttpServer {
+/** One of our servers, with all its files below `folder`. `build` is the program of another build. */
+export function ourServer(folder: string, name: ServerName, more: object, build?: string): HttpServer {
   const file = configFile(folder, name, more);
-  return new HttpServer(name, () => startProgram(['agent', '-config-file', file]));
+  const args = ['agent', '-config-file', file];
+  return new HttpServer(name, () =>
+    build === undefined ? startProgram(args) : startCommand(process.execPath, [build, ...args]),
+  );
 }
 
 /** A real Consul server, with all its files below `folder`. */

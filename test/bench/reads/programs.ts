@@ -32,14 +32,17 @@ export async function startPrograms(connectionsMax = 1_000): Promise<{
   const programs: { readonly title: string; readonly server: HttpServer }[] = [
     { title: 'mobius', server: ourServer(folder.path, serverName(GROUP, 1), settings) },
   ];
+  const other = process.env['MOBIUS_BENCH_OTHER'];
+  if (other) {
+    const server = ourServer(folder.path, serverName(GROUP, 2), settings, other);
+    programs.push({ title: 'another build', server });
+  }
   const consul = pathOr("Consul's figures", consulPeer());
   for (const [title, path] of [
-    ['another build', process.env['MOBIUS_BENCH_OTHER']],
     ['Consul', consul],
     ['newer Consul', process.env['CONSUL_BIN_NEW']],
   ] as const) {
     if (!path) continue;
-    // All programs accept the same arguments.
     const name = serverName(GROUP, programs.length + 1);
     programs.push({ title, server: consulServer(path, folder.path, name, settings) });
   }
