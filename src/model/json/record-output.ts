@@ -54,9 +54,7 @@ function outputOf(codec: Codec<unknown>, form: JsonForm, notes: FieldNotes): Jso
   const empty = neverNull === 'always' || (neverNull === true && form !== 'stored');
   switch (shape.kind) {
     case 'record':
-      return output.object(
-        jsonFields(codec as RecordCodec<Readonly<Record<string, unknown>>>, form),
-      );
+      return recordOutput(codec as RecordCodec<Readonly<Record<string, unknown>>>, form);
     case 'list':
       return output.list(outputOf(shape.of, form, {}), empty ? '[]' : 'null');
     case 'sequence':
@@ -72,6 +70,22 @@ function outputOf(codec: Codec<unknown>, form: JsonForm, notes: FieldNotes): Jso
     default:
       return SCALARS[shape.kind];
   }
+}
+
+/** A record such as a service is part of dozens of others. They share its code, compiled once. */
+const RECORDS: Readonly<Record<JsonForm, WeakMap<object, JsonOutput<unknown>>>> = {
+  catalog: new WeakMap(),
+  stored: new WeakMap(),
+  agent: new WeakMap(),
+};
+
+function recordOutput(
+  codec: RecordCodec<Readonly<Record<string, unknown>>>,
+  form: JsonForm,
+): JsonOutput<unknown> {
+  const made = RECORDS[form].get(codec) ?? output.object(jsonFields(codec, form));
+  RECORDS[form].set(codec, made);
+  return made;
 }
 
 const SCALARS: Readonly<Record<ScalarKind, JsonOutput<unknown>>> = {

@@ -376,10 +376,14 @@ export function struct<F extends FieldCodecs>(
   return { ...whole, steps: structSteps(sorted, whole) as CodecSteps<T> };
 }
 
+/** Encoded names of fields. Most are in many structs. */
+const HEADERS = new Map<string, Buffer>();
+
 function structField(name: string, codec: Codec<unknown>, omitEmpty: boolean): StructField {
   // The functions of all codecs are in objects of one shape, which V8 reads faster.
   const { encode: encodeField, decode: decodeField, isEmpty } = codec;
-  const header = encode(str, name);
+  const header = HEADERS.get(name) ?? encode(str, name);
+  HEADERS.set(name, header);
   return { name, header, encode: encodeField, decode: decodeField, isEmpty, omitEmpty, codec };
 }
 

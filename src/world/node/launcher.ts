@@ -6,7 +6,7 @@
  * user's cache folder. Without a cache file everything works, but starts a little slower.
  */
 
-import { existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, fstatSync, mkdirSync, openSync, readFileSync, readSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Script } from 'node:vm';
 import { tuneForRequests, tuneForStart } from './engine.ts';
@@ -53,9 +53,7 @@ function startWhole(): void {
   const places = cacheFolders().map((place) => join(place, name));
   const owners = [process.getuid?.(), statSync(bundle).uid];
   const cachedData = places.map((place) => compiledBefore(place, owners)).find(Boolean);
-  // The build emits only ASCII, which is read fastest as latin1.
-  const source = readFileSync(bundle, 'latin1');
-  const script = new Script(`(function (exports, require, module) {${source}\n})`, {
+  const script = new Script(asFunction(bundle), {
     filename: bundle,
     ...(cachedData && { cachedData }),
   });
@@ -63,6 +61,20 @@ function startWhole(): void {
   // Runs after the timer of `keepLater`: a cache file is valid only with the flags of the start.
   setTimeout(tuneForRequests, STARTED_MS).unref();
   script.runInThisContext()(module.exports, require, module);
+}
+
+/** Reads the file into its place in the text: joining texts would copy megabytes once more. */
+function asFunction(file: string): string {
+  const [head, tail] = ['(function (exports, require, module) {', '\n})'];
+  const descriptor = openSync(file, 'r');
+  const bytes = Buffer.allocUnsafeSlow(head.length + fstatSync(descriptor).size + tail.length);
+  let end = bytes.write(head);
+  for (let read = -1; read !== 0; end += read) {
+    read = readSync(descriptor, bytes, end, bytes.length - tail.length - end, null);
+  }
+  closeSync(descriptor);
+  // The build emits only ASCII, which is read fastest as latin1.
+  return bytes.toString('latin1', 0, end + bytes.write(tail, end));
 }
 
 function cacheFolders(): readonly string[] {
