@@ -9,14 +9,13 @@ import {
   killProgram,
   NETWORK,
   type Program,
+  pause,
   startCommand,
   temporaryFolder,
   until,
 } from '../../interop/program.ts';
-import { cpuNs } from '../gossip/usage.ts';
 import { BUNDLE } from '../raft/pools.ts';
-import { HTTPS_PORT, requestText } from '../reads/connection.ts';
-import { httpCaller, timesOf } from './load.ts';
+import { HTTPS_PORT } from '../reads/connection.ts';
 import { fill, MANAGEMENT_TOKEN } from './mix.ts';
 
 const SERVERS = [1, 2, 3];
@@ -24,8 +23,9 @@ const CLIENT = 4;
 const BARE = 5;
 const BARE_SCRIPT = fileURLToPath(new URL('bare.cjs', import.meta.url));
 const START_LIMIT_MS = 60_000;
-/** Enough stale reads to show in the CPU time of the server that answers them. */
-const PROBES = 200;
+/** Stale reads. Only a follower reports a time since its last contact to the leader. */
+const PROBES = 10;
+const PROBE_PAUSE_MS = 5;
 
 export class Datacenter {
   readonly title: string;
@@ -103,14 +103,13 @@ export class Datacenter {
 
   /** A client agent selects its server at random, and the leader saves it one hop. */
   async clientAsksFollower(): Promise<boolean> {
-    const path = `/v1/health/service/service-0?stale&near=_agent&token=${MANAGEMENT_TOKEN}`;
-    const probe = requestText({ method: 'GET', path }, this.client);
-    const caller = await httpCaller(this.client, () => probe);
-    const before = this.#servers.map((host) => cpuNs(this.pidOf(host)));
-    await timesOf(caller, PROBES, 0);
-    caller.close();
-    const used = this.#servers.map((host, at) => cpuNs(this.pidOf(host)) - (before[at] ?? 0));
-    return this.#servers[used.indexOf(Math.max(...used))] !== (await this.leader());
+    for (let probe = 0; probe < PROBES; probe++) {
+      const answer = await ask(this.client, '/v1/kv/none?stale');
+      await answer.text();
+      if (Number(answer.headers.get('X-Consul-LastContact')) > 0) return true;
+      await pause(PROBE_PAUSE_MS);
+    }
+    return false;
   }
 
   async end(): Promise<void> {
