@@ -33,6 +33,9 @@ const NEW_SPACE_GROWTH = 16;
  */
 const INTERRUPT_BUDGET = 8_000;
 
+/** V8 collects after this many new bytes of buffers in any case. */
+const BUFFER_GROWTH_BYTES_MAX = 64 * 1024 * 1024;
+
 export function tuneForStart(): void {
   for (const name of NODE_MODULES) process.getBuiltinModule(name);
   const { setFlagsFromString } = process.getBuiltinModule('node:v8');
@@ -45,5 +48,29 @@ export function tuneForRequests(): void {
   // Later versions of Node do not have this flag, and would print an error.
   if (process.versions.node.startsWith('20.')) {
     setFlagsFromString(`--interrupt-budget=${INTERRUPT_BUDGET}`);
+    afterEachCollection(leaveRoomForBuffers);
   }
+}
+
+/**
+ * V8 counts new buffers toward the limit for its next full collection, but derives that limit from
+ * the heap alone. A server with a small heap would collect after every 40 values of 256 KB. So a
+ * process that holds mostly buffers may grow by half of them; 0 leaves the limit to V8.
+ */
+function leaveRoomForBuffers(): void {
+  const { getHeapStatistics, setFlagsFromString } = process.getBuiltinModule('node:v8');
+  const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
+  const roomBytes = Math.min(bufferBytes / 2, BUFFER_GROWTH_BYTES_MAX);
+  const percent = 100 * Math.floor(roomBytes / heapBytes);
+  setFlagsFromString(`--heap-growing-percent=${percent}`);
+}
+
+/** Only a full collection finalizes an object. A registry must be reachable to report that. */
+const collections = new FinalizationRegistry((collected: () => void) => {
+  collected();
+  afterEachCollection(collected);
+});
+
+function afterEachCollection(collected: () => void): void {
+  collections.register({}, collected);
 }
