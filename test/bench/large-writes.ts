@@ -11,7 +11,7 @@
 import { setup as build } from '../interop/build.ts';
 import { debianPeer, pathOr, todaysConsulPeer } from '../interop/peers/find.ts';
 import { OTHER_BUILD, printRows } from './everyday/turns.ts';
-import { ROWS } from './large-writes/rows.ts';
+import { ROWS, warmUp } from './large-writes/rows.ts';
 import { consulKind, etcdKind, mobiusKind, otherBuildKind, startPool } from './raft/pools.ts';
 
 build();
@@ -28,6 +28,7 @@ const programs = await Promise.all(
   kinds.map(async ({ title, kind }) => ({ title, pool: await startPool(kind) })),
 );
 try {
+  for (const program of programs) await warmUp(program);
   await printRows(ROWS, programs);
 } finally {
   await Promise.all(programs.map(({ pool }) => pool.end()));

@@ -76,7 +76,7 @@ export const ROWS: readonly Row<Datacenter>[] = [
     // First, when the agents have run for as long as it took to fill the datacenters.
     title: 'Idle client agent, % of a core',
     better: 'lower',
-    warmUps: 3,
+    warmUps: 2,
     sample: (datacenter) => idle(datacenter, datacenter.client),
     bare: async (datacenter) => {
       if (datacenter.pidOf(datacenter.bare) === 0) await datacenter.restartBare();
@@ -86,13 +86,13 @@ export const ROWS: readonly Row<Datacenter>[] = [
   {
     title: 'The mix at a follower, requests/s',
     better: 'higher',
-    warmUps: 2,
+    warmUps: 3,
     sample: async (datacenter) => mixAtTopRate(datacenter, await datacenter.follower()),
   },
   {
     title: 'The mix through a client agent, requests/s',
     better: 'higher',
-    warmUps: 2,
+    warmUps: 3,
     sample: async (datacenter) => {
       await warmClient(datacenter);
       return mixAtTopRate(datacenter, datacenter.client);
