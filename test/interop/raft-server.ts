@@ -185,7 +185,12 @@ export class HttpServer {
 }
 
 /** One of our servers, with all its files below `folder`. `build` is the program of another build. */
-export function ourServer(folder: string, name: ServerName, more: object, build?: string): HttpServer {
+export function ourServer(
+  folder: string,
+  name: ServerName,
+  more: object,
+  build?: string,
+): HttpServer {
   const file = configFile(folder, name, more);
   const args = ['agent', '-config-file', file];
   return new HttpServer(name, () =>
