@@ -91,7 +91,7 @@ const FILES: readonly (string | Buffer | object)[] = [
   { ...SERVER, auto_encrypt: { tls: true } },
   { ...BASE, auto_encrypt: { allow_tls: true } },
   { ...BASE, connect: { ca_provider: 'mine' } },
-  { ...SERVER, connect: { enable_mesh_gateway_wan_federation: true } },
+  { ...SERVER, connect: { enabled: false, enable_mesh_gateway_wan_federation: true } },
   { ...BASE, primary_gateways: ['a:1'], primary_datacenter: 'x' },
   { ...SERVER, segments: [{ name: 'a', port: 7 }] },
   { ...BASE, alt_domain: 'service.x' },
