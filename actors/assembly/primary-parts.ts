@@ -92,7 +92,7 @@ export function primaryParts(
         return restorePrimary({ ...common, lineage }, shared, replaceAll);
       },
     },
-    copying: (reign) => copying(common, rpc, reign, succession.copyingIn(reign)),
+    copying: (reign) => copying(plan, common, rpc, reign, succession.copyingIn(reign)),
     methods: charter.methods,
     duties: () => [
       ...(role.isPrimary && plan.connect.enabled ? [authorities] : []),
@@ -125,6 +125,7 @@ function commonDeps(
 type Common = ReturnType<typeof commonDeps>;
 
 function copying(
+  { connect }: Foundation['plan'],
   { rpc, store, clock }: Common,
   { router }: ServerRpcParts,
   { primaryDatacenter }: Reign,
@@ -132,7 +133,16 @@ function copying(
 ) {
   const server = (): string | undefined =>
     router.view().datacenters.find(({ name }) => name === primaryDatacenter)?.servers[0]?.node;
-  const checked = new CheckedCalls({ rpc, store, raftApply, clock, primaryDatacenter, server });
+  const meshIsOptional = connect.enabled && !connect.required;
+  const checked = new CheckedCalls({
+    rpc,
+    store,
+    raftApply,
+    clock,
+    primaryDatacenter,
+    server,
+    meshIsOptional,
+  });
   return { checked, raftApply };
 }
 

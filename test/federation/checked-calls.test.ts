@@ -5,18 +5,20 @@ import { LogView } from '../../machines/raft/log-view.ts';
 import { CheckedCalls, EpochTracker } from '../../src/federation/replication/checked-calls.ts';
 import { followedIn } from '../../src/federation/replication/identity.ts';
 import { DCSpecificRequest } from '../../src/model/blocks.ts';
+import { CAConfiguration, CARequest } from '../../src/model/connect-ca.ts';
 import { PrimaryStamp } from '../../src/model/primary-stamp.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { FEDERATION_STATE_LIST } from '../../src/rpc/methods/federation-state.ts';
+import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import { Fsm } from '../../src/state/fsm/fsm.ts';
-import { createRaftApply } from '../../src/state/fsm/raft-apply.ts';
+import { createRaftApply, encodeCommand } from '../../src/state/fsm/raft-apply.ts';
 import type { LogEntry } from '../../src/wire/raft/log-entry.ts';
 import { silentLog } from '../../src/world/log/log.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 
 type Answer = (method: string, request: DCSpecificRequest) => object;
 
-function secondary() {
+function secondary(meshIsOptional = false) {
   const { clock, random } = createSimulation({ seed: 1 }).host({ name: 'a', addresses: [] }).world;
   const fsm = new Fsm({ log: silentLog });
   let index = 0;
@@ -34,6 +36,7 @@ function secondary() {
     raftApply: createRaftApply({ consensus: { apply }, random, log: silentLog }),
     clock,
     server: () => primary.server,
+    meshIsOptional,
   });
   const list = async (answer: Answer): Promise<number> => {
     primary.answer = answer;
@@ -41,7 +44,14 @@ function secondary() {
     return (await checked.call(FEDERATION_STATE_LIST, request)).Index;
   };
   const refused = () => followedIn(fsm.store.view())?.refused?.why;
-  return { primary, list, refused, epochs: new EpochTracker(deps) };
+  /** Stores the primary's cluster ID as that of the local CA. */
+  const adoptAuthority = (ClusterID: string) => {
+    const Config = CAConfiguration.of({ ClusterID, Provider: 'consul' });
+    return apply(
+      encodeCommand(COMMAND_TYPES.ConnectCA, CARequest, CARequest.of({ Op: 'set-config', Config })),
+    );
+  };
+  return { primary, list, refused, adoptAuthority, epochs: new EpochTracker(deps) };
 }
 
 function stamped(Index: number, stamp: Partial<PrimaryStamp> = {}) {
@@ -118,6 +128,21 @@ describe('without stamps', () => {
       return cluster('a', 6);
     };
     await expect(list(moving)).rejects.toThrow();
+  });
+
+  test.each([
+    [true, undefined],
+    [false, 'other-cluster'],
+  ])('a server whose mesh is off, with an optional mesh: %s', async (meshIsOptional, why) => {
+    const { list, refused, adoptAuthority } = secondary(meshIsOptional);
+    await list(() => stamped(5));
+    await adoptAuthority('a');
+    const withoutMesh: Answer = (method) => {
+      if (method === FEDERATION_STATE_LIST.name) return { Index: 6 };
+      throw new Error('Connect must be enabled in order to use this endpoint');
+    };
+    expect(await list(withoutMesh).catch(() => 'refused')).toBe(why === undefined ? 6 : 'refused');
+    expect(refused()).toBe(why);
   });
 
   test('nothing is copied from a primary whose CA is not initialized yet', async () => {

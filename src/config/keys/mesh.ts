@@ -14,6 +14,7 @@ import {
 
 const CA = 'actors/assembly/federation-parts.ts';
 const SERVER = 'actors/assembly/server-parts.ts';
+const ONE_RANGE = 'virtual addresses are always those of 240.0.0.0/4';
 
 export const MESH_KEYS: KeyTable = {
   'connect.enabled': bool(
@@ -41,6 +42,10 @@ export const MESH_KEYS: KeyTable = {
     ),
   ),
   enable_central_service_config: bool('true', lacks('central defaults always count', true)),
+  ...since('after 1.16', {
+    'connect.virtual_ip_cidr_v4': text('240.0.0.0/4', lacks(ONE_RANGE, '240.0.0.0/4')),
+    'connect.virtual_ip_cidr_v6': text('', lacks(ONE_RANGE)),
+  }),
   ...since('1.12', {
     'connect.enable_serverless_plugin': bool('false', lacks('mobius has no such plugin')),
   }),

@@ -37,6 +37,8 @@ export interface CheckedCallsDeps {
   readonly primaryDatacenter: string;
   /** Name of the primary's server that gets the next call. */
   readonly server: () => string | undefined;
+  /** No setting asks for a mesh, so servers of the primary may differ in whether they have one. */
+  readonly meshIsOptional?: boolean;
 }
 
 interface Answer {
@@ -177,7 +179,13 @@ export class CheckedCalls implements RpcCaller {
     const stamp = reply.PrimaryStamp;
     if (!stamp) {
       if (clusterId === undefined) return undefined;
-      return judgeClusterId(this.#deps.store.view(), known, clusterId);
+      const { store, meshIsOptional } = this.#deps;
+      return judgeClusterId(
+        store.view(),
+        known,
+        clusterId,
+        meshIsOptional ? 'optional' : 'required',
+      );
     }
     return isDecisive(stamp, known, asked) ? judgeStamp(known, stamp) : undefined;
   }

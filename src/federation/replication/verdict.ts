@@ -49,19 +49,21 @@ function contains({ Epoch, Earlier, AppliedIndex }: PrimaryStamp, known: Followe
 
 /**
  * For servers of Consul and of earlier versions, which report only the cluster ID of their CA; it
- * is empty if they have none.
+ * is empty if they have none. With an `optional` mesh that proves nothing: while a primary is
+ * upgraded, its old servers have the mesh off, and its new ones have it on.
  */
 export function judgeClusterId(
   reader: StoreReader,
   known: Followed | null,
   clusterId: string,
+  mesh: 'required' | 'optional',
 ): Verdict {
   if (known === null || known.clusterId === '') return 'follows';
   // Such a server cannot show that the lost writes are back.
   if (known.refused?.why === 'rolled-back') return 'rolled-back';
   if (known.clusterId === clusterId) return 'follows';
   const hadAuthority = caConfiguration(reader).result?.ClusterID === known.clusterId;
-  return clusterId === '' && !hadAuthority ? 'follows' : 'other-cluster';
+  return clusterId === '' && (mesh === 'optional' || !hadAuthority) ? 'follows' : 'other-cluster';
 }
 
 /**
