@@ -72,10 +72,10 @@ function updateSessionChecks(
 ): void {
   for (const check of tx.scan(checksTable, onNode(Node))) {
     if (check.Type !== SESSION_CHECK || check.Definition.SessionName !== Name) continue;
+    if (Status === HEALTH_CRITICAL) endSessionsOfCheck(tx, Node, check.CheckID);
     tx.put(checksTable, { ...check, Status, Output });
     tx.bump(checksTable.name);
     bumpOwner(tx, check);
-    if (Status === HEALTH_CRITICAL) endSessionsOfCheck(tx, Node, check.CheckID);
   }
 }
 

@@ -1,0 +1,102 @@
+/** A lone server of Consul whose store is compared with ours. */
+
+import { spawn } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { MsgpackReader } from '../../../src/wire/msgpack/reader.ts';
+import { unpacked } from '../../support/archives.ts';
+import { temporaryFolder, until } from '../program.ts';
+
+export const HTTP = 'http://127.0.0.1:18510';
+const WAIT_MS = 90_000;
+
+/** Returns a function that ends the server. */
+export async function startRealServer(consul: string, more: object): Promise<() => Promise<void>> {
+  const folder = temporaryFolder();
+  const file = join(folder.path, 'config.json');
+  const ports = { dns: -1, grpc: -1, https: -1, serf_wan: -1, server: 18_310, serf_lan: 18_311 };
+  const config = {
+    node_name: 'real',
+    data_dir: join(folder.path, 'data'),
+    server: true,
+    bootstrap_expect: 1,
+    bind_addr: '127.0.0.1',
+    disable_coordinates: true,
+    disable_update_check: true,
+    ports: { ...ports, http: 18_510 },
+    ...more,
+  };
+  writeFileSync(file, JSON.stringify(config));
+  const child = spawn(consul, ['agent', `-config-file=${file}`], { stdio: 'ignore' });
+  const closed = new Promise((resolve) => child.once('close', resolve));
+  const stop = async (): Promise<void> => {
+    child.kill('SIGKILL');
+    await closed;
+    folder.remove();
+  };
+  await until('the real server is ready', WAIT_MS, () => isReady().catch(() => false)).catch(
+    async (error) => {
+      await stop();
+      throw error;
+    },
+  );
+  await new Promise((resolve) => setTimeout(resolve, 3000));
+  return stop;
+}
+
+/** The registration of the server itself is the last write that it makes on its own. */
+async function isReady(): Promise<boolean> {
+  const own = await fetch(`${HTTP}/v1/health/service/consul?passing`);
+  const kept = await fetch(`${HTTP}/v1/internal/federation-states`);
+  const states = (await kept.json()) as readonly unknown[];
+  return (await own.text()).includes('consul-network-segment') && states.length > 0;
+}
+
+export async function put(path: string, body: unknown = ''): Promise<{ status: number; text: string }> {
+  const response = await fetch(`${HTTP}${path}`, {
+    method: 'PUT',
+    body: typeof body === 'string' ? body : JSON.stringify(body),
+  });
+  return { status: response.status, text: await response.text() };
+}
+
+export async function lastLogIndex(): Promise<number> {
+  const response = await fetch(`${HTTP}/v1/agent/self`);
+  const self = (await response.json()) as {
+    readonly Stats: { readonly raft: { readonly last_log_index: string } };
+  };
+  return Number(self.Stats.raft.last_log_index);
+}
+
+export async function savedState(): Promise<Uint8Array> {
+  const response = await fetch(`${HTTP}/v1/snapshot`);
+  return (await unpacked(new Uint8Array(await response.arrayBuffer()))).state;
+}
+
+export interface StateRecord {
+  readonly type: number;
+  readonly body: unknown;
+}
+
+export function recordsOf(state: Uint8Array): readonly StateRecord[] {
+  const reader = new MsgpackReader(state);
+  reader.skip();
+  const records: StateRecord[] = [];
+  while (!reader.atEnd) {
+    const type = reader.bytes[reader.offset] ?? 0;
+    reader.offset += 1;
+    records.push({ type, body: reader.any() });
+  }
+  return records;
+}
+
+
+/** The value without its empty fields: Go writes them, we leave out those of later versions. */
+export function withValues(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withValues);
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
+  const fields = Object.entries(value).map(([name, one]) => [name, withValues(one)] as const);
+  return Object.fromEntries(
+    fields.filter(([, one]) => (typeof one === 'object' && one ? Object.keys(one).length > 0 : one)),
+  );
+}
