@@ -49,8 +49,8 @@ export type Locality = TypeOf<typeof Locality>;
 
 /** One of the named ports of an instance that has several. */
 export const ServicePort = record('ServicePort', {
-  Name: field(str, { protobuf: 1 }),
-  Port: field(i64, { protobuf: 2 }),
+  Name: field(str, { protobuf: 2 }),
+  Port: field(i64, { protobuf: 1 }),
   Default: field(bool, { protobuf: 3 }),
 });
 export type ServicePort = TypeOf<typeof ServicePort>;

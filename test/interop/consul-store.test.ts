@@ -10,7 +10,14 @@ import { packed } from '../support/archives.ts';
 import { once, StoreHarness } from '../support/store-harness.ts';
 import { consulPeer, pathOr, todaysConsulPeer } from './peers/find.ts';
 import { LaterPair } from './store/later-writes.ts';
-import { HTTP, lastLogIndex, recordsOf, savedState, startRealServer, withValues } from './store/real-server.ts';
+import {
+  HTTP,
+  lastLogIndex,
+  recordsOf,
+  savedState,
+  startRealServer,
+  withValues,
+} from './store/real-server.ts';
 import { MISCOUNTED, Pair } from './store/writes.ts';
 
 const CONSUL = pathOr('the store of Consul 1.9', consulPeer());
@@ -22,28 +29,28 @@ const FAULTS = new RegExp(`${MISCOUNTED}|failed generating events from changes`)
 
 /** Our store after random writes to both, beginning with the state of the real server. */
 async function afterWrites(Writes: typeof Pair, seed: number): Promise<StoreHarness> {
-    const ours = new StoreHarness();
-    ours.index = await lastLogIndex();
-    await ours.fsm.restore(once(await savedState()), ours.index);
-    const pair = new Writes(ours, seed);
-    let written = 0;
-    for (let step = 0; step < STEPS; step++) {
-      const before = await lastLogIndex();
-      const { real, ours: write } = await pair.next()();
-      const after = await lastLogIndex();
-      // Rejected by the endpoint, or the real server made a write of its own in between.
-      if (after === before) continue;
-      if (after !== before + 1) throw new Error(`the real server wrote by itself: ${real}`);
-      if (FAULTS.test(real)) continue;
-      ours.index = before;
-      const response = write();
-      if (response instanceof Error) expect(real).toContain(response.message);
-      else if (real.startsWith('{')) expect(response).toBeTruthy();
-      else if (typeof response === 'boolean') expect(real.trim()).toBe(String(response));
-      else expect(real, JSON.stringify(response)).not.toMatch(/fail|invalid|missing/i);
-      written += 1;
-    }
-    expect(written).toBeGreaterThan(STEPS / 3);
+  const ours = new StoreHarness();
+  ours.index = await lastLogIndex();
+  await ours.fsm.restore(once(await savedState()), ours.index);
+  const pair = new Writes(ours, seed);
+  let written = 0;
+  for (let step = 0; step < STEPS; step++) {
+    const before = await lastLogIndex();
+    const { real, ours: write } = await pair.next()();
+    const after = await lastLogIndex();
+    // Rejected by the endpoint, or the real server made a write of its own in between.
+    if (after === before) continue;
+    if (after !== before + 1) throw new Error(`the real server wrote by itself: ${real}`);
+    if (FAULTS.test(real)) continue;
+    ours.index = before;
+    const response = write();
+    if (response instanceof Error) expect(real).toContain(response.message);
+    else if (real.startsWith('{')) expect(response).toBeTruthy();
+    else if (typeof response === 'boolean') expect(real.trim()).toBe(String(response));
+    else expect(real, JSON.stringify(response)).not.toMatch(/fail|invalid|missing/i);
+    written += 1;
+  }
+  expect(written).toBeGreaterThan(STEPS / 3);
   return ours;
 }
 

@@ -58,6 +58,45 @@ describe.skipIf(CONSUL === null)('with three servers of ours', () => {
 
   afterAll(() => datacenter?.stop());
 
+  test('streams the newer fields to the agent of Consul', async () => {
+    const client = datacenter.clients[0] as Agent;
+    const node = { Node: 'later', Address: '10.0.0.9', Locality: { Region: 'north' } };
+    const Ports = [{ Name: 'http', Port: 80, Default: true }];
+    const proxy = {
+      DestinationServiceName: 'later',
+      Mode: 'transparent',
+      TransparentProxy: { OutboundListenerPort: 15_001 },
+      AccessLogs: { Enabled: true },
+      EnvoyExtensions: [{ Name: 'builtin/lua', Required: true, Arguments: { Script: 'x' } }],
+      Upstreams: [
+        { DestinationName: '*', CentrallyConfigured: true },
+        { DestinationName: 'a', DestinationPeer: 'b', DestinationPort: 'c', LocalBindPort: 1 },
+      ],
+    };
+    const services = [
+      { ID: '1', Ports, Locality: { Zone: 'a' } },
+      { ID: '2', SocketPath: '/run/a.sock' },
+      { ID: '3', Kind: 'connect-proxy', Port: 1, Proxy: proxy },
+    ];
+    const tls = { TCPUseTLS: true, H2PingUseTLS: true, TLSServerName: 'a' };
+    const kinds = { UDP: 'b', H2PING: 'c', OSService: 'd', SessionName: 'e' };
+    const Definition = { ...tls, ...kinds, DisableRedirects: true };
+    const Check = { Name: 'c', Interval: '1s', Timeout: '2s', ExposedPort: 3, Definition };
+    for (const service of services) {
+      const body = { ...node, Service: { Service: 'later', ...service }, Check };
+      expect((await client.put('/v1/catalog/register', body)).status).toBe(200);
+    }
+    const expected = services.map((Service) => ({ Node: node, Service, Checks: [Check] }));
+    expect(await client.json('/v1/health/service/later')).toMatchObject(expected);
+    const streamed = () => client.ask('/v1/health/service/later?index=1');
+    await expect
+      .poll(async () => JSON.parse((await streamed()).text), { timeout: READY_LIMIT_MS })
+      .toHaveLength(3);
+    const { headers, text } = await streamed();
+    expect(headers.get('x-consul-query-backend')).toBe('streaming');
+    expect(JSON.parse(text)).toMatchObject(expected);
+  });
+
   describe.each([
     ['Consul', 0],
     ['mobius', 1],
@@ -69,6 +108,12 @@ describe.skipIf(CONSUL === null)('with three servers of ours', () => {
       resolver.setServers([`${client().address}:${DNS_PORT}`]);
       const addresses = await resolver.resolve4('web.service.consul');
       expect(addresses.toSorted()).toEqual(['10.0.0.1', '10.0.0.2']);
+    });
+
+    test('answers with the virtual address of a service', async () => {
+      const resolver = new Resolver();
+      resolver.setServers([`${client().address}:${DNS_PORT}`]);
+      expect(await resolver.resolve4('web.virtual.consul')).toEqual(['240.0.0.1']);
     });
 
     test.each([

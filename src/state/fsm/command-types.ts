@@ -52,6 +52,12 @@ export type CommandType = (typeof COMMAND_TYPES)[CommandName];
 /** Set in the type byte of commands that a server may skip if it does not support them. */
 export const IGNORE_UNKNOWN_FLAG = 128;
 
+/**
+ * The feature gates of Consul 2.1, without and with the flag. They decide nothing here: their log
+ * entries are skipped, and their records stay in snapshots as they came.
+ */
+export const FEATURE_GATE_TYPES: readonly number[] = [45, 45 | IGNORE_UNKNOWN_FLAG];
+
 /** Types that Consul itself writes with the flag. */
 const FLAGGED: ReadonlySet<number> = new Set([
   COMMAND_TYPES.CoordinateBatchUpdate,

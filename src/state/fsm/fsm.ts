@@ -14,7 +14,7 @@ import { configEntriesTable } from '../store/tables.ts';
 import type { Effects, StoreError } from '../store/transaction.ts';
 import { TxnFailure } from '../store/write/txn.ts';
 import { ChunkAssembler, decodeChunkInfo, isVerifierCheckpoint } from './chunking.ts';
-import { COMMAND_TYPES, IGNORE_UNKNOWN_FLAG } from './command-types.ts';
+import { COMMAND_TYPES, FEATURE_GATE_TYPES, IGNORE_UNKNOWN_FLAG } from './command-types.ts';
 import { ChunkedResponse, type CommandResult, commandOf, type FsmResponse } from './commands.ts';
 import { FatalCommandError } from './errors.ts';
 import { restoreState } from './restore.ts';
@@ -143,7 +143,7 @@ export class Fsm {
 
   #skipUnknown(index: number, typeByte: number): null {
     const type = typeByte & ~IGNORE_UNKNOWN_FLAG;
-    if (type === typeByte) {
+    if (type === typeByte && !FEATURE_GATE_TYPES.includes(type)) {
       throw new FatalCommandError(
         `entry ${index}: failed to apply request of unknown type ${type}. A server of a later version wrote it: install a version of this program that knows the type, then start again with the same data`,
       );

@@ -1,7 +1,7 @@
 /** Counts the records of a state by type. */
 
 import { ValueSplitter } from '../../wire/rpc/values.ts';
-import { COMMAND_TYPES } from './command-types.ts';
+import { COMMAND_TYPES, FEATURE_GATE_TYPES } from './command-types.ts';
 import { undecodable } from './records.ts';
 import { RECORD_BYTES_MAX } from './restore.ts';
 
@@ -19,6 +19,7 @@ const NAMES = new Map<number, string>([
     name.replace(/(Set|Write|Operation)$/, ''),
   ]),
   [COMMAND_TYPES.PeeringSecretsWrite, 'PeeringSecret'],
+  ...FEATURE_GATE_TYPES.map((type): [number, string] => [type, 'FeatureGates']),
 ]);
 
 /** Called with each record. `size` includes the type byte before the record. */
@@ -72,6 +73,7 @@ export class RecordCounter {
     const size = this.#ahead + bytes.length;
     if (!this.#sawHeader || this.#type === undefined) {
       if (this.#sawHeader) this.#type = bytes[0] ?? 0;
+      else this.#splitter.expectByte();
       this.#sawHeader = true;
       this.#ahead = size;
       return true;
@@ -82,6 +84,7 @@ export class RecordCounter {
     this.#read(name, bytes, size);
     this.#type = undefined;
     this.#ahead = 0;
+    this.#splitter.expectByte();
     return true;
   }
 }

@@ -33,7 +33,7 @@ import { nodeOf } from '../store/write/node.ts';
 import { keptService } from '../store/write/service.ts';
 import { insertSession } from '../store/write/session.ts';
 import type { PendingChunks } from './chunking.ts';
-import { COMMAND_TYPES } from './command-types.ts';
+import { COMMAND_TYPES, FEATURE_GATE_TYPES } from './command-types.ts';
 import type { DecodeError } from './errors.ts';
 import {
   ACLBootstrapRecord,
@@ -148,9 +148,7 @@ class Restorer {
     };
   }
 
-  /**
-   * First the header, then types and bodies in turn. A type below 128 is itself a msgpack value.
-   */
+  /** First the header, then types and bodies in turn. */
   #value(bytes: Buffer): boolean {
     try {
       if (this.#lastIndex === null) {
@@ -164,7 +162,8 @@ class Restorer {
           this.#lastIndex,
         );
       }
-      if (this.#type !== undefined) refuseForeignType(this.#type);
+      if (this.#type === undefined) this.#splitter.expectByte();
+      else refuseForeignType(this.#type);
     } catch (error) {
       if (!(error instanceof IncompleteError) && !(error instanceof MalformedError)) throw error;
       const text = `snapshot is not readable near byte ${this.#offset}: ${error.message}`;
@@ -176,7 +175,9 @@ class Restorer {
 
   #readRecord(type: number, reader: MsgpackReader, lastIndex: number): void {
     this.#type = undefined;
-    const record = RECORDS.get(type);
+    const record = FEATURE_GATE_TYPES.includes(type)
+      ? featureGates(type, this.#offset)
+      : RECORDS.get(type);
     if (record !== undefined) {
       const restore = record(reader);
       if (this.#kept?.has(type) ?? true) {
@@ -194,6 +195,7 @@ class Restorer {
 
 /** Throws for types that are neither known nor of a later version. */
 function refuseForeignType(type: number): void {
+  if (FEATURE_GATE_TYPES.includes(type)) return;
   if (type >= ENTERPRISE_TYPES_FIRST) throw enterpriseRecord(type);
   const known = RECORDS.has(type) || type === COMMAND_TYPES.ChunkingState;
   if (known || type >= LATER_TYPES_FIRST || type === COMMAND_TYPES.ACL) return;
@@ -227,6 +229,12 @@ function rowRecord<Row extends RaftIndex>(table: Table<Row>, codec: Codec<Row>):
 /** A row of a table whose index row is always in the snapshot. */
 function keptRecord<Row>(table: Table<Row>, codec: Codec<Row>): ReadRecord {
   return record(codec, (tx, row) => tx.put(table, row));
+}
+
+function featureGates(type: number, offset: number): ReadRecord {
+  return ({ bytes }) =>
+    (tx) =>
+      tx.put(later.featureGatesTable, { offset, type, bytes: Buffer.from(bytes) });
 }
 
 const RECORDS: ReadonlyMap<number, ReadRecord> = new Map([

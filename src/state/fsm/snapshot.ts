@@ -34,7 +34,9 @@ import { ChunkingState, IndexRecord, SnapshotHeader } from './records.ts';
 const SLICE_BYTES = 32_768;
 
 /** A record: its type, then its value. */
-type WriteRecord = <T>(type: number, codec: Codec<T>, value: T) => void;
+type WriteRecord = <T>(type: number, codec: Pick<Codec<T>, 'encode'>, value: T) => void;
+
+const ENCODED = { encode: (writer: MsgpackWriter, bytes: Uint8Array) => writer.bytes(bytes) };
 
 /** Encodes a view, slice by slice. The view is immutable, so writes can go on in the meantime. */
 export function* writeState(view: StoreView, pending: PendingChunks): Generator<Uint8Array> {
@@ -146,6 +148,9 @@ function* writeRecords(
   yield* each(later.trustBundlesTable, COMMAND_TYPES.PeeringTrustBundleWrite, rawMessage, own);
   yield* each(later.peeringSecretsTable, COMMAND_TYPES.PeeringSecretsWrite, rawMessage, own);
   yield* each(later.resourcesTable, COMMAND_TYPES.ResourceOperation, rawMessage, own);
+  yield* writeTable(view, later.featureGatesTable, ({ type, bytes }) =>
+    write(type, ENCODED, bytes),
+  );
   write(COMMAND_TYPES.ChunkingState, ChunkingState, { ChunkMap: pending });
 }
 

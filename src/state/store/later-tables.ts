@@ -18,6 +18,18 @@ export const freeVirtualIpsTable = layout.table<FreeVirtualIP>('free-virtual-ips
   compoundKey(String(row.IsCounter), Buffer.from(row.IP ?? []).toString('hex')),
 );
 
+/** A record of a snapshot that is not decoded. */
+interface RawRecord {
+  /** Its offset in the snapshot, which keeps the order. */
+  readonly offset: number;
+  readonly type: number;
+  readonly bytes: Uint8Array;
+}
+
+export const featureGatesTable = layout.table<RawRecord>('feature-gates', ({ offset }) =>
+  String(offset).padStart(16, '0'),
+);
+
 /** Field numbers of `Peering`. */
 export const PEERING = {
   ID: 1,

@@ -47,6 +47,7 @@ export class ValueSplitter {
   #heldBytes = 0;
   #waiting = false;
   #failed = false;
+  #byteIsNext = false;
   readonly #scanner = new ValueScanner();
 
   constructor(listener: ValueListener, bytesMax: number = VALUE_BYTES_MAX) {
@@ -67,6 +68,11 @@ export class ValueSplitter {
     this.#held.push(bytes);
     this.#heldBytes += bytes.length;
     if (!this.#waiting) this.#drain();
+  }
+
+  /** Passes on the next byte alone, also if it would begin a longer value. For use in `value`. */
+  expectByte(): void {
+    this.#byteIsNext = true;
   }
 
   /** Continues after the listener has returned false. */
@@ -90,7 +96,8 @@ export class ValueSplitter {
       const bytes = this.#held[0];
       if (bytes === undefined) return;
       const from = this.#from;
-      const end = this.#scanner.scan(bytes, from);
+      const isByte = this.#byteIsNext && from < bytes.length;
+      const end = isByte ? from + 1 : this.#scanner.scan(bytes, from);
       if (end < 0) {
         this.#fail('malformed');
         return;
@@ -101,7 +108,8 @@ export class ValueSplitter {
         this.#held.shift();
         this.#from = 0;
       }
-      if (this.#scanner.done) {
+      if (isByte || this.#scanner.done) {
+        this.#byteIsNext = false;
         this.#complete(part(bytes, from, end));
       } else {
         this.#keep(bytes.subarray(from));

@@ -112,7 +112,8 @@ export class LaterPair extends Pair {
       else await fetch(`${HTTP}/v1/config/${entry.Kind}/${entry.Name}`, { method: 'DELETE' });
       return {
         real: Op === 'upsert' ? 'true' : '',
-        ours: () => this.ours.apply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, { ...request, Entry }),
+        ours: () =>
+          this.ours.apply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, { ...request, Entry }),
       };
     };
   }

@@ -52,7 +52,10 @@ async function isReady(): Promise<boolean> {
   return (await own.text()).includes('consul-network-segment') && states.length > 0;
 }
 
-export async function put(path: string, body: unknown = ''): Promise<{ status: number; text: string }> {
+export async function put(
+  path: string,
+  body: unknown = '',
+): Promise<{ status: number; text: string }> {
   const response = await fetch(`${HTTP}${path}`, {
     method: 'PUT',
     body: typeof body === 'string' ? body : JSON.stringify(body),
@@ -90,13 +93,14 @@ export function recordsOf(state: Uint8Array): readonly StateRecord[] {
   return records;
 }
 
-
 /** The value without its empty fields: Go writes them, we leave out those of later versions. */
 export function withValues(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withValues);
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
   const fields = Object.entries(value).map(([name, one]) => [name, withValues(one)] as const);
   return Object.fromEntries(
-    fields.filter(([, one]) => (typeof one === 'object' && one ? Object.keys(one).length > 0 : one)),
+    fields.filter(([, one]) =>
+      typeof one === 'object' && one ? Object.keys(one).length > 0 : one,
+    ),
   );
 }
