@@ -1,7 +1,8 @@
 /**
  * Goal: DNS clients see no difference to a real Consul. Both servers have the same catalog and get
  * the same queries; flags, length and records have to be equal. Where a response has a random
- * selection of many instances, only their number is compared.
+ * selection of many instances, only their number is compared. What has changed since Consul 1.9 is
+ * compared with today's Consul.
  */
 
 import { mkdirSync } from 'node:fs';
@@ -9,13 +10,12 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Asking, questionBytes, type Told, toldBy } from '../support/dns-messages.ts';
 import { exchange } from './dns/ask.ts';
 import { fillCatalog } from './dns/catalog.ts';
-import { QUESTIONS } from './dns/questions.ts';
+import { LATER_QUESTIONS, QUESTIONS } from './dns/questions.ts';
 import { startUpstream } from './dns/upstream.ts';
-import { consulPeer, pathOr } from './peers/find.ts';
+import { consulPeer, pathOr, todaysConsulPeer } from './peers/find.ts';
 import { figure, NETWORK, temporaryFolder, until } from './program.ts';
 import { consulServer, type HttpServer, ourServer, serverName } from './raft-server.ts';
 
-const consul = pathOr("DNS beside Consul's", consulPeer());
 const START_LIMIT_MS = 40_000;
 const UPSTREAM = `${NETWORK}.90.1`;
 const folder = temporaryFolder();
@@ -40,6 +40,28 @@ const SETTINGS: Readonly<Record<string, object>> = {
   'with whole names': { dns_config: { disable_compression: true, udp_answer_limit: 0 } },
 };
 
+const PORTS = [
+  { Name: 'http', Port: 80, Default: true },
+  { Name: 'admin', Port: 81 },
+];
+
+const RUNS = [
+  {
+    version: 'Consul 1.9',
+    consul: pathOr("DNS beside Consul's", consulPeer()),
+    questions: QUESTIONS,
+    titles: Object.keys(SETTINGS),
+    services: [],
+  },
+  {
+    version: "today's Consul",
+    consul: pathOr("DNS beside that of today's Consul", todaysConsulPeer()),
+    questions: LATER_QUESTIONS,
+    titles: ['by default', 'with other settings'],
+    services: [{ Service: 'ports', Ports: PORTS }],
+  },
+];
+
 const more = (settings: object): object => ({
   // Both have the same node name, so that their responses have equal lengths.
   node_name: 'the-server',
@@ -49,7 +71,7 @@ const more = (settings: object): object => ({
   ...settings,
 });
 
-async function filled(server: HttpServer): Promise<void> {
+async function filled(server: HttpServer, services: readonly object[]): Promise<void> {
   server.up();
   await until(`${server.name.node} has registered itself`, START_LIMIT_MS, async () => {
     const { text } = await server.ask('/v1/health/service/consul?passing');
@@ -63,12 +85,19 @@ async function filled(server: HttpServer): Promise<void> {
     });
     if (!answer.ok) throw new Error(`${path}: ${answer.status} ${await answer.text()}`);
   });
+  for (const Service of services) {
+    const body = JSON.stringify({ Node: 'later', Address: '10.3.0.1', Service });
+    expect((await server.ask('/v1/catalog/register', body)).status).toBe(200);
+  }
 }
 
-/** Replaces the address of the server in responses about the zone, and sorts the records. */
+const VERSION = new RegExp(`${Buffer.from('consul-version=').toString('hex')}\\w+`);
+
+/** Replaces the address and the version of the server in responses about the zone, and sorts the records. */
 function comparable(told: Told, host: string): Told {
   const own = Buffer.from(host.split('.').map(Number)).toString('hex');
-  const lines = (all: readonly string[]) => all.map((line) => line.replaceAll(own, 'self')).sort();
+  const lines = (all: readonly string[]) =>
+    all.map((line) => line.replaceAll(own, 'self').replace(VERSION, 'version')).sort();
   return {
     ...told,
     answers: lines(told.answers),
@@ -92,28 +121,31 @@ async function told({ name: { host } }: HttpServer, asking: Asking) {
   return SOME_OF_MANY.test(asking.name) ? counted(one) : one;
 }
 
-describe.skipIf(consul === null)('DNS answers as Consul does', () => {
+afterAll(() => folder.remove());
+
+describe.each(RUNS)('DNS answers as $version does', ({ consul, questions, titles, services }) => {
   let endUpstream = (): void => {};
   const servers: HttpServer[] = [];
   beforeAll(async () => {
+    if (consul === null) return;
     endUpstream = await startUpstream(UPSTREAM, 5300);
   });
   afterAll(async () => {
     endUpstream();
     await Promise.all(servers.map((server) => server.kill()));
-    folder.remove();
   });
 
-  it.each(Object.entries(SETTINGS))('%s', async (title, settings) => {
+  it.skipIf(consul === null).each(titles)('%s', async (title) => {
+    const settings = SETTINGS[title] ?? {};
     const group = 91 + Object.keys(SETTINGS).indexOf(title);
-    const path = `${folder.path}/${group}`;
+    const path = `${folder.path}/${group}-${services.length}`;
     mkdirSync(path);
     const ours = ourServer(path, serverName(group, 1), more(settings));
     const theirs = consulServer(consul ?? '', path, serverName(group, 2), more(settings));
     servers.push(ours, theirs);
-    await Promise.all([filled(ours), filled(theirs)]);
+    await Promise.all([filled(ours, services), filled(theirs, services)]);
     const different: object[] = [];
-    for (const asking of QUESTIONS) {
+    for (const asking of questions) {
       const [got, wanted] = await Promise.all([told(ours, asking), told(theirs, asking)]);
       const limit = asking.over === 'tcp' ? Infinity : Math.max(asking.udpBytes ?? 0, 512);
       // Consul 1.9 leaves too little room for the record of EDNS, and sends one answer too many.
@@ -124,7 +156,7 @@ describe.skipIf(consul === null)('DNS answers as Consul does', () => {
         different.push({ asking, got, wanted });
       }
     }
-    figure(`${QUESTIONS.length - different.length} of ${QUESTIONS.length} answers equal, ${title}`);
+    figure(`${questions.length - different.length} of ${questions.length} answers equal, ${title}`);
     await Promise.all([ours.kill(), theirs.kill()]);
     expect(different).toEqual([]);
   });

@@ -46,8 +46,18 @@ async function started(server: HttpServer): Promise<HttpServer> {
   return server;
 }
 
-async function objectsOf(server: HttpServer, paths: readonly string[]): Promise<Readonly<Record<string, unknown>>> {
-  const read = async (path: string) => JSON.parse(String(await call(server, `GET ${path}`)));
+/** Only Consul shows the hashes of config entries, and the parts of a chain have other IDs there. */
+function comparable(key: string, value: unknown): unknown {
+  if (key === 'Chain') return (value as { readonly AutoVirtualIPs: unknown }).AutoVirtualIPs;
+  return key === 'Hash' && typeof value === 'number' ? undefined : value;
+}
+
+async function objectsOf(
+  server: HttpServer,
+  paths: readonly string[],
+): Promise<Readonly<Record<string, unknown>>> {
+  const read = async (path: string) =>
+    JSON.parse(String(await call(server, `GET ${path}`)), comparable);
   const answers = await Promise.all(paths.map(read));
   for (const [at, answer] of answers.entries()) expect(answer, paths[at]).not.toEqual([]);
   return Object.fromEntries(paths.map((path, at) => [path, withValues(answers[at])]));

@@ -71,9 +71,9 @@ async function answerTo(
   if (asked.kind === 'query') return queryAnswer(deps, question, asked);
   if (asked.kind === 'virtual') return virtualAnswer(deps, question, asked);
   if (asked.kind === 'no such name') return NO_SUCH_NAME;
-  if (asked.address === null) return fixedAnswer(RCODE.ok);
-  const { nodeTtl: ttl } = deps.settings;
-  return fixedAnswer(RCODE.ok, { answers: [addressRecord({ ttl }, asked.address)] });
+  const records = [addressRecord({ ttl: deps.settings.nodeTtl }, asked.address)];
+  const isAsked = question.type === TYPE.ANY || question.type === records[0]?.type;
+  return fixedAnswer(RCODE.ok, isAsked ? { answers: records } : { additionals: records });
 }
 
 async function serviceAnswer(

@@ -8,8 +8,8 @@ export type QuestionName =
   | { readonly kind: 'query'; readonly query: string; readonly datacenter: string }
   /** `cluster`: `other` for a peer or a remote datacenter, whose addresses mean nothing here. */
   | { readonly kind: 'virtual'; readonly service: string; readonly cluster: 'own' | 'other' }
-  /** The name contains the address; `null` when its length fits no address. */
-  | { readonly kind: 'address'; readonly address: Uint8Array | null }
+  /** The name contains the address. */
+  | { readonly kind: 'address'; readonly address: Uint8Array }
   | { readonly kind: 'no such name' };
 
 export interface ServiceQuestion {
@@ -133,13 +133,8 @@ function serviceOf(labels: readonly string[]): { readonly service: string; reado
   return { service: labels.at(-1) as string, tag: labels.slice(0, -1).join('.') };
 }
 
-/**
- * 8 hexadecimal digits are IPv4, 32 are IPv6. With one digit more, or other characters, there is no
- * such name; any other length gets an empty answer.
- */
+/** 8 hexadecimal digits are IPv4, 32 are IPv6. */
 function addressAsked(hex: string): QuestionName {
-  const bytes = Math.trunc(hex.length / 2);
-  if (bytes !== 4 && bytes !== 16) return { kind: 'address', address: null };
-  if (hex.length % 2 !== 0 || !/^[0-9a-f]+$/.test(hex)) return NO_SUCH_NAME;
+  if (!/^([0-9a-f]{8}|[0-9a-f]{32})$/.test(hex)) return NO_SUCH_NAME;
   return { kind: 'address', address: Buffer.from(hex, 'hex') };
 }

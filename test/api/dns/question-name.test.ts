@@ -32,7 +32,7 @@ describe('a name is parsed as', () => {
     ['a.b.node.dc2.consul.', 'A', { kind: 'node', node: 'a.b', datacenter: 'dc2' }],
     ['a.b.query.consul.', 'A', { kind: 'query', query: 'a.b', datacenter: 'dc1' }],
     ['7f000001.addr.dc9.consul.', 'A', { kind: 'address', address: Buffer.of(127, 0, 0, 1) }],
-    ['7f00.addr.consul.', 'A', { kind: 'address', address: null }],
+    ['7f00.addr.consul.', 'A', none],
     ['7f00000x.addr.consul.', 'A', none],
     ['service.consul.', 'A', none],
     ['web.service.dc2.dc.consul.', 'A', service('web', { datacenter: 'dc2' })],
