@@ -57,6 +57,8 @@ export type ServiceDefaultsEntry = TypeOf<typeof ServiceDefaultsEntry>;
 export const ProxyDefaultsEntry = record('ProxyConfigEntry', {
   Kind: str,
   Name: str,
+  /** The copy of `Config.protocol` that servers of Consul store. */
+  Protocol: field(str, { since: '1.16', internal: true }),
   Config: opaqueMap,
   ...MODE_FIELDS,
   MeshGateway: MeshGatewayConfig,
@@ -74,6 +76,7 @@ export type ProxyDefaultsEntry = TypeOf<typeof ProxyDefaultsEntry>;
 export const DefaultsEntry = struct({
   ...ServiceDefaultsEntry.fields,
   ...ProxyDefaultsEntry.fields,
+  Protocol: str,
 });
 export type DefaultsEntry = TypeOf<typeof DefaultsEntry>;
 
