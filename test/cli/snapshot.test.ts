@@ -7,6 +7,7 @@ import { jsonAnswer } from '../../src/api/http/message.ts';
 import { type Route, RouteTable } from '../../src/api/http/router.ts';
 import { snapshotCommands } from '../../src/cli/commands/snapshot.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
+import { ACLToken } from '../../src/model/acl.ts';
 import { DirEntry } from '../../src/model/kv.ts';
 import { SNAPSHOT_RESTORE, SnapshotResponse } from '../../src/model/operator.ts';
 import { NO_ARCHIVE, type SnapshotCaller } from '../../src/rpc/snapshots.ts';
@@ -15,6 +16,7 @@ import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import { Fsm } from '../../src/state/fsm/fsm.ts';
 import { SnapshotHeader } from '../../src/state/fsm/records.ts';
 import { encode } from '../../src/wire/msgpack/schema.ts';
+import { goTimeFromUnixMs } from '../../src/wire/msgpack/time.ts';
 import { silentLog } from '../../src/world/log/log.ts';
 import { createMemoryDisk } from '../../src/world/memory-disk.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
@@ -136,6 +138,36 @@ test('invalid or missing files are rejected as by Consul', async () => {
     err: 'Error opening snapshot file: open none.snap: no such file or directory\n',
   });
   expect(await run('save')).toEqual({ code: 1, out: '', err: 'Missing FILE argument\n' });
+});
+
+test('decode prints each record as a line of JSON', async () => {
+  const entry = DirEntry.of({ Key: 'a', Value: Buffer.from('1'), Flags: 2n ** 63n });
+  const token = ACLToken.of({ CreateTime: goTimeFromUnixMs(1_000), Hash: Buffer.from('h') });
+  const records = Buffer.concat([
+    encode(SnapshotHeader, { LastIndex: 1 }),
+    ...[Buffer.of(COMMAND_TYPES.KVS), encode(DirEntry, entry)],
+    ...[Buffer.of(COMMAND_TYPES.ACLTokenSet), encode(ACLToken, token)],
+  ]);
+  await disk.writeFileAtomic(
+    'two.snap',
+    await packed({ meta: { ...meta, Size: records.length }, state: records }),
+  );
+  const terminal = createMemoryTerminal({});
+  const decode = (file: string) =>
+    runCommandLine('mobius', snapshotCommands(disk), ['snapshot', 'decode', file], terminal);
+  expect(await decode('two.snap')).toBe(0);
+  expect(terminal.stdout()).toContain('"Flags":9223372036854775808');
+  expect(
+    terminal
+      .stdout()
+      .trimEnd()
+      .split('\n')
+      .map((line) => JSON.parse(line)),
+  ).toMatchObject([
+    { Type: 'KVS', Data: { Key: 'a', Value: 'MQ==' } },
+    { Type: 'ACLToken', Data: { CreateTime: '1970-01-01T00:00:01Z', Hash: 'aA==' } },
+  ]);
+  expect(await decode('bad.snap')).toBe(1);
 });
 
 describe('save', () => {

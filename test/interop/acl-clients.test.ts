@@ -92,7 +92,10 @@ describe.each(MAKERS)('on a server of %s', (maker) => {
     const root = new Consul({ ...at, defaults: { token } });
     const steps: unknown[] = [];
     const step = async (call: Promise<unknown>): Promise<void> => {
-      steps.push(await call.catch((error: Error) => error.message));
+      // This client puts the name of the status in place of a text of 80 characters or more.
+      const textOf = ({ message, response }: Error & { response?: { body?: unknown } }): string =>
+        message.replace(/forbidden$/, () => withShortRefusals(String(response?.body)));
+      steps.push(await call.catch(textOf));
     };
     await step(consul.acl.bootstrap());
     await step(root.acl.replication());

@@ -99,7 +99,14 @@ const holder: fc.Arbitrary<Holder> = fc.record({
     { maxLength: TODAY === undefined ? 0 : 2, selector: ({ name }) => name },
   ),
 });
-const tokenWish = fc.record({ own: holder, role: fc.option(holder) });
+/** Of two uses of one template, Consul keeps the datacenters of the first only; here both count. */
+const tokenWish = fc.record({ own: holder, role: fc.option(holder) }).map(({ own, role }) => {
+  const isOwn = (name: string): boolean => own.templates.some((one) => one.name === name);
+  return {
+    own,
+    role: role && { ...role, templates: role.templates.filter(({ name }) => !isOwn(name)) },
+  };
+});
 
 /** Each token has its own names here: Consul mixes up tokens with equal rules. */
 function identitiesOf({ services, nodes, templates }: Holder, mark: string) {

@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Agent, MixedDatacenter } from './mixed-datacenter.ts';
 import { pathOr, todaysConsulPeer } from './peers/find.ts';
+import { until } from './program.ts';
 
 const CONSUL = pathOr("the routes of today's client agents", todaysConsulPeer());
 const READY_LIMIT_MS = 90_000;
@@ -46,7 +47,7 @@ describe.skipIf(CONSUL === null).each([
     }
     await ours.put('/v1/kv/web', '1');
     const instances = () => ours.json<unknown[]>('/v1/catalog/service/web');
-    await expect.poll(instances, { timeout: READY_LIMIT_MS }).toHaveLength(2);
+    await until('both instances', READY_LIMIT_MS, async () => (await instances()).length === 2);
   }, 2 * READY_LIMIT_MS);
 
   afterAll(() => datacenter?.stop());
@@ -71,7 +72,7 @@ describe.skipIf(CONSUL === null).each([
   test('both count the same', async () => {
     const usage = await theirs.succeed('operator', 'usage', 'instances', '-all-datacenters');
     expect(usage).toContain('Billable Service Instances Total: 2');
-    expect(await ours.succeed('operator', 'usage', 'instances')).toBe(usage);
+    expect(await ours.succeed('operator', 'usage', 'instances', '-all-datacenters')).toBe(usage);
     expect(await theirs.succeed('services', 'exported-services')).toContain('No exported services');
   });
 

@@ -20,6 +20,7 @@ import {
   IndexedExportedServiceList,
   IndexedPeeredServiceList,
   IndexedServiceList,
+  PeerServicesRequest,
 } from '../../model/service-lists.ts';
 import { IndexedServiceDump, IndexedServiceTopology } from '../../model/topology.ts';
 import { ManualAddressesRequest, ManualAddressesResponse } from '../../model/virtual-ip.ts';
@@ -213,4 +214,15 @@ export const INTERNAL_SERVICE_GATEWAYS: RpcMethod<
     rights: ({ ServiceName }) => [['service:read', ServiceName]],
     shown: rowsOf('Nodes', (may, one) => seesInstance(may, one)),
   },
+};
+
+/** The list is always empty, so nothing is hidden from any token. */
+export const INTERNAL_EXPORTED_SERVICES_FOR_PEER: RpcMethod<
+  PeerServicesRequest,
+  IndexedServiceList
+> = {
+  name: 'Internal.ExportedServicesForPeer',
+  request: PeerServicesRequest,
+  reply: IndexedServiceList,
+  needs: { shown: (reply) => reply },
 };

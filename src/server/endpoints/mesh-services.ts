@@ -47,5 +47,13 @@ export function meshServiceEndpoints(deps: EndpointDeps): readonly ServedMethod[
         result: { Services: {} },
       })),
     ),
+
+    serve(method.INTERNAL_EXPORTED_SERVICES_FOR_PEER, async (request, origin) => {
+      if (request.PeerName === '') throw new RpcError('must provide PeerName');
+      return answerRead(deps, request, origin, (reader) => ({
+        index: reader.indexRow('peering') ?? 0,
+        result: { Services: [] },
+      }));
+    }),
   ];
 }
