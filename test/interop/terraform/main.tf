@@ -36,7 +36,7 @@ resource "consul_service" "outside" {
   port    = 443
   tags    = [var.round]
   meta    = { team = "shop" }
-  weights = { passing = 3, warning = 1 }
+  weights = { passing = 3, warning = 2 }
 
   check {
     check_id = "billing"

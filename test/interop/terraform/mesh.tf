@@ -129,8 +129,8 @@ resource "consul_config_entry_service_router" "api" {
       num_retries           = 2
       retry_on              = ["reset"]
       retry_on_status_codes = [503]
+      # The provider (2.23) does not read response_headers back.
       request_headers { add = { x-from = "api" } }
-      response_headers { remove = ["server"] }
     }
   }
 }
@@ -164,7 +164,7 @@ resource "consul_config_entry" "ingress" {
   depends_on = [consul_config_entry_service_router.api]
   config_json = jsonencode({
     TLS      = { Enabled = true, TLSMinVersion = "TLSv1_2" }
-    Defaults = { MaxConnections = 100, MaxPendingRequests = null, MaxConcurrentRequests = null }
+    Defaults = { MaxConnections = 100, MaxPendingRequests = 50, MaxConcurrentRequests = 20 }
     Listeners = [{
       Port     = 8080
       Protocol = "http"
