@@ -289,6 +289,12 @@ const SOURCES: readonly Setup[] = [
       },
     },
     asks: ['GET /v1/config/service-defaults/web', 'GET /v1/config/proxy-defaults'],
+    unlike: [
+      {
+        text: /"AccessLogs": \{\},\s*|,\s*"TransparentProxy": \{\}/g,
+        why: 'later versions always return them',
+      },
+    ],
   },
 ];
 
