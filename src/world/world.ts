@@ -149,7 +149,7 @@ export interface TlsClientOptions {
   readonly halfClose?: 'tcp';
   /**
    * Offers the session of an earlier connection to the same address and name, with the same roots
-   * and identity. A session ends before any certificate in the chain of either side.
+   * and identity, if the server is this program. A session ends before any certificate of either side.
    */
   readonly resumes?: true;
 }

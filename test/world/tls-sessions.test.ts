@@ -1,5 +1,8 @@
 /** Goal: a resumed TLS session never lets a peer in that a full handshake would refuse. */
 
+import { once } from 'node:events';
+import type { AddressInfo } from 'node:net';
+import { createServer } from 'node:tls';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { DAY_MS, MINUTE_MS } from '../../src/base/time.ts';
 import { createCa, createCertificate, type Issued } from '../../src/wire/tls/pki/certificate.ts';
@@ -87,6 +90,23 @@ describe('a TLS session', () => {
     const { options, connect } = await pair(ca);
     Object.assign(options, { [side]: { ...options[side], identity: leaf(side, ca) } });
     expect([await connect(), await connect()]).toEqual([FULL, RESUMED]);
+  });
+
+  it('of another program is not kept: that may ask for intentions only in full handshakes', async () => {
+    const ca = authority();
+    const { certPem: cert, keyPem: key } = leaf('server', ca);
+    const other = createServer({ cert, key }, (socket) => socket.end(`${socket.isSessionReused()}`));
+    await once(other.listen(0, '127.0.0.1'), 'listening');
+    cleanups.push(() => other.close());
+    const { network } = createNodeWorld();
+    const at = { host: '127.0.0.1', port: (other.address() as AddressInfo).port, timeoutMs: 30_000 };
+    const options = { caPem: [ca.certPem], minVersion: 'TLSv1.2', handshakeTimeoutMs: 30_000 } as const;
+    for (const _ of ['first', 'second']) {
+      const plain = await network.connectTcp(at);
+      const stream = await network.tlsClient(plain, { ...options, verify: 'chain', resumes: true });
+      expect((await hear(stream).until((h) => h.ended)).text).toBe('false');
+      stream.end();
+    }
   });
 
   it('is not offered to another name', async () => {

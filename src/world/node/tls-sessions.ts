@@ -10,8 +10,16 @@ import { TlsError } from '../errors.ts';
 import type { PeerCertificate } from '../world.ts';
 import { hexOf, nextExpiryOf, readPeer, type VerifiedPeer } from './tls-peers.ts';
 
-/** After this time, peers must prove again that they have their keys. */
-const SESSION_MS = 3_600_000;
+/**
+ * After this time, peers must prove again that they have their keys. The odd number marks the
+ * tickets of this program, and no others are kept: Consul's proxy and library ask for intentions
+ * while they verify a certificate, so they would let a resumed session in without.
+ */
+export const SESSION_SECONDS = 3_593;
+const SESSION_MS = SESSION_SECONDS * 1_000;
+/** `[9] INTEGER` in OpenSSL's form of a session: the lifetime that the server has stated. */
+const LIFETIME_TAG = 0xa9;
+const OWN_LIFETIME = Buffer.of(0x02, 2, SESSION_SECONDS >> 8, SESSION_SECONDS & 0xff);
 /** Above this number of peers or destinations, all sessions end. */
 const PEERS_MAX = 4_096;
 /** Idle servers that are kept for each set of options. */
@@ -59,6 +67,24 @@ export class ServerSessions {
   }
 }
 
+/** Whether a server of this program has granted the session, which is a sequence in DER. */
+function isOwn(session: Buffer): boolean {
+  for (let at = contentAt(session, 0).start; at < session.length; ) {
+    const { start, end } = contentAt(session, at);
+    if (session[at] === LIFETIME_TAG) return session.subarray(start, end).equals(OWN_LIFETIME);
+    at = end;
+  }
+  return false;
+}
+
+function contentAt(der: Buffer, at: number): { readonly start: number; readonly end: number } {
+  const first = der[at + 1] ?? 0;
+  const lengthBytes = first < 0x80 ? 0 : first - 0x80;
+  const start = at + 2 + lengthBytes;
+  const long = der.subarray(at + 2, start).reduce((length, byte) => length * 256 + byte, 0);
+  return { start, end: start + (lengthBytes === 0 ? first : long) };
+}
+
 export interface KeptSession {
   readonly ticket: Buffer;
   readonly certificate: PeerCertificate;
@@ -104,7 +130,7 @@ export class ClientSessions {
       this.#kept.set(destination, { ticket, certificate: verified.certificate, untilMs });
     };
     socket.once('session', (received: Buffer) => {
-      ticket = received;
+      if (isOwn(received)) ticket = received;
       keep();
     });
     return (peer) => {

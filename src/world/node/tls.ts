@@ -22,7 +22,7 @@ import type {
 } from '../world.ts';
 import { NodeStream, takeSocket } from './stream.ts';
 import { commonNameOf, summaryOf } from './tls-peers.ts';
-import { ClientSessions, ServerSessions } from './tls-sessions.ts';
+import { ClientSessions, SESSION_SECONDS, ServerSessions } from './tls-sessions.ts';
 
 /**
  * Cache size for parsed identities, by their PEM texts. Parsing one costs about as much as a
@@ -160,6 +160,7 @@ function serverOf(
       cert: options.identity.certPem,
       key: options.identity.keyPem,
       ticketKeys,
+      sessionTimeout: SESSION_SECONDS,
       requestCert: options.clientCertificate === 'require',
       rejectUnauthorized: options.clientCertificate === 'require',
       minVersion: options.minVersion,
