@@ -95,12 +95,22 @@ describe('a TLS session', () => {
   it('of another program is not kept: that may ask for intentions only in full handshakes', async () => {
     const ca = authority();
     const { certPem: cert, keyPem: key } = leaf('server', ca);
-    const other = createServer({ cert, key }, (socket) => socket.end(`${socket.isSessionReused()}`));
+    const other = createServer({ cert, key }, (socket) =>
+      socket.end(`${socket.isSessionReused()}`),
+    );
     await once(other.listen(0, '127.0.0.1'), 'listening');
     cleanups.push(() => other.close());
     const { network } = createNodeWorld();
-    const at = { host: '127.0.0.1', port: (other.address() as AddressInfo).port, timeoutMs: 30_000 };
-    const options = { caPem: [ca.certPem], minVersion: 'TLSv1.2', handshakeTimeoutMs: 30_000 } as const;
+    const at = {
+      host: '127.0.0.1',
+      port: (other.address() as AddressInfo).port,
+      timeoutMs: 30_000,
+    };
+    const options = {
+      caPem: [ca.certPem],
+      minVersion: 'TLSv1.2',
+      handshakeTimeoutMs: 30_000,
+    } as const;
     for (const _ of ['first', 'second']) {
       const plain = await network.connectTcp(at);
       const stream = await network.tlsClient(plain, { ...options, verify: 'chain', resumes: true });
