@@ -18,6 +18,7 @@ import { completed } from '../../src/model/completed.ts';
 import { HealthCheck } from '../../src/model/health-check.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { Clock, Disk } from '../../src/world/world.ts';
+import { adoptFromConsul } from './consul-registrations.ts';
 
 interface StoredCheck {
   readonly definition: CheckDefinition;
@@ -71,6 +72,7 @@ class FolderStore implements LocalStore {
   readonly #disk: Disk;
   readonly #clock: Clock;
   readonly #log: Log;
+  readonly #folder: string;
   readonly #services: string;
   readonly #checks: string;
   readonly #fed: string;
@@ -81,12 +83,26 @@ class FolderStore implements LocalStore {
     this.#disk = disk;
     this.#clock = clock;
     this.#log = log;
+    this.#folder = folder;
     this.#services = `${folder}/services`;
     this.#checks = `${folder}/checks`;
     this.#fed = `${folder}/checks/state`;
   }
 
   async load(): Promise<KeptView> {
+    await adoptFromConsul(
+      { disk: this.#disk, log: this.#log, folder: this.#folder },
+      {
+        service: (local) => this.#putNew(this.#services, local.service.ID, local),
+        check: (definition) =>
+          this.#putNew(this.#checks, definition.id, {
+            definition,
+            status: definition.status,
+            output: '',
+          }),
+        result: (state) => this.#writeFed(state),
+      },
+    );
     const services = new Map<string, LocalService>();
     for (const text of await this.#readAll(this.#services)) {
       const stored = this.#parse<LocalService>(text);
@@ -180,6 +196,10 @@ class FolderStore implements LocalStore {
   async #put(folder: string, id: string, value: LocalService | StoredCheck): Promise<void> {
     await this.#disk.makeDirectory(folder);
     await this.#disk.writeFileAtomic(pathOf(folder, id), Buffer.from(JSON.stringify(value)));
+  }
+
+  async #putNew(folder: string, id: string, value: LocalService | StoredCheck): Promise<void> {
+    if (!(await this.#disk.exists(pathOf(folder, id)))) await this.#put(folder, id, value);
   }
 
   async #readAll(folder: string): Promise<readonly string[]> {
