@@ -117,14 +117,17 @@ export async function replaceConfig(
   stored: CAConfiguration,
   wanted: CAConfiguration,
 ): Promise<void> {
-  const { ModifyIndex } = wanted;
+  refuseOutdated(stored, wanted);
+  await write(deps, { Op: 'set-config', Config: wanted });
+}
+
+export function refuseOutdated(stored: CAConfiguration, { ModifyIndex }: CAConfiguration): void {
   if (ModifyIndex !== 0 && ModifyIndex !== stored.ModifyIndex) {
     throw new Error(
       `the CA configuration of index ${ModifyIndex} is out of date, ` +
         `that of index ${stored.ModifyIndex} is in effect`,
     );
   }
-  await write(deps, { Op: 'set-config', Config: wanted });
 }
 
 /** The state machine rejected a write because the data to replace is missing or has changed. */

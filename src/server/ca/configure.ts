@@ -6,7 +6,7 @@ import { checkSettings, isVault, providerComplaint } from '../../model/ca/provid
 import { storedNames } from '../../model/ca/settings.ts';
 import { CAConfiguration, type IndexedCARoots, STATE_READ_ONLY } from '../../model/connect-ca.ts';
 import { caConfiguration } from '../../state/store/read/small-tables.ts';
-import { lacksRootKey } from './authority.ts';
+import { lacksRootKey, refuseOutdated } from './authority.ts';
 import { changePrimary } from './primary.ts';
 import { changeSecondary, type SecondaryDeps } from './secondary.ts';
 import { inTurn } from './serialized-changes.ts';
@@ -35,6 +35,7 @@ export function configureAuthority(
     // The same settings set a Vault up again that has lost its mounts.
     const isSame = sameValue(wanted.Config, stored.Config) && !isVault(wanted);
     if (isSame && !mayBringKey) return 'none';
+    if (isVault(wanted)) refuseOutdated(stored, wanted);
     if (deps.primary) return changePrimary(deps, stored, wanted);
     await changeSecondary(deps, stored, wanted, deps.primaryRoots);
     return 'updated';
