@@ -1,6 +1,7 @@
 /**
  * Goal: Nomad runs two Envoy sidecars and a gateway of each kind on mobius, with ACLs on `deny` and
- * the tokens that its workloads get by logging in. Calls pass as the intentions say.
+ * the tokens that its workloads get by logging in. Calls pass as the intentions say, and a template
+ * follows the store.
  */
 
 import { chmodSync, copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
@@ -155,6 +156,7 @@ describe.skipIf(!curl)('Nomad', { timeout: LIMIT_MS }, () => {
       ...agents,
       sandbox.start(nomad ?? '', 'agent', `-config=${file('nomad.hcl', nomadConfig)}`),
     ];
+    await put('kv/shop/greeting', { say: 'hello' });
     await put('config', { Kind: 'service-defaults', Name: 'api', Protocol: 'http' });
     const db = { Service: 'db', Port: 9003 };
     await put('catalog/register', { Node: 'outside', Address: '127.0.0.1', Service: db });
@@ -182,6 +184,16 @@ describe.skipIf(!curl)('Nomad', { timeout: LIMIT_MS }, () => {
     await allow('api', 'web');
     await answers(() => get('127.0.0.1:9191'), /^api$/);
     expect(await get('127.0.0.1:9102/metrics')).toContain('consul_destination_service="api"');
+  });
+
+  test('a template follows keys and services, with the token of its task', async () => {
+    const rendered = () => sandbox.run('sh', '-c', `cat ${NOMAD_DATA}/alloc/*/api/local/settings`);
+    await answers(rendered, /{"say":"hello"} db=9003$/);
+    await put('kv/shop/greeting', { say: 'goodbye' });
+    await answers(rendered, /{"say":"goodbye"} db=9003$/);
+    const tokens = await api('acl/tokens?authmethod=nomad-workloads');
+    expect(tokens).toContain('"ServiceName":"web"');
+    expect(tokens).toContain('"Name":"nomad-default-tasks"');
   });
 
   test('the ingress gateway serves', async () => {

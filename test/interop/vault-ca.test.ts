@@ -4,7 +4,7 @@
  */
 
 import { X509Certificate } from 'node:crypto';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { isSuperseded } from '../../src/model/ca/signer.ts';
 import { readVaultConfig } from '../../src/model/ca/vault-config.ts';
 import { CAConfiguration } from '../../src/model/connect-ca.ts';
@@ -31,8 +31,10 @@ import {
 } from '../../src/state/store/read/small-tables.ts';
 import { type Datacenter, datacenter, primaryRootsOf, requestFor } from '../support/authority.ts';
 import { leadsTo, readChain } from '../support/certificate-chain.ts';
-import { Host, LIMIT_MS, programFor } from './programs/host.ts';
+import { runProgram } from './program.ts';
+import { answers, Host, LIMIT_MS, programFor } from './programs/host.ts';
 import { MOUNTING_POLICY, VaultNode } from './programs/vault.ts';
+import { RunningFederation } from './running-federation.ts';
 
 const program = programFor('Vault as the CA of the mesh', 'vault');
 const HALF_A_YEAR_MS = 4400 * 3_600_000;
@@ -193,6 +195,46 @@ describe.skipIf(!program)('Vault as the CA of the mesh', { timeout: LIMIT_MS }, 
     }
   });
 
+  test('federation promote, between real processes, moves the mesh to the root of the new primary', async () => {
+    const config = ({ dc }: { dc: string }) => ({
+      connect: {
+        enabled: true,
+        enable_mesh_gateway_wan_federation: true,
+        ca_provider: 'vault',
+        ca_config: inVault(`root-${dc}`, dc),
+      },
+    });
+    const federation = await RunningFederation.start({ servers: [1, 1], config });
+    onTestFinished(() => federation.stop());
+    const get = async (dc: number, path: string) =>
+      (await federation.ask(federation.server(dc), `/v1/${path}`)).text;
+    const [old] = JSON.parse(
+      await answers(() => get(2, 'connect/ca/roots'), /"Active":true/),
+    ).Roots;
+    const promote = [
+      'federation',
+      'promote',
+      '-yes',
+      `-http-addr=${federation.server(1).http}`,
+      'dc2',
+    ];
+    // It is refused until gossip has shown that both servers are mobius.
+    const exitOf = async () => JSON.stringify(await runProgram(promote));
+    await answers(exitOf, /^{"code":0/);
+    const { data } = await vault.call('GET', 'mesh-root-dc2/cert/ca');
+    for (const dc of [1, 2]) {
+      let leaves = 0;
+      const trust = async () => {
+        leaves += 1;
+        const answer = await get(dc, `agent/connect/ca/leaf/web-${leaves}`);
+        if (!answer.startsWith('{')) return answer;
+        const { CertPEM } = JSON.parse(answer);
+        return `${isTrusted(CertPEM, old.RootCert)} ${isTrusted(CertPEM, data.certificate)}`;
+      };
+      await answers(trust, /^true true$/);
+    }
+  });
+
   test('a root below that of an organisation needs only the right to sign intermediates', async () => {
     const common_name = 'organisation';
     for (const mount of ['top', 'mesh-g', 'mesh-g1']) {
@@ -295,6 +337,9 @@ describe.skipIf(!program)('Vault as the CA of the mesh', { timeout: LIMIT_MS }, 
       /answers POST mesh-j1\/sign\/leaf-cert with 404.*set-config/,
     );
     expect(await configure(dc1, { Config: inVault('j', 'j1') })).toBe('updated');
+    await expect(configure(dc1, { Config: inVault('j', 'j1'), ModifyIndex: 1 })).rejects.toThrow(
+      'out of date',
+    );
     await vault.call('DELETE', 'sys/mounts/mesh-j');
     await expect(configure(dc1, { Config: inVault('j', 'j1') })).rejects.toThrow(
       'no longer has the root',

@@ -22,6 +22,14 @@ job "mesh" {
         command = var.node
         args    = ["-e", "require('http').createServer((_, to) => to.end('api')).listen(9001)"]
       }
+      consul {}
+      template {
+        destination = "local/settings"
+        change_mode = "noop"
+        data        = <<-END
+          {{ key "shop/greeting" }}{{ range service "db" }} db={{ .Port }}{{ end }}
+        END
+      }
     }
 
     service {

@@ -14,7 +14,7 @@ export const MOBIUS = [
   fileURLToPath(new URL('../../../dist/main.js', import.meta.url)),
 ] as const;
 export const LIMIT_MS = 300_000;
-const STEP_LIMIT_MS = 120_000;
+const STEP_LIMIT_MS = 90_000;
 
 /** The path of the program; `null` after a message if it cannot be run in a sandbox. */
 export function programFor(what: string, name: Parameters<typeof userPeer>[0]): string | null {
