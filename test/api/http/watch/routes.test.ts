@@ -467,7 +467,7 @@ describe('what the page of Consul 1.16 needs', () => {
         { ConnectNative: true, Source: 'proxy-registration', Intention: { DefaultAllow: false } },
       ],
     });
-    const Meta = { 'consul-version': expect.stringMatching(/^1\.\d+\.\d+$/) };
+    const Meta = { 'consul-version': expect.stringMatching(/^2\.\d+\.\d+$/) };
     expect(await cluster.root('GET /v1/internal/ui/node/client')).toMatchObject({ Meta });
     expect(await cluster.root('GET /v1/internal/ui/nodes?dc=dc2')).toMatchObject([{ Meta }]);
     const Listeners = [{ Port: 8080, Services: [{ Name: 'native' }] }];
