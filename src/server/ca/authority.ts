@@ -38,7 +38,7 @@ export interface AuthorityDeps {
   readonly clock: Clock;
   readonly random: Random;
   /** The way to Vault, and to the files with its certificates. */
-  readonly world: Pick<World, 'network' | 'disk'>;
+  readonly world: Pick<World, 'network' | 'disk' | 'proxies'>;
 }
 
 /** ID of the provider state that has the root of a future primary, and its key. */

@@ -206,7 +206,7 @@ export interface EndpointDeps {
   readonly clock: Clock;
   readonly random: Random;
   /** Access to the identity providers that verify logins. */
-  readonly world: Pick<World, 'network' | 'disk'>;
+  readonly world: Pick<World, 'network' | 'disk' | 'proxies'>;
   /** `default_intention_policy`, if it is set. */
   readonly intentionPolicy?: IntentionPolicy | undefined;
   readonly raftApply: RaftApply;

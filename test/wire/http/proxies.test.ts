@@ -1,4 +1,4 @@
-/** Goal: checks and logins use the proxy variables as Go's programs do. */
+/** Goal: checks, logins and requests to Vault use the proxy variables as Go's programs do. */
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -7,6 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { askProvider } from '../../../src/acl/login/fetch.ts';
 import { probeHttpCheck } from '../../../src/agent/checks/probes/http.ts';
+import { askVault } from '../../../src/server/ca/vault/request.ts';
 import { proxyFor } from '../../../src/wire/http/proxy-choice.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import type { World } from '../../../src/world/world.ts';
@@ -114,6 +115,29 @@ describe('through a proxy', () => {
       `CONNECT service.test:443 ${LOGIN}`,
       'origin: /a?b undefined',
     ]);
+  });
+
+  function vault(address: string, clock = world.clock) {
+    const files = { caFile: '', caPath: '', certFile: '', keyFile: '' };
+    const access = { address, ...files, serverName: '', skipVerify: true };
+    return askVault({ world, clock }, access, 't', { method: 'GET', path: 'a', namespace: '' });
+  }
+
+  it('a request to Vault names the whole URL, or opens a tunnel', async () => {
+    expect(await vault('http://service.test:8200')).toBe('from the proxy');
+    expect(await vault('https://service.test:8200')).toBe('from the origin');
+    expect(seen).toEqual([
+      `GET http://service.test:8200/v1/a ${LOGIN}`,
+      `CONNECT service.test:8200 ${LOGIN}`,
+      'origin: /v1/a undefined',
+    ]);
+  });
+
+  it('a request to Vault ends if the proxy opens no tunnel', async () => {
+    const hasty: World['clock'] = Object.create(world.clock);
+    hasty.setTimeout = (run) => world.clock.setTimeout(run, 20);
+    hasty.clearTimeout = (timer) => world.clock.clearTimeout(timer);
+    await expect(vault('https://silent.test', hasty)).rejects.toThrow(/reached: .*no answer in 60 s$/);
   });
 
   it.each([

@@ -5,6 +5,7 @@ import { textOf } from '../../../base/errors/text.ts';
 import { textOfFile } from '../../../base/text/file.ts';
 import type { VaultAccess } from '../../../model/ca/vault-config.ts';
 import { type ProbeAnswer, probeHttp } from '../../../wire/http/probe.ts';
+import { openRoute, type Route } from '../../../wire/http/route.ts';
 import { readSystemRoots } from '../../../wire/tls/system-roots.ts';
 import type { ByteStream, Disk, TimerId } from '../../../world/world.ts';
 import type { AuthorityDeps } from '../authority.ts';
@@ -100,12 +101,22 @@ async function exchange(
   };
   const text = body === undefined ? '' : JSON.stringify(body);
   let timer: TimerId | undefined;
-  try {
-    const stream = await connected(deps, access, url);
+  // The limit starts with the connection, since a proxy may never answer the request for a tunnel.
+  const limited = (stream: ByteStream): ByteStream => {
     const late = () => stream.destroy(new Error(`no answer in ${ANSWER_MS_MAX / 1000} s`));
     timer = deps.clock.setTimeout(late, ANSWER_MS_MAX);
-    const request = { method, target: url.pathname, host: url.host, header, body: text };
-    return await probeHttp(stream, request, ANSWER_BYTES_MAX);
+    return stream;
+  };
+  try {
+    const route = await connected(deps, access, url, limited);
+    const request = {
+      method,
+      target: route.target,
+      host: url.host,
+      header: { ...route.header, ...header },
+      body: text,
+    };
+    return await probeHttp(route.stream, request, ANSWER_BYTES_MAX);
   } catch (cause) {
     throw new Error(`Vault at ${access.address} cannot be reached: ${textOf(cause)}`, { cause });
   } finally {
@@ -114,26 +125,37 @@ async function exchange(
 }
 
 /** The files are read for each connection, so that renewed ones need no reload. */
-async function connected({ world }: VaultDeps, access: VaultAccess, url: URL): Promise<ByteStream> {
+async function connected(
+  { world }: VaultDeps,
+  access: VaultAccess,
+  url: URL,
+  limited: (stream: ByteStream) => ByteStream,
+): Promise<Route> {
   const { network, disk } = world;
-  if (access.address.startsWith(UNIX))
-    return network.connectUnix(access.address.slice(UNIX.length));
-  const secure = url.protocol === 'https:';
-  const host = url.hostname.replace(/^\[|\]$/g, '');
-  const to = { host, port: Number(url.port) || (secure ? 443 : 80), timeoutMs: CONNECT_MS_MAX };
-  if (!secure) return network.connectTcp(to);
-  const caPem = access.skipVerify ? [] : await trusted(disk, access);
-  const identity = access.certFile !== '' && {
-    certPem: await fileText(disk, access.certFile),
-    keyPem: await fileText(disk, access.keyFile),
-  };
-  return network.tlsClient(await network.connectTcp(to), {
-    caPem,
-    ...(identity && { identity }),
-    servername: access.serverName || host,
-    verify: access.skipVerify ? 'none' : 'name',
-    minVersion: 'TLSv1.2',
-    handshakeTimeoutMs: CONNECT_MS_MAX,
+  if (access.address.startsWith(UNIX)) {
+    const stream = await network.connectUnix(access.address.slice(UNIX.length));
+    return { stream: limited(stream), target: url.pathname, header: {} };
+  }
+  const isSecure = url.protocol === 'https:';
+  const caPem = isSecure && !access.skipVerify ? await trusted(disk, access) : [];
+  const identity = isSecure &&
+    access.certFile !== '' && {
+      certPem: await fileText(disk, access.certFile),
+      keyPem: await fileText(disk, access.keyFile),
+    };
+  return openRoute(world, url, {
+    timeoutMs: CONNECT_MS_MAX,
+    dial: async (host, port) =>
+      limited(await network.connectTcp({ host, port, timeoutMs: CONNECT_MS_MAX })),
+    secure: (stream, host) =>
+      network.tlsClient(stream, {
+        caPem,
+        ...(identity && { identity }),
+        servername: access.serverName || host,
+        verify: access.skipVerify ? 'none' : 'name',
+        minVersion: 'TLSv1.2',
+        handshakeTimeoutMs: CONNECT_MS_MAX,
+      }),
   });
 }
 
