@@ -174,6 +174,13 @@ it('names the token and the right in a refusal, but no name that is only stored'
   expect(await refusal('GET', 'kv/a')).toBe(`${lacks} 'key:read' on "a"`);
   expect(await refusal('GET', 'acl/tokens')).toBe(`${lacks} 'acl:read'`);
   expect(await refusal('GET', 'agent/self')).toBe(`${lacks} 'agent:read' on "one"`);
+  expect(await refusal('GET', 'operator/autopilot/health')).toBe(`${lacks} 'operator:read'`);
+  expect(await refusal('PUT', 'agent/service/register', { Name: 's' })).toBe(
+    `${lacks} 'service:write' on "s"`,
+  );
+  expect(await refusal('PUT', 'agent/check/register', { Name: 'c', TTL: '1m' })).toBe(
+    `${lacks} 'node:write' on "one"`,
+  );
   const node = { Node: 'n', Address: '10.0.0.9' };
   expect(await refusal('PUT', 'catalog/register', node)).toBe(`${lacks} 'node:write' on "n"`);
   await ask('PUT', 'catalog/register', { ...node, Service: { ID: 'id', Service: 'hidden' } });

@@ -53,6 +53,8 @@ describe.each(MAKERS)('on a server of %s', (maker) => {
   /** Compares one line for each step, without the address, random IDs and indexes. */
   async function expectRecorded(text: string, name: string): Promise<void> {
     const comparable = withShortRefusals(text)
+      // Consul 1.9 names the right in this one refusal. The replay compares that text by its route.
+      .replaceAll(/(?<=Permission denied): Missing service:write on \w+/g, '')
       .replace(`404 (${NO_POLICY})`, '403 (ACL not found)')
       .replace('[builtin/global-read-only global', '[global')
       .replace('global-management builtin/global-read-only', 'global-management')

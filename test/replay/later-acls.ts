@@ -21,10 +21,25 @@ export function withShortRefusals(text: string): string {
   return text.replace(LONGER_REFUSAL, '');
 }
 
+/** In 1.9, writes of an agent's services and checks had a longer text of their own. */
+function withLocalRefusalsOf19(text: string): string {
+  return text.replace(LONGER_REFUSAL, (refusal) => {
+    const [, right, name] = /'((?:service|node):write)' on "([^"]*)/.exec(refusal) ?? [];
+    return right === undefined ? '' : `: Missing ${right} on ${name}`;
+  });
+}
+
+function refusalOf19(path: string, text: string): string {
+  if (/^\/v1\/agent\/(service|check)\//.test(path)) return withLocalRefusalsOf19(text);
+  if (!path.startsWith('/v1/operator/autopilot/')) return withShortRefusals(text);
+  const right = /'(operator:\w+)'/.exec(text)?.[1];
+  return text.replace(LONGER_REFUSAL, `: Missing ${right} permissions`);
+}
+
 /** The answer without these changes. */
 export function withAclsOf19(path: string, answer: Answer): Answer {
   if (answer.status === 403) {
-    return { ...answer, body: Buffer.from(withShortRefusals(answer.body.toString())) };
+    return { ...answer, body: Buffer.from(refusalOf19(path, answer.body.toString())) };
   }
   if (!path.startsWith('/v1/acl/')) return answer;
   if (answer.status === 404 && answer.body.toString() === NO_POLICY) {

@@ -1,7 +1,7 @@
 /** The services and checks of this agent for one caller. Writes need the rights of the catalog. */
 
 import type { Authorizer, Right } from '../../acl/authorizer.ts';
-import { PERMISSION_DENIED } from '../../acl/errors.ts';
+import { refusalText } from '../../acl/refusal.ts';
 import {
   type CheckDefinition,
   type LocalService,
@@ -11,15 +11,25 @@ import {
   serviceMaintenanceId,
 } from '../../agent/local/definitions.ts';
 import { SERF_HEALTH_CHECK_ID } from '../../model/health-check.ts';
+import type { Demand } from '../../rpc/needs.ts';
 import type { LocalServices } from './local-services.ts';
 import { HttpError } from './message.ts';
 
 const SERVICE_MAINTENANCE = serviceMaintenanceId('');
 
+/** A refused write. The route adds the token to the text, since that may need a server. */
+export class LocalRefusal extends HttpError {
+  readonly lacked: Demand;
+
+  constructor(right: Right, name: string) {
+    super(403, refusalText('', right, name));
+    this.lacked = [right, name];
+  }
+}
+
 export function guardedLocal(local: LocalServices, may: Authorizer, node: string): LocalServices {
   const require = (right: Right, name: string, shown = name): void => {
-    if (may.allows(right, name)) return;
-    throw new HttpError(403, `${PERMISSION_DENIED}: Missing ${right} on ${shown}`);
+    if (!may.allows(right, name)) throw new LocalRefusal(right, shown);
   };
   const requireService = ({ service }: LocalService): void => {
     require('service:write', service.Service);

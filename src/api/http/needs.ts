@@ -13,7 +13,7 @@ import { INTENTION_MATCH } from '../../rpc/methods/intention.ts';
 import type { Demand } from '../../rpc/needs.ts';
 import type { HttpContext } from './context.ts';
 import { checkedStream, mayHaveWaited, withoutWaiting } from './lasting-rights.ts';
-import { guardedLocal, visibleLocal } from './local-guard.ts';
+import { guardedLocal, LocalRefusal, visibleLocal } from './local-guard.ts';
 import { HttpError, type HttpRequest } from './message.ts';
 import { requestToken } from './options.ts';
 import type { Route } from './router.ts';
@@ -146,18 +146,25 @@ function guarded(route: Route<HttpContext>, needs: RouteNeeds): Route<HttpContex
       const { acls } = context;
       if (acls === undefined) return route.handler(http, context);
       const token = requestToken(http) || context.agent.defaultToken();
+      const refusal = async (lacked: Demand): Promise<HttpError> => {
+        // Profiling returns no text.
+        if (route.path === '/debug/pprof/') return new HttpError(403, '');
+        return new HttpError(403, refusalText((await acls.accessorOf?.(token)) ?? '', ...lacked));
+      };
       const permitted = async (): Promise<Authorizer> => {
         const may = await acls.resolve(token);
         const rights = needs.rights?.(context, http.path.slice(route.path.length)) ?? [];
         const lacked = rights.find(([right, name]) => !may.allows(right, name));
         if (lacked === undefined) return may;
-        throw new HttpError(
-          403,
-          refusal(route.path, (await acls.accessorOf?.(token)) ?? '', lacked),
-        );
+        throw await refusal(lacked);
       };
-      const handle = (request: HttpRequest, may: Authorizer) =>
-        route.handler(request, { ...context, ...needs.seen?.(context, may) });
+      const handle = async (request: HttpRequest, may: Authorizer) => {
+        try {
+          return await route.handler(request, { ...context, ...needs.seen?.(context, may) });
+        } catch (error) {
+          throw error instanceof LocalRefusal ? await refusal(error.lacked) : error;
+        }
+      };
       const may = await permitted();
       const answer = await handle(http, may);
       if (answer.stream !== undefined) {
@@ -170,13 +177,4 @@ function guarded(route: Route<HttpContext>, needs: RouteNeeds): Route<HttpContex
         : handle(withoutWaiting(http), still);
     },
   };
-}
-
-/** The error text. Service maintenance has an older one; profiling returns none. */
-function refusal(path: string, accessor: string, [right, name]: Demand): string {
-  if (path === '/debug/pprof/') return '';
-  const named = path === '/v1/agent/service/maintenance/';
-  return named
-    ? `${PERMISSION_DENIED}: Missing ${right} on ${name}`
-    : refusalText(accessor, right, name);
 }

@@ -1,6 +1,5 @@
 /** `Operator.*`: the Raft configuration and autopilot. */
 
-import { PERMISSION_DENIED } from '../../acl/errors.ts';
 import { DCSpecificRequest, EmptyReply } from '../../model/blocks.ts';
 import { UsageReply, UsageRequest } from '../../model/catalog-sums.ts';
 import {
@@ -15,10 +14,7 @@ import { bool } from '../../wire/msgpack/schema.ts';
 import type { RpcMethod } from '../method.ts';
 import type { Needs } from '../needs.ts';
 
-const READS_AUTOPILOT: Needs<unknown, never> = {
-  rights: () => [['operator:read']],
-  refusal: () => `${PERMISSION_DENIED}: Missing operator:read permissions`,
-};
+const READS_AUTOPILOT: Needs<unknown, never> = { rights: () => [['operator:read']] };
 
 export const OPERATOR_RAFT_GET_CONFIGURATION: RpcMethod<
   DCSpecificRequest,
@@ -64,10 +60,7 @@ export const OPERATOR_AUTOPILOT_SET_CONFIGURATION: RpcMethod<AutopilotSetConfigR
   name: 'Operator.AutopilotSetConfiguration',
   request: AutopilotSetConfigRequest,
   reply: bool,
-  needs: {
-    rights: () => [['operator:write']],
-    refusal: () => `${PERMISSION_DENIED}: Missing operator:write permissions`,
-  },
+  needs: { rights: () => [['operator:write']] },
 };
 
 /** Only the leader has this state, so stale reads go to the leader, too. */
