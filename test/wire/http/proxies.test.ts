@@ -119,7 +119,8 @@ describe('through a proxy', () => {
 
   function vault(address: string, clock = world.clock) {
     const files = { caFile: '', caPath: '', certFile: '', keyFile: '' };
-    const access = { address, ...files, serverName: '', skipVerify: true };
+    const login = { namespace: '', token: 't', authMethod: null };
+    const access = { address, ...files, ...login, serverName: '', skipVerify: true };
     return askVault({ world, clock }, access, 't', { method: 'GET', path: 'a', namespace: '' });
   }
 
@@ -137,7 +138,9 @@ describe('through a proxy', () => {
     const hasty: World['clock'] = Object.create(world.clock);
     hasty.setTimeout = (run) => world.clock.setTimeout(run, 20);
     hasty.clearTimeout = (timer) => world.clock.clearTimeout(timer);
-    await expect(vault('https://silent.test', hasty)).rejects.toThrow(/reached: .*no answer in 60 s$/);
+    await expect(vault('https://silent.test', hasty)).rejects.toThrow(
+      /reached: .*no answer in 60 s$/,
+    );
   });
 
   it.each([
