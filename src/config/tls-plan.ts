@@ -26,8 +26,10 @@ export function tlsOf(settings: Settings): TlsPlan {
       false,
     verifyIncomingHttps:
       settings.bool('tls.https.verify_incoming') ??
-      settings.bool('tls.defaults.verify_incoming') ??
-      (settings.bool('verify_incoming') || settings.bool('verify_incoming_https') || false),
+      (settings.bool('verify_incoming_https') ||
+        (settings.bool('tls.defaults.verify_incoming') ??
+          settings.bool('verify_incoming') ??
+          false)),
     verifyOutgoing: truth('verify_outgoing') || verifyServerHostname,
     verifyServerHostname,
   };

@@ -57,6 +57,11 @@ it.each([
   [`${COMMON} verify_incoming_https = true`, SERVER, 'require'],
   [`tls { defaults { ${COMMON} verify_incoming = true } }`, SERVER, 'require'],
   [
+    `verify_incoming_https = true tls { defaults { ${COMMON} verify_incoming = false } }`,
+    SERVER,
+    'require',
+  ],
+  [
     `tls { defaults { ${COMMON} verify_incoming = true } https { verify_incoming = false } }`,
     SERVER,
     'none',
