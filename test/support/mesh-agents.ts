@@ -12,9 +12,17 @@ import { answerOf, startOn } from './acl-agent.ts';
 export type MeshAgent = Awaited<ReturnType<typeof startMeshAgent>>;
 
 /** The server of `dc<number>`; dc1 is the primary, and must be started first. */
-export async function startMeshAgent(simulation: Simulation, number = 1, settings = '') {
+export async function startMeshAgent(
+  simulation: Simulation,
+  number = 1,
+  settings = '',
+  files: Readonly<Record<string, string>> = {},
+) {
   const address = `10.0.0.${number}`;
   const { world } = simulation.host({ name: `s${number}`, addresses: [address] });
+  for (const [path, text] of Object.entries(files)) {
+    await simulation.settle(world.disk.writeFileAtomic(path, Buffer.from(text)));
+  }
   const log = createMemoryLog();
   const config = `
     server = true
@@ -28,9 +36,8 @@ export async function startMeshAgent(simulation: Simulation, number = 1, setting
     retry_join_wan = [${number === 1 ? '' : '"10.0.0.1"'}]
     ports { http = -1, dns = -1, grpc = 8502 }
     connect { enabled = true }
-    ${settings}
   `;
-  const running: RunningAgent = await simulation.settle(startOn(world, log, [config]));
+  const running: RunningAgent = await simulation.settle(startOn(world, log, [config, settings]));
   await simulation.run(10_000);
   const ask = (method: string, path: string, body?: unknown) =>
     simulation.settle(answerOf(running, method, `/v1/${path}`, { body }));

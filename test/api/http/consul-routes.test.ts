@@ -201,3 +201,15 @@ it('answers in spite of a parameter without effect, and names it within limits',
   expect((await ask('kv/?recurse&filter=Key%3D%3Dx', 'DELETE')).status).toBe(400);
   expect((await ask('kv/web')).status).toBe(200);
 });
+
+it.each([
+  ['PUT', '/v1/agent/service/deregister/'],
+  ['DELETE', '/v1/acl/policy/'],
+  ['POST', '/v1/query'],
+])('refuses cas in %s %s, and writes nothing', async (method, path) => {
+  expect(await outcome(method, path, 'cas=1')).toMatchObject({
+    status: 400,
+    text: expect.stringContaining('compares no index'),
+    calls: [],
+  });
+});
