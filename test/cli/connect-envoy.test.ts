@@ -47,7 +47,8 @@ it('uses the default gRPC port if the token may not read that of the agent', asy
   expect(exit).toBe(0);
   expect(JSON.stringify(JSON.parse(stdout))).toContain('"port_value":8502');
   expect(stderr).toBe(
-    'Cannot read the gRPC port of the agent: Unexpected response code: 403 (Permission denied). ' +
+    'Cannot read the gRPC port of the agent: Unexpected response code: 403 ' +
+      `(Permission denied: token lacks permission 'agent:read' on "golden1"). ` +
       'Using 8502; -grpc-addr sets another one',
   );
 });
@@ -90,7 +91,8 @@ it('reports a token that may not read the proxy', async () => {
   const { exit, stderr } = await run('-proxy-id=web-sidecar-proxy -token=');
   expect(exit).toBe(1);
   expect(stderr).toBe(
-    'failed fetch proxy config from local agent: Unexpected response code: 403 (Permission denied)',
+    'failed fetch proxy config from local agent: Unexpected response code: 403 ' +
+      `(Permission denied: token lacks permission 'service:read' on "web-sidecar-proxy")`,
   );
 });
 

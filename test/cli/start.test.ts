@@ -16,7 +16,7 @@ import { createMemoryTerminal } from '../support/terminal.ts';
 
 /** Separates test runs on the same machine. */
 const ADDRESS = `127.${101 + (process.pid % 150)}.37.1`;
-const KEY = `http://${ADDRESS}:8500/v1/kv/greeting?raw`;
+const KEY = `http://${ADDRESS}:8500/v1/kv/greeting`;
 
 let folder = '';
 beforeEach(() => {
@@ -66,7 +66,7 @@ describe('a node without configuration', () => {
     await expect.poll(ready).toMatchObject({ data: 'continued' });
     expect(ready()).toMatchObject({ http: `http://${ADDRESS}:8500`, node: 'here' });
     expect(second.terminal.stdout()).toBe('');
-    expect(await (await fetch(KEY)).text()).toBe('hello');
+    expect(await (await fetch(`${KEY}?raw`)).text()).toBe('hello');
     second.stop();
     expect(await second.ended).toBe(0);
   });

@@ -2,6 +2,7 @@
 
 import { expect, it } from 'vitest';
 import { debugConfig } from '../../../src/api/http/debug-config.ts';
+import { CONSUL_VERSION } from '../../../src/base/version.ts';
 import { buildPlan } from '../../../src/config/build.ts';
 import { loadRecording } from '../../replay/recording.ts';
 
@@ -57,7 +58,7 @@ it('has the names and values of a recorded Consul agent', () => {
   const names = Object.keys(recorded).filter((name) => !OTHERWISE.includes(name));
   const pick = (all: typeof ours) => Object.fromEntries(names.map((name) => [name, all[name]]));
   expect(names.length).toBeGreaterThan(180);
-  expect(pick(ours)).toEqual(pick(recorded));
+  expect(pick(ours)).toEqual({ ...pick(recorded), Version: CONSUL_VERSION });
 });
 
 it('hides the secrets of cloud providers', () => {

@@ -23,6 +23,7 @@ import { OwnCall, type RpcCaller } from '../../../src/rpc/method.ts';
 import { CATALOG_SERVICE_NODES } from '../../../src/rpc/methods/catalog.ts';
 import { INTERNAL_SERVICE_DUMP } from '../../../src/rpc/methods/internal.ts';
 import { catalogEndpoints } from '../../../src/server/endpoints/catalog.ts';
+import { catalogSumEndpoints } from '../../../src/server/endpoints/catalog-sums.ts';
 import type { EndpointDeps } from '../../../src/server/endpoints/deps.ts';
 import { healthEndpoints } from '../../../src/server/endpoints/health.ts';
 import { internalEndpoints } from '../../../src/server/endpoints/internal.ts';
@@ -110,7 +111,12 @@ function contextOf(store: CountedStore, clock: WorkingClock): HttpContext {
     random: { float: () => 0 },
     consensus: { view: () => ({ leading: true }), holdsLease: () => true, restored: () => true },
   } as unknown as EndpointDeps;
-  const all = [...healthEndpoints(deps), ...catalogEndpoints(deps), ...internalEndpoints(deps)];
+  const all = [
+    ...healthEndpoints(deps),
+    ...catalogEndpoints(deps),
+    ...internalEndpoints(deps),
+    ...catalogSumEndpoints(deps),
+  ];
   const methods = new Map(all.map((served) => [served.method.name, served]));
   const rpc: RpcCaller = {
     call: async (method, request, by) =>
@@ -121,7 +127,7 @@ function contextOf(store: CountedStore, clock: WorkingClock): HttpContext {
     defaultToken: () => '',
     members: () => [],
   };
-  return { rpc, clock, agent } as unknown as HttpContext;
+  return { rpc, clock, agent, cache: {} } as unknown as HttpContext;
 }
 
 async function ask(target: string, context: HttpContext): Promise<unknown> {
