@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { MixedGroup, SETTLE_LIMIT_MS } from './mixed-raft.ts';
-import { consulPeer, pathOr } from './peers/find.ts';
+import { consulPeer, pathOr, todaysConsulPeer } from './peers/find.ts';
 import { figure, temporaryFolder, until } from './program.ts';
 import {
   COMPACTING,
@@ -20,9 +20,16 @@ import {
 import { type HttpServer, QUICK_ELECTIONS, serverName } from './raft-server.ts';
 
 const GROUP = 61;
-const consul = pathOr('a real Consul and ours in one raft group', consulPeer());
+const WHAT = 'and ours in one raft group';
+const CONSULS = [
+  pathOr(`a real Consul ${WHAT}`, consulPeer()),
+  pathOr(`today's Consul ${WHAT}`, todaysConsulPeer()),
+] as const;
 
-describe.skipIf(consul === null)('X7 a real Consul and two of ours', () => {
+describe.skipIf(CONSULS[0] === null)('X7 a real Consul and two of ours', () => beside(CONSULS[0]));
+describe.skipIf(CONSULS[1] === null)("today's Consul and two of ours", () => beside(CONSULS[1]));
+
+function beside(consul: string | null): void {
   const temporary = temporaryFolder();
   const names = [1, 2, 3].map((number) => serverName(GROUP, number));
   const group = new MixedGroup(consul ?? '', temporary.path, names, (name) => ({
@@ -180,7 +187,7 @@ describe.skipIf(consul === null)('X7 a real Consul and two of ours', () => {
       await group.agree();
     },
   );
-});
+}
 
 async function accepted(server: HttpServer, path: string, body: object | string): Promise<string> {
   const { status, text } = await server.ask(

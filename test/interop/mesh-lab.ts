@@ -11,7 +11,8 @@ export type ProxyKind = 'built-in' | 'envoy';
 /** A TCP address, or the path of a unix socket. */
 export type Place = { readonly host: string; readonly port: number } | { readonly path: string };
 
-export interface MeshOptions extends Pick<RunningOptions, 'servers' | 'gateways' | 'builtIn'> {
+export interface MeshOptions
+  extends Pick<RunningOptions, 'servers' | 'gateways' | 'builtIn' | 'token'> {
   readonly envoy: string;
   /** A real Consul, and the datacenters whose server it is. */
   readonly consul?: { readonly path: string; readonly datacenters: readonly number[] };
@@ -37,11 +38,13 @@ const SIDECAR_PORT = 21_000;
 export class MeshLab {
   readonly federation: RunningFederation;
   readonly #envoy: string;
+  readonly #hasAcls: boolean;
   readonly #apps: Server[] = [];
 
-  private constructor(federation: RunningFederation, envoy: string) {
+  private constructor(federation: RunningFederation, { envoy, token }: MeshOptions) {
     this.federation = federation;
     this.#envoy = envoy;
+    this.#hasAcls = token !== undefined;
   }
 
   static async start({ consul, ...options }: MeshOptions): Promise<MeshLab> {
@@ -57,13 +60,13 @@ export class MeshLab {
     };
     const federation = await RunningFederation.start({
       ...options,
-      config: ({ id }) => (isConsul(id) ? ofConsul : {}),
+      config: ({ id, dc }) => ({ ...(isConsul(id) && ofConsul), ...aclsOf(dc, options.token) }),
       consulFor: (id) => (isConsul(id) ? consul?.path : undefined),
     });
-    return new MeshLab(federation, options.envoy);
+    return new MeshLab(federation, options);
   }
 
-  async put(dc: number, path: string, body: object): Promise<void> {
+  async put(dc: number, path: string, body: object): Promise<string> {
     const { federation } = this;
     const { status, text } = await federation.ask(
       federation.server(dc),
@@ -71,6 +74,19 @@ export class MeshLab {
       JSON.stringify(body),
     );
     if (status !== 200) throw new Error(`${path}: ${status} ${text}`);
+    return text;
+  }
+
+  /** The secret of a new token of the primary with a templated policy, once `dc` accepts it. */
+  async templatedToken(dc: number, TemplateName: string, Name?: string): Promise<string> {
+    const TemplatedPolicies = [{ TemplateName, ...(Name && { TemplateVariables: { Name } }) }];
+    const made = JSON.parse(await this.put(1, '/v1/acl/token', { TemplatedPolicies }));
+    const headers = { 'X-Consul-Token': made.SecretID };
+    await until(`the copy of a token in dc${dc}`, PATIENT_MS, async () => {
+      const { http } = this.federation.server(dc);
+      return (await fetch(`${http}/v1/acl/token/self`, { headers })).ok;
+    });
+    return made.SecretID;
   }
 
   /**
@@ -97,6 +113,8 @@ export class MeshLab {
       Connect: { SidecarService },
     });
     const flags = [`-sidecar-for=${name}`, `-http-addr=${NETWORK}.${dc}.1:8500`];
+    if (this.#hasAcls)
+      flags.push(`-token=${await this.templatedToken(dc, 'builtin/service', name)}`);
     const envoy = [...envoyArgs(this.#envoy, dc, host), '--', '--concurrency', '1'];
     const id = `dc${dc}-${name}`;
     const args = sidecar === 'envoy' ? ['envoy', ...flags, ...envoy] : ['proxy', ...flags];
@@ -194,6 +212,12 @@ export class MeshLab {
     await this.federation.stop();
     for (const app of this.#apps) app.close();
   }
+}
+
+function aclsOf(dc: string, token: string | undefined): object {
+  if (token === undefined) return {};
+  const tokens = { agent: token, [dc === 'dc1' ? 'initial_management' : 'replication']: token };
+  return { acl: { enabled: true, default_policy: 'deny', enable_token_replication: true, tokens } };
 }
 
 /** States of sockets in `/proc/net/tcp`. */

@@ -231,12 +231,23 @@ export class RunningFederation {
   async healthy(limitMs: number): Promise<void> {
     let missing: readonly string[] = [];
     await until('a healthy federation', limitMs, async () => {
+      if (this.#token !== undefined) this.#restartRefusedGateways();
       missing = await this.missing();
       return missing.length === 0;
     }).catch((error: Error) => {
       const logs = this.ids.flatMap((id) => [id, ...this.lines(id).slice(-6)]);
       throw new Error([error.message, ...missing, ...this.fallen(), ...logs].join('\n'));
     });
+  }
+
+  /** `connect envoy -register` ends if its secondary cannot check the token yet. */
+  #restartRefusedGateways(): void {
+    for (const [id, { child, lines }] of [...this.#programs]) {
+      if (!id.includes('gateway') || child.exitCode === null) continue;
+      if (!lines.some((line) => line.includes('response code: 403'))) continue;
+      this.#programs.delete(id);
+      this.up(id);
+    }
   }
 
   async stop(): Promise<void> {
