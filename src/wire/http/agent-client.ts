@@ -91,10 +91,9 @@ export class AgentHttp {
       ask: async (mark, failures) => {
         // After a failure the agent may be another one, with other indexes.
         const after = failures > 0 ? 0 : mark;
-        const last = typeof after === 'string' ? `hash=${after}` : `index=${after}`;
         const { body, headers } = await this.#client.expectOk({
           method: 'GET',
-          path: `${path}${path.includes('?') ? '&' : '?'}${last}&wait=${waitS}s`,
+          path: blockingPath(path, after, waitS),
           signal,
           timeoutMs: SILENCE_MAX_MS,
         });
@@ -112,4 +111,11 @@ export class AgentHttp {
     });
     return () => stopping.abort();
   }
+}
+
+/** Without a mark there is nothing to wait for, and the route may take no such parameters. */
+function blockingPath(path: string, after: Mark, waitS: number): string {
+  if (after === 0) return path;
+  const by = typeof after === 'string' ? 'hash' : 'index';
+  return `${path}${path.includes('?') ? '&' : '?'}${by}=${after}&wait=${waitS}s`;
 }
