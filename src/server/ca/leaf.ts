@@ -44,6 +44,9 @@ const DNS_NAME_TAG = 2;
 /** Types of subject alternative names that are copied: DNS names and IP addresses. */
 const COPIED_TAGS = [DNS_NAME_TAG, 7];
 
+/** Consul's servers and mesh gateways use these only with peers, never in a federation. */
+const PEERING_IDENTITY = /^spiffe:\/\/[^/]*\/(agent\/server|gateway\/mesh)\/dc\//;
+
 export interface LeafDeps extends AuthorityDeps {
   readonly datacenter: string;
   readonly primary: boolean;
@@ -101,6 +104,12 @@ export function ownIdentity(
   const [uri, ...more] = uris;
   if (uri === undefined || more.length > 0) {
     throw new Error(`a certificate request must have exactly one URI but has ${uris.length}`);
+  }
+  if (PEERING_IDENTITY.test(uri)) {
+    throw new Error(
+      `SPIFFE ID in CSR is for cluster peering, which mobius lacks: ${uri}. ` +
+        'Set peering.enabled = false on the servers of Consul',
+    );
   }
   const identity = readIdentity(uri);
   if (identity === null) throw new Error('SPIFFE ID in CSR must be a service or agent ID');
