@@ -11,6 +11,7 @@ import {
   startPairings,
 } from './mesh-pairings.ts';
 import { envoyPeer, pathOr, todaysConsulPeer } from './peers/find.ts';
+import { until } from './program.ts';
 
 const WHAT = "a federation with today's Consul";
 const consul = pathOr(WHAT, todaysConsulPeer());
@@ -39,8 +40,13 @@ describe.skipIf(!envoy).each([
 
   test('calls pass through Envoy gateways only when an intention allows them', async () => {
     expect(lab.gatewayKinds()).toEqual(['envoy', 'envoy']);
-    for (const { place } of [...there, ...back]) await lab.answers(place, 'closed');
-    await expectDenyBlocks(lab, [...there, ...back]);
+    // A built-in sidecar asks its agent about each connection. Consul 2.1 answers from a cache that
+    // stops following an intention after a change or two, also in a datacenter of its own. So such
+    // a sidecar gets its first call after the last change.
+    const [toConsul, toOurs] = ofConsul === 2 ? [there, back] : [back, there];
+    const following = [...toOurs, ...toConsul.filter(({ called }) => called === 'envoy')];
+    for (const { place } of following) await lab.answers(place, 'closed');
+    await expectDenyBlocks(lab, following);
     await allAnswer(lab, [...there, ...back]);
     await expectOnlyGatewayPorts(lab, there, 1, 2);
     await expectOnlyGatewayPorts(lab, back, 2, 1);
@@ -66,5 +72,21 @@ describe.skipIf(!envoy).each([
       });
     }
     expect(seen).toEqual([rights, rights]);
+  });
+
+  test('a role with a templated policy that has no variables is copied', async () => {
+    const { federation } = lab;
+    const TemplatedPolicies = [{ TemplateName: 'builtin/dns' }];
+    await lab.put(1, '/v1/acl/role', { Name: 'dns', TemplatedPolicies });
+    const copy = () => federation.ask(federation.server(2), '/v1/acl/role/name/dns');
+    await until('the copy of the role', PATIENT_MS, async () => (await copy()).status === 200);
+    expect(JSON.parse((await copy()).text)).toMatchObject({ TemplatedPolicies });
+  });
+
+  test('no process has ended, and ours send no parameter without effect', () => {
+    const { federation } = lab;
+    expect(federation.fallen()).toEqual([]);
+    const lines = federation.lines(`dc${3 - ofConsul}-server1`);
+    expect(lines.filter((line) => line.includes('has no effect'))).toEqual([]);
   });
 });

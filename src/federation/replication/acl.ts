@@ -5,6 +5,7 @@
  */
 
 import { HIDDEN_SECRET, RESERVED_PREFIX } from '../../acl/builtin.ts';
+import { withoutEmptyVariables } from '../../acl/template-copies.ts';
 import {
   type ACLPolicy,
   ACLPolicyBatchDeleteRequest,
@@ -131,7 +132,7 @@ export const REPLICATED_ROLES: AclKind<ACLRole, ACLRole> = {
   list: async (primary, MinQueryIndex, signal) => {
     const request = ACLRoleListRequest.of({ ...asking(primary), MinQueryIndex });
     const reply = await primary.rpc.call(method.ACL_ROLE_LIST, request, signal);
-    return { index: reply.Index, rows: reply.Roles ?? [] };
+    return { index: reply.Index, rows: (reply.Roles ?? []).map(withoutEmptyVariables) };
   },
   whole: async (_, listed) => listed,
   bytes: ({ Description, ...holder }) => FIXED_BYTES + Description.length + linkBytes(holder),
@@ -168,7 +169,7 @@ export const REPLICATED_TOKENS: AclKind<ListedToken, ACLToken> = {
         'failed to retrieve unredacted tokens - replication token in use does not grant acl:write',
       );
     }
-    return found;
+    return found.map(withoutEmptyVariables);
   },
   replaces: (token, local) => token.SecretID !== local.SecretID,
   bytes: ({ Description, Rules, ...holder }) =>

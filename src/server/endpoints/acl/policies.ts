@@ -2,6 +2,7 @@
 
 import { BUILTIN_POLICIES } from '../../../acl/builtin.ts';
 import { checkNewRules } from '../../../acl/parse.ts';
+import { withEmptyVariables } from '../../../acl/template-copies.ts';
 import {
   type ACLPolicy,
   ACLPolicyBatchDeleteRequest,
@@ -115,7 +116,9 @@ export function roleEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
     serve(method.ACL_ROLE_LIST, async (request, origin) =>
       answerRead(deps, request, origin, (reader) => {
         const { index, result } = roles(reader, request.Policy);
-        return { index, result: { Roles: result } };
+        // Secondaries copy roles by stale reads of this list.
+        const mayBeCopied = request.AllowStale && origin.remote !== null;
+        return { index, result: { Roles: mayBeCopied ? result.map(withEmptyVariables) : result } };
       }),
     ),
 

@@ -3,6 +3,7 @@
 import { ANONYMOUS_ACCESSOR, RESERVED_PREFIX } from '../../../acl/builtin.ts';
 import { ACL_NOT_FOUND } from '../../../acl/errors.ts';
 import { isExpired } from '../../../acl/expiry.ts';
+import { withEmptyVariables } from '../../../acl/template-copies.ts';
 import { variableOf } from '../../../acl/templates.ts';
 import { textOf } from '../../../base/errors/text.ts';
 import { goDurationText } from '../../../base/go/duration.ts';
@@ -74,7 +75,7 @@ export function tokenEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
       answerRead(deps, request, origin, (reader) => {
         const found = (request.AccessorIDs ?? []).map((id) => tokenByAccessor(reader, id));
         const { index } = tokenByAccessor(reader, '');
-        const Tokens = found.flatMap(({ result }) => result ?? []);
+        const Tokens = found.flatMap(({ result }) => result ?? []).map(withEmptyVariables);
         return { index, result: { Tokens, Redacted: false, Removed: false } };
       }),
     ),
