@@ -21,7 +21,7 @@ import {
   until,
 } from './program.ts';
 import type { Setup, Unlike } from './setups/setup.ts';
-import { SETUPS } from './setups/table.ts';
+import { LATER, SETUPS } from './setups/table.ts';
 import { ask, look, type Place, placed, type VisibleState } from './setups/visible-state.ts';
 
 const consul = pathOr("setups beside Consul's", consulPeer());
@@ -96,7 +96,8 @@ function notIn(other: VisibleState, sight: VisibleState): VisibleState {
 /** Compares both until they are equal; at the time limit it returns the last results. */
 async function compared(setup: Setup, ours: Agent, theirs: Agent) {
   const questions = [...ALWAYS_ASKED, ...(setup.asks ?? [])];
-  const seen = ({ program, place, api }: Agent) => look(program, place, api, questions);
+  const seen = async ({ program, place, api }: Agent) =>
+    without(LATER, await look(program, place, api, questions));
   const end = Date.now() + SAME_LIMIT_MS;
   for (;;) {
     const both = await Promise.all([seen(ours), seen(theirs)]);

@@ -111,12 +111,25 @@ export class MixedGroup {
   }
 }
 
+/** Fields that came after 1.9. While they are empty, today's Consul shows them and ours does not. */
+const LATER_EMPTY = new Map<string, unknown>([
+  ['ExposedPort', 0],
+  ['Interval', ''],
+  ['Timeout', ''],
+  ['PeerName', ''],
+  ['Mode', ''],
+]);
+
 /** JSON with sorted object keys. */
 function canonical(text: string): string {
   try {
     return JSON.stringify(JSON.parse(text), (_, value: unknown) =>
       value !== null && typeof value === 'object' && !Array.isArray(value)
-        ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
+        ? Object.fromEntries(
+            Object.entries(value)
+              .filter(([key, inner]) => LATER_EMPTY.get(key) !== inner)
+              .sort(([a], [b]) => (a < b ? -1 : 1)),
+          )
         : value,
     );
   } catch {

@@ -24,6 +24,23 @@ const HASH: Unlike = {
   why: 'the hash of a service is also of the address, which each agent has for itself',
 };
 
+/** Where an agent follows later versions than the Consul 1.9.1 of this comparison. */
+export const LATER: readonly Unlike[] = [
+  {
+    text: /(?<="(?:build|version)": ")(?:1\.9\.1|2\.0\.0)(?=:?")/g,
+    why: 'each program announces its version',
+  },
+  {
+    text: /(?<="consul-network-segment": ""),\n *"consul-version": "2\.0\.0"/g,
+    why: 'the metadata of a node has the version of its agent',
+  },
+  {
+    // Only the fields of a check in `/v1/agent/checks` have this depth.
+    text: /^ {2}"(?:Interval|Timeout)": "\d+s",\n/gm,
+    why: 'a check shows its interval and its time limit',
+  },
+];
+
 const LISTENERS: readonly Setup[] = [
   {
     title: 'a client without servers',
