@@ -77,9 +77,12 @@ function relinkGateway(tx: Transaction, entry: ConfigEntryRow): void {
     );
     const TaggedAddresses = { ...Object.fromEntries(others), ...tags };
     if (same(TaggedAddresses, service.TaggedAddresses)) continue;
+    // Consul's copy has empty tags and metadata in place of none. So the next registration without
+    // them counts as a change.
+    const [Tags, Meta] = [service.Tags ?? [], service.Meta ?? {}];
     tx.put(servicesTable, {
       node,
-      service: { ...service, TaggedAddresses, ModifyIndex: tx.index },
+      service: { ...service, Tags, Meta, TaggedAddresses, ModifyIndex: tx.index },
     });
     tx.bump(servicesTable.name, serviceRowName(service.Service), kindRowName(service.Kind));
   }
