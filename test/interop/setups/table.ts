@@ -229,7 +229,13 @@ const SERVICES: readonly Setup[] = [
       'GET /v1/agent/health/service/name/web',
       'GET /v1/agent/health/service/id/web?format=text',
     ],
-    unlike: [TYPE_OF_CHECK],
+    unlike: [
+      TYPE_OF_CHECK,
+      {
+        text: /(?<=Aliased check \\")(?:like web|memory use)/g,
+        why: 'of several failing checks, Consul names any one',
+      },
+    ],
   },
   {
     title: 'programs as checks',
