@@ -163,8 +163,8 @@ const STEPS: readonly string[] = [
 
 /** Repeated until the output is right, because other members receive the change later. */
 const SETTLED = ['members-failed', 'watch-event', 'rtt'];
-/** Lines in any order. */
-const UNORDERED = ['keyring-list-two'];
+/** Lines in any order. That of `-near` follows coordinates, which the agents replace at any time. */
+const UNORDERED = ['keyring-list-two', 'catalog-nodes-near'];
 
 it.each(STEPS)(
   '%s',
