@@ -54,7 +54,7 @@ it(
     }));
     expect(replayFailures({ ...result, exchanges })).toBe('');
     client = await servers.startClient();
-    await Promise.all(['golden1', 'client1'].map(placeAt));
+    await placeBoth();
     // The recording does not remove it.
     await put('catalog/deregister', { Datacenter: 'dc2', Node: 'fn' });
   },
@@ -62,9 +62,11 @@ it(
 );
 
 /** An agent's own coordinate is only registered after half a minute. */
-async function placeAt(Node: string): Promise<void> {
+async function placeBoth(): Promise<void> {
   const Coord = { Vec: Array(8).fill(0), Error: 1, Adjustment: 0, Height: 0.0003 };
-  await put('coordinate/update', { Node, Coord });
+  await Promise.all(
+    ['golden1', 'client1'].map((Node) => put('coordinate/update', { Node, Coord })),
+  );
 }
 
 async function put(path: string, body: unknown): Promise<void> {
@@ -162,9 +164,9 @@ const STEPS: readonly string[] = [
 ];
 
 /** Repeated until the output is right, because other members receive the change later. */
-const SETTLED = ['members-failed', 'watch-event', 'rtt'];
-/** Lines in any order. That of `-near` follows coordinates, which the agents replace at any time. */
-const UNORDERED = ['keyring-list-two', 'catalog-nodes-near'];
+const SETTLED = ['members-failed', 'watch-event', 'rtt', 'catalog-nodes-near'];
+/** Lines in any order. */
+const UNORDERED = ['keyring-list-two'];
 
 it.each(STEPS)(
   '%s',
@@ -188,6 +190,8 @@ it.each(STEPS)(
       const ours = { ...seen, stdout: inOrder(seen.stdout) };
       const same = JSON.stringify(ours) === JSON.stringify(wanted);
       if (!same && performance.now() < giveUpAt) {
+        // The recorded order is that of equal distances, which an agent's own coordinate ends.
+        if (name === 'catalog-nodes-near') await placeBoth();
         await new Promise((resolve) => setTimeout(resolve, 100));
         continue;
       }
