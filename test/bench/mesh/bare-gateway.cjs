@@ -13,7 +13,8 @@ function forward(from, to) {
   from.onread = () => {
     const bytes = streamBaseState[at.kReadBytesOrError];
     if (bytes > 0) write(from, to, bytes);
-    else if (bytes < 0 && (to.hasEnded || bytes !== -4095)) for (const end of [from, to]) end.close();
+    else if (bytes < 0 && (to.hasEnded || bytes !== -4095))
+      for (const end of [from, to]) end.close();
     else if (bytes < 0) {
       from.hasEnded = true;
       to.shutdown(Object.assign(new ShutdownWrap(), { oncomplete: () => {} }));
