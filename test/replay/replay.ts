@@ -7,6 +7,7 @@ import type { ExactJson } from '../../src/cli/exact-json.ts';
 import { type Answer, sendRequest } from './client.ts';
 import { differences } from './compare.ts';
 import { withAclsOf19 } from './later-acls.ts';
+import { isLaterInEntries } from './later-entries.ts';
 import { parsePath, valueAt } from './paths.ts';
 import type { RecordedExchange, RecordedRequest, Recording } from './recording.ts';
 
@@ -80,7 +81,8 @@ class Run {
     const giveUpAt = performance.now() + (exchange.retry_ms ?? 0);
     for (;;) {
       const found = await this.#once(exchange);
-      if (found.length === 0 || performance.now() >= giveUpAt) return found;
+      // No wait ends the differences of later versions.
+      if (found.every(isLaterInEntries) || performance.now() >= giveUpAt) return found;
       await pause(RETRY_PAUSE_MS);
     }
   }
