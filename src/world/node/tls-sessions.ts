@@ -19,6 +19,8 @@ export const SESSION_SECONDS = 3_593;
 const SESSION_MS = SESSION_SECONDS * 1_000;
 /** `[9] INTEGER` in OpenSSL's form of a session: the lifetime that the server has stated. */
 const LIFETIME_TAG = 0xa9;
+/** A sequence with a length of two bytes, as any session with a certificate has. */
+const SEQUENCE = Buffer.of(0x30, 0x82);
 const OWN_LIFETIME = Buffer.of(0x02, 2, SESSION_SECONDS >> 8, SESSION_SECONDS & 0xff);
 /** Above this number of peers or destinations, all sessions end. */
 const PEERS_MAX = 4_096;
@@ -67,14 +69,23 @@ export class ServerSessions {
   }
 }
 
-/** Whether a server of this program has granted the session, which is a sequence in DER. */
+/** Whether a server of this program has granted the session. */
 function isOwn(session: Buffer): boolean {
-  for (let at = contentAt(session, 0).start; at < session.length; ) {
+  for (let at = firstFieldOf(session); at < session.length; ) {
     const { start, end } = contentAt(session, at);
     if (session[at] === LIFETIME_TAG) return session.subarray(start, end).equals(OWN_LIFETIME);
     at = end;
   }
   return false;
+}
+
+/** OpenSSL's session is a sequence in DER up to the end. Node 26 puts the server's name before it. */
+function firstFieldOf(session: Buffer): number {
+  for (let at = session.indexOf(SEQUENCE); at >= 0; at = session.indexOf(SEQUENCE, at + 1)) {
+    const { start, end } = contentAt(session, at);
+    if (end === session.length) return start;
+  }
+  return session.length;
 }
 
 function contentAt(der: Buffer, at: number): { readonly start: number; readonly end: number } {
