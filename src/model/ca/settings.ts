@@ -3,6 +3,7 @@
 import { durationComplaint, parseGoDuration } from '../../base/go/duration.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
+import { isMap } from '../later-fields.ts';
 import type { OpaqueMap } from '../opaque.ts';
 
 /** Used only in agent files. Consul stores it with the other settings, but never reads it there. */
@@ -70,14 +71,11 @@ export function knownIn(config: OpaqueMap | null): OpaqueMap {
 function plain(value: MsgpackAny): MsgpackAny {
   if (value instanceof Uint8Array) return Buffer.from(value).toString('utf8');
   if (Array.isArray(value)) {
-    return value.length === 1 && isMap(value[0]) ? plain(value[0]) : value.map(plain);
+    const [first = null] = value;
+    return value.length === 1 && isMap(first) ? plain(first) : value.map(plain);
   }
   if (!isMap(value)) return value;
   return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, plain(one)]));
-}
-
-export function isMap(value: MsgpackAny | undefined): value is OpaqueMap {
-  return typeof value === 'object' && value !== null && !(Symbol.iterator in value);
 }
 
 export function textIn(config: OpaqueMap, key: Key, fallback: string): string {

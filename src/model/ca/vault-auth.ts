@@ -1,8 +1,9 @@
 /** `AuthMethod` in the settings of the CA provider `vault`: the request that gets a token. */
 
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
+import { isMap } from '../later-fields.ts';
 import type { OpaqueMap } from '../opaque.ts';
-import { folded, isMap } from './settings.ts';
+import { folded } from './settings.ts';
 
 export interface AuthMethod {
   readonly type: string;

@@ -25,8 +25,9 @@ import { caConfiguration, caProviderStates, caRoots } from '../../state/store/re
 import type { StoreSource } from '../../state/store/store.ts';
 import type { Codec } from '../../wire/msgpack/codec.ts';
 import { hexPairs } from '../../wire/tls/pki/der.ts';
+import { periodOf } from '../../wire/tls/pki/x509.ts';
 import type { Clock, Random, World } from '../../world/world.ts';
-import { isKeyOf, type MadeRoot, validityOf } from './certificates.ts';
+import { isKeyOf, type MadeRoot } from './certificates.ts';
 
 export interface AuthorityDeps {
   readonly store: StoreSource;
@@ -168,12 +169,12 @@ export function signingMaterial(
   if (root === undefined) throw new Error('internal error: CA root is nil');
   const byRoot = primary && hasRootKey(state);
   const certPem = byRoot ? state.RootCert : state.IntermediateCert;
-  if (primary && !byRoot && (certPem === '' || validityOf(certPem).untilMs <= clock.now())) {
+  if (primary && !byRoot && (certPem === '' || periodOf(certPem).untilMs <= clock.now())) {
     throw new Error(NO_ROOT_KEY);
   }
   if (certPem === '') throw new Error('the certificate authority has no signing certificate yet');
   const between = [...(root.IntermediateCerts ?? []), ...(byRoot ? [] : [certPem])].filter(
-    (pem) => validityOf(pem).untilMs > clock.now(),
+    (pem) => periodOf(pem).untilMs > clock.now(),
   );
   const chain = [...new Set(between.map((pem) => `${pem.trim()}\n`))];
   return { config, signer: { certPem, keyPem: state.PrivateKey }, chain };

@@ -218,18 +218,8 @@ export function isFreshIntermediate(
 }
 
 export function isPastHalf(certPem: string, nowMs: number): boolean {
-  const { fromMs, untilMs } = validityOf(certPem);
+  const { fromMs, untilMs } = periodOf(certPem);
   return nowMs > (fromMs + untilMs) / 2;
-}
-
-export interface Validity {
-  readonly fromMs: number;
-  readonly untilMs: number;
-}
-
-/** The validity period of a certificate, in milliseconds since the Unix epoch. */
-export function validityOf(certPem: string): Validity {
-  return periodOf(certPem);
 }
 
 /** The subject key ID of a certificate, in the format of `SigningKeyID`. */

@@ -40,7 +40,7 @@ import { serialBytes, TRUST_DOMAIN } from './certificates.ts';
 const CLOCK_ALLOWANCE_MS = 60_000;
 const CLIENT_AUTH_OID = '1.3.6.1.5.5.7.3.2';
 const SERVER_AUTH_OID = '1.3.6.1.5.5.7.3.1';
-const DNS_NAME_TAG = 2;
+export const DNS_NAME_TAG = 2;
 /** Types of subject alternative names that are copied: DNS names and IP addresses. */
 const COPIED_TAGS = [DNS_NAME_TAG, 7];
 
@@ -70,19 +70,25 @@ export async function signLeaf(deps: LeafDeps, requestPem: string): Promise<Issu
   refuseServerNames(request, deps.domain ?? 'consul');
   const serial = await nextSerial(deps);
   const leaf = issueLeaf(deps, request, material, identity, serial);
-  const index = Number(
-    await deps.raftApply(
-      COMMAND_TYPES.ConnectCALeaf,
-      CALeafRequest,
-      CALeafRequest.of({ Op: 'increment-index', Datacenter: deps.datacenter }),
-    ),
-  );
-  const { fromMs, untilMs } = periodOf(leaf);
+  return issuedCert(deps, identity, {
+    SerialNumber: serialText(serial),
+    CertPEM: [leaf, ...material.chain].join(''),
+  });
+}
+
+/** Counts the certificate in raft, and describes it. `CertPEM` begins with the leaf. */
+export async function issuedCert(
+  { raftApply, datacenter }: LeafDeps,
+  identity: MeshIdentity,
+  signed: Pick<IssuedCert, 'SerialNumber' | 'CertPEM'>,
+): Promise<IssuedCert> {
+  const counted = CALeafRequest.of({ Op: 'increment-index', Datacenter: datacenter });
+  const index = Number(await raftApply(COMMAND_TYPES.ConnectCALeaf, CALeafRequest, counted));
+  const { fromMs, untilMs } = periodOf(signed.CertPEM);
   const own = identity.kind === 'service';
   const uri = identityUri(identity);
   return IssuedCert.of({
-    SerialNumber: serialText(serial),
-    CertPEM: [leaf, ...material.chain].join(''),
+    ...signed,
     ...(own ? { Service: identity.name, ServiceURI: uri } : {}),
     ...(own ? {} : { Agent: identity.name, AgentURI: uri }),
     ValidAfter: goTimeFromUnixMs(fromMs),

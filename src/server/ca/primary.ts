@@ -13,6 +13,7 @@ import { caConfiguration, caRoots } from '../../state/store/read/small-tables.ts
 import type { StoreReader } from '../../state/store/view.ts';
 import { hexPairs } from '../../wire/tls/pki/der.ts';
 import { createKeyOf } from '../../wire/tls/pki/keys.ts';
+import { periodOf } from '../../wire/tls/pki/x509.ts';
 import {
   type AuthorityDeps,
   type AuthoritySettings,
@@ -38,7 +39,6 @@ import {
   type MadeRoot,
   rootRecord,
   signIntermediate,
-  validityOf,
 } from './certificates.ts';
 import { crossSignedBy } from './cross-signing.ts';
 import { removable, withActiveRoot } from './roots.ts';
@@ -196,7 +196,7 @@ export function maintainAuthority(deps: AuthorityDeps): Promise<'rotated' | Vaul
 function isRotationDue(config: CAConfiguration, { RootCert }: CARoot, nowMs: number): boolean {
   const { privateKey, rotationMs } = readProviderConfig(config.Config);
   if (privateKey !== '' || isVault(config)) return false;
-  const { fromMs, untilMs } = validityOf(RootCert);
+  const { fromMs, untilMs } = periodOf(RootCert);
   const lifeMs = untilMs - fromMs;
   const longestMs = Math.min(lifeMs * ROOT_LIFE_PART, lifeMs - ROOT_LEFT_MS_MIN);
   return nowMs - fromMs >= Math.min(rotationMs ?? longestMs, longestMs);

@@ -2,7 +2,8 @@
 
 import type { CARoot } from '../../model/connect-ca.ts';
 import { type GoTime, goTimeFromUnixMs, isZeroTime } from '../../wire/msgpack/time.ts';
-import { isSignedBy, validityOf } from './certificates.ts';
+import { periodOf } from '../../wire/tls/pki/x509.ts';
+import { isSignedBy } from './certificates.ts';
 
 /** Consul's rule: a root is removed at its expiry, or two leaf lifetimes after it was replaced. */
 export function removable(root: CARoot, leafLifetimeMs: number, nowMs: number): boolean {
@@ -27,7 +28,7 @@ export function withActiveRoot(roots: readonly CARoot[], root: CARoot, nowMs: nu
 /** The valid certificates that lead from this root to earlier ones. */
 export function crossSignatures({ IntermediateCerts, RootCert }: CARoot, nowMs: number): string[] {
   return (IntermediateCerts ?? []).filter(
-    (pem) => validityOf(pem).untilMs > nowMs && !isSignedBy(pem, RootCert),
+    (pem) => periodOf(pem).untilMs > nowMs && !isSignedBy(pem, RootCert),
   );
 }
 

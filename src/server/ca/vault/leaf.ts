@@ -2,11 +2,8 @@
 
 import { X509Certificate } from 'node:crypto';
 import { textOf } from '../../../base/errors/text.ts';
-import { identityUri } from '../../../model/ca/identity.ts';
-import { type CAConfiguration, CALeafRequest, IssuedCert } from '../../../model/connect-ca.ts';
-import { COMMAND_TYPES } from '../../../state/fsm/command-types.ts';
+import type { CAConfiguration, IssuedCert } from '../../../model/connect-ca.ts';
 import { caRoots } from '../../../state/store/read/small-tables.ts';
-import { goTimeFromUnixMs } from '../../../wire/msgpack/time.ts';
 import {
   childrenOf,
   contentOf,
@@ -16,12 +13,17 @@ import {
 } from '../../../wire/tls/pki/der.ts';
 import { readRequest } from '../../../wire/tls/pki/request.ts';
 import { activeRoot } from '../authority.ts';
-import { type LeafDeps, ownIdentity, refuseServerNames } from '../leaf.ts';
+import {
+  DNS_NAME_TAG,
+  issuedCert,
+  type LeafDeps,
+  ownIdentity,
+  refuseServerNames,
+} from '../leaf.ts';
 import { crossSignatures } from '../roots.ts';
 import { VaultPki } from './pki.ts';
 import { VaultRefusal } from './request.ts';
 
-const DNS_NAME_TAG = 2;
 const NOT_FOUND = 404;
 const NOT_SET_UP = "CA has not finished initializing: the leader's log says what Vault answers";
 const MOUNT_AGAIN = ' ("mobius connect ca set-config" with the same settings mounts it again)';
@@ -43,21 +45,10 @@ export async function signLeafInVault(
     const remedy = cause instanceof VaultRefusal && cause.status === NOT_FOUND ? MOUNT_AGAIN : '';
     throw new Error(`error issuing cert: ${textOf(cause)}${remedy}`, { cause });
   });
-  const counted = CALeafRequest.of({ Op: 'increment-index', Datacenter: deps.datacenter });
-  const index = Number(await deps.raftApply(COMMAND_TYPES.ConnectCALeaf, CALeafRequest, counted));
-  const { serialNumber, validFrom, validTo } = new X509Certificate(chain[0]);
-  const [name, uri] = [identity.name, identityUri(identity)];
   const crossSigned = crossSignatures(root, deps.clock.now()).map((pem) => `${pem.trim()}\n`);
-  return IssuedCert.of({
-    SerialNumber: hexPairs(Buffer.from(serialNumber, 'hex')),
+  return issuedCert(deps, identity, {
+    SerialNumber: hexPairs(Buffer.from(new X509Certificate(chain[0]).serialNumber, 'hex')),
     CertPEM: [...new Set([...chain, ...crossSigned])].join(''),
-    ...(identity.kind === 'service'
-      ? { Service: name, ServiceURI: uri }
-      : { Agent: name, AgentURI: uri }),
-    ValidAfter: goTimeFromUnixMs(Date.parse(validFrom)),
-    ValidBefore: goTimeFromUnixMs(Date.parse(validTo)),
-    CreateIndex: index,
-    ModifyIndex: index,
   });
 }
 

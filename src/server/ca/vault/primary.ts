@@ -12,6 +12,7 @@ import {
   caRoots,
 } from '../../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../../state/store/view.ts';
+import { periodOf } from '../../../wire/tls/pki/x509.ts';
 import {
   type AuthorityDeps,
   activeRoot,
@@ -20,13 +21,7 @@ import {
   samePem,
   write,
 } from '../authority.ts';
-import {
-  isFreshIntermediate,
-  isSignedBy,
-  rootRecord,
-  signingKeyId,
-  validityOf,
-} from '../certificates.ts';
+import { isFreshIntermediate, isSignedBy, rootRecord, signingKeyId } from '../certificates.ts';
 import { crossSignedBy } from '../cross-signing.ts';
 import { crossSignatures, withActiveRoot } from '../roots.ts';
 import { VaultPki } from './pki.ts';
@@ -108,7 +103,7 @@ function isSameRoot({ ID }: CARoot, rootPem: string): boolean {
 
 async function checkedRoot({ clock }: AuthorityDeps, pki: VaultPki): Promise<string> {
   const rootPem = await pki.root();
-  if (validityOf(rootPem).untilMs > clock.now()) return rootPem;
+  if (periodOf(rootPem).untilMs > clock.now()) return rootPem;
   throw new Error('the root in Vault has expired: set a RootPKIPath that has a valid one, or none');
 }
 

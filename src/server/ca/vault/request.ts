@@ -52,14 +52,12 @@ export async function askVault(
   const url = new URL(`${address.startsWith(UNIX) ? 'http://localhost' : address}/v1/${path}`);
   let answer = await exchange(deps, access, url, token, request);
   const next = URL.canParse(answer.location ?? '') ? new URL(answer.location ?? '') : null;
-  if (answer.status === TO_ACTIVE_NODE && [url.protocol, 'https:'].includes(next?.protocol ?? '')) {
-    answer = await exchange(
-      deps,
-      { ...access, address: next?.origin ?? '' },
-      next ?? url,
-      token,
-      request,
-    );
+  if (
+    answer.status === TO_ACTIVE_NODE &&
+    next &&
+    [url.protocol, 'https:'].includes(next.protocol)
+  ) {
+    answer = await exchange(deps, { ...access, address: next.origin }, next, token, request);
   }
   const text = answer.body.toString('utf8');
   if (answer.status >= 200 && answer.status < 300) return text;
