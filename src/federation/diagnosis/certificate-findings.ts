@@ -57,7 +57,7 @@ function validityFault(
     ...common,
     id: 'tls.not-yet-valid',
     cause: `${owner} is valid from ${timeText(certificate.ValidFromMs)}, and the clock of ${judge.Node} in ${judge.Datacenter} says ${timeText(judge.NowMs)}.`,
-    remedy: `Correct that clock if it is wrong. ${judge.Renews ? byItself : `Otherwise create ${renew}`}`,
+    remedy: `Correct that clock if it is wrong. Otherwise create ${renew}`,
   };
 }
 
@@ -69,7 +69,7 @@ export function trustFault(probe: PathProbe, self: ServerProfile, to: string): F
   const secondary = from === Primary ? to : from;
   const node = secondary === from ? self.Node : peer === null ? 'NODE' : nodeOf(peer);
   const oneCa = self.Renews
-    ? `A datacenter is trusted once it has joined with "mobius federation invite" and the others have copied its CA from ${Primary}. See with "mobius federation status" that ${from} and ${to} are listed and copy; invite one that was removed again.`
+    ? `Each datacenter copies the CAs of the others from ${Primary}. Run "mobius federation status": mend a copy that fails, or add a missing datacenter with "mobius federation invite".`
     : `Use the ca_file of ${Primary} in ${secondary}, create certificates from that CA with ${renewal(secondary, node, self)}, and run "mobius reload".`;
   const common = { hop: 'tls', datacenter: secondary } as const;
   const isClosed = probe.Failed === 'call' && Failure !== 'timeout' && Failure !== 'answered';
