@@ -13,8 +13,12 @@ export const ANONYMOUS_SECRET = 'anonymous';
 /** Replaces the secret of a token if the caller may not see it. */
 export const HIDDEN_SECRET = '<hidden>';
 
-const block = (resource: string, more = ''): string =>
-  `${resource}_prefix "" {\n\tpolicy = "write"${more}\n}`;
+const blockOf =
+  (level: 'read' | 'write') =>
+  (resource: string, more = ''): string =>
+    `${resource}_prefix "" {\n\tpolicy = "${level}"${more}\n}`;
+const block = blockOf('write');
+const readBlock = blockOf('read');
 
 /** Identical to Consul's text: servers of other versions reject a different policy with this ID. */
 const GLOBAL_MANAGEMENT_RULES = `
@@ -37,9 +41,6 @@ export const GLOBAL_MANAGEMENT: ACLPolicy = hashed(
     Rules: GLOBAL_MANAGEMENT_RULES,
   }),
 );
-
-const readBlock = (resource: string, more = ''): string =>
-  `${resource}_prefix "" {\n\tpolicy = "read"${more}\n}`;
 
 const GLOBAL_READ_ONLY: ACLPolicy = hashed(
   ACLPolicy.of({

@@ -59,7 +59,7 @@ export function serverTags(facts: ServerTagFacts, pool: 'lan' | 'wan'): Tags {
     ft_fs: '1',
     ft_si: '1',
   };
-  // Knows the `mesh` entry and the newer header rules. mobius 0.1 announces the build 1.9.1.
+  // Knows the `mesh` entry and the newer header rules.
   if (pool === 'lan') tags['ft_mesh'] = '1';
   // Answers the methods of `federation status` and `federation explain`.
   tags['ft_status'] = '1';
