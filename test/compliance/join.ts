@@ -32,19 +32,30 @@ export function countedJoin(bench: Bench, near: ByteStream, far: ByteStream, cor
 /** Bytes without a short period, so that one from another place or connection shows. */
 const NOISE = new Uint8Array(createHash('shake128', { outputLength: 1 << 20 }).digest());
 
+const BURST_BYTES = 512 * 1024;
+const REST_MS = 60;
+
 /**
  * Sends pieces of many sizes while `more` says so, and then half-closes. It reads with pauses, so
- * that the other end must wait. Resolves with the digests of both directions.
+ * that the other end must wait. While `rests` says so, it sends in bursts, between which the
+ * connection is empty. Resolves with the digests of both directions.
  */
 export function exchange(
   { world: { clock, random } }: Bench,
   stream: ByteStream,
   more: (sentBytes: number) => boolean,
+  rests: () => boolean = () => false,
 ): Promise<{ readonly sent: string; readonly received: string; readonly sentBytes: number }> {
   const [sent, received] = [createHash('sha1'), createHash('sha1')];
   let sentBytes = 0;
+  let restedAt = 0;
   const pump = (): void => {
     while (more(sentBytes)) {
+      if (rests() && sentBytes - restedAt >= BURST_BYTES) {
+        restedAt = sentBytes;
+        clock.setTimeout(pump, REST_MS);
+        return;
+      }
       const start = random.uint32() % (NOISE.length / 2);
       const piece = NOISE.subarray(start, start + Math.ceil(2 ** (19 * random.float())));
       sent.update(piece);
@@ -76,10 +87,11 @@ export async function expectIntact(
   bench: Bench,
   { client, server, counts, ending }: Awaited<ReturnType<typeof joinedEnds>>,
   more: (sentBytes: number) => boolean,
+  rests?: () => boolean,
 ): Promise<void> {
   const [out, back, error] = await Promise.all([
-    exchange(bench, client, more),
-    exchange(bench, server, more),
+    exchange(bench, client, more, rests),
+    exchange(bench, server, more, rests),
     ending,
   ]);
   expect([back.received, out.received, error]).toEqual([out.sent, back.sent, undefined]);

@@ -1,6 +1,6 @@
 /** What only the node world has for joined streams: its check, its dials, and its workers. */
 
-import { readFileSync } from 'node:fs';
+import { readFileSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
@@ -8,6 +8,7 @@ import type { JoinCores } from '../../src/world/join-types.ts';
 import { directProblem, NODE_NEWEST_TESTED } from '../../src/world/node/direct/check.ts';
 import { bindings } from '../../src/world/node/direct/handles.ts';
 import { DirectStream } from '../../src/world/node/direct/stream.ts';
+import { PERIOD_MS } from '../../src/world/node/direct/worker-messages.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import type { ByteStream, Network } from '../../src/world/world.ts';
 import {
@@ -59,6 +60,32 @@ it('dials a host name as a direct stream, and loses nothing that arrives first',
     closings: [undefined],
   });
   await listener.close();
+});
+
+it('writes nothing ahead of bytes that wait, although the system has room again', async () => {
+  const world = { ...createNodeWorld(), network: await joiningNetwork('direct') };
+  const bench: Bench = { world, settle: (it) => it, folder: '', close: async () => {} };
+  const { client, server, close } = await streamPair(bench);
+  await close();
+  if (!(server instanceof DirectStream)) throw new Error('the stream is not direct');
+  const block = new Uint8Array(1 << 20);
+  hear(client);
+  while (client.write(block));
+  // Within one turn of the event loop, so that the writer does not notice.
+  readSync(server.surrender().fd, new Uint8Array(block.length));
+  client.write(Uint8Array.of(1));
+  client.end();
+  let last: number | undefined;
+  await new Promise<void>((end) =>
+    server.listen({
+      data: (chunk) => {
+        last = chunk.at(-1);
+      },
+      end,
+    }),
+  );
+  server.end();
+  expect(last).toBe(1);
 });
 
 describe('a TLS stream that is joined to a direct stream', () => {
@@ -133,6 +160,7 @@ describe('workers', () => {
     return { bench, all, changes, cores };
   }
 
+  /** Only a connection without waiting bytes is moved, so senders rest until the first move. */
   function watchMoves(): () => number {
     const surrender = vi.spyOn(DirectStream.prototype, 'surrender');
     surrender.mockClear();
@@ -145,21 +173,52 @@ describe('workers', () => {
     const inWorker = new Map<object, number>();
     await Promise.all(
       all.map((ends) =>
-        expectIntact(bench, ends, (sent) => {
-          if (moves() === 0) inWorker.set(ends, sent + 4e6);
-          return sent < (inWorker.get(ends) ?? 0);
-        }),
+        expectIntact(
+          bench,
+          ends,
+          (sent) => {
+            if (moves() === 0) inWorker.set(ends, sent + 4e6);
+            return sent < (inWorker.get(ends) ?? 0);
+          },
+          () => moves() === 0,
+        ),
       ),
     );
     expect(moves()).toBeGreaterThan(0);
     expect(changes).toEqual([[1, undefined]]);
   });
 
+  it('take no connection while some of its bytes wait in this process', PATIENT, async () => {
+    const moves = watchMoves();
+    const { bench, all, cores } = await busy([outfile]);
+    const isUnmoved = (): boolean => moves() === 0;
+    await Promise.all(all.map((ends) => expectIntact(bench, ends, isUnmoved, isUnmoved)));
+    // The worker reports that it is free.
+    await pause(3 * PERIOD_MS);
+    const stalled = [await joinedEnds(bench, cores), await joinedEnds(bench, cores)];
+    const transfers = stalled.map(async ({ client, server }) => {
+      const sending = exchange(bench, client, (sent) => sent < 12e6);
+      await pause(4 * PERIOD_MS);
+      const [out, back] = await Promise.all([sending, exchange(bench, server, () => false)]);
+      expect(back.received).toBe(out.sent);
+    });
+    await Promise.all(transfers);
+  });
+
   it('close a connection that is destroyed', PATIENT, async () => {
     const moves = watchMoves();
     const { bench, all } = await busy([outfile]);
     const ends = all.flatMap(({ client, server }) => [client, server]);
-    const exchanges = Promise.allSettled(ends.map((end) => exchange(bench, end, () => true)));
+    const exchanges = Promise.allSettled(
+      ends.map((end) =>
+        exchange(
+          bench,
+          end,
+          () => true,
+          () => moves() === 0,
+        ),
+      ),
+    );
     await expect.poll(moves, PATIENT).toBeGreaterThan(0);
     for (const { joined } of all) joined.destroy();
     await Promise.all([exchanges, ...all.map(({ ending }) => ending)]);
@@ -180,7 +239,9 @@ describe('workers', () => {
         isKilled = process.kill(Number(readFileSync(pidFile, 'utf8')), 9);
       return changes.length < 2;
     };
-    const ends = await Promise.allSettled(all.map((one) => expectIntact(bench, one, more)));
+    const ends = await Promise.allSettled(
+      all.map((one) => expectIntact(bench, one, more, () => moves() === 0)),
+    );
     expect(ends.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
     expect(changes.map(([workers]) => workers)).toEqual([1, 0]);
     expect(changes[1]?.[1]).toMatch(/SIGKILL|EPIPE|ECONNRESET/);
