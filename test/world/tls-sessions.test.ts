@@ -7,7 +7,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { DAY_MS, MINUTE_MS } from '../../src/base/time.ts';
 import { createCa, createCertificate, type Issued } from '../../src/wire/tls/pki/certificate.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
-import { ClientSessions } from '../../src/world/node/tls-sessions.ts';
+import { ClientSessions, ServerSessions } from '../../src/world/node/tls-sessions.ts';
 import type { TlsClientOptions, TlsServerOptions } from '../../src/world/world.ts';
 import { bytes, hear } from '../compliance/bench.ts';
 
@@ -149,6 +149,11 @@ describe('a TLS session', () => {
     cleanups.push(() => find.mockRestore());
     expect(await connect()).toBe(RESUMED);
     vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + SOON_MS });
+    // As for a handshake that has begun in time, and ends too late.
+    const areOver = vi.spyOn(ServerSessions.prototype, 'areOver', 'get').mockReturnValue(false);
+    cleanups.push(() => areOver.mockRestore());
+    expect(await connect()).toBe('refused');
+    areOver.mockRestore();
     expect(await connect()).toBe(FULL);
   });
 });
