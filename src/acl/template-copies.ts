@@ -18,7 +18,7 @@ export function withEmptyVariables<T extends Holder>(holder: T): T {
   return withVariables(holder, EMPTY);
 }
 
-/** The form in which it is stored there. */
+/** The form in which it is stored there, and listed by the HTTP API. */
 export function withoutEmptyVariables<T extends Holder>(holder: T): T {
   return withVariables(holder, null);
 }

@@ -163,3 +163,18 @@ it('assigns virtual addresses from the first question on', async () => {
   expect(await shown('late')).toEqual({ 'consul-virtual': { Address: '240.0.0.2', Port: 7 } });
   expect(await addressOf('resolved')).toBe('240.0.0.3');
 });
+
+it('lists a role without variables alike at each agent, also in stale reads', async () => {
+  const stored = [{ TemplateID: expect.any(String), TemplateName: 'builtin/dns' }];
+  await root('PUT /v1/acl/role', {
+    Name: 'names',
+    TemplatedPolicies: [{ TemplateName: 'builtin/dns' }],
+  });
+  await cluster.simulation.run(SYNC_MS);
+  for (const at of ['leader', 'client', 'secondary'] as const) {
+    for (const query of ['', '?stale', '?stale&dc=dc1']) {
+      const roles = await cluster.root<object[]>(`GET /v1/acl/roles${query}`, undefined, at);
+      expect(roles[0], `${at} ${query}`).toHaveProperty('TemplatedPolicies', stored);
+    }
+  }
+});

@@ -3,6 +3,7 @@
 import { agentTokenName } from '../../../acl/agent-tokens.ts';
 import { ACL_DISABLED, ACL_NOT_FOUND, PERMISSION_DENIED } from '../../../acl/errors.ts';
 import { RulesError } from '../../../acl/parse.ts';
+import { withoutEmptyVariables } from '../../../acl/template-copies.ts';
 import { translateRules } from '../../../acl/translate.ts';
 import { textOf } from '../../../base/errors/text.ts';
 import { ACLPolicy, ACLRole, ACLToken } from '../../../model/acl.ts';
@@ -162,7 +163,8 @@ async function roles(http: HttpRequest, context: HttpContext): Promise<HttpAnswe
       Datacenter: datacenter,
       Policy: http.query.get('policy'),
     }),
-    answer: shown(json.rolesJson, ({ Roles }) => Roles),
+    // A server cannot tell the stale read of another agent from that of a secondary that copies.
+    answer: shown(json.rolesJson, ({ Roles }) => Roles?.map(withoutEmptyVariables) ?? null),
   });
 }
 
