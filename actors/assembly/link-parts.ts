@@ -37,6 +37,7 @@ export function linksSpec(
     router: () => rpc.router.view(),
     board: views.links,
     ownFault: () => invalidity(tls.configured(), owner, world.clock.now()),
+    renews: owner.renews,
     store,
     configuredPrimary: primaryDatacenter,
     ...(plan.connect.meshGatewayWanFederation && { gateways }),

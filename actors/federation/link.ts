@@ -32,6 +32,8 @@ export interface LinkDeps {
   readonly board: LinkBoard;
   /** Why the certificate of this server is not valid now, if it is not. */
   readonly ownFault: () => Fault | undefined;
+  /** Whether this server renews its certificate by itself; remedies depend on it. */
+  readonly renews: boolean;
   /** The gateways on the way to a datacenter; absent in a federation without gateways. */
   readonly gateways?: (to: string) => Dialed;
 }
@@ -194,9 +196,9 @@ class LinkBinding {
   }
 
   #faultOf(error: unknown, server: RpcServerEntry | undefined): Fault {
-    const { gateways, ownFault } = this.#deps;
+    const { gateways, ownFault, renews } = this.#deps;
     const dialed = gateways?.(this.#ends.to) ?? { ...this.#ends, local: [], remote: [] };
-    const fault = faultOfDial(error, dialed);
+    const fault = faultOfDial(error, { ...dialed, renews });
     // A peer that refuses this server's certificate may only close the connection.
     const own = fault.hop === 'tls' || fault.hop === 'call' ? ownFault() : undefined;
     if (own !== undefined) return own;

@@ -61,6 +61,11 @@ function validityFault(
   };
 }
 
+/** For a CA that is not trusted under `mobius start`. */
+export function copiedCasRemedy(primary: string): string {
+  return `Each datacenter copies the CAs of the others from ${primary}. Run "mobius federation status": mend a copy that fails, or add a missing datacenter with "mobius federation invite".`;
+}
+
 /** The fault if `self` has refused the certificate of a server of `to`, or the other way round. */
 export function trustFault(probe: PathProbe, self: ServerProfile, to: string): Fault | undefined {
   const { Datacenter: from, Primary } = self;
@@ -69,7 +74,7 @@ export function trustFault(probe: PathProbe, self: ServerProfile, to: string): F
   const secondary = from === Primary ? to : from;
   const node = secondary === from ? self.Node : peer === null ? 'NODE' : nodeOf(peer);
   const oneCa = self.Renews
-    ? `Each datacenter copies the CAs of the others from ${Primary}. Run "mobius federation status": mend a copy that fails, or add a missing datacenter with "mobius federation invite".`
+    ? copiedCasRemedy(Primary)
     : `Use the ca_file of ${Primary} in ${secondary}, create certificates from that CA with ${renewal(secondary, node, self)}, and run "mobius reload".`;
   const common = { hop: 'tls', datacenter: secondary } as const;
   const isClosed = probe.Failed === 'call' && Failure !== 'timeout' && Failure !== 'answered';
@@ -92,11 +97,12 @@ export function trustFault(probe: PathProbe, self: ServerProfile, to: string): F
   }
   if (Failure !== 'name-mismatch') return undefined;
   const wanted = `${probe.Node && `${probe.Node}.`}server.${to}.${self.Domain}`;
+  const server = self.Renews ? `${to} that does not run under "mobius start"` : to;
   return {
     id: 'tls.name',
     hop: 'tls',
     datacenter: to,
     cause: `The server behind ${probe.Via} has a certificate for ${peer.Names.join(', ')}, not for ${wanted}.`,
-    remedy: `If it is a server of ${to}, give it a certificate from ${renewal(to, probe.Node || 'NODE', self)}, and run "mobius reload" there. If not, correct that address.`,
+    remedy: `If it is a server of ${server}, give it a certificate from ${renewal(to, probe.Node || 'NODE', self)}, and run "mobius reload" there. If not, correct that address.`,
   };
 }

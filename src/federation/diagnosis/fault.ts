@@ -4,6 +4,7 @@ import { textOf } from '../../base/errors/text.ts';
 import { NO_REMOTE_SERVER } from '../../rpc/errors.ts';
 import { codeOf, TlsError } from '../../world/errors.ts';
 import { connectResultOf } from '../gateway/connect-result.ts';
+import { copiedCasRemedy } from './certificate-findings.ts';
 import type { Dialed, Fault } from './fault.types.ts';
 import { connectFault, noGatewayFault, traceFault } from './path-faults.ts';
 import { isUnanswered, TracedError } from './trace.ts';
@@ -38,7 +39,7 @@ function explainRemedy({ from, to }: Dialed): string {
 }
 
 function tlsFault({ failure, message }: TlsError, dialed: Dialed): Fault {
-  const { from, to } = dialed;
+  const { from, to, renews } = dialed;
   if (isUnanswered(failure)) {
     return traceFault(
       { notes: [], end: failure === 'closed' ? 'closed' : 'silent' },
@@ -53,20 +54,36 @@ function tlsFault({ failure, message }: TlsError, dialed: Dialed): Fault {
     cause: `${cause} (${message}).`,
     remedy,
   });
-  const renew = (dc: string): string =>
-    `Create one with "mobius tls cert create -server -dc ${dc} -node NODE", then run "mobius reload" on that server.`;
+  const create = `one with "mobius tls cert create -server -dc ${to} -node NODE", then run "mobius reload" on that server.`;
+  // The other datacenter may have been set up by hand all the same.
+  const renew = (underStart: string): string =>
+    renews ? `Under "mobius start", ${underStart}. Otherwise create ${create}` : `Create ${create}`;
   switch (failure) {
     case 'untrusted':
       return fault(
         'tls.other-ca',
         to,
         `${from} does not trust the CA of the certificate of ${to}`,
-        'Use one ca_file in all datacenters, and certificates from that CA.',
+        renews
+          ? copiedCasRemedy('the primary')
+          : 'Use one ca_file in all datacenters, and certificates from that CA.',
       );
     case 'expired':
-      return fault('tls.expired', to, `A server of ${to} has no valid certificate`, renew(to));
+      return fault(
+        'tls.expired',
+        to,
+        `A server of ${to} has no valid certificate`,
+        renew('it renews its own: check the clocks, and look in its log'),
+      );
     case 'name-mismatch':
-      return fault('tls.name', to, `The certificate in ${to} has another name`, renew(to));
+      return fault(
+        'tls.name',
+        to,
+        `The certificate in ${to} has another name`,
+        renew(
+          `each certificate has the name of its server: correct the address of ${to}, which leads elsewhere`,
+        ),
+      );
     case 'refused':
     case 'bad-identity':
       return fault(

@@ -42,4 +42,6 @@ export interface Dialed {
   readonly local: readonly string[];
   /** WAN addresses of the gateways of `to`; empty if they are not known. */
   readonly remote: readonly string[];
+  /** Whether the caller was set up by `mobius start`, which makes and renews certificates. */
+  readonly renews?: boolean;
 }

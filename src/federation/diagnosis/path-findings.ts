@@ -106,6 +106,7 @@ function dialedOf(probe: PathProbe, { Self, To, Gateways }: Survey): Dialed {
     via: probe.Via,
     local: probe.Source === 'catalog' ? [probe.Via] : [],
     remote: Gateways.map(({ Wan }) => Wan),
+    renews: Self.Renews,
   };
 }
 

@@ -9,6 +9,7 @@ import {
   copyFindings,
   ownGatewayFindings,
 } from '../../../src/federation/diagnosis/datacenter-findings.ts';
+import { faultOfDial } from '../../../src/federation/diagnosis/fault.ts';
 import { verdictOf } from '../../../src/federation/diagnosis/verdict.ts';
 import { sameNameFault } from '../../../src/federation/links/faults.ts';
 import {
@@ -18,6 +19,7 @@ import {
   ServerProfile,
   Survey,
 } from '../../../src/model/federation-explain.ts';
+import { TlsError } from '../../../src/world/errors.ts';
 
 const WEST = ServerProfile.of({ Datacenter: 'west', Primary: 'east', HasLeader: true });
 
@@ -71,5 +73,17 @@ describe('a server that renews its certificate by itself', () => {
     );
     const probe = PathProbe.of({ Failed: 'tls', Failure: 'untrusted', Certificate });
     expect(trustFault(probe, self, 'north')?.remedy).toMatch(/"mobius federation invite"/);
+  });
+
+  it.each([
+    ['expired', /^Under "mobius start", it renews its own/, /^Create one with "mobius tls cert/],
+    ['name-mismatch', /^Under "mobius start", .* correct the address of east/, /^Create one/],
+    ['untrusted', /"mobius federation invite"/, /^Use one ca_file/],
+  ] as const)('has its own remedy for a link that fails as %s', (failure, underStart, byHand) => {
+    const ends = { from: 'west', to: 'east', local: [], remote: [] };
+    const remedy = (renews: boolean): string =>
+      faultOfDial(new TlsError(failure, 'x509'), { ...ends, renews }).remedy;
+    expect(remedy(true)).toMatch(underStart);
+    expect(remedy(false)).toMatch(byHand);
   });
 });
