@@ -24,6 +24,8 @@ import { NO_PARTS, rulesOf, syntaxOf, type TokenParts, tokenParts } from './toke
  */
 const REMEMBERED_MAX = 10_240;
 
+const ACL_TABLES = [aclTokensTable, aclPoliciesTable, aclRolesTable];
+
 export interface StoreTokensOptions {
   readonly store: StoreSource;
   readonly clock: Clock;
@@ -49,9 +51,11 @@ export class StoreTokens {
   readonly #options: StoreTokensOptions;
   readonly #resolved = new Map<string, Resolved>();
   readonly #compiled = new Map<string, Authorizer>();
-  /** The rights in the latest view of the store, without those of tokens that expire. */
+  /** The rights by `#tables`, without those of tokens that expire. */
   readonly #current = new Map<string, Authorizer>();
   readonly #examined = new WeakSet<ACLPolicy>();
+  /** The rows of `ACL_TABLES` at the last use. A view shares those that no write has changed. */
+  #tables: readonly unknown[] = [];
   #viewNumber = 0;
 
   constructor(options: StoreTokensOptions) {
@@ -60,12 +64,7 @@ export class StoreTokens {
 
   /** Throws a `TokenError` for a token that is unknown or has expired. */
   resolve(secret: string): Authorizer {
-    const view = this.#options.store.view();
-    if (this.#viewNumber !== view.number) {
-      this.#viewNumber = view.number;
-      this.#current.clear();
-    }
-    const known = this.#current.get(secret);
+    const known = this.#currentRights().get(secret);
     if (known !== undefined) return known;
     refuseRootNames(secret);
     const token = this.tokenOf(secret);
@@ -77,6 +76,11 @@ export class StoreTokens {
     // Until the leader has written the anonymous token, it counts as a token without rights.
     if (secret === '' || secret === ANONYMOUS_SECRET) return this.#compile(NO_PARTS, 'anonymous');
     throw new TokenError(ACL_NOT_FOUND);
+  }
+
+  /** Whether the token is in this store, and has not expired. */
+  has(secret: string): boolean {
+    return this.#currentRights().has(secret) || this.tokenOf(secret) !== null;
   }
 
   /** The token of a request with this secret; `null` if it is unknown or has expired. */
@@ -104,6 +108,17 @@ export class StoreTokens {
     const authorizer = this.#authorizerOf(token, reader);
     remember(this.#resolved, named, { token, policiesIndex, rolesIndex, authorizer });
     return authorizer;
+  }
+
+  #currentRights(): ReadonlyMap<string, Authorizer> {
+    const { number, trees } = this.#options.store.view();
+    if (this.#viewNumber === number) return this.#current;
+    this.#viewNumber = number;
+    if (ACL_TABLES.some(({ slot }, at) => trees[slot] !== this.#tables[at])) {
+      this.#tables = ACL_TABLES.map(({ slot }) => trees[slot]);
+      this.#current.clear();
+    }
+    return this.#current;
   }
 
   #authorizerOf(token: ACLToken, reader: StoreReader): Authorizer {

@@ -68,10 +68,18 @@ export function rowsOf<Request, Reply, Name extends keyof Reply>(
   return (reply, may, request) => {
     if (passAll?.(may, request) === true) return reply;
     const rows = reply[name] as Rows | null;
+    if (isFew(rows) && rows.every((row) => passes(may, row, request))) return reply;
     // Cached rows answer a single question, so the result depends on the rights alone.
     const seen = rows && (madeOf(rows, may) as Rows | undefined);
     return seen ? withRows(reply, seen) : filtered(reply, may, request);
   };
+}
+
+/** Checking so few rows takes less time than caching the result for each set of rights. */
+const FEW_ROWS_MAX = 4;
+
+function isFew<Row>(rows: Sequence<Row> | null): rows is readonly Row[] {
+  return Array.isArray(rows) && rows.length <= FEW_ROWS_MAX;
 }
 
 /** Rows that are generated during iteration are not collected: there may be a million. */

@@ -12,12 +12,15 @@ const REQUESTS_MAX = 1_000;
 export class ClientSignal {
   #controller: AbortController | null = null;
   #requests = 0;
+  /** Whether the current request has asked for the signal. */
+  #isUsed = false;
   #reason: Error | null = null;
   /** Called at the disconnect. Nearly always none or one. */
   #listeners: readonly (() => void)[] = [];
 
   /** The signal for the current request. */
   get signal(): AbortSignal {
+    this.#isUsed = true;
     if (this.#controller === null) {
       this.#controller = new AbortController();
       if (this.#reason !== null) this.#controller.abort(this.#reason);
@@ -45,7 +48,8 @@ export class ClientSignal {
    * controller, which does not call them.
    */
   answered(): void {
-    if (this.#controller === null) return;
+    if (this.#controller === null || !this.#isUsed) return;
+    this.#isUsed = false;
     this.#requests += 1;
     const listeners = getEventListeners(this.#controller.signal, 'abort');
     if (listeners.length === 0 && this.#requests < REQUESTS_MAX) return;
