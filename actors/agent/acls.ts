@@ -68,6 +68,7 @@ export function serverAcls(
   return {
     resolve: timedResolve(resolve, base.metrics, world.clock),
     tokenOf: (secret) => tokens().tokenOf(secret),
+    isStored: (secret) => own.has(secret),
     settings: { keyListPolicy },
     defaultPolicy,
     downPolicy,

@@ -132,6 +132,7 @@ class ConsensusNow implements ConsensusView {
   readonly readyForConsistentReads: boolean;
   readonly lastLogTerm: number;
   readonly lastLogIndex: number;
+  readonly appliedIndex: number;
   readonly #servers: RaftView['configuration']['servers'];
 
   constructor(view: RaftView, readyForConsistentReads: boolean) {
@@ -141,6 +142,7 @@ class ConsensusNow implements ConsensusView {
     this.readyForConsistentReads = readyForConsistentReads;
     this.lastLogTerm = view.lastTerm;
     this.lastLogIndex = view.lastIndex;
+    this.appliedIndex = view.appliedIndex;
     this.#servers = view.configuration.servers;
   }
 

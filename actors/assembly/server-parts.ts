@@ -18,6 +18,7 @@ import { createGatewayPicker, type FailoverPicker } from '../../src/federation/g
 import { claimName } from '../../src/federation/name-claim.ts';
 import { DCSpecificRequest } from '../../src/model/blocks.ts';
 import { faultOf } from '../../src/rpc/errors.ts';
+import { FollowerReads } from '../../src/rpc/follower-reads.ts';
 import type { Guard } from '../../src/rpc/guard.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';
 import { STATUS_PEERS } from '../../src/rpc/methods/status.ts';
@@ -104,6 +105,12 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
   base.role.readFrom(raft.store);
   base.views.raft = () => raft.consensus.view();
   const acls = serverAcls(base, raft.store, rpc.router.forwarder);
+  rpc.router.forwarder.followerReads = new FollowerReads({
+    ...raft,
+    clock: base.world.clock,
+    pool: rpc.pool,
+    acls,
+  });
   const primary = primaryParts(base, raft, rpc);
   const snapshots = createSnapshots({
     dialer: rpc.dialer,

@@ -4,7 +4,9 @@
  */
 
 import type { Message, Reply } from '../../machines/messages.ts';
+import { followsThrough } from '../../machines/raft/follower.ts';
 import { holdsLease } from '../../machines/raft/leader.ts';
+import type { LogPoint } from '../../machines/raft/log-view.ts';
 import { hasState } from '../../machines/raft/membership.ts';
 import type { RaftNode } from '../../machines/raft/node.ts';
 import { viewOf } from '../../machines/raft/step.ts';
@@ -20,6 +22,7 @@ import {
 } from '../../src/state/consensus.ts';
 import { EMPTY_CONFIGURATION } from '../../src/wire/raft/servers.ts';
 import type { Clock } from '../../src/world/world.ts';
+import { AppliedWaiters } from './applied-waiters.ts';
 
 export interface ConsensusDeps {
   readonly post: Post<'consensus'>;
@@ -45,10 +48,11 @@ const STOPPED_VIEW: RaftView = {
   snapshotTerm: 0,
 };
 
-/** The facade, with the method to call when the node has ended. */
+/** The facade, with the methods that the actor calls. */
 export interface CreatedConsensus extends Consensus {
   /** Refuses all calls that still wait for an answer. */
   ended(): void;
+  applied(throughIndex: number): void;
 }
 
 export function createConsensus(deps: ConsensusDeps): CreatedConsensus {
@@ -69,9 +73,15 @@ class ConsensusFacade implements CreatedConsensus {
   readonly #deps: ConsensusDeps;
   #batch: Proposal[] = [];
   readonly #asked = new Set<Reply<unknown>>();
+  readonly #waiters: AppliedWaiters;
 
   constructor(deps: ConsensusDeps) {
     this.#deps = deps;
+    this.#waiters = new AppliedWaiters(deps.clock);
+  }
+
+  applied(throughIndex: number): void {
+    this.#waiters.applied(throughIndex);
   }
 
   ended(): void {
@@ -103,6 +113,16 @@ class ConsensusFacade implements CreatedConsensus {
   holdsLease(): boolean {
     const node = this.#deps.node();
     return node !== undefined && holdsLease(node, this.#deps.clock.monotonic());
+  }
+
+  async catchUp(entry: LogPoint, limitMs: number): Promise<boolean> {
+    const node = this.#deps.node();
+    if (node === undefined || !followsThrough(node, entry)) return false;
+    if (node.appliedIndex >= entry.index) return true;
+    if (node.commitIndex < entry.index) {
+      this.#deps.post.send('raft', { type: 'commit.learned', entry });
+    }
+    return this.#waiters.wait(entry.index, limitMs);
   }
 
   view(): RaftView {

@@ -76,7 +76,10 @@ export function createRaft(
         throw error;
       },
       turnAway: (scope, { replies }) => bindingOf(scope).turnAway(replies),
-      carryOut: (scope, { effects }) => bindingOf(scope).carryOut(effects),
+      carryOut: (scope, { effects }) => {
+        bindingOf(scope).carryOut(effects);
+        for (const one of effects) if (one.type === 'applied') consensus.applied(one.throughIndex);
+      },
     },
   });
   const logic = withFastPath(provided, raftFastPath);

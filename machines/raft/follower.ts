@@ -80,6 +80,17 @@ function hasAllCommitted({ log, persistIndex }: RaftNode, body: AppendEntriesReq
   return LeaderCommitIndex <= persistIndex && log.termAt(LeaderCommitIndex) === Term;
 }
 
+/** Whether this node follows, and has the log of the entry's leader up to it (Raft paper 5.3). */
+export function followsThrough(node: RaftNode, { index, term }: LogPoint): boolean {
+  const follows = node.role === 'follower' && node.installing === undefined;
+  return follows && node.log.termAt(index) === term;
+}
+
+/** Commits an entry that a leader has applied, without waiting for the append that would say so. */
+export function commitLearned(node: RaftNode, entry: LogPoint): void {
+  if (followsThrough(node, entry)) commitThrough(node, entry.index);
+}
+
 /** Follows the sender as leader. Returns false when this node leads in the same term. */
 function followLeader(
   step: Step,

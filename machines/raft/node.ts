@@ -404,6 +404,7 @@ export type Input =
       readonly responses: readonly unknown[];
     }
   | { readonly type: 'proposals.submitted'; readonly proposals: readonly Proposal[] }
+  | { readonly type: 'commit.learned'; readonly entry: LogPoint }
   | { readonly type: 'leadership.verify'; readonly reply: Reply<null> }
   | {
       readonly type: 'leadership.transfer';

@@ -28,7 +28,7 @@ import {
   voteAnswered,
   voteRequested,
 } from './election.ts';
-import { appendRequested, installAnswer, installRequested, snapshotInstalled } from './follower.ts';
+import * as follower from './follower.ts';
 import {
   advanceCommit,
   checkLease,
@@ -192,6 +192,9 @@ function take(step: Step, input: Input): void {
     case 'proposals.submitted':
       propose(step, input.proposals);
       return;
+    case 'commit.learned':
+      follower.commitLearned(node, input.entry);
+      return;
     case 'leadership.verify':
       verify(step, input.reply);
       return;
@@ -242,7 +245,7 @@ function takeSnapshotInput(step: Step, input: SnapshotInput): void {
       if (node.installing === input.ticket) noteLeaderContact(step);
       return;
     case 'snapshot.installed':
-      snapshotInstalled(step, input.at, input.configuration);
+      follower.snapshotInstalled(step, input.at, input.configuration);
       answerInstall(step, input.ticket, 'done', '');
       return;
     case 'snapshot.refused':
@@ -263,7 +266,7 @@ function answerInstall(
 ): void {
   const response = {
     rpc: 'install-snapshot',
-    body: installAnswer(step.node, outcome),
+    body: follower.installAnswer(step.node, outcome),
   } as const;
   step.effects.push({ type: 'answer', ticket, after: step.node.persistIssued, error, response });
 }
@@ -291,7 +294,7 @@ function requestReceived(step: Step, ticket: number, request: RaftRequest): void
   }
   switch (request.rpc) {
     case 'append-entries': {
-      const body = appendRequested(step, request.body);
+      const body = follower.appendRequested(step, request.body);
       // A heartbeat acknowledges no entries, so its answer does not wait for them to be written.
       const after = heartbeat ? node.hardStateIssued : node.persistIssued;
       answer('', { rpc: request.rpc, body }, after);
@@ -314,7 +317,7 @@ function requestReceived(step: Step, ticket: number, request: RaftRequest): void
       return;
     }
     case 'install-snapshot': {
-      const outcome = installRequested(step, ticket, request.body);
+      const outcome = follower.installRequested(step, ticket, request.body);
       if (outcome.kind === 'receive') {
         step.effects.push({ type: 'snapshot.receive', ticket, request: request.body });
       } else {

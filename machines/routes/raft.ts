@@ -83,6 +83,8 @@ export interface RaftMessages {
      */
     readonly reply: Reply<null>;
   };
+  /** The leader has applied this entry, and has said so outside of an append. */
+  'commit.learned': { readonly entry: { readonly index: number; readonly term: number } };
   'leadership.verify': { readonly reply: Reply<null> };
   'leadership.transfer': {
     /** `null` = the best follower. */
@@ -125,6 +127,7 @@ export const RAFT_ROUTES = [
   },
   { from: 'raft', type: 'leadership.lost', to: 'leader-duties', why: 'all of them end' },
   { from: 'consensus', type: 'proposals.submitted', to: 'raft', why: 'writes and barriers' },
+  { from: 'consensus', type: 'commit.learned', to: 'raft', why: 'reads on a follower' },
   { from: 'consensus', type: 'leadership.verify', to: 'raft', why: 'consistent reads' },
   { from: 'consensus', type: 'leadership.transfer', to: 'raft', why: 'leave, failed duties' },
   { from: 'consensus', type: 'configuration.change', to: 'raft', why: 'members come and go' },

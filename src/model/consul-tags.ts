@@ -61,6 +61,8 @@ export function serverTags(facts: ServerTagFacts, pool: 'lan' | 'wan'): Tags {
   };
   // Knows the `mesh` entry and the newer header rules.
   if (pool === 'lan') tags['ft_mesh'] = '1';
+  // As the leader, it lets followers answer reads.
+  if (pool === 'lan') tags['ft_read'] = '1';
   // Answers the methods of `federation status` and `federation explain`.
   tags['ft_status'] = '1';
   if (pool === 'lan' && facts.wanJoinPort !== null) {

@@ -20,6 +20,13 @@ import { record } from './record.ts';
 export const RaftStats = struct({ LastContact: str, LastTerm: u64, LastIndex: u64 });
 export type RaftStats = TypeOf<typeof RaftStats>;
 
+/**
+ * The last entry that the leader has applied; `Index` is 0 if the server is not sure that it leads.
+ * `ACLs` is its default policy, or empty without ACLs.
+ */
+export const ReadPosition = struct({ Index: u64, Term: u64, ACLs: str });
+export type ReadPosition = TypeOf<typeof ReadPosition>;
+
 const RaftServer = record('RaftServer', {
   ID: str,
   Node: str,

@@ -22,6 +22,7 @@ import {
   STREAM_EOF,
   wasNotTaken,
 } from './errors.ts';
+import type { FollowerReads } from './follower-reads.ts';
 import { HOPS_MAX } from './hops.ts';
 import { LeaderCalls } from './leader-calls.ts';
 import {
@@ -86,6 +87,8 @@ const HELD_HOPS_MAX = 1;
 export class RpcForwarder implements RpcCaller {
   /** Changes requests before they are sent to a remote datacenter; set by servers with ACLs. */
   leaving: <Request>(request: Request) => Request = (request) => request;
+  /** Set by servers, once they have a store. */
+  followerReads: FollowerReads | undefined;
   readonly #options: ForwarderOptions;
   /** Wakes the calls that wait for their next attempt. */
   readonly #held = new Set<() => void>();
@@ -207,7 +210,12 @@ export class RpcForwarder implements RpcCaller {
     }
     if (route.to === 'datacenter') return local(origin);
     if (route.allowStale && view.heardFromLeader) return local(origin);
-    return this.#toLeader(route, method, request, origin, local);
+    const toLeader = () => this.#toLeader(route, method, request, origin, local);
+    const { leading, leader } = view;
+    if (leading || !leader || !this.followerReads?.suits(leader, method.name, request)) {
+      return toLeader();
+    }
+    return this.followerReads.read(leader, origin, local).then((reply) => reply ?? toLeader());
   }
 
   #targetDatacenter(route: RpcRoute, view: RouterView): string {

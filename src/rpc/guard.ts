@@ -144,7 +144,9 @@ export function guarded(served: ServedMethod, guard: Guard, deps: GuardDeps): Se
     const seen = visiblePart(request, reply, may);
     if (seen === reply) return seen;
     return after(isSteps(seen) ? finished(seen, deps.clock, origin) : seen, (part) => {
-      if (part !== reply) filtered.note(tokenOf(request), may);
+      if (part === reply) return part;
+      filtered.note(tokenOf(request), may);
+      origin.filtered?.();
       return part;
     });
   }

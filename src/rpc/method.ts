@@ -67,6 +67,8 @@ export interface RpcOrigin {
   readonly tls?: TlsFacts;
   /** How many servers have forwarded this call already; 0 for a direct call. */
   readonly hops?: number;
+  /** Called when the token's rights have removed a part of the reply. */
+  filtered?(): void;
 }
 
 /**

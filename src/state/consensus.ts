@@ -119,6 +119,14 @@ export interface Consensus {
   verifyLeader(): Promise<void>;
   /** Whether this server leads and, by its clock, no other can have been elected yet. Cheap. */
   holdsLease(): boolean;
+  /**
+   * For followers: applies the log through an entry that the leader has named as committed. Resolves
+   * with `false` if the log does not have that entry, or if it is not applied within `limitMs`.
+   */
+  catchUp(
+    entry: { readonly index: number; readonly term: number },
+    limitMs: number,
+  ): Promise<boolean>;
   /** The state at this moment. Cheap. */
   view(): RaftView;
   /**

@@ -106,6 +106,7 @@ export async function startBoxedServer(
       peers: [{ id: NODE_ID, address: RAFT_ADDRESS, voter: true }],
       lastLogTerm: 1,
       lastLogIndex: lastIndex,
+      appliedIndex: lastIndex,
     }),
   };
   const storeTokens = new StoreTokens({
@@ -116,6 +117,7 @@ export async function startBoxedServer(
   });
   const serverAcls: ServerAcls = {
     resolve: (secret) => storeTokens.resolve(secret),
+    isStored: (secret) => storeTokens.has(secret),
     tokenOf: (secret) => storeTokens.tokenOf(secret),
     settings: { keyListPolicy: false },
     defaultPolicy: 'deny',

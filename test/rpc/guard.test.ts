@@ -118,6 +118,7 @@ it('only these methods are answered with any token', () => {
     'Status.Peers',
     'Status.Ping',
     'Status.RaftStats',
+    'Status.ReadPosition',
   ]);
 });
 

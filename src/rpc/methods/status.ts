@@ -1,7 +1,7 @@
 /** `Status.*`: the leader, the peers, and the state of single servers. Any server may answer. */
 
 import { DCSpecificRequest, EmptyReply } from '../../model/blocks.ts';
-import { RaftStats } from '../../model/operator.ts';
+import { RaftStats, ReadPosition } from '../../model/operator.ts';
 import { list, str } from '../../wire/msgpack/schema.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
@@ -36,4 +36,14 @@ export const STATUS_RAFT_STATS: RpcMethod<EmptyReply, RaftStats> = {
   reply: RaftStats,
   needs: NOTHING,
   routing: { to: 'here', access: 'read' },
+};
+
+/** Only mobius has it: see `follower-reads.ts`. */
+export const STATUS_READ_POSITION: RpcMethod<EmptyReply, ReadPosition> = {
+  name: 'Status.ReadPosition',
+  request: EmptyReply,
+  reply: ReadPosition,
+  needs: NOTHING,
+  routing: { to: 'here', access: 'read' },
+  feature: 'read',
 };

@@ -59,6 +59,7 @@ export interface ConsensusView {
   readonly peers: readonly RaftPeer[];
   readonly lastLogTerm: number;
   readonly lastLogIndex: number;
+  readonly appliedIndex: number;
 }
 
 export interface ConsensusFacts {
@@ -149,6 +150,8 @@ export interface BootstrapReset {
 export interface ServerAcls extends Guard {
   /** The token of a request with this secret; `null` if it is unknown or has expired. */
   tokenOf(secret: string): ACLToken | null | Promise<ACLToken | null>;
+  /** Whether the token is in this server's store, so that no cache decides its rights. */
+  isStored(secret: string): boolean;
   /** Applies to connections that no intention matches. */
   readonly defaultPolicy: 'allow' | 'deny';
   /** Applies while the primary datacenter cannot be reached. */

@@ -26,6 +26,15 @@ export function statusEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
         LastIndex: view.lastLogIndex,
       };
     }),
+
+    serve(method.STATUS_READ_POSITION, () => {
+      const { consensus, store, acls } = deps;
+      if (!consensus.holdsLease()) return { Index: 0, Term: 0, ACLs: '' };
+      // With a lease, the last entry that is applied has the term of the last one in the log.
+      const { appliedIndex, lastLogTerm } = consensus.view();
+      const Index = Math.max(appliedIndex, store.view().appliedIndex);
+      return { Index, Term: lastLogTerm, ACLs: acls?.defaultPolicy ?? '' };
+    }),
   ];
 }
 

@@ -260,6 +260,14 @@ function settled(on: RaftNode, from: string, answer: object): RaftNode {
 }
 
 describe('6.4 processing read-only queries', () => {
+  it.each([
+    [{ index: 2, term: 4 }, 2],
+    [{ index: 2, term: 5 }, 0],
+    [{ index: 3, term: 4 }, 0],
+  ])('a follower that learns that %o is applied commits through %i', (entry, commitIndex) => {
+    expect(stepNode(led(), { type: 'commit.learned', entry }).node).toMatchObject({ commitIndex });
+  });
+
   it('a new leader answers only once its first entry is committed and applied', () => {
     const { node: on, read } = verified(elected([1, 2, 2], 3));
     const proven = settled(on, 'b', heartbeatAnswer(on, on.leadership?.round ?? 0, on.nowMs));

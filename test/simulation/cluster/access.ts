@@ -10,6 +10,7 @@ import type { RouterInput } from '../../../machines/rpc/router.types.ts';
 import type { Member, MembersView } from '../../../src/model/member.ts';
 import { RpcPool } from '../../../src/rpc/client/pool.ts';
 import type { DialTarget } from '../../../src/rpc/dialer.ts';
+import { FollowerReads, type FollowerReadsDeps } from '../../../src/rpc/follower-reads.ts';
 import type { RpcMethod, ServedMethod } from '../../../src/rpc/method.ts';
 import { RpcServer } from '../../../src/rpc/server/server.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
@@ -39,34 +40,40 @@ export function serveAgents(
   world: World,
   { node, address }: { readonly node: string; readonly address: string },
   methods: readonly ServedMethod[],
+  state: Pick<FollowerReadsDeps, 'consensus' | 'store'>,
 ): ServerAccess {
   const server: RpcServer = new RpcServer({
     clock: world.clock,
     methods,
     dispatch: (served, request, origin) => router.forwarder.dispatch(served, request, origin),
   });
-  const router = routerOf(world, 'server', node, server);
+  const pool = poolOf(world);
+  const router = routerOf(world, pool, node, server);
+  router.forwarder.followerReads = new FollowerReads({
+    ...state,
+    pool,
+    clock: world.clock,
+    acls: null,
+  });
   void world.network.listenTcp({ address, port: RPC_PORT }, (stream) => server.serveMulti(stream));
   return { router, input: inputOf(world, 'server', node) };
 }
 
-function routerOf(
-  world: World,
-  role: 'server' | 'client',
-  node: string,
-  server?: RpcServer,
-): RpcRouter {
-  const { clock, network } = world;
+function poolOf({ clock, network }: World): RpcPool {
   const dial = ({ address: { address, port } }: DialTarget) =>
     network.connectTcp({ host: address, port, timeoutMs: DIAL_TIMEOUT_MS });
+  return new RpcPool({ dialer: { dial }, clock });
+}
+
+function routerOf(world: World, pool: RpcPool, node: string, server?: RpcServer): RpcRouter {
   return createRpcRouterActor({
     world,
     log: silentLog,
-    role,
+    role: server === undefined ? 'client' : 'server',
     node,
     datacenter: DATACENTER,
     primaryDatacenter: DATACENTER,
-    pool: new RpcPool({ dialer: { dial }, clock }),
+    pool,
     ...(server !== undefined && { registry: server.registry }),
   });
 }
@@ -82,7 +89,7 @@ export class SimulatedAgent implements Callee {
 
   constructor(simulation: Simulation, name: string, address: string) {
     const { world } = simulation.host({ name, addresses: [address] });
-    this.#router = routerOf(world, 'client', name);
+    this.#router = routerOf(world, poolOf(world), name);
     this.#actor = createActor(this.#router.machine, {
       clock: world.clock,
       input: inputOf(world, 'client', name),

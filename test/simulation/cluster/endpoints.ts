@@ -85,6 +85,7 @@ function endpointDeps(parts: Parts, ready: () => boolean): EndpointDeps {
           peers: [],
           lastLogTerm: view.lastTerm,
           lastLogIndex: view.lastIndex,
+          appliedIndex: view.appliedIndex,
         };
       },
       restored: () => consensus.view().role !== 'shutdown',

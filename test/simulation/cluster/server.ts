@@ -322,7 +322,7 @@ export class SimulatedServer implements Callee {
     const methods = methodsOf(parts, () => ready);
     if (this.#servesAgents) {
       const at = { node: this.host.name, address: this.ip };
-      const access = serveAgents(world, at, methods);
+      const access = serveAgents(world, at, methods, { consensus, store: fsm.store });
       server.push(permanent('rpc-router', access.router.machine, access.input));
     }
     const { inspected } = this.#observer;

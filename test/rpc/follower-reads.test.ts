@@ -1,0 +1,143 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { KeyRequest } from '../../src/model/kv.ts';
+import type { ReadPosition } from '../../src/model/operator.ts';
+import { FollowerReads, type FollowerReadsDeps } from '../../src/rpc/follower-reads.ts';
+import { OwnCall } from '../../src/rpc/method.ts';
+import { STATUS_READ_POSITION } from '../../src/rpc/methods/status.ts';
+import type { RpcServerEntry } from '../../src/rpc/router-view.ts';
+import { ROOT } from '../support/acl-agent.ts';
+import { type AclCluster, START_MS, startAclCluster } from '../support/acl-cluster.ts';
+import { ManualClock } from '../support/manual-clock.ts';
+
+const LEADER = { node: 'leader' } as RpcServerEntry;
+const POSITION: ReadPosition = { Index: 10, Term: 2, ACLs: 'deny' };
+
+interface Scene {
+  readonly position?: () => Promise<ReadPosition>;
+  readonly catchesUp?: boolean;
+  readonly storeIndex?: number;
+  readonly leaderIsOlder?: boolean;
+}
+
+function follower(scene: Scene = {}) {
+  const { position = async () => POSITION, catchesUp = true, storeIndex = 12 } = scene;
+  const clock = new ManualClock();
+  const waitsMs: number[] = [];
+  const reads = new FollowerReads({
+    clock,
+    pool: { call: position, lacks: () => scene.leaderIsOlder ?? false },
+    consensus: {
+      catchUp: async (_: unknown, limitMs: number) => waitsMs.push(limitMs) > 0 && catchesUp,
+      view: () => ({ appliedIndex: 12 }),
+    },
+    store: { view: () => ({ appliedIndex: storeIndex }) },
+    acls: { defaultPolicy: 'deny', isStored: (secret: string) => secret === 'stored' },
+  } as unknown as FollowerReadsDeps);
+  const read = (Index = 10) =>
+    reads.read(LEADER, new OwnCall(), () => ({ Index, LastContact: 7, KnownLeader: true }));
+  return { clock, reads, read, waitsMs };
+}
+
+describe('a read on a follower', () => {
+  it('looks like the leader’s, and shares one question with the reads of its turn', async () => {
+    const { clock, read, waitsMs } = follower();
+    const together = [read(), read(9), read()];
+    await clock.advance(0);
+    const alone = read();
+    await clock.advance(0);
+    expect(await Promise.all([...together, alone])).toEqual(
+      [10, 9, 10, 10].map((Index) => ({ Index, LastContact: 0, KnownLeader: true })),
+    );
+    expect(waitsMs).toEqual([20, 0]);
+    expect(clock.armed).toBe(0);
+  });
+
+  it('does not use a question that was sent before it arrived', async () => {
+    const questions: ((position: ReadPosition) => void)[] = [];
+    const position = () => new Promise<ReadPosition>((resolve) => questions.push(resolve));
+    const { clock, read } = follower({ position });
+    void read();
+    await clock.advance(0);
+    void read();
+    await clock.advance(0);
+    expect(questions).toHaveLength(2);
+  });
+
+  it.each<[string, Scene, number?]>([
+    ['the leader has no lease', { position: async () => ({ ...POSITION, Index: 0 }) }, 0],
+    ['its default policy differs', { position: async () => ({ ...POSITION, ACLs: 'allow' }) }],
+    ['it has no ACLs', { position: async () => ({ ...POSITION, ACLs: '' }) }],
+    ['it cannot be reached', { position: () => Promise.reject(new Error('refused')) }],
+    ['it does not answer', { position: () => new Promise(() => {}) }],
+    ['the follower lags', { catchesUp: false }],
+    ['its store shows a former state', { storeIndex: 13 }],
+    ['the reply is newer than the leader’s state', {}, 11],
+  ])('is forwarded if %s', async (_, scene, index) => {
+    const { clock, read } = follower(scene);
+    const reply = read(index);
+    await clock.advance(250);
+    expect(await reply).toBeUndefined();
+  });
+
+  it('is tried only if it is plain, has a stored token, and the leader knows the question', () => {
+    const suits = (method: string, fields: Partial<KeyRequest>, scene?: Scene): boolean =>
+      follower(scene).reads.suits(LEADER, method, KeyRequest.of({ Token: 'stored', ...fields }));
+    expect(suits('KVS.Get', {})).toBe(true);
+    expect(suits('KVS.Get', { MinQueryIndex: 1 })).toBe(false);
+    expect(suits('KVS.Get', { RequireConsistent: true })).toBe(false);
+    expect(suits('KVS.Get', { Token: 'of the primary' })).toBe(false);
+    expect(suits('KVS.Get', {}, { leaderIsOlder: true })).toBe(false);
+    expect(suits('Internal.KeyringOperation', {})).toBe(false);
+  });
+});
+
+describe('whole agents', () => {
+  let cluster: AclCluster;
+  beforeAll(async () => {
+    cluster = await startAclCluster();
+  }, START_MS);
+  afterAll(() => cluster.stop());
+
+  it('answer each write’s next read with it, and with the leader’s headers', async () => {
+    let learned = 0;
+    cluster.agents.follower.bus.observe(({ message }) => {
+      if (message.type === 'commit.learned') learned += 1;
+    });
+    for (const value of [1, 2, 3]) {
+      await cluster.root('PUT /v1/kv/count', value);
+      const answer = await cluster.ask('follower', 'GET /v1/kv/count?raw', { token: ROOT });
+      expect(answer.text).toBe(`${value}`);
+      expect(answer).toEqual(await cluster.ask('leader', 'GET /v1/kv/count?raw', { token: ROOT }));
+    }
+    expect(learned).toBe(3);
+  });
+
+  it('name a position only while they lead', async () => {
+    const positionAt = (at: 'leader' | 'follower') =>
+      cluster.simulation.settle(cluster.agents[at].context.rpc.call(STATUS_READ_POSITION, {}));
+    expect(await positionAt('follower')).toEqual({ Index: 0, Term: 0, ACLs: '' });
+    await cluster.root('PUT /v1/kv/position', 1);
+    const [entry] = await cluster.root<{ ModifyIndex: number }[]>('GET /v1/kv/position');
+    expect(await positionAt('leader')).toMatchObject({ Index: entry?.ModifyIndex, ACLs: 'deny' });
+  });
+
+  it('refuse a token at once when its rights are gone', async () => {
+    const { SecretID: token, policy } = await cluster.token('key "count" { policy = "read" }');
+    expect((await cluster.ask('follower', 'GET /v1/kv/count', { token })).status).toBe(200);
+    await cluster.root(`DELETE /v1/acl/policy/${policy}`);
+    expect((await cluster.ask('follower', 'GET /v1/kv/count', { token })).status).toBe(403);
+  });
+
+  it('show new rights to a blocking query that follows a filtered read', async () => {
+    const path = 'GET /v1/health/service/consul';
+    const { SecretID: token, policy } = await cluster.token('service "consul" { policy = "read" }');
+    const first = await cluster.ask('follower', path, { token });
+    expect(JSON.parse(first.text)).toEqual([]);
+    const Rules = 'service "consul" { policy = "read" }\nnode_prefix "" { policy = "read" }';
+    await cluster.root(`PUT /v1/acl/policy/${policy}`, { Name: 'wider', Rules });
+    const beganAtMs = cluster.simulation.nowMs;
+    const waits = `${path}?wait=20s&index=${first.headers['X-Consul-Index']}`;
+    expect(JSON.parse((await cluster.ask('follower', waits, { token })).text)).toHaveLength(2);
+    expect(cluster.simulation.nowMs - beganAtMs).toBeLessThan(1_000);
+  });
+});
