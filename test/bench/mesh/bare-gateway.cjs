@@ -6,7 +6,7 @@ const { writeSync } = require('node:fs');
 const { TCP, TCPConnectWrap, constants } = process.binding('tcp_wrap');
 const { ShutdownWrap, WriteWrap, streamBaseState, ...at } = process.binding('stream_wrap');
 const [[ownHost, ownPort], [host, port]] = process.argv.slice(2).map((text) => text.split(':'));
-const buffer = new Uint8Array(256 * 1024);
+const buffer = new Uint8Array(1024 * 1024);
 
 function forward(from, to) {
   from.useUserBuffer(buffer);
