@@ -122,6 +122,24 @@ describe('a TLS stream that is joined to a direct stream', () => {
     },
   );
 
+  it('forwards in their order the records that have filled its socket before the join', async () => {
+    const sent = createNodeWorld().random.bytes(300_000);
+    const { client, server } = await sidecar(async (early) => {
+      early.write(sent.subarray(0, 5));
+      await pause(20);
+      early.write(sent.subarray(5));
+      early.end();
+      await pause(20);
+    });
+    hear(client);
+    const chunks: Uint8Array[] = [];
+    await new Promise<unknown>((closed) =>
+      server.listen({ data: (chunk) => chunks.push(chunk), end: () => server.end(), closed }),
+    );
+    const received = Buffer.concat(chunks);
+    expect([received.length, received.equals(sent)]).toEqual([sent.length, true]);
+  });
+
   it.each([0, 5, 300_000])(
     'forwards %i bytes and an end that came before the join',
     async (size) => {

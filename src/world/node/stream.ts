@@ -99,8 +99,8 @@ export class NodeStream implements ByteStream {
   lendChunks(): void {
     const socket = this.#socket;
     if (this.#listener || socket.destroyed || socket.readableEnded) return;
-    const early: Buffer | null = socket.readableLength > 0 ? socket.read() : null;
-    if (early) this.#returned.push(plainBytes(early));
+    // On Node 26, each call returns only one of the chunks that the socket holds.
+    while (socket.readableLength > 0) this.#returned.push(plainBytes(socket.read()));
     this.#gathered = new GatheredReads(socket, (lent) => {
       if (this.#paused || this.#returned.length > 0) this.#returned.push(lent.slice());
       else this.#listener?.data(lent);

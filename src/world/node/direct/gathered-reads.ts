@@ -66,6 +66,8 @@ export class GatheredReads {
 
   setReading(reading: boolean): void {
     if (this.#isOver || this.#socket.destroyed) return;
+    // Otherwise the socket may start to read a second time, which is an error.
+    this.#handle.reading = reading;
     if (reading) this.#handle.readStart();
     else this.#handle.readStop();
   }

@@ -14,6 +14,8 @@ export interface Handle {
   /** Called with the handle as `this`; `Bindings.readBytes` has the result. */
   onread: (this: Handle) => void;
   onconnection: (status: number, accepted: Handle | undefined) => void;
+  /** Where a socket notes that it has started to read. */
+  reading?: boolean;
   /** Ours: what `onread` passes the result to. */
   reader: { received(bytesOrStatus: number): void };
   /** All reads go into this buffer. The handle does not keep it alive. */
