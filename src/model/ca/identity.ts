@@ -1,6 +1,6 @@
 /** Mesh identities as URIs: those of services and those of agents (auto-encrypt). */
 
-import { readRequest } from '../../wire/tls/pki/request.ts';
+import { claimedUris } from '../../wire/tls/pki/request.ts';
 
 export interface MeshIdentity {
   readonly kind: 'service' | 'agent';
@@ -60,10 +60,13 @@ function unescaped(text: string): string | null {
   }
 }
 
-/** The identity in a request; `null` for one that `signLeaf` rejects. */
+/**
+ * The identity in a request; `null` for one that `signLeaf` rejects. Only `signLeaf` verifies the
+ * signature.
+ */
 export function requestedIdentity(requestPem: string): MeshIdentity | null {
   try {
-    const [uri, ...more] = readRequest(requestPem).uris;
+    const [uri, ...more] = claimedUris(requestPem);
     return uri === undefined || more.length > 0 ? null : readIdentity(uri);
   } catch {
     // `signLeaf` parses the request too, and reports the error.

@@ -1,7 +1,7 @@
 /** Determines which key signed a certificate, and whether the datacenter still signs with it. */
 
-import { childrenOf, contentOf, hexPairs } from '../../wire/tls/pki/der.ts';
-import { isTagged, readExtension } from '../../wire/tls/pki/extensions.ts';
+import { childrenOf, contentOf, hexPairs, isTagged } from '../../wire/tls/pki/der.ts';
+import { readExtension } from '../../wire/tls/pki/extensions.ts';
 import { certificateDer, OID } from '../../wire/tls/pki/x509.ts';
 import type { IndexedCARoots } from '../connect-ca.ts';
 

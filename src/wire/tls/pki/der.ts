@@ -1,43 +1,75 @@
-/**
- * The few DER types that certificates consist of, based on node-forge's ASN.1 tree. Tag numbers and
- * object identifiers are those of X.690 and RFC 5280.
- */
+/** The few DER types that certificates consist of. Tags are those of X.690 and RFC 5280. */
 
-import type forge from 'node-forge';
-// Loading all of node-forge would take longer than the rest of a short command.
-import asn1 from 'node-forge/lib/asn1.js';
 import { PkiError } from './pki-error.ts';
 
-export type Der = forge.asn1.Asn1;
+/**
+ * One well-formed value: its tag, length and content, with a character for each byte. Texts are
+ * joined and cut without a copy, and a value that was read is written again unchanged.
+ */
+export type Der = string & { readonly isDer: true };
 
-const { Class, Type } = asn1;
+const TAG = {
+  boolean: 0x01,
+  integer: 0x02,
+  bitString: 0x03,
+  octetString: 0x04,
+  null: 0x05,
+  objectIdentifier: 0x06,
+  utf8String: 0x0c,
+  printableString: 0x13,
+  utcTime: 0x17,
+  generalizedTime: 0x18,
+  sequence: 0x30,
+  set: 0x31,
+} as const;
+
+/** Bits of a tag. */
+const CONTEXT_SPECIFIC = 0x80;
+const CONSTRUCTED = 0x20;
+/** With all of them set, the number follows in further bytes. Certificates have no such tags. */
+const TAG_NUMBER = 0x1f;
+/** In a length: the other bits count the bytes that follow. In an identifier: the arc goes on. */
+const MORE = 0x80;
+/** Certificates nest about six values deep. */
+const DEPTH_MAX = 32;
 
 /** X.690 numbers the bits of a bit string from the left; the first byte counts the unused ones. */
 const BITS_PER_BYTE = 8;
 
 export function sequence(...items: readonly Der[]): Der {
-  return asn1.create(Class.UNIVERSAL, Type.SEQUENCE, true, [...items]);
+  return encoded(TAG.sequence, items.join(''));
 }
 
 export function setOf(...items: readonly Der[]): Der {
-  return asn1.create(Class.UNIVERSAL, Type.SET, true, [...items]);
+  return encoded(TAG.set, items.join(''));
 }
 
 /** All identifiers that are written are constants of this program. */
-const IDENTIFIERS = new Map<string, string>();
+const IDENTIFIERS = new Map<string, Der>();
 
 export function objectIdentifier(dotted: string): Der {
-  const content = IDENTIFIERS.get(dotted) ?? asn1.oidToDer(dotted).getBytes();
-  IDENTIFIERS.set(dotted, content);
-  return primitive(Type.OID, content);
+  const known = IDENTIFIERS.get(dotted);
+  if (known !== undefined) return known;
+  const [first = 0, second = 0, ...arcs] = dotted.split('.').map(Number);
+  const made = encoded(TAG.objectIdentifier, [first * 40 + second, ...arcs].map(base128).join(''));
+  IDENTIFIERS.set(dotted, made);
+  return made;
+}
+
+function base128(arc: number): string {
+  let digits = String.fromCharCode(arc % MORE);
+  for (let rest = arc >>> 7; rest > 0; rest >>>= 7) {
+    digits = String.fromCharCode(MORE + (rest % MORE)) + digits;
+  }
+  return digits;
 }
 
 export function truth(value: boolean): Der {
-  return primitive(Type.BOOLEAN, value ? '\xff' : '\x00');
+  return encoded(TAG.boolean, value ? '\xff' : '\x00');
 }
 
 export function nothing(): Der {
-  return primitive(Type.NULL, '');
+  return encoded(TAG.null, '');
 }
 
 /** A non-negative integer, given big-endian; leading zeros are dropped, a sign byte is added. */
@@ -46,16 +78,16 @@ export function unsignedInteger(bigEndian: Uint8Array): Der {
   while (start < bigEndian.length - 1 && bigEndian[start] === 0) start += 1;
   const digits = binary(bigEndian.subarray(start));
   const needsSign = ((bigEndian[start] ?? 0) & 0x80) !== 0;
-  return primitive(Type.INTEGER, needsSign ? `\x00${digits}` : digits);
+  return encoded(TAG.integer, needsSign ? `\x00${digits}` : digits);
 }
 
 export function octetString(content: Uint8Array): Der {
-  return primitive(Type.OCTETSTRING, binary(content));
+  return encoded(TAG.octetString, binary(content));
 }
 
 /** Whole bytes, no unused bits: signatures and keys. */
 export function bitString(content: Uint8Array): Der {
-  return primitive(Type.BITSTRING, `\x00${binary(content)}`);
+  return encoded(TAG.bitString, `\x00${binary(content)}`);
 }
 
 /** Named bits (RFC 5280 key usage). `bits` are positions from 0; trailing zeros are left out. */
@@ -67,93 +99,129 @@ export function namedBits(bits: readonly number[]): Der {
     bytes[place] = (bytes[place] ?? 0) | (0x80 >> (bit % BITS_PER_BYTE));
   }
   const unused = BITS_PER_BYTE - 1 - (last % BITS_PER_BYTE);
-  return primitive(Type.BITSTRING, String.fromCharCode(unused) + binary(bytes));
+  return encoded(TAG.bitString, String.fromCharCode(unused) + binary(bytes));
 }
 
 /** PrintableString where the text allows it, else UTF8String, as Go's encoder chooses. */
 export function text(value: string): Der {
-  if (/^[A-Za-z0-9 '()+,\-./:=?]*$/.test(value)) return primitive(Type.PRINTABLESTRING, value);
-  return primitive(Type.UTF8, binary(Buffer.from(value, 'utf8')));
+  if (/^[A-Za-z0-9 '()+,\-./:=?]*$/.test(value)) return encoded(TAG.printableString, value);
+  return encoded(TAG.utf8String, binary(Buffer.from(value, 'utf8')));
 }
 
 /** UTCTime up to 2049, GeneralizedTime from 2050 on (RFC 5280, 4.1.2.5). Whole seconds. */
 export function time(ms: number): Der {
   const digits = new Date(ms).toISOString().replace(/[-:T]|\.\d+/g, '');
-  if (new Date(ms).getUTCFullYear() < 2050) return primitive(Type.UTCTIME, digits.slice(2));
-  return primitive(Type.GENERALIZEDTIME, digits);
+  if (digits < '2050') return encoded(TAG.utcTime, digits.slice(2));
+  return encoded(TAG.generalizedTime, digits);
 }
 
 /** `[tag]` around other items. */
 export function tagged(tag: number, ...items: readonly Der[]): Der {
-  return asn1.create(Class.CONTEXT_SPECIFIC, tag as forge.asn1.Type, true, [...items]);
+  return encoded(CONTEXT_SPECIFIC | CONSTRUCTED | tag, items.join(''));
 }
 
 /** `[tag] IMPLICIT` of a primitive type. */
 export function taggedBytes(tag: number, content: Uint8Array): Der {
-  return asn1.create(
-    Class.CONTEXT_SPECIFIC,
-    tag as forge.asn1.Type,
-    false,
-    binary(content) as unknown as Der[],
-  );
+  return encoded(CONTEXT_SPECIFIC | tag, binary(content));
 }
 
-export function encodeDer(node: Der): Buffer {
-  return Buffer.from(asn1.toDer(node).getBytes(), 'latin1');
+/** Whether an item has the context-specific tag number `tag`. */
+export function isTagged(item: Der, tag: number): boolean {
+  return (item.charCodeAt(0) & ~CONSTRUCTED) === (CONTEXT_SPECIFIC | tag);
+}
+
+export function encodeDer(value: Der): Buffer {
+  return Buffer.from(value, 'latin1');
 }
 
 /** Throws a `PkiError` for anything but exactly one DER value. */
 export function decodeDer(bytes: Uint8Array): Der {
-  // The type definitions lack the options. Bit strings are not decoded, so that encoding a decoded
-  // value gives the same bytes.
-  const read = asn1.fromDer as unknown as (bytes: string, options: object) => Der;
-  try {
-    return read(binary(bytes), { strict: true, parseAllBytes: true, decodeBitStrings: false });
-  } catch (cause) {
-    throw new PkiError('not a DER value', { cause });
-  }
+  const all = binary(bytes);
+  if (checkedEnd(all, 0, 0) !== all.length) throw new PkiError('not a DER value');
+  return all as Der;
+}
+
+/** The end of the value at `at`; infinite if it, or an item in it, is malformed. */
+function checkedEnd(all: string, at: number, depth: number): number {
+  const tag = all.charCodeAt(at);
+  const [start, length] = [contentStart(all, at), contentLength(all, at)];
+  const end = start + length;
+  const isShortest = end <= all.length && all.startsWith(lengthOf(length), at + 1);
+  if (!isShortest || (tag & TAG_NUMBER) === TAG_NUMBER || depth > DEPTH_MAX) return Infinity;
+  let item = tag & CONSTRUCTED ? start : end;
+  while (item < end) item = checkedEnd(all, item, depth + 1);
+  return item === end ? end : Infinity;
 }
 
 /** Items of a constructed value; throws for a primitive one. */
-export function childrenOf(node: Der): readonly Der[] {
-  if (!Array.isArray(node.value)) throw new PkiError('unexpected DER: a primitive value');
-  return node.value;
+export function childrenOf(value: Der): readonly Der[] {
+  if (!(value.charCodeAt(0) & CONSTRUCTED)) throw new PkiError('unexpected DER: a primitive value');
+  const items: Der[] = [];
+  for (let at = contentStart(value, 0); at < value.length; ) {
+    const end = contentStart(value, at) + contentLength(value, at);
+    items.push(value.slice(at, end) as Der);
+    at = end;
+  }
+  return items;
 }
 
 /** Content of a primitive value; throws for a constructed one. */
-export function contentOf(node: Der): Buffer {
-  if (typeof node.value !== 'string') throw new PkiError('unexpected DER: a constructed value');
-  return Buffer.from(node.value, 'latin1');
+export function contentOf(value: Der): Buffer {
+  return Buffer.from(primitiveContent(value), 'latin1');
 }
 
 /** Reads what `time` writes. Years of two digits are those from 1950 to 2049. */
-export function millisecondsOf(node: Der): number {
-  const digits = contentOf(node).toString('latin1');
-  const century = node.type === Type.UTCTIME ? (digits < '5' ? '20' : '19') : '';
+export function millisecondsOf(value: Der): number {
+  const digits = primitiveContent(value);
+  const century = value.charCodeAt(0) === TAG.utcTime ? (digits < '5' ? '20' : '19') : '';
   const parts = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)Z$/.exec(century + digits);
   const ms = parts
-    ? Date.parse(`${parts.slice(1, 4).join('-')}T${parts.slice(4).join(':')}Z`)
+    ? Date.parse(`${parts[1]}-${parts[2]}-${parts[3]}T${parts[4]}:${parts[5]}:${parts[6]}Z`)
     : NaN;
   if (Number.isNaN(ms)) throw new PkiError('unexpected DER: not a time');
   return ms;
 }
 
-/** The dotted form of an object identifier. */
-export function dottedOf(node: Der): string {
-  const content = contentOf(node);
-  if (content.length === 0) throw new PkiError('unexpected DER: an empty object identifier');
-  return asn1.derToOid(content.toString('latin1'));
+function primitiveContent(value: Der): string {
+  if (value.charCodeAt(0) & CONSTRUCTED) throw new PkiError('unexpected DER: a constructed value');
+  return value.slice(contentStart(value, 0));
 }
 
-function primitive(type: forge.asn1.Type, content: string): Der {
-  return asn1.create(Class.UNIVERSAL, type, false, content as unknown as Der[]);
+function contentStart(all: string, at: number): number {
+  const first = all.charCodeAt(at + 1);
+  return at + 2 + (first < MORE ? 0 : first - MORE);
+}
+
+function contentLength(all: string, at: number): number {
+  const start = contentStart(all, at);
+  if (all.charCodeAt(at + 1) < MORE) return all.charCodeAt(at + 1);
+  let length = 0;
+  for (let digit = at + 2; digit < start; digit++) length = length * 256 + all.charCodeAt(digit);
+  return length;
+}
+
+function encoded(tag: number, content: string): Der {
+  return (String.fromCharCode(tag) + lengthOf(content.length) + content) as Der;
+}
+
+function lengthOf(length: number): string {
+  if (length < MORE) return String.fromCharCode(length);
+  let digits = '';
+  for (let rest = length; rest > 0; rest >>>= 8) digits = String.fromCharCode(rest & 0xff) + digits;
+  return String.fromCharCode(MORE + digits.length) + digits;
 }
 
 function binary(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1');
+  return asBuffer(bytes).toString('latin1');
 }
 
 /** Bytes as lower-case hex pairs with colons. */
 export function hexPairs(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join(':');
+  return asBuffer(bytes)
+    .toString('hex')
+    .replace(/..(?=.)/g, '$&:');
+}
+
+function asBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }

@@ -1,10 +1,9 @@
 /** Reads certificate extensions that node:crypto does not expose. */
 
-import { childrenOf, contentOf, type Der, decodeDer, dottedOf } from './der.ts';
+import { childrenOf, contentOf, type Der, decodeDer, isTagged, objectIdentifier } from './der.ts';
 
 /** TBSCertificate `[3] extensions`. */
 const EXTENSIONS_TAG = 3;
-const CONTEXT_SPECIFIC = 0x80;
 
 /**
  * The content of the extension `oid` of a certificate (DER); `undefined` if it has none. Throws for
@@ -28,11 +27,5 @@ export function extensionsOf(certificate: Uint8Array): readonly Der[] {
 }
 
 export function isExtension(extension: Der, oid: string): boolean {
-  const id = childrenOf(extension)[0];
-  return id !== undefined && dottedOf(id) === oid;
-}
-
-/** Whether an item has the context-specific tag number `tag`. */
-export function isTagged(item: Der, tag: number): boolean {
-  return (item.tagClass as number) === CONTEXT_SPECIFIC && (item.type as number) === tag;
+  return childrenOf(extension)[0] === objectIdentifier(oid);
 }

@@ -102,7 +102,8 @@ export function createKey(random: Random, bits: EcBits = 256): CreatedKey {
     );
     const pem = encodePem(KEY_PEM_TYPE, der);
     if (bits !== 256) return { pem, ...signingKey(createPrivateKey(pem)) };
-    const jwk = { ...p256Jwk(point), d: Buffer.from(scalar).toString('base64url') };
+    const jwk = p256Jwk(point);
+    jwk.d = Buffer.from(scalar).toString('base64url');
     const key = createPrivateKey({ key: jwk, format: 'jwk' });
     return { pem, key, spki: Buffer.concat([P256_SPKI_HEAD, point]) };
   }

@@ -1,7 +1,7 @@
 /** DNS name constraints of a CA (RFC 5280, 4.2.1.10), enforced when it signs. */
 
-import { childrenOf, contentOf, type Der, sequence, tagged, taggedBytes } from './der.ts';
-import { isTagged, readExtension } from './extensions.ts';
+import { childrenOf, contentOf, type Der, isTagged, sequence, tagged, taggedBytes } from './der.ts';
+import { readExtension } from './extensions.ts';
 
 export const NAME_CONSTRAINTS_OID = '2.5.29.30';
 

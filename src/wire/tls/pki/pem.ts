@@ -7,7 +7,7 @@ export interface PemBlock {
 
 const BEGIN = /-----BEGIN ([^-\r\n]+)-----/g;
 const CONTENT = /^\s[A-Za-z0-9+/=\s]*$/;
-const LINE_LENGTH = 64;
+const LINE = /.{1,64}/g;
 
 /**
  * The first block of a text; `undefined` when there is none. Runs in linear time, because the text
@@ -29,6 +29,6 @@ export function decodePem(pem: string): PemBlock | undefined {
 
 export function encodePem(type: string, der: Uint8Array): string {
   const base64 = Buffer.from(der).toString('base64');
-  const lines = base64.match(new RegExp(`.{1,${LINE_LENGTH}}`, 'g')) ?? [];
+  const lines = base64.match(LINE) ?? [];
   return `-----BEGIN ${type}-----\n${lines.join('\n')}\n-----END ${type}-----\n`;
 }

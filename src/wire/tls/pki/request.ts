@@ -6,15 +6,14 @@ import {
   contentOf,
   type Der,
   decodeDer,
-  dottedOf,
   encodeDer,
+  isTagged,
   objectIdentifier,
   sequence,
   setOf,
   tagged,
   unsignedInteger,
 } from './der.ts';
-import { isTagged } from './extensions.ts';
 import { readPublicKey, type SigningKey } from './keys.ts';
 import { decodePem, encodePem } from './pem.ts';
 import { PkiError } from './pki-error.ts';
@@ -27,13 +26,13 @@ const EXTENSION_REQUEST_OID = '1.2.840.113549.1.9.14';
 const URI_TAG = 6;
 
 /** Hashes of the supported signature algorithms: ECDSA and RSA with SHA-2. */
-const HASHES: ReadonlyMap<string, string> = new Map([
-  ['1.2.840.10045.4.3.2', 'sha256'],
-  ['1.2.840.10045.4.3.3', 'sha384'],
-  ['1.2.840.10045.4.3.4', 'sha512'],
-  ['1.2.840.113549.1.1.11', 'sha256'],
-  ['1.2.840.113549.1.1.12', 'sha384'],
-  ['1.2.840.113549.1.1.13', 'sha512'],
+const HASHES: ReadonlyMap<Der, string> = new Map([
+  [objectIdentifier('1.2.840.10045.4.3.2'), 'sha256'],
+  [objectIdentifier('1.2.840.10045.4.3.3'), 'sha384'],
+  [objectIdentifier('1.2.840.10045.4.3.4'), 'sha512'],
+  [objectIdentifier('1.2.840.113549.1.1.11'), 'sha256'],
+  [objectIdentifier('1.2.840.113549.1.1.12'), 'sha384'],
+  [objectIdentifier('1.2.840.113549.1.1.13'), 'sha512'],
 ]);
 
 /** The content of a request whose signature is valid. */
@@ -60,31 +59,36 @@ export function createRequest(subject: Der, key: SigningKey, extensions: readonl
 
 /** Throws a `PkiError` for anything but a request that is signed with the key it contains. */
 export function readRequest(pem: string): ReadRequest {
-  const block = decodePem(pem);
-  if (block === undefined) throw new PkiError('no PEM-encoded data found');
-  if (block.type !== REQUEST_PEM_TYPE) {
-    throw new PkiError('first PEM-block should be CERTIFICATE REQUEST type');
-  }
-  const read = readParts(block.der);
+  const read = readParts(pem);
   if (!isSigned(read)) throw new PkiError('the signature of the certificate request is not valid');
   const { subject, spki, uris, names } = read;
   return { subject, spki, uris, names };
 }
 
+/** The URIs that a request names, whether its signature is valid or not. Throws a `PkiError`. */
+export function claimedUris(pem: string): readonly string[] {
+  return readParts(pem).uris;
+}
+
 interface Parts extends ReadRequest {
   readonly content: Buffer;
-  readonly algorithm: string;
+  readonly algorithm: Der;
   readonly signature: Buffer;
 }
 
-function readParts(der: Buffer): Parts {
+function readParts(pem: string): Parts {
+  const block = decodePem(pem);
+  if (block === undefined) throw new PkiError('no PEM-encoded data found');
+  if (block.type !== REQUEST_PEM_TYPE) {
+    throw new PkiError('first PEM-block should be CERTIFICATE REQUEST type');
+  }
   try {
-    const [content, algorithm, signature] = childrenOf(decodeDer(der)) as [Der, Der, Der];
+    const [content, algorithm, signature] = childrenOf(decodeDer(block.der)) as [Der, Der, Der];
     const [, subject, key, attributes] = childrenOf(content) as [Der, Der, Der, Der?];
     const names = attributes === undefined ? [] : alternativeNames(attributes);
     return {
       content: encodeDer(content),
-      algorithm: dottedOf(childrenOf(algorithm)[0] as Der),
+      algorithm: childrenOf(algorithm)[0] as Der,
       // The first byte of a bit string is the number of unused bits, 0 here.
       signature: contentOf(signature).subarray(1),
       subject,
@@ -105,11 +109,11 @@ function alternativeNames(attributes: Der): readonly Der[] {
   const names: Der[] = [];
   for (const attribute of childrenOf(attributes)) {
     const [id, values] = childrenOf(attribute) as [Der, Der];
-    if (dottedOf(id) !== EXTENSION_REQUEST_OID) continue;
+    if (id !== objectIdentifier(EXTENSION_REQUEST_OID)) continue;
     const [extensions] = childrenOf(values) as [Der];
     for (const extension of childrenOf(extensions)) {
       const parts = childrenOf(extension);
-      if (dottedOf(parts[0] as Der) !== OID.subjectAltName) continue;
+      if (parts[0] !== objectIdentifier(OID.subjectAltName)) continue;
       names.push(...childrenOf(decodeDer(contentOf(parts[parts.length - 1] as Der))));
     }
   }

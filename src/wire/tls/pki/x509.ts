@@ -9,6 +9,7 @@ import {
   type Der,
   decodeDer,
   encodeDer,
+  isTagged,
   millisecondsOf,
   namedBits,
   nothing,
@@ -23,7 +24,7 @@ import {
   truth,
   unsignedInteger,
 } from './der.ts';
-import { isTagged, readExtension } from './extensions.ts';
+import { readExtension } from './extensions.ts';
 import { parseSigningKey, type SigningKey } from './keys.ts';
 import { decodePem, encodePem } from './pem.ts';
 import { PkiError } from './pki-error.ts';
