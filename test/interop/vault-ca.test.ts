@@ -19,6 +19,7 @@ import {
   publishRoot,
 } from '../../src/server/ca/handover.ts';
 import { signLeaf } from '../../src/server/ca/leaf.ts';
+import { LeafNumbers } from '../../src/server/ca/leaf-numbers.ts';
 import { maintainAuthority, signForSecondary } from '../../src/server/ca/primary.ts';
 import { adoptRoots } from '../../src/server/ca/secondary.ts';
 import { signLeafInVault } from '../../src/server/ca/vault/leaf.ts';
@@ -73,7 +74,8 @@ function configure(dc: Datacenter, wanted: Partial<CAConfiguration>, primary = d
 
 /** A new leaf with its chain, which the datacenter's roots must name as current. */
 async function leafOf(dc: Datacenter, primary = true, request = requestFor(dc, 'web')) {
-  const deps = { ...dc.deps, datacenter: dc.name, primary } as never;
+  const own = { ...dc.deps, datacenter: dc.name, primary };
+  const deps = { ...own, numbers: new LeafNumbers(own as never) } as never;
   const config = caConfiguration(dc.harness.view).result;
   const { CertPEM } = await (config?.Provider === 'vault'
     ? signLeafInVault(deps, config, request)

@@ -120,6 +120,16 @@ export function authorityComplaint(provider: string, block: unknown): string | u
 
 /** Throws an Error, with Consul's text if there is one. */
 export function readProviderConfig(config: OpaqueMap | null): ProviderConfig {
+  if (config === null) return parseProviderConfig(null);
+  const read = READ.get(config) ?? parseProviderConfig(config);
+  READ.set(config, read);
+  return read;
+}
+
+/** Each certificate needs the stored settings, which are immutable. */
+const READ = new WeakMap<OpaqueMap, ProviderConfig>();
+
+function parseProviderConfig(config: OpaqueMap | null): ProviderConfig {
   const named = knownIn(config);
   const read: ProviderConfig = {
     privateKey: textIn(named, 'PrivateKey', ''),

@@ -197,12 +197,14 @@ export function stateInUse(
   const all = caProviderStates(store.view()).result;
   if (isVault(config)) return all.find(({ ID }) => ID === VAULT_STATE);
   const states = all.filter(({ ID }) => ID !== VAULT_STATE);
-  const ids = providerIds(config.Config, primary);
-  const named = states.find(({ ID }) => ids.includes(ID));
+  const named = (): CAConsulProviderState | undefined => {
+    const ids = providerIds(config.Config, primary);
+    return states.find(({ ID }) => ids.includes(ID));
+  };
   const active = activeRoot(caRoots(store.view()).result);
   const below = states.filter(({ RootCert }) => active && samePem(RootCert, active.RootCert));
-  if (!primary) return named ?? below[0];
-  return below.find(hasRootKey) ?? below[0] ?? (active === undefined ? named : undefined);
+  if (!primary) return named() ?? below[0];
+  return below.find(hasRootKey) ?? below[0] ?? (active === undefined ? named() : undefined);
 }
 
 export const NO_ROOT_KEY =

@@ -318,11 +318,10 @@ function authorityExtensions(
   ];
 }
 
-/** A serial number, big-endian. */
-export function serialBytes(serial: number): Uint8Array {
-  const bytes = Buffer.alloc(8);
-  bytes.writeBigUInt64BE(BigInt(serial));
-  return bytes;
+/** A serial number, big-endian and without leading zeros. */
+export function serialBytes(serial: number | bigint): Uint8Array {
+  const hex = serial.toString(16);
+  return Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex');
 }
 
 function yearsLater(ms: number, years: number): number {

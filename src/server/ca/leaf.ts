@@ -1,5 +1,6 @@
 /** Issues certificates of services and agents, signed by the datacenter's authority. */
 
+import { SECOND_MS } from '../../base/time.ts';
 import {
   commonName,
   identityUri,
@@ -7,12 +8,15 @@ import {
   readIdentity,
 } from '../../model/ca/identity.ts';
 import { readProviderConfig } from '../../model/ca/provider-config.ts';
-import { CALeafRequest, IssuedCert } from '../../model/connect-ca.ts';
-import { COMMAND_TYPES, type CommandType } from '../../state/fsm/command-types.ts';
-import type { Codec } from '../../wire/msgpack/codec.ts';
+import { IssuedCert } from '../../model/connect-ca.ts';
 import { goTimeFromUnixMs } from '../../wire/msgpack/time.ts';
-import { contentOf, objectIdentifier, sequence } from '../../wire/tls/pki/der.ts';
-import { isTagged } from '../../wire/tls/pki/extensions.ts';
+import {
+  contentOf,
+  hexPairs,
+  isTagged,
+  objectIdentifier,
+  sequence,
+} from '../../wire/tls/pki/der.ts';
 import { type ReadRequest, readRequest } from '../../wire/tls/pki/request.ts';
 import {
   attribute,
@@ -23,18 +27,14 @@ import {
   keyIdOf,
   keyIds,
   OID,
-  periodOf,
+  type Period,
   readCa,
   uriName,
   usage,
 } from '../../wire/tls/pki/x509.ts';
-import {
-  type AuthorityDeps,
-  nextSerial,
-  type SigningMaterial,
-  signingMaterial,
-} from './authority.ts';
+import { type SigningMaterial, signingMaterial } from './authority.ts';
 import { serialBytes, TRUST_DOMAIN } from './certificates.ts';
+import type { LeafNumbers, LeafNumbersDeps } from './leaf-numbers.ts';
 
 /** Leaf certificates are valid from a minute ago, since clocks differ. */
 const CLOCK_ALLOWANCE_MS = 60_000;
@@ -47,16 +47,26 @@ const COPIED_TAGS = [DNS_NAME_TAG, 7];
 /** Consul's servers and mesh gateways use these only with peers, never in a federation. */
 const PEERING_IDENTITY = /^spiffe:\/\/[^/]*\/(agent\/server|gateway\/mesh)\/dc\//;
 
-export interface LeafDeps extends AuthorityDeps {
-  readonly datacenter: string;
+/** What all leaves are good for. */
+const PURPOSES = [
+  usage([
+    KEY_USAGE.digitalSignature,
+    KEY_USAGE.keyEncipherment,
+    KEY_USAGE.dataEncipherment,
+    KEY_USAGE.keyAgreement,
+  ]),
+  extension(
+    OID.extendedKeyUsage,
+    sequence(objectIdentifier(CLIENT_AUTH_OID), objectIdentifier(SERVER_AUTH_OID)),
+  ),
+  critical(OID.basicConstraints, sequence()),
+];
+
+export interface LeafDeps extends LeafNumbersDeps {
+  readonly numbers: LeafNumbers;
   readonly primary: boolean;
   /** Absent: `consul`. */
   readonly domain?: string | undefined;
-  readonly raftApply: <Request>(
-    type: CommandType,
-    codec: Codec<Request>,
-    request: Request,
-  ) => Promise<unknown>;
 }
 
 /**
@@ -68,31 +78,45 @@ export async function signLeaf(deps: LeafDeps, requestPem: string): Promise<Issu
   const material = signingMaterial(deps, deps.primary);
   const identity = ownIdentity(deps, request, material);
   refuseServerNames(request, deps.domain ?? 'consul');
-  const serial = await nextSerial(deps);
-  const leaf = issueLeaf(deps, request, material, identity, serial);
-  return issuedCert(deps, identity, {
-    SerialNumber: serialText(serial),
-    CertPEM: [leaf, ...material.chain].join(''),
+  const numbered = await deps.numbers.next();
+  const serial = serialBytes(numbered.serial);
+  const period = periodFrom(deps.clock.now(), material);
+  return issuedCert(identity, {
+    SerialNumber: hexPairs(serial),
+    CertPEM: issueLeaf(request, material, identity, serial, period) + material.chain.join(''),
+    period,
+    index: numbered.index,
   });
 }
 
-/** Counts the certificate in raft, and describes it. `CertPEM` begins with the leaf. */
-export async function issuedCert(
-  { raftApply, datacenter }: LeafDeps,
+/** In whole seconds, as a certificate states it. */
+function periodFrom(nowMs: number, { config }: SigningMaterial): Period {
+  const fromMs = nowMs - CLOCK_ALLOWANCE_MS;
+  const untilMs = fromMs + readProviderConfig(config.Config).leafLifetimeMs;
+  return { fromMs: fromMs - (fromMs % SECOND_MS), untilMs: untilMs - (untilMs % SECOND_MS) };
+}
+
+/** `CertPEM` begins with the leaf. */
+interface Signed extends Pick<IssuedCert, 'SerialNumber' | 'CertPEM'> {
+  readonly period: Period;
+  readonly index: number;
+}
+
+export function issuedCert(
   identity: MeshIdentity,
-  signed: Pick<IssuedCert, 'SerialNumber' | 'CertPEM'>,
-): Promise<IssuedCert> {
-  const counted = CALeafRequest.of({ Op: 'increment-index', Datacenter: datacenter });
-  const index = Number(await raftApply(COMMAND_TYPES.ConnectCALeaf, CALeafRequest, counted));
-  const { fromMs, untilMs } = periodOf(signed.CertPEM);
-  const own = identity.kind === 'service';
+  { SerialNumber, CertPEM, period, index }: Signed,
+): IssuedCert {
+  const isService = identity.kind === 'service';
   const uri = identityUri(identity);
   return IssuedCert.of({
-    ...signed,
-    ...(own ? { Service: identity.name, ServiceURI: uri } : {}),
-    ...(own ? {} : { Agent: identity.name, AgentURI: uri }),
-    ValidAfter: goTimeFromUnixMs(fromMs),
-    ValidBefore: goTimeFromUnixMs(untilMs),
+    SerialNumber,
+    CertPEM,
+    Service: isService ? identity.name : '',
+    ServiceURI: isService ? uri : '',
+    Agent: isService ? '' : identity.name,
+    AgentURI: isService ? '' : uri,
+    ValidAfter: goTimeFromUnixMs(period.fromMs),
+    ValidBefore: goTimeFromUnixMs(period.untilMs),
     CreateIndex: index,
     ModifyIndex: index,
   });
@@ -155,43 +179,26 @@ export function refuseServerNames({ names }: ReadRequest, domain: string): void 
 }
 
 function issueLeaf(
-  { clock }: LeafDeps,
   { spki, names }: ReadRequest,
-  { config, signer }: SigningMaterial,
+  { signer }: SigningMaterial,
   identity: MeshIdentity,
-  serial: number,
+  serial: Uint8Array,
+  { fromMs, untilMs }: Period,
 ): string {
   const authority = readCa(signer);
-  const notBeforeMs = clock.now() - CLOCK_ALLOWANCE_MS;
   const copied = names.filter((name) => COPIED_TAGS.some((tag) => isTagged(name, tag)));
   return issue({
-    serial: serialBytes(serial),
+    serial,
     issuer: authority.subject,
     subject: sequence(attribute(OID.commonName, commonName(identity))),
-    notBeforeMs,
-    notAfterMs: notBeforeMs + readProviderConfig(config.Config).leafLifetimeMs,
+    notBeforeMs: fromMs,
+    notAfterMs: untilMs,
     extensions: [
-      usage([
-        KEY_USAGE.digitalSignature,
-        KEY_USAGE.keyEncipherment,
-        KEY_USAGE.dataEncipherment,
-        KEY_USAGE.keyAgreement,
-      ]),
-      extension(
-        OID.extendedKeyUsage,
-        sequence(objectIdentifier(CLIENT_AUTH_OID), objectIdentifier(SERVER_AUTH_OID)),
-      ),
-      critical(OID.basicConstraints, sequence()),
+      ...PURPOSES,
       ...keyIds(keyIdOf({ spki }), authority.keyId),
       extension(OID.subjectAltName, sequence(...copied, uriName(identityUri(identity)))),
     ],
     ownerSpki: spki,
     signer: authority.signer,
   });
-}
-
-/** Bytes as hex pairs with colons, without leading zeros. */
-function serialText(serial: number): string {
-  const hex = serial.toString(16);
-  return (hex.length % 2 === 0 ? hex : `0${hex}`).replace(/..(?=.)/g, '$&:');
 }

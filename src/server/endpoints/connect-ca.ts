@@ -18,6 +18,7 @@ import { caConfiguration, caRoots } from '../../state/store/index.ts';
 import { TRUST_DOMAIN } from '../ca/certificates.ts';
 import { configureAuthority } from '../ca/configure.ts';
 import { signLeaf } from '../ca/leaf.ts';
+import { LeafNumbers } from '../ca/leaf-numbers.ts';
 import { signForSecondary } from '../ca/primary.ts';
 import { RequestLimit } from '../ca/request-limit.ts';
 import { signLeafInVault } from '../ca/vault/leaf.ts';
@@ -91,10 +92,13 @@ export function connectCaEndpoints(deps: EndpointDeps): readonly ServedMethod[] 
 
 /** Signs certificate requests (PEM) at the rate that the settings of the CA allow. */
 export function leafSigner(deps: EndpointDeps): (requestPem: string) => Promise<IssuedCert> {
-  const limit = new RequestLimit(deps.clock);
+  const { store, raftApply, clock, random, world, datacenter, domain } = deps;
+  const limit = new RequestLimit(clock);
+  const numbers = new LeafNumbers(deps);
   return async (requestPem) => {
     const config = caConfiguration(deps.store.view()).result;
-    const how = { ...deps, primary: deps.connect.primary };
+    const { primary } = deps.connect;
+    const how = { store, raftApply, clock, random, world, datacenter, domain, numbers, primary };
     return limit.run(readProviderConfig(config?.Config ?? null), () =>
       config !== null && isVault(config)
         ? signLeafInVault(how, config, requestPem)

@@ -3,19 +3,23 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { createAgentRequest, isExpired, renewInMs } from '../../../src/agent/certificate.ts';
-import type { AuthorityDeps } from '../../../src/server/ca/authority.ts';
+import { type AuthorityDeps, nextSerial } from '../../../src/server/ca/authority.ts';
 import { type LeafDeps, signLeaf } from '../../../src/server/ca/leaf.ts';
+import { LeafNumbers } from '../../../src/server/ca/leaf-numbers.ts';
 import { foundAuthority } from '../../../src/server/ca/primary.ts';
 import { typeByte } from '../../../src/state/fsm/command-types.ts';
 import { Fsm } from '../../../src/state/fsm/fsm.ts';
 import { caConfiguration, caRoots } from '../../../src/state/store/index.ts';
+import { goTimeFromUnixMs } from '../../../src/wire/msgpack/time.ts';
 import { MsgpackWriter } from '../../../src/wire/msgpack/writer.ts';
 import { type Der, sequence, taggedBytes } from '../../../src/wire/tls/pki/der.ts';
 import { createKey } from '../../../src/wire/tls/pki/keys.ts';
+import { decodePem, encodePem } from '../../../src/wire/tls/pki/pem.ts';
 import { createRequest } from '../../../src/wire/tls/pki/request.ts';
 import { attribute, extension, OID, uriName } from '../../../src/wire/tls/pki/x509.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
+import { settle } from '../../support/stream-pair.ts';
 
 const world = createNodeWorld();
 const { clock, random } = world;
@@ -43,7 +47,7 @@ async function authority(): Promise<LeafDeps> {
     primary: true,
   };
   await foundAuthority(deps as AuthorityDeps, { provider: 'consul', config: {} });
-  return deps;
+  return { ...deps, numbers: new LeafNumbers(deps) };
 }
 
 function requestOf(uri: string, ...names: readonly Der[]): string {
@@ -149,4 +153,71 @@ it('gives no service the name of a server', async () => {
   for (const name of ['server.service.lab', '*.ingress.dc1.lab', 'server.example.com']) {
     await expect(sign(name)).resolves.toMatchObject({ Service: 'web' });
   }
+});
+
+it('gives requests that share a write serial numbers that no other server can reach', async () => {
+  const deps = await authority();
+  const request = requestOf(`spiffe://${hostOf(deps)}/ns/default/dc/dc1/svc/web`);
+  const signThree = (by: LeafDeps) => Promise.all([1, 2, 3].map(() => signLeaf(by, request)));
+  const first = await signThree(deps);
+  // Consul and older servers take one value of the counter for each certificate.
+  const between = BigInt(await nextSerial(deps));
+  const ofNextLeader = await signThree({ ...deps, numbers: new LeafNumbers(deps) });
+  const serials = [...first, ...ofNextLeader].map(({ CertPEM, SerialNumber }) => {
+    const { serialNumber } = new X509Certificate(CertPEM);
+    expect(SerialNumber.replaceAll(':', '')).toBe(serialNumber.toLowerCase());
+    return BigInt(`0x${serialNumber}`);
+  });
+  const group = (counter: bigint) => [0n, 1n, 2n].map((place) => place * 2n ** 64n + counter);
+  expect(serials).toEqual([...group(between - 1n), ...group(between + 1n)]);
+});
+
+it('does not give a request the index of a write that began before it', async () => {
+  const deps = await authority();
+  const commits: ((error?: Error) => void)[] = [];
+  const raftApply: LeafDeps['raftApply'] = (type, codec, request) =>
+    new Promise((resolve, reject) =>
+      commits.push((error) =>
+        error ? reject(error) : resolve(deps.raftApply(type, codec, request)),
+      ),
+    );
+  const numbers = new LeafNumbers({ ...deps, raftApply });
+  const finish = async (error?: Error): Promise<void> => {
+    expect(commits).toHaveLength(2);
+    for (const commit of commits.splice(0)) commit(error);
+    await settle();
+  };
+  const early = numbers.next();
+  await settle();
+  const failing = Promise.allSettled([numbers.next(), numbers.next()]);
+  await finish();
+  const late = numbers.next();
+  await finish(new Error('leadership lost'));
+  await finish();
+  expect((await failing).map(({ status }) => status)).toEqual(['rejected', 'rejected']);
+  expect((await late).index).toBeGreaterThan((await early).index);
+});
+
+it('reports the period that the certificate states', async () => {
+  const deps = await authority();
+  const issued = await signLeaf(
+    deps,
+    requestOf(`spiffe://${hostOf(deps)}/ns/default/dc/dc1/svc/a`),
+  );
+  const { validFrom, validTo } = new X509Certificate(issued.CertPEM);
+  expect(issued.ValidAfter).toEqual(goTimeFromUnixMs(Date.parse(validFrom)));
+  expect(issued.ValidBefore).toEqual(goTimeFromUnixMs(Date.parse(validTo)));
+});
+
+it('refuses a request whose signature is not valid, and writes nothing for it', async () => {
+  const deps = await authority();
+  const der = decodePem(requestOf(`spiffe://${hostOf(deps)}/ns/default/dc/dc1/svc/web`))?.der;
+  const changed = Buffer.from(
+    der?.toString('latin1').replace('svc/web', 'svc/api') ?? '',
+    'latin1',
+  );
+  const before = await nextSerial(deps);
+  const signing = signLeaf(deps, encodePem('CERTIFICATE REQUEST', changed));
+  await expect(signing).rejects.toThrow('the signature of the certificate request is not valid');
+  expect(await nextSerial(deps)).toBe(before + 1);
 });

@@ -11,6 +11,7 @@ import { CAConfiguration } from '../../../src/model/connect-ca.ts';
 import type { OpaqueMap } from '../../../src/model/opaque.ts';
 import { configureAuthority } from '../../../src/server/ca/configure.ts';
 import { signLeaf } from '../../../src/server/ca/leaf.ts';
+import { LeafNumbers } from '../../../src/server/ca/leaf-numbers.ts';
 import { maintainAuthority, signForSecondary } from '../../../src/server/ca/primary.ts';
 import { adoptRoots } from '../../../src/server/ca/secondary.ts';
 import { caConfiguration, caProviderStates, caRoots } from '../../../src/state/store/index.ts';
@@ -46,7 +47,8 @@ const newKey = (dc: Datacenter): OpaqueMap => ({ PrivateKey: createKey(dc.deps.r
 
 async function leafOf(dc: Datacenter, primary = true): Promise<string> {
   const deps = { ...dc.deps, datacenter: dc.name, primary };
-  return (await signLeaf(deps as never, requestFor(dc, 'web'))).CertPEM;
+  const numbers = new LeafNumbers(deps as never);
+  return (await signLeaf({ ...deps, numbers } as never, requestFor(dc, 'web'))).CertPEM;
 }
 
 /** Whether openssl accepts a leaf with its chain if it trusts only this root. */

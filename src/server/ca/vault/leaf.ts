@@ -12,6 +12,7 @@ import {
   taggedBytes,
 } from '../../../wire/tls/pki/der.ts';
 import { readRequest } from '../../../wire/tls/pki/request.ts';
+import { periodOf } from '../../../wire/tls/pki/x509.ts';
 import { activeRoot } from '../authority.ts';
 import {
   DNS_NAME_TAG,
@@ -20,6 +21,7 @@ import {
   ownIdentity,
   refuseServerNames,
 } from '../leaf.ts';
+import { nextLeafIndex } from '../leaf-numbers.ts';
 import { crossSignatures } from '../roots.ts';
 import { VaultPki } from './pki.ts';
 import { VaultRefusal } from './request.ts';
@@ -46,9 +48,11 @@ export async function signLeafInVault(
     throw new Error(`error issuing cert: ${textOf(cause)}${remedy}`, { cause });
   });
   const crossSigned = crossSignatures(root, deps.clock.now()).map((pem) => `${pem.trim()}\n`);
-  return issuedCert(deps, identity, {
+  return issuedCert(identity, {
     SerialNumber: hexPairs(Buffer.from(new X509Certificate(chain[0]).serialNumber, 'hex')),
     CertPEM: [...new Set([...chain, ...crossSigned])].join(''),
+    period: periodOf(chain[0]),
+    index: await nextLeafIndex(deps),
   });
 }
 

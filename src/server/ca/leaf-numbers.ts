@@ -1,0 +1,70 @@
+/**
+ * The serial number and the index of each leaf certificate, from raft. Requests that arrive while a
+ * write is under way share the next one.
+ */
+
+import { CALeafRequest } from '../../model/connect-ca.ts';
+import { COMMAND_TYPES, type CommandType } from '../../state/fsm/command-types.ts';
+import type { Codec } from '../../wire/msgpack/codec.ts';
+import { type AuthorityDeps, nextSerial } from './authority.ts';
+
+export interface LeafNumbersDeps extends AuthorityDeps {
+  readonly datacenter: string;
+  readonly raftApply: <Request>(
+    type: CommandType,
+    codec: Codec<Request>,
+    request: Request,
+  ) => Promise<unknown>;
+}
+
+export interface Numbered {
+  readonly serial: bigint;
+  /** Above that of every certificate that was issued before it was requested. */
+  readonly index: number;
+}
+
+/**
+ * The replicated counter has 64 bits, also in Consul, and gives no value twice. The place of a
+ * request among those that share a value stands above these bits, so no other server can arrive at
+ * the same serial number.
+ */
+const COUNTER_BITS = 64n;
+
+interface Group {
+  size: number;
+  readonly written: Promise<readonly [counter: number, index: number]>;
+}
+
+export class LeafNumbers {
+  readonly #deps: LeafNumbersDeps;
+  /** The requests whose write has not begun. */
+  #waiting: Group | undefined;
+  #lastWrite: Promise<unknown> = Promise.resolve();
+
+  constructor(deps: LeafNumbersDeps) {
+    this.#deps = deps;
+  }
+
+  /** Rejects if raft does not commit the write. */
+  async next(): Promise<Numbered> {
+    this.#waiting ??= this.#nextGroup();
+    const place = this.#waiting.size++;
+    const [counter, index] = await this.#waiting.written;
+    return { serial: (BigInt(place) << COUNTER_BITS) + BigInt(counter), index };
+  }
+
+  #nextGroup(): Group {
+    const write = (): Group['written'] => {
+      this.#waiting = undefined;
+      return Promise.all([nextSerial(this.#deps), nextLeafIndex(this.#deps)]);
+    };
+    const written = this.#lastWrite.then(write, write);
+    this.#lastWrite = written;
+    return { size: 0, written };
+  }
+}
+
+export async function nextLeafIndex({ raftApply, datacenter }: LeafNumbersDeps): Promise<number> {
+  const request = CALeafRequest.of({ Op: 'increment-index', Datacenter: datacenter });
+  return Number(await raftApply(COMMAND_TYPES.ConnectCALeaf, CALeafRequest, request));
+}
