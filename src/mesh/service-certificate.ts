@@ -42,10 +42,10 @@ export async function signService(
   hosts: readonly string[] = [],
 ): Promise<IssuedCert> {
   const { rpc, reads, datacenter, random } = deps;
-  const read = DCSpecificRequest.of({ Datacenter: datacenter });
   const host =
     reads.latest(CONNECT_CA_ROOTS, followedRead(datacenter))?.TrustDomain ||
-    (await rpc.call(CONNECT_CA_ROOTS, read, signal)).TrustDomain;
+    (await rpc.call(CONNECT_CA_ROOTS, DCSpecificRequest.of({ Datacenter: datacenter }), signal))
+      .TrustDomain;
   const identity: MeshIdentity = { kind: 'service', host, datacenter, name: service };
   const key = createKey(random);
   const subject = sequence(attribute(OID.commonName, commonName(identity)));
@@ -96,6 +96,12 @@ export function whenDue(
   });
 }
 
+let lastRead: DCSpecificRequest | undefined;
+
+/** The same object each time, so that `SharedReads` computes its key once. */
 function followedRead(datacenter: string): DCSpecificRequest {
-  return { ...DCSpecificRequest.zero(), Datacenter: datacenter, AllowStale: true };
+  if (lastRead?.Datacenter !== datacenter) {
+    lastRead = { ...DCSpecificRequest.zero(), Datacenter: datacenter, AllowStale: true };
+  }
+  return lastRead;
 }

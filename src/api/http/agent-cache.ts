@@ -12,6 +12,10 @@ import type { CacheWish } from './options.ts';
 
 /** Cached entries. When the cache is full, further responses are fetched but not cached. */
 export const CACHE_ENTRIES_MAX = 1024;
+/** The same for certificates: without an entry, each read creates a key and no read blocks. */
+export const CERTIFICATE_ENTRIES_MAX = 16_384;
+/** A full cache is searched for old entries at most this often. */
+const SWEEP_MS = 1000;
 /** An entry that was not read for this long is evicted, and its refresh stops. */
 const CACHE_IDLE_MS = 10 * 60_000;
 /** Pause after a failed refresh; it doubles each time, up to the maximum. */
@@ -51,6 +55,8 @@ export interface CacheRequest {
   readonly timeoutMs: number;
   /** Whether a blocking query keeps the entry fresh. */
   readonly refresh: 'blocking' | 'none';
+  /** It is cached while there are fewer entries. Absent: `CACHE_ENTRIES_MAX`. */
+  readonly entriesMax?: number;
   readonly signal: AbortSignal;
 }
 
@@ -78,6 +84,7 @@ export class AgentCache {
   readonly #limit: FetchLimit;
   readonly #entries = new Map<string, Entry>();
   readonly #fetching = new Map<string, Promise<Entry>>();
+  #sweptAt = Number.NEGATIVE_INFINITY;
 
   /** `limit` applies to each entry. */
   constructor(clock: Clock, limit = new FetchLimit(clock, null)) {
@@ -166,7 +173,7 @@ export class AgentCache {
       waiters: new Set(),
       turn,
     };
-    if (known === undefined && !this.#hasRoom()) return entry;
+    if (known === undefined && !this.#hasRoom(request)) return entry;
     this.#entries.set(request.key, entry);
     if (request.refresh === 'blocking') void this.#keepFresh(request.key, entry, fetch);
     else stop.abort(new Error('not refreshed'));
@@ -174,13 +181,16 @@ export class AgentCache {
   }
 
   /** Whether a new entry fits. A full cache first evicts old entries that are not refreshed. */
-  #hasRoom(): boolean {
-    if (this.#entries.size < CACHE_ENTRIES_MAX) return true;
+  #hasRoom({ entriesMax = CACHE_ENTRIES_MAX }: CacheRequest): boolean {
+    if (this.#entries.size < entriesMax) return true;
+    const now = this.#clock.monotonic();
+    if (now - this.#sweptAt < SWEEP_MS) return false;
+    this.#sweptAt = now;
     for (const [key, entry] of this.#entries) {
       const refreshed = !entry.stop.signal.aborted;
       if (!refreshed && this.#ageMs(entry) > UNREFRESHED_MAX_AGE_MS) this.#entries.delete(key);
     }
-    return this.#entries.size < CACHE_ENTRIES_MAX;
+    return this.#entries.size < entriesMax;
   }
 
   #keepFresh<T>(key: string, entry: Entry, fetch: Fetch<T>): Promise<void> {

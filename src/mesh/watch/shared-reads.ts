@@ -96,7 +96,7 @@ export class SharedReads {
   }
 
   /** Like `follow`, for a request that cannot block: it is repeated every `everyMs` milliseconds. */
-  poll<Request, Reply>(
+  poll<Request extends object, Reply>(
     method: RpcMethod<Request, Reply>,
     request: Request,
     everyMs: number,
@@ -197,8 +197,13 @@ function subjectOf(method: { readonly name: string }, request: object): object {
   return { question: method.name, datacenter: Datacenter, of: ServiceName ?? Name };
 }
 
-function keyOf(method: { readonly name: string }, request: unknown): string {
-  return `${method.name} ${JSON.stringify(request)}`;
+/** By request, which is immutable. */
+const TEXTS = new WeakMap<object, string>();
+
+function keyOf(method: { readonly name: string }, request: object): string {
+  const text = TEXTS.get(request) ?? JSON.stringify(request);
+  TEXTS.set(request, text);
+  return `${method.name} ${text}`;
 }
 
 function publish(followed: Followed, answer: unknown): void {

@@ -4,6 +4,7 @@ import type { Random } from '../world.ts';
 
 /** One system call serves this many bytes of small requests. */
 const BLOCK_BYTES = 4096;
+const SMALL_BYTES = 64;
 
 /**
  * Loaded on the first call: this takes long, and a command that only queries an agent does not need
@@ -20,17 +21,25 @@ export function createNodeRandom(): Random {
   const block = new Uint8Array(BLOCK_BYTES);
   const view = new DataView(block.buffer);
   let used = BLOCK_BYTES;
-  const uint32 = (): number => {
-    if (used + 4 > BLOCK_BYTES) {
+  /** The place of `n` unused bytes in the block. */
+  const take = (n: number): number => {
+    if (used + n > BLOCK_BYTES) {
       fill(block);
       used = 0;
     }
-    const value = view.getUint32(used);
-    used += 4;
-    return value;
+    used += n;
+    return used - n;
   };
+  const uint32 = (): number => view.getUint32(take(4));
   return {
-    bytes: (n) => fill(new Uint8Array(n)),
+    bytes: (n) => {
+      if (n > SMALL_BYTES) return fill(new Uint8Array(n));
+      const at = take(n);
+      const bytes = block.slice(at, at + n);
+      // They may become a key.
+      block.fill(0, at, at + n);
+      return bytes;
+    },
     uint32,
     // 53 random bits, as in Math.random.
     float: () => (uint32() * 2 ** 21 + (uint32() >>> 11)) / 2 ** 53,

@@ -3,6 +3,7 @@ import {
   AgentCache,
   CACHE_ENTRIES_MAX,
   type CacheRequest,
+  CERTIFICATE_ENTRIES_MAX,
   type Fetched,
 } from '../../../src/api/http/agent-cache.ts';
 import { FetchLimit } from '../../../src/rpc/fetch-limit.ts';
@@ -149,4 +150,18 @@ describe('the cache of the agent', () => {
     await clock.advance(1_000);
     expect(await changeFor10s()).toBe(100);
   });
+});
+
+it('keeps a certificate although other entries have filled the cache', async () => {
+  const cache = new AgentCache(new ManualClock());
+  const source = new Source();
+  for (let n = 0; n < CACHE_ENTRIES_MAX; n++)
+    await cache.get(ask({ key: `${n}`, refresh: 'none' }), source.fetch);
+  const isKept = async (request: CacheRequest): Promise<boolean> => {
+    await cache.get(request, source.fetch);
+    return (await cache.get(request, source.fetch)).hit;
+  };
+  expect(await isKept(ask())).toBe(false);
+  expect(await isKept(ask({ entriesMax: CERTIFICATE_ENTRIES_MAX }))).toBe(true);
+  cache.close();
 });

@@ -5,7 +5,7 @@ import { SharedReads } from '../../../mesh/watch/shared-reads.ts';
 import { IssuedCert } from '../../../model/connect-ca.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
 import { silentLog } from '../../../world/log/log.ts';
-import type { AgentCache } from '../agent-cache.ts';
+import { type AgentCache, CERTIFICATE_ENTRIES_MAX } from '../agent-cache.ts';
 import type { HttpContext } from '../context.ts';
 import { type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
 import { readOptions } from '../options.ts';
@@ -47,6 +47,7 @@ async function leaf(http: HttpRequest, context: HttpContext): Promise<HttpAnswer
         minIndex: options.MinQueryIndex,
         timeoutMs: waitMs(options.MaxQueryTime, context),
         refresh: 'blocking',
+        entriesMax: CERTIFICATE_ENTRIES_MAX,
         signal,
       },
       async (minIndex, refreshing) => {
