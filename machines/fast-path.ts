@@ -12,6 +12,7 @@ import type {
   AnyStateMachine,
   EventFromLogic,
   SnapshotFrom,
+  StateValue,
 } from 'xstate';
 
 /** An action of the chart with its parameters. */
@@ -20,10 +21,15 @@ export interface Order {
   readonly params: unknown;
 }
 
-/** The result of an event that leaves the chart in its state. */
+/** The result of an event. */
 export interface FastStep<Context> {
   readonly context: Context;
   readonly orders: readonly Order[];
+  /**
+   * A constant with the next state, for machines that are started in thousands. Neither state may
+   * be final, or have actors, timers or history. Absent: the chart stays in its state.
+   */
+  readonly target?: StateValue;
 }
 
 /** Pure; `undefined` when the event must go through the chart. */
@@ -34,12 +40,18 @@ export type FastPath<M extends AnyStateMachine> = (
 
 /** The same machine as seen from outside; it takes the fast path where there is one. */
 export function withFastPath<M extends AnyStateMachine>(machine: M, fastPath: FastPath<M>): M {
+  const targets = new Map<StateValue, SnapshotFrom<M>>();
+  const snapshotIn = (value: StateValue): SnapshotFrom<M> => {
+    const known = targets.get(value) ?? machine.resolveState({ value, context: {} });
+    targets.set(value, known as SnapshotFrom<M>);
+    return known as SnapshotFrom<M>;
+  };
   const transition: M['transition'] = (snapshot, event, scope) => {
     const step = fastPath(snapshot as SnapshotFrom<M>, event as EventFromLogic<M>);
     if (step === undefined) return machine.transition(snapshot, event, scope);
-    const { context, orders } = step;
+    const { context, orders, target } = step;
     for (const order of orders) carryOut(machine, order, context, event, scope);
-    return withContext(snapshot, context);
+    return withContext(target === undefined ? snapshot : snapshotIn(target), context);
   };
   const provide: M['provide'] = (implementations) =>
     withFastPath(machine.provide(implementations), fastPath as FastPath<AnyStateMachine>);

@@ -62,16 +62,6 @@ export interface Step {
 
 const NONE: ResourcesOfType = new Map();
 
-const UNASKED: TypeState = {
-  everything: false,
-  names: new Set(),
-  accepted: new Map(),
-  pending: null,
-  due: new Set(),
-  nonce: '',
-  refused: null,
-};
-
 /** Responses are sent in this order; each waits while one of a type in `needs` is under way. */
 const ORDER: readonly {
   readonly type: string;
@@ -109,7 +99,8 @@ export function takeRequest(
   const settled = outdated || request.nonce === '' ? before : settle(before, request, resources);
   const next = settled === undefined ? first(request) : subscribed(settled, request, state.form);
   const starting = request.type === LISTENER_TYPE ? null : state.starting;
-  return { ...state, starting, types: new Map(state.types).set(request.type, next) };
+  const types = new Map(state.types).set(request.type, next);
+  return { form: state.form, types, sent: state.sent, starting };
 }
 
 function first({ names, known }: ProxyRequest): TypeState {
@@ -117,11 +108,13 @@ function first({ names, known }: ProxyRequest): TypeState {
   const everything = names.length === 0 || asked.length < names.length;
   const versions = new Map(Object.entries(known));
   return {
-    ...UNASKED,
     everything,
     names: new Set(everything ? asked : [...asked, ...versions.keys()]),
     accepted: versions,
+    pending: null,
     due: new Set(asked),
+    nonce: '',
+    refused: null,
   };
 }
 
@@ -190,7 +183,7 @@ export function respond(state: ExchangeState, current: ResourceSet): Step {
     if (next.resources.length === 0 && next.removed.length === 0 && !isFirst) continue;
     sent += 1;
     const nonce = sent.toString(16).padStart(8, '0');
-    responses.push({ type, nonce, ...next });
+    responses.push({ type, nonce, resources: next.resources, removed: next.removed });
     if (type === CLUSTER_TYPE && !types.has(LISTENER_TYPE)) starting = resources;
     types.set(type, {
       ...known,

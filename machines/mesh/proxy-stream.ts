@@ -81,11 +81,14 @@ const s = setup({
  * Requests are recorded in every state; responses wait for a configuration. The first name stays:
  * rights are checked for the proxy whose configuration is followed.
  */
-const noteRequest = s.assign(({ context, event }) => {
-  if (event.type !== 'request.received') return {};
-  const exchange = takeRequest(context.exchange, event.request, context.resources);
-  return { exchange, proxy: context.proxy || event.proxy };
-});
+function noted(context: ProxyStreamContext, event: ProxyStreamEvent): ProxyStreamContext {
+  if (event.type !== 'request.received') return context;
+  const { refusals, resources, responses } = context;
+  const exchange = takeRequest(context.exchange, event.request, resources);
+  return { proxy: context.proxy || event.proxy, refusals, exchange, responses, resources };
+}
+
+const noteRequest = s.assign(({ context, event }) => noted(context, event));
 
 const noteVerdict = s.assign(({ context, event }) => {
   if (event.type !== 'request.received' || event.request.nonce === '') return {};
@@ -198,13 +201,27 @@ export const proxyStreamMachine = s.createMachine({
   },
 });
 
-/** Changes and their acknowledgements, as long as the proxy has refused nothing. */
+const COMPLETE = { configured: 'complete' };
+
+/**
+ * The way of a proxy that refuses nothing: its first request, changes and their acknowledgements.
+ * After a fault of the network, all proxies take it at once.
+ */
 export const proxyStreamFastPath: FastPath<typeof proxyStreamMachine> = (snapshot, event) => {
-  const isConfigured = typeof snapshot.value === 'object';
-  if (!isConfigured || snapshot.context.refusals.length > 0) return undefined;
-  if (event.type !== 'resources.changed') {
-    if (event.type !== 'request.received' || event.request.refusal !== '') return undefined;
+  const { value } = snapshot;
+  if (value === 'nameless') {
+    if (event.type !== 'request.received' || !event.request.type || !event.proxy) return undefined;
+    const context = noted(snapshot.context, event);
+    const orders = [{ type: 'follow', params: { proxy: context.proxy } }];
+    return { context, orders, target: 'waiting' };
   }
+  const isConfigured = typeof value === 'object';
+  const isAnswered =
+    event.type === 'resources.changed'
+      ? isConfigured || value === 'waiting'
+      : isConfigured && event.type === 'request.received' && event.request.refusal === '';
+  if (!isAnswered || snapshot.context.refusals.length > 0) return undefined;
   const context = answered(snapshot.context, event);
-  return { context, orders: [{ type: 'send', params: { responses: context.responses } }] };
+  const orders = [{ type: 'send', params: { responses: context.responses } }];
+  return { context, orders, target: COMPLETE };
 };

@@ -7,6 +7,8 @@ import protobuf from 'protobufjs';
 import messages from './messages.json' with { type: 'json' };
 
 let known: protobuf.Root | undefined;
+/** By URL: to look a type up takes longer than to decode a request. */
+const TYPES = new Map<string, protobuf.Type>();
 
 function readMessages(): protobuf.Root {
   const root = protobuf.Root.fromJSON(messages as protobuf.INamespace);
@@ -17,7 +19,9 @@ function readMessages(): protobuf.Root {
 /** The type that a URL such as `type.googleapis.com/envoy.config.cluster.v3.Cluster` names. */
 export function typeOf(url: string): protobuf.Type {
   known ??= readMessages();
-  return known.lookupType(url.slice(url.lastIndexOf('/') + 1));
+  const type = TYPES.get(url) ?? known.lookupType(url.slice(url.lastIndexOf('/') + 1));
+  TYPES.set(url, type);
+  return type;
 }
 
 /** The bytes of a resource. */

@@ -8,6 +8,7 @@ import { framed } from '../../wire/grpc/frames.ts';
 import type { GrpcStream } from '../../wire/grpc/server.ts';
 import type { GrpcCode } from '../../wire/grpc/status.ts';
 import { typeOf } from './codec.ts';
+import type { EncodedResource } from './encoded.ts';
 import type { ExchangeForm, ProxyRequest, ProxyResponse } from './protocol.ts';
 
 const SERVICE = '/envoy.service.discovery.v3.AggregatedDiscoveryService/';
@@ -100,19 +101,25 @@ function requestOf(message: DecodedRequest): ProxyRequest {
   };
 }
 
+const DELTA_RESPONSE = `${MESSAGES}DeltaDiscoveryResponse`;
+
+/** Encoded messages can be joined: the result has the fields of all. */
 function encodeDelta({ type, nonce, resources, removed }: ProxyResponse): Buffer {
-  const response = typeOf(`${MESSAGES}DeltaDiscoveryResponse`);
-  const message = response.create({
-    typeUrl: type,
-    nonce,
-    removedResources: removed,
-    resources: resources.map(({ name, version, bytes }) => ({
-      name,
-      version,
-      resource: { type_url: type, value: bytes },
-    })),
-  });
-  return framed(response.encode(message).finish());
+  const head = typeOf(DELTA_RESPONSE).encode({ typeUrl: type, nonce, removedResources: removed });
+  return framed(head.finish(), ...resources.map((one) => deltaPart(type, one)));
+}
+
+/** A response with only this resource, for all proxies that get it. */
+const DELTA_PARTS = new WeakMap<EncodedResource, Uint8Array>();
+
+function deltaPart(type: string, encoded: EncodedResource): Uint8Array {
+  const known = DELTA_PARTS.get(encoded);
+  if (known !== undefined) return known;
+  const { name, version, bytes } = encoded;
+  const resources = [{ name, version, resource: { type_url: type, value: bytes } }];
+  const part = typeOf(DELTA_RESPONSE).encode({ resources }).finish();
+  DELTA_PARTS.set(encoded, part);
+  return part;
 }
 
 function encodeWhole({ type, nonce, resources }: ProxyResponse): Buffer {

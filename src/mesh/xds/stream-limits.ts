@@ -19,7 +19,7 @@ const NAME_LENGTH_MAX = 2_048;
 type Subscriptions = ReadonlyMap<string, { readonly names: ReadonlySet<string> }>;
 
 function textsOf({ type, names, known }: ProxyRequest, proxy: string): readonly string[] {
-  return [proxy, type, ...names, ...Object.entries(known).flat()];
+  return [proxy, type, ...names, ...Object.keys(known), ...Object.values(known)];
 }
 
 /** Why a request is refused; `null` if it is within the limits. */

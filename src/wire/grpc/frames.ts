@@ -44,15 +44,16 @@ export class MessageReader {
     this.#bytes += chunk.length;
     const messages: Uint8Array[] = [];
     if (this.#bytes < this.#wanted) return messages;
-    let rest = Buffer.concat(this.#chunks);
+    let rest = Buffer.concat(this.#chunks, this.#bytes);
     this.#wanted = this.#frameBytes(rest);
     while (rest.length >= this.#wanted) {
       messages.push(rest.subarray(HEAD_BYTES, this.#wanted));
       rest = rest.subarray(this.#wanted);
       this.#wanted = this.#frameBytes(rest);
     }
+    if (rest.length === 0) this.#chunks = [];
     // A copy, because a part of a buffer would keep the messages before it in memory.
-    this.#chunks = messages.length === 0 ? [rest] : [Uint8Array.from(rest)];
+    else this.#chunks = messages.length === 0 ? [rest] : [Uint8Array.from(rest)];
     this.#bytes = rest.length;
     return messages;
   }

@@ -17,6 +17,9 @@ import { type GrpcCode, GrpcError, statusHeaders } from './status.ts';
 
 const ANSWER = { ':status': '200', 'content-type': 'application/grpc' };
 
+/** Without a reason, each `abort` would create an error with its stack. */
+const OVER = new Error('the gRPC call has ended');
+
 /** Time for the first message of a call. Clients send it at once. */
 export const FIRST_MESSAGE_MS = 30_000;
 
@@ -149,10 +152,10 @@ class OpenCall implements GrpcStream {
     });
   }
 
-  begin(headers: Http2Headers = {}): void {
+  begin(headers?: Http2Headers): void {
     if (this.#begun || this.signal.aborted) return;
     this.#begun = true;
-    this.#exchange.respond({ ...ANSWER, ...headers });
+    this.#exchange.respond(headers ? { ...ANSWER, ...headers } : ANSWER);
   }
 
   send(frames: Uint8Array): boolean {
@@ -171,7 +174,7 @@ class OpenCall implements GrpcStream {
     this.#stopTimer();
     this.#reader.discard();
     this.#shared.unfinished.hold(this, 0);
-    this.#over.abort();
+    this.#over.abort(OVER);
   }
 
   #stopTimer(): void {

@@ -25,7 +25,7 @@ export async function http2Server(
   stream: ByteStream,
   accepted: (exchange: Http2Exchange) => void,
 ): Promise<void> {
-  const { performServerHandshake } = await import('node:http2');
+  const { performServerHandshake } = process.getBuiltinModule('node:http2');
   // The session needs the socket itself: over other streams, Node's HTTP/2 crashes the process when
   // a peer disconnects at the wrong moment. Unlike Node's own server, this one does not check the
   // ALPN result.

@@ -43,8 +43,11 @@ it('every state and transition is reached; nothing is sent without a configurati
       const fast = proxyStreamFastPath(before as never, event as never);
       if (fast !== undefined) {
         fastSteps += 1;
-        expect(snapshot.value).toEqual(before.value);
-        expect(fast).toEqual({ context: snapshot.context, orders: effects });
+        expect(fast).toEqual({
+          context: snapshot.context,
+          orders: effects,
+          target: snapshot.value,
+        });
       }
       const sent = effects.some(({ type }) => type === 'send');
       const configured = typeof before.value === 'object';
