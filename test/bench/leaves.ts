@@ -1,14 +1,15 @@
 /**
  * Certificates at a client agent, beside Consul (`CONSUL_BIN_TODAY`): new leaves for a second, and
  * the time until 300 proxies, each of its own service, have their endpoints again after all have
- * disconnected. The CPU time is that of server and client agent. `mesh/turns.ts` has the variables
- * for samples and rows.
+ * disconnected. Bare programs show Node's ceiling. The CPU time is that of server and client agent.
+ * `mesh/turns.ts` has the variables for samples and rows.
  */
 
 import { Agent, get } from 'node:http';
 import { pause } from '../interop/program.ts';
 import { cpuNs } from './gossip/usage.ts';
-import { type Mesh, MOBIUS, register, startMesh, todaysConsul } from './mesh/agents.ts';
+import { MOBIUS, onNewestNode, register, startMesh, todaysConsul } from './mesh/agents.ts';
+import { type Agents, BARE, startBareAgents } from './mesh/bare-agent.ts';
 import { printRows, type Row, SAMPLE_MS } from './mesh/turns.ts';
 import { ManyProxies } from './proxies/many-proxies.ts';
 
@@ -18,10 +19,10 @@ const AWAY_MS = 500;
 const CONNECT_MS = 120_000;
 
 const agent = new Agent({ keepAlive: true });
-const usedUs = ({ pids }: Mesh): number => pids.reduce((sum, pid) => sum + cpuNs(pid), 0) / 1_000;
+const usedUs = ({ pids }: Agents): number => pids.reduce((sum, pid) => sum + cpuNs(pid), 0) / 1_000;
 let services = 0;
 
-function newLeaf({ host }: Mesh): Promise<void> {
+function newLeaf({ host }: Agents): Promise<void> {
   const path = `/v1/agent/connect/ca/leaf/service-${services++}`;
   return new Promise((resolve, reject) => {
     get({ host, port: 8500, path, agent }, (answer) => {
@@ -31,7 +32,7 @@ function newLeaf({ host }: Mesh): Promise<void> {
   });
 }
 
-const LEAVES: Row<Mesh> = {
+const LEAVES: Row<Agents> = {
   title: 'Leaves/s',
   better: 'more',
   warmUps: 4,
@@ -48,30 +49,32 @@ const LEAVES: Row<Mesh> = {
 };
 
 const ids = Array.from({ length: PROXIES }, (_, n) => `web-${n}-proxy`);
-const crowds = new Map<Mesh, ManyProxies>();
+const crowds = new Map<Agents, ManyProxies>();
 
-async function connectAll(mesh: Mesh): Promise<void> {
+async function connectAll(mesh: Agents): Promise<void> {
   const crowd = new ManyProxies();
   crowds.set(mesh, crowd);
   await crowd.connect(`${mesh.host}:8502`, ids, CONNECT_MS);
 }
 
-async function registerAll(mesh: Mesh): Promise<void> {
+async function registerAll(mesh: Agents): Promise<void> {
   await register(mesh, { Name: 'api', Port: 9000, Connect: { Native: true } });
   for (const [n, Name] of ids.entries()) {
     const Upstreams = [{ DestinationName: 'api', LocalBindPort: 9191 }];
     const behind = { DestinationServiceName: `web-${n}`, Upstreams };
     await register(mesh, { Kind: 'connect-proxy', Name, Port: 20_000 + n, Proxy: behind });
   }
-  await connectAll(mesh);
 }
 
-const RECONNECTION: Row<Mesh> = {
+const RECONNECTION: Row<Agents> = {
   title: `${PROXIES} proxies connect again, ms`,
   better: 'less',
   warmUps: 3,
   sample: async (mesh) => {
-    if (!crowds.has(mesh)) await registerAll(mesh);
+    if (!crowds.has(mesh)) {
+      if (mesh.title !== BARE) await registerAll(mesh);
+      await connectAll(mesh);
+    }
     crowds.get(mesh)?.close();
     await pause(AWAY_MS);
     const [began, cpuBefore] = [performance.now(), usedUs(mesh)];
@@ -80,8 +83,6 @@ const RECONNECTION: Row<Mesh> = {
   },
 };
 
-await printRows(await Promise.all([MOBIUS, ...todaysConsul()].map(startMesh)), [
-  RECONNECTION,
-  LEAVES,
-]);
+const meshes = await Promise.all([MOBIUS, ...onNewestNode(), ...todaysConsul()].map(startMesh));
+await printRows([...meshes, await startBareAgents()], [RECONNECTION, LEAVES]);
 process.exit(0);

@@ -117,7 +117,7 @@ function configOf(address: string, settings: object): string {
   return `-config-file=${join(folder, 'agent.json')}`;
 }
 
-export async function register({ host }: Mesh, service: object): Promise<void> {
+export async function register({ host }: Pick<Mesh, 'host'>, service: object): Promise<void> {
   const request = { method: 'PUT', body: JSON.stringify(service) };
   const answer = await fetch(`http://${host}:8500/v1/agent/service/register`, request);
   if (!answer.ok) throw new Error(`a registration: ${answer.status} ${await answer.text()}`);
