@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { JoinCores } from '../../src/world/join-types.ts';
+import { READ_BYTES } from '../../src/world/node/direct/buffers.ts';
 import { directProblem, NODE_NEWEST_TESTED } from '../../src/world/node/direct/check.ts';
 import { bindings } from '../../src/world/node/direct/handles.ts';
 import { DirectStream } from '../../src/world/node/direct/stream.ts';
@@ -106,7 +107,7 @@ describe('a TLS stream that is joined to a direct stream', () => {
       }),
     ]);
     await early(client);
-    return { bench, client, server: inner.server, ...countedJoin(bench, near, inner.client) };
+    return { bench, client, near, server: inner.server, ...countedJoin(bench, near, inner.client) };
   }
   let network: Promise<Network>;
   beforeAll(() => {
@@ -121,6 +122,28 @@ describe('a TLS stream that is joined to a direct stream', () => {
       await Promise.all(all.map((ends) => expectIntact(ends.bench, ends, (sent) => sent < 8e6)));
     },
   );
+
+  it('keeps no reference to a chunk, whether its write waits or not', PATIENT, async () => {
+    const { client, server, near } = await sidecar();
+    const [chunks, sent]: [Uint8Array[], Uint8Array[]] = [[], []];
+    const ended = new Promise<void>((end) =>
+      client.listen({ data: (one) => chunks.push(one), end }),
+    );
+    const lent = new Uint8Array(READ_BYTES);
+    for (const [round, size] of [1, 20_000, READ_BYTES].entries()) {
+      for (const value of [1, 2, 3]) {
+        near.write(lent.fill(3 * round + value).subarray(0, size));
+        sent.push(lent.slice(0, size));
+        lent.fill(0);
+      }
+      await vi.waitFor(() => expect(near.bufferedBytes).toBe(0), { ...PATIENT, interval: 5 });
+    }
+    hear(server);
+    server.end();
+    await ended;
+    client.end();
+    expect(Buffer.concat(chunks).equals(Buffer.concat(sent))).toBe(true);
+  });
 
   it('forwards in their order the records that have filled its socket before the join', async () => {
     const sent = createNodeWorld().random.bytes(300_000);

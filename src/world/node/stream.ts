@@ -83,7 +83,9 @@ export class NodeStream implements ByteStream {
 
   write(chunk: Uint8Array): boolean {
     if (this.#ended || this.#socket.destroyed) return false;
-    if (!this.#copiesWrites) return this.#socket.write(chunk);
+    // With no write before it, Node encrypts a chunk, or copies it, before `write` returns.
+    const isTakenAtOnce = this.tls !== undefined && this.#socket.writableLength === 0;
+    if (!this.#copiesWrites || isTakenAtOnce) return this.#socket.write(chunk);
     const copy = borrowCopy(chunk);
     return this.#socket.write(copy, (error) => {
       if (!error) giveBack(copy);
