@@ -3,7 +3,7 @@
  * of a busy node are such: the chart would answer with a transition from a state to itself, and
  * finding that transition costs several times what its actions cost. A machine with a fast path
  * computes these steps directly; all other events go through the chart. Both ways have the same
- * result and run the same actions.
+ * result and run the same actions. A step with a `target` does the same for a change of state.
  */
 
 import type {
