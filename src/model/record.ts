@@ -67,13 +67,14 @@ interface NotedCodec<T> extends Codec<T> {
 
 /** A field with notes. */
 export function field<T>(codec: Codec<T>, notes: FieldNotes<T>): Codec<T> {
-  const noted: NotedCodec<T> = { ...codec, codec, notes };
+  // Not a spread: V8 would create new hidden classes for each field, which slows the start.
+  const noted: NotedCodec<T> = Object.assign({}, codec, { codec, notes });
   return noted;
 }
 
 /** A field that JSON leaves out when it is empty. */
 export function optional<T>(codec: Codec<T>, notes: FieldNotes<T> = {}): Codec<T> {
-  return field(codec, { ...notes, omitEmpty: true });
+  return field(codec, Object.assign({}, notes, { omitEmpty: true as const }));
 }
 
 export interface RecordNotes {

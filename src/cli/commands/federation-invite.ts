@@ -1,6 +1,6 @@
 /** `federation invite`, `federation invitations` and `federation revoke`. */
 
-import { z } from 'zod';
+import * as z from 'zod/mini';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { looksLikeInvitation, readInvitation } from '../../federation/joining/invitation.ts';
 import type { InvitationKind } from '../../model/invitation.ts';
@@ -21,7 +21,7 @@ const Status = z.object({
   ExpiresAt: z.string(),
   UsedBy: z.string(),
 });
-const Invited = Status.extend({ Invitation: z.string(), Servers: z.array(z.string()) });
+const Invited = z.extend(Status, { Invitation: z.string(), Servers: z.array(z.string()) });
 
 const COMMON_FLAGS: readonly FlagSpec[] = [
   { name: 'datacenter', kind: 'string', help: 'Datacenter to ask; by default that of the agent.' },

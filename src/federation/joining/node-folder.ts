@@ -4,7 +4,7 @@
  */
 
 import { dirname } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod/mini';
 import { textOf } from '../../base/errors/text.ts';
 import type { Issued } from '../../wire/tls/pki/certificate.ts';
 import type { Disk } from '../../world/world.ts';
@@ -41,11 +41,11 @@ const NodeRecord = z.object({
   api: z.string(),
   /** These two are as at the join. Later moves of the primary are in raft. */
   primary: z.string(),
-  primaryGateways: z.array(z.string()).readonly(),
+  primaryGateways: z.readonly(z.array(z.string())),
   /** The key in use, as last seen. */
   gossipKey: z.string(),
   /** Gossip addresses of the other servers, as last seen. */
-  servers: z.array(z.string()).readonly(),
+  servers: z.readonly(z.array(z.string())),
   certificateLifeMs: z.number(),
   /** Sent after the certificate of a server. */
   endorsement: z.string(),
