@@ -1,6 +1,6 @@
 /**
  * Many proxies on one agent, and one endpoint that changes: how long until the last proxy has it,
- * and what that costs. `CONSUL_BIN` is the path of a Consul, 1.10 or later, to measure too. `npm
+ * and what that costs. `CONSUL_BIN_TODAY` is the path of a Consul to measure too. `npm
  * run bench -- proxies [--proxies=1000] [--changes=10]`
  */
 
@@ -140,6 +140,6 @@ async function play(name: string, host: string, command: readonly string[]): Pro
 execFileSync(process.execPath, ['src/build.mjs', '--if-needed'], { cwd: ROOT });
 process.stdout.write(`${proxies} proxies on one agent, ${changes} changes of one endpoint\n`);
 await play('mobius', `${NETWORK}.7.1`, [process.execPath, `${ROOT}dist/main.js`]);
-const consul = process.env['CONSUL_BIN'];
+const consul = process.env['CONSUL_BIN_TODAY'];
 if (consul) await play('consul', `${NETWORK}.7.2`, [consul]);
 process.exit(0);

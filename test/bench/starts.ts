@@ -1,6 +1,6 @@
 /**
  * How long commands and servers take to start: CPU time, and time until the end, the first answer or
- * the first write. All settings have their defaults. With `CONSUL_BIN` Consul is measured too. The
+ * the first write. All settings have their defaults. With `CONSUL_BIN_TODAY` Consul is measured too. The
  * programs are started in turns; the figures are medians.
  *
  *     npm run bench -- starts
@@ -15,7 +15,7 @@ import { loadavg } from 'node:os';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { setup as build } from '../interop/build.ts';
-import { consulPeer, pathOr } from '../interop/peers/find.ts';
+import { pathOr, todaysConsulPeer } from '../interop/peers/find.ts';
 import { until } from '../interop/program.ts';
 import {
   type Figures,
@@ -50,7 +50,7 @@ async function measure(row: Row, programs: readonly Started[]): Promise<string> 
 // With this variable Node parses a file of certificates before it runs any program.
 delete process.env['NODE_EXTRA_CA_CERTS'];
 build();
-const consul = pathOr("Consul's figures", consulPeer());
+const consul = pathOr("Consul's figures", todaysConsulPeer());
 const programs: readonly Started[] = [
   { title: 'mobius', command: [process.execPath, BUNDLE] },
   ...(OTHER ? [{ title: 'another build', command: [process.execPath, OTHER] } as const] : []),
