@@ -5,8 +5,6 @@ import type { HttpServer } from '../../interop/raft-server.ts';
 /** Consul's limit of operations in one transaction. */
 const OPERATIONS_MAX = 64;
 const WRITERS = 8;
-/** Instances in one transaction: each needs an operation, and one for its check. */
-const INSTANCES = OPERATIONS_MAX / 2;
 
 /**
  * Registers `services` services with one instance each on `nodes` nodes, with passing checks. Those
@@ -18,14 +16,12 @@ export async function fillCatalog(
   services: number,
   first = 0,
 ): Promise<void> {
-  await writeAll(
-    server,
-    inGroups(nodes, OPERATIONS_MAX, (at) => [nodeOperation(at)]),
-  );
-  await writeAll(
-    server,
-    inGroups(services - first, INSTANCES, (at) => instanceOperations(first + at, nodes)),
-  );
+  await writeAll(server, inGroups(nodes, OPERATIONS_MAX, nodeOperation));
+  // Consul 2 refuses a check in the transaction that registers its service.
+  for (const part of ['service', 'check'] as const) {
+    const operation = (at: number) => instanceOperations(first + at, nodes)[part];
+    await writeAll(server, inGroups(services - first, OPERATIONS_MAX, operation));
+  }
 }
 
 function nodeOperation(at: number): object {
@@ -37,7 +33,7 @@ function nodeOperation(at: number): object {
   return { Node: { Verb: 'set', Node } };
 }
 
-function instanceOperations(at: number, nodes: number): readonly object[] {
+function instanceOperations(at: number, nodes: number) {
   const Node = nodeName(at % nodes);
   const name = serviceName(at);
   const Service = {
@@ -54,7 +50,10 @@ function instanceOperations(at: number, nodes: number): readonly object[] {
     Status: 'passing',
     ServiceID: Service.ID,
   };
-  return [{ Service: { Verb: 'set', Node, Service } }, { Check: { Verb: 'set', Check } }];
+  return {
+    service: { Service: { Verb: 'set', Node, Service } },
+    check: { Check: { Verb: 'set', Check } },
+  };
 }
 
 export function serviceName(at: number): string {
@@ -68,11 +67,11 @@ function nodeName(at: number): string {
 function* inGroups(
   count: number,
   size: number,
-  operations: (at: number) => readonly object[],
+  operation: (at: number) => object,
 ): Generator<readonly object[]> {
   for (let from = 0; from < count; from += size) {
     const length = Math.min(size, count - from);
-    yield Array.from({ length }, (_, at) => operations(from + at)).flat();
+    yield Array.from({ length }, (_, at) => operation(from + at));
   }
 }
 
