@@ -270,17 +270,13 @@ const EXPIRED_CODES: ReadonlySet<string> = new Set(['CERT_HAS_EXPIRED', 'CERT_NO
 
 function chainRefusal(socket: TLSSocket, peer: 'client' | 'server'): TlsError {
   const code = String(socket.authorizationError);
-  const subject = commonNameOf(socket.getPeerCertificate()) || 'without name';
+  // Certificates of the mesh have no common name.
+  const name = commonNameOf(socket.getPeerCertificate());
+  const subject = `certificate${name && ` ${name}`} of the ${peer}`;
   if (EXPIRED_CODES.has(code)) {
-    return new TlsError(
-      'expired',
-      `x509: certificate ${subject} of the ${peer} has expired or is not yet valid`,
-    );
+    return new TlsError('expired', `x509: ${subject} has expired or is not yet valid`);
   }
-  return new TlsError(
-    'untrusted',
-    `x509: certificate ${subject} of the ${peer} is signed by unknown authority (${code})`,
-  );
+  return new TlsError('untrusted', `x509: ${subject} is signed by unknown authority (${code})`);
 }
 
 const FAILURES: readonly (readonly [RegExp, TlsFailure, string])[] = [
