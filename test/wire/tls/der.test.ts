@@ -67,13 +67,9 @@ it('writes the bytes that node-forge writes, and reads them back', () => {
   fc.assert(fc.property(trees, agrees), RUNS);
 });
 
-it('writes object identifiers as node-forge does', () => {
-  const agrees = (arcs: readonly number[]): boolean => {
-    const dotted = [2, 5, ...arcs].join('.');
-    const content = contentOf(objectIdentifier(dotted)).toString('latin1');
-    return content === asn1.oidToDer(dotted).getBytes();
-  };
-  fc.assert(fc.property(fc.array(fc.nat(2 ** 28)), agrees), RUNS);
+it('writes the identifier of ECDSA with SHA-256', () => {
+  const bytes = encodeDer(objectIdentifier('1.2.840.10045.4.3.2'));
+  expect(bytes.toString('hex')).toBe('06082a8648ce3d040302');
 });
 
 it('accepts a changed value only if its items still fill it exactly', () => {

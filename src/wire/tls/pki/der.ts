@@ -1,5 +1,10 @@
-/** The few DER types that certificates consist of. Tags are those of X.690 and RFC 5280. */
+/**
+ * The few DER types that certificates consist of. Tags are those of X.690 and RFC 5280. node-forge
+ * checks all that is read. Its trees are not kept: they took a tenth of the time of a certificate.
+ */
 
+// Loading all of node-forge would take longer than the rest of a short command.
+import asn1 from 'node-forge/lib/asn1.js';
 import { PkiError } from './pki-error.ts';
 
 /**
@@ -26,12 +31,12 @@ const TAG = {
 /** Bits of a tag. */
 const CONTEXT_SPECIFIC = 0x80;
 const CONSTRUCTED = 0x20;
-/** With all of them set, the number follows in further bytes. Certificates have no such tags. */
-const TAG_NUMBER = 0x1f;
-/** In a length: the other bits count the bytes that follow. In an identifier: the arc goes on. */
+/** The number follows in further bytes, which node-forge takes for the length. Certificates have none. */
+const LONG_TAG = 0x1f;
+/** In a length: the other bits count the bytes that follow. */
 const MORE = 0x80;
-/** Certificates nest about six values deep. */
-const DEPTH_MAX = 32;
+/** Certificates nest about six values deep. The types of node-forge lack these options. */
+const READING = { strict: true, parseAllBytes: true, decodeBitStrings: false, maxDepth: 32 };
 
 /** X.690 numbers the bits of a bit string from the left; the first byte counts the unused ones. */
 const BITS_PER_BYTE = 8;
@@ -50,18 +55,9 @@ const IDENTIFIERS = new Map<string, Der>();
 export function objectIdentifier(dotted: string): Der {
   const known = IDENTIFIERS.get(dotted);
   if (known !== undefined) return known;
-  const [first = 0, second = 0, ...arcs] = dotted.split('.').map(Number);
-  const made = encoded(TAG.objectIdentifier, [first * 40 + second, ...arcs].map(base128).join(''));
+  const made = encoded(TAG.objectIdentifier, asn1.oidToDer(dotted).getBytes());
   IDENTIFIERS.set(dotted, made);
   return made;
-}
-
-function base128(arc: number): string {
-  let digits = String.fromCharCode(arc % MORE);
-  for (let rest = arc >>> 7; rest > 0; rest >>>= 7) {
-    digits = String.fromCharCode(MORE + (rest % MORE)) + digits;
-  }
-  return digits;
 }
 
 export function truth(value: boolean): Der {
@@ -137,20 +133,18 @@ export function encodeDer(value: Der): Buffer {
 /** Throws a `PkiError` for anything but exactly one DER value. */
 export function decodeDer(bytes: Uint8Array): Der {
   const all = binary(bytes);
-  if (checkedEnd(all, 0, 0) !== all.length) throw new PkiError('not a DER value');
-  return all as Der;
+  try {
+    const tree = asn1.fromDer(all, READING as never);
+    // A value has only one encoding in DER, so any other is written back differently.
+    if (hasShortTags(tree) && asn1.toDer(tree).getBytes() === all) return all as Der;
+  } catch (cause) {
+    throw new PkiError('not a DER value', { cause });
+  }
+  throw new PkiError('not a DER value');
 }
 
-/** The end of the value at `at`; infinite if it, or an item in it, is malformed. */
-function checkedEnd(all: string, at: number, depth: number): number {
-  const tag = all.charCodeAt(at);
-  const [start, length] = [contentStart(all, at), contentLength(all, at)];
-  const end = start + length;
-  const isShortest = end <= all.length && all.startsWith(lengthOf(length), at + 1);
-  if (!isShortest || (tag & TAG_NUMBER) === TAG_NUMBER || depth > DEPTH_MAX) return Infinity;
-  let item = tag & CONSTRUCTED ? start : end;
-  while (item < end) item = checkedEnd(all, item, depth + 1);
-  return item === end ? end : Infinity;
+function hasShortTags({ type, value }: ReturnType<typeof asn1.fromDer>): boolean {
+  return (type as number) !== LONG_TAG && (!Array.isArray(value) || value.every(hasShortTags));
 }
 
 /** Items of a constructed value; throws for a primitive one. */
