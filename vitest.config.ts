@@ -15,6 +15,8 @@ export default defineConfig({
     expect: { poll: { timeout: 20_000 } },
     // Vitest leaves one core idle, which is half of a small machine.
     maxWorkers: '100%',
+    // Simulations allocate much that lives briefly: this saves an eighth of their time.
+    execArgv: ['--max-semi-space-size=64'],
     // Translating the sources takes most of the time of a run of one file.
     experimental: { fsModuleCache: true },
     reporters: ['default', './test/support/summary-reporter.ts'],
