@@ -15,6 +15,9 @@ import type { RpcOrigin } from './method.ts';
 import { STATUS_READ_POSITION } from './methods/status.ts';
 import type { RpcServerEntry } from './router-view.ts';
 
+/** Their replies may be long, and are generated only while they are sent. */
+const LISTS: ReadonlySet<string> = new Set(['KVS.List', 'KVS.ListKeys']);
+
 /** Their replies depend on nothing but the store, and they may be run twice. */
 const METHODS: ReadonlySet<string> = new Set([
   'Catalog.NodeServiceList',
@@ -24,11 +27,12 @@ const METHODS: ReadonlySet<string> = new Set([
   'Health.ServiceChecks',
   'Health.ServiceNodes',
   'KVS.Get',
+  ...LISTS,
 ]);
 
 /** Then the reads are forwarded: only the forwarder notices a new leader, or a caller that has left. */
 const LEADER_WAIT_MS = 250;
-/** How long reads wait for the own disk. A single one does not wait: forwarding it is cheap. */
+/** How long reads wait for the own disk. A single short one does not: forwarding it is cheap. */
 const DISK_WAIT_MS = 20;
 
 const AS_LEADER = { LastContact: 0, KnownLeader: true };
@@ -44,7 +48,7 @@ export interface FollowerReadsDeps {
 
 /** The reads of one turn of the event loop. */
 interface Batch {
-  reads: number;
+  waitsForDisk: boolean;
   /** The leader's index, once the store has reached it; 0 if it has not. */
   readonly index: Promise<number>;
 }
@@ -69,11 +73,13 @@ export class FollowerReads {
   /** Resolves with `undefined` if the read must be forwarded. Never rejects. */
   async read<Reply>(
     leader: RpcServerEntry,
+    method: string,
     origin: RpcOrigin,
     local: (from: RpcOrigin) => Reply | Promise<Reply>,
   ): Promise<Reply | undefined> {
+    const isAlone = this.#next === undefined;
     this.#next ??= this.#batch(leader);
-    this.#next.reads += 1;
+    if (!isAlone || LISTS.has(method)) this.#next.waitsForDisk = true;
     const index = await this.#next.index;
     if (index === 0) return undefined;
     const trial = new Trial(origin);
@@ -99,10 +105,10 @@ export class FollowerReads {
           clock.clearTimeout(late);
           resolve(reached);
         };
-        this.#reach(leader, batch.reads > 1 ? DISK_WAIT_MS : 0).then(settle, () => settle(0));
+        this.#reach(leader, batch.waitsForDisk ? DISK_WAIT_MS : 0).then(settle, () => settle(0));
       }, 0);
     });
-    const batch = { reads: 0, index };
+    const batch = { waitsForDisk: false, index };
     return batch;
   }
 

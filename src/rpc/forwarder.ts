@@ -215,7 +215,8 @@ export class RpcForwarder implements RpcCaller {
     if (leading || !leader || !this.followerReads?.suits(leader, method.name, request)) {
       return toLeader();
     }
-    return this.followerReads.read(leader, origin, local).then((reply) => reply ?? toLeader());
+    const own = this.followerReads.read(leader, method.name, origin, local);
+    return own.then((reply) => reply ?? toLeader());
   }
 
   #targetDatacenter(route: RpcRoute, view: RouterView): string {

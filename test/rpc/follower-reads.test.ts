@@ -33,8 +33,8 @@ function follower(scene: Scene = {}) {
     store: { view: () => ({ appliedIndex: storeIndex }) },
     acls: { defaultPolicy: 'deny', isStored: (secret: string) => secret === 'stored' },
   } as unknown as FollowerReadsDeps);
-  const read = (Index = 10) =>
-    reads.read(LEADER, new OwnCall(), () => ({ Index, LastContact: 7, KnownLeader: true }));
+  const read = (Index = 10, method = 'KVS.Get') =>
+    reads.read(LEADER, method, new OwnCall(), () => ({ Index, LastContact: 7, KnownLeader: true }));
   return { clock, reads, read, waitsMs };
 }
 
@@ -50,6 +50,14 @@ describe('a read on a follower', () => {
     );
     expect(waitsMs).toEqual([20, 0]);
     expect(clock.armed).toBe(0);
+  });
+
+  it('waits for the disk if it is a list, even alone', async () => {
+    const { clock, read, waitsMs } = follower();
+    const list = read(10, 'KVS.List');
+    await clock.advance(0);
+    await list;
+    expect(waitsMs).toEqual([20]);
   });
 
   it('does not use a question that was sent before it arrived', async () => {
@@ -110,6 +118,19 @@ describe('whole agents', () => {
       expect(answer).toEqual(await cluster.ask('leader', 'GET /v1/kv/count?raw', { token: ROOT }));
     }
     expect(learned).toBe(3);
+  });
+
+  it('list keys as the leader does, also for a token that may read only some', async () => {
+    const { SecretID } = await cluster.token('key "list/b" { policy = "read" }');
+    for (const key of ['a', 'b', 'c']) await cluster.root(`PUT /v1/kv/list/${key}`, key);
+    await cluster.root('DELETE /v1/kv/list/c');
+    for (const token of [ROOT, SecretID]) {
+      for (const line of ['GET /v1/kv/list/?recurse', 'GET /v1/kv/list/?keys']) {
+        const answer = await cluster.ask('follower', line, { token });
+        expect(JSON.parse(answer.text)).toHaveLength(token === ROOT ? 2 : 1);
+        expect(answer).toEqual(await cluster.ask('leader', line, { token }));
+      }
+    }
   });
 
   it('name a position only while they lead', async () => {
