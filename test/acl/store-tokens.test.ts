@@ -1,10 +1,16 @@
-// Rights are cached until the next write, and so a change applies to the next request.
+// Rights are cached until the next write of an ACL, and so a change applies to the next request.
 
 import { expect, it } from 'vitest';
 import { StoreTokens } from '../../src/acl/store-tokens.ts';
-import { ACLPolicy, ACLToken } from '../../src/model/acl.ts';
+import { ACLPolicy, ACLRole, ACLToken } from '../../src/model/acl.ts';
 import type { Transaction } from '../../src/state/store/transaction.ts';
-import { deleteTokens, setPolicies, setTokens } from '../../src/state/store/write/acl.ts';
+import {
+  deleteRoles,
+  deleteTokens,
+  setPolicies,
+  setRoles,
+  setTokens,
+} from '../../src/state/store/write/acl.ts';
 import { goTimeFromUnixMs } from '../../src/wire/msgpack/time.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { StoreHarness } from '../support/store-harness.ts';
@@ -16,7 +22,7 @@ function setPolicy(tx: Transaction, level: string): void {
   setPolicies(tx, [{ ...ACLPolicy.zero(), ID: 'p', Name: 'p', Rules }]);
 }
 
-it('applies each change of a token or its policies to the next request', async () => {
+it('applies each change of a token, its policies or its roles to the next request', async () => {
   const { store } = new StoreHarness();
   const clock = new ManualClock();
   const tokens = new StoreTokens({ store, clock, datacenter: 'dc1', defaultPolicy: 'deny' });
@@ -40,6 +46,13 @@ it('applies each change of a token or its policies to the next request', async (
   write((tx) => setPolicy(tx, 'write'));
   expect(mayWrite()).toBe(true);
   set({ Policies: null });
+  expect(mayWrite()).toBe(false);
+  write((tx) =>
+    setRoles(tx, [ACLRole.of({ ID: 'r', Name: 'r', Policies: [{ ID: 'p', Name: 'p' }] })]),
+  );
+  set({ Roles: [{ ID: 'r', Name: 'r' }] });
+  expect(mayWrite()).toBe(true);
+  write((tx) => deleteRoles(tx, ['r']));
   expect(mayWrite()).toBe(false);
   write((tx) => deleteTokens(tx, ['t']));
   expect(mayWrite).toThrow('ACL not found');

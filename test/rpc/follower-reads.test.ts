@@ -1,10 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { AppliedWaiters } from '../../actors/raft/applied-waiters.ts';
 import { KeyRequest } from '../../src/model/kv.ts';
 import type { ReadPosition } from '../../src/model/operator.ts';
 import { FollowerReads, type FollowerReadsDeps } from '../../src/rpc/follower-reads.ts';
 import { OwnCall } from '../../src/rpc/method.ts';
 import { STATUS_READ_POSITION } from '../../src/rpc/methods/status.ts';
 import type { RpcServerEntry } from '../../src/rpc/router-view.ts';
+import type { EndpointDeps } from '../../src/server/endpoints/deps.ts';
+import { statusEndpoints } from '../../src/server/endpoints/status.ts';
 import { ROOT } from '../support/acl-agent.ts';
 import { type AclCluster, START_MS, startAclCluster } from '../support/acl-cluster.ts';
 import { ManualClock } from '../support/manual-clock.ts';
@@ -37,6 +40,31 @@ function follower(scene: Scene = {}) {
     reads.read(LEADER, method, new OwnCall(), () => ({ Index, LastContact: 7, KnownLeader: true }));
   return { clock, reads, read, waitsMs };
 }
+
+/** The answer of a leader whose raft node knows that index 10 is applied. */
+async function leaderPosition(storeIndex: number, keyListPolicy = false): Promise<ReadPosition> {
+  const served = statusEndpoints({
+    consensus: { holdsLease: () => true, view: () => ({ appliedIndex: 10, lastLogTerm: 2 }) },
+    store: { view: () => ({ appliedIndex: storeIndex }) },
+    acls: { defaultPolicy: 'deny', settings: { keyListPolicy } },
+  } as unknown as EndpointDeps).find(({ method }) => method.name === STATUS_READ_POSITION.name);
+  return served?.handle({}, new OwnCall()) as ReadPosition;
+}
+
+it('the position covers all that readers of the leader’s store can have seen', async () => {
+  expect(await leaderPosition(9)).toEqual(POSITION);
+  expect(await leaderPosition(11)).toEqual({ ...POSITION, Index: 11 });
+});
+
+it('a wait for an index succeeds only if that index is applied in time', async () => {
+  const clock = new ManualClock();
+  const waiters = new AppliedWaiters(clock);
+  const waits = [waiters.wait(10, 20), waiters.wait(11, 20)];
+  waiters.applied(10);
+  expect(clock.armed).toBe(1);
+  await clock.advance(20);
+  expect(await Promise.all(waits)).toEqual([true, false]);
+});
 
 describe('a read on a follower', () => {
   it('looks like the leader’s, and shares one question with the reads of its turn', async () => {

@@ -268,6 +268,11 @@ describe('6.4 processing read-only queries', () => {
     expect(stepNode(led(), { type: 'commit.learned', entry }).node).toMatchObject({ commitIndex });
   });
 
+  it('a follower that installs a snapshot commits nothing that it learns', () => {
+    const input = { type: 'commit.learned', entry: { index: 2, term: 4 } } as const;
+    expect(stepNode({ ...led(), installing: 1 }, input).node.commitIndex).toBe(0);
+  });
+
   it('a new leader answers only once its first entry is committed and applied', () => {
     const { node: on, read } = verified(elected([1, 2, 2], 3));
     const proven = settled(on, 'b', heartbeatAnswer(on, on.leadership?.round ?? 0, on.nowMs));
