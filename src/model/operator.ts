@@ -22,7 +22,7 @@ export type RaftStats = TypeOf<typeof RaftStats>;
 
 /**
  * The last entry that the leader has applied; `Index` is 0 if the server is not sure that it leads.
- * `ACLs` is its default policy, or empty without ACLs.
+ * `ACLs` names its settings that decide rights, and is empty without ACLs.
  */
 export const ReadPosition = struct({ Index: u64, Term: u64, ACLs: str });
 export type ReadPosition = TypeOf<typeof ReadPosition>;

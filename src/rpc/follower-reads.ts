@@ -13,6 +13,7 @@ import type { Clock, Endpoint, TlsFacts } from '../world/world.ts';
 import type { RpcPool } from './client/pool.ts';
 import type { RpcOrigin } from './method.ts';
 import { STATUS_READ_POSITION } from './methods/status.ts';
+import type { NeedsSettings } from './needs.ts';
 import type { RpcServerEntry } from './router-view.ts';
 
 /** Their replies may be long, and are generated only while they are sent. */
@@ -37,13 +38,24 @@ const DISK_WAIT_MS = 20;
 
 const AS_LEADER = { LastContact: 0, KnownLeader: true };
 
+interface AclSettings {
+  readonly defaultPolicy: string;
+  readonly settings: NeedsSettings;
+}
+
+/** The settings of a server that decide what a token may read; empty without ACLs. */
+export function aclSettingsText(acls: AclSettings | null): string {
+  if (acls === null) return '';
+  return acls.settings.keyListPolicy ? `${acls.defaultPolicy} key-list` : acls.defaultPolicy;
+}
+
 export interface FollowerReadsDeps {
   readonly pool: Pick<RpcPool, 'call' | 'lacks'>;
   readonly consensus: Pick<Consensus, 'catchUp' | 'view'>;
   readonly store: StoreSource;
   readonly clock: Clock;
   /** `null`: ACLs are disabled. */
-  readonly acls: { readonly defaultPolicy: string; isStored(secret: string): boolean } | null;
+  readonly acls: (AclSettings & { isStored(secret: string): boolean }) | null;
 }
 
 /** The reads of one turn of the event loop. */
@@ -115,7 +127,7 @@ export class FollowerReads {
   async #reach(leader: RpcServerEntry, waitMs: number): Promise<number> {
     const { pool, consensus, store, acls } = this.#deps;
     const { Index, Term, ACLs } = await pool.call(leader, STATUS_READ_POSITION, {});
-    if (Index === 0 || ACLs !== (acls?.defaultPolicy ?? '')) return 0;
+    if (Index === 0 || ACLs !== aclSettingsText(acls)) return 0;
     if (!(await consensus.catchUp({ index: Index, term: Term }, waitMs))) return 0;
     // While a store is rebuilt, it still shows its former state.
     return store.view().appliedIndex <= consensus.view().appliedIndex ? Index : 0;

@@ -34,7 +34,11 @@ function follower(scene: Scene = {}) {
       view: () => ({ appliedIndex: 12 }),
     },
     store: { view: () => ({ appliedIndex: storeIndex }) },
-    acls: { defaultPolicy: 'deny', isStored: (secret: string) => secret === 'stored' },
+    acls: {
+      defaultPolicy: 'deny',
+      settings: { keyListPolicy: false },
+      isStored: (secret: string) => secret === 'stored',
+    },
   } as unknown as FollowerReadsDeps);
   const read = (Index = 10, method = 'KVS.Get') =>
     reads.read(LEADER, method, new OwnCall(), () => ({ Index, LastContact: 7, KnownLeader: true }));
@@ -102,6 +106,7 @@ describe('a read on a follower', () => {
   it.each<[string, Scene, number?]>([
     ['the leader has no lease', { position: async () => ({ ...POSITION, Index: 0 }) }, 0],
     ['its default policy differs', { position: async () => ({ ...POSITION, ACLs: 'allow' }) }],
+    ['only it demands the right to list keys', { position: () => leaderPosition(10, true) }],
     ['it has no ACLs', { position: async () => ({ ...POSITION, ACLs: '' }) }],
     ['it cannot be reached', { position: () => Promise.reject(new Error('refused')) }],
     ['it does not answer', { position: () => new Promise(() => {}) }],

@@ -2,6 +2,7 @@
 
 import { goDurationText } from '../../base/go/duration.ts';
 import { NS_PER_MS } from '../../base/time.ts';
+import { aclSettingsText } from '../../rpc/follower-reads.ts';
 import { type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/status.ts';
 import { pause } from '../../world/pause.ts';
@@ -33,7 +34,7 @@ export function statusEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
       // With a lease, the last entry that is applied has the term of the last one in the log.
       const { appliedIndex, lastLogTerm } = consensus.view();
       const Index = Math.max(appliedIndex, store.view().appliedIndex);
-      return { Index, Term: lastLogTerm, ACLs: acls?.defaultPolicy ?? '' };
+      return { Index, Term: lastLogTerm, ACLs: aclSettingsText(acls) };
     }),
   ];
 }
