@@ -10,7 +10,7 @@ import type { QueryMeta, QueryOptions } from '../model/blocks.ts';
 import type { Consensus } from '../state/consensus.ts';
 import type { StoreSource } from '../state/store/store.ts';
 import type { Clock, Endpoint, TlsFacts } from '../world/world.ts';
-import type { RpcPool } from './client/pool.ts';
+import type { CallControl, RpcPool } from './client/pool.ts';
 import type { RpcOrigin } from './method.ts';
 import { STATUS_READ_POSITION } from './methods/status.ts';
 import type { NeedsSettings } from './needs.ts';
@@ -112,26 +112,39 @@ export class FollowerReads {
     const index = new Promise<number>((resolve) => {
       clock.setTimeout(() => {
         this.#next = undefined;
-        const late = clock.setTimeout(() => resolve(0), LEADER_WAIT_MS);
+        const control: CallControl = { abandon: undefined, cancelled: false };
+        const late = clock.setTimeout(() => {
+          resolve(0);
+          giveUp(control);
+        }, LEADER_WAIT_MS);
         const settle = (reached: number): void => {
           clock.clearTimeout(late);
           resolve(reached);
         };
-        this.#reach(leader, batch.waitsForDisk ? DISK_WAIT_MS : 0).then(settle, () => settle(0));
+        const waitMs = batch.waitsForDisk ? DISK_WAIT_MS : 0;
+        this.#reach(leader, control, waitMs).then(settle, () => settle(0));
       }, 0);
     });
     const batch = { waitsForDisk: false, index };
     return batch;
   }
 
-  async #reach(leader: RpcServerEntry, waitMs: number): Promise<number> {
+  async #reach(leader: RpcServerEntry, control: CallControl, waitMs: number): Promise<number> {
     const { pool, consensus, store, acls } = this.#deps;
-    const { Index, Term, ACLs } = await pool.call(leader, STATUS_READ_POSITION, {});
+    const { Index, Term, ACLs } = await pool.call(leader, STATUS_READ_POSITION, {}, { control });
+    // Its stream may carry another call by now.
+    control.abandon = undefined;
     if (Index === 0 || ACLs !== aclSettingsText(acls)) return 0;
     if (!(await consensus.catchUp({ index: Index, term: Term }, waitMs))) return 0;
     // While a store is rebuilt, it still shows its former state.
     return store.view().appliedIndex <= consensus.view().appliedIndex ? Index : 0;
   }
+}
+
+/** A leader that hangs would otherwise keep a stream and a timer for each turn with a read. */
+function giveUp(control: CallControl): void {
+  control.cancelled = true;
+  control.abandon?.(new Error('the leader has not named its position in time'));
 }
 
 /**

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { AppliedWaiters } from '../../actors/raft/applied-waiters.ts';
 import { KeyRequest } from '../../src/model/kv.ts';
 import type { ReadPosition } from '../../src/model/operator.ts';
+import type { CallOptions } from '../../src/rpc/client/pool.ts';
 import { FollowerReads, type FollowerReadsDeps } from '../../src/rpc/follower-reads.ts';
 import { OwnCall } from '../../src/rpc/method.ts';
 import { STATUS_READ_POSITION } from '../../src/rpc/methods/status.ts';
@@ -16,7 +17,7 @@ const LEADER = { node: 'leader' } as RpcServerEntry;
 const POSITION: ReadPosition = { Index: 10, Term: 2, ACLs: 'deny' };
 
 interface Scene {
-  readonly position?: () => Promise<ReadPosition>;
+  readonly position?: (options?: CallOptions) => Promise<ReadPosition>;
   readonly catchesUp?: boolean;
   readonly storeIndex?: number;
   readonly leaderIsOlder?: boolean;
@@ -28,7 +29,11 @@ function follower(scene: Scene = {}) {
   const waitsMs: number[] = [];
   const reads = new FollowerReads({
     clock,
-    pool: { call: position, lacks: () => scene.leaderIsOlder ?? false },
+    pool: {
+      call: (_to: unknown, _method: unknown, _request: unknown, options?: CallOptions) =>
+        position(options),
+      lacks: () => scene.leaderIsOlder ?? false,
+    },
     consensus: {
       catchUp: async (_: unknown, limitMs: number) => waitsMs.push(limitMs) > 0 && catchesUp,
       view: () => ({ appliedIndex: 12 }),
@@ -101,6 +106,21 @@ describe('a read on a follower', () => {
     void read();
     await clock.advance(0);
     expect(questions).toHaveLength(2);
+  });
+
+  it('ends a question that the leader does not answer, which would keep its stream', async () => {
+    const ends: boolean[] = [];
+    const position = ({ control }: CallOptions = {}) =>
+      new Promise<ReadPosition>(() => {
+        if (control) control.abandon = () => void ends.push(control.cancelled);
+      });
+    const { clock, read } = follower({ position });
+    const reply = read();
+    await clock.advance(249);
+    expect(ends).toEqual([]);
+    await clock.advance(1);
+    expect(ends).toEqual([true]);
+    expect(await reply).toBeUndefined();
   });
 
   it.each<[string, Scene, number?]>([
