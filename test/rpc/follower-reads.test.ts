@@ -205,6 +205,8 @@ describe('whole agents', () => {
   it('show new rights to a blocking query that follows a filtered read', async () => {
     const path = 'GET /v1/health/service/consul';
     const { SecretID: token, policy } = await cluster.token('service "consul" { policy = "read" }');
+    // Brings the token to the follower, which would otherwise forward the next read untried.
+    await cluster.ask('follower', 'GET /v1/kv/count', { token: ROOT });
     const first = await cluster.ask('follower', path, { token });
     expect(JSON.parse(first.text)).toEqual([]);
     const Rules = 'service "consul" { policy = "read" }\nnode_prefix "" { policy = "read" }';
