@@ -68,6 +68,7 @@ export function serverAcls(
   return {
     resolve: timedResolve(resolve, base.metrics, world.clock),
     tokenOf: (secret) => tokens().tokenOf(secret),
+    usesStoredTokens: () => role.isPrimary || role.replicatesTokens,
     isStored: (secret) => own.has(secret),
     settings: { keyListPolicy },
     defaultPolicy,

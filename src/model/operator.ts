@@ -21,7 +21,7 @@ export const RaftStats = struct({ LastContact: str, LastTerm: u64, LastIndex: u6
 export type RaftStats = TypeOf<typeof RaftStats>;
 
 /**
- * The last entry that the leader has applied; `Index` is 0 if the server is not sure that it leads.
+ * The last entry that the leader has applied; `Index` is 0 if followers must forward their reads.
  * `ACLs` names its settings that decide rights, and is empty without ACLs.
  */
 export const ReadPosition = struct({ Index: u64, Term: u64, ACLs: str });

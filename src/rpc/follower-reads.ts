@@ -49,13 +49,18 @@ export function aclSettingsText(acls: AclSettings | null): string {
   return acls.settings.keyListPolicy ? `${acls.defaultPolicy} key-list` : acls.defaultPolicy;
 }
 
+interface Acls extends AclSettings {
+  usesStoredTokens(): boolean;
+  isStored(secret: string): boolean;
+}
+
 export interface FollowerReadsDeps {
   readonly pool: Pick<RpcPool, 'call' | 'lacks'>;
   readonly consensus: Pick<Consensus, 'catchUp' | 'view'>;
   readonly store: StoreSource;
   readonly clock: Clock;
   /** `null`: ACLs are disabled. */
-  readonly acls: (AclSettings & { isStored(secret: string): boolean }) | null;
+  readonly acls: Acls | null;
 }
 
 /** The reads of one turn of the event loop. */
@@ -78,8 +83,9 @@ export class FollowerReads {
     const { MinQueryIndex, RequireConsistent, Token } = request as QueryOptions;
     if (MinQueryIndex > 0 || RequireConsistent) return false;
     const { pool, acls } = this.#deps;
+    if (pool.lacks(leader, STATUS_READ_POSITION)) return false;
     // Other tokens come from a cache, whose content differs between servers.
-    return !pool.lacks(leader, STATUS_READ_POSITION) && (acls?.isStored(Token) ?? true);
+    return acls === null || (acls.usesStoredTokens() && acls.isStored(Token));
   }
 
   /** Resolves with `undefined` if the read must be forwarded. Never rejects. */

@@ -117,6 +117,7 @@ export async function startBoxedServer(
   });
   const serverAcls: ServerAcls = {
     resolve: (secret) => storeTokens.resolve(secret),
+    usesStoredTokens: () => true,
     isStored: (secret) => storeTokens.has(secret),
     tokenOf: (secret) => storeTokens.tokenOf(secret),
     settings: { keyListPolicy: false },

@@ -20,6 +20,7 @@ interface Scene {
   readonly position?: (options?: CallOptions) => Promise<ReadPosition>;
   readonly catchesUp?: boolean;
   readonly storeIndex?: number;
+  readonly cachesTokens?: boolean;
   readonly leaderIsOlder?: boolean;
 }
 
@@ -42,6 +43,7 @@ function follower(scene: Scene = {}) {
     acls: {
       defaultPolicy: 'deny',
       settings: { keyListPolicy: false },
+      usesStoredTokens: () => !scene.cachesTokens,
       isStored: (secret: string) => secret === 'stored',
     },
   } as unknown as FollowerReadsDeps);
@@ -51,18 +53,26 @@ function follower(scene: Scene = {}) {
 }
 
 /** The answer of a leader whose raft node knows that index 10 is applied. */
-async function leaderPosition(storeIndex: number, keyListPolicy = false): Promise<ReadPosition> {
+async function leaderPosition(
+  storeIndex: number,
+  keyListPolicy = false,
+  isStoring = true,
+): Promise<ReadPosition> {
   const served = statusEndpoints({
     consensus: { holdsLease: () => true, view: () => ({ appliedIndex: 10, lastLogTerm: 2 }) },
     store: { view: () => ({ appliedIndex: storeIndex }) },
-    acls: { defaultPolicy: 'deny', settings: { keyListPolicy } },
+    acls: { defaultPolicy: 'deny', settings: { keyListPolicy }, usesStoredTokens: () => isStoring },
   } as unknown as EndpointDeps).find(({ method }) => method.name === STATUS_READ_POSITION.name);
   return served?.handle({}, new OwnCall()) as ReadPosition;
 }
 
 it('the position covers all that readers of the leader’s store can have seen', async () => {
   expect(await leaderPosition(9)).toEqual(POSITION);
-  expect(await leaderPosition(11)).toEqual({ ...POSITION, Index: 11 });
+  expect(await leaderPosition(11)).toMatchObject({ Index: 0 });
+});
+
+it('a leader that does not copy tokens names no position', async () => {
+  expect(await leaderPosition(10, false, false)).toMatchObject({ Index: 0 });
 });
 
 it('a wait for an index succeeds only if that index is applied in time', async () => {
@@ -148,6 +158,7 @@ describe('a read on a follower', () => {
     expect(suits('KVS.Get', { RequireConsistent: true })).toBe(false);
     expect(suits('KVS.Get', { Token: 'of the primary' })).toBe(false);
     expect(suits('KVS.Get', {}, { leaderIsOlder: true })).toBe(false);
+    expect(suits('KVS.Get', {}, { cachesTokens: true })).toBe(false);
     expect(suits('Internal.KeyringOperation', {})).toBe(false);
   });
 });

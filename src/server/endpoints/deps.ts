@@ -150,7 +150,9 @@ export interface BootstrapReset {
 export interface ServerAcls extends Guard {
   /** The token of a request with this secret; `null` if it is unknown or has expired. */
   tokenOf(secret: string): ACLToken | null | Promise<ACLToken | null>;
-  /** Whether the token is in this server's store, so that no cache decides its rights. */
+  /** False in a secondary that does not copy tokens: its servers each have a cache of them. */
+  usesStoredTokens(): boolean;
+  /** Whether the token is in this server's store. */
   isStored(secret: string): boolean;
   /** Applies to connections that no intention matches. */
   readonly defaultPolicy: 'allow' | 'deny';

@@ -8,6 +8,9 @@ import * as method from '../../rpc/methods/status.ts';
 import { pause } from '../../world/pause.ts';
 import type { EndpointDeps } from './deps.ts';
 
+/** Followers then forward their reads. */
+const NO_POSITION = { Index: 0, Term: 0, ACLs: '' };
+
 export function statusEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
   return [
     serve(method.STATUS_PING, async () => ({})),
@@ -30,11 +33,14 @@ export function statusEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
 
     serve(method.STATUS_READ_POSITION, () => {
       const { consensus, store, acls } = deps;
-      if (!consensus.holdsLease()) return { Index: 0, Term: 0, ACLs: '' };
+      if (!consensus.holdsLease()) return NO_POSITION;
+      // Stored tokens are then not kept up to date.
+      if (acls?.usesStoredTokens() === false) return NO_POSITION;
       // With a lease, the last entry that is applied has the term of the last one in the log.
       const { appliedIndex, lastLogTerm } = consensus.view();
-      const Index = Math.max(appliedIndex, store.view().appliedIndex);
-      return { Index, Term: lastLogTerm, ACLs: aclSettingsText(acls) };
+      // Readers may have seen more than raft can name as committed.
+      if (store.view().appliedIndex > appliedIndex) return NO_POSITION;
+      return { Index: appliedIndex, Term: lastLogTerm, ACLs: aclSettingsText(acls) };
     }),
   ];
 }
