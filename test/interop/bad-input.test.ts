@@ -5,6 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { codeOf } from '../../src/world/errors.ts';
 import {
   end,
   endAll,
@@ -233,7 +234,12 @@ describe.skipIf(!mountable)('a full disk', () => {
   const ballast = join(mounted, 'ballast');
   const fill = (): void => {
     const { bavail, bsize } = statfsSync(mounted);
-    writeFileSync(ballast, Buffer.alloc(bavail * bsize));
+    try {
+      writeFileSync(ballast, Buffer.alloc(bavail * bsize));
+    } catch (error) {
+      // A running server may have taken a block meanwhile. The disk is full all the same.
+      if (codeOf(error) !== 'ENOSPC') throw error;
+    }
   };
   const config = () => serverConfig(1, { data_dir: join(mounted, 'data') });
 
