@@ -322,11 +322,18 @@ describe.each(VERSIONS)('with $libraries', ({ variant }) => {
     // of more than 255: the test sends fewer, with room for other broadcasts.
     const count = variant === undefined ? 200 : 100;
     const packetBytesMax = 60_000;
-    // The default interval excludes a push/pull during the test.
-    const options = { PacketBytes: packetBytesMax, PushPullIntervalMs: 60_000 };
+    // No push/pull may repair a lost event, and no probe may fail at the gate. So each event is
+    // repeated more often: the usual four transmissions can all go to the same member.
+    const slow = { pushPullIntervalMs: 60_000, probeIntervalMs: 60_000, retransmitMult: 40 };
+    const options = {
+      PacketBytes: packetBytesMax,
+      PushPullIntervalMs: slow.pushPullIntervalMs,
+      ProbeIntervalMs: slow.probeIntervalMs,
+      RetransmitMult: slow.retransmitMult,
+    };
     const a = await pool.go('go-a', options);
     const b = await pool.go('go-b', options);
-    const x = await pool.ours('ours-x', { timing: { ...LAN_TIMING, packetBytesMax } });
+    const x = await pool.ours('ours-x', { timing: { ...LAN_TIMING, ...slow, packetBytesMax } });
     for (const go of [a, b]) expect(await go.join(addressOf(x))).toBe(1);
     await untilTogether([a, b], [x]);
     // Messages from a to b must pass through our member.

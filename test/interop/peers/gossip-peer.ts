@@ -41,6 +41,7 @@ export interface GoOptions {
   readonly SkipInboundLabelCheck?: boolean;
   readonly NewTimeFormat?: boolean;
   readonly PacketBytes?: number;
+  readonly RetransmitMult?: number;
   readonly ProbeIntervalMs?: number;
   readonly ProbeTimeoutMs?: number;
   readonly PushPullIntervalMs?: number;

@@ -31,6 +31,7 @@ type options struct {
 	SkipInboundLabelCheck bool
 	NewTimeFormat         bool
 	PacketBytes           int
+	RetransmitMult        int
 	ProbeIntervalMs       int
 	ProbeTimeoutMs        int
 	PushPullIntervalMs    int
@@ -97,6 +98,9 @@ func listConfig(name string, o options, transport *gate, logger *log.Logger) (*m
 	}
 	if o.PacketBytes > 0 {
 		config.UDPBufferSize = o.PacketBytes
+	}
+	if o.RetransmitMult > 0 {
+		config.RetransmitMult = o.RetransmitMult
 	}
 	setDuration(&config.ProbeInterval, o.ProbeIntervalMs)
 	setDuration(&config.ProbeTimeout, o.ProbeTimeoutMs)
