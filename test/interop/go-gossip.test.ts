@@ -26,6 +26,8 @@ import {
 import { figure, pause, skipLoudly, until } from './program.ts';
 
 const LIMIT_MS = 15_000;
+/** An interval that no test reaches. */
+const NEVER_MS = 3_600_000;
 const VERSIONS = [
   { libraries: "today's memberlist and serf", variant: undefined },
   { libraries: 'memberlist and serf of Consul 1.9', variant: 'consul19' },
@@ -302,15 +304,18 @@ describe.each(VERSIONS)('with $libraries', ({ variant }) => {
   });
 
   test('member lists far beyond 64 KiB are exchanged both ways', async () => {
-    const a = await pool.go('go-a', { Bare: true });
+    // Probes would find out within seconds that these members do not exist.
+    const bare = { Bare: true, ProbeIntervalMs: NEVER_MS };
+    const timing = { ...LAN_TIMING, ...FAST, probeIntervalMs: NEVER_MS };
+    const a = await pool.go('go-a', bare);
     for (const rumour of rumours(300, 400)) await a.raw(a.address, rumour);
     await until('all rumours are known', LIMIT_MS, async () => (await a.nodes()).length >= 301);
-    const x = await pool.ours('ours-x');
+    const x = await pool.ours('ours-x', { timing });
     expect(await join(x, a.address)).toBe(1);
     expect(x.view()?.members.size).toBe(302);
     for (const { compression } of [{ compression: 'off' }, { compression: 'on' }] as const) {
-      const b = await pool.go(`go-${compression}`, { Bare: true });
-      const y = await pool.ours(`ours-${compression}`, { compression });
+      const b = await pool.go(`go-${compression}`, bare);
+      const y = await pool.ours(`ours-${compression}`, { compression, timing });
       expect(await join(y, addressOf(x))).toBe(1);
       expect(await b.join(addressOf(y))).toBe(1);
       expect((await b.nodes()).length).toBeGreaterThanOrEqual(303);
@@ -324,13 +329,9 @@ describe.each(VERSIONS)('with $libraries', ({ variant }) => {
     const packetBytesMax = 60_000;
     // No push/pull may repair a lost event, and no probe may fail at the gate. So each event is
     // repeated more often: the usual four transmissions can all go to the same member.
-    const slow = { pushPullIntervalMs: 60_000, probeIntervalMs: 60_000, retransmitMult: 40 };
-    const options = {
-      PacketBytes: packetBytesMax,
-      PushPullIntervalMs: slow.pushPullIntervalMs,
-      ProbeIntervalMs: slow.probeIntervalMs,
-      RetransmitMult: slow.retransmitMult,
-    };
+    const slow = { pushPullIntervalMs: NEVER_MS, probeIntervalMs: NEVER_MS, retransmitMult: 40 };
+    const slowGo = { PushPullIntervalMs: NEVER_MS, ProbeIntervalMs: NEVER_MS, RetransmitMult: 40 };
+    const options = { ...slowGo, PacketBytes: packetBytesMax };
     const a = await pool.go('go-a', options);
     const b = await pool.go('go-b', options);
     const x = await pool.ours('ours-x', { timing: { ...LAN_TIMING, ...slow, packetBytesMax } });
