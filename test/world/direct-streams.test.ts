@@ -1,6 +1,7 @@
 /** What only the node world has for joined streams: its check, its dials, and its workers. */
 
 import { readFileSync, readSync } from 'node:fs';
+import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
@@ -40,6 +41,21 @@ describe('the check at the start', () => {
     const problem = await directProblem({ env: {}, version: process.version });
     broken.mockRestore();
     expect(problem).toBe('the trial of the faster way has failed: no such class');
+  });
+
+  it('notices a socket that reads a chunk after its write has returned', async () => {
+    const { write } = Socket.prototype;
+    const late = vi.spyOn(Socket.prototype, 'write').mockImplementation(function (
+      this: Socket,
+      ...given
+    ) {
+      this.cork();
+      process.nextTick(() => this.uncork());
+      return write.apply(this, given);
+    });
+    const problem = await directProblem({ env: {}, version: process.version });
+    late.mockRestore();
+    expect(problem).toMatch(/^the trial of the faster way with TLS has failed: 0 of \d+ bytes/);
   });
 });
 

@@ -1,9 +1,12 @@
-/** Decides once whether direct streams work in this Node, by a trial over loopback. */
+/** Decides once whether direct streams work in this Node, by trials over loopback. */
 
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
+import { connect, createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import { textOf } from '../../../base/errors/text.ts';
 import type { ByteStream } from '../../world.ts';
+import { NodeStream } from '../stream.ts';
 import { READ_BYTES } from './buffers.ts';
 import { acceptDirectly, dialDirectly } from './sockets.ts';
 import { DirectStream } from './stream.ts';
@@ -16,6 +19,8 @@ const KEEP_ALIVE_MS = 60_000;
 const TRIAL_LIMIT_MS = 10_000;
 /** Writes of a trial, unless one is left pending before. Linux takes about 4 MB at once. */
 const WRITES_MAX = 64;
+/** Several records. */
+const TLS_CHUNK_BYTES = 64 * 1024;
 
 /** Why direct streams cannot be used; `undefined` if they can. Never rejects. */
 export async function directProblem({
@@ -26,7 +31,17 @@ export async function directProblem({
   if (Number.parseInt(version.slice(1), 10) > NODE_NEWEST_TESTED) {
     return `the faster way is tested up to Node ${NODE_NEWEST_TESTED}, and this is ${version}`;
   }
-  const server = createServer((socket) => socket.destroy());
+  return (
+    (await problemOf(tcpTrial, 'the faster way')) ?? problemOf(tlsTrial, 'the faster way with TLS')
+  );
+}
+
+/** `trial` adds its streams to the list, so that they are closed in any case. */
+async function problemOf(
+  trial: (server: Server, streams: ByteStream[]) => Promise<void>,
+  subject: string,
+): Promise<string | undefined> {
+  const server = createServer();
   const streams: ByteStream[] = [];
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
@@ -36,7 +51,7 @@ export async function directProblem({
     await Promise.race([trial(server, streams), late]);
     return undefined;
   } catch (error) {
-    return `the trial of the faster way has failed: ${textOf(error)}`;
+    return `the trial of ${subject} has failed: ${textOf(error)}`;
   } finally {
     clearTimeout(timer);
     server.close();
@@ -45,10 +60,8 @@ export async function directProblem({
 }
 
 /** Uses each call of a handle: accept, dial, a write that must wait, reads, half-close, close. */
-async function trial(server: Server, streams: ByteStream[]): Promise<void> {
-  await once(server.listen({ host: HOST, port: 0 }), 'listening');
-  const bound = server.address();
-  const port = typeof bound === 'object' && bound ? bound.port : 0;
+async function tcpTrial(server: Server, streams: ByteStream[]): Promise<void> {
+  const port = await portOf(server);
   const incoming = new Promise<ByteStream>((resolve) =>
     acceptDirectly(server, KEEP_ALIVE_MS, (stream) => {
       streams.push(stream);
@@ -60,9 +73,52 @@ async function trial(server: Server, streams: ByteStream[]): Promise<void> {
   const receiver = await incoming;
   if (receiver instanceof DirectStream) receiver.lendChunks();
   if (receiver.remote.port !== sender.local.port) throw new Error('the addresses differ');
-  const chunk = new Uint8Array(READ_BYTES).fill(1);
-  let sent = chunk.length;
-  while (sender.write(chunk) && sent < WRITES_MAX * chunk.length) sent += chunk.length;
+  await carry(sender, receiver, READ_BYTES);
+}
+
+/** What a sidecar does with a TLS socket: writes without a copy, and reads from its handle. */
+async function tlsTrial(server: Server, streams: ByteStream[]): Promise<void> {
+  // A shared key needs no certificate.
+  const psk = randomBytes(32);
+  const both = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const;
+  const secure = createTlsServer({ ...both, pskCallback: () => psk });
+  server.on('connection', (socket) => secure.emit('connection', socket));
+  const client = connect({
+    ...both,
+    host: HOST,
+    port: await portOf(server),
+    pskCallback: () => ({ psk, identity: 'trial' }),
+    checkServerIdentity: () => undefined,
+  });
+  const streamOf = (socket: TLSSocket): NodeStream => {
+    const stream = new NodeStream(socket, { tls: { alpn: null, servername: null } });
+    streams.push(stream);
+    return stream;
+  };
+  const sender = streamOf(client);
+  const [receiver] = await Promise.all([
+    once(secure, 'secureConnection').then(([socket]) => streamOf(socket)),
+    once(client, 'secureConnect'),
+  ]);
+  sender.copyWrites();
+  receiver.lendChunks();
+  await carry(sender, receiver, TLS_CHUNK_BYTES);
+}
+
+async function portOf(server: Server): Promise<number> {
+  await once(server.listen({ host: HOST, port: 0 }), 'listening');
+  const bound = server.address();
+  return typeof bound === 'object' && bound ? bound.port : 0;
+}
+
+/** Writes until the sender is full. Each chunk is overwritten at once, as by the next read. */
+async function carry(sender: ByteStream, receiver: ByteStream, chunkBytes: number): Promise<void> {
+  const chunk = new Uint8Array(chunkBytes);
+  let sent = 0;
+  for (let hasRoom = true; hasRoom && sent < WRITES_MAX * chunkBytes; sent += chunkBytes) {
+    hasRoom = sender.write(chunk.fill(1));
+    chunk.fill(0);
+  }
   sender.end();
   const [, received] = await Promise.all([bytesOf(sender), bytesOf(receiver)]);
   if (received !== sent) throw new Error(`${received} of ${sent} bytes have arrived`);
