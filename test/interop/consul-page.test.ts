@@ -6,6 +6,7 @@ import { createServer, request } from 'node:http';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { CONSUL_VERSION } from '../../src/base/version.ts';
 import { CHROMIUM, openTab, startBrowser } from './page/browser.ts';
 import { newerConsulPeer, pathOr } from './peers/find.ts';
 import {
@@ -116,7 +117,7 @@ const VIEWS: readonly (readonly [path: string, text: string])[] = [
   ['services/web/instances/n1/web/upstreams', '9191'],
   ['services/web/instances/n1/web/exposed-paths', 'no individual HTTP paths'],
   ['services/web/instances/n1/web/metadata', 'shop'],
-  ['nodes', 'v1.'],
+  ['nodes', `v${CONSUL_VERSION}`],
   ['nodes/n1/health-checks', 'Serf Health Status'],
   ['nodes/n1/service-instances', 'in service mesh with proxy'],
   ['nodes/n1/lock-sessions', 'held'],
