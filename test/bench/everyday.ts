@@ -8,7 +8,7 @@
  * In brackets is the CPU time of one request in all four agents. `MOBIUS_BENCH_ROWS=idle` (a
  * regular expression) selects rows, with `MOBIUS_BENCH_SAMPLES` (default 5) samples; those at the
  * top rate take `MOBIUS_BENCH_SAMPLE_MS` (default 1500). `MOBIUS_BENCH_OTHER=…/dist/main.js` is
- * another build to compare with.
+ * another build to compare with. `MOBIUS_BENCH_MINUTES=10` adds the low rate after so long a time.
  */
 
 import { setup as build } from '../interop/build.ts';

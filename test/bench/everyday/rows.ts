@@ -13,6 +13,7 @@ const SLOW_EVERY_MS = 50;
 const SLOW_REQUESTS = 40;
 /** In this time the agent probes each server once. */
 const IDLE_MS = 3_000;
+const MINUTES = Number(process.env['MOBIUS_BENCH_MINUTES'] ?? 0);
 
 function mixAtTopRate(datacenter: Datacenter, host: string): Promise<Sample> {
   const open = () => httpCaller(host, () => mixRequest(host), datacenter.trust);
@@ -70,6 +71,24 @@ async function warmClient(datacenter: Datacenter): Promise<void> {
   while (!(await datacenter.clientAsksFollower()));
   for (let round = 0; round < 3; round++) await mixAtTopRate(datacenter, datacenter.client);
 }
+
+/** An agent that has never had a higher rate. It is not replaced, so samples wait for a follower. */
+const AGED: Row<Datacenter> = {
+  title: `The mix at 20 a second, after ${MINUTES} minutes of it, p50 in ms`,
+  better: 'lower',
+  warmUps: 0,
+  prepare: async (datacenter) => {
+    await datacenter.restartClient();
+    const endsAtMs = performance.now() + MINUTES * 60_000;
+    while (performance.now() < endsAtMs) await slowMix(datacenter);
+  },
+  sample: async (datacenter) => {
+    for (;;) {
+      const found = await slowMix(datacenter);
+      if (await datacenter.clientAsksFollower()) return found;
+    }
+  },
+};
 
 export const ROWS: readonly Row<Datacenter>[] = [
   {
@@ -129,4 +148,5 @@ export const ROWS: readonly Row<Datacenter>[] = [
       return slowMix(datacenter, datacenter.bare);
     },
   },
+  ...(MINUTES > 0 ? [AGED] : []),
 ];

@@ -24,6 +24,8 @@ export interface Row<Program> {
   readonly better: 'higher' | 'lower';
   /** Samples at the start that do not count, because code is still being compiled. */
   readonly warmUps: number;
+  /** Runs before the samples, for all programs at the same time. */
+  prepare?(program: Program): Promise<void>;
   sample(program: Program): Promise<Sample>;
   /** Measures a bare program in place of a part of ours, to show what Node allows at best. */
   bare?(ours: Program): Promise<Sample>;
@@ -51,6 +53,7 @@ export async function printRows<Program extends { readonly title: string }>(
   process.stdout.write(`Medians of ${SAMPLES} in turns; ${machine}; Node ${process.version}\n\n`);
   process.stdout.write(`| ${heads.join(' | ')} |\n| --- |${' ---: |'.repeat(heads.length - 1)}\n`);
   for (const row of rows.filter(({ title }) => WANTED.test(title))) {
+    await Promise.all(programs.map((program) => row.prepare?.(program)));
     const { bare } = row;
     const samplers = programs.map((program) => () => row.sample(program));
     if (bare !== undefined) samplers.push(() => bare(programs[0] as Program));
