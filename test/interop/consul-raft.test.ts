@@ -35,7 +35,6 @@ function beside(consul: string | null): void {
   const group = new MixedGroup(consul ?? '', temporary.path, names, (name) => ({
     ...QUICK_ELECTIONS,
     retry_join: names.filter((other) => other !== name).map(({ host }) => host),
-    connect: { enabled: true },
   }));
   const { real, ours, all } = group;
   const letConsulLead = () => group.letConsulLead();

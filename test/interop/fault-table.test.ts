@@ -87,7 +87,9 @@ function askingForeign(site: Site): (lab: ProcessLab) => void {
       );
       expect(asked).toEqual({ code: 1, text: expect.stringContaining('which cannot explain') });
       await lab.stopServer(site, CLIENT);
-      expect(lab.linesOf(`${site}-1`).filter((line) => line.includes("can't find"))).toEqual([]);
+      // The primary tries a push by itself: earlier releases have that method, but no tag for it.
+      const lacking = /can't find (?!method FederationState\.Push)/;
+      expect(lab.linesOf(`${site}-1`).filter((line) => lacking.test(line))).toEqual([]);
     });
   };
 }

@@ -1,7 +1,15 @@
 // A real Consul and two of our servers in one raft cluster.
 
 import { until } from './program.ts';
-import { COMPACTING, holds, leaderOf, leads, numbered, writeAll } from './raft-group.ts';
+import {
+  COMPACTING,
+  configured,
+  holds,
+  leaderOf,
+  leads,
+  numbered,
+  writeAll,
+} from './raft-group.ts';
 import { consulServer, type HttpServer, ourServer, type ServerName } from './raft-server.ts';
 
 export const SETTLE_LIMIT_MS = 20_000;
@@ -34,6 +42,8 @@ export class MixedGroup {
       retry_interval: '1s',
       // Killed servers are restarted, and must not be removed meanwhile.
       autopilot: { cleanup_dead_servers: false },
+      // The default differs from that of Consul 1.9.
+      connect: { enabled: true },
       ...COMPACTING,
       ...more(name),
     });
@@ -103,6 +113,11 @@ export class MixedGroup {
   async letOursLead(): Promise<void> {
     const { all, ours, real } = this;
     if ((await leaderOf(all)) !== real) return;
+    // Two servers elect no leader unless both know that they are voters.
+    await configured(
+      all,
+      all.map(({ name }) => [name, 'Voter']),
+    );
     await real.kill();
     await leaderOf(ours);
     real.up();

@@ -27,11 +27,14 @@ export async function leaderOf(
   limitMs = 20_000,
 ): Promise<RaftServer> {
   let leader: RaftServer | undefined;
+  let standings: readonly Awaited<ReturnType<RaftServer['standing']>>[] = [];
   await until(`a leader among ${servers.map(({ name }) => name.node)}`, limitMs, async () => {
-    const standings = await Promise.all(servers.map((server) => server.standing()));
+    standings = await Promise.all(servers.map((server) => server.standing()));
     const terms = new Set(standings.map(({ term }) => term));
     leader = servers[standings.findIndex(({ state }) => state === 'Leader')];
     return leader !== undefined && terms.size === 1;
+  }).catch((cause: Error) => {
+    throw new Error(`${cause.message}: ${JSON.stringify(standings)}`, { cause });
   });
   return leader as RaftServer;
 }

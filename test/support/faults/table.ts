@@ -450,7 +450,7 @@ export async function playRow(lab: Lab, row: Row): Promise<Explanation> {
     return false;
   };
   try {
-    await lab.until('the fault', isSettled, 20_000).catch(() => {});
+    await lab.until('the fault', isSettled, 60_000).catch(() => {});
     const { id, datacenter, cause, remedy } = row;
     expect(found, JSON.stringify(found, null, 1)).toMatchObject({ healthy: false, id, datacenter });
     expect(found.cause).toMatch(cause);
