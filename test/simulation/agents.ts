@@ -4,7 +4,7 @@
  *
  *     --seeds N     most seeds of each simulation (default 36)
  *     --seed S      the first (default: derived from the commit)
- *     --seconds N   about so long in all; slow simulations then play fewer seeds
+ *     --seconds N   a simulation begins no further seed after its share of this time
  *     --jobs N      processes (default: cores)
  */
 
@@ -13,13 +13,10 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { startVitest, type TestCase, type TestModule } from 'vitest/node';
 import { ROOT } from '../support/bundle.ts';
-import { inParallel, runTestFile } from '../support/vitest-run.ts';
 
-/** Loading the sources, and the end of the last seed: a simulation's share of time includes them. */
-const OVERHEAD_SECONDS = 5;
-
-const OPTIONS = ['-t', 'seed \\d+'];
+const SEED = /seed (\d+)/;
 
 const { values: options, positionals: wanted } = parseArgs({
   allowPositionals: true,
@@ -54,31 +51,52 @@ if (files.length === 0) throw new Error(`no simulation has ${wanted.join(' or ')
 
 const first = options.seed ?? String(seedOfCommit());
 const jobs = Math.min(Number(options.jobs), files.length);
-const endsAtMs = performance.now() + Number(options.seconds) * 1000;
-let waiting = files.length;
+process.env['MOBIUS_SEED'] = first;
+process.env['MOBIUS_SEEDS'] = options.seeds;
+if (options.seconds !== undefined) {
+  const share = Math.floor((Number(options.seconds) * jobs) / files.length);
+  process.env['MOBIUS_SECONDS'] = String(share);
+}
 
-/** Time that a quick simulation has left over is shared by those that still wait. */
-function shareOfTime(): Readonly<Record<string, string>> {
-  if (options.seconds === undefined) return {};
-  const share = (endsAtMs - performance.now()) / 1000 / Math.ceil(waiting / jobs);
-  return { MOBIUS_SECONDS: String(Math.max(1, Math.floor(share - OVERHEAD_SECONDS))) };
+const seedOf = ({ fullName }: TestCase): string | undefined => SEED.exec(fullName)?.[1];
+
+function fail(subject: string, errors: readonly { stack?: string; message: string }[]): void {
+  say(`FAILED ${subject}`);
+  for (const { stack, message } of errors) say(stack ?? message);
+  process.exitCode = 1;
+}
+
+function report(module: TestModule): void {
+  const file = module.relativeModuleId;
+  const failed = [...module.children.allTests('failed')];
+  const played = new Set([...module.children.allTests('passed'), ...failed].map(seedOf)).size;
+  const seconds = Math.round(module.diagnostic().duration / 1000);
+  say(`${file.padEnd(52)} ${played} seeds in ${seconds} s, ${failed.length} tests failed`);
+  for (const test of failed) {
+    fail(test.fullName, test.result().errors ?? []);
+    say(`to repeat: MOBIUS_SEED=${seedOf(test)} npx vitest run ${file}\n`);
+  }
+  const outsideTests = [module, ...module.children.allSuites()].flatMap((part) => part.errors());
+  if (outsideTests.length > 0) fail(file, outsideTests);
+  else if (played === 0) fail(`${file}: no test with "seed N" in its name has run`, []);
 }
 
 say(`${files.length} simulations of whole agents, from seed ${first} on`);
 say(`to repeat: npm run sim:agents -- --seed ${first} --seeds ${options.seeds}`);
-await inParallel(files, jobs, async (file) => {
-  const variables = { MOBIUS_SEED: first, MOBIUS_SEEDS: options.seeds, ...shareOfTime() };
-  waiting -= 1;
-  const beganAtMs = performance.now();
-  const { tests, trouble } = await runTestFile(file, OPTIONS, variables);
-  const failed = tests.filter(({ failure }) => failure !== undefined);
-  const played = new Set(tests.map(({ seed }) => seed)).size;
-  const seconds = Math.round((performance.now() - beganAtMs) / 1000);
-  say(`${file.padEnd(52)} ${played} seeds in ${seconds} s, ${failed.length} tests failed`);
-  for (const { name, seed, failure } of failed) {
-    say(`FAILED ${name}\n${failure}\nto repeat: MOBIUS_SEED=${seed} npx vitest run ${file}\n`);
-  }
-  if (played === 0) say(`FAILED ${file}: no test with "seed N" in its name has run`);
-  if (trouble !== undefined) say(`FAILED ${file}\n${trouble}`);
-  if (failed.length > 0 || played === 0 || trouble !== undefined) process.exitCode = 1;
+// One run for all: a new process for each would load and optimize the same code again.
+const vitest = await startVitest('test', files, {
+  root: ROOT,
+  watch: false,
+  silent: true,
+  maxWorkers: jobs,
+  testNamePattern: SEED,
+  reporters: [
+    {
+      onTestModuleEnd: report,
+      onTestRunEnd: (_, errors) => {
+        if (errors.length > 0) fail('outside of all tests', errors);
+      },
+    },
+  ],
 });
+await vitest.close();
