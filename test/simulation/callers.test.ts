@@ -8,19 +8,16 @@
  */
 
 import { X509Certificate } from 'node:crypto';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { createSeededRandom } from '../../src/world/simulated/random.ts';
 import { ROOT } from '../support/acl-agent.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
 import { type Caller, callersOf, fill, READS_ALL, type Tokens } from '../support/sites/callers.ts';
 import { Sites } from '../support/sites/sites.ts';
 import { shuffled } from '../support/whole/random-faults.ts';
 
-vi.mock('node:crypto', async (original) => {
-  const crypto = await original<typeof import('node:crypto')>();
-  const { deterministicSign } = await import('../support/deterministic-sign.ts');
-  return { ...crypto, sign: deterministicSign(crypto) };
-});
+useRepeatableSignatures();
 
 /** Longer than `acl.policy_ttl`, and than the life of a cached answer that is not refreshed. */
 const CACHES_MS = 16_000;

@@ -4,19 +4,16 @@
  * servers and clients, in the primary and the secondary. Odd seeds cut the secondary off for a while.
  */
 
-import { test, vi } from 'vitest';
+import { test } from 'vitest';
 import { HOUR_MS, MINUTE_MS } from '../../src/base/time.ts';
 import { ROOT } from '../support/acl-agent.ts';
 import { leadsTo, readCertificates, readChain } from '../support/certificate-chain.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
 import { Envoy } from '../support/sites/followers.ts';
 import { type SiteAgent, Sites } from '../support/sites/sites.ts';
 
-vi.mock('node:crypto', async (original) => {
-  const crypto = await original<typeof import('node:crypto')>();
-  const { deterministicSign } = await import('../support/deterministic-sign.ts');
-  return { ...crypto, sign: deterministicSign(crypto) };
-});
+useRepeatableSignatures();
 
 const RUN_MS = 5 * HOUR_MS;
 const LOOK_EVERY_MS = 9 * MINUTE_MS;

@@ -1,15 +1,12 @@
 // Each fault of the table in a simulated federation: `explain` names it, and its remedy heals it.
 
-import { beforeAll, describe, it, vi } from 'vitest';
+import { beforeAll, describe, it } from 'vitest';
 import { SimulatedLab } from '../support/faults/simulated-lab.ts';
 import { MAINTENANCE, playRow, ROWS } from '../support/faults/table.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
 
-vi.mock('node:crypto', async (original) => {
-  const crypto = await original<typeof import('node:crypto')>();
-  const { deterministicSign } = await import('../support/deterministic-sign.ts');
-  return { ...crypto, sign: deterministicSign(crypto) };
-});
+useRepeatableSignatures();
 
 describe.each(seeds([1]))('explain names the cause, and its remedy heals, seed %i', (seed) => {
   let lab: SimulatedLab;

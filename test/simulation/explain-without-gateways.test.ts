@@ -1,21 +1,15 @@
 // `federation explain` in a federation by plain WAN gossip and without TLS: paths, copies, and a
 // primary that is no longer the one that was copied. Doing what each remedy says heals it.
 
-import { beforeAll, describe, expect, it, vi } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import type { Explanation } from '../../src/model/federation-explain.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
+import { useRepeatableSignatures, useSynchronousZlib } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
 import { Site } from '../support/sites.ts';
 
-vi.mock('node:crypto', async (original) => {
-  const crypto = await original<typeof import('node:crypto')>();
-  const { deterministicSign } = await import('../support/deterministic-sign.ts');
-  return { ...crypto, sign: deterministicSign(crypto) };
-});
-vi.mock('node:zlib', async (original) => {
-  const { synchronousZlib } = await import('../support/synchronous-zlib.ts');
-  return synchronousZlib(await original<typeof import('node:zlib')>());
-});
+useRepeatableSignatures();
+useSynchronousZlib();
 
 describe.each(seeds([1]))('explain without gateways, seed %i', { timeout: 120_000 }, (seed) => {
   const simulation = createSimulation({ seed });

@@ -1,19 +1,16 @@
 // `federation explain` in simulated federations: two faults at once, loss, several servers and
 // gateways, programs that hang, and who may ask. Every explanation must come within 10 s.
 
-import { beforeAll, describe, expect, it, vi } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { EchoRequest, ExplainRequest } from '../../src/model/federation-explain.ts';
 import { FEDERATION_ECHO, FEDERATION_SURVEY } from '../../src/rpc/methods/federation-explain.ts';
 import { TOKENS } from '../support/faults/lab.ts';
 import { SimulatedLab } from '../support/faults/simulated-lab.ts';
 import { explainRow, playRow, ROWS, type Row } from '../support/faults/table.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
 
-vi.mock('node:crypto', async (original) => {
-  const crypto = await original<typeof import('node:crypto')>();
-  const { deterministicSign } = await import('../support/deterministic-sign.ts');
-  return { ...crypto, sign: deterministicSign(crypto) };
-});
+useRepeatableSignatures();
 
 const LIMIT = { timeout: 120_000 };
 

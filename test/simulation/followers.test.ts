@@ -4,19 +4,16 @@
  * the last fault all have what the leaders have. Even seeds use the default election timers.
  */
 
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import type { SeededRandom } from '../../src/world/simulated/random.ts';
 import { ROOT } from '../support/acl-agent.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
 import { Envoy, type Follower, Reader, Subscriber } from '../support/sites/followers.ts';
 import { Sites } from '../support/sites/sites.ts';
 import { pick } from '../support/whole/faults.ts';
 
-vi.mock('node:crypto', async (original) => {
-  const crypto = await original<typeof import('node:crypto')>();
-  const { deterministicSign } = await import('../support/deterministic-sign.ts');
-  return { ...crypto, sign: deterministicSign(crypto) };
-});
+useRepeatableSignatures();
 
 const FAULTS = 6;
 /** A server that has lost power leaves connections open: TCP and the pool notice it in this time. */

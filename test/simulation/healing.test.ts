@@ -4,17 +4,14 @@
  * address. Prints the simulated seconds until all calls in both directions are answered.
  */
 
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { callsAnswered } from '../support/whole/checks/calls.ts';
 import { membersAlive } from '../support/whole/checks/members.ts';
 import { WholeFederation } from '../support/whole/federation.ts';
 import type { Pace } from '../support/whole/plan.ts';
 
-vi.mock('node:crypto', async (original) => {
-  const crypto = await original<typeof import('node:crypto')>();
-  const { deterministicSign } = await import('../support/deterministic-sign.ts');
-  return { ...crypto, sign: deterministicSign(crypto) };
-});
+useRepeatableSignatures();
 
 const STAND_LIMIT_MS = 45_000;
 const LOOK_EVERY_MS = 500;

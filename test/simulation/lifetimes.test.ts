@@ -4,17 +4,14 @@
  * and what is renewed stays. The seed selects the mode: twelve seeds in a row play all of them.
  */
 
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { ROOT } from '../support/acl-agent.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
 import { Envoy, type Follower, Reader, Subscriber } from '../support/sites/followers.ts';
 import { type SiteAgent, Sites } from '../support/sites/sites.ts';
 
-vi.mock('node:crypto', async (original) => {
-  const crypto = await original<typeof import('node:crypto')>();
-  const { deterministicSign } = await import('../support/deterministic-sign.ts');
-  return { ...crypto, sign: deterministicSign(crypto) };
-});
+useRepeatableSignatures();
 
 /** The shortest that is allowed. */
 const TOKEN_MS = 60_000;

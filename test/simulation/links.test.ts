@@ -3,23 +3,20 @@
  * checks, metrics, errors and log; says nothing while all is well; and resumes at once after a fault.
  */
 
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { startAgent } from '../../actors/assembly/start.ts';
 import type { CheckServiceNode } from '../../src/model/catalog.ts';
 import { createMemoryLog } from '../../src/world/log/log.ts';
 import { metricEntry } from '../../src/world/metrics/catalog.ts';
 import { simulatedAuthority } from '../../src/world/simulated/certificates.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
 import { WholeFederation } from '../support/whole/federation.ts';
 import { type Dc, serverPlan } from '../support/whole/plan.ts';
 import type { WholeServer } from '../support/whole/server.ts';
 import { complaints, logLengths, Operator } from '../support/whole/status.ts';
 
-vi.mock('node:crypto', async (original) => {
-  const crypto = await original<typeof import('node:crypto')>();
-  const { deterministicSign } = await import('../support/deterministic-sign.ts');
-  return { ...crypto, sign: deterministicSign(crypto) };
-});
+useRepeatableSignatures();
 
 const DOWN = 'the link to a datacenter is down';
 const ENTRY = JSON.stringify({ Kind: 'service-defaults', Name: 'web', Protocol: 'http' });

@@ -4,17 +4,14 @@
  * datacenter stays out. Whole agents with ACLs; even seeds use the default settings.
  */
 
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
 import { objectsOf, Services, Writers } from './moves/clients.ts';
 import { faultAtSomePhase } from './moves/faults.ts';
 import { NAMES, type Name, Scene } from './moves/scene.ts';
 
-vi.mock('node:crypto', async (original) => {
-  const crypto = await original<typeof import('node:crypto')>();
-  const { deterministicSign } = await import('../support/deterministic-sign.ts');
-  return { ...crypto, sign: deterministicSign(crypto) };
-});
+useRepeatableSignatures();
 
 const PAUSE_MAX_MS = 5000;
 const without = (...names: readonly Name[]) => NAMES.filter((name) => !names.includes(name));

@@ -4,20 +4,14 @@
  * copying. Whole agents with ACLs; even seeds use the default settings.
  */
 
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { createSimulation, type Simulation } from '../../src/world/simulated/simulation.ts';
+import { useRepeatableSignatures, useSynchronousZlib } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
 import { type Disks, Site } from '../support/sites.ts';
 
-vi.mock('node:crypto', async (original) => {
-  const crypto = await original<typeof import('node:crypto')>();
-  const { deterministicSign } = await import('../support/deterministic-sign.ts');
-  return { ...crypto, sign: deterministicSign(crypto) };
-});
-vi.mock('node:zlib', async (original) => {
-  const { synchronousZlib } = await import('../support/synchronous-zlib.ts');
-  return synchronousZlib(await original<typeof import('node:zlib')>());
-});
+useRepeatableSignatures();
+useSynchronousZlib();
 
 const FAULTS = [
   'lost disk',

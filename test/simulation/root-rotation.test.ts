@@ -4,10 +4,11 @@
  * moment, and soon after the last fault all certificates are signed under the last root.
  */
 
-import { test, vi } from 'vitest';
+import { test } from 'vitest';
 import { CAConfiguration, CARequest } from '../../src/model/connect-ca.ts';
 import { CONNECT_CA_CONFIGURATION_SET } from '../../src/rpc/methods/connect-ca.ts';
 import { createKey } from '../../src/wire/tls/pki/keys.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
 import { callAt } from '../support/whole/call.ts';
 import {
@@ -20,11 +21,7 @@ import { MeshService } from '../support/whole/mesh-service.ts';
 import { DATACENTERS } from '../support/whole/plan.ts';
 import { Run } from '../support/whole/run.ts';
 
-vi.mock('node:crypto', async (original) => {
-  const crypto = await original<typeof import('node:crypto')>();
-  const { deterministicSign } = await import('../support/deterministic-sign.ts');
-  return { ...crypto, sign: deterministicSign(crypto) };
-});
+useRepeatableSignatures();
 
 const STEPS = 5;
 const LOOK_EVERY_MS = 500;

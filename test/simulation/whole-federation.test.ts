@@ -4,18 +4,15 @@
  * the last fault. Every other seed uses the default settings, every fourth has almost no traffic.
  */
 
-import { afterAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, describe, expect, test } from 'vitest';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
 import { FAULTS, type Fault } from '../support/whole/faults.ts';
 import { RARE_FAULTS } from '../support/whole/rare-faults.ts';
 import type { RunResult } from '../support/whole/run.ts';
 import { isQuiet, runScenario } from '../support/whole/scenario.ts';
 
-vi.mock('node:crypto', async (original) => {
-  const crypto = await original<typeof import('node:crypto')>();
-  const { deterministicSign } = await import('../support/deterministic-sign.ts');
-  return { ...crypto, sign: deterministicSign(crypto) };
-});
+useRepeatableSignatures();
 
 const SEEDS = seeds([4000, 4001]);
 

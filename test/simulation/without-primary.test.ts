@@ -1,16 +1,13 @@
 /** Goal: secondaries reach each other while the primary is gone, also after they have restarted. */
 
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
 import { WholeFederation } from '../support/whole/federation.ts';
 import type { Dc } from '../support/whole/plan.ts';
 import { Operator } from '../support/whole/status.ts';
 
-vi.mock('node:crypto', async (original) => {
-  const crypto = await original<typeof import('node:crypto')>();
-  const { deterministicSign } = await import('../support/deterministic-sign.ts');
-  return { ...crypto, sign: deterministicSign(crypto) };
-});
+useRepeatableSignatures();
 
 /** Longer than gossip keeps sending to a failed member. */
 const AWAY_MS = 80_000;

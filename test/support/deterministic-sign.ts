@@ -4,33 +4,28 @@
  * only: this code is not constant-time.
  */
 
-import type { KeyObject } from 'node:crypto';
-
-/** The real module, as an argument: an import here would return the mock that replaces it. */
-type Crypto = typeof import('node:crypto');
+import { createECDH, createHash, type KeyObject } from 'node:crypto';
 
 /** Order of the group (FIPS 186-4, D.1.2.3). */
 const N = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
 
 /** Makes signatures in DER, the same for the same key and content. */
-export function deterministicSign({ createECDH, createHash }: Crypto) {
-  return (hash: string, content: Uint8Array, key: KeyObject): Buffer => {
-    const jwk = key.export({ format: 'jwk' });
-    if (jwk.crv !== 'P-256' || jwk.d === undefined) throw new Error('only for P-256');
-    const secret = Buffer.from(jwk.d, 'base64url');
-    const digest = createHash(hash).update(content).digest();
-    const z = toNumber(digest.subarray(0, 32));
-    for (let attempt = 0; ; attempt++) {
-      const seed = createHash('sha256').update(secret).update(digest).update(`${attempt}`).digest();
-      const k = toNumber(seed) % N;
-      if (k === 0n) continue;
-      const curve = createECDH('prime256v1');
-      curve.setPrivateKey(toBytes(k));
-      const r = toNumber(curve.getPublicKey().subarray(1, 33)) % N;
-      const s = (inverse(k) * (z + r * toNumber(secret))) % N;
-      if (r !== 0n && s !== 0n) return sequence(integer(r), integer(s));
-    }
-  };
+export function deterministicSign(hash: string, content: Uint8Array, key: KeyObject): Buffer {
+  const jwk = key.export({ format: 'jwk' });
+  if (jwk.crv !== 'P-256' || jwk.d === undefined) throw new Error('only for P-256');
+  const secret = Buffer.from(jwk.d, 'base64url');
+  const digest = createHash(hash).update(content).digest();
+  const z = toNumber(digest.subarray(0, 32));
+  for (let attempt = 0; ; attempt++) {
+    const seed = createHash('sha256').update(secret).update(digest).update(`${attempt}`).digest();
+    const k = toNumber(seed) % N;
+    if (k === 0n) continue;
+    const curve = createECDH('prime256v1');
+    curve.setPrivateKey(toBytes(k));
+    const r = toNumber(curve.getPublicKey().subarray(1, 33)) % N;
+    const s = (inverse(k) * (z + r * toNumber(secret))) % N;
+    if (r !== 0n && s !== 0n) return sequence(integer(r), integer(s));
+  }
 }
 
 function toNumber(bytes: Uint8Array): bigint {
