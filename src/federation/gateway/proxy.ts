@@ -337,9 +337,10 @@ class Connection implements JoinListener {
   async #dial(address: Address, timeoutMs: number): Promise<ByteStream | Error> {
     try {
       const { loopback, network } = this.#options;
-      const from =
-        loopback !== undefined && isLoopback(address.host) ? { sourceAddress: loopback } : {};
-      return await network.connectTcp({ ...address, timeoutMs, use: 'join', ...from });
+      const { host, port } = address;
+      const from = loopback !== undefined && isLoopback(host) ? { sourceAddress: loopback } : {};
+      // Node 20 makes a new hidden class each time that a literal begins with a spread and grows.
+      return await network.connectTcp({ host, port, timeoutMs, use: 'join', ...from });
     } catch (error) {
       if (error instanceof Error) return error;
       return new Error(`dial ${addressText(address)}: ${String(error)}`);

@@ -79,7 +79,8 @@ export class ServiceRoutes {
   }
 
   async #lookUp(name: string, target: Target): Promise<Route | string> {
-    const key = `${name} ${JSON.stringify(target.subset)}`;
+    const { filter, onlyPassing } = target.subset;
+    const key = `${name} ${onlyPassing} ${filter}`;
     const isListed = this.#listed.has(target.service);
     const known = this.#remembered.get(key);
     if (known === undefined && !isListed && !this.#mayLookUpUnlisted()) {
