@@ -12,7 +12,7 @@
 import { setup as build } from '../interop/build.ts';
 import { pathOr, todaysConsulPeer } from '../interop/peers/find.ts';
 import { pause, temporaryFolder } from '../interop/program.ts';
-import { leaderOf } from '../interop/raft-group.ts';
+import { configured, leaderOf } from '../interop/raft-group.ts';
 import {
   consulServer,
   type HttpServer,
@@ -79,6 +79,11 @@ async function underLoad(servers: readonly HttpServer[]): Promise<string> {
 async function failover(servers: readonly HttpServer[], value: string): Promise<number> {
   const leader = (await leaderOf(servers, LEADER_LIMIT_MS)) as HttpServer;
   const other = servers.find((server) => server !== leader) as HttpServer;
+  // Consul 2 may have removed the server that was killed before, and adds it without a vote.
+  await configured(
+    servers,
+    servers.map(({ name }) => [name, 'Voter']),
+  );
   await written(other, 'before', value);
   await pause(REST_MS);
   const killed = leader.kill();
