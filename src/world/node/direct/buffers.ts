@@ -1,8 +1,8 @@
 /** The buffers of joined streams. An idle connection has none. */
 
 /**
- * With 256 KiB a byte takes a quarter more CPU time, and with the 64 KiB of Node's sockets two thirds
- * more. It is also the most that is held for a slow peer, as in Envoy.
+ * With 256 KiB a byte takes a quarter more CPU time. It is also the most that is held for a slow
+ * peer, as in Envoy.
  */
 export const READ_BYTES = 1024 * 1024;
 
