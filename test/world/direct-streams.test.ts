@@ -1,10 +1,11 @@
 /** What only the node world has for joined streams: its check, its dials, and its workers. */
 
 import { readFileSync, readSync } from 'node:fs';
-import { Socket } from 'node:net';
+import { connect, Server, Socket } from 'node:net';
 import { join } from 'node:path';
+import tls from 'node:tls';
 import { buildSync } from 'esbuild';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { JoinCores } from '../../src/world/join-types.ts';
 import { READ_BYTES } from '../../src/world/node/direct/buffers.ts';
 import { directProblem, NODE_NEWEST_TESTED } from '../../src/world/node/direct/check.ts';
@@ -12,6 +13,7 @@ import { bindings } from '../../src/world/node/direct/handles.ts';
 import { DirectStream } from '../../src/world/node/direct/stream.ts';
 import { PERIOD_MS } from '../../src/world/node/direct/worker-messages.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
+import { NodeStream } from '../../src/world/node/stream.ts';
 import type { ByteStream, Network } from '../../src/world/world.ts';
 import {
   authority,
@@ -56,6 +58,49 @@ describe('the check at the start', () => {
     const problem = await directProblem({ env: {}, version: process.version });
     late.mockRestore();
     expect(problem).toMatch(/^the trial of the faster way with TLS has failed: 0 of \d+ bytes/);
+  });
+
+  it('passes where only TLS 1.2 is allowed, as with --tls-max-v1.2', async () => {
+    const usual = tls.DEFAULT_MAX_VERSION;
+    tls.DEFAULT_MAX_VERSION = 'TLSv1.2';
+    const problem = await directProblem({ env: {}, version: process.version });
+    tls.DEFAULT_MAX_VERSION = usual;
+    expect(problem).toBeUndefined();
+  });
+
+  const socketCount = () =>
+    process.getActiveResourcesInfo().filter((kind) => kind.startsWith('TCP')).length;
+
+  it.each([
+    ['the faster way', DirectStream],
+    ['the faster way with TLS', NodeStream],
+  ])('tries the reads of %s, and leaves no socket open if they fail', async (subject, kind) => {
+    const before = socketCount();
+    const broken = vi.spyOn(kind.prototype, 'lendChunks').mockImplementation(() => {
+      throw new Error('no such call');
+    });
+    const problem = await directProblem({ env: {}, version: process.version });
+    broken.mockRestore();
+    expect(problem).toBe(`the trial of ${subject} has failed: no such call`);
+    await expect.poll(socketCount).toBeLessThanOrEqual(before);
+  });
+
+  it('closes the silent connection of another program to the trial of TLS', async () => {
+    const { address } = Server.prototype;
+    let silent: Socket | undefined;
+    const bound = vi.spyOn(Server.prototype, 'address').mockImplementation(function (this: Server) {
+      const at = address.call(this);
+      const isForTls = this !== bound.mock.contexts[0];
+      if (isForTls && typeof at === 'object' && at) {
+        silent ??= connect(at.port, at.address).on('error', () => {});
+      }
+      return at;
+    });
+    onTestFinished(() => void silent?.destroy());
+    const problem = await directProblem({ env: {}, version: process.version });
+    bound.mockRestore();
+    expect(problem).toBeUndefined();
+    await expect.poll(() => silent?.closed).toBe(true);
   });
 });
 

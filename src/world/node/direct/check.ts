@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer, type Server } from 'node:net';
+import { createServer, type Server, type Socket } from 'node:net';
 import { connect, createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import { textOf } from '../../../base/errors/text.ts';
 import type { ByteStream } from '../../world.ts';
@@ -21,6 +21,11 @@ const TRIAL_LIMIT_MS = 10_000;
 const WRITES_MAX = 64;
 /** Several records. */
 const TLS_CHUNK_BYTES = 64 * 1024;
+/**
+ * Suites with a shared key, for TLS 1.3 and for hosts that allow only 1.2. The trial carries no
+ * secret, so the host's security level need not rule them out.
+ */
+const TLS_CIPHERS = 'TLS_AES_128_GCM_SHA256:PSK-AES128-GCM-SHA256:@SECLEVEL=0';
 
 /** Why direct streams cannot be used; `undefined` if they can. Never rejects. */
 export async function directProblem({
@@ -41,7 +46,9 @@ async function problemOf(
   trial: (server: Server, streams: ByteStream[]) => Promise<void>,
   subject: string,
 ): Promise<string | undefined> {
-  const server = createServer();
+  const sockets: Socket[] = [];
+  // Other programs can connect too, and would never finish a handshake.
+  const server = createServer((socket) => sockets.push(socket.on('error', () => {})));
   const streams: ByteStream[] = [];
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
@@ -55,7 +62,7 @@ async function problemOf(
   } finally {
     clearTimeout(timer);
     server.close();
-    for (const stream of streams) stream.destroy();
+    for (const open of [...streams, ...sockets]) open.destroy();
   }
 }
 
@@ -80,7 +87,7 @@ async function tcpTrial(server: Server, streams: ByteStream[]): Promise<void> {
 async function tlsTrial(server: Server, streams: ByteStream[]): Promise<void> {
   // A shared key needs no certificate.
   const psk = randomBytes(32);
-  const both = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const;
+  const both = { minVersion: 'TLSv1.2', ciphers: TLS_CIPHERS } as const;
   const secure = createTlsServer({ ...both, pskCallback: () => psk });
   server.on('connection', (socket) => secure.emit('connection', socket));
   const client = connect({
