@@ -80,6 +80,18 @@ it('follows a resolver that gets another default subset', async () => {
   expect(await ports('api')).toEqual([2]);
 });
 
+it.each([
+  [{ filter: 'two', onlyPassing: false }, [3]],
+  [{ filter: 'one', onlyPassing: true }, [1]],
+])('follows a subset that becomes %o', async (v1, expected) => {
+  const catalog = { 'api one': [instance(1), instance(2, 'warning')], 'api two': [instance(3)] };
+  const { ports, routes } = started(catalog, { resolvers: new Map([['api', RESOLVER]]) });
+  expect(await ports('v1.api')).toEqual([1, 2]);
+  const resolvers = new Map([['api', { ...RESOLVER, subsets: { v1 } }]]);
+  routes.update({ ...snapshot({}), datacenter: 'dc1', trustDomain: 'td.consul', resolvers });
+  expect(await ports('v1.api')).toEqual(expected);
+});
+
 it('says why a name has no route', async () => {
   const { ports } = started({ sick: [instance(1, 'critical')], far: new Error('no leader') });
   expect(await ports('sick')).toBe('no instance of sick is healthy');
