@@ -51,6 +51,8 @@ if (files.length === 0) throw new Error(`no simulation has ${wanted.join(' or ')
 
 const first = options.seed ?? String(seedOfCommit());
 const jobs = Math.min(Number(options.jobs), files.length);
+// The option `maxWorkers` would not reach the projects of vitest.config.ts, which have their own.
+process.env['VITEST_MAX_WORKERS'] = String(jobs);
 process.env['MOBIUS_SEED'] = first;
 process.env['MOBIUS_SEEDS'] = options.seeds;
 if (options.seconds !== undefined) {
@@ -88,7 +90,6 @@ const vitest = await startVitest('test', files, {
   root: ROOT,
   watch: false,
   silent: true,
-  maxWorkers: jobs,
   testNamePattern: SEED,
   reporters: [
     {
