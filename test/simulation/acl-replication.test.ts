@@ -13,7 +13,10 @@ import * as method from '../../src/rpc/methods/acl.ts';
 import { policies, roles, tokens } from '../../src/state/store/read/acl.ts';
 import { createSimulation, type Simulation } from '../../src/world/simulated/simulation.ts';
 import { type AclDatacenter, aclDatacenters, ROOT } from '../support/acl-datacenters.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
+
+useRepeatableSignatures();
 
 const STEPS = 60;
 /** The longest backoff after failures, plus one replication round. */

@@ -8,7 +8,10 @@ import { expect, test } from 'vitest';
 import { silentLog } from '../../src/world/log/log.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { answerOf, ROOT, startOn } from '../support/acl-agent.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
+
+useRepeatableSignatures();
 
 const ADDRESSES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
 const STEPS = 120;

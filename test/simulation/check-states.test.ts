@@ -17,7 +17,10 @@ import {
   startReloadingAgent,
   WEB,
 } from '../support/reloading-agent.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
+
+useRepeatableSignatures();
 
 const STATUSES = ['passing', 'warning', 'critical'] as const;
 type Status = (typeof STATUSES)[number];

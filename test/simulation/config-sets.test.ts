@@ -18,7 +18,10 @@ import type { SeededRandom } from '../../src/world/simulated/random.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { type AclDatacenter, aclDatacenters, ROOT } from '../support/acl-datacenters.ts';
 import { pick, some } from '../support/choices.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
+
+useRepeatableSignatures();
 
 type Entry = Readonly<Record<string, MsgpackAny>>;
 

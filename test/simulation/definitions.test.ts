@@ -13,7 +13,10 @@ import {
   startReloadingAgent,
   WEB,
 } from '../support/reloading-agent.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
+
+useRepeatableSignatures();
 
 const STEPS = 6;
 /** Longer than an election, and than the interval of any check. */

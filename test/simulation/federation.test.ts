@@ -8,6 +8,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { MINUTE_MS } from '../../src/base/time.ts';
 import { DCSpecificRequest } from '../../src/model/blocks.ts';
 import { CATALOG_LIST_NODES } from '../../src/rpc/methods/catalog.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
 import { callAt } from '../support/whole/call.ts';
 import { allRunning } from '../support/whole/checks/all-running.ts';
@@ -19,6 +20,8 @@ import { WholeFederation } from '../support/whole/federation.ts';
 import { type Dc, GATEWAY_PORT } from '../support/whole/plan.ts';
 import { childFails } from '../support/whole/rare-faults.ts';
 import type { WholeServer } from '../support/whole/server.ts';
+
+useRepeatableSignatures();
 
 vi.setConfig({ testTimeout: 120_000 });
 

@@ -7,7 +7,10 @@ import { describe, expect, test } from 'vitest';
 import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { InvitedHost } from '../support/invited-hosts.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
+
+useRepeatableSignatures();
 
 const LIMIT = { timeout: 300_000 };
 

@@ -7,7 +7,10 @@ import { expect, test } from 'vitest';
 import { DAY_MS, SECOND_MS } from '../../src/base/time.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { InvitedHost } from '../support/invited-hosts.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
+
+useRepeatableSignatures();
 
 const PATH = '/v1/operator/federation';
 

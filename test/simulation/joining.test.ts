@@ -5,11 +5,14 @@
 
 import { expect, test, vi } from 'vitest';
 import { simulatedAuthority } from '../../src/world/simulated/certificates.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
 import { createSimulatedClient } from '../support/whole/agent-client.ts';
 import { WholeFederation } from '../support/whole/federation.ts';
 import { WholeGateway } from '../support/whole/gateway.ts';
 import { WholeServer } from '../support/whole/server.ts';
+
+useRepeatableSignatures();
 
 vi.setConfig({ testTimeout: 120_000 });
 

@@ -14,10 +14,13 @@ import { AgentHttp } from '../../src/wire/http/agent-client.ts';
 import { createMemoryLog } from '../../src/world/log/log.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { answerOf, ROOT, startOn } from '../support/acl-agent.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
 import { SimulatedEnvoy } from '../support/simulated-envoy.ts';
 import { aclSettings, Site } from '../support/sites.ts';
 import { createSimulatedClient } from '../support/whole/agent-client.ts';
+
+useRepeatableSignatures();
 
 const CLIENT = '10.1.0.50';
 const [FIRST, SPARE] = ['10.2.0.9', '10.1.0.9'];

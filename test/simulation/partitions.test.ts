@@ -7,7 +7,10 @@ import { expect, it } from 'vitest';
 import { DirEntry, KVSRequest } from '../../src/model/kv.ts';
 import { KVS_APPLY } from '../../src/rpc/methods/kvs.ts';
 import { QuietDatacenter, type QuietServer } from '../support/quiet-datacenter.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
+
+useRepeatableSignatures();
 
 const SERVERS = 3;
 const PARTITIONS = 8;

@@ -5,7 +5,10 @@
 
 import { describe, expect, it } from 'vitest';
 import { QuietDatacenter, type Way } from '../support/quiet-datacenter.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
+
+useRepeatableSignatures();
 
 const VOTES_LIMIT_MS = 20_000;
 const LIMIT = { timeout: 120_000 };

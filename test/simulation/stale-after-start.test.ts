@@ -5,7 +5,10 @@ import { KeyRequest } from '../../src/model/kv.ts';
 import { KVS_GET } from '../../src/rpc/methods/kvs.ts';
 import { pause } from '../../src/world/pause.ts';
 import { QuietDatacenter, type QuietServer } from '../support/quiet-datacenter.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
+
+useRepeatableSignatures();
 
 const LIMIT_MS = 60_000;
 const READ = KeyRequest.of({ Datacenter: 'dc1', Key: 'key/1', AllowStale: true });

@@ -5,7 +5,10 @@
 
 import { describe, expect, it } from 'vitest';
 import { QuietDatacenter, type QuietServer } from '../support/quiet-datacenter.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
+
+useRepeatableSignatures();
 
 const SERVERS = 3;
 const STALLS = 2;
