@@ -176,8 +176,11 @@ export interface ConnectOptions {
   readonly use?: StreamUse;
 }
 
-/** `join`: the stream is meant for `Network.join`, which is then faster. It cannot carry TLS. */
-export type StreamUse = 'join';
+/**
+ * The stream is meant for `Network.join`, which is then faster. It cannot carry TLS itself; with
+ * `join-tls`, the other stream does.
+ */
+export type StreamUse = 'join' | 'join-tls';
 
 /** An open listener. `close` stops accepting; accepted streams stay open. */
 export interface Listener {

@@ -33,14 +33,14 @@ const PATIENT = { timeout: 60_000 };
 describe('the check at the start', () => {
   it('does not try a Node that is newer than the tested ones', async () => {
     const version = `v${NODE_NEWEST_TESTED + 1}.0.0`;
-    expect(await directProblem({ env: {}, version })).toContain(`this is ${version}`);
+    expect(await directProblem('join-tls', { env: {}, version })).toContain(`this is ${version}`);
   });
 
   it('names what has failed', async () => {
     const broken = vi.spyOn(bindings(), 'createHandle').mockImplementation(() => {
       throw new Error('no such class');
     });
-    const problem = await directProblem({ env: {}, version: process.version });
+    const problem = await directProblem('join-tls', { env: {}, version: process.version });
     broken.mockRestore();
     expect(problem).toBe('the trial of the faster way has failed: no such class');
   });
@@ -55,15 +55,17 @@ describe('the check at the start', () => {
       process.nextTick(() => this.uncork());
       return write.apply(this, given);
     });
-    const problem = await directProblem({ env: {}, version: process.version });
+    const problem = await directProblem('join-tls', { env: {}, version: process.version });
+    const ofGateway = await directProblem('join', { env: {}, version: process.version });
     late.mockRestore();
+    expect(ofGateway).toBeUndefined();
     expect(problem).toMatch(/^the trial of the faster way with TLS has failed: 0 of \d+ bytes/);
   });
 
   it('passes where only TLS 1.2 is allowed, as with --tls-max-v1.2', async () => {
     const usual = tls.DEFAULT_MAX_VERSION;
     tls.DEFAULT_MAX_VERSION = 'TLSv1.2';
-    const problem = await directProblem({ env: {}, version: process.version });
+    const problem = await directProblem('join-tls', { env: {}, version: process.version });
     tls.DEFAULT_MAX_VERSION = usual;
     expect(problem).toBeUndefined();
   });
@@ -79,7 +81,7 @@ describe('the check at the start', () => {
     const broken = vi.spyOn(kind.prototype, 'lendChunks').mockImplementation(() => {
       throw new Error('no such call');
     });
-    const problem = await directProblem({ env: {}, version: process.version });
+    const problem = await directProblem('join-tls', { env: {}, version: process.version });
     broken.mockRestore();
     expect(problem).toBe(`the trial of ${subject} has failed: no such call`);
     await expect.poll(socketCount).toBeLessThanOrEqual(before);
@@ -97,7 +99,7 @@ describe('the check at the start', () => {
       return at;
     });
     onTestFinished(() => void silent?.destroy());
-    const problem = await directProblem({ env: {}, version: process.version });
+    const problem = await directProblem('join-tls', { env: {}, version: process.version });
     bound.mockRestore();
     expect(problem).toBeUndefined();
     await expect.poll(() => silent?.closed).toBe(true);

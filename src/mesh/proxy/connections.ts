@@ -108,7 +108,7 @@ export class ProxyConnections {
       if (serviceSocket) return [near, await world.network.connectUnix(serviceSocket)];
       return [
         near,
-        await world.network.connectTcp({ ...to, timeoutMs: connectTimeoutMs, use: 'join' }),
+        await world.network.connectTcp({ ...to, timeoutMs: connectTimeoutMs, use: 'join-tls' }),
       ];
     } catch (error) {
       discard(near);

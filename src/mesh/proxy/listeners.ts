@@ -72,7 +72,7 @@ export class ProxyListeners {
       this.#accepted(stream, this.#open.get(place)?.settings ?? settings);
     const { host: address, port } = settings.at;
     // The public listener's streams get TLS first.
-    const use = settings.kind === 'upstream' ? 'join' : undefined;
+    const use = settings.kind === 'upstream' ? 'join-tls' : undefined;
     const listener =
       settings.kind === 'upstream' && settings.socket !== undefined
         ? await this.#network.listenUnix({ ...settings.socket, user: '', group: '' }, accept)

@@ -11,6 +11,7 @@ import type {
   Endpoint,
   Listener,
   Network,
+  StreamUse,
   UdpListener,
   UdpSocket,
 } from '../world.ts';
@@ -50,21 +51,22 @@ const ACCEPTED_OPTIONS = { ...SOCKET_OPTIONS, keepAliveInitialDelay: 4 * KEEP_AL
 
 export function createNodeNetwork(workers?: WorkerSettings): Network {
   const contexts = new TlsContexts();
-  let checked: Promise<string | undefined> | undefined;
-  const whyPlain = (): Promise<string | undefined> => {
-    checked ??= directProblem();
-    return checked;
+  const checked: { [use in StreamUse]?: Promise<string | undefined> } = {};
+  const whyPlain = (use: StreamUse): Promise<string | undefined> => {
+    checked[use] ??= directProblem(use);
+    return checked[use];
   };
   return {
     listenTcp: async (at, accepted, use) => {
       if (use === undefined) return listenTcp(at, accepted, 'socket');
-      const slowBecause = await whyPlain();
+      const slowBecause = await whyPlain(use);
       if (slowBecause === undefined) return listenTcp(at, accepted, 'direct');
       return { ...(await listenTcp(at, accepted, 'socket')), slowBecause };
     },
     listenApi,
     connectTcp: async (options) => {
-      if (options.use === undefined || (await whyPlain())) return connectTcp(options, 'socket');
+      if (options.use === undefined || (await whyPlain(options.use)))
+        return connectTcp(options, 'socket');
       if (isIP(options.host) === 0) return connectTcp(options, 'direct');
       return dialDirectly(options, KEEP_ALIVE_MS);
     },

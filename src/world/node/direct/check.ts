@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { connect, createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import { textOf } from '../../../base/errors/text.ts';
-import type { ByteStream } from '../../world.ts';
+import type { ByteStream, StreamUse } from '../../world.ts';
 import { NodeStream } from '../stream.ts';
 import { READ_BYTES } from './buffers.ts';
 import { acceptDirectly, dialDirectly } from './sockets.ts';
@@ -28,17 +28,18 @@ const TLS_CHUNK_BYTES = 64 * 1024;
 const TLS_CIPHERS = 'TLS_AES_128_GCM_SHA256:PSK-AES128-GCM-SHA256:@SECLEVEL=0';
 
 /** Why direct streams cannot be used; `undefined` if they can. Never rejects. */
-export async function directProblem({
-  env,
-  version,
-}: Pick<NodeJS.Process, 'env' | 'version'> = process): Promise<string | undefined> {
+export async function directProblem(
+  use: StreamUse,
+  { env, version }: Pick<NodeJS.Process, 'env' | 'version'> = process,
+): Promise<string | undefined> {
   if (env['MOBIUS_PLAIN_SOCKETS']) return 'MOBIUS_PLAIN_SOCKETS is set';
   if (Number.parseInt(version.slice(1), 10) > NODE_NEWEST_TESTED) {
     return `the faster way is tested up to Node ${NODE_NEWEST_TESTED}, and this is ${version}`;
   }
-  return (
-    (await problemOf(tcpTrial, 'the faster way')) ?? problemOf(tlsTrial, 'the faster way with TLS')
-  );
+  const problem = await problemOf(tcpTrial, 'the faster way');
+  // A gateway has no other use for TLS, which would add 7 MiB to its memory.
+  if (problem !== undefined || use === 'join') return problem;
+  return problemOf(tlsTrial, 'the faster way with TLS');
 }
 
 /** `trial` adds its streams to the list, so that they are closed in any case. */
