@@ -79,8 +79,16 @@ var watchSteps = []step{
 		return t.watched(map[string]any{"type": "checks", "state": "critical"}, func() error {
 			return t.client.Agent().EnableNodeMaintenance("")
 		}, func(state any) bool {
-			checks, ok := state.([]*api.HealthCheck)
-			return ok && len(checks) == 2
+			// The alias of the node fails too, in the same report or in a later one.
+			checks, _ := state.([]*api.HealthCheck)
+			var critical []string
+			for _, check := range checks {
+				if check.CheckID != "web-alias" {
+					critical = append(critical, check.CheckID)
+				}
+			}
+			slices.Sort(critical)
+			return slices.Equal(critical, []string{api.NodeMaint, api.ServiceMaintPrefix + "watched"})
 		})
 	}},
 	{"watch of nodes", func(t *tour) (string, error) {
