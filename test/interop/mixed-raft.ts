@@ -1,15 +1,7 @@
 // A real Consul and two of our servers in one raft cluster.
 
 import { until } from './program.ts';
-import {
-  COMPACTING,
-  configured,
-  holds,
-  leaderOf,
-  leads,
-  numbered,
-  writeAll,
-} from './raft-group.ts';
+import { COMPACTING, holds, leaderOf, leads, numbered, writeAll } from './raft-group.ts';
 import { consulServer, type HttpServer, ourServer, type ServerName } from './raft-server.ts';
 
 export const SETTLE_LIMIT_MS = 20_000;
@@ -114,10 +106,10 @@ export class MixedGroup {
     const { all, ours, real } = this;
     if ((await leaderOf(all)) !== real) return;
     // Two servers elect no leader unless both know that they are voters.
-    await configured(
-      all,
-      all.map(({ name }) => [name, 'Voter']),
-    );
+    await until('three voters everywhere', SETTLE_LIMIT_MS, async () => {
+      const seen = (await Promise.all(all.map((server) => server.servers()))).flat();
+      return seen.filter(({ Suffrage }) => Suffrage === 'Voter').length === all.length ** 2;
+    });
     await real.kill();
     await leaderOf(ours);
     real.up();
