@@ -17,7 +17,7 @@ export async function refuseLogOfConsul(disk: Disk, directory: string): Promise<
       `${directory}/${name} is the raft log of Consul, which mobius cannot read. Nothing was ` +
         'changed. With other servers: let this one leave as Consul, move the folder ' +
         `${directory} away, and start again. If it is the only one: first save a snapshot with ` +
-        'Consul, and restore it afterwards (docs/migrating.md)',
+        'Consul, and restore it afterwards (docs/start/migrate-from-consul.md)',
     );
   }
 }

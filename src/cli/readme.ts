@@ -16,5 +16,5 @@ async function rewrite(name: string, change: (text: string) => string): Promise<
 }
 
 await rewrite('README.md', (text) => withRoutes(text, ROUTES));
-await rewrite('docs/configuration-keys.md', withKeyTables);
-await rewrite('docs/metrics.md', withMetricTables);
+await rewrite('docs/reference/configuration-keys.md', withKeyTables);
+await rewrite('docs/reference/metrics.md', withMetricTables);

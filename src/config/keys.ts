@@ -1,7 +1,7 @@
 /**
  * Describes every configuration key: all of Consul 1.9, and those added up to 2.1. To add a
  * key, or to give one an effect, edit the table of its group in `keys/`. `npm run readme` writes
- * the tables of docs/configuration.md from this list.
+ * the tables of docs/reference/configuration-keys.md from this list.
  */
 
 import { ACL_KEYS } from './keys/acl.ts';

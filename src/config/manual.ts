@@ -1,4 +1,4 @@
-/** Generates the tables of all keys in docs/configuration-keys.md, between two markers. */
+/** Generates the tables of all keys in docs/reference/configuration-keys.md, between two markers. */
 
 import type { KeyTable } from './keys/description.ts';
 import { CONFIG_KEYS, KEY_GROUPS, type KeyDescription } from './keys.ts';
@@ -11,7 +11,7 @@ export function withKeyTables(page: string): string {
   const begin = page.indexOf(BEGIN);
   const end = page.indexOf(END);
   if (begin < 0 || end < begin)
-    throw new Error(`docs/configuration-keys.md needs ${BEGIN} and ${END}`);
+    throw new Error(`docs/reference/configuration-keys.md needs ${BEGIN} and ${END}`);
   const sections = [...Object.entries(KEY_GROUPS).map(table), withoutEffect()];
   return `${page.slice(0, begin + BEGIN.length)}\n\n${sections.join('\n\n')}\n\n${page.slice(end)}`;
 }

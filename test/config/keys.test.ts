@@ -158,7 +158,7 @@ it('includes all keys of Consul 1.9 and those added until 2.1, with their types'
 });
 
 it('is listed correctly in the manual (npm run readme writes it)', () => {
-  const page = readFileSync('docs/configuration-keys.md', 'utf8');
+  const page = readFileSync('docs/reference/configuration-keys.md', 'utf8');
   expect(withKeyTables(page)).toBe(page);
 });
 

@@ -1,6 +1,6 @@
 /**
  * The folders of `src`, in the order of their imports: each imports only from those before it.
- * `docs/architecture.md` shows this table.
+ * `docs/internals/architecture.md` shows this table.
  */
 export const FOLDERS: readonly (readonly [name: string, holds: string])[] = [
   ['base', 'Code that knows nothing of Consul: errors, text, JSON, HCL, and formats of Go.'],

@@ -112,7 +112,10 @@ it('an import upward is found, also one of a type', () => {
 });
 
 it('the architecture page shows the table of folders', () => {
-  const page = readFileSync(new URL('../../docs/architecture.md', import.meta.url), 'utf8');
+  const page = readFileSync(
+    new URL('../../docs/internals/architecture.md', import.meta.url),
+    'utf8',
+  );
   expect(page).toContain(FOLDERS.map(([name, holds]) => `| \`${name}\` | ${holds} |`).join('\n'));
 });
 

@@ -1,5 +1,5 @@
 /**
- * Goal: the commands in docs/operating.md work exactly as written. They are read from the page and
+ * Goal: the commands in docs/operate/by-hand/federation.md work exactly as written. They are read from the page and
  * run in order, with default settings, each on its host.
  *
  * A host is a folder and a loopback address: 10.1.0.11 stands for 127.x.1.11. Listeners for the
@@ -13,7 +13,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
 import { figure, NETWORK, pause, temporaryFolder } from './program.ts';
 
-const PAGE = fileURLToPath(new URL('../../docs/operating.md', import.meta.url));
+const PAGE = fileURLToPath(new URL('../../docs/operate/by-hand/federation.md', import.meta.url));
 const BUNDLE = fileURLToPath(new URL('../../dist/main.js', import.meta.url));
 /** Time limit for one promised output; the slowest are members that are reaped. */
 const PROMISE_MS = 90_000;
@@ -127,7 +127,7 @@ async function follow(step: Step): Promise<void> {
     const missing = step.shows.filter((line) => !has(text, line));
     if (code === 0 && missing.length === 0) return;
     if (step.shows.length === 0 || Date.now() > end) {
-      const at = `docs/operating.md:${step.line} on ${step.host}`;
+      const at = `docs/operate/by-hand/federation.md:${step.line} on ${step.host}`;
       expect.fail(`${at}: exit ${code}, missing ${JSON.stringify(missing)} in:\n${text}`);
     }
     await pause(500);

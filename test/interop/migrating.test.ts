@@ -1,4 +1,4 @@
-/** Goal: the steps of docs/migrating.md lose nothing, while a client writes. */
+/** Goal: the steps of docs/start/migrate-from-consul.md lose nothing, while a client writes. */
 
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { afterEach, describe, expect, test } from 'vitest';

@@ -29,7 +29,7 @@ function rewritten(resources: unknown, change: (message: Json) => Json): unknown
   );
 }
 
-/** Consul's resources, with the differences that docs/gateways.md lists. */
+/** Consul's resources, with the differences that docs/mesh/ingress-and-terminating-gateways.md lists. */
 export function asMobius(resources: unknown): unknown {
   return rewritten(resources, (message) => saferThanConsul(withoutSlips(inNewerFields(message))));
 }

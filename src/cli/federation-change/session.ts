@@ -57,7 +57,7 @@ function failure({ verb, name, flags }: Session, status: number, text: string): 
   const asked = isForced ? name : 'the primary';
   if (status === 403) return `${error}\nThe token needs operator:write and acl:write.`;
   if (status === 404 || isUnknownMethod(text)) {
-    return `${error}\nThis agent or ${asked} is Consul, or an earlier release. docs/moving.md has the steps by hand.`;
+    return `${error}\nThis agent or ${asked} is Consul, or an earlier release. docs/operate/move-the-primary.md has the steps by hand.`;
   }
   if (isForced) return `${error}\nCheck the name, or run the command in ${name} itself.`;
   return `${error}\nIf the primary is lost, "mobius federation promote -force NAME" makes another datacenter the primary.`;

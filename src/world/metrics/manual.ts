@@ -1,4 +1,4 @@
-/** Writes the tables of docs/metrics.md. */
+/** Writes the tables of docs/reference/metrics.md. */
 
 import { METRICS, type MetricEntry } from './catalog.ts';
 

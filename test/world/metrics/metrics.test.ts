@@ -138,6 +138,6 @@ test('the manual has every metric of the source (npm run readme writes it)', () 
   );
   expect(names).toEqual(expect.arrayContaining(['raft.apply', 'federation.link.up', 'client.rpc']));
   expect(names.filter((name) => metricEntry(name)?.[0] !== name)).toEqual([]);
-  const page = readFileSync('docs/metrics.md', 'utf8');
+  const page = readFileSync('docs/reference/metrics.md', 'utf8');
   expect(withMetricTables(page)).toBe(page);
 });

@@ -1,6 +1,6 @@
 /**
  * The JSON of the routes that mobius adds for pages and dashboards. This file has only types and no
- * imports, so that code for browsers can use it. docs/api.md describes the routes.
+ * imports, so that code for browsers can use it. docs/reference/http-api.md describes the routes.
  */
 
 /** The status and the text with which the plain route has failed; 504 if it has not answered. */
