@@ -1,0 +1,92 @@
+/**
+ * The commands that are shown to users. Each is built from its arguments, and becomes text only in
+ * `commandLine` or `inSentence`, so that no name can be more than one argument.
+ */
+
+import { quoted, quotedInSentence } from './words.ts';
+
+const MOBIUS = 'mobius';
+
+/** Where a command must be run; what is missing does not matter, or is said in words. */
+export interface Place {
+  readonly datacenter?: string;
+  readonly node?: string;
+}
+
+export interface ShellCommand extends Place {
+  /** `mobius` stands for this program, however it is started. */
+  readonly program: string;
+  readonly args: readonly string[];
+  /** Positions of the arguments that have a placeholder. Without any, it can be run as it is. */
+  readonly blanks: readonly number[];
+}
+
+/** An argument that the user must complete. */
+export interface Blank {
+  readonly placeholder: string;
+}
+
+export type Argument = string | Blank;
+
+/** Flags that are `undefined`, `false` or empty are left out; a list repeats its flag. */
+export type CommandFlags = Readonly<
+  Record<string, Argument | number | boolean | undefined | readonly string[]>
+>;
+
+/** In capitals, as `NAME` or `NODE.west`: a shell would take `<name>` for a redirection. */
+export function blank(placeholder: string): Blank {
+  return { placeholder };
+}
+
+/**
+ * `mobius('force-leave', { prune: true }, node)`. `name` is the fixed words of the command, and
+ * never has a value in it.
+ */
+export function mobius(
+  name: string,
+  flags: CommandFlags = {},
+  ...operands: readonly Argument[]
+): ShellCommand {
+  const given = Object.entries(flags).flatMap(([flag, value]): readonly Argument[] => {
+    if (value === undefined || value === false || value === '') return [];
+    if (value === true) return [`-${flag}`];
+    if (typeof value === 'object' && 'placeholder' in value) {
+      return [blank(`-${flag}=${value.placeholder}`)];
+    }
+    return [value].flat().map((one) => `-${flag}=${one}`);
+  });
+  const end = operands.some((operand) => /^-./s.test(textOf(operand))) ? ['--'] : [];
+  return programCommand(MOBIUS, ...name.split(' '), ...given, ...end, ...operands);
+}
+
+/** A command of another program. The caller sees to it that no value is taken for an option. */
+export function programCommand(program: string, ...words: readonly Argument[]): ShellCommand {
+  const blanks = words.flatMap((word, at) => (typeof word === 'string' ? [] : [at]));
+  return { program, args: words.map(textOf), blanks };
+}
+
+/** The command on a line of its own. `started` is how this program is called, as shell text. */
+export function commandLine(command: ShellCommand, started = MOBIUS): string {
+  return written(command, started, quoted);
+}
+
+/** The command in double quotes, for an error, a log line or any other sentence. */
+export function inSentence(command: ShellCommand): string {
+  return `"${written(command, MOBIUS, quotedInSentence)}"`;
+}
+
+function written(
+  { program, args }: ShellCommand,
+  started: string,
+  quote: (word: string) => string,
+): string {
+  const words = args.map((word) => {
+    const [, flag = '', value = word] = /^(-[\w-]+=)(.+)$/s.exec(word) ?? [];
+    return flag + quote(value);
+  });
+  return [program === MOBIUS ? started : quote(program), ...words].join(' ');
+}
+
+function textOf(word: Argument): string {
+  return typeof word === 'string' ? word : word.placeholder;
+}
