@@ -1,5 +1,6 @@
 /** Gives the explanation of a federation what it reads from the parts of a server. */
 
+import { sentRemedy } from '../../src/base/shell/remedy.ts';
 import {
   gatewayFacts,
   ownCertificate,
@@ -66,7 +67,7 @@ export function explainMethods(
       Conflicts: views.primary().conflicts.map(({ kind, cause, remedy }) => ({
         ID: kind,
         Cause: cause,
-        Remedy: remedy,
+        ...sentRemedy(remedy),
       })),
     }),
     isServerOf: (facts, datacenter) => tls.isServerOf(facts, datacenter),

@@ -2,6 +2,7 @@
 
 import type { RetryJoinInput } from '../../machines/federation/retry-join.types.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { remedyText } from '../../src/base/shell/remedy.ts';
 import { carriesServers } from '../../src/federation/gateway-addresses.ts';
 import { anyServerOf, noDiscovery } from '../../src/federation/join-addresses.ts';
 import { federationStates } from '../../src/state/store/read/small-tables.ts';
@@ -107,7 +108,7 @@ function wanJoiner(base: Foundation, server: Server | undefined): ChildSpec {
       const isNew = base.views.links.refusal === null;
       base.views.links.refusal = refusal;
       if (refusal === null) return;
-      const { cause, remedy } = refusal;
+      const [cause, remedy] = [refusal.cause, remedyText(refusal.remedy)];
       if (isNew) deps.log.error('the federation refuses this datacenter', { cause, remedy });
       throw new Error(cause);
     };

@@ -5,6 +5,7 @@ import { linkMachine } from '../../machines/federation/link.ts';
 import type { LinkContext, LinkEvent, Overlap } from '../../machines/federation/link.types.ts';
 import { type Post, receiversOf } from '../../machines/routes.ts';
 import { goDurationText } from '../../src/base/go/duration.ts';
+import { remedyText } from '../../src/base/shell/remedy.ts';
 import { NS_PER_SECOND, SECOND_MS } from '../../src/base/time.ts';
 import { type Dialed, type Fault, faultOfDial } from '../../src/federation/diagnosis/fault.ts';
 import { anyServerEntry } from '../../src/federation/join-addresses.ts';
@@ -218,7 +219,11 @@ class LinkBinding {
 
 function logChange(log: Log, before: Link | undefined, link: Link): void {
   const { datacenter, state, fault, via } = link;
-  const why = { datacenter, cause: fault?.cause, remedy: fault?.remedy };
+  const why = {
+    datacenter,
+    cause: fault?.cause,
+    remedy: fault ? remedyText(fault.remedy) : undefined,
+  };
   if (state === 'down') log.error('the link to a datacenter is down', why);
   else if (state === 'degraded') log.warn('the link to a datacenter is degraded', why);
   else if (state === 'unknown') return;

@@ -6,6 +6,7 @@
 import { fromPromise } from 'xstate';
 import { periodicDutyMachine } from '../../machines/leader/periodic-duty.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { advice } from '../../src/base/shell/remedy.ts';
 import { ConflictLog, type PrimaryConflict } from '../../src/federation/replication/conflict.ts';
 import { DCSpecificRequest } from '../../src/model/blocks.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
@@ -62,6 +63,6 @@ async function conflictWith(
     cause:
       `${datacenter} has a CA root for ${theirs.TrustDomain} that ${own} does not have: ` +
       'it is a primary too, or copies another one',
-    remedy: `Set primary_datacenter = "${own}" on its servers, or make ${own} its secondary`,
+    remedy: advice`Set primary_datacenter = "${own}" on its servers, or make ${own} its secondary`,
   };
 }

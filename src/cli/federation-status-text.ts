@@ -1,5 +1,6 @@
 /** The status of a federation as text: one sentence, what to do, then each datacenter. */
 
+import { receivedRemedy, remedyText } from '../base/shell/remedy.ts';
 import { printable } from '../base/text/printable.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../base/time.ts';
 import type { FederationStatus } from '../model/federation-status.ts';
@@ -30,7 +31,7 @@ export function statusText(status: ShownStatus, terminal: Terminal): string {
     [
       tinted(terminal, COLOURS[Health] ?? 'red', printable(Fault?.Cause ?? '')),
       ...(Since ? [`  Since ${Since} (${span(nowMs - Date.parse(Since))}).`] : []),
-      `  ${printable(Fault?.Remedy ?? '')}`,
+      `  ${printable(remedyText(receivedRemedy(Fault?.Remedy ?? '', Fault?.RemedyParts)))}`,
     ].join('\n'),
   );
   const head = status.Healthy ? tinted(terminal, 'green', status.Summary) : findings.join('\n');

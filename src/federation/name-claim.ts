@@ -4,6 +4,7 @@
  */
 
 import { textOf } from '../base/errors/text.ts';
+import { advice, receivedRemedy } from '../base/shell/remedy.ts';
 import { DatacentersRequest, DCSpecificRequest } from '../model/blocks.ts';
 import { NO_EPOCH } from '../model/primary-stamp.ts';
 import type { RpcPool } from '../rpc/client/pool.ts';
@@ -34,7 +35,7 @@ export async function claimName(sources: StatusSources, pool: RpcPool): Promise<
 }
 
 function removedFault({ datacenter }: StatusSources): Fault {
-  const [cause, remedy] = [`${datacenter} ${WAS_REMOVED}.`, `${removalRemedy(datacenter)}.`];
+  const [cause, remedy] = [`${datacenter} ${WAS_REMOVED}.`, advice`${removalRemedy(datacenter)}.`];
   return { id: 'agreement.removed', hop: 'agreement', datacenter, cause, remedy };
 }
 
@@ -46,7 +47,8 @@ async function askByClaim(sources: StatusSources, pool: RpcPool): Promise<Fault 
   const claim = { Datacenter: datacenter, IDs: [...sources.ownIds()], Nodes };
   const [objection] = await pool.call(anyServerEntry(primaryDatacenter), STATUS_CLAIM_NAME, claim);
   if (objection === undefined) return null;
-  const { ID: id, Cause: cause, Remedy: remedy } = objection;
+  const { ID: id, Cause: cause } = objection;
+  const remedy = receivedRemedy(objection.Remedy, objection.RemedyParts);
   return { id, hop: 'agreement', datacenter, cause, remedy };
 }
 

@@ -11,6 +11,7 @@ import {
   type TypeOf,
 } from '../wire/msgpack/schema.ts';
 import { QueryOptions } from './blocks.ts';
+import { REMEDY_FIELDS } from './remedy.ts';
 
 /** Times are Unix milliseconds. */
 export const CertificateFacts = struct({
@@ -81,7 +82,7 @@ export const PathProbe = struct({
 });
 export type PathProbe = TypeOf<typeof PathProbe>;
 
-const Problem = struct({ ID: str, Cause: str, Remedy: str });
+const Problem = struct({ ID: str, Cause: str, ...REMEDY_FIELDS });
 
 /** What the leader of a datacenter knows about its copies of the primary. */
 export const CopyFacts = struct({
@@ -136,7 +137,7 @@ export type ExplainRequest = TypeOf<typeof ExplainRequest>;
 export const HopLine = struct({ from: str, to: str, hop: str, status: str, text: str });
 export type HopLine = TypeOf<typeof HopLine>;
 
-/** The names are those of its JSON. The fields from `id` to `remedy` are empty if it is healthy. */
+/** The names are those of its JSON. The fields from `id` to `remedyParts` are empty if it is healthy. */
 export const Explanation = struct({
   from: str,
   to: str,
@@ -146,6 +147,7 @@ export const Explanation = struct({
   datacenter: str,
   cause: str,
   remedy: str,
+  remedyParts: REMEDY_FIELDS.RemedyParts,
   hops: list(HopLine),
 });
 export type Explanation = TypeOf<typeof Explanation>;

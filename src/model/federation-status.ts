@@ -6,6 +6,7 @@
 import { bool, f64, list, pointer, str, struct, type TypeOf, u64 } from '../wire/msgpack/schema.ts';
 import { QueryMeta } from './blocks.ts';
 import { optional, record } from './record.ts';
+import { REMEDY_FIELDS } from './remedy.ts';
 
 export const FaultStatus = record('FaultStatus', {
   ID: str,
@@ -13,7 +14,7 @@ export const FaultStatus = record('FaultStatus', {
   /** Where the remedy is applied. */
   Datacenter: str,
   Cause: str,
-  Remedy: str,
+  ...REMEDY_FIELDS,
 });
 export type FaultStatus = TypeOf<typeof FaultStatus>;
 

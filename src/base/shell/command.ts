@@ -28,14 +28,23 @@ export interface Blank {
 
 export type Argument = string | Blank;
 
+interface Apart {
+  readonly apart: Argument;
+}
+
 /** Flags that are `undefined`, `false` or empty are left out; a list repeats its flag. */
 export type CommandFlags = Readonly<
-  Record<string, Argument | number | boolean | undefined | readonly string[]>
+  Record<string, Argument | Apart | number | boolean | undefined | readonly string[]>
 >;
 
 /** In capitals, as `NAME` or `NODE.west`: a shell would take `<name>` for a redirection. */
 export function blank(placeholder: string): Blank {
   return { placeholder };
+}
+
+/** The value of a flag as an argument of its own: `-dc west`, not `-dc=west`. */
+export function apart(value: Argument): Apart {
+  return { apart: value };
 }
 
 /**
@@ -50,6 +59,7 @@ export function mobius(
   const given = Object.entries(flags).flatMap(([flag, value]): readonly Argument[] => {
     if (value === undefined || value === false || value === '') return [];
     if (value === true) return [`-${flag}`];
+    if (typeof value === 'object' && 'apart' in value) return [`-${flag}`, value.apart];
     if (typeof value === 'object' && 'placeholder' in value) {
       return [blank(`-${flag}=${value.placeholder}`)];
     }
@@ -63,6 +73,10 @@ export function mobius(
 export function programCommand(program: string, ...words: readonly Argument[]): ShellCommand {
   const blanks = words.flatMap((word, at) => (typeof word === 'string' ? [] : [at]));
   return { program, args: words.map(textOf), blanks };
+}
+
+export function runAt(place: Place, command: ShellCommand): ShellCommand {
+  return { ...command, ...place };
 }
 
 /** The command on a line of its own. `started` is how this program is called, as shell text. */

@@ -1,5 +1,6 @@
 /** `federation explain`: walks the way between two datacenters, and names one cause and remedy. */
 
+import { receivedRemedy, remedyText } from '../../base/shell/remedy.ts';
 import { printable } from '../../base/text/printable.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import type { Explanation } from '../../model/federation-explain.ts';
@@ -52,7 +53,8 @@ async function explain(api: AgentApi, flags: Flags, terminal: Terminal): Promise
 }
 
 function described(explanation: Explanation, terminal: Terminal): string {
-  const { from, to, healthy, cause, remedy, hops } = explanation;
+  const { from, to, healthy, cause, hops } = explanation;
+  const remedy = remedyText(receivedRemedy(explanation.remedy, explanation.remedyParts));
   const paint = (cell: string, column: number): string => {
     const colour = column === 1 ? COLOURS[cell.trim()] : undefined;
     return colour === undefined ? cell : tinted(terminal, colour, cell);

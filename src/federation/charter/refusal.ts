@@ -1,17 +1,19 @@
 /** How servers refuse a removed datacenter, which they know by the name in its certificates. */
 
+import { mobius } from '../../base/shell/command.ts';
+import { advice, type Remedy, remedyText } from '../../base/shell/remedy.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { TlsFacts } from '../../world/world.ts';
 import { charterIn } from './charter.ts';
 
 export const WAS_REMOVED = 'was removed from the federation';
 
-export function removalRemedy(name: string): string {
-  return `To let it in again, invite it, or run "mobius federation admit ${name}" in another datacenter`;
+export function removalRemedy(name: string): Remedy {
+  return advice`To let it in again, invite it, or run ${mobius('federation admit', {}, name)} in another datacenter`;
 }
 
 export function removedText(name: string): string {
-  return `${name} ${WAS_REMOVED}. ${removalRemedy(name)}`;
+  return `${name} ${WAS_REMOVED}. ${remedyText(removalRemedy(name))}`;
 }
 
 export interface RefusalDeps {

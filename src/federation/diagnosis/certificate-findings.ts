@@ -1,5 +1,7 @@
 /** Judges the certificates of servers. */
 
+import { apart, blank, mobius, runAt, type ShellCommand } from '../../base/shell/command.ts';
+import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import type { CertificateFacts, PathProbe, ServerProfile } from '../../model/federation-explain.ts';
 import { timeText } from '../links/faults.ts';
 import type { Fault } from './fault.types.ts';
@@ -23,13 +25,26 @@ export function ownCertificateFindings(self: ServerProfile): readonly Finding[] 
   ];
 }
 
-function nodeOf({ Names }: CertificateFacts): string {
-  return Names.find((name) => name.includes('.server.'))?.split('.')[0] ?? 'NODE';
+function nodeOf({ Names }: CertificateFacts): string | undefined {
+  return Names.find((name) => name.includes('.server.'))?.split('.')[0];
 }
 
-function renewal(datacenter: string, node: string, { Domain }: ServerProfile): string {
-  const domain = Domain === 'consul' ? '' : ` -domain ${Domain}`;
-  return `"mobius tls cert create -server -dc ${datacenter} -node ${node}${domain}"`;
+/** Creates the certificate of a server; without `node`, the user fills in its name. */
+export function certificateCommand(
+  datacenter: string,
+  node: string | undefined,
+  domain = 'consul',
+): ShellCommand {
+  return mobius('tls cert create', {
+    server: true,
+    dc: apart(datacenter),
+    node: apart(node || blank('NODE')),
+    domain: domain !== 'consul' && apart(domain),
+  });
+}
+
+function reloadOf(datacenter: string, node: string | undefined): ShellCommand {
+  return runAt({ datacenter, ...(node && { node }) }, mobius('reload'));
 }
 
 /** By the clock of `judge`. */
@@ -38,10 +53,11 @@ function validityFault(
   datacenter: string,
   judge: ServerProfile,
 ): Fault | undefined {
-  const node = nodeOf(certificate);
+  const named = nodeOf(certificate);
+  const node = named ?? 'NODE';
   const owner = `The certificate of ${node} in ${datacenter}`;
-  const renew = `a new one with ${renewal(datacenter, node, judge)}, install it on ${node}, and run "mobius reload" there.`;
-  const byItself = `Under "mobius start", ${node} renews it by itself: check the clocks, and look in its log. Otherwise create ${renew}`;
+  const renew = advice`a new one with ${certificateCommand(datacenter, named, judge.Domain)}, install it on ${node}, and run ${reloadOf(datacenter, named)} there.`;
+  const byItself = advice`Under "mobius start", ${node} renews it by itself: check the clocks, and look in its log. Otherwise create ${renew}`;
   const common = { hop: 'certificate', datacenter } as const;
   if (judge.NowMs > certificate.ValidToMs) {
     const cause = `${owner} expired at ${timeText(certificate.ValidToMs)}.`;
@@ -49,7 +65,7 @@ function validityFault(
       ...common,
       id: 'tls.expired',
       cause,
-      remedy: judge.Renews ? byItself : `Create ${renew}`,
+      remedy: judge.Renews ? byItself : advice`Create ${renew}`,
     };
   }
   if (judge.NowMs >= certificate.ValidFromMs) return undefined;
@@ -57,13 +73,13 @@ function validityFault(
     ...common,
     id: 'tls.not-yet-valid',
     cause: `${owner} is valid from ${timeText(certificate.ValidFromMs)}, and the clock of ${judge.Node} in ${judge.Datacenter} says ${timeText(judge.NowMs)}.`,
-    remedy: `Correct that clock if it is wrong. Otherwise create ${renew}`,
+    remedy: advice`Correct that clock if it is wrong. Otherwise create ${renew}`,
   };
 }
 
 /** For a CA that is not trusted under `mobius start`. */
-export function copiedCasRemedy(primary: string): string {
-  return `Each datacenter copies the CAs of the others from ${primary}. Run "mobius federation status": mend a copy that fails, or add a missing datacenter with "mobius federation invite".`;
+export function copiedCasRemedy(primary: string): Remedy {
+  return advice`Each datacenter copies the CAs of the others from ${primary}. Run ${mobius('federation status')}: mend a copy that fails, or add a missing datacenter with ${mobius('federation invite', {}, blank('NAME'))}.`;
 }
 
 /** The fault if `self` has refused the certificate of a server of `to`, or the other way round. */
@@ -72,10 +88,10 @@ export function trustFault(probe: PathProbe, self: ServerProfile, to: string): F
   const { Certificate: peer, Failure } = probe;
   const own = `"${self.Certificate?.Issuer ?? 'its CA'}"`;
   const secondary = from === Primary ? to : from;
-  const node = secondary === from ? self.Node : peer === null ? 'NODE' : nodeOf(peer);
+  const node = secondary === from ? self.Node : peer === null ? undefined : nodeOf(peer);
   const oneCa = self.Renews
     ? copiedCasRemedy(Primary)
-    : `Use the ca_file of ${Primary} in ${secondary}, create certificates from that CA with ${renewal(secondary, node, self)}, and run "mobius reload".`;
+    : advice`Use the ca_file of ${Primary} in ${secondary}, create certificates from that CA with ${certificateCommand(secondary, node, self.Domain)}, and run ${reloadOf(secondary, undefined)}.`;
   const common = { hop: 'tls', datacenter: secondary } as const;
   const isClosed = probe.Failed === 'call' && Failure !== 'timeout' && Failure !== 'answered';
   if (
@@ -86,7 +102,7 @@ export function trustFault(probe: PathProbe, self: ServerProfile, to: string): F
       ...common,
       id: 'tls.refused',
       cause: `${to} closes the connection after it has seen the certificate of ${self.Node} in ${from}, which is from ${own}: it trusts another CA, or its clock is wrong.`,
-      remedy: `Check the clocks of ${to}. ${oneCa}`,
+      remedy: advice`Check the clocks of ${to}. ${oneCa}`,
     };
   }
   if (probe.Failed !== 'tls' || peer === null) return undefined;
@@ -103,6 +119,6 @@ export function trustFault(probe: PathProbe, self: ServerProfile, to: string): F
     hop: 'tls',
     datacenter: to,
     cause: `The server behind ${probe.Via} has a certificate for ${peer.Names.join(', ')}, not for ${wanted}.`,
-    remedy: `If it is a server of ${server}, give it a certificate from ${renewal(to, probe.Node || 'NODE', self)}, and run "mobius reload" there. If not, correct that address.`,
+    remedy: advice`If it is a server of ${server}, give it a certificate from ${certificateCommand(to, probe.Node, self.Domain)}, and run ${reloadOf(to, probe.Node)} there. If not, correct that address.`,
   };
 }

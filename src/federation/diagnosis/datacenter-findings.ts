@@ -1,5 +1,7 @@
 /** Judges what is not a connection: settings, gateways, gossip, leaders, tokens and copies. */
 
+import { apart, blank, mobius, runAt } from '../../base/shell/command.ts';
+import { advice, type Remedy, receivedRemedy } from '../../base/shell/remedy.ts';
 import type { ServerName, ServerProfile, Survey } from '../../model/federation-explain.ts';
 import type { Fault } from './fault.types.ts';
 import { type Finding, failed, note, ok, skipped } from './findings.ts';
@@ -18,7 +20,7 @@ function federationOffFault(datacenter: string): Fault {
     hop: 'settings',
     datacenter,
     cause: `${datacenter} lacks ${GATEWAY_SETTING}, so it takes no gossip through gateways.`,
-    remedy: `Set ${GATEWAY_SETTING} = true on the servers of ${datacenter}, and restart them.`,
+    remedy: advice`Set ${GATEWAY_SETTING} = true on the servers of ${datacenter}, and restart them.`,
   };
 }
 
@@ -43,11 +45,11 @@ export function ownGatewayFindings(self: ServerProfile): readonly Finding[] {
     const fault = troubleFault(trouble, datacenter);
     return fault === undefined ? [] : [failed(rank, fault)];
   };
-  const fault = (id: string, cause: string, remedy: string): readonly Finding[] => [
+  const fault = (id: string, cause: string, remedy: Remedy): readonly Finding[] => [
     failed('gateway', { id, hop: 'gateway', datacenter, cause, remedy }),
   ];
   if (Gateways.length === 0) {
-    const remedy = `${startGatewayRemedy(datacenter)} If one runs, its log says what it waits for.`;
+    const remedy = advice`${startGatewayRemedy(datacenter)} If one runs, its log says what it waits for.`;
     return fault('gateway.none', `${datacenter} has no gateway.`, remedy);
   }
   if (exposing.length === 0) return troubled('not-exposing', 'path');
@@ -58,7 +60,7 @@ export function ownGatewayFindings(self: ServerProfile): readonly Finding[] {
   return fault(
     'gateway.critical',
     `Every gateway of ${datacenter} has a critical check, so its servers use none.`,
-    `Read the checks at /v1/health/state/critical in ${datacenter}, and end a maintenance with "mobius maint -disable" on that node; add -service=ID for that of a service.`,
+    advice`Read the checks at /v1/health/state/critical in ${datacenter}, and end a maintenance with ${runAt({ datacenter }, mobius('maint', { disable: true }))} on that node; add -service=ID for that of a service.`,
   );
 }
 
@@ -71,7 +73,7 @@ export function unknownDatacenterFindings(survey: Survey): readonly Finding[] {
       hop: 'address',
       datacenter: To,
       cause: `${Self.Datacenter} has never heard of a datacenter ${To}. It knows ${Datacenters.join(', ')}.`,
-      remedy: `If the name is right, it has not joined: run "mobius federation explain ${To} ${Self.Primary}" on one of its servers.`,
+      remedy: advice`If the name is right, it has not joined: run ${runAt({ datacenter: To }, mobius('federation explain', {}, To, Self.Primary))} on one of its servers.`,
     }),
   ];
 }
@@ -80,7 +82,7 @@ export function gossipFindings(survey: Survey, peer: ServerProfile | undefined):
   const { Self, To: to, Gossip, Members, Probes } = survey;
   const { Datacenter: from, Primary } = Self;
   const secondary = from === Primary ? to : from;
-  const fault = (id: string, cause: string, remedy: string): Fault => ({
+  const fault = (id: string, cause: string, remedy: Remedy): Fault => ({
     id,
     hop: 'gossip',
     datacenter: secondary,
@@ -90,7 +92,7 @@ export function gossipFindings(survey: Survey, peer: ServerProfile | undefined):
   if (!Probes.some(isAnswered)) return [];
   if (Gossip === 'other-key') {
     const model = secondary === from ? to : from;
-    const remedy = `On each agent of ${secondary}, set encrypt to the key that "mobius keyring -list -local-only" shows in ${model}, delete serf/*.keyring in its data folder, and restart it.`;
+    const remedy = advice`On each agent of ${secondary}, set encrypt to the key that ${runAt({ datacenter: model }, mobius('keyring', { list: true, 'local-only': true }))} shows in ${model}, delete serf/*.keyring in its data folder, and restart it.`;
     const cause = `The gossip key of ${secondary} is not that of ${model}.`;
     return [failed('gossip-key', fault('gossip.other-key', cause, remedy))];
   }
@@ -100,7 +102,7 @@ export function gossipFindings(survey: Survey, peer: ServerProfile | undefined):
   const alive = Members.filter(({ Alive }) => Alive).length;
   if (alive === 0) {
     const cause = `${from} reaches ${to}, but no server of ${to} is alive in its WAN pool yet.`;
-    const remedy = `Servers join again by themselves: wait a minute, then repeat this command.`;
+    const remedy = advice`Servers join again by themselves: wait a minute, then repeat this command.`;
     return [failed('membership', fault('gossip.not-joined', cause, remedy))];
   }
   if (Gossip !== 'answered' && Self.ThroughGateways) {
@@ -119,7 +121,7 @@ export function leaderFindings({ Self, To, Probes }: Survey): readonly Finding[]
       hop: 'leader',
       datacenter,
       cause: `${datacenter} has no leader.`,
-      remedy: `Start a majority of its servers. "mobius operator raft list-peers -stale" in ${datacenter} lists them.`,
+      remedy: advice`Start a majority of its servers. ${runAt({ datacenter }, mobius('operator raft list-peers', { stale: true }))} in ${datacenter} lists them.`,
     });
   if (!Self.HasLeader) return [missing(Self.Datacenter)];
   const answered = Probes.filter(isAnswered);
@@ -129,7 +131,7 @@ export function leaderFindings({ Self, To, Probes }: Survey): readonly Finding[]
   ];
 }
 
-function agreementFault(id: string, datacenter: string, cause: string, remedy: string): Fault {
+function agreementFault(id: string, datacenter: string, cause: string, remedy: Remedy): Fault {
   return { id, hop: 'agreement', datacenter, cause, remedy };
 }
 
@@ -147,7 +149,7 @@ export function sameNameFindings(survey: Survey, peer: ServerProfile | undefined
   const names = (servers: readonly ServerName[]): string =>
     [...new Set(servers.map(({ Node }) => Node))].join(', ');
   const cause = `Two groups of servers call themselves ${survey.To}: ${names(peer.Servers)} and ${names(others)}.`;
-  const remedy = `Stop the new group, and start it with another "datacenter" and empty data folders. If its servers belong to ${survey.To}, join them to it with retry_join.`;
+  const remedy = advice`Stop the new group, and start it with another "datacenter" and empty data folders. If its servers belong to ${survey.To}, join them to it with retry_join.`;
   return [failed('same-name', agreementFault('datacenter.name-taken', survey.To, cause, remedy))];
 }
 
@@ -162,8 +164,8 @@ export function agreementFindings(survey: Survey, peer: ServerProfile | undefine
     const [on, off] = acls ? [to, from] : [from, to];
     const remedy =
       off === self.Primary
-        ? `Set acl.enabled = true in ${off} first, or false in ${on}, and restart those servers.`
-        : `In ${off}, set acl.enabled = true and acl.tokens.replication, and restart its servers.`;
+        ? advice`Set acl.enabled = true in ${off} first, or false in ${on}, and restart those servers.`
+        : advice`In ${off}, set acl.enabled = true and acl.tokens.replication, and restart its servers.`;
     const cause = `${on} has ACLs on, ${off} has not.`;
     return [failed('agreement', agreementFault('agreement.acls', off, cause, remedy))];
   }
@@ -181,7 +183,7 @@ function primaryFault(a: ServerProfile, b: ServerProfile): Fault {
       'agreement.two-primaries',
       a.Datacenter,
       `${first} and ${second} both call themselves primary, so nothing is copied.`,
-      'Choose one. In the other, set primary_datacenter to it and primary_gateways to its gateways, and restart the servers.',
+      advice`Choose one. In the other, set primary_datacenter to it and primary_gateways to its gateways, and restart the servers.`,
     );
   }
   const [right, wrong] = primaries[0] === b ? [b, a] : [a, b];
@@ -189,7 +191,7 @@ function primaryFault(a: ServerProfile, b: ServerProfile): Fault {
     'agreement.primary',
     wrong.Datacenter,
     `${wrong.Datacenter} has primary_datacenter = "${wrong.Primary}", and ${right.Datacenter} has "${right.Primary}".`,
-    `If ${right.Primary} is the primary, set primary_datacenter = "${right.Primary}" in ${wrong.Datacenter}, and restart its servers.`,
+    advice`If ${right.Primary} is the primary, set primary_datacenter = "${right.Primary}" in ${wrong.Datacenter}, and restart its servers.`,
   );
 }
 
@@ -200,10 +202,16 @@ export function tokenFindings({
   TokenLacks,
 }: Survey): readonly Finding[] {
   const { Datacenter: datacenter } = Self;
-  const fault = (id: string, cause: string, remedy: string): readonly Finding[] => [
+  const fault = (id: string, cause: string, remedy: Remedy): readonly Finding[] => [
     failed('token', { id, hop: 'token', datacenter, cause, remedy }),
   ];
-  const create = `Create one in ${primary} with these rules: ${Object.values(REPLICATION_RULES).join(' ')}. Then set acl.tokens.replication on each server of ${datacenter} and run "mobius reload", or run "mobius acl set-agent-token -token RECOVERY_TOKEN replication TOKEN" there.`;
+  const setToken = mobius(
+    'acl set-agent-token',
+    { token: apart(blank('RECOVERY_TOKEN')) },
+    'replication',
+    blank('TOKEN'),
+  );
+  const create = advice`Create one in ${primary} with these rules: ${Object.values(REPLICATION_RULES).join(' ')}. Then set acl.tokens.replication on each server of ${datacenter} and run ${runAt({ datacenter }, mobius('reload'))}, or run ${runAt({ datacenter }, setToken)} there.`;
   if (Token === 'unset')
     return fault('token.unset', `${datacenter} has no replication token.`, create);
   if (Token === 'unknown') {
@@ -220,7 +228,7 @@ export function tokenFindings({
   return fault(
     'token.rules',
     `The replication token of ${datacenter} lacks ${TokenLacks.join(' and ')}, so ${effects.join(', and ')}.`,
-    `In ${primary}, add to its policy with "mobius acl policy update": ${TokenLacks.join(' ')}`,
+    advice`In ${primary}, add to its policy with ${runAt({ datacenter: primary }, mobius('acl policy update'))}: ${TokenLacks.join(' ')}`,
   );
 }
 
@@ -233,8 +241,16 @@ const EFFECTS: Readonly<Record<string, (secondary: string, primary: string) => s
 
 export function copyFindings({ Self, To, Copying }: Survey): readonly Finding[] {
   const { Datacenter: datacenter, Primary } = Self;
-  const conflicts = (Copying?.Conflicts ?? []).map(({ ID, Cause, Remedy }) =>
-    failed('agreement', agreementFault(`primary.${ID}`, datacenter, `${Cause}.`, `${Remedy}.`)),
+  const conflicts = (Copying?.Conflicts ?? []).map(({ ID, Cause, Remedy, RemedyParts }) =>
+    failed(
+      'agreement',
+      agreementFault(
+        `primary.${ID}`,
+        datacenter,
+        `${Cause}.`,
+        advice`${receivedRemedy(Remedy, RemedyParts)}.`,
+      ),
+    ),
   );
   if (To !== Primary) return [];
   if (Copying === null)
@@ -257,8 +273,8 @@ export function copyFindings({ Self, To, Copying }: Survey): readonly Finding[] 
       datacenter,
       cause: `${datacenter} has not copied ${kinds(late)} from ${Primary} for ${Math.round(first.LagMs / 1000)} s: ${first.Error || 'no answer yet'}`,
       remedy: isStopped
-        ? `Run "mobius operator join-primary" in ${datacenter}: it shows what is needed to go on.`
-        : `Run "mobius reload" on the leader of ${datacenter} to try again at once. Its log has each error.`,
+        ? advice`Run ${runAt({ datacenter }, mobius('operator join-primary'))} in ${datacenter}: it shows what is needed to go on.`
+        : advice`Run ${runAt({ datacenter }, mobius('reload'))} on the leader of ${datacenter} to try again at once. Its log has each error.`,
     }),
   ];
 }

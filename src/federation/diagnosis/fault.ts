@@ -1,10 +1,13 @@
 /** What is wrong between two datacenters, as plain data, and the fault behind a failed dial. */
 
 import { textOf } from '../../base/errors/text.ts';
+import { mobius, runAt } from '../../base/shell/command.ts';
+import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import { NO_REMOTE_SERVER } from '../../rpc/errors.ts';
 import { codeOf, TlsError } from '../../world/errors.ts';
 import { connectResultOf } from '../gateway/connect-result.ts';
-import { copiedCasRemedy } from './certificate-findings.ts';
+import { explainRemedy } from '../links/faults.ts';
+import { certificateCommand, copiedCasRemedy } from './certificate-findings.ts';
 import type { Dialed, Fault } from './fault.types.ts';
 import { connectFault, noGatewayFault, traceFault } from './path-faults.ts';
 import { isUnanswered, TracedError } from './trace.ts';
@@ -34,10 +37,6 @@ export function faultOfDial(error: unknown, dialed: Dialed): Fault {
   };
 }
 
-function explainRemedy({ from, to }: Dialed): string {
-  return `Run "mobius federation explain ${from} ${to}".`;
-}
-
 function tlsFault({ failure, message }: TlsError, dialed: Dialed): Fault {
   const { from, to, renews } = dialed;
   if (isUnanswered(failure)) {
@@ -47,17 +46,19 @@ function tlsFault({ failure, message }: TlsError, dialed: Dialed): Fault {
       dialed,
     );
   }
-  const fault = (id: string, datacenter: string, cause: string, remedy: string): Fault => ({
+  const fault = (id: string, datacenter: string, cause: string, remedy: Remedy): Fault => ({
     id,
     hop: 'tls',
     datacenter,
     cause: `${cause} (${message}).`,
     remedy,
   });
-  const create = `one with "mobius tls cert create -server -dc ${to} -node NODE", then run "mobius reload" on that server.`;
+  const create = advice`one with ${certificateCommand(to, undefined)}, then run ${runAt({ datacenter: to }, mobius('reload'))} on that server.`;
   // The other datacenter may have been set up by hand all the same.
-  const renew = (underStart: string): string =>
-    renews ? `Under "mobius start", ${underStart}. Otherwise create ${create}` : `Create ${create}`;
+  const renew = (underStart: string): Remedy =>
+    renews
+      ? advice`Under "mobius start", ${underStart}. Otherwise create ${create}`
+      : advice`Create ${create}`;
   switch (failure) {
     case 'untrusted':
       return fault(
@@ -66,7 +67,7 @@ function tlsFault({ failure, message }: TlsError, dialed: Dialed): Fault {
         `${from} does not trust the CA of the certificate of ${to}`,
         renews
           ? copiedCasRemedy('the primary')
-          : 'Use one ca_file in all datacenters, and certificates from that CA.',
+          : advice`Use one ca_file in all datacenters, and certificates from that CA.`,
       );
     case 'expired':
       return fault(
@@ -97,14 +98,14 @@ function tlsFault({ failure, message }: TlsError, dialed: Dialed): Fault {
         'tls.not-a-gateway',
         to,
         `The address of the gateway of ${to} belongs to another program`,
-        'Correct -wan-address of that gateway, or primary_gateways.',
+        advice`Correct -wan-address of that gateway, or primary_gateways.`,
       );
     case 'no-version':
       return fault(
         'tls.version',
         to,
         `${from} and ${to} share no TLS version or cipher`,
-        'Use the same tls_min_version and tls_cipher_suites in all datacenters.',
+        advice`Use the same tls_min_version and tls_cipher_suites in all datacenters.`,
       );
     default:
       return fault('tls.failed', to, `TLS from ${from} to ${to} fails`, explainRemedy(dialed));

@@ -1,3 +1,5 @@
+import type { Remedy } from '../../base/shell/remedy.ts';
+
 /** The steps of the way from one datacenter to another, in their order. */
 export const HOPS = [
   'settings',
@@ -19,7 +21,7 @@ export const HOPS = [
 
 export type Hop = (typeof HOPS)[number];
 
-/** Only texts, so that it can cross RPC and be shown as JSON. */
+/** Plain data, so that it can cross RPC and be shown as JSON. */
 export interface Fault {
   /** Stable, for programs: `tcp.refused`. */
   readonly id: string;
@@ -29,7 +31,7 @@ export interface Fault {
   readonly datacenter: string;
   /** Whole sentences. */
   readonly cause: string;
-  readonly remedy: string;
+  readonly remedy: Remedy;
 }
 
 /** A connection from one datacenter to another, and what the caller knows of its path. */

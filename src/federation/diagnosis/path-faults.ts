@@ -1,5 +1,8 @@
 /** Faults between a server and the server that it dials: addresses, TCP and gateways. */
 
+import { blank, mobius, programCommand, runAt } from '../../base/shell/command.ts';
+import { advice, type Remedy } from '../../base/shell/remedy.ts';
+import { quotedInSentence } from '../../base/shell/words.ts';
 import { splitHostPort } from '../../base/text/host-port.ts';
 import {
   addressTag,
@@ -7,6 +10,7 @@ import {
   type GatewayNote,
   type GatewayTrouble,
 } from '../../wire/wanfed/inquiry.ts';
+import { wanLeave } from '../links/faults.ts';
 import type { Dialed, Fault } from './fault.types.ts';
 import type { Trace } from './trace.ts';
 
@@ -14,8 +18,15 @@ export const GATEWAY_RULES =
   'service_prefix "" { policy = "read" } node_prefix "" { policy = "read" } ' +
   'agent_prefix "" { policy = "read" } service "mesh-gateway" { policy = "write" }';
 
-export function startGatewayRemedy(datacenter: string): string {
-  return `Start a gateway in ${datacenter}: "mobius connect gateway -gateway=mesh -register -expose-servers -address=IP:PORT -wan-address=IP:PORT".`;
+export function startGatewayRemedy(datacenter: string): Remedy {
+  const start = mobius('connect gateway', {
+    gateway: 'mesh',
+    register: true,
+    'expose-servers': true,
+    address: blank('IP:PORT'),
+    'wan-address': blank('IP:PORT'),
+  });
+  return advice`Start a gateway in ${datacenter}: ${runAt({ datacenter }, start)}.`;
 }
 
 export function noGatewayFault({ from, to }: Dialed): Fault {
@@ -38,7 +49,7 @@ export function connectFault(result: ConnectResult, dialed: Dialed): Fault {
     hop: 'tcp',
     datacenter: from,
     cause: `The gateway of ${from} at ${via} ${PREDICATES[result]}, so ${to} cannot be reached.`,
-    remedy: `Start that gateway. If it runs, allow TCP from the servers of ${from} to ${via}.`,
+    remedy: advice`Start that gateway. If it runs, allow TCP from the servers of ${from} to ${via}.`,
   };
 }
 
@@ -56,7 +67,7 @@ function wanFault(result: ConnectResult, who: string, address: string, dialed: D
   const { from, to } = dialed;
   const at = address === '' ? `the gateway of ${to}` : `${address}, the gateway of ${to}`;
   const open = `TCP from ${from} to ${address || `the gateways of ${to}`}`;
-  const fault = (id: string, cause: string, remedy: string): Fault => ({
+  const fault = (id: string, cause: string, remedy: Remedy): Fault => ({
     id,
     hop: 'tcp',
     datacenter: to,
@@ -68,20 +79,20 @@ function wanFault(result: ConnectResult, who: string, address: string, dialed: D
     return fault(
       'tcp.refused',
       `${who} is refused at ${at}: the port is closed, or no gateway listens there.`,
-      `Check that the gateway of ${to} runs, and open the port: allow ${open}.`,
+      advice`Check that the gateway of ${to} runs, and open the port: allow ${open}.`,
     );
   }
   if (result === 'timeout') {
     return fault(
       'tcp.silent',
       `${who} gets no answer from ${at}: a firewall drops the packets, or the host is down.`,
-      `Check that the host runs, and allow ${open}.`,
+      advice`Check that the host runs, and allow ${open}.`,
     );
   }
   return fault(
     'tcp.unreachable',
     `${who} has no route to ${at}.`,
-    `Restart the gateway of ${to} with a -wan-address that ${from} can reach, or add a route.`,
+    advice`Restart the gateway of ${to} with a -wan-address that ${from} can reach, or add a route.`,
   );
 }
 
@@ -92,13 +103,13 @@ function unresolvedFault(who: string, address: string, datacenter: string): Faul
     hop: 'resolve',
     datacenter,
     cause: `The name ${name} does not resolve on the host of ${who}.`,
-    remedy: `Make the name ${name} resolve there, or use an IP address instead.`,
+    remedy: advice`Make the name ${name} resolve there, or use an IP address instead.`,
   };
 }
 
 /** A gateway of `datacenter` has no routes, or cannot keep them up to date. */
 export function troubleFault(trouble: GatewayTrouble, datacenter: string): Fault | undefined {
-  const fault = (cause: string, remedy: string): Fault => ({
+  const fault = (cause: string, remedy: Remedy): Fault => ({
     id: `gateway.${trouble}`,
     hop: 'gateway',
     datacenter,
@@ -111,26 +122,26 @@ export function troubleFault(trouble: GatewayTrouble, datacenter: string): Fault
     case 'not-exposing':
       return fault(
         `The gateway of ${datacenter} forwards to no server.`,
-        'Restart it with -expose-servers.',
+        advice`Restart it with -expose-servers.`,
       );
     case 'no-servers':
     case 'token-denied':
       return {
         ...fault(
           `The gateway of ${datacenter} sees no servers: its token may not read nodes and services.`,
-          `Give its token these rules: ${GATEWAY_RULES}`,
+          advice`Give its token these rules: ${GATEWAY_RULES}`,
         ),
         id: 'gateway.token-rules',
       };
     case 'token-unknown':
       return fault(
         `The token of the gateway of ${datacenter} is unknown, so its routes are frozen.`,
-        `Restart it with -token and a new token with these rules: ${GATEWAY_RULES}`,
+        advice`Restart it with -token and a new token with these rules: ${GATEWAY_RULES}`,
       );
     case 'agent-away':
       return fault(
         `The gateway of ${datacenter} cannot read its agent, so its routes are frozen.`,
-        'Start the agent that its -http-addr names.',
+        advice`Start the agent that its -http-addr names.`,
       );
     default:
       return trouble satisfies never;
@@ -155,7 +166,7 @@ export function traceFault(trace: Trace, failure: string, dialed: Dialed): Fault
 
 function routeFault(note: GatewayNote, dialed: Dialed): Fault {
   const { from, to, via = '', local, remote } = dialed;
-  const fault = (id: string, datacenter: string, cause: string, remedy: string): Fault => ({
+  const fault = (id: string, datacenter: string, cause: string, remedy: Remedy): Fault => ({
     id,
     hop: 'route',
     datacenter,
@@ -172,8 +183,8 @@ function routeFault(note: GatewayNote, dialed: Dialed): Fault {
       direct ? from : to,
       `${address} is a gateway of ${owner}, not of ${to}.`,
       direct
-        ? `In ${from}, ${name ? `set primary_datacenter = "${name}"` : 'correct primary_datacenter'} or correct primary_gateways, and restart the servers.`
-        : `Restart the gateway of ${to} with its own -wan-address.`,
+        ? advice`In ${from}, ${name ? `set primary_datacenter = "${name}"` : 'correct primary_datacenter'} or correct primary_gateways, and restart the servers.`
+        : advice`Restart the gateway of ${to} with its own -wan-address.`,
     );
   }
   if (note.place === 'target' && labels.length > 0) {
@@ -182,7 +193,7 @@ function routeFault(note: GatewayNote, dialed: Dialed): Fault {
       'agreement.domain',
       from,
       `${to} has the domain "${domain}", and ${from} has another.`,
-      `Set domain = "${domain}" in ${from}, create its certificates with -domain ${domain}, and restart its agents.`,
+      advice`Set domain = "${domain}" in ${from}, create its certificates with -domain ${quotedInSentence(domain)}, and restart its agents.`,
     );
   }
   const trouble = troubleFault(note.trouble, note.place === 'source' ? from : to);
@@ -192,14 +203,14 @@ function routeFault(note: GatewayNote, dialed: Dialed): Fault {
       'route.unknown-server',
       to,
       `The gateway of ${to} does not know the server that ${from} asks for: it is not in the catalog.`,
-      `Start that server. If it is gone for good, run "mobius force-leave -wan -prune NODE.${to}".`,
+      advice`Start that server. If it is gone for good, run ${wanLeave(to)}.`,
     );
   }
   return fault(
     'route.unknown-datacenter',
     to,
     `The gateway of ${from} knows no gateway of ${to}.`,
-    `Run "mobius federation explain ${from} ${to}" in ${to}: it has no gateway, or cannot publish it.`,
+    advice`Run ${runAt({ datacenter: to }, mobius('federation explain', {}, from, to))} in ${to}: it has no gateway, or cannot publish it.`,
   );
 }
 
@@ -213,7 +224,7 @@ function attemptFault(note: GatewayNote, dialed: Dialed): Fault {
       hop: 'route',
       datacenter: to,
       cause: `The gateway of ${to} runs, but the server behind it ${PREDICATES[first?.result ?? 'failed']}.`,
-      remedy: `Start the servers of ${to}. If they run, allow TCP from their gateway to their server port.`,
+      remedy: advice`Start the servers of ${to}. If they run, allow TCP from their gateway to their server port.`,
     };
   }
   if (first === undefined) return noWanAddressFault(dialed);
@@ -231,7 +242,7 @@ export function noWanAddressFault({ from, to }: Pick<Dialed, 'from' | 'to'>): Fa
     hop: 'address',
     datacenter: to,
     cause: `The gateway of ${to} publishes no address that ${from} can use.`,
-    remedy: `Restart it with -wan-address=IP:PORT, the address at which ${from} reaches it.`,
+    remedy: advice`Restart it with -wan-address=IP:PORT, the address at which ${from} reaches it.`,
   };
 }
 
@@ -243,7 +254,7 @@ function serverFault(failure: string, { from, to }: Dialed): Fault {
       hop: 'tls',
       datacenter: to,
       cause: `The gateways reach a server of ${to}, but its TLS handshake does not arrive: the server hangs or is overloaded, or large packets get lost.`,
-      remedy: `Run "mobius info" on the servers of ${to}. If one does not answer, restart it. If all do: ${mtuRemedy({ from, to })}`,
+      remedy: advice`Run ${runAt({ datacenter: to }, mobius('info'))} on the servers of ${to}. If one does not answer, restart it. If all do: ${mtuRemedy({ from, to })}`,
     };
   }
   return {
@@ -251,12 +262,13 @@ function serverFault(failure: string, { from, to }: Dialed): Fault {
     hop: 'tls',
     datacenter: to,
     cause: `The gateways reach a server of ${to}, which closes the connection without a TLS handshake.`,
-    remedy: `Set ca_file, cert_file, key_file and connect.enable_mesh_gateway_wan_federation = true on the servers of ${to}, and restart them.`,
+    remedy: advice`Set ca_file, cert_file, key_file and connect.enable_mesh_gateway_wan_federation = true on the servers of ${to}, and restart them.`,
   };
 }
 
-export function mtuRemedy({ from, to }: Pick<Dialed, 'from' | 'to'>): string {
-  return `Check the MTU between ${from} and ${to}: lower it on the hosts of the gateways ("ip link set DEVICE mtu 1280"), or let ICMP "fragmentation needed" pass.`;
+export function mtuRemedy({ from, to }: Pick<Dialed, 'from' | 'to'>): Remedy {
+  const lower = programCommand('ip', 'link', 'set', blank('DEVICE'), 'mtu', '1280');
+  return advice`Check the MTU between ${from} and ${to}: lower it on the hosts of the gateways (${lower}), or let ICMP "fragmentation needed" pass.`;
 }
 
 /** The last proxy that was reached gives no reasons: an Envoy, a load balancer, an older gateway. */
@@ -276,6 +288,6 @@ function foreignFault(trace: Trace, failure: string, dialed: Dialed): Fault {
     cause: silent
       ? `${gateway} accepts the connection, and then nothing answers: it hangs, or gets no answer from ${beyond}.`
       : `${gateway} accepts the connection and closes it without a reason: it has no route to ${beyond}, or is refused there.`,
-    remedy: `Check that it runs with -expose-servers and can reach ${beyond}.${silent ? ' If so, it hangs: restart it.' : ''} An Envoy lists its destinations at /clusters of its admin port.`,
+    remedy: advice`Check that it runs with -expose-servers and can reach ${beyond}.${silent ? ' If so, it hangs: restart it.' : ''} An Envoy lists its destinations at /clusters of its admin port.`,
   };
 }

@@ -1,10 +1,15 @@
 /** Judges the connections of one survey: addresses, TCP, gateways, TLS, calls, large packets. */
 
 import { isIP } from 'node:net';
+import { sameValue } from '../../base/same-value.ts';
+import { mobius, runAt } from '../../base/shell/command.ts';
+import { advice } from '../../base/shell/remedy.ts';
+import { quotedInSentence } from '../../base/shell/words.ts';
 import { splitHostPort } from '../../base/text/host-port.ts';
 import type { PathProbe, Survey } from '../../model/federation-explain.ts';
 import { type ConnectResult, decodeNotes, type GatewayNote } from '../../wire/wanfed/inquiry.ts';
 import { TlsError, type TlsFailure } from '../../world/errors.ts';
+import { explainRemedy } from '../links/faults.ts';
 import { certificateText, trustFault } from './certificate-findings.ts';
 import { faultOfDial } from './fault.ts';
 import { type Dialed, type Fault, HOPS, type Hop } from './fault.types.ts';
@@ -190,7 +195,7 @@ function observedFault(probe: PathProbe, survey: Survey): Fault {
       hop: 'tcp',
       datacenter: to,
       cause: `${from} cannot connect to the server of ${to} at ${Via}: ${error}.`,
-      remedy: `Start that server. If it runs, allow TCP from the servers of ${from} to ${Via}.`,
+      remedy: advice`Start that server. If it runs, allow TCP from the servers of ${from} to ${Via}.`,
     };
   }
   if (Failed === 'resolve') return connectFault('unresolved', dialed);
@@ -200,10 +205,10 @@ function observedFault(probe: PathProbe, survey: Survey): Fault {
     Failed === 'tls' ? new TlsError(failure as TlsFailure, error) : new Error(error),
     dialed,
   );
-  if (!fault.remedy.includes('federation explain')) return fault;
+  if (!sameValue(fault.remedy, explainRemedy(dialed))) return fault;
   return {
     ...fault,
-    remedy: `Read the logs of the servers of ${to} ("mobius monitor"), and restart one that hangs.`,
+    remedy: advice`Read the logs of the servers of ${to} (${runAt({ datacenter: to }, mobius('monitor'))}), and restart one that hangs.`,
   };
 }
 
@@ -226,7 +231,7 @@ function refined(fault: Fault, probe: PathProbe, survey: Survey): Fault {
       hop: 'tcp',
       datacenter: to,
       cause: `${exposing.length === 1 ? 'The only gateway' : 'Every gateway'} of ${to}, at ${published}, is down: its own agent reports it as critical.`,
-      remedy: `Start the gateway of ${to}.`,
+      remedy: advice`Start the gateway of ${to}.`,
     };
   }
   const isWanDead = !direct.some((other) => isAnswered(other) && isPublished(other, survey));
@@ -236,7 +241,7 @@ function refined(fault: Fault, probe: PathProbe, survey: Survey): Fault {
       hop: 'address',
       datacenter: to,
       cause: `${to} publishes ${published}, which does not answer. ${from} uses ${fallback.Via} from primary_gateways instead.`,
-      remedy: `Restart the gateway of ${to} with -wan-address=${fallback.Via}`,
+      remedy: advice`Restart the gateway of ${to} with -wan-address=${quotedInSentence(fallback.Via)}`,
     };
   }
   const seen = fault.id.startsWith('proxy.') ? fromOutside(fault, probe, survey) : fault;
@@ -246,7 +251,7 @@ function refined(fault: Fault, probe: PathProbe, survey: Survey): Fault {
   return {
     ...rest,
     cause: `${cause} Its LAN address ${published} does not answer from there.`,
-    remedy: `${remedy} If the LAN address is meant, allow TCP to it.`,
+    remedy: advice`${remedy} If the LAN address is meant, allow TCP to it.`,
   };
 }
 

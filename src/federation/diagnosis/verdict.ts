@@ -1,5 +1,6 @@
 /** Derives one cause and one remedy from what both datacenters have observed. Pure. */
 
+import { advice, sentRemedy } from '../../base/shell/remedy.ts';
 import {
   Explanation,
   type HopLine,
@@ -75,7 +76,8 @@ export function verdictOf(observations: Observations): Explanation {
   if (first === undefined) return Explanation.of({ from, to, healthy: true, hops });
   const other = both.find((direction) => direction !== first.direction);
   const cause = [first.fault.cause, ...circumstances(first, first.direction, other)].join(' ');
-  return { from, to, healthy: false, ...first.fault, cause, hops };
+  const { Remedy: remedy, RemedyParts: remedyParts } = sentRemedy(first.fault.remedy);
+  return { from, to, healthy: false, ...first.fault, cause, remedy, remedyParts, hops };
 }
 
 function isFailure(finding: Finding): finding is Failure {
@@ -119,7 +121,7 @@ function heardOf(from: string, opposite: Side): readonly Finding[] {
       hop: 'call',
       datacenter: from,
       cause: `${to} reaches ${from}, but a call from ${from} to ${to} fails: ${survey.CallBack}.`,
-      remedy: `Allow TCP from ${from} to ${addresses.join(' and ') || `the servers of ${to}`}. If that is open, the logs of the servers and gateways of ${from} have the reason.`,
+      remedy: advice`Allow TCP from ${from} to ${addresses.join(' and ') || `the servers of ${to}`}. If that is open, the logs of the servers and gateways of ${from} have the reason.`,
     }),
   ];
 }
@@ -157,7 +159,7 @@ function blindDirection(from: string, to: string, approach: Survey | undefined):
     hop: 'call',
     datacenter: from,
     cause: `Neither ${from} nor ${to} can be asked to walk, so nothing is known about the way between them.`,
-    remedy: `Run this command on a mobius server of ${from} or ${to}.`,
+    remedy: advice`Run this command on a mobius server of ${from} or ${to}.`,
   });
   return {
     from: approach?.Self.Datacenter ?? '',

@@ -1,5 +1,7 @@
 /** The faults that a link notices by itself, without the error of a dial. */
 
+import { blank, mobius, runAt, type ShellCommand } from '../../base/shell/command.ts';
+import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import type { Dialed, Fault } from '../diagnosis/fault.types.ts';
 
 type Ends = Pick<Dialed, 'from' | 'to'>;
@@ -9,8 +11,13 @@ export function timeText(unixMs: number): string {
   return new Date(unixMs).toISOString().replace(/\.\d+Z$/, 'Z');
 }
 
-export function explainRemedy({ from, to }: Ends): string {
-  return `Run "mobius federation explain ${from} ${to}".`;
+export function explainRemedy({ from, to }: Ends): Remedy {
+  return advice`Run ${mobius('federation explain', {}, from, to)}.`;
+}
+
+/** Takes a server of `datacenter` out of the WAN pool. */
+export function wanLeave(datacenter: string): ShellCommand {
+  return mobius('force-leave', { wan: true, prune: true }, blank(`NODE.${datacenter}`));
 }
 
 /** Neither the connection in use nor a new one answers, and no dial has failed yet. */
@@ -31,7 +38,7 @@ export function lostServersFault(ends: Ends, nodes: readonly string[]): Fault {
     hop: 'gossip',
     datacenter: ends.to,
     cause: `${ends.to} answers calls, but gossip has lost its servers ${lost}.`,
-    remedy: `${explainRemedy(ends)} Remove a server that is gone with "mobius force-leave -wan -prune NODE.${ends.to}".`,
+    remedy: advice`${explainRemedy(ends)} Remove a server that is gone with ${wanLeave(ends.to)}.`,
   };
 }
 
@@ -41,7 +48,7 @@ export function notJoinedFault(ends: Ends): Fault {
     hop: 'gossip',
     datacenter: ends.to,
     cause: `${ends.to} answers calls, but none of its servers is in the WAN pool of ${ends.from}.`,
-    remedy: `Use the same gossip key in both. ${explainRemedy(ends)}`,
+    remedy: advice`Use the same gossip key in both. ${explainRemedy(ends)}`,
   };
 }
 
@@ -52,7 +59,7 @@ export function noServersFault({ from, to }: Ends): Fault {
     hop: 'address',
     datacenter: from,
     cause: `${from} knows no server of ${to}.`,
-    remedy: `Run "mobius join -wan ADDRESS" with a server of ${to}, and add it to retry_join_wan.`,
+    remedy: advice`Run ${runAt({ datacenter: from }, mobius('join', { wan: true }, blank('ADDRESS')))} with a server of ${to}, and add it to retry_join_wan.`,
   };
 }
 
@@ -66,7 +73,7 @@ export function withoutGateways(fault: Fault, ends: Ends, address: string): Faul
     hop: 'tcp',
     datacenter: ends.to,
     cause: `${ends.from} ${what} ${address}, a server of ${ends.to}.`,
-    remedy: `Check that the servers of ${ends.to} run, and allow TCP from ${ends.from} to their server port.`,
+    remedy: advice`Check that the servers of ${ends.to} run, and allow TCP from ${ends.from} to their server port.`,
   };
 }
 
@@ -81,6 +88,6 @@ export function sameNameFault(
     hop: 'agreement',
     datacenter,
     cause: `Two groups of servers call themselves ${datacenter}: ${first.join(', ')} and ${second.join(', ')}.`,
-    remedy: `Give the new group another "datacenter" and an empty data folder. If its servers belong to ${datacenter}, join them to it with retry_join.`,
+    remedy: advice`Give the new group another "datacenter" and an empty data folder. If its servers belong to ${datacenter}, join them to it with retry_join.`,
   };
 }

@@ -3,6 +3,7 @@
  * tags of the others it learns of a second primary, and a primary learns that it is refused.
  */
 
+import { advice } from '../../base/shell/remedy.ts';
 import type { Tags } from '../../model/consul-tags.ts';
 import type { MembersView } from '../../model/member.ts';
 import type { StoreReader } from '../../state/store/view.ts';
@@ -131,7 +132,7 @@ function otherName(
   const isSame = clusterId === short(known?.clusterId) && clusterId !== '';
   const lead = isSame ? Number(generation) - (known?.generation ?? 0) : 0;
   const later = lead > 0 || lead < 0 ? `; ${lead > 0 ? theirs : ours} was made primary last` : '';
-  const remedy = `Set the same primary_datacenter on all servers of both, and restart them${later}`;
+  const remedy = advice`Set the same primary_datacenter on all servers of both, and restart them${later}`;
   return { kind: 'two-primaries', datacenter, cause, remedy };
 }
 
@@ -146,7 +147,7 @@ function refusal(tags: Tags, reader: StoreReader, names: DatacenterNames): Prima
       kind: 'two-primaries',
       datacenter,
       cause: `${datacenter} gets answers from another cluster that is also called ${own}, and refuses them`,
-      remedy: `Stop the other servers that have datacenter = "${own}"`,
+      remedy: advice`Stop the other servers that have datacenter = "${own}"`,
     };
   }
   const kind = why === 'rolled-back' ? why : 'other-cluster';

@@ -1,5 +1,7 @@
 /** Disagreements about the primary of a federation, each with its cause and its remedy. */
 
+import { mobius, runAt, type ShellCommand } from '../../base/shell/command.ts';
+import { advice, type Remedy, remedyText } from '../../base/shell/remedy.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Log } from '../../world/log/log.ts';
 import {
@@ -20,7 +22,7 @@ export interface PrimaryConflict {
   /** The other datacenter of the disagreement. */
   readonly datacenter: string;
   readonly cause: string;
-  readonly remedy: string;
+  readonly remedy: Remedy;
 }
 
 /** What a server knows about the primary. */
@@ -54,31 +56,31 @@ function causeOf({ name, clusterId }: Followed, refused: Refused, secondary: str
   return `${name} has ${now}, but ${secondary} is a copy of ${clusterId}: it has lost its data, or another cluster has its name`;
 }
 
-export function restoreRemedy(primary: string, secondary: string): string {
-  return (
-    `To restore ${primary} from ${secondary}, run "mobius snapshot save ${secondary}.snap" in ` +
-    `${secondary}, then "mobius snapshot restore ${secondary}.snap" in ${primary}; a recent ` +
-    `snapshot of ${primary} itself works too. ${giveUp(primary, secondary)}`
+export function restoreRemedy(primary: string, secondary: string): Remedy {
+  const restore = runAt(
+    { datacenter: primary },
+    mobius('snapshot restore', {}, `${secondary}.snap`),
   );
+  return advice`To restore ${primary} from ${secondary}, run ${save(secondary)} in ${secondary}, then ${restore} in ${primary}; a recent snapshot of ${primary} itself works too. ${giveUp(primary, secondary)}`;
 }
 
 /** Consul and earlier versions take all of a snapshot, and do not replace a missing root key. */
-function foreignRemedy(primary: string, secondary: string): string {
-  return (
-    `Restore a snapshot of ${primary} there. Without one, run "mobius snapshot save ` +
-    `${secondary}.snap" in ${secondary} and restore that in ${primary}, whose catalog and keys it ` +
-    `replaces too; then give ${primary} a new CA root with "connect ca set-config", a new ` +
-    `PrivateKey and ForceWithoutCrossSigning. ${giveUp(primary, secondary)}`
-  );
+function foreignRemedy(primary: string, secondary: string): Remedy {
+  return advice`Restore a snapshot of ${primary} there. Without one, run ${save(secondary)} in ${secondary} and restore that in ${primary}, whose catalog and keys it replaces too; then give ${primary} a new CA root with "connect ca set-config", a new PrivateKey and ForceWithoutCrossSigning. ${giveUp(primary, secondary)}`;
 }
 
-function giveUp(primary: string, secondary: string): string {
-  return `To give up the data of ${secondary} instead, run "mobius operator join-primary ${primary}" there`;
+function save(datacenter: string): ShellCommand {
+  return runAt({ datacenter }, mobius('snapshot save', {}, `${datacenter}.snap`));
+}
+
+function giveUp(primary: string, secondary: string): Remedy {
+  const join = runAt({ datacenter: secondary }, mobius('operator join-primary', {}, primary));
+  return advice`To give up the data of ${secondary} instead, run ${join} there`;
 }
 
 /** Cause and remedy in one text. */
 export function conflictText({ cause, remedy }: PrimaryConflict): string {
-  return `${cause}. ${remedy}`;
+  return `${cause}. ${remedyText(remedy)}`;
 }
 
 /** Logs one line when a conflict begins, and one when it has ended. */

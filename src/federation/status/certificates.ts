@@ -1,10 +1,13 @@
 /** The certificates that a federation depends on, and how soon each of them ends. */
 
 import { X509Certificate } from 'node:crypto';
+import { blank, mobius, runAt } from '../../base/shell/command.ts';
+import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import { DAY_MS } from '../../base/time.ts';
 import type { CARoot } from '../../model/connect-ca.ts';
 import type { CertificateStatus, Finding } from '../../model/federation-status.ts';
 import type { TlsMaterial } from '../../wire/tls/configurator.ts';
+import { certificateCommand } from '../diagnosis/certificate-findings.ts';
 import type { Fault } from '../diagnosis/fault.types.ts';
 import { timeText } from '../links/faults.ts';
 import { finding, PASSING } from './findings.ts';
@@ -126,7 +129,7 @@ function judged(life: Lifetime, owner: Owner, nowMs: number): Finding {
 
 function faultOf({ kind, fromMs, untilMs }: Lifetime, owner: Owner, nowMs: number): Fault {
   const { name, remedy } = wordsOf(kind, owner);
-  const fault = (id: string, what: string, todo: string): Fault => ({
+  const fault = (id: string, what: string, todo: Remedy): Fault => ({
     id: `certificate.${id}`,
     hop: 'certificate',
     datacenter: owner.datacenter,
@@ -135,31 +138,31 @@ function faultOf({ kind, fromMs, untilMs }: Lifetime, owner: Owner, nowMs: numbe
   });
   if (nowMs > untilMs) return fault('expired', `expired at ${timeText(untilMs)}`, remedy);
   if (nowMs >= fromMs) return fault('expiring', `expires at ${timeText(untilMs)}`, remedy);
-  const clocks = `Correct the clock of ${owner.node}, or of the host that made the certificate.`;
+  const clocks = advice`Correct the clock of ${owner.node}, or of the host that made the certificate.`;
   return fault('not-yet-valid', `is valid from ${timeText(fromMs)}`, clocks);
 }
 
 function wordsOf(kind: CertificateKind, { datacenter, node, renews }: Owner) {
-  const create = `"mobius tls cert create -server -dc ${datacenter} -node ${node}"`;
+  const create = certificateCommand(datacenter, node);
+  const reload = mobius('reload');
   return {
     server: {
       name: `The certificate of ${node} in ${datacenter}`,
       remedy: renews
-        ? `${node} renews it by itself. Look in its log for the cause, and check its clock and that it can write to its data folder.`
-        : `Create one with ${create}, then run "mobius reload" on ${node}.`,
+        ? advice`${node} renews it by itself. Look in its log for the cause, and check its clock and that it can write to its data folder.`
+        : advice`Create one with ${create}, then run ${runAt({ datacenter, node }, reload)} on ${node}.`,
     },
     ca: {
       name: `The CA of the certificates in ${datacenter}`,
-      remedy:
-        'Create one with "mobius tls ca create" and add it to ca_file everywhere. Then give each server a certificate from it, and run "mobius reload".',
+      remedy: advice`Create one with ${mobius('tls ca create')} and add it to ca_file everywhere. Then give each server a certificate from it, and run ${reload}.`,
     },
     'mesh-root': {
       name: 'The root certificate of the mesh',
-      remedy: 'Replace it in the primary datacenter with "mobius connect ca set-config".',
+      remedy: advice`Replace it in the primary datacenter with ${mobius('connect ca set-config', { 'config-file': blank('FILE') })}.`,
     },
     'mesh-intermediate': {
       name: `The certificate with which ${datacenter} signs for the mesh`,
-      remedy: `The primary renews it: make sure that ${datacenter} reaches it, with a replication token that has operator = "write".`,
+      remedy: advice`The primary renews it: make sure that ${datacenter} reaches it, with a replication token that has operator = "write".`,
     },
   }[kind];
 }

@@ -1,5 +1,7 @@
 /** Joins the reports of servers to the status of a datacenter, and those to that of a federation. */
 
+import { mobius, runAt } from '../../base/shell/command.ts';
+import { advice } from '../../base/shell/remedy.ts';
 import type { ServerFacts } from '../../model/consul-tags.ts';
 import {
   DatacenterStatus,
@@ -73,7 +75,7 @@ function noLeader(datacenter: string): Finding {
     hop: 'leader',
     datacenter,
     cause: `${datacenter} has no leader.`,
-    remedy: `Start its servers until most of them run; "mobius members" there lists them.`,
+    remedy: advice`Start its servers until most of them run; ${runAt({ datacenter }, mobius('members'))} there lists them.`,
   });
 }
 
@@ -92,7 +94,7 @@ function serverFindings(
       hop: 'leader',
       datacenter,
       cause: sentence(`The server ${Node} of ${datacenter} ${what}`),
-      remedy: `Start it again, or remove it with "mobius force-leave -prune ${Node}" in ${datacenter}.`,
+      remedy: advice`Start it again, or remove it with ${runAt({ datacenter }, mobius('force-leave', { prune: true }, Node))} in ${datacenter}.`,
     }),
   ];
 }
@@ -168,7 +170,7 @@ function noReport({ datacenter: from }: StatusSources, to: string, error: string
     datacenter: to,
     cause: sentence(`${to} does not report its status: ${error}`),
     remedy: /Permission denied|ACL not found/.test(error)
-      ? 'Use a global token with operator = "read".'
+      ? advice`Use a global token with operator = "read".`
       : explainRemedy({ from, to }),
   });
 }

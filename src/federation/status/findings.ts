@@ -1,5 +1,6 @@
 /** Judgements of the parts of a federation, and their order. */
 
+import { sentRemedy } from '../../base/shell/remedy.ts';
 import type { FaultStatus, Finding } from '../../model/federation-status.ts';
 import { HEALTH_CRITICAL, HEALTH_PASSING, HEALTH_WARNING } from '../../model/health-check.ts';
 import type { Fault } from '../diagnosis/fault.types.ts';
@@ -8,7 +9,7 @@ import { timeText } from '../links/faults.ts';
 export const PASSING: Finding = { Health: HEALTH_PASSING, Since: '', Fault: null };
 
 export function faultStatus({ id, hop, datacenter, cause, remedy }: Fault): FaultStatus {
-  return { ID: id, Hop: hop, Datacenter: datacenter, Cause: cause, Remedy: remedy };
+  return { ID: id, Hop: hop, Datacenter: datacenter, Cause: cause, ...sentRemedy(remedy) };
 }
 
 export function finding(health: 'warning' | 'critical', fault: Fault, sinceMs?: number): Finding {

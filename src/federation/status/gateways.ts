@@ -1,6 +1,8 @@
 /** The mesh gateways of a datacenter: their checks, and whether they accept connections. */
 
 import { textOf } from '../../base/errors/text.ts';
+import { mobius, runAt } from '../../base/shell/command.ts';
+import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import { splitHostPort } from '../../base/text/host-port.ts';
 import type { CheckServiceNode } from '../../model/catalog.ts';
 import type { GatewayStatus } from '../../model/federation-status.ts';
@@ -64,6 +66,14 @@ export class GatewayDials {
   }
 }
 
+export function gatewayRemedy(
+  datacenter: string,
+  { ID, Node }: Pick<GatewayStatus, 'ID' | 'Node'>,
+): Remedy {
+  const deregister = runAt({ datacenter, node: Node }, mobius('services deregister', { id: ID }));
+  return advice`Start it again. If it is gone for good, run ${deregister} on ${Node}.`;
+}
+
 /** A gateway that is down is a warning while another one works. */
 export function gatewayStatuses(
   datacenter: string,
@@ -86,7 +96,7 @@ export function gatewayStatuses(
       hop: 'gateway',
       datacenter,
       cause: `The ${which} of ${datacenter}, ${ID} on ${Node}, is down: ${trouble}.`,
-      remedy: `Start it again. If it is gone for good, run "mobius services deregister -id=${ID}" on ${Node}.`,
+      remedy: gatewayRemedy(datacenter, place),
     } as const;
     return { ...place, ...finding(health, fault, refusals.get(place.Address)?.sinceMs) };
   });

@@ -27,6 +27,7 @@ const PASSING_FIELDS: ReadonlySet<string> = new Set([
   'LagMs',
   'LastSuccess',
   'Remedy',
+  'RemedyParts',
   'ReportedAt',
   'RoundTripMs',
   'Server',

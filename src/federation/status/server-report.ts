@@ -1,5 +1,6 @@
 /** What one server knows of its federation. Status, checks and metrics are all made of this. */
 
+import { advice } from '../../base/shell/remedy.ts';
 import { MINUTE_MS, SECOND_MS } from '../../base/time.ts';
 import type { CheckServiceNode } from '../../model/catalog.ts';
 import type { ServerFacts } from '../../model/consul-tags.ts';
@@ -177,7 +178,7 @@ function disagreements(sources: StatusSources): readonly Finding[] {
       hop: 'agreement',
       datacenter,
       cause: sentence(cause),
-      remedy: sentence(remedy),
+      remedy: advice`${remedy}.`,
     }),
   );
   const ids = sources.ownIds();

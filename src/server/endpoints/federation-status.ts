@@ -4,6 +4,7 @@ import { PERMISSION_DENIED } from '../../acl/errors.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import { sameNameFault, timeText } from '../../federation/links/faults.ts';
 import { datacenterStatus, federationStatus } from '../../federation/status/compose.ts';
+import { withSafeRemedies } from '../../federation/status/earlier-reports.ts';
 import { faultStatus } from '../../federation/status/findings.ts';
 import {
   type GatheredPart,
@@ -106,7 +107,8 @@ function askingServers(
       const asked = method.OPERATOR_SERVER_REPORT;
       const request = requestOf(datacenter, token, index);
       if (node === sources.node) return indexed(await rpc.call(asked, request, signal));
-      return indexed(await sources.callServer(node, asked, request, signal));
+      const reply = await sources.callServer(node, asked, request, signal);
+      return { status: withSafeRemedies(reply.Status), index: reply.Index };
     },
     compose: (parts) => datacenterStatus(sources, parts),
   });
@@ -124,7 +126,11 @@ function askingDatacenters({ rpc, datacenter, clock }: EndpointDeps, sources: St
         const asked = method.OPERATOR_DATACENTER_STATUS;
         const reply = await rpc.call(asked, requestOf(name, token, index), signal);
         // By this server's clock, so that the age of an old report is right.
-        const status = { ...reply.Status, Name: name, ReportedAt: timeText(clock.now()) };
+        const status = {
+          ...withSafeRemedies(reply.Status),
+          Name: name,
+          ReportedAt: timeText(clock.now()),
+        };
         last.set(name, status);
         return { status, index: reply.Index };
       },

@@ -1,5 +1,6 @@
 /** `Operator.PrimaryJoin…` on a server. */
 
+import { remedyText } from '../../base/shell/remedy.ts';
 import { identityConflict } from '../../federation/replication/conflict.ts';
 import { followedOf } from '../../federation/replication/identity.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
@@ -31,7 +32,7 @@ export function primaryJoinEndpoints(deps: EndpointDeps): readonly ServedMethod[
         Generation: followed?.generation ?? 0,
         CopiedIndex: followed?.index ?? 0,
         Cause: conflict?.cause ?? '',
-        Remedy: conflict?.remedy ?? '',
+        Remedy: remedyText(conflict?.remedy ?? []),
       };
     }),
 

@@ -1,6 +1,7 @@
 /** Judgements of observations that no simulated fault produces at will. */
 
 import { describe, expect, it } from 'vitest';
+import { remedyText } from '../../../src/base/shell/remedy.ts';
 import {
   ownCertificateFindings,
   trustFault,
@@ -67,22 +68,23 @@ describe('a server that renews its certificate by itself', () => {
 
   it('is not sent to make one by hand', () => {
     const [expired] = ownCertificateFindings(self);
-    expect(expired).toHaveProperty(
-      'fault.remedy',
-      expect.stringMatching(/^Under "mobius start", west-1 renews it by itself/),
+    expect(remedyText(expired?.status === 'failed' ? expired.fault.remedy : [])).toMatch(
+      /^Under "mobius start", west-1 renews it by itself/,
     );
     const probe = PathProbe.of({ Failed: 'tls', Failure: 'untrusted', Certificate });
-    expect(trustFault(probe, self, 'north')?.remedy).toMatch(/"mobius federation invite"/);
+    expect(remedyText(trustFault(probe, self, 'north')?.remedy ?? [])).toMatch(
+      /"mobius federation invite NAME"/,
+    );
   });
 
   it.each([
     ['expired', /^Under "mobius start", it renews its own/, /^Create one with "mobius tls cert/],
     ['name-mismatch', /^Under "mobius start", .* correct the address of east/, /^Create one/],
-    ['untrusted', /"mobius federation invite"/, /^Use one ca_file/],
+    ['untrusted', /"mobius federation invite NAME"/, /^Use one ca_file/],
   ] as const)('has its own remedy for a link that fails as %s', (failure, underStart, byHand) => {
     const ends = { from: 'west', to: 'east', local: [], remote: [] };
     const remedy = (renews: boolean): string =>
-      faultOfDial(new TlsError(failure, 'x509'), { ...ends, renews }).remedy;
+      remedyText(faultOfDial(new TlsError(failure, 'x509'), { ...ends, renews }).remedy);
     expect(remedy(true)).toMatch(underStart);
     expect(remedy(false)).toMatch(byHand);
   });

@@ -1,6 +1,7 @@
 // Two gateways in a simulated world: what they tell a server that asks, and what they tell others.
 
 import { describe, expect, it } from 'vitest';
+import { remedyText } from '../../../src/base/shell/remedy.ts';
 import { faultOfDial } from '../../../src/federation/diagnosis/fault.ts';
 import { traced, tracePath } from '../../../src/federation/diagnosis/trace.ts';
 import { GatewayProxy } from '../../../src/federation/gateway/proxy.ts';
@@ -91,7 +92,7 @@ describe('a failed handshake through gateways', () => {
     const misspelt = await faultOf(FAR, 'server.wets.consul', 'wets');
     expect(misspelt.cause).toBe(`${FAR} is a gateway of west, not of wets.`);
     const guessed = await faultOf(FAR, 'server.north.consul', 'north');
-    expect(`${guessed.cause} ${guessed.remedy}`).not.toContain('west');
+    expect(`${guessed.cause} ${remedyText(guessed.remedy)}`).not.toContain('west');
     expect((await faultOf(FAR, 'server.west.corp')).id).toBe('agreement.domain');
   });
 });

@@ -1,22 +1,10 @@
 /** Command lines to copy into a POSIX shell. Every name and value stays one literal word. */
 
-import { quoted, UNPASTABLE } from '../data/words.ts';
+import { commandLine, mobius } from '../../../../base/shell/command.ts';
+import { quoted, UNPASTABLE } from '../../../../base/shell/words.ts';
 
-type FlagValue = string | number | boolean | undefined | readonly string[];
-
-/** Flags that are `undefined`, `false` or empty are left out; a list repeats its flag. */
-export function command(
-  name: string,
-  flags: Readonly<Record<string, FlagValue>>,
-  ...operands: readonly string[]
-): string {
-  const given = Object.entries(flags).flatMap(([flag, value]) => {
-    if (value === undefined || value === false || value === '') return [];
-    if (value === true) return [`-${flag}`];
-    return [value].flat().map((one) => `-${flag}=${quoted(String(one))}`);
-  });
-  const end = operands.some((operand) => /^-./s.test(operand)) ? ['--'] : [];
-  return ['mobius', name, ...given, ...end, ...operands.map(quoted)].join(' ');
+export function command(...parts: Parameters<typeof mobius>): string {
+  return commandLine(mobius(...parts));
 }
 
 /** Gives the text to the standard input of the command, with a line feed at its end. */

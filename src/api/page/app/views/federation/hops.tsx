@@ -1,8 +1,9 @@
 /** One direction in detail: what its link says now, and a walk of `/v1/federation/explain`. */
 
+import type { SentPart } from '../../../../../base/shell/remedy.ts';
 import { withQuery } from '../../data/client.ts';
 import { useRead } from '../../data/live.ts';
-import { commandLine } from '../../data/words.ts';
+import { command } from '../../editor/command.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Dialog } from '../../parts/dialog.tsx';
 import { Icon, type IconName } from '../../parts/icon.tsx';
@@ -17,6 +18,7 @@ interface Explanation {
   readonly healthy: boolean;
   readonly cause: string;
   readonly remedy: string;
+  readonly remedyParts?: readonly SentPart[];
   readonly hops: readonly Readonly<Record<'from' | 'to' | 'hop' | 'status' | 'text', string>>[];
 }
 
@@ -66,7 +68,7 @@ export function Hops({ way, hasGateways }: HopsProps) {
         }
       >
         <Loaded live={walk}>{(found) => <Walk found={found} />}</Loaded>
-        <Command text={commandLine('federation', 'explain', from, to)} />
+        <Command text={command('federation explain', {}, from, to)} />
       </Section>
     </Dialog>
   );
@@ -104,14 +106,18 @@ function Stations({ way: { from, to, link, broken, health }, hasGateways }: Hops
   );
 }
 
-function Walk({ found: { healthy, cause, remedy, hops } }: { readonly found: Explanation }) {
+function Walk({
+  found: { healthy, cause, remedy, remedyParts, hops },
+}: {
+  readonly found: Explanation;
+}) {
   const directions = [...new Set(hops.map(({ from, to }) => `${from} to ${to}`))];
   return (
     <>
       {!healthy && (
         <Notice tone="critical">
           <strong>{cause}</strong>
-          <Remedy text={remedy} />
+          <Remedy text={remedy} parts={remedyParts} />
         </Notice>
       )}
       <div class="walks">

@@ -1,5 +1,7 @@
 /** The JSON of `/v1/federation/status`, and what the drawing concludes from it. */
 
+import type { SentPart } from '../../../../../base/shell/remedy.ts';
+
 export type Verdict = 'passing' | 'warning' | 'critical';
 
 export interface Fault {
@@ -8,6 +10,7 @@ export interface Fault {
   readonly Datacenter: string;
   readonly Cause: string;
   readonly Remedy: string;
+  readonly RemedyParts?: readonly SentPart[];
 }
 
 export interface Finding {

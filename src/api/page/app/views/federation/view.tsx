@@ -4,7 +4,8 @@ import './federation.css';
 import { useState } from 'preact/hooks';
 import type { FederationChange } from '../../../../http/watch/protocol.ts';
 import { useLive } from '../../data/live.ts';
-import { commandLine, counted } from '../../data/words.ts';
+import { counted } from '../../data/words.ts';
+import { command } from '../../editor/command.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { Age, Badge, Command, Status } from '../../parts/marks.tsx';
@@ -94,7 +95,7 @@ function Advice({ finding: { Since, Fault } }: { readonly finding: Finding }) {
           For <Age at={Since} />.{' '}
         </p>
       )}
-      <Remedy text={Fault?.Remedy ?? ''} />
+      <Remedy text={Fault?.Remedy ?? ''} parts={Fault?.RemedyParts} />
     </div>
   );
 }
@@ -142,23 +143,16 @@ function Alone({ status, ways }: StatusProps) {
           {one.Gateways.length === 0 && (
             <li>
               <p>Start the first one with an address that the other can reach.</p>
-              <Command text={commandLine('start', '-address=IP', '-wan-address=HOST:8443')} />
+              <Command text="mobius start -address=IP -wan-address=HOST:8443" />
             </li>
           )}
           <li>
             <p>Make an invitation here. It works once.</p>
-            <Command text={commandLine('federation', 'invite', other)} />
+            <Command text={command('federation invite', {}, other)} />
           </li>
           <li>
             <p>Start the other host with it. It then appears on this page.</p>
-            <Command
-              text={commandLine(
-                'start',
-                '-join=INVITATION',
-                '-address=IP',
-                '-wan-address=HOST:8443',
-              )}
-            />
+            <Command text="mobius start -join=INVITATION -address=IP -wan-address=HOST:8443" />
           </li>
         </ol>
       </section>

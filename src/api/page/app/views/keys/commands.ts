@@ -1,6 +1,6 @@
 /** The changes of keys as commands. */
 
-import { UNPASTABLE } from '../../data/words.ts';
+import { UNPASTABLE } from '../../../../../base/shell/words.ts';
 import { textOf } from '../../editor/bytes.ts';
 import { command, curlPut, withInput } from '../../editor/command.ts';
 import { fitsInPath } from './pairs.ts';

@@ -1,8 +1,10 @@
 /** The changes that can be made to a node. Each is shown first. */
 
+import { quoted } from '../../../../../base/shell/words.ts';
 import { call, withQuery } from '../../data/client.ts';
 import { settings } from '../../data/settings.ts';
-import { commandLine, counted, quoted } from '../../data/words.ts';
+import { counted } from '../../data/words.ts';
+import { command } from '../../editor/command.ts';
 import { proposeChange } from '../../parts/dialog.tsx';
 import { Notice } from '../../parts/states.tsx';
 import { go, href } from '../../shell/address.ts';
@@ -18,7 +20,7 @@ export function switchMaintenance(name: string, to: 'on' | 'off'): void {
           : 'Its services return to the answers of DNS and the mesh, if their checks pass.'}
       </p>
     ),
-    command: commandLine('maint', isOn ? '-enable' : '-disable'),
+    command: command('maint', { enable: isOn, disable: !isOn }),
     verb: isOn ? 'Begin' : 'End',
     danger: isOn,
     run: () => call('PUT', `/v1/agent/maintenance?enable=${isOn}`),
@@ -35,7 +37,7 @@ export function forceLeave(name: string): void {
         starts again, it joins as before.
       </p>
     ),
-    command: commandLine('force-leave', name.startsWith('-') && '--', name),
+    command: command('force-leave', {}, name),
     verb: 'Force out',
     danger: true,
     run: () => call('PUT', `/v1/agent/force-leave/${encodeURIComponent(name)}`),

@@ -3,7 +3,8 @@
 import { addressOf, type Check, healthOfChecks, type Instance, RANK } from '../../data/catalog.ts';
 import { useEverywhere } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
-import { byText, commandLine, counted } from '../../data/words.ts';
+import { byText, counted } from '../../data/words.ts';
+import { command } from '../../editor/command.ts';
 import { Checks, pairsOf, Tags, Trouble } from '../../parts/checks.tsx';
 import { Button, DatacenterFilter } from '../../parts/controls.tsx';
 import { Dialog } from '../../parts/dialog.tsx';
@@ -134,7 +135,7 @@ export function View() {
               <Empty
                 icon="services"
                 title="No instances"
-                command={commandLine('services', 'register', `-name=${name}`, '-port=8080')}
+                command={command('services register', { name, port: 8080 })}
               />
             </NoRows>
           }
