@@ -4,7 +4,7 @@
  */
 
 import { joinHostPort } from '../base/text/host-port.ts';
-import type { CertificateSummary, Endpoint, SystemError } from './world.ts';
+import type { CertificateSummary, ConnectOptions, Endpoint, SystemError } from './world.ts';
 
 const WORDS: Readonly<Record<string, string>> = {
   EACCES: 'permission denied',
@@ -48,6 +48,14 @@ export function systemError(code: string, attempt: string, cause?: unknown): Sys
 /** Like `systemError`, with the code of an error that Node threw; `EIO` when it has none. */
 export function systemErrorFrom(cause: unknown, attempt: string): SystemError {
   return systemError(codeOf(cause) ?? 'EIO', attempt, cause);
+}
+
+/** A failed TCP connection. */
+export function dialError(cause: unknown, { host, port }: ConnectOptions): SystemError {
+  const attempt = `dial tcp ${joinHostPort(host, port)}`;
+  // An error of one address, or of the look-up, has the system's own as its cause.
+  const first = cause instanceof CodedError ? (cause.cause ?? cause) : cause;
+  return systemErrorFrom(first, codeOf(first) === 'ECONNREFUSED' ? `${attempt}: connect` : attempt);
 }
 
 /** The system's code of an error: its own, or that of the first error in an `AggregateError`. */

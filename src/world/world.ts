@@ -171,7 +171,7 @@ export interface ConnectOptions {
   readonly host: string;
   readonly port: number;
   readonly timeoutMs: number;
-  /** Source address to bind; any when omitted. */
+  /** Source address to bind for addresses of its family; any when omitted. */
   readonly sourceAddress?: string;
   readonly use?: StreamUse;
 }
@@ -296,6 +296,7 @@ export interface Network {
   ): Promise<Listener>;
   /** Listens for clients of the HTTP API. Rejects like `listenTcp`. */
   listenApi(options: ApiListenOptions, acceptor: ApiAcceptor): Promise<ApiListener>;
+  /** Tries all addresses of a name, as `dial-name.ts` describes. */
   connectTcp(options: ConnectOptions): Promise<ByteStream>;
   /** Replaces a socket that is at the path. The address of its endpoint is `unix://` with the path. */
   listenUnix(file: SocketFile, accepted: (stream: ByteStream) => void): Promise<Listener>;

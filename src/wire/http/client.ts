@@ -4,6 +4,8 @@
  */
 
 import http from 'node:http';
+import { isIP } from 'node:net';
+import { NamedAgent, type NamedOptions } from '../../world/node/named-agent.ts';
 import { trustAnchors } from '../../world/trust-anchors.ts';
 import { WritePace } from '../../world/write-pace.ts';
 
@@ -64,6 +66,8 @@ export class HttpClient {
   readonly #address: AgentAddress;
   readonly #request: typeof http.request;
   readonly #agent: http.Agent;
+  /** Absent: the address has no host name. */
+  readonly #named: NamedAgent | undefined;
   readonly #target: { readonly secure: boolean; readonly options: http.RequestOptions };
 
   constructor(address: AgentAddress) {
@@ -78,6 +82,9 @@ export class HttpClient {
       maxSockets: CONNECTIONS_MAX,
       ...(secure && tlsOptions(address)),
     });
+    const { host } = this.#target.options;
+    const isName = typeof host === 'string' && isIP(host) === 0;
+    this.#named = isName ? new NamedAgent(this.#agent, secure ? 'https' : 'http') : undefined;
   }
 
   /** Sends one request and reads the whole answer, whatever its status. Rejects on I/O errors. */
@@ -114,20 +121,28 @@ export class HttpClient {
     read: (incoming: http.IncomingMessage) => Promise<T>,
     chunks?: AsyncIterable<Uint8Array>,
   ): Promise<T> {
+    const send = (): Promise<T> => this.#send(request, read, chunks);
+    return this.#named?.inTurn(request.signal, send) ?? send();
+  }
+
+  #send<T>(
+    request: HttpRequest,
+    read: (incoming: http.IncomingMessage) => Promise<T>,
+    chunks?: AsyncIterable<Uint8Array>,
+  ): Promise<T> {
     const { promise, resolve, reject } = deferred<T>();
-    const outgoing = this.#request(
-      {
-        ...this.#target.options,
-        agent: this.#agent,
-        method: request.method,
-        path: request.path,
-        headers: this.#headers(request, chunks !== undefined),
-        ...(request.signal === undefined ? {} : { signal: request.signal }),
-      },
-      (incoming) => {
-        read(incoming).then(resolve, reject);
-      },
-    );
+    const options: NamedOptions = {
+      ...this.#target.options,
+      agent: this.#agent,
+      method: request.method,
+      path: request.path,
+      headers: this.#headers(request, chunks !== undefined),
+      dial: request,
+      ...(request.signal === undefined ? {} : { signal: request.signal }),
+    };
+    const outgoing = this.#request(options, (incoming) => {
+      read(incoming).then(resolve, reject);
+    });
     outgoing.on('error', reject);
     if (request.timeoutMs !== undefined) {
       outgoing.setTimeout(request.timeoutMs, () => {
@@ -149,6 +164,7 @@ export class HttpClient {
   /** Closes idle connections; requests under way are not touched. */
   close(): void {
     this.#agent.destroy();
+    this.#named?.close();
   }
 
   #headers(request: HttpRequest, chunked: boolean): http.OutgoingHttpHeaders {

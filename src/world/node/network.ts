@@ -1,10 +1,10 @@
 /** The machine's sockets. */
 
 import { createSocket, type Socket as DatagramSocket } from 'node:dgram';
-import { lookup } from 'node:dns/promises';
-import { connect, createServer, isIP } from 'node:net';
+import { createServer, isIP } from 'node:net';
 import { familyOf, mapped, unmapped } from '../addresses.ts';
-import { endpointText, systemError, systemErrorFrom } from '../errors.ts';
+import type { Attempt } from '../dial-name.ts';
+import { endpointText, systemErrorFrom } from '../errors.ts';
 import type {
   ByteStream,
   ConnectOptions,
@@ -16,11 +16,10 @@ import type {
   UdpSocket,
 } from '../world.ts';
 import { listen, listenApi } from './api-listener.ts';
+import { dialHost, dialSocket, resolveHost } from './dial.ts';
 import { directProblem } from './direct/check.ts';
-import { takeHandle } from './direct/handles.ts';
-import { acceptDirectly, dialDirectly, dialError } from './direct/sockets.ts';
+import { acceptDirectly, dialDirectly } from './direct/sockets.ts';
 import type { WorkerSettings } from './direct/spreading.ts';
-import { DirectStream } from './direct/stream.ts';
 import { http2Client } from './http2.ts';
 import { http2Server } from './http2-server.ts';
 import { interfaces } from './interfaces.ts';
@@ -65,10 +64,8 @@ export function createNodeNetwork(workers?: WorkerSettings): Network {
     },
     listenApi,
     connectTcp: async (options) => {
-      if (options.use === undefined || (await whyPlain(options.use)))
-        return connectTcp(options, 'socket');
-      if (isIP(options.host) === 0) return connectTcp(options, 'direct');
-      return dialDirectly(options, KEEP_ALIVE_MS);
+      const isDirect = options.use !== undefined && !(await whyPlain(options.use));
+      return dialHost(options, isDirect ? dialDirect : dialPlain).opened;
     },
     join: createJoin(workers),
     listenUnix,
@@ -81,7 +78,7 @@ export function createNodeNetwork(workers?: WorkerSettings): Network {
     http2Client,
     http2Server,
     askUdp,
-    resolve,
+    resolve: resolveHost,
     interfaces,
   };
 }
@@ -107,35 +104,23 @@ async function listenTcp(
   };
 }
 
-function connectTcp(options: ConnectOptions, make: Make): Promise<ByteStream> {
-  const attempt = `dial tcp ${endpointText({ address: options.host, port: options.port })}`;
-  return new Promise((resolve, reject) => {
-    const socket = connect({
-      ...SOCKET_OPTIONS,
-      host: options.host,
-      port: options.port,
-      ...(options.sourceAddress === undefined ? {} : { localAddress: options.sourceAddress }),
-    });
-    const timer = setTimeout(() => failed(systemError('ETIMEDOUT', attempt)), options.timeoutMs);
-    const failed = (error: Error): void => {
-      clearTimeout(timer);
-      socket.destroy();
-      reject(dialError(error, attempt));
-    };
-    if (make === 'direct') socket.pause();
-    socket.once('error', failed);
-    socket.once('connect', () => {
-      clearTimeout(timer);
-      const stream =
-        make === 'direct' ? new DirectStream(takeHandle(socket)) : new NodeStream(socket);
-      socket.off('error', failed);
-      resolve(stream);
-    });
-  });
+function dialDirect(to: ConnectOptions): Attempt<ByteStream> {
+  return dialDirectly(to, KEEP_ALIVE_MS);
+}
+
+function dialPlain(to: ConnectOptions): Attempt<ByteStream> {
+  return dialSocket(to, SOCKET_OPTIONS, (socket) => new NodeStream(socket));
+}
+
+/** Silence does not tell whether an address works, so only one is asked: IPv4, if there is any. */
+async function askUdp(to: ConnectOptions, datagram: Uint8Array): Promise<'answered' | 'silent'> {
+  const found = await resolveHost(to.host || 'localhost');
+  const host = found.find((address) => familyOf(address) === 'ipv4') ?? found[0] ?? to.host;
+  return askUdpAddress({ ...to, host }, datagram);
 }
 
 /** Uses a connected socket, because the system reports closed ports only to connected ones. */
-function askUdp(to: ConnectOptions, datagram: Uint8Array): Promise<'answered' | 'silent'> {
+function askUdpAddress(to: ConnectOptions, datagram: Uint8Array): Promise<'answered' | 'silent'> {
   return new Promise((resolve, reject) => {
     const socket = createSocket(familyOf(to.host) === 'ipv6' ? 'udp6' : 'udp4');
     const settle = (outcome: () => void): void => {
@@ -227,13 +212,4 @@ function openedUdp(
         socket.close(() => resolve());
       }),
   };
-}
-
-async function resolve(host: string): Promise<readonly string[]> {
-  if (isIP(host) !== 0) return [host];
-  try {
-    return (await lookup(host, { all: true })).map((found) => found.address);
-  } catch (error) {
-    throw systemErrorFrom(error, `lookup ${host}`);
-  }
 }

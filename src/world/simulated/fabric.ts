@@ -1,6 +1,7 @@
 /** The network between simulated hosts: their addresses, open ports and connections. */
 
-import { endpointText, systemError } from '../errors.ts';
+import { type Attempt, dialName, type NameDialer, sourceFor } from '../dial-name.ts';
+import { dialError, endpointText, systemError } from '../errors.ts';
 import type {
   ByteStream,
   ConnectOptions,
@@ -12,7 +13,7 @@ import type {
 import { type HostSelection, type LinkSettings, Links, selects } from './links.ts';
 import type { SeededRandom } from './random.ts';
 import { createTcpPair, type SimulatedStream } from './tcp.ts';
-import type { Timeline } from './timeline.ts';
+import type { Due, Timeline } from './timeline.ts';
 import type { Trace } from './trace.ts';
 
 /** An address of a host in one network segment; equal addresses may exist in two segments. */
@@ -148,30 +149,47 @@ export class Fabric {
   }
 
   async connectTcp(station: Station, options: ConnectOptions): Promise<ByteStream> {
-    const [address = options.host] = await this.resolve(station, options.host);
-    const to = { address, port: options.port };
-    const attempt = `dial tcp ${endpointText({ ...to, address: options.host })}`;
+    const addresses = await this.resolve(station, options.host);
+    if (addresses.length <= 1) return this.#dial(station, options, addresses[0]).opened;
+    const { timeline } = this;
     const caller = station.process;
-    return new Promise((resolve, reject) => {
-      let open = true;
-      const settle = (outcome: () => void): void => {
-        if (!open) return;
-        open = false;
-        this.timeline.cancel(timer);
-        outcome();
+    const dialer: NameDialer<ByteStream> = {
+      clock: {
+        setTimeout: (fire, ms) => timeline.after(ms, () => station.process === caller && fire()),
+        clearTimeout: (due) => timeline.cancel(due as Due),
+      },
+      resolve: async () => addresses,
+      attempt: (to) => this.#dial(station, to),
+    };
+    return dialName(dialer, options).opened;
+  }
+
+  #dial(station: Station, options: ConnectOptions, address = options.host): Attempt<ByteStream> {
+    const caller = station.process;
+    const source = sourceFor({ ...options, host: address });
+    let open = true;
+    let timer: Due | undefined;
+    const cancel = (): void => {
+      open = false;
+      if (timer !== undefined) this.timeline.cancel(timer);
+      timer = undefined;
+    };
+    const opened = new Promise<ByteStream>((resolve, reject) => {
+      const refused = (code: string): void => {
+        cancel();
+        reject(dialError(systemError(code, 'connect'), options));
       };
-      const timer = this.timeline.after(options.timeoutMs, () =>
-        settle(() => reject(systemError('ETIMEDOUT', attempt))),
-      );
-      this.#knock(station, to, options.sourceAddress, SYN_REPEAT_MS, {
+      timer = this.timeline.after(options.timeoutMs, () => refused('ETIMEDOUT'));
+      this.#knock(station, { address, port: options.port }, source, SYN_REPEAT_MS, {
         wanted: () => open && station.process === caller,
-        opened: (stream) => settle(() => resolve(stream)),
-        refused: (code) =>
-          settle(() =>
-            reject(systemError(code, code === 'ECONNREFUSED' ? `${attempt}: connect` : attempt)),
-          ),
+        opened: (stream) => {
+          cancel();
+          resolve(stream);
+        },
+        refused,
       });
     });
+    return { opened, cancel };
   }
 
   async resolve(station: Station, host: string): Promise<readonly string[]> {

@@ -76,7 +76,8 @@ async function tcpTrial(server: Server, streams: ByteStream[]): Promise<void> {
       resolve(stream);
     }),
   );
-  const sender = await dialDirectly({ host: HOST, port, timeoutMs: TRIAL_LIMIT_MS }, KEEP_ALIVE_MS);
+  const sender = await dialDirectly({ host: HOST, port, timeoutMs: TRIAL_LIMIT_MS }, KEEP_ALIVE_MS)
+    .opened;
   streams.push(sender);
   const receiver = await incoming;
   if (receiver instanceof DirectStream) receiver.lendChunks();

@@ -99,14 +99,6 @@ export function handleOf(owner: Server | Socket): Handle {
   return handle;
 }
 
-/** Takes the handle from a socket that has not begun to read, and ends the rest of the socket. */
-export function takeHandle(socket: Socket): Handle {
-  const handle = handleOf(socket);
-  (socket as unknown as Owner)._handle = null;
-  socket.destroy();
-  return handle;
-}
-
 export function errorOf(status: number, attempt: string): SystemError {
   return systemError(getSystemErrorName(status), attempt);
 }

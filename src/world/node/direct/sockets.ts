@@ -1,7 +1,8 @@
 /** Accepts and dials TCP connections as direct streams. */
 
 import { isIP, type Server } from 'node:net';
-import { codeOf, endpointText, systemError, systemErrorFrom } from '../../errors.ts';
+import { type Attempt, sourceFor } from '../../dial-name.ts';
+import { dialError, systemError } from '../../errors.ts';
 import type { ByteStream, ConnectOptions } from '../../world.ts';
 import { bindings, errorOf, type Handle, handleOf } from './handles.ts';
 import { DirectStream } from './stream.ts';
@@ -24,38 +25,39 @@ export function acceptDirectly(
   };
 }
 
-/** `host` must be an IP address. */
-export function dialDirectly(options: ConnectOptions, keepAliveMs: number): Promise<ByteStream> {
-  const { host, port, sourceAddress, timeoutMs } = options;
-  return new Promise((resolve, reject) => {
+/** `to.host` must be an IP address. */
+export function dialDirectly(to: ConnectOptions, keepAliveMs: number): Attempt<ByteStream> {
+  const { host, port, timeoutMs } = to;
+  let giveUp: (() => void) | undefined;
+  const opened = new Promise<ByteStream>((resolve, reject) => {
     const handle = bindings().createHandle();
     const request = new (bindings().ConnectRequest)();
-    const attempt = (): string => `dial tcp ${endpointText({ address: host, port })}`;
     const fail = (error: Error): void => {
+      giveUp?.();
+      reject(dialError(error, to));
+    };
+    const timer = setTimeout(() => fail(systemError('ETIMEDOUT', 'connect')), timeoutMs);
+    giveUp = () => {
+      giveUp = undefined;
       clearTimeout(timer);
       // Closing completes the request too.
       request.oncomplete = () => {};
       handle.close();
-      reject(dialError(error, attempt()));
     };
-    const timer = setTimeout(() => fail(systemError('ETIMEDOUT', attempt())), timeoutMs);
     request.oncomplete = (status) => {
       if (status < 0) return fail(errorOf(status, 'connect'));
+      giveUp = undefined;
       clearTimeout(timer);
       setOptions(handle, keepAliveMs);
       resolve(new DirectStream(handle));
     };
     const isV6 = isIP(host) === 6;
     const status =
-      bindSource(handle, sourceAddress, isV6) ||
+      bindSource(handle, sourceFor(to), isV6) ||
       (isV6 ? handle.connect6(request, host, port) : handle.connect(request, host, port));
     if (status < 0) fail(errorOf(status, 'connect'));
   });
-}
-
-/** In the words of Go's `net` package. */
-export function dialError(cause: Error, attempt: string): Error {
-  return systemErrorFrom(cause, codeOf(cause) === 'ECONNREFUSED' ? `${attempt}: connect` : attempt);
+  return { opened, cancel: () => giveUp?.() };
 }
 
 function bindSource(handle: Handle, address: string | undefined, isV6: boolean): number {
