@@ -21,6 +21,7 @@ import {
 } from './blocks.ts';
 import { HealthCheck } from './health-check.ts';
 import { Node } from './node.ts';
+import { PeerName } from './peer-name.ts';
 import { field, optional, record } from './record.ts';
 import { NodeService, ServiceNode } from './service.ts';
 
@@ -35,9 +36,6 @@ export const CheckServiceNode = record('CheckServiceNode', {
   Checks: field(slice(HealthCheck), { protobuf: 3, neverNull: true }),
 });
 export type CheckServiceNode = TypeOf<typeof CheckServiceNode>;
-
-/** The peer cluster from which a server of a later version imported the node; else empty. */
-const PeerName = field(str, { since: '1.13', internal: true });
 
 export const RegisterRequest = record('RegisterRequest', {
   Datacenter: str,

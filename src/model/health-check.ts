@@ -12,6 +12,7 @@ import {
   u64,
 } from '../wire/msgpack/schema.ts';
 import { RaftIndex } from './blocks.ts';
+import { PeerName } from './peer-name.ts';
 import { field, optional, record } from './record.ts';
 
 /** The definition of a check. In JSON, `TTL` is a number, unlike the other durations. */
@@ -70,6 +71,7 @@ export const HealthCheck = record(
     /** The port of the proxy through which the check runs. */
     ExposedPort: field(i64, { protobuf: 14, since: '1.10' }),
     Definition: field(HealthCheckDefinition, { protobuf: 10, filter: false }),
+    PeerName,
     ...RaftIndex.fields,
   },
   // The blank message is for namespaces.

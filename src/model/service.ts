@@ -8,6 +8,7 @@ import { AccessLogs } from './access-logs.ts';
 import { RaftIndex } from './blocks.ts';
 import type { Node } from './node.ts';
 import { opaqueMap } from './opaque.ts';
+import { PeerName } from './peer-name.ts';
 import { field, optional, record, unlessEmpty, without } from './record.ts';
 import { ServiceDefinition } from './service-definition.ts';
 import {
@@ -105,6 +106,7 @@ export const NodeService = record(
     Proxy: field(ConnectProxyConfig, { protobuf: 11 }),
     Connect: field(ServiceConnect, { protobuf: 12 }),
     LocallyRegisteredAsSidecar: field(bool, { protobuf: 13, internal: true }),
+    PeerName,
     ...RaftIndex.fields,
   },
   // The blank message is for namespaces.
@@ -116,6 +118,7 @@ export type NodeService = TypeOf<typeof NodeService>;
 export const instanceFields = without(
   NodeService.fields,
   'LocallyRegisteredAsSidecar',
+  'PeerName',
   'CreateIndex',
   'ModifyIndex',
 );

@@ -59,6 +59,11 @@ export function isTxnWrite({ KV, Node, Service, Check, Session, Intention }: Txn
   return Session !== null || Intention !== null;
 }
 
+/** The peer whose imports an operation is about; empty for all others. */
+export function peerOfOp({ KV, Node, Service, Check }: TxnOp): string {
+  return KV === null ? ((Node?.Node ?? Service?.Service ?? Check?.Check)?.PeerName ?? '') : '';
+}
+
 export const TxnRequest = struct({
   Datacenter: str,
   Ops: slice(TxnOp),

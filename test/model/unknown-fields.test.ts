@@ -4,12 +4,20 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { StoreTokens } from '../../src/acl/store-tokens.ts';
 import { ACLPolicy, ACLToken, ACLTokenBatchSetRequest } from '../../src/model/acl.ts';
 import { ACLTokenSetRequest } from '../../src/model/acl-rpc.ts';
-import { NodeService, RegisterRequest, ServiceSpecificRequest } from '../../src/model/catalog.ts';
+import {
+  Node,
+  NodeService,
+  RegisterRequest,
+  ServiceSpecificRequest,
+} from '../../src/model/catalog.ts';
+import { HealthCheck } from '../../src/model/health-check.ts';
+import { TxnOp, TxnReadRequest, TxnRequest } from '../../src/model/txn.ts';
 import { unknownFieldLog } from '../../src/model/unknown-fields.ts';
 import type { RpcMethod } from '../../src/rpc/method.ts';
 import { ACL_TOKEN_SET } from '../../src/rpc/methods/acl.ts';
 import { CATALOG_REGISTER } from '../../src/rpc/methods/catalog.ts';
 import { HEALTH_SERVICE_NODES } from '../../src/rpc/methods/health.ts';
+import { TXN_APPLY, TXN_READ } from '../../src/rpc/methods/txn.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import { Fsm } from '../../src/state/fsm/fsm.ts';
 import { aclTokensTable } from '../../src/state/store/tables.ts';
@@ -69,6 +77,28 @@ it('refuses an RPC with such a field, by its name', async () => {
   expect([logged('ACLToken.Audiences'), logged('PeerName')]).toEqual([1, 1]);
   const imported = RegisterRequest.of({ Node: 'n', Address: '10.9.0.1', PeerName: 'other' });
   await expect(call(CATALOG_REGISTER, imported)).rejects.toThrow('PeerName');
+});
+
+it('refuses the name of a peer in each part of a registration or transaction', async () => {
+  const PeerName = 'other';
+  const Service = NodeService.of({ Service: 'web', PeerName });
+  const Check = HealthCheck.of({ Node: 'n', Name: 'up', PeerName });
+  for (const part of [{ Service }, { Check }, { Checks: [Check] }]) {
+    const request = RegisterRequest.of({ Node: 'n', Address: '10.9.0.1', ...part });
+    await expect(call(CATALOG_REGISTER, request)).rejects.toThrow('leave PeerName empty');
+  }
+  const operations = (Verb: string) => [
+    TxnOp.of({ Node: { Verb, Node: Node.of({ Node: 'n', PeerName }) } }),
+    TxnOp.of({ Service: { Verb, Node: 'n', Service } }),
+    TxnOp.of({ Check: { Verb, Check } }),
+  ];
+  const Errors = Array(3).fill({ What: expect.stringContaining('leave PeerName empty') });
+  expect(await call(TXN_APPLY, TxnRequest.of({ Ops: operations('set') }))).toMatchObject({
+    Errors,
+  });
+  expect(await call(TXN_READ, TxnReadRequest.of({ Ops: operations('get') }))).toMatchObject({
+    Errors,
+  });
 });
 
 it('keeps what describes a service, and its changes', async () => {

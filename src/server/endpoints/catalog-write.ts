@@ -17,12 +17,12 @@ import type { EndpointDeps } from './deps.ts';
 /** The registration as it will be written. Throws an RpcError with Consul's text. */
 export function preparedRegistration(request: RegisterRequest): RegisterRequest {
   refuseBadNode(request);
-  refusePeer(request);
   if (request.Address === '' && !request.SkipNodeUpdate) {
     throw new RpcError('Must provide address if SkipNodeUpdate is not set');
   }
   const checks = [...(request.Checks ?? [])];
   if (request.Check !== null) checks.push(request.Check);
+  for (const part of [request, request.Service ?? request, ...checks]) refusePeer(part);
   return {
     ...request,
     Service: request.Service === null ? null : preparedService(request.Service),
@@ -31,7 +31,7 @@ export function preparedRegistration(request: RegisterRequest): RegisterRequest 
   };
 }
 
-/** Throws an RpcError: the state machine would skip such a write. */
+/** Throws an RpcError: only a peering writes imports, and rights for local names do not cover them. */
 export function refusePeer({ PeerName }: { readonly PeerName: string }): void {
   if (PeerName !== '')
     throw new RpcError('cannot modify catalog data of a peer: leave PeerName empty');

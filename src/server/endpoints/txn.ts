@@ -2,6 +2,7 @@
 
 import { GET_OR_EMPTY } from '../../model/server-versions.ts';
 import {
+  peerOfOp,
   type TxnError,
   type TxnKVOp,
   type TxnOp,
@@ -12,7 +13,13 @@ import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/txn.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { readTxn } from '../../state/store/index.ts';
-import { preparedService, refuseBadNode, requireKnownCheck, withCheckId } from './catalog-write.ts';
+import {
+  preparedService,
+  refuseBadNode,
+  refusePeer,
+  requireKnownCheck,
+  withCheckId,
+} from './catalog-write.ts';
 import { requireFeature } from './config-entry-write.ts';
 import type { EndpointDeps } from './deps.ts';
 import { leadingCurrent, queryMeta, readable } from './read.ts';
@@ -67,6 +74,7 @@ function preparedOp(deps: EndpointDeps, op: TxnOp): TxnOp {
   if (kinds.length > 1) {
     throw new RpcError(`an operation has ${kinds.join(' and ')}: give each its own operation`);
   }
+  refusePeer({ PeerName: peerOfOp(op) });
   if (op.KV !== null) {
     refuseKV(deps, op.KV);
   } else if (op.Node !== null) {

@@ -87,14 +87,12 @@ function command<T>(
 const LEGACY_ACL_REMOVED = 'legacy ACL command has been removed with the legacy ACL system';
 
 const COMMANDS: readonly Command[] = [
-  // Services that were imported from another cluster have its name in `PeerName`. They are not
-  // stored, because they would replace local nodes and services with the same names.
   command(COMMAND_TYPES.Register, RegisterRequest, (tx, body) => {
-    if (body.PeerName === '') register(tx, body);
+    register(tx, body);
     return null;
   }),
   command(COMMAND_TYPES.Deregister, DeregisterRequest, (tx, body) => {
-    if (body.PeerName === '') deregister(tx, body);
+    deregister(tx, body);
     return null;
   }),
   command(COMMAND_TYPES.KVS, KVSRequest, operations.applyKVS),

@@ -23,6 +23,7 @@ import { rawMessage } from '../../wire/protobuf.ts';
 import { ValueSplitter } from '../../wire/rpc/values.ts';
 import { kindRowName, serviceRowName } from '../store/index-rows.ts';
 import * as later from '../store/later-tables.ts';
+import { catalogWriter } from '../store/peer-catalog.ts';
 import { Store } from '../store/store.ts';
 import type { Table } from '../store/table.ts';
 import * as tables from '../store/tables.ts';
@@ -326,15 +327,18 @@ const RECORDS: ReadonlyMap<number, ReadRecord> = new Map([
 ]);
 
 /** Restores a node with at most one service or check. All keep their indexes. */
-function restoreRegistration(tx: Transaction, request: RegisterRequest): void {
-  if (request.PeerName !== '') return;
+function restoreRegistration(store: Transaction, request: RegisterRequest): void {
+  const { PeerName } = request;
+  const tx = catalogWriter(store, PeerName);
+  const ofPeer = <Row extends { readonly PeerName: string }>(row: Row): Row =>
+    row.PeerName === PeerName ? row : { ...row, PeerName };
   const node = nodeOf(request);
   // Snapshots of Consul 1.8.0 to 1.8.2 contain no indexes of nodes.
   const kept = node.CreateIndex === 0 ? { ...node, ...at(tx.index) } : node;
   tx.put(tables.nodesTable, kept);
   tx.raiseIndexRow(tables.nodesTable.name, kept.ModifyIndex);
   if (request.Service !== null) {
-    const service = keptService(request.Service);
+    const service = keptService(ofPeer(request.Service));
     tx.put(tables.servicesTable, { node: request.Node, service });
     tx.raiseIndexRow(tables.servicesTable.name, service.ModifyIndex);
     tx.raiseIndexRow(serviceRowName(service.Service), service.ModifyIndex);
@@ -342,7 +346,7 @@ function restoreRegistration(tx: Transaction, request: RegisterRequest): void {
   }
   const checks = request.Check === null ? [] : [request.Check];
   for (const check of [...checks, ...(request.Checks ?? [])]) {
-    tx.put(tables.checksTable, check);
+    tx.put(tables.checksTable, ofPeer(check));
     tx.raiseIndexRow(tables.checksTable.name, check.ModifyIndex);
   }
 }

@@ -23,6 +23,7 @@ import { MsgpackWriter } from '../../wire/msgpack/writer.ts';
 import { rawMessage } from '../../wire/protobuf.ts';
 import { onNode } from '../store/index-rows.ts';
 import * as later from '../store/later-tables.ts';
+import { catalogReader } from '../store/peer-catalog.ts';
 import type { Table } from '../store/table.ts';
 import * as tables from '../store/tables.ts';
 import type { StoreView } from '../store/view.ts';
@@ -101,7 +102,8 @@ function* writeRecords(
 
   yield* each(later.serviceVirtualIpsTable, COMMAND_TYPES.ServiceVirtualIP, ServiceVirtualIP, own);
   yield* each(later.freeVirtualIpsTable, COMMAND_TYPES.FreeVirtualIP, FreeVirtualIP, own);
-  yield* writeNodes(view, write);
+  yield* writeNodes(view, tables.importedNodesTable, write);
+  yield* writeNodes(view, tables.nodesTable, write);
   yield* each(tables.coordinatesTable, COMMAND_TYPES.CoordinateBatchUpdate, Coordinates, (row) => [
     row,
   ]);
@@ -166,17 +168,22 @@ function* writeTable<Row>(
 }
 
 /** Writes each node alone, then again with each of its services, then again with each check. */
-function* writeNodes(view: StoreView, write: WriteRecord): Generator<undefined> {
-  for (const node of view.rows(tables.nodesTable)) {
+function* writeNodes(
+  view: StoreView,
+  nodes: Table<Node>,
+  write: WriteRecord,
+): Generator<undefined> {
+  for (const node of view.rows(nodes)) {
+    const catalog = catalogReader(view, node.PeerName);
     const bare = registrationOf(node);
     const prefix = onNode(node.Node);
     write(COMMAND_TYPES.Register, RegisterRequest, bare);
     yield;
-    for (const { service } of view.scan(tables.servicesTable, prefix)) {
+    for (const { service } of catalog.scan(tables.servicesTable, prefix)) {
       write(COMMAND_TYPES.Register, RegisterRequest, { ...bare, Service: service });
       yield;
     }
-    for (const check of view.scan(tables.checksTable, prefix)) {
+    for (const check of catalog.scan(tables.checksTable, prefix)) {
       write(COMMAND_TYPES.Register, RegisterRequest, { ...bare, Check: check });
       yield;
     }
@@ -192,6 +199,7 @@ function registrationOf(node: Node): RegisterRequest {
     TaggedAddresses: node.TaggedAddresses,
     NodeMeta: node.Meta,
     Locality: node.Locality,
+    PeerName: node.PeerName,
     CreateIndex: node.CreateIndex,
     ModifyIndex: node.ModifyIndex,
     ...unknownPart(node),

@@ -23,7 +23,7 @@ import type { SystemMetadataEntry } from '../../model/system-metadata.ts';
 import { slice, str, struct, tryDecode } from '../../wire/msgpack/schema.ts';
 import { entryForm } from './packed/entry-form.ts';
 import { tombstoneForm } from './packed/tombstone-form.ts';
-import { compoundKey, Layout, nameKey } from './table.ts';
+import { compoundKey, Layout, nameKey, type Table } from './table.ts';
 
 export const layout = new Layout();
 
@@ -80,6 +80,27 @@ export const checksTable = layout.table<
   nodeService: (row) => [compoundKey(nameKey(row.Node), nameKey(row.ServiceID))],
   serviceChecksOfNode: (row) => (row.ServiceID === '' ? [] : [nameKey(row.Node)]),
 });
+
+/**
+ * The table for the imports of all peers: the keys and lookups of `local`, each after the name of
+ * the peer. No read of a local table can therefore find an import. `peer-catalog.ts` reads them.
+ */
+function importsLike<Row>(local: Table<Row>, peerOf: (row: Row) => string): Table<Row> {
+  const ofPeer = (row: Row, key: string): string => compoundKey(nameKey(peerOf(row)), key);
+  const lookups = local.indexes.map(({ name, keys }) => [
+    name,
+    (row: Row) => keys(row).map((key) => ofPeer(row, key)),
+  ]);
+  return layout.table<Row, string>(
+    `imported-${local.name}`,
+    (row) => ofPeer(row, local.key(row)),
+    Object.fromEntries(lookups),
+  );
+}
+
+export const importedNodesTable = importsLike(nodesTable, (row) => row.PeerName);
+export const importedServicesTable = importsLike(servicesTable, (row) => row.service.PeerName);
+export const importedChecksTable = importsLike(checksTable, (row) => row.PeerName);
 
 export const kvsTable = layout.longTable<DirEntry, 'session'>('kvs', entryForm, (row) => row.Key, {
   session: (row) => (row.Session === '' ? [] : [row.Session]),

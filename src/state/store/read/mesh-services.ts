@@ -27,6 +27,7 @@ export function intentionUpstreams(
     .map(({ service }) => service.Service);
   const virtual = reader
     .scan(serviceVirtualIpsTable, '')
+    .filter((row) => row.Service.Peer === '')
     .map((row) => row.Service.ServiceName.Name);
   const allowed = allowedFor(reader, source, otherwise, [...typical, ...virtual]);
   const own = maxIndex(reader, kindRowName(TYPICAL), serviceVirtualIpsTable.name);

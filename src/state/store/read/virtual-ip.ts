@@ -21,9 +21,13 @@ export function isAssigning(reader: StoreReader, key: string): boolean {
   return Boolean(reader.first(systemMetadataTable, key)?.Value);
 }
 
-/** The row of a service of this cluster. */
-export function virtualRow(reader: StoreReader, service: string): ServiceVirtualIP | undefined {
-  return reader.first(serviceVirtualIpsTable, compoundKey('', nameKey(service)));
+/** The row of a service of this cluster, or of one that was imported from `peer`. */
+export function virtualRow(
+  reader: StoreReader,
+  service: string,
+  peer = '',
+): ServiceVirtualIP | undefined {
+  return reader.first(serviceVirtualIpsTable, compoundKey(nameKey(peer), nameKey(service)));
 }
 
 /** The service for which an instance accepts connections of the mesh; `''` if there is none. */

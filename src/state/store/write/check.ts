@@ -1,16 +1,16 @@
 /** Writes of checks. A check that is critical or deleted ends the sessions bound to it. */
 
 import { HEALTH_CRITICAL, type HealthCheck } from '../../../model/health-check.ts';
+import { type CatalogWriter, isLocal } from '../peer-catalog.ts';
 import { nodeByName } from '../read/catalog.ts';
 import { same } from '../same.ts';
 import { checksTable, servicesTable } from '../tables.ts';
-import type { Transaction } from '../transaction.ts';
 import { MISSING_KEY, MISSING_NODE, MISSING_SERVICE, quoted, refuse, wrapped } from './errors.ts';
 import { bumpOwner, checkKey, serviceKey } from './keys.ts';
 import { endSessionsOfCheck } from './session.ts';
 
 /** Writes a check of a registration. It must belong to the registered node. */
-export function ensureCheckOfNode(tx: Transaction, node: string, check: HealthCheck): void {
+export function ensureCheckOfNode(tx: CatalogWriter, node: string, check: HealthCheck): void {
   if (check.Node !== node) {
     refuse(`check node ${quoted(check.Node)} does not match node ${quoted(node)}`);
   }
@@ -19,11 +19,13 @@ export function ensureCheckOfNode(tx: Transaction, node: string, check: HealthCh
 }
 
 /** Inserts or updates a check; an unchanged one is not written. */
-export function ensureCheck(tx: Transaction, given: HealthCheck): void {
+export function ensureCheck(tx: CatalogWriter, given: HealthCheck): void {
   const before = tx.first(checksTable, checkKey(given.Node, given.CheckID));
   if (nodeByName(tx, given.Node) === undefined) refuse(MISSING_NODE);
   const check = completed(tx, given);
-  if (check.Status === HEALTH_CRITICAL) endSessionsOfCheck(tx, check.Node, check.CheckID);
+  if (check.Status === HEALTH_CRITICAL && isLocal(tx)) {
+    endSessionsOfCheck(tx, check.Node, check.CheckID);
+  }
   if (before !== undefined && sameCheck(before, check)) return;
   if (check.CheckID === '') refuse(`failed inserting check: ${MISSING_KEY}`);
   tx.put(checksTable, {
@@ -37,7 +39,7 @@ export function ensureCheck(tx: Transaction, given: HealthCheck): void {
 }
 
 /** The check with its default status, and with the name and tags of its service. */
-function completed(tx: Transaction, check: HealthCheck): HealthCheck {
+function completed(tx: CatalogWriter, check: HealthCheck): HealthCheck {
   const Status = check.Status === '' ? HEALTH_CRITICAL : check.Status;
   if (check.ServiceID === '') return { ...check, Status };
   const service = tx.first(servicesTable, serviceKey(check.Node, check.ServiceID))?.service;
@@ -50,7 +52,7 @@ function sameCheck(a: HealthCheck, b: HealthCheck): boolean {
 }
 
 /** Deletes a check if it exists. */
-export function deleteCheck(tx: Transaction, node: string, checkId: string): void {
+export function deleteCheck(tx: CatalogWriter, node: string, checkId: string): void {
   const key = checkKey(node, checkId);
   const check = tx.first(checksTable, key);
   if (check === undefined) return;
@@ -58,17 +60,17 @@ export function deleteCheck(tx: Transaction, node: string, checkId: string): voi
   if (check.ServiceID === '') tx.bump(servicesTable.name);
   tx.remove(checksTable, key);
   tx.bump(checksTable.name);
-  endSessionsOfCheck(tx, node, checkId);
+  if (isLocal(tx)) endSessionsOfCheck(tx, node, checkId);
 }
 
-export function ensureCheckCas(tx: Transaction, index: number, check: HealthCheck): boolean {
+export function ensureCheckCas(tx: CatalogWriter, index: number, check: HealthCheck): boolean {
   const existing = tx.first(checksTable, checkKey(check.Node, check.CheckID));
   if ((existing?.ModifyIndex ?? 0) !== index) return false;
   ensureCheck(tx, check);
   return true;
 }
 
-export function deleteCheckCas(tx: Transaction, index: number, check: HealthCheck): boolean {
+export function deleteCheckCas(tx: CatalogWriter, index: number, check: HealthCheck): boolean {
   const existing = tx.first(checksTable, checkKey(check.Node, check.CheckID));
   if (existing === undefined || existing.ModifyIndex !== index) return false;
   deleteCheck(tx, check.Node, check.CheckID);

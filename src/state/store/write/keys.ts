@@ -2,9 +2,9 @@
 
 import type { HealthCheck } from '../../../model/health-check.ts';
 import { kindRowName, onNode, serviceRowName } from '../index-rows.ts';
+import type { CatalogWriter } from '../peer-catalog.ts';
 import { compoundKey, nameKey } from '../table.ts';
 import { servicesTable } from '../tables.ts';
-import type { Transaction } from '../transaction.ts';
 
 export function serviceKey(node: string, serviceId: string): string {
   return compoundKey(nameKey(node), nameKey(serviceId));
@@ -15,14 +15,14 @@ export function checkKey(node: string, checkId: string): string {
 }
 
 /** Updates the index rows of all services on a node. */
-export function bumpServicesOfNode(tx: Transaction, node: string): void {
+export function bumpServicesOfNode(tx: CatalogWriter, node: string): void {
   for (const { service } of tx.scan(servicesTable, onNode(node))) {
     tx.bump(serviceRowName(service.Service), kindRowName(service.Kind));
   }
 }
 
 /** Updates the index rows of the check's service, or of all services of its node. */
-export function bumpOwner(tx: Transaction, check: HealthCheck): void {
+export function bumpOwner(tx: CatalogWriter, check: HealthCheck): void {
   if (check.ServiceID === '') {
     bumpServicesOfNode(tx, check.Node);
     return;

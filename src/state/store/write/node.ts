@@ -4,6 +4,7 @@ import type { Node, RegisterRequest } from '../../../model/catalog.ts';
 import { HEALTH_CRITICAL, SERF_HEALTH_CHECK_ID } from '../../../model/health-check.ts';
 import { unknownOf, unknownPart } from '../../../wire/msgpack/unknown-fields.ts';
 import { onNode } from '../index-rows.ts';
+import { type CatalogWriter, isLocal } from '../peer-catalog.ts';
 import { nodeById, nodeByName } from '../read/catalog.ts';
 import { same } from '../same.ts';
 import { nameKey } from '../table.ts';
@@ -14,7 +15,6 @@ import {
   servicesTable,
   sessionsTable,
 } from '../tables.ts';
-import type { Transaction } from '../transaction.ts';
 import { deleteCheck } from './check.ts';
 import { quoted, refuse } from './errors.ts';
 import { bumpServicesOfNode, checkKey } from './keys.ts';
@@ -31,6 +31,7 @@ export function nodeOf(request: RegisterRequest): Node {
     TaggedAddresses: request.TaggedAddresses,
     Meta: request.NodeMeta,
     Locality: request.Locality,
+    PeerName: request.PeerName,
     CreateIndex: request.CreateIndex,
     ModifyIndex: request.ModifyIndex,
     ...unknownPart(request),
@@ -38,7 +39,7 @@ export function nodeOf(request: RegisterRequest): Node {
 }
 
 /** Inserts or updates a node. A known ID with another name renames the node. */
-export function ensureNode(tx: Transaction, node: Node): void {
+export function ensureNode(tx: CatalogWriter, node: Node): void {
   const known = node.ID === '' ? undefined : nodeById(tx, node.ID);
   if (node.ID !== '' && known === undefined) refuseTakenName(tx, node, 'may take over without ID');
   if (known !== undefined && known.Node !== node.Node) renameNode(tx, node, known);
@@ -52,7 +53,7 @@ export function ensureNode(tx: Transaction, node: Node): void {
 }
 
 /** Writes the row and updates the index rows of the table and of all services on the node. */
-function insertNode(tx: Transaction, node: Node): void {
+function insertNode(tx: CatalogWriter, node: Node): void {
   tx.put(nodesTable, node);
   tx.bump(nodesTable.name);
   bumpServicesOfNode(tx, node.Node);
@@ -71,14 +72,14 @@ function sameNode(a: Node, b: Node): boolean {
   );
 }
 
-function renameNode(tx: Transaction, node: Node, known: Node): void {
+function renameNode(tx: CatalogWriter, node: Node, known: Node): void {
   refuseTakenName(tx, node, 'renames');
   deleteNode(tx, known.Node);
 }
 
 /** Refuses a name that another node ID has, unless that node's serf check is critical or absent. */
 function refuseTakenName(
-  tx: Transaction,
+  tx: CatalogWriter,
   node: Node,
   claim: 'renames' | 'may take over without ID',
 ): void {
@@ -95,24 +96,25 @@ function refuseTakenName(
 }
 
 /** Deletes a node with everything on it, if it exists. */
-export function deleteNode(tx: Transaction, name: string): void {
+export function deleteNode(tx: CatalogWriter, name: string): void {
   const node = nodeByName(tx, name);
   if (node === undefined) return;
   const prefix = onNode(name);
   for (const { service } of tx.scan(servicesTable, prefix)) deleteService(tx, name, service.ID);
   for (const check of tx.scan(checksTable, prefix)) deleteCheck(tx, name, check.CheckID);
+  tx.remove(nodesTable, nameKey(name));
+  tx.bump(nodesTable.name);
+  if (!isLocal(tx)) return;
   const coordinates = tx.scan(coordinatesTable, prefix);
   for (const row of coordinates) tx.remove(coordinatesTable, coordinatesTable.key(row));
   if (coordinates.length > 0) tx.bump(coordinatesTable.name);
-  tx.remove(nodesTable, nameKey(name));
-  tx.bump(nodesTable.name);
   for (const session of tx.lookup(sessionsTable.by.node, nameKey(name))) {
     endSession(tx, session.ID);
   }
 }
 
 /** Writes only if `index` is the ModifyIndex of the node of that name, or 0 and there is none. */
-export function ensureNodeCas(tx: Transaction, index: number, node: Node): boolean {
+export function ensureNodeCas(tx: CatalogWriter, index: number, node: Node): boolean {
   const existing = nodeByName(tx, node.Node);
   if ((existing?.ModifyIndex ?? 0) !== index) return false;
   ensureNode(tx, node);
@@ -120,7 +122,7 @@ export function ensureNodeCas(tx: Transaction, index: number, node: Node): boole
 }
 
 /** Deletes only if `index` is the node's ModifyIndex. An unknown node is a mismatch. */
-export function deleteNodeCas(tx: Transaction, index: number, node: Node): boolean {
+export function deleteNodeCas(tx: CatalogWriter, index: number, node: Node): boolean {
   const existing = nodeByName(tx, node.Node);
   if (existing === undefined || existing.ModifyIndex !== index) return false;
   deleteNode(tx, existing.Node);

@@ -4,12 +4,12 @@ import { instanceFields, type NodeService } from '../../../model/catalog.ts';
 import { DEFAULT_WEIGHTS, type Weights } from '../../../model/service-parts.ts';
 import { unknownOf } from '../../../wire/msgpack/unknown-fields.ts';
 import { kindRowName, SERVICE_LAST_EXTINCTION, serviceRowName } from '../index-rows.ts';
+import type { CatalogWriter } from '../peer-catalog.ts';
 import { nodeByName } from '../read/catalog.ts';
 import { checksOf } from '../read/health.ts';
 import { same } from '../same.ts';
 import { nameKey } from '../table.ts';
 import { checksTable, servicesTable } from '../tables.ts';
-import type { Transaction } from '../transaction.ts';
 import { deleteCheck } from './check.ts';
 import { MISSING_KEY, MISSING_NODE, quoted, refuse } from './errors.ts';
 import { serviceKey } from './keys.ts';
@@ -47,7 +47,7 @@ function areWeights(weights: Weights | null): boolean {
 }
 
 /** Inserts or updates an instance; an unchanged one is not written. */
-export function ensureService(tx: Transaction, node: string, given: NodeService): void {
+export function ensureService(tx: CatalogWriter, node: string, given: NodeService): void {
   const before = tx.first(servicesTable, serviceKey(node, given.ID))?.service;
   refuseBadMeta(node, given);
   if (nodeByName(tx, node) === undefined) refuse(MISSING_NODE);
@@ -80,7 +80,7 @@ export function sameService(a: NodeService, b: NodeService): boolean {
 }
 
 /** Deletes an instance and its checks, if it exists. */
-export function deleteService(tx: Transaction, node: string, serviceId: string): void {
+export function deleteService(tx: CatalogWriter, node: string, serviceId: string): void {
   const key = serviceKey(node, serviceId);
   const row = tx.first(servicesTable, key);
   if (row === undefined) return;
@@ -97,7 +97,7 @@ function hasUpstreams(service: NodeService | undefined): boolean {
 }
 
 /** Updates the index row of a name that lost an instance, or removes it after the last one. */
-function leaveName(tx: Transaction, service: string): void {
+function leaveName(tx: CatalogWriter, service: string): void {
   if (tx.lookup(servicesTable.by.name, nameKey(service)).length > 0) {
     tx.bump(serviceRowName(service));
     return;
@@ -107,7 +107,7 @@ function leaveName(tx: Transaction, service: string): void {
 }
 
 export function ensureServiceCas(
-  tx: Transaction,
+  tx: CatalogWriter,
   index: number,
   node: string,
   service: NodeService,
@@ -119,7 +119,7 @@ export function ensureServiceCas(
 }
 
 export function deleteServiceCas(
-  tx: Transaction,
+  tx: CatalogWriter,
   index: number,
   node: string,
   serviceId: string,

@@ -5,6 +5,7 @@
 
 import {
   isTxnWrite,
+  peerOfOp,
   type TxnCheckOp,
   type TxnError,
   type TxnKVOp,
@@ -14,6 +15,7 @@ import {
   type TxnServiceOp,
   type TxnSessionOp,
 } from '../../../model/txn.ts';
+import { type CatalogWriter, catalogWriter } from '../peer-catalog.ts';
 import {
   checkText,
   findCheck,
@@ -59,11 +61,12 @@ export function applyTxn(tx: Transaction, ops: readonly TxnOp[]): TxnResponse {
 }
 
 function applyOp(tx: Transaction, op: TxnOp): TxnResults {
-  if (!isTxnWrite(op)) return readTxnOp(tx, op);
+  const catalog = catalogWriter(tx, peerOfOp(op));
+  if (!isTxnWrite(op)) return readTxnOp(catalog, op);
   if (op.KV !== null) return applyKV(tx, op.KV);
-  if (op.Node !== null) return applyNode(tx, op.Node);
-  if (op.Service !== null) return applyService(tx, op.Service);
-  if (op.Check !== null) return applyCheck(tx, op.Check);
+  if (op.Node !== null) return applyNode(catalog, op.Node);
+  if (op.Service !== null) return applyService(catalog, op.Service);
+  if (op.Check !== null) return applyCheck(catalog, op.Check);
   if (op.Session !== null) return applySession(tx, op.Session);
   return refuse('no operation specified');
 }
@@ -99,7 +102,7 @@ function applyKV(tx: Transaction, { Verb, DirEnt }: TxnKVOp): TxnResults {
   }
 }
 
-function applyNode(tx: Transaction, { Verb, Node: node }: TxnNodeOp): TxnResults {
+function applyNode(tx: CatalogWriter, { Verb, Node: node }: TxnNodeOp): TxnResults {
   const name = quoted(node.Node);
   switch (Verb) {
     case 'set':
@@ -123,7 +126,7 @@ function applyNode(tx: Transaction, { Verb, Node: node }: TxnNodeOp): TxnResults
   }
 }
 
-function applyService(tx: Transaction, op: TxnServiceOp): TxnResults {
+function applyService(tx: CatalogWriter, op: TxnServiceOp): TxnResults {
   const { Verb, Node: node, Service: service } = op;
   switch (Verb) {
     case 'set':
@@ -147,7 +150,7 @@ function applyService(tx: Transaction, op: TxnServiceOp): TxnResults {
   }
 }
 
-function applyCheck(tx: Transaction, { Verb, Check: check }: TxnCheckOp): TxnResults {
+function applyCheck(tx: CatalogWriter, { Verb, Check: check }: TxnCheckOp): TxnResults {
   switch (Verb) {
     case 'set':
       ensureCheck(tx, check);

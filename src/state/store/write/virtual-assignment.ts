@@ -14,6 +14,7 @@ import {
 } from '../../../model/virtual-ip.ts';
 import { kindRowName, serviceRowName } from '../index-rows.ts';
 import { freeVirtualIpsTable, serviceVirtualIpsTable } from '../later-tables.ts';
+import { type CatalogWriter, catalogReader, wholeStore } from '../peer-catalog.ts';
 import { TERMINATING_GATEWAY } from '../read/gateways.ts';
 import { configEntries } from '../read/small-tables.ts';
 import {
@@ -30,6 +31,7 @@ import { nameKey } from '../table.ts';
 import { servicesTable } from '../tables.ts';
 import type { Transaction } from '../transaction.ts';
 import { refuse } from './errors.ts';
+import { bumpAddresses } from './virtual-ip.ts';
 
 /** The first offset that is not assigned: 255.255.255.254. */
 const OFFSET_END = 0x0f_ff_ff_fe;
@@ -38,21 +40,21 @@ const EVERY_SERVICE = '*';
 type Tagged = Readonly<Record<string, ServiceAddress>>;
 
 /** The instance with the virtual addresses of the services that it leads to. */
-export function withVirtualAddresses(tx: Transaction, service: NodeService): NodeService {
-  const tagged = virtualTags(tx, service);
+export function withVirtualAddresses(catalog: CatalogWriter, service: NodeService): NodeService {
+  const tagged = virtualTags(wholeStore(catalog), service);
   if (tagged === null) return service;
   return { ...service, TaggedAddresses: { ...service.TaggedAddresses, ...tagged } };
 }
 
 function virtualTags(tx: Transaction, service: NodeService): Tagged | null {
-  if (service.Kind === TERMINATING_GATEWAY) {
+  if (service.Kind === TERMINATING_GATEWAY && service.PeerName === '') {
     if (!isAssigning(tx, VIRTUAL_ADDRESSES_OF_GATEWAYS)) return null;
     const entry = storedEntry(tx, TERMINATING_GATEWAY, service.Service);
     return entry === undefined ? null : gatewayTags(tx, linkedNames(entry));
   }
   const name = meshNameOf(service);
   if (name === '' || !isAssigning(tx, VIRTUAL_ADDRESSES)) return null;
-  return { [VIRTUAL_TAG]: { Address: assign(tx, name), Port: service.Port } };
+  return { [VIRTUAL_TAG]: { Address: assign(tx, name, service.PeerName), Port: service.Port } };
 }
 
 function gatewayTags(tx: Transaction, names: readonly string[]): Tagged {
@@ -99,27 +101,38 @@ export function freeAfterEntry(tx: Transaction, entry: ConfigEntryRow): void {
 }
 
 /** Must be called after the instance is removed. It is its own name that counts, also for a proxy. */
-export function freeAfterInstance(tx: Transaction, { Kind, Service, Connect }: NodeService): void {
-  const matchesWildcard = Kind === '' && !Connect.Native;
-  free(
-    tx,
-    Service,
-    (_, linked) => linked === Service || (linked === EVERY_SERVICE && matchesWildcard),
-  );
+export function freeAfterInstance(catalog: CatalogWriter, removed: NodeService): void {
+  const { Service, PeerName } = removed;
+  const tx = wholeStore(catalog);
+  // Entries and gateways of this cluster also hold the address of an import with the same name.
+  const matchesWildcard =
+    PeerName === ''
+      ? isOutsideMesh(removed)
+      : tx
+          .lookup(servicesTable.by.name, nameKey(Service))
+          .some((row) => isOutsideMesh(row.service));
+  const holds: Holds = (_, linked) =>
+    linked === Service || (linked === EVERY_SERVICE && matchesWildcard);
+  free(tx, Service, holds, PeerName);
 }
 
-function assign(tx: Transaction, Name: string): string {
-  const known = virtualRow(tx, Name);
+function isOutsideMesh({ Kind, Connect }: NodeService): boolean {
+  return Kind === '' && !Connect.Native;
+}
+
+/** Imports take their addresses from the same counter as the services of this cluster. */
+function assign(tx: Transaction, Name: string, Peer = ''): string {
+  const known = virtualRow(tx, Name, Peer);
   if (known !== undefined) return virtualAddress(known.IP);
   const IP = takeOffset(tx);
   tx.put(serviceVirtualIpsTable, {
-    Service: { Name: '', Peer: '', ServiceName: { Name } },
+    Service: { Name: '', Peer, ServiceName: { Name } },
     IP,
     ManualIPs: null,
     CreateIndex: tx.index,
     ModifyIndex: tx.index,
   });
-  tx.bump(serviceVirtualIpsTable.name);
+  bumpAddresses(tx, Peer);
   return virtualAddress(IP);
 }
 
@@ -138,15 +151,13 @@ function takeOffset(tx: Transaction): Uint8Array | null {
   return IP;
 }
 
-/** `holds`: whether a name in the entry of a terminating gateway keeps the address assigned. */
-function free(
-  tx: Transaction,
-  name: string,
-  holds: (gateway: string, linked: string) => boolean,
-): void {
-  const row = virtualRow(tx, name);
+/** Whether a name in the entry of a terminating gateway keeps the address assigned. */
+type Holds = (gateway: string, linked: string) => boolean;
+
+function free(tx: Transaction, name: string, holds: Holds, peer = ''): void {
+  const row = virtualRow(tx, name, peer);
   if (row === undefined || !isAssigning(tx, VIRTUAL_ADDRESSES)) return;
-  if (tx.lookup(servicesTable.by.name, nameKey(name)).length > 0) return;
+  if (catalogReader(tx, peer).lookup(servicesTable.by.name, nameKey(name)).length > 0) return;
   if (entryWithAddress(tx, name) !== undefined) return;
   const gateways = isAssigning(tx, VIRTUAL_ADDRESSES_OF_GATEWAYS)
     ? configEntries(tx, TERMINATING_GATEWAY).result
@@ -158,5 +169,5 @@ function free(
     if (!freed.IsCounter) tx.remove(freeVirtualIpsTable, freeVirtualIpsTable.key(freed));
   }
   tx.put(freeVirtualIpsTable, { IP: row.IP, IsCounter: false });
-  tx.bump(serviceVirtualIpsTable.name);
+  bumpAddresses(tx, peer);
 }

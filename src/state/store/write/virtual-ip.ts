@@ -32,9 +32,14 @@ export function assignManualAddresses(
     UnassignedFrom.push(row.Service);
   }
   tx.put(serviceVirtualIpsTable, { ...own, ManualIPs, ModifyIndex: tx.index });
-  tx.bump(serviceVirtualIpsTable.name);
-  if (Service.Peer !== '') tx.bump(`${serviceVirtualIpsTable.name}.imported`);
+  bumpAddresses(tx, Service.Peer);
   return { Found: true, UnassignedFrom: UnassignedFrom.length === 0 ? null : UnassignedFrom };
+}
+
+/** Updates the index rows after a change of the address of a local or an imported service. */
+export function bumpAddresses(tx: Transaction, peer: string): void {
+  tx.bump(serviceVirtualIpsTable.name);
+  if (peer !== '') tx.bump(`${serviceVirtualIpsTable.name}.imported`);
 }
 
 const EMPTY = { IP: null, ManualIPs: null, CreateIndex: 0, ModifyIndex: 0 };
