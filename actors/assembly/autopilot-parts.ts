@@ -59,8 +59,8 @@ async function statsOf(
   signal: AbortSignal,
 ): Promise<ServerStats> {
   if (server.id === nodeId) {
-    const { lastTerm, lastIndex } = consensus.view();
-    return { LastContact: 0, LastTerm: lastTerm, LastIndex: lastIndex };
+    const { lastTerm, lastIndex, obstacle } = consensus.view();
+    return { LastContact: 0, LastTerm: lastTerm, LastIndex: lastIndex, Obstacle: obstacle ?? '' };
   }
   const { host, port } = splitHostPort(server.address);
   const entry = {

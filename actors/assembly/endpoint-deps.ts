@@ -130,6 +130,7 @@ class ConsensusNow implements ConsensusView {
   readonly leaderAddress: string | null;
   readonly lastContactMs: number | null;
   readonly readyForConsistentReads: boolean;
+  readonly obstacle: RaftView['obstacle'];
   readonly lastLogTerm: number;
   readonly lastLogIndex: number;
   readonly appliedIndex: number;
@@ -140,6 +141,7 @@ class ConsensusNow implements ConsensusView {
     this.leaderAddress = view.leader?.address ?? null;
     this.lastContactMs = view.lastContactMs ?? null;
     this.readyForConsistentReads = readyForConsistentReads;
+    this.obstacle = view.obstacle;
     this.lastLogTerm = view.lastTerm;
     this.lastLogIndex = view.lastIndex;
     this.appliedIndex = view.appliedIndex;

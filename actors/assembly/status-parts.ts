@@ -6,6 +6,7 @@ import type { StatusSources } from '../../src/federation/status/server-report.ts
 import { type ServerFacts, serverOfMember } from '../../src/model/consul-tags.ts';
 import type { MembersView } from '../../src/model/member.ts';
 import { RpcError } from '../../src/rpc/method.ts';
+import { isVoter } from '../../src/wire/raft/servers.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import type { Foundation } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
@@ -22,7 +23,7 @@ function serversIn(view: MembersView | undefined): readonly ServerFacts[] {
 }
 
 export function statusSources(
-  { plan, role, world, clusterWorld, views, tls, managed }: Foundation,
+  { plan, nodeId, role, world, clusterWorld, views, tls, managed }: Foundation,
   { store, consensus }: ConsensusParts,
   { router, pool }: ServerRpcParts,
 ): StatusSources {
@@ -41,6 +42,12 @@ export function statusSources(
     dials: new GatewayDials(clusterWorld),
     leading: () => router.view().leading,
     leader: () => (router.view().leading ? node : (router.view().leader?.node ?? '')),
+    obstacle: () => {
+      const { obstacle, configuration } = consensus.view();
+      const isNew = obstacle === 'catching-up' || obstacle === 'installing-snapshot';
+      // A server that is joining is no fault: no election counts on it yet.
+      return isNew && !isVoter(configuration, nodeId) ? undefined : obstacle;
+    },
     links: () => views.links.view(),
     copies: () => views.copies(),
     conflicts: () => views.primary().conflicts,

@@ -152,18 +152,28 @@ async function fetchStats(
   // first.
   await pause(deps.clock, 0);
   const stats = new Map<string, ServerStats>();
-  const late = new AbortController();
-  const timer = deps.clock.setTimeout(() => late.abort(), STATS_TIMEOUT_MS);
-  const either = AbortSignal.any([signal, late.signal]);
   const asked = peersOf(deps).map(async ({ id }) => {
     const server = known.get(id);
     if (server === undefined || server.status !== 'alive') return;
-    const told = await deps.statsOf(server, either).catch(() => null);
+    // A server without an answer is unhealthy. One broken connection must not make it so.
+    const told = (await ask(deps, server, signal)) ?? (await ask(deps, server, signal));
     if (told !== null) stats.set(id, told);
   });
   await Promise.all(asked);
-  deps.clock.clearTimeout(timer);
   return stats;
+}
+
+async function ask(
+  { clock, statsOf }: AutopilotDeps,
+  server: KnownServer,
+  signal: AbortSignal,
+): Promise<ServerStats | null> {
+  if (signal.aborted) return null;
+  const late = new AbortController();
+  const timer = clock.setTimeout(() => late.abort(), STATS_TIMEOUT_MS);
+  const told = await statsOf(server, AbortSignal.any([signal, late.signal])).catch(() => null);
+  clock.clearTimeout(timer);
+  return told;
 }
 
 async function cleanUp(deps: AutopilotDeps): Promise<void> {

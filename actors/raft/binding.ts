@@ -7,7 +7,7 @@ import type { Reply } from '../../machines/messages.ts';
 import type { AnyReply, Effect, Input, PeerAnswer, RaftNode } from '../../machines/raft/node.ts';
 import type { RaftEvent } from '../../machines/raft/raft.ts';
 import { contactHasTimedOut } from '../../machines/raft/stall.ts';
-import { viewOf } from '../../machines/raft/step.ts';
+import { viewOf } from '../../machines/raft/view.ts';
 import { type Post, receiversOf } from '../../machines/routes.ts';
 import { toError } from '../../src/base/errors/text.ts';
 import { refusalLog } from '../../src/server/port/refusal-log.ts';

@@ -9,7 +9,7 @@ import { holdsLease } from '../../machines/raft/leader.ts';
 import type { LogPoint } from '../../machines/raft/log-view.ts';
 import { hasState } from '../../machines/raft/membership.ts';
 import type { RaftNode } from '../../machines/raft/node.ts';
-import { viewOf } from '../../machines/raft/step.ts';
+import { viewOf } from '../../machines/raft/view.ts';
 import type { MemberChange, Proposal } from '../../machines/routes/raft.ts';
 import type { Post } from '../../machines/routes.ts';
 import {
@@ -38,6 +38,7 @@ const STOPPED_VIEW: RaftView = {
   term: 0,
   leader: undefined,
   lastContactMs: undefined,
+  obstacle: 'stopped',
   configuration: EMPTY_CONFIGURATION,
   configurationIndex: 0,
   lastIndex: 0,

@@ -10,6 +10,7 @@ import {
   PROTOCOL_VERSION,
   SNAPSHOT_VERSION_MAX,
 } from '../../src/wire/raft/messages.ts';
+import { noteCatchUpTarget } from './catching-up.ts';
 import type { LogPoint } from './log-view.ts';
 import type { PlacedConfiguration, RaftNode } from './node.ts';
 import { becomeFollower } from './roles.ts';
@@ -24,7 +25,6 @@ import {
   noteLeaderContact,
   resetLog,
   type Step,
-  saveHardState,
 } from './step-base.ts';
 
 /** Handles AppendEntries: new entries, a heartbeat, or a new commit index. */
@@ -63,21 +63,8 @@ export function appendRequested(step: Step, body: AppendEntriesRequest): AppendE
   const lastKnownGood = body.PrevLogEntry + entries.length;
   commitThrough(node, Math.min(body.LeaderCommitIndex, lastKnownGood));
   noteLeaderContact(step);
-  if (node.catchingUp && hasAllCommitted(node, body)) {
-    note(step, 'info', 'caught up with what is committed', { index: body.LeaderCommitIndex });
-    node.catchingUp = false;
-    saveHardState(step);
-  }
+  noteCatchUpTarget(node, body);
   return answer('done');
-}
-
-/**
- * Whether everything that earlier leaders and this one have committed is durable here. The commit
- * index that a leader sends may be too low until it has committed an entry of its own term.
- */
-function hasAllCommitted({ log, persistIndex }: RaftNode, body: AppendEntriesRequest): boolean {
-  const { LeaderCommitIndex, Term } = body;
-  return LeaderCommitIndex <= persistIndex && log.termAt(LeaderCommitIndex) === Term;
 }
 
 /** Whether this node follows, and has the log of the entry's leader up to it (Raft paper 5.3). */

@@ -138,6 +138,8 @@ export interface RaftNode {
    * disk, with entries that it had promised to keep, so it neither votes nor stands for election.
    */
   catchingUp: boolean;
+  /** While catching up: the term of the latest leader, and the first commit index that it sent. */
+  catchUpTarget: LogPoint | undefined;
   leader: RaftLeader | undefined;
   /** The leader's process is gone. Other candidates are refused only until its lease ends. */
   leaderGone: boolean;
@@ -156,6 +158,8 @@ export interface RaftNode {
   /** Entries up to here are durable. */
   persistIndex: number;
   persistPending: readonly { readonly sequence: number; readonly lastIndex: number }[];
+  /** Since when the disk has work and has finished none; infinite while it has none. */
+  writingSinceMs: number;
   storage: 'ready' | 'failed';
   /** Monotonic time of the last input that had one. */
   nowMs: number;

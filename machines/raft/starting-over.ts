@@ -45,6 +45,7 @@ export function startOver(step: Step): void {
     term,
   });
   node.catchingUp = true;
+  node.catchUpTarget = undefined;
   saveHardState(step);
   const { configuration } = committedPlaced(node);
   resetLog(step, { index: 0, term: 0 }, { index: 0, configuration });

@@ -5,7 +5,7 @@
  * committed and applied, the timer armed) is done once, at the end of every step.
  */
 
-import type { RaftView, StoredSnapshot } from '../../src/state/consensus.ts';
+import type { StoredSnapshot } from '../../src/state/consensus.ts';
 import { configurationOf } from '../../src/wire/raft/configuration.ts';
 import { ENTRY_TYPE, type LogEntry } from '../../src/wire/raft/log-entry.ts';
 import {
@@ -18,6 +18,7 @@ import {
 } from '../../src/wire/raft/messages.ts';
 import { isVoter } from '../../src/wire/raft/servers.ts';
 import type { Reply } from '../messages.ts';
+import { endCatchingUp } from './catching-up.ts';
 import {
   countVotes,
   electionDue,
@@ -98,6 +99,7 @@ export function startNode(options: NodeOptions): Stepped {
     term: hardState.term,
     votedFor: hardState.votedFor,
     catchingUp: hardState.catchingUp ?? log.lastIndex === 0,
+    catchUpTarget: undefined,
     leader: undefined,
     leaderGone: false,
     log,
@@ -110,6 +112,7 @@ export function startNode(options: NodeOptions): Stepped {
     hardStateIssued: 0,
     persistIndex: log.lastIndex,
     persistPending: [],
+    writingSinceMs: Number.POSITIVE_INFINITY,
     storage: 'ready',
     nowMs: options.nowMs,
     wallOffsetMs: undefined,
@@ -148,9 +151,18 @@ export function stepNode(before: RaftNode, input: Input): Stepped {
   if ('nowMs' in input) node.nowMs = Math.max(node.nowMs, input.nowMs);
   take(step, input);
   finish(step);
+  timeWrites(before, node, input);
   if (viewDiffers(before, node)) step.effects.push({ type: 'view.changed' });
   armClock(step);
   return step;
+}
+
+/** The time of a write counts from an input that has a time: that of the node may be old. */
+function timeWrites(before: RaftNode, node: RaftNode, input: Input): void {
+  if (node.persistDone > before.persistDone) node.writingSinceMs = Number.POSITIVE_INFINITY;
+  if (node.persistDone < node.persistIssued && 'nowMs' in input) {
+    node.writingSinceMs = Math.min(node.writingSinceMs, node.nowMs);
+  }
 }
 
 function take(step: Step, input: Input): void {
@@ -339,6 +351,7 @@ function applied(step: Step, throughIndex: number, responses: readonly unknown[]
 
 /** Does what follows from the state, whatever input changed it. */
 function finish(step: Step): void {
+  endCatchingUp(step);
   countVotes(step);
   advanceCommit(step);
   makeNextChange(step);
@@ -447,27 +460,6 @@ function viewDiffers(before: RaftNode, after: RaftNode): boolean {
     (before.contactAtMs === undefined) !== (after.contactAtMs === undefined) ||
     latestPlaced(before) !== latestPlaced(after)
   );
-}
-
-/** The public view of the node at `nowMs` (monotonic). */
-export function viewOf(node: RaftNode, nowMs: number): RaftView {
-  const latest = latestPlaced(node);
-  const lastContactMs =
-    node.contactAtMs === undefined ? undefined : Math.max(0, nowMs - node.contactAtMs);
-  return {
-    role: node.role,
-    term: node.term,
-    leader: node.leader,
-    lastContactMs: node.role === 'leader' ? 0 : lastContactMs,
-    configuration: latest.configuration,
-    configurationIndex: latest.index,
-    lastIndex: node.log.lastIndex,
-    lastTerm: node.log.lastTerm,
-    commitIndex: node.commitIndex,
-    appliedIndex: node.appliedIndex,
-    snapshotIndex: node.log.snapshot.index,
-    snapshotTerm: node.log.snapshot.term,
-  };
 }
 
 /** The phase of a node, named like the states of the statechart. */

@@ -81,7 +81,7 @@ const PARTS = {
   Findings: list(Finding),
 };
 
-/** What one server knows. Only a leader has copies and findings. */
+/** What one server knows. Only a leader has copies. */
 export const ServerReport = record('ServerReport', { Node: str, Leading: bool, ...PARTS });
 export type ServerReport = TypeOf<typeof ServerReport>;
 

@@ -17,7 +17,13 @@ import { time } from '../wire/msgpack/time.ts';
 import { QueryMeta, RaftIndex, raftIndex, WriteRequest } from './blocks.ts';
 import { record } from './record.ts';
 
-export const RaftStats = struct({ LastContact: str, LastTerm: u64, LastIndex: u64 });
+/** `Obstacle` says why a server cannot vote. Only mobius has it; other readers skip it. */
+const WITH_OBSTACLE = { omitEmpty: ['Obstacle'] } as const;
+
+export const RaftStats = struct(
+  { LastContact: str, LastTerm: u64, LastIndex: u64, Obstacle: str },
+  WITH_OBSTACLE,
+);
 export type RaftStats = TypeOf<typeof RaftStats>;
 
 /**
@@ -72,20 +78,24 @@ export const AutopilotSetConfigRequest = struct({
 });
 export type AutopilotSetConfigRequest = TypeOf<typeof AutopilotSetConfigRequest>;
 
-export const AutopilotServerHealth = struct({
-  ID: str,
-  Name: str,
-  Address: str,
-  SerfStatus: i64,
-  Version: str,
-  Leader: bool,
-  LastContact: duration,
-  LastTerm: u64,
-  LastIndex: u64,
-  Healthy: bool,
-  Voter: bool,
-  StableSince: time,
-});
+export const AutopilotServerHealth = struct(
+  {
+    ID: str,
+    Name: str,
+    Address: str,
+    SerfStatus: i64,
+    Version: str,
+    Leader: bool,
+    LastContact: duration,
+    LastTerm: u64,
+    LastIndex: u64,
+    Healthy: bool,
+    Voter: bool,
+    StableSince: time,
+    Obstacle: str,
+  },
+  WITH_OBSTACLE,
+);
 export type AutopilotServerHealth = TypeOf<typeof AutopilotServerHealth>;
 
 export const AutopilotHealthReply = struct({
@@ -110,7 +120,7 @@ export const AutopilotServerState = struct({
   }),
   State: str,
   Stats: struct({ LastContact: duration, LastTerm: u64, LastIndex: u64 }),
-  Health: struct({ Healthy: bool, StableSince: time }),
+  Health: struct({ Healthy: bool, StableSince: time, Obstacle: str }, WITH_OBSTACLE),
 });
 export type AutopilotServerState = TypeOf<typeof AutopilotServerState>;
 

@@ -17,6 +17,14 @@ export interface RaftLeader {
   readonly address: string;
 }
 
+/** Why a server could not help to replace a leader now. */
+export type Obstacle =
+  | 'catching-up'
+  | 'installing-snapshot'
+  | 'disk-failing'
+  | 'disk-stalled'
+  | 'stopped';
+
 /** The state of the raft node at one moment. */
 export interface RaftView {
   readonly role: RaftRole;
@@ -24,6 +32,8 @@ export interface RaftView {
   readonly leader: RaftLeader | undefined;
   /** Milliseconds since the last contact with the leader; 0 on the leader, `undefined` = never. */
   readonly lastContactMs: number | undefined;
+  /** Its changes alone are not sent as `raft.changed`. */
+  readonly obstacle: Obstacle | undefined;
   /** The latest configuration in the log, committed or not; it is the one in use. */
   readonly configuration: RaftConfiguration;
   readonly configurationIndex: number;

@@ -1,6 +1,7 @@
 /** `operator raft …` and `operator autopilot …` */
 
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
+import { obstacleText } from '../../state/obstacles.ts';
 import type { Disk } from '../../world/world.ts';
 import {
   AGENT_FLAGS,
@@ -229,6 +230,7 @@ interface ServerState {
   readonly NodeType: string;
   readonly NodeStatus: string;
   readonly Healthy: boolean;
+  readonly Obstacle?: string;
   readonly LastContact: string;
   readonly LastTerm: number;
   readonly LastIndex: number;
@@ -283,6 +285,7 @@ function serverLines(server: ServerState): readonly string[] {
     `      Node Type:       ${server.NodeType}`,
     `      Node Status:     ${server.NodeStatus}`,
     `      Healthy:         ${server.Healthy}`,
+    ...(server.Obstacle ? [`      Cannot Vote:     ${obstacleText(server.Obstacle)}`] : []),
     `      Last Contact:    ${server.LastContact}`,
     `      Last Term:       ${server.LastTerm}`,
     `      Last Index:      ${server.LastIndex}`,

@@ -75,7 +75,7 @@ function leaderChecks(report: ServerReport): readonly Wanted[] {
     check(
       'agreement',
       'Names in the federation',
-      worstFirst(Findings)[0] ?? PASSING,
+      worstFirst(Findings).find(({ Fault }) => Fault?.Hop === 'agreement') ?? PASSING,
       'No conflict is known.',
     ),
     ...Certificates.map(certificateCheck),

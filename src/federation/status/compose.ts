@@ -42,7 +42,7 @@ export function datacenterStatus(
     Certificates: reports.flatMap(({ Certificates }) => Certificates),
     Findings: [
       ...(Leader === '' ? [noLeader(sources.datacenter)] : []),
-      ...(first?.Findings ?? []),
+      ...reports.flatMap(({ Findings }) => Findings),
       ...Servers.flatMap((server) => serverFindings(sources.datacenter, server, parts)),
     ],
   };

@@ -13,6 +13,8 @@ import type {
   ServerReport,
 } from '../../model/federation-status.ts';
 import type { RpcMethod } from '../../rpc/method.ts';
+import type { Obstacle } from '../../state/consensus.ts';
+import { OBSTACLES } from '../../state/obstacles.ts';
 import { serviceDumpByKind } from '../../state/store/read/health.ts';
 import { caRoots } from '../../state/store/read/small-tables.ts';
 import type { StoreSource } from '../../state/store/store.ts';
@@ -46,6 +48,8 @@ export interface StatusSources {
   leading(): boolean;
   /** Node name of the leader; `''` if there is none. */
   leader(): string;
+  /** Why this server cannot use its vote; `undefined` if it can, or has none. */
+  obstacle(): Obstacle | undefined;
   links(): LinksView;
   copies(): readonly Copy[];
   conflicts(): readonly PrimaryConflict[];
@@ -74,7 +78,7 @@ export function serverReport(sources: StatusSources): ServerReport {
     Links: linkStatuses(sources),
     Copies: copyStatuses(sources),
     Certificates: [...ownCertificates(sources), ...(Leading ? meshCertificates(sources) : [])],
-    Findings: Leading ? disagreements(sources) : [],
+    Findings: [...(Leading ? disagreements(sources) : []), ...voteFindings(sources)],
   };
 }
 
@@ -188,6 +192,22 @@ function disagreements(sources: StatusSources): readonly Finding[] {
   if (strangers.length === 0) return conflicts;
   const fault = sameNameFault(datacenter, namesOf(sources.servers('lan')), namesOf(strangers));
   return [...conflicts, finding('critical', fault)];
+}
+
+function voteFindings(sources: StatusSources): readonly Finding[] {
+  const obstacle = sources.obstacle();
+  if (obstacle === undefined) return [];
+  const { node, datacenter } = sources;
+  const { cause, remedy } = OBSTACLES[obstacle];
+  return [
+    finding('warning', {
+      id: `server.${obstacle}`,
+      hop: 'leader',
+      datacenter,
+      cause: `The server ${node} of ${datacenter} cannot vote: ${cause}.`,
+      remedy,
+    }),
+  ];
 }
 
 export function namesOf(servers: readonly ServerFacts[]): readonly string[] {

@@ -24,7 +24,7 @@ export interface KnownServer {
   readonly readReplica: boolean;
 }
 
-export type ServerStats = AutopilotServerState['Stats'];
+export type ServerStats = AutopilotServerState['Stats'] & { readonly Obstacle?: string };
 
 /** A server of the raft configuration. */
 export interface RaftPeerFacts {
@@ -75,8 +75,10 @@ function serverState(
   before: AutopilotServerState | null,
 ): AutopilotServerState {
   const known = input.known.get(peer.id);
-  const stats = input.stats.get(peer.id) ?? before?.Stats ?? NO_STATS;
-  const healthy = isHealthy(input, known, stats);
+  // Consul trusts the last report of a silent server for as long as gossip finds it alive.
+  const silent = { ...(before?.Stats ?? NO_STATS), Obstacle: 'no-answer' };
+  const { Obstacle = '', ...stats } = input.stats.get(peer.id) ?? silent;
+  const healthy = Obstacle === '' && isHealthy(input, known, stats);
   const unchanged = before !== null && before.Health.Healthy === healthy;
   return {
     Server: {
@@ -95,6 +97,7 @@ function serverState(
     Health: {
       Healthy: healthy,
       StableSince: unchanged ? before.Health.StableSince : goTimeFromUnixMs(input.nowMs),
+      Obstacle,
     },
   };
 }

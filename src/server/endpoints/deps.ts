@@ -22,6 +22,7 @@ import type { Member } from '../../model/member.ts';
 import type { AutopilotState } from '../../model/operator.ts';
 import type { Guard } from '../../rpc/guard.ts';
 import type { RpcCaller } from '../../rpc/method.ts';
+import type { Obstacle } from '../../state/consensus.ts';
 import type { CommandType } from '../../state/fsm/command-types.ts';
 import type { JoinBoard } from '../../state/fsm/primary-join.ts';
 import type { QueryTimes } from '../../state/store/blocking-query.ts';
@@ -57,6 +58,7 @@ export interface ConsensusView {
   /** On the leader: whether all entries of earlier terms are applied. */
   readonly readyForConsistentReads: boolean;
   readonly peers: readonly RaftPeer[];
+  readonly obstacle?: Obstacle | undefined;
   readonly lastLogTerm: number;
   readonly lastLogIndex: number;
   readonly appliedIndex: number;

@@ -132,5 +132,6 @@ function healthOf({ Server, State, Stats, Health }: AutopilotServerState): Autop
     Healthy: Health.Healthy,
     Voter: State !== 'non-voter',
     StableSince: Health.StableSince,
+    Obstacle: Health.Obstacle,
   };
 }

@@ -26,8 +26,10 @@ export function statusEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
       const view = deps.consensus.view();
       return {
         LastContact: lastContact(view.leading ? 0 : view.lastContactMs),
-        LastTerm: view.lastLogTerm,
+        // Consul and earlier releases do not read `Obstacle`, but find a wrong term unhealthy.
+        LastTerm: view.obstacle === undefined ? view.lastLogTerm : 0,
         LastIndex: view.lastLogIndex,
+        Obstacle: view.obstacle ?? '',
       };
     }),
 

@@ -4,9 +4,20 @@
  */
 
 import { describe, expect, it } from 'vitest';
+import { stepNode } from '../../../machines/raft/step.ts';
+import { viewOf } from '../../../machines/raft/view.ts';
 import { TimeoutNowRequest } from '../../../src/wire/raft/messages.ts';
 import { ModelCluster } from '../../support/raft/model-cluster.ts';
-import { ask, electionDue, leaderOf, node, othersOf } from '../../support/raft/scenes.ts';
+import {
+  allDurable,
+  append,
+  ask,
+  electionDue,
+  entries,
+  leaderOf,
+  node,
+  othersOf,
+} from '../../support/raft/scenes.ts';
 
 const SEEDS = 200;
 const SETTINGS = { snapshotThreshold: 60, trailingLogs: 20, snapshotIntervalMs: 1500 };
@@ -61,6 +72,28 @@ describe('X2 a server that lost its disk', () => {
     made.crash(behind);
     made.start(behind);
     expect(made.run(10_000, () => made.leader() !== undefined)).toBe(true);
+  });
+
+  it('has caught up at the first commit index of the leader, though later ones are ahead', () => {
+    const log = entries([1, 5, 5, 5]);
+    const first = ask(node([], 0), append({ Entries: log.slice(0, 3), LeaderCommitIndex: 2 })).node;
+    const more = { PrevLogEntry: 3, PrevLogTerm: 5, Entries: log.slice(3), LeaderCommitIndex: 4 };
+    const second = ask(first, append(more)).node;
+    const { nowMs } = second;
+    expect(viewOf(second, nowMs).obstacle).toBe('catching-up');
+    const sequence = first.persistIssued;
+    const written = stepNode(second, { type: 'storage.persisted', nowMs, sequence }).node;
+    expect(written).toMatchObject({ persistIndex: 3, commitIndex: 4, catchingUp: false });
+    expect(viewOf(written, nowMs).obstacle).toBeUndefined();
+    expect(viewOf({ ...written, installing: 1 }, nowMs).obstacle).toBe('installing-snapshot');
+  });
+
+  it('has not caught up at a commit index from before the term of the leader', () => {
+    const early = append({ Entries: entries([1, 4, 4, 5]), LeaderCommitIndex: 2 });
+    const waiting = allDurable(ask(node([], 0), early).node);
+    expect(waiting.catchingUp).toBe(true);
+    const committed = append({ PrevLogEntry: 4, PrevLogTerm: 5, LeaderCommitIndex: 4 });
+    expect(ask(waiting, committed).node.catchingUp).toBe(false);
   });
 
   it('still has no vote when it restarts before it has caught up', () => {

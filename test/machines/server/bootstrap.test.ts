@@ -66,6 +66,7 @@ const NO_STATE: RaftView = {
   appliedIndex: 0,
   snapshotIndex: 0,
   snapshotTerm: 0,
+  obstacle: undefined,
 };
 
 function raft(count: number): BootstrapEvent {

@@ -69,6 +69,7 @@ describe('health', () => {
     ['unknown to gossip', { known: byId(server('a'), server('b')) }],
     ['out of contact', { stats: withStats({ LastContact: 201e6 }) }],
     ['of another term', { stats: withStats({ LastTerm: 1 }) }],
+    ['unable to vote', { stats: withStats({ Obstacle: 'catching-up' }) }],
     ['far behind', { stats: withStats({ LastIndex: 749 }) }],
     [
       'never heard of',
@@ -89,9 +90,26 @@ describe('health', () => {
     expect(nextState(input({ stats: withStats({ LastIndex: 750 }) }), null).Healthy).toBe(true);
   });
 
-  it('has the time of its last change, and the last statistics of an unreachable server', () => {
+  it('is false for a server that no longer answers, whose last statistics are kept', () => {
+    const state = nextState(
+      input({
+        stats: new Map([
+          ['a', FINE],
+          ['b', FINE],
+        ]),
+      }),
+      nextState(input(), null),
+    );
+    expect(state.FailureTolerance).toBe(0);
+    expect(state.Servers?.['c']).toMatchObject({
+      Stats: FINE,
+      Health: { Healthy: false, Obstacle: 'no-answer' },
+    });
+  });
+
+  it('has the time of its last change', () => {
     const first = nextState(input({ nowMs: 1_000 }), null);
-    const later = nextState(input({ nowMs: 9_000, stats: new Map() }), first);
+    const later = nextState(input({ nowMs: 9_000 }), first);
     expect(later.Healthy).toBe(true);
     expect(later.Servers?.['b']?.Health.StableSince.unixSeconds).toBe(1);
     const known = byId(server('a'), server('b', { status: 'failed' }), server('c'));
@@ -133,6 +151,10 @@ describe('a vote', () => {
     const state = nextState(all, null);
     return promotions(CONFIG, state, all.known, { startedMs, nowMs }).map(({ id }) => id);
   };
+
+  it('is not given to a server that could not use it', () => {
+    expect(promoted(30_000, { stats: withStats({ Obstacle: 'catching-up' }) })).toEqual([]);
+  });
 
   it('is given to a server that has been healthy for long enough', () => {
     expect(promoted(29_999)).toEqual([]);

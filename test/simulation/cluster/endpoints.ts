@@ -83,6 +83,7 @@ function endpointDeps(parts: Parts, ready: () => boolean): EndpointDeps {
           lastContactMs: view.lastContactMs ?? null,
           readyForConsistentReads: ready(),
           peers: [],
+          obstacle: view.obstacle,
           lastLogTerm: view.lastTerm,
           lastLogIndex: view.lastIndex,
           appliedIndex: view.appliedIndex,

@@ -8,6 +8,7 @@ import {
   list,
   map,
   object,
+  omit,
   str,
   time,
   via,
@@ -46,6 +47,7 @@ export const serverHealthJson = object<AutopilotHealthReply>({
       Healthy: bool,
       Voter: bool,
       StableSince: via(wholeSeconds, time),
+      Obstacle: omit(str),
     }),
     'null',
   ),
@@ -78,6 +80,7 @@ const serverJson = object<ReturnType<typeof shownServer>>({
   Status: str,
   Meta: map(str),
   NodeType: str,
+  Obstacle: omit(str),
 });
 
 /** Without redundancy zones, the optimistic failure tolerance equals the normal one. */
