@@ -6,6 +6,7 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { DAY_MS, HOUR_MS } from '../../base/time.ts';
 import {
+  type CaRequest,
   createCa,
   type Issued,
   type Making,
@@ -14,7 +15,7 @@ import {
 } from '../../wire/tls/pki/certificate.ts';
 import { sequence } from '../../wire/tls/pki/der.ts';
 import { parseSigningKey } from '../../wire/tls/pki/keys.ts';
-import { readPermittedDomains } from '../../wire/tls/pki/name-constraints.ts';
+import { LOOPBACK_RANGES, readPermittedDomains } from '../../wire/tls/pki/name-constraints.ts';
 import { validityOf } from '../../wire/tls/pki/renewal.ts';
 import { createRequest } from '../../wire/tls/pki/request.ts';
 
@@ -37,16 +38,25 @@ function domainsOf(datacenter: string): readonly string[] {
 }
 
 export function createAuthority(datacenter: string, making: Making): Issued {
-  return createRoot(`Agents of ${datacenter}`.slice(0, 64), domainsOf(datacenter), making);
+  const names = { permittedDomains: domainsOf(datacenter), permittedRanges: LOOPBACK_RANGES };
+  return createRoot(`Agents of ${datacenter}`.slice(0, 64), names, making);
 }
 
 /** A CA that cross-signs those of new datacenters, for Consul servers, whose trust is a file. */
 export function createEndorser(making: Making): Issued {
-  return createRoot('Datacenters of the federation', [DOMAIN, 'localhost'], making);
+  return createRoot(
+    'Datacenters of the federation',
+    { permittedDomains: [DOMAIN, 'localhost'] },
+    making,
+  );
 }
 
-function createRoot(commonName: string, permittedDomains: readonly string[], making: Making) {
-  const request = { days: AUTHORITY_DAYS, commonName, permittedDomains };
+function createRoot(
+  commonName: string,
+  names: Pick<CaRequest, 'permittedDomains' | 'permittedRanges'>,
+  making: Making,
+) {
+  const request = { days: AUTHORITY_DAYS, commonName, ...names };
   return createCa(request, { ...making, nowMs: making.nowMs - CLOCK_SLACK_MS });
 }
 

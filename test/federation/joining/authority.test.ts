@@ -7,10 +7,11 @@ import {
   createAuthority,
   createEndorser,
   endorse,
+  isAuthorityOf,
   renewalInMs,
   signAgent,
 } from '../../../src/federation/joining/authority.ts';
-import { type Issued, signAgain } from '../../../src/wire/tls/pki/certificate.ts';
+import { type Issued, signAgain, signCertificate } from '../../../src/wire/tls/pki/certificate.ts';
 import { createKey } from '../../../src/wire/tls/pki/keys.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import type { Listener } from '../../../src/world/world.ts';
@@ -65,6 +66,35 @@ it('does not let one datacenter sign for another', async () => {
   expect(
     await isAccepted(foreign + endorse(west.certPem, endorser, making), 'east', [endorser]),
   ).toBe(false);
+});
+
+it('signs no IP address but loopback, so none of a server of another datacenter', async () => {
+  const validity = { notBeforeMs: making.nowMs, notAfterMs: making.nowMs + DAY_MS };
+  const sign = (address: string, ca: Issued) => {
+    const names = {
+      commonName: 'one',
+      dnsNames: ['one.server.west.consul'],
+      ipAddresses: [address],
+    };
+    return signCertificate(
+      { ...names, ...validity, extendedUsage: [], ownerSpki: key.spki },
+      ca,
+      random,
+    );
+  };
+  for (const [address, isPermitted] of [
+    ['127.0.0.1', true],
+    ['::1', true],
+    ['10.1.0.5', false],
+    ['fd00::5', false],
+  ] as const) {
+    const forced = signAgain(new X509Certificate(sign(address, endorser)), validity, west, random);
+    expect(await isAccepted(forced, 'west', [west])).toBe(isPermitted);
+    const chain = forced + endorse(west.certPem, endorser, making);
+    expect(await isAccepted(chain, 'west', [endorser])).toBe(isPermitted);
+  }
+  expect(() => sign('10.1.0.5', west)).toThrow('IP address "10.1.0.5" is not permitted');
+  expect(isAuthorityOf('west', west.certPem)).toBe(true);
 });
 
 it('renews at two thirds of the life, and at once after the clock was set back', () => {

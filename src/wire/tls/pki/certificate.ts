@@ -15,6 +15,7 @@ import {
   dnsName,
   firstForbidden,
   NAME_CONSTRAINTS_OID,
+  permitsAddress,
   permittedDomains,
   readPermittedDomains,
 } from './name-constraints.ts';
@@ -56,6 +57,8 @@ export interface CaRequest {
   readonly commonName?: string;
   /** The CA may only sign names in these domains; unconstrained when omitted. */
   readonly permittedDomains?: readonly string[];
+  /** With `permittedDomains`: the only IP ranges that it may sign, each an address and its mask. */
+  readonly permittedRanges?: readonly Uint8Array[];
   /** Added as URI name, for `-cluster-id`: `spiffe://<id>.<domain>`. */
   readonly uri?: string;
 }
@@ -86,7 +89,12 @@ export function createCa(request: CaRequest, making: Making): Issued {
       : [extension(OID.subjectAltName, sequence(uriName(request.uri)))]),
     ...(request.permittedDomains === undefined
       ? []
-      : [critical(NAME_CONSTRAINTS_OID, permittedDomains(request.permittedDomains))]),
+      : [
+          critical(
+            NAME_CONSTRAINTS_OID,
+            permittedDomains(request.permittedDomains, request.permittedRanges),
+          ),
+        ]),
   ];
   const certPem = issue({
     ...validity(making.nowMs, request.days),
@@ -121,7 +129,7 @@ export interface CertificateContent extends Omit<CertificateRequest, 'days'> {
 /** The PEM text of a certificate for a key that exists already. Throws like `createCertificate`. */
 export function signCertificate(content: CertificateContent, ca: Issued, random: Random): string {
   const authority = readCa(ca);
-  refuseForbiddenNames(content.dnsNames, authority.certificate);
+  refuseForbiddenNames(content, authority.certificate);
   const names = [
     ...content.dnsNames.map(dnsName),
     ...content.ipAddresses.map((address) => taggedBytes(7, addressBytes(address))),
@@ -169,13 +177,18 @@ function signedBy(
   );
 }
 
-function refuseForbiddenNames(names: readonly string[], ca: X509Certificate): void {
+function refuseForbiddenNames(
+  { dnsNames, ipAddresses }: CertificateContent,
+  ca: X509Certificate,
+): void {
   const permitted = readPermittedDomains(ca.raw);
-  const forbidden = permitted === undefined ? undefined : firstForbidden(names, permitted);
-  if (forbidden === undefined) return;
+  const name = permitted === undefined ? undefined : firstForbidden(dnsNames, permitted);
+  const address = ipAddresses.find((one) => !permitsAddress(ca.raw, addressBytes(one)));
+  if (name === undefined && address === undefined) return;
+  const forbidden = name === undefined ? `IP address "${address}"` : `DNS name "${name}"`;
   throw new PkiError(
     'x509: a root or intermediate certificate is not authorized to sign for this name: ' +
-      `DNS name "${forbidden}" is not permitted by any constraint`,
+      `${forbidden} is not permitted by any constraint`,
   );
 }
 
