@@ -24,6 +24,7 @@ import { CONSUL_EVENT_PREFIX } from '../../src/wire/gossip/consul-event.ts';
 import type { AutopilotBoard } from '../leader/autopilot.ts';
 import { caughtUpSinceStart } from '../server/caught-up.ts';
 import { autoConfigFacts } from './auto-config-facts.ts';
+import { caWorld } from './ca-world.ts';
 import type { Foundation } from './foundation.ts';
 import { invitingFacts } from './managed-parts.ts';
 
@@ -63,7 +64,7 @@ export function endpointDeps(sources: EndpointSources): EndpointDeps {
     log: base.log.child('rpc-endpoints'),
     clock: base.world.clock,
     random: base.world.random,
-    world: base.world,
+    world: caWorld(base),
     raftApply: sources.raftApply,
     consensus: {
       view: () => consensusView(base, consensus),

@@ -15,6 +15,7 @@ import { configBootstrapDuty } from '../leader/config-bootstrap.ts';
 import { connectCaDuty } from '../leader/connect-ca.ts';
 import { federationDuties } from '../leader/leader-duties.ts';
 import { vaultTokenDuty } from '../leader/vault-token.ts';
+import { caWorld } from './ca-world.ts';
 import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import { type Foundation, replicationToken } from './foundation.ts';
@@ -139,7 +140,7 @@ function authorityDuties(
     log: log.child('leader-duties').child('connect-ca'),
     clock: world.clock,
     random: world.random,
-    world,
+    world: caWorld({ plan, world }),
     rpc,
     raftApply: raft.raftApply,
     store: raft.store,

@@ -28,6 +28,7 @@ import { Succession } from '../../src/server/primary/succession.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import { createPrimaryAnnouncerActor } from '../federation/primary-announcer.ts';
 import { foreignAuthoritiesDuty } from '../leader/foreign-authorities.ts';
+import { caWorld } from './ca-world.ts';
 import { charterParts } from './charter-parts.ts';
 import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
@@ -116,7 +117,7 @@ function commonDeps(
     log: log.child('primary'),
     clock: world.clock,
     random: world.random,
-    world,
+    world: caWorld({ plan, world }),
     isReady: (): boolean => views.readyForConsistentReads,
     barrier: (): Promise<void> => consensus.barrier(),
   };

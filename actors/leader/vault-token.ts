@@ -8,6 +8,7 @@ import { FailureLog } from '../../src/federation/replication/failures.ts';
 import type { VaultAccess } from '../../src/model/ca/vault-config.ts';
 import type { AuthorityDeps } from '../../src/server/ca/authority.ts';
 import { storedAccess, tokenFor } from '../../src/server/ca/vault/token.ts';
+import { unusedVaultVariables } from '../../src/server/ca/vault/variables.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { child } from '../assembly/child.ts';
 import { followStore } from '../federation/store-watch.ts';
@@ -19,6 +20,10 @@ export function vaultTokenDuty(deps: AuthorityDeps & { readonly log: Log }): Chi
     let last: VaultAccess | null = null;
     return followStore(store, storedAccess, (access) => {
       if (sameValue(access, last)) return;
+      const unused = unusedVaultVariables(deps.world.vaultVariables).join(', ');
+      if (last === null && unused !== '') {
+        log.warn('these variables have no effect on the requests to Vault', { variables: unused });
+      }
       last = access;
       sendBack({ type: 'provider.changed', isVault: access !== null } satisfies VaultTokenEvent);
     });

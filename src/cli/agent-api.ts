@@ -12,6 +12,7 @@ import {
   type HttpRequest,
   UnexpectedStatusError,
 } from '../wire/http/client.ts';
+import { readCaPath } from '../world/regular-files.ts';
 import type { Disk } from '../world/world.ts';
 import { CommandError, type Terminal } from './command.ts';
 
@@ -28,7 +29,11 @@ export const AGENT_FLAGS: readonly FlagSpec[] = [
   { name: 'token', kind: 'string', help: 'ACL token to send. Also CONSUL_HTTP_TOKEN.' },
   { name: 'token-file', kind: 'string', help: 'File that holds the ACL token.' },
   { name: 'ca-file', kind: 'string', help: 'CA certificate for https. Also CONSUL_CACERT.' },
-  { name: 'ca-path', kind: 'string', help: 'Folder of CA certificates. Also CONSUL_CAPATH.' },
+  {
+    name: 'ca-path',
+    kind: 'string',
+    help: 'Directory or file of CA certificates. Also CONSUL_CAPATH.',
+  },
   { name: 'client-cert', kind: 'string', help: 'Client certificate. Also CONSUL_CLIENT_CERT.' },
   {
     name: 'client-key',
@@ -126,13 +131,13 @@ export async function tokenOf(
   );
 }
 
-/** A file has precedence over a folder, as in Consul. `undefined` if neither is named. */
+/** `file` has precedence over `path`, as in Consul. `undefined` if neither is named. */
 export async function readCa(
   disk: Disk,
   file: string | undefined,
-  folder: string | undefined,
+  path: string | undefined,
 ): Promise<string | undefined> {
-  return (await readText(disk, file)) ?? (folder ? readFolder(disk, folder) : undefined);
+  return (await readText(disk, file)) ?? (path ? readTree(disk, path) : undefined);
 }
 
 async function readText(disk: Disk, path: string | undefined): Promise<string | undefined> {
@@ -140,10 +145,9 @@ async function readText(disk: Disk, path: string | undefined): Promise<string | 
   return Buffer.from(await disk.readFile(path)).toString('utf8');
 }
 
-async function readFolder(disk: Disk, folder: string): Promise<string> {
-  const names = await disk.list(folder);
-  const files = await Promise.all(names.map((name) => disk.readFile(`${folder}/${name}`)));
-  return files.map((file) => Buffer.from(file).toString('utf8')).join('\n');
+async function readTree(disk: Disk, path: string): Promise<string> {
+  const files = await readCaPath(disk, path);
+  return files.map(({ bytes }) => Buffer.from(bytes).toString('utf8')).join('\n');
 }
 
 /** Reads a boolean variable. An invalid value throws, so that a typing error cannot disable TLS. */

@@ -154,6 +154,8 @@ function connectOf(settings: Settings, issues: ConfigIssue[]): AgentPlan['connec
     ),
     caProvider: settings.string('connect.ca_provider') ?? 'consul',
     caConfig: settings.opaque('connect.ca_config') ?? {},
+    caAllowedPaths: settings.list('connect.ca_allowed_paths'),
+    caAllowedAddresses: settings.list('connect.ca_allowed_addresses'),
   };
 }
 

@@ -3,6 +3,7 @@
 import { fileErrorText } from '../base/errors/file.ts';
 import type { ListenerMaterial, TlsMaterial } from '../wire/tls/configurator.ts';
 import { tlsProblem } from '../wire/tls/material.ts';
+import { readCaPath } from '../world/regular-files.ts';
 import type { Disk } from '../world/world.ts';
 import { readCertificate } from './certificates.ts';
 import { type ConfigIssue, ruleIssue, warning } from './issues.ts';
@@ -44,13 +45,11 @@ async function filesOf(
   reader: Reader,
   { caFile, caPath, certFile, keyFile }: TlsFiles,
 ): Promise<ListenerMaterial> {
-  const caPem: string[] = [];
-  const add = async (key: string, path: string): Promise<void> => {
-    const pem = await reader.certificate(key, path);
-    if (pem !== undefined) caPem.push(pem);
-  };
-  if (caFile !== undefined) await add('ca_file', caFile);
-  for (const path of await reader.folder('ca_path', caPath)) await add('ca_path', path);
+  const inFile = caFile !== undefined && (await reader.certificate('ca_file', caFile));
+  const caPem = [
+    ...(inFile ? [inFile] : []),
+    ...(caPath === undefined ? [] : await reader.authorities('ca_path', caPath)),
+  ];
   if ((certFile === undefined) !== (keyFile === undefined)) {
     reader.refuse('cert.pair', "'cert_file' and 'key_file' must be given together");
   }
@@ -91,7 +90,10 @@ class Reader {
 
   async certificate(key: string, path: string): Promise<string | undefined> {
     const bytes = await this.#read(key, path);
-    if (bytes === undefined) return undefined;
+    return bytes && this.#certificateIn(key, path, bytes);
+  }
+
+  #certificateIn(key: string, path: string, bytes: Uint8Array): string | undefined {
     const pem = Buffer.from(bytes).toString('utf8');
     if (readCertificate(pem) !== undefined) return pem;
     const file = key === 'cert_file' ? path : `${key}: ${path}`;
@@ -116,14 +118,13 @@ class Reader {
     return undefined;
   }
 
-  async folder(key: string, path: string | undefined): Promise<readonly string[]> {
-    if (path === undefined) return [];
-    try {
-      return (await this.#disk.list(path)).map((name) => `${path}/${name}`);
-    } catch (error) {
-      this.#unreadable(key, path, error);
+  /** The certificates of a file, or of all files below a directory. */
+  async authorities(key: string, root: string): Promise<readonly string[]> {
+    const files = await readCaPath(this.#disk, root).catch((error: unknown) => {
+      this.#unreadable(key, root, error);
       return [];
-    }
+    });
+    return files.flatMap(({ path, bytes }) => this.#certificateIn(key, path, bytes) ?? []);
   }
 
   async #read(key: string, path: string): Promise<Uint8Array | undefined> {

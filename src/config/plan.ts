@@ -222,6 +222,9 @@ export interface ConnectPlan {
   readonly intentionPolicy: IntentionPolicy | undefined;
   readonly caProvider: string;
   readonly caConfig: unknown;
+  /** What settings of the CA may name, besides those of `caConfig`. */
+  readonly caAllowedPaths: readonly string[];
+  readonly caAllowedAddresses: readonly string[];
 }
 
 /** ACL settings. The tokens are used even if ACLs are disabled here: servers may enforce them. */

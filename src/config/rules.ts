@@ -5,6 +5,7 @@
 
 import { readGatewayAddress } from '../federation/gateway-address.ts';
 import { authorityComplaint } from '../model/ca/provider-config.ts';
+import { addressOf } from '../model/ca/vault-config.ts';
 import { autoConfigRules } from './auto-config-rules.ts';
 import { type ConfigIssue, ruleIssue, valueIssue, warning } from './issues.ts';
 import { checkPage } from './page-rules.ts';
@@ -191,7 +192,17 @@ function authorityRules({ connect, role }: AgentPlan): readonly (ConfigIssue | f
   }
   if (role === 'client') return [];
   const text = authorityComplaint(caProvider, caConfig);
-  return [text !== undefined && ruleIssue('ca_config', text, 'connect.ca_config')];
+  const each = (key: string, values: readonly string[], wanted: string) =>
+    values.map((value) =>
+      ruleIssue(key, `connect.${key}: "${value}" is not ${wanted}`, `connect.${key}`),
+    );
+  const paths = connect.caAllowedPaths.filter((path) => !path.startsWith('/'));
+  const addresses = connect.caAllowedAddresses.filter((one) => addressOf(one) === null);
+  return [
+    text !== undefined && ruleIssue('ca_config', text, 'connect.ca_config'),
+    ...each('ca_allowed_paths', paths, 'an absolute path'),
+    ...each('ca_allowed_addresses', addresses, 'a URL such as https://vault.example.com:8200'),
+  ];
 }
 
 function metaRules(meta: Readonly<Record<string, string>>): readonly (ConfigIssue | false)[] {

@@ -108,6 +108,11 @@ export function createMemoryDisk(): Disk {
     rename: async (from, to) => move(from, to),
     remove: async (path) => erase(path),
     exists: async (path) => files.has(norm(path)) || folders.has(norm(path)),
+    async inspect(path) {
+      const realPath = norm(path);
+      if (folders.has(realPath)) return { realPath, kind: 'directory', bytes: 0 };
+      return { realPath, kind: 'file', bytes: found(path).size };
+    },
     syncDirectory: async () => {},
     space: async (path) => ({ path, totalBytes: 0, freeBytes: 0, files: 0, filesFree: 0 }),
   };

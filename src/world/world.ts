@@ -370,6 +370,15 @@ export interface DiskSpace {
   readonly filesFree: number;
 }
 
+/** What a path leads to. */
+export interface PathFacts {
+  /** Without links. */
+  readonly realPath: string;
+  readonly kind: 'file' | 'directory' | 'other';
+  /** 0 unless it is a file. */
+  readonly bytes: number;
+}
+
 /** Files. Rejections are `SystemError`s: `ENOENT`, `EEXIST`, `ENOSPC`, `EIO`, … */
 export interface Disk {
   /** `create` creates a missing file; `exclusive` fails with `EEXIST` if the file exists. */
@@ -387,6 +396,8 @@ export interface Disk {
   /** Removes a file or a whole folder; a missing one is not an error. */
   remove(path: string): Promise<void>;
   exists(path: string): Promise<boolean>;
+  /** Follows all links, and opens nothing. */
+  inspect(path: string): Promise<PathFacts>;
   /** Makes renames and removals in the folder durable. */
   syncDirectory(path: string): Promise<void>;
   /** Space of the file system that contains `path`. */
@@ -440,4 +451,6 @@ export interface World {
   readonly programs: Programs;
   /** Absent: all HTTP requests are sent directly. */
   readonly proxies?: ProxyVariables;
+  /** The environment variables whose names begin with `VAULT_`. */
+  readonly vaultVariables?: Readonly<Record<string, string | undefined>>;
 }

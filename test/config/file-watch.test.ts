@@ -1,9 +1,24 @@
 /** Goal: a changed file is reported once, when it is complete. */
 
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { watchFiles } from '../../src/config/file-watch.ts';
 import { createMemoryDisk } from '../../src/world/memory-disk.ts';
 import { ManualClock } from '../support/manual-clock.ts';
+
+it('reports a file deep in a path of CAs, but none below a configuration directory', async () => {
+  const disk = createMemoryDisk();
+  const clock = new ManualClock();
+  for (const path of ['conf/data', 'cas/2026']) await disk.makeDirectory(path);
+  const changed = vi.fn();
+  const stop = watchFiles({ disk, clock, paths: ['conf'], trees: ['cas'], changed });
+  await clock.advance(5_000);
+  for (const [calls, path] of ['conf/data/log', 'cas/2026/ca.pem'].entries()) {
+    await disk.writeFileAtomic(path, Buffer.from('x'));
+    await clock.advance(5_000);
+    expect(changed).toHaveBeenCalledTimes(calls);
+  }
+  stop();
+});
 
 it('reports changed, new and removed files, and nothing else', async () => {
   const disk = createMemoryDisk();

@@ -53,7 +53,7 @@ const inVault = (root: string, intermediate: string, more: OpaqueMap = { Token }
 
 /** With the built-in provider if there are no settings. */
 function place(name: string, config?: OpaqueMap): Datacenter {
-  const made = datacenter(name);
+  const made = datacenter(name, [host.path('')]);
   made.nowMs = Date.now();
   if (config !== undefined) made.settings = { provider: 'vault', config };
   return made;

@@ -152,7 +152,7 @@ export async function startBoxedServer(
     log: silentLog,
     clock: world.clock,
     random: world.random,
-    world,
+    world: { ...world, allowed: { configured: null, paths: [], addresses: [] } },
     raftApply,
     consensus,
     sessionTimers: { reset: () => {}, clear: () => {}, settled: async () => {} },

@@ -5,6 +5,7 @@ import { IndexedCARoots } from '../../src/model/connect-ca.ts';
 import type { AuthorityDeps, AuthoritySettings } from '../../src/server/ca/authority.ts';
 import { foundAuthority, signForSecondary } from '../../src/server/ca/primary.ts';
 import { adoptRoots } from '../../src/server/ca/secondary.ts';
+import type { CaAllowances } from '../../src/server/ca/vault/host.ts';
 import { caConfiguration, caRoots } from '../../src/state/store/index.ts';
 import { ZERO_TIME } from '../../src/wire/msgpack/time.ts';
 import { sequence } from '../../src/wire/tls/pki/der.ts';
@@ -16,6 +17,9 @@ import { createNodeRandom } from '../../src/world/node/random.ts';
 import { StoreHarness } from './store-harness.ts';
 
 export const START_MS = Date.parse('2026-11-23T04:50:09.7Z');
+
+/** Of a server whose configuration says nothing about Vault. */
+export const NOTHING_ALLOWED: CaAllowances = { configured: null, paths: [], addresses: [] };
 
 export interface Datacenter {
   readonly name: string;
@@ -31,7 +35,8 @@ export interface Datacenter {
   found(): Promise<void>;
 }
 
-export function datacenter(name = 'dc1'): Datacenter {
+/** `paths`: what its servers allow the settings of the CA to name. */
+export function datacenter(name = 'dc1', paths: readonly string[] = []): Datacenter {
   const harness = new StoreHarness();
   const made: Datacenter = {
     name,
@@ -44,7 +49,11 @@ export function datacenter(name = 'dc1'): Datacenter {
     deps: {
       store: harness.store,
       random: createNodeRandom(),
-      world: createNodeWorld(),
+      world: {
+        ...createNodeWorld(),
+        vaultVariables: {},
+        allowed: { ...NOTHING_ALLOWED, paths },
+      },
       clock: {
         now: () => made.nowMs,
         monotonic: () => made.nowMs,

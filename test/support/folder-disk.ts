@@ -25,6 +25,7 @@ export async function createFolderDisk(): Promise<FolderDisk> {
     rename: (from, to) => nodeDisk.rename(at(from), at(to)),
     remove: (path) => nodeDisk.remove(at(path)),
     exists: (path) => nodeDisk.exists(at(path)),
+    inspect: (path) => nodeDisk.inspect(at(path)),
     syncDirectory: (path) => nodeDisk.syncDirectory(at(path)),
     space: (path) => nodeDisk.space(at(path)),
   };

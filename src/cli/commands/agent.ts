@@ -82,7 +82,8 @@ function reloadOnChange(
   const paths = [...configured, ...tlsPaths(tls)];
   const post = agent.bus.postFor('process');
   const changed = (): void => post.send('reload', { type: 'reload.requested', signal: 'SIGHUP' });
-  return watchFiles({ disk, clock, paths, changed });
+  const trees = [tls, tls.https, tls.grpc].flatMap(({ caPath }) => caPath ?? []);
+  return watchFiles({ disk, clock, paths, trees: [...new Set(trees)], changed });
 }
 
 /** Column to which labels are right-aligned, as in Consul's banner. */

@@ -35,7 +35,7 @@ export const ENVOY_FLAGS: readonly FlagSpec[] = [
     help: 'Address of the agent’s gRPC port, or unix://PATH. Also CONSUL_GRPC_ADDR.',
   },
   { name: 'grpc-ca-file', kind: 'string', help: 'CA certificate for gRPC over TLS.' },
-  { name: 'grpc-ca-path', kind: 'string', help: 'Folder of CA certificates for gRPC over TLS.' },
+  { name: 'grpc-ca-path', kind: 'string', help: 'Directory or file of CA certificates for gRPC.' },
   {
     name: 'envoy-binary',
     kind: 'string',

@@ -7,12 +7,14 @@ import {
   float,
   type KeyTable,
   lacks,
+  list,
   opaque,
   since,
   text,
 } from './description.ts';
 
 const CA = 'actors/assembly/federation-parts.ts';
+const CA_WORLD = 'actors/assembly/ca-world.ts';
 const SERVER = 'actors/assembly/server-parts.ts';
 const ONE_RANGE = 'virtual addresses are always those of 240.0.0.0/4';
 
@@ -32,6 +34,20 @@ export const MESH_KEYS: KeyTable = {
   'connect.ca_config': opaque(
     '',
     atStart(CA, 'settings of the provider that signs certificates of the mesh'),
+  ),
+  'connect.ca_allowed_paths': list(
+    '',
+    atStart(
+      CA_WORLD,
+      'files, directories and sockets that CA settings from the API may name for logins, client certificates and `unix://`',
+    ),
+  ),
+  'connect.ca_allowed_addresses': list(
+    '',
+    atStart(
+      CA_WORLD,
+      'addresses of Vault that get the credentials of this server; if set, CA settings from the API can name no others',
+    ),
   ),
   'connect.test_ca_leaf_root_change_spread': duration('0s', lacks('it is for tests of Consul')),
   'config_entries.bootstrap': opaque(

@@ -25,7 +25,10 @@ const SECTIONS = ['defaults', 'internal_rpc', 'https', 'grpc'] as const;
 
 export const TLS_KEYS: KeyTable = {
   ca_file: text('', live(FILES, 'PEM file with the certificates of authorities')),
-  ca_path: text('', live(FILES, 'folder of PEM files with the certificates of authorities')),
+  ca_path: text(
+    '',
+    live(FILES, 'PEM file, or directory tree of such files, with the certificates of authorities'),
+  ),
   cert_file: text('', live(FILES, 'PEM file with the certificate of the agent')),
   key_file: text('', live(FILES, 'PEM file with the private key of the agent')),
   server_name: text('', lacks('certificates are checked by the names of nodes and datacenters')),

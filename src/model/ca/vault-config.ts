@@ -80,11 +80,16 @@ function accessIn(named: OpaqueMap): VaultAccess {
   };
 }
 
-function checkedAddress(address: string): string {
-  if (/^unix:\/\/./.test(address)) return address;
-  const url = /^https?:\/\//i.test(address) && URL.canParse(address) ? new URL(address) : null;
-  if (url === null || url.username + url.password + url.search + url.hash !== '') {
-    throw new Error('Address must be the URL of Vault, such as https://vault.example.com:8200');
-  }
+function checkedAddress(text: string): string {
+  const address = addressOf(text);
+  if (address !== null) return address;
+  throw new Error('Address must be the URL of Vault, such as https://vault.example.com:8200');
+}
+
+/** In the form of `VaultAccess`; `null` if the text is no address of Vault. */
+export function addressOf(text: string): string | null {
+  if (/^unix:\/\/./.test(text)) return text;
+  const url = /^https?:\/\//i.test(text) && URL.canParse(text) ? new URL(text) : null;
+  if (url === null || url.username + url.password + url.search + url.hash !== '') return null;
   return url.href.replace(/\/$/, '');
 }

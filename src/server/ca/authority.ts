@@ -26,8 +26,9 @@ import type { StoreSource } from '../../state/store/store.ts';
 import type { Codec } from '../../wire/msgpack/codec.ts';
 import { hexPairs } from '../../wire/tls/pki/der.ts';
 import { periodOf } from '../../wire/tls/pki/x509.ts';
-import type { Clock, Random, World } from '../../world/world.ts';
+import type { Clock, Random } from '../../world/world.ts';
 import { isKeyOf, type MadeRoot } from './certificates.ts';
+import type { CaWorld } from './vault/host.ts';
 
 export interface AuthorityDeps {
   readonly store: StoreSource;
@@ -39,7 +40,7 @@ export interface AuthorityDeps {
   readonly clock: Clock;
   readonly random: Random;
   /** The way to Vault, and to the files with its certificates. */
-  readonly world: Pick<World, 'network' | 'disk' | 'proxies'>;
+  readonly world: CaWorld;
 }
 
 /** ID of the provider state that has the root of a future primary, and its key. */

@@ -29,7 +29,8 @@ import type { QueryTimes } from '../../state/store/blocking-query.ts';
 import type { DryRunStore, StoreSource } from '../../state/store/store.ts';
 import type { Codec } from '../../wire/msgpack/codec.ts';
 import type { Log } from '../../world/log/log.ts';
-import type { Clock, Random, World } from '../../world/world.ts';
+import type { Clock, Random } from '../../world/world.ts';
+import type { CaWorld } from '../ca/vault/host.ts';
 
 /**
  * Writes one command through Raft. Rejects with Raft's error, or with the error that the state
@@ -212,8 +213,8 @@ export interface EndpointDeps {
   readonly log: Log;
   readonly clock: Clock;
   readonly random: Random;
-  /** Access to the identity providers that verify logins. */
-  readonly world: Pick<World, 'network' | 'disk' | 'proxies'>;
+  /** Access to the identity providers that verify logins, and to Vault. */
+  readonly world: CaWorld;
   /** `default_intention_policy`, if it is set. */
   readonly intentionPolicy?: IntentionPolicy | undefined;
   readonly raftApply: RaftApply;

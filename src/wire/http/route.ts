@@ -11,6 +11,8 @@ export type RouteWorld = Pick<World, 'network' | 'disk' | 'proxies'>;
 
 export interface RouteOptions {
   readonly timeoutMs: number;
+  /** Takes the place of the environment's proxy, for every host. */
+  readonly proxy?: URL | undefined;
   /** Connects to the server, or to the proxy. The caller destroys the stream at its time limit. */
   readonly dial: (host: string, port: number) => Promise<ByteStream>;
   /** Starts TLS with the server. Called for `https` only. */
@@ -30,7 +32,7 @@ export async function openRoute(
   url: URL,
   options: RouteOptions,
 ): Promise<Route> {
-  const proxy = proxyFor(url, world.proxies);
+  const proxy = options.proxy ?? proxyFor(url, world.proxies);
   const target = `${url.pathname}${url.search}`;
   const stream =
     proxy === undefined

@@ -8,6 +8,7 @@ import {
   open,
   readdir,
   readFile,
+  realpath,
   rename,
   rm,
   stat,
@@ -52,6 +53,13 @@ export const nodeDisk: Disk = {
         },
       ),
     ),
+  inspect: (path) =>
+    attempt(`open ${path}`, async () => {
+      const realPath = await realpath(path);
+      const found = await stat(realPath);
+      if (found.isFile()) return { realPath, kind: 'file', bytes: found.size };
+      return { realPath, kind: found.isDirectory() ? 'directory' : 'other', bytes: 0 };
+    }),
   syncDirectory: (path) => attempt(`sync ${path}`, () => syncDirectory(path)),
   space: (path) =>
     attempt(`statfs ${path}`, async () => {

@@ -19,6 +19,11 @@ export function createNodeWorld(workers?: WorkerSettings): World {
       https: variable('HTTPS_PROXY'),
       except: variable('NO_PROXY'),
     },
+    vaultVariables: Object.fromEntries(
+      Object.keys(process.env)
+        .filter((name) => name.startsWith('VAULT_'))
+        .map((name) => [name, process.env[name]]),
+    ),
   };
 }
 
@@ -40,6 +45,7 @@ function loadedDisk(): Disk {
     rename: async (...given) => (await disk()).rename(...given),
     remove: async (...given) => (await disk()).remove(...given),
     exists: async (...given) => (await disk()).exists(...given),
+    inspect: async (...given) => (await disk()).inspect(...given),
     syncDirectory: async (...given) => (await disk()).syncDirectory(...given),
     space: async (...given) => (await disk()).space(...given),
   };

@@ -10,7 +10,7 @@
 
 import { posix } from 'node:path';
 import { systemError } from '../errors.ts';
-import type { Disk, DiskFile } from '../world.ts';
+import type { Disk, DiskFile, PathFacts } from '../world.ts';
 import type { SeededRandom } from './random.ts';
 
 /** A disk operation about to run, for injecting failures. */
@@ -347,6 +347,7 @@ export class SimulatedDisk {
           });
         }),
       exists: (path) => plain('list', path, () => this.#names.has(normal(path))),
+      inspect: (path) => plain('open', path, () => this.#inspect(path)),
       syncDirectory: (path) => plain('sync', path, () => this.#syncFolder(normal(path))),
       space: async (path) => ({ path, totalBytes: 0, freeBytes: 0, files: 0, filesFree: 0 }),
     };
@@ -414,6 +415,12 @@ export class SimulatedDisk {
     if (entry === undefined) throw systemError('ENOENT', attempt);
     if (entry === 'folder') throw systemError('EISDIR', attempt);
     return entry;
+  }
+
+  #inspect(path: string): PathFacts {
+    const realPath = normal(path);
+    if (this.#names.get(realPath) === 'folder') return { realPath, kind: 'directory', bytes: 0 };
+    return { realPath, kind: 'file', bytes: this.#file(path, `open ${path}`).size };
   }
 
   #put(path: string, file: FileNode, attempt: string): void {

@@ -19,6 +19,7 @@ import { createRequest } from '../../../src/wire/tls/pki/request.ts';
 import { attribute, extension, OID, uriName } from '../../../src/wire/tls/pki/x509.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
+import { NOTHING_ALLOWED } from '../../support/authority.ts';
 import { settle } from '../../support/stream-pair.ts';
 
 const world = createNodeWorld();
@@ -42,7 +43,7 @@ async function authority(): Promise<LeafDeps> {
     raftApply,
     clock,
     random,
-    world,
+    world: { ...world, allowed: NOTHING_ALLOWED },
     datacenter: 'dc1',
     primary: true,
   };

@@ -72,7 +72,7 @@ function endpointDeps(parts: Parts, ready: () => boolean): EndpointDeps {
     store: fsm.store,
     clock: world.clock,
     random: world.random,
-    world,
+    world: { ...world, allowed: { configured: null, paths: [], addresses: [] } },
     raftApply,
     consensus: {
       view: () => {

@@ -121,7 +121,12 @@ describe('through a proxy', () => {
     const files = { caFile: '', caPath: '', certFile: '', keyFile: '' };
     const login = { namespace: '', token: 't', authMethod: null };
     const access = { address, ...files, ...login, serverName: '', skipVerify: true };
-    return askVault({ world, clock }, access, 't', { method: 'GET', path: 'a', namespace: '' });
+    const allowed = { configured: null, paths: [], addresses: [] };
+    return askVault({ world: { ...world, allowed }, clock }, access, 't', {
+      method: 'GET',
+      path: 'a',
+      namespace: '',
+    });
   }
 
   it('a request to Vault names the whole URL, or opens a tunnel', async () => {

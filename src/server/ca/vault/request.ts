@@ -1,23 +1,32 @@
 /** One request to Vault's HTTP API. Its errors name the cause, and contain no secret. */
 
-import { join } from 'node:path';
 import { textOf } from '../../../base/errors/text.ts';
-import { textOfFile } from '../../../base/text/file.ts';
 import type { VaultAccess } from '../../../model/ca/vault-config.ts';
 import { type ProbeAnswer, probeHttp } from '../../../wire/http/probe.ts';
 import { openRoute, type Route } from '../../../wire/http/route.ts';
 import { readSystemRoots } from '../../../wire/tls/system-roots.ts';
-import type { ByteStream, Disk, TimerId } from '../../../world/world.ts';
+import type { ByteStream, TimerId, TlsIdentity } from '../../../world/world.ts';
 import type { AuthorityDeps } from '../authority.ts';
+import {
+  authorityTexts,
+  type CaWorld,
+  credentialText,
+  isOwnVault,
+  ownCredentialText,
+  ownVaultRemedy,
+  refuseForeignAddress,
+  socketPath,
+  UNIX,
+} from './host.ts';
+import { readVaultVariables } from './variables.ts';
 
-/** Vault may have to make an RSA key of 4096 bits first. */
-const ANSWER_MS_MAX = 60_000;
 const CONNECT_MS_MAX = 5000;
 const ANSWER_BYTES_MAX = 1024 * 1024;
 const ERROR_CHARACTERS_MAX = 300;
-/** A standby that does not forward requests names the active node. */
-const TO_ACTIVE_NODE = 307;
-const UNIX = 'unix://';
+/** A standby that does not forward requests names the active node. Vault's client follows these. */
+const REDIRECTS = [301, 302, 307];
+/** Stands for the socket of an address with `unix://`. */
+const SOCKET_ORIGIN = 'http://localhost';
 
 export type VaultDeps = Pick<AuthorityDeps, 'clock' | 'world'>;
 
@@ -49,16 +58,10 @@ export async function askVault(
 ): Promise<string> {
   const { address } = access;
   const path = request.path.split('/').map(encodeURIComponent).join('/');
-  const url = new URL(`${address.startsWith(UNIX) ? 'http://localhost' : address}/v1/${path}`);
+  const url = new URL(`${address.startsWith(UNIX) ? SOCKET_ORIGIN : address}/v1/${path}`);
   let answer = await exchange(deps, access, url, token, request);
-  const next = URL.canParse(answer.location ?? '') ? new URL(answer.location ?? '') : null;
-  if (
-    answer.status === TO_ACTIVE_NODE &&
-    next &&
-    [url.protocol, 'https:'].includes(next.protocol)
-  ) {
-    answer = await exchange(deps, { ...access, address: next.origin }, next, token, request);
-  }
+  const next = redirectIn(deps.world, access, url, answer);
+  if (next !== null) answer = await exchange(deps, access, next, token, request);
   const text = answer.body.toString('utf8');
   if (answer.status >= 200 && answer.status < 300) return text;
   const reason = reasonIn(text) || answer.statusText;
@@ -66,8 +69,34 @@ export async function askVault(
     answer.status,
     /Vault is sealed/.test(reason)
       ? `Vault at ${address} is sealed, and signs nothing until "vault operator unseal" has been run`
-      : `Vault at ${address} answers ${request.method} ${request.path} with ${answer.status}: ${reason}`,
+      : `Vault at ${address} answers ${request.method} ${request.path} with ${answer.status}: ${reason}${withheld(deps.world, access)}`,
   );
+}
+
+/** Where to repeat the request, with the same method and body; `null` if nowhere. */
+function redirectIn(
+  world: CaWorld,
+  access: VaultAccess,
+  asked: URL,
+  answer: ProbeAnswer,
+): URL | null {
+  const { status, location } = answer;
+  if (!REDIRECTS.includes(status) || !location || !URL.canParse(location, asked.href)) return null;
+  if (!readVaultVariables(world.vaultVariables).followsRedirects) return null;
+  const next = new URL(location, asked);
+  if ([asked.protocol, 'https:'].includes(next.protocol)) return next;
+  throw new Error(
+    `Vault at ${access.address} redirects to ${next.protocol}//${next.host}, which has no TLS: ` +
+      'correct api_addr in the configuration of Vault',
+  );
+}
+
+/** The end of an error, if the client certificate of the environment was not offered. */
+function withheld(world: CaWorld, access: VaultAccess): string {
+  const wouldUse = access.certFile === '' && access.address.startsWith('https:');
+  if (!wouldUse || !world.vaultVariables?.['VAULT_CLIENT_CERT'] || isOwnVault(world, access))
+    return '';
+  return ` (VAULT_CLIENT_CERT is only for the Vault of VAULT_ADDR; or ${ownVaultRemedy(access)})`;
 }
 
 function reasonIn(body: string): string {
@@ -87,8 +116,10 @@ async function exchange(
   access: VaultAccess,
   url: URL,
   token: string,
-  { method, namespace, body }: VaultRequest,
+  { method, body, ...asked }: VaultRequest,
 ): Promise<ProbeAnswer> {
+  const { answerMsMax, ...variables } = readVaultVariables(deps.world.vaultVariables);
+  const namespace = asked.namespace || variables.namespace;
   const header = {
     Accept: ['*/*'],
     'User-Agent': ['mobius'],
@@ -101,8 +132,8 @@ async function exchange(
   let timer: TimerId | undefined;
   // The limit starts with the connection, since a proxy may never answer the request for a tunnel.
   const limited = (stream: ByteStream): ByteStream => {
-    const late = () => stream.destroy(new Error(`no answer in ${ANSWER_MS_MAX / 1000} s`));
-    timer = deps.clock.setTimeout(late, ANSWER_MS_MAX);
+    const late = () => stream.destroy(new Error(`no answer in ${answerMsMax / 1000} s`));
+    timer = deps.clock.setTimeout(late, answerMsMax);
     return stream;
   };
   try {
@@ -116,32 +147,36 @@ async function exchange(
     };
     return await probeHttp(route.stream, request, ANSWER_BYTES_MAX);
   } catch (cause) {
-    throw new Error(`Vault at ${access.address} cannot be reached: ${textOf(cause)}`, { cause });
+    const reason = `${textOf(cause)}${withheld(deps.world, access)}`;
+    throw new Error(`Vault at ${access.address} cannot be reached: ${reason}`, { cause });
   } finally {
     if (timer !== undefined) deps.clock.clearTimeout(timer);
   }
 }
 
-/** The files are read for each connection, so that renewed ones need no reload. */
+/**
+ * The files are read for each connection, so that renewed ones need no reload. After a redirect,
+ * the address of the settings still decides what is allowed.
+ */
 async function connected(
   { world }: VaultDeps,
   access: VaultAccess,
   url: URL,
   limited: (stream: ByteStream) => ByteStream,
 ): Promise<Route> {
-  const { network, disk } = world;
-  if (access.address.startsWith(UNIX)) {
-    const stream = await network.connectUnix(access.address.slice(UNIX.length));
+  const { network } = world;
+  refuseForeignAddress(world, access);
+  if (access.address.startsWith(UNIX) && url.origin === SOCKET_ORIGIN) {
+    const stream = await network.connectUnix(await socketPath(world, access));
     return { stream: limited(stream), target: url.pathname, header: {} };
   }
   const isSecure = url.protocol === 'https:';
-  const caPem = isSecure && !access.skipVerify ? await trusted(disk, access) : [];
-  const identity = isSecure &&
-    access.certFile !== '' && {
-      certPem: await fileText(disk, access.certFile),
-      keyPem: await fileText(disk, access.keyFile),
-    };
+  const variables = readVaultVariables(world.vaultVariables);
+  const skipVerify = access.skipVerify || variables.skipVerify;
+  const caPem = isSecure && !skipVerify ? await trusted(world, access) : [];
+  const identity = isSecure && (await identityFor(world, access));
   return openRoute(world, url, {
+    proxy: variables.proxy,
     timeoutMs: CONNECT_MS_MAX,
     dial: async (host, port) =>
       limited(await network.connectTcp({ host, port, timeoutMs: CONNECT_MS_MAX })),
@@ -149,24 +184,33 @@ async function connected(
       network.tlsClient(stream, {
         caPem,
         ...(identity && { identity }),
-        servername: access.serverName || host,
-        verify: access.skipVerify ? 'none' : 'name',
+        servername: access.serverName || variables.serverName || host,
+        verify: skipVerify ? 'none' : 'name',
         minVersion: 'TLSv1.2',
         handshakeTimeoutMs: CONNECT_MS_MAX,
       }),
   });
 }
 
-async function trusted(disk: Disk, { caFile, caPath }: VaultAccess): Promise<readonly string[]> {
-  if (caFile !== '') return [await fileText(disk, caFile)];
-  if (caPath === '') return readSystemRoots(disk);
-  // Kubernetes puts folders with names such as `..data` beside the files.
-  const names = (await disk.list(caPath)).filter((name) => !name.startsWith('.'));
-  return Promise.all(names.map((name) => fileText(disk, join(caPath, name))));
+/** The first that is set, in the order of Vault's client. */
+async function trusted(world: CaWorld, access: VaultAccess): Promise<readonly string[]> {
+  const { caFile, caPem, caPath } = readVaultVariables(world.vaultVariables);
+  const path = access.caFile || access.caPath || caFile || (caPem === '' ? caPath : '');
+  if (path !== '') return authorityTexts(world, path);
+  return caPem === '' ? readSystemRoots(world.disk) : [caPem];
 }
 
-export async function fileText(disk: Disk, path: string): Promise<string> {
-  const read = textOfFile(await disk.readFile(path));
-  if (read.ok) return read.text;
-  throw new Error(`${path} is no text in UTF-8 or UTF-16`);
+async function identityFor(world: CaWorld, access: VaultAccess): Promise<TlsIdentity | null> {
+  if (access.certFile !== '') {
+    return {
+      certPem: await credentialText(world, access, 'certFile'),
+      keyPem: await credentialText(world, access, 'keyFile'),
+    };
+  }
+  const { certFile, keyFile } = readVaultVariables(world.vaultVariables);
+  if (certFile === '' || !isOwnVault(world, access)) return null;
+  return {
+    certPem: await ownCredentialText(world, certFile),
+    keyPem: await ownCredentialText(world, keyFile),
+  };
 }

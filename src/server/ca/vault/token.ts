@@ -9,7 +9,8 @@ import { caConfiguration } from '../../../state/store/read/small-tables.ts';
 import type { StoreSource } from '../../../state/store/store.ts';
 import type { StoreReader } from '../../../state/store/view.ts';
 import type { AuthorityDeps } from '../authority.ts';
-import { askVault, fileText, type VaultDeps, VaultRefusal, type VaultRequest } from './request.ts';
+import { credentialText } from './host.ts';
+import { askVault, type VaultDeps, VaultRefusal, type VaultRequest } from './request.ts';
 
 const FORBIDDEN = 403;
 
@@ -109,8 +110,8 @@ export class VaultToken {
     const { type = '', loginPath: path = '', fields = {}, files = {} } = authMethod ?? {};
     try {
       const body: Record<string, unknown> = { ...fields };
-      for (const [field, file] of Object.entries(files)) {
-        body[field] = (await fileText(this.#deps.world.disk, file)).trim();
+      for (const field of Object.keys(files)) {
+        body[field] = (await credentialText(this.#deps.world, this.#access, { field })).trim();
       }
       const request = { method: 'POST', path, namespace, body } as const;
       return answerOf(Granted, await askVault(this.#deps, this.#access, '', request)).auth;
