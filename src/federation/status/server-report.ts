@@ -205,7 +205,7 @@ function voteFindings(sources: StatusSources): readonly Finding[] {
       hop: 'leader',
       datacenter,
       cause: `The server ${node} of ${datacenter} cannot vote: ${cause}.`,
-      remedy,
+      remedy: [remedy],
     }),
   ];
 }
