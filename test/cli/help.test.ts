@@ -1,8 +1,10 @@
 /** Goal: the help of the built program fits a screen, and each command has examples that parse. */
 
 import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { beforeAll, expect, it } from 'vitest';
 import { EXAMPLES } from '../../src/cli/help/examples.ts';
+import { EXPLANATIONS } from '../../src/cli/help/explanations.ts';
 import { type FlagKind, parseFlags } from '../../src/config/flag-syntax.ts';
 import { buildProgram } from '../replay/agents.ts';
 import { ROOT } from '../support/bundle.ts';
@@ -57,6 +59,24 @@ it('the examples use only flags that their commands have', () => {
     ),
   );
   expect(refused).toEqual([]);
+});
+
+it('the manual has the current help of all commands (npm run readme writes it)', () => {
+  const page = readFileSync(`${ROOT}/docs/reference/commands.md`, 'utf8');
+  expect(page).toBe(printed('help', '-markdown'));
+});
+
+it('an explanation belongs to a command, and fits 80 columns', () => {
+  const commands = helps.map(({ command }) => command);
+  expect(Object.keys(EXPLANATIONS).filter((name) => !commands.includes(name))).toEqual([]);
+  const lines = Object.values(EXPLANATIONS).flatMap((text) => text.split('\n'));
+  expect(lines.filter((line) => line.length > 78)).toEqual([]);
+});
+
+it('a command explains itself, and lists its own flags before those of the connection', () => {
+  expect(printed('federation', 'promote', '-h')).toMatch(
+    /\n {2}Use -force only if.*Examples:.*Flags:.*-yes\n.*Flags of the connection:.*-token=/s,
+  );
 });
 
 it('no description of a flag leans on the flag before it', () => {

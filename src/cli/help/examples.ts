@@ -113,7 +113,12 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'snapshot inspect': ['backup.snap'],
   'snapshot restore': ['backup.snap'],
   'snapshot save': ['backup.snap'],
-  start: ['', '-data-dir=/var/lib/mobius'],
+  start: [
+    '',
+    '-datacenter=east -address=10.1.0.11 -wan-address=east.example.com:8443',
+    '-join=@west.invitation -address=10.2.0.11 -wan-address=west.example.com:8443',
+    '-join=@app-1.invitation -address=10.1.0.20 -data-dir=/var/lib/mobius',
+  ],
   'tls ca create': [''],
   'tls cert renew': ['east-server-consul-0.pem'],
   'tls cert create': ['-server -dc=east -node=east-1', '-client -dc=east'],

@@ -1,20 +1,50 @@
 /** The help of one command, and of a group such as `kv`. */
 
-import { describeFlags } from '../../config/flag-syntax.ts';
+import { describeFlags, type FlagSpec } from '../../config/flag-syntax.ts';
 import type { Command } from '../command.ts';
 import { EXAMPLES } from './examples.ts';
+import { EXPLANATIONS } from './explanations.ts';
+
+/** The flags with which a command reaches its agent. They are listed after its own. */
+const CONNECTION_FLAGS = new Set([
+  'http-addr',
+  'token',
+  'token-file',
+  'ca-file',
+  'ca-path',
+  'client-cert',
+  'client-key',
+  'tls-server-name',
+]);
 
 export function usage(program: string, command: Command): string {
-  const called = [program, ...command.path].join(' ');
-  const examples = (EXAMPLES[command.path.join(' ')] ?? []).map((rest) =>
-    `  ${called} ${rest}`.trimEnd(),
-  );
+  const name = command.path.join(' ');
+  const explanation = EXPLANATIONS[name]?.trim();
+  const examples = examplesOf(program, command);
+  const { own, connection } = flagsOf(command);
   return [
-    `Usage: ${called} [flags] ${command.parameters}`.trimEnd(),
-    `  ${command.synopsis}`,
-    ...(examples.length === 0 ? [] : ['Examples:', examples.join('\n')]),
-    ...(command.flags.length === 0 ? [] : ['Flags:', describeFlags(command.flags)]),
+    `Usage: ${program} ${name} [flags] ${command.parameters}`.trimEnd(),
+    indented(command.synopsis),
+    ...(explanation === undefined ? [] : [indented(explanation)]),
+    ...(examples.length === 0 ? [] : ['Examples:', indented(examples.join('\n'))]),
+    ...(own.length === 0 ? [] : ['Flags:', describeFlags(own)]),
+    ...(connection.length === 0 ? [] : ['Flags of the connection:', describeFlags(connection)]),
   ].join('\n\n');
+}
+
+export function examplesOf(program: string, { path }: Command): readonly string[] {
+  const name = path.join(' ');
+  return (EXAMPLES[name] ?? []).map((rest) => `${program} ${name} ${rest}`.trimEnd());
+}
+
+export function flagsOf({ flags }: Command): Record<'own' | 'connection', readonly FlagSpec[]> {
+  const connects = flags.some(({ name }) => name === 'http-addr');
+  const connection = flags.filter(({ name }) => connects && CONNECTION_FLAGS.has(name));
+  return { own: flags.filter((flag) => !connection.includes(flag)), connection };
+}
+
+function indented(text: string): string {
+  return text.replace(/^(?=.)/gm, '  ');
 }
 
 /** The commands that begin with `prefix`, each with its synopsis. */
@@ -40,6 +70,6 @@ export function reference(program: string, commands: readonly Command[]): string
     .join('\n\n\n');
 }
 
-function byName(commands: readonly Command[]): readonly Command[] {
+export function byName(commands: readonly Command[]): readonly Command[] {
   return commands.toSorted((a, b) => (a.path.join(' ') < b.path.join(' ') ? -1 : 1));
 }

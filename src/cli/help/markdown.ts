@@ -1,0 +1,61 @@
+/** The help of all commands as a page of the manual: `mobius help -markdown`. */
+
+import type { FlagSpec } from '../../config/flag-syntax.ts';
+import type { Command } from '../command.ts';
+import { EXPLANATIONS } from './explanations.ts';
+import { byName, examplesOf, flagsOf } from './usage.ts';
+
+const OUTPUT = `On a terminal, errors, warnings and failed members have colours, unless \`NO_COLOR\` is set, and long
+commands show their progress. In a pipe or a file, the output is plain text.`;
+
+const CONNECTION = `Commands send requests to the HTTP API of an agent, at \`http://…\`, \`https://…\` or \`unix://…\`. A flag has
+precedence over its variable. Either flag for a token has precedence over both \`CONSUL_HTTP_TOKEN\` and
+\`CONSUL_HTTP_TOKEN_FILE\`, and a file over a token. Three variables have no flag:
+
+- \`CONSUL_HTTP_SSL=true\` uses HTTPS, whatever the address says.
+- \`CONSUL_HTTP_SSL_VERIFY=false\` does not verify the certificate of the agent.
+- \`CONSUL_HTTP_AUTH=user:password\` is for an HTTP proxy in front of the agent.`;
+
+export function markdown(program: string, commands: readonly Command[]): string {
+  const sorted = byName(commands);
+  const connection = sorted.map(flagsOf).find((flags) => flags.connection.length > 0)?.connection;
+  const firsts = sorted.filter(({ path }, at) => path[0] !== sorted[at - 1]?.path[0]);
+  return [
+    '# Commands',
+    '<!-- made by `npm run readme` -->',
+    `\`${program} COMMAND -h\` prints the same. Flags come before the arguments.`,
+    OUTPUT,
+    firsts.map(({ path }) => `[${path[0]}](#${path.join('-')})`).join(' · '),
+    ...(connection === undefined
+      ? []
+      : ['## Flags of the connection', CONNECTION, table(connection)]),
+    ...sorted.flatMap((command) => section(program, command)),
+  ].join('\n\n');
+}
+
+function section(program: string, command: Command): readonly string[] {
+  const name = command.path.join(' ');
+  const { own, connection } = flagsOf(command);
+  const call = `${program} ${name} [flags] ${command.parameters}`.trimEnd();
+  return [
+    `## ${name}`,
+    `\`${call}\``,
+    `${command.synopsis}.`,
+    EXPLANATIONS[name]?.trim() ?? '',
+    `\`\`\`\n${examplesOf(program, command).join('\n')}\n\`\`\``,
+    own.length === 0 ? '' : table(own),
+    connection.length === 0
+      ? ''
+      : 'It also takes the [flags of the connection](#flags-of-the-connection).',
+  ].filter((paragraph) => paragraph !== '');
+}
+
+function table(flags: readonly FlagSpec[]): string {
+  const rows = flags
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    .map(({ name, kind, fallback, help }) => {
+      const standard = fallback ? `\`${fallback}\`` : '';
+      return `| \`-${name}\` | ${kind} | ${standard} | ${help.replaceAll('|', '\\|')} |`;
+    });
+  return ['| Flag | Type | Default | Meaning |', '| --- | --- | --- | --- |', ...rows].join('\n');
+}
