@@ -1,0 +1,179 @@
+/**
+ * The hosts on which the commands of the manual run.
+ *
+ * A host is a directory and a loopback address: 10.1.0.11 stands for 127.x.1.11, and so does
+ * `east-1.example.com`. The HTTP API, at 127.0.0.1 in the manual, is at the host's own address
+ * here, and `scp` copies between the directories.
+ */
+
+import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type CommandStep, hasLine, type Step } from './manual-pages.ts';
+import {
+  BUNDLE,
+  killProgram,
+  NETWORK,
+  type Program,
+  pause,
+  startCommand,
+  temporaryFolder,
+} from './program.ts';
+
+/** Time limit for one promised output; the slowest are members that are reaped. */
+const PROMISE_MS = 90_000;
+
+/** Hosts without an address run no agent. */
+const ADDRESSES: Readonly<Record<string, string>> = {
+  'east-1': '10.1.0.11',
+  'east-2': '10.1.0.12',
+  'east-3': '10.1.0.13',
+  'east-4': '10.1.0.14',
+  'app-1': '10.1.0.20',
+  'west-1': '10.2.0.11',
+  'west-2': '10.2.0.12',
+  admin: '',
+  backup: '',
+};
+
+interface Terminal {
+  readonly host: string;
+  readonly isNode: boolean;
+  readonly program: Program;
+}
+
+export class ManualHosts {
+  readonly #folder = temporaryFolder();
+  readonly #offset: number;
+  /** The `export` lines that each host has seen, which later commands run under. */
+  readonly #exports = new Map<string, string>();
+  readonly #terminals = new Set<Terminal>();
+
+  /** `offset` is added to the third byte of each address, so that two sets can run at once. */
+  constructor(offset: number) {
+    this.#offset = offset;
+    const { path } = this.#folder;
+    mkdirSync(join(path, 'bin'));
+    const program = (name: string, text: string): void =>
+      writeFileSync(join(path, 'bin', name), `#!/bin/bash\n${text}\n`, { mode: 0o755 });
+    program(
+      'mobius',
+      `if [ "$1" = agent ]; then shift; set -- agent "-client=$HOST_ADDRESS" "$@"; fi\n` +
+        `exec '${process.execPath}' '${BUNDLE}' "$@"`,
+    );
+    program(
+      'scp',
+      'for file; do\n' +
+        `  [[ $file = *:* ]] && name=\${file#*:} && file="${path}/\${file%%:*}/\${name#mobius/}"\n` +
+        '  files+=("$file")\n' +
+        `done\nexec cp "\${files[@]}"`,
+    );
+    for (const [host, address] of Object.entries(ADDRESSES)) {
+      mkdirSync(join(path, host));
+      if (address !== '') symlinkSync(host, join(path, this.#here(address)));
+    }
+  }
+
+  /** Rejects with the place in the manual if the step fails, or does not print what it promises. */
+  async follow(step: Step): Promise<void> {
+    if (step.kind === 'loss') return this.#lose(step.hosts);
+    const { host, commands } = step;
+    if (commands.includes('# after Ctrl-C')) await this.#interrupt(step);
+    if (/^export [^\n]*$/.test(commands)) {
+      this.#exports.set(host, `${this.#exports.get(host) ?? ''}${commands}\n`);
+    } else if (/#.* keeps running$/.test(commands)) await this.#leaveRunning(step);
+    else await this.#repeatUntilShown(step);
+  }
+
+  /** Ends all processes. Those that a page has started in the background have files with their IDs. */
+  async close(): Promise<void> {
+    await Promise.all([...this.#terminals].map(({ program }) => killProgram(program)));
+    for (const folder of Object.keys(ADDRESSES).map((host) => this.#folderOf(host))) {
+      for (const name of readdirSync(folder).filter((file) => file.endsWith('.pid'))) {
+        try {
+          process.kill(Number(readFileSync(join(folder, name), 'utf8')), 'SIGKILL');
+        } catch {
+          // It has already ended, as the page says.
+        }
+      }
+    }
+    if (process.env['MOBIUS_INTEROP_KEEP'] === undefined) this.#folder.remove();
+  }
+
+  async #repeatUntilShown(step: CommandStep): Promise<void> {
+    const end = Date.now() + PROMISE_MS;
+    for (;;) {
+      const { lines, ended } = this.#start(step, step.commands);
+      const { code } = await ended;
+      const missing = step.shows.filter((line) => !hasLine(lines.join('\n'), this.#here(line)));
+      if (code === 0 && missing.length === 0) return;
+      if (step.shows.length === 0 || Date.now() > end) {
+        throw failure(step, `exit ${code}, missing ${JSON.stringify(missing)}`, lines);
+      }
+      await pause(500);
+    }
+  }
+
+  /** As a reader would, waits until a node says that it is ready. */
+  async #leaveRunning(step: CommandStep): Promise<void> {
+    const program = this.#start(step, `exec ${step.commands}`);
+    const isNode = step.commands.startsWith('mobius start');
+    this.#terminals.add({ host: step.host, isNode, program });
+    const end = Date.now() + PROMISE_MS;
+    while (isNode && !program.lines.some((line) => line.includes('"ready"'))) {
+      if (program.child.exitCode !== null || Date.now() > end) {
+        throw failure(step, 'the node is not ready', program.lines);
+      }
+      await pause(50);
+    }
+  }
+
+  async #interrupt(step: CommandStep): Promise<void> {
+    const terminal = [...this.#terminals].find(({ host, isNode }) => isNode && host === step.host);
+    if (terminal === undefined) throw failure(step, 'no node runs there', []);
+    this.#terminals.delete(terminal);
+    terminal.program.child.kill('SIGINT');
+    await terminal.program.ended;
+  }
+
+  async #lose(hosts: readonly string[]): Promise<void> {
+    const lost = [...this.#terminals].filter(({ host }) => hosts.includes(host));
+    for (const terminal of lost) this.#terminals.delete(terminal);
+    await Promise.all(lost.map(({ program }) => killProgram(program)));
+    for (const host of hosts) {
+      rmSync(this.#folderOf(host), { recursive: true });
+      mkdirSync(this.#folderOf(host));
+    }
+  }
+
+  #start({ host }: CommandStep, commands: string): Program {
+    const address = this.#here(ADDRESSES[host] ?? '');
+    const script = this.#here(commands).replaceAll('127.0.0.1:8500', `${address}:8500`);
+    const environment = {
+      ...process.env,
+      PATH: `${join(this.#folder.path, 'bin')}:${process.env['PATH']}`,
+      HOST_ADDRESS: address,
+      CONSUL_HTTP_ADDR: `${address}:8500`,
+    };
+    const args = ['-e', '-c', (this.#exports.get(host) ?? '') + script];
+    return startCommand('sh', args, environment, this.#folderOf(host));
+  }
+
+  #folderOf(host: string): string {
+    if (ADDRESSES[host] === undefined) throw new Error(`no host is called ${host}`);
+    return join(this.#folder.path, host);
+  }
+
+  #here(text: string): string {
+    return text
+      .replace(/\b([\w-]+)\.example\.com\b/g, (name, host: string) => ADDRESSES[host] ?? name)
+      .replace(
+        /\b10\.([12])\.0\.(\d+)\b/g,
+        (_, third: string, fourth: string) =>
+          `${NETWORK}.${Number(third) + this.#offset}.${fourth}`,
+      );
+  }
+}
+
+function failure({ place, host }: CommandStep, what: string, lines: readonly string[]): Error {
+  return new Error(`${place} on ${host}: ${what} in:\n${lines.slice(-60).join('\n')}`);
+}
