@@ -86,7 +86,7 @@ const GROUPS: readonly CommandGroup[] = [
     load: async () => {
       const { completionCommand } = await import('./cli/commands/completion.ts');
       const script = process.argv[1] ?? '';
-      const call = program === 'mobius' ? program : `${process.execPath} ${resolve(script)}`;
+      const call = program === 'mobius' ? [program] : [process.execPath, resolve(script)];
       return [completionCommand(world.disk, call)];
     },
   },

@@ -1,6 +1,7 @@
 /** The output of `start`: addresses, commands to try, and remedies for a failed start. */
 
 import { textOf } from '../base/errors/text.ts';
+import { commandLine, mobius, programCommand } from '../base/shell/command.ts';
 import { MOBIUS_VERSION } from '../base/version.ts';
 import type { AgentPlan } from '../config/plan.ts';
 import { codeOf } from '../world/errors.ts';
@@ -37,12 +38,12 @@ export function pageRows(plan: AgentPlan): readonly (readonly [string, string])[
 /** Commands with immediate output. */
 function suggestions({ program, plan }: NodeFacts): readonly string[] {
   const api = apiOf(plan);
-  const at = api === DEFAULT_API ? '' : ` -http-addr=${api}`;
+  const at = { 'http-addr': api !== DEFAULT_API && api };
   return [
-    `${program} kv put${at} greeting hello`,
-    `curl '${api}/v1/kv/greeting?raw'`,
-    `${program} members${at}`,
-  ];
+    mobius('kv put', at, 'greeting', 'hello'),
+    programCommand('curl', `${api}/v1/kv/greeting?raw`),
+    mobius('members', at),
+  ].map((command) => commandLine(command, program));
 }
 
 /** The output for a terminal. */
@@ -85,20 +86,20 @@ export function readyFields(facts: NodeFacts): Readonly<Record<string, unknown>>
 }
 
 /** An alternative address. Linux has all of 127.0.0.0/8; other systems need an alias first. */
-const OTHER_ADDRESS = '-address=127.0.0.2';
+const OTHER_ADDRESS = { address: '127.0.0.2' };
 
-type Remedy = (program: string) => string;
+type Hint = (program: string) => string;
 
-const otherProgram: Remedy = (program) =>
+const otherProgram: Hint = (program) =>
   'Another program has that port, perhaps a second node or a Consul agent. Stop it, or give this ' +
-  `node an address of its own: ${program} start ${OTHER_ADDRESS}`;
+  `node an address of its own: ${commandLine(mobius('start', OTHER_ADDRESS), program)}`;
 
-export const otherFolder: Remedy = (program) =>
+export const otherFolder: Hint = (program) =>
   'The node keeps its data in a folder that it must be able to write: start it elsewhere, or name ' +
   `one: ${program} start -data-dir=FOLDER`;
 
 /** Remedies by error code of the system. */
-const REMEDIES: Readonly<Record<string, Remedy>> = {
+const REMEDIES: Readonly<Record<string, Hint>> = {
   EADDRINUSE: otherProgram,
   EACCES: otherFolder,
   EEXIST: otherFolder,
@@ -117,10 +118,8 @@ export function refusalText(
   const causes = causesOf(error);
   const inUse = causes.find((cause) => cause instanceof FolderInUseError);
   if (inUse !== undefined) {
-    return (
-      `${textOf(inUse)}.\nA second node beside it: ` +
-      `${program} start ${OTHER_ADDRESS} -data-dir=${folder}-2`
-    );
+    const second = mobius('start', { ...OTHER_ADDRESS, 'data-dir': `${folder}-2` });
+    return `${textOf(inUse)}.\nA second node beside it: ${commandLine(second, program)}`;
   }
   const failure = causes.find((cause) => codeOf(cause) !== undefined);
   const remedy = REMEDIES[codeOf(failure) ?? ''];

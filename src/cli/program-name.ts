@@ -1,6 +1,7 @@
 /** How this program was started, so that suggested commands can be copied and run. */
 
 import { basename, dirname, relative } from 'node:path';
+import { commandLine, programCommand } from '../base/shell/command.ts';
 
 const NAME = 'mobius';
 
@@ -8,7 +9,8 @@ const NAME = 'mobius';
 export function programName(script: string, folder: string): string {
   if (basename(script) !== NAME) {
     const near = relative(folder, script);
-    return `node ${near.startsWith('..') ? script : near}`;
+    // Node would take a path that begins with a hyphen for an option.
+    return commandLine(programCommand('node', /^(\.\.|-)/.test(near) ? script : near));
   }
   return dirname(script).endsWith('node_modules/.bin') ? `npx ${NAME}` : NAME;
 }

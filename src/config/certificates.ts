@@ -5,6 +5,7 @@
  */
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { afterSentence, mobius } from '../base/shell/command.ts';
 import type { ListenerMaterial, TlsMaterial } from '../wire/tls/configurator.ts';
 import { type ConfigIssue, ruleIssue, warning } from './issues.ts';
 import type { AgentPlan, TlsFiles } from './plan.ts';
@@ -79,14 +80,15 @@ function federationIssues(
     (name) => certificate.checkHost(name, { subject: 'never' }) === undefined,
   );
   if (missing.length > 0) {
+    const { datacenter: dc, domain, node } = plan;
+    const create = mobius('tls cert create', { server: true, dc, domain, node: node.name });
     const names = missing.map((name) => `"${name}"`).join(' and ');
     issues.push(
       ruleIssue(
         'federation.cert.name',
         `the certificate in ${file} is not valid for ${names}, which ` +
           "'connect.enable_mesh_gateway_wan_federation = true' requires; make one that is with: " +
-          `mobius tls cert create -server -dc=${plan.datacenter} -domain=${plan.domain} ` +
-          `-node=${plan.node.name}`,
+          afterSentence(create),
         'cert_file',
       ),
     );

@@ -1,6 +1,7 @@
 /** Reads the certificates that a plan names, and reports why a file cannot be used. */
 
 import { fileErrorText } from '../base/errors/file.ts';
+import { afterSentence, blank, programCommand } from '../base/shell/command.ts';
 import type { ListenerMaterial, TlsMaterial } from '../wire/tls/configurator.ts';
 import { tlsProblem } from '../wire/tls/material.ts';
 import { readCaPath } from '../world/regular-files.ts';
@@ -106,7 +107,9 @@ class Reader {
     if (bytes === undefined) return undefined;
     const pem = Buffer.from(bytes).toString('utf8');
     if (/^Proc-Type: 4,ENCRYPTED|^-----BEGIN ENCRYPTED/m.test(pem)) {
-      const remedy = `openssl pkey -in ${path} -out KEY_WITHOUT_PASSPHRASE`;
+      const remedy = afterSentence(
+        programCommand('openssl', 'pkey', '-in', path, '-out', blank('KEY_WITHOUT_PASSPHRASE')),
+      );
       const text = `${key}: ${path} is protected by a passphrase; remove it with: ${remedy}`;
       this.refuse(`${key}.passphrase`, text, key);
       return undefined;

@@ -88,7 +88,7 @@ it('adds the completion to the settings of a shell once, and removes it again', 
   const disk = await createFolderDisk();
   const { folder: HOME } = disk;
   const change = (flag: string) =>
-    runLine([completionCommand(disk, 'mobius')], flag, { HOME }).then(({ exit }) => exit);
+    runLine([completionCommand(disk, ['mobius'])], flag, { HOME }).then(({ exit }) => exit);
   expect(await change('-autocomplete-install')).toBe(1);
   await disk.writeFileAtomic('.bashrc', Buffer.from('alias ll="ls -l"'));
   const settings = async () => Buffer.from(await disk.readFile('.bashrc')).toString();

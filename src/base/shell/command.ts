@@ -1,6 +1,6 @@
 /**
  * The commands that are shown to users. Each is built from its arguments, and becomes text only in
- * `commandLine` or `inSentence`, so that no name can be more than one argument.
+ * this file, so that no name can be more than one argument.
  */
 
 import { quoted, quotedInSentence } from './words.ts';
@@ -34,7 +34,7 @@ interface Apart {
 
 /** Flags that are `undefined`, `false` or empty are left out; a list repeats its flag. */
 export type CommandFlags = Readonly<
-  Record<string, Argument | Apart | number | boolean | undefined | readonly string[]>
+  Record<string, Argument | Apart | number | boolean | undefined | readonly Argument[]>
 >;
 
 /** In capitals, as `NAME` or `NODE.west`: a shell would take `<name>` for a redirection. */
@@ -56,17 +56,20 @@ export function mobius(
   flags: CommandFlags = {},
   ...operands: readonly Argument[]
 ): ShellCommand {
-  const given = Object.entries(flags).flatMap(([flag, value]): readonly Argument[] => {
-    if (value === undefined || value === false || value === '') return [];
-    if (value === true) return [`-${flag}`];
-    if (typeof value === 'object' && 'apart' in value) return [`-${flag}`, value.apart];
-    if (typeof value === 'object' && 'placeholder' in value) {
-      return [blank(`-${flag}=${value.placeholder}`)];
-    }
-    return [value].flat().map((one) => `-${flag}=${one}`);
-  });
+  const given = Object.entries(flags).flatMap(([flag, value]) => flagWords(`-${flag}`, value));
   const end = operands.some((operand) => /^-./s.test(textOf(operand))) ? ['--'] : [];
   return programCommand(MOBIUS, ...name.split(' '), ...given, ...end, ...operands);
+}
+
+function flagWords(flag: string, value: CommandFlags[string]): readonly Argument[] {
+  if (value === undefined || value === false || value === '') return [];
+  if (value === true) return [flag];
+  if (typeof value !== 'object') return [`${flag}=${value}`];
+  if ('apart' in value) return [flag, value.apart];
+  if ('placeholder' in value) return [blank(`${flag}=${value.placeholder}`)];
+  return value.map((one) =>
+    typeof one === 'string' ? `${flag}=${one}` : blank(`${flag}=${one.placeholder}`),
+  );
 }
 
 /** A command of another program. The caller sees to it that no value is taken for an option. */
@@ -86,7 +89,12 @@ export function commandLine(command: ShellCommand, started = MOBIUS): string {
 
 /** The command in double quotes, for an error, a log line or any other sentence. */
 export function inSentence(command: ShellCommand): string {
-  return `"${written(command, MOBIUS, quotedInSentence)}"`;
+  return `"${afterSentence(command)}"`;
+}
+
+/** The same without the double quotes, for a command that ends its text. */
+export function afterSentence(command: ShellCommand): string {
+  return written(command, MOBIUS, quotedInSentence);
 }
 
 function written(

@@ -1,26 +1,38 @@
 /** `completion`: installs shell completion for commands and flags. */
 
 import { fileErrorText } from '../../base/errors/file.ts';
+import { quoted } from '../../base/shell/words.ts';
 import type { Disk } from '../../world/world.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 
 /** The startup file of each shell, and the line that it needs. */
 const SHELLS: Readonly<Record<string, { readonly file: string; readonly line: Line }>> = {
-  bash: { file: '.bashrc', line: (call) => `complete -o default -C '${call}' mobius` },
+  bash: { file: '.bashrc', line: (call) => bashLine(call) },
   zsh: {
     file: '.zshrc',
-    line: (call) =>
-      `autoload -U +X bashcompinit && bashcompinit; complete -o default -C '${call}' mobius`,
+    line: (call) => `autoload -U +X bashcompinit && bashcompinit; ${bashLine(call)}`,
   },
   fish: {
     file: '.config/fish/config.fish',
-    line: (call) => `complete -f -c mobius -a '(env COMP_LINE=(commandline -cp) ${call})'`,
+    line: (call) =>
+      `complete -f -c mobius -a ${fishWord(`(env COMP_LINE=(commandline -cp) ${call.map(fishWord).join(' ')})`)}`,
   },
 };
-type Line = (call: string) => string;
+type Line = (call: readonly string[]) => string;
 
-/** `call`: the command line with which a shell runs this program. */
-export function completionCommand(disk: Disk, call: string): Command {
+/** The shell reads the call a second time, for each completion. */
+function bashLine(call: readonly string[]): string {
+  // In quotes also if it needs none, so that `-uninstall` finds the line of an earlier release.
+  return `complete -o default -C '${call.map(quoted).join(' ').replaceAll("'", "'\\''")}' mobius`;
+}
+
+/** fish has no POSIX quoting: a backslash escapes within single quotes. */
+function fishWord(word: string): string {
+  return /^[\w@+:,./-]+$/.test(word) ? word : `'${word.replace(/['\\]/g, '\\$&')}'`;
+}
+
+/** `call`: the words with which a shell runs this program. */
+export function completionCommand(disk: Disk, call: readonly string[]): Command {
   return {
     path: ['completion'],
     synopsis: 'Prints or installs shell completion',
@@ -55,7 +67,7 @@ export function completionCommand(disk: Disk, call: string): Command {
 async function change(
   how: 'install' | 'uninstall',
   disk: Disk,
-  call: string,
+  call: readonly string[],
   terminal: Terminal,
 ): Promise<number> {
   const home = terminal.environment['HOME'];

@@ -1,6 +1,7 @@
 /** `federation invite`, `federation invitations` and `federation revoke`. */
 
 import * as z from 'zod/mini';
+import { blank, commandLine, mobius } from '../../base/shell/command.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { looksLikeInvitation, readInvitation } from '../../federation/joining/invitation.ts';
 import type { InvitationKind } from '../../model/invitation.ts';
@@ -114,10 +115,14 @@ async function invite(
     return 0;
   }
   terminal.out(`${invited.Invitation}\n`);
-  const gateway = kind === 'datacenter' ? ' -wan-address=HOST:8443' : '';
+  const start = mobius('start', {
+    join: blank('INVITATION'),
+    address: blank('IP'),
+    'wan-address': kind === 'datacenter' && blank('HOST:8443'),
+  });
   terminal.err(
     `Invitation ${invited.ID} for the ${kind} ${invited.Name} works once, until ${invited.ExpiresAt}. Keep it secret.\n` +
-      `On the new host: mobius start -join=INVITATION -address=IP${gateway}\n`,
+      `On the new host: ${commandLine(start)}\n`,
   );
   return 0;
 }

@@ -1,5 +1,6 @@
 /** `operator join-primary`: lists what becoming a secondary deletes, and confirms the change. */
 
+import { inSentence, mobius } from '../../base/shell/command.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
@@ -63,6 +64,6 @@ function described({ Primary, Joined, Losses, CopiedIndex, Cause, Remedy }: Stat
     ...Losses.map(({ Kind, Name }) => `   ${Kind} ${Name}`),
     '',
     'Save what is still needed ("mobius snapshot save FILE" keeps everything), then agree by',
-    `"mobius operator join-primary ${Primary}".`,
+    `${inSentence(mobius('operator join-primary', {}, Primary))}.`,
   ].join('\n');
 }

@@ -3,6 +3,7 @@
  * do so themselves, and writes their files. Their keys are made here, and never reach a server.
  */
 
+import { inSentence, mobius } from '../../base/shell/command.ts';
 import { DAY_MS } from '../../base/time.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import { createAuthority, proofOf, signAgent } from '../../federation/joining/authority.ts';
@@ -67,7 +68,7 @@ export async function writeConsulFiles(
   mobius connect gateway -gateway=mesh -register -expose-servers -address=IP:8443 -wan-address=HOST:8443 -token-file=gateway.token
 
 "consul connect envoy" can be the gateway too, with the same flags, if the agent has a gRPC port.
-The certificate is valid for a year. "mobius tls cert renew ${node}.pem" in that folder renews it.
+The certificate is valid for a year. ${inSentence(mobius('tls cert renew', {}, `${node}.pem`))} in that folder renews it.
 `;
 }
 

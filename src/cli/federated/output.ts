@@ -1,5 +1,6 @@
 /** What `start` prints for a node of a federation. */
 
+import { quoted, quotedInSentence } from '../../base/shell/words.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { MOBIUS_VERSION } from '../../base/version.ts';
 import type { ManagedNode } from '../../federation/joining/node-folder.ts';
@@ -12,16 +13,14 @@ export interface FederatedFacts extends NodeFacts {
   readonly tokenFile: string | undefined;
 }
 
-/** One word for a shell. */
-export function quoted(text: string): string {
-  return /^[\w./:@-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
-}
-
-function suggestions({ program, plan, tokenFile }: FederatedFacts): readonly string[] {
+function suggestions(
+  { program, plan, tokenFile }: FederatedFacts,
+  quote: typeof quoted,
+): readonly string[] {
   const api = apiOf(plan);
   return [
-    ...(api === DEFAULT_API ? [] : [`export CONSUL_HTTP_ADDR=${quoted(api)}`]),
-    `export CONSUL_HTTP_TOKEN_FILE=${quoted(tokenFile ?? 'management.token')}`,
+    ...(api === DEFAULT_API ? [] : [`export CONSUL_HTTP_ADDR=${quote(api)}`]),
+    `export CONSUL_HTTP_TOKEN_FILE=${quote(tokenFile ?? 'management.token')}`,
     `${program} federation status`,
     `${program} federation invite NAME`,
   ];
@@ -57,7 +56,7 @@ export function federatedWelcome(facts: FederatedFacts): string {
     '',
     'Try, in another terminal:',
     '',
-    ...suggestions(facts).map((line) => `  ${line}`),
+    ...suggestions(facts, quoted).map((line) => `  ${line}`),
     '',
     'Ctrl-C stops the node. The same command starts it again, with its data.',
     '\n',
@@ -71,6 +70,7 @@ export function federatedFields(facts: FederatedFacts): Readonly<Record<string, 
     role: facts.plan.role,
     gateway: gatewayText(facts),
     management_token_file: facts.tokenFile,
-    try: suggestions(facts),
+    // A log escapes the backslashes of a field.
+    try: suggestions(facts, quotedInSentence),
   };
 }

@@ -1,13 +1,13 @@
 /** `start -print-config`: the node as a file for `agent`, and the command of its gateway. */
 
 import { resolve } from 'node:path';
+import { blank, commandLine, mobius } from '../../base/shell/command.ts';
 import { joinHostPort, splitHostPort } from '../../base/text/host-port.ts';
 import { ManagedNode, NodeFolder } from '../../federation/joining/node-folder.ts';
 import { nodeSettings } from '../../federation/joining/settings.ts';
 import type { StartSurroundings } from '../agent-process.ts';
 import { CommandError } from '../command.ts';
 import { DEFAULT_API } from '../first-steps.ts';
-import { quoted } from './output.ts';
 import type { StartOrder } from './prepare.ts';
 
 /** It changes nothing, so the node may be running. */
@@ -23,24 +23,27 @@ export async function printConfig(
   }
   const { record, files } = node;
   terminal.out(`${JSON.stringify(await nodeSettings(node), null, 2)}\n`);
-  const paths = ['FILE', ...flags.list('config-file')].map(
-    (path) => `-config-file=${quoted(path)}`,
-  );
+  const agent = mobius('agent', { 'config-file': [blank('FILE'), ...flags.list('config-file')] });
   const lines = [
     'This contains secrets. Save it as FILE, ending in .json, and run in place of "start":',
     '',
-    `  ${program} agent ${paths.join(' ')}`,
+    `  ${commandLine(agent, program)}`,
   ];
   if (record.wanAddress !== '') {
     const address = joinHostPort(
       record.address || '{{ GetPrivateIP }}',
       splitHostPort(record.wanAddress).port,
     );
-    lines.push(
-      `  ${program} connect gateway -gateway=mesh -register -expose-servers -address=${quoted(address)} ` +
-        `-wan-address=${quoted(record.wanAddress)} -http-addr=${quoted(record.api || DEFAULT_API)} ` +
-        `-token-file=${quoted(files.path('gatewayToken'))}`,
-    );
+    const gateway = mobius('connect gateway', {
+      gateway: 'mesh',
+      register: true,
+      'expose-servers': true,
+      address,
+      'wan-address': record.wanAddress,
+      'http-addr': record.api || DEFAULT_API,
+      'token-file': files.path('gatewayToken'),
+    });
+    lines.push(`  ${commandLine(gateway, program)}`);
   }
   lines.push(
     '',

@@ -1,6 +1,7 @@
 /** What `federation promote`, `remove` and `admit` share: the plan, the question, the progress. */
 
 import { textOf } from '../../base/errors/text.ts';
+import { inSentence, mobius } from '../../base/shell/command.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import type { ChangePlan, ChangeProgress } from '../../model/charter-change.ts';
 import { isUnknownMethod } from '../../rpc/errors.ts';
@@ -111,7 +112,7 @@ export async function follow(
 function stuck({ name }: Session, phase: string, runsIn: string, waiting: string): CommandError {
   const wayOut =
     phase === 'released'
-      ? ` No datacenter takes global writes until then. If ${name} is lost, run "mobius federation promote -force ${runsIn}".`
+      ? ` No datacenter takes global writes until then. If ${name} is lost, run ${inSentence(mobius('federation promote', { force: true }, runsIn))}.`
       : '';
   return new CommandError(
     `Not finished: ${waiting}\nThe change goes on in ${runsIn}. Run the command again to wait for it.${wayOut}`,

@@ -1,5 +1,6 @@
 /** What each of the commands asks, does and prints. */
 
+import { commandLine, mobius } from '../../base/shell/command.ts';
 import type { ChangeProgress } from '../../model/charter-change.ts';
 import type { Random } from '../../world/world.ts';
 import { CommandError } from '../command.ts';
@@ -62,13 +63,10 @@ export async function remove(session: Session, random: Random): Promise<void> {
     await replaceGossipKey(api, random);
     terminal.out('The gossip key is replaced. "mobius keyring -list" shows it, for new agents.\n');
   }
-  const left = [
-    ...(tokens > 0 && !deletes ? ['-delete-tokens'] : []),
-    ...(replaces ? [] : ['-replace-gossip-key']),
-  ];
-  if (left.length === 0) return;
+  const left = { 'delete-tokens': tokens > 0 && !deletes, 'replace-gossip-key': !replaces };
+  if (!Object.values(left).includes(true)) return;
   terminal.out(
-    `To replace its secrets later: mobius federation remove ${left.join(' ')} ${name}\n`,
+    `To replace its secrets later: ${commandLine(mobius('federation remove', left, name))}\n`,
   );
 }
 

@@ -1,5 +1,6 @@
 /** Prints the demo's progress: one line per event with its time, or one JSON object per line. */
 
+import { commandLine, mobius, programCommand } from '../../base/shell/command.ts';
 import { ONE_ADDRESS } from './addresses.ts';
 import type { Check, CheckOutcome, Milestone } from './checks.ts';
 import { type DemoPlan, demoPageUrl, demoServiceName, inspectors } from './plan.ts';
@@ -71,8 +72,9 @@ function suggestions(plan: DemoPlan, program: string, pids: ReadonlyMap<string, 
   if (first === undefined || last === undefined || gateway === undefined) return '';
   const calls = plan.sidecars.map(({ dc, upstream }) => {
     const [caller, called] = [demoServiceName(dc), demoServiceName(upstream.dc)];
-    return `  curl ${upstream.url}   # ${caller} calls ${called}, through both gateways\n`;
+    return `  ${commandLine(programCommand('curl', upstream.url))}   # ${caller} calls ${called}, through both gateways\n`;
   });
+  const api = { 'http-addr': last.http };
   const ways = plan.gateways.map((gateway) => `  ${gateway.dc}: ${gateway.wan}\n`).join('');
   const inspector = first.inspector === null ? '' : `Its actors:  ${first.inspector}\n`;
   const choices = plan.gateways.map(({ dc }, at) => `${at + 1} for ${dc}`).join(', ');
@@ -81,8 +83,8 @@ The only ports used between the datacenters:
 ${ways}
 Try, in another terminal:
 
-  ${program} federation status -http-addr=${last.http}
-  ${program} catalog services -datacenter=all -http-addr=${last.http}
+  ${commandLine(mobius('federation status', api), program)}
+  ${commandLine(mobius('catalog services', { datacenter: 'all', ...api }), program)}
 ${calls.join('')}
 ${gateway.id} is process ${pids.get(gateway.id) ?? '?'}. Files and logs: ${plan.settings.folder}
 Ctrl-C stops everything. Without -keep, it also removes the files.

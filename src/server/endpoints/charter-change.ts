@@ -1,5 +1,6 @@
 /** `Operator.Federation…` on a server: plans a change, stores its first phase, and reports on it. */
 
+import { inSentence, mobius } from '../../base/shell/command.ts';
 import { type Change, changeIn, writeChange } from '../../federation/charter/change.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { ChangePlan, ChangeProgress, type ChangeRequest } from '../../model/charter-change.ts';
@@ -82,8 +83,9 @@ function kindOf({ move }: Change): Kind {
 }
 
 function busyWith(change: Change): Partial<ChangePlan> {
-  const words = { move: 'promote', takeover: 'promote -force', removal: 'remove' }[kindOf(change)];
-  const command = `"mobius federation ${words} ${change.name}"`;
+  const kind = kindOf(change);
+  const verb = kind === 'removal' ? 'federation remove' : 'federation promote';
+  const command = inSentence(mobius(verb, { force: kind === 'takeover' }, change.name));
   return { Refusals: [`${command} is under way. Run it again to wait for its end.`] };
 }
 

@@ -1,5 +1,6 @@
 /** What a server knows about its datacenter when it invites, or answers an invited host. */
 
+import { blank, inSentence, mobius } from '../../base/shell/command.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { carriesServers, wanAddress } from '../../federation/gateway-addresses.ts';
@@ -81,8 +82,7 @@ export function obstacle(host: Host, kind: InvitationKind, name: string): string
   const isKnown =
     deps.datacenters().includes(name) || federationState(deps.store.view(), name).result !== null;
   if (!isKnown || charterIn(deps.store.view()).Removed.includes(name)) return undefined;
-  return (
-    `the federation has a datacenter named ${name}. Add a server to it with "mobius federation ` +
-    `invite -server -datacenter=${name} NODE", or run "mobius federation remove ${name}" first`
-  );
+  const add = mobius('federation invite', { server: true, datacenter: name }, blank('NODE'));
+  const remove = mobius('federation remove', {}, name);
+  return `the federation has a datacenter named ${name}. Add a server to it with ${inSentence(add)}, or run ${inSentence(remove)} first`;
 }

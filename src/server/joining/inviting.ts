@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { goDurationText } from '../../base/go/duration.ts';
+import { inSentence, mobius } from '../../base/shell/command.ts';
 import { DAY_MS, HOUR_MS, NS_PER_MS } from '../../base/time.ts';
 import { pinOf } from '../../federation/joining/authority.ts';
 import {
@@ -119,8 +120,8 @@ export async function revoke(deps: EndpointDeps, id: string): Promise<Invitation
   if (record.used !== undefined) {
     const remedy =
       record.kind === 'datacenter'
-        ? `"mobius federation remove ${record.name}" removes the datacenter`
-        : `delete its token, and run "mobius force-leave ${record.name}"`;
+        ? `${inSentence(mobius('federation remove', {}, record.name))} removes the datacenter`
+        : `delete its token, and run ${inSentence(mobius('force-leave', {}, record.name))}`;
     throw new RpcError(`the invitation was used by ${record.used.node}: ${remedy}`);
   }
   const revoked = { ...record, revoked: 'by an operator' };

@@ -1,5 +1,6 @@
 /** What operators must do in datacenters whose servers follow no charter. */
 
+import { blank, inSentence, programCommand } from '../../base/shell/command.ts';
 import { carriesServers, wanAddress } from '../../federation/gateway-addresses.ts';
 import { federationState } from '../../state/store/read/small-tables.ts';
 import type { SurveyDeps } from './survey.ts';
@@ -46,11 +47,12 @@ export function stepsToPromoteByHand(deps: SurveyDeps, name: string): readonly s
 }
 
 export function stepsAfterRemoval(deps: SurveyDeps, removed: string): readonly string[] {
+  const leave = programCommand('consul', 'force-leave', '-prune', blank(`NODE.${removed}`));
   return deps
     .foreign()
     .filter((name) => name !== removed)
     .map(
       (name) =>
-        `${name}: its servers know no removal, and let ${removed} in. Stop the servers of ${removed}, run "consul force-leave -prune NODE.${removed}" for each that "consul members -wan" still lists, and only then replace the gossip key.`,
+        `${name}: its servers know no removal, and let ${removed} in. Stop the servers of ${removed}, run ${inSentence(leave)} for each that "consul members -wan" still lists, and only then replace the gossip key.`,
     );
 }

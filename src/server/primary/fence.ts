@@ -4,6 +4,7 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
+import { inSentence, mobius } from '../../base/shell/command.ts';
 import { departureIn } from '../../federation/charter/change.ts';
 import { storedCharter } from '../../federation/charter/charter.ts';
 import type { Role } from '../../federation/charter/role.ts';
@@ -102,7 +103,7 @@ async function whenOpen(deps: FenceDeps, signal: AbortSignal): Promise<void> {
     await whenRecorded(deps, (reader) => !isClosed(role, reader), either);
   } catch (cause) {
     const target = departureIn(store.view())?.name ?? role.datacenter;
-    const remedy = `"mobius federation promote ${target}" shows what the move waits for`;
+    const remedy = `${inSentence(mobius('federation promote', {}, target))} shows what the move waits for`;
     throw new RpcError(`${MOVING}: ${remedy}`, { cause });
   } finally {
     clock.clearTimeout(timer);

@@ -5,6 +5,7 @@
  * store.
  */
 
+import { inSentence, mobius } from '../../base/shell/command.ts';
 import { SystemMetadataEntry, SystemMetadataRequest } from '../../model/system-metadata.ts';
 import { type BlockingDeps, blockingQuery } from '../store/blocking-query.ts';
 import { systemMetadata } from '../store/read/small-tables.ts';
@@ -67,7 +68,7 @@ export function lossText(primary: string, losses: readonly Loss[]): string {
   const all = more > 0 ? [...named, `and ${more} more`] : named;
   return (
     `joining ${primary} would delete what this datacenter has of its own: ${all.join(', ')}. ` +
-    `Nothing is replicated before "mobius operator join-primary ${primary}" agrees`
+    `Nothing is replicated before ${inSentence(mobius('operator join-primary', {}, primary))} agrees`
   );
 }
 

@@ -1,6 +1,7 @@
 /** `acl templated-policy …` */
 
 import { POLICY_TEMPLATES } from '../../../acl/templates.ts';
+import { apart, blank, commandLine, mobius } from '../../../base/shell/command.ts';
 import type { Disk } from '../../../world/world.ts';
 import { attempt, withAgentApi } from '../../agent-api.ts';
 import { type Command, CommandError } from '../../command.ts';
@@ -35,7 +36,12 @@ function described(row: Row, show: 'meta' | 'plain'): string {
     VALUES_AT,
   );
   const variables = variable ? `\n\tName: String - Required - The ${variable} name.` : ' None';
-  const example = `mobius acl token create -templated-policy ${name}${variable ? ' -var name:NAME' : ''}`;
+  const example = commandLine(
+    mobius('acl token create', {
+      'templated-policy': apart(name),
+      var: variable ? apart(blank('name:NAME')) : undefined,
+    }),
+  );
   const schema = variable ? `Schema:\n${textIn(row, 'Schema')}\n\n` : '';
   const raw = show === 'meta' ? `${schema}Raw Template:\n${textIn(row, 'Template')}\n` : '';
   return `${head}Input variables:${variables}\nExample usage:\n\t${example}\n${raw}`;

@@ -1,10 +1,12 @@
 /** The ACL objects of one kind in all datacenters. */
 
 import { useMemo } from 'preact/hooks';
+import type { CommandFlags } from '../../../../../base/shell/command.ts';
 import { type Part, useEverywhere } from '../../data/live.ts';
 import { login } from '../../data/login.ts';
 import { settings } from '../../data/settings.ts';
 import { byText, counted, span } from '../../data/words.ts';
+import { command } from '../../editor/command.ts';
 import { type Copied, Copies, gathered, hasAnswer, isWaiting } from '../../editor/copies.tsx';
 import { Button, DatacenterFilter, TextFilter } from '../../parts/controls.tsx';
 import { Badge } from '../../parts/marks.tsx';
@@ -25,12 +27,12 @@ import { AccessTabs, MAY_WRITE, pluralOf, Rights } from './parts.tsx';
 
 type Row = Copied<AclObject>;
 
-const EXAMPLES: Readonly<Record<AclKind['one'], string>> = {
-  token: '-service-identity=web',
-  policy: '-name=deploy -rules=@deploy.hcl',
-  role: '-name=developers -policy-name=deploy',
-  'auth-method': '-name=ci -type=jwt -config=@ci.json',
-  'binding-rule': '-method=ci -bind-name=web',
+const EXAMPLES: Readonly<Record<AclKind['one'], CommandFlags>> = {
+  token: { 'service-identity': 'web' },
+  policy: { name: 'deploy', rules: '@deploy.hcl' },
+  role: { name: 'developers', 'policy-name': 'deploy' },
+  'auth-method': { name: 'ci', type: 'jwt', config: '@ci.json' },
+  'binding-rule': { method: 'ci', 'bind-name': 'web' },
 };
 
 const muted = (text: string | undefined) => <span class="muted">{text}</span>;
@@ -157,7 +159,7 @@ export function List({ kind }: { readonly kind: AclKind }) {
               <Empty
                 icon="access"
                 title={`No ${plural}`}
-                command={`mobius acl ${kind.one} create ${EXAMPLES[kind.one]}`}
+                command={command(`acl ${kind.one} create`, EXAMPLES[kind.one])}
               />
             )
           }
