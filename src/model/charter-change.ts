@@ -42,6 +42,20 @@ export const CopyPosition = record('CopyPosition', {
 });
 export type CopyPosition = TypeOf<typeof CopyPosition>;
 
+export const OpenInvitation = record('OpenInvitation', {
+  /** The datacenter that has issued it. */
+  Datacenter: str,
+  ID: str,
+  Kind: str,
+  Name: str,
+  ExpiresAt: str,
+  /** Accessor ID of a token; empty if it is not known. */
+  MadeBy: str,
+  /** Whether the removal revokes it. */
+  Ends: bool,
+});
+export type OpenInvitation = TypeOf<typeof OpenInvitation>;
+
 export const ChangePlan = record('ChangePlan', {
   Primary: str,
   /** The datacenter that carries it out, and reports its progress. */
@@ -56,6 +70,8 @@ export const ChangePlan = record('ChangePlan', {
   Secrets: list(str),
   /** The tokens that were made for it. */
   Tokens: list(record('MadeToken', { AccessorID: str, Description: str })),
+  /** In a removal: those of all datacenters that answer. */
+  Invitations: list(OpenInvitation),
   /** What the operators of Consul datacenters must do. */
   ConsulSteps: list(str),
   /** `null` unless this change is under way. */

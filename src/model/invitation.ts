@@ -6,15 +6,20 @@ import { WriteRequest } from './blocks.ts';
 export const INVITATION_KINDS = ['datacenter', 'server', 'client'] as const;
 export type InvitationKind = (typeof INVITATION_KINDS)[number];
 
-export const InviteRequest = struct({
-  Datacenter: str,
-  Kind: str,
-  /** Of the new datacenter, or of the new node. */
-  Name: str,
-  /** 0: the default. */
-  LifeMs: u64,
-  ...WriteRequest.fields,
-});
+export const InviteRequest = struct(
+  {
+    Datacenter: str,
+    /** The datacenter of the agent that was asked. Earlier releases refuse the field. */
+    From: str,
+    Kind: str,
+    /** Of the new datacenter, or of the new node. */
+    Name: str,
+    /** 0: the default. */
+    LifeMs: u64,
+    ...WriteRequest.fields,
+  },
+  { omitEmpty: ['From'] },
+);
 export type InviteRequest = TypeOf<typeof InviteRequest>;
 
 /** An invitation without its secret. */
@@ -28,6 +33,10 @@ export const InvitationStatus = struct({
   ExpiresAt: str,
   /** The node that has used it. */
   UsedBy: str,
+  /** Accessor ID of the token that has made it; empty if an earlier release has stored it. */
+  MadeBy: str,
+  /** The datacenters whose removal ends it. */
+  EndsWith: list(str),
 });
 export type InvitationStatus = TypeOf<typeof InvitationStatus>;
 

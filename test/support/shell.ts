@@ -10,7 +10,14 @@ export const SHELLS = ['/bin/sh', '/bin/bash', '/bin/zsh'].filter((path) => exis
 
 /** What escapes its quotes makes the file `made`. */
 const CHOSEN = [
-  ...[`x;touch\${IFS}made`, '$(touch made)', '`touch made`', '>made', 'a|touch made', '&touch made'],
+  ...[
+    `x;touch\${IFS}made`,
+    '$(touch made)',
+    '`touch made`',
+    '>made',
+    'a|touch made',
+    '&touch made',
+  ],
   ...[
     "';touch made;'",
     '";touch made;"',

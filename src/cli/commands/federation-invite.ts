@@ -21,6 +21,7 @@ const Status = z.object({
   State: z.string(),
   ExpiresAt: z.string(),
   UsedBy: z.string(),
+  MadeBy: z.optional(z.string()),
 });
 const Invited = z.extend(Status, { Invitation: z.string(), Servers: z.array(z.string()) });
 
@@ -133,15 +134,18 @@ async function list(api: AgentApi, flags: Flags, terminal: Terminal): Promise<nu
   const rows = z
     .array(Status)
     .parse(JSON.parse(body.toString('utf8')))
-    .map(({ ID, Kind, Name, State, ExpiresAt, UsedBy }) => [
+    .map(({ ID, Kind, Name, State, ExpiresAt, UsedBy, MadeBy }) => [
       ID,
       Kind,
       Name,
       State,
       ExpiresAt,
+      MadeBy || '-',
       UsedBy,
     ]);
-  terminal.out(`${columns([['ID', 'Kind', 'Name', 'State', 'Expires', 'Used by'], ...rows])}\n`);
+  terminal.out(
+    `${columns([['ID', 'Kind', 'Name', 'State', 'Expires', 'Made by token', 'Used by'], ...rows])}\n`,
+  );
   return 0;
 }
 

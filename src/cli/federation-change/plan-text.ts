@@ -1,7 +1,8 @@
 /** The plan of a promotion or a removal, as the commands print it. */
 
+import { inSentence, mobius } from '../../base/shell/command.ts';
 import { printable } from '../../base/text/printable.ts';
-import type { ChangePlan, CopyPosition } from '../../model/charter-change.ts';
+import type { ChangePlan, CopyPosition, OpenInvitation } from '../../model/charter-change.ts';
 import { columns } from '../columns.ts';
 
 const RELATIONS: Readonly<Record<string, string>> = {
@@ -26,8 +27,28 @@ export function planText(plan: ChangePlan, name: string): string {
     plan.Refusals.length > 0 ? '' : section('Warnings:', plan.Warnings),
     section(`${name} still holds:`, plan.Secrets),
     section(`Tokens that were made for ${name}:`, tokens),
+    section('Open invitations:', (plan.Invitations ?? []).map(invitationLine)),
     section('By hand, in datacenters of Consul:', plan.ConsulSteps),
   ].join('');
+}
+
+function invitationLine({
+  Datacenter,
+  ID,
+  Kind,
+  Name,
+  ExpiresAt,
+  MadeBy,
+  Ends,
+}: OpenInvitation): string {
+  const what = `${ID} for the ${Kind} ${Name}, until ${ExpiresAt}`;
+  if (Ends) return `${what}: it is revoked.`;
+  const revoke = inSentence(mobius('federation revoke', { datacenter: Datacenter }, ID));
+  const maker =
+    MadeBy === ''
+      ? 'its maker is not known, and -delete-tokens revokes it'
+      : `the token ${MadeBy} has made it`;
+  return `${what}: it stays open; ${maker}. ${revoke} ends it.`;
 }
 
 function positionsText({ Primary, Positions }: ChangePlan): string {

@@ -42,13 +42,16 @@ export async function remove(session: Session, random: Random): Promise<void> {
   if (flags.bool('plan')) return terminal.out(plan.Progress ? underWay(plan.Progress) : '');
   if (plan.Progress === null) {
     await confirm(session, `Remove ${name}?`);
-    deletes =
+    deletes ||=
       tokens > 0 && (await wanted('delete-tokens', 'Delete the tokens that were made for it?'));
     plan = await request(session, { 'delete-tokens': deletes });
   }
+  // An earlier release lists none.
+  const revoked = (plan.Invitations ?? []).filter(({ Ends }) => Ends).length;
   const Unanswered = plan.Progress ? (await follow(session, plan, plan.Progress)).Unanswered : [];
   terminal.out(`${name} is removed.\n`);
   if (deletes && tokens > 0) terminal.out(`Its tokens are deleted: ${tokens}.\n`);
+  if (revoked > 0) terminal.out(`Open invitations are revoked: ${revoked}.\n`);
   for (const other of Unanswered) {
     terminal.out(`${other} has not confirmed it. It drops ${name} when it is back.\n`);
   }

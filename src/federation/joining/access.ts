@@ -74,20 +74,16 @@ export function trustedAuthorities(reader: StoreReader, own: string): ReadonlyMa
 export type TokenUse = 'gateway' | 'replication' | `agent ${string}`;
 
 export function tokenDescription(datacenter: string, use: TokenUse): string {
-  return `${descriptionPrefix(datacenter)}${use}`;
+  return `Datacenter ${datacenter}: ${use}`;
 }
 
-function descriptionPrefix(datacenter: string): string {
-  return `Datacenter ${datacenter}: `;
+/** The datacenter for which `start` or an invitation has made the token. */
+export function datacenterOfToken({
+  Description,
+}: Pick<ACLToken, 'Description'>): string | undefined {
+  return /^Datacenter (\S+): (?:gateway|replication|agent \S+)$/.exec(Description)?.[1];
 }
 
-export function isTokenOf(
-  datacenter: string,
-  { Description }: Pick<ACLToken, 'Description'>,
-): boolean {
-  const use = Description.slice(descriptionPrefix(datacenter).length);
-  return (
-    Description.startsWith(descriptionPrefix(datacenter)) &&
-    /^(gateway|replication|agent \S+)$/.test(use)
-  );
+export function isTokenOf(datacenter: string, token: Pick<ACLToken, 'Description'>): boolean {
+  return datacenterOfToken(token) === datacenter;
 }

@@ -9,6 +9,7 @@ import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/charter-change.ts';
 import type { StepDeps } from '../primary/change-steps.ts';
 import { type Proposal, planMove, planTakeover } from '../primary/promotion-plan.ts';
+import { revokeInvitations } from '../primary/removal-invitations.ts';
 import { planRemoval } from '../primary/removal-plan.ts';
 import { admitDatacenter } from '../primary/removals.ts';
 import { inCharterTurn } from '../primary/turn.ts';
@@ -38,6 +39,7 @@ export function federationChangeEndpoints(
       const before = changeIn(store.view());
       const { change, ...plan } = await planner(request, signal);
       if (request.Plan || change === undefined || plan.Refusals?.length) return planOf(deps, plan);
+      await revokeInvitations(deps, request, plan.Invitations ?? []);
       const begun = { ...change, id: randomUuid(deps.random) };
       await begin(
         deps,

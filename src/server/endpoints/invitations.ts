@@ -6,6 +6,7 @@ import * as method from '../../rpc/methods/invitation.ts';
 import { readRequest } from '../../wire/tls/pki/request.ts';
 import { hostOf } from '../joining/host.ts';
 import { invite, revoke } from '../joining/inviting.ts';
+import { judged } from '../joining/maker.ts';
 import { statusOf, storedInvitations } from '../joining/records.ts';
 import { redeemInvitation } from '../joining/redeeming.ts';
 import type { EndpointDeps } from './deps.ts';
@@ -32,8 +33,12 @@ export function invitationEndpoints(deps: EndpointDeps): readonly ServedMethod[]
       throw new RpcError(`Kind must be datacenter, server or client, got ${JSON.stringify(Kind)}`);
     }),
     serve(method.INVITATION_LIST, () =>
-      inTurn(async () =>
-        storedInvitations(deps.store.view()).map((one) => statusOf(one, deps.clock.now())),
+      inTurn(() =>
+        Promise.all(
+          storedInvitations(deps.store.view()).map(async (one) =>
+            statusOf(await judged(deps, one), deps.clock.now()),
+          ),
+        ),
       ),
     ),
     serve(method.INVITATION_REVOKE, ({ ID }) => inTurn(() => revoke(deps, ID))),

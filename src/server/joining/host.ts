@@ -4,6 +4,7 @@ import { blank, inSentence, mobius } from '../../base/shell/command.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { carriesServers, wanAddress } from '../../federation/gateway-addresses.ts';
+import { CONFLICTS } from '../../federation/joining/wishes.ts';
 import { serverOfMember } from '../../model/consul-tags.ts';
 import type { InvitationKind } from '../../model/invitation.ts';
 import type { Member } from '../../model/member.ts';
@@ -72,7 +73,7 @@ export function obstacle(host: Host, kind: InvitationKind, name: string): string
       (member) => member.name.toLowerCase() === name && member.status === 'alive',
     );
     return isTaken
-      ? `${deps.datacenter} has a running node named ${name}: choose another name`
+      ? `${deps.datacenter} ${CONFLICTS.node} ${name}: choose another name`
       : undefined;
   }
   const primary = primaryOf(host);
@@ -84,5 +85,5 @@ export function obstacle(host: Host, kind: InvitationKind, name: string): string
   if (!isKnown || charterIn(deps.store.view()).Removed.includes(name)) return undefined;
   const add = mobius('federation invite', { server: true, datacenter: name }, blank('NODE'));
   const remove = mobius('federation remove', {}, name);
-  return `the federation has a datacenter named ${name}. Add a server to it with ${inSentence(add)}, or run ${inSentence(remove)} first`;
+  return `${CONFLICTS.datacenter} ${name}. Add a server to it with ${inSentence(add)}, or run ${inSentence(remove)} first`;
 }

@@ -1,16 +1,14 @@
 /** Creates and revokes invitations, on the leader. */
 
-import { createHash } from 'node:crypto';
-import { goDurationText } from '../../base/go/duration.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
-import { DAY_MS, HOUR_MS, NS_PER_MS } from '../../base/time.ts';
+import { DAY_MS, HOUR_MS } from '../../base/time.ts';
 import { pinOf } from '../../federation/joining/authority.ts';
 import {
   INVITATION_ID_BYTES,
   INVITATION_SECRET_BYTES,
   invitationText,
-  nameComplaint,
 } from '../../federation/joining/invitation.ts';
+import { CONFLICTS, NO_SUCH_INVITATION, wishComplaint } from '../../federation/joining/wishes.ts';
 import type {
   InvitationKind,
   InvitationStatus,
@@ -20,6 +18,7 @@ import type {
 import { RpcError } from '../../rpc/method.ts';
 import type { EndpointDeps } from '../endpoints/deps.ts';
 import { type Host, obstacle, primaryGateways, serverAddresses } from './host.ts';
+import { hashOf, judged, makerOf } from './maker.ts';
 import {
   deleteInvitation,
   statusOf,
@@ -29,16 +28,11 @@ import {
 } from './records.ts';
 
 const DEFAULT_LIFE_MS = HOUR_MS;
-const LIFE_MAX_MS = 30 * DAY_MS;
 /** How long after its end a refusal can still give the reason. */
 const REMEMBERED_MS = 7 * DAY_MS;
 /** At this number the oldest closed ones are forgotten early. If all are open, no more are made. */
 const INVITATIONS_MAX = 1000;
 const ADDRESSES_MAX = 5;
-
-export function hashOf(content: string | Uint8Array): string {
-  return createHash('sha256').update(content).digest('hex');
-}
 
 export async function invite(
   host: Host,
@@ -53,18 +47,14 @@ export async function invite(
     0,
     ADDRESSES_MAX,
   );
-  const refusal =
-    nameComplaint(kind === 'datacenter' ? 'datacenter' : 'node', name) ??
-    obstacle(host, kind, name);
+  const refusal = wishComplaint({ ...request, Kind: kind }) ?? obstacle(host, kind, name);
   if (refusal !== undefined) throw new RpcError(refusal);
-  if (lifeMs > LIFE_MAX_MS) {
-    throw new RpcError(`an invitation lasts at most ${goDurationText(LIFE_MAX_MS * NS_PER_MS)}`);
-  }
   if (addresses.length === 0) {
     throw new RpcError(
       `${deps.datacenter} has no gateway: start one of its servers with -wan-address`,
     );
   }
+  const { maker, untilMs } = await makerOf(deps, request);
   await makeRoom(deps, kind, name);
   const hex = (bytes: number): string => Buffer.from(deps.random.bytes(bytes)).toString('hex');
   const [id, secret] = [hex(INVITATION_ID_BYTES), hex(INVITATION_SECRET_BYTES)];
@@ -74,8 +64,9 @@ export async function invite(
     kind,
     name,
     secretHash: hashOf(secret),
-    expiresAtMs: nowMs + lifeMs,
+    expiresAtMs: Math.min(nowMs + lifeMs, untilMs),
     wrongTries: 0,
+    maker,
   };
   await storeInvitation(deps.raftApply, record);
   const pin = pinOf(host.authority.certPem);
@@ -88,8 +79,9 @@ export async function invite(
     id,
     secret,
   });
-  deps.log.info('invitation created', { id, kind, name });
-  return { ...statusOf(record, nowMs), Invitation, Servers };
+  const status = statusOf(record, nowMs);
+  deps.log.info('invitation created', { id, kind, name, accessor_id: status.MadeBy });
+  return { ...status, Invitation, Servers };
 }
 
 /** Forgets old invitations, and revokes earlier ones for the name, so that only one host gets it. */
@@ -98,7 +90,9 @@ async function makeRoom(deps: EndpointDeps, kind: InvitationKind, name: string):
   const all = storedInvitations(store.view());
   let count = all.length;
   for (const record of all) {
-    const isOpen = statusOf(record, clock.now()).State === 'open';
+    // Makers are looked up only if room is needed.
+    const counted = count >= INVITATIONS_MAX ? await judged(deps, record) : record;
+    const isOpen = statusOf(counted, clock.now()).State === 'open';
     const isRival =
       record.name === name && (record.kind === 'datacenter') === (kind === 'datacenter');
     if (record.expiresAtMs + REMEMBERED_MS < clock.now() || (!isOpen && count >= INVITATIONS_MAX)) {
@@ -109,20 +103,20 @@ async function makeRoom(deps: EndpointDeps, kind: InvitationKind, name: string):
     }
   }
   if (count < INVITATIONS_MAX) return;
-  throw new RpcError(`${INVITATIONS_MAX} invitations are open: use or revoke some of them first`);
+  throw new RpcError(`${INVITATIONS_MAX} ${CONFLICTS.full}: use or revoke some of them first`);
 }
 
 export async function revoke(deps: EndpointDeps, id: string): Promise<InvitationStatus> {
   const record = storedInvitation(deps.store.view(), id);
   if (record === undefined) {
-    throw new RpcError(`${deps.datacenter} has no invitation with the ID ${JSON.stringify(id)}`);
+    throw new RpcError(`${deps.datacenter} ${NO_SUCH_INVITATION} ${JSON.stringify(id)}`);
   }
   if (record.used !== undefined) {
     const remedy =
       record.kind === 'datacenter'
         ? `${inSentence(mobius('federation remove', {}, record.name))} removes the datacenter`
         : `delete its token, and run ${inSentence(mobius('force-leave', {}, record.name))}`;
-    throw new RpcError(`the invitation was used by ${record.used.node}: ${remedy}`);
+    throw new RpcError(`${CONFLICTS.used} ${record.used.node}: ${remedy}`);
   }
   const revoked = { ...record, revoked: 'by an operator' };
   await storeInvitation(deps.raftApply, revoked);

@@ -13,6 +13,14 @@ import type { RaftApply } from '../endpoints/deps.ts';
 
 const INVITATION_PREFIX = 'invitation-';
 
+export interface Maker {
+  readonly accessorId: string;
+  /** SHA-256 of the token's secret, hex. */
+  readonly secretHash: string;
+  /** The datacenters that store the invitation, have asked for it, or own the token. */
+  readonly datacenters: readonly string[];
+}
+
 export interface InvitationRecord {
   readonly id: string;
   readonly kind: InvitationKind;
@@ -21,6 +29,8 @@ export interface InvitationRecord {
   readonly secretHash: string;
   readonly expiresAtMs: number;
   readonly wrongTries: number;
+  /** Absent in invitations of earlier releases. */
+  readonly maker?: Maker;
   /** Why it was revoked, as the end of a sentence. */
   readonly revoked?: string;
   /** `keyHash` is the SHA-256 of the public key that has used it. */
@@ -69,6 +79,8 @@ export function statusOf(record: InvitationRecord, nowMs: number): InvitationSta
     State: record.used ? 'used' : unused,
     ExpiresAt: new Date(record.expiresAtMs).toISOString().replace(/\.\d+Z$/, 'Z'),
     UsedBy: record.used?.node ?? '',
+    MadeBy: record.maker?.accessorId ?? '',
+    EndsWith: record.maker?.datacenters ?? [],
   };
 }
 

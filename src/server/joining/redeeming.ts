@@ -26,7 +26,7 @@ import type { EndpointDeps } from '../endpoints/deps.ts';
 import { admitDatacenter } from '../primary/removals.ts';
 import { allTokens, writeDatacenterAccess, writeNodeToken } from './access-writes.ts';
 import { type Host, obstacle, primaryGateways, primaryOf, serverAddresses } from './host.ts';
-import { hashOf } from './inviting.ts';
+import { hashOf, judged } from './maker.ts';
 import {
   type InvitationRecord,
   statusOf,
@@ -99,7 +99,8 @@ async function bind(host: Host, record: InvitationRecord, used: User) {
   if (record.used !== undefined && !isRepetition(deps, record, used)) {
     throw refused(`was used already, by ${record.used.node}`);
   }
-  if (record.revoked !== undefined) throw refused(`was revoked ${record.revoked}`);
+  const { revoked } = await judged(deps, record);
+  if (revoked !== undefined) throw refused(`was revoked ${revoked}`);
   if (deps.clock.now() >= record.expiresAtMs)
     throw refused(`expired at ${statusOf(record, 0).ExpiresAt}`);
   const why = obstacle(host, kind, name);

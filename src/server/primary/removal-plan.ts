@@ -13,6 +13,7 @@ import { configEntries } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { stepsAfterRemoval } from './consul-steps.ts';
 import type { PlanDeps, Proposal } from './promotion-plan.ts';
+import { reviewInvitations } from './removal-invitations.ts';
 import { listed, type Survey, survey, unknownText } from './survey.ts';
 
 /** Most names in one warning. */
@@ -21,10 +22,11 @@ const NAMED_MAX = 20;
 /** On the leader of the primary. */
 export async function planRemoval(
   deps: PlanDeps,
-  { Name: name, DeleteTokens, Token }: ChangeRequest,
+  request: ChangeRequest,
   signal: AbortSignal,
 ): Promise<Proposal> {
   const { role, store } = deps;
+  const { Name: name, DeleteTokens, Token } = request;
   if (name === role.datacenter) {
     const remedy = 'Make another datacenter the primary first: "mobius federation promote NAME".';
     return { Refusals: [`${name} is the primary. ${remedy}`] };
@@ -39,7 +41,12 @@ export async function planRemoval(
   }
   const found = await survey(deps, {}, signal);
   const view = store.view();
-  const made = tokensOf(view, name, found).filter(({ SecretID }) => SecretID !== Token);
+  const own = tokensOf(view, name, found);
+  const made = own.filter(({ SecretID }) => SecretID !== Token);
+  const { Invitations, Warnings } = await reviewInvitations(deps, request, {
+    ...found,
+    tokens: own.map(({ AccessorID }) => AccessorID),
+  });
   const tokens = DeleteTokens ? made.map(({ AccessorID }) => AccessorID) : [];
   const silent = [...found.silent.keys()].filter((other) => other !== name);
   return {
@@ -47,14 +54,19 @@ export async function planRemoval(
     Steps: [
       `All datacenters drop the servers and gateways of ${name}, and refuse it until it is admitted or invited again.`,
       ...(tokens.length > 0 ? [`The tokens that were made for ${name} are deleted.`] : []),
+      ...(Invitations.some(({ Ends }) => Ends)
+        ? [`The open invitations from and for ${name} are revoked.`]
+        : []),
     ],
     Warnings: [
       ...(deps.isReachable(name) ? [`${name} is running. It goes on alone, with its data.`] : []),
       ...mentions(view, name, made),
+      ...Warnings,
       ...silent.map((other) => `${other} does not answer. It drops ${name} when it is back.`),
     ],
     Secrets: secretsOf(deps, name, view),
     Tokens: made.map(({ AccessorID, Description }) => ({ AccessorID, Description })),
+    Invitations,
     ConsulSteps: stepsAfterRemoval(deps, name),
   };
 }
@@ -128,7 +140,7 @@ function secretsOf(deps: PlanDeps, name: string, view: StoreReader): readonly st
     'The certificates of its servers, if they use TLS. The others refuse them from now on.',
     ...(deps.acls
       ? [
-          'Its replication token, which may write all ACLs. -delete-tokens deletes the tokens that were made for it.',
+          'Its replication token, which may write all ACLs. -delete-tokens deletes the tokens that were made for it, but none that it has created.',
           'The secrets of all global tokens, management tokens too. Only new tokens end that.',
         ]
       : []),

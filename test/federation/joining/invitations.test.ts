@@ -208,14 +208,19 @@ it('does not repeat a join after the token of the host was deleted', async () =>
 });
 
 it.each([
-  ['name=east', 'has a datacenter named east'],
-  ['name=EAST-1&kind=server', 'has a running node named east-1'],
-  ['name=a.b', 'letters, digits and inner hyphens'],
-  ['name=far&ttl=721h', 'lasts at most 720h'],
-  ['name=far&ttl=-1s', 'must be positive'],
-  ['name=far&kind=gateway', 'must be datacenter, server or client'],
-])('does not invite with %s', async (query, reason) => {
-  await expect(east.invite(token, query)).rejects.toThrow(reason);
+  ['name=east', 409, 'has a datacenter named east'],
+  ['name=EAST-1&kind=server', 409, 'has a running node named east-1'],
+  ['name=a.b', 400, 'letters, digits and inner hyphens'],
+  ['name=far&ttl=721h', 400, 'lasts at most 720h'],
+  ['name=far&ttl=-1s', 400, 'must be positive'],
+  ['name=far&kind=gateway', 400, 'must be datacenter, server or client'],
+])('does not invite with %s', async (query, status, reason) => {
+  const answer = await east.ask(token, 'PUT', `${INVITATIONS}?${query}`);
+  expect(answer).toEqual({ status, text: expect.stringContaining(reason) });
+});
+
+it('answers 404 to the revocation of an unknown invitation', async () => {
+  expect((await east.ask(token, 'DELETE', `${INVITATIONS}?id=5f1c09a27be4`)).status).toBe(404);
 });
 
 it('lists invitations without their secrets, and only with a token', async () => {
@@ -289,6 +294,7 @@ describe('a name has one holder', () => {
     await east.until(token, '/v1/catalog/nodes?dc=gone');
     host.crash();
     const revoked = await east.ask(token, 'DELETE', `${INVITATIONS}?id=${invitation.id}`);
+    expect(revoked.status).toBe(409);
     expect(revoked.text).toContain('"mobius federation remove gone"');
     await east.ask(token, 'PUT', '/v1/operator/federation/remove?name=gone');
     await east.until(token, '/v1/catalog/datacenters', (text) => !text.includes('gone'));

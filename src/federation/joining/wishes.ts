@@ -1,0 +1,30 @@
+/** What is wrong with a request for an invitation. Agents and the leader check it alike. */
+
+import { goDurationText } from '../../base/go/duration.ts';
+import { DAY_MS, NS_PER_MS } from '../../base/time.ts';
+import { INVITATION_KINDS, type InviteRequest } from '../../model/invitation.ts';
+import { nameComplaint } from './invitation.ts';
+
+const LIFE_MAX_MS = 30 * DAY_MS;
+
+/** Parts of the leader's errors, by which an agent chooses its status. Earlier releases have them too. */
+export const NO_SUCH_INVITATION = 'has no invitation with the ID';
+export const CONFLICTS = {
+  used: 'the invitation was used by',
+  node: 'has a running node named',
+  datacenter: 'the federation has a datacenter named',
+  full: 'invitations are open',
+} as const;
+
+export function wishComplaint({
+  Kind,
+  Name,
+  LifeMs,
+}: Pick<InviteRequest, 'Kind' | 'Name' | 'LifeMs'>): string | undefined {
+  if (!INVITATION_KINDS.some((kind) => kind === Kind)) {
+    return `Kind must be datacenter, server or client, got ${JSON.stringify(Kind)}`;
+  }
+  if (LifeMs > LIFE_MAX_MS)
+    return `an invitation lasts at most ${goDurationText(LIFE_MAX_MS * NS_PER_MS)}`;
+  return nameComplaint(Kind === 'datacenter' ? 'datacenter' : 'node', Name.toLowerCase());
+}

@@ -1,0 +1,92 @@
+/**
+ * Who has made an invitation. It is no better than its maker: it ends with the token, with the
+ * token's right to invite, and with the removal of a datacenter that has had a part in it.
+ */
+
+import { createHash } from 'node:crypto';
+import { ACL_NOT_FOUND } from '../../acl/errors.ts';
+import { expires } from '../../acl/expiry.ts';
+import { NS_PER_MS, SECOND_MS } from '../../base/time.ts';
+import { charterIn } from '../../federation/charter/charter.ts';
+import { removedText } from '../../federation/charter/refusal.ts';
+import { datacenterOfToken } from '../../federation/joining/access.ts';
+import type { ACLToken } from '../../model/acl.ts';
+import { ACLTokenGetRequest } from '../../model/acl-rpc.ts';
+import type { InviteRequest } from '../../model/invitation.ts';
+import { RpcError } from '../../rpc/method.ts';
+import { ACL_TOKEN_READ } from '../../rpc/methods/acl.ts';
+import { tokenByAccessor } from '../../state/store/read/acl.ts';
+import type { EndpointDeps } from '../endpoints/deps.ts';
+import type { InvitationRecord, Maker } from './records.ts';
+
+export function hashOf(content: string | Uint8Array): string {
+  return createHash('sha256').update(content).digest('hex');
+}
+
+/** `untilMs`: when the token expires. Rejects if the invitation would have ended already. */
+export async function makerOf(
+  deps: EndpointDeps,
+  { Token, From }: InviteRequest,
+): Promise<{ readonly maker: Maker; readonly untilMs: number }> {
+  const token = await deps.acls?.tokenOf(Token);
+  if (!token) throw new RpcError(ACL_NOT_FOUND);
+  const view = deps.store.view();
+  const { Removed, Moves } = charterIn(view);
+  const granted = Moves.find(({ Tokens }) => Tokens[0] === token.AccessorID)?.From;
+  const involved = [deps.datacenter, From.toLowerCase(), datacenterOfToken(token), granted];
+  const names = [...new Set(involved.flatMap((name) => name || []))];
+  const removed = names.find((name) => name !== deps.datacenter && Removed.includes(name));
+  if (removed !== undefined) {
+    throw new RpcError(
+      `Permission denied: the request or its token is from ${removed}. ${removedText(removed)}`,
+    );
+  }
+  // A removed datacenter goes on alone, and may grow.
+  const datacenters = names.filter((name) => !Removed.includes(name));
+  const maker = { accessorId: token.AccessorID, secretHash: hashOf(token.SecretID), datacenters };
+  return { maker, untilMs: expiryOf(token) };
+}
+
+function expiryOf(token: ACLToken): number {
+  const time = expires(token) ? token.ExpirationTime : null;
+  if (time === null) return Number.POSITIVE_INFINITY;
+  return time.unixSeconds * SECOND_MS + Math.floor(time.nanoseconds / NS_PER_MS);
+}
+
+/**
+ * The record as it counts now: revoked if its maker has ended. This is not stored, because tokens
+ * end in many ways, also by replication and under a leader of an earlier release.
+ */
+export async function judged(
+  deps: EndpointDeps,
+  record: InvitationRecord,
+): Promise<InvitationRecord> {
+  const { maker } = record;
+  if (maker === undefined || deps.clock.now() >= record.expiresAtMs) return record;
+  const { Removed } = charterIn(deps.store.view());
+  const removed = maker.datacenters.find((name) => Removed.includes(name));
+  if (removed !== undefined) return { ...record, revoked: `with the removal of ${removed}` };
+  const revoked = record.revoked ?? (await endOfToken(deps, maker));
+  return revoked === undefined ? record : { ...record, revoked };
+}
+
+async function endOfToken(deps: EndpointDeps, maker: Maker): Promise<string | undefined> {
+  const token = await presentToken(deps, maker.accessorId);
+  // An accessor ID can be given to a new token.
+  if (token === null || hashOf(token.SecretID) !== maker.secretHash) {
+    return 'with the token that made it, which was deleted';
+  }
+  const may = await deps.acls?.resolve(token.SecretID);
+  const mayInvite = may?.allows('operator:write') && may.allows('acl:write');
+  return mayInvite ? undefined : 'because the token that made it may no longer invite';
+}
+
+/** A secondary that does not replicate tokens asks the primary. */
+async function presentToken(deps: EndpointDeps, TokenID: string): Promise<ACLToken | null> {
+  const stored = tokenByAccessor(deps.store.view(), TokenID).result;
+  const Datacenter = deps.replication()?.primary;
+  if (stored !== null || Datacenter === undefined || deps.acls?.usesStoredTokens()) return stored;
+  const Token = deps.inviting?.replicationToken() ?? '';
+  const request = ACLTokenGetRequest.of({ Datacenter, TokenID, TokenIDType: 'accessor', Token });
+  return (await deps.rpc.call(ACL_TOKEN_READ, request)).Token;
+}
