@@ -74,10 +74,26 @@ export function bindings(): Bindings {
   return loaded;
 }
 
+/**
+ * `process.binding` is deprecated (DEP0111), and its warning would end a process that runs with
+ * `--pending-deprecation --throw-deprecation`. A Node that lacks it gets ordinary sockets.
+ */
+function withoutDeprecation<T>(use: () => T): T {
+  // `--no-deprecation` makes the property read-only.
+  if (process.noDeprecation === true) return use();
+  process.noDeprecation = true;
+  try {
+    return use();
+  } finally {
+    process.noDeprecation = false;
+  }
+}
+
 function load(): Bindings {
   const internals = process as unknown as Internals;
-  const tcp = internals.binding('tcp_wrap');
-  const streams = internals.binding('stream_wrap');
+  const [tcp, streams] = withoutDeprecation(
+    () => [internals.binding('tcp_wrap'), internals.binding('stream_wrap')] as const,
+  );
   const { streamBaseState: state, kReadBytesOrError, kLastWriteWasAsync } = streams;
   return {
     createHandle: () => new tcp.TCP(tcp.constants.SOCKET),
