@@ -4,6 +4,7 @@
  * by Raft, by replication or from a snapshot cannot be refused, and keep such fields.
  */
 
+import { detached } from '../base/text/detached.ts';
 import type { Log } from '../world/log/log.ts';
 
 /** Records that only describe something in the catalog. They are stored with all their fields. */
@@ -44,7 +45,7 @@ const NAMES_MAX = 256;
 const NAME_LENGTH_MAX = 100;
 
 export function shownFieldName(name: string): string {
-  return name.slice(0, NAME_LENGTH_MAX);
+  return detached(name.slice(0, NAME_LENGTH_MAX));
 }
 
 const TEXTS = {

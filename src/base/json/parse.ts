@@ -38,10 +38,15 @@ const DEPTH_MAX = 10_000;
 const NESTING_MAX = Math.min(DEPTH_MAX, 512);
 
 /** Limit for objects, lists and scalars in one body: each takes more memory than its text. */
-const VALUES_MAX = 262_144;
+export const VALUES_MAX = 262_144;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const BLANK_CODE = 0x20;
+
+const SLICED_TEXT_MAX = 2_048;
+/** V8 copies shorter slices itself. */
+const SLICE_LENGTH_MIN = 13;
+const NO_ENTRIES: ReadonlyMap<string, JsonValue> = new Map();
 
 const SHORT_TEXT_MAX = 24;
 /** A quote, a backslash or a control character. */
@@ -118,10 +123,10 @@ class Parser {
   }
 
   #object(depth: number): ReadonlyMap<string, JsonValue> {
-    const entries = new Map<string, JsonValue>();
     this.#at += 1;
     this.#skipBlanks();
-    if (this.#take('}')) return entries;
+    if (this.#take('}')) return NO_ENTRIES;
+    const entries = new Map<string, JsonValue>();
     for (;;) {
       this.#skipBlanks();
       if (this.#peek() !== '"') {
@@ -164,7 +169,9 @@ class Parser {
       if (!escaped && at - this.#at === SHORT_TEXT_MAX) at = this.#endOfPlain(at);
     }
     const literal = this.#text.slice(this.#at, at + 1);
-    const text = escaped ? this.#unescaped(literal) : literal.slice(1, -1);
+    // A slice would keep the whole of a long text in memory for as long as the value is kept.
+    const isCopied = this.#text.length > SLICED_TEXT_MAX && literal.length > SLICE_LENGTH_MIN;
+    const text = escaped || isCopied ? this.#unescaped(literal) : literal.slice(1, -1);
     this.#at = at + 1;
     return text;
   }

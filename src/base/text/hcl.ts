@@ -27,9 +27,13 @@ export const HCL_DEPTH_MAX = 64;
 /** A key that is assigned several values keeps the last one, or has a list of them all. */
 type Repeats = 'last' | 'listed';
 
-/** Throws an `HclError`. */
-export function parseHcl(text: string, repeats: Repeats = 'last'): HclObject {
-  return new Parser(text, repeats).file();
+/** Throws an `HclError`. Each value takes far more memory than its text, so callers set a limit. */
+export function parseHcl(
+  text: string,
+  repeats: Repeats = 'last',
+  valuesMax = Number.POSITIVE_INFINITY,
+): HclObject {
+  return new Parser(text, repeats, valuesMax).file();
 }
 
 const IDENTIFIER = /[\p{L}_][\p{L}\p{N}_.-]*/uy;
@@ -53,10 +57,13 @@ const ESCAPES: Readonly<Record<string, string>> = {
 class Parser {
   readonly #text: string;
   readonly #repeats: Repeats;
+  readonly #valuesMax: number;
   #at = 0;
   #depth = 0;
+  #values = 0;
 
-  constructor(text: string, repeats: Repeats) {
+  constructor(text: string, repeats: Repeats, valuesMax: number) {
+    this.#valuesMax = valuesMax;
     this.#repeats = repeats;
     this.#text = text.replace(/^\ufeff/, '');
   }
@@ -98,13 +105,20 @@ class Parser {
         return;
       }
       if (next === '{') {
+        this.#count(1 + labels.length);
         const body = this.#object();
         const nested = labels.reduceRight<HclObject>((inner, label) => ({ [label]: inner }), body);
         addBlock(object, name, nested);
         return;
       }
       labels.push(this.#key());
+      if (labels.length > HCL_DEPTH_MAX) throw this.#error(`more than ${HCL_DEPTH_MAX} labels`);
     }
+  }
+
+  #count(values: number): void {
+    this.#values += values;
+    if (this.#values > this.#valuesMax) throw this.#error(`more than ${this.#valuesMax} values`);
   }
 
   #key(): string {
@@ -115,6 +129,7 @@ class Parser {
   }
 
   #value(): unknown {
+    this.#count(1);
     this.#skip();
     const next = this.#text[this.#at];
     if (next === '"') return this.#string();
@@ -164,7 +179,9 @@ class Parser {
 
   #string(): string {
     const start = this.#at;
-    let text = '';
+    // Joined letter by letter, a text would take 32 bytes for each.
+    const parts: string[] = [];
+    let from = start + 1;
     let braces = 0;
     for (this.#at += 1; ; this.#at += 1) {
       const char = this.#text[this.#at];
@@ -173,16 +190,17 @@ class Parser {
         throw this.#error('literal not terminated');
       }
       if (braces === 0 && char === '"') break;
-      if (braces === 0 && char === '\\') text += this.#escape();
-      else {
-        // `${…}` is kept unchanged; quotes inside it do not end the string.
-        if (char === '$' && this.#text[this.#at + 1] === '{') braces += 1;
-        else if (char === '}' && braces > 0) braces -= 1;
-        text += char;
+      // `${…}` is kept unchanged; quotes inside it do not end the string.
+      if (char === '$' && this.#text[this.#at + 1] === '{') braces += 1;
+      else if (char === '}' && braces > 0) braces -= 1;
+      else if (char === '\\' && braces === 0) {
+        parts.push(this.#text.slice(from, this.#at) + this.#escape());
+        from = this.#at + 1;
       }
     }
+    parts.push(this.#text.slice(from, this.#at));
     this.#at += 1;
-    return text;
+    return parts.join('');
   }
 
   /** Starts at the backslash and stops at the last character of the escape. */
@@ -220,6 +238,7 @@ class Parser {
         this.#at = start;
         throw this.#error('heredoc not terminated');
       }
+      this.#count(1);
       lines.push(line);
       at = end + 1;
     }

@@ -1,7 +1,7 @@
 /** Config entries as people and clients write them, in CamelCase and in snake_case. */
 
 import { joinedErrors } from '../../base/errors/joined.ts';
-import { JsonDecodeError, type JsonValue } from '../../base/json/parse.ts';
+import { JsonDecodeError, type JsonValue, VALUES_MAX } from '../../base/json/parse.ts';
 import { parseHcl } from '../../base/text/hcl.ts';
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
 import { MESH } from '../config-entry.ts';
@@ -72,5 +72,7 @@ function kindOf(body: JsonValue): string {
 
 /** The JSON for an entry that is written as JSON or as HCL. Throws an `HclError`. */
 export function entryTextAsJson(text: string): string {
-  return text.trimStart().startsWith('{') ? text : JSON.stringify(parseHcl(text));
+  return text.trimStart().startsWith('{')
+    ? text
+    : JSON.stringify(parseHcl(text, 'last', VALUES_MAX));
 }

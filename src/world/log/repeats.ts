@@ -1,5 +1,6 @@
 /** Limits the log lines of a repeated event. The next line says how often it happened. */
 
+import { detached, shortened } from '../../base/text/detached.ts';
 import { MINUTE_MS } from '../../base/time.ts';
 import type { Clock } from '../world.ts';
 import type { Log, LogFields } from './log.ts';
@@ -16,6 +17,8 @@ interface Rule {
 
 const USUAL: Rule = { intervalMs: 10_000, linesMax: 1, keysMax: 1_000, sharesOverflow: false };
 const OVERFLOW = '(others)';
+/** Events often quote a caller. Longer ones are told apart by their beginning and their length. */
+const KEY_LENGTH_MAX = 1_024;
 
 export class Repeats {
   readonly #clock: Pick<Clock, 'monotonic'>;
@@ -30,12 +33,12 @@ export class Repeats {
   /** How often `event` happened since its last line, if a new line is due; else `undefined`. */
   happened(event: string): number | undefined {
     const nowMs = this.#clock.monotonic();
-    const key = this.#keyOf(event, nowMs);
+    const key = this.#keyOf(shortened(event, KEY_LENGTH_MAX), nowMs);
     let seen = this.#seen.get(key);
     if (seen === undefined || nowMs - seen.sinceMs >= this.#rule.intervalMs) {
       seen = { sinceMs: nowMs, lines: 0, silenced: seen?.silenced ?? 0 };
       this.#seen.delete(key);
-      this.#seen.set(key, seen);
+      this.#seen.set(detached(key), seen);
     }
     const times = ++seen.silenced;
     if (seen.lines >= this.#rule.linesMax) return undefined;
