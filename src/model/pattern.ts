@@ -13,6 +13,8 @@ const PROGRAM_MAX = 20_000;
 
 /** A compiled expression. Not anchored, like Go's MatchString. */
 export interface Pattern {
+  /** Instructions of its program. */
+  readonly size: number;
   matches(text: string): boolean;
   /**
    * The leftmost match and its groups (`''` for a group that did not match), like Go's
@@ -33,6 +35,7 @@ export function compilePattern(expression: string): Pattern {
   const compiled = compiledOf(expression);
   if (compiled.programSize() > PROGRAM_MAX) throw tooLarge();
   return {
+    size: compiled.programSize(),
     matches: (text) => compiled.matcher(text).find(),
     groups: (text) => {
       const matcher = compiled.matcher(text);

@@ -1,8 +1,8 @@
 /** Turns a filter expression into a predicate over values of a known shape. */
 
-import { compilePattern, type Pattern } from '../pattern.ts';
 import type { FieldShape, ObjectShape } from './fields.ts';
 import { FilterError, type FilterTree, type MatchOperator, parseFilter } from './parse.ts';
+import { filterPatterns } from './patterns.ts';
 
 export type Predicate<T> = (value: T) => boolean;
 
@@ -12,7 +12,7 @@ const PREFIX = 'Failed to create boolean expression evaluator: ';
 export function compileFilter<T>(expression: string, shape: ObjectShape): Predicate<T> {
   if (expression === '') return () => true;
   try {
-    return compile(parseFilter(expression), shape) as Predicate<T>;
+    return compile(parseFilter(expression), shape, filterPatterns()) as Predicate<T>;
   } catch (error) {
     if (!(error instanceof FilterError)) throw error;
     throw new FilterError(PREFIX + error.message, { cause: error });
@@ -21,30 +21,28 @@ export function compileFilter<T>(expression: string, shape: ObjectShape): Predic
 
 type Test = (value: unknown) => boolean;
 
-function compile(tree: FilterTree, shape: ObjectShape): Test {
+type Patterns = ReturnType<typeof filterPatterns>;
+
+function compile(tree: FilterTree, shape: ObjectShape, patterns: Patterns): Test {
   switch (tree.kind) {
     case 'and': {
-      const terms = tree.terms.map((term) => compile(term, shape));
+      const terms = tree.terms.map((term) => compile(term, shape, patterns));
       return (value) => terms.every((term) => term(value));
     }
     case 'or': {
-      const terms = tree.terms.map((term) => compile(term, shape));
+      const terms = tree.terms.map((term) => compile(term, shape, patterns));
       return (value) => terms.some((term) => term(value));
     }
     case 'not': {
-      const inner = compile(tree.of, shape);
+      const inner = compile(tree.of, shape, patterns);
       return (value) => !inner(value);
     }
     case 'match':
-      return compileMatch(tree, shape);
+      return along(tree.selector, 0, shape, { ...tree, patterns });
   }
 }
 
-type Match = Extract<FilterTree, { kind: 'match' }>;
-
-function compileMatch(match: Match, shape: ObjectShape): Test {
-  return along(match.selector, 0, shape, match);
-}
+type Match = Extract<FilterTree, { kind: 'match' }> & { readonly patterns: Patterns };
 
 /** Compiles the selector from step `at` on. The test takes the value at which that step starts. */
 function along(selector: readonly string[], at: number, shape: FieldShape, match: Match): Test {
@@ -117,12 +115,12 @@ function textTest(match: Match): Test {
     case 'Not In':
       return (value) => typeof value !== 'string' || !value.includes(wanted);
     case 'Matches': {
-      const pattern = patternOf(wanted);
-      return (value) => pattern.matches(typeof value === 'string' ? value : '');
+      const matches = match.patterns(wanted);
+      return (value) => matches(typeof value === 'string' ? value : '');
     }
     case 'Not Matches': {
-      const pattern = patternOf(wanted);
-      return (value) => !pattern.matches(typeof value === 'string' ? value : '');
+      const matches = match.patterns(wanted);
+      return (value) => !matches(typeof value === 'string' ? value : '');
     }
     default:
       throw badOperator(match);
@@ -196,15 +194,4 @@ function badOperator(match: Match): FilterError {
   return new FilterError(
     `Invalid match operator "${match.operator}" for selector "${match.selector.join('.')}"`,
   );
-}
-
-/** Reports an invalid pattern as an error of the filter. */
-function patternOf(source: string): Pattern {
-  try {
-    return compilePattern(source);
-  } catch (cause) {
-    const quoted = JSON.stringify(source);
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new FilterError(`Failed to compile regular expression ${quoted}: ${reason}`, { cause });
-  }
 }
