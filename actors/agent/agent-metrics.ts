@@ -80,8 +80,9 @@ const CATALOG_CALLS: ReadonlyMap<string, string> = new Map([
   ['/v1/catalog/gateway-services/', 'catalog_gateway_services'],
 ]);
 
-/** Methods of a route whose recorders are cached. Clients may send any number of methods. */
-const METHODS_MAX = 8;
+/** Clients may send any text as a method, and a series stays for good: all others count as one. */
+const METHODS = ['GET', 'PUT', 'POST', 'DELETE', 'HEAD', 'OPTIONS', 'PATCH'];
+const OTHER_METHOD = 'OTHER';
 
 /** Called when a request begins. The returned function is called when its response is ready. */
 type RequestTimer = () => () => void;
@@ -118,12 +119,13 @@ export function timedRequests(
     };
   };
   const byRoute = new Map<string, Map<string, RequestTimer>>();
-  return (method: string, route: string): (() => void) => {
+  return (sent: string, route: string): (() => void) => {
+    const method = METHODS.includes(sent) ? sent : OTHER_METHOD;
     const known = byRoute.get(route)?.get(method);
     if (known !== undefined) return known();
     const timer = timerOf(method, route);
     const byMethod = byRoute.get(route) ?? new Map<string, RequestTimer>();
-    if (byMethod.size < METHODS_MAX) byRoute.set(route, byMethod.set(method, timer));
+    byRoute.set(route, byMethod.set(method, timer));
     return timer();
   };
 }

@@ -29,7 +29,12 @@ export function metricLine(
     ...(form.hostname === undefined ? [] : [`host:${form.hostname}`]),
     ...Object.entries(labels).map(([label, text]) => `${label}:${text}`),
   ];
-  return `${plain(name)}:${told}${tags.length === 0 ? '' : `|#${tags.join(',')}`}\n`;
+  return `${plain(name)}:${told}${tags.length === 0 ? '' : `|#${tags.map(plainTag).join(',')}`}\n`;
+}
+
+/** Replaces the characters that end a tag, a field or a line. */
+function plainTag(tag: string): string {
+  return tag.replace(/[,|\r\n]/g, '_');
 }
 
 /** Replaces the characters that end a name in the protocol. */
