@@ -3,11 +3,13 @@
 import type { HttpContext } from '../../src/api/http/context.ts';
 import { httpGuards } from '../../src/api/http/guards.ts';
 import { type HttpListener, type ListenOptions, listenHttp } from '../../src/api/http/listen.ts';
+import { RequestMemory } from '../../src/api/http/request-memory.ts';
 import { HTTP_ROUTE_TABLE } from '../../src/api/http/routes.ts';
 import { shownTarget } from '../../src/api/http/shown-target.ts';
 import { pageFiles } from '../../src/api/page/files.ts';
 import { builtInPage, folderPage, withPage } from '../../src/api/page/serve.ts';
 import { textOf } from '../../src/base/errors/text.ts';
+import { shortened } from '../../src/base/text/detached.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import { intentionsDefault } from '../../src/model/intention-default.ts';
 import { unknownFieldLog } from '../../src/model/unknown-fields.ts';
@@ -38,6 +40,7 @@ export interface HttpListenerDeps {
 /** Opens all listeners. If one cannot be opened, closes the others and rejects. */
 export async function openHttpListener(deps: HttpListenerDeps): Promise<readonly HttpListener[]> {
   const { plan, world, context, log } = deps;
+  const refused = refusalLog(deps);
   const common = {
     world,
     table: routesOf(deps),
@@ -46,7 +49,8 @@ export async function openHttpListener(deps: HttpListenerDeps): Promise<readonly
     guards: httpGuards({
       blockEndpoints: plan.http.blockEndpoints,
       allowWriteFrom: plan.http.allowWriteFrom,
-      hosts: [...plan.http.allowedHosts, context.agent.own.node, '*.consul'],
+      hosts: plan.http.allowedHosts,
+      ownHosts: [context.agent.own.node, '*.consul'],
       unprintable: plan.http.unprintable,
       responseHeaders: {
         ...plan.http.responseHeaders,
@@ -61,7 +65,8 @@ export async function openHttpListener(deps: HttpListenerDeps): Promise<readonly
     headerBytesMax: plan.http.headerBytesMax,
     timeoutsMs: plan.http.timeoutsMs,
     failed: failureLog(deps),
-    refused: refusalLog(deps),
+    refused,
+    memory: new RequestMemory(refused),
     unknownField: unknownFieldLog(log),
     ignoredParameter: unknownFieldLog(log),
     datacenter: context.agent.own.datacenter,
@@ -133,16 +138,22 @@ function placesOf({ plan, tls }: HttpListenerDeps): readonly Place[] {
 
 const UNIX = 'unix://';
 
+/** Of each text of a request in the log. Errors often quote the request. */
+const LOGGED_LENGTH_MAX = 2_048;
+
 /** Clients repeat requests that fail: equal errors are logged at intervals, with their count. */
 function failureLog({ context, log }: HttpListenerDeps) {
   const repeats = new Repeats(context.clock);
-  return ({ method, target }: Failed, error: unknown): void => {
-    const url = shownTarget(target);
-    const times = repeats.happened(`${method} ${url} ${textOf(error)}`);
+  return (request: Failed, cause: unknown): void => {
+    const method = shortened(request.method, LOGGED_LENGTH_MAX);
+    const url = shortened(shownTarget(request.target), LOGGED_LENGTH_MAX);
+    const text = textOf(cause);
+    const error = text.length > LOGGED_LENGTH_MAX ? shortened(text, LOGGED_LENGTH_MAX) : cause;
+    const times = repeats.happened(`${textOf(error)} ${method} ${url}`);
     if (times === undefined) return;
     const repeated = times > 1 ? { times } : {};
     // A gateway that starts with its servers gets this answer until the leader has looked at them.
-    const level = textOf(error).includes(FEDERATION_STATES_DISABLED) ? 'debug' : 'error';
+    const level = text.includes(FEDERATION_STATES_DISABLED) ? 'debug' : 'error';
     log[level]('Request error', { method, url, error, ...repeated });
   };
 }

@@ -19,6 +19,12 @@ import { keepPart } from './made-of.ts';
 export const KEPT_BYTES_MAX = 32 * 1024 * 1024;
 /** Number of remembered questions. An answer is cached when its question is repeated. */
 const QUESTIONS_MAX = 8192;
+/** Characters of the remembered questions together. */
+const QUESTIONS_LENGTH_MAX = 2 * 1024 * 1024;
+/** The answer to a longer question is not cached: it would evict too many others. */
+const QUESTION_LENGTH_MAX = 64 * 1024;
+/** A character of a question takes up to two bytes, in the key and in what is watched. */
+const QUESTION_BYTES_EACH = 8;
 /** Size of a cached answer without its content: map entries and watches. */
 const ANSWER_BYTES = 1024;
 
@@ -60,6 +66,7 @@ class KeptAnswers {
   /** By question, the oldest first. */
   readonly #kept = new Map<string, KeptAnswer<unknown>>();
   readonly #asked = new Set<string>();
+  #askedLength = 0;
   #bytes = 0;
 
   constructor(store: StoreSource) {
@@ -83,9 +90,10 @@ class KeptAnswers {
   read<Found, T extends object>(asked: KeptRead<Found, T>): Answer<T> {
     const { question, read, finish } = asked;
     const view = this.#store.view();
-    if (!asked.comesAgain && !this.#asked.has(question)) {
-      if (this.#asked.size >= QUESTIONS_MAX) this.#asked.clear();
-      this.#asked.add(question);
+    if (
+      question.length > QUESTION_LENGTH_MAX ||
+      !(asked.comesAgain || this.#isRepeated(question))
+    ) {
       const { index, result } = query(view, read);
       return { index, result: finish(result) };
     }
@@ -94,9 +102,21 @@ class KeptAnswers {
     const kept = new KeptAnswer(question, index, finish(result));
     kept.release = this.#store.keep(reader.watches, () => this.#drop(kept));
     this.#kept.set(question, kept);
-    this.grow(kept, ANSWER_BYTES);
+    this.grow(kept, ANSWER_BYTES + question.length * QUESTION_BYTES_EACH);
     void this.#complete(kept, asked.bytesOf);
     return kept;
+  }
+
+  /** Remembers a question that is new. */
+  #isRepeated(question: string): boolean {
+    if (this.#asked.has(question)) return true;
+    if (this.#asked.size >= QUESTIONS_MAX || this.#askedLength >= QUESTIONS_LENGTH_MAX) {
+      this.#asked.clear();
+      this.#askedLength = 0;
+    }
+    this.#asked.add(question);
+    this.#askedLength += question.length;
+    return false;
   }
 
   /** Adds to the size of an answer. Returns false if the answer has been evicted, now or before. */

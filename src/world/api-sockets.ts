@@ -29,7 +29,9 @@ export interface ApiSocket extends Duplex {
 
 /** One request over HTTP/2. Emits `aborted` when the client gives up before the response ends. */
 export interface ApiStream extends Duplex {
-  respond(headers: Record<string, string>): void;
+  respond(headers: Record<string, string>, options?: { readonly endStream: boolean }): void;
+  /** Closes it after what has been sent, also if the client is still sending. */
+  close(): void;
   /** Sends an interim response, such as `100`. */
   additionalHeaders(headers: Record<string, string>): void;
 }

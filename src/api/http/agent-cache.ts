@@ -14,6 +14,12 @@ import type { CacheWish } from './options.ts';
 export const CACHE_ENTRIES_MAX = 1024;
 /** The same for certificates: without an entry, each read creates a key and no read blocks. */
 export const CERTIFICATE_ENTRIES_MAX = 16_384;
+/**
+ * An entry keeps its request, whose filter may take 50 times its length. Keys above the usual length
+ * share a limit.
+ */
+const USUAL_KEY_LENGTH_MAX = 768;
+const LONG_KEYS_LENGTH_MAX = 256 * 1024;
 /** A full cache is searched for old entries at most this often. */
 const SWEEP_MS = 1000;
 /** An entry that was not read for this long is evicted, and its refresh stops. */
@@ -84,6 +90,8 @@ export class AgentCache {
   readonly #limit: FetchLimit;
   readonly #entries = new Map<string, Entry>();
   readonly #fetching = new Map<string, Promise<Entry>>();
+  /** May still have keys whose entries have ended. */
+  readonly #longKeys = new Set<string>();
   #sweptAt = Number.NEGATIVE_INFINITY;
 
   /** `limit` applies to each entry. */
@@ -173,7 +181,8 @@ export class AgentCache {
       waiters: new Set(),
       turn,
     };
-    if (known === undefined && !this.#hasRoom(request)) return entry;
+    if (known === undefined && !(this.#hasRoom(request) && this.#admitsKey(request.key)))
+      return entry;
     this.#entries.set(request.key, entry);
     if (request.refresh === 'blocking') void this.#keepFresh(request.key, entry, fetch);
     else stop.abort(new Error('not refreshed'));
@@ -191,6 +200,18 @@ export class AgentCache {
       if (!refreshed && this.#ageMs(entry) > UNREFRESHED_MAX_AGE_MS) this.#entries.delete(key);
     }
     return this.#entries.size < entriesMax;
+  }
+
+  #admitsKey(key: string): boolean {
+    if (key.length <= USUAL_KEY_LENGTH_MAX) return true;
+    let length = key.length;
+    for (const other of this.#longKeys) {
+      if (this.#entries.has(other)) length += other.length;
+      else this.#longKeys.delete(other);
+    }
+    if (length > LONG_KEYS_LENGTH_MAX) return false;
+    this.#longKeys.add(key);
+    return true;
   }
 
   #keepFresh<T>(key: string, entry: Entry, fetch: Fetch<T>): Promise<void> {

@@ -12,6 +12,8 @@ type Headers = Readonly<Record<string, string | undefined>>;
 export interface PageSettings {
   /** Host names of the agent. `*.example.com` stands for all names below it, `*` for any name. */
   readonly hosts: readonly string[];
+  /** More names of the agent, which the operator has not listed. Their pages get no trust by that. */
+  readonly ownHosts?: readonly string[];
   /** The configured value of `Access-Control-Allow-Origin`; empty if there is none. */
   readonly corsOrigin: string;
 }
@@ -27,10 +29,11 @@ export type PageTest = (
 
 const OWN_HOSTS = ['localhost', '*.localhost'];
 
-export function pageTest({ hosts, corsOrigin }: PageSettings): PageTest {
+export function pageTest({ hosts, ownHosts = [], corsOrigin }: PageSettings): PageTest {
   if (corsOrigin === '*') return () => null;
-  const isListed = nameTest(hosts);
-  const isOwn = nameTest([...OWN_HOSTS, ...hosts]);
+  const isListed = nameTest([...ownHosts, ...hosts]);
+  const isOwn = nameTest([...OWN_HOSTS, ...ownHosts, ...hosts]);
+  const isProxied = proxyTest(hosts);
   return ({ method, headers }, trust) => {
     if (!isFromBrowser(headers)) return null;
     const { origin } = headers;
@@ -41,11 +44,50 @@ export function pageTest({ hosts, corsOrigin }: PageSettings): PageTest {
       return otherHost(name);
     }
     if (origin === undefined) return isEmbedded(method, headers) ? otherSite('another site') : null;
-    const from = URL.canParse(origin) ? new URL(origin).host : '';
-    if (from !== '' && from === host) return null;
-    // A reverse proxy may have replaced the host by the agent's address.
-    if (headers['sec-fetch-site'] !== 'same-origin') return otherSite(JSON.stringify(origin));
-    return isListed(nameOf(from)) ? null : otherHost(nameOf(from));
+    const page = URL.canParse(origin) ? new URL(origin) : null;
+    if (page === null || page.host === '') return otherSite(JSON.stringify(origin));
+    if (isHostOf(page, host)) return null;
+    // A reverse proxy may have replaced the host by the agent's address, or changed its port.
+    const from = nameOf(page.host);
+    const site = headers['sec-fetch-site'];
+    if (site === 'same-origin') return from === name || isListed(from) ? null : otherHost(from);
+    if (site !== undefined) return otherSite(JSON.stringify(origin));
+    if (isProxied(from, host, headers)) return null;
+    return `${otherSite(JSON.stringify(origin))}. ${PROXY_HINT}`;
+  };
+}
+
+const PROXY_HINT =
+  'If that is a reverse proxy before this agent, add its name to http_config.allowed_hosts instead, and let it send X-Forwarded-Host';
+
+/** Proxies add these. A page of another site cannot, because its preflight is refused. */
+const PROXY_HEADERS = ['x-forwarded-host', 'x-forwarded-for', 'forwarded', 'x-real-ip', 'via'];
+
+/** Proxies may name the default port, which browsers leave out. */
+function isHostOf(page: URL, host: string): boolean {
+  return host === page.host || host === `${page.host}:${page.protocol === 'https:' ? 443 : 80}`;
+}
+
+/**
+ * Over plain HTTP a browser does not say whether a request is for the page's own site. The test
+ * tells whether a page under the name `from` is the agent's own, behind a proxy that has sent `host`.
+ */
+function proxyTest(hosts: readonly string[]) {
+  const isListed = nameTest(hosts);
+  const isNamed = nameTest(hosts.filter((host) => !host.startsWith('*')));
+  const isBelowDomain = nameTest(hosts.filter((host) => host.startsWith('*.')));
+  return (from: string, host: string, headers: Headers): boolean => {
+    if (!isListed(from)) return false;
+    const name = nameOf(host);
+    if (from === name) {
+      // Otherwise a page on another port of the agent's host has sent it directly.
+      const hasOwnPort = /:(?!(80|443)$)\d+$/.test(host);
+      return !hasOwnPort || PROXY_HEADERS.some((header) => headers[header] !== undefined);
+    }
+    const [forwarded] = headers['x-forwarded-host']?.toLowerCase().split(',') ?? [];
+    if (forwarded !== undefined && nameOf(forwarded.trim()) === from) return true;
+    // Two names below one domain are two sites.
+    return isNamed(from) || (isBelowDomain(from) && !isBelowDomain(name));
   };
 }
 

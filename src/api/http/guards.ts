@@ -22,6 +22,8 @@ export interface GuardSettings {
   readonly allowWriteFrom: readonly string[];
   /** Host names under which browsers may use the API, besides addresses and `localhost`. */
   readonly hosts?: readonly string[];
+  /** More such names, which the operator has not listed. */
+  readonly ownHosts?: readonly string[];
   readonly responseHeaders: Readonly<Record<string, string>>;
   readonly unprintable: HttpGuards['unprintable'];
 }
@@ -34,7 +36,11 @@ export function httpGuards(settings: GuardSettings): HttpGuards {
     Object.entries(responseHeaders).find(([name]) => /^access-control-allow-origin$/i.test(name)) ??
     [];
   return {
-    refusesPage: pageTest({ hosts: settings.hosts ?? [], corsOrigin }),
+    refusesPage: pageTest({
+      hosts: settings.hosts ?? [],
+      ownHosts: settings.ownHosts ?? [],
+      corsOrigin,
+    }),
     blocks: (path) => blockEndpoints.some((beginning) => path.startsWith(beginning)),
     // Clients of a unix socket have no address, and match no CIDR. An IPv6 zone (`%eth0`) is
     // dropped.

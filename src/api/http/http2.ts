@@ -12,6 +12,16 @@ import {
 } from './exchange.ts';
 import { type BodyLimit, type HttpAnswer, textAnswer } from './message.ts';
 import { isGzipAccepted } from './options.ts';
+import {
+  bodyBytes,
+  headBytes,
+  KeptPieces,
+  type MemoryShare,
+  NO_MEMORY,
+  noMemory,
+  REQUEST_BYTES,
+  type RequestMemory,
+} from './request-memory.ts';
 import type { RawRequest } from './serve.ts';
 
 /** HTTP/2 forbids them (RFC 9113, 8.2.2), but `http_config.response_headers` may have them. */
@@ -23,12 +33,28 @@ interface Http2Request {
   readonly remoteAddress: string;
 }
 
+/** A stream has more objects than a request of HTTP/1. */
+const STREAM_BYTES = REQUEST_BYTES * 1.5;
+
 /** Never rejects. */
-export async function exchangeHttp2(request: Http2Request, serve: Serve): Promise<void> {
+export async function exchangeHttp2(
+  request: Http2Request,
+  serve: Serve,
+  memory: RequestMemory,
+): Promise<void> {
   const { stream } = request;
   const gone = new AbortController();
-  const raw = toRawRequest(request, gone.signal, serve.closing);
+  const giveWay = (): void => {
+    share.release();
+    gone.abort(new Error('client disconnected'));
+    outgoing.refuse();
+  };
+  const share = memory.share(request.remoteAddress, giveWay);
+  stream.once('close', share.release);
+  const held = new Held(share);
+  const raw = toRawRequest(request, held, gone.signal, serve.closing);
   const outgoing = new Http2Outgoing(stream, raw);
+  if (!held.add(STREAM_BYTES + headBytes(lengthOf(raw.headers)))) return giveWay();
   const disconnected = (): void => {
     if (!outgoing.isSent) gone.abort(new Error('client disconnected'));
   };
@@ -49,10 +75,34 @@ export async function exchangeHttp2(request: Http2Request, serve: Serve): Promis
   stream.resume();
 }
 
+function lengthOf(headers: RawRequest['headers']): number {
+  let length = 0;
+  for (const name in headers) length += name.length + (headers[name]?.length ?? 0);
+  return length;
+}
+
+/** The memory of one request. */
+class Held {
+  readonly #share: MemoryShare;
+  #bytes = 0;
+
+  constructor(share: MemoryShare) {
+    this.#share = share;
+  }
+
+  /** Returns whether there is room. */
+  add(bytes: number): boolean {
+    if (!this.#share.hold(this.#bytes + bytes)) return false;
+    this.#bytes += bytes;
+    return true;
+  }
+}
+
 class Http2Outgoing implements Outgoing {
   readonly acceptsGzip: boolean;
   /** Whether a complete response has been written. */
   isSent = false;
+  #hasBegun = false;
   readonly #stream: ApiStream;
 
   constructor(stream: ApiStream, { headers }: RawRequest) {
@@ -72,11 +122,27 @@ class Http2Outgoing implements Outgoing {
     return this.#stream;
   }
 
+  /** Ends the stream for lack of memory, without waiting for the client to read or to close. */
+  refuse(): void {
+    const stream = this.#stream;
+    if (this.#hasBegun || stream.closed || stream.destroyed) {
+      stream.destroy(noMemory());
+      return;
+    }
+    this.#hasBegun = true;
+    // The text is in a header: a client can hold back a body, and with it the stream, for ever.
+    const head = { ':status': '429', 'retry-after': '1', 'x-consul-reason': NO_MEMORY.trim() };
+    stream.respond(head, { endStream: true });
+    stream.close();
+    stream.resume();
+  }
+
   /** Not needed: the stream closes when the client disconnects. */
   onClientEnd(): void {}
 
   #sendHead({ status, headers }: HttpAnswer, packing: Packing, more: Record<string, string>): void {
     if (this.#stream.closed || this.#stream.destroyed) return;
+    this.#hasBegun = true;
     const head: Record<string, string> = { ':status': String(status) };
     for (const [name, value] of Object.entries(headers)) {
       const lower = name.toLowerCase();
@@ -89,6 +155,7 @@ class Http2Outgoing implements Outgoing {
 
 function toRawRequest(
   { stream, headers: received, remoteAddress }: Http2Request,
+  held: Held,
   signal: AbortSignal,
   closing: AbortSignal,
 ): RawRequest {
@@ -103,6 +170,9 @@ function toRawRequest(
     if (expected && stream.writable) stream.additionalHeaders({ ':status': '100' });
     expected = false;
   };
+  const hold = (bytes: number): void => {
+    if (!held.add(bytes)) throw noMemory();
+  };
   let body: Promise<Buffer> | null = null;
   return {
     method: headers[':method'] ?? '',
@@ -112,13 +182,17 @@ function toRawRequest(
     signal,
     closing,
     contentLength,
+    hold,
     body: (limit) => {
       const bytesMax = limit?.bytesMax ?? JSON_BYTES_MAX;
       if (contentLength !== null && contentLength > bytesMax) {
         return Promise.reject(tooLarge(contentLength, limit));
       }
       goOn();
-      body ??= readBody(stream, signal, bytesMax, limit);
+      body ??= readBody(stream, held, signal, limit).then((whole) => {
+        hold(bodyBytes(whole, limit));
+        return whole;
+      });
       return body;
     },
     chunks: async function* () {
@@ -136,26 +210,34 @@ function toRawRequest(
  */
 function readBody(
   stream: ApiStream,
+  held: Held,
   gone: AbortSignal,
-  bytesMax: number,
   limit: BodyLimit | undefined,
 ): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     gone.throwIfAborted();
-    gone.addEventListener('abort', () => reject(gone.reason as Error), { once: true });
-    const chunks: Buffer[] = [];
+    const chunks = new KeptPieces();
     let size = 0;
+    let counted = 0;
+    const takeAll = (): readonly Buffer[] => {
+      held.add(-counted);
+      counted = 0;
+      return chunks.take();
+    };
+    const fail = (error: Error): void => {
+      stream.off('data', take).pause();
+      takeAll();
+      reject(error);
+    };
     const take = (chunk: Buffer): void => {
       size += chunk.length;
-      if (size <= bytesMax) {
-        chunks.push(chunk);
-        return;
-      }
-      stream.off('data', take).pause();
-      chunks.length = 0;
-      reject(tooLarge(null, limit));
+      chunks.push(chunk);
+      if (size > (limit?.bytesMax ?? JSON_BYTES_MAX)) fail(tooLarge(null, limit));
+      else if (held.add(chunks.bytes - counted)) counted = chunks.bytes;
+      else fail(noMemory());
     };
+    gone.addEventListener('abort', () => fail(gone.reason as Error), { once: true });
     stream.on('data', take);
-    stream.once('end', () => resolve(Buffer.concat(chunks)));
+    stream.once('end', () => resolve(Buffer.concat(takeAll())));
   });
 }

@@ -7,6 +7,7 @@ import { setMaxListeners } from 'node:events';
 import type { SocketFile } from '../../world/api-sockets.ts';
 import type { Endpoint, TlsServerOptions, World } from '../../world/world.ts';
 import { DEFAULT_TIMEOUTS, type Timeouts } from './http1/time-limits.ts';
+import { RequestMemory } from './request-memory.ts';
 import type { RouteTable } from './router.ts';
 import { type ServeOptions, serveRequest } from './serve.ts';
 import { type OpenServer, openServer } from './server.ts';
@@ -35,6 +36,8 @@ export interface ListenOptions<Context> extends ServeOptions {
   readonly connectionsPerClientMax?: number | (() => number);
   readonly headerBytesMax?: number;
   readonly timeoutsMs?: Timeouts;
+  /** Shared with the other listeners of the process; absent: one of its own. */
+  readonly memory?: RequestMemory;
   /** Called for each connection or request that is refused because its client has too many. */
   readonly refused?: (address: string, why: string) => void;
 }
@@ -45,11 +48,13 @@ export async function listenHttp<Context>(options: ListenOptions<Context>): Prom
   // Each blocking query adds a listener.
   setMaxListeners(0, closing.signal);
   const max = options.connectionsPerClientMax ?? CONNECTIONS_PER_CLIENT_MAX;
+  const refused = options.refused ?? (() => {});
   const server = await openServer(
     {
       world: options.world,
       at: options.at,
-      refused: options.refused ?? (() => {}),
+      refused,
+      memory: options.memory ?? new RequestMemory(refused),
       headerBytesMax: options.headerBytesMax ?? HEADER_BYTES_MAX,
       timeoutsMs: options.timeoutsMs ?? DEFAULT_TIMEOUTS,
       connectionsPerClientMax: typeof max === 'function' ? max : () => max,

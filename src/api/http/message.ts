@@ -14,6 +14,8 @@ export interface HttpRequest {
   readonly method: string;
   /** Decoded path. */
   readonly path: string;
+  /** The path with its escapes, in which each slash divides two segments. */
+  readonly sentPath?: string;
   readonly query: Query;
   /** Names in lower case; repeated headers joined by `, `. */
   readonly headers: Readonly<Record<string, string | undefined>>;
@@ -26,6 +28,11 @@ export interface HttpRequest {
    * this. It costs less than a listener of `signal`, which is used where this is absent.
    */
   onDisconnect?(gone: () => void): () => void;
+  /**
+   * Counts memory that the handler keeps besides head and body, until the response ends. Throws an
+   * HttpError (429) if there is no room. Absent for reads that a handler makes itself.
+   */
+  hold?(bytes: number): void;
   /** Aborted when the server is about to close: blocking queries then return the current state. */
   readonly closing: AbortSignal;
   /** Settings of the listener. They also apply to the reads that a handler makes for its client. */

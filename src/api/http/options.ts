@@ -1,6 +1,7 @@
 /** Parameters and headers that all reads have in common, and the headers of their answers. */
 
 import { parseGoDuration } from '../../base/go/duration.ts';
+import { partOf } from '../../base/text/detached.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import type { QueryMeta, QueryOptions, QuerySource } from '../../model/blocks.ts';
 import { ipFamily } from '../../model/ip.ts';
@@ -132,7 +133,8 @@ function cacheWish(request: HttpRequest): CacheWish {
 export function requestToken(request: HttpRequest): string {
   const direct = request.query.get('token') || request.headers['x-consul-token'];
   if (direct) return direct;
-  return /^bearer\s+(\S+)\s*$/i.exec(request.headers.authorization ?? '')?.[1] ?? '';
+  const { authorization = '' } = request.headers;
+  return partOf(authorization, /^bearer\s+(\S+)\s*$/i.exec(authorization)?.[1] ?? '');
 }
 
 /** Refuses a namespace on the routes that check for one; throws an HttpError (400). */

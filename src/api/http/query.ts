@@ -1,5 +1,7 @@
 /** The query part of a URL as Go reads it: repeated keys are kept, `+` is a space. */
 
+import { partOf } from '../../base/text/detached.ts';
+
 export class Query {
   readonly #values: ReadonlyMap<string, readonly string[]>;
 
@@ -34,12 +36,14 @@ export class Query {
 
 export const NO_QUERY = new Query(new Map());
 
+const CACHED_LENGTH_MAX = 16 * 1024;
 /** Many clients repeat their requests, so the latest result is cached. */
 let latest: { readonly text: string; readonly query: Query | null } = { text: '', query: NO_QUERY };
 
 /** Parses the text after `?`; `null` when an escape is malformed. */
 export function parseQuery(text: string): Query | null {
   if (text === '') return NO_QUERY;
+  if (text.length > CACHED_LENGTH_MAX) return parsed(text);
   if (text !== latest.text) latest = { text, query: parsed(text) };
   return latest.query;
 }
@@ -53,8 +57,8 @@ function parsed(text: string): Query | null {
     const value = unescapeQuery(equals < 0 ? '' : pair.slice(equals + 1));
     if (key === null || value === null) return null;
     const known = values.get(key);
-    if (known === undefined) values.set(key, [value]);
-    else known.push(value);
+    if (known === undefined) values.set(key, [partOf(text, value)]);
+    else known.push(partOf(text, value));
   }
   // Another name of `dc`.
   const datacenter = values.get('datacenter');

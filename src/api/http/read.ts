@@ -9,6 +9,7 @@ import { NOTHING } from '../../rpc/needs.ts';
 import { queryTimeMs } from '../../state/store/blocking-query.ts';
 import { after, caught } from '../../world/maybe-promise.ts';
 import type { Clock } from '../../world/world.ts';
+import type { CacheRequest, Fetch } from './agent-cache.ts';
 import { cachedFor } from './cache-rights.ts';
 import type { HttpContext } from './context.ts';
 import { longAnswer } from './long-list.ts';
@@ -241,15 +242,25 @@ async function askCache<Request extends QueryOptions, Reply extends QueryMeta>(
         refresh,
         signal,
       },
-      async (minIndex, refreshing, timeMs = WAIT_MAX_MS) => {
-        const waiting = { MinQueryIndex: minIndex, MaxQueryTime: Math.round(timeMs) * NS_PER_MS };
-        const asked = refresh === 'blocking' ? { ...plain, ...waiting } : plain;
-        const value = await context.rpc.call(read.method, asked, refreshing);
-        return { value, index: value.Index };
-      },
+      fetchOf(context.rpc, read.method, plain, refresh),
     ),
   );
   return { reply: cached.value, headers: cacheHeaders(cached) };
+}
+
+/** The cache keeps this function. Made inside a handler, it would keep the client's whole request. */
+function fetchOf<Request extends QueryOptions, Reply extends QueryMeta>(
+  rpc: RpcCaller,
+  method: RpcMethod<Request, Reply>,
+  plain: Request,
+  refresh: CacheRequest['refresh'],
+): Fetch<Reply> {
+  return async (minIndex, refreshing, timeMs = WAIT_MAX_MS) => {
+    const waiting = { MinQueryIndex: minIndex, MaxQueryTime: Math.round(timeMs) * NS_PER_MS };
+    const asked = refresh === 'blocking' ? { ...plain, ...waiting } : plain;
+    const value = await rpc.call(method, asked, refreshing);
+    return { value, index: value.Index };
+  };
 }
 
 export function cacheHeaders(cached: {

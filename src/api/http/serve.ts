@@ -7,6 +7,7 @@ import { isUtf8 } from 'node:buffer';
 import { isRefusal } from '../../acl/errors.ts';
 import { textOf, toError } from '../../base/errors/text.ts';
 import { Indenter } from '../../base/json/indent.ts';
+import { partOf } from '../../base/text/detached.ts';
 import type { UnknownFieldLog } from '../../model/unknown-fields.ts';
 import { LEADER_RATE_EXCEEDED, RPC_RATE_EXCEEDED, SERVER_RATE_EXCEEDED } from '../../rpc/errors.ts';
 import { after, caught } from '../../world/maybe-promise.ts';
@@ -28,7 +29,7 @@ import { refuseOtherScopes } from './scopes.ts';
 import { onDisconnect } from './wait.ts';
 
 /** A request as it came in, before its path and query were read. */
-export interface RawRequest extends Omit<HttpRequest, 'path' | 'query'> {
+export interface RawRequest extends Omit<HttpRequest, 'path' | 'sentPath' | 'query'> {
   /** Path and query as sent. */
   readonly target: string;
 }
@@ -69,7 +70,7 @@ export function serveRequest<Context>(
   const match = table.match(path);
   if (match.kind === 'unknown') return withSettings(emptyAnswer(404), options);
   if (match.kind === 'redirect') {
-    return withSettings(redirect(raw.method, match.path, search), options);
+    return withSettings(redirectFor(raw, written, match.path, search), options);
   }
   const { route } = match;
   const isApi = route.path.startsWith('/v1/');
@@ -230,6 +231,10 @@ class PathRequest implements HttpRequest {
     return this.#raw.method;
   }
 
+  get sentPath(): string {
+    return splitTarget(this.#raw.target).path;
+  }
+
   get headers(): HttpRequest['headers'] {
     return this.#raw.headers;
   }
@@ -248,6 +253,10 @@ class PathRequest implements HttpRequest {
 
   onDisconnect(gone: () => void): () => void {
     return onDisconnect(this.#raw, gone);
+  }
+
+  hold(bytes: number): void {
+    this.#raw.hold?.(bytes);
   }
 
   get contentLength(): number | null {
@@ -309,11 +318,29 @@ function splitTarget(target: string): { readonly path: string; readonly search: 
   const absolute = target.startsWith('/') ? null : /^https?:\/\/[^/?]*/i.exec(target);
   const local = absolute === null ? target : target.slice(absolute[0].length);
   const mark = local.indexOf('?');
-  if (mark < 0) return { path: local, search: '' };
-  return { path: local.slice(0, mark), search: local.slice(mark + 1) };
+  if (mark < 0) return { path: local === target ? local : partOf(target, local), search: '' };
+  return {
+    path: partOf(target, local.slice(0, mark)),
+    search: partOf(target, local.slice(mark + 1)),
+  };
 }
 
-export function redirect(method: string, path: string, search: string): HttpAnswer {
+/**
+ * A redirect from the path `from` to one at or below it. A browser gets a relative address, which is
+ * also right if a proxy serves the agent below a path.
+ */
+export function redirectFor(
+  { method, headers }: Pick<HttpRequest, 'method' | 'headers'>,
+  from: string,
+  to: string,
+  search: string,
+): HttpAnswer {
+  const folder = from.slice(0, from.lastIndexOf('/') + 1);
+  const isRelative = headers['accept']?.includes('text/html') === true && to.startsWith(folder);
+  return redirect(method, isRelative ? `./${to.slice(folder.length)}` : to, search);
+}
+
+function redirect(method: string, path: string, search: string): HttpAnswer {
   const location = encodePath(path) + (search === '' ? '' : `?${search}`);
   if (method !== 'GET') return emptyAnswer(301, { Location: location });
   const href = location.replaceAll('&', '&amp;').replaceAll('"', '&#34;').replaceAll('<', '&lt;');

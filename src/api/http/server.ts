@@ -12,12 +12,14 @@ import { Http1Connection } from './http1/connection.ts';
 import { RequestBatch } from './http1/request-batch.ts';
 import { intervalOf, type Timeouts } from './http1/time-limits.ts';
 import { exchangeHttp2 } from './http2.ts';
+import { REQUEST_BYTES, type RequestMemory } from './request-memory.ts';
 
 interface ServerOptions extends Pick<ApiListenOptions, 'at' | 'tls'>, ConnectionLimits {
   readonly world: Pick<World, 'clock' | 'network'>;
   /** Larger header blocks are answered with 431. */
   readonly headerBytesMax: number;
   readonly timeoutsMs: Timeouts;
+  readonly memory: RequestMemory;
 }
 
 export interface OpenServer {
@@ -31,13 +33,14 @@ export interface OpenServer {
 
 /** Rejects when the address cannot be used (`EADDRINUSE`, `EADDRNOTAVAIL`, `EACCES`). */
 export async function openServer(options: ServerOptions, serve: Serve): Promise<OpenServer> {
-  const { at, tls, world } = options;
+  const { at, tls, world, memory } = options;
   const { clock } = world;
   const clients = new ClientConnections(options, clock);
   const connections = new Set<Http1Connection>();
   const sessions = new Set<ApiSession>();
   const settings = {
     headerBytesMax: options.headerBytesMax,
+    memory,
     dateLine: createDateLine(clock),
     batch: new RequestBatch((run) => clock.setTimeout(run, 0)),
   };
@@ -53,11 +56,14 @@ export async function openServer(options: ServerOptions, serve: Serve): Promise<
       sessions.add(session);
       socket.once('close', () => sessions.delete(session));
       const remoteAddress = unmapped(socket.remoteAddress ?? '');
+      const share = memory.share(remoteAddress, () => socket.destroy());
+      socket.once('close', share.release);
+      if (!share.hold(REQUEST_BYTES)) socket.destroy();
       const admit = clients.streamGuard(socket, session);
       return (stream, headers) => {
         // `close` reports the end of a stream, whatever the reason.
         stream.on('error', () => {});
-        if (admit(stream)) void exchangeHttp2({ stream, headers, remoteAddress }, serve);
+        if (admit(stream)) void exchangeHttp2({ stream, headers, remoteAddress }, serve, memory);
       };
     },
   };

@@ -5,7 +5,7 @@ import { gunzipSync } from 'node:zlib';
 import type { Disk } from '../../world/world.ts';
 import { emptyAnswer, type HttpAnswer, type HttpRequest, textAnswer } from '../http/message.ts';
 import { type Route, RouteTable } from '../http/router.ts';
-import { redirect } from '../http/serve.ts';
+import { redirectFor } from '../http/serve.ts';
 import type { PageFiles } from './files.ts';
 import type { PageSettings } from './settings.ts';
 
@@ -21,6 +21,9 @@ const CONTENT_POLICY = [
   "frame-ancestors 'none'",
   "require-trusted-types-for 'script'",
 ].join('; ');
+
+/** Far more than the folders of any key. */
+const DEPTH_MAX = 1_024;
 
 const SAFE = { 'X-Content-Type-Options': 'nosniff', 'Referrer-Policy': 'same-origin' };
 
@@ -53,7 +56,7 @@ export function withPage<Context>(
   source: PageSource,
 ): RouteTable<Context> {
   const handler = (http: HttpRequest): HttpAnswer | Promise<HttpAnswer> => {
-    if (http.path === '/' && path !== '/') return redirect(http.method, path, '');
+    if (http.path === '/' && path !== '/') return redirectFor(http, '/', path, '');
     // With the page at `/`, a wrong path of the API must still be an error.
     if (!http.path.startsWith(path) || http.path.startsWith('/v1/')) return emptyAnswer(404);
     if (http.method !== 'GET' && http.method !== 'HEAD') {
@@ -73,7 +76,8 @@ export function builtInPage(load: () => PageFiles, settings: PageSettings): Page
   let files: PageFiles | undefined;
   return (name, http) => {
     files ??= load();
-    if (!name.startsWith('assets/')) return indexAnswer(files.index, settings);
+    if (!name.startsWith('assets/'))
+      return indexAnswer(files.index, settings, baseOf(http, settings));
     const packed = Object.hasOwn(files.packed, name) ? files.packed[name] : undefined;
     if (packed === undefined) return emptyAnswer(404);
     const body = Buffer.from(packed, 'base64');
@@ -89,9 +93,15 @@ export function builtInPage(load: () => PageFiles, settings: PageSettings): Page
   };
 }
 
-function indexAnswer(index: string, settings: PageSettings): HttpAnswer {
+/** The page's path relative to the request: a proxy may serve the agent below a path of its own. */
+function baseOf({ path, sentPath = path }: HttpRequest, settings: PageSettings): string {
+  const depth = sentPath.split('/').length - settings.path.split('/').length;
+  return '../'.repeat(Math.min(Math.max(depth, 0), DEPTH_MAX)) || './';
+}
+
+function indexAnswer(index: string, settings: PageSettings, base: string): HttpAnswer {
   const tags =
-    `<base href="${attribute(settings.path)}">` +
+    `<base href="${base}">` +
     `<meta name="settings" content="${attribute(JSON.stringify(settings))}">`;
   const headers = {
     ...SAFE,

@@ -178,9 +178,13 @@ class SimulatedApiStream extends Duplex implements ApiStream {
     });
   }
 
-  respond(headers: Http2Headers): void {
+  respond(headers: Http2Headers, options?: { readonly endStream: boolean }): void {
     this.#channel.send({ kind: 'headers', headers });
-    if (this.#isHead) this.end();
+    if (this.#isHead || options?.endStream === true) this.end();
+  }
+
+  close(): void {
+    this.end(() => this.destroy());
   }
 
   additionalHeaders(headers: Http2Headers): void {

@@ -47,6 +47,19 @@ const ask = (more: Partial<CacheRequest> = {}): CacheRequest => ({
 });
 
 describe('the cache of the agent', () => {
+  it('keeps few entries with long keys, and ordinary ones beside them', async () => {
+    const cache = new AgentCache(new ManualClock());
+    const { fetch } = new Source();
+    const keys = [...['a', 'b', 'c'].map((letter) => letter.repeat(100_000)), 'short'];
+    const hits = async () => {
+      const all = await Promise.all(keys.map((key) => cache.get(ask({ key }), fetch)));
+      return all.map(({ hit }) => hit);
+    };
+    await hits();
+    expect(await hits()).toEqual([true, true, false, true]);
+    cache.close();
+  });
+
   it('answers waiting requests after a change, also when others requested fresh data', async () => {
     const clock = new ManualClock();
     const cache = new AgentCache(clock);

@@ -87,3 +87,40 @@ it('leaves the host name to the certificate over TLS', () => {
   const other = { ...headers, origin: 'https://b.example' };
   expect(test({ method: 'PUT', headers: other }, 'verified')).not.toBeNull();
 });
+
+const PROXY = { hosts: ['ops.example.com', 'backend'], ownHosts: ['*.consul'] };
+const OPS = 'http://ops.example.com';
+
+it.each<[string, Headers]>([
+  ['$proxy_host', { ...AGENT, origin: OPS }],
+  ['the name of an upstream', { host: 'backend', origin: OPS }],
+  ['$host', { host: 'ops.example.com', origin: `${OPS}:8080` }],
+  ['$http_host', { host: 'ops.example.com:8080', origin: `${OPS}:8080` }],
+  ['$host:$server_port', { host: 'ops.example.com:80', origin: OPS }],
+  ['the same behind a forwarded port', { host: 'ops.example.com:80', origin: `${OPS}:8080` }],
+  ['$host:$proxy_port', { host: 'ops.example.com:8500', origin: OPS, 'x-real-ip': '127.0.0.2' }],
+])('allows a listed name behind a proxy without TLS that sends %s', (_, headers) => {
+  expect(refusal('PUT', { ...BROWSER, ...headers }, PROXY)).toBeNull();
+  expect(refusal('PUT', { ...BROWSER, ...headers })).toMatch(/http_config\.allowed_hosts/);
+});
+
+it.each<[string, Headers]>([
+  [
+    'a name that is not listed',
+    { ...AGENT, origin: 'http://b.example', 'x-forwarded-host': 'b.example' },
+  ],
+  ['a page of a service', { ...AGENT, origin: 'http://web.service.consul' }],
+  ['another port of the listed host', { host: 'ops.example.com:8500', origin: `${OPS}:3000` }],
+  ['what the browser calls another site', { ...from('cross-site', 'empty'), origin: OPS }],
+  ['a foreign name that claims a proxy', { ...NAMED, 'x-forwarded-host': 'ops.example.com' }],
+])('still refuses %s', (_, headers) => {
+  expect(refusal('POST', { ...BROWSER, ...headers }, PROXY)).toMatch(/^Refused: /);
+});
+
+it('takes a listed domain for the proxy, but `*` only if the proxy names itself', () => {
+  const write = { ...BROWSER, ...AGENT, origin: OPS };
+  expect(refusal('PUT', write, { hosts: ['*.example.com'] })).toBeNull();
+  expect(refusal('PUT', write, { hosts: ['*'] })).not.toBeNull();
+  const named = { ...write, 'x-forwarded-host': 'ops.example.com' };
+  expect(refusal('PUT', named, { hosts: ['*'] })).toBeNull();
+});

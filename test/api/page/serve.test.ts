@@ -54,7 +54,7 @@ describe('the built-in page', () => {
     expect(text.match(/<script.*/g)).toEqual([
       expect.stringMatching(/^<script type="module" src="assets\/main-\w+\.js"><\/script>$/),
     ]);
-    expect(text).toContain('<base href="/ui/">');
+    expect(text).toContain('<base href="../../../">');
     expect(headers['Content-Security-Policy']).toMatch(
       /script-src 'self';.*frame-ancestors 'none'/,
     );
@@ -92,6 +92,20 @@ describe('the built-in page', () => {
   ])('at %s, answers %s with %i', async (path, target, status, location) => {
     const answer = await serve(path)(target);
     expect([answer.status, answer.headers['Location']]).toEqual([status, location]);
+  });
+
+  it.each(['/ui/', '/ui/services', '/ui/services/a%2Fb', '/ui/keys/a/b/', '/ui/nodes?q=a/b'])(
+    'names its base so that %s also works below the path of a proxy',
+    async (target) => {
+      const [, base = ''] = /<base href="(.*?)">/.exec((await serve('/ui/')(target)).text) ?? [];
+      expect(new URL(base, `http://proxy/consul${target}`).pathname).toBe('/consul/ui/');
+    },
+  );
+
+  it.each(['/', '/ui'])('keeps a browser below the path of a proxy from %s', async (target) => {
+    const { headers } = await serve('/ui/')(target, { accept: 'text/html,*/*' });
+    const next = new URL(headers['Location'] ?? '', `http://proxy/consul${target}`);
+    expect(next.pathname).toBe('/consul/ui/');
   });
 
   it('refuses writes', async () => {

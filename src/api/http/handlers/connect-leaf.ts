@@ -5,7 +5,7 @@ import { SharedReads } from '../../../mesh/watch/shared-reads.ts';
 import { IssuedCert } from '../../../model/connect-ca.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
 import { silentLog } from '../../../world/log/log.ts';
-import { type AgentCache, CERTIFICATE_ENTRIES_MAX } from '../agent-cache.ts';
+import { type AgentCache, CERTIFICATE_ENTRIES_MAX, type Fetch } from '../agent-cache.ts';
 import type { HttpContext } from '../context.ts';
 import { type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
 import { readOptions } from '../options.ts';
@@ -38,7 +38,6 @@ async function leaf(http: HttpRequest, context: HttpContext): Promise<HttpAnswer
   const { datacenter } = context.agent.own;
   const { rpc, clock, random } = context;
   const deps = { rpc, reads: readsOf(context), datacenter, clock, random, token: options.Token };
-  let current: IssuedCert | undefined;
   const cached = await whileOpen(http, (signal) =>
     context.cache.get<IssuedCert>(
       {
@@ -50,15 +49,21 @@ async function leaf(http: HttpRequest, context: HttpContext): Promise<HttpAnswer
         entriesMax: CERTIFICATE_ENTRIES_MAX,
         signal,
       },
-      async (minIndex, refreshing) => {
-        if (minIndex > 0 && current !== undefined) await whenDue(deps, current, refreshing);
-        current = await signService(deps, service, refreshing);
-        return { value: current, index: current.ModifyIndex };
-      },
+      renewals(deps, service),
     ),
   );
   return jsonAnswer(leafJson.text(cached.value), {
     'X-Cache': cached.hit ? 'HIT' : 'MISS',
     'X-Consul-Index': String(cached.index),
   });
+}
+
+/** The cache keeps this function. Made inside the handler, it would keep the client's request. */
+function renewals(deps: Parameters<typeof whenDue>[0], service: string): Fetch<IssuedCert> {
+  let current: IssuedCert | undefined;
+  return async (minIndex, refreshing) => {
+    if (minIndex > 0 && current !== undefined) await whenDue(deps, current, refreshing);
+    current = await signService(deps, service, refreshing);
+    return { value: current, index: current.ModifyIndex };
+  };
 }

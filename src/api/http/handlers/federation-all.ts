@@ -16,6 +16,7 @@ import {
 import { HttpError, type HttpRequest, jsonAnswer, prefixedBadRequest } from '../message.ts';
 import { queryIndex } from '../options.ts';
 import { ignoredParameters, withIgnored } from '../parameters.ts';
+import { headBytes, REQUEST_BYTES } from '../request-memory.ts';
 import type { Route } from '../router.ts';
 import { whileOpen } from '../wait.ts';
 import type { DatacenterAnswer, ReadFailure } from '../watch/protocol.ts';
@@ -42,6 +43,7 @@ export function allDatacentersRoute(all: AllRoutes): Route<HttpContext> {
       const reads = { read: readsOf(http, context), clock: context.clock, timeoutMs, bytes: 0 };
       const items = await whileOpen(http, async (over) => {
         const names = await datacenters(reads.read, over);
+        http.hold?.(names.length * (REQUEST_BYTES + headBytes(target.length)));
         return Promise.all(names.map((name) => itemOf(name, target, reads, over)));
       });
       return withIgnored(jsonAnswer(`[${items.join(',')}]`), ignored);

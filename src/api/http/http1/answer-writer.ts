@@ -40,6 +40,12 @@ export class AnswerWriter implements Outgoing {
     this.begun = false;
   }
 
+  /** Lets go of the latest request and of its handler. */
+  forget(): void {
+    this.#request = null;
+    this.#clientEnded = () => {};
+  }
+
   get acceptsGzip(): boolean {
     return isGzipAccepted(this.#request?.headers['accept-encoding']);
   }

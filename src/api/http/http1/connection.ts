@@ -8,6 +8,15 @@ import type { ApiSocket } from '../../../world/api-sockets.ts';
 import { respond, type Serve } from '../exchange.ts';
 import { probeHalfClosed } from '../half-closed.ts';
 import type { HttpAnswer } from '../message.ts';
+import {
+  headBytes,
+  type MemoryShare,
+  NO_MEMORY,
+  noMemory,
+  PIECE_BYTES,
+  REQUEST_BYTES,
+  type RequestMemory,
+} from '../request-memory.ts';
 import { AnswerWriter } from './answer-writer.ts';
 import { type BodyReader, bodyReader } from './body-reader.ts';
 import { ClientSignal } from './client-signal.ts';
@@ -25,6 +34,13 @@ const AHEAD_BYTES_MAX = 64 * 1024;
  */
 const LINGER_MS = 1_000;
 
+/** Between requests, a connection keeps the latest one only if it takes less than this. */
+const IDLE_BYTES_MAX = 64 * 1024;
+
+const NO_MEMORY_RESPONSE =
+  'HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain\r\nRetry-After: 1\r\n' +
+  `Content-Length: ${NO_MEMORY.length}\r\nConnection: close\r\n\r\n${NO_MEMORY}`;
+
 const REFUSALS = {
   400: '400 Bad Request',
   408: '408 Request Timeout',
@@ -39,6 +55,8 @@ export interface Http1Settings {
   readonly dateLine: () => string;
   /** Shared by the connections of a server; absent: each request is handled when it arrives. */
   readonly batch?: RequestBatch;
+  /** Shared by all listeners; absent: no limit. */
+  readonly memory?: RequestMemory;
 }
 
 export class Http1Connection implements RequestConnection, BatchedConnection {
@@ -72,6 +90,9 @@ export class Http1Connection implements RequestConnection, BatchedConnection {
   #isOver = false;
   #requests = 0;
   #phaseTime: PhaseTime | undefined;
+  readonly #share: MemoryShare | undefined;
+  /** What the handler of the latest request holds. */
+  #handlerBytes = 0;
 
   constructor(socket: ApiSocket, serve: Serve, settings: Http1Settings) {
     this.remoteAddress = unmapped(socket.remoteAddress ?? '');
@@ -90,6 +111,8 @@ export class Http1Connection implements RequestConnection, BatchedConnection {
     // A socket closes after an error, and `close` is handled below.
     socket.on('error', () => {});
     socket.on('close', () => this.#closed());
+    this.#share = settings.memory?.share(this.remoteAddress, () => this.#giveWay());
+    this.#count();
   }
 
   get signal(): AbortSignal {
@@ -134,6 +157,51 @@ export class Http1Connection implements RequestConnection, BatchedConnection {
     if (this.#aheadBytes < AHEAD_BYTES_MAX) this.#socket.resume();
   }
 
+  hold(bytes: number): void {
+    if (this.#share?.hold(this.#bytes() + bytes) === false) throw noMemory();
+    this.#handlerBytes += bytes;
+  }
+
+  #bytes(): number {
+    const ahead = this.#aheadBytes + this.#ahead.length * PIECE_BYTES;
+    const body = this.#request?.incoming?.bytes ?? 0;
+    return REQUEST_BYTES + headBytes(this.#heads.length) + ahead + body + this.#handlerBytes;
+  }
+
+  /** Reports what the connection holds now. Returns `false` if it has ended for lack of room. */
+  #count(): boolean {
+    if (this.#share?.hold(this.#bytes()) !== false) return true;
+    this.#giveWay();
+    return false;
+  }
+
+  /** Ends the connection, and drops at once what it holds: the client may never read or close. */
+  #giveWay(): void {
+    const isWaiting =
+      this.#request === null ? this.#isReading || this.#heads.begun : !this.#writer.begun;
+    const isTold = isWaiting && !this.#isOver;
+    this.#isOver = true;
+    this.#share?.release();
+    this.sendHeld();
+    this.#abort();
+    this.#request?.incoming?.drop();
+    this.#request = null;
+    this.#ahead = [];
+    this.#aheadBytes = 0;
+    this.#forget();
+    if (isTold && this.#socket.writableLength === 0) {
+      this.#socket.write(NO_MEMORY_RESPONSE, 'latin1');
+      this.#linger();
+    } else this.#socket.destroy();
+  }
+
+  #forget(): void {
+    this.#heads.forget();
+    this.#parser.forget();
+    this.#writer.forget();
+    this.#handlerBytes = 0;
+  }
+
   readBatched(): void {
     if (!this.#isBatched) return;
     this.#goOn();
@@ -172,7 +240,16 @@ export class Http1Connection implements RequestConnection, BatchedConnection {
       } else at = this.#readHead(bytes, at);
     }
     this.#isReading = false;
+    if (!this.#isOver) this.#rest();
     if (!this.#isBatched) this.sendHeld();
+  }
+
+  /** Lets go of a large request once the client has taken its response, which may repeat it. */
+  #rest(): void {
+    const isIdle = this.#request === null && !this.#heads.begun && !this.#socket.writableNeedDrain;
+    if (isIdle && headBytes(this.#heads.length) + this.#handlerBytes > IDLE_BYTES_MAX)
+      this.#forget();
+    this.#count();
   }
 
   #keepAhead(bytes: Buffer): void {
@@ -185,6 +262,8 @@ export class Http1Connection implements RequestConnection, BatchedConnection {
     const found = this.#heads.read(bytes, at);
     if (found === 'more') return bytes.length;
     this.#requests += 1;
+    this.#handlerBytes = 0;
+    if (found === 'complete' && !this.#count()) return bytes.length;
     const head = found === 'complete' ? this.#parser.parse(this.#heads.text) : null;
     if (head === null) {
       this.#refuse(found === 'complete' ? 400 : found);
@@ -245,6 +324,8 @@ export class Http1Connection implements RequestConnection, BatchedConnection {
 
   #respond(request: Http1Request, answer: HttpAnswer): void {
     if (this.#isOver && answer.chunks === undefined) return;
+    // The source of a long response is closed by an attempt to send it.
+    if (this.#isOver) this.#writer.answering(request);
     // A client that expects `100 Continue` may still send a body that nothing has requested.
     this.#writer.keepsAlive = request.keepsAlive && !request.expects && !this.closing.aborted;
     try {
@@ -287,18 +368,19 @@ export class Http1Connection implements RequestConnection, BatchedConnection {
       this.#aheadBytes = 0;
       this.#socket.resume();
       this.#read(bytes as Buffer);
-    }
+    } else this.#rest();
     if (this.#hasEnded) this.#clientEnded();
   }
 
   /** Closes the connection after the written data. */
   #end(): void {
     this.#isOver = true;
-    if (this.#body === null) {
-      this.#socket.destroySoon();
-      return;
-    }
-    // Closing a socket with unread data resets the connection, and the response would be lost.
+    if (this.#body === null) this.#socket.destroySoon();
+    else this.#linger();
+  }
+
+  /** Closing a socket with unread data resets the connection, and the response would be lost. */
+  #linger(): void {
     this.#socket.end();
     this.#socket.resume();
     this.#socket.setTimeout(LINGER_MS, () => this.#socket.destroy());
@@ -338,6 +420,7 @@ export class Http1Connection implements RequestConnection, BatchedConnection {
 
   #closed(): void {
     this.#isOver = true;
+    this.#share?.release();
     if (!this.#isAnswered) this.#abort();
     this.#writer.closed();
   }

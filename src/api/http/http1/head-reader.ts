@@ -28,6 +28,17 @@ export class HeadReader {
     return this.#pieces !== '';
   }
 
+  /** Characters of the latest head and of an incomplete one. */
+  get length(): number {
+    return this.text.length + this.#pieces.length;
+  }
+
+  forget(): void {
+    this.text = '';
+    this.#pieces = '';
+    this.#tail = '';
+  }
+
   /** Continues in `bytes` at `at`. A number is the HTTP status of a refusal. */
   read(bytes: Buffer, at: number): 'complete' | 'more' | 400 | 431 {
     let from = at;
@@ -40,7 +51,9 @@ export class HeadReader {
       const length = found < 0 ? piece.length : found + END.length - this.#tail.length;
       if (this.#pieces.length + length > this.#bytesMax) return 431;
       if (found >= 0) {
-        this.text = this.#pieces + piece.slice(0, length);
+        // A slice would keep what follows the head in memory.
+        const last = length < piece.length ? bytes.toString('latin1', from, from + length) : piece;
+        this.text = this.#pieces + last;
         this.end = from + length;
         this.#pieces = '';
         this.#tail = '';

@@ -4,6 +4,8 @@
  * request smuggling.
  */
 
+import { partOf } from '../../../base/text/detached.ts';
+
 /** How the end of a body is found: by its length in bytes, or by the sizes of its chunks. */
 export type Framing = number | 'chunked';
 
@@ -77,18 +79,25 @@ export class HeadParser {
     return this.#head;
   }
 
+  forget(): void {
+    this.#text = '';
+    this.#head = null;
+    this.#headerText = '';
+    this.#block = null;
+  }
+
   #parse(text: string): RequestHead | null {
     const line = REQUEST_LINE.exec(text);
     if (line === null) return null;
     const [{ length }, method = '', target = '', minor] = line;
-    const block = this.#headers(text.slice(length));
+    const block = this.#headers(partOf(text, text.slice(length)));
     if (block === null) return null;
     const version = minor === '0' ? '1.0' : '1.1';
     if (version === '1.1' && block.headers['host'] === undefined) return null;
     // Chunks exist since 1.1: a proxy that supports only 1.0 would read them as another request.
     if (version === '1.0' && block.framing === 'chunked') return null;
     const { headers, framing, connection } = block;
-    return { method, target: inAscii(target), version, headers, framing, connection };
+    return { method, target: partOf(text, inAscii(target)), version, headers, framing, connection };
   }
 
   #headers(text: string): HeaderBlock | null {
@@ -107,7 +116,7 @@ export function parseHeaders(text: string): HeaderBlock | null {
   for (let line = HEADER_LINE.exec(text); line !== null; line = HEADER_LINE.exec(text)) {
     end = HEADER_LINE.lastIndex;
     const name = (line[1] as string).toLowerCase();
-    const value = withoutBlanks(line[2] as string);
+    const value = partOf(text, withoutBlanks(line[2] as string));
     const known = headers[name];
     if (known === undefined) headers[name] = value;
     // A repeated length or host can be read in two ways, and is refused even if both are equal.

@@ -1,10 +1,12 @@
 /** The body of a request on its way from the socket to the handler that reads it. */
 
+import { KeptPieces } from '../request-memory.ts';
+
 /** Bytes that may wait for a handler before reading from the client is paused. */
 const WAITING_BYTES_MAX = 64 * 1024;
 
 export class IncomingBody {
-  #pieces: Buffer[] = [];
+  readonly #pieces = new KeptPieces();
   #size = 0;
   #state: 'open' | 'complete' | 'dropped' = 'open';
   #failure: Error | null = null;
@@ -15,6 +17,11 @@ export class IncomingBody {
   /** `more` is called when there is room again. */
   constructor(more: () => void) {
     this.#more = more;
+  }
+
+  /** The memory of the pieces that no handler has taken. */
+  get bytes(): number {
+    return this.#pieces.bytes;
   }
 
   /** Returns whether there is room for more. */
@@ -73,10 +80,8 @@ export class IncomingBody {
   }
 
   #take(): readonly Buffer[] {
-    const pieces = this.#pieces;
-    this.#pieces = [];
     this.#size = 0;
-    return pieces;
+    return this.#pieces.take();
   }
 
   #change(): Promise<void> {

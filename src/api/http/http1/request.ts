@@ -2,6 +2,7 @@
 
 import { JSON_BYTES_MAX, tooLarge } from '../exchange.ts';
 import type { BodyLimit } from '../message.ts';
+import { bodyBytes } from '../request-memory.ts';
 import type { RawRequest } from '../serve.ts';
 import type { RequestHead } from './head.ts';
 import { IncomingBody } from './incoming-body.ts';
@@ -21,6 +22,8 @@ export interface RequestConnection {
   sendContinue(): void;
   /** Called when there is room for more of the body. */
   readOn(): void;
+  /** As `HttpRequest.hold`. */
+  hold(bytes: number): void;
 }
 
 export class Http1Request implements RawRequest {
@@ -66,6 +69,10 @@ export class Http1Request implements RawRequest {
     return this.#connection.onDisconnect(gone);
   }
 
+  hold(bytes: number): void {
+    this.#connection.hold(bytes);
+  }
+
   get contentLength(): number | null {
     const length = this.headers['content-length'];
     return length === undefined ? null : Number(length);
@@ -76,9 +83,15 @@ export class Http1Request implements RawRequest {
     const length = this.contentLength;
     if (length !== null && length > bytesMax) return Promise.reject(tooLarge(length, limit));
     this.#meetExpectation();
-    this.#body ??=
-      this.incoming?.whole(bytesMax, () => tooLarge(null, limit)) ?? Promise.resolve(EMPTY);
+    this.#body ??= this.#whole(bytesMax, limit);
     return this.#body;
+  }
+
+  async #whole(bytesMax: number, limit: BodyLimit | undefined): Promise<Buffer> {
+    if (this.incoming === null) return EMPTY;
+    const body = await this.incoming.whole(bytesMax, () => tooLarge(null, limit));
+    this.hold(bodyBytes(body, limit));
+    return body;
   }
 
   chunks(): AsyncIterable<Uint8Array> {

@@ -19,9 +19,9 @@ export interface WatchRequest {
 }
 
 export interface Watch {
-  /** Chosen by the client; unique in its stream. */
+  /** Chosen by the client; unique in its stream. At most 1,024 bytes. */
   readonly ID: string;
-  /** Any read of JSON, with its parameters except `index` and `token`. */
+  /** Any read of JSON, with its parameters except `index` and `token`. At most 16 KiB. */
   readonly Path: string;
   /** The last `Index` of an earlier stream. A list that is still the same is not sent again. */
   readonly Index?: number;

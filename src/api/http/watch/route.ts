@@ -3,6 +3,7 @@
 import { setMaxListeners } from 'node:events';
 import type { Authorizer } from '../../../acl/authorizer.ts';
 import { parseGoDuration } from '../../../base/go/duration.ts';
+import { shortened } from '../../../base/text/detached.ts';
 import { NS_PER_MS } from '../../../base/time.ts';
 import * as input from '../../../model/json/input.ts';
 import { pauseUnless } from '../../../world/pause.ts';
@@ -12,6 +13,7 @@ import { type AllRoutes, type InnerRead, innerReads } from '../inner-read.ts';
 import { type HttpAnswer, type HttpRequest, prefixedBadRequest } from '../message.ts';
 import { requestToken } from '../options.ts';
 import { parseQuery } from '../query.ts';
+import { headBytes } from '../request-memory.ts';
 import type { Route } from '../router.ts';
 import { onClosing, onDisconnect } from '../wait.ts';
 import { budgetOf } from './budget.ts';
@@ -21,6 +23,10 @@ import { Outbox } from './outbox.ts';
 import type { Watch, WatchRequest } from './protocol.ts';
 
 const WATCHES_PER_STREAM_MAX = 256;
+const ID_BYTES_MAX = 1_024;
+const PATH_BYTES_MAX = 16 * 1024;
+/** A watch with its blocking query, without its path and rows. */
+const WATCH_BYTES = 16 * 1024;
 const HEARTBEAT_MS = 5_000;
 const HEARTBEAT = ['{}\n'];
 /** How often the token is resolved again. */
@@ -54,9 +60,23 @@ export function watchRoute(all: AllRoutes): Route<HttpContext> {
       const { Watches } = await prefixedBody(http, requestInput);
       if (Watches === null) throw prefixedBadRequest('the body needs a list of "Watches"');
       const watches = checked({ Watches });
-      budgetOf(context).requireRoom(http.remoteAddress, watches.length);
+      http.hold?.(watches.reduce((sum, { Path }) => sum + WATCH_BYTES + headBytes(Path.length), 0));
+      const release = budgetOf(context).takeWatches(http.remoteAddress, watches.length);
+      // The stream of a client that is gone may never be read.
+      const cancel = onDisconnect(http, release);
+      const ended = (): void => {
+        cancel();
+        release();
+      };
       const outbox = new Outbox();
-      const chunks = stream({ http, context, outbox, watches, read: readsOf(http, context) });
+      const chunks = stream({
+        http,
+        context,
+        outbox,
+        watches,
+        ended,
+        read: readsOf(http, context),
+      });
       const clientEnded = (): void => outbox.close();
       return { status: 200, headers: HEADERS, body: null, chunks, clientEnded };
     },
@@ -73,7 +93,14 @@ function checked({ Watches }: WatchRequest): readonly CheckedWatch[] {
   const ids = new Set<string>();
   return Watches.map((watch) => {
     const refusal = (why: string) =>
-      prefixedBadRequest(`watch ${JSON.stringify(watch.ID)}: ${why}`);
+      prefixedBadRequest(`watch ${JSON.stringify(shortened(watch.ID, 100))}: ${why}`);
+    for (const [name, max] of [
+      ['ID', ID_BYTES_MAX],
+      ['Path', PATH_BYTES_MAX],
+    ] as const) {
+      if (Buffer.byteLength(watch[name]) > max)
+        throw refusal(`${name} may have ${max} bytes at most`);
+    }
     if (watch.ID === '' || ids.has(watch.ID)) throw refusal('each watch needs an ID of its own');
     ids.add(watch.ID);
     const [path = '', ...search] = watch.Path.split('?');
@@ -97,11 +124,12 @@ interface Stream {
   readonly outbox: Outbox;
   readonly watches: readonly CheckedWatch[];
   readonly read: InnerRead;
+  readonly ended: () => void;
 }
 
-/** Nothing runs, and nothing is held, before the first chunk is asked for. */
+/** Nothing runs before the first chunk is asked for. */
 async function* stream(parts: Stream): AsyncGenerator<Uint8Array> {
-  const { http, context, outbox, watches } = parts;
+  const { http, context, outbox } = parts;
   const { clock } = context;
   const over = new AbortController();
   const end = (): void => {
@@ -110,8 +138,6 @@ async function* stream(parts: Stream): AsyncGenerator<Uint8Array> {
   };
   const cancels = [onDisconnect(http, end), onClosing(http.closing, end)];
   const beat = (): void => void outbox.send(HEARTBEAT);
-  const client = http.remoteAddress;
-  budgetOf(context).holdWatches(client, watches.length);
   beat();
   void followAll(parts, over.signal);
   let heartbeat = clock.setTimeout(beat, HEARTBEAT_MS);
@@ -125,7 +151,7 @@ async function* stream(parts: Stream): AsyncGenerator<Uint8Array> {
     end();
     clock.clearTimeout(heartbeat);
     for (const cancel of cancels) cancel();
-    budgetOf(context).holdWatches(client, -watches.length);
+    parts.ended();
   }
 }
 
