@@ -29,8 +29,11 @@ const NARROW = { width: 390, height: 780 };
 /** A folder for pictures of the views; without it none are taken. */
 const PICTURES = process.env['MOBIUS_PAGE_PICTURES'];
 
-export function startBrowser(): Promise<Browser> {
-  return chromium.launch({ executablePath: CHROMIUM ?? 'chromium', args: FLAGS });
+export function startBrowser(moreFlags: readonly string[] = []): Promise<Browser> {
+  return chromium.launch({
+    executablePath: CHROMIUM ?? 'chromium',
+    args: [...FLAGS, ...moreFlags],
+  });
 }
 
 export interface Tab {

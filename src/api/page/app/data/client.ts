@@ -5,6 +5,9 @@ import { signal } from '@preact/signals';
 /** The token that requests carry; empty for none. Only `login.ts` sets it. */
 export const token = signal('');
 
+/** What stands before `/v1/`, such as `/consul` behind a proxy. Only `main.tsx` sets it. */
+export const apiPrefix = signal('');
+
 export type Method = 'GET' | 'PUT' | 'POST' | 'DELETE';
 
 export interface Asked {
@@ -58,7 +61,7 @@ export async function request(
   const body = options.json === undefined ? options.body : JSON.stringify(options.json);
   const asked = { method, path, body: typeof body === 'string' ? body : undefined };
   const secret = options.token ?? token.peek();
-  const response = await fetch(path, {
+  const response = await fetch(apiPrefix.peek() + path, {
     method,
     headers: { ...options.headers, ...(secret !== '' && { 'X-Consul-Token': secret }) },
     body: body ?? null,

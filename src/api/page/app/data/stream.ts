@@ -6,9 +6,13 @@ import type { FailureLine, RowsLine, ValueLine } from '../../../http/watch/proto
 import { connectionMachine } from '../charts/connection.ts';
 import { ApiError, messageOf, request, token } from './client.ts';
 import { sendLogin } from './login.ts';
+import { isVisible, mayStream } from './windows.ts';
 
 /** Watches that no view uses any more keep their data, so that going back is instant. */
 const UNUSED_MAX = 24;
+
+/** A window that may keep no stream open reads all its watches at this interval. */
+const POLL_MS = 2_000;
 
 export interface Live<Value> {
   /** The last answer; it stays while `error` is set, unless that is a refusal or a 404. */
@@ -92,17 +96,23 @@ function rowsAfter({ rows }: Watch, line: RowsLine): readonly unknown[] {
   return [...rows.values()];
 }
 
-async function read(signal: AbortSignal, spoke: () => void): Promise<void> {
+/** Resolves when the stream has ended, or for `once` when each watch has had a line. */
+async function read(
+  signal: AbortSignal,
+  spoke: () => void,
+  how: 'once' | 'lasting',
+): Promise<'ended' | 'complete'> {
   const used = [...watches.values()].filter(({ users }) => users > 0);
   const byId = new Map(used.map((watch) => [watch.id, watch]));
   const Watches = used.map(({ id, path, index }) => ({ ID: id, Path: path, Index: index }));
   const { body } = await request('POST', '/v1/watch', { json: { Watches }, signal });
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
+  const unheard = new Set(byId.keys());
   let begun = '';
   for (;;) {
     spoke();
     const piece = await reader?.read();
-    if (piece?.value === undefined || signal.aborted) return;
+    if (piece?.value === undefined || signal.aborted) return 'ended';
     const end = piece.value.lastIndexOf('\n') + 1;
     const lines = end === 0 ? [] : (begun + piece.value.slice(0, end)).split('\n');
     begun = (end === 0 ? begun : '') + piece.value.slice(end);
@@ -112,8 +122,20 @@ async function read(signal: AbortSignal, spoke: () => void): Promise<void> {
         // A heartbeat has no ID.
         const watch = byId.get(line.ID);
         if (watch !== undefined) apply(watch, line);
+        unheard.delete(line.ID);
       }
     });
+    if (how === 'once' && unheard.size === 0) {
+      await reader?.cancel();
+      return 'complete';
+    }
+  }
+}
+
+async function readOn(signal: AbortSignal, spoke: () => void): Promise<void> {
+  const how = mayStream.peek() ? 'lasting' : 'once';
+  while ((await read(signal, spoke, how)) === 'complete') {
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
 }
 
@@ -124,7 +146,7 @@ const stream = fromCallback(({ sendBack }) => {
     why = '';
     sendBack({ type: 'stream.spoke' });
   };
-  read(stop.signal, spoke)
+  readOn(stop.signal, spoke)
     .catch((error: unknown) => {
       if (error instanceof ApiError && error.status !== 0) why = messageOf(error);
     })
@@ -153,8 +175,6 @@ export function startStream(): void {
     }
     connection.send({ type: 'watches.changed' });
   });
-  if (document.hidden) connection.send({ type: 'page.hidden' });
-  document.addEventListener('visibilitychange', () =>
-    connection.send({ type: document.hidden ? 'page.hidden' : 'page.shown' }),
-  );
+  isVisible.subscribe((is) => connection.send({ type: is ? 'page.shown' : 'page.hidden' }));
+  mayStream.subscribe(() => connection.send({ type: 'watches.changed' }));
 }

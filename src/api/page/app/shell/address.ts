@@ -2,7 +2,7 @@
 
 import { signal } from '@preact/signals';
 import { type Parameters, withQuery } from '../data/client.ts';
-import { settings } from '../data/settings.ts';
+import { pagePath } from '../data/settings.ts';
 import { fromConsul } from './consul-addresses.ts';
 
 const VIEW_IDS = [
@@ -28,7 +28,7 @@ export const place = signal<Place>({ view: '', rest: [], query: new URLSearchPar
 
 /** `href(['services', 'web'], { dc: 'dc2' })`. Plain links with it load no new document. */
 export function href(segments: readonly string[], query: Parameters = {}): string {
-  return withQuery(settings.path + segments.map(encodeURIComponent).join('/'), query);
+  return withQuery(pagePath + segments.map(encodeURIComponent).join('/'), query);
 }
 
 export function go(address: string, how: 'push' | 'replace' = 'push'): void {
@@ -60,7 +60,7 @@ function decoded(segment: string): string {
 }
 
 function readAddress(): void {
-  const segments = location.pathname.slice(settings.path.length).split('/').map(decoded);
+  const segments = location.pathname.slice(pagePath.length).split('/').map(decoded);
   const [view = '', ...rest] = segments;
   const query = new URLSearchParams(location.search);
   const ours = VIEW_IDS.some((id) => id === view) ? undefined : fromConsul(segments);
@@ -75,7 +75,7 @@ export function followAddress(): void {
     const link = event.target instanceof Element ? event.target.closest('a') : null;
     const isPlain = !(event.ctrlKey || event.metaKey || event.shiftKey || event.altKey);
     const address = link?.getAttribute('href') ?? '';
-    if (!isPlain || event.defaultPrevented || !address.startsWith(settings.path)) return;
+    if (!isPlain || event.defaultPrevented || !address.startsWith(pagePath)) return;
     if (link?.hasAttribute('target') || link?.hasAttribute('download')) return;
     event.preventDefault();
     go(address);

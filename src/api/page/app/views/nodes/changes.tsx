@@ -2,7 +2,7 @@
 
 import { quoted } from '../../../../../base/shell/words.ts';
 import { call, withQuery } from '../../data/client.ts';
-import { settings } from '../../data/settings.ts';
+import { proxyPath, settings } from '../../data/settings.ts';
 import { counted } from '../../data/words.ts';
 import { command } from '../../editor/command.ts';
 import { proposeChange } from '../../parts/dialog.tsx';
@@ -96,5 +96,5 @@ export function endSession(id: string, behavior: string, dc: string): void {
 function curlLine(path: string, json?: unknown): string {
   const header = settings.acls ? ' -H "X-Consul-Token: $CONSUL_HTTP_TOKEN"' : '';
   const body = json === undefined ? '' : ` -d ${quoted(JSON.stringify(json))}`;
-  return `curl -X PUT${header}${body} ${quoted(location.origin + path)}`;
+  return `curl -X PUT${header}${body} ${quoted(location.origin + proxyPath + path)}`;
 }

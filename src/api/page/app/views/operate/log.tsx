@@ -3,9 +3,10 @@
 import { signal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ApiError, request, token, withQuery } from '../../data/client.ts';
+import { claimStream, mayStream, noteUse } from '../../data/windows.ts';
 import { command } from '../../editor/command.ts';
 import { Button, ChoiceFilter, TextFilter } from '../../parts/controls.tsx';
-import { Empty, Failure } from '../../parts/states.tsx';
+import { Empty, Failure, Notice } from '../../parts/states.tsx';
 import { parameter } from '../../shell/address.ts';
 
 /** Older lines are dropped. */
@@ -71,7 +72,9 @@ function useLog(level: string) {
   const [error, setError] = useState<unknown>();
   const [round, setRound] = useState(0);
   useEffect(() => setLines([]), [token.value]);
+  useEffect(claimStream, []);
   useEffect(() => {
+    if (!mayStream.value) return;
     const stop = new AbortController();
     readLog(level, stop.signal, (more) => {
       setError(undefined);
@@ -83,7 +86,7 @@ function useLog(level: string) {
       setTimeout(() => stop.signal.aborted || setRound(round + 1), RETRY_MS);
     });
     return () => stop.abort();
-  }, [level, token.value, round]);
+  }, [level, token.value, round, mayStream.value]);
   return { lines, error };
 }
 
@@ -107,13 +110,20 @@ export function Log() {
   return (
     <>
       {error !== undefined && <Failure error={error} />}
-      {shown.length === 0 && error === undefined && (
+      {!mayStream.value && (
+        <Notice>
+          The log has stopped, because other windows of this page use the browser's connections.{' '}
+          <Button onClick={noteUse}>Follow it here</Button>
+        </Notice>
+      )}
+      {shown.length === 0 && error === undefined && mayStream.value && (
         <Empty
           icon="operate"
           title={lines.length > 0 ? 'No line matches' : 'Waiting for the next line'}
           command={command('monitor', { 'log-level': level })}
         >
-          This is the log of the agent that serves the page, from now on.
+          This is the log of the agent that serves the page, from now on and while this tab is
+          visible.
         </Empty>
       )}
       {shown.length > 0 && (
