@@ -49,7 +49,11 @@ export async function exchangeHttp2(
     gone.abort(new Error('client disconnected'));
     outgoing.refuse();
   };
-  const share = memory.share(request.remoteAddress, giveWay);
+  const share = memory.share(request.remoteAddress, () => {
+    // A write may still take effect, which 429 would deny.
+    if (raw.method !== 'GET') stream.destroy(noMemory());
+    giveWay();
+  });
   stream.once('close', share.release);
   const held = new Held(share);
   const raw = toRawRequest(request, held, gone.signal, serve.closing);

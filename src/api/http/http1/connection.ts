@@ -179,12 +179,13 @@ export class Http1Connection implements RequestConnection, BatchedConnection {
   #giveWay(): void {
     const isWaiting =
       this.#request === null ? this.#isReading || this.#heads.begun : !this.#writer.begun;
-    const isTold = isWaiting && !this.#isOver;
+    // A write that has arrived in full may still take effect, which 429 would deny.
+    const mayWrite = this.#body === null && (this.#request?.method ?? 'GET') !== 'GET';
+    const isTold = isWaiting && !mayWrite && !this.#isOver;
     this.#isOver = true;
     this.#share?.release();
     this.sendHeld();
     this.#abort();
-    this.#request?.incoming?.drop();
     this.#request = null;
     this.#ahead = [];
     this.#aheadBytes = 0;

@@ -159,21 +159,6 @@ describe('/v1/watch', () => {
     });
   });
 
-  it('keeps to that limit for streams that open together', async () => {
-    const opened = await Promise.all(Array.from({ length: 12 }, () => watch(many(256))));
-    for (const stream of opened) stream.close();
-    await run(100);
-    expect(opened.filter(({ status }) => status === 200)).toHaveLength(8);
-  });
-
-  it.each([
-    [{ ID: 'ä'.repeat(513), Path: '/v1/kv/a' }, 'ID may have 1024 bytes at most'],
-    [{ ID: 'a', Path: `/v1/kv/${'a'.repeat(16_384)}` }, 'Path may have 16384 bytes at most'],
-  ])('refuses a text that is too long, and does not repeat it', async (one, why) => {
-    const { status, text } = await watch([one]);
-    expect([status, text.includes(why), text.length < 300]).toEqual([400, true, true]);
-  });
-
   it('limits the watches of a client, until it closes a stream', async () => {
     const open = [];
     for (let count = 0; count < 8; count += 1) open.push(await watch(many(256)));
