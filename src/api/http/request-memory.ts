@@ -3,7 +3,7 @@
  * limit the largest requests are ended, so that small ones are always served.
  */
 
-import { getHeapStatistics } from 'node:v8';
+import { heapBytesMax } from '../../world/heap.ts';
 import { type BodyLimit, HttpError } from './message.ts';
 
 /** The estimates are rough, and the store and the caches need the same heap. */
@@ -37,7 +37,7 @@ export function noMemory(): HttpError {
 }
 
 export function requestBytesMax(): number {
-  return Math.floor(getHeapStatistics().heap_size_limit * PART_OF_HEAP);
+  return Math.floor(heapBytesMax() * PART_OF_HEAP);
 }
 
 /** Estimates what a head, or the path of a read, takes while its request is open. */

@@ -10,7 +10,8 @@ import {
   type UnknownFieldLog,
 } from '../../model/unknown-fields.ts';
 import type { CodecSteps } from '../../wire/msgpack/codec.ts';
-import { decode, decodeKeeping, encode } from '../../wire/msgpack/schema.ts';
+import { MsgpackReader } from '../../wire/msgpack/reader.ts';
+import { decode, encode } from '../../wire/msgpack/schema.ts';
 import {
   EMPTY_BODY,
   encodeResponse,
@@ -27,6 +28,7 @@ import { encodedSlices } from '../long-values.ts';
 import { type RpcOrigin, routeOf, type ServedMethod } from '../method.ts';
 import { EncodedReply } from '../passed-on.ts';
 import type { RpcRegistry } from './registry.ts';
+import { NO_ROOM, type RequestRoom } from './request-room.ts';
 
 /**
  * Limit of pipelined bytes. Beyond it the stream is paused until the current request is answered.
@@ -41,6 +43,8 @@ export interface ConversationOptions {
   /** Called with the method's name before a request is decoded. Throws to reject the request. */
   readonly admit?: (method: string, remote: Endpoint) => void;
   readonly unknownField?: UnknownFieldLog;
+  /** Shared by all conversations; absent: no limit but that of one request. */
+  readonly room?: RequestRoom;
   /** Answers a decoded request, or forwards it. */
   readonly dispatch: (
     served: ServedMethod,
@@ -175,14 +179,22 @@ class Conversation {
     } catch (error) {
       return this.#fail(header, error);
     }
+    const { room } = this.#options;
+    const reader = new MsgpackReader(body, 0, this.#unknown, room?.bytes);
     try {
-      request = decodeKeeping(found.served.method.request, body, this.#unknown);
+      request = found.served.method.request.decode(reader);
     } catch (error) {
+      if (room !== undefined && reader.charged > room.bytes) {
+        this.#unknown.clear();
+        return this.#fail(header, NO_ROOM);
+      }
       return this.#refuse(header, `codec.decoder: ${textOf(error)}`);
     }
     const refusal = this.#unknown.size === 0 ? null : this.#judgeUnknown(header.ServiceMethod);
     if (refusal !== null) return this.#fail(header, refusal);
     this.#blockingQuery = routeOf(found.served.method, request).blockingMs !== undefined;
+    const taken = room?.take(reader.charged, this.#blockingQuery ? body.length : 0);
+    if (taken === null) return this.#fail(header, NO_ROOM);
     let reply: unknown;
     try {
       const { signal } = this.#abort;
@@ -197,6 +209,8 @@ class Conversation {
     } catch (error) {
       this.#fail(header, error);
       return;
+    } finally {
+      room?.free(taken ?? 0);
     }
     const { whenRoom } = this.#options;
     const { steps } = found.served.method.reply;

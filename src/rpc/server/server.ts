@@ -9,6 +9,7 @@ import type { ByteStream, Clock } from '../../world/world.ts';
 import type { RpcOrigin, ServedMethod } from '../method.ts';
 import { type ConversationOptions, serveConversation } from './conversation.ts';
 import { RpcRegistry } from './registry.ts';
+import { RequestRoom } from './request-room.ts';
 
 /**
  * Limit for the incomplete requests on all streams of one session, bytes. Beyond it the session is
@@ -49,6 +50,7 @@ export class RpcServer {
   readonly #dispatch: NonNullable<RpcServerOptions['dispatch']>;
   readonly #sessions = new Set<YamuxSession>();
   readonly #singles = new Set<ByteStream>();
+  readonly #room = new RequestRoom();
   #counts = { connections: 0, sessions: 0, streams: 0, calls: 0, failedCalls: 0 };
 
   constructor(options: RpcServerOptions) {
@@ -124,6 +126,7 @@ export class RpcServer {
     serveConversation(stream, {
       registry: this.registry,
       clock: this.#clock,
+      room: this.#room,
       ...this.#checks,
       dispatch: this.#dispatch,
       answered: (_method, error) => {

@@ -44,10 +44,13 @@ export class MsgpackReader {
   readonly bytes: Buffer;
   unknown: Set<string> | undefined;
   offset: number;
-  #room = DECODED_BYTES_MAX;
+  /** The memory of what has been decoded, by an estimate. */
+  charged = 0;
+  readonly #bytesMax: number;
 
   /** With `unknown`, structs keep the fields that they do not describe, and add their names to it. */
-  constructor(bytes: Uint8Array, offset = 0, unknown?: Set<string>) {
+  constructor(bytes: Uint8Array, offset = 0, unknown?: Set<string>, bytesMax = DECODED_BYTES_MAX) {
+    this.#bytesMax = Math.min(bytesMax, DECODED_BYTES_MAX);
     this.unknown = unknown;
     this.bytes = Buffer.isBuffer(bytes)
       ? bytes
@@ -61,9 +64,9 @@ export class MsgpackReader {
 
   /** Counts the memory that decoding will take. Throws `MalformedError` above the limit. */
   charge(bytes: number): void {
-    this.#room -= bytes;
-    if (this.#room < 0) {
-      throw new MalformedError(`value takes more than ${DECODED_BYTES_MAX} bytes when decoded`);
+    this.charged += bytes;
+    if (this.charged > this.#bytesMax) {
+      throw new MalformedError(`value takes more than ${this.#bytesMax} bytes when decoded`);
     }
   }
 

@@ -17,7 +17,9 @@ it('streams that open together keep to the limit of their client, and give it ba
   const context = contextOf();
   const watches = Array.from({ length: 256 }, (_, at) => ({ ID: `${at}`, Path: '/v1/none' }));
   for (const count of [12, 9]) {
-    const all = await Promise.all(Array.from({ length: count }, () => openStream(context, watches)));
+    const all = await Promise.all(
+      Array.from({ length: count }, () => openStream(context, watches)),
+    );
     for (const stream of all) stream.close();
     expect(all.filter(({ status }) => status === 200)).toHaveLength(8);
   }
