@@ -1,4 +1,4 @@
-/** Goal: each security entry has a finding, and each finding that applies has a test that runs. */
+/** Goal: each security entry has a finding, and each finding has a test that runs. */
 
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
@@ -15,8 +15,8 @@ it('has a finding for each entry, and an entry for each finding', () => {
   expect(named).toEqual(new Set(Object.keys(FINDINGS)));
 });
 
-const PROOFS = Object.entries(FINDINGS).flatMap(([name, finding]) =>
-  'tests' in finding ? finding.tests.map(([file, title]) => ({ name, file, title })) : [],
+const PROOFS = Object.entries(FINDINGS).flatMap(([name, { tests }]) =>
+  tests.map(([file, title]) => ({ name, file, title })),
 );
 
 it.each(PROOFS)('$name is shown by $file', ({ file, title }) => {

@@ -3,20 +3,31 @@
 /** A file below `test/`, and a part of the title of a test in it. */
 export type Proof = readonly [file: string, title: string];
 
-export type Finding =
-  | { readonly what: string; readonly verdict: 'not applicable'; readonly why: string }
-  | {
-      readonly what: string;
-      readonly verdict: 'was safe' | 'mended';
-      readonly tests: readonly Proof[];
-    };
+export interface Finding {
+  readonly what: string;
+  readonly verdict: 'not applicable' | 'was safe' | 'mended';
+  /** Why it is not applicable. */
+  readonly why?: string;
+  /** They show the verdict; for "not applicable", that the reason still holds. */
+  readonly tests: Proofs;
+}
 
-const none = (what: string, why: string): Finding => ({ what, verdict: 'not applicable', why });
-const safe = (what: string, ...tests: Proof[]): Finding => ({ what, verdict: 'was safe', tests });
-const mended = (what: string, ...tests: Proof[]): Finding => ({ what, verdict: 'mended', tests });
+type Proofs = readonly [Proof, ...Proof[]];
+
+const none = (what: string, why: string, ...tests: Proofs): Finding => ({
+  what,
+  verdict: 'not applicable',
+  why,
+  tests,
+});
+const safe = (what: string, ...tests: Proofs): Finding => ({ what, verdict: 'was safe', tests });
+const mended = (what: string, ...tests: Proofs): Finding => ({ what, verdict: 'mended', tests });
 
 const HERE = 'security/mended.test.ts';
 const ENVOY = 'mesh/xds/security.test.ts';
+const PREMISES = 'security/premises.test.ts';
+const GATEWAYS = 'mesh/xds/gateways.test.ts';
+const VAULT = 'server/ca/vault-host.test.ts';
 const TYPES: Proof = [HERE, 'gives every body a type'];
 const FILES: Proof = [HERE, 'names the file of a service by SHA-256'];
 const HUGE: Proof = [HERE, 'refuses a huge event or value'];
@@ -54,6 +65,12 @@ export const FINDINGS: Readonly<Record<string, Finding>> = {
     ENVOY,
     'CVE-2021-32574',
   ]),
+  vault: mended(
+    'the settings of the Vault CA send any file of a server to any address',
+    [VAULT, 'is not sent from outside of the allowed paths'],
+    [VAULT, 'the API of a whole server refuses a file'],
+    [PREMISES, 'opens files and sockets for requests or stored settings only'],
+  ),
 
   'single-deny': safe('one denying permission allows everything else', [ENVOY, 'CVE-2021-36213']),
   'raft-peers': safe(
@@ -104,22 +121,41 @@ export const FINDINGS: Readonly<Record<string, Finding>> = {
     HERE,
     'accepts no extension for Envoy',
   ]),
+  'web-page': safe(
+    "users' text runs as a script in the web page; faults of the page's libraries",
+    [PREMISES, 'builds the page from no text as markup'],
+    ['api/page/serve.test.ts', 'has no inline script'],
+  ),
+  'terminating-gateways': safe(
+    'a terminating gateway sends no server name; it and API gateways do not normalize paths',
+    [GATEWAYS, 'GH-12672'],
+    [GATEWAYS, 'CVE-2024-10005'],
+    [PREMISES, 'configures no API gateway'],
+  ),
 
   go: none(
     'a newer Go, or library of Go',
     'mobius has no Go code; its TLS and HTTP/2 are those of Node',
+    [PREMISES, 'has no Go code'],
   ),
-  build: none('a newer container image or build tool', "mobius uses none of Consul's"),
+  build: none(
+    'a newer container image or build tool',
+    "mobius has no image, and uses none of Consul's tools",
+    [PREMISES, 'has no container image'],
+  ),
   'envoy-version': none(
     'a newer Envoy',
     'mobius ships no Envoy: the operator installs and updates it',
+    [PREMISES, 'installs no other program'],
   ),
-  'web-page': none("Consul's web page and its libraries", 'mobius does not have that page'),
-  enterprise: none('namespaces, partitions and audit logs', 'only Consul Enterprise has them'),
-  peering: none('data of peers is not filtered by ACLs', 'mobius imports no data from peers'),
-  vault: none('the Vault CA reads any file', 'mobius refuses Vault as a CA'),
-  'terminating-gateways': none(
-    'Envoy as a terminating or API gateway',
-    'mobius configures no Envoy for them',
+  enterprise: none('namespaces, partitions and audit logs', 'only Consul Enterprise has them', [
+    PREMISES,
+    'has no namespaces, partitions or audit log',
+  ]),
+  peering: none(
+    'data of peers is not filtered by ACLs',
+    'mobius stores what a Consul in its raft group imports, but serves none of it',
+    [PREMISES, 'reads the imports of peers only'],
+    [PREMISES, 'answers no request for the data of a peer'],
   ),
 };

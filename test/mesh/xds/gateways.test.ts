@@ -103,6 +103,16 @@ describe('a terminating gateway', () => {
     expect(all(Cluster, 'sanType')).toEqual(['IP_ADDRESS']);
   });
 
+  it('GH-12672: sends the server name of a service, and verifies it', async () => {
+    const { Cluster } = await terminating({ CAFile: '/ca.pem', SNI: 'db.example' });
+    expect(all(Cluster, 'sni')).toEqual(['db.example']);
+    expect(all(all(Cluster, 'matchTypedSubjectAltNames'), 'exact')).toEqual(['db.example']);
+  });
+
+  it('CVE-2024-10005: normalizes paths before intentions are checked', async () => {
+    expect(all((await terminating({}))['Listener'], 'normalizePath')).toEqual([true]);
+  });
+
   it('warns of a server name without TLS', async () => {
     await terminating({ SNI: 'db.example' });
     expect(warnings()).toContain('SNI of db: without CAFile, connections have no TLS');

@@ -1,0 +1,102 @@
+/**
+ * Goal: the reasons for "not applicable" in `findings.ts` still hold. If one of these tests fails,
+ * a new feature has outdated a finding: judge its entries again before you change the test.
+ */
+
+import { readdirSync, readFileSync } from 'node:fs';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { CONFIG_KEYS } from '../../src/config/keys.ts';
+import { codeOf, importsOf, sourcesIn } from '../house/sources.ts';
+import { type AclAgent, ROOT, startAclAgent } from '../support/acl-agent.ts';
+
+const FOLDERS = ['src', 'actors', 'machines'];
+const SOURCES = sourcesIn(...FOLDERS);
+const FILES = [
+  ...readdirSync('.'),
+  ...[...FOLDERS, '.ci'].flatMap((one) => readdirSync(one, { recursive: true, encoding: 'utf8' })),
+];
+const MANIFEST = JSON.parse(readFileSync('package.json', 'utf8'));
+
+const matching = (folder: RegExp, code: RegExp): readonly string[] =>
+  SOURCES.filter((one) => folder.test(one.path) && code.test(codeOf(one))).map(({ path }) => path);
+
+it('has no Go code, and no compiled code that could contain some', () => {
+  expect(FILES.filter((name) => /\.(go|wasm|node|so|a)$|\bgo\.mod$/.test(name))).toEqual([]);
+});
+
+it('has no container image, and its package contains only the bundle', () => {
+  expect(FILES.filter((name) => /(docker|container)file/i.test(name))).toEqual([]);
+  expect(MANIFEST.files.filter((name: string) => !name.startsWith('!'))).toEqual(['dist']);
+});
+
+it('installs no other program with itself', () => {
+  const kinds = Object.keys(MANIFEST).filter((key) => /dependencies$/i.test(key));
+  expect(kinds).toEqual(['devDependencies']);
+  expect(Object.keys(MANIFEST.scripts).filter((name) => /install$/.test(name))).toEqual([]);
+  expect(Object.keys(MANIFEST.devDependencies).filter((name) => /envoy/i.test(name))).toEqual([]);
+});
+
+it('builds the page from no text as markup, and from no library of the page of Consul', () => {
+  const markup =
+    /innerHTML|outerHTML|insertAdjacentHTML|document\.write|srcdoc|new Function|\beval\(/i;
+  expect(matching(/^src\/api\/page\//, /preact/)).not.toEqual([]);
+  expect(matching(/^src\/api\/page\//, markup)).toEqual([]);
+  const theirs = /^(@?ember|@hashicorp\/|ansi-html|markdown-it|codemirror$|rollup$)/;
+  expect(Object.keys(MANIFEST.devDependencies).filter((name) => theirs.test(name))).toEqual([]);
+});
+
+it('opens files and sockets for requests or stored settings only where they are confined', () => {
+  const answering = /^(src\/(model|state|acl|server|api)|actors\/leader)\//;
+  const opening =
+    /\.(readFile|inspect|connectUnix)\(|[dD]isk\.(open|list)\(|\bread(CaPath|RegularFile)\(/;
+  expect(matching(answering, opening)).toEqual([
+    'src/api/page/serve.ts',
+    'src/server/ca/vault/host.ts',
+    'src/server/ca/vault/request.ts',
+  ]);
+});
+
+it('reads the imports of peers only to apply the log and to write snapshots', () => {
+  const table = /\bimported\w+Table\b/;
+  const users = SOURCES.filter(
+    (one) =>
+      table.test(codeOf(one)) ||
+      importsOf(one).some(({ target }) => target.endsWith('/peer-catalog.ts')),
+  ).map(({ path }) => path);
+  expect(matching(/store\/tables\.ts$/, table)).toHaveLength(1);
+  expect(
+    users.filter((path) => !/^src\/state\/(fsm\/|store\/(write\/|tables|peer-catalog))/.test(path)),
+  ).toEqual([]);
+});
+
+describe('a server', () => {
+  let agent: AclAgent;
+  const ask = async (method: string, path: string, body?: unknown) => {
+    const { status, text } = await agent.ask(method, `/v1/${path}`, { token: ROOT, body });
+    return `${status} ${text}`;
+  };
+  beforeAll(async () => {
+    agent = await startAclAgent();
+  });
+  afterAll(() => agent.stop());
+
+  it('answers no request for the data of a peer', async () => {
+    for (const path of ['internal/ui/nodes', 'internal/ui/services', 'health/service/web']) {
+      expect(await ask('GET', `${path}?peer=other`)).toMatch(/^400 .*no cluster peering/);
+    }
+  });
+
+  it('has no namespaces, partitions or audit log', async () => {
+    for (const path of ['catalog/services', 'kv/a', 'acl/tokens']) {
+      expect(await ask('GET', `${path}?ns=team`)).toMatch(/^400 /);
+      expect(await ask('GET', `${path}?partition=team`)).toMatch(/^400 .*no admin partitions/);
+    }
+    expect(CONFIG_KEYS.get('audit.enabled')?.use.kind).toBe('enterprise');
+  });
+
+  it('configures no API gateway', async () => {
+    const gateway = { Kind: 'api-gateway', Name: 'edge' };
+    expect(await ask('PUT', 'agent/service/register', gateway)).toContain('no API gateways');
+    expect(await ask('PUT', 'config', gateway)).toContain('no API gateways');
+  });
+});
