@@ -54,6 +54,7 @@ export const STANDING_FACTS: ReadonlySet<string> = new Set([
   'members.exclude',
   'primary-path.changed',
   'raft.changed',
+  'server-certificate.issued',
   'wan-members.changed',
 ] satisfies readonly MessageType[]);
 

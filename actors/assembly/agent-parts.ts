@@ -19,6 +19,7 @@ import { handOver } from '../agent/hand-over.ts';
 import { jobRunner } from '../agent/job-runner.ts';
 import { leavePools } from '../agent/leave.ts';
 import { type ReloadDeps, reloadSpec } from '../agent/reload.ts';
+import { serverCertificateSpecs } from '../server/server-certificate.ts';
 import { child } from './child.ts';
 import { agentListeners } from './client-listeners.ts';
 import { clientParts } from './client-parts.ts';
@@ -95,7 +96,7 @@ export async function agentParts(base: Foundation, control: AgentControl): Promi
       ...coordinateParts(base, caller),
       ...managedParts(base, server?.store),
     ],
-    listeners,
+    listeners: [...listeners, ...(server ? serverCertificateSpecs(base, server) : [])],
     joiners: joinParts(base, server),
   };
   const actors = [...namesIn(Object.values(parts).flat()), ...(server ? ['replicators'] : [])];

@@ -13,7 +13,7 @@ import { GrpcError } from '../../src/wire/grpc/status.ts';
 import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import { endpointText } from '../../src/world/errors.ts';
 import { limitedWarnings } from '../../src/world/log/repeats.ts';
-import type { Network, TlsServerOptions } from '../../src/world/world.ts';
+import type { Network, TlsIdentity, TlsServerOptions } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 import type { ServedProxiesDeps, serveProxies } from './served-proxies.ts';
 
@@ -36,6 +36,9 @@ export interface ProxyStreamsDeps extends ServedProxiesDeps {
   readonly network: Network;
 }
 
+/** The certificate from the mesh's CA that the chart has at present. */
+type Issued = () => TlsIdentity | undefined;
+
 /** Opens the port before the agent's tree starts. Rejects when an address cannot be used. */
 export async function proxyStreamsSpec(deps: ProxyStreamsDeps): Promise<ChildSpec> {
   let owner: AnyActorRef | undefined;
@@ -49,8 +52,9 @@ export async function proxyStreamsSpec(deps: ProxyStreamsDeps): Promise<ChildSpe
   const tell = (event: ProxyStreamsEvent): void => {
     if (owner?.getSnapshot().status === 'active') owner.send(event);
   };
+  const issued: Issued = () => owner?.getSnapshot().context.identity?.value;
   const open = (): Promise<readonly XdsListener[]> =>
-    openAll(deps, () => {
+    openAll(deps, issued, () => {
       if (answer !== undefined) return Promise.resolve(answer);
       if (owner === undefined) return notReady();
       return new Promise((resolve) => {
@@ -114,12 +118,13 @@ function notReady(): Promise<never> {
 /** Opens all listeners. If one cannot be opened, closes the others and rejects. */
 async function openAll(
   deps: ProxyStreamsDeps,
+  issued: Issued,
   answering: XdsListenOptions['answering'],
 ): Promise<readonly XdsListener[]> {
   const { clock, network, log } = deps;
   const warn = limitedWarnings(log, clock);
   const listeners: XdsListener[] = [];
-  for (const place of placesOf(deps)) {
+  for (const place of placesOf(deps, issued)) {
     const failed: XdsListenOptions['failed'] = (from, error) => {
       const fields = { from: endpointText(from), error };
       if (error instanceof GrpcError) warn('the connection of a proxy is refused', '', fields);
@@ -137,10 +142,10 @@ async function openAll(
 
 type Place = Pick<XdsListenOptions, 'at' | 'tls'>;
 
-function placesOf({ addresses, port, secure }: ProxyStreamsDeps): readonly Place[] {
+function placesOf({ addresses, port, secure }: ProxyStreamsDeps, issued: Issued): readonly Place[] {
   const plain = port === null ? [] : addresses.map((address) => ({ at: { address, port } }));
   if (secure === null) return plain;
-  const tls = () => secure.tls.incomingGrpc(secure.clientCertificate, HANDSHAKE_MS_MAX);
+  const tls = () => secure.tls.incomingGrpc(secure.clientCertificate, HANDSHAKE_MS_MAX, issued());
   const at = (address: string) => ({ address, port: secure.port });
   return [...plain, ...secure.addresses.map((address) => ({ at: at(address), tls }))];
 }

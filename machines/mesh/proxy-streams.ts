@@ -4,12 +4,22 @@
  * `proxy-stream` and each proxy a `proxy-watch`, in pools below this actor.
  */
 
-import { fromCallback, setup } from 'xstate';
+import { assign, fromCallback, setup } from 'xstate';
+import type { Concealed } from '../../src/base/concealed.ts';
+import type { TlsIdentity } from '../../src/world/world.ts';
+import type { Message } from '../messages.ts';
 
 /** Pause before ports that could not be opened are tried again. */
 const REOPEN_MS = 2_000;
 
+interface ProxyStreamsContext {
+  readonly problem: string;
+  /** From the mesh's CA, for a server that has no certificate in its configuration. */
+  readonly identity: Concealed<TlsIdentity> | null;
+}
+
 export type ProxyStreamsEvent =
+  | Message<'server-certificate.issued'>
   | { readonly type: 'ports.opened' }
   | { readonly type: 'ports.failed'; readonly reason: string }
   | { readonly type: 'connection.accepted' }
@@ -17,7 +27,7 @@ export type ProxyStreamsEvent =
   | { readonly type: 'modules.failed'; readonly reason: string };
 
 const s = setup({
-  types: { context: {} as { readonly problem: string }, events: {} as ProxyStreamsEvent },
+  types: { context: {} as ProxyStreamsContext, events: {} as ProxyStreamsEvent },
   actors: {
     /** Opens the ports and keeps them open. Connections wait until `pools` runs. */
     ports: fromCallback(() => {}),
@@ -45,7 +55,10 @@ const report = {
 export const proxyStreamsMachine = s.createMachine({
   id: 'proxy-streams',
   options: { maxIterations: 1000 },
-  context: { problem: '' },
+  context: { problem: '', identity: null },
+  on: {
+    'server-certificate.issued': { actions: assign({ identity: ({ event }) => event.identity }) },
+  },
   initial: 'bound',
   states: {
     bound: {

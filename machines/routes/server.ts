@@ -1,9 +1,12 @@
 /** Routes for the bootstrap of a raft cluster, the leader's duties and coordinates. */
 
+import type { Concealed } from '../../src/base/concealed.ts';
+import type { TlsIdentity } from '../../src/world/world.ts';
 import type { Coordinate } from '../../src/model/coordinate.ts';
 import type { RouteShape } from './shape.ts';
 
 export interface ServerMessages {
+  'server-certificate.issued': { readonly identity: Concealed<TlsIdentity> };
   /** Coordinates to write to the store with the next batch. */
   'coordinates.update': { readonly coordinates: readonly Coordinate[] };
 }
@@ -32,5 +35,11 @@ export const SERVER_ROUTES = [
     type: 'coordinates.update',
     to: 'coordinate-batcher',
     why: 'coordinates are written in batches',
+  },
+  {
+    from: 'server-certificate',
+    type: 'server-certificate.issued',
+    to: 'proxy-streams',
+    why: 'the gRPC port with TLS serves it, unless a certificate is configured',
   },
 ] as const satisfies readonly RouteShape[];

@@ -326,10 +326,11 @@ function ownRules(plan: AgentPlan, settings: Settings): readonly (ConfigIssue | 
       (tls.grpc.certFile ?? tls.certFile) === undefined &&
       !plan.autoEncrypt.tls &&
       !plan.autoConfig.enabled &&
-      ruleIssue(
+      !(plan.role === 'server' && plan.connect.enabled) &&
+      warning(
         'grpc_tls',
-        "'ports.grpc_tls' requires 'cert_file' and 'key_file', or a certificate from the servers " +
-          "('auto_encrypt.tls' or 'auto_config')",
+        "'ports.grpc_tls' refuses all connections until it has a certificate: set 'cert_file' and " +
+          `'key_file', or ${plan.role === 'server' ? "'connect.enabled'" : "'auto_encrypt.tls'"}`,
       ),
     !['TRACE', 'DEBUG', 'INFO', 'WARN', 'ERR', 'ERROR'].includes(level) &&
       ruleIssue('log_level', `Invalid log level: ${settings.string('log_level')}. ${LOG_LEVELS}`),

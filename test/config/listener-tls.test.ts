@@ -137,7 +137,7 @@ describe.each([
 
 it('gRPC of a client agent has the certificate from the servers', async () => {
   const port = 'ports { grpc_tls = 8503 } ca_file = "ca.pem"';
-  await expect(load(port)).rejects.toThrow("'ports.grpc_tls' requires 'cert_file'");
+  expect((await load(port)).warnings).toEqual([expect.stringContaining('refuses all connections')]);
   const auto = 'auto_encrypt { tls = true } tls { grpc { use_auto_cert = true } }';
   const loaded = await load(`${port} ${auto}`);
   expect(loaded.warnings).toEqual([]);

@@ -22,6 +22,7 @@ import { signLeaf } from '../../src/server/ca/leaf.ts';
 import { LeafNumbers } from '../../src/server/ca/leaf-numbers.ts';
 import { maintainAuthority, signForSecondary } from '../../src/server/ca/primary.ts';
 import { adoptRoots } from '../../src/server/ca/secondary.ts';
+import { signServerCertificate } from '../../src/server/ca/server-certificate.ts';
 import { signLeafInVault } from '../../src/server/ca/vault/leaf.ts';
 import { lacksIntermediate } from '../../src/server/ca/vault/primary.ts';
 import { tokenFor } from '../../src/server/ca/vault/token.ts';
@@ -110,6 +111,12 @@ describe.skipIf(!program)('Vault as the CA of the mesh', { timeout: LIMIT_MS }, 
     for (const dc of [dc2, builtIn]) await follow(dc, dc1);
     for (const dc of [dc1, dc2, builtIn]) {
       expect(isTrusted(await leafOf(dc, dc === dc1), rootOf(dc1))).toBe(true);
+      const { certPem } = await signServerCertificate(
+        { ...dc.deps, datacenter: dc.name },
+        dc === dc1,
+      );
+      expect(isTrusted(certPem, rootOf(dc1))).toBe(true);
+      expect(new X509Certificate(certPem).subjectAltName).toContain(`/agent/server/dc/${dc.name}`);
     }
     expect([...keysIn(dc1), ...keysIn(dc2)]).toEqual([]);
 

@@ -12,6 +12,7 @@ import { IssuedCert } from '../../model/connect-ca.ts';
 import { goTimeFromUnixMs } from '../../wire/msgpack/time.ts';
 import {
   contentOf,
+  type Der,
   hexPairs,
   isTagged,
   objectIdentifier,
@@ -41,8 +42,9 @@ const CLOCK_ALLOWANCE_MS = 60_000;
 const CLIENT_AUTH_OID = '1.3.6.1.5.5.7.3.2';
 const SERVER_AUTH_OID = '1.3.6.1.5.5.7.3.1';
 export const DNS_NAME_TAG = 2;
+export const IP_TAG = 7;
 /** Types of subject alternative names that are copied: DNS names and IP addresses. */
-const COPIED_TAGS = [DNS_NAME_TAG, 7];
+const COPIED_TAGS = [DNS_NAME_TAG, IP_TAG];
 
 /** Consul's servers and mesh gateways use these only with peers, never in a federation. */
 const PEERING_IDENTITY = /^spiffe:\/\/[^/]*\/(agent\/server|gateway\/mesh)\/dc\//;
@@ -83,14 +85,15 @@ export async function signLeaf(deps: LeafDeps, requestPem: string): Promise<Issu
   const period = periodFrom(deps.clock.now(), material);
   return issuedCert(identity, {
     SerialNumber: hexPairs(serial),
-    CertPEM: issueLeaf(request, material, identity, serial, period) + material.chain.join(''),
+    CertPEM:
+      issueLeaf(contentFor(request, identity), material, serial, period) + material.chain.join(''),
     period,
     index: numbered.index,
   });
 }
 
 /** In whole seconds, as a certificate states it. */
-function periodFrom(nowMs: number, { config }: SigningMaterial): Period {
+export function periodFrom(nowMs: number, { config }: SigningMaterial): Period {
   const fromMs = nowMs - CLOCK_ALLOWANCE_MS;
   const untilMs = fromMs + readProviderConfig(config.Config).leafLifetimeMs;
   return { fromMs: fromMs - (fromMs % SECOND_MS), untilMs: untilMs - (untilMs % SECOND_MS) };
@@ -165,38 +168,52 @@ export function ownIdentity(
 /** What DNS names have before the domain in the place of a datacenter. */
 const LOOKUP_KINDS = ['service', 'node', 'query', 'connect', 'ingress', 'virtual'];
 
+/** The name in a server's own certificate (`server-certificate.ts`), or a wildcard for it. */
+const GRPC_PORT_NAME = /^(server|[^.*]*\*[^.]*)\.[^.]+\.peering\.[0-9a-f-]{36}\.consul$/;
+
 /** Agents trust the mesh's CA, and know a server by `server.<datacenter>.<domain>` alone. */
 export function refuseServerNames({ names }: ReadRequest, domain: string): void {
   const ending = `.${domain.toLowerCase()}`;
   for (const one of names.filter((name) => isTagged(name, DNS_NAME_TAG))) {
     const name = contentOf(one).toString('latin1').toLowerCase().replace(/\.$/, '');
-    if (!name.endsWith(ending)) continue;
-    const [datacenter = '', role = ''] = name.slice(0, -ending.length).split('.').reverse();
-    if ((role === 'server' || role.includes('*')) && !LOOKUP_KINDS.includes(datacenter)) {
+    const labels = name.endsWith(ending) ? name.slice(0, -ending.length).split('.') : [];
+    const [datacenter = '', role = ''] = labels.reverse();
+    const isOfServer =
+      (role === 'server' || role.includes('*')) && !LOOKUP_KINDS.includes(datacenter);
+    if (isOfServer || GRPC_PORT_NAME.test(name)) {
       throw new Error(`the name ${name} in the CSR is reserved for servers: request another one`);
     }
   }
 }
 
-function issueLeaf(
-  { spki, names }: ReadRequest,
+interface LeafContent extends Pick<ReadRequest, 'spki'> {
+  readonly subject: Der;
+  readonly names: readonly Der[];
+}
+
+function contentFor({ spki, names }: ReadRequest, identity: MeshIdentity): LeafContent {
+  const copied = names.filter((name) => COPIED_TAGS.some((tag) => isTagged(name, tag)));
+  const subject = sequence(attribute(OID.commonName, commonName(identity)));
+  return { spki, subject, names: [...copied, uriName(identityUri(identity))] };
+}
+
+export function issueLeaf(
+  { spki, subject, names }: LeafContent,
   { signer }: SigningMaterial,
-  identity: MeshIdentity,
   serial: Uint8Array,
   { fromMs, untilMs }: Period,
 ): string {
   const authority = readCa(signer);
-  const copied = names.filter((name) => COPIED_TAGS.some((tag) => isTagged(name, tag)));
   return issue({
     serial,
     issuer: authority.subject,
-    subject: sequence(attribute(OID.commonName, commonName(identity))),
+    subject,
     notBeforeMs: fromMs,
     notAfterMs: untilMs,
     extensions: [
       ...PURPOSES,
       ...keyIds(keyIdOf({ spki }), authority.keyId),
-      extension(OID.subjectAltName, sequence(...copied, uriName(identityUri(identity)))),
+      extension(OID.subjectAltName, sequence(...names)),
     ],
     ownerSpki: spki,
     signer: authority.signer,

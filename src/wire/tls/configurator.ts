@@ -150,12 +150,16 @@ export class TlsConfigurator {
     return this.#withoutAlpn(this.refusesPlaintext() ? 'require' : 'none', handshakeTimeoutMs);
   }
 
-  /** For proxies that get their configuration by gRPC; `undefined` without a certificate. */
+  /**
+   * For proxies that get their configuration by gRPC; `undefined` without a certificate. `fallback`
+   * is served if there is no other.
+   */
   incomingGrpc(
     clientCertificate: TlsServerOptions['clientCertificate'],
     handshakeTimeoutMs: number,
+    fallback?: TlsIdentity,
   ): TlsServerOptions | undefined {
-    const options = this.#incomingApi('grpc', clientCertificate, handshakeTimeoutMs);
+    const options = this.#incomingApi('grpc', clientCertificate, handshakeTimeoutMs, fallback);
     return options && { ...options, alpn: ['h2'] };
   }
 
@@ -174,10 +178,11 @@ export class TlsConfigurator {
     listener: 'https' | 'grpc',
     clientCertificate: TlsServerOptions['clientCertificate'],
     handshakeTimeoutMs: number,
+    fallback?: TlsIdentity,
   ): TlsServerOptions | undefined {
     const own = this.#material[listener];
     // The only certificate of a client agent may be the one that servers have sent.
-    const identity = own?.identity ?? this.#material.identity ?? this.#given.identity;
+    const identity = own?.identity ?? this.#material.identity ?? this.#given.identity ?? fallback;
     if (identity === undefined) return undefined;
     return {
       caPem: own?.caPem ?? [...this.#trusted(), ...this.#given.caPem],

@@ -132,7 +132,7 @@ export function userPeer(program: keyof typeof PROGRAMS): Peer {
  */
 export function goPeer(name: string, variant?: string): Peer {
   if (onPath('go') === null) return { missing: 'Go is not installed' };
-  const path = join(INSTALLED, variant === undefined ? name : `${name}-${variant}`);
+  const path = join(INSTALLED, [...name.split('/'), ...(variant ? [variant] : [])].join('-'));
   const flags = variant === undefined ? [] : ['-tags', variant, `-modfile=${variant}.mod`];
   return attempt(path, () => run('go', ['build', ...flags, '-o', path, '.'], join(SOURCES, name)));
 }

@@ -62,6 +62,7 @@ it('the ports reach all states, and report a lasting failure once', () => {
   modelTest(proxyStreamsMachine, {
     events: [
       ...['ports.opened', 'connection.accepted', 'modules.loaded'].map((type) => ({ type })),
+      { type: 'server-certificate.issued' },
       ...['ports.failed', 'modules.failed'].map((type) => ({ type, reason })),
     ],
     key: ({ problem }) => problem,

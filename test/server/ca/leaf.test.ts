@@ -151,6 +151,11 @@ it('gives no service the name of a server', async () => {
   for (const name of ['server.dc1.lab', 'one.Server.dc2.lab.', '*.dc1.lab', '*.server.dc1.lab']) {
     await expect(sign(name)).rejects.toThrow('reserved for servers');
   }
+  for (const first of ['server', '*']) {
+    await expect(sign(`${first}.dc1.peering.${hostOf(deps)}`)).rejects.toThrow(
+      'reserved for servers',
+    );
+  }
   for (const name of ['server.service.lab', '*.ingress.dc1.lab', 'server.example.com']) {
     await expect(sign(name)).resolves.toMatchObject({ Service: 'web' });
   }

@@ -2,7 +2,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import { textOf } from '../../../base/errors/text.ts';
-import type { CAConfiguration, IssuedCert } from '../../../model/connect-ca.ts';
+import type { CAConfiguration, CARoot, IssuedCert } from '../../../model/connect-ca.ts';
 import { caRoots } from '../../../state/store/read/small-tables.ts';
 import {
   childrenOf,
@@ -13,7 +13,7 @@ import {
 } from '../../../wire/tls/pki/der.ts';
 import { readRequest } from '../../../wire/tls/pki/request.ts';
 import { periodOf } from '../../../wire/tls/pki/x509.ts';
-import { activeRoot } from '../authority.ts';
+import { type AuthorityDeps, activeRoot } from '../authority.ts';
 import {
   DNS_NAME_TAG,
   issuedCert,
@@ -43,17 +43,30 @@ export async function signLeafInVault(
   // Vault copies the common name, which some clients take for a host name.
   const names = [...request.names, ...asHostNames(request.subject)];
   refuseServerNames({ ...request, names }, deps.domain ?? 'consul');
-  const chain = await new VaultPki(deps, config).signLeaf(requestPem).catch((cause: unknown) => {
-    const remedy = cause instanceof VaultRefusal && cause.status === NOT_FOUND ? MOUNT_AGAIN : '';
-    throw new Error(`error issuing cert: ${textOf(cause)}${remedy}`, { cause });
-  });
-  const crossSigned = crossSignatures(root, deps.clock.now()).map((pem) => `${pem.trim()}\n`);
+  const chain = await chainFromVault(deps, config, root, requestPem);
   return issuedCert(identity, {
     SerialNumber: hexPairs(Buffer.from(new X509Certificate(chain[0]).serialNumber, 'hex')),
-    CertPEM: [...new Set([...chain, ...crossSigned])].join(''),
+    CertPEM: chain.join(''),
     period: periodOf(chain[0]),
     index: await nextLeafIndex(deps),
   });
+}
+
+/** The leaf that Vault signs for the request, and the certificates between it and the roots. */
+export async function chainFromVault(
+  deps: AuthorityDeps,
+  config: CAConfiguration,
+  root: CARoot,
+  requestPem: string,
+): Promise<readonly [string, ...string[]]> {
+  const [leaf, issuer] = await new VaultPki(deps, config)
+    .signLeaf(requestPem)
+    .catch((cause: unknown) => {
+      const remedy = cause instanceof VaultRefusal && cause.status === NOT_FOUND ? MOUNT_AGAIN : '';
+      throw new Error(`error issuing cert: ${textOf(cause)}${remedy}`, { cause });
+    });
+  const crossSigned = crossSignatures(root, deps.clock.now()).map((pem) => `${pem.trim()}\n`);
+  return [leaf, ...new Set([issuer, ...crossSigned])];
 }
 
 /** The value of each attribute of a subject. */

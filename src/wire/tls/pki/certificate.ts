@@ -216,7 +216,7 @@ function validity(
   return { notBeforeMs: nowMs, notAfterMs: nowMs + days * DAY_MS };
 }
 
-function createSerial(random: Random): Uint8Array {
+export function createSerial(random: Random): Uint8Array {
   const serial = random.bytes(SERIAL_BYTES);
   // Zero is not a serial number (RFC 5280, 4.1.2.2).
   return serial.every((byte) => byte === 0) ? Uint8Array.of(1) : serial;

@@ -1,0 +1,77 @@
+/** Binds the certificate of a server's gRPC port to the CA in the server's own store. */
+
+import { fromCallback, fromPromise } from 'xstate';
+import {
+  type ServerCertificateEvent,
+  serverCertificateMachine,
+} from '../../machines/server/server-certificate.ts';
+import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { Concealed } from '../../src/base/concealed.ts';
+import { renewalInMs } from '../../src/federation/joining/authority.ts';
+import { activeRoot, type AuthorityDeps } from '../../src/server/ca/authority.ts';
+import { signServerCertificate } from '../../src/server/ca/server-certificate.ts';
+import { caRoots } from '../../src/state/store/read/small-tables.ts';
+import type { StoreReader } from '../../src/state/store/view.ts';
+import { caWorld } from '../assembly/ca-world.ts';
+import { child } from '../assembly/child.ts';
+import type { Foundation } from '../assembly/foundation.ts';
+import { followStore } from '../federation/store-watch.ts';
+
+/** A secondary has the roots a moment before its intermediate, which is not worth a warning. */
+const QUIET_FAILURES = 2;
+
+/** None unless the server has `ports.grpc_tls` without a certificate for it. */
+export function serverCertificateSpecs(
+  base: Foundation,
+  { store, raftApply }: Pick<AuthorityDeps, 'store' | 'raftApply'>,
+): readonly ChildSpec[] {
+  const { plan, role } = base;
+  const hasOwn = (plan.tls.grpc.certFile ?? plan.tls.certFile) !== undefined;
+  if (plan.ports.grpcTls === null || hasOwn || !plan.connect.enabled) return [];
+  const { clock, random } = base.world;
+  const deps = {
+    store,
+    raftApply,
+    clock,
+    random,
+    world: caWorld(base),
+    datacenter: plan.datacenter,
+  };
+  const log = base.log.child('server-certificate');
+  const post = base.bus.postFor('server-certificate');
+  const signer = fromCallback(({ sendBack }) => {
+    let last = '';
+    return followStore(store, signerIn, (present) => {
+      if (present === last) return;
+      last = present;
+      sendBack({ type: 'signer.changed' } satisfies ServerCertificateEvent);
+    });
+  });
+  const sign = fromPromise(
+    async () => new Concealed(await signServerCertificate(deps, role.isPrimary)),
+  );
+  const logic = serverCertificateMachine.provide({
+    actors: { signer, sign },
+    guards: { isDue: ({ context }) => renewalInMs(context.certPem, clock.now()) === 0 },
+    actions: {
+      publish: (_, { identity }) => {
+        post.send('proxy-streams', { type: 'server-certificate.issued', identity });
+        log.info('the gRPC port has a new certificate from the CA of the mesh');
+      },
+      announceFailure: (_, { error, failures }) =>
+        log[failures > QUIET_FAILURES ? 'warn' : 'debug'](
+          'the CA of the mesh signs no certificate for the gRPC port, will retry',
+          { error },
+        ),
+    },
+  });
+  return [child('server-certificate', logic)];
+}
+
+/** Changes with the key that signs, and with the chain above it. Empty without a CA. */
+function signerIn(reader: StoreReader): string {
+  const root = activeRoot(caRoots(reader).result);
+  return root === undefined
+    ? ''
+    : [root.ID, root.SigningKeyID, ...(root.IntermediateCerts ?? [])].join();
+}
