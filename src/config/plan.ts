@@ -127,7 +127,7 @@ export interface ListenerTlsPlan extends TlsFiles {
 
 export interface TlsFiles {
   readonly caFile?: string;
-  /** Folder of CA files. */
+  /** A file of CAs, or a directory tree of such files. */
   readonly caPath?: string;
   readonly certFile?: string;
   readonly keyFile?: string;

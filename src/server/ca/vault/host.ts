@@ -17,6 +17,7 @@ const PATHS_KEY = 'connect.ca_allowed_paths';
 const ADDRESSES_KEY = 'connect.ca_allowed_addresses';
 /** A token has a few kilobytes, a certificate with its chain some more. */
 const CREDENTIAL_BYTES_MAX = 256 * 1024;
+const CERTIFICATE = /-----BEGIN (TRUSTED )?CERTIFICATE-----/;
 /** The token of the pod, and the place that Kubernetes' manual gives projected tokens. */
 const KUBERNETES_TOKENS = ['/var/run', '/run'].flatMap((run) => [
   `${run}/secrets/kubernetes.io/serviceaccount`,
@@ -131,7 +132,7 @@ export async function authorityTexts(world: CaWorld, path: string): Promise<read
   try {
     const texts = (await readCaPath(world.disk, path))
       .map(({ bytes }) => textOfFile(bytes))
-      .flatMap((read) => (read.ok && read.text.includes('BEGIN CERTIFICATE') ? [read.text] : []));
+      .flatMap((read) => (read.ok && CERTIFICATE.test(read.text) ? [read.text] : []));
     if (texts.length === 0) throw new Error(`${path} has no certificate in PEM form`);
     return texts;
   } catch (cause) {
