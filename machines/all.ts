@@ -47,10 +47,10 @@ import { proxyWatchMachine } from './mesh/proxy-watch.ts';
 import { alpnListenerMachine } from './port/alpn-listener.ts';
 import { connectionMachine } from './port/connection.ts';
 import { raftMachine } from './raft/raft.ts';
-import { serverCertificateMachine } from './server/server-certificate.ts';
 import { rpcRouterMachine } from './rpc/router.ts';
 import { bootstrapMachine } from './server/bootstrap.ts';
 import { coordinateBatcherMachine } from './server/coordinate-batcher.ts';
+import { serverCertificateMachine } from './server/server-certificate.ts';
 import { supervisorMachine } from './supervisor.ts';
 
 export const ALL_MACHINES: readonly AnyStateMachine[] = [

@@ -8,7 +8,7 @@ import {
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { Concealed } from '../../src/base/concealed.ts';
 import { renewalInMs } from '../../src/federation/joining/authority.ts';
-import { activeRoot, type AuthorityDeps } from '../../src/server/ca/authority.ts';
+import { type AuthorityDeps, activeRoot } from '../../src/server/ca/authority.ts';
 import { signServerCertificate } from '../../src/server/ca/server-certificate.ts';
 import { caRoots } from '../../src/state/store/read/small-tables.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';

@@ -14,7 +14,7 @@ import { dnsName } from '../../wire/tls/pki/name-constraints.ts';
 import { createRequest } from '../../wire/tls/pki/request.ts';
 import { attribute, extension, OID, uriName } from '../../wire/tls/pki/x509.ts';
 import type { TlsIdentity } from '../../world/world.ts';
-import { activeRoot, type AuthorityDeps, signingMaterial } from './authority.ts';
+import { type AuthorityDeps, activeRoot, signingMaterial } from './authority.ts';
 import { TRUST_DOMAIN } from './certificates.ts';
 import { IP_TAG, issueLeaf, periodFrom } from './leaf.ts';
 import { chainFromVault } from './vault/leaf.ts';
