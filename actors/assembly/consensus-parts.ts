@@ -6,6 +6,7 @@ import { joinHostPort, splitHostPort } from '../../src/base/text/host-port.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import { serverOfMember } from '../../src/model/consul-tags.ts';
 import type { MembersView } from '../../src/model/member.ts';
+import { olderServersComplaint, SYSTEM_METADATA } from '../../src/model/server-versions.ts';
 import { Session, SessionRequest } from '../../src/model/session.ts';
 import type { Dialer } from '../../src/rpc/dialer.ts';
 import { createSnapshotSpool, type SnapshotSpool } from '../../src/rpc/snapshot-spool.ts';
@@ -59,7 +60,7 @@ export function consensusParts(base: Foundation, dialer: Dialer): ConsensusParts
     dial: async (peer) => dialer.dial(raftTarget(base, peer)),
   });
   const untimed = createRaftApply({ consensus, random: world.random, log: log.child('raft') });
-  const raftApply = timedApply(untimed, base.metrics, world.clock);
+  const raftApply = timedApply(sparingOlderServers(base, untimed), base.metrics, world.clock);
   const sessionTimers = new SessionTimers({
     clock: world.clock,
     destroy: async (id) => {
@@ -84,6 +85,17 @@ export function consensusParts(base: Foundation, dialer: Dialer): ConsensusParts
         shutdownMs: RAFT_SHUTDOWN_MS,
       }),
     ],
+  };
+}
+
+/** Many parts keep their records as system metadata, so it is refused here for all of them. */
+function sparingOlderServers({ views }: Foundation, raftApply: RaftApply): RaftApply {
+  return (type, codec, request) => {
+    if (type !== COMMAND_TYPES.SystemMetadata) return raftApply(type, codec, request);
+    const complaint = olderServersComplaint(views.lan?.members.values() ?? [], SYSTEM_METADATA);
+    return complaint === null
+      ? raftApply(type, codec, request)
+      : Promise.reject(new Error(complaint));
   };
 }
 

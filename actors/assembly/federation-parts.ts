@@ -85,10 +85,11 @@ function partsOfReign({ base, rpc, primary, latch, copies, ...lasting }: Lasting
   const join: JoinBoard = { losses: [] };
   const acls = isPrimary ? undefined : replicatedAcls(base, reign);
   const entries = plan.definitions.configEntries;
+  const lanMembers = () => base.views.lan?.members.values() ?? [];
   const hasEntries = entries.length > 0 && isPrimary && role.configured === datacenter;
   const duties = (): readonly ChildSpec[] => [
     ...(plan.connect.enabled ? authorityDuties(base, raft, checked, copies) : []),
-    ...(hasEntries ? [configBootstrapDuty({ ...raft, log, entries, datacenter })] : []),
+    ...(hasEntries ? [configBootstrapDuty({ ...raft, log, entries, datacenter, lanMembers })] : []),
     ...federationDuties({
       copies,
       post: bus.postFor('federation-replicator'),
@@ -108,7 +109,7 @@ function partsOfReign({ base, rpc, primary, latch, copies, ...lasting }: Lasting
       token: () => replicationToken(base),
       acls: acls && { state: acls.state, tokens: role.replicatesTokens },
       board: join,
-      lanMembers: () => base.views.lan?.members.values() ?? [],
+      lanMembers,
     }),
     ...primary.duties(),
   ];

@@ -4,6 +4,8 @@ import { fromPromise } from 'xstate';
 import { configBootstrapMachine } from '../../machines/leader/config-bootstrap.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { ConfigEntryRequest, type ConfigEntryRow } from '../../src/model/config-entry.ts';
+import type { Member } from '../../src/model/member.ts';
+import { featureOfEntry, olderServersComplaint } from '../../src/model/server-versions.ts';
 import { writeInAnyOrder } from '../../src/state/fsm/any-order.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import { closeOlderIntentions } from '../../src/state/fsm/intention-format.ts';
@@ -20,6 +22,8 @@ export interface ConfigBootstrapDeps {
   readonly store: StoreSource;
   readonly datacenter: string;
   readonly entries: readonly ConfigEntryRow[];
+  /** The members of the LAN pool; absent: this server is alone. */
+  lanMembers?(): Iterable<Member>;
 }
 
 /** A duty of the leader. */
@@ -47,8 +51,12 @@ async function writeMissing(deps: ConfigBootstrapDeps, signal: AbortSignal): Pro
   const missing = entries.filter(
     ({ Kind, Name }) => configEntry(store.view(), Kind, Name).result === null,
   );
-  if (missing.some(({ Kind }) => Kind === SERVICE_INTENTIONS)) await closeOlderIntentions(deps);
-  await writeInAnyOrder(missing, {
+  const complaintOf = (entry: ConfigEntryRow): string | null =>
+    olderServersComplaint(deps.lanMembers?.() ?? [], featureOfEntry(entry));
+  const known = missing.filter((entry) => complaintOf(entry) === null);
+  const [complaint] = missing.flatMap((entry) => complaintOf(entry) ?? []);
+  if (known.some(({ Kind }) => Kind === SERVICE_INTENTIONS)) await closeOlderIntentions(deps);
+  await writeInAnyOrder(known, {
     attempt: ({ Kind, Name }) => `Failed to apply configuration entry "${Kind}" / "${Name}"`,
     write: async (Entry) => {
       signal.throwIfAborted();
@@ -60,4 +68,5 @@ async function writeMissing(deps: ConfigBootstrapDeps, signal: AbortSignal): Pro
       log.info('wrote a config entry of the configuration', { kind: Kind, name: Name });
     },
   });
+  if (complaint !== undefined) throw new Error(complaint);
 }

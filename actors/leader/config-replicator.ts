@@ -82,14 +82,20 @@ async function requireFullSight(
   );
 }
 
-/** Newer kinds wait for older servers; they must not hold up intentions and other entries. */
-function isHarmless(deps: ConfigReplicatorDeps, entry: ConfigEntryRow): boolean {
-  const reason = olderServersComplaint(deps.lanMembers?.() ?? [], featureOfKind(entry.Kind));
-  if (reason !== null)
-    deps.log.warn(`the ${entry.Kind} entry of the primary is not copied`, { reason });
-  return reason === null;
+/** The kinds among the entries that a server of this datacenter does not know, with the reason. */
+function heldKinds(
+  deps: ConfigReplicatorDeps,
+  entries: readonly ConfigEntryRow[],
+): ReadonlyMap<string, string> {
+  const held = new Map<string, string>();
+  for (const kind of new Set(entries.map(({ Kind }) => Kind))) {
+    const reason = olderServersComplaint(deps.lanMembers?.() ?? [], featureOfKind(kind));
+    if (reason !== null) held.set(kind, reason);
+  }
+  return held;
 }
 
+/** Newer kinds wait for older servers; they must not hold up the other entries. */
 async function apply(
   deps: ConfigReplicatorDeps,
   remote: readonly ConfigEntryRow[],
@@ -97,10 +103,22 @@ async function apply(
   signal: AbortSignal,
 ): Promise<void> {
   const local = configEntries(deps.store.view()).result;
-  const steps = configReplicationSteps(remote, local, lastIndex).filter(({ entry }) =>
-    isHarmless(deps, entry),
+  const due = configReplicationSteps(remote, local, lastIndex);
+  const held = heldKinds(
+    deps,
+    due.map(({ entry }) => entry),
   );
+  const steps = due.filter(({ entry }) => !held.has(entry.Kind));
+  for (const [kind, reason] of held) {
+    if (kind === SERVICE_INTENTIONS) continue;
+    deps.log.warn(`the ${kind} entry of the primary is not copied`, { reason });
+  }
+  const withoutIntentions = held.get(SERVICE_INTENTIONS);
   if (steps.some(({ op }) => op === 'delete')) await requireFullSight(deps, signal);
-  if (remote.some(({ Kind }) => Kind === SERVICE_INTENTIONS)) await closeOlderIntentions(deps);
+  if (withoutIntentions === undefined && remote.some(({ Kind }) => Kind === SERVICE_INTENTIONS)) {
+    await closeOlderIntentions(deps);
+  }
   await reachConfigEntries(deps, { remote, lastIndex, steps }, signal);
+  // A missing denial allows connections, so this must show as a failure of replication.
+  if (withoutIntentions !== undefined) throw new Error(withoutIntentions);
 }

@@ -19,6 +19,13 @@ export interface MeshFeature {
 
 /** Servers of Consul 1.9 crash at a log entry of this kind. */
 const MESH_SINCE = 10;
+/** Servers of Consul 1.8 skip such a log entry or crash at it, and cannot load the snapshot. */
+const INTENTION_ENTRIES: MeshFeature = { name: 'intentions as config entries', since: 9 };
+/** Servers of Consul 1.8 crash at such a log entry. */
+export const SYSTEM_METADATA: MeshFeature = {
+  name: 'system metadata, which holds the records of a federation',
+  since: 9,
+};
 /** Older servers drop these fields, and the rule then matches other requests. */
 const HEADER_RULES: MeshFeature = { name: 'Contains and IgnoreCase in intentions', since: 20 };
 
@@ -51,8 +58,9 @@ export const ASSIGNED_ADDRESSES: MeshFeature = {
   byVersionOnly: true,
 };
 
-/** Set for the kinds that came after Consul 1.9. */
+/** Set for the kinds that came after Consul 1.8. */
 export function featureOfKind(kind: string): MeshFeature | undefined {
+  if (kind === 'service-intentions') return INTENTION_ENTRIES;
   const since = kind === MESH ? MESH_SINCE : FOREIGN_KINDS.get(kind)?.since;
   return since === undefined ? undefined : { name: `the config entry "${kind}"`, since };
 }
@@ -70,10 +78,10 @@ export function featureOfEntry({ Kind, body }: ConfigEntryRow): MeshFeature | un
   return featureOfRules(sources.flatMap(({ Permissions }) => Permissions ?? []));
 }
 
-export function featureOfRules(rules: readonly IntentionPermission[]): MeshFeature | undefined {
+export function featureOfRules(rules: readonly IntentionPermission[]): MeshFeature {
   const headers = rules.flatMap(({ HTTP }) => HTTP?.Header ?? []);
   const isUsed = headers.some(({ Contains, IgnoreCase }) => Contains !== '' || IgnoreCase);
-  return isUsed ? HEADER_RULES : undefined;
+  return isUsed ? HEADER_RULES : INTENTION_ENTRIES;
 }
 
 /** Why the feature cannot be used yet; `null` if all servers among the members know it. */

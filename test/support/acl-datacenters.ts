@@ -17,6 +17,7 @@ import type { DownPolicy } from '../../src/acl/token-cache.ts';
 import { AclReplicationState } from '../../src/federation/replication/acl-status.ts';
 import { CheckedCalls } from '../../src/federation/replication/checked-calls.ts';
 import { Copies } from '../../src/federation/replication/copies.ts';
+import type { Member } from '../../src/model/member.ts';
 import {
   OwnCall,
   type RpcCaller,
@@ -69,6 +70,7 @@ export class AclDatacenter {
   cutError = new RpcError('Remote DC has no server currently reachable');
   /** Set to make writes of this datacenter fail. */
   refuses = false;
+  lanMembers: readonly Member[] = [];
   #replicationToken = ROOT;
   readonly copies: Copies;
   readonly #settings: AclSettings;
@@ -198,6 +200,7 @@ export class AclDatacenter {
       unchecked: this.rpc,
       acls: { state: this.state, tokens: this.#settings.replicatesTokens },
       board: this.board,
+      lanMembers: () => this.lanMembers,
     };
     this.state.started(PRIMARY, 'tokens');
     const always = { restart: 'permanent', shutdownMs: 0 } as const;

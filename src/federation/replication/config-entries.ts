@@ -61,11 +61,14 @@ export function configDifference(
     local,
     remoteKey: configEntryKey,
     localKey: configEntryKey,
-    // Entries of newer kinds may have been left out of earlier rounds.
     differs: (entry, own) =>
-      (entry.ModifyIndex > lastIndex || featureOfKind(entry.Kind) !== undefined) &&
-      !isSame(entry, own),
+      (entry.ModifyIndex > lastIndex || mayBeLeftOut(entry)) && !isSame(entry, own),
   });
+}
+
+/** A round leaves out kinds that a server does not know. Without intentions, it counts as failed. */
+function mayBeLeftOut({ Kind }: ConfigEntryRow): boolean {
+  return Kind !== 'service-intentions' && featureOfKind(Kind) !== undefined;
 }
 
 export function configEntryKey(entry: ConfigEntryRow): string {

@@ -7,7 +7,9 @@ import { configBootstrapMachine } from '../../../machines/leader/config-bootstra
 import { entriesInFiles } from '../../../src/config/config-entries.ts';
 import type { ConfigIssue } from '../../../src/config/issues.ts';
 import { configEntryFields } from '../../../src/model/config-entry.ts';
+import type { Member } from '../../../src/model/member.ts';
 import type { CommandResult } from '../../../src/state/fsm/commands.ts';
+import { intentionsAreConfigEntries } from '../../../src/state/store/index.ts';
 import { configEntries, configEntry } from '../../../src/state/store/read/small-tables.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
 import { modelTest } from '../../support/model-test.ts';
@@ -16,7 +18,11 @@ import { StoreHarness } from '../../support/store-harness.ts';
 const SPLITTER = { kind: 'service-splitter', name: 'web', splits: [{ weight: 100 }] };
 const DEFAULTS = { Kind: 'service-defaults', Name: 'web', Protocol: 'HTTP' };
 
-function bootstrapOf(store: StoreHarness, written: readonly object[]) {
+function bootstrapOf(
+  store: StoreHarness,
+  written: readonly object[],
+  members: readonly Member[] = [],
+) {
   const issues: ConfigIssue[] = [];
   const entries = entriesInFiles(written, issues);
   expect(issues).toEqual([]);
@@ -31,6 +37,7 @@ function bootstrapOf(store: StoreHarness, written: readonly object[]) {
       },
       datacenter: 'dc1',
       entries,
+      lanMembers: () => members,
     }),
   ).start();
 }
@@ -72,4 +79,20 @@ test('a rejected entry is tried again later', async () => {
   const { context } = await waitFor(actor, (one) => one.matches('backingOff'));
   expect(context.failures).toBe(1);
   actor.stop();
+});
+
+test('intentions wait for a server of Consul 1.8, and other entries do not', async () => {
+  const store = new StoreHarness();
+  const tags = { role: 'consul', port: '1', vsn: '2', build: '1.8.7:' };
+  const old = { name: 'old', status: 'alive', address: '', tags } as unknown as Member;
+  const Sources = [{ Name: 'api', Action: 'deny' }];
+  const actor = bootstrapOf(
+    store,
+    [{ Kind: 'service-intentions', Name: 'web', Sources }, DEFAULTS],
+    [old],
+  );
+  await waitFor(actor, (one) => one.matches('backingOff'));
+  actor.stop();
+  expect(configEntries(store.view).result.map(({ Kind }) => Kind)).toEqual(['service-defaults']);
+  expect(intentionsAreConfigEntries(store.view)).toBe(false);
 });

@@ -9,6 +9,7 @@ import { type AclCluster, START_MS, startAclCluster } from '../../support/acl-cl
 
 const NODE = { Node: 'external', Address: '10.9.0.1' };
 const Check = { Node: 'external', CheckID: 'held', Name: 'held', Type: 'session' };
+const DENY = { Action: 'deny' };
 const Targets = [{ Datacenter: 'dc2' }];
 
 let cluster: AclCluster;
@@ -18,7 +19,9 @@ let followerVersion = '2.0.0';
 beforeAll(async () => {
   const { serverOfMember } = tags;
   vi.spyOn(tags, 'serverOfMember').mockImplementation((member) => {
-    const older = { ...member, tags: { ...member.tags, build: `${followerVersion}:` } };
+    // No release of mobius has announced Consul 1.8.
+    const ft_mesh = followerVersion.startsWith('1.8.') ? '0' : '1';
+    const older = { ...member, tags: { ...member.tags, ft_mesh, build: `${followerVersion}:` } };
     return serverOfMember(member.name === 'follower' ? older : member);
   });
   cluster = await startAclCluster();
@@ -43,6 +46,13 @@ it.each([
     14,
     'config',
     { Kind: 'service-resolver', Name: 'far', Failover: { '*': { Targets } } },
+  ],
+  ['intentions as config entries', 9, 'connect/intentions/exact?source=a&destination=b', DENY],
+  [
+    'intentions as config entries',
+    9,
+    'config',
+    { Kind: 'service-intentions', Name: 'c', Sources: [{ Name: 'a', ...DENY }] },
   ],
 ])('refuses %s before 1.%i, at %s', async (feature, since, path, body) => {
   followerVersion = `1.${since - 1}.9`;
