@@ -2,7 +2,7 @@
 
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { type LinkEnd, Links } from './crashes/links.ts';
-import { MixedGroup, SETTLE_LIMIT_MS } from './mixed-raft.ts';
+import { MixedGroup, SETTLE_LIMIT_MS, WRITE_LIMIT_MS } from './mixed-raft.ts';
 import { consulPeer, pathOr } from './peers/find.ts';
 import { NETWORK, pause, temporaryFolder, until } from './program.ts';
 import { holds, leaderOf, tellLogs, Writer } from './raft-group.ts';
@@ -75,7 +75,7 @@ describe.skipIf(consul === null)('X7 a real Consul and two of ours, links fail',
       const others = all.filter((server) => server !== leader);
       const [witness] = others as [HttpServer];
       const writer = new Writer(`${kind}-${ways}`.replaceAll(' ', '-'), (key, value) =>
-        witness.put(key, value),
+        witness.put(key, value, WRITE_LIMIT_MS),
       );
       await until('some writes', SETTLE_LIMIT_MS, () => writer.acknowledged.size > CUT_WRITES);
       cutOff(leader, ways);
@@ -98,7 +98,9 @@ describe.skipIf(consul === null)('X7 a real Consul and two of ours, links fail',
       await lead();
       const leader = (await leaderOf(all)) as HttpServer;
       const { term } = await leader.standing();
-      const writer = new Writer(`reset-${kind}`, (key, value) => leader.put(key, value));
+      const writer = new Writer(`reset-${kind}`, (key, value) =>
+        leader.put(key, value, WRITE_LIMIT_MS),
+      );
       await until('some writes', SETTLE_LIMIT_MS, () => writer.acknowledged.size > CUT_WRITES);
       for (let count = 0; count < RESETS; count++) {
         links.reset();

@@ -3,7 +3,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { MixedGroup, SETTLE_LIMIT_MS } from './mixed-raft.ts';
+import { MixedGroup, SETTLE_LIMIT_MS, WRITE_LIMIT_MS } from './mixed-raft.ts';
 import { consulPeer, pathOr, todaysConsulPeer } from './peers/find.ts';
 import { figure, temporaryFolder, until } from './program.ts';
 import {
@@ -20,6 +20,7 @@ import {
 import { type HttpServer, QUICK_ELECTIONS, serverName } from './raft-server.ts';
 
 const GROUP = 61;
+const DENY = JSON.stringify({ Action: 'deny' });
 const WHAT = 'and ours in one raft group';
 const CONSULS = [
   pathOr(`a real Consul ${WHAT}`, consulPeer()),
@@ -53,6 +54,7 @@ function beside(consul: string | null): void {
   });
 
   test('form one cluster, in which all have the same state', async () => {
+    await group.allAlive();
     await configured(
       all,
       names.map((name) => [name, 'Voter']),
@@ -84,13 +86,30 @@ function beside(consul: string | null): void {
       expect(await accepted(server, `/v1/kv/lock/${node}?acquire=${ID}`, { at })).toMatch(/^true/);
       await accepted(server, `/v1/kv/flags/${node}?flags=18446744073709551615`, 'flagged');
       const intention = `/v1/connect/intentions/exact?source=${node}&destination=web`;
+      // Consul 1.8 has no intentions by name. The next test is for that.
+      if (!(await group.hasIntentionEntries())) continue;
       // A new Consul leader rejects intentions until it has migrated their older table.
-      const deny = JSON.stringify({ Action: 'deny' });
       await until('an intention', SETTLE_LIMIT_MS, async () => {
-        return (await server.ask(intention, deny)).status === 200;
+        return (await server.ask(intention, DENY)).status === 200;
       });
     }
     await accepted(real, '/v1/catalog/deregister', { Node: `${kind}-0` });
+    await group.agree();
+  });
+
+  // The later tests send Consul a snapshot of this leader.
+  test('ours as leader writes intentions only if Consul can read them', async () => {
+    await letOursLead();
+    const Sources = [{ Name: 'api', Action: 'deny' }];
+    const entry = JSON.stringify({ Kind: 'service-intentions', Name: 'db', Sources });
+    const refusal = `do not know intentions as config entries: ${real.name.node}`;
+    const wanted = (await group.hasIntentionEntries())
+      ? { status: 200 }
+      : { status: 500, text: expect.stringContaining(refusal) };
+    const [server] = ours;
+    expect(await server.ask('/v1/config', entry)).toMatchObject(wanted);
+    const byName = '/v1/connect/intentions/exact?source=web&destination=db';
+    expect(await server.ask(byName, DENY)).toMatchObject(wanted);
     await group.agree();
   });
 
@@ -121,7 +140,9 @@ function beside(consul: string | null): void {
       await lead();
       const leader = (await leaderOf(all)) as HttpServer;
       const witness = all.find((server) => server !== leader) as HttpServer;
-      const writer = new Writer(`killed-${kind}`, (key, value) => witness.put(key, value));
+      const writer = new Writer(`killed-${kind}`, (key, value) =>
+        witness.put(key, value, WRITE_LIMIT_MS),
+      );
       await until('some writes', SETTLE_LIMIT_MS, () => writer.acknowledged.size > 50);
       await leader.kill();
       const killedAt = performance.now();
@@ -145,7 +166,9 @@ function beside(consul: string | null): void {
       const leader = (await leaderOf(all)) as HttpServer;
       const others = all.filter((server) => server !== leader);
       const [witness] = others as [HttpServer];
-      const writer = new Writer(`still-${kind}`, (key, value) => witness.put(key, value));
+      const writer = new Writer(`still-${kind}`, (key, value) =>
+        witness.put(key, value, WRITE_LIMIT_MS),
+      );
       await until('some writes', SETTLE_LIMIT_MS, () => writer.acknowledged.size > 20);
       leader.signal('SIGSTOP');
       await group.haveLeader(others);

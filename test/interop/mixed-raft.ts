@@ -5,6 +5,11 @@ import { COMPACTING, holds, leaderOf, leads, numbered, writeAll } from './raft-g
 import { consulServer, type HttpServer, ourServer, type ServerName } from './raft-server.ts';
 
 export const SETTLE_LIMIT_MS = 20_000;
+/** Consul holds a write that it has forwarded to a silent leader for as long as the caller waits. */
+export const WRITE_LIMIT_MS = 2_000;
+/** A member that was declared dead may be found alive only at the next exchange of state, in 30 s. */
+const GOSSIP_LIMIT_MS = 70_000;
+const ALIVE = 1;
 /** Responses that must be equal on all servers to the byte, including indexes. */
 const VIEWS = [
   '/v1/kv/?recurse&stale',
@@ -51,6 +56,24 @@ export class MixedGroup {
     await Promise.all(this.all.map((server) => server.kill()));
   }
 
+  /**
+   * Waits until each server finds all alive. Consul refuses writes while its gossip does not have
+   * the leader: "Raft leader not found in server lookup mapping".
+   */
+  async allAlive(): Promise<void> {
+    await until('all members alive everywhere', GOSSIP_LIMIT_MS, async () => {
+      const seen = (await Promise.all(this.all.map(membersOf))).flat();
+      return seen.filter(({ Status }) => Status === ALIVE).length === this.all.length ** 2;
+    });
+  }
+
+  /** Whether the real Consul is of 1.9 or later, where intentions are config entries. */
+  async hasIntentionEntries(): Promise<boolean> {
+    const own = (await membersOf(this.real)).find(({ Name }) => Name === this.real.name.node);
+    if (own === undefined) throw new Error('Consul does not list itself as a member');
+    return !own.Tags.build.startsWith('1.8.');
+  }
+
   /** Waits until all servers return the same for all views. */
   async agree(): Promise<void> {
     let differing: readonly string[] = [];
@@ -84,6 +107,7 @@ export class MixedGroup {
   /** Makes Consul the leader: it is the only running server with the newest entries. */
   async letConsulLead(): Promise<void> {
     const { all, ours, real } = this;
+    await this.allAlive();
     const leader = await leaderOf(all);
     if (leader === real) return;
     const other = ours.find((server) => server !== leader) as HttpServer;
@@ -95,6 +119,7 @@ export class MixedGroup {
     other.up();
     await leads(real);
     (leader as HttpServer).up();
+    await this.allAlive();
     await leaderOf(all);
   }
 
@@ -104,6 +129,7 @@ export class MixedGroup {
    */
   async letOursLead(): Promise<void> {
     const { all, ours, real } = this;
+    await this.allAlive();
     if ((await leaderOf(all)) !== real) return;
     // Two servers elect no leader unless both know that they are voters.
     await until('three voters everywhere', SETTLE_LIMIT_MS, async () => {
@@ -113,9 +139,21 @@ export class MixedGroup {
     await real.kill();
     await leaderOf(ours);
     real.up();
+    await this.allAlive();
     await leaderOf(all);
     await this.agree();
   }
+}
+
+interface SeenMember {
+  readonly Name: string;
+  readonly Status: number;
+  readonly Tags: { readonly build: string };
+}
+
+async function membersOf(server: HttpServer): Promise<readonly SeenMember[]> {
+  const { status, text } = await server.ask('/v1/agent/members');
+  return status === 200 ? (JSON.parse(text) as readonly SeenMember[]) : [];
 }
 
 /** Fields that came after 1.9. While they are empty, today's Consul shows them and ours does not. */

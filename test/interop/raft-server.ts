@@ -135,8 +135,8 @@ export class HttpServer {
   }
 
   /** Returns whether the write was acknowledged. */
-  async put(key: string, value: string): Promise<boolean> {
-    const { status, text } = await this.ask(`/v1/kv/${key}`, value);
+  async put(key: string, value: string, limitMs?: number): Promise<boolean> {
+    const { status, text } = await this.ask(`/v1/kv/${key}`, value, limitMs);
     return status === 200 && text.trim() === 'true';
   }
 
