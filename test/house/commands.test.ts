@@ -3,7 +3,10 @@
 import { expect, it } from 'vitest';
 import { codeOf, type Source, sourcesIn } from './sources.ts';
 
-const sources = sourcesIn('src', 'actors', 'machines');
+/** The help puts together only fixed texts. */
+const sources = sourcesIn('src', 'actors', 'machines').filter(
+  ({ path }) => !path.startsWith('src/cli/help/'),
+);
 
 /** The first words of all commands, from the table that loads them. */
 const FIRST_WORDS = [
@@ -27,7 +30,6 @@ const COMMAND_AS_TEXT = /advice`[^`]*"mobius (?!start")/g;
 const EXCEPTIONS: Readonly<Record<string, string>> = {
   'src/cli/first-steps.ts': '`mobius ${',
   'src/cli/federated/output.ts': '`mobius ${',
-  'src/cli/help/overview.ts': `\`  \${program} \${`,
   'src/api/page/app/views/nodes/changes.tsx': '`curl -X PUT${',
   'src/api/page/app/editor/command.ts': '`curl -fsS -X PUT ${',
 };
