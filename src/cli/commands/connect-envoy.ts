@@ -8,9 +8,9 @@ import { textOf } from '../../base/errors/text.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import { envoyVersion, runEnvoy } from '../../mesh/envoy/program.ts';
 import { OLDEST_ENVOY } from '../../mesh/envoy/versions.ts';
-import { pause } from '../../world/pause.ts';
 import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, openAgentApi } from '../agent-api.ts';
+import { type Waiting, whenAgentAnswers } from '../await-agent.ts';
 import type { Command, Terminal } from '../command.ts';
 import { agentJson } from '../envoy/agent-address.ts';
 import { type AgentService, bootstrapOf } from '../envoy/bootstrap.ts';
@@ -19,8 +19,7 @@ import { checkGatewayFlags, refusal, registrationOf } from '../gateway-flags.ts'
 import { namedEnvoy } from '../named-envoy.ts';
 import { sidecarOf } from '../sidecar.ts';
 
-const AGENT_WAIT_MS = 10_000;
-const AGENT_RETRY_MS = 100;
+const REGISTRATION_WAIT_MS = 10_000;
 
 export function connectEnvoyCommand(world: World): Command {
   return {
@@ -42,7 +41,9 @@ export function connectEnvoyCommand(world: World): Command {
       try {
         const proxyId = await registeredProxy(flags, terminal, api, world);
         step(`Making the bootstrap of proxy ${proxyId}`);
-        const bootstrap = await bootstrapOf(proxyId, flags, terminal, api, world);
+        const bootstrap = await whenAgentAnswers(waitingOf(flags, terminal, world), () =>
+          bootstrapOf(proxyId, flags, terminal, api, world),
+        );
         step(usable === undefined ? 'Printing the bootstrap' : 'Starting Envoy');
         if (usable === undefined) {
           terminal.out(`${JSON.stringify(bootstrap, null, 2)}\n`);
@@ -68,6 +69,7 @@ async function registeredProxy(
   world: World,
 ): Promise<string> {
   const { kind, registers } = checkGatewayFlags(flags);
+  const waiting = waitingOf(flags, terminal, world);
   if (registers) {
     const Kind = `${kind}-gateway`;
     const described = registrationOf(flags, world, Kind);
@@ -75,7 +77,7 @@ async function registeredProxy(
     // each change of a gateway's health is a write in all datacenters, which is rate-limited.
     const Check = { ...described.Check, Name: `${Kind} listening`, Status: 'critical' } as const;
     const registration = { ...described, Kind, Check };
-    await whenAgentAnswers(world, () =>
+    await whenAgentAnswers(waiting, () =>
       api.put('/v1/agent/service/register', {}, JSON.stringify(registration)),
     );
     if (!flags.bool('bootstrap')) terminal.out(`Registered service: ${registration.Name}\n`);
@@ -88,11 +90,11 @@ async function registeredProxy(
     throw refusal('No proxy ID specified. One of -proxy-id, -sidecar-for, or -gateway is required');
   }
   const wanted = sidecarFor ? `sidecar proxy info for ${sidecarFor}` : `${kind}-gateway instances`;
-  const found = await agentJson<Readonly<Record<string, AgentService>>>(api, 'services').catch(
-    (cause: unknown) => {
-      throw refusal(`Failed looking up ${wanted}: ${textOf(cause)}`, cause);
-    },
-  );
+  const found = await whenAgentAnswers(waiting, () =>
+    agentJson<Readonly<Record<string, AgentService>>>(api, 'services'),
+  ).catch((cause: unknown) => {
+    throw refusal(`Failed looking up ${wanted}: ${textOf(cause)}`, cause);
+  });
   const services = Object.values(found);
   if (sidecarFor) return sidecarOf(sidecarFor, services);
   const gateway = services.find((service) => service.Kind === `${kind}-gateway`);
@@ -100,17 +102,10 @@ async function registeredProxy(
   throw refusal(`No ${kind}-gateway services registered with this agent`);
 }
 
-/** Retries while the agent refuses connections: agent and gateway are often started together. */
-async function whenAgentAnswers<T>({ clock }: World, ask: () => Promise<T>): Promise<T> {
-  const until = clock.monotonic() + AGENT_WAIT_MS;
-  for (;;) {
-    try {
-      return await ask();
-    } catch (error) {
-      if (!textOf(error).includes('connection refused') || clock.monotonic() > until) throw error;
-      await pause(clock, AGENT_RETRY_MS);
-    }
-  }
+/** `-bootstrap` runs in scripts, which must get their error. */
+function waitingOf(flags: Flags, terminal: Terminal, { clock }: World): Waiting {
+  if (!flags.bool('bootstrap')) return { clock, terminal };
+  return { clock, terminal, limitMs: flags.bool('register') ? REGISTRATION_WAIT_MS : 0 };
 }
 
 async function usableEnvoy(flags: Flags, terminal: Terminal, world: World): Promise<string> {

@@ -17,6 +17,7 @@ import { checkFreePort } from '../../world/free-port.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { Endpoint, World } from '../../world/world.ts';
 import { AGENT_FLAGS, openHttpClient } from '../agent-api.ts';
+import { whenAgentAnswers } from '../await-agent.ts';
 import { type Command, CommandError } from '../command.ts';
 import {
   checkGatewayFlags,
@@ -78,7 +79,11 @@ export function connectGatewayCommand(surroundings: GatewaySurroundings): Comman
       const log = surroundings.openLog();
       const client = await openHttpClient(flags, terminal, world.disk);
       const agent = createAgentClient({ client, clock: world.clock, log });
-      const setup = registers ? ownSetup(flags, world) : await registeredSetup(flags, agent);
+      const setup = registers
+        ? ownSetup(flags, world)
+        : await whenAgentAnswers({ clock: world.clock, terminal }, () =>
+            registeredSetup(flags, agent),
+          );
       await checkListening(world, setup.listenAt);
       const bus = createBus({ clock: world.clock, log });
       const scrapesAt = await scrapeAddress(flags, world);

@@ -21,6 +21,7 @@ import type { Log } from '../../world/log/log.ts';
 import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, openHttpClient } from '../agent-api.ts';
 import { LEVELS } from '../agent-process.ts';
+import { type Waiting, whenAgentAnswers } from '../await-agent.ts';
 import type { Command, Terminal } from '../command.ts';
 import { refusal } from '../gateway-flags.ts';
 import type { ProcessLogSettings } from '../process-log.ts';
@@ -115,15 +116,17 @@ interface Setup {
 /** From the registration that the flags name, or from the other flags. */
 async function setupOf(
   flags: Flags,
-  { environment }: Terminal,
+  terminal: Terminal,
   agent: AgentHttp,
   world: World,
 ): Promise<Setup> {
+  const { environment } = terminal;
   const proxyId = flags.string('proxy-id') || environment['CONNECT_PROXY_ID'];
   const sidecarFor = flags.string('sidecar-for') || environment['CONNECT_SIDECAR_FOR'];
   if ((proxyId || sidecarFor) && flags.bool('register')) throw refusal(REGISTER_NEEDS);
   if (proxyId) return { source: proxyId };
-  if (sidecarFor) return { source: await registeredSidecar(sidecarFor, agent) };
+  if (sidecarFor)
+    return { source: await registeredSidecar(sidecarFor, agent, { clock: world.clock, terminal }) };
   const service = flags.string('service') ?? '';
   if (service === '') {
     throw refusal(
@@ -160,9 +163,13 @@ const PREPARING = 'Error preparing configuration: ';
 const REGISTER_NEEDS =
   'Failed initializing registration: -register may only be specified with -service and -listen';
 
-async function registeredSidecar(service: string, agent: AgentHttp): Promise<string> {
+async function registeredSidecar(
+  service: string,
+  agent: AgentHttp,
+  waiting: Waiting,
+): Promise<string> {
   try {
-    const services = await agent.json('GET', '/v1/agent/services');
+    const services = await whenAgentAnswers(waiting, () => agent.json('GET', '/v1/agent/services'));
     return sidecarOf(service, Object.values(services as Record<string, SidecarCandidate>));
   } catch (error) {
     throw refusal(`${PREPARING}${textOf(error).replace(/^==> /, '')}`, error);

@@ -211,10 +211,6 @@ describe('connect gateway', () => {
       'invalid value "x" for flag -deregister-after-critical: parse error',
     ],
     ['-gateway=mesh foo', 'Unexpected extra arguments: [foo]'],
-    [
-      '-gateway=mesh -http-addr=127.0.0.1:1',
-      'Error reading the agent: connect ECONNREFUSED 127.0.0.1:1',
-    ],
   ])('refuses %s', async (flags, text) => {
     const { exit, stderr } = await run(`connect gateway ${flags}`).ended;
     expect({ exit, stderr }).toEqual({ exit: 1, stderr: `==> ${text}\n` });
