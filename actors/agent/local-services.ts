@@ -190,6 +190,9 @@ export function createLocalServicesFacade(
     proxyListens(id) {
       post.send('checks', { type: 'local-proxy.listens', id });
     },
+    proxyJudged(id, problem) {
+      post.send('local-services', { type: 'local-proxy.judged', id, problem });
+    },
     async updateTtl(id, status, output) {
       const question = { type: 'local-check.feed', id, status, output } as const;
       await post.ask('local-services', question, limit);

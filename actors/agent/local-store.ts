@@ -1,7 +1,8 @@
 /**
  * Stores services and checks on disk, so that they survive a restart of the agent: one file each,
  * named by the hash of the ID and replaced atomically. The last result of a TTL check is stored
- * separately until its TTL ends, so that a restart does not make its service critical.
+ * separately until its TTL ends, so that a restart does not make its service critical. Of the
+ * services in configuration files, only the ports of their sidecars are stored.
  */
 
 import { createHash } from 'node:crypto';
@@ -13,6 +14,7 @@ import {
   type LocalView,
 } from '../../src/agent/local/definitions.ts';
 import type { CheckResult } from '../../src/agent/local/state.ts';
+import { sameValue } from '../../src/base/same-value.ts';
 import { NodeService } from '../../src/model/catalog.ts';
 import { completed } from '../../src/model/completed.ts';
 import { HealthCheck } from '../../src/model/health-check.ts';
@@ -35,23 +37,30 @@ interface FedState {
   readonly expiresAtMs: number;
 }
 
+type Ports = readonly (readonly [id: string, port: number])[];
+
 /** Registrations of clients from before the last restart. */
 export interface KeptView extends LocalView {
   /** Results of TTL checks that have not expired, also of checks defined in files. */
   readonly fed: readonly CheckResult[];
+  /** The ports of the sidecars that are defined in files, by their IDs. */
+  readonly sidecarPorts: ReadonlyMap<string, number>;
 }
 
 export interface LocalStore {
   load(): Promise<KeptView>;
   /** Writes the differences from the last view. Rejects on disk errors. */
   save(view: LocalView): Promise<void>;
+  /** As `save`, for `sidecarPorts` alone. */
+  savePorts(view: LocalView): Promise<void>;
   /** Writes the last result of a TTL check. Rejects on disk errors. */
   saveFed(check: LocalCheck): Promise<void>;
 }
 
 /** Stores nothing: for agents without a data directory. */
 export const forgetfulStore: LocalStore = {
-  load: async () => ({ ...EMPTY_LOCAL_VIEW, fed: [] }),
+  load: async () => ({ ...EMPTY_LOCAL_VIEW, fed: [], sidecarPorts: new Map() }),
+  savePorts: async () => {},
   save: async () => {},
   saveFed: async () => {},
 };
@@ -76,6 +85,8 @@ class FolderStore implements LocalStore {
   readonly #services: string;
   readonly #checks: string;
   readonly #fed: string;
+  readonly #portsFile: string;
+  #ports: Ports = [];
   #saved: LocalView = EMPTY_LOCAL_VIEW;
   #saving: Promise<void> = Promise.resolve();
 
@@ -87,6 +98,7 @@ class FolderStore implements LocalStore {
     this.#services = `${folder}/services`;
     this.#checks = `${folder}/checks`;
     this.#fed = `${folder}/checks/state`;
+    this.#portsFile = `${folder}/sidecar-ports.json`;
   }
 
   async load(): Promise<KeptView> {
@@ -121,7 +133,30 @@ class FolderStore implements LocalStore {
       checks.set(definition.id, { definition, check });
     }
     this.#saved = { ...EMPTY_LOCAL_VIEW, services, checks };
-    return { ...this.#saved, fed: [...fed.values()] };
+    this.#ports = await this.#loadPorts();
+    return { ...this.#saved, fed: [...fed.values()], sidecarPorts: new Map(this.#ports) };
+  }
+
+  savePorts(view: LocalView): Promise<void> {
+    return this.#inTurn(() => this.#writePorts(view));
+  }
+
+  async #loadPorts(): Promise<Ports> {
+    if (!(await this.#disk.exists(this.#portsFile))) return [];
+    const text = Buffer.from(await this.#disk.readFile(this.#portsFile)).toString('utf8');
+    const stored = Object.entries(this.#parse<Record<string, number>>(text) ?? {});
+    return stored.filter(([, port]) => Number.isInteger(port));
+  }
+
+  async #writePorts({ services }: LocalView): Promise<void> {
+    const ports: Ports = [...services.values()]
+      .filter(({ origin, service }) => origin === 'file' && service.LocallyRegisteredAsSidecar)
+      .map(({ service }) => [service.ID, service.Port]);
+    if (sameValue(ports, this.#ports)) return;
+    const text = JSON.stringify(Object.fromEntries(ports));
+    await this.#disk.makeDirectory(this.#folder);
+    await this.#disk.writeFileAtomic(this.#portsFile, Buffer.from(text));
+    this.#ports = ports;
   }
 
   save(view: LocalView): Promise<void> {
@@ -174,7 +209,8 @@ class FolderStore implements LocalStore {
       else await this.#disk.remove(pathOf(this.#services, id));
     }
     for (const [id, { definition, check }] of view.checks) {
-      if (before.checks.get(id)?.definition === definition) continue;
+      if (before.checks.get(id)?.definition === definition || definition.run.kind === 'proxy')
+        continue;
       if (definition.origin === 'file') {
         await this.#disk.remove(pathOf(this.#checks, id));
         continue;
@@ -190,6 +226,7 @@ class FolderStore implements LocalStore {
       await this.#disk.remove(pathOf(this.#checks, id));
       await this.#disk.remove(pathOf(this.#fed, id));
     }
+    await this.#writePorts(view);
     this.#saved = view;
   }
 

@@ -7,6 +7,7 @@ import { type Actor, type AnyActorRef, createActor } from 'xstate';
 import type { proxyWatchMachine } from '../../machines/mesh/proxy-watch.ts';
 import type { ExposedChecks } from '../../src/agent/local/definitions.ts';
 import { checkPaths } from '../../src/agent/local/exposed-checks.ts';
+import { textOf } from '../../src/base/errors/text.ts';
 import { sameValue } from '../../src/base/same-value.ts';
 import { watchEnvoyGateway } from '../../src/mesh/watch/envoy-gateway.ts';
 import { watchIngressGateway } from '../../src/mesh/watch/ingress-watch.ts';
@@ -14,9 +15,12 @@ import { watchSidecar } from '../../src/mesh/watch/sidecar-watch.ts';
 import { watchTerminatingGateway } from '../../src/mesh/watch/terminating-watch.ts';
 import type { MakeResources, ProxyWatch, WatchDeps } from '../../src/mesh/watch/watch.ts';
 import { encodeResources, type ResourceSet } from '../../src/mesh/xds/encoded.ts';
+import type { Omission } from '../../src/mesh/xds/envoy.ts';
+import { servable } from '../../src/mesh/xds/servable.ts';
 import type { NodeService } from '../../src/model/catalog.ts';
 import type { ExposePath } from '../../src/model/service-parts.ts';
 import type { TimerId } from '../../src/world/world.ts';
+import type { NoteProblem } from './proxy-problems.ts';
 import { createProxyWatchActor } from './proxy-watch.ts';
 
 const WATCHES: ReadonlyMap<string, ProxyWatch> = new Map([
@@ -29,6 +33,8 @@ const WATCHES: ReadonlyMap<string, ProxyWatch> = new Map([
 /** A proxy that connects again within this time finds its configuration and its certificate. */
 export const KEPT_WITHOUT_STREAM_MS = 60_000;
 
+const NOTHING: ReadonlySet<string> = new Set();
+
 export interface ProxiesDeps extends Omit<WatchDeps, 'checkPaths' | 'reads' | 'rpc'> {
   /** Reads and calls that are made with the rights of a proxy. */
   readonly callsOf: (id: string) => Pick<WatchDeps, 'reads' | 'rpc'>;
@@ -36,6 +42,7 @@ export interface ProxiesDeps extends Omit<WatchDeps, 'checkPaths' | 'reads' | 'r
   readonly registered: (id: string) => NodeService | undefined;
   /** The checks of this agent that reach services through proxies. */
   readonly exposedChecks: () => ExposedChecks;
+  readonly noteProblem?: NoteProblem;
   /** The actor that the watches are children of. */
   readonly parent?: AnyActorRef;
 }
@@ -48,6 +55,8 @@ interface Proxy {
   registration: NodeService | undefined;
   checkPaths: readonly ExposePath[];
   resources: ResourceSet | undefined;
+  /** What its configuration lacks, as it was logged. */
+  omitted: ReadonlySet<string>;
   /** Ends the watch; armed while there is no follower. */
   timer?: TimerId | undefined;
 }
@@ -71,7 +80,7 @@ export class Proxies {
       publish: (id, make) => {
         const proxy = this.#proxies.get(id);
         if (proxy === undefined) return;
-        const resources = encodeResources(make(), proxy.resources);
+        const resources = this.#made(id, proxy, make);
         proxy.resources = resources;
         for (const follower of [...proxy.followers]) follower(resources);
       },
@@ -104,7 +113,34 @@ export class Proxies {
     for (const [id, proxy] of this.#proxies) this.#end(id, proxy);
   }
 
+  #made(id: string, proxy: Proxy, make: MakeResources): ResourceSet {
+    try {
+      const made = servable(make());
+      const resources = encodeResources(made, proxy.resources);
+      this.#logOmissions(id, proxy, made.omissions);
+      this.#deps.noteProblem?.(id, proxy, '');
+      return resources;
+    } catch (error) {
+      const problem = `No configuration can be made, so the proxy keeps what it had: ${textOf(error)}`;
+      this.#deps.noteProblem?.(id, proxy, problem);
+      throw error;
+    }
+  }
+
+  /** Each is logged once while it lasts. */
+  #logOmissions(id: string, proxy: Proxy, omissions: readonly Omission[]): void {
+    if (omissions.length === 0 && proxy.omitted.size === 0) return;
+    const all = new Map(omissions.map((one) => [`${one.part} ${one.reason}`, one]));
+    for (const [key, omission] of all) {
+      if (proxy.omitted.has(key)) continue;
+      const text = 'left out of the configuration of a proxy, since Envoy would refuse it';
+      this.#deps.log.warn(text, { proxy: id, ...omission });
+    }
+    proxy.omitted = new Set(all.keys());
+  }
+
   #end(id: string, proxy: Proxy): void {
+    this.#deps.noteProblem?.(id, proxy, '');
     this.#disarm(proxy);
     this.#proxies.delete(id);
     proxy.actor.send({ type: 'shutdown' });
@@ -128,6 +164,7 @@ export class Proxies {
       registration: undefined,
       checkPaths: [],
       resources: undefined,
+      omitted: NOTHING,
     };
     this.#proxies.set(id, proxy);
     proxy.actor.start();

@@ -9,6 +9,7 @@ import { intentionsDefault } from '../../src/model/intention-default.ts';
 import type { GrpcStream } from '../../src/wire/grpc/server.ts';
 import type { Random } from '../../src/world/world.ts';
 import { Proxies } from './proxies.ts';
+import { proxyProblems } from './proxy-problems.ts';
 import { type ProxyCallsDeps, proxyCalls, streamRights } from './proxy-rights.ts';
 import { ProxyStreams } from './streams.ts';
 
@@ -34,8 +35,13 @@ export interface ServedProxies {
 /** `parent` is the actor that the machines of streams and watches are children of. */
 export function serveProxies(deps: ServedProxiesDeps, parent: AnyActorRef): ServedProxies {
   const { acls, services, clock, log } = deps;
+  const noteProblem = proxyProblems((id, problem) => {
+    // A new check is an actor, and XState does not expect one to be created inside an action.
+    queueMicrotask(() => services.proxyJudged(id, problem));
+  });
   const proxies = new Proxies({
     ...deps,
+    noteProblem,
     parent,
     intentionsDefault: intentionsDefault(deps),
     callsOf: proxyCalls(deps),
@@ -48,6 +54,7 @@ export function serveProxies(deps: ServedProxiesDeps, parent: AnyActorRef): Serv
     log,
     rights: acls === undefined ? null : streamRights(acls, services),
     isRegistered: (id) => services.view().services.has(id),
+    noteProblem,
     listening: (id) => services.proxyListens(id),
     parent,
   });

@@ -15,6 +15,7 @@ import type { Log } from '../../src/world/log/log.ts';
 import { limitedWarnings } from '../../src/world/log/repeats.ts';
 import type { Clock, TimerId } from '../../src/world/world.ts';
 import type { Proxies } from './proxies.ts';
+import { type NoteProblem, refusalsText } from './proxy-problems.ts';
 import type { StreamRights } from './proxy-rights.ts';
 
 /** Consul's interval. */
@@ -32,6 +33,7 @@ export interface ProxyStreamsOptions {
   readonly isRegistered: (proxy: string) => boolean;
   /** Called when a proxy has accepted its listeners. */
   readonly listening: (proxy: string) => void;
+  readonly noteProblem: NoteProblem;
   /** The actor that the streams' machines are children of. */
   readonly parent: AnyActorRef;
 }
@@ -93,6 +95,7 @@ export class ProxyStreams {
       ended: () => {
         this.#send(open, { type: 'stream.ended' });
         this.#open.delete(actor);
+        this.#options.noteProblem(actor.getSnapshot().context.proxy, open, '');
         this.#unregistered.forget(open);
         open.unfollow();
       },
@@ -118,8 +121,16 @@ export class ProxyStreams {
     stream.refuse('ResourceExhausted', reason);
   }
 
-  #send({ actor }: Open, event: ProxyStreamEvent): void {
-    if (this.#open.has(actor)) actor.send(event);
+  #send(open: Open, event: ProxyStreamEvent): void {
+    const { actor } = open;
+    if (!this.#open.has(actor)) return;
+    const before = actor.getSnapshot().context.refusals;
+    actor.send(event);
+    const { proxy, refusals } = actor.getSnapshot().context;
+    // Also if it is unchanged: the check is gone if the proxy was deregistered in the meantime.
+    if (before.length + refusals.length > 0 && this.#open.has(actor)) {
+      this.#options.noteProblem(proxy, open, refusalsText(refusals));
+    }
   }
 
   #follow(open: Open, proxy: string): void {

@@ -13,6 +13,7 @@ import {
   fileDefinitions,
   withFileDefinitions,
 } from '../../src/agent/local/file-definitions.ts';
+import { proxyResult, withProxyCheck } from '../../src/agent/local/proxy-check.ts';
 import {
   type CheckResult,
   emptyLocalState,
@@ -67,6 +68,7 @@ export type LocalServicesEvent =
   | Message<'local-check.register'>
   | Message<'local-check.deregister'>
   | Message<'local-check.feed'>
+  | Message<'local-proxy.judged'>
   | Message<'lan-members.changed'>
   | Message<'leader.reported'>
   | Message<'checks.resulted'>
@@ -181,6 +183,12 @@ function changedState(context: LocalServicesContext, event: LocalServicesEvent):
       return withoutCheck(state, event.id);
     case 'local-check.feed':
       return withResults(state, shown(context, [{ ...event, output: fedOutput(context, event) }]));
+    case 'local-proxy.judged': {
+      const result = proxyResult(event.id, event.problem);
+      const next = withProxyCheck(state, event.id, result);
+      const output = fedOutput({ ...context, state: next }, result);
+      return withResults(next, shown(context, [{ ...result, output }]));
+    }
     case 'checks.resulted':
       return withResults(state, shown(context, event.results));
     case 'central.changed':

@@ -268,6 +268,7 @@ export const localServicesMachine = localSetup.createMachine({
       { guard: 'changesState', actions: [take, publish, armOutputs, answer] },
       { actions: answer },
     ],
+    'local-proxy.judged': { guard: 'changesState', actions: [take, publish, armOutputs] },
     'central.changed': { guard: 'changesState', actions: [take, publish, keep] },
     'service.doomed': {
       guard: 'changesState',

@@ -4,8 +4,11 @@
  *
  * For each type of resource at most one response is under way; the next one waits until it is
  * accepted or refused. Clusters and endpoints are sent before the listeners that use them, and a
- * cluster is removed after the listeners that used it. Resources that Envoy has refused are sent
- * again when resources of that type have changed, not before.
+ * cluster is removed after the listeners that used it.
+ *
+ * Envoy may refuse a whole response for one resource. Its resources are then sent in ever smaller
+ * groups, until each is accepted or refused by itself. One that was refused is sent again when
+ * resources of its type have changed, and alone, so that it holds up no other.
  *
  * An Envoy asks for listeners once its clusters are ready. It never does if a cluster that is not
  * ready is replaced by one that finds its endpoints in another way, so such a change waits.
@@ -20,6 +23,7 @@ import {
   SECRET_TYPE,
 } from '../../src/mesh/xds/envoy.ts';
 import type { ExchangeForm, ProxyRequest, ProxyResponse } from '../../src/mesh/xds/protocol.ts';
+import { shortReason } from '../../src/mesh/xds/refusal-reason.ts';
 
 /** The name that subscribes to all resources of a type. */
 const EVERYTHING = '*';
@@ -37,13 +41,31 @@ interface TypeState {
     readonly nonce: string;
     readonly accepted: Versions;
     readonly names: readonly string[];
+    readonly among: ResourcesOfType;
   } | null;
   /** Sent regardless of Envoy's version: Envoy requested them by name, or has dropped them. */
   readonly due: ReadonlySet<string>;
   /** The nonce of the last response; clients repeat it when they change their names. */
   readonly nonce: string;
-  /** The resources at the time when a response was refused. */
-  readonly refused: ResourcesOfType | null;
+  /** By name. */
+  readonly refused: ReadonlyMap<string, Refused>;
+  /** Were refused as a group. A response has at most `suspectsMax` of them. */
+  readonly suspects: ReadonlySet<string>;
+  readonly suspectsMax: number;
+}
+
+interface Refused {
+  readonly reason: string;
+  /** The resources of the type when it was sent. */
+  readonly among: ResourcesOfType;
+}
+
+/** Resources that Envoy has refused; it keeps the previous ones. */
+export interface Refusal {
+  /** `Cluster`, `Listener`, … */
+  readonly type: string;
+  readonly resources: readonly string[];
+  readonly reason: string;
 }
 
 export interface ExchangeState {
@@ -61,6 +83,8 @@ export interface Step {
 }
 
 const NONE: ResourcesOfType = new Map();
+const NOTHING_REFUSED: TypeState['refused'] = new Map();
+const NO_SUSPECTS: TypeState['suspects'] = new Set();
 
 /** Responses are sent in this order; each waits while one of a type in `needs` is under way. */
 const ORDER: readonly {
@@ -87,16 +111,12 @@ export function startExchange(form: ExchangeForm): ExchangeState {
 }
 
 /** Updates the state with a request; `respond` then returns the responses. */
-export function takeRequest(
-  state: ExchangeState,
-  request: ProxyRequest,
-  resources: ResourceSet,
-): ExchangeState {
+export function takeRequest(state: ExchangeState, request: ProxyRequest): ExchangeState {
   const before = state.types.get(request.type);
   const outdated = request.nonce !== '' && request.nonce !== before?.nonce;
   // Its names are outdated: the request that answers the response under way will have newer ones.
   if (outdated && state.form === 'whole state') return state;
-  const settled = outdated || request.nonce === '' ? before : settle(before, request, resources);
+  const settled = outdated || request.nonce === '' ? before : settle(before, request, state.form);
   const next = settled === undefined ? first(request) : subscribed(settled, request, state.form);
   const starting = request.type === LISTENER_TYPE ? null : state.starting;
   const types = new Map(state.types).set(request.type, next);
@@ -114,34 +134,70 @@ function first({ names, known }: ProxyRequest): TypeState {
     pending: null,
     due: new Set(asked),
     nonce: '',
-    refused: null,
+    refused: NOTHING_REFUSED,
+    suspects: NO_SUSPECTS,
+    suspectsMax: 0,
   };
 }
 
 /** Ends the response under way: it was accepted or refused. */
 function settle(
   state: TypeState | undefined,
-  { refusal, type }: ProxyRequest,
-  resources: ResourceSet,
+  { refusal }: ProxyRequest,
+  form: ExchangeForm,
 ): TypeState | undefined {
   if (state === undefined || state.pending === null) return state;
-  if (refusal === '') return { ...state, pending: null, accepted: state.pending.accepted };
-  // Envoy may have dropped earlier versions of these resources: all are sent again with the next
-  // change.
+  const { names, among } = state.pending;
+  if (refusal === '') {
+    const taken = { ...state, pending: null, accepted: state.pending.accepted };
+    if (!hasTrouble(state)) return taken;
+    const suspectsMax = Math.max(state.suspectsMax, names.length * 2);
+    return { ...cleared(taken, new Set(names)), suspectsMax };
+  }
+  // Envoy may have taken some of these resources, and dropped earlier versions of others.
   const accepted = new Map(state.accepted);
-  for (const name of state.pending.names) if (accepted.has(name)) accepted.set(name, '');
-  return { ...state, pending: null, accepted, refused: resources.get(type) ?? NONE };
+  for (const name of names) accepted.set(name, '');
+  if (isDivided(form, names)) {
+    const [suspects, suspectsMax] = [union(state.suspects, names), Math.ceil(names.length / 2)];
+    return { ...state, pending: null, accepted, suspects, suspectsMax };
+  }
+  const refused = new Map(state.refused);
+  const reason = shortReason(refusal);
+  for (const name of names) refused.set(name, { reason, among });
+  const suspects = without(state.suspects, new Set(names));
+  return { ...state, pending: null, accepted, refused, suspects };
 }
 
-/** The resources that a request refuses: those that its reason names, else all of the response. */
-export function refusedResources(
-  state: ExchangeState,
+/** A response with the whole state cannot be divided: what it lacks is removed. */
+function isDivided(form: ExchangeForm, names: readonly string[]): boolean {
+  return form === 'changes' && names.length > 1;
+}
+
+/** What a request refuses; `null` while it is not known which resources are at fault. */
+export function refusalIn(
+  { types, form }: ExchangeState,
   { type, nonce, refusal }: ProxyRequest,
-): readonly string[] {
-  const pending = state.types.get(type)?.pending;
-  const sent = pending?.nonce === nonce ? pending.names : [];
-  const named = sent.filter((name) => refusal.includes(name));
-  return named.length > 0 ? named : sent;
+): Refusal | null {
+  const pending = types.get(type)?.pending;
+  if (refusal === '' || pending?.nonce !== nonce || isDivided(form, pending.names)) return null;
+  return { type: typeName(type), resources: pending.names, reason: shortReason(refusal) };
+}
+
+/** What Envoy has refused and still needs. Resources with the same reason are listed together. */
+export function standingRefusals({ types }: ExchangeState): readonly Refusal[] {
+  return [...types].flatMap(([url, { refused }]) => {
+    const names = new Map<string, string[]>();
+    for (const [name, { reason }] of refused) {
+      const known = names.get(reason) ?? [];
+      known.push(name);
+      names.set(reason, known);
+    }
+    return Array.from(names, ([reason, resources]) => ({ type: typeName(url), resources, reason }));
+  });
+}
+
+function typeName(url: string): string {
+  return url.slice(url.lastIndexOf('.') + 1);
 }
 
 function subscribed(state: TypeState, request: ProxyRequest, form: ExchangeForm): TypeState {
@@ -169,6 +225,12 @@ function subscribed(state: TypeState, request: ProxyRequest, form: ExchangeForm)
 export function respond(state: ExchangeState, current: ResourceSet): Step {
   const resources = state.starting === null ? current : safeAtStart(state.starting, current);
   const types = new Map(state.types);
+  let hasForgotten = false;
+  for (const [type, known] of state.types) {
+    const next = withoutGone(known, resources.get(type) ?? NONE);
+    if (next !== known) types.set(type, next);
+    hasForgotten ||= next !== known;
+  }
   const responses: ProxyResponse[] = [];
   let { sent, starting } = state;
   for (const { type, part, needs } of ORDER) {
@@ -177,7 +239,9 @@ export function respond(state: ExchangeState, current: ResourceSet): Step {
     if (known === undefined || known.pending !== null || waits) continue;
     const available = resources.get(type) ?? NONE;
     const next =
-      state.form === 'changes' ? changes(known, available, part) : whole(known, available, part);
+      state.form === 'changes'
+        ? nextGroup(known, changes(known, available, part))
+        : whole(known, available, part);
     const isFirst =
       known.nonce === '' && (type === CLUSTER_TYPE || wanted(known, available).size > 0);
     if (next.resources.length === 0 && next.removed.length === 0 && !isFirst) continue;
@@ -189,11 +253,11 @@ export function respond(state: ExchangeState, current: ResourceSet): Step {
       ...known,
       nonce,
       due: without(known.due, new Set(next.resources.map(({ name }) => name))),
-      refused: known.refused === available ? available : null,
       pending: {
         nonce,
         accepted: acceptedAfter(state.form, known, next),
         names: next.resources.map(({ name }) => name),
+        among: available,
       },
     });
     const follower = FOLLOWED_BY.get(type);
@@ -203,7 +267,36 @@ export function respond(state: ExchangeState, current: ResourceSet): Step {
       types.set(follower, { ...following, due: union(following.due, again) });
     }
   }
-  return { state: responses.length === 0 ? state : { ...state, types, sent, starting }, responses };
+  const isSame = responses.length === 0 && !hasForgotten;
+  return { state: isSame ? state : { ...state, types, sent, starting }, responses };
+}
+
+/** A refusal ends when Envoy no longer needs the resource. */
+function withoutGone(known: TypeState, available: ResourcesOfType): TypeState {
+  if (!hasTrouble(known)) return known;
+  const isGone = (name: string): boolean => !available.has(name) || !wants(known, name);
+  const gone = new Set([...known.refused.keys(), ...known.suspects].filter(isGone));
+  return gone.size === 0 ? known : cleared(known, gone);
+}
+
+function hasTrouble({ refused, suspects }: TypeState): boolean {
+  return refused.size > 0 || suspects.size > 0;
+}
+
+function cleared(known: TypeState, names: ReadonlySet<string>): TypeState {
+  const [refused, suspects] = [withoutKeys(known.refused, names), without(known.suspects, names)];
+  return { ...known, refused, suspects };
+}
+
+/** First what was never refused, then a group of suspects, then one refused resource. */
+function nextGroup(known: TypeState, content: Content): Content {
+  if (!hasTrouble(known)) return content;
+  const { resources, removed } = content;
+  const unrefused = resources.filter(({ name }) => !known.refused.has(name));
+  const plain = unrefused.filter(({ name }) => !known.suspects.has(name));
+  if (plain.length > 0) return { resources: plain, removed };
+  const group = unrefused.slice(0, known.suspectsMax);
+  return { resources: group.length > 0 ? group : resources.slice(0, 1), removed };
 }
 
 /** The resources that Envoy has begun with, as long as the current ones would stop its start. */
@@ -228,7 +321,9 @@ function changes(
   const changed = ({ name, version, isPlaceholder }: EncodedResource): boolean => {
     const held = known.accepted.get(name);
     if (isPlaceholder && held && held !== version) return false;
-    return known.due.has(name) || (known.refused !== available && held !== version);
+    return (
+      known.due.has(name) || (held !== version && known.refused.get(name)?.among !== available)
+    );
   };
   const gone = (name: string): boolean => known.everything && !available.has(name);
   return {
@@ -281,6 +376,9 @@ function without(set: ReadonlySet<string>, gone: ReadonlySet<string>): ReadonlyS
   return gone.size === 0 ? set : new Set([...set].filter((name) => !gone.has(name)));
 }
 
-function withoutKeys(versions: Versions, gone: ReadonlySet<string>): Versions {
-  return gone.size === 0 ? versions : new Map([...versions].filter(([name]) => !gone.has(name)));
+function withoutKeys<Value>(
+  map: ReadonlyMap<string, Value>,
+  gone: ReadonlySet<string>,
+): ReadonlyMap<string, Value> {
+  return gone.size === 0 ? map : new Map([...map].filter(([name]) => !gone.has(name)));
 }

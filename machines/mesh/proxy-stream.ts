@@ -6,13 +6,16 @@
  */
 
 import { setup } from 'xstate';
+import { sameValue } from '../../src/base/same-value.ts';
 import type { ResourceSet } from '../../src/mesh/xds/encoded.ts';
 import type { ExchangeForm, ProxyRequest, ProxyResponse } from '../../src/mesh/xds/protocol.ts';
 import type { FastPath } from '../fast-path.ts';
 import {
   type ExchangeState,
-  refusedResources,
+  type Refusal,
+  refusalIn,
   respond,
+  standingRefusals,
   startExchange,
   takeRequest,
 } from './exchange.ts';
@@ -31,17 +34,9 @@ export interface ProxyStreamInput {
   readonly form: ExchangeForm;
 }
 
-/** Resources that Envoy has refused; it keeps the previous ones. */
-export interface Refusal {
-  /** `Cluster`, `Listener`, … */
-  readonly type: string;
-  readonly resources: readonly string[];
-  readonly reason: string;
-}
-
 export interface ProxyStreamContext {
   readonly proxy: string;
-  /** The refused resources, until Envoy accepts a response of the same type. */
+  /** The refused resources, until Envoy accepts them or no longer needs them. */
   readonly refusals: readonly Refusal[];
   readonly exchange: ExchangeState;
   readonly resources: ResourceSet;
@@ -64,14 +59,18 @@ const s = setup({
      */
     follow: (_, _params: { readonly proxy: string }) => {},
     send: (_, _params: { readonly responses: readonly ProxyResponse[] }) => {},
-    announceRefusal: (_, _params: { readonly proxy: string; readonly refusal: Refusal }) => {},
+    announceRefusal: (
+      _,
+      _params: { readonly proxy: string; readonly refusal: Refusal | null },
+    ) => {},
     /** End the stream with a status: the request is not valid xDS. */
     refuse: (_, _params: { readonly reason: string }) => {},
   },
   guards: {
     typeless: (_, params: { readonly request: ProxyRequest }) => params.request.type === '',
     named: (_, params: { readonly proxy: string }) => params.proxy !== '',
-    refused: (_, params: { readonly request: ProxyRequest }) => params.request.refusal !== '',
+    refused: ({ context }, params: { readonly request: ProxyRequest }) =>
+      refusalIn(context.exchange, params.request) !== null,
     lacksSomething: ({ context }) => context.refusals.length > 0,
     lacksNothing: ({ context }) => context.refusals.length === 0,
   },
@@ -84,39 +83,25 @@ const s = setup({
 function noted(context: ProxyStreamContext, event: ProxyStreamEvent): ProxyStreamContext {
   if (event.type !== 'request.received') return context;
   const { refusals, resources, responses } = context;
-  const exchange = takeRequest(context.exchange, event.request, resources);
+  const exchange = takeRequest(context.exchange, event.request);
   return { proxy: context.proxy || event.proxy, refusals, exchange, responses, resources };
 }
 
 const noteRequest = s.assign(({ context, event }) => noted(context, event));
 
-const noteVerdict = s.assign(({ context, event }) => {
-  if (event.type !== 'request.received' || event.request.nonce === '') return {};
-  const { request } = event;
-  const others = context.refusals.filter(({ type }) => type !== nameOf(request.type));
-  if (request.refusal === '') return { refusals: others };
-  return { refusals: [...others, refusalOf(context, request)] };
-});
-
-function refusalOf({ exchange }: ProxyStreamContext, request: ProxyRequest): Refusal {
-  const { type, refusal: reason } = request;
-  return { type: nameOf(type), resources: refusedResources(exchange, request), reason };
-}
-
-function nameOf(url: string): string {
-  return url.slice(url.lastIndexOf('.') + 1);
-}
-
 function answered(context: ProxyStreamContext, event: ProxyStreamEvent): ProxyStreamContext {
   const resources = event.type === 'resources.changed' ? event.resources : context.resources;
   const taken =
     event.type === 'request.received'
-      ? takeRequest(context.exchange, event.request, resources)
+      ? takeRequest(context.exchange, event.request)
       : context.exchange;
   const { state, responses } = respond(taken, resources);
+  const isRefusal = event.type === 'request.received' && event.request.refusal !== '';
+  const refusals =
+    isRefusal || context.refusals.length > 0 ? standingRefusals(state) : context.refusals;
   return {
     proxy: context.proxy,
-    refusals: context.refusals,
+    refusals: sameValue(refusals, context.refusals) ? context.refusals : refusals,
     exchange: state,
     responses,
     resources,
@@ -184,15 +169,14 @@ export const proxyStreamMachine = s.createMachine({
                 type: 'announceRefusal',
                 params: ({ context, event }) => ({
                   proxy: context.proxy,
-                  refusal: refusalOf(context, event.request),
+                  refusal: refusalIn(context.exchange, event.request),
                 }),
               },
-              noteVerdict,
               answer,
               send,
             ],
           },
-          { actions: [noteVerdict, answer, send] },
+          { actions: [answer, send] },
         ],
         'resources.changed': { actions: [answer, send] },
       },

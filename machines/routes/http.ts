@@ -29,6 +29,8 @@ export interface HttpMessages {
   };
   /** A proxy has accepted its listeners: its checks can pass from now on. */
   'local-proxy.listens': { readonly id: string };
+  /** `problem`: why a proxy lacks its current configuration; '' once it has it. */
+  'local-proxy.judged': { readonly id: string; readonly problem: string };
   'local-view.changed': { readonly view: LocalView };
   /** The datacenter has a new leader, given by its node name. */
   'leader.reported': { readonly node: string };
@@ -59,6 +61,12 @@ export const HTTP_ROUTES = [
     type: 'local-proxy.listens',
     to: 'checks',
     why: 'the checks of the proxy run now instead of at their next interval',
+  },
+  {
+    from: 'http',
+    type: 'local-proxy.judged',
+    to: 'local-services',
+    why: 'a proxy that refuses its configuration fails a check',
   },
   {
     from: 'http',

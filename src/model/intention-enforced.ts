@@ -30,9 +30,18 @@ function enforced(intention: Intention): Intention {
     ['', 'consul'].includes(intention.SourceType) &&
     (permissions.length > 0 || isAction(intention.Action));
   if (!isKnown) return { ...intention, Action: 'deny', Permissions: null };
-  const unknown = permissions.findIndex((one) => !isKnownPermission(one));
-  if (unknown < 0) return intention;
-  return { ...intention, Permissions: [...permissions.slice(0, unknown), DENY_ALL] };
+  return denyingFrom(intention, (one) => !isKnownPermission(one));
+}
+
+/** Denies all requests that no permission before the first unusable one decides. */
+export function denyingFrom(
+  intention: Intention,
+  isUnusable: (permission: IntentionPermission) => boolean,
+): Intention {
+  const permissions = intention.Permissions ?? [];
+  const first = permissions.findIndex(isUnusable);
+  if (first < 0) return intention;
+  return { ...intention, Permissions: [...permissions.slice(0, first), DENY_ALL] };
 }
 
 function isKnownPermission(permission: IntentionPermission): boolean {

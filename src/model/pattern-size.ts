@@ -7,7 +7,7 @@
 const ELEMENT = new RegExp(
   [
     /\\Q.*?(?:\\E|$)/, // Quoted text: counts as one, which is enough for an estimate.
-    /\\(?:[pPx]\{[^}]*\}|x..|.)/,
+    /\\(?:[pPx]\{[^}]*\}|[pP].|x..|.)/,
     // A backslash matches one alternative only: otherwise an open class takes exponential time.
     /\[\^?\]?(?:\\.|\[:\^?\w*:\]|[^\\\]])*\]/,
     /\((?:\?(?:P?<\w+>|[imsU-]*:?))?/,
@@ -21,27 +21,34 @@ const ELEMENT = new RegExp(
 /** Operators that change only how often the element before them matches. */
 const SUFFIX = /^[*+?]$/;
 /** Elements that match no character. */
-const WITHOUT_SIZE = /^(?:[\^$|]|\\[AbBz])$/;
+const WITHOUT_SIZE = /^(?:[\^$|)*+?]|\\[AbBz])$/;
+
+function charactersOf(element: string): number {
+  return WITHOUT_SIZE.test(element) ? 0 : 1;
+}
 
 /** The number of characters and classes, each as often as the expression repeats it. */
-export function expandedSize(expression: string): number {
+export function expandedSize(expression: string, sizeOf = charactersOf): number {
   /** Sizes of what stands before each open group. */
   const outside: number[] = [];
   let before = 0;
   let last = 0;
   for (const { 0: element, groups } of expression.matchAll(ELEMENT)) {
     if (groups?.['least'] !== undefined) {
-      last *= Math.max(Number(groups['least']), Number(groups['most'] ?? 0));
+      const most = groups['most'] === '' ? 1 : Number(groups['most'] ?? 0);
+      last *= Math.max(Number(groups['least']), most);
     } else if (element.startsWith('(')) {
       outside.push(before + last);
       before = 0;
       last = 0;
     } else if (element === ')') {
-      last += before;
+      last += before + sizeOf(element);
       before = outside.pop() ?? 0;
-    } else if (!SUFFIX.test(element)) {
+    } else if (SUFFIX.test(element)) {
+      last += sizeOf(element);
+    } else {
       before += last;
-      last = WITHOUT_SIZE.test(element) ? 0 : 1;
+      last = sizeOf(element);
     }
   }
   return before + last;

@@ -58,7 +58,7 @@ describe.skipIf(envoy === null)('an Envoy that starts', () => {
       stream.listen({
         request: (request) => {
           const resources = asked.size === 0 ? first : later;
-          const step = respond(takeRequest(state, request, resources), resources);
+          const step = respond(takeRequest(state, request), resources);
           asked.add(request.type);
           state = step.state;
           for (const response of step.responses) stream.send(response);

@@ -120,7 +120,7 @@ describe('a chain', () => {
   it("gives Envoy the resolver's timeout, which the built-in proxy names as without effect", async () => {
     await write('resolver', 'c', { RequestTimeout: '2m' });
     const chain = await chainOf('c');
-    expect(routesOf(chain)[0]?.route.timeout).toMatchObject({ seconds: 120 });
+    expect(routesOf(chain)[0]?.route?.timeout).toMatchObject({ seconds: 120 });
     expect(envoyPartsOf(chain)).toEqual(['the timeout of requests to c']);
   });
 
@@ -163,7 +163,7 @@ describe('a chain', () => {
     await write('splitter', 'inner', { Splits: [split('inner')] });
     await write('splitter', 'outer', { Splits: [{ ...split('outer'), Service: 'inner' }] });
     const chain = await chainOf('outer');
-    expect(routesOf(chain)[0]?.route.weightedClusters?.clusters).toMatchObject([
+    expect(routesOf(chain)[0]?.route?.weightedClusters?.clusters).toMatchObject([
       {
         requestHeadersToAdd: [{ header: { value: 'inner' } }],
         requestHeadersToRemove: ['outer', 'inner'],

@@ -74,7 +74,9 @@ function withoutSlips(message: Json): Json {
 }
 
 function saferThanConsul(message: Json): Json {
-  const { '@type': type, filters, httpFilters } = message;
+  const { '@type': type, filters, httpFilters, domains } = message;
+  if (Array.isArray(domains))
+    return { ...message, domains: domains.filter((one) => !/^\*:/.test(one)) };
   if (String(type).endsWith('.TcpProxy')) return { ...message, maxConnectAttempts: 3 };
   if (JSON.stringify(httpFilters ?? []).includes('http.rbac')) {
     return { ...message, normalizePath: true };

@@ -21,7 +21,7 @@ type Packed = { readonly value: Uint8Array };
 interface Response {
   readonly typeUrl: string;
   readonly nonce: string;
-  readonly resources: readonly (Packed & { readonly resource?: Packed })[];
+  readonly resources: readonly (Packed & { readonly name?: string; readonly resource?: Packed })[];
   readonly removedResources?: readonly string[];
 }
 
@@ -35,6 +35,8 @@ export class SimulatedEnvoy {
   );
   /** Why the stream has ended; `null` while it is open. */
   status: ReturnType<typeof statusOf> = null;
+  /** Why it refuses a response with this resource; '' if it does not. */
+  refuses = (_name: string): string => '';
   readonly #delta: boolean;
   readonly #call: Http2Call;
   readonly #subscribed = new Map<string, readonly string[]>();
@@ -82,6 +84,11 @@ export class SimulatedEnvoy {
   }
 
   #take({ typeUrl, nonce, resources, removedResources = [] }: Response): void {
+    const message = resources.map(({ name = '' }) => this.refuses(name)).find(Boolean);
+    if (message !== undefined) {
+      this.send({ typeUrl, responseNonce: nonce, errorDetail: { code: 13, message } });
+      return;
+    }
     const kept = this.has.get(typeUrl) ?? new Map<string, Json>();
     const isRoot = typeUrl === CLUSTER_TYPE || typeUrl === LISTENER_TYPE;
     if (!this.#delta && isRoot) kept.clear();

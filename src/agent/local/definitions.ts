@@ -54,7 +54,9 @@ export type CheckRun =
       readonly service: string;
     }
   /** Always critical while it exists. */
-  | { readonly kind: 'maintenance' };
+  | { readonly kind: 'maintenance' }
+  /** Whether a proxy accepts its configuration; see `proxy-check.ts`. */
+  | { readonly kind: 'proxy' };
 
 /**
  * The source of a definition. Definitions in files are read at each start, all others are stored on

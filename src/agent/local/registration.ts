@@ -1,6 +1,7 @@
 /** Validates the description of a service from a client, and converts it to a registration. */
 
 import type { Weights } from '../../model/catalog.ts';
+import { instanceComplaint } from '../../model/envoy/instances.ts';
 import { serviceMetaComplaint } from '../../model/metadata.ts';
 import { isAnyAddress, serviceComplaints } from '../../model/service-rules.ts';
 import type { Origin, Registration, SidecarRegistration } from './definitions.ts';
@@ -72,13 +73,16 @@ function refusal(text: string): Refusal {
 export function proxyComplaints(body: ServiceDescription): readonly string[] {
   const sidecar = body.Connect?.SidecarService ?? null;
   const row = describedService(body);
-  const unserved = [row, ...(sidecar === null ? [] : [describedService(sidecar)])].flatMap(
-    unservedSettings,
-  );
+  const rows = [row, ...(sidecar === null ? [] : [describedService(sidecar)])];
+  const unserved = rows.flatMap(unservedSettings);
   if (unserved.length > 0) return unserved;
   // The rules only check whether there is a sidecar, not its content.
   const Connect = { ...row.Connect, SidecarService: sidecar === null ? null : {} };
-  return [...serviceComplaints({ ...row, Connect }), ...nestingComplaints(sidecar)];
+  const complaints = [...serviceComplaints({ ...row, Connect }), ...nestingComplaints(sidecar)];
+  if (complaints.length > 0) return complaints;
+  // A sidecar with a negative port gets one from the agent.
+  const placed = rows.map((one) => (one === row ? one : { ...one, Port: Math.max(one.Port, 0) }));
+  return placed.flatMap((one) => instanceComplaint(one) ?? []);
 }
 
 function nestingComplaints(sidecar: SidecarDescription | null): readonly string[] {

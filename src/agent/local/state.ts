@@ -114,14 +114,15 @@ export function withRegistration(
   return withService(next, placed.service, placed.checks, others);
 }
 
-/** Returns 0 if there is no sidecar. */
+/** Returns 0 if there is no sidecar. The ports of `coming`, which will be added, are not free. */
 export function portForSidecar(
   state: LocalState,
   { service, sidecar }: Pick<Registration, 'service' | 'sidecar'>,
   ports: PortRange | null,
+  coming: readonly LocalService[] = [],
 ): number | SidecarPortError {
   if (sidecar === null) return 0;
-  return sidecarPort(sidecar, service, localView(state).services.values(), ports);
+  return sidecarPort(sidecar, service, [...localView(state).services.values(), ...coming], ports);
 }
 
 export function withService(
@@ -142,7 +143,10 @@ export function withService(
   for (const definition of definitions) next = withCheck(next, definition);
   if (others === 'replace') {
     const kept = new Set(definitions.map((definition) => definition.id));
-    for (const id of checksOfService(next, ID)) if (!kept.has(id)) next = withoutCheck(next, id);
+    for (const id of checksOfService(next, ID)) {
+      const isAgents = next.checks.get(id)?.local?.definition.run.kind === 'proxy';
+      if (!kept.has(id) && !isAgents) next = withoutCheck(next, id);
+    }
   }
   return withAliases(next);
 }

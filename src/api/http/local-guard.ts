@@ -88,6 +88,7 @@ export function guardedLocal(local: LocalServices, may: Authorizer, node: string
       return local.deregisterCheck(id);
     },
     proxyListens: (id) => local.proxyListens(id),
+    proxyJudged: (id, problem) => local.proxyJudged(id, problem),
     async updateTtl(id, status, output) {
       requireKnownCheck(id);
       return local.updateTtl(id, status, output);
@@ -122,6 +123,7 @@ function bound(local: LocalServices): LocalServices {
     registerCheck: (definition) => local.registerCheck(definition),
     deregisterCheck: (id) => local.deregisterCheck(id),
     proxyListens: (id) => local.proxyListens(id),
+    proxyJudged: (id, problem) => local.proxyJudged(id, problem),
     updateTtl: (id, status, output) => local.updateTtl(id, status, output),
   };
 }

@@ -19,6 +19,8 @@ export interface LocalServices {
   deregisterCheck(id: string): Promise<void>;
   /** Called when a proxy has opened its listeners: its checks run at once. */
   proxyListens(id: string): void;
+  /** Called when a proxy cannot get its current configuration, and with '' when that ends. */
+  proxyJudged(id: string, problem: string): void;
   /** Updates a TTL check. Rejects when there is none with this ID. */
   updateTtl(id: string, status: string, output: string): Promise<void>;
 }

@@ -152,6 +152,7 @@ function staged(context: HttpContext, judge: Judge, may: Authorizer, judged: Jud
       registerCheck: nothing,
       deregisterCheck: nothing,
       proxyListens: () => {},
+      proxyJudged: () => {},
       updateTtl: nothing,
     },
     agent: inert(context.agent, rpc),

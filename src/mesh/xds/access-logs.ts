@@ -1,7 +1,8 @@
 /** Access logs of Envoy for connections and requests, as configured in `proxy-defaults`. */
 
 import type { AccessLogs } from '../../model/access-logs.ts';
-import type { Extension, FilterChain, Listener } from './envoy.ts';
+import { logFormatComplaint } from '../../model/envoy/entries.ts';
+import type { Extension, FilterChain, Listener, Omission } from './envoy.ts';
 import { loggerJson } from './logger.ts';
 import { readUserMessage } from './user-resource.ts';
 
@@ -13,7 +14,8 @@ const UNTAKEN = { responseFlagFilter: { flags: ['NR'] } };
 /** Adds access logs to the listener if they are enabled. */
 export function withAccessLogs(listener: Listener, logs: AccessLogs | null): Listener {
   if (!logs?.Enabled) return listener;
-  const logger = loggerJson(logs);
+  const usual = logFormatComplaint(logs) !== null && { JSONFormat: '', TextFormat: '' };
+  const logger = loggerJson({ ...logs, ...usual });
   const typedConfig = {
     '@type': logger['@type'],
     ...readUserMessage(logger['@type'], JSON.stringify(logger)),
@@ -28,4 +30,10 @@ export function withAccessLogs(listener: Listener, logs: AccessLogs | null): Lis
     (chain): FilterChain => ({ ...chain, filters: chain.filters.map(logged) }),
   );
   return { ...listener, filterChains, ...(!logs.DisableListenerLogs && { accessLog: untaken }) };
+}
+
+/** An invalid format is replaced by the default one. */
+export function logOmissions(logs: AccessLogs | null): readonly Omission[] {
+  const reason = logFormatComplaint(logs);
+  return reason === null ? [] : [{ part: 'the format of access logs', reason }];
 }

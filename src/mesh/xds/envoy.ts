@@ -44,6 +44,8 @@ export interface ClusterLoadAssignment {
   readonly clusterName: string;
   /** Not part of the message: it is sent only to an Envoy that has no endpoints of the cluster. */
   readonly isPlaceholder?: boolean;
+  /** Not part of the message. */
+  readonly omissions?: readonly Omission[];
   readonly endpoints: readonly {
     readonly locality: Readonly<Record<string, never>>;
     readonly lbEndpoints: readonly LbEndpoint[];
@@ -155,9 +157,11 @@ export interface HeaderOptions {
   readonly responseHeadersToRemove?: readonly string[];
 }
 
+/** Has either `route` or `directResponse`. */
 export interface Route extends HeaderOptions {
   readonly match: RouteMatch;
-  readonly route: RouteAction;
+  readonly route?: RouteAction;
+  readonly directResponse?: { readonly status: number };
 }
 
 /** Contains one of the path conditions. All conditions must match. */
@@ -198,6 +202,14 @@ export interface ProxyResources {
   readonly endpoints: readonly ClusterLoadAssignment[];
   readonly listeners: readonly (Listener | WrittenByUser)[];
   readonly routes: readonly RouteConfiguration[];
+  readonly omissions?: readonly Omission[];
+}
+
+/** A part that a proxy does not get, because Envoy would refuse it. */
+export interface Omission {
+  /** `service "api"`, `listener "…"` */
+  readonly part: string;
+  readonly reason: string;
 }
 
 /** A resource that a user has written. It may have any field of its message. */
@@ -210,7 +222,12 @@ export function socketAddress(address: string, portValue: number): SocketAddress
   return { socketAddress: { address, portValue } };
 }
 
-export function milliseconds(ms: number): Duration {
+/** 285 years. Envoy refuses a duration whose nanoseconds come near the end of 64 bits. */
+const DURATION_MS_MAX = 9e12;
+
+/** Envoy refuses negative durations too; they become 0. */
+export function milliseconds(wantedMs: number): Duration {
+  const ms = Math.min(Math.max(wantedMs, 0), DURATION_MS_MAX);
   const seconds = Math.trunc(ms / 1000);
   const nanos = Math.round((ms - seconds * 1000) * NS_PER_MS);
   return nanos === 0 ? { seconds } : { seconds, nanos };

@@ -39,7 +39,8 @@ function resolvedByDns(
   if (type === 'STRICT_DNS') return { type, loadAssignment: list, dnsLookupFamily: 'V4_ONLY' };
   const named = namedIn(list);
   const healthy = named.find(({ healthStatus }) => healthStatus === 'HEALTHY');
-  const loadAssignment = assignment(list.clusterName, healthy ? [healthy] : named.slice(-1));
+  const one = assignment(list.clusterName, healthy ? [healthy] : named.slice(-1));
+  const loadAssignment = { ...list, endpoints: one.endpoints };
   return { type, loadAssignment, dnsLookupFamily: 'V4_ONLY' };
 }
 

@@ -5,7 +5,15 @@ import {
   type ServiceInstance,
   weightOf,
 } from '../../federation/gateway/instances.ts';
+import {
+  about,
+  type Complaint,
+  hostComplaint,
+  portComplaint,
+  shown,
+} from '../../model/envoy/values.ts';
 import { type ClusterLoadAssignment, type LbEndpoint, socketAddress } from './envoy.ts';
+import { sortedOut } from './omissions.ts';
 import { SharedValues } from './shared-values.ts';
 
 const ASSIGNMENTS = new SharedValues<readonly LbEndpoint[], ClusterLoadAssignment>();
@@ -31,14 +39,26 @@ export function endpointAt({ host, port }: Address): LbEndpoint {
 
 /**
  * An empty assignment is sent, too, because Envoy would wait for a missing one. gRPC clients do not
- * accept endpoints without a locality; Envoy ignores an empty one.
+ * accept endpoints without a locality; Envoy ignores an empty one. Instances with an invalid address
+ * are left out.
  */
 export function assignment(
   clusterName: string,
   lbEndpoints: readonly LbEndpoint[],
 ): ClusterLoadAssignment {
-  return ASSIGNMENTS.from(lbEndpoints, clusterName, () => ({
-    clusterName,
-    endpoints: [{ locality: {}, lbEndpoints }],
-  }));
+  return ASSIGNMENTS.from(lbEndpoints, clusterName, () => {
+    const partOf = () => `an instance of ${shown(clusterName)}`;
+    const { kept, omissions } = sortedOut(lbEndpoints, partOf, endpointComplaint);
+    const endpoints = [{ locality: {}, lbEndpoints: kept }];
+    return { clusterName, endpoints, ...(omissions.length > 0 && { omissions }) };
+  });
+}
+
+function endpointComplaint({ endpoint: { address: at } }: LbEndpoint): Complaint {
+  if (!('socketAddress' in at)) return null;
+  const { address, portValue } = at.socketAddress;
+  return (
+    about('the address', hostComplaint(address)) ??
+    about(`the port at ${address}`, portComplaint(portValue))
+  );
 }

@@ -10,6 +10,7 @@ import {
 import { BINDING_KINDS, bindingChanges } from '../../model/config-entry-binding.ts';
 import { keptEntry, laterSettings } from '../../model/config-entry-kinds.ts';
 import { invalidKey, lackedSettings } from '../../model/config-entry-lacks.ts';
+import { entryComplaint } from '../../model/envoy/entries.ts';
 import { jwtProvidersOf } from '../../model/intention-jwt.ts';
 import { type MeshFeature, olderServersComplaint } from '../../model/server-versions.ts';
 import { RpcError } from '../../rpc/method.ts';
@@ -28,6 +29,8 @@ export function preparedEntry(row: ConfigEntryRow): ConfigEntryRow {
   }
   const prepared = keptEntry(row);
   if (typeof prepared === 'string') throw new RpcError(prepared);
+  const refused = entryComplaint(prepared);
+  if (refused !== null) throw new RpcError(refused);
   return { ...prepared, CreateIndex: 0, ModifyIndex: row.ModifyIndex };
 }
 

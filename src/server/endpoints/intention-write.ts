@@ -4,6 +4,8 @@
  * intentions to the same destination at the same time.
  */
 
+import { permissionComplaint } from '../../model/envoy/requests.ts';
+import { aboutEach } from '../../model/envoy/values.ts';
 import {
   Intention,
   IntentionMutation,
@@ -117,6 +119,10 @@ function knownIntention(deps: EndpointDeps, id: string): Intention | null {
 
 function upsert(deps: EndpointDeps, wish: Intention): Change {
   if (wish.ID !== '') throw new RpcError('ID must not be specified');
+  // A missing name of a header has Consul's text, which the state machine returns.
+  const named = wish.Permissions?.every(({ HTTP }) => !HTTP?.Header?.some(({ Name }) => !Name));
+  const refused = named ? aboutEach('Permissions', wish.Permissions, permissionComplaint) : null;
+  if (refused !== null) throw new RpcError(refused);
   if (Object.keys(wish.Meta ?? {}).length > 0) {
     const entry = serviceIntentions(deps.store.view(), wish.DestinationName).result;
     if (entry === null) throw new RpcError('Meta must not be specified');

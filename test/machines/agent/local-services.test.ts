@@ -126,6 +126,7 @@ const REGISTER_WITH_SIDECAR: LocalServicesEvent = {
     sidecar: { service: service('api-sidecar-proxy', 0), checks: null },
   },
 };
+const JUDGED = { type: 'local-proxy.judged', id: 'web', problem: 'refused' } as const;
 const FEED = {
   type: 'local-check.feed',
   id: 'ttl',
@@ -161,6 +162,7 @@ it('reaches every state and transition', () => {
         { type: 'local-check.deregister', id: 'ttl', reply },
         FEED,
         { ...FEED, id: 'nope' },
+        JUDGED,
         {
           type: 'checks.resulted',
           results: [{ id: 'ttl', status: 'critical', output: 'x' }],

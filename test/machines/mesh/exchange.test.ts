@@ -9,6 +9,7 @@ import { describe, expect, it } from 'vitest';
 import {
   type ExchangeState,
   respond,
+  standingRefusals,
   startExchange,
   takeRequest,
 } from '../../../machines/mesh/exchange.ts';
@@ -66,7 +67,7 @@ class Stream {
 
   request(type: string, request: Partial<ProxyRequest> = {}): readonly string[] {
     const whole = { type, nonce: '', refusal: '', names: [], unsubscribed: [], known: {} };
-    this.#state = takeRequest(this.#state, { ...whole, ...request }, this.resources);
+    this.#state = takeRequest(this.#state, { ...whole, ...request });
     return this.#respond();
   }
 
@@ -81,6 +82,10 @@ class Stream {
 
   refuse(type: string): readonly string[] {
     return this.request(type, { nonce: this.nonce(type), refusal: 'no such filter' });
+  }
+
+  refused(): readonly string[] {
+    return standingRefusals(this.#state).flatMap(({ resources }) => resources);
   }
 
   nonce(type: string): string {
@@ -185,15 +190,34 @@ describe('a change', () => {
 describe('a rejected response', () => {
   const before = { clusters: ['a1'], endpoints: ['a1'], listeners: ['l1', 'm1'] };
 
-  it('is not sent again before a resource of its type changes, and then completely', () => {
+  it('is divided until the resource at fault is alone, and that waits for a change', () => {
     const stream = settled(setOf(before));
     stream.change(setOf({ ...before, listeners: ['l2', 'm2'] }));
-    const refused = stream.resources;
-    expect(stream.refuse(LISTENER_TYPE)).toEqual([]);
-    expect(stream.change(new Map(refused))).toEqual([]);
-    expect(stream.change(setOf({ ...before, listeners: ['l2', 'm3'] }))).toEqual([
-      'listeners l2 m3',
-    ]);
+    expect(stream.refuse(LISTENER_TYPE)).toEqual(['listeners l2']);
+    expect(stream.refuse(LISTENER_TYPE)).toEqual(['listeners m2']);
+    expect(stream.accept(LISTENER_TYPE)).toEqual([]);
+    expect(stream.refused()).toEqual(['l']);
+    expect(stream.change(new Map(stream.resources))).toEqual([]);
+    expect(stream.change(setOf({ ...before, listeners: ['l2', 'm3'] }))).toEqual(['listeners m3']);
+    expect(stream.accept(LISTENER_TYPE)).toEqual(['listeners l2']);
+    expect(stream.refused()).toEqual(['l']);
+    expect(stream.accept(LISTENER_TYPE)).toEqual([]);
+    expect(stream.refused()).toEqual([]);
+  });
+
+  it('is followed by a change that came while it was under way', () => {
+    const stream = settled(setOf(before));
+    stream.change(setOf({ ...before, listeners: ['l2', 'm1'] }));
+    stream.change(setOf({ ...before, listeners: ['l3', 'm1'] }));
+    expect(stream.refuse(LISTENER_TYPE)).toEqual(['listeners l3']);
+  });
+
+  it('is forgotten with its resource, which Envoy may have taken and must remove', () => {
+    const stream = settled(setOf(before));
+    stream.change(setOf({ ...before, listeners: ['l1', 'm1', 'n1'] }));
+    stream.refuse(LISTENER_TYPE);
+    expect(stream.change(setOf(before))).toEqual(['listeners -n']);
+    expect(stream.refused()).toEqual([]);
   });
 
   it('does not delay the other types', () => {
@@ -350,6 +374,6 @@ it.each([
     unsubscribed: [],
     known,
   };
-  const state = takeRequest(startExchange('changes'), request, resources);
+  const state = takeRequest(startExchange('changes'), request);
   expect(respond(state, resources).responses.flatMap((one) => one.resources)).toHaveLength(sent);
 });

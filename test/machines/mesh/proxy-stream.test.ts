@@ -36,6 +36,7 @@ it('every state and transition is reached; nothing is sent without a configurati
       request({ nonce: '00000001', refusal: 'no such filter' }),
       request({ nonce: '00000001' }),
       changed,
+      { ...changed, resources: new Map() },
       { type: 'stream.ended' },
     ],
     key: ({ proxy }) => proxy,
@@ -83,7 +84,7 @@ it('answers requests that arrived before there was a configuration', () => {
   });
 });
 
-it('reports what was rejected, and why, until a resource of that type is accepted', () => {
+it('reports what was rejected, and why, until it is accepted', () => {
   const stepper = createStepper(proxyStreamMachine);
   let { snapshot } = stepper.start({ form: 'changes' });
   ({ snapshot } = stepper.next(snapshot, request()));

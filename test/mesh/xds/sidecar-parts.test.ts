@@ -116,7 +116,7 @@ describe('a configured discovery chain', () => {
         },
       },
     });
-    expect(rest?.route.weightedClusters?.clusters).toEqual([
+    expect(rest?.route?.weightedClusters?.clusters).toEqual([
       { name: 'api.default.dc1.internal.td.consul', weight: { value: 9950 } },
       { name: 'v2.api.default.dc1.internal.td.consul', weight: { value: 50 } },
     ]);

@@ -6,6 +6,7 @@ import type {
   NodeServices,
   ServiceSpecificRequest,
 } from '../../../model/catalog.ts';
+import { instanceComplaint } from '../../../model/envoy/instances.ts';
 import {
   list,
   longMap,
@@ -24,7 +25,7 @@ import {
   nodeJson,
   nodeServiceJson,
 } from '../json/objects.ts';
-import { badRequest, type HttpRequest, jsonAnswer } from '../message.ts';
+import { badRequest, HttpError, type HttpRequest, jsonAnswer } from '../message.ts';
 import {
   completed,
   nodeMetaFilters,
@@ -71,6 +72,8 @@ export const CATALOG_ROUTES: readonly Route<HttpContext>[] = [
 
 async function register(http: HttpRequest, context: HttpContext) {
   const body = await decodedBody(http, registerInput);
+  const refused = body.Service && instanceComplaint(body.Service);
+  if (refused !== null) throw new HttpError(400, `Invalid service: ${refused}`);
   const request = {
     ...body,
     Datacenter: body.Datacenter || http.query.get('dc') || context.agent.own.datacenter,

@@ -1,5 +1,6 @@
 /** The listeners of an ingress gateway: one for each port of its entry, at each of its addresses. */
 
+import { lineComplaint } from '../../../model/envoy/values.ts';
 import type { GatewayTls, SecretSource } from '../../../model/gateway-entries.ts';
 import { withAccessLogs } from '../access-logs.ts';
 import {
@@ -29,6 +30,7 @@ import {
 type Port = IngressPort<RoutedService>;
 
 const SDS_TIMEOUT_MS = 5_000;
+const ANY_NAME = '*';
 
 export function ingressListeners(state: IngressState, ports: readonly Port[]): readonly Listener[] {
   const bound = addressesToBind(state.proxy, readGatewayOptions(state.proxy.config));
@@ -52,7 +54,8 @@ export function ingressListeners(state: IngressState, ports: readonly Port[]): r
 }
 
 function tcpChains(state: IngressState, { services, tls, protocol }: Port): readonly FilterChain[] {
-  return services.slice(0, 1).map(({ chain }) => {
+  return services.slice(0, 1).flatMap(({ chain }) => {
+    if (chain === null) return [];
     const statPrefix = `upstream.${statisticsName(chain.ServiceName, chain.Datacenter)}`;
     return {
       filters: [tcpProxy(firstCluster(chain), statPrefix)],
@@ -68,13 +71,20 @@ function httpChains(state: IngressState, { port, protocol, ...own }: Port): read
     filters: [httpFilter({ protocol, statPrefix: `ingress_upstream_${routes}`, routes, ...http })],
     ...secured(state, tls, protocol),
   });
+  // Envoy refuses two chains for one server name, or for all names: the first one is kept.
+  const hasShared = own.services.some(({ tls }) => tls === null);
+  const taken = new Set(hasShared ? [ANY_NAME] : []);
+  const isNew = (name: string): boolean => taken.size < taken.add(name).size;
   const separate = own.services.flatMap((service) => {
     if (service.tls === null) return [];
-    const filterChainMatch = { serverNames: serverNamesOf(service) };
-    return [{ filterChainMatch, ...chain(routesName(port, service), service.tls) }];
+    const names = serverNamesOf(service).filter((name) => lineComplaint(name) === null);
+    const serverNames = names.filter(isNew);
+    if (serverNames.length === 0 && (names.length > 0 || !isNew(ANY_NAME))) return [];
+    return [
+      { filterChainMatch: { serverNames }, ...chain(routesName(port, service), service.tls) },
+    ];
   });
-  if (separate.length === own.services.length) return separate;
-  return [...separate, chain(routesName(port), own.tls)];
+  return hasShared ? [...separate, chain(routesName(port), own.tls)] : separate;
 }
 
 function secured(

@@ -5,18 +5,22 @@
 
 import type { IngressLimits } from '../../../model/gateway-entries.ts';
 import type { OpaqueMap } from '../../../model/opaque.ts';
+import { logOmissions } from '../access-logs.ts';
 import { upstreamClusters } from '../sidecar/clusters.ts';
 import type { LastingResources } from '../sidecar/resources.ts';
+import { servableUpstreams } from '../sidecar/servable.ts';
 import { ingressListeners } from './listeners.ts';
 import { ingressRoutes } from './routes.ts';
 import { type IngressState, routedPorts } from './state.ts';
 
 export function lastingIngressResources(state: IngressState): LastingResources {
-  const ports = routedPorts(state);
+  const upstreams = servableUpstreams(state);
+  const { ports, omissions } = routedPorts(state, upstreams.kept);
   return {
-    clusters: distinctClusters(state),
+    clusters: distinctClusters({ ...state, upstreams: upstreams.kept }),
     listeners: ingressListeners(state, ports),
     routes: ports.flatMap(ingressRoutes),
+    omissions: [...upstreams.omissions, ...omissions, ...logOmissions(state.accessLogs)],
   };
 }
 

@@ -1,10 +1,20 @@
 /** The routes of an ingress gateway: the host selects a service, whose discovery chain follows. */
 
-import type { RouteConfiguration, VirtualHost } from '../envoy.ts';
+import { lineComplaint } from '../../../model/envoy/values.ts';
+import type { Route, RouteConfiguration, VirtualHost } from '../envoy.ts';
 import { headerOptions } from '../header-changes.ts';
 import { isHttp } from '../sidecar/options.ts';
 import { routesOf } from '../sidecar/routes.ts';
 import { type IngressPort, type RoutedService, routesName } from './state.ts';
+
+/**
+ * It matches any port by itself. Envoy would prefer `*:8080` to `api.ingress.*`, as it does any
+ * domain that begins with a wildcard.
+ */
+const ANY_HOST = '*';
+
+/** A service that is left out keeps its hosts, so that no other one gets its requests. */
+const UNAVAILABLE: Route = { match: { prefix: '/' }, directResponse: { status: 503 } };
 
 export function ingressRoutes({
   port,
@@ -17,14 +27,18 @@ export function ingressRoutes({
   const written = new Set(services.flatMap(hostsOf).map((host) => host.toLowerCase()));
   const taken = new Set<string>();
   const isNew = (domain: string): boolean => taken.size < taken.add(domain.toLowerCase()).size;
-  const hostsByRoutes = new Map<string, VirtualHost[]>();
-  for (const service of services) {
+  const domainsOf = new Map<RoutedService, readonly string[]>();
+  for (const service of services.toSorted((a, b) => claim(b) - claim(a))) {
     const hosts = hostsOf(service);
     const withPort = hosts
-      .filter((host) => !/:\d+$/.test(host))
+      .filter((host) => !/:\d+$/.test(host) && host !== ANY_HOST)
       .map((host) => `${host}:${port}`)
       .filter((host) => !written.has(host.toLowerCase()));
-    const domains = [...hosts, ...withPort].filter(isNew);
+    domainsOf.set(service, [...hosts, ...withPort].filter(isNew));
+  }
+  const hostsByRoutes = new Map<string, VirtualHost[]>();
+  for (const service of services) {
+    const domains = domainsOf.get(service) ?? [];
     const name = routesName(port, service);
     const list = hostsByRoutes.get(name) ?? [];
     if (domains.length > 0) list.push(virtualHost(service, domains));
@@ -37,12 +51,19 @@ export function ingressRoutes({
   }));
 }
 
+/** The higher claim gets a domain: `API`, which only `*` matches, must not displace `api`. */
+function claim({ name, settings }: RoutedService): number {
+  return settings.Name === name ? 2 : Number(name === name.toLowerCase());
+}
+
 /** Without hosts, a service has the names that DNS gives it, in any domain. */
 function hostsOf({ name, settings: { Hosts } }: RoutedService): readonly string[] {
-  return Hosts?.length ? Hosts : [`${name}.ingress.*`];
+  const hosts = Hosts?.length ? Hosts : [`${name}.ingress.*`];
+  return hosts.filter((host) => lineComplaint(host) === null);
 }
 
 function virtualHost(service: RoutedService, domains: readonly string[]): VirtualHost {
+  if (service.chain === null) return { name: service.name, domains, routes: [UNAVAILABLE] };
   return {
     name: service.name,
     domains,

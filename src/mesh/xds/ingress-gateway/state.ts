@@ -3,13 +3,18 @@
 import type { AccessLogs } from '../../../model/access-logs.ts';
 import type { GatewayService } from '../../../model/catalog.ts';
 import type { CompiledDiscoveryChain } from '../../../model/discovery-chain.ts';
+import { publishedComplaint } from '../../../model/envoy/entries.ts';
+import { about } from '../../../model/envoy/values.ts';
 import type {
   GatewayTls,
   IngressGatewayEntry,
   IngressService,
 } from '../../../model/gateway-entries.ts';
 import { listenerTls, serviceTls } from '../../../model/ingress-tls.ts';
+import type { Omission } from '../envoy.ts';
 import type { GatewayProxy } from '../gateway/options.ts';
+import { servicePart, sortedOut } from '../omissions.ts';
+import { isHttp } from '../sidecar/options.ts';
 import type { CallerState } from '../sidecar/state.ts';
 
 /** Each service of any port is one upstream, whose ID is its name. */
@@ -35,7 +40,8 @@ export interface PublishedService {
 }
 
 export interface RoutedService extends PublishedService {
-  readonly chain: CompiledDiscoveryChain;
+  /** `null`: Envoy would refuse the routes of the service, so its requests fail. */
+  readonly chain: CompiledDiscoveryChain | null;
 }
 
 /**
@@ -64,18 +70,37 @@ export function portsOf(
   });
 }
 
-/** The ports with the services whose chains are known. A port without any stays closed. */
-export function routedPorts(state: IngressState): readonly IngressPort<RoutedService>[] {
+/**
+ * The ports with the services whose chains are known. A port without any stays closed. `servable`
+ * are the upstreams that Envoy accepts.
+ */
+export function routedPorts(
+  state: IngressState,
+  servable: IngressState['upstreams'],
+): {
+  readonly ports: readonly IngressPort<RoutedService>[];
+  readonly omissions: readonly Omission[];
+} {
+  const known = new Set(state.upstreams.map(({ id }) => id));
   const chains = new Map(
-    state.upstreams.flatMap((one) => (one.kind === 'service' ? [[one.id, one.chain]] : [])),
+    servable.flatMap((one) => (one.kind === 'service' ? [[one.id, one.chain]] : [])),
   );
-  return state.ports.flatMap((port) => {
-    const services = port.services.flatMap((service) => {
-      const chain = chains.get(service.name);
-      return chain === undefined ? [] : [{ ...service, chain }];
-    });
+  const omissions: Omission[] = [];
+  const ports = state.ports.flatMap((port) => {
+    const listed = port.services.filter(({ name }) => known.has(name));
+    const sorted = sortedOut(
+      listed,
+      ({ name }) => `${servicePart(name)} at port ${port.port}`,
+      ({ settings }) => about('in the entry of the gateway, Service', publishedComplaint(settings)),
+    );
+    omissions.push(...sorted.omissions);
+    const kept = new Set(sorted.kept);
+    const services = listed
+      .map((one) => ({ ...one, chain: (kept.has(one) && chains.get(one.name)) || null }))
+      .filter(({ chain }) => chain !== null || isHttp(port.protocol));
     return services.length === 0 ? [] : [{ ...port, services }];
   });
+  return { ports, omissions };
 }
 
 /** The name of the routes of a port, or of those for a service with its own certificate. */

@@ -6,14 +6,17 @@ import { withHostNames } from '../host-names.ts';
 import { meshGatewayClusters } from './clusters.ts';
 import { meshGatewayEndpoints } from './endpoints.ts';
 import { meshGatewayListeners } from './listeners.ts';
+import { servableState } from './servable.ts';
 import type { MeshGatewayState } from './state.ts';
 
-export function meshGatewayResources(state: MeshGatewayState): ProxyResources {
+export function meshGatewayResources(wanted: MeshGatewayState): ProxyResources {
+  const { state, omissions } = servableState(wanted);
   const options = readGatewayOptions(state.proxy.config);
   const clusters = meshGatewayClusters(state, options);
   return {
     ...withHostNames({ clusters, endpoints: meshGatewayEndpoints(state) }, options.dnsDiscovery),
     listeners: meshGatewayListeners(state, options),
     routes: [],
+    omissions,
   };
 }

@@ -1,6 +1,7 @@
 /** The clusters of a sidecar: its own service, and the targets of each upstream. */
 
 import { identityUri } from '../../../model/ca/identity.ts';
+import { ipFamily } from '../../../model/ip.ts';
 import {
   CLUSTER_TYPE,
   type Cluster,
@@ -63,13 +64,17 @@ function localCluster(
   { localConnectTimeoutMs, maxInboundConnections }: SidecarOptions,
 ): Cluster {
   const path = name === LOCAL_APP ? proxy.localServiceSocket : undefined;
+  const host = proxy.localServiceAddress || LOCALHOST;
   const endpoint = path
     ? { endpoint: { address: { pipe: { path } } } }
-    : endpointAt({ host: proxy.localServiceAddress || LOCALHOST, port });
+    : endpointAt({ host, port });
   const thresholds = [{ maxConnections: { value: maxInboundConnections } }];
   return {
     name,
-    type: 'STATIC',
+    // Envoy refuses a static cluster with a host name.
+    ...(path || ipFamily(host) !== 0
+      ? { type: 'STATIC' }
+      : { type: 'STRICT_DNS', dnsLookupFamily: 'V4_ONLY' }),
     connectTimeout: milliseconds(localConnectTimeoutMs),
     loadAssignment: assignment(name, [endpoint]),
     ...http2Options(protocol),

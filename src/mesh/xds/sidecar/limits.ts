@@ -9,6 +9,10 @@ import {
 } from '../envoy.ts';
 import type { Settings } from '../settings.ts';
 
+/** Free-form settings are not validated; higher values count as these, which Envoy still takes. */
+const PERCENT_MAX = 100;
+const COUNT_MAX = 2 ** 32 - 1;
+
 export function circuitBreakers(limits: Settings): {
   readonly thresholds?: readonly CircuitThresholds[];
 } {
@@ -26,10 +30,15 @@ export function outlierDetection(check: Settings): OutlierDetection {
   return {
     ...duration(check, 'interval', 'interval'),
     ...(failures > 0 && { consecutive_5xx: { value: failures } }),
-    ...figure(check, 'enforcing_consecutive_5xx', 'enforcingConsecutive_5xx'),
+    ...figure(check, 'enforcing_consecutive_5xx', 'enforcingConsecutive_5xx', PERCENT_MAX),
     ...figure(check, 'consecutive_gateway_failure', 'consecutiveGatewayFailure'),
-    ...figure(check, 'enforcing_consecutive_gateway_failure', 'enforcingConsecutiveGatewayFailure'),
-    ...figure(check, 'max_ejection_percent', 'maxEjectionPercent'),
+    ...figure(
+      check,
+      'enforcing_consecutive_gateway_failure',
+      'enforcingConsecutiveGatewayFailure',
+      PERCENT_MAX,
+    ),
+    ...figure(check, 'max_ejection_percent', 'maxEjectionPercent', PERCENT_MAX),
     ...duration(check, 'base_ejection_time', 'baseEjectionTime'),
   };
 }
@@ -38,9 +47,11 @@ function figure<Name extends string>(
   settings: Settings,
   key: string,
   name: Name,
+  max = COUNT_MAX,
 ): Partial<Record<Name, OptionalNumber>> {
-  const value = settings.optionalNumber(key);
-  return value === undefined ? {} : ({ [name]: { value } } as Record<Name, OptionalNumber>);
+  const given = settings.optionalNumber(key);
+  if (given === undefined) return {};
+  return { [name]: { value: Math.min(given, max) } } as Record<Name, OptionalNumber>;
 }
 
 function duration<Name extends string>(

@@ -6,11 +6,14 @@
  * excludes what a higher one has decided, and intentions that agree with the default are left out.
  */
 
+import { permissionComplaint } from '../../../model/envoy/requests.ts';
+import { aboutEach, type Complaint, shown } from '../../../model/envoy/values.ts';
 import type { Intention, IntentionPermission } from '../../../model/intention.ts';
-import { enforcedIntentions } from '../../../model/intention-enforced.ts';
+import { denyingFrom, enforcedIntentions } from '../../../model/intention-enforced.ts';
 import { ANY_SERVICE } from '../../../model/intention-rules.ts';
-import { type Extension, extension } from '../envoy.ts';
+import { type Extension, extension, type Omission } from '../envoy.ts';
 import { headerMatcher, methodMatcher, regex } from '../matchers.ts';
+import { SharedValues } from '../shared-values.ts';
 import type { IntentionsDefault } from './state.ts';
 
 export interface AccessRules {
@@ -37,6 +40,24 @@ export function requestAccess(rules: AccessRules): Extension {
   });
 }
 
+/** The intentions that deny from some permission on, because Envoy would refuse that one. */
+export function accessOmissions(intentions: readonly Intention[]): readonly Omission[] {
+  return intentions.flatMap(({ SourceName, DestinationName, Permissions }) => {
+    const complaint = aboutEach('Permissions', Permissions, complaintOf);
+    if (complaint === null) return [];
+    const part = `the intention ${shown(SourceName)} => ${shown(DestinationName)}`;
+    return [{ part, reason: `${complaint}; requests that no earlier one matches are denied` }];
+  });
+}
+
+/** Expressions are compiled once for all proxies of a service. */
+const COMPLAINTS = new SharedValues<IntentionPermission, { readonly complaint: Complaint }>();
+
+function complaintOf(permission: IntentionPermission): Complaint {
+  const judged = () => ({ complaint: permissionComplaint(permission) });
+  return COMPLAINTS.from(permission, '', judged).complaint;
+}
+
 interface Policy {
   readonly permissions: readonly object[];
   readonly principals: readonly object[];
@@ -48,7 +69,9 @@ function accessRules(rules: AccessRules, subject: 'connections' | 'requests'): o
   const { intentionsDefault } = rules;
   const policies: Record<string, Policy> = {};
   const sources: object[] = [];
-  const deciding = decidingIntentions(enforcedIntentions(rules.intentions));
+  const deciding = decidingIntentions(enforcedIntentions(rules.intentions)).map((one) =>
+    denyingFrom(one, (permission) => complaintOf(permission) !== null),
+  );
   let listedIntentions = 0;
   for (const intention of deciding) {
     const principal = principalOf(intention, deciding, rules.trustDomain);
@@ -101,8 +124,15 @@ function principalOf(
   return { andIds: { ids: [source, ...others] } };
 }
 
+/** Longer names are matched as texts, since the size of an expression is limited. */
+const NAME_IN_EXPRESSION_MAX = 1_024;
+
 /** A service in any datacenter. */
 function identity(service: string, trustDomain: string): object {
+  if (service.length > NAME_IN_EXPRESSION_MAX) {
+    const named = { principalName: { suffix: `/svc/${encodeURIComponent(service)}` } };
+    return { andIds: { ids: [identity(ANY_SERVICE, trustDomain), { authenticated: named }] } };
+  }
   const name = service === ANY_SERVICE ? '[^/]+' : escaped(encodeURIComponent(service));
   const pattern = `^spiffe://${trustDomain}/ns/default/dc/[^/]+/svc/${name}$`;
   return { authenticated: { principalName: { safeRegex: regex(pattern) } } };

@@ -1,8 +1,10 @@
 /** Makes the complete configuration of an Envoy that is a terminating gateway. */
 
+import { logOmissions } from '../access-logs.ts';
 import type { ProxyResources } from '../envoy.ts';
 import { readGatewayOptions } from '../gateway/options.ts';
 import { withHostNames } from '../host-names.ts';
+import { accessOmissions } from '../sidecar/rbac.ts';
 import type { LastingResources } from '../sidecar/resources.ts';
 import { externalCluster, externalEndpoints } from './clusters.ts';
 import { terminatingListeners, terminatingRoutes } from './listeners.ts';
@@ -11,11 +13,16 @@ import { destinationsOf, type TerminatingState } from './state.ts';
 /** The resources that stay the same while each service has some instance. */
 export function lastingTerminatingResources(state: TerminatingState): LastingResources {
   const options = readGatewayOptions(state.proxy.config);
-  const destinations = destinationsOf(state);
+  const { kept: destinations, omissions } = destinationsOf(state);
   return {
     clusters: destinations.map((one) => externalCluster(one, options)),
     listeners: terminatingListeners(state, destinations, options),
     routes: destinations.flatMap(terminatingRoutes),
+    omissions: [
+      ...omissions,
+      ...state.services.flatMap(({ intentions }) => accessOmissions(intentions)),
+      ...logOmissions(state.accessLogs),
+    ],
   };
 }
 
@@ -24,6 +31,6 @@ export function terminatingResources(
   lasting: LastingResources,
 ): ProxyResources {
   const { dnsDiscovery } = readGatewayOptions(state.proxy.config);
-  const endpoints = destinationsOf(state).map(externalEndpoints);
+  const endpoints = destinationsOf(state).kept.map(externalEndpoints);
   return { ...lasting, ...withHostNames({ clusters: lasting.clusters, endpoints }, dnsDiscovery) };
 }

@@ -4,10 +4,21 @@ import type { ServiceInstance } from '../../../federation/gateway/instances.ts';
 import type { AccessLogs } from '../../../model/access-logs.ts';
 import type { MeshEntry } from '../../../model/config-entry-mesh.ts';
 import type { ResolverSubset, ServiceResolverEntry } from '../../../model/config-entry-routing.ts';
+import { filterComplaint, linkComplaint } from '../../../model/envoy/entries.ts';
+import { balancerComplaint } from '../../../model/envoy/requests.ts';
+import {
+  about,
+  type Complaint,
+  serverNameComplaint,
+  shown,
+  wildcardComplaint,
+} from '../../../model/envoy/values.ts';
 import type { LinkedService } from '../../../model/gateway-entries.ts';
 import type { Intention } from '../../../model/intention.ts';
 import type { GatewayProxy } from '../gateway/options.ts';
 import { serviceName } from '../names.ts';
+import { failureOf, type Sorted, servicePart, sortedOut } from '../omissions.ts';
+import { balancing, hashPolicies } from '../sidecar/balancing.ts';
 import type { IntentionsDefault } from '../sidecar/state.ts';
 import type { MeshCertificate } from '../sidecar/tls.ts';
 
@@ -42,8 +53,8 @@ export interface Destination {
   readonly subset: ResolverSubset | undefined;
 }
 
-/** Sorted by name. Of names that differ only in case one is kept, since Envoy refuses the pair. */
-export function destinationsOf(state: TerminatingState): readonly Destination[] {
+/** Those that Envoy accepts, sorted by name. */
+export function destinationsOf(state: TerminatingState): Sorted<Destination> {
   const all = state.services.flatMap((service) => {
     const subsets = service.resolver?.Subsets ?? {};
     return ['', ...Object.keys(subsets)].map((subset) => ({
@@ -52,6 +63,36 @@ export function destinationsOf(state: TerminatingState): readonly Destination[] 
       subset: subsets[subset || (service.resolver?.DefaultSubset ?? '')],
     }));
   });
-  const distinct = new Map(all.map((one) => [one.name, one]));
-  return [...distinct.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  const owners = new Map(all.toSorted((a, b) => claim(a) - claim(b)).map((one) => [one.name, one]));
+  return sortedOut(
+    all.sort((a, b) => (a.name < b.name ? -1 : 1)),
+    ({ service }) => servicePart(service.name),
+    (one) => {
+      const owner = owners.get(one.name) ?? one;
+      if (owner === one) return destinationComplaint(one);
+      return `its server name (SNI) is that of ${shown(owner.service.name)}`;
+    },
+  );
+}
+
+/**
+ * Envoy refuses a server name that occurs twice, as for `db` and `DB`, or for a subset and the
+ * service `v1.db`. The higher claim gets it: a registration must not displace a listed service.
+ */
+function claim({ name, service }: Destination): number {
+  const isListed = service.link.Name === service.name;
+  const isSubset = !name.startsWith(`${service.name.toLowerCase()}.default.`);
+  const isLowerCase = service.name === service.name.toLowerCase();
+  return Number(isListed) * 4 + Number(isSubset) * 2 + Number(isLowerCase);
+}
+
+function destinationComplaint({ name, service, subset }: Destination): Complaint {
+  const balancer = service.resolver?.LoadBalancer ?? null;
+  return (
+    about('the server name (SNI)', serverNameComplaint(name) ?? wildcardComplaint(name)) ??
+    about('in the entry of the gateway, Service', linkComplaint(service.link)) ??
+    about('the filter of its subset', filterComplaint(subset?.Filter ?? '')) ??
+    about('LoadBalancer', balancerComplaint(balancer)) ??
+    failureOf(() => [balancing(balancer), hashPolicies(balancer)])
+  );
 }
