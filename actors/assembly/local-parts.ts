@@ -7,7 +7,8 @@ import {
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { scriptComplaint } from '../../src/agent/local/check-rules.ts';
 import type { CheckSettings, LocalView } from '../../src/agent/local/definitions.ts';
-import { fileDefinitions } from '../../src/agent/local/file-definitions.ts';
+import { fileDefinitions, withChosenPorts } from '../../src/agent/local/file-definitions.ts';
+import { localView } from '../../src/agent/local/state.ts';
 import { catalogMeta, type NodeFacts } from '../../src/agent/local/sync.ts';
 import type { LocalServices } from '../../src/api/http/local-services.ts';
 import { ACL_REPLICATION_CHECK_ID } from '../../src/federation/replication/check.ts';
@@ -50,15 +51,19 @@ export async function localParts(base: Foundation, rpc: RpcCaller): Promise<Loca
     withFirstSettings(asking, service),
   );
   const { definitions } = plan;
-  const { fed, ...kept } = await store.load();
+  const { fed, sidecarPorts, ...kept } = await store.load();
   const restored = allowedOf(kept, settings, log);
+  const defined = fileDefinitions(definitions.services, definitions.checks, settings);
   const input = {
     ...{ facts, restored, fed, checks: settings, sidecarPorts: plan.ports.sidecar },
     exposedPorts: plan.ports.expose,
-    defined: fileDefinitions(definitions.services, definitions.checks, settings),
+    defined: withChosenPorts(defined, sidecarPorts, restored.services.values(), plan.ports.sidecar),
   };
   // Reports invalid definitions before any actor starts.
-  startingState(input);
+  const first = localView(startingState(input));
+  await store
+    .savePorts(first)
+    .catch((error) => log.error('cannot keep ports of sidecars', { error }));
   let last: LocalServicesContext | undefined;
   const logic = createLocalServicesActor({
     world,

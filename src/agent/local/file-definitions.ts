@@ -96,8 +96,9 @@ export function withFileDefinitions(
   let next = state;
   const wanted = new Set(checks.map((check) => check.id));
   const kept = new Set<string>();
+  const defined = services.flatMap(instancesOf);
   for (const registration of services) {
-    const port = portForSidecar(next, registration, ports);
+    const port = portForSidecar(next, registration, ports, defined);
     if (typeof port !== 'number') {
       const name = JSON.stringify(registration.service.service.Service);
       return new DefinitionError(`Failed to validate sidecar for service ${name}: ${port.message}`);
@@ -118,6 +119,36 @@ export function withFileDefinitions(
     next = withChangedCheck(next, check);
   }
   return next;
+}
+
+function instancesOf({ service, sidecar }: Registration): readonly LocalService[] {
+  return sidecar === null ? [service] : [service, sidecar.service];
+}
+
+/**
+ * Gives sidecars without a port the one that they had before a restart, since their proxies still
+ * listen there. `chosen` is by their IDs. A port that is taken or out of the range is not given.
+ */
+export function withChosenPorts(
+  defined: FileDefinitions,
+  chosen: ReadonlyMap<string, number>,
+  others: Iterable<LocalService>,
+  range: PortRange | null,
+): FileDefinitions {
+  if (range === null) return defined;
+  const all = [...others, ...defined.services.flatMap(instancesOf)];
+  const taken = new Set(all.map(({ service }) => service.Port));
+  const services = defined.services.map((registration) => {
+    const { sidecar } = registration;
+    if (sidecar === null || sidecar.service.service.Port > 0) return registration;
+    const { service } = sidecar.service;
+    const Port = chosen.get(service.ID) ?? 0;
+    if (Port < range.min || Port > range.max || taken.has(Port)) return registration;
+    taken.add(Port);
+    const placed = { ...sidecar.service, service: { ...service, Port } };
+    return { ...registration, sidecar: { ...sidecar, service: placed } };
+  });
+  return { ...defined, services };
 }
 
 function placed({ service, checks, sidecar }: Registration, port: number) {
