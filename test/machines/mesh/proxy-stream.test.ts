@@ -21,6 +21,7 @@ const cluster = { name: 'a', version: '1', bytes: new Uint8Array() };
 const resources = new Map([[CLUSTER_TYPE, new Map([['a', cluster]])]]);
 
 const changed = { type: 'resources.changed', resources } as const;
+const emptied = { ...changed, resources: new Map() };
 
 const request = (change: Partial<ProxyRequest> = {}, proxy = 'web-proxy') =>
   ({ type: 'request.received', request: { ...REQUEST, ...change }, proxy }) as const;
@@ -36,7 +37,7 @@ it('every state and transition is reached; nothing is sent without a configurati
       request({ nonce: '00000001', refusal: 'no such filter' }),
       request({ nonce: '00000001' }),
       changed,
-      { ...changed, resources: new Map() },
+      emptied,
       { type: 'stream.ended' },
     ],
     key: ({ proxy }) => proxy,

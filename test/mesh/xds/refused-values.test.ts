@@ -267,7 +267,9 @@ describe('the check of a proxy', () => {
     envoy.refuses = (name) => (name.startsWith('taken:') ? 'address already in use' : '');
     expect(await checksWith(sidecar([]))).toEqual([]);
     const Output = expect.stringMatching(/Listener "taken:.*address already in use/);
-    expect(await checksWith(sidecar(['taken', 'good']))).toMatchObject([{ Status: 'warning', Output }]);
+    expect(await checksWith(sidecar(['taken', 'good']))).toMatchObject([
+      { Status: 'warning', Output },
+    ]);
     expect([...(envoy.has.get(LISTENER_TYPE)?.keys() ?? [])]).toContain('good:127.0.0.1:10');
     expect(await checksWith(sidecar(['taken', 'good']))).toMatchObject([{ Status: 'warning' }]);
     expect(await checksWith(sidecar(['good']))).toMatchObject([{ Status: 'passing' }]);
