@@ -78,6 +78,8 @@ export interface Authorizer {
   allows(right: Right, name?: string): boolean;
   /** Whether every key that begins with `prefix` may be read. Absent: ask for each key. */
   readsKeysUnder?(prefix: string): boolean;
+  /** Whether no key that begins with `prefix` may be read. Absent: ask for each key. */
+  readsNoKeyUnder?(prefix: string): boolean;
   /** Whether connections are allowed that no intention matches. */
   readonly allowsByDefault: boolean;
 }
@@ -148,6 +150,11 @@ export class PolicyAuthorizer implements Authorizer {
 
   readsKeysUnder(prefix: string): boolean {
     return allUnder(this.#named.key, prefix, grantsRead) ?? this.#allowsUnruled('key:read');
+  }
+
+  readsNoKeyUnder(prefix: string): boolean {
+    const denies = (level: Level): boolean => !grantsRead(level);
+    return allUnder(this.#named.key, prefix, denies) ?? !this.#allowsUnruled('key:read');
   }
 
   /** `undefined` if no rule decides. */

@@ -9,14 +9,15 @@ const KEYS_PER_STEP = 128;
 export function* searchedKeys(
   keys: Iterable<string>,
   { Contains, After, Limit }: Pick<KeySearchRequest, 'Contains' | 'After' | 'Limit'>,
-  isShown: (key: string) => boolean,
+  isShown: (key: string) => boolean | Steps<boolean>,
 ): Steps<string[]> {
   const part = Contains.toLowerCase();
   const found: string[] = [];
   let seen = 0;
   for (const key of keys) {
     if (found.length >= Limit) break;
-    if (key > After && key.toLowerCase().includes(part) && isShown(key)) found.push(key);
+    const shown = key > After && key.toLowerCase().includes(part) && isShown(key);
+    if (typeof shown === 'boolean' ? shown : yield* shown) found.push(key);
     if (++seen % KEYS_PER_STEP === 0) yield;
   }
   return found;

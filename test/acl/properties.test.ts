@@ -105,7 +105,7 @@ it('decides the same when some of the policies are large, and shared with other 
   );
 });
 
-it('skips the filter of a list of keys only if each of them may be read', () => {
+it('skips the filter of a list of keys only if each of them may be read, or none', () => {
   const names = [...new Set(QUESTIONS.map(({ name }) => name))];
   const defaults = fc.constantFrom('allow' as const, 'deny' as const);
   fc.assert(
@@ -117,7 +117,9 @@ it('skips the filter of a list of keys only if each of them may be read', () => 
         // No rule has this character: such a key gets the level of the longest prefix rule.
         const keys = [prefix, ...ruled].flatMap((name) => [name, `${name}§`]);
         const under = keys.filter((key) => key.startsWith(prefix));
-        expect(may.readsKeysUnder(prefix)).toBe(under.every((key) => may.allows('key:read', key)));
+        const read = under.map((key) => may.allows('key:read', key));
+        expect(may.readsKeysUnder(prefix)).toBe(!read.includes(false));
+        expect(may.readsNoKeyUnder(prefix)).toBe(!read.includes(true));
       }
     }),
   );

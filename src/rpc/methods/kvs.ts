@@ -1,5 +1,6 @@
 /** `KVS.*`: the key/value store. */
 
+import type { Authorizer } from '../../acl/authorizer.ts';
 import {
   IndexedDirEntries,
   IndexedDirEntryList,
@@ -9,9 +10,12 @@ import {
   KeySearchRequest,
   KVSRequest,
 } from '../../model/kv.ts';
+import type { CutKeys } from '../../state/store/read/kv.ts';
 import { bool } from '../../wire/msgpack/schema.ts';
+import type { Steps } from '../../world/turns.ts';
 import type { RpcMethod } from '../method.ts';
 import { rowsOf } from '../needs.ts';
+import { isCut, shownItems } from '../permits/key-lists.ts';
 
 /** The result is meaningful for `cas`, `delete-cas`, `lock` and `unlock`; otherwise it is true. */
 export const KVS_APPLY: RpcMethod<KVSRequest, boolean> = {
@@ -52,13 +56,28 @@ export const KVS_LIST_KEYS: RpcMethod<KeyListRequest, IndexedKeyList> = {
   reply: IndexedKeyList,
   needs: {
     rights: ({ Prefix }, { keyListPolicy }) => (keyListPolicy ? [['key:list', Prefix]] : []),
-    shown: rowsOf(
-      'Keys',
-      (may, key) => may.allows('key:read', key),
-      (may, { Prefix }) => may.readsKeysUnder?.(Prefix),
-    ),
+    shown: (reply, may, request) => {
+      if (may.readsKeysUnder?.(request.Prefix) === true) return reply;
+      const { Keys } = reply;
+      return request.Seperator !== '' && isCut(Keys)
+        ? withShownItems(reply, may, Keys)
+        : shownKeys(reply, may, request);
+    },
   },
 };
+
+const shownKeys = rowsOf<KeyListRequest, IndexedKeyList, 'Keys'>('Keys', (may, key) =>
+  may.allows('key:read', key),
+);
+
+function* withShownItems(
+  reply: IndexedKeyList,
+  may: Authorizer,
+  all: CutKeys,
+): Steps<IndexedKeyList> {
+  const Keys = yield* shownItems(may, all);
+  return Keys === all ? reply : { ...reply, Keys };
+}
 
 /** Its handler leaves out keys that the token may not read, because they must not fill the page. */
 export const KVS_SEARCH_KEYS: RpcMethod<KeySearchRequest, IndexedKeyList> = {

@@ -4,6 +4,7 @@ import { searchedKeys } from '../../model/key-search.ts';
 import { type DirEntry, type KVOp, KVSRequest } from '../../model/kv.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/kvs.ts';
+import { showsItem } from '../../rpc/permits/key-lists.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { kvGet, kvKeys, kvList, type StoreReader, sessionById } from '../../state/store/index.ts';
 import { isEmpty } from '../../wire/msgpack/sequence.ts';
@@ -51,7 +52,7 @@ export function kvsEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
         return { index, result: { Keys: result } };
       });
       const may = await deps.acls?.resolve(request.Token);
-      const found = searchedKeys(all.Keys, request, (key) => may?.allows('key:read', key) ?? true);
+      const found = searchedKeys(all.Keys, request, (key) => !may || showsItem(may, all.Keys, key));
       return { ...all, Keys: await inTurns(found, deps.clock, origin.signal) };
     }),
   ];

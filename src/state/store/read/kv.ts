@@ -30,6 +30,12 @@ export function kvList(reader: StoreReader, prefix: string): Indexed<RowRange<Di
   return { index: Math.max(entries.newest, newest), result: entries };
 }
 
+/** A list of keys in which a folder stands for all keys that were cut to its name. */
+export interface CutKeys extends Sequence<string> {
+  /** The keys that an item stands for; `null` if it was not cut. */
+  keysOf(item: string): Iterable<string> | null;
+}
+
 /**
  * Keys under a prefix, cut after the first `separator` that follows it. They are read lazily. Keys
  * below `from` are skipped.
@@ -39,15 +45,24 @@ export function kvKeys(
   prefix: string,
   separator: string,
   from = '',
-): Indexed<Sequence<string>> {
+): Indexed<CutKeys> {
   const { index, result } = kvList(reader, prefix);
   return {
     index,
     result: {
       ...(separator === '' && from === '' && { length: result.length }),
       [Symbol.iterator]: () => cutKeys(result, prefix, separator, from > prefix ? from : prefix),
+      keysOf: (item) =>
+        separator !== '' && item.includes(separator, prefix.length) ? under(result, item) : null,
     },
   };
+}
+
+function* under(entries: RowRange<DirEntry>, folder: string): IterableIterator<string> {
+  for (const key of entries.keys(folder)) {
+    if (!key.startsWith(folder)) return;
+    yield key;
+  }
 }
 
 /** Skips the keys that are cut to the same text, so that no step takes longer than another. */
