@@ -52,6 +52,7 @@ const TEXTS = {
   kept: 'a field that mobius does not know is kept, but has no effect here',
   accepted: 'a request has a field that mobius does not know, and that has no effect here',
   ignored: 'a URL parameter has no effect on its route',
+  cleaned: 'empty and "." parts were removed from a name: add ?exact to the request to keep them',
   refused: 'refused a request with a field that mobius does not know',
 } as const;
 

@@ -89,6 +89,25 @@ test('kv get of a missing key prints an error and exits with 1', async () => {
   });
 });
 
+test.each(['a//b', '/a', '../a', 'a/./b'])('kv reaches the key %s if it exists', async (key) => {
+  const path = `/v1/kv/${key}?exact`;
+  answers[`GET ${path}`] = { body: PAIR };
+  for (const method of ['PUT', 'DELETE']) answers[`${method} ${path}`] = { body: 'true' };
+  expect((await run('kv', 'get', key)).out).toBe('x\n');
+  expect((await run('kv', 'put', key, 'y')).out).toBe(`Success! Data written to: ${key}\n`);
+  expect((await run('kv', 'delete', key)).out).toBe(`Success! Deleted key: ${key}\n`);
+  answers[`PUT ${path}&flags=0`] = { body: 'true' };
+  expect((await run('kv', 'import', JSON.stringify([{ key }]))).out).toBe(`Imported: ${key}\n`);
+  expect(asked.filter((line) => !line.includes(path))).toEqual([]);
+});
+
+test('kv put drops the leading slash of a new key, and creates none with an empty part', async () => {
+  answers['PUT /v1/kv/a'] = { body: 'true' };
+  expect((await run('kv', 'put', '/a', 'y')).out).toBe('Success! Data written to: a\n');
+  expect((await run('kv', 'put', 'a//b', 'y')).err).toContain('Remove that part');
+  expect(asked.filter((line) => line.startsWith('PUT'))).toEqual(['PUT /v1/kv/a']);
+});
+
 test('kv put reports success, lost check-and-set and a missing key', async () => {
   answers['PUT /v1/kv/app/name'] = { body: 'true' };
   answers['PUT /v1/kv/app/name?cas=1'] = { body: 'false' };

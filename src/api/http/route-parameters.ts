@@ -150,9 +150,9 @@ export const ROUTE_PARAMETERS: Readonly<Record<string, Parameters>> = {
 
   'kv-search': `${READ} prefix contains after separator limit`,
   'kv/': {
-    GET: `${READ} keys raw recurse separator seperator`,
-    PUT: 'dc flags cas acquire release',
-    DELETE: 'dc recurse cas',
+    GET: `${READ} keys raw recurse separator seperator exact`,
+    PUT: 'dc flags cas acquire release exact',
+    DELETE: 'dc recurse cas exact',
   },
 
   'operator/autopilot/configuration': { GET: ASK, PUT: 'dc cas' },

@@ -23,6 +23,15 @@ export interface Route<Context> {
   readonly writes?: 'nothing';
   /** By method: the URL parameters that have an effect. Absent: they are not checked. */
   readonly parameters?: ReadonlyMap<string, ReadonlySet<string>>;
+  /**
+   * For a route whose paths end in names that may have empty, `.` or `..` parts: whether the request
+   * means such a name. Otherwise these parts are removed, as from every path.
+   */
+  readonly meansOddName?: (
+    request: HttpRequest,
+    context: Context,
+    spelling: 'escaped' | 'plain',
+  ) => Promise<boolean>;
   readonly handler: Handler<Context>;
 }
 

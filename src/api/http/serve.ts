@@ -65,11 +65,46 @@ export function serveRequest<Context>(
   const foreign = options.guards?.refusesPage(raw, options.tls ? 'verified' : 'claimed') ?? null;
   if (foreign !== null) return withSettings(refused(raw, foreign, options), options);
   const { path: written, search } = splitTarget(raw.target);
-  const path = PLAIN_PATH.test(written) ? written : readPath(raw.method, written, search, options);
-  if (typeof path !== 'string') return withSettings(path, options);
+  if (PLAIN_PATH.test(written)) return servePath(raw, written, search, table, context, options);
+  const decoded = decodedPath(written, options);
+  if (typeof decoded !== 'string') return withSettings(decoded, options);
+  const serve = (path: string) => servePath(raw, path, search, table, context, options);
+  const serveCleaned = () => {
+    const path = cleanedPath(raw.method, written, decoded, search);
+    if (typeof path !== 'string') return withSettings(path, options);
+    if (path === decoded) return serve(path);
+    options.ignoredParameter?.('the name of a key', 'cleaned', KEYS_PATH);
+    return after(serve(path), (answer) => withChangedKey(answer, path));
+  };
+  const clean = cleanPath(decoded);
+  const match = table.match(decoded);
+  const means = match.kind === 'route' && clean !== decoded ? match.route.meansOddName : undefined;
+  const query = means && parseQuery(search);
+  if (!means || !query || options.guards?.blocks(clean)) return serveCleaned();
+  const spelling = cleanPath(written) === written ? 'escaped' : 'plain';
+  return means(new PathRequest(raw, decoded, query), context, spelling).then(
+    (isMeant) => (isMeant ? serve(decoded) : serveCleaned()),
+    (error: unknown) => withApiHeaders(errorAnswer(raw, error, options), options),
+  );
+}
+
+function withChangedKey(answer: HttpAnswer, path: string): HttpAnswer {
+  const key = encodePath(path.slice(KEYS_PATH.length));
+  return { ...answer, headers: { ...answer.headers, 'X-Mobius-Changed-Key': key } };
+}
+
+function servePath<Context>(
+  raw: RawRequest,
+  path: string,
+  search: string,
+  table: RouteTable<Context>,
+  context: Context,
+  options: ServeOptions,
+): HttpAnswer | Promise<HttpAnswer> {
   const match = table.match(path);
   if (match.kind === 'unknown') return withSettings(emptyAnswer(404), options);
   if (match.kind === 'redirect') {
+    const { path: written } = splitTarget(raw.target);
     return withSettings(redirectFor(raw, written, match.path, search), options);
   }
   const { route } = match;
@@ -96,21 +131,28 @@ const UNKNOWN_FIELD = /(?:unknown field|invalid config key|unsupported parameter
 /** Printable ASCII without escapes or segments to remove, like nearly all paths. */
 const PLAIN_PATH = /^(?:\/[!-$&-\-0-~][!-$&-.0-~]*)+\/?$/;
 
-/** The decoded path, or the response for a path that is invalid or needs a redirect. */
-function readPath(
-  method: string,
-  path: string,
-  search: string,
-  { guards }: ServeOptions,
-): string | HttpAnswer {
+const KEYS_PATH = '/v1/kv/';
+
+/** The decoded path, or the response for one that is invalid. */
+function decodedPath(path: string, { guards }: ServeOptions): string | HttpAnswer {
   const bytes = percentBytes(path);
   if (bytes === null) return textAnswer(400, '400 Bad Request');
   // Keys are stored as text: two that differ only in invalid bytes would become the same key.
   if (!isUtf8(bytes)) return textAnswer(400, 'Bad request: the path is not UTF-8');
   const decoded = bytes.toString('utf8');
   if (guards?.unprintable !== 'taken' && !isPrintable(decoded)) return emptyAnswer(400);
+  return decoded;
+}
+
+/** The decoded path without empty, `.` and `..` parts, or the response that refuses or redirects. */
+function cleanedPath(
+  method: string,
+  path: string,
+  decoded: string,
+  search: string,
+): string | HttpAnswer {
   // An escaped slash belongs to a name and is kept, except in KV keys, as in Consul.
-  const isKey = decoded.startsWith('/v1/kv/');
+  const isKey = decoded.startsWith(KEYS_PATH);
   const written = isKey ? decoded : path;
   const clean = cleanPath(written);
   if (clean === written) return decoded;
@@ -119,7 +161,7 @@ function readPath(
   if (isKey && cleanPath(path) === path && !/^\/v1\/kv\/\.?(\/|$)|\/\.\.(\/|$)/.test(decoded))
     return clean;
   // A client that follows the redirect would take its token to a route that a key's name chose.
-  if (isKey && !clean.startsWith('/v1/kv/')) {
+  if (isKey && !clean.startsWith(KEYS_PATH)) {
     return textAnswer(400, 'Bad request: a key name must not lead out of /v1/kv/ by ".."');
   }
   return redirect(method, isKey ? clean : (percentDecode(clean) ?? clean), search);

@@ -13,6 +13,7 @@ import {
 import { type Command, CommandError, type Terminal } from '../command.ts';
 import { type ExactJson, parseJsonExactly } from '../exact-json.ts';
 import { pairsToImport } from './kv-import.ts';
+import { keyPath, meantKey, refuseNewOddKey } from './kv-names.ts';
 
 const COMMON = [...AGENT_FLAGS, ...DATACENTER_FLAGS];
 
@@ -60,9 +61,11 @@ function getCommand(disk: Disk): Command {
       },
     ],
     async run(flags, terminal) {
-      const key = keyArgument(flags, flags.bool('keys') || flags.bool('recurse'));
+      const given = keyArgument(flags, flags.bool('keys') || flags.bool('recurse'));
       const api = await openAgentApi(flags, terminal, disk);
       try {
+        const key =
+          flags.bool('keys') || flags.bool('recurse') ? given : await meantKey(api, flags);
         if (flags.bool('keys')) return await printKeys(api, key, flags, terminal);
         if (flags.bool('recurse')) return await printTree(api, key, flags, terminal);
         return await printOne(api, key, flags, terminal);
@@ -94,7 +97,7 @@ function putCommand(disk: Disk): Command {
       { name: 'session', kind: 'string', help: 'Session of the lock.' },
     ],
     async run(flags, terminal) {
-      const key = keyArgument(flags, false);
+      keyArgument(flags, false);
       const data = await valueArgument(flags, terminal, disk);
       if (flags.rest.length > 2) throw new CommandError(tooManyArguments(flags, '1 or 2'));
       if ((flags.bool('acquire') || flags.bool('release')) && !flags.string('session')) {
@@ -102,6 +105,8 @@ function putCommand(disk: Disk): Command {
       }
       const api = await openAgentApi(flags, terminal, disk);
       try {
+        const key = await meantKey(api, flags);
+        await refuseNewOddKey(api, key);
         const written = await attempt('Error! Failed writing data', () =>
           api.put(
             keyPath(key),
@@ -136,7 +141,7 @@ function deleteCommand(disk: Disk): Command {
       { name: 'recurse', kind: 'bool', help: 'Act on all keys that begin with the prefix.' },
     ],
     async run(flags, terminal) {
-      const key = keyArgument(flags, flags.bool('recurse'));
+      const given = keyArgument(flags, flags.bool('recurse'));
       if (flags.bool('cas') && flags.bool('recurse')) {
         throw new CommandError('Cannot specify both -cas and -recurse!');
       }
@@ -151,6 +156,7 @@ function deleteCommand(disk: Disk): Command {
       }
       const api = await openAgentApi(flags, terminal, disk);
       try {
+        const key = flags.bool('recurse') ? given : await meantKey(api, flags);
         const failure = flags.bool('recurse')
           ? `Error! Did not delete prefix ${key}`
           : flags.bool('cas')
@@ -324,10 +330,6 @@ function keyArgument(flags: Flags, mayBeEmpty: boolean): string {
 
 function tooManyArguments(flags: Flags, expected: string): string {
   return `Error! Too many arguments (expected ${expected}, got ${flags.rest.length})`;
-}
-
-function keyPath(key: string): string {
-  return `/v1/kv/${key.split('/').map(encodeURIComponent).join('/')}`;
 }
 
 async function valueArgument(flags: Flags, terminal: Terminal, disk: Disk): Promise<Buffer> {

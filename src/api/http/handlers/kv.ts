@@ -18,7 +18,7 @@ import {
 import { completed, refuseNamespace, requestToken } from '../options.ts';
 import { answerRead, type Read } from '../read.ts';
 import type { Route } from '../router.ts';
-import { isDoubtfulKey, refuseNewKey } from './key-names.ts';
+import { isDoubtfulKey, meansOddName, refuseNewKey } from './key-names.ts';
 import { rest } from './path.ts';
 
 const pairsJson = list(kvPairJson);
@@ -27,7 +27,7 @@ const KV_READ = { failedMeta: 'none', consistency: 'none', cached: 'none' } as c
 const UINT64_MAX = 0xffff_ffff_ffff_ffffn;
 
 export const KV_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/kv/', methods: ['GET', 'PUT', 'DELETE'], handler: kv },
+  { path: '/v1/kv/', methods: ['GET', 'PUT', 'DELETE'], meansOddName, handler: kv },
 ];
 
 function kv(http: HttpRequest, context: HttpContext): HttpAnswer | Promise<HttpAnswer> {

@@ -2,10 +2,12 @@
 
 import type { Parameters } from '../../data/client.ts';
 import { href } from '../../shell/address.ts';
+import { fitsInPath } from './pairs.ts';
 
 export function keyHref(path: string, query: Parameters = {}): string {
-  // A browser would resolve `..`, so such a path is one segment.
-  return href(['keys', ...(/(^|\/)\.\.?(\/|$)/.test(path) ? [path] : path.split('/'))], query);
+  // A browser resolves `..` and the agent redirects `//`, so such a path is one segment.
+  if (path === '.' || path === '..') return href(['keys', ''], { ...query, key: path });
+  return href(['keys', ...(fitsInPath(path) ? path.split('/') : [path])], query);
 }
 
 export const parentOf = (path: string): string => path.replace(/[^/]*\/?$/, '');

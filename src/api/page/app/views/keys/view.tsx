@@ -8,7 +8,7 @@ import { Key, NewKey } from './key.tsx';
 import { isFolder } from './store.ts';
 
 export function View() {
-  const path = place.value.rest.join('/');
+  const path = parameter('key') || place.value.rest.join('/');
   const id = JSON.stringify([path, parameter('dc'), parameter('compare')]);
   if (!isFolder(path)) return <Key key={id} path={path} />;
   if (parameter('new') !== '') return <NewKey key={id} folder={path} />;
