@@ -50,7 +50,7 @@ export async function dnsListener(
     log: base.log.child('dns'),
   };
   const recursors = new Recursors(world, context.log);
-  const version = store === undefined ? null : catalogVersion(store);
+  const version = store === undefined ? null : catalogVersion(store, context.token);
   const responderFor = (latest: AgentPlan): Responder =>
     new Responder({ context, settings: dnsSettings(latest), recursors, version });
   const desk: Desk = { responder: responderFor(plan) };

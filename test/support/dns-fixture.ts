@@ -74,7 +74,7 @@ export async function dnsFixture(
     context,
     settings: dnsSettings(buildPlan(new Map(Object.entries(settings)), 'normal', HOST).plan),
     recursors: new Recursors(world, silentLog),
-    version: catalogVersion(store.store),
+    version: catalogVersion(store.store, context.token),
   });
   const respond = responder.answer.bind(responder);
   const listener = await simulation.settle(

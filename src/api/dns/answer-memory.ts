@@ -5,8 +5,8 @@ import type { Clock } from '../../world/world.ts';
 /** Cached answers. A full cache is cleared, and refills with the answers still in demand. */
 const ANSWERS_MAX = 4096;
 /**
- * Limits the age of an answer, because ACL rights and the contact to the leader can change without
- * a change of the catalog.
+ * Limits the age of an answer, because a token can expire, and the contact to the leader can end,
+ * without a change of the store.
  */
 const ANSWER_AGE_MAX_MS = 1_000;
 

@@ -7,8 +7,6 @@ import { questionBytes, toldBy } from '../../support/dns-messages.ts';
 
 const AGENT = '10.0.0.1';
 const CLIENT = '10.0.0.2';
-/** The agent caches an answer for one second at most. */
-const KEPT_MS = 1_000;
 const NO_SUCH_NAME = '8503';
 const FAILED = '8502';
 
@@ -45,7 +43,6 @@ test('the token `dns` decides what DNS clients see, and without it `default`', a
     });
   }
   const found = async (name: string): Promise<string> => {
-    await simulation.run(KEPT_MS);
     const question = questionBytes({ name, type: 'A' });
     const answer = await simulation.settle(exchange(world, question, { from: CLIENT, to: AGENT }));
     const { flags, answers } = toldBy(answer ?? new Uint8Array());
