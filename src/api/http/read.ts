@@ -2,7 +2,7 @@
 
 import type { Authorizer } from '../../acl/authorizer.ts';
 import { NS_PER_MS } from '../../base/time.ts';
-import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
+import type { QueryMeta, QueryOptions, QuerySource } from '../../model/blocks.ts';
 import type { JsonOutput } from '../../model/json/output.ts';
 import { askBy, type RpcCaller, type RpcMethod } from '../../rpc/method.ts';
 import { NOTHING } from '../../rpc/needs.ts';
@@ -26,6 +26,8 @@ import { SharedWaits } from './shared-waits.ts';
 import { whileOpen } from './wait.ts';
 
 const WAIT_MAX_MS = 600_000;
+/** New coordinates wake no query, so a cached list that is sorted by them is read again so often. */
+const SORTED_WAIT_MS = 14_000;
 
 /** Makes the response of a read. Long JSON is generated in turns, which `clock` measures. */
 export type Answerer<Reply> = (
@@ -252,10 +254,11 @@ async function askCache<Request extends QueryOptions, Reply extends QueryMeta>(
 function fetchOf<Request extends QueryOptions, Reply extends QueryMeta>(
   rpc: RpcCaller,
   method: RpcMethod<Request, Reply>,
-  plain: Request,
+  plain: Request & { readonly Source?: QuerySource },
   refresh: CacheRequest['refresh'],
 ): Fetch<Reply> {
-  return async (minIndex, refreshing, timeMs = WAIT_MAX_MS) => {
+  const usualMs = plain.Source?.Node ? SORTED_WAIT_MS : WAIT_MAX_MS;
+  return async (minIndex, refreshing, timeMs = usualMs) => {
     const waiting = { MinQueryIndex: minIndex, MaxQueryTime: Math.round(timeMs) * NS_PER_MS };
     const asked = refresh === 'blocking' ? { ...plain, ...waiting } : plain;
     const value = await rpc.call(method, asked, refreshing);
