@@ -190,7 +190,7 @@ describe('a client agent with auto_config', () => {
     expect(JSON.parse(answer.text).Node.TaggedAddresses).toMatchObject({ lan: '10.0.0.2' });
   });
 
-  it('renews the certificate, also in the file', async () => {
+  it.each([1, 2, 3])('renews the certificate, also in the file: time %i', async () => {
     const first = await stored();
     const before = renewals();
     await sleepFor(55 * MINUTE_MS);

@@ -81,6 +81,23 @@ export function keyTests(lab: PageLab): void {
     expect(await get('race/key?raw', 'open')).toBe('mine');
   });
 
+  it('changes a key with an empty part, also after a reload, and not its neighbour', async () => {
+    await put('odd/b', 'plain', 'open');
+    await put('odd%2F%2Fb?exact', 'doubled', 'open');
+    const page = await lab.open('keys/odd/', 'open');
+    await page.getByRole('searchbox').fill('//b');
+    await page.getByRole('link', { name: '/b', exact: true }).click();
+    await page.getByText('doubled').waitFor();
+    await page.reload();
+    await page.getByText('doubled').waitFor();
+    await press(page, 'Edit');
+    await write(page, 'changed');
+    await press(page, 'Review');
+    await confirm(page, 'Save');
+    expect(await get('odd%2F%2Fb?exact&raw', 'open')).toBe('changed');
+    expect(await get('odd/b?raw', 'open')).toBe('plain');
+  });
+
   it('keeps a binary value through edit, move, deletion, undo, export and import', async () => {
     // In base64 it is too large for a transaction.
     const bytes = Buffer.from(Array.from({ length: 450_000 }, (_, at) => (at * 7) % 256));

@@ -1,4 +1,5 @@
-import { it } from 'vitest';
+import { expect, it } from 'vitest';
+import { createActor, fromPromise, SimulatedClock } from 'xstate';
 import { vaultTokenMachine } from '../../../machines/leader/vault-token.ts';
 import { modelTest } from '../../support/model-test.ts';
 
@@ -16,4 +17,20 @@ it('reaches every state and transition', () => {
   modelTest(vaultTokenMachine, {
     events: ({ value }) => (value === 'renewing' ? [...changes, ...outcomes] : changes),
   });
+});
+
+it.each([false, true])('renews at half of each lease, unasked; isEnding: %s', async (isEnding) => {
+  const clock = new SimulatedClock();
+  const tries: number[] = [];
+  const renew = fromPromise(async () => {
+    if (tries.push(clock.now() / 1000) === 3) throw new Error('Vault is sealed');
+    return { leftMs: 10_000, isEnding };
+  });
+  const actor = createActor(vaultTokenMachine.provide({ actors: { renew } }), { clock }).start();
+  actor.send({ type: 'provider.changed', isVault: true });
+  for (let second = 0; second < 22; second += 1) {
+    await new Promise((resolve) => setImmediate(resolve));
+    clock.increment(1_000);
+  }
+  expect(tries).toEqual([0, 5, 10, 11, 16, 21]);
 });
