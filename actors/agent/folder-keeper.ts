@@ -28,7 +28,7 @@ const LOOK_MS = 2_000;
 const PAUSE_MS = 20;
 const OTHER_AUTHORITY =
   'the store has another CA than this server, so the restored snapshot is of another setup: ' +
-  'start with the folder "federation" of that setup';
+  'start with the directory "federation" of that setup';
 
 export function folderKeeperSpec(
   base: Foundation,
@@ -57,7 +57,8 @@ export function folderKeeperSpec(
     actors: { run: fromPromise(look) },
     actions: {
       announceFailure: (_, { error }) => {
-        if (textOf(error) !== lastFailure) log.error('failed to update the data folder', { error });
+        if (textOf(error) !== lastFailure)
+          log.error('failed to update the data directory', { error });
         lastFailure = textOf(error);
       },
     },

@@ -111,7 +111,7 @@ async function apply(
   const steps = due.filter(({ entry }) => !held.has(entry.Kind));
   for (const [kind, reason] of held) {
     if (kind === SERVICE_INTENTIONS) continue;
-    deps.log.warn(`the ${kind} entry of the primary is not copied`, { reason });
+    deps.log.warn(`the ${kind} entry of the primary is not replicated`, { reason });
   }
   const withoutIntentions = held.get(SERVICE_INTENTIONS);
   if (steps.some(({ op }) => op === 'delete')) await requireFullSight(deps, signal);

@@ -62,7 +62,7 @@ async function conflictWith(
     datacenter,
     cause:
       `${datacenter} has a CA root for ${theirs.TrustDomain} that ${own} does not have: ` +
-      'it is a primary too, or copies another one',
+      'it is a primary too, or replicates from another one',
     remedy: advice`Set primary_datacenter = "${own}" on its servers, or make ${own} its secondary`,
   };
 }

@@ -3,9 +3,9 @@
 import { FatalError } from '../../src/base/errors/fatal.ts';
 
 const WAY_OUT =
-  'Move the whole data folder of this server away (its node-id with it; a node_id from the ' +
+  'Move the whole data directory of this server away (its node-id with it; a node_id from the ' +
   'configuration has to be another one then) and start it again: it joins as a new server and ' +
-  'takes the state from the others. When a majority of the servers is damaged, put the folders ' +
+  'takes the state from the others. When a majority of the servers is damaged, put the directories ' +
   'back from a backup, or start new servers and restore a snapshot archive there ' +
   '(snapshot restore).';
 

@@ -23,7 +23,7 @@ To recover:
      { "id": "8b6dda82-3103-11e7-93ae-92361f002671", "address": "10.1.0.2:8300" }
    ]
 
-   "id" is the server's node ID (the file node-id in its data folder), "address" its address and
+   "id" is the server's node ID (the file node-id in its data directory), "address" its address and
    server port, and "non_voter" says whether it has no vote; left out, it has one. The older form, a
    list of addresses, is read too when the log knows the servers at these addresses:
 

@@ -106,7 +106,7 @@ export const FEDERATION_ROUTES = [
     from: 'links',
     type: 'datacenter.recovered',
     to: 'replicators',
-    why: 'the primary answers again: copy at once instead of after the pause',
+    why: 'the primary answers again: replicate at once instead of after the pause',
   },
   {
     from: 'gossip.wan',

@@ -67,7 +67,7 @@ export const RELOAD_ROUTES = [
     from: 'reload',
     type: 'configuration.reloaded',
     to: 'replicators',
-    why: 'a new token or certificate may let copying succeed: try at once',
+    why: 'a new token or certificate may let replication succeed: try at once',
   },
   { from: 'reload', type: 'configuration.reloaded', to: 'watches', why: 'the watches to run' },
   {

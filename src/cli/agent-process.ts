@@ -132,12 +132,13 @@ async function takeDataFolder(
   let problem: TakenFolder['problem'];
   try {
     const giveBack = await lockFolder(dataDir, (cause) => {
-      const text = 'the data folder holds no sockets: agents in other containers are not kept out';
+      const text =
+        'the data directory holds no sockets: agents in other containers are not kept out';
       problem = { text, cause };
     });
     return { giveBack, problem };
   } catch (error) {
-    problem = { text: 'nothing keeps other agents out of the data folder', cause: error };
+    problem = { text: 'nothing keeps other agents out of the data directory', cause: error };
     if (!(error instanceof FolderInUseError)) return { giveBack: nothing, problem };
     const text = `==> Error starting agent: data_dir ${error.message}`;
     throw new CommandError(text, { cause: error });

@@ -91,11 +91,11 @@ function linkRow(link: Datacenter['Links'][number], nowMs: number): Row {
 function copyRows(copies: Datacenter['Copies']): readonly Row[] {
   const current = copies.filter(({ State }) => State === 'current').map(({ Kind }) => Kind);
   return [
-    ...(current.length > 0 ? [['copies', `current: ${current.join(', ')}`] as const] : []),
+    ...(current.length > 0 ? [['replication', `current: ${current.join(', ')}`] as const] : []),
     ...copies
       .filter(({ State }) => State !== 'current')
       .map(({ Kind, State, LagMs, Health }): Row => {
-        return ['copy', `${State}, ${span(LagMs)} behind: ${Kind}`, Health];
+        return ['replication', `${State}, ${span(LagMs)} behind: ${Kind}`, Health];
       }),
   ];
 }

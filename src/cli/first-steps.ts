@@ -95,8 +95,8 @@ const otherProgram: Hint = (program) =>
   `node an address of its own: ${commandLine(mobius('start', OTHER_ADDRESS), program)}`;
 
 export const otherFolder: Hint = (program) =>
-  'The node keeps its data in a folder that it must be able to write: start it elsewhere, or name ' +
-  `one: ${program} start -data-dir=FOLDER`;
+  'The node keeps its data in a directory that it must be able to write: start it elsewhere, or name ' +
+  `one: ${program} start -data-dir=DIRECTORY`;
 
 /** Remedies by error code of the system. */
 const REMEDIES: Readonly<Record<string, Hint>> = {

@@ -43,10 +43,10 @@ export const AGENT_FLAGS: readonly AgentFlag[] = [
     'Bytes that are kept of the output of a check.',
   ),
   flag('client', 'string', 'client_addr', 'Address of the HTTP, HTTPS, DNS and gRPC servers.'),
-  flag('config-dir', 'list', undefined, 'Folder of configuration files. May be repeated.'),
+  flag('config-dir', 'list', undefined, 'Directory of configuration files. May be repeated.'),
   flag('config-file', 'list', undefined, 'Configuration file. May be repeated.'),
   flag('config-format', 'string', undefined, '`hcl` or `json`: read every file as this.'),
-  flag('data-dir', 'string', 'data_dir', 'Folder for the state of the agent.'),
+  flag('data-dir', 'string', 'data_dir', 'Directory for the state of the agent.'),
   flag('datacenter', 'string', 'datacenter', 'Datacenter of the agent.'),
   flag(
     'default-query-time',
@@ -175,7 +175,7 @@ export const AGENT_FLAGS: readonly AgentFlag[] = [
     'ui-dir',
     'string',
     'ui_config.dir',
-    'Folder whose files are served in place of the web page.',
+    'Directory whose files are served in place of the web page.',
   ),
 ];
 

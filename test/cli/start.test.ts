@@ -76,7 +76,7 @@ describe('a node without configuration', () => {
     const { terminal, ended } = start('terminal', ...args());
     expect(await ended).toBe(1);
     expect(terminal.stderr()).toMatch(
-      /^data_dir .* is not a directory\n.*mobius start -data-dir=FOLDER/,
+      /^data_dir .* is not a directory\n.*mobius start -data-dir=DIRECTORY/,
     );
   });
 
@@ -93,7 +93,7 @@ describe('a failed start', () => {
   it('suggests another folder and address when a node is already running', () => {
     const cause = new FolderInUseError('./mobius-data', 7);
     expect(refusalText(new Error('no', { cause }), names)).toBe(
-      './mobius-data is in use by process 7: stop it, or choose another folder.\n' +
+      './mobius-data is in use by process 7: stop it, or choose another directory.\n' +
         'A second node beside it: ' +
         'npx mobius start -address=127.0.0.2 -data-dir=./mobius-data-2',
     );

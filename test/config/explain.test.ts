@@ -30,7 +30,7 @@ it('prints source, effect and reload behaviour of each setting, and hides secret
     [''],
     ['Setting', 'Value', 'From', 'Changed by', 'Effect'],
     ['bind_addr', '"127.0.0.1"', 'a.hcl', 'restart', 'address for gossip, RPC and raft'],
-    ['data_dir', '"d"', 'a.hcl', 'restart', 'folder for state; needed except with -dev'],
+    ['data_dir', '"d"', 'a.hcl', 'restart', 'directory for state; needed except with -dev'],
     [
       'encrypt',
       '(hidden)',

@@ -135,7 +135,7 @@ test('a removal names what is left, and deletes only the tokens of that datacent
   await east.json('PUT', '/v1/config', { Kind: 'service-resolver', Name: 'db', Failover });
   const run = (line: string, typed?: Typed) => command(scene, 'west', line, typed);
 
-  expect(await run('promote -yes west')).toContain('west does not copy tokens');
+  expect(await run('promote -yes west')).toContain('west does not replicate tokens');
   const text = await run('remove north', { answers: ['y', 'y', 'n'] });
   expect(text).toMatch(
     /These name north, and stay as they are: service-resolver db, token \S+\.\n/,
@@ -185,7 +185,7 @@ test('a primary that has lost its disk is replaced, and steps down', {
   await scene.simulation.run(2000);
   await east.replaceDisks();
   await east.start();
-  await west.until('the refusal', () => west.logged('error').join().includes('copies nothing'));
+  await west.until('the refusal', () => west.logged('error').join().includes('replicates nothing'));
   expect(await command(scene, 'west', 'promote -force -yes west')).toContain(
     'west is the primary.',
   );

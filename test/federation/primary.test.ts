@@ -99,7 +99,7 @@ describe('a primary that has lost its disk', () => {
     await east.restart();
     await east.json('PUT', '/v1/kv/k', 'e');
     await says(west, 'mobius snapshot restore west.snap');
-    await says(east, 'west copies nothing');
+    await says(east, 'west replicates nothing');
     await simulation.run(60_000);
     expect([oldLeaf, await allows(west), await west.roots()]).toEqual([true, true, before]);
     expect(await replicationCheck(west)).toBe('warning');
@@ -134,7 +134,7 @@ describe('a primary that has lost its disk', () => {
     await copies(west, east, 'a');
     await east.replaceDisks();
     await east.restart();
-    await says(west, 'west copies nothing');
+    await says(west, 'west replicates nothing');
     await west.restart();
     await simulation.run(30_000);
     expect(await has(west, 'a')).toBe(true);
@@ -197,7 +197,7 @@ describe('a primary that has lost its disk', () => {
     const before = await west.roots();
     await east.replaceDisks();
     await east.restart();
-    await says(west, 'west copies nothing');
+    await says(west, 'west replicates nothing');
     const body = { Provider: 'consul', Config: { PrivateKeyType: 'ec', PrivateKeyBits: 384 } };
     const { text } = await west.ask('PUT', '/v1/connect/ca/configuration', { body });
     expect(text).toContain('not from the known primary');
@@ -307,7 +307,7 @@ describe('a secondary of the first version, which did not record its join', () =
     await east.replaceDisks();
     await east.restart();
     await west.restart();
-    await says(west, 'west copies nothing');
+    await says(west, 'west replicates nothing');
     expect(await allows(west)).toBe(false);
   });
 

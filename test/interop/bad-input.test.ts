@@ -83,12 +83,12 @@ const REFUSALS: readonly Refusal[] = [
     says: /\* 'server' expected type 'bool', got unconvertible type 'string'/,
   },
   {
-    name: 'no data folder',
+    name: 'no data directory',
     args: () => [...base, '-server'],
     says: /^==> data_dir cannot be empty/,
   },
   {
-    name: 'a data folder that is a file',
+    name: 'a data directory that is a file',
     args: () => [...base, `-data-dir=${file('a-file', '')}`],
     says: /^==> .*a-file/,
   },

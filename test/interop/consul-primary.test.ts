@@ -64,7 +64,7 @@ describe.skipIf(!installed)('the identity of the primary', () => {
     running.startGateway(primary);
     await untilHolds(secondary, JOIN, (status) => (status as { Cause: string }).Cause !== '');
     expect(JSON.parse((await ask(secondary, JOIN)).text)).toMatchObject({
-      Cause: expect.stringContaining(`is a copy of ${before.TrustDomain.split('.')[0]}`),
+      Cause: expect.stringContaining(`is a replica of ${before.TrustDomain.split('.')[0]}`),
       Remedy: expect.stringContaining('ForceWithoutCrossSigning'),
     });
     expect((await rootsOf(primary)).TrustDomain).not.toBe(before.TrustDomain);

@@ -46,7 +46,7 @@ describe.each(seeds([1]))('explain without gateways, seed %i', { timeout: 120_00
     await east.restart();
     await west.restart();
     const { cause, remedy } = await explained('copy.stopped');
-    expect(cause).toMatch(/^west has not copied .*config entries.* from east/);
+    expect(cause).toMatch(/^west has not replicated .*config entries.* from east/);
     expect(remedy).toContain('"mobius operator join-primary" in west');
     await west.json('PUT', '/v1/operator/primary-join?primary=east');
     const { hops } = await explained('');

@@ -21,7 +21,7 @@ const FAULTS = [
   'restore',
 ] as const;
 const REMEDIES = ['disks are back', 'from the secondary', 'own snapshot', 'join-primary'] as const;
-const STOPPED = 'copies nothing';
+const STOPPED = 'replicates nothing';
 const SAMPLE_MS = 2000;
 
 /** The version of each object, by its name. */

@@ -56,7 +56,7 @@ async function rival(): Promise<Rival> {
 test('a folder is locked by one process at a time, until it is released', async () => {
   const giveBack = await lockFolder(folder);
   expect((await rival()).said).toBe(
-    `${folder} is in use by process ${process.pid}: stop it, or choose another folder`,
+    `${folder} is in use by process ${process.pid}: stop it, or choose another directory`,
   );
   await giveBack();
   expect((await rival()).said).toBe('taken');

@@ -47,7 +47,7 @@ export function debugCommand(world: DebugWorld, onInterrupt: (stop: () => void) 
       },
       { name: 'interval', kind: 'duration', help: 'Time between two samples.', fallback: '30s' },
       { name: 'duration', kind: 'duration', help: 'How long to collect.', fallback: '2m' },
-      { name: 'output', kind: 'string', help: 'Folder, and name of the archive.' },
+      { name: 'output', kind: 'string', help: 'Directory, and name of the archive.' },
       {
         name: 'archive',
         kind: 'bool',

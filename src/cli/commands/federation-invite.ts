@@ -53,7 +53,7 @@ export function invitationCommands(world: World): readonly Command[] {
         {
           name: 'for-consul',
           kind: 'string',
-          help: 'NAME is a datacenter of Consul servers: write their files into this folder.',
+          help: 'NAME is a datacenter of Consul servers: write their files into this directory.',
         },
         {
           name: 'node',

@@ -23,7 +23,8 @@ export function joinPrimaryCommands(disk: Disk): readonly Command[] {
   return [
     {
       path: ['operator', 'join-primary'],
-      synopsis: 'Lists what copying a new or changed primary would delete, or agrees to it',
+      synopsis:
+        'Lists what replicating from a new or changed primary would delete, or agrees to it',
       parameters: '[PRIMARY]',
       flags: AGENT_FLAGS,
       run: (flags, terminal) => {
@@ -38,7 +39,7 @@ async function joinPrimary(api: AgentApi, flags: Flags, terminal: Terminal): Pro
   const [primary] = flags.rest;
   if (primary !== undefined) {
     await attempt(COULD_NOT, () => api.put(PATH, { primary }));
-    terminal.out(`Joined: this datacenter becomes a copy of ${primary}\n`);
+    terminal.out(`Joined: this datacenter becomes a replica of ${primary}\n`);
     return 0;
   }
   const body = await attempt(COULD_NOT, () => api.get(PATH));
@@ -50,14 +51,14 @@ function described({ Primary, Joined, Losses, CopiedIndex, Cause, Remedy }: Stat
   if (Cause) {
     return [
       `Stopped: ${Cause}.`,
-      ...(CopiedIndex ? [`This copy has reached index ${CopiedIndex} of ${Primary}.`] : []),
+      ...(CopiedIndex ? [`This replica has reached index ${CopiedIndex} of ${Primary}.`] : []),
       ...(Losses.length > 0 ? ['Joining would delete or replace'] : []),
       ...Losses.map(({ Kind, Name }) => `   ${Kind} ${Name}`),
       '',
       `${Remedy}.`,
     ].join('\n');
   }
-  if (Joined) return `Joined: this datacenter is a copy of ${Primary}`;
+  if (Joined) return `Joined: this datacenter is a replica of ${Primary}`;
   if (Losses.length === 0) return `Not compared with ${Primary} yet`;
   return [
     `Nothing is replicated from ${Primary} yet: it would delete`,

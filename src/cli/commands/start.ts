@@ -40,7 +40,7 @@ const FLAGS: readonly FlagSpec[] = [
   {
     name: 'data-dir',
     kind: 'string',
-    help: 'Folder for the data; made when missing.',
+    help: 'Directory for the data; made when missing.',
     fallback: DEFAULT_FOLDER,
   },
   ...FEDERATION_FLAGS,

@@ -66,7 +66,7 @@ function machinesCommand(plan: ProgramStructure, disk: Disk): Command {
   return {
     path: ['machines'],
     synopsis: 'Writes every statechart as JSON, for the visualizer',
-    parameters: '[FOLDER]',
+    parameters: '[DIRECTORY]',
     flags: [],
     run: async (flags, terminal) => {
       const folder = flags.rest[0];

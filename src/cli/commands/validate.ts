@@ -12,7 +12,7 @@ export function validateCommand(
 ): Command {
   return {
     path: ['validate'],
-    synopsis: 'Checks configuration files and folders',
+    synopsis: 'Checks configuration files and directories',
     parameters: 'FILE_OR_DIRECTORY...',
     flags: [
       { name: 'quiet', kind: 'bool', help: 'Print nothing if the configuration is valid.' },

@@ -76,7 +76,7 @@ export const ENVOY_FLAGS: readonly FlagSpec[] = [
   {
     name: 'prometheus-ca-path',
     kind: 'string',
-    help: 'Folder of CA certificates for metrics over TLS.',
+    help: 'Directory of CA certificates for metrics over TLS.',
   },
   { name: 'enable-config-gen-logging', kind: 'bool', help: 'Print each step to standard error.' },
   { name: 'node-name', kind: 'string', help: 'Refused: each proxy needs a local agent.' },

@@ -38,7 +38,7 @@ export async function consulOrderOf(
     throw new CommandError(`Choose another name with -node: ${complaint}.`);
   if (folder === '' || ((await disk.exists(folder)) && (await disk.list(folder)).length > 0)) {
     throw new CommandError(
-      `-for-consul needs a new or empty folder, got ${JSON.stringify(folder)}`,
+      `-for-consul needs a new or empty directory, got ${JSON.stringify(folder)}`,
     );
   }
   return { folder, node };

@@ -11,7 +11,7 @@ const DEFAULT_FOLDER = './mobius-data';
 export const DATA_DIR_FLAG: FlagSpec = {
   name: 'data-dir',
   kind: 'string',
-  help: 'Folder of `start`. Its agent and its management.token are used unless others are named.',
+  help: 'Directory of `start`. Its agent and its management.token are used unless others are named.',
   fallback: DEFAULT_FOLDER,
 };
 

@@ -88,7 +88,7 @@ async function newNode(
   if ((await world.disk.exists(`${folder}/raft`)) || (await world.disk.exists(`${folder}/serf`))) {
     throw new CommandError(
       `${folder} holds the data of a node without a federation, and is left as it is. Name an empty ` +
-        'folder with -data-dir; "kv export" and "kv import" move keys there.',
+        'directory with -data-dir; "kv export" and "kv import" move keys there.',
     );
   }
   const place = placeOf(flags, hostname, invitation);
@@ -164,7 +164,7 @@ function refuseOtherNode(
   if (!isOther && !differs('datacenter') && !differs('node')) return;
   throw new CommandError(
     `${files.folder} holds the node ${record.node} of ${record.datacenter}, which cannot take ` +
-      `another ${isOther ? 'invitation' : 'name'}. Start it without that flag, or name an empty folder with -data-dir.`,
+      `another ${isOther ? 'invitation' : 'name'}. Start it without that flag, or name an empty directory with -data-dir.`,
   );
 }
 

@@ -59,6 +59,6 @@ function positionsText({ Primary, Positions }: ChangePlan): string {
     CopiedAt || '-',
     RELATIONS[Relation] ?? Relation,
   ];
-  const head = ['Datacenter', `Index of ${Primary}`, 'Copied at', ''];
+  const head = ['Datacenter', `Index of ${Primary}`, 'Replicated at', ''];
   return `${columns([head, ...Positions.map(row)])}\n\n`;
 }

@@ -27,7 +27,7 @@ export async function promote(session: Session): Promise<void> {
   }
   for (const other of Asking) {
     const next = `Run "mobius operator join-primary" there`;
-    terminal.out(`${other} has writes that ${name} lacks, and copies nothing yet. ${next}.\n`);
+    terminal.out(`${other} has writes that ${name} lacks, and replicates nothing yet. ${next}.\n`);
   }
 }
 

@@ -36,7 +36,7 @@ export const ACL_KEYS: KeyTable = {
     'false',
     atStart(
       'src/federation/charter/role.ts',
-      'a secondary datacenter copies global tokens, and may have local ones',
+      'a secondary datacenter replicates global tokens, and may have local ones',
     ),
   ),
   'acl.enable_token_persistence': bool(
@@ -55,7 +55,7 @@ export const ACL_KEYS: KeyTable = {
   ),
   'acl.tokens.replication': text(
     '',
-    live(TOKENS, 'token with which a secondary datacenter copies from the primary'),
+    live(TOKENS, 'token with which a secondary datacenter replicates from the primary'),
   ),
   'acl.tokens.managed_service_provider': opaque('', ENTERPRISE),
   'acl.tokens.master': text('', atStart(ACLS, MANAGEMENT)),

@@ -131,7 +131,7 @@ export const HTTP_KEYS: KeyTable = {
   ),
   'ui_config.dir': text(
     '',
-    atStart(LISTENER, 'a folder whose files are served in place of the web page'),
+    atStart(LISTENER, 'a directory whose files are served in place of the web page'),
   ),
   'ui_config.content_path': text('/ui/', atStart(LISTENER, 'the path of the web page')),
   'ui_config.metrics_provider': text('', lacks(NO_GRAPHS)),

@@ -39,13 +39,13 @@ export const NODE_KEYS: KeyTable = {
     '',
     atStart(
       SERVER,
-      'datacenter whose ACLs, config entries and mesh CA the others copy; by default the local one',
+      'datacenter whose ACLs, config entries and mesh CA the others replicate; by default the local one',
     ),
   ),
   node_name: text('', atStart(LOCAL, 'name of the agent; the host name if absent')),
   node_id: text('', atStart(START, 'UUID of the agent; kept in `data_dir` if absent')),
   node_meta: map('', live(LOCAL, 'metadata of the node in the catalog')),
-  data_dir: text('', atStart(START, 'folder for state; needed except with `-dev`')),
+  data_dir: text('', atStart(START, 'directory for state; needed except with `-dev`')),
   leave_on_terminate: bool(
     '',
     atStart(PARTS, 'SIGTERM makes the agent leave the cluster; on by default on client agents'),

@@ -79,7 +79,7 @@ function validityFault(
 
 /** For a CA that is not trusted under `mobius start`. */
 export function copiedCasRemedy(primary: string): Remedy {
-  return advice`Each datacenter copies the CAs of the others from ${primary}. Run ${mobius('federation status')}: mend a copy that fails, or add a missing datacenter with ${mobius('federation invite', {}, blank('NAME'))}.`;
+  return advice`Each datacenter replicates the CAs of the others from ${primary}. Run ${mobius('federation status')}: mend the replication that fails, or add a missing datacenter with ${mobius('federation invite', {}, blank('NAME'))}.`;
 }
 
 /** The fault if `self` has refused the certificate of a server of `to`, or the other way round. */

@@ -92,7 +92,7 @@ export function gossipFindings(survey: Survey, peer: ServerProfile | undefined):
   if (!Probes.some(isAnswered)) return [];
   if (Gossip === 'other-key') {
     const model = secondary === from ? to : from;
-    const remedy = advice`On each agent of ${secondary}, set encrypt to the key that ${runAt({ datacenter: model }, mobius('keyring', { list: true, 'local-only': true }))} shows in ${model}, delete serf/*.keyring in its data folder, and restart it.`;
+    const remedy = advice`On each agent of ${secondary}, set encrypt to the key that ${runAt({ datacenter: model }, mobius('keyring', { list: true, 'local-only': true }))} shows in ${model}, delete serf/*.keyring in its data directory, and restart it.`;
     const cause = `The gossip key of ${secondary} is not that of ${model}.`;
     return [failed('gossip-key', fault('gossip.other-key', cause, remedy))];
   }
@@ -149,7 +149,7 @@ export function sameNameFindings(survey: Survey, peer: ServerProfile | undefined
   const names = (servers: readonly ServerName[]): string =>
     [...new Set(servers.map(({ Node }) => Node))].join(', ');
   const cause = `Two groups of servers call themselves ${survey.To}: ${names(peer.Servers)} and ${names(others)}.`;
-  const remedy = advice`Stop the new group, and start it with another "datacenter" and empty data folders. If its servers belong to ${survey.To}, join them to it with retry_join.`;
+  const remedy = advice`Stop the new group, and start it with another "datacenter" and empty data directories. If its servers belong to ${survey.To}, join them to it with retry_join.`;
   return [failed('same-name', agreementFault('datacenter.name-taken', survey.To, cause, remedy))];
 }
 
@@ -182,7 +182,7 @@ function primaryFault(a: ServerProfile, b: ServerProfile): Fault {
     return agreementFault(
       'agreement.two-primaries',
       a.Datacenter,
-      `${first} and ${second} both call themselves primary, so nothing is copied.`,
+      `${first} and ${second} both call themselves primary, so nothing is replicated.`,
       advice`Choose one. In the other, set primary_datacenter to it and primary_gateways to its gateways, and restart the servers.`,
     );
   }
@@ -224,7 +224,9 @@ export function tokenFindings({
   if (Token !== 'known') return [];
   if (TokenLacks.length === 0)
     return [ok('token', `${primary} grants the replication token all that it needs`)];
-  const effects = TokenLacks.map((rule) => EFFECTS[rule]?.(datacenter, primary) ?? 'copying fails');
+  const effects = TokenLacks.map(
+    (rule) => EFFECTS[rule]?.(datacenter, primary) ?? 'replication fails',
+  );
   return fault(
     'token.rules',
     `The replication token of ${datacenter} lacks ${TokenLacks.join(' and ')}, so ${effects.join(', and ')}.`,
@@ -233,10 +235,10 @@ export function tokenFindings({
 }
 
 const EFFECTS: Readonly<Record<string, (secondary: string, primary: string) => string>> = {
-  [REPLICATION_RULES.acl]: () => 'tokens are not copied',
+  [REPLICATION_RULES.acl]: () => 'tokens are not replicated',
   [REPLICATION_RULES.operator]: (secondary, primary) =>
     `${primary} never learns the gateways of ${secondary}`,
-  [REPLICATION_RULES.services]: () => 'config entries are not copied',
+  [REPLICATION_RULES.services]: () => 'config entries are not replicated',
 };
 
 export function copyFindings({ Self, To, Copying }: Survey): readonly Finding[] {
@@ -254,7 +256,7 @@ export function copyFindings({ Self, To, Copying }: Survey): readonly Finding[] 
   );
   if (To !== Primary) return [];
   if (Copying === null)
-    return [skipped('copy', `the leader of ${datacenter} has not reported its copies`)];
+    return [skipped('copy', `the leader of ${datacenter} has not reported its replication`)];
   const behind = Copying.Copies.filter(({ State }) => State !== 'current');
   const late = behind.filter(({ State, LagMs }) => State === 'stopped' || LagMs > COPY_LAG_MAX_MS);
   const kinds = (copies: Readonly<typeof behind>): string =>
@@ -262,7 +264,8 @@ export function copyFindings({ Self, To, Copying }: Survey): readonly Finding[] 
   const [first] = late;
   if (conflicts.length > 0) return conflicts;
   if (first === undefined) {
-    if (behind.length > 0) return [note('copy', `copying has not finished yet: ${kinds(behind)}`)];
+    if (behind.length > 0)
+      return [note('copy', `replication has not finished yet: ${kinds(behind)}`)];
     return [ok('copy', `up to date: ${kinds(Copying.Copies)}`)];
   }
   const isStopped = first.State === 'stopped';
@@ -271,7 +274,7 @@ export function copyFindings({ Self, To, Copying }: Survey): readonly Finding[] 
       id: isStopped ? 'copy.stopped' : 'copy.failing',
       hop: 'copy',
       datacenter,
-      cause: `${datacenter} has not copied ${kinds(late)} from ${Primary} for ${Math.round(first.LagMs / 1000)} s: ${first.Error || 'no answer yet'}`,
+      cause: `${datacenter} has not replicated ${kinds(late)} from ${Primary} for ${Math.round(first.LagMs / 1000)} s: ${first.Error || 'no answer yet'}`,
       remedy: isStopped
         ? advice`Run ${runAt({ datacenter }, mobius('operator join-primary'))} in ${datacenter}: it shows what is needed to go on.`
         : advice`Run ${runAt({ datacenter }, mobius('reload'))} on the leader of ${datacenter} to try again at once. Its log has each error.`,

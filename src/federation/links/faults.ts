@@ -88,6 +88,6 @@ export function sameNameFault(
     hop: 'agreement',
     datacenter,
     cause: `Two groups of servers call themselves ${datacenter}: ${first.join(', ')} and ${second.join(', ')}.`,
-    remedy: advice`Give the new group another "datacenter" and an empty data folder. If its servers belong to ${datacenter}, join them to it with retry_join.`,
+    remedy: advice`Give the new group another "datacenter" and an empty data directory. If its servers belong to ${datacenter}, join them to it with retry_join.`,
   };
 }

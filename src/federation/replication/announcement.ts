@@ -125,7 +125,7 @@ function otherName(
   if (moved > generationOf(charter) || (moved < generationOf(charter) && wasPrimary)) return null;
   const cause =
     own === ours && datacenter === theirs
-      ? `${own} and ${datacenter} both call themselves primary: neither copies from the other`
+      ? `${own} and ${datacenter} both call themselves primary: neither replicates from the other`
       : `${datacenter} has ${theirs} as its primary, but ${own} has ${ours}`;
   const [clusterId, generation = '0'] = (tags[IDENTITY] ?? '').split('/');
   const known = knownPrimary(reader, names);
@@ -153,8 +153,8 @@ function refusal(tags: Tags, reader: StoreReader, names: DatacenterNames): Prima
   const kind = why === 'rolled-back' ? why : 'other-cluster';
   const how =
     kind === 'rolled-back'
-      ? 'lacks writes that it has copied'
-      : 'is not the cluster that it has copied';
-  const cause = `${datacenter} copies nothing, because this ${own} ${how}`;
+      ? 'lacks writes that it has replicated'
+      : 'is not the cluster that it has replicated';
+  const cause = `${datacenter} replicates nothing, because this ${own} ${how}`;
   return { kind, datacenter, cause, remedy: restoreRemedy(own, datacenter) };
 }

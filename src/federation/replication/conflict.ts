@@ -43,17 +43,17 @@ export function identityConflict(
   return {
     kind: followed.refused.why,
     datacenter: primary,
-    cause: `${causeOf(followed, followed.refused, datacenter)}. ${datacenter} copies nothing`,
+    cause: `${causeOf(followed, followed.refused, datacenter)}. ${datacenter} replicates nothing`,
     remedy: (followed.refused.epoch === '' ? foreignRemedy : restoreRemedy)(primary, datacenter),
   };
 }
 
 function causeOf({ name, clusterId }: Followed, refused: Refused, secondary: string): string {
   if (refused.why === 'rolled-back') {
-    return `${name} lacks writes that ${secondary} has copied from it: it runs on an old copy of its data, or on a new disk`;
+    return `${name} lacks writes that ${secondary} has replicated from it: it runs on an old copy of its data, or on a new disk`;
   }
   const now = refused.clusterId === '' ? 'no cluster ID' : `the cluster ID ${refused.clusterId}`;
-  return `${name} has ${now}, but ${secondary} is a copy of ${clusterId}: it has lost its data, or another cluster has its name`;
+  return `${name} has ${now}, but ${secondary} is a replica of ${clusterId}: it has lost its data, or another cluster has its name`;
 }
 
 export function restoreRemedy(primary: string, secondary: string): Remedy {

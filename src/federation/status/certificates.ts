@@ -149,7 +149,7 @@ function wordsOf(kind: CertificateKind, { datacenter, node, renews }: Owner) {
     server: {
       name: `The certificate of ${node} in ${datacenter}`,
       remedy: renews
-        ? advice`${node} renews it by itself. Look in its log for the cause, and check its clock and that it can write to its data folder.`
+        ? advice`${node} renews it by itself. Look in its log for the cause, and check its clock and that it can write to its data directory.`
         : advice`Create one with ${create}, then run ${runAt({ datacenter, node }, reload)} on ${node}.`,
     },
     ca: {

@@ -67,7 +67,12 @@ function leaderChecks(report: ServerReport): readonly Wanted[] {
   return [
     ...Links.map((one) => check(`link:${one.To}`, `Link to ${one.To}`, one, `${one.To} answers.`)),
     ...Copies.map((one) =>
-      check(`copy:${copyName(one.Kind)}`, `Copy of ${one.Kind}`, one, 'The copy is current.'),
+      check(
+        `copy:${copyName(one.Kind)}`,
+        `Replication of ${one.Kind}`,
+        one,
+        'The replica is current.',
+      ),
     ),
     ...Gateways.map((one) =>
       check(`gateway:${one.Node}:${one.ID}`, `Gateway ${one.ID}`, one, 'It accepts connections.'),

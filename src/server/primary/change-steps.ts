@@ -115,7 +115,7 @@ async function draining(deps: StepDeps, attempt: Attempt): Promise<Partial<Chang
   const target = await askStanding(deps, { Datacenter: change.name, WithDigest: true }, signal);
   if (target.Digest !== sharedDigest(store.view())) {
     const error = target.Copies.find(({ Error: text }) => text !== '')?.Error;
-    throw new Error(`${change.name} has not copied all writes${error ? `: ${error}` : ''}`);
+    throw new Error(`${change.name} has not replicated all writes${error ? `: ${error}` : ''}`);
   }
   const crossSigned = deps.mesh ? await crossSignRoot(deps, target.ComingRoot) : [];
   return { phase: 'released', crossSigned };

@@ -19,8 +19,8 @@ export function stepsAfterMove(
 ): readonly string[] {
   const { From, To, Forced } = move;
   const until = Forced
-    ? `Until then it copies nothing, and refuses certificates under the new root. It then deletes what ${To} lacks without asking: run "consul snapshot save" there first.`
-    : `Until then it copies through ${From}, which must not be removed before.`;
+    ? `Until then it replicates nothing, and refuses certificates under the new root. It then deletes what ${To} lacks without asking: run "consul snapshot save" there first.`
+    : `Until then it replicates through ${From}, which must not be removed before.`;
   return deps
     .foreign()
     .filter((name) => name !== From)
@@ -40,7 +40,7 @@ export function stepsOfLostPrimary(deps: SurveyDeps, name: string, to: string): 
 
 export function stepsToPromoteByHand(deps: SurveyDeps, name: string): readonly string[] {
   return [
-    `${name}: stop global writes, and wait until it has copied them. On each server set primary_datacenter = "${name}" and a new acl.tokens.initial_management, remove primary_gateways, and restart it.`,
+    `${name}: stop global writes, and wait until it has replicated them. On each server set primary_datacenter = "${name}" and a new acl.tokens.initial_management, remove primary_gateways, and restart it.`,
     `${name}: run "consul connect ca set-config" with a new PrivateKey and ForceWithoutCrossSigning. It signs nothing before.`,
     `All other datacenters: set ${settingsFor(deps, name)} on each server, and restart it. The former primary also needs a replication token.`,
   ];

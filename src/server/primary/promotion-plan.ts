@@ -49,9 +49,9 @@ export async function planMove(deps: PlanDeps, to: string, signal: AbortSignal):
     Refusals: [...targetRefusals(deps, target), ...authorityRefusals(deps)],
     Steps: [
       ...(deps.mesh ? [`${to} makes a new CA root, and ${from} cross-signs it.`] : []),
-      `${from} holds global writes until ${to} has copied all of them.`,
+      `${from} holds global writes until ${to} has replicated all of them.`,
       `${to} becomes the primary, and gets the writes that were held.`,
-      `${listed(deps.known().filter((name) => name !== to && !found.foreign.includes(name)))}: copy from ${to} from then on.`,
+      `${listed(deps.known().filter((name) => name !== to && !found.foreign.includes(name)))}: replicate from ${to} from then on.`,
       ...(move.Tokens.length > 0 ? [`${to} makes a replication token for ${from}.`] : []),
     ],
     Warnings: [...leftBehind(deps, to), ...followerWarnings(deps, found, move)],
@@ -83,13 +83,13 @@ export async function planTakeover(deps: PlanDeps, signal: AbortSignal): Promise
     Refusals: takeoverRefusals(deps, found, own),
     Steps: [
       `${to} ${role.isPrimary ? 'stays' : 'becomes'} the primary, with what it has now.`,
-      `The other datacenters copy from ${to}. One that may have more asks before it loses that.`,
+      `The other datacenters replicate from ${to}. One that may have more asks before it loses that.`,
       ...(deps.mesh && !role.isPrimary
         ? [`${to} publishes a new CA root, and signs with it when the others have it.`]
         : []),
     ],
     Warnings: [
-      `Writes that ${to} has not copied from ${lost} are lost. Tokens that were deleted there since are valid again, and changes of policies and intentions are undone: make them again in ${to}.`,
+      `Writes that ${to} has not replicated from ${lost} are lost. Tokens that were deleted there since are valid again, and changes of policies and intentions are undone: make them again in ${to}.`,
       ...aheadWarnings(Positions, to),
       `If ${lost} still runs, it takes global writes until it reaches another datacenter. It then steps down, and asks before it gives them up.`,
       ...(deps.mesh && !role.isPrimary
@@ -137,7 +137,7 @@ function moveTo(deps: PlanDeps, target: Standing, how: Pick<Move, 'Forced' | 'Be
 function tokenCopyRefusal({ Datacenter, Acls, CopiesTokens }: Standing): readonly string[] {
   if (!Acls || CopiesTokens) return [];
   return [
-    `${Datacenter} does not copy tokens, so all of them would be lost. Set acl.enable_token_replication on its servers, and restart them.`,
+    `${Datacenter} does not replicate tokens, so all of them would be lost. Set acl.enable_token_replication on its servers, and restart them.`,
   ];
 }
 
@@ -149,13 +149,13 @@ function targetRefusals(deps: PlanDeps, target: Standing): readonly string[] {
   if (Mesh !== deps.mesh)
     return [`The mesh (connect.enabled) is on in only one of ${from} and ${to}.`];
   const stopped = Copies.find(({ State }) => State === 'stopped' || State === 'failing');
-  if (stopped) return [`${to} does not copy the ${stopped.Kind} of ${from}: ${stopped.Error}`];
+  if (stopped) return [`${to} does not replicate the ${stopped.Kind} of ${from}: ${stopped.Error}`];
   const refusals = tokenCopyRefusal(target);
   return refusals.length === 0 && Acls && Token === '' ? [localTokenText(to, to)] : refusals;
 }
 
 function localTokenText(name: string, primary: string): string {
-  return `The replication token of ${name} is no global token that has been copied, so it is not valid in ${primary}. Set a global one with "mobius acl set-agent-token replication".`;
+  return `The replication token of ${name} is no global token that has been replicated, so it is not valid in ${primary}. Set a global one with "mobius acl set-agent-token replication".`;
 }
 
 function authorityRefusals({ store, mesh, role }: PlanDeps): readonly string[] {
@@ -177,7 +177,7 @@ function takeoverRefusals(deps: PlanDeps, found: Survey, own: Standing): readonl
     return [`${newer.Datacenter} knows of a change that ${to} has not taken yet. Try again.`];
   }
   if (role.isPrimary) return [];
-  if (!hasJoined(view, from)) return [`${to} is no copy of ${from}: it has not joined it.`];
+  if (!hasJoined(view, from)) return [`${to} is no replica of ${from}: it has not joined it.`];
   const primary = found.answers.get(from);
   const runs = primary !== undefined || (found.foreign.includes(from) && deps.isReachable(from));
   const isStuck = primary?.Offer && !found.answers.has(primary.MovingTo);

@@ -98,7 +98,7 @@ async function takeCopies(deps: PrimaryRestoreDeps, shared: StoreReader): Promis
   await takeGateways(deps, shared);
   const root = await restoreTrustDomain(deps, shared);
   log.warn(
-    'restored what a secondary had copied; catalog, keys and auth methods were not in its snapshot',
+    'restored what a secondary had replicated; catalog, keys and auth methods were not in its snapshot',
     { configEntries: entries.length, policies, roles, tokens, root },
   );
 }

@@ -163,7 +163,7 @@ export class Succession {
     await this.#withoutCopying(async () => {
       // A replicator may have been writing an older answer when the primary compared.
       if (sharedDigest(store.view()) !== charter.Moves.at(-1)?.Digest) {
-        throw new Error('it has not copied all writes yet');
+        throw new Error('it has not replicated all writes yet');
       }
       await this.#write(charter, clusterId, CrossSigned);
     });

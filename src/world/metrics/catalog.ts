@@ -20,19 +20,19 @@ const FEDERATION: readonly MetricEntry[] = [
     'federation.copy.current',
     'gauge',
     'kind',
-    '1 if the copy from the primary is current; on the leader',
+    '1 if the replica of the primary is current; on the leader',
   ],
   [
     'federation.copy.lag_seconds',
     'gauge',
     'kind',
-    'Time for which the copy may have been outdated',
+    'Time for which the replica may have been outdated',
   ],
   [
     'federation.copy.index',
     'gauge',
     'kind',
-    'Index of the primary up to which the copy is complete',
+    'Index of the primary up to which the replica is complete',
   ],
   [
     'federation.gateway.up',

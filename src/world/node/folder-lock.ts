@@ -23,7 +23,7 @@ export class FolderInUseError extends Error {
   override readonly name = 'FolderInUseError';
   constructor(folder: string, pid: number, place: 'here' | 'elsewhere' = 'here') {
     const user = place === 'here' ? `process ${pid}` : `process ${pid} of another container`;
-    super(`${folder} is in use by ${user}: stop it, or choose another folder`);
+    super(`${folder} is in use by ${user}: stop it, or choose another directory`);
   }
 }
 

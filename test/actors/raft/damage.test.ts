@@ -103,7 +103,7 @@ describe('a server with damaged snapshots', () => {
     expect(String(node.error())).toMatch(
       /raft log .*wal begins at entry \d+, but no snapshot can be used \(.*state\.bin.*\)\./,
     );
-    expect(String(node.error())).toContain('Move the whole data folder');
+    expect(String(node.error())).toContain('Move the whole data directory');
     expect(snapshotsIn(directory)).toHaveLength(2);
   });
 

@@ -125,7 +125,7 @@ describe('the write-ahead log', () => {
       damaged[at] = (damaged[at] as number) ^ 0x10;
       writeFileSync(path, damaged);
       await expect(open(directory)).rejects.toThrow(
-        /\.wal is damaged at byte \d+: .* Move the whole data folder/,
+        /\.wal is damaged at byte \d+: .* Move the whole data directory/,
       );
       expect(readFileSync(path).equals(damaged)).toBe(true);
     }

@@ -35,7 +35,7 @@ describe('a copy that fails', () => {
   });
 
   it('is then the cause, with its error', () => {
-    const cause = 'west has not copied roles from east for 11 s: no room';
+    const cause = 'west has not replicated roles from east for 11 s: no room';
     expect(judged(11_000)).toMatchObject([{ fault: { id: 'copy.failing', cause } }]);
   });
 });

@@ -117,8 +117,8 @@ const NO_GATEWAY_YET = ['tcp.refused', 'gateway.none'];
 /** Those that write to the primary come first, so that any two can be made in this order. */
 export const ROWS: readonly Row[] = [
   lacking('operator', '', /lacks operator = "write", so east never learns the gateways of west/),
-  lacking('acl', 'acl = "read"', /lacks acl = "write", so tokens are not copied/),
-  lacking('services', '', /lacks service_prefix "" .*, so config entries are not copied/),
+  lacking('acl', 'acl = "read"', /lacks acl = "write", so tokens are not replicated/),
+  lacking('services', '', /lacks service_prefix "" .*, so config entries are not replicated/),
   {
     name: 'the replication token is deleted',
     changes: ['replication token'],
