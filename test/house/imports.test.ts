@@ -61,7 +61,12 @@ const RULES: readonly Rule[] = [
 ];
 
 /** Known exceptions, each with its reason: `importer → imported`. */
-const EXCEPTIONS: ReadonlyMap<string, string> = new Map([]);
+const EXCEPTIONS: ReadonlyMap<string, string> = new Map([
+  [
+    'src/wire/http/client.ts → src/world/node/named-agent.ts',
+    "this client uses Node's own HTTP agent and no world, and must dial names as a world does",
+  ],
+]);
 
 it('imports run one way', () => {
   const broken: string[] = [];
