@@ -31,6 +31,8 @@ export interface GatewayProcessDeps {
   readonly listenAt: readonly Address[];
   /** All addresses that reach this gateway. */
   readonly own: readonly Address[];
+  /** The networks whose connections may begin with a PROXY header; none when absent. */
+  readonly proxySenders?: readonly string[];
   readonly exposesServers: boolean;
   /** Absent: the gateway is registered by other means. */
   readonly registration?: Registration;
@@ -56,6 +58,7 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
     post: bus.postFor('gateway'),
     listenAt: deps.listenAt,
     own: deps.own,
+    proxySenders: deps.proxySenders ?? [],
     mesh: agent.mesh,
     cores: deps.cores ?? 1,
     trouble: () => agent.trouble(),

@@ -11,6 +11,7 @@ import { GatewayProxy, isLoopback } from '../../src/federation/gateway/proxy.ts'
 import { buildRoutes, knownNames } from '../../src/federation/gateway/routes.ts';
 import { ServiceRoutes } from '../../src/federation/gateway/service-routes.ts';
 import type { GatewayTrouble } from '../../src/wire/wanfed/inquiry.ts';
+import { addressTest } from '../../src/world/filtered-network.ts';
 import type { JoinCores } from '../../src/world/join-types.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { Listener, Network, World } from '../../src/world/world.ts';
@@ -22,6 +23,8 @@ export interface GatewayDeps {
   readonly listenAt: readonly Address[];
   /** The gateway's own addresses: a route that leads to one of them is a loop. */
   readonly own: readonly Address[];
+  /** The networks whose connections may begin with a PROXY header. */
+  readonly proxySenders: readonly string[];
   readonly mesh: MeshClient;
   /** How many cores may carry bytes. */
   readonly cores: number;
@@ -115,7 +118,7 @@ function loggedCores({ cores: count, log }: GatewayDeps): JoinCores {
 }
 
 function createProxy(
-  { world, log, own, trouble }: GatewayDeps,
+  { world, log, own, trouble, proxySenders }: GatewayDeps,
   services: ServiceRoutes,
   cores: JoinCores,
 ): GatewayProxy {
@@ -125,6 +128,7 @@ function createProxy(
     clock: world.clock,
     log,
     trouble,
+    isProxySender: addressTest(proxySenders),
     services,
     cores,
     // The system uses this one by itself, and finds a port faster if it may also choose the address.

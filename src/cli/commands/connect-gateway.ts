@@ -28,6 +28,7 @@ import {
   registrationOf,
 } from '../gateway-flags.ts';
 import { inspectAddress, inspectFlags } from '../inspect-flags.ts';
+import { PROXY_SENDERS_FLAG, proxySendersOf } from '../proxy-senders.ts';
 
 const DEFAULT_DRAIN = '10s';
 const DEFAULT_CORES_MAX = 8;
@@ -46,6 +47,7 @@ export interface GatewaySurroundings {
 
 const FLAGS: readonly FlagSpec[] = [
   ...GATEWAY_FLAGS,
+  PROXY_SENDERS_FLAG,
   {
     name: 'drain-time',
     kind: 'duration',
@@ -76,6 +78,7 @@ export function connectGatewayCommand(surroundings: GatewaySurroundings): Comman
       const registers = checkOwnFlags(flags);
       const drainMs = durationMs(flags, 'drain-time', DEFAULT_DRAIN);
       const cores = coresOf(flags, surroundings.hostCores ?? 1);
+      const proxySenders = proxySendersOf(flags) ?? [];
       const log = surroundings.openLog();
       const client = await openHttpClient(flags, terminal, world.disk);
       const agent = createAgentClient({ client, clock: world.clock, log });
@@ -95,6 +98,7 @@ export function connectGatewayCommand(surroundings: GatewaySurroundings): Comman
         agent,
         drainMs,
         cores,
+        proxySenders,
         bus,
         ...inspect,
         ...setup,

@@ -143,6 +143,11 @@ export function troubleFault(trouble: GatewayTrouble, datacenter: string): Fault
         `The gateway of ${datacenter} cannot read its agent, so its routes are frozen.`,
         advice`Start the agent that its -http-addr names.`,
       );
+    case 'proxy-header':
+      return fault(
+        `The gateway of ${datacenter} gets a PROXY protocol header from a load balancer that it does not list.`,
+        advice`Restart it with -proxy-protocol-from=ADDRESS, with the address that its log names, or turn the PROXY protocol off in the load balancer.`,
+      );
     default:
       return trouble satisfies never;
   }

@@ -18,6 +18,7 @@ export type RefusalReason =
   | 'not a ClientHello'
   | 'malformed'
   | 'too large'
+  | 'PROXY header'
   | 'timeout'
   | 'gone'
   | 'no name'
@@ -51,6 +52,7 @@ export function createCounters(): MutableCounters {
       'not a ClientHello': 0,
       malformed: 0,
       'too large': 0,
+      'PROXY header': 0,
       timeout: 0,
       gone: 0,
       'no name': 0,

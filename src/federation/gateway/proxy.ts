@@ -11,6 +11,7 @@ import {
   type GatewayTrouble,
   inquirerOf,
 } from '../../wire/wanfed/inquiry.ts';
+import type { AddressTest } from '../../world/filtered-network.ts';
 import { discard } from '../../world/join.ts';
 import type { JoinCores, Joined, JoinListener } from '../../world/join-types.ts';
 import type { Log } from '../../world/log/log.ts';
@@ -28,6 +29,7 @@ import {
 import { type GatewayIdentity, noteFor, type Question } from './inquiries.ts';
 import type { Address } from './instances.ts';
 import { GATEWAY_LIMITS, type GatewayLimits } from './limits.ts';
+import { readProxyHeader } from './proxy-header.ts';
 import { RouteOutages } from './route-outages.ts';
 import {
   addressText,
@@ -41,6 +43,8 @@ import type { ServiceRoutes } from './service-routes.ts';
 
 /** Maximum number of known names in the warning about an unknown one. */
 const NAMES_SHOWN_MAX = 12;
+
+const NO_BYTES = new Uint8Array(0);
 
 export interface GatewayProxyOptions {
   readonly network: Pick<Network, 'connectTcp' | 'join'>;
@@ -59,6 +63,8 @@ export interface GatewayProxyOptions {
   readonly services?: Pick<ServiceRoutes, 'find'>;
   /** Why the routes cannot be kept up to date. */
   readonly trouble?: () => GatewayTrouble;
+  /** Whether a sender may begin with a PROXY header; it need not. Absent: none may. */
+  readonly isProxySender?: AddressTest;
 }
 
 export class GatewayProxy {
@@ -87,8 +93,8 @@ export class GatewayProxy {
       counters: this.#counters,
       candidates: this.#candidates,
       outages: this.#outages,
-      routeFor: (hello, stream) => this.#routeFor(hello, stream),
-      answerTo: (question) => this.#answerTo(question),
+      routeFor: (hello, caller) => this.#routeFor(hello, caller),
+      answerTo: (question, obstacle) => this.#answerTo(question, obstacle),
       complain: this.#warn,
       finished: (connection) => this.#forget(connection),
     };
@@ -142,10 +148,9 @@ export class GatewayProxy {
     for (const connection of [...this.#connections]) connection.destroy();
   }
 
-  #routeFor(hello: ClientHello, stream: ByteStream): Route | RefusalReason {
+  #routeFor(hello: ClientHello, caller: Caller): Route | RefusalReason {
     if (hello.serverName === null) {
-      const from = stream.remote.address;
-      this.#warn('connection refused: no server name (SNI)', '', { from });
+      this.#warn('connection refused: no server name (SNI)', '', { from: caller.from });
       return 'no name';
     }
     const route = findRoute(this.#routes, hello.serverName);
@@ -156,15 +161,16 @@ export class GatewayProxy {
     tell('connection refused: unknown server name (SNI)', hello.serverName, {
       name: hello.serverName,
       alpn: hello.alpn,
-      from: stream.remote.address,
+      from: caller.from,
       known: knownNames(this.#routes, NAMES_SHOWN_MAX),
     });
     return 'unknown name';
   }
 
-  #answerTo(question: Question): Answer {
-    const route = findRoute(this.#routes, question.serverName ?? '');
-    const trouble = this.#options.trouble?.() ?? 'none';
+  /** With an `obstacle`, the connection may use no route. */
+  #answerTo(question: Question, obstacle: GatewayTrouble | undefined): Answer {
+    const route = obstacle ? undefined : findRoute(this.#routes, question.serverName ?? '');
+    const trouble = obstacle ?? this.#options.trouble?.() ?? 'none';
     return { route, note: noteFor(question, this.#identity, route, trouble) };
   }
 
@@ -180,6 +186,11 @@ export class GatewayProxy {
   }
 }
 
+interface Caller {
+  /** The address of the client, for the log. */
+  readonly from: string;
+}
+
 interface Answer {
   readonly route: Route | undefined;
   readonly note: GatewayNote;
@@ -190,18 +201,24 @@ interface ConnectionOptions extends GatewayProxyOptions {
   readonly counters: MutableCounters;
   readonly candidates: Candidates;
   readonly outages: RouteOutages;
-  routeFor(hello: ClientHello, stream: ByteStream): Route | RefusalReason;
-  answerTo(question: Question): Answer;
+  routeFor(hello: ClientHello, caller: Caller): Route | RefusalReason;
+  answerTo(question: Question, obstacle: GatewayTrouble | undefined): Answer;
   complain(text: string, subject: string, fields: Readonly<Record<string, unknown>>): void;
   finished(connection: Connection): void;
 }
 
 /** One accepted connection, from its first byte to its end. */
-class Connection implements JoinListener {
+class Connection implements JoinListener, Caller {
   readonly #near: ByteStream;
   readonly #options: ConnectionOptions;
   /** Dropped when the streams are joined: it takes more memory than all the rest. */
   #reader: ClientHelloReader | undefined = new ClientHelloReader();
+  /** The first bytes, for as long as they may be a PROXY header. */
+  #first: Uint8Array | undefined = NO_BYTES;
+  /** The address in that header. */
+  #source: string | null = null;
+  /** Its sender is not listed. The connection is read on only because it may be an inquiry. */
+  #isUnlisted = false;
   #timer: TimerId | undefined;
   #joined: Joined | undefined;
   #over = false;
@@ -209,6 +226,10 @@ class Connection implements JoinListener {
   constructor(near: ByteStream, options: ConnectionOptions) {
     this.#near = near;
     this.#options = options;
+  }
+
+  get from(): string {
+    return this.#source ?? this.#near.remote.address;
   }
 
   start(): void {
@@ -239,21 +260,51 @@ class Connection implements JoinListener {
   }
 
   #read(chunk: Uint8Array): void {
+    if (this.#first === undefined) this.#readHello(chunk);
+    else this.#readHeader(this.#first.length === 0 ? chunk : Buffer.concat([this.#first, chunk]));
+  }
+
+  #readHeader(bytes: Uint8Array): void {
+    const header = readProxyHeader(bytes);
+    this.#first = header.state === 'incomplete' ? bytes : undefined;
+    if (header.state === 'absent') this.#readHello(bytes);
+    if (header.state === 'absent' || header.state === 'incomplete') return;
+    const { from } = this;
+    const { complain, isProxySender } = this.#options;
+    this.#isUnlisted = !isProxySender?.(from);
+    if (this.#isUnlisted) {
+      complain('connection refused: PROXY protocol header from a sender that is not listed', from, {
+        from,
+        remedy: `If that is your load balancer, restart the gateway with -proxy-protocol-from=${from}`,
+      });
+    } else if (header.state === 'complete') this.#source = header.source;
+    else complain('connection refused: malformed PROXY protocol header', from, { from });
+    if (header.state === 'complete') this.#readHello(bytes.subarray(header.length));
+    else this.#refuse('PROXY header');
+  }
+
+  #readHello(chunk: Uint8Array): void {
     const outcome = this.#reader?.push(chunk);
     if (outcome === undefined || outcome.state === 'incomplete') return;
     this.#stopTimer();
     // Pause until the destination is connected. The reader keeps the bytes received so far.
     this.#near.pause();
     if (outcome.state === 'refused') {
-      const from = this.#near.remote.address;
+      const { from } = this;
       const text = `connection refused: ${outcome.reason}`;
-      this.#options.complain(text, from, { from });
+      if (!this.#isUnlisted) this.#options.complain(text, from, { from });
       this.#refuse(outcome.reason);
       return;
     }
     const from = inquirerOf(outcome.hello.alpn);
     if (from !== undefined) {
-      void this.#answer(this.#options.answerTo({ from, serverName: outcome.hello.serverName }));
+      const question = { from, serverName: outcome.hello.serverName };
+      const obstacle = this.#isUnlisted ? 'proxy-header' : undefined;
+      void this.#answer(this.#options.answerTo(question, obstacle));
+      return;
+    }
+    if (this.#isUnlisted) {
+      this.#refuse('PROXY header');
       return;
     }
     const name = outcome.hello.serverName ?? '';
@@ -262,7 +313,7 @@ class Connection implements JoinListener {
       void toService.then((route) => this.#connectService(name, route));
       return;
     }
-    const route = this.#options.routeFor(outcome.hello, this.#near);
+    const route = this.#options.routeFor(outcome.hello, this);
     if (typeof route === 'string') this.#refuse(route);
     else void this.#connect(route);
   }
@@ -357,7 +408,8 @@ class Connection implements JoinListener {
   }
 
   #refuse(reason: RefusalReason): void {
-    if (!this.#over) this.#options.counters.refused[reason] += 1;
+    if (!this.#over)
+      this.#options.counters.refused[this.#isUnlisted ? 'PROXY header' : reason] += 1;
     this.#close();
   }
 

@@ -23,7 +23,7 @@ export const DOMAIN = 'consul';
 export const CERTIFICATE_LIFE_MS = 90 * DAY_MS;
 const AUTHORITY_DAYS = 30 * 365;
 /** Certificates begin in the past, for hosts whose clock is behind: by this, or 5 % of their life. */
-const CLOCK_SLACK_MS = HOUR_MS;
+export const CLOCK_SLACK_MS = HOUR_MS;
 
 export interface Subject {
   readonly role: 'server' | 'client';

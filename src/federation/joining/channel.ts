@@ -5,7 +5,15 @@
 
 import { RedeemReply, RedeemRequest } from '../../model/invitation.ts';
 import type { Codec } from '../../wire/msgpack/codec.ts';
-import { decode, encode, pointer, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
+import {
+  decode,
+  encode,
+  i64,
+  pointer,
+  str,
+  struct,
+  type TypeOf,
+} from '../../wire/msgpack/schema.ts';
 import type { ByteStream, Clock } from '../../world/world.ts';
 
 export const JOIN_ALPN = 'mobius/join';
@@ -17,6 +25,8 @@ export type JoinQuestion = TypeOf<typeof JoinQuestion>;
 
 export const JoinAnswer = struct({
   Authority: str,
+  /** The server's clock, with `Authority`. 0: an earlier version, which does not send it. */
+  NowMs: i64,
   ...RedeemReply.fields,
   /** Why the server cannot decide now. */
   Failure: str,

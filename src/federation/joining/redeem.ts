@@ -8,9 +8,12 @@ import { splitHostPort } from '../../base/text/host-port.ts';
 import { printable } from '../../base/text/printable.ts';
 import { doubledPauseMs, SECOND_MS } from '../../base/time.ts';
 import type { Grant, RedeemRequest } from '../../model/invitation.ts';
+import { TlsError } from '../../world/errors.ts';
 import { pause } from '../../world/pause.ts';
 import type { World } from '../../world/world.ts';
-import { DOMAIN, isAuthorityOf, pinOf } from './authority.ts';
+import { tracePath } from '../diagnosis/trace.ts';
+import { timeText } from '../links/faults.ts';
+import { CLOCK_SLACK_MS, DOMAIN, isAuthorityOf, pinOf } from './authority.ts';
 import { JOIN_ALPN, JoinAnswer, JoinQuestion, receiveMessage, sendMessage } from './channel.ts';
 import { type Invitation, JoinRefusal } from './invitation.ts';
 
@@ -43,8 +46,7 @@ export async function redeem(
       }
     }
     const texts = errors.map((error, at) => `${invitation.addresses[at]}: ${textOf(error)}`);
-    if (errors.every((error) => error instanceof OtherAuthority))
-      throw new JoinRefusal(texts.join('; '));
+    if (errors.every((error) => error instanceof Obstacle)) throw new JoinRefusal(texts.join('; '));
     if (clock.monotonic() >= untilMs) {
       throw new Error(`no server of ${invitation.host} has answered (${texts.join('; ')})`);
     }
@@ -52,22 +54,56 @@ export async function redeem(
   }
 }
 
-class OtherAuthority extends Error {}
+/** Keeps the secret from being sent to one address, and lasts until an operator removes it. */
+class Obstacle extends Error {}
 
 async function redeemAt(world: JoinWorld, address: string, invitation: Invitation, claim: Claim) {
   const { host, pin, id: ID, secret: Secret, kind: Kind, name: Name } = invitation;
-  const { Authority } = await ask(world, { address, host, caPem: [] }, { Redeem: null });
+  const { Authority, NowMs } = await ask(world, { address, host, caPem: [] }, { Redeem: null });
   if (!isAuthorityOf(host, Authority) || pinOf(Authority) !== pin) {
-    throw new OtherAuthority(
+    throw new Obstacle(
       `the server there does not have the CA that the invitation names, so the secret was not ` +
         `sent. Either ${host} was set up again, or the address leads to another host`,
     );
+  }
+  // A certificate that one side signs would not be valid yet on the other.
+  if (NowMs > 0 && Math.abs(NowMs - world.clock.now()) > CLOCK_SLACK_MS) {
+    throw clockObstacle(world, `that of the server of ${host} says ${timeText(NowMs)}`);
   }
   const Redeem = { ID, Secret, Kind, Name, ...claim };
   const answer = await ask(world, { address, host, caPem: [Authority] }, { Redeem });
   if (answer.Grant !== null) return answer.Grant;
   if (answer.Refusal !== '') throw new JoinRefusal(printable(answer.Refusal));
   throw new Error(printable(answer.Failure));
+}
+
+function clockObstacle({ clock }: JoinWorld, other: string): Obstacle {
+  return new Obstacle(
+    `the clock of this host says ${timeText(clock.now())}, and ${other}. Correct the clock that ` +
+      'is wrong, and run the same command again: the invitation is not used up',
+  );
+}
+
+/** The cause of a failed handshake, if the certificate or the gateway tells it; else `error`. */
+async function explained(world: JoinWorld, target: Target, error: unknown): Promise<unknown> {
+  if (!(error instanceof TlsError)) return error;
+  const { address: via, host } = target;
+  if (error.failure === 'expired' && error.certificate !== undefined) {
+    const [from, to] = [error.certificate.validFromMs, error.certificate.validToMs].map(timeText);
+    return clockObstacle(world, `the server of ${host} has a certificate for ${from} to ${to}`);
+  }
+  if (error.failure !== 'closed') return error;
+  const { notes } = await tracePath(world, { from: '', via, serverName: serverNameOf(host) });
+  if (notes.at(-1)?.trouble !== 'proxy-header') return error;
+  return new Obstacle(
+    `the gateway of ${host} gets a PROXY protocol header from a load balancer that it does not ` +
+      'list. Restart it with -proxy-protocol-from=ADDRESS, with the address that its log names, ' +
+      'and run the same command again',
+  );
+}
+
+function serverNameOf(datacenter: string): string {
+  return `server.${datacenter}.${DOMAIN}`;
 }
 
 interface Target {
@@ -77,18 +113,22 @@ interface Target {
   readonly caPem: readonly string[];
 }
 
-async function ask({ network, clock }: JoinWorld, target: Target, question: JoinQuestion) {
+async function ask(world: JoinWorld, target: Target, question: JoinQuestion) {
+  const { network, clock } = world;
   const plain = await network.connectTcp({
     ...splitHostPort(target.address),
     timeoutMs: CONNECT_MS,
   });
-  const stream = await network.tlsClient(plain, {
+  const handshake = network.tlsClient(plain, {
     caPem: target.caPem,
     verify: target.caPem.length === 0 ? 'none' : 'name',
-    servername: `server.${target.host}.${DOMAIN}`,
+    servername: serverNameOf(target.host),
     alpn: [JOIN_ALPN],
     minVersion: 'TLSv1.3',
     handshakeTimeoutMs: CONNECT_MS,
+  });
+  const stream = await handshake.catch(async (error: unknown) => {
+    throw await explained(world, target, error);
   });
   try {
     sendMessage(stream, JoinQuestion, question);

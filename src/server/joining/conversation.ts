@@ -51,7 +51,9 @@ async function answerTo(
   { Redeem }: JoinQuestion,
 ): Promise<Partial<JoinAnswer>> {
   try {
-    if (Redeem === null) return { Authority: hostOf(deps).authority.certPem };
+    if (Redeem === null) {
+      return { Authority: hostOf(deps).authority.certPem, NowMs: Math.floor(deps.clock.now()) };
+    }
     const reply = await deps.rpc.call(INVITATION_REDEEM, Redeem);
     if (reply.Grant === null) await pause(deps.clock, REFUSAL_DELAY_MS);
     return reply;

@@ -20,7 +20,7 @@ export const NOTES_BYTES_MAX = 4096;
 /** Whether the gateway is in the caller's datacenter, in that of the name, or in a third one. */
 const PLACES = ['source', 'target', 'other'] as const;
 
-/** Why the gateway's routes are missing or may be outdated. */
+/** Why the gateway's routes are missing, may be outdated, or are closed to this connection. */
 const TROUBLES = [
   'none',
   'not-exposing',
@@ -28,6 +28,7 @@ const TROUBLES = [
   'token-unknown',
   'token-denied',
   'agent-away',
+  'proxy-header',
 ] as const;
 
 const ROUTES = ['unknown', 'to-gateways', 'to-servers'] as const;

@@ -2,7 +2,7 @@
 
 import { createPrivateKey } from 'node:crypto';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { DAY_MS } from '../../../src/base/time.ts';
+import { DAY_MS, HOUR_MS } from '../../../src/base/time.ts';
 import { createAuthority, proofOf } from '../../../src/federation/joining/authority.ts';
 import { JOIN_ALPN } from '../../../src/federation/joining/channel.ts';
 import {
@@ -11,6 +11,7 @@ import {
   JoinRefusal,
 } from '../../../src/federation/joining/invitation.ts';
 import { redeem } from '../../../src/federation/joining/redeem.ts';
+import { TlsError } from '../../../src/world/errors.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import type { ByteStream, World } from '../../../src/world/world.ts';
 import { INVITATIONS, InvitedHost } from '../../support/invited-hosts.ts';
@@ -299,5 +300,38 @@ describe('a name has one holder', () => {
     await east.ask(token, 'PUT', '/v1/operator/federation/remove?name=gone');
     await east.until(token, '/v1/catalog/datacenters', (text) => !text.includes('gone'));
     await expect(simulation.settle(host.redeem(invitation))).rejects.toThrow('was used already');
+  });
+});
+
+describe('a host whose clock is wrong', () => {
+  function skewed({ host: { world } }: InvitedHost, skewMs: number): World {
+    return { ...world, clock: { ...world.clock, now: () => world.clock.now() + skewMs } };
+  }
+
+  it.each([
+    ['behind', -3 * HOUR_MS],
+    ['ahead', 3 * HOUR_MS],
+  ])('and %s is told both times, and can use its invitation afterwards', async (name, skewMs) => {
+    const invitation = await east.invite(token, `name=${name}`);
+    const host = newHost();
+    await expect(simulation.settle(host.redeem(invitation, skewed(host, skewMs)))).rejects.toThrow(
+      /the clock of this host says \S+Z, and that of the server of east says \S+Z/,
+    );
+    // A CA that was made by the wrong clock must not be kept.
+    expect(await simulation.settle(host.host.world.disk.list('/data'))).toEqual([]);
+    const node = await simulation.settle(host.redeem(invitation, skewed(host, skewMs / 6)));
+    expect(node.record.datacenter).toBe(name);
+  });
+
+  it('is told so if only the certificate of the server shows it', async () => {
+    const invitation = await east.invite(token, 'name=expired');
+    const host = newHost();
+    const { world } = host.host;
+    const error = new TlsError('expired', 'x509: has expired or is not yet valid');
+    error.certificate = { dnsNames: [], issuer: '', validFromMs: 0, validToMs: DAY_MS };
+    const network = { ...world.network, tlsClient: () => Promise.reject(error) };
+    await expect(simulation.settle(host.redeem(invitation, { ...world, network }))).rejects.toThrow(
+      /the clock of this host says .* a certificate for 1970-01-01T00:00:00Z to 1970-01-02/,
+    );
   });
 });

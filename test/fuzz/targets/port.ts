@@ -7,6 +7,7 @@ import {
   ClientHelloReader,
   HELLO_BYTES_MAX,
 } from '../../../src/federation/gateway/client-hello.ts';
+import { readProxyHeader } from '../../../src/federation/gateway/proxy-header.ts';
 import { ALPN_SERVER_ORDER } from '../../../src/wire/tls/configurator.ts';
 import { PacketFrameParser } from '../../../src/wire/wanfed/packets.ts';
 import { vectorsOf } from '../../support/vectors.ts';
@@ -49,6 +50,43 @@ const hello: Target = {
     const reader = new ClientHelloReader();
     for (const piece of pieces) {
       const outcome = reader.push(piece);
+      if (outcome.state !== 'incomplete') return outcome;
+    }
+    return { state: 'incomplete' };
+  },
+};
+
+const PROXY_SIGNATURE = '0d0a0d0a000d0a515549540a';
+
+const proxyHeader: Target = {
+  name: 'proxy-header',
+  input: 'stream',
+  outcomeBytes: BYTES,
+  tokens: [
+    'PROXY ',
+    'TCP4 ',
+    'TCP6 ',
+    'UNKNOWN',
+    '\r\n',
+    '::',
+    Buffer.from(PROXY_SIGNATURE, 'hex'),
+  ],
+  seeds: () => [
+    Buffer.from('PROXY TCP4 192.0.2.1 192.0.2.2 40000 8443\r\n'),
+    Buffer.from('PROXY TCP6 2001:db8::1 2001:db8::2 40000 8443\r\n'),
+    Buffer.from(`${PROXY_SIGNATURE}21110010c0000201c00002029c4020fb04000100`, 'hex'),
+    Buffer.from(`${PROXY_SIGNATURE}21210024${'20010db8'.repeat(8)}9c4020fb`, 'hex'),
+    Buffer.from(`${PROXY_SIGNATURE}20000000`, 'hex'),
+  ],
+  read(pieces) {
+    let bytes = Buffer.alloc(0);
+    for (const piece of pieces) {
+      bytes = Buffer.concat([bytes, piece]);
+      const outcome = readProxyHeader(bytes);
+      if (outcome.state === 'complete') {
+        must(outcome.length <= bytes.length, 'a header lies within the bytes that have arrived');
+        must(/^[\da-f.:]*$/.test(outcome.source ?? ''), 'a source is an IP address');
+      }
       if (outcome.state !== 'incomplete') return outcome;
     }
     return { state: 'incomplete' };
@@ -125,4 +163,4 @@ const wanfedPackets: Target = {
   },
 };
 
-export const PORT_TARGETS: readonly Target[] = [hello, firstByte, wanfedPackets];
+export const PORT_TARGETS: readonly Target[] = [hello, proxyHeader, firstByte, wanfedPackets];
