@@ -98,6 +98,9 @@ export const otherFolder: Hint = (program) =>
   'The node keeps its data in a directory that it must be able to write: start it elsewhere, or name ' +
   `one: ${program} start -data-dir=DIRECTORY`;
 
+const higherPort = (): string =>
+  'This user may not listen on that port: choose one above 1023 in "ports" of the -config-file.';
+
 /** Remedies by error code of the system. */
 const REMEDIES: Readonly<Record<string, Hint>> = {
   EADDRINUSE: otherProgram,
@@ -122,7 +125,8 @@ export function refusalText(
     return `${textOf(inUse)}.\nA second node beside it: ${commandLine(second, program)}`;
   }
   const failure = causes.find((cause) => codeOf(cause) !== undefined);
-  const remedy = REMEDIES[codeOf(failure) ?? ''];
+  const isPort = codeOf(failure) === 'EACCES' && /^listen (tcp|udp) /.test(textOf(failure));
+  const remedy = isPort ? higherPort : REMEDIES[codeOf(failure) ?? ''];
   return remedy === undefined ? textOf(error) : `${textOf(failure)}\n${remedy(program)}`;
 }
 

@@ -9,6 +9,7 @@ import { startCommand } from '../../src/cli/commands/start.ts';
 import { refusalText } from '../../src/cli/first-steps.ts';
 import { programName } from '../../src/cli/program-name.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
+import { systemError } from '../../src/world/errors.ts';
 import { createMemoryLog } from '../../src/world/log/log.ts';
 import { FolderInUseError, lockFolder } from '../../src/world/node/folder-lock.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
@@ -104,6 +105,11 @@ describe('a failed start', () => {
     expect(refusalText(new Error('no', { cause }), names)).toMatch(
       /^listen: in use\n.*npx mobius start -address=127\.0\.0\.2$/,
     );
+  });
+
+  it('does not blame the directory for a port that needs root', () => {
+    const cause = systemError('EACCES', 'listen udp 127.0.0.1:53');
+    expect(refusalText(cause, names)).toMatch(/permission denied\n.*above 1023/);
   });
 
   it('prints only the error without a known solution', () => {

@@ -3,6 +3,7 @@
 import { setMaxListeners } from 'node:events';
 import { type RunningAgent, startAgent } from '../../actors/assembly/start.ts';
 import { startOwnGateway } from '../../src/cli/federated/gateway.ts';
+import { placeGateway } from '../../src/cli/federated/gateway-place.ts';
 import { loadNodePlan } from '../../src/cli/federated/plan.ts';
 import { untilGatewayListens, untilTokenIsKnown } from '../../src/cli/federated/readiness.ts';
 import { type Invitation, readInvitation } from '../../src/federation/joining/invitation.ts';
@@ -89,7 +90,8 @@ export class InvitedHost {
     await untilTokenIsKnown(waiting);
     if (this.#wanAddress === '') return;
     const client = this.#client((await files.read('gatewayToken')).trim());
-    startOwnGateway({ world, log, plan, wanAddress: this.#wanAddress, client });
+    const place = await placeGateway(world, plan, managed.record);
+    startOwnGateway({ world, log, place, client });
     await untilGatewayListens(waiting);
   }
 

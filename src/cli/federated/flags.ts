@@ -8,6 +8,7 @@ import { NodeFolder } from '../../federation/joining/node-folder.ts';
 import { ipFamily } from '../../model/ip.ts';
 import type { Disk } from '../../world/world.ts';
 import { CommandError } from '../command.ts';
+import { PROXY_SENDERS_FLAG } from '../proxy-senders.ts';
 
 const GATEWAY_PORT = 8443;
 const LIFE_MIN_MS = 30 * SECOND_MS;
@@ -19,6 +20,12 @@ export const FEDERATION_FLAGS: readonly FlagSpec[] = [
     kind: 'string',
     help: 'HOST:PORT at which other datacenters reach this host. Runs a gateway, with TLS and ACLs.',
   },
+  {
+    name: 'gateway-address',
+    kind: 'string',
+    help: 'IP:PORT, IP or :PORT on which the gateway listens, if -wan-address is forwarded to it.',
+  },
+  PROXY_SENDERS_FLAG,
   {
     name: 'join',
     kind: 'string',
@@ -86,6 +93,22 @@ export function wanAddressOf(flags: Flags): string | undefined {
   throw new CommandError(
     '-wan-address must be the name or address at which other datacenters reach this host, with a ' +
       `port, such as east.example.com:8443, got ${JSON.stringify(text)}`,
+  );
+}
+
+/** `IP`, `IP:PORT` or `:PORT`; '' takes back an earlier one. */
+export function gatewayAddressOf(flags: Flags): string | undefined {
+  const text = flags.string('gateway-address');
+  if (text === undefined || text === '' || ipFamily(text) !== 0) return text;
+  const [, bracketed, plain, digits] = /^(?:\[(.+)\]|([\d.]*)):(\d+)$/.exec(text) ?? [];
+  const host = bracketed ?? plain ?? '';
+  const port = Number(digits);
+  if ((host === '' || ipFamily(host) !== 0) && port >= 1 && port <= 65_535) {
+    return joinHostPort(host, port);
+  }
+  throw new CommandError(
+    '-gateway-address must be an IP address of this host, a port, or both, such as 10.0.0.5, :8443 ' +
+      `or 10.0.0.5:8443, got ${JSON.stringify(text)}`,
   );
 }
 

@@ -4,61 +4,58 @@ import {
   type GatewayProcess,
   startGatewayProcess,
 } from '../../../actors/gateway/gateway-process.ts';
-import { joinHostPort, splitHostPort } from '../../base/text/host-port.ts';
+import { splitHostPort } from '../../base/text/host-port.ts';
 import { SECOND_MS } from '../../base/time.ts';
-import type { AgentPlan } from '../../config/plan.ts';
 import {
   type AgentClientOptions,
   createAgentClient,
 } from '../../federation/gateway/agent-client.ts';
 import { makeRegistration } from '../../federation/gateway/registration.ts';
+import { addressText } from '../../federation/gateway/routes.ts';
 import { GATEWAY_SERVICE } from '../../federation/joining/access.ts';
+import { isUnspecified } from '../../world/addresses.ts';
 import type { Log } from '../../world/log/log.ts';
-import type { Endpoint, World } from '../../world/world.ts';
+import type { World } from '../../world/world.ts';
+import type { GatewayPlace } from './gateway-place.ts';
 
 /** Short, since the server behind it has stopped already. */
 const DRAIN_MS = SECOND_MS;
 
-export function gatewayEndpoint({ addresses }: AgentPlan, wanAddress: string): Endpoint {
-  return { address: addresses.advertiseLan, port: splitHostPort(wanAddress).port };
-}
-
 export interface OwnGateway {
   readonly world: World;
   readonly log: Log;
-  readonly plan: AgentPlan;
-  readonly wanAddress: string;
+  readonly place: GatewayPlace;
   /** For the HTTP API of the server, with the token of the gateway. */
   readonly client: AgentClientOptions['client'];
 }
 
-export function startOwnGateway({
-  world,
-  log,
-  plan,
-  wanAddress,
-  client,
-}: OwnGateway): GatewayProcess {
-  const { address: host, port } = gatewayEndpoint(plan, wanAddress);
+export function startOwnGateway({ world, log, place, client }: OwnGateway): GatewayProcess {
+  const { listenAt, lan, local, wanAddress, proxySenders } = place;
+  const listeners = listenAt.map(addressText);
+  const address = addressText(lan);
   const request = {
     service: GATEWAY_SERVICE,
     id: GATEWAY_SERVICE,
-    address: joinHostPort(host, port),
+    address,
     wanAddress,
-    bindAddresses: [],
+    bindAddresses:
+      listeners.join() === address ? [] : listeners.map((at, index) => `start-${index}=${at}`),
     exposesServers: true,
     deregisterAfter: '6h',
   };
+  const registration = makeRegistration(request, world.network.interfaces());
   const agent = createAgentClient({ client, clock: world.clock, log });
+  const specific = listenAt.filter(({ host }) => !isUnspecified(host));
   return startGatewayProcess({
     world,
     log,
     // It ends only with its node. Other datacenters must keep its address for the next start.
     agent: { ...agent, deregister: async () => {} },
-    listenAt: [{ host, port }],
-    own: [{ host, port }, splitHostPort(wanAddress)],
+    listenAt,
+    own: [lan, ...specific, splitHostPort(wanAddress)],
+    proxySenders,
     exposesServers: true,
-    registration: makeRegistration(request, world.network.interfaces()),
+    registration: { ...registration, Check: { ...registration.Check, TCP: addressText(local) } },
     drainMs: DRAIN_MS,
   });
 }

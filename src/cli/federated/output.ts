@@ -3,12 +3,11 @@
 import { quoted, quotedInSentence } from '../../base/shell/words.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { MOBIUS_VERSION } from '../../base/version.ts';
-import type { ManagedNode } from '../../federation/joining/node-folder.ts';
 import { apiOf, DEFAULT_API, type NodeFacts, pageRows, readyFields } from '../first-steps.ts';
-import { gatewayEndpoint } from './gateway.ts';
+import type { GatewayPlace } from './gateway-place.ts';
 
 export interface FederatedFacts extends NodeFacts {
-  readonly node: ManagedNode;
+  readonly gateway: GatewayPlace | undefined;
   /** Absolute path of the management token; absent if this folder has none. */
   readonly tokenFile: string | undefined;
 }
@@ -26,10 +25,10 @@ function suggestions(
   ];
 }
 
-function gatewayText({ plan, node: { record } }: FederatedFacts): string | undefined {
-  if (record.wanAddress === '') return undefined;
-  const { address, port } = gatewayEndpoint(plan, record.wanAddress);
-  return `${joinHostPort(address, port)}, for other datacenters ${record.wanAddress}`;
+function gatewayText({ gateway }: FederatedFacts): string | undefined {
+  if (gateway === undefined) return undefined;
+  const listeners = gateway.listenAt.map(({ host, port }) => joinHostPort(host, port));
+  return `${listeners.join(' and ')}, for other datacenters ${gateway.wanAddress}`;
 }
 
 export function federatedWelcome(facts: FederatedFacts): string {

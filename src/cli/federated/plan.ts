@@ -4,7 +4,8 @@ import { type Fragment, mergeFragments } from '../../config/fragment.ts';
 import { type LoadedPlan, loadPlan } from '../../config/load.ts';
 import { parseSource } from '../../config/sources.ts';
 import { FIXED_KEYS, type Settings } from '../../federation/joining/settings.ts';
-import type { World } from '../../world/world.ts';
+import type { HostAddress, World } from '../../world/world.ts';
+import { refusalText } from '../settings-table.ts';
 
 export interface PlanSources {
   readonly paths: readonly string[];
@@ -39,4 +40,20 @@ export async function loadNodePlan(
     `-config-file may not change ${changed.join(', ')}: "start" manages these settings. ` +
     'To manage them yourself, run "agent" with the output of "start -print-config".';
   return { ok: false, text, places: [], warnings: loaded.warnings, issues: [] };
+}
+
+/** The refusal of `agent`, unless that asks for a flag which `start` does not have. */
+export function planRefusal(
+  loaded: Extract<LoadedPlan, { readonly ok: false }>,
+  interfaces: readonly HostAddress[],
+): string {
+  if (!loaded.issues.some(({ id }) => id === 'advertise.none')) return refusalText(loaded);
+  const [cause] = loaded.text.split('. ');
+  const own = interfaces
+    .filter(({ internal, address }) => !internal && !address.startsWith('fe80:'))
+    .map(({ address }) => address);
+  return (
+    `${cause}. Name the address at which the other nodes of this datacenter reach this host with ` +
+    `-address${own.length === 0 ? '' : `. This host has ${own.join(', ')}`}.`
+  );
 }

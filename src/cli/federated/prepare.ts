@@ -3,7 +3,6 @@
 import { fileErrorText } from '../../base/errors/file.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { textOfFile } from '../../base/text/file.ts';
-import { splitHostPort } from '../../base/text/host-port.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import { CERTIFICATE_LIFE_MS } from '../../federation/joining/authority.ts';
 import {
@@ -16,11 +15,14 @@ import {
 import { ManagedNode, NodeFolder } from '../../federation/joining/node-folder.ts';
 import { found, foundAgainIfEmpty, join, type Place } from '../../federation/joining/setup.ts';
 import { codeOf } from '../../world/errors.ts';
-import { checkFreePort } from '../../world/free-port.ts';
 import type { World } from '../../world/world.ts';
 import type { StartSurroundings } from '../agent-process.ts';
 import { CommandError, type Terminal } from '../command.ts';
-import { addressOf, certificateLifeOf, wanAddressOf } from './flags.ts';
+import { PROXY_SENDERS_FLAG, proxySendersOf } from '../proxy-senders.ts';
+import { addressOf, certificateLifeOf, gatewayAddressOf, wanAddressOf } from './flags.ts';
+import { type AddressWishes, checkAddresses } from './gateway-place.ts';
+
+const GATEWAY_FLAGS = ['wan-address', 'gateway-address', PROXY_SENDERS_FLAG.name];
 
 export interface StartOrder {
   readonly flags: Flags;
@@ -47,7 +49,7 @@ export async function prepareNode(
     const kept = await ManagedNode.open(files);
     const node = kept ?? (await newNode(surroundings, flags, files, invitation));
     if (kept !== undefined) refuseOtherNode(kept, flags, invitation);
-    await applyFlags(node, flags);
+    await applyFlags(surroundings.world, node, flags);
     await foundAgainIfEmpty(surroundings.world, node);
     return { node, data: kept === undefined ? 'new' : 'continued' };
   } catch (error) {
@@ -93,9 +95,9 @@ async function newNode(
   }
   const place = placeOf(flags, hostname, invitation);
   const lifeMs = certificateLifeOf(flags) ?? CERTIFICATE_LIFE_MS;
-  await checkAddress(world, place);
+  refuseForRole(invitation?.kind ?? 'server', flags);
+  await checkedWishes(world, flags, place);
   if (invitation === undefined) return found(world, files, place, lifeMs);
-  refuseForRole(invitation.kind, flags);
   if (invitation.kind === 'datacenter' && place.wanAddress === '') {
     throw new CommandError(
       `A new datacenter needs -wan-address: the HOST:PORT at which ${invitation.host} reaches this host.`,
@@ -132,22 +134,24 @@ function placeOf(flags: Flags, hostname: string, invitation: Invitation | undefi
   };
 }
 
-/** Finds the most common mistakes before an invitation is spent. */
-async function checkAddress({ network }: World, { address, wanAddress }: Place): Promise<void> {
-  const port = wanAddress === '' ? 0 : splitHostPort(wanAddress).port;
-  try {
-    if (address !== '') await checkFreePort(network, { address, port });
-  } catch (cause) {
-    const remedy =
-      codeOf(cause) === 'EADDRNOTAVAIL'
-        ? '-address must be an address of this host. Behind NAT, the public one belongs in -wan-address.'
-        : 'The gateway listens on -address, at the port of -wan-address: choose one that is free, and above 1023.';
-    throw new CommandError(`${textOf(cause)}\n${remedy}`);
+/** The addresses of the flags, or else those of the last start. Throws if they cannot be used. */
+async function checkedWishes({ network }: World, flags: Flags, before: AddressWishes) {
+  const wishes = {
+    address: addressOf(flags) ?? before.address,
+    wanAddress: wanAddressOf(flags) ?? before.wanAddress,
+    gatewayAddress: gatewayAddressOf(flags) ?? before.gatewayAddress,
+    proxyProtocolFrom: proxySendersOf(flags) ?? before.proxyProtocolFrom,
+  };
+  const stray = GATEWAY_FLAGS.find((name) => flags.has(name));
+  if (wishes.wanAddress === '' && stray !== undefined) {
+    throw new CommandError(`-${stray} is for a gateway, and this node has none: add -wan-address.`);
   }
+  await checkAddresses(network, wishes);
+  return wishes;
 }
 
 function refuseForRole(role: string, flags: Flags): void {
-  const stray = ['wan-address', 'certificate-ttl'].find((name) => flags.has(name));
+  const stray = [...GATEWAY_FLAGS, 'certificate-ttl'].find((name) => flags.has(name));
   if (role !== 'client' || stray === undefined) return;
   throw new CommandError(`-${stray} is for servers, and this node is a client agent.`);
 }
@@ -168,12 +172,11 @@ function refuseOtherNode(
   );
 }
 
-function applyFlags(node: ManagedNode, flags: Flags): Promise<void> {
+async function applyFlags(world: World, node: ManagedNode, flags: Flags): Promise<void> {
   const { record } = node;
   refuseForRole(record.role, flags);
-  return node.change({
-    address: addressOf(flags) ?? record.address,
-    wanAddress: wanAddressOf(flags) ?? record.wanAddress,
+  await node.change({
+    ...(await checkedWishes(world, flags, record)),
     certificateLifeMs: certificateLifeOf(flags) ?? record.certificateLifeMs,
   });
 }

@@ -2,12 +2,14 @@
 
 import { resolve } from 'node:path';
 import { blank, commandLine, mobius } from '../../base/shell/command.ts';
-import { joinHostPort, splitHostPort } from '../../base/text/host-port.ts';
+import { joinHostPort } from '../../base/text/host-port.ts';
 import { ManagedNode, NodeFolder } from '../../federation/joining/node-folder.ts';
 import { nodeSettings } from '../../federation/joining/settings.ts';
+import { isUnspecified } from '../../world/addresses.ts';
 import type { StartSurroundings } from '../agent-process.ts';
 import { CommandError } from '../command.ts';
 import { DEFAULT_API } from '../first-steps.ts';
+import { wishedListener } from './gateway-place.ts';
 import type { StartOrder } from './prepare.ts';
 
 /** It changes nothing, so the node may be running. */
@@ -21,7 +23,7 @@ export async function printConfig(
       `${folder} holds no node of a federation: start it once without -print-config.`,
     );
   }
-  const { record, files } = node;
+  const { record } = node;
   terminal.out(`${JSON.stringify(await nodeSettings(node), null, 2)}\n`);
   const agent = mobius('agent', { 'config-file': [blank('FILE'), ...flags.list('config-file')] });
   const lines = [
@@ -29,26 +31,30 @@ export async function printConfig(
     '',
     `  ${commandLine(agent, program)}`,
   ];
-  if (record.wanAddress !== '') {
-    const address = joinHostPort(
-      record.address || '{{ GetPrivateIP }}',
-      splitHostPort(record.wanAddress).port,
-    );
-    const gateway = mobius('connect gateway', {
-      gateway: 'mesh',
-      register: true,
-      'expose-servers': true,
-      address,
-      'wan-address': record.wanAddress,
-      'http-addr': record.api || DEFAULT_API,
-      'token-file': files.path('gatewayToken'),
-    });
-    lines.push(`  ${commandLine(gateway, program)}`);
-  }
+  if (record.wanAddress !== '') lines.push(`  ${commandLine(gatewayCommand(node), program)}`);
   lines.push(
     '',
     '"agent" does not invite, renew its certificate ("tls cert renew" does), or learn the CAs of new datacenters.',
   );
   terminal.err(`${lines.join('\n')}\n`);
   return 0;
+}
+
+function gatewayCommand({ record, files }: ManagedNode) {
+  const lan = record.address || '{{ GetPrivateIP }}';
+  const { host, port } = wishedListener(record);
+  const hosts = host !== '' && isUnspecified(host) ? [host] : [...new Set([lan, host || lan])];
+  return mobius('connect gateway', {
+    gateway: 'mesh',
+    register: true,
+    'expose-servers': true,
+    address: joinHostPort(lan, port),
+    'wan-address': record.wanAddress,
+    'bind-address': record.gatewayAddress
+      ? hosts.map((one, at) => `start-${at}=${joinHostPort(one, port)}`)
+      : [],
+    'proxy-protocol-from': record.proxyProtocolFrom,
+    'http-addr': record.api || DEFAULT_API,
+    'token-file': files.path('gatewayToken'),
+  });
 }

@@ -1,17 +1,20 @@
 /** Waits for the steps after which a node of a federation is of use. */
 
 import type { RunningAgent } from '../../../actors/assembly/start.ts';
+import { ANONYMOUS_ACCESSOR } from '../../acl/builtin.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import { GATEWAY_SERVICE } from '../../federation/joining/access.ts';
 import type { NodeRecord } from '../../federation/joining/node-folder.ts';
 import { ACLTokenGetRequest } from '../../model/acl-rpc.ts';
 import { ACL_TOKEN_READ } from '../../rpc/methods/acl.ts';
-import type { Log } from '../../world/log/log.ts';
+import type { Log, LogFields } from '../../world/log/log.ts';
 import { pauseUnless } from '../../world/pause.ts';
 import type { Clock } from '../../world/world.ts';
 
 const LOOK_MS = 50;
 const WARNING_AFTER_MS = 15 * SECOND_MS;
+const TOKEN_REMEDY =
+  'It has no token: set "token" in its definition, or acl.tokens.config_file_service_registration';
 
 export interface Waiting {
   readonly agent: RunningAgent;
@@ -60,21 +63,44 @@ async function until(
 
 /**
  * A node registers itself before any server knows its token, and tries again. Until `end` is called
- * or the start takes too long, these failures are expected, and logged at level debug.
+ * or the start takes too long, these failures are expected, and logged at level debug. A refused
+ * service or check is reported only once, so its warning follows then, unless it has got through.
  */
 export function quietAtFirst(log: Log, clock: Clock): { readonly log: Log; end(): void } {
-  let untilMs = clock.monotonic() + WARNING_AFTER_MS;
+  const held = new Map<string, () => void>();
+  let isQuiet = true;
+  const end = (): void => {
+    isQuiet = false;
+    clock.clearTimeout(timer);
+    for (const warn of held.values()) warn();
+    held.clear();
+  };
+  const timer = clock.setTimeout(end, WARNING_AFTER_MS);
   const child = (name: string): Log => {
     const own = log.child(name);
     if (name !== 'local-services') return own;
-    const at =
-      (level: 'warn' | 'error'): Log['warn'] =>
-      (text, fields) =>
-        own[clock.monotonic() < untilMs ? 'debug' : level](text, fields);
-    return { ...own, warn: at('warn'), error: at('error') };
-  };
-  const end = (): void => {
-    untilMs = 0;
+    return {
+      ...own,
+      debug: (text, fields) => {
+        held.delete(registrationOf(fields));
+        own.debug(text, fields);
+      },
+      warn: (text, fields) => {
+        const registration = registrationOf(fields);
+        const lacksToken = registration !== '' && fields?.['accessorID'] === ANONYMOUS_ACCESSOR;
+        const warn = () =>
+          own.warn(text, lacksToken ? { ...fields, remedy: TOKEN_REMEDY } : fields);
+        if (!isQuiet) warn();
+        else if (registration !== '') held.set(registration, warn);
+        else own.debug(text, fields);
+      },
+      error: (text, fields) => own[isQuiet ? 'debug' : 'error'](text, fields),
+    };
   };
   return { log: { ...log, child }, end };
+}
+
+/** The service or check that a log line is about, or ''. */
+function registrationOf({ service, check }: LogFields = {}): string {
+  return service === undefined && check === undefined ? '' : JSON.stringify({ service, check });
 }

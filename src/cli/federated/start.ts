@@ -10,8 +10,8 @@ import { type ReadAgain, readAgain } from '../../config/reload.ts';
 import type { ManagedNode } from '../../federation/joining/node-folder.ts';
 import { nodeSettings } from '../../federation/joining/settings.ts';
 import { HttpClient } from '../../wire/http/client.ts';
-import { checkFreePort } from '../../world/free-port.ts';
 import type { Log } from '../../world/log/log.ts';
+import type { World } from '../../world/world.ts';
 import {
   logSettingsOf,
   openLogOf,
@@ -22,9 +22,10 @@ import {
 import { CommandError } from '../command.ts';
 import { apiOf, refusalText } from '../first-steps.ts';
 import { inspectAddress } from '../inspect-flags.ts';
-import { gatewayEndpoint, startOwnGateway } from './gateway.ts';
+import { startOwnGateway } from './gateway.ts';
+import { type GatewayPlace, placeGateway, withLocalDials } from './gateway-place.ts';
 import { federatedFields, federatedWelcome } from './output.ts';
-import { loadNodePlan } from './plan.ts';
+import { loadNodePlan, planRefusal } from './plan.ts';
 import { type Prepared, prepareNode, type StartOrder } from './prepare.ts';
 import { printConfig } from './print-config.ts';
 import { quietAtFirst, untilGatewayListens, untilTokenIsKnown } from './readiness.ts';
@@ -67,11 +68,15 @@ async function run(
   };
   const load = () => loadNodePlan(settings, sources, world);
   const loaded = await load();
-  if (!loaded.ok) throw new CommandError(loaded.text);
+  if (!loaded.ok) throw new CommandError(planRefusal(loaded, world.network.interfaces()));
   const { plan } = loaded;
-  await checkGateway(surroundings, plan, node);
+  const gateway = await gatewayOf(world, plan, node);
+  const around = { ...surroundings, world: gateway ? withLocalDials(world, plan, gateway) : world };
   await node.change({ api: apiOf(plan) });
   const log = openLogOf(surroundings, plan);
+  for (const error of gateway?.failures ?? []) {
+    log.warn('the gateway cannot listen on -wan-address', { error });
+  }
   // Only files can cause a warning that the operator could act on.
   const ofOwn = (await loadNodePlan(settings, { ...sources, paths: [] }, world)).warnings;
   for (const warning of loaded.warnings) if (!ofOwn.includes(warning)) log.warn(warning);
@@ -94,54 +99,50 @@ async function run(
       continues: prepared.data === 'continued',
       readyMs,
       agent,
-      node,
+      gateway,
       tokenFile,
     };
     if (plan.log.json ?? output === 'pipe') log.info('ready', federatedFields(facts));
     else terminal.out(federatedWelcome(facts));
   };
   let beside: Promise<Error | undefined> = Promise.resolve(undefined);
-  await runAgent(surroundings, {
+  await runAgent(around, {
     plan,
     material: loaded.tls,
     // The gateway writes to the log until it has ended.
-    log: { ...quiet.log, close: () => beside.then(() => log.close()) },
+    log: { ...quiet.log, close: () => beside.then(quiet.end).then(() => log.close()) },
     managed: node,
     readAgain: reload,
     inspectAt: inspectAddress(flags, 'agent'),
     started: (agent) => {
-      beside = accompany({ surroundings, agent, node, log, data: prepared.data }, () =>
-        greet(agent),
-      );
+      const company = { surroundings: around, agent, node, log, place: gateway };
+      beside = accompany({ ...company, data: prepared.data }, () => greet(agent));
     },
-  });
+  }).finally(quiet.end);
   const failure = await beside;
   if (failure !== undefined) throw failure;
 }
 
-async function checkGateway(
-  { world }: StartSurroundings,
-  plan: AgentPlan,
-  { record }: ManagedNode,
-) {
-  if (record.wanAddress === '') return;
+async function gatewayOf(world: World, plan: AgentPlan, { record }: ManagedNode) {
+  if (record.wanAddress === '') return undefined;
   if (plan.ports.http === null || plan.addresses.http[0]?.startsWith('unix:')) {
     throw new CommandError(
       'The gateway needs the HTTP API: keep ports.http, and an IP address first in addresses.http.',
     );
   }
-  await checkFreePort(world.network, gatewayEndpoint(plan, record.wanAddress));
+  return placeGateway(world, plan, record);
 }
 
 interface Company extends Prepared {
   readonly surroundings: StartSurroundings;
   readonly agent: RunningAgent;
   readonly log: Log;
+  readonly place: GatewayPlace | undefined;
 }
 
 /** Runs the gateway for as long as the agent runs. Resolves with the failure that has ended both. */
 async function accompany(
-  { surroundings: { world, signals }, agent, node, log, data }: Company,
+  { surroundings: { world, signals }, agent, node, log, data, place }: Company,
   ready: () => void,
 ) {
   const over = new AbortController();
@@ -156,19 +157,13 @@ async function accompany(
   let gateway: GatewayProcess | undefined;
   let client: HttpClient | undefined;
   try {
-    if (record.wanAddress !== '') {
+    if (place !== undefined) {
       // Later starts need no leader for the gateway, and other datacenters must not wait for one.
       if (record.founding || data === 'new') await known;
       const token = (await files.read('gatewayToken')).trim();
       if (over.signal.aborted) return undefined;
       client = new HttpClient({ url: apiOf(agent.plan), token, verify: true });
-      gateway = startOwnGateway({
-        world,
-        log,
-        plan: agent.plan,
-        wanAddress: record.wanAddress,
-        client,
-      });
+      gateway = startOwnGateway({ world, log, place, client });
     }
     const steps = [known, gateway && untilGatewayListens(waiting)];
     void Promise.all(steps).then(() => over.signal.aborted || ready());

@@ -37,6 +37,10 @@ const NodeRecord = z.object({
   address: z.string(),
   /** Empty: the node runs no gateway. */
   wanAddress: z.string(),
+  /** Where it listens: `IP`, `IP:PORT` or `:PORT`. What is missing follows from the two above. */
+  gatewayAddress: z.optional(z.string()),
+  /** The networks that may send it a PROXY header. */
+  proxyProtocolFrom: z.optional(z.readonly(z.array(z.string()))),
   /** The URL of the HTTP API at the last start. */
   api: z.string(),
   /** These two are as at the join. Later moves of the primary are in raft. */

@@ -1,0 +1,144 @@
+/** Where the gateway of `start` listens. That may differ from both addresses that it publishes. */
+
+import { textOf } from '../../base/errors/text.ts';
+import { splitHostPort } from '../../base/text/host-port.ts';
+import { SECOND_MS } from '../../base/time.ts';
+import type { AgentPlan } from '../../config/plan.ts';
+import type { Address } from '../../federation/gateway/instances.ts';
+import type { NodeRecord } from '../../federation/joining/node-folder.ts';
+import { isUnspecified } from '../../world/addresses.ts';
+import { codeOf } from '../../world/errors.ts';
+import { checkFreePort } from '../../world/free-port.ts';
+import type { Network, World } from '../../world/world.ts';
+import { CommandError } from '../command.ts';
+
+/** A start does not wait longer for the addresses of its own public name. */
+const LOOKUP_MS = 3 * SECOND_MS;
+
+export type AddressWishes = Pick<
+  NodeRecord,
+  'address' | 'wanAddress' | 'gatewayAddress' | 'proxyProtocolFrom'
+>;
+
+export interface GatewayPlace {
+  readonly listenAt: readonly Address[];
+  /** Published for the local datacenter. */
+  readonly lan: Address;
+  /** Published for the other datacenters. */
+  readonly wanAddress: string;
+  /** Where this host reaches `lan`. It differs if the advertised address is one of a NAT. */
+  readonly local: Address;
+  readonly proxySenders: readonly string[];
+  /** Why it does not listen on an address of `-wan-address` that this host has. */
+  readonly failures: readonly string[];
+}
+
+/** `-gateway-address` with the port that applies; its host is '' if it has none. */
+export function wishedListener({ wanAddress, gatewayAddress = '' }: AddressWishes): Address {
+  if (/^:\d+$|^[^:]+:\d+$|\]:\d+$/.test(gatewayAddress)) return splitHostPort(gatewayAddress);
+  return { host: gatewayAddress, port: splitHostPort(wanAddress).port };
+}
+
+/** Finds the most common mistakes before an invitation is spent, or a flag is remembered. */
+export async function checkAddresses(network: Network, wishes: AddressWishes): Promise<void> {
+  const { address, wanAddress } = wishes;
+  const { host, port } = wanAddress === '' ? { host: '', port: 0 } : wishedListener(wishes);
+  if (address !== '') await checkListener(network, { host: address, port }, 'address');
+  if (host !== '') await checkListener(network, { host, port }, 'gateway-address');
+}
+
+async function checkListener(network: Network, { host, port }: Address, flag: string) {
+  try {
+    await checkFreePort(network, { address: host, port });
+  } catch (error) {
+    const remedy =
+      codeOf(error) === 'EADDRNOTAVAIL'
+        ? `-${flag} must be an address of this host. Behind NAT, the public one belongs in -wan-address.`
+        : 'The gateway needs that port: choose one that is free, and above 1023. Put it in ' +
+          '-wan-address, or forward the public port to it and name it with -gateway-address=:PORT.';
+    // Without a cause, whose code would select the remedies for the agent's ports and directory.
+    throw new CommandError(`${textOf(error)}\n${remedy}`);
+  }
+}
+
+/**
+ * The gateway listens on the node's address, for its own datacenter, and on that of
+ * `-gateway-address`, or else on those of `-wan-address` that this host has.
+ */
+export async function placeGateway(
+  world: Pick<World, 'network' | 'clock'>,
+  { addresses: { bind, advertiseLan } }: AgentPlan,
+  wishes: AddressWishes,
+): Promise<GatewayPlace> {
+  const { network } = world;
+  const { wanAddress, proxyProtocolFrom: proxySenders = [] } = wishes;
+  const { host: wished, port } = wishedListener(wishes);
+  const advertised = (await hasAddress(network, advertiseLan)) ? [advertiseLan] : [];
+  const named = [...new Set([bind, ...advertised, wished])].filter((at) => !isUnspecified(at));
+  const isEverywhere = named.length === 0 || (wished !== '' && isUnspecified(wished));
+  const hosts = isEverywhere ? [wished || '0.0.0.0'] : named;
+  for (const host of hosts) await checkListener(network, { host, port }, 'gateway-address');
+  const more = wished === '' && !isEverywhere ? await ownAddressesOf(world, wanAddress) : [];
+  const failures: string[] = [];
+  for (const address of more.filter((one) => !hosts.includes(one))) {
+    await checkFreePort(network, { address, port }).then(
+      () => hosts.push(address),
+      // The program that has the port may be the one that forwards to the gateway.
+      (error) => failures.push(textOf(error)),
+    );
+  }
+  return {
+    listenAt: hosts.map((host) => ({ host, port })),
+    lan: { host: advertiseLan, port },
+    wanAddress,
+    local: { host: advertised[0] ?? named[0] ?? '127.0.0.1', port },
+    proxySenders,
+    failures,
+  };
+}
+
+/** Binding also finds the addresses that no interface lists, such as most of 127.0.0.0/8. */
+function hasAddress(network: Network, address: string): Promise<boolean> {
+  return checkFreePort(network, { address, port: 0 }).then(
+    () => true,
+    () => false,
+  );
+}
+
+async function ownAddressesOf(
+  { network, clock }: Pick<World, 'network' | 'clock'>,
+  wanAddress: string,
+): Promise<readonly string[]> {
+  const found = await new Promise<readonly string[]>((resolve) => {
+    const timer = clock.setTimeout(() => resolve([]), LOOKUP_MS);
+    // The name need only resolve in the other datacenters.
+    void network
+      .resolve(splitHostPort(wanAddress).host)
+      .then(resolve, () => resolve([]))
+      .finally(() => clock.clearTimeout(timer));
+  });
+  const own: string[] = [];
+  for (const address of new Set(found)) {
+    if (!isUnspecified(address) && (await hasAddress(network, address))) own.push(address);
+  }
+  return own;
+}
+
+/**
+ * A server and its gateway dial each other at the advertised address. Many NATs do not lead a
+ * connection back to the host that it came from, so these two stay on the host.
+ */
+export function withLocalDials(world: World, plan: AgentPlan, { lan, local }: GatewayPlace): World {
+  if (local.host === lan.host) return world;
+  const { network } = world;
+  const { bind } = plan.addresses;
+  const hosts = new Map([
+    [plan.ports.server, isUnspecified(bind) ? '127.0.0.1' : bind],
+    [lan.port, local.host],
+  ]);
+  const connectTcp: Network['connectTcp'] = (to) => {
+    const host = to.host === lan.host ? hosts.get(to.port) : undefined;
+    return network.connectTcp(host === undefined ? to : { ...to, host });
+  };
+  return { ...world, network: { ...network, connectTcp } };
+}
