@@ -9,7 +9,7 @@ import { type Source, sourcesIn } from './sources.ts';
 const COMMANDS_PAGE = 'docs/reference/commands.md';
 const FENCED = /^ *```.*\n([\s\S]*?)^ *```$/gm;
 
-/** Names in the manual that the program does not spell out: Envoy's, Nomad's, and derived ones. */
+/** Names in the manual that the program does not spell out: those of other programs, and derived ones. */
 const OTHER_NAMES = [
   'alias_service',
   'ca_config.cluster_id',
@@ -17,7 +17,9 @@ const OTHER_NAMES = [
   'default_filter_chain',
   'envoy_telemetry_collector_bind_socket_dir',
   'grpc_use_tls',
+  'local_service_address',
   'private_key',
+  'proxy_pass',
   'raw_exec',
   'validate_clusters',
   'work_dir',
