@@ -269,7 +269,7 @@ describe.skipIf(envoy === undefined)(`with the values of seed ${SEED}`, () => {
       ['terminating-gateway', 'balanced'],
       ['mesh-gateway', 'filtered'],
     ]) {
-      const line = new RegExp(`left out(?=.*${proxy})(?=.*${service})`);
+      const line = new RegExp(`^(?=.*left out)(?=.*${proxy})(?=.*${service})`);
       await expect.poll(() => logged(line), WAITING).not.toEqual([]);
     }
   });
@@ -312,7 +312,7 @@ describe.skipIf(envoy === undefined)(`with the values of seed ${SEED}`, () => {
     await expect.poll(webToLegacy, WAITING).toBe(403);
     await expect.poll(() => ingressTo('web'), WAITING).toBe(403);
     expect(await ingressTo('legacy')).toBe(200);
-    expect(logged(/refuses its|keeps its|left out.*"site/)).toEqual([]);
+    expect(logged(/refuses its|keeps its|^(?=.*left out).*"site/)).toEqual([]);
     expect(await rejections()).toEqual(before);
     figure(`${counts.given} values, of which ${counts.accepted} were accepted`);
     expect(new Set(Object.values(values).flat()).size).toBeGreaterThan(2_000);

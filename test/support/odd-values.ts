@@ -34,7 +34,7 @@ const expression = joined(
   mostly(
     words(String.raw`/ a é . .* [a-z]+ [^/]+ \d \w \b ^ $ (a|b) (?:ab)? (?i) a{2,5} | \. \pL \PN`),
     words(String.raw`( ) [ ] { } * + ? \ (?!a) (?=a) (?<=a) (?<n>a) (?P<m>a) (?#a) (?>a) \1 \Z \z \C
-      \Q \E \x41 \x{d800} \x{10ffff} \u0041 \h [[:alpha:]] [[:no:]] [z-a] {1000} {1001} {0,} a++`),
+      \Q \E \x41 \x{d800} \x{10ffff} \x{ff} \377 \400 [a-é-z] \u0041 \h [[:alpha:]] [[:no:]] [z-a] {1000} {1001} {0,} a++`),
     words(String.raw`\p{Greek} \p{^Han} \p{Lu} \p{Any} \p{Emoji} \p{LC} \p{Cn} \p{Garay} \p{Grek}
       \p{Ascii} \p{Unknown} \p{Nag_Mundari} [\pL\p{Mn}\pN]{1,99} \pL{1000} (a{99}){99} .{500}`),
     CHARACTER,

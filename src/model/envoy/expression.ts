@@ -14,7 +14,10 @@ const INSTRUCTIONS_MAX = 650_000;
 const INSTRUCTIONS_PER_CHARACTER = 16;
 const INSTRUCTIONS_PER_UNICODE_CLASS = 2_000;
 
-const ESCAPE = /\\(?:Q.*?(?:\\E|$)|[pP]\{\^?(?<name>[^}]*)\}|x\{(?<code>[^}]*)\}|.)/gs;
+const BYTE_MAX = 0xff;
+
+const ESCAPE =
+  /\\(?:Q.*?(?:\\E|$)|[pP]\{\^?(?<name>[^}]*)\}|x\{(?<code>[^}]*)\}|(?<high>[4-7][0-7]{2})|.)/gs;
 const FLAGS = /\(\?[imsU-]*\)/g;
 const CATEGORY = /^(?:Any|[LMNPSZ][a-z]?|C[cfos]?)$/;
 /** Not in Unicode 15, which is the version of RE2's tables. */
@@ -25,7 +28,13 @@ const UNKNOWN_SCRIPTS: ReadonlySet<string> = new Set([
 
 export function expressionComplaint(expression: string): Complaint {
   if (expression === '') return null;
-  const fault = sizeFault(expression) ?? syntaxFault(expression) ?? escapeFault(expression);
+  // Envoy 1.40 reads an expression byte by byte, and earlier versions as UTF-8.
+  const bytes = Buffer.from(expression).toString('latin1');
+  const fault =
+    sizeFault(expression) ??
+    syntaxFault(expression) ??
+    escapeFault(expression) ??
+    (bytes === expression ? null : syntaxFault(bytes));
   return fault === null ? null : ` ${shown(expression)} is no expression for Envoy (RE2): ${fault}`;
 }
 
@@ -52,9 +61,11 @@ function syntaxFault(expression: string): string | null {
 }
 
 function escapeFault(expression: string): string | null {
-  for (const { 0: text, groups: { name, code = '' } = {} } of expression.matchAll(ESCAPE)) {
+  for (const { 0: text, groups: { name, code = '0', high } = {} } of expression.matchAll(ESCAPE)) {
     if (name !== undefined && !CATEGORY.test(name) && !isScript(name)) return `it lacks ${text}`;
-    if (/^0*d[89a-f]..$/i.test(code)) return `${text} is no character`;
+    if (high !== undefined || Number.parseInt(code, 16) > BYTE_MAX) {
+      return `${text} is more than a byte; write the character itself`;
+    }
   }
   return null;
 }

@@ -87,6 +87,8 @@ describe('a write', () => {
   it.each([
     [intention({ PathRegex: '/(?!public).*' }), 'Sources[0].Permissions[0].HTTP.PathRegex'],
     [intention({ PathRegex: '(' }), 'missing closing )'],
+    [intention({ PathRegex: '\\x{100}' }), 'more than a byte'],
+    [intention({ PathRegex: '[a-é-z]' }), 'invalid character class range'],
     [intention({ PathRegex: '\\p{Emoji}' }), 'it lacks \\p{Emoji}'],
     [intention({ PathRegex: '(\\pL{900}\\pN{900}){0,}' }), 'too large'],
     [intention({ Header: [{ Name: 'a', Regex: '(' }] }), 'Header[0].Regex'],
