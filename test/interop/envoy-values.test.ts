@@ -99,7 +99,12 @@ const webToLegacy = () => status(PROXIES.web, 9191, 'legacy');
 const ingressTo = (service: string) => status(PROXIES.ingress, 8080, service);
 
 function ingress(site: object = {}, Hosts = ['*']): object {
-  const Services = [{ Name: '*' }, { Name: 'legacy' }, { Name: 'site', Hosts, ...site }];
+  const Services = [
+    { Name: '*' },
+    { Name: 'legacy' },
+    { Name: 'web' },
+    { Name: 'site', Hosts, ...site },
+  ];
   const Listeners = [{ Port: 8080, Protocol: 'http', Services }];
   return entry('ingress-gateway', 'ingress-gateway', { Listeners });
 }
