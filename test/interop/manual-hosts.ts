@@ -107,7 +107,8 @@ export class ManualHosts {
       const missing = step.shows.filter((line) => !hasLine(lines.join('\n'), this.#here(line)));
       if (code === 0 && missing.length === 0) return;
       if (step.shows.length === 0 || Date.now() > end) {
-        throw failure(step, `exit ${code}, missing ${JSON.stringify(missing)}`, lines);
+        const what = `exit ${code}, missing ${JSON.stringify(missing)}`;
+        throw failure(step, what, [...this.#logOf(step.host), ...lines]);
       }
       await pause(500);
     }
@@ -143,6 +144,10 @@ export class ManualHosts {
       rmSync(this.#folderOf(host), { recursive: true });
       mkdirSync(this.#folderOf(host));
     }
+  }
+
+  #logOf(host: string): readonly string[] {
+    return [...this.#terminals].flatMap((one) => (one.host === host ? one.program.lines : []));
   }
 
   #start({ host }: CommandStep, commands: string): Program {
