@@ -306,6 +306,7 @@ describe.skipIf(envoy === undefined)(`with the values of seed ${SEED}`, () => {
     await write('config', intentions('site', sources));
     await write('config', intentions('web', [...sources, { Name: '*', Action: 'deny' }]));
     await write('config', intentions('legacy', [{ Name: 'web', Action: 'deny' }]));
+    await write('catalog/register', instance({ Service: 'last', Port: 9090 }));
     await write('catalog/register', instance({ Service: 'last-proxy', ...proxyOf('last') }));
     const has = (address: string, resource: string, part: string) => async () =>
       logged(/refuses its/)[0] ??
