@@ -248,7 +248,7 @@ async function rejections(): Promise<readonly string[]> {
     (at) => `http://${at}:19000/stats?filter=update_rejected`,
   );
   const lines = (await Promise.all(urls.map(text))).flatMap((all) => all.split('\n'));
-  return lines.filter((line) => line !== '' && !line.endsWith(': 0'));
+  return lines.filter((line) => /update_rejected: [1-9]/.test(line));
 }
 
 const logged = (pattern: RegExp) =>
