@@ -3,11 +3,11 @@
  * has its rights at the agent, and loses them soon after it is deleted.
  */
 
-import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
+import { consulPeer, pathOr } from './peers/find.ts';
 import {
   killProgram,
   NETWORK,
@@ -17,11 +17,8 @@ import {
   until,
 } from './program.ts';
 
-const CONSUL = process.env['CONSUL_BIN'] ?? '';
-const installed = CONSUL !== '' && spawnSync(CONSUL, ['version']).status === 0;
-if (!installed) {
-  process.stderr.write('SKIPPED: client agents with ACLs: CONSUL_BIN names no consul\n');
-}
+const CONSUL = pathOr('client agents with ACLs', consulPeer()) ?? '';
+const installed = CONSUL !== '';
 
 const BUNDLE = fileURLToPath(new URL('../../dist/main.js', import.meta.url));
 const ROOT = '5ec2e700-0000-4000-8000-000000000001';

@@ -3,7 +3,6 @@
  * roles and tokens of the primary are valid in both datacenters, whichever program is the primary.
  */
 
-import { spawnSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import {
   ask,
@@ -13,12 +12,10 @@ import {
   startMixedFederation,
   untilHolds,
 } from '../support/mixed-federation.ts';
+import { consulPeer, pathOr } from './peers/find.ts';
 
-const CONSUL = process.env['CONSUL_BIN'] ?? '';
-const installed = CONSUL !== '' && spawnSync(CONSUL, ['version']).status === 0;
-if (!installed) {
-  process.stderr.write('SKIPPED: ACLs with a real Consul: CONSUL_BIN names no consul\n');
-}
+const CONSUL = pathOr('ACLs with a real Consul', consulPeer()) ?? '';
+const installed = CONSUL !== '';
 
 const ROOT = '5ec2e700-0000-4000-8000-000000000001';
 const READY_MS = 60_000;

@@ -9,19 +9,18 @@ import { X509Certificate } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { consulPeer, pathOr } from './peers/find.ts';
 import {
   killProgram,
   NETWORK,
   type Program,
-  skipLoudly,
   startProgram,
   temporaryFolder,
   until,
 } from './program.ts';
 
-const CONSUL = process.env['CONSUL_BIN'] ?? '';
-const installed = CONSUL !== '' && spawnSync(CONSUL, ['version']).status === 0;
-if (!installed) skipLoudly('a real client agent', 'CONSUL_BIN names no consul');
+const CONSUL = pathOr('a real client agent', consulPeer()) ?? '';
+const installed = CONSUL !== '';
 
 const WAIT_MS = 40_000;
 const FIRST_KEY = Buffer.alloc(32, 1).toString('base64');

@@ -3,7 +3,6 @@
  * also the one beside the real server, which uses only its HTTP API.
  */
 
-import { spawnSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ShownStatus } from '../../src/cli/federation-status-text.ts';
 import {
@@ -14,12 +13,10 @@ import {
   startMixedFederation,
   untilHolds,
 } from '../support/mixed-federation.ts';
+import { consulPeer, pathOr } from './peers/find.ts';
 
-const CONSUL = process.env['CONSUL_BIN'] ?? '';
-const installed = CONSUL !== '' && spawnSync(CONSUL, ['version']).status === 0;
-if (!installed) {
-  process.stderr.write('SKIPPED: federation with a real Consul: CONSUL_BIN names no consul\n');
-}
+const CONSUL = pathOr('federation with a real Consul', consulPeer()) ?? '';
+const installed = CONSUL !== '';
 
 const READY_MS = 150_000;
 /** Longer than a round of gossip probes, and than most backoffs after failures. */

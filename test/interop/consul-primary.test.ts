@@ -3,7 +3,6 @@
  * lost its disk is not copied, and a Consul secondary is not disturbed by stamps and tags.
  */
 
-import { spawnSync } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
 import { afterEach, describe, expect, it } from 'vitest';
 import {
@@ -14,12 +13,10 @@ import {
   startMixedFederation,
   untilHolds,
 } from '../support/mixed-federation.ts';
+import { newerConsulPeer, pathOr } from './peers/find.ts';
 
-const CONSUL = process.env['CONSUL_BIN_NEW'] ?? '';
-const installed = CONSUL !== '' && spawnSync(CONSUL, ['version']).status === 0;
-if (!installed) {
-  process.stderr.write('SKIPPED: a lost Consul primary: CONSUL_BIN_NEW names no consul\n');
-}
+const CONSUL = pathOr('a lost Consul primary', newerConsulPeer()) ?? '';
+const installed = CONSUL !== '';
 
 const JOIN = '/v1/operator/primary-join';
 const ROOTS = '/v1/connect/ca/roots';

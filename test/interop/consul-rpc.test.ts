@@ -4,7 +4,7 @@
  * server port.
  */
 
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -26,10 +26,10 @@ import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { startGossipMember } from '../support/gossip-member.ts';
 import { CA, identity, SETTINGS } from '../support/port-fixture.ts';
 import { collect } from '../support/stream-pair.ts';
+import { consulPeer, pathOr } from './peers/find.ts';
 
-const CONSUL = process.env['CONSUL_BIN'] ?? 'consul';
-const installed = spawnSync(CONSUL, ['version']).status === 0;
-if (!installed) process.stderr.write('SKIPPED: no consul on the PATH or in CONSUL_BIN\n');
+const CONSUL = pathOr('calls to and from a real Consul', consulPeer()) ?? '';
+const installed = CONSUL !== '';
 
 const WAIT_MS = 40_000;
 const folder = mkdtempSync(join(tmpdir(), 'mobius-consul-rpc-'));

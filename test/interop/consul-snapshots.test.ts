@@ -7,21 +7,20 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { consulPeer, pathOr } from './peers/find.ts';
 import {
   killProgram,
   NETWORK,
   type Program,
   runProgram,
-  skipLoudly,
   startCommand,
   startProgram,
   temporaryFolder,
   until,
 } from './program.ts';
 
-const CONSUL = process.env['CONSUL_BIN'] ?? '';
-const installed = CONSUL !== '' && spawnSync(CONSUL, ['version']).status === 0;
-if (!installed) skipLoudly('snapshots with a real Consul', 'CONSUL_BIN names no consul');
+const CONSUL = pathOr('snapshots with a real Consul', consulPeer()) ?? '';
+const installed = CONSUL !== '';
 
 const WAIT_MS = 40_000;
 const OURS = `${NETWORK}.63.1`;

@@ -5,7 +5,15 @@
  */
 
 import { execFileSync, type StdioOptions, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -14,6 +22,7 @@ import { skipLoudly } from '../program.ts';
 const SOURCES = fileURLToPath(new URL('.', import.meta.url));
 const INSTALLED = fileURLToPath(new URL('../.peers/', import.meta.url));
 const INSTALL_LIMIT_MS = 600_000;
+const DEBIAN_KEYS = '/usr/share/keyrings/debian-archive-keyring.gpg';
 
 /** A program that can be run, or why there is none. */
 export type Peer = { readonly path: string } | { readonly missing: string };
@@ -40,9 +49,50 @@ export function debianFiles(packageName: string, name: string): Peer {
       run('apt-get', ['update'], folder);
       run('apt-get', ['download', packageName], folder);
     }
-    const archive = readdirSync(folder).find((file) => file.endsWith('.deb'));
-    run('dpkg-deb', ['-x', archive ?? `${packageName}.deb`, folder], folder);
+    unpackDebianPackage(packageName, folder);
   });
+}
+
+function unpackDebianPackage(packageName: string, folder: string): void {
+  const archive = readdirSync(folder).find((file) => file.endsWith('.deb'));
+  run('dpkg-deb', ['-x', archive ?? `${packageName}.deb`, folder], folder);
+}
+
+/**
+ * The program of a package that only another release of Debian has, from the archive that this
+ * machine uses. apt keeps its lists below `.peers`, and checks the signatures as usual.
+ */
+function debianReleasePeer(release: string, packageName: string, program: string): Peer {
+  const folder = join(INSTALLED, `${packageName}-${release}`);
+  const path = join(folder, 'usr/bin', program);
+  if (existsSync(path)) return { path };
+  const archive = debianArchive();
+  if (archive === undefined) return { missing: `${packageName} is not here, nor is Debian's apt` };
+  return attempt(path, () => {
+    const apt = join(folder, 'apt');
+    mkdirSync(join(apt, 'lists/partial'), { recursive: true });
+    const source = `deb [signed-by=${DEBIAN_KEYS}] ${archive} ${release} main\n`;
+    writeFileSync(join(apt, 'sources.list'), source);
+    const options = [
+      `Dir::Etc::SourceList=${apt}/sources.list`,
+      'Dir::Etc::SourceParts=-',
+      `Dir::State::Lists=${apt}/lists`,
+      `Dir::Cache=${apt}`,
+      'Acquire::Languages=none',
+    ].flatMap((option) => ['-o', option]);
+    run('apt-get', [...options, 'update'], folder);
+    run('apt-get', [...options, 'download', packageName], folder);
+    unpackDebianPackage(packageName, folder);
+    rmSync(apt, { recursive: true });
+  });
+}
+
+/** The address of Debian's main archive in the sources of this machine. */
+function debianArchive(): string | undefined {
+  const targets = ['indextargets', '--no-release-info', '--format', '$(REPO_URI)'];
+  const listed = spawnSync('apt-get', targets, { encoding: 'utf8' });
+  if (listed.status !== 0) return undefined;
+  return listed.stdout.split('\n').find((address) => address.endsWith('/debian/'));
 }
 
 /** The program of a Python package, installed into a separate environment. */
@@ -185,12 +235,20 @@ function consulIn(variable: string): Peer {
   return { missing: `${path} does not run` };
 }
 
-/** The Consul whose path is in `CONSUL_BIN`, or the one on the PATH. */
+/** The Consul whose path is in `CONSUL_BIN`, else the one on the PATH, else Debian 11's 1.8.7. */
 export function consulPeer(): Peer {
-  const path = process.env['CONSUL_BIN'] ?? onPath('consul');
-  if (path === null) return { missing: 'no consul on the PATH or in CONSUL_BIN' };
-  if (spawnSync(path, ['version']).status === 0) return { path };
-  return { missing: `${path} does not run` };
+  const given = process.env['CONSUL_BIN'] ?? onPath('consul');
+  const peer = given === null ? debianReleasePeer('bullseye', 'consul', 'consul') : { path: given };
+  if ('missing' in peer || spawnSync(peer.path, ['version']).status === 0) return peer;
+  return { missing: `${peer.path} does not run` };
+}
+
+/** Whether the Consul at `path` is of the release `major.minor`, or of a later one. */
+export function isConsulSince(path: string, major: number, minor: number): boolean {
+  const printed = execFileSync(path, ['version'], { encoding: 'utf8' });
+  const [, itsMajor, itsMinor] = /^Consul v?(\d+)\.(\d+)/.exec(printed) ?? [];
+  if (itsMajor === undefined) throw new Error(`${path} names no version: ${printed}`);
+  return Number(itsMajor) === major ? Number(itsMinor) >= minor : Number(itsMajor) > major;
 }
 
 /** The path of a peer, or `null` after a message that `what` is not tested. */
