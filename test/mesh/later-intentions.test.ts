@@ -193,3 +193,13 @@ it('a match reads only the entries that it returns', () => {
   expect(matchingIntentions(counting, 'destination', 'to-7').result).toHaveLength(1);
   expect(rows).toBeLessThan(20);
 });
+
+it('an intention is accepted as the clients of Consul 1.8 send it', async () => {
+  const names = { SourceName: 'old-client', DestinationName: 'old-db', Action: 'deny' };
+  await one.write('connect/intentions', { ...names, DefaultAddr: '', DefaultPort: 0 }, 'POST');
+  const read = await one.ask(
+    'GET',
+    'connect/intentions/exact?source=old-client&destination=old-db',
+  );
+  expect(JSON.parse(read.text)).toMatchObject(names);
+});

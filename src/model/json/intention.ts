@@ -11,6 +11,9 @@ export const intentionJson = jsonOf(Intention);
 export const intentionInput = object(
   {
     ...inputFields(Intention),
+    // Clients of Consul 1.8 and earlier always send these two, which no release has used.
+    DefaultAddr: any,
+    DefaultPort: any,
     Precedence: any,
     CreatedAt: any,
     UpdatedAt: any,
