@@ -12,16 +12,17 @@ import {
   killProgram,
   NETWORK,
   runProgram,
-  skipLoudly,
   startProgram,
   temporaryFolder,
   until,
 } from './program.ts';
+import { debianPeer, pathOr } from './peers/find.ts';
 import { RunningFederation } from './running-federation.ts';
 
-const hasPromtool = spawnSync('promtool', ['--version']).status === 0;
-if (!hasPromtool)
-  skipLoudly('alert rules and the format of metrics', 'promtool is not on the PATH');
+const promtool = pathOr(
+  'alert rules and the format of metrics',
+  debianPeer('prometheus', 'promtool'),
+);
 
 const TELEMETRY = { telemetry: { prometheus_retention_time: '60s', disable_hostname: true } };
 const METRICS = '/v1/agent/metrics?format=prometheus';
@@ -110,10 +111,10 @@ describe('three servers and two gateways in each datacenter', { timeout: 120_000
     await healthy();
   });
 
-  it.skipIf(!hasPromtool)('has rules and metrics that promtool accepts', async () => {
+  it.skipIf(promtool === null)('has rules and metrics that promtool accepts', async () => {
     const folder = temporaryFolder();
     writeFileSync(`${folder.path}/rules.yml`, RULES);
-    const rules = spawnSync('promtool', ['check', 'rules', `${folder.path}/rules.yml`], {
+    const rules = spawnSync(promtool ?? '', ['check', 'rules', `${folder.path}/rules.yml`], {
       encoding: 'utf8',
     });
     folder.remove();
@@ -134,7 +135,10 @@ describe('three servers and two gateways in each datacenter', { timeout: 120_000
       /^consul_gateway_connections_accepted [1-9]/m.test(await scrape()),
     );
     for (const input of [await text(2, METRICS), await scrape()]) {
-      const { stderr } = spawnSync('promtool', ['check', 'metrics'], { input, encoding: 'utf8' });
+      const { stderr } = spawnSync(promtool ?? '', ['check', 'metrics'], {
+        input,
+        encoding: 'utf8',
+      });
       // Consul's names break Prometheus' advice on style.
       const advice = /"_total" suffix|snake_case|abbreviated units/;
       expect(stderr.split('\n').filter((line) => line !== '' && !advice.test(line))).toEqual([]);

@@ -10,6 +10,10 @@ export default defineConfig({
     testTimeout: 180_000,
     hookTimeout: 60_000,
     fileParallelism: false,
-    reporters: ['default', './test/support/summary-reporter.ts'],
+    reporters: [
+      'default',
+      './test/interop/skips-reporter.ts',
+      './test/support/summary-reporter.ts',
+    ],
   },
 });
