@@ -13,10 +13,10 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { NO_POLICY, withShortRefusals } from '../replay/later-acls.ts';
 import { AclServer } from './acl-server.ts';
 import type { Maker } from './mixed-datacenter.ts';
-import { consulPeer, debianFiles, goPeer, pathOr, pythonPackages } from './peers/find.ts';
+import { givenConsulPeer, debianFiles, goPeer, pathOr, pythonPackages } from './peers/find.ts';
 import { temporaryFolder } from './program.ts';
 
-const CONSUL = pathOr("ACL clients on Consul's own server", consulPeer());
+const CONSUL = pathOr("ACL clients on Consul's own server", givenConsulPeer());
 const GO = pathOr('the ACL calls of the Go client', goPeer('api'));
 const PY_CONSUL = pathOr('the ACL calls of py-consul', pythonPackages('py-consul==1.8.0'));
 const DEBIAN = pathOr(

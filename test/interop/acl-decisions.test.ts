@@ -3,7 +3,7 @@
  * identities, and every question about their names, by the endpoint that Consul's own UI uses.
  */
 
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -20,12 +20,14 @@ import {
   type Question,
   textOf,
 } from '../acl/random-policies.ts';
+import { recordedConsul, todaysConsul } from './peers/reference.ts';
 
-/** The newest Consul at hand. Only that of today has templated policies. */
+/** Only the Consul of today has templated policies. */
 const TODAY = process.env['CONSUL_BIN_TODAY'];
-const CONSUL = TODAY ?? process.env['CONSUL_BIN'] ?? 'consul';
-const installed = spawnSync(CONSUL, ['version']).status === 0;
-if (!installed) process.stderr.write('SKIPPED: no consul on the PATH or in CONSUL_BIN\n');
+const reference =
+  TODAY === undefined
+    ? recordedConsul('acl-decisions', '1.16.4')
+    : todaysConsul('rights of tokens');
 
 const HTTP = 'http://127.0.0.1:18512';
 const ROOT = '5ec2e700-0000-4000-8000-000000000000';
@@ -40,7 +42,13 @@ const QUESTIONS_MAX = 64;
 const folder = mkdtempSync(join(tmpdir(), 'mobius-consul-acl-'));
 const processes: ChildProcess[] = [];
 
-async function ask<Answer>(method: string, path: string, token: string, body: unknown) {
+function ask<Answer>(method: string, path: string, token: string, body: unknown) {
+  return reference.answer([method, path, token, body], () =>
+    send<Answer>(method, path, token, body),
+  );
+}
+
+async function send<Answer>(method: string, path: string, token: string, body: unknown) {
   const response = await fetch(`${HTTP}${path}`, {
     method,
     headers: { 'X-Consul-Token': token },
@@ -153,7 +161,7 @@ const linksTo = (rows: readonly { readonly ID: string }[]) =>
   rows.map(({ ID }) => ({ ID, Name: '' }));
 
 beforeAll(async () => {
-  if (!installed) return;
+  if (reference.consul === null) return;
   const file = join(folder, 'config.json');
   const ports = { dns: -1, grpc: -1, https: -1, serf_wan: -1, server: 18_314, serf_lan: 18_315 };
   const config = {
@@ -166,10 +174,12 @@ beforeAll(async () => {
   };
   writeFileSync(file, JSON.stringify(config));
   const env = { ...process.env, CHECKPOINT_DISABLE: '1' };
-  processes.push(spawn(CONSUL, ['agent', `-config-file=${file}`], { stdio: 'ignore', env }));
+  processes.push(
+    spawn(reference.consul, ['agent', `-config-file=${file}`], { stdio: 'ignore', env }),
+  );
   const end = Date.now() + WAIT_MS;
   const ready = (): Promise<boolean> =>
-    ask('GET', '/v1/acl/policies', ROOT, undefined).then(
+    send('GET', '/v1/acl/policies', ROOT, undefined).then(
       () => true,
       () => false,
     );
@@ -184,7 +194,7 @@ afterAll(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-describe.skipIf(!installed)('a real server', () => {
+describe.skipIf(reference.missing)(reference.title, () => {
   it(`gives ${TOKENS} random tokens exactly the same rights as our code`, async () => {
     let asked = 0;
     for (const [number, wish] of fc.sample(tokenWish, { numRuns: TOKENS, seed: SEED }).entries()) {

@@ -47,7 +47,7 @@ const VARIANTS: readonly Variant[] = [
   },
 ];
 
-describe.skipIf(CONSUL === null).concurrent.each(VARIANTS)('$title', (variant) => {
+describe.skipIf(CONSUL === null).each(VARIANTS)('$title', (variant) => {
   let datacenter: MixedDatacenter;
 
   beforeAll(async () => {

@@ -73,6 +73,8 @@ describe.skipIf(!installed)('a real client agent on our server', () => {
       retry_join: [SERVER],
       retry_interval: '1s',
       ports: { dns: -1, grpc: 8502 },
+      // The default only since 1.9.
+      enable_central_service_config: true,
       disable_update_check: true,
     };
     client = spawn(CONSUL, ['agent', '-config-file', configOf('theirs', CLIENT, joining)]);

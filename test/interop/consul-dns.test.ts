@@ -12,7 +12,7 @@ import { exchange } from './dns/ask.ts';
 import { fillCatalog } from './dns/catalog.ts';
 import { LATER_QUESTIONS, QUESTIONS } from './dns/questions.ts';
 import { startUpstream } from './dns/upstream.ts';
-import { consulPeer, pathOr, todaysConsulPeer } from './peers/find.ts';
+import { recordedConsul, todaysConsul } from './peers/reference.ts';
 import { figure, NETWORK, temporaryFolder, until } from './program.ts';
 import { consulServer, type HttpServer, ourServer, serverName } from './raft-server.ts';
 
@@ -46,16 +46,16 @@ const PORTS = [
 ];
 
 const RUNS = [
-  {
-    version: 'Consul 1.9',
-    consul: pathOr("DNS beside Consul's", consulPeer()),
+  ...(['1.9.1', '1.16.4'] as const).map((release) => ({
+    reference: recordedConsul('dns', release),
+    mends: release === '1.16.4',
     questions: QUESTIONS,
     titles: Object.keys(SETTINGS),
     services: [],
-  },
+  })),
   {
-    version: "today's Consul",
-    consul: pathOr("DNS beside that of today's Consul", todaysConsulPeer()),
+    reference: todaysConsul("DNS beside that of today's Consul"),
+    mends: false,
     questions: LATER_QUESTIONS,
     titles: ['by default', 'with other settings'],
     services: [{ Service: 'ports', Ports: PORTS }],
@@ -121,13 +121,30 @@ async function told({ name: { host } }: HttpServer, asking: Asking) {
   return SOME_OF_MANY.test(asking.name) ? counted(one) : one;
 }
 
+type Answer = Awaited<ReturnType<typeof told>>;
+const EDNS_RECORD_BYTES = 11;
+
+/** Consul 1.16's answer without its two faults, where ours shows that they are the difference. */
+function mended(asking: Asking, wanted: Answer, got: Answer): Answer {
+  if (wanted === null || got === null || asking.over === 'tcp') return wanted;
+  // It drops the record of EDNS from an answer that it has shortened.
+  const lacksEdns = asking.udpBytes !== undefined && got.bytes - wanted.bytes === EDNS_RECORD_BYTES;
+  if (lacksEdns && SOME_OF_MANY.test(asking.name)) return { ...wanted, bytes: got.bytes };
+  // It applies `udp_answer_limit`, which is meant for instances, to the records of one node.
+  const [some, all] = [wanted.answers, got.answers];
+  if (!/\.node\./i.test(asking.name) || typeof some === 'number' || typeof all === 'number')
+    return wanted;
+  return some.length < all.length && some.every((line) => all.includes(line)) ? got : wanted;
+}
+
 afterAll(() => folder.remove());
 
-describe.each(RUNS)('DNS answers as $version does', ({ consul, questions, titles, services }) => {
+describe.each(RUNS)('DNS answers as $reference.title does', (run) => {
+  const { reference, questions, titles, services } = run;
   let endUpstream = (): void => {};
   const servers: HttpServer[] = [];
   beforeAll(async () => {
-    if (consul === null) return;
+    if (reference.missing) return;
     endUpstream = await startUpstream(UPSTREAM, 5300);
   });
   afterAll(async () => {
@@ -135,18 +152,23 @@ describe.each(RUNS)('DNS answers as $version does', ({ consul, questions, titles
     await Promise.all(servers.map((server) => server.kill()));
   });
 
-  it.skipIf(consul === null).each(titles)('%s', async (title) => {
+  it.skipIf(reference.missing).each(titles)('%s', async (title) => {
     const settings = SETTINGS[title] ?? {};
     const group = 91 + Object.keys(SETTINGS).indexOf(title);
-    const path = `${folder.path}/${group}-${services.length}`;
+    const path = `${folder.path}/${group}-${RUNS.indexOf(run)}`;
     mkdirSync(path);
     const ours = ourServer(path, serverName(group, 1), more(settings));
-    const theirs = consulServer(consul ?? '', path, serverName(group, 2), more(settings));
-    servers.push(ours, theirs);
-    await Promise.all([filled(ours, services), filled(theirs, services)]);
+    const theirs = consulServer(reference.consul ?? '', path, serverName(group, 2), more(settings));
+    const started = reference.consul === null ? [ours] : [ours, theirs];
+    servers.push(...started);
+    await Promise.all(started.map((server) => filled(server, services)));
     const different: object[] = [];
     for (const asking of questions) {
-      const [got, wanted] = await Promise.all([told(ours, asking), told(theirs, asking)]);
+      const [got, answer] = await Promise.all([
+        told(ours, asking),
+        reference.answer([title, asking], () => told(theirs, asking)),
+      ]);
+      const wanted = run.mends ? mended(asking, answer, got) : answer;
       const limit = asking.over === 'tcp' ? Infinity : Math.max(asking.udpBytes ?? 0, 512);
       // Consul 1.9 leaves too little room for the record of EDNS, and sends one answer too many.
       if (wanted !== null && wanted.bytes > limit && typeof wanted.answers === 'number') {
@@ -157,7 +179,7 @@ describe.each(RUNS)('DNS answers as $version does', ({ consul, questions, titles
       }
     }
     figure(`${questions.length - different.length} of ${questions.length} answers equal, ${title}`);
-    await Promise.all([ours.kill(), theirs.kill()]);
+    await Promise.all(started.map((server) => server.kill()));
     expect(different).toEqual([]);
   });
 });

@@ -3,13 +3,12 @@
  * datacenter of each version of Consul send in ordinary use must not be among these.
  */
 
-import { spawnSync } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
-import { pathOr } from './peers/find.ts';
+import { consulPeer, newerConsulPeer, pathOr, todaysConsulPeer } from './peers/find.ts';
 import {
   killProgram,
   NETWORK,
@@ -23,12 +22,15 @@ const BUNDLE = fileURLToPath(new URL('../../dist/main.js', import.meta.url));
 const ROOT = '5ec2e700-0000-4000-8000-000000000001';
 const READY_MS = 60_000;
 
-const CONSULS = ['CONSUL_BIN', 'CONSUL_BIN_NEW', 'CONSUL_BIN_TODAY'].map((variable, at) => {
-  const path = process.env[variable] ?? '';
-  const runs = path !== '' && spawnSync(path, ['version']).status === 0;
-  const peer = runs ? { path } : { missing: `no consul in ${variable}` };
-  return { variable, subnet: 171 + at, consul: pathOr("fields of Consul's requests", peer) };
-});
+const CONSULS = Object.entries({
+  CONSUL_BIN: consulPeer(),
+  CONSUL_BIN_NEW: newerConsulPeer(),
+  CONSUL_BIN_TODAY: todaysConsulPeer(),
+}).map(([variable, peer], at) => ({
+  variable,
+  subnet: 171 + at,
+  consul: pathOr("fields of Consul's requests", peer),
+}));
 
 const folder = temporaryFolder();
 const running: Program[] = [];

@@ -13,7 +13,7 @@ let hosts: Hosts | undefined;
 afterEach(() => hosts?.close());
 
 describe.each([
-  ['Consul 1.9', consulPeer()],
+  ['Consul 1.8 or 1.9', consulPeer()],
   ['a newer Consul', newerConsulPeer()],
   ["today's Consul", todaysConsulPeer()],
 ])('%s', (name, peer) => {

@@ -9,7 +9,7 @@ import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, describe, expect, it } from 'vitest';
 import { testCertificate } from '../support/tls-files.ts';
-import { consulPeer, pathOr } from './peers/find.ts';
+import { recordedConsul } from './peers/reference.ts';
 import {
   killProgram,
   NETWORK,
@@ -21,10 +21,21 @@ import {
   until,
 } from './program.ts';
 import type { Setup, Unlike } from './setups/setup.ts';
-import { LATER, SETUPS } from './setups/table.ts';
-import { ask, look, type Place, placed, type VisibleState } from './setups/visible-state.ts';
+import { EARLIER, LATER, SETUPS } from './setups/table.ts';
+import {
+  ask,
+  general,
+  look,
+  type Place,
+  placed,
+  type VisibleState,
+} from './setups/visible-state.ts';
 
-const consul = pathOr("setups beside Consul's", consulPeer());
+const RUNS = [
+  { reference: recordedConsul('setups', '1.9.1'), later: LATER },
+  { reference: recordedConsul('setups', '1.16.4'), later: EARLIER },
+];
+type Run = (typeof RUNS)[number];
 const START_LIMIT_MS = 30_000;
 /** It takes a while until checks, watches and the catalog are equal. */
 const SAME_LIMIT_MS = 15_000;
@@ -93,47 +104,83 @@ function notIn(other: VisibleState, sight: VisibleState): VisibleState {
   return Object.fromEntries(Object.entries(sight).filter(([name, text]) => other[name] !== text));
 }
 
+/** Without the addresses of this run, which a recording must not have. */
+async function seen(setup: Setup, { program, place, api }: Agent): Promise<VisibleState> {
+  const sight = await look(program, place, api, [...ALWAYS_ASKED, ...(setup.asks ?? [])]);
+  return JSON.parse(JSON.stringify(sight).replaceAll(`${NETWORK}.`, 'NETWORK.'));
+}
+
 /** Compares both until they are equal; at the time limit it returns the last results. */
-async function compared(setup: Setup, ours: Agent, theirs: Agent) {
-  const questions = [...ALWAYS_ASKED, ...(setup.asks ?? [])];
-  const seen = async ({ program, place, api }: Agent) =>
-    without(LATER, await look(program, place, api, questions));
+async function compared(
+  setup: Setup,
+  later: readonly Unlike[],
+  ours: Agent,
+  theirSight: () => Promise<VisibleState>,
+) {
   const end = Date.now() + SAME_LIMIT_MS;
   for (;;) {
-    const both = await Promise.all([seen(ours), seen(theirs)]);
-    const [our, their] = both.map((sight) => without(setup.unlike ?? [], sight));
-    const complete = JSON.stringify(both[1]).includes(setup.shows ?? '');
+    const sights = await Promise.all([seen(setup, ours), theirSight()]);
+    const both = sights.map((sight) => without(later, sight));
+    const [our = {}, their = {}] = both.map((sight) => without(setup.unlike ?? [], sight));
+    const complete = JSON.stringify(sights[1]).includes(setup.shows ?? '');
     const same = isDeepStrictEqual(our, their);
-    if ((same && complete) || Date.now() > end) return { both, our: our ?? {}, their: their ?? {} };
+    if ((same && complete) || Date.now() > end) return { sight: sights[1], both, our, their };
     await pause(LOOK_AGAIN_MS);
   }
 }
 
-describe.skipIf(consul === null)('an agent is what Consul makes of the same files', () => {
+const placeOf = (group: number, number: number): Place => ({
+  host: `${NETWORK}.${group}.${number + 1}`,
+  folder: join(folder.path, `${group}-${number}`),
+});
+
+/** What Consul shows once it is equal to our agent, or else at the time limit. */
+async function observe(consul: string, setup: Setup, run: Run, place: Place, ours: Agent) {
+  const env = { ...process.env, CHECKPOINT_DISABLE: '1' };
+  const theirs = started(setup, place, (args) => startCommand(consul, args, env));
+  try {
+    await ready(setup, theirs);
+    const { exitCode } = theirs.program.child;
+    const output = exitCode === null ? '' : general(theirs.program.lines.join('\n'), place);
+    if (setup.startsOnlyHere !== undefined) return { exitCode, output, sight: {} };
+    // Some requests change what others show, and a recording must have the lasting state.
+    await Promise.all([seen(setup, ours), seen(setup, theirs)]);
+    const { sight } = await compared(setup, run.later, ours, () => seen(setup, theirs));
+    return { exitCode, output, sight };
+  } finally {
+    await killProgram(theirs.program);
+  }
+}
+
+async function expectSame(setup: Setup, run: Run, place: Place, ours: Agent): Promise<void> {
+  const { title } = run.reference;
+  const question = JSON.stringify([setup.files, setup.flags, setup.asks]);
+  const theirs = await run.reference.answer(question.replaceAll(NETWORK, 'NETWORK'), (consul) =>
+    observe(consul, setup, run, place, ours),
+  );
+  if (setup.startsOnlyHere !== undefined) {
+    expect(theirs.output, title).toContain(setup.startsOnlyHere.refusal);
+    expect([ours.program.child.exitCode, theirs.exitCode], title).toEqual([null, 1]);
+    return;
+  }
+  expect(theirs.exitCode === null, theirs.output).toBe(setup.refused !== true);
+  const { both, our, their } = await compared(setup, run.later, ours, async () => theirs.sight);
+  expect(notIn(their, our), title).toEqual(notIn(our, their));
+  expect(JSON.stringify(theirs.sight), title).toContain(setup.shows ?? '');
+  // A known difference that no longer exists must be removed from the table.
+  if (setup.unlike !== undefined && run === RUNS[0]) expect(both[0]).not.toEqual(both[1]);
+}
+
+describe('an agent is what Consul makes of the same files', () => {
   it.each(SETUPS.map((setup, number) => ({ ...setup, number })))('$title', async (setup) => {
-    const place = (group: number): Place => ({
-      host: `${NETWORK}.${group}.${setup.number + 1}`,
-      folder: join(folder.path, `${group}-${setup.number}`),
-    });
-    const env = { ...process.env, CHECKPOINT_DISABLE: '1' };
-    const ours = started(setup, place(96), (args) => startProgram(args));
-    const theirs = started(setup, place(97), (args) => startCommand(consul ?? '', args, env));
+    const ours = started(setup, placeOf(96, setup.number), (args) => startProgram(args));
     try {
-      await Promise.all([ready(setup, ours), ready(setup, theirs)]);
-      if (setup.startsOnlyHere !== undefined) {
-        expect(theirs.program.lines.join('\n')).toContain(setup.startsOnlyHere.refusal);
-        expect([ours.program.child.exitCode, theirs.program.child.exitCode]).toEqual([null, 1]);
-        return;
+      await ready(setup, ours);
+      for (const [at, run] of RUNS.entries()) {
+        await expectSame(setup, run, placeOf(194 + at, setup.number), ours);
       }
-      const started = theirs.program.child.exitCode === null;
-      expect(started, theirs.program.lines.join('\n')).toBe(setup.refused !== true);
-      const { both, our, their } = await compared(setup, ours, theirs);
-      expect(notIn(their, our)).toEqual(notIn(our, their));
-      expect(JSON.stringify(both[1])).toContain(setup.shows ?? '');
-      // A known difference that no longer exists must be removed from the table.
-      if (setup.unlike !== undefined) expect(both[0]).not.toEqual(both[1]);
     } finally {
-      await Promise.all([killProgram(ours.program), killProgram(theirs.program)]);
+      await killProgram(ours.program);
     }
   });
 });

@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { consulPeer, pathOr } from './peers/find.ts';
+import { consulPeer, isConsulSince, pathOr } from './peers/find.ts';
 import {
   killProgram,
   NETWORK,
@@ -97,6 +97,13 @@ function counts(text: string): readonly string[] {
   );
 }
 
+/** Before 1.9, Consul prints only the head of the summary. */
+function expectSameSummary(ours: string, theirs: string): void {
+  const head = (text: string) => text.split(/\s+/).filter(Boolean).slice(0, 10);
+  expect(head(ours)).toEqual(head(theirs));
+  if (isConsulSince(CONSUL, 1, 9)) expect(counts(ours)).toEqual(counts(theirs));
+}
+
 describe.skipIf(!installed)('snapshot archives', () => {
   beforeAll(async () => {
     const config = {
@@ -130,7 +137,7 @@ describe.skipIf(!installed)('snapshot archives', () => {
     const inspection = consul('snapshot', 'inspect', file('ours.snap'));
     expect(inspection).toMatchObject({ status: 0 });
     const own = await runProgram(['snapshot', 'inspect', file('ours.snap')]);
-    expect(counts(inspection.stdout)).toEqual(counts(own.lines.join('\n')));
+    expectSameSummary(own.lines.join('\n'), inspection.stdout);
     expect(await put(THEIRS, '/v1/snapshot', readFileSync(file('ours.snap')))).toEqual({
       status: 200,
       text: '',
@@ -142,7 +149,7 @@ describe.skipIf(!installed)('snapshot archives', () => {
     const inspection = consul('snapshot', 'inspect', file('theirs.snap'));
     const own = await runProgram(['snapshot', 'inspect', file('theirs.snap')]);
     expect(own).toMatchObject({ code: 0 });
-    expect(counts(own.lines.join('\n'))).toEqual(counts(inspection.stdout));
+    expectSameSummary(own.lines.join('\n'), inspection.stdout);
     expect(await mobius('snapshot', 'restore', file('theirs.snap'))).toMatchObject({ code: 0 });
     const kept = await entries(OURS);
     expect(kept).toEqual(theirs);

@@ -8,11 +8,13 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import { packed } from '../support/archives.ts';
 import { once, StoreHarness } from '../support/store-harness.ts';
-import { consulPeer, pathOr, todaysConsulPeer } from './peers/find.ts';
+import { consulPeer, pathOr } from './peers/find.ts';
+import { type Reference, recordedConsul, todaysConsul } from './peers/reference.ts';
 import { LaterPair } from './store/later-writes.ts';
 import {
   HTTP,
-  lastLogIndex,
+  type RealStore,
+  realStore,
   recordsOf,
   savedState,
   startRealServer,
@@ -20,24 +22,30 @@ import {
 } from './store/real-server.ts';
 import { MISCOUNTED, Pair } from './store/writes.ts';
 
-const CONSUL = pathOr('the store of Consul 1.9', consulPeer());
-const TODAY = pathOr("the store of today's Consul", todaysConsulPeer());
+const CONSUL = pathOr('our archive in a real Consul', consulPeer());
+const OLD = recordedConsul('store', '1.9.1');
+const NEWER = recordedConsul('store', '1.16.4');
+const TODAY = todaysConsul("the store of today's Consul");
 const START_MS = 120_000;
 const STEPS = Number(process.env['STORE_STEPS'] ?? 250);
 const SEEDS = (process.env['STORE_SEEDS'] ?? '1,2,3').split(',').map(Number);
 const FAULTS = new RegExp(`${MISCOUNTED}|failed generating events from changes`);
 
 /** Our store after random writes to both, beginning with the state of the real server. */
-async function afterWrites(Writes: typeof Pair, seed: number): Promise<StoreHarness> {
+async function afterWrites(
+  Writes: typeof Pair,
+  store: RealStore,
+  seed: number,
+): Promise<StoreHarness> {
   const ours = new StoreHarness();
-  ours.index = await lastLogIndex();
-  await ours.fsm.restore(once(await savedState()), ours.index);
-  const pair = new Writes(ours, seed);
+  ours.index = await store.lastLogIndex();
+  await ours.fsm.restore(once(await store.savedState()), ours.index);
+  const pair = new Writes(ours, store, seed);
   let written = 0;
   for (let step = 0; step < STEPS; step++) {
-    const before = await lastLogIndex();
+    const before = await store.lastLogIndex();
     const { real, ours: write } = await pair.next()();
-    const after = await lastLogIndex();
+    const after = await store.lastLogIndex();
     // Rejected by the endpoint, or the real server made a write of its own in between.
     if (after === before) continue;
     if (after !== before + 1) throw new Error(`the real server wrote by itself: ${real}`);
@@ -58,35 +66,55 @@ async function afterWrites(Writes: typeof Pair, seed: number): Promise<StoreHarn
 function runs(consul: string | null, settings: object): void {
   let stop = async (): Promise<void> => {};
   beforeEach(async () => {
-    stop = await startRealServer(consul ?? '', settings);
+    if (consul !== null) stop = await startRealServer(consul, settings);
   }, START_MS);
   afterEach(() => stop());
 }
 
-describe.skipIf(TODAY === null)("the store of today's Consul", () => {
-  runs(TODAY, {});
+/** Both states after the same writes: ours, and Consul's. */
+async function states(reference: Reference, Writes: typeof Pair, seed: number) {
+  const store = realStore(reference, `seed ${seed}`);
+  const ours = await afterWrites(Writes, store, seed);
+  return [ours.state(), await store.savedState()] as const;
+}
 
-  /** Its index rows have other names, and it completes config entries in its own way. */
-  const compared = (state: Uint8Array) =>
-    recordsOf(state)
-      .filter(({ type }) => type !== COMMAND_TYPES.Index && type !== COMMAND_TYPES.ConfigEntry)
-      // Its snapshots lose the locality of a node.
-      .map(({ type, body }) => withValues({ type, body: { ...(body as object), Locality: null } }));
+/** Later versions give index rows other names, and complete config entries in their own way. */
+const compared = (state: Uint8Array) =>
+  recordsOf(state)
+    .filter(({ type }) => type !== COMMAND_TYPES.Index && type !== COMMAND_TYPES.ConfigEntry)
+    // Their snapshots lose the locality of a node.
+    .map(({ type, body }) => withValues({ type, body: { ...(body as object), Locality: null } }));
+
+describe.each([
+  { reference: NEWER, Writes: Pair },
+  { reference: TODAY, Writes: LaterPair },
+])('the store of $reference.title', ({ reference, Writes }) => {
+  runs(reference.consul, {});
+
+  it.skipIf(reference.missing).each(SEEDS)(
+    'holds what ours holds after the same writes (seed %i)',
+    async (seed) => {
+      const [ours, theirs] = (await states(reference, Writes, seed)).map(compared);
+      expect(ours).toEqual(theirs);
+      if (Writes !== LaterPair) return;
+      expect(ours).toContainEqual(
+        expect.objectContaining({ type: COMMAND_TYPES.ServiceVirtualIP }),
+      );
+    },
+  );
+});
+
+describe(`the store of ${OLD.title}`, () => {
+  runs(OLD.consul, { connect: { enabled: false } });
 
   it.each(SEEDS)('holds what ours holds after the same writes (seed %i)', async (seed) => {
-    const ours = compared((await afterWrites(LaterPair, seed)).state());
-    expect(ours).toEqual(compared(await savedState()));
-    expect(ours).toContainEqual(expect.objectContaining({ type: COMMAND_TYPES.ServiceVirtualIP }));
+    const [ours, theirs] = await states(OLD, Pair, seed);
+    expect(recordsOf(ours)).toEqual(recordsOf(theirs));
   });
 });
 
-describe.skipIf(CONSUL === null)('the store of Consul 1.9', () => {
+describe.skipIf(CONSUL === null)('a real Consul', () => {
   runs(CONSUL, { connect: { enabled: false } });
-
-  it.each(SEEDS)('holds what ours holds after the same writes (seed %i)', async (seed) => {
-    const ours = await afterWrites(Pair, seed);
-    expect(recordsOf(ours.state())).toEqual(recordsOf(await savedState()));
-  });
 
   it('restores our archive and returns the same state', async () => {
     const ours = new StoreHarness();

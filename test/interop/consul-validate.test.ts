@@ -2,7 +2,7 @@
 
 /** Goal: `validate` has the same result for a file as Consul's own, with the same text. */
 
-import { execFile, execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,11 +13,10 @@ import { validateCommand } from '../../src/cli/commands/validate.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { createMemoryTerminal } from '../support/terminal.ts';
-import { skipLoudly } from './program.ts';
+import { recordedConsul } from './peers/reference.ts';
 
-const CONSUL = process.env['CONSUL_BIN'] ?? '';
-const installed = CONSUL !== '';
-if (!installed) skipLoudly('validate beside a real Consul', 'CONSUL_BIN names no consul');
+const OLD = recordedConsul('validate', '1.9.1');
+const NEWER = recordedConsul('validate', '1.16.4');
 
 const folder = mkdtempSync(join(tmpdir(), 'mobius-validate-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -129,9 +128,9 @@ interface Verdict {
   readonly text: string;
 }
 
-async function consul(file: string): Promise<Verdict> {
+async function consul(program: string, file: string): Promise<Verdict> {
   const environment = { ...process.env, CHECKPOINT_DISABLE: '1' };
-  return promisify(execFile)(CONSUL, ['validate', file], { env: environment }).then(
+  return promisify(execFile)(program, ['validate', file], { env: environment }).then(
     () => ({ code: 0, text: '' }),
     (error: { code: number; stderr: string }) => ({ code: error.code, text: error.stderr }),
   );
@@ -153,20 +152,31 @@ function reason({ text }: Verdict): string {
     .trim();
 }
 
-describe.skipIf(!installed)('validate', () => {
-  it('is compared with a Consul of 1.9', () => {
-    expect(execFileSync(CONSUL, ['version'], { encoding: 'utf8' })).toContain('Consul v1.9');
-  });
+/** Without what differs in each run. */
+function general(text: string): string {
+  return text.replaceAll(folder, 'FOLDER').replaceAll(JSON.stringify(PUBLIC_KEY), 'KEY');
+}
 
-  it.each(FILES.map((content, place) => ({ content, place })))('$content', async (given) => {
+/** Files on which the releases disagree; we keep what 1.9 does. */
+const CHANGED = /entry_fetch_rate|tls_cipher_suites|disable_compat_1\.9/;
+
+describe.each([OLD, NEWER])('validate, beside $title', (reference) => {
+  const files = FILES.filter((one) => reference === OLD || !CHANGED.test(JSON.stringify(one)));
+
+  it.each(files.map((content, place) => ({ content, place })))('$content', async (given) => {
     const { content, place } = given;
     const text = typeof content === 'string' || Buffer.isBuffer(content);
     const file = join(folder, `${place}.${text ? 'hcl' : 'json'}`);
     writeFileSync(file, text ? content : JSON.stringify(content));
-    const [theirs, ours] = await Promise.all([consul(file), mobius(file)]);
-    expect({ code: ours.code, reason: reason(ours) }).toEqual({
-      code: theirs.code,
-      reason: reason(theirs),
+    const plain = (verdict: Verdict) => ({
+      code: verdict.code,
+      reason: general(reason(verdict)).replace(`/${place}.`, '/FILE.'),
     });
+    const theirs = await reference.answer(general(JSON.stringify(content)), async (program) =>
+      plain(await consul(program, file)),
+    );
+    // Later releases repeat the value, which may be a secret.
+    const reasonOfTheirs = theirs.reason.replace(/, value: '.*'$/, '');
+    expect(plain(await mobius(file))).toEqual({ ...theirs, reason: reasonOfTheirs });
   });
 });

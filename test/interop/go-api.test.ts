@@ -7,7 +7,7 @@
 import { execFile } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Agent, type Maker, MixedDatacenter, type Role } from './mixed-datacenter.ts';
-import { consulPeer, goPeer, newerConsulPeer, pathOr } from './peers/find.ts';
+import { givenConsulPeer, goPeer, newerConsulPeer, pathOr } from './peers/find.ts';
 
 const PEER = pathOr('the official Go client', goPeer('api'));
 /** Agents of Consul may take a minute to reload while they have an alias check. */
@@ -37,7 +37,7 @@ const REAL: readonly Variant[] = [
   {
     title: 'Consul 1.9',
     maker: 'consul',
-    consul: pathOr('the official Go client on Consul 1.9', consulPeer()),
+    consul: pathOr('the official Go client on Consul 1.9', givenConsulPeer()),
     subnet: 80,
     different: {
       'it rejects fields that the current client sends': [

@@ -8,12 +8,12 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, describe, expect, test } from 'vitest';
 import { type Agent, type Maker, MixedDatacenter } from './mixed-datacenter.ts';
-import { consulPeer, javaPeer, pathOr } from './peers/find.ts';
+import { givenConsulPeer, javaPeer, pathOr } from './peers/find.ts';
 import { figure, killProgram, NETWORK, type Program, startCommand, until } from './program.ts';
 
 const WHAT = 'a Spring Cloud application';
 const ARCHIVE = pathOr(WHAT, javaPeer('spring'));
-const CONSUL = pathOr(`${WHAT} on a real Consul`, consulPeer());
+const CONSUL = pathOr(`${WHAT} on a real Consul`, givenConsulPeer());
 const MAKERS: readonly Maker[] = CONSUL === null ? ['mobius'] : ['mobius', 'consul'];
 const STEP_LIMIT_MS = 180_000;
 const PORT = 8080;

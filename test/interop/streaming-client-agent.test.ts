@@ -10,7 +10,7 @@ import { dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { unexplained } from './client-agent/log-lines.ts';
 import { type Agent, MixedDatacenter } from './mixed-datacenter.ts';
-import { consulPeer, envoyPeer, newerConsulPeer, pathOr } from './peers/find.ts';
+import { consulPeer, envoyPeer, isConsulSince, newerConsulPeer, pathOr } from './peers/find.ts';
 import { figure, until } from './program.ts';
 
 const READY_LIMIT_MS = 90_000;
@@ -25,7 +25,7 @@ const VARIANTS = [
   { title: 'a newer agent as it is', consul: NEWER, subnet: 41, settings: { ports: PORTS } },
   {
     title: 'an agent of 1.9 that is told to stream',
-    consul: OLDER,
+    consul: OLDER !== null && isConsulSince(OLDER, 1, 9) ? OLDER : null,
     subnet: 42,
     settings: { ports: PORTS, use_streaming_backend: true },
   },
@@ -51,75 +51,78 @@ async function health(agent: Agent, query: string): Promise<Health> {
 const ports = ({ instances }: Health): readonly number[] =>
   instances.map(({ Service }) => Service.Port).toSorted();
 
-describe.each(VARIANTS.filter(({ consul }) => consul !== null))('$title', (variant) => {
-  let datacenter: MixedDatacenter;
-  let client: Agent;
-  let other: Agent;
+for (const variant of VARIANTS)
+  describe.skipIf(variant.consul === null)(variant.title, () => {
+    let datacenter: MixedDatacenter;
+    let client: Agent;
+    let other: Agent;
 
-  beforeAll(async () => {
-    datacenter = await MixedDatacenter.start({
-      consul: variant.consul ?? '',
-      subnet: variant.subnet,
-      servers: ['mobius', 'mobius', 'mobius'],
-      clients: ['consul', 'mobius'],
-      security: 'open',
-      clientSettings: variant.settings,
+    beforeAll(async () => {
+      datacenter = await MixedDatacenter.start({
+        consul: variant.consul ?? '',
+        subnet: variant.subnet,
+        servers: ['mobius', 'mobius', 'mobius'],
+        clients: ['consul', 'mobius'],
+        security: 'open',
+        clientSettings: variant.settings,
+      });
+      [client, other] = datacenter.clients as [Agent, Agent];
+    }, READY_LIMIT_MS);
+
+    afterAll(() => datacenter?.stop());
+
+    const register = async (agent: Agent, service: object): Promise<void> => {
+      const { status, text } = await agent.put('/v1/agent/service/register', service);
+      expect(status, text).toBe(200);
+    };
+
+    test('its cache of a service follows the catalog', async () => {
+      expect((await health(client, 'service/web?cached')).instances).toEqual([]);
+      await register(other, { Name: 'web', Port: 81 });
+      await register(client, { Name: 'web', Port: 80, Check: { CheckID: 'alive', TTL: '1h' } });
+      await until('both instances', READY_LIMIT_MS, async () => {
+        return ports(await health(client, 'service/web?cached')).join() === '80,81';
+      });
+      expect(ports(await health(client, 'service/web?cached&passing'))).toEqual([81]);
     });
-    [client, other] = datacenter.clients as [Agent, Agent];
-  }, READY_LIMIT_MS);
 
-  afterAll(() => datacenter?.stop());
-
-  const register = async (agent: Agent, service: object): Promise<void> => {
-    const { status, text } = await agent.put('/v1/agent/service/register', service);
-    expect(status, text).toBe(200);
-  };
-
-  test('its cache of a service follows the catalog', async () => {
-    expect((await health(client, 'service/web?cached')).instances).toEqual([]);
-    await register(other, { Name: 'web', Port: 81 });
-    await register(client, { Name: 'web', Port: 80, Check: { CheckID: 'alive', TTL: '1h' } });
-    await until('both instances', READY_LIMIT_MS, async () => {
-      return ports(await health(client, 'service/web?cached')).join() === '80,81';
+    test('a blocking query is answered by the next change, and by no other', async () => {
+      const before = await health(client, 'service/web?cached');
+      const began = performance.now();
+      const waiting = health(client, `service/web?index=${before.index}&wait=60s`);
+      await register(other, { Name: 'db', Port: 5432 });
+      const idle = await health(client, `service/web?index=${before.index}&wait=1s`);
+      expect(idle.index).toBe(before.index);
+      await client.put('/v1/agent/check/pass/alive');
+      const after = await waiting;
+      figure(`${variant.title}: news after ${Math.round(performance.now() - began)} ms`);
+      expect(after.index).toBeGreaterThan(before.index);
+      const checks = after.instances.flatMap(({ Checks }) => Checks);
+      expect(checks.find(({ CheckID }) => CheckID === 'alive')?.Status).toBe('passing');
     });
-    expect(ports(await health(client, 'service/web?cached&passing'))).toEqual([81]);
-  });
 
-  test('a blocking query is answered by the next change, and by no other', async () => {
-    const before = await health(client, 'service/web?cached');
-    const began = performance.now();
-    const waiting = health(client, `service/web?index=${before.index}&wait=60s`);
-    await register(other, { Name: 'db', Port: 5432 });
-    const idle = await health(client, `service/web?index=${before.index}&wait=1s`);
-    expect(idle.index).toBe(before.index);
-    await client.put('/v1/agent/check/pass/alive');
-    const after = await waiting;
-    figure(`${variant.title}: news after ${Math.round(performance.now() - began)} ms`);
-    expect(after.index).toBeGreaterThan(before.index);
-    const checks = after.instances.flatMap(({ Checks }) => Checks);
-    expect(checks.find(({ CheckID }) => CheckID === 'alive')?.Status).toBe('passing');
-  });
+    test('continues when the servers are restarted one after the other', async () => {
+      for (const server of datacenter.servers) {
+        await server.end('SIGKILL');
+        server.start();
+        await datacenter.healthy();
+      }
+      await register(other, { Name: 'web', Port: 82 });
+      await until('the new port', READY_LIMIT_MS, async () => {
+        const { status, text } = await client.ask('/v1/health/service/web?cached');
+        return (
+          status === 200 && ports({ index: 0, instances: JSON.parse(text) }).join() === '80,82'
+        );
+      });
+    });
 
-  test('continues when the servers are restarted one after the other', async () => {
-    for (const server of datacenter.servers) {
-      await server.end('SIGKILL');
-      server.start();
-      await datacenter.healthy();
-    }
-    await register(other, { Name: 'web', Port: 82 });
-    await until('the new port', READY_LIMIT_MS, async () => {
-      const { status, text } = await client.ask('/v1/health/service/web?cached');
-      return status === 200 && ports({ index: 0, instances: JSON.parse(text) }).join() === '80,82';
+    test('its log has no other errors', () => {
+      // Errors caused by the killed servers.
+      const lost =
+        /(subscribe call failed|Request error:|RPC failed to server:).*(Unavailable|EOF|stream closed)|Failed fallback (TCP )?ping/;
+      expect(unexplained(client.lines).filter((line) => !lost.test(line))).toEqual([]);
     });
   });
-
-  test('its log has no other errors', () => {
-    // Errors caused by the killed servers.
-    const lost =
-      /(subscribe call failed|Request error:|RPC failed to server:).*(Unavailable|EOF|stream closed)|Failed fallback (TCP )?ping/;
-    expect(unexplained(client.lines).filter((line) => !lost.test(line))).toEqual([]);
-  });
-});
 
 const ENVOY = NEWER === null ? null : pathOr('sidecars of a newer agent', envoyPeer());
 

@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { isConsulSince } from '../peers/find.ts';
 import type { Agent, MixedDatacenter } from '../mixed-datacenter.ts';
 import { servicesOf, untilEqual } from './catalog.ts';
 
@@ -71,7 +72,9 @@ export function operationTests(datacenter: () => MixedDatacenter): void {
     await client.succeed('kv', 'put', 'kept/key', 'as it was');
     await client.succeed('snapshot', 'save', file);
     expect(existsSync(file)).toBe(true);
-    expect(await client.succeed('snapshot', 'inspect', file)).toMatch(/KVS +\d+/);
+    // Before 1.9, Consul's command does not count the records.
+    const summary = isConsulSince(datacenter().consul, 1, 9) ? /KVS +\d+/ : /Index +\d+/;
+    expect(await client.succeed('snapshot', 'inspect', file)).toMatch(summary);
     await client.succeed('kv', 'put', 'kept/key', 'changed');
     await client.succeed('kv', 'put', 'kept/new', 'too new');
     expect(await client.succeed('snapshot', 'restore', file)).toContain('Restored snapshot');

@@ -12,19 +12,27 @@ export const KINDS = [
   'service-intentions',
 ];
 
+/** Those of a release of Consul, or of the newest. */
+export type Fields = 'of 1.9' | 'of 1.16' | 'all';
+
 /** Writes realistic entries, most of which are consistent with each other. */
 export class Writer {
-  readonly #fields: 'of 1.9' | 'all';
+  readonly #fields: Fields;
   #state: number;
 
-  constructor(seed: number, fields: 'of 1.9' | 'all') {
+  constructor(seed: number, fields: Fields) {
     this.#state = seed;
     this.#fields = fields;
   }
 
   /** One of these sets of later fields, or none. */
   #later(...sets: readonly Entry[]): Entry {
-    return this.#fields === 'all' ? this.#of({}, ...sets) : {};
+    return this.#fields === 'of 1.9' ? {} : this.#of({}, ...sets);
+  }
+
+  /** Fields that came after 1.16. */
+  #newest(set: Entry): Entry {
+    return this.#fields === 'all' ? set : {};
   }
 
   #headers(): Entry {
@@ -32,7 +40,7 @@ export class Writer {
       const [name, value] = [this.#of('x-a', 'x-b'), this.#of('1', '2', '3')];
       return { Add: { [name]: value }, Set: { [name]: value }, Remove: [`${name}${value}`] };
     };
-    if (this.#fields !== 'all') return {};
+    if (this.#fields === 'of 1.9') return {};
     return this.#later(
       { RequestHeaders: changes(), ResponseHeaders: changes() },
       { RequestHeaders: {}, ResponseHeaders: changes() },
@@ -85,8 +93,11 @@ export class Writer {
       ...this.#later(
         { Mode: 'direct', MutualTLSMode: 'strict', Meta: { team: 'shop' } },
         { MutualTLSMode: 'permissive' },
-        { TransparentProxy: { DialedDirectly: true }, MaxRequestHeadersKB: 96 },
-        { UpstreamConfig: { Defaults: { PassiveHealthCheck } } },
+        {
+          TransparentProxy: { DialedDirectly: true },
+          ...this.#newest({ MaxRequestHeadersKB: 96 }),
+        },
+        this.#newest({ UpstreamConfig: { Defaults: { PassiveHealthCheck } } }),
       ),
     };
   }
@@ -96,7 +107,7 @@ export class Writer {
     const HTTP = {
       ...path,
       Methods: this.#of<readonly string[]>([], ['get', 'PUT']),
-      ...this.#later({ CaseInsensitive: true }),
+      ...this.#later(this.#newest({ CaseInsensitive: true })),
     };
     const more = this.#of<Entry>(
       {},
@@ -117,7 +128,7 @@ export class Writer {
   }
 
   #laterResolver(): Entry {
-    if (this.#fields !== 'all') return {};
+    if (this.#fields === 'of 1.9') return {};
     const target = (): Entry => ({ ...this.#service(), Datacenter: this.#of('', 'dc1', 'dc2') });
     return this.#later(
       { RequestTimeout: '2m' },

@@ -230,25 +230,43 @@ export function terraformProviderPeer(): Peer {
 
 function consulIn(variable: string): Peer {
   const path = process.env[variable];
-  if (path === undefined) return { missing: `no consul in ${variable}` };
-  if (spawnSync(path, ['version']).status === 0) return { path };
-  return { missing: `${path} does not run` };
+  return path === undefined ? { missing: `no consul in ${variable}` } : ifItRuns(path);
 }
 
-/** The Consul whose path is in `CONSUL_BIN`, else the one on the PATH, else Debian 11's 1.8.7. */
+/**
+ * The Consul whose path is in `CONSUL_BIN`, or the one on the PATH: for a run that only checks the
+ * test itself, and is not worth the time without being asked for.
+ */
+export function givenConsulPeer(): Peer {
+  const path = process.env['CONSUL_BIN'] ?? onPath('consul');
+  return path === null ? { missing: 'no consul on the PATH or in CONSUL_BIN' } : ifItRuns(path);
+}
+
+/** The given Consul, else Debian 11's 1.8.7, which already federates through gateways. */
 export function consulPeer(): Peer {
-  const given = process.env['CONSUL_BIN'] ?? onPath('consul');
-  const peer = given === null ? debianReleasePeer('bullseye', 'consul', 'consul') : { path: given };
-  if ('missing' in peer || spawnSync(peer.path, ['version']).status === 0) return peer;
-  return { missing: `${peer.path} does not run` };
+  if (process.env['CONSUL_BIN'] !== undefined || onPath('consul') !== null)
+    return givenConsulPeer();
+  const peer = debianReleasePeer('bullseye', 'consul', 'consul');
+  return 'path' in peer ? ifItRuns(peer.path) : peer;
+}
+
+function ifItRuns(consul: string): Peer {
+  const runs = spawnSync(consul, ['version']).status === 0;
+  return runs ? { path: consul } : { missing: `${consul} does not run` };
+}
+
+/** The version of the Consul at `path`, such as `1.8.7`. */
+export function consulVersion(path: string): string {
+  const printed = execFileSync(path, ['version'], { encoding: 'utf8' });
+  const version = /^Consul v?(\d+\.\d+\.\d+)/.exec(printed)?.[1];
+  if (version === undefined) throw new Error(`${path} names no version: ${printed}`);
+  return version;
 }
 
 /** Whether the Consul at `path` is of the release `major.minor`, or of a later one. */
 export function isConsulSince(path: string, major: number, minor: number): boolean {
-  const printed = execFileSync(path, ['version'], { encoding: 'utf8' });
-  const [, itsMajor, itsMinor] = /^Consul v?(\d+)\.(\d+)/.exec(printed) ?? [];
-  if (itsMajor === undefined) throw new Error(`${path} names no version: ${printed}`);
-  return Number(itsMajor) === major ? Number(itsMinor) >= minor : Number(itsMajor) > major;
+  const [itsMajor = 0, itsMinor = 0] = consulVersion(path).split('.').map(Number);
+  return itsMajor === major ? itsMinor >= minor : itsMajor > major;
 }
 
 /** The path of a peer, or `null` after a message that `what` is not tested. */

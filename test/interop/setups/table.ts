@@ -39,6 +39,39 @@ export const LATER: readonly Unlike[] = [
     text: /^ {2}"(?:Interval|Timeout)": "\d+s",\n/gm,
     why: 'a check shows its interval and its time limit',
   },
+  {
+    text: /, udp6 0{32}:\d+/g,
+    why: 'the socket that sends to statsd is not connected, and so looks like a listener',
+  },
+];
+
+/** Where an agent keeps to Consul 1.9.1, beside which all of this is compared, and not to 1.16.4. */
+export const EARLIER: readonly Unlike[] = [
+  ...LATER,
+  {
+    text: /^(.*: body|refusal)$/s,
+    why: 'texts have other words, and JSON has the later fields also when they are empty',
+  },
+  {
+    text: /^.*: x-consul-(query-backend|contenthash)$/s,
+    why: 'a header for streaming, and a hash that includes later fields',
+  },
+  {
+    text: /^GET \/(v1\/nope|v1\/|ui\/): content-type$/,
+    why: 'an unknown path gets a text',
+  },
+  {
+    text: /^GET \/v1\/agent\/metrics\?format=prometheus: .*/,
+    why: 'it answers 200 without a body where Prometheus is off',
+  },
+  {
+    text: /^file agent(-TIME)?\.log$/,
+    why: 'the name of the current log has no time',
+  },
+  {
+    text: /, tcp HOST:8503/,
+    why: 'its servers open the port for gRPC with TLS without being asked',
+  },
 ];
 
 const LISTENERS: readonly Setup[] = [
@@ -411,7 +444,7 @@ const MORE: readonly Setup[] = [
               mesh_gateway: { mode: 'local' },
             },
           },
-          { name: 'native', connect: { native: true } },
+          { name: 'native', port: 445, connect: { native: true } },
         ],
       },
     },

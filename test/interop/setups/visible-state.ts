@@ -29,7 +29,8 @@ export function placed(text: string, { host, folder }: Place): string {
   return text.replaceAll('HOST', host).replaceAll('FOLDER', folder);
 }
 
-function general(text: string, { host, folder }: Place): string {
+/** The reverse of `placed`. */
+export function general(text: string, { host, folder }: Place): string {
   return text.replaceAll(folder, 'FOLDER').replaceAll(host, 'HOST');
 }
 

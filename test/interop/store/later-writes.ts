@@ -8,7 +8,6 @@ import { preparedRegistration } from '../../../src/server/endpoints/catalog-writ
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
 import type { MsgpackAny } from '../../../src/wire/msgpack/reader.ts';
 import { any, encode } from '../../../src/wire/msgpack/schema.ts';
-import { HTTP, put } from './real-server.ts';
 import { Pair, type Write } from './writes.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
@@ -51,7 +50,7 @@ export class LaterPair extends Pair {
   #registration(body: object): Write {
     const whole = { Datacenter: 'dc1', Node: this.of(NODES), Address: '10.0.0.1', ...body };
     return async () => {
-      const { status, text } = await put('/v1/catalog/register', whole);
+      const { status, text } = await this.real.put('/v1/catalog/register', whole);
       const request = decodeJson(registerInput, JSON.stringify(whole));
       return {
         real: status === 200 ? '' : text,
@@ -90,7 +89,7 @@ export class LaterPair extends Pair {
     const ServiceID = `${this.of(NAMES)}-${this.of(['', 'proxy', 'native'])}`;
     const request = { Node: this.of(NODES), ServiceID };
     return async () => {
-      const { status, text } = await put('/v1/catalog/deregister', request);
+      const { status, text } = await this.real.put('/v1/catalog/deregister', request);
       return { real: status === 200 ? '' : text, ours: () => this.ours.deregister(request) };
     };
   }
@@ -108,8 +107,8 @@ export class LaterPair extends Pair {
     const request = { Kind: entry.Kind, Datacenter: 'dc1', Op, Token: '' };
     const Entry = configEntryRow(encode(any, entry));
     return async () => {
-      if (Op === 'upsert') await put('/v1/config', entry);
-      else await fetch(`${HTTP}/v1/config/${entry.Kind}/${entry.Name}`, { method: 'DELETE' });
+      if (Op === 'upsert') await this.real.put('/v1/config', entry);
+      else await this.real.delete(`/v1/config/${entry.Kind}/${entry.Name}`);
       return {
         real: Op === 'upsert' ? 'true' : '',
         ours: () =>

@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MsgpackReader } from '../../../src/wire/msgpack/reader.ts';
 import { unpacked } from '../../support/archives.ts';
+import type { Reference } from '../peers/reference.ts';
 import { temporaryFolder, until } from '../program.ts';
 
 export const HTTP = 'http://127.0.0.1:18510';
@@ -52,28 +53,38 @@ async function isReady(): Promise<boolean> {
   return (await own.text()).includes('consul-network-segment') && states.length > 0;
 }
 
-export async function put(
-  path: string,
-  body: unknown = '',
-): Promise<{ status: number; text: string }> {
-  const response = await fetch(`${HTTP}${path}`, {
-    method: 'PUT',
-    body: typeof body === 'string' ? body : JSON.stringify(body),
-  });
-  return { status: response.status, text: await response.text() };
+export async function savedState(): Promise<Uint8Array> {
+  const response = await fetch(`${HTTP}/v1/snapshot`);
+  return (await unpacked(new Uint8Array(await response.arrayBuffer()))).state;
 }
 
-export async function lastLogIndex(): Promise<number> {
+/** Requests to the running server or to its recording; `run` tells the tests of a file apart. */
+export function realStore(reference: Reference, run: string) {
+  const send = (method: string, path: string, body?: string) =>
+    reference.answer([run, method, path, body], async () => {
+      const response = await fetch(`${HTTP}${path}`, { method, body: body ?? null });
+      return { status: response.status, text: await response.text() };
+    });
+  return {
+    get: (path: string) => send('GET', path),
+    delete: (path: string) => send('DELETE', path),
+    put: (path: string, body: unknown = '') =>
+      send('PUT', path, typeof body === 'string' ? body : JSON.stringify(body)),
+    lastLogIndex: () => reference.answer([run, 'index'], lastLogIndex),
+    async savedState(): Promise<Uint8Array> {
+      const encoded = async () => Buffer.from(await savedState()).toString('latin1');
+      return Buffer.from(await reference.answer([run, 'state'], encoded), 'latin1');
+    },
+  };
+}
+export type RealStore = ReturnType<typeof realStore>;
+
+async function lastLogIndex(): Promise<number> {
   const response = await fetch(`${HTTP}/v1/agent/self`);
   const self = (await response.json()) as {
     readonly Stats: { readonly raft: { readonly last_log_index: string } };
   };
   return Number(self.Stats.raft.last_log_index);
-}
-
-export async function savedState(): Promise<Uint8Array> {
-  const response = await fetch(`${HTTP}/v1/snapshot`);
-  return (await unpacked(new Uint8Array(await response.arrayBuffer()))).state;
 }
 
 export interface StateRecord {

@@ -7,7 +7,7 @@ import { DirEntry } from '../../../src/model/kv.ts';
 import { TxnOp, TxnRequest, type TxnResponse } from '../../../src/model/txn.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
 import type { StoreHarness } from '../../support/store-harness.ts';
-import { HTTP, put } from './real-server.ts';
+import type { RealStore } from './real-server.ts';
 
 /** 1.9.1 miscounts its usage metrics, and then rejects valid writes: these are not compared. */
 export const MISCOUNTED = 'delta will cause a negative count';
@@ -26,12 +26,14 @@ export type Write = () => Promise<{ readonly real: string; readonly ours: () => 
 
 export class Pair {
   readonly ours: StoreHarness;
+  protected readonly real: RealStore;
   /** The verbs of transactions that read keys. */
   protected readonly reads = ['get', 'check-not-exists', 'get-tree'];
   readonly #pick: (below: number) => number;
   protected readonly sessions: string[] = [];
 
-  constructor(ours: StoreHarness, seed: number) {
+  constructor(ours: StoreHarness, real: RealStore, seed: number) {
+    this.real = real;
     this.ours = ours;
     this.#pick = numbers(seed);
   }
@@ -61,7 +63,7 @@ export class Pair {
 
   protected register(request: Partial<RegisterRequest> & { Node: string }): Write {
     return async () => {
-      const { status, text } = await put('/v1/catalog/register', request);
+      const { status, text } = await this.real.put('/v1/catalog/register', request);
       const whole = RegisterRequest.of({ Datacenter: 'dc1', Address: '10.0.0.1', ...request });
       return { real: status === 200 ? '' : text, ours: () => this.ours.node(request.Node, whole) };
     };
@@ -124,9 +126,9 @@ export class Pair {
       ...this.of([{}, { ServiceID: 'web-' }, { ServiceID: 'db-' }, { CheckID: 'c1' }]),
     };
     return async () => {
-      const { status, text } = await put('/v1/catalog/deregister', request);
-      const node = await (await fetch(`${HTTP}/v1/catalog/node/${request.Node}`)).json();
-      const left = node as { Services: Readonly<Record<string, unknown>> } | null;
+      const { status, text } = await this.real.put('/v1/catalog/deregister', request);
+      const node = await this.real.get(`/v1/catalog/node/${request.Node}`);
+      const left = JSON.parse(node.text) as { Services: Readonly<Record<string, unknown>> } | null;
       // 1.9.1 returns success for this even when its store has rejected it.
       const refused =
         'ServiceID' in request
@@ -143,20 +145,20 @@ export class Pair {
     const cas = this.#pick(2) === 0 ? 0 : this.ours.index - this.#pick(4);
     return this.of<Write>([
       async () => {
-        const { text: real } = await put(`/v1/kv/${key}?flags=7`, text);
+        const { text: real } = await this.real.put(`/v1/kv/${key}?flags=7`, text);
         return { real, ours: () => this.ours.kv('set', key, { text, Flags: 7n }) };
       },
       async () => {
-        const { text: real } = await put(`/v1/kv/${key}?cas=${cas}`, text);
+        const { text: real } = await this.real.put(`/v1/kv/${key}?cas=${cas}`, text);
         return { real, ours: () => this.ours.kv('cas', key, { text, ModifyIndex: cas }) };
       },
       async () => {
-        const response = await fetch(`${HTTP}/v1/kv/${key}`, { method: 'DELETE' });
-        return { real: await response.text(), ours: () => this.ours.kv('delete', key) };
+        const { text: real } = await this.real.delete(`/v1/kv/${key}`);
+        return { real, ours: () => this.ours.kv('delete', key) };
       },
       async () => {
-        const response = await fetch(`${HTTP}/v1/kv/${key}?recurse`, { method: 'DELETE' });
-        return { real: await response.text(), ours: () => this.ours.kv('delete-tree', key) };
+        const { text: real } = await this.real.delete(`/v1/kv/${key}?recurse`);
+        return { real, ours: () => this.ours.kv('delete-tree', key) };
       },
     ]);
   }
@@ -169,7 +171,7 @@ export class Pair {
     const keys = Array.from({ length: this.#pick(3) }, () => this.#txnKey());
     const ops = [...keys, this.#txnCatalog()];
     return async () => {
-      const { status, text } = await put(
+      const { status, text } = await this.real.put(
         '/v1/txn',
         ops.map((op) => op.json),
       );
@@ -238,7 +240,7 @@ export class Pair {
     const old = this.of(['', ...this.sessions]);
     if (old !== '') {
       return async () => {
-        const { text } = await put(`/v1/session/destroy/${old}`);
+        const { text } = await this.real.put(`/v1/session/destroy/${old}`);
         return { real: text, ours: () => this.ours.session('destroy', { ID: old }) };
       };
     }
@@ -251,7 +253,7 @@ export class Pair {
     const Behavior = this.of(['release', 'delete']);
     return async () => {
       const wish = { Name, Node, NodeChecks: Checks, Behavior, LockDelay: '0s' };
-      const { status, text } = await put('/v1/session/create', wish);
+      const { status, text } = await this.real.put('/v1/session/create', wish);
       const ID = status === 200 ? (JSON.parse(text) as { ID: string }).ID : 'refused';
       if (status === 200) this.sessions.push(ID);
       const session = { ID, Name, Node, Behavior, NodeChecks: Checks, Checks: null, LockDelay: 0 };
@@ -266,7 +268,7 @@ export class Pair {
     const op = this.of(['lock', 'unlock'] as const);
     const query = op === 'lock' ? 'acquire' : 'release';
     return async () => {
-      const { text: real } = await put(`/v1/kv/${key}?${query}=${Session}`, 'held');
+      const { text: real } = await this.real.put(`/v1/kv/${key}?${query}=${Session}`, 'held');
       return { real, ours: () => this.ours.kv(op, key, { text: 'held', Session }) };
     };
   }
