@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: templates of another language
-/** Rules of `auto_config`. `test/interop/consul-validate.test.ts` compares them with Consul's. */
+/** Rules of `auto_config`. `test/interop/consul/validate.test.ts` compares them with Consul's. */
 
 import { generateKeyPairSync } from 'node:crypto';
 import { expect, it } from 'vitest';

@@ -1,6 +1,5 @@
 /** Counts the skipped tests by their reason, and names those that `skips.ts` does not list. */
 
-import { basename } from 'node:path';
 import type { Reporter, TestModule } from 'vitest/node';
 import { LISTED_SKIPS } from './skips.ts';
 
@@ -9,7 +8,7 @@ export default class SkipsReporter implements Reporter {
     if (process.env['MOBIUS_SKIPS'] !== 'listed') return;
     const skipped = modules.flatMap((module) =>
       [...module.children.allTests('skipped')].map(
-        ({ fullName }) => `${basename(module.moduleId)} > ${fullName}`,
+        ({ fullName }) => `${module.relativeModuleId.replace('test/interop/', '')} > ${fullName}`,
       ),
     );
     const listed = (name: string) => LISTED_SKIPS.find(({ tests }) => tests.test(name));

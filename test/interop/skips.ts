@@ -1,23 +1,23 @@
 /** The tests that CI may skip. With `MOBIUS_SKIPS=listed`, any other skipped test fails the run. */
 
 export interface ListedSkip {
-  /** Matches `FILE > SUITE > TEST`, with the file's name as in this directory. */
+  /** Matches `FILE > SUITE > TEST`, with the file's path from this directory. */
   readonly tests: RegExp;
   readonly why: string;
 }
 
 export const LISTED_SKIPS: readonly ListedSkip[] = [
   {
-    tests: /^todays-|^consul-foreign-entries\.|today\\?'s Consul|CONSUL_BIN_TODAY/,
+    tests: /^consul\/(todays-|foreign-entries\.)|today\\?'s Consul|CONSUL_BIN_TODAY/,
     why: 'Consul 1.17 and later is not open source',
   },
   {
     tests:
-      /^consul-(mesh|page|primary)\.|newer (Consul|agent)|CONSUL_BIN_NEW|^consul-own-routes\..* > a client agent of Consul/,
+      /^consul\/(mesh|page|primary|imports)\.|newer (Consul|agent)|CONSUL_BIN_NEW|^consul\/own-routes\..* > a client agent of Consul/,
     why: 'no package registry has a Consul of 1.10 to 1.16',
   },
   {
-    tests: /^gateway-setups\..* > beside Consul/,
+    tests: /^mesh\/gateway-setups\..* > beside Consul/,
     why: 'it makes the recording of Consul 1.16.4 with which `npm test` compares',
   },
   {
@@ -29,7 +29,7 @@ export const LISTED_SKIPS: readonly ListedSkip[] = [
     why: 'it needs a build of an earlier release',
   },
   {
-    tests: /^terraform-provider\./,
+    tests: /^programs\/terraform-provider\./,
     why: "no package registry has Terraform's provider for Consul",
   },
 ];

@@ -3,8 +3,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { isConsulSince } from '../peers/find.ts';
 import type { Agent, MixedDatacenter } from '../mixed-datacenter.ts';
+import { isConsulSince } from '../peers/find.ts';
 import { servicesOf, untilEqual } from './catalog.ts';
 
 const NEXT_KEY = Buffer.alloc(32, 9).toString('base64');

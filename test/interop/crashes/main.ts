@@ -25,7 +25,7 @@ for (const [name, value] of Object.entries(values)) {
 
 const vitest = join(createRequire(import.meta.url).resolve('vitest/package.json'), '..');
 const config = 'test/interop/vitest.config.ts';
-const args = ['run', '--config', config, 'test/interop/crashes.test.ts'];
+const args = ['run', '--config', config, 'test/interop/faults/crashes.test.ts'];
 const env = {
   ...process.env,
   MOBIUS_INTEROP_KILLS: values.kills,

@@ -1,7 +1,7 @@
 /**
  * Goal: settings of the CA use only those files, sockets and credentials of a server that the
  * server allows, and the variables of Vault's client have their effect. The peer is an HTTP server
- * that records what reaches it; `interop/vault-ca.test.ts` has the real Vault.
+ * that records what reaches it; `interop/mesh/vault-ca.test.ts` has the real Vault.
  */
 
 import { execFileSync } from 'node:child_process';

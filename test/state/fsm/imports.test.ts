@@ -1,6 +1,6 @@
 /**
  * Imports of a peer in the log and in snapshots. The recording is of a Consul 1.16.4 leader, made by
- * test/interop/consul-imports.test.ts: both clusters have a node `n1` with a service `db`.
+ * test/interop/consul/imports.test.ts: both clusters have a node `n1` with a service `db`.
  */
 
 import { describe, expect, it } from 'vitest';

@@ -1,0 +1,204 @@
+/**
+ * Goal: with a heap of 256 MB, no mix of requests without a token ends a server, and small requests
+ * are served meanwhile. The routes come from the route table, so a new one is tried too.
+ */
+
+import { connect, type Socket } from 'node:net';
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { JSON_BYTES_MAX } from '../../../src/api/http/exchange.ts';
+import { HTTP_ROUTE_TABLE } from '../../../src/api/http/routes.ts';
+import { leads, removeFolder, serverConfig, url, withConfig } from '../lone-server.ts';
+import { BUNDLE, killProgram, NETWORK, type Program, startCommand } from '../program.ts';
+
+const HOST = 1;
+/** Nearly the 1 MiB of a head. */
+const LONG = 1_040_000;
+const BODY = JSON_BYTES_MAX - 100;
+const TOGETHER = 16;
+const WAIT = 'index=999999999&wait=5m';
+
+let server: Program;
+const sockets = new Set<Socket>();
+let sent = 0;
+
+beforeAll(async () => {
+  const acl = { enabled: true, default_policy: 'deny' };
+  const args = withConfig(serverConfig(HOST, { acl, ui_config: { enabled: true } }));
+  server = startCommand(process.execPath, ['--max-old-space-size=256', BUNDLE, ...args]);
+  await leads(HOST);
+});
+afterEach(async () => {
+  const status = await fetch(url(HOST, '/v1/status/leader')).then(
+    (answer) => answer.status,
+    () => server.lines.slice(-30).map((line) => line.slice(0, 200)),
+  );
+  for (const socket of sockets) socket.destroy();
+  expect(status).toBe(200);
+});
+afterAll(async () => {
+  await killProgram(server);
+  removeFolder();
+});
+
+function request(line: string, body = '', headers = ''): string {
+  return `${line} HTTP/1.1\r\nHost: x\r\n${headers}Content-Length: ${body.length}\r\n\r\n${body}`;
+}
+
+/** Sends from one of 200 addresses. Resolves with the status, or 0; the connection stays open. */
+function send(text: string, until: 'answered' | 'sent'): Promise<number> {
+  const localAddress = `${NETWORK}.10.${1 + (sent++ % 200)}`;
+  const socket = connect({ host: `${NETWORK}.9.${HOST}`, port: 8500, localAddress });
+  sockets.add(socket);
+  return new Promise((resolve) => {
+    socket.on('error', () => {});
+    socket.once('close', () => {
+      sockets.delete(socket);
+      resolve(0);
+    });
+    socket.once('data', (bytes) => resolve(Number(bytes.toString('latin1', 9, 12))));
+    socket.write(text, 'latin1', () => until === 'sent' && resolve(0));
+  });
+}
+
+/** Does not wait for answers. Each text is made when it is sent. */
+async function sendTogether(count: number, textOf: () => string): Promise<void> {
+  let left = count;
+  const work = async (): Promise<void> => {
+    while (left-- > 0) await send(textOf(), 'sent');
+  };
+  await Promise.all(Array.from({ length: TOGETHER }, work));
+}
+
+/** One after the other: a request that is refused for lack of room has not tried its route. */
+async function serveAll(count: number, textOf: (at: number) => string): Promise<void> {
+  for (let at = 0; at < count; at++) {
+    const text = textOf(at);
+    const status = await send(text, 'answered');
+    // This route would repeat the request for each datacenter.
+    const refusals = text.startsWith('GET /v1/federation/all/') ? [0] : [0, 429];
+    expect(refusals, text.slice(0, 60)).not.toContain(status);
+  }
+}
+
+/** Another text each time. */
+const long = (length = LONG): string => `${sent}`.padEnd(length, 'a');
+const filled = (length: number, part: (at: number) => string): string => {
+  const parts: string[] = [];
+  for (let size = 0; size < length - 30; size += parts.at(-1)?.length ?? 0) {
+    parts.push(part(parts.length));
+  }
+  return parts.join('');
+};
+
+const CALLS = HTTP_ROUTE_TABLE.routes.flatMap((route) =>
+  route.methods.map((method) => ({ ...route, method })),
+);
+const WRITES = CALLS.filter(({ method }) => method === 'PUT' || method === 'POST').map(
+  ({ method, path }) => `${method} ${path}${path.endsWith('/') ? 'a' : ''}`,
+);
+
+it('every route, with the longest name, parameters and token', async () => {
+  const texts = CALLS.flatMap(({ method, path, parameters }) => {
+    const own = [...(parameters?.get(method) ?? [])].filter(
+      (name) =>
+        !/^(token|peer|partition|sameness-group|dc|index|wait|.*stale|consistent)$/.test(name),
+    );
+    const query = () => own.map((name) => `${name}=${long(LONG / own.length - 30)}`).join('&');
+    return [
+      () => request(`${method} ${path}${path.endsWith('/') ? long() : `?${query()}`}`),
+      () =>
+        request(
+          `${method} ${path}?dc=${long(LONG / 2)}`,
+          '',
+          `X-Consul-Token: ${long(LONG / 2)}\r\n`,
+        ),
+    ];
+  });
+  await serveAll(texts.length, (at) => texts[at]?.() ?? '');
+});
+
+const LISTS = ['Checks', 'Watches', 'Sources', 'Policies', 'Routes', 'ServiceIdentities'];
+const many = (count: number): string => `[${'{},'.repeat(count)}{}]`;
+
+it.each<[string, string]>([
+  ['one text', `{"Name":"${long(BODY)}"}`],
+  ['the most objects', `{"Name":"a","Node":"a","Address":"a","Checks":${many(260_000)}}`],
+])('every write, with a body of %s', async (_, body) => {
+  await serveAll(WRITES.length, (at) => request(WRITES[at] ?? '', body));
+});
+
+it('the routes that take lists or HCL, with the most values', async () => {
+  const hcl = filled(BODY, (at) => `a${at.toString(36)}{} `);
+  const texts = [
+    request('PUT /v1/config', `a="${long(BODY)}"`),
+    request('PUT /v1/config', `a="${'\\n'.repeat(BODY / 2)}"`),
+    request('PUT /v1/config', `a=<<E\n${'a\n'.repeat(BODY / 2)}E`),
+    request('PUT /v1/config', `a=1 ${'a '.repeat(BODY / 2)}{}`),
+    request('PUT /v1/txn', many(170_000)),
+    request('PUT /v1/config', `a=1 ${hcl}`),
+    request('POST /v1/config-dry-run', `Kind="service-router" Name="a" Routes=${many(1_390_000)}`),
+    request('PUT /v1/acl/policy', JSON.stringify({ Name: 'a', Rules: hcl })),
+    ...['PUT /v1/config', 'PUT /v1/acl/token', 'POST /v1/watch'].flatMap((line, at) =>
+      LISTS.filter((_, list) => [[2, 4], [3, 5], [1]][at]?.includes(list)).map((list) => {
+        const kind = list === 'Routes' ? 'service-router' : 'service-intentions';
+        const named = at === 0 ? `"Kind":"${kind}","Name":"a",` : '';
+        return request(line, `{${named}"${list}":${many(260_000)}}`);
+      }),
+    ),
+  ];
+  await serveAll(texts.length, (at) => texts[at] ?? '');
+});
+
+it.each<[string, number, () => string]>([
+  ['methods', 100, () => request(`M${long(500_000)} /v1/status/leader`)],
+  ['datacenters', 130, () => request(`GET /v1/kv/a?dc=${long()}`)],
+  ['cached reads', 80, () => request(`GET /v1/health/service/${long()}?cached`)],
+  [
+    'short names in long requests',
+    300,
+    () => request(`GET /v1/health/service/${long(20)}?cached&${long(20)}=${long()}`),
+  ],
+])('what stays of %s', async (_, count, textOf) => {
+  await serveAll(count, textOf);
+});
+
+const watches = (count: number, idLength: number, pathLength: number): string => {
+  const Watches = Array.from({ length: count }, (_, at) => ({
+    ID: `${at}`.padEnd(idLength, '-'),
+    Path: `/v1/health/service/${at}-${long(pathLength)}`,
+  }));
+  return request('POST /v1/watch', JSON.stringify({ Watches }));
+};
+const TERMS = filled(130_000, () => 'ID==a+or+');
+const PARAMETERS = filled(LONG, (at) => `${at.toString(36)}_&`);
+const HEADERS = filled(LONG, (at) => `h${at.toString(36)}:\r\n`);
+const patterns = (): string => encodeURIComponent(`ID matches "${sent}${'a{1000}'.repeat(19)}"`);
+const CHUNKED = 'PUT /v1/query/a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n';
+
+it.each<[string, number, () => string]>([
+  ['heads that never end', 300, () => `GET /${long()}`],
+  ['bodies that never end', 40, () => request('PUT /v1/config', long(BODY)).slice(0, -1)],
+  ['bodies in single bytes', 5, () => CHUNKED + '1\r\na\r\n'.repeat(600_000)],
+  ['queries with long names', 100, () => request(`GET /v1/health/service/${long()}?${WAIT}`)],
+  ['queries with many parameters', 20, () => request(`GET /v1/catalog/nodes?${PARAMETERS}${WAIT}`)],
+  ['queries with many headers', 30, () => request(`GET /v1/catalog/nodes?${WAIT}`, '', HEADERS)],
+  [
+    'queries with long filters',
+    80,
+    () => request(`GET /v1/catalog/nodes?${WAIT}&filter=${TERMS}ID==a${sent}`),
+  ],
+  [
+    'queries with large expressions',
+    80,
+    () => request(`GET /v1/catalog/nodes?${WAIT}&filter=${patterns()}`),
+  ],
+  ['watches with long IDs', 40, () => watches(1, BODY - 100, 1)],
+  ['watches with long paths', 16, () => watches(256, 1, 16_000)],
+  ['the most watches', 32, () => watches(256, 1_024, 400)],
+])('%s, which stay open', async (_, count, textOf) => {
+  await sendTogether(count, textOf);
+  // Each is answered after a turn in which the server has read from all other connections.
+  for (let turn = 0; turn < 20; turn++) {
+    expect(await send(request('GET /v1/catalog/nodes'), 'answered')).toBe(200);
+  }
+});

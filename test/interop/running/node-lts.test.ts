@@ -1,0 +1,35 @@
+// The bundle on Node's newest release with long-term support; all other tests run on the oldest.
+
+import { execFileSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { NODE_LTS, nodePeer, pathOr } from '../peers/find.ts';
+import { BUNDLE, NETWORK, startCommand, temporaryFolder, until } from '../program.ts';
+
+const node = pathOr(`Node ${NODE_LTS}`, nodePeer(NODE_LTS));
+
+test.skipIf(node === null)(
+  'the demo federates, and no process gets a warning of Node',
+  async () => {
+    const program = node ?? '';
+    expect(execFileSync(program, ['--version'], { encoding: 'utf8' })).toContain(`v${NODE_LTS}.`);
+    const temporary = temporaryFolder();
+    const args = [BUNDLE, 'demo', `-network=${NETWORK}`, '--json'];
+    const demo = startCommand(program, args, { ...process.env, TMPDIR: temporary.path });
+    onTestFinished(async () => {
+      demo.child.kill('SIGTERM');
+      await demo.ended;
+      temporary.remove();
+    });
+    await until('the demo stands', 150_000, () =>
+      demo.lines.some((line) => /"verified"|"ended"/.test(line)),
+    );
+    expect(demo.lines.join('\n')).toContain('"event":"verified"');
+    const logs = readdirSync(temporary.path, { recursive: true, encoding: 'utf8' })
+      .filter((file) => /^[^/]+\/[^/]+\.log$/.test(file))
+      .map((file) => readFileSync(join(temporary.path, file), 'utf8'));
+    expect(logs).toHaveLength(6);
+    expect([...demo.lines, ...logs].join('\n')).not.toMatch(/\(node:\d+\)/);
+  },
+);
