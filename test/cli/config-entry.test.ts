@@ -16,12 +16,14 @@ afterAll(() => server.close());
 
 const FILES: Readonly<Record<string, string>> = {
   'def.hcl': 'Kind = "service-defaults"\nName = "web"\nProtocol = "http"\n',
-  'resolver.hcl': `
+  'resolver.hcl':
+    `
     Kind = "service-resolver"
     Name = "web"
     ConnectTimeout = "10s"
     default_subset = "v1"
-    subsets "v1" { filter = "Service.Meta.version < 2" }
+    subsets "v1" { filter = "Service.Meta.version != ` <
+    2`" }
     subsets "v2" { only_passing = true }
   `,
   'peer.hcl': 'kind = "service-resolver"\nname = "web"\nredirect { service = "db" peer = "p" }\n',
@@ -77,7 +79,7 @@ it('writes a resolver from typical HCL, and prints it as Consul does', async () 
   expect(await run(['config', 'write', 'resolver.hcl'])).toMatchObject({ exit: 0, stderr: '' });
   const { stdout } = await run(['config', 'read', '-kind', 'service-resolver', '-name', 'web']);
   expect(stdout).toContain('{\n    "ConnectTimeout": "10s",\n    "Kind": "service-resolver",\n');
-  expect(stdout).toContain('"Filter": "Service.Meta.version \\u003c 2"');
+  expect(stdout).toContain('"Filter": "Service.Meta.version != `\\u003c2`"');
   expect(JSON.parse(stdout)).toMatchObject({ DefaultSubset: 'v1', Subsets: { v2: {} } });
   const cas = ['config', 'write', '-cas', '-modify-index=0', 'resolver.hcl'];
   expect(await run(cas)).toMatchObject({

@@ -200,7 +200,10 @@ export class MixedDatacenter {
   static async start(options: MixedOptions): Promise<MixedDatacenter> {
     const datacenter = new MixedDatacenter(options);
     for (const agent of datacenter.agents) agent.start();
-    await datacenter.healthy();
+    await datacenter.healthy().catch(async (error) => {
+      await datacenter.stop();
+      throw error;
+    });
     return datacenter;
   }
 

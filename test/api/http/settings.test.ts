@@ -121,7 +121,8 @@ it.each([
   ['max_query_time', '&wait=5m', 60_000],
 ])('%s: how long a blocking query waits', async (_, wish, expectedMs) => {
   const { tookMs } = await ask(`GET /v1/kv/none?index=1000000${wish}`);
-  expect(tookMs).toBeGreaterThanOrEqual(expectedMs);
+  // The simulated time has fractions, so a difference of two can be off in its last digit.
+  expect(Math.round(tookMs)).toBeGreaterThanOrEqual(expectedMs);
   expect(tookMs).toBeLessThan(expectedMs * 1.1);
 });
 
