@@ -8,6 +8,33 @@ const FILES = readdirSync('test', { recursive: true, encoding: 'utf8' })
 /** Replacing a module only works before anything else has loaded it. */
 const OWN_MODULES = FILES.filter((file) => readFileSync(file, 'utf8').includes('vi.mock('));
 
+/** `npm run test:long` runs these, so that `npm test` takes under two minutes. */
+const LONG = FILES.filter(
+  (file) =>
+    (/^test\/(simulation|replay)\//.test(file) && !/\/(renewals|cached-answers)\./.test(file)) ||
+    [
+      'test/acl/refusals/lasting-reads.test.ts',
+      'test/actors/agent/checks.test.ts',
+      'test/actors/raft/log-store.test.ts',
+      'test/api/http/watch/routes.test.ts',
+      'test/api/inspector/inspector.test.ts',
+      'test/compliance/node-world.test.ts',
+      'test/federation/gateway/proxy.test.ts',
+      'test/federation/moves.test.ts',
+      'test/federation/primary.test.ts',
+      'test/machines/gossip/pools.test.ts',
+      'test/security/kept-texts.test.ts',
+      'test/server/port/hostile-streams.test.ts',
+      'test/world/folder-lock.test.ts',
+    ].includes(file),
+);
+
+/** Loading the same sources for each of 500 files would cost a third of the time. */
+const sharingModules = (name: string, files: readonly string[]) => ({
+  extends: true as const,
+  test: { name, include: files.filter((file) => !OWN_MODULES.includes(file)), isolate: false },
+});
+
 export default defineConfig({
   test: {
     testTimeout: 30_000,
@@ -22,15 +49,11 @@ export default defineConfig({
     reporters: ['default', './test/support/summary-reporter.ts'],
     projects: [
       { extends: true, test: { name: 'own modules', include: OWN_MODULES } },
-      {
-        extends: true,
-        test: {
-          name: 'shared modules',
-          include: FILES.filter((file) => !OWN_MODULES.includes(file)),
-          // Loading the same sources for each of 300 files costs a third of the time.
-          isolate: false,
-        },
-      },
+      sharingModules(
+        'short',
+        FILES.filter((file) => !LONG.includes(file)),
+      ),
+      sharingModules('long', LONG),
     ],
   },
 });

@@ -16,14 +16,12 @@ afterAll(() => server.close());
 
 const FILES: Readonly<Record<string, string>> = {
   'def.hcl': 'Kind = "service-defaults"\nName = "web"\nProtocol = "http"\n',
-  'resolver.hcl':
-    `
+  'resolver.hcl': `
     Kind = "service-resolver"
     Name = "web"
     ConnectTimeout = "10s"
     default_subset = "v1"
-    subsets "v1" { filter = "Service.Meta.version != ` <
-    2`" }
+    subsets "v1" { filter = "Service.Meta.version != \`<2\`" }
     subsets "v2" { only_passing = true }
   `,
   'peer.hcl': 'kind = "service-resolver"\nname = "web"\nredirect { service = "db" peer = "p" }\n',

@@ -10,7 +10,7 @@
 import { afterEach, beforeEach, type RunnerTestCase } from 'vitest';
 
 /**
- * `usual`: the seeds of `npm test`. `MOBIUS_SEED=7` plays only that seed, `MOBIUS_SEEDS=20` that
+ * `usual`: the seeds of an ordinary run. `MOBIUS_SEED=7` plays only that seed, `MOBIUS_SEEDS=20` that
  * many, from `MOBIUS_SEED` or else from the first usual one on.
  */
 export function seeds(usual: readonly number[]): readonly number[] {
