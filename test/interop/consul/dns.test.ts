@@ -50,7 +50,8 @@ const RUNS = [
     reference: recordedConsul('dns', release),
     mends: release === '1.16.4',
     questions: QUESTIONS,
-    titles: Object.keys(SETTINGS),
+    // With a `udp_answer_limit` of 0, Consul 1.16 sends no record at all.
+    titles: Object.keys(SETTINGS).slice(0, release === '1.16.4' ? 2 : undefined),
     services: [],
   })),
   {
@@ -124,12 +125,15 @@ async function told({ name: { host } }: HttpServer, asking: Asking) {
 type Answer = Awaited<ReturnType<typeof told>>;
 const EDNS_RECORD_BYTES = 11;
 
-/** Consul 1.16's answer without its two faults, where ours shows that they are the difference. */
+/** Consul 1.16's answer without its faults, where ours shows that they are the difference. */
 function mended(asking: Asking, wanted: Answer, got: Answer): Answer {
   if (wanted === null || got === null || asking.over === 'tcp') return wanted;
   // It drops the record of EDNS from an answer that it has shortened.
   const lacksEdns = asking.udpBytes !== undefined && got.bytes - wanted.bytes === EDNS_RECORD_BYTES;
-  if (lacksEdns && SOME_OF_MANY.test(asking.name)) return { ...wanted, bytes: got.bytes };
+  if (lacksEdns && 'types' in wanted) {
+    const types = [...wanted.types, 'OPT'].sort();
+    return { ...wanted, additionals: wanted.additionals + 1, bytes: got.bytes, types };
+  }
   // It applies `udp_answer_limit`, which is meant for instances, to the records of one node.
   const [some, all] = [wanted.answers, got.answers];
   if (!/\.node\./i.test(asking.name) || typeof some === 'number' || typeof all === 'number')

@@ -8,7 +8,13 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
-import { consulPeer, newerConsulPeer, pathOr, todaysConsulPeer } from '../peers/find.ts';
+import {
+  consulPeer,
+  isConsulSince,
+  newerConsulPeer,
+  pathOr,
+  todaysConsulPeer,
+} from '../peers/find.ts';
 import {
   killProgram,
   NETWORK,
@@ -118,6 +124,8 @@ const READS = `
   .trim()
   .split(/\s+/);
 
+const SINCE_1_9 = /intentions\/exact|service-topology/;
+
 describe.each(CONSULS)('the Consul of $variable', ({ consul, subnet }) => {
   it.skipIf(consul === null)(
     'sends no field for which a server refuses a request',
@@ -149,8 +157,10 @@ describe.each(CONSULS)('the Consul of $variable', ({ consul, subnet }) => {
       // Consul 1.9 knows no rights until it has seen that its servers support its ACLs.
       await answers(client, 'agent/self', '"Member"');
 
+      const isOld = !isConsulSince(consul ?? '', 1, 9);
       const failed: string[] = [];
       for (const [line, body] of [...WRITES, ...READS.map((path) => [`GET ${path}`] as const)]) {
+        if (isOld && SINCE_1_9.test(line)) continue;
         const answer = await ask(client, line, body);
         if (!answer.startsWith('200')) failed.push(`${line}: ${answer}`);
       }
