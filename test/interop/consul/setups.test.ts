@@ -104,10 +104,17 @@ function notIn(other: VisibleState, sight: VisibleState): VisibleState {
   return Object.fromEntries(Object.entries(sight).filter(([name, text]) => other[name] !== text));
 }
 
-/** Without the addresses of this run, which a recording must not have. */
+/** Without the addresses and the key pair of this run, which a recording must not have. */
 async function seen(setup: Setup, { program, place, api }: Agent): Promise<VisibleState> {
   const sight = await look(program, place, api, [...ALWAYS_ASKED, ...(setup.asks ?? [])]);
-  return JSON.parse(JSON.stringify(sight).replaceAll(`${NETWORK}.`, 'NETWORK.'));
+  const lasting = (text: string) =>
+    text
+      .replaceAll(`${NETWORK}.`, 'NETWORK.')
+      .replace(certificate.certPem.trim(), 'CERTIFICATE')
+      .replace(certificate.keyPem.trim(), 'KEY');
+  return Object.fromEntries(
+    Object.entries(sight).map(([name, text]) => [lasting(name), lasting(text)]),
+  );
 }
 
 /** Compares both until they are equal; at the time limit it returns the last results. */
