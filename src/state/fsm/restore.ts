@@ -36,6 +36,7 @@ import { insertSession } from '../store/write/session.ts';
 import type { PendingChunks } from './chunking.ts';
 import { COMMAND_TYPES, FEATURE_GATE_TYPES } from './command-types.ts';
 import type { DecodeError } from './errors.ts';
+import { adoptLocalRows } from './local-index-rows.ts';
 import {
   ACLBootstrapRecord,
   ChunkingState,
@@ -141,6 +142,7 @@ class Restorer {
     if (!this.#sawIndexRow && lastIndex > 0) {
       this.#store.load(lastIndex).bump('nodes', 'checks');
     }
+    if (this.#loading !== undefined) adoptLocalRows(this.#loading);
     return {
       lastIndex,
       pendingChunks: this.#pendingChunks,

@@ -29,6 +29,7 @@ import * as tables from '../store/tables.ts';
 import type { StoreView } from '../store/view.ts';
 import type { PendingChunks } from './chunking.ts';
 import { COMMAND_TYPES } from './command-types.ts';
+import { indexRowsToSave } from './local-index-rows.ts';
 import { ChunkingState, IndexRecord, SnapshotHeader } from './records.ts';
 
 /** Minimum size of a slice, which ends with the record that reaches it. Takes a millisecond. */
@@ -142,10 +143,10 @@ function* writeRecords(
     (State) => FederationStateRequest.of({ Op: 'upsert', State }),
   );
   yield* each(tables.systemMetadataTable, COMMAND_TYPES.SystemMetadata, SystemMetadataEntry, own);
-  yield* each(tables.indexTable, COMMAND_TYPES.Index, IndexRecord, (row) => ({
-    Key: row.name,
-    Value: row.value,
-  }));
+  for (const { name, value } of indexRowsToSave(view)) {
+    write(COMMAND_TYPES.Index, IndexRecord, { Key: name, Value: value });
+    yield;
+  }
   yield* each(later.peeringsTable, COMMAND_TYPES.PeeringWrite, rawMessage, own);
   yield* each(later.trustBundlesTable, COMMAND_TYPES.PeeringTrustBundleWrite, rawMessage, own);
   yield* each(later.peeringSecretsTable, COMMAND_TYPES.PeeringSecretsWrite, rawMessage, own);
