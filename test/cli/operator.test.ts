@@ -1,5 +1,8 @@
 /** Goal: the operator commands have the same output as recorded from Consul 1.9.1. */
 
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { operatorCommands } from '../../src/cli/commands/operator.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
@@ -40,4 +43,19 @@ it.each([
   expect(code).toBe(recorded.exit);
   expect(ofAnyRun(terminal.stdout())).toBe(ofAnyRun(recorded.stdout));
   expect(terminal.stderr().trimEnd()).toBe(recorded.stderr.trimEnd());
+});
+
+it('autopilot state says why a server cannot vote, also for an obstacle of a later release', async () => {
+  const Servers = { a: { Obstacle: 'disk-failing' }, b: {}, c: { Obstacle: 'new-kind' } };
+  const agent = createServer((_, answer) => answer.end(JSON.stringify({ Servers, Voters: [] })));
+  await once(agent.listen(0, '127.0.0.1'), 'listening');
+  const { port } = agent.address() as AddressInfo;
+  const terminal = createMemoryTerminal({ CONSUL_HTTP_ADDR: `127.0.0.1:${port}` });
+  const args = ['operator', 'autopilot', 'state'];
+  await runCommandLine('mobius', operatorCommands({} as Disk), args, terminal);
+  agent.close();
+  expect(terminal.stdout().match(/Cannot Vote:.*/g)).toEqual([
+    expect.stringMatching(/^Cannot Vote: +its disk refuses writes\. Free space/),
+    'Cannot Vote:     new-kind',
+  ]);
 });

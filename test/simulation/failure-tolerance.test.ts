@@ -12,6 +12,7 @@ import { OPERATOR_FEDERATION_STATUS } from '../../src/rpc/methods/federation-sta
 import { KVS_APPLY } from '../../src/rpc/methods/kvs.ts';
 import { OPERATOR_AUTOPILOT_STATE } from '../../src/rpc/methods/operator.ts';
 import { DEFAULT_DISK, type SimulatedDisk } from '../../src/world/simulated/disk.ts';
+import { answerOf } from '../support/acl-agent.ts';
 import { QuietDatacenter, type QuietServer } from '../support/quiet-datacenter.ts';
 import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { seeds } from '../support/seeds.ts';
@@ -180,6 +181,12 @@ describe.each(seeds([1]))('seed %i', (seed) => {
           [ill.agent?.nodeId ?? '']: { Health: { Obstacle: obstacle }, Stats: { LastTerm: 0 } },
         },
       });
+      for (const route of ['state', 'health']) {
+        const { agent } = leaderOf(datacenter);
+        const asked = agent && answerOf(agent, 'GET', `/v1/operator/autopilot/${route}`, {});
+        const answer = asked && (await simulation.settle(asked));
+        expect(answer?.text.match(/"Obstacle":"[^"]*"/g)).toEqual([`"Obstacle":"${obstacle}"`]);
+      }
       const rpc = rpcOf(leaderOf(datacenter));
       const { Status } = await simulation.settle(rpc.call(OPERATOR_FEDERATION_STATUS, HERE));
       expect(Status.Findings.map(({ Fault }) => Fault?.ID)).toEqual([`server.${obstacle}`]);
