@@ -374,7 +374,8 @@ function grpcServer(base: Foundation, rpc: ServerRpcParts, deps: EndpointDeps): 
     view: () => rpc.router.view(),
   });
   const restored = () => readable(deps, { AllowStale: true, RequireConsistent: false });
-  return serverPortGrpc(network, { ...deps, remote, restored }, (method, from) =>
+  const { room } = rpc.server;
+  return serverPortGrpc(network, { ...deps, remote, restored, room }, (method, from) =>
     rpc.limit.admit(method, from),
   );
 }

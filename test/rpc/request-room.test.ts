@@ -1,9 +1,11 @@
 import { expect, it } from 'vitest';
 import { serveConversation } from '../../src/rpc/server/conversation.ts';
 import { RpcRegistry } from '../../src/rpc/server/registry.ts';
-import { NO_ROOM, RequestRoom } from '../../src/rpc/server/request-room.ts';
+import { NO_ROOM, RequestRoom, STREAM_BYTES } from '../../src/rpc/server/request-room.ts';
+import { RpcServer } from '../../src/rpc/server/server.ts';
 import { encode } from '../../src/wire/msgpack/schema.ts';
 import { encodeRequest } from '../../src/wire/rpc/headers.ts';
+import { encodeHeader, FLAG, FRAME } from '../../src/wire/yamux/frames.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { ECHO, echo, echoMethods } from '../support/rpc-fixture.ts';
 import { settle, streamPair } from '../support/stream-pair.ts';
@@ -25,7 +27,7 @@ it('large requests of all connections share a limit, beyond which small ones are
     near.write(encodeRequest({ ServiceMethod: ECHO.name, Seq: 1 }, body));
     await settle();
   };
-  for (const length of [99_000, 20_000, 10_000]) await ask(length);
+  for (const length of [90_000, 20_000, 10_000]) await ask(length);
   expect([releases.length, errors]).toEqual([2, [NO_ROOM]]);
   for (const release of releases) release();
   await settle();
@@ -34,5 +36,32 @@ it('large requests of all connections share a limit, beyond which small ones are
 
 it('counts what the filter of a long blocking query becomes', () => {
   const room = new RequestRoom(1_000_000);
-  expect([room.take(1_000, 500), room.take(30_000, 30_000)]).toEqual([0, null]);
+  expect([room.take(1_000, 500), room.take(30_000, 30_000)]).toEqual([1_000 + 8_192, null]);
+});
+
+it('small blocking queries fill the room, and leave some for a limited number of short calls', () => {
+  const room = new RequestRoom(40 * 10_240);
+  const taken = (queryLength: number): number =>
+    Array.from({ length: 100 }, () => room.take(2_048, queryLength)).filter(Boolean).length;
+  expect([taken(100), taken(0)]).toEqual([40, 10]);
+});
+
+it('streams count, those of a busy session leave room for others, and all of it comes back', async () => {
+  const room = new RequestRoom(800 * STREAM_BYTES);
+  const server = new RpcServer({ clock: new ManualClock(), methods: echoMethods(), room });
+  const streamsAfter = async (count: number): Promise<number> => {
+    const [near, far] = streamPair();
+    near.listen({ data: () => {} });
+    server.serveMulti(far);
+    for (let id = 1; id < 2 * count; id += 2) {
+      near.write(encodeHeader(FRAME.windowUpdate, FLAG.syn, id, 0));
+    }
+    await settle();
+    return server.counts().streams;
+  };
+  expect(await streamsAfter(2_000)).toBe(900);
+  expect(await streamsAfter(200)).toBe(964);
+  expect(await streamsAfter(200)).toBe(1_000);
+  server.close();
+  expect(room.bytes).toBe(800 * STREAM_BYTES);
 });

@@ -4,18 +4,19 @@
  * (`rpc-multi`).
  */
 
+import { UnfinishedMessages } from '../../wire/grpc/budget.ts';
 import { YamuxSession } from '../../wire/yamux/session.ts';
 import type { ByteStream, Clock } from '../../world/world.ts';
 import type { RpcOrigin, ServedMethod } from '../method.ts';
 import { type ConversationOptions, serveConversation } from './conversation.ts';
 import { RpcRegistry } from './registry.ts';
-import { RequestRoom } from './request-room.ts';
+import { RequestRoom, STREAM_BYTES } from './request-room.ts';
 
 /**
- * Limit for the incomplete requests on all streams of one session, bytes. Beyond it the session is
- * closed. Enough for four of the largest requests at a time.
+ * Limit for the incomplete requests of all connections, bytes. Beyond it the connection that holds
+ * the most is closed. Enough for four of the largest requests at a time.
  */
-const SESSION_REQUEST_BYTES_MAX = 256 * 1024 * 1024;
+const UNFINISHED_BYTES_MAX = 256 * 1024 * 1024;
 
 export interface RpcServerOptions {
   readonly clock: Clock;
@@ -25,6 +26,8 @@ export interface RpcServerOptions {
   /** Called before a request is decoded. Throws to reject the request. */
   readonly admit?: NonNullable<ConversationOptions['admit']>;
   readonly unknownField?: NonNullable<ConversationOptions['unknownField']>;
+  /** Default: a part of the heap. */
+  readonly room?: RequestRoom;
   /** Answers a request, or forwards it. Default: calls the method's own handler. */
   readonly dispatch?: (
     served: ServedMethod,
@@ -45,17 +48,20 @@ export interface RpcServerCounts {
 export class RpcServer {
   readonly registry: RpcRegistry;
   readonly insecureRegistry: RpcRegistry;
+  /** The gRPC calls of the same port count too. */
+  readonly room: RequestRoom;
   readonly #clock: Clock;
   readonly #checks: Pick<ConversationOptions, 'admit' | 'unknownField'>;
   readonly #dispatch: NonNullable<RpcServerOptions['dispatch']>;
   readonly #sessions = new Set<YamuxSession>();
   readonly #singles = new Set<ByteStream>();
-  readonly #room = new RequestRoom();
+  readonly #unfinished = new UnfinishedMessages(UNFINISHED_BYTES_MAX);
   #counts = { connections: 0, sessions: 0, streams: 0, calls: 0, failedCalls: 0 };
 
   constructor(options: RpcServerOptions) {
     this.registry = new RpcRegistry(options.methods);
     this.insecureRegistry = new RpcRegistry(options.insecureMethods);
+    this.room = options.room ?? new RequestRoom();
     this.#clock = options.clock;
     const { admit, unknownField } = options;
     this.#checks = { ...(admit && { admit }), ...(unknownField && { unknownField }) };
@@ -82,20 +88,19 @@ export class RpcServer {
     this.#counts.connections += 1;
     this.#counts.sessions += 1;
     const { tls } = connection;
-    let heldBytes = 0;
-    const held = (delta: number): void => {
-      heldBytes += delta;
-      if (heldBytes > SESSION_REQUEST_BYTES_MAX) session.close();
-    };
+    const held = this.#counting(() => session.close());
+    const over = (): void => this.room.free(STREAM_BYTES);
     const session = new YamuxSession({
       connection,
       role: 'server',
       clock: this.#clock,
       accepted: (stream) => {
+        if (!this.room.takeStream(session.streamCount - 1)) return stream.destroy();
         this.#counts.streams += 1;
         this.#converse(stream, {
           whenRoom: (start) => session.whenRoom(stream, start),
           held,
+          over,
           ...(tls !== undefined && { tls }),
         });
       },
@@ -117,16 +122,27 @@ export class RpcServer {
     const { tls } = stream;
     this.#converse(stream, {
       registry,
+      held: this.#counting(() => stream.destroy()),
       over: () => this.#singles.delete(stream),
       ...(tls !== undefined && { tls }),
     });
+  }
+
+  /** Counts the incomplete requests of one connection, which `end` closes. */
+  #counting(end: () => void): (delta: number) => void {
+    const holder = { end };
+    let heldBytes = 0;
+    return (delta) => {
+      heldBytes += delta;
+      this.#unfinished.hold(holder, heldBytes);
+    };
   }
 
   #converse(stream: ByteStream, more: Partial<ConversationOptions>): void {
     serveConversation(stream, {
       registry: this.registry,
       clock: this.#clock,
-      room: this.#room,
+      room: this.room,
       ...this.#checks,
       dispatch: this.#dispatch,
       answered: (_method, error) => {

@@ -1,7 +1,7 @@
 /** The gRPC services of the server port: those that Consul's client agents call. */
 
 import type { RpcCaller } from '../../rpc/method.ts';
-import type { GrpcLimits } from '../../wire/grpc/budget.ts';
+import type { CallRoom, GrpcLimits } from '../../wire/grpc/budget.ts';
 import { GrpcServer } from '../../wire/grpc/server.ts';
 import {
   type AdmitCall,
@@ -21,6 +21,7 @@ export interface GrpcDeps extends SubscriptionDeps, PeeringDeps {
   readonly rpc: RpcCaller;
   /** Forwards calls to other datacenters. */
   readonly remote: Pick<RemoteCalls, 'forward'>;
+  readonly room?: CallRoom;
 }
 
 /**
@@ -41,6 +42,7 @@ export function serverPortGrpc(network: Network, deps: GrpcDeps, admit?: AdmitCa
     network,
     clock: deps.clock,
     limits: LIMITS,
+    room: deps.room,
     answering: async () => answer,
   });
 }

@@ -13,6 +13,12 @@ export interface GrpcLimits {
   readonly unfinishedBytesMax: number;
 }
 
+/** Memory that the calls share with other users of their port. */
+export interface CallRoom {
+  takeLasting(bytes: number): boolean;
+  free(bytes: number): void;
+}
+
 interface Holder {
   end(code: 'ResourceExhausted', text: string): void;
 }

@@ -11,7 +11,7 @@ import type {
   Network,
   TimerId,
 } from '../../world/world.ts';
-import { type GrpcLimits, Places, UnfinishedMessages } from './budget.ts';
+import { type CallRoom, type GrpcLimits, Places, UnfinishedMessages } from './budget.ts';
 import { MessageReader } from './frames.ts';
 import { type GrpcCode, GrpcError, statusHeaders } from './status.ts';
 
@@ -22,6 +22,15 @@ const OVER = new Error('the gRPC call has ended');
 
 /** Time for the first message of a call. Clients send it at once. */
 export const FIRST_MESSAGE_MS = 30_000;
+
+/** What an open call takes: a stream of HTTP/2, and a subscription with a feed of its own. */
+const CALL_BYTES = 8 * 1024;
+/** A header with its name, besides their characters. */
+const HEADER_BYTES = 64;
+/** A byte of the request, which is also kept as a text and in keys. */
+const REQUEST_BYTES_EACH = 8;
+const NO_ROOM =
+  'the open calls of this server have reached their memory limit: call again later, or give the server a larger heap (--max-old-space-size)';
 
 /** A call in progress, with any number of messages in each direction. */
 export interface GrpcStream {
@@ -49,6 +58,8 @@ export interface GrpcServerOptions {
   readonly network: Pick<Network, 'http2Server'>;
   readonly clock: Clock;
   readonly limits: GrpcLimits;
+  /** Only for calls with one request. Absent: no limit but `limits`. */
+  readonly room?: CallRoom | undefined;
   /** Called for each connection. Resolves to the function that answers its calls. */
   readonly answering: () => Promise<AnswerCall>;
   /** The TLS handshake of a connection, if it is still to be done. */
@@ -74,7 +85,7 @@ export class GrpcServer {
    * if there are too many connections; the caller then closes it.
    */
   async serve(connection: ByteStream): Promise<void> {
-    const { network, clock, limits, answering, secured } = this.#options;
+    const { network, clock, limits, room, answering, secured } = this.#options;
     this.#connections.check();
     this.#connections.take();
     try {
@@ -84,6 +95,7 @@ export class GrpcServer {
         remote,
         clock,
         limits,
+        room,
         places: [own, this.#calls],
         unfinished: this.#unfinished,
       };
@@ -96,7 +108,8 @@ export class GrpcServer {
           exchange.end({ ...ANSWER, ...statusHeaders('ResourceExhausted', textOf(error)) });
           return;
         }
-        answer(new OpenCall(exchange, shared));
+        const call = new OpenCall(exchange, shared);
+        if (room === undefined || call.takes(callBytes(exchange.headers))) answer(call);
       });
     } finally {
       this.#connections.free();
@@ -104,8 +117,16 @@ export class GrpcServer {
   }
 }
 
+function callBytes(headers: Http2Headers): number {
+  let bytes = CALL_BYTES;
+  for (const [name, value] of Object.entries(headers)) {
+    bytes += HEADER_BYTES + name.length + value.length;
+  }
+  return bytes;
+}
+
 /** What the calls of a connection have in common. */
-interface Shared extends Pick<GrpcServerOptions, 'clock' | 'limits'> {
+interface Shared extends Pick<GrpcServerOptions, 'clock' | 'limits' | 'room'> {
   readonly remote: Endpoint;
   readonly places: readonly Places[];
   readonly unfinished: UnfinishedMessages;
@@ -124,6 +145,7 @@ class OpenCall implements GrpcStream {
   readonly #over = new AbortController();
   readonly signal = this.#over.signal;
   #begun = false;
+  #takenBytes = 0;
 
   constructor(exchange: Http2Exchange, shared: Shared) {
     const { remote, limits, clock, places } = shared;
@@ -147,9 +169,18 @@ class OpenCall implements GrpcStream {
       // Only now: an ended call takes memory until the peer has read all of its response.
       closed: () => {
         for (const one of places) one.free();
+        shared.room?.free(this.#takenBytes);
         this.#finish();
       },
     });
+  }
+
+  /** Counts memory until the call has closed. Ends the call if there is no room. */
+  takes(bytes: number): boolean {
+    const fits = this.#shared.room?.takeLasting(bytes) ?? true;
+    if (fits) this.#takenBytes += bytes;
+    else this.end('ResourceExhausted', NO_ROOM);
+    return fits;
   }
 
   begin(headers?: Http2Headers): void {
@@ -187,7 +218,8 @@ class OpenCall implements GrpcStream {
     try {
       for (const message of this.#reader.feed(chunk)) {
         this.#stopTimer();
-        if (!this.signal.aborted) this.received(message);
+        if (this.signal.aborted || !this.takes(message.length * REQUEST_BYTES_EACH)) return;
+        this.received(message);
       }
       this.#shared.unfinished.hold(this, this.#reader.heldBytes);
     } catch (error) {

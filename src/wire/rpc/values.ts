@@ -1,15 +1,13 @@
 /** Splits a byte stream into msgpack values without decoding them. Chunks may have any size. */
 
 import { ValueScanner } from '../msgpack/scanner.ts';
+import { pushJoined } from '../pieces.ts';
 
 /** Size limit of one value; the stream of a peer that sends more is closed. */
 const VALUE_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Larger values are long: joining their pieces would block the event loop for too long. */
 const LONG_BYTES = 1024 * 1024;
-
-/** Small pieces are joined up to this size. */
-const JOINED_BYTES_MAX = 4096;
 
 /** The most common values take one byte (a type, an empty text, nil). They share these buffers. */
 const SINGLE_BYTES: readonly Buffer[] = Array.from({ length: 256 }, (_, byte) => Buffer.of(byte));
@@ -65,7 +63,7 @@ export class ValueSplitter {
     const bytes = Buffer.isBuffer(chunk)
       ? chunk
       : Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength);
-    this.#held.push(bytes);
+    pushJoined(this.#held, bytes);
     this.#heldBytes += bytes.length;
     if (!this.#waiting) this.#drain();
   }
@@ -112,20 +110,10 @@ export class ValueSplitter {
         this.#byteIsNext = false;
         this.#complete(part(bytes, from, end));
       } else {
-        this.#keep(bytes.subarray(from));
+        this.#partsBytes += bytes.length - from;
+        pushJoined(this.#parts, bytes.subarray(from));
         if (this.#partsBytes > this.#bytesMax) this.#fail('too large');
       }
-    }
-  }
-
-  /** Joins small pieces: a value that arrives byte by byte must not cost one object per byte. */
-  #keep(bytes: Buffer): void {
-    this.#partsBytes += bytes.length;
-    const last = this.#parts.at(-1);
-    if (last !== undefined && last.length + bytes.length <= JOINED_BYTES_MAX) {
-      this.#parts[this.#parts.length - 1] = Buffer.concat([last, bytes]);
-    } else {
-      this.#parts.push(bytes);
     }
   }
 

@@ -5,6 +5,7 @@
  */
 
 import type { ByteStream, Endpoint, StreamListener, TlsFacts } from '../../world/world.ts';
+import { pushJoined } from '../pieces.ts';
 
 /** Window of each stream and direction, bytes (the same in every Consul version). */
 export const WINDOW_BYTES = 262_144;
@@ -169,7 +170,7 @@ export class YamuxStream implements ByteStream {
   /** Bytes from the peer, already within the window. */
   receive(part: Uint8Array): void {
     if (this.#gone) return;
-    this.#received.push(part);
+    pushJoined(this.#received, part);
     this.#hold(part.length);
     this.#deliver();
   }

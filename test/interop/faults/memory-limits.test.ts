@@ -3,10 +3,16 @@
  * are served meanwhile. The routes come from the route table, so a new one is tried too.
  */
 
+import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { JSON_BYTES_MAX } from '../../../src/api/http/exchange.ts';
 import { HTTP_ROUTE_TABLE } from '../../../src/api/http/routes.ts';
+import { ServiceSpecificRequest } from '../../../src/model/catalog.ts';
+import { NO_ROOM } from '../../../src/rpc/server/request-room.ts';
+import { encode } from '../../../src/wire/msgpack/schema.ts';
+import { encodeRequest } from '../../../src/wire/rpc/headers.ts';
+import { encodeHeader, FLAG, FRAME } from '../../../src/wire/yamux/frames.ts';
 import { leads, removeFolder, serverConfig, url, withConfig } from '../lone-server.ts';
 import { BUNDLE, killProgram, NETWORK, type Program, startCommand } from '../program.ts';
 
@@ -15,6 +21,8 @@ const HOST = 1;
 const LONG = 1_040_000;
 const BODY = JSON_BYTES_MAX - 100;
 const TOGETHER = 16;
+/** The first byte of a connection to the server port. */
+const YAMUX = 4;
 const WAIT = 'index=999999999&wait=5m';
 
 let server: Program;
@@ -201,4 +209,33 @@ it.each<[string, number, () => string]>([
   for (let turn = 0; turn < 20; turn++) {
     expect(await send(request('GET /v1/catalog/nodes'), 'answered')).toBe(200);
   }
+});
+
+/** Opens `count` streams on the server port. Resolves with all that came until a ping's answer. */
+async function openStreams(count: number, payloadOf: (id: number) => Uint8Array): Promise<string> {
+  const socket = connect({ host: `${NETWORK}.9.${HOST}`, port: 8300 });
+  sockets.add(socket);
+  let received = '';
+  socket.on('data', (bytes) => {
+    received += bytes.toString('latin1');
+  });
+  socket.write(Buffer.of(YAMUX));
+  for (let id = 1; id < 2 * count; id += 2) {
+    const payload = payloadOf(id);
+    socket.write(Buffer.concat([encodeHeader(FRAME.data, FLAG.syn, id, payload.length), payload]));
+  }
+  socket.write(encodeHeader(FRAME.ping, FLAG.syn, 0, 7));
+  const pong = Buffer.from(encodeHeader(FRAME.ping, FLAG.ack, 0, 7)).toString('latin1');
+  while (!received.includes(pong)) await once(socket, 'data');
+  return received;
+}
+
+it('small blocking queries and idle streams on the server port', async () => {
+  const query = (id: number): Uint8Array => {
+    const fields = { Datacenter: 'dc1', ServiceName: `s${id}`, MinQueryIndex: 999_999_999 };
+    const body = encode(ServiceSpecificRequest, ServiceSpecificRequest.of(fields));
+    return encodeRequest({ ServiceMethod: 'Health.ServiceNodes', Seq: 1 }, body);
+  };
+  expect((await openStreams(30_000, query)).includes(NO_ROOM)).toBe(true);
+  for (let session = 0; session < 4; session++) await openStreams(40_000, () => Buffer.alloc(0));
 });

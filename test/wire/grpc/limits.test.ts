@@ -1,8 +1,10 @@
 /** Goal: past each limit of the gRPC server there is a refusal that names it, and room comes back. */
 
+import { once } from 'node:events';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
 import { afterEach, expect, it, vi } from 'vitest';
 import { textOf } from '../../../src/base/errors/text.ts';
+import { RequestRoom } from '../../../src/rpc/server/request-room.ts';
 import { framed } from '../../../src/wire/grpc/frames.ts';
 import { FIRST_MESSAGE_MS, GrpcServer } from '../../../src/wire/grpc/server.ts';
 import { statusOf } from '../../../src/wire/grpc/status.ts';
@@ -21,7 +23,7 @@ const cleanups: (() => unknown)[] = [];
 afterEach(() => Promise.all(cleanups.splice(0).map((cleanup) => cleanup())));
 
 /** A server that sends each message back. */
-async function echoServer() {
+async function echoServer(room?: RequestRoom) {
   const { network } = createNodeWorld();
   const clock = new ManualClock();
   const refusals: string[] = [];
@@ -29,6 +31,7 @@ async function echoServer() {
     network,
     clock,
     limits,
+    room,
     answering: async () => (call) => {
       call.received = (message) => call.send(framed(message));
     },
@@ -118,4 +121,21 @@ it('ends a call without a message in time, and closes it although the client doe
   expect(await silent.outcome).toBe('DeadlineExceeded: no message arrived within 30 s');
   await vi.waitFor(() => expect(silent.stream.closed).toBe(true), PATIENT);
   expect(busy.stream.closed).toBe(false);
+});
+
+it('counts calls with their headers and requests in the memory of the port', async () => {
+  const room = new RequestRoom(20_000);
+  const { dial } = await echoServer(room);
+  const client = dial();
+  const full = /^ResourceExhausted: .*max-old-space-size/;
+  expect(await outcomeOn(client)).toBe('echo');
+  expect(await new Call(client, framed(Buffer.alloc(900))).outcome).toMatch(full);
+  client.destroy();
+  await vi.waitFor(() => expect(room.bytes).toBe(20_000), PATIENT);
+  const padded = dial().request({ ':path': '/echo', padding: 'a'.repeat(15_000) });
+  const [headers] = await once(
+    padded.on('error', () => {}),
+    'response',
+  );
+  expect(statusOf(headers)?.code).toBe('ResourceExhausted');
 });
