@@ -10,6 +10,7 @@ const TABLE = new RouteTable<null>(
   ['/v1/catalog/nodes', '/v1/kv/', '/v1/service/'].map((path) => ({
     path,
     methods: ['GET', 'PUT'],
+    ...(path === '/v1/kv/' && { meansOddName: async ({ query }) => query.has('exact') }),
     handler: async (request) => jsonAnswer(JSON.stringify(request.path)),
   })),
 );
@@ -58,6 +59,12 @@ it.each([
   const answer = await ask(line, { blockEndpoints: ['/v1/catalog/'] });
   expect(answer.status).toBe(status);
   if (status === 403) expect(answer.body).toBe('Endpoint is blocked by agent configuration');
+});
+
+it('blocks a key with an empty part if it blocks the key without it', async () => {
+  const line = 'GET /v1/kv/a%2F%2Fb?exact';
+  expect((await ask(line, {})).body).toContain('a//b');
+  expect((await ask(line, { blockEndpoints: ['/v1/kv/a/b'] })).status).toBe(403);
 });
 
 it.each([

@@ -94,10 +94,12 @@ describe('an invitation ends', { timeout: 60_000 }, () => {
     await expect(redeem(invitation)).rejects.toThrow('which was deleted');
   });
 
-  it('when its token loses the rights', async () => {
+  it.each(['operator', 'acl'])('when its token keeps only %s = write', async (kept) => {
     const { AccessorID, SecretID } = await newToken(east);
-    const invitation = await east.invite(SecretID, 'name=demoted');
-    await json(east, 'PUT', `/v1/acl/token/${AccessorID}`, { Policies: [] });
+    const invitation = await east.invite(SecretID, `name=demoted-${kept}`);
+    const Name = `only-${kept}`;
+    await json(east, 'PUT', '/v1/acl/policy', { Name, Rules: `${kept} = "write"` });
+    await json(east, 'PUT', `/v1/acl/token/${AccessorID}`, { Policies: [{ Name }] });
     await expect(redeem(invitation)).rejects.toThrow('may no longer invite');
   });
 
