@@ -65,3 +65,20 @@ it('streams count, those of a busy session leave room for others, and all of it 
   server.close();
   expect(room.bytes).toBe(800 * STREAM_BYTES);
 });
+
+it('closes the connection with the largest incomplete request when all together hold too much', async () => {
+  const server = new RpcServer({ clock: new ManualClock(), methods: echoMethods() });
+  const mebibyte = Buffer.alloc(2 ** 20);
+  const closed: number[] = [];
+  for (const size of [50, 60, 50, 50, 50]) {
+    const [near, far] = streamPair();
+    near.listen({ data: () => {}, closed: () => closed.push(size) });
+    server.serveSingle(far);
+    // The head of 63 MiB of binary data.
+    near.write(Buffer.of(0xc6, 0x03, 0xf0, 0, 0));
+    for (let count = 0; count < size; count++) near.write(mebibyte);
+    await settle();
+  }
+  expect(closed).toEqual([60]);
+  server.close();
+});
