@@ -60,16 +60,17 @@ export async function savedState(): Promise<Uint8Array> {
 
 /** Requests to the running server or to its recording; `run` tells the tests of a file apart. */
 export function realStore(reference: Reference, run: string) {
-  const send = (method: string, path: string, body?: string) =>
-    reference.answer([run, method, path, body], async () => {
-      const response = await fetch(`${HTTP}${path}`, { method, body: body ?? null });
+  const send = (method: string, path: string, body: unknown = null) =>
+    // Without empty fields, so that a new field of a record does not outdate the recording.
+    reference.answer([run, method, path, withValues(body)], async () => {
+      const text = body === null || typeof body === 'string' ? body : JSON.stringify(body);
+      const response = await fetch(`${HTTP}${path}`, { method, body: text });
       return { status: response.status, text: await response.text() };
     });
   return {
     get: (path: string) => send('GET', path),
     delete: (path: string) => send('DELETE', path),
-    put: (path: string, body: unknown = '') =>
-      send('PUT', path, typeof body === 'string' ? body : JSON.stringify(body)),
+    put: (path: string, body: unknown = '') => send('PUT', path, body),
     lastLogIndex: () => reference.answer([run, 'index'], lastLogIndex),
     async savedState(): Promise<Uint8Array> {
       const encoded = async () => Buffer.from(await savedState()).toString('latin1');
