@@ -17,8 +17,12 @@ export const LISTED_SKIPS: readonly ListedSkip[] = [
     why: 'no package registry has a Consul of 1.10 to 1.16',
   },
   {
-    tests: /^mesh\/gateway-setups\..* > beside Consul/,
-    why: 'it makes the recording of Consul 1.16.4 with which `npm test` compares',
+    tests: /^consul\/root-rotation\..* a real secondary > .* catches up later/,
+    why: 'a secondary of Consul tries again only after up to 256 s',
+  },
+  {
+    tests: /renews certificates of one minute/,
+    why: 'it takes ten minutes; MOBIUS_INTEROP_RENEWAL_MS turns it on',
   },
   {
     tests: /an agent of 1\.9 that is told to stream/,

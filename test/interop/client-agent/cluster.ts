@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Agent, MixedDatacenter } from '../mixed-datacenter.ts';
+import { isConsulSince } from '../peers/find.ts';
 import { until } from '../program.ts';
 import { untilEqual } from './catalog.ts';
 
@@ -137,7 +138,9 @@ export function clusterTests(datacenter: () => MixedDatacenter): void {
 
   test('the log of an agent can be followed', async () => {
     const { consul } = datacenter();
-    for (const agent of both()) {
+    // An agent of Debian's Consul 1.8.7 sends no lines, to its own command either.
+    const sends = ({ maker }: Agent) => maker === 'mobius' || isConsulSince(consul, 1, 9);
+    for (const agent of both().filter(sends)) {
       const env = { ...process.env, CONSUL_HTTP_ADDR: agent.http };
       let text = '';
       const child = execFile(consul, ['monitor', '-log-level=debug'], { env }, () => {});

@@ -3,7 +3,7 @@
  * they equal those of a real Consul 1.16. `MOBIUS_RECORD=1` saves Consul's for `npm test`.
  */
 
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -138,17 +138,18 @@ describe.skipIf(envoy === null)('a real Envoy', () => {
   );
 });
 
-describe.skipIf(consul === null)('beside Consul', () => {
+describe(consul === null ? 'beside the recording of Consul' : 'beside Consul', () => {
   const recorded: Record<string, unknown> = {};
 
   beforeAll(async () => {
+    if (consul === null) return;
     const environment = { ...process.env, CHECKPOINT_DISABLE: '1' };
     const flags = [...devFlags(THEIRS), '-log-level=warn', `-data-dir=${folder.path}/consul`];
-    await started(THEIRS, startCommand(consul ?? '', flags, environment));
+    await started(THEIRS, startCommand(consul, flags, environment));
   }, LIMIT_MS);
 
   afterAll(() => {
-    if (process.env['MOBIUS_RECORD'] !== '1') return;
+    if (consul === null || process.env['MOBIUS_RECORD'] !== '1') return;
     const lines = Object.entries(recorded).map((pair) =>
       pair.map((one) => JSON.stringify(one)).join(': '),
     );
@@ -173,10 +174,16 @@ describe.skipIf(consul === null)('beside Consul', () => {
     };
   }
 
+  function replayed(name: string) {
+    const resources = JSON.parse(readFileSync(RECORDED, 'utf8'))[name];
+    return { resources: () => resources, end: () => {} };
+  }
+
   test.each(GATEWAY_SETUPS)('equal resources for %s', async (name, setup) => {
     const id = `gateway-${Object.keys(recorded).length}`;
     recorded[name] = null;
-    const [ours, theirs] = [await follow(OURS, setup, id), await follow(THEIRS, setup, id)];
+    const ours = await follow(OURS, setup, id);
+    const theirs = consul === null ? replayed(name) : await follow(THEIRS, setup, id);
     try {
       // Consul sends its resources in several steps, as its answers arrive.
       let equalSinceMs = Date.now();
