@@ -4,7 +4,6 @@
  */
 
 import { textOf } from '../base/errors/text.ts';
-import { parseGoBool } from '../base/go/bool.ts';
 import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
 import {
   type HttpAnswer,
@@ -15,8 +14,17 @@ import {
 import { readCaPath } from '../world/regular-files.ts';
 import type { Disk } from '../world/world.ts';
 import { CommandError, type Terminal } from './command.ts';
+import {
+  type Connection,
+  connectionOf,
+  DEFAULT_API,
+  DEFAULT_DATA_DIR,
+  type Invocation,
+  readText,
+  truth,
+} from './connection.ts';
 
-const DEFAULT_ADDRESS = 'http://127.0.0.1:8500';
+const FORBIDDEN = 403;
 
 /** Flags of all commands that connect to an agent. */
 export const AGENT_FLAGS: readonly FlagSpec[] = [
@@ -24,7 +32,13 @@ export const AGENT_FLAGS: readonly FlagSpec[] = [
     name: 'http-addr',
     kind: 'string',
     help: 'Address of the agent. Also CONSUL_HTTP_ADDR.',
-    fallback: DEFAULT_ADDRESS,
+    fallback: DEFAULT_API,
+  },
+  {
+    name: 'data-dir',
+    kind: 'string',
+    help: 'Directory of `start`. Its agent and its management.token are used unless others are named.',
+    fallback: DEFAULT_DATA_DIR,
   },
   { name: 'token', kind: 'string', help: 'ACL token to send. Also CONSUL_HTTP_TOKEN.' },
   { name: 'token-file', kind: 'string', help: 'File that holds the ACL token.' },
@@ -55,6 +69,9 @@ export const DATACENTER_FLAGS: readonly FlagSpec[] = [
 
 /** An agent's HTTP API for the commands: JSON in and out, error texts as in Consul's tools. */
 export interface AgentApi {
+  readonly connection: Connection;
+  /** Whether the answers so far may lack what the token must not read. */
+  mayBeFiltered(): boolean;
   get(path: string, query?: Query): Promise<Buffer>;
   put(path: string, query?: Query, body?: Uint8Array | string): Promise<Buffer>;
   post(path: string, query?: Query, body?: Uint8Array | string): Promise<Buffer>;
@@ -69,7 +86,6 @@ export interface AgentApi {
   ): Promise<void>;
   /** Like `put`, but streams the body with backpressure. */
   upload(path: string, body: AsyncIterable<Uint8Array>): Promise<void>;
-  close(): void;
 }
 
 export interface ApiRequest extends HttpRequest {
@@ -81,16 +97,24 @@ export type Query = Readonly<
   Record<string, string | number | boolean | readonly string[] | undefined>
 >;
 
-/** Creates the client from flags and environment. Rejects if a named file cannot be read. */
+/** The client of a proxy or gateway. These run for long, and say at their start whom they ask. */
 export async function openHttpClient(
   flags: Flags,
   terminal: Terminal,
   disk: Disk,
 ): Promise<HttpClient> {
+  const connection = await connectionOf({ flags, terminal, disk });
+  if (connection.origin !== undefined) terminal.err(`${connection.origin}\n`);
+  return clientOf(connection, { flags, terminal, disk });
+}
+
+/** Rejects if a named file cannot be read. */
+async function clientOf(
+  { url, token }: Connection,
+  { flags, terminal, disk }: Invocation,
+): Promise<HttpClient> {
   const environment = terminal.environment;
-  const url = urlOf(flags, terminal);
   const read = (path: string | undefined) => readText(disk, path);
-  const token = await tokenOf(flags, terminal, disk);
   const caPem = await readCa(
     disk,
     flags.string('ca-file') ?? environment['CONSUL_CACERT'],
@@ -112,25 +136,6 @@ export async function openHttpClient(
   });
 }
 
-/**
- * The token from flags and environment. A file has precedence over a token, and flags have
- * precedence over the environment, as in Consul 1.16.
- */
-export async function tokenOf(
-  flags: Flags,
-  { environment }: Terminal,
-  disk: Disk,
-): Promise<string> {
-  const inFile = async (path: string | undefined): Promise<string> =>
-    (await readText(disk, path))?.trim() ?? '';
-  return (
-    (await inFile(flags.string('token-file'))) ||
-    flags.string('token') ||
-    (await inFile(environment['CONSUL_HTTP_TOKEN_FILE'])) ||
-    (environment['CONSUL_HTTP_TOKEN'] ?? '')
-  );
-}
-
 /** `file` has precedence over `path`, as in Consul. `undefined` if neither is named. */
 export async function readCa(
   disk: Disk,
@@ -140,41 +145,38 @@ export async function readCa(
   return (await readText(disk, file)) ?? (path ? readTree(disk, path) : undefined);
 }
 
-async function readText(disk: Disk, path: string | undefined): Promise<string | undefined> {
-  if (path === undefined || path === '') return undefined;
-  return Buffer.from(await disk.readFile(path)).toString('utf8');
-}
-
 async function readTree(disk: Disk, path: string): Promise<string> {
   const files = await readCaPath(disk, path);
   return files.map(({ bytes }) => Buffer.from(bytes).toString('utf8')).join('\n');
 }
 
-/** Reads a boolean variable. An invalid value throws, so that a typing error cannot disable TLS. */
-function truth(environment: Terminal['environment'], name: string): boolean | undefined {
-  const text = environment[name];
-  if (text === undefined || text === '') return undefined;
-  const value = parseGoBool(text);
-  if (value === null) throw new CommandError(`${name} must be true or false, got ${text}`);
-  return value;
+/** Opens the API for `work`. If the agent is absent or refuses, the error says what was used. */
+export async function usingAgent<T>(
+  invocation: Invocation,
+  work: (api: AgentApi) => Promise<T>,
+): Promise<T> {
+  const connection = await connectionOf(invocation);
+  const client = await clientOf(connection, invocation);
+  const seen: Seen = { failure: false, denyByDefault: false };
+  try {
+    return await work(apiOf(client, connection, invocation.flags, seen));
+  } catch (error) {
+    if (!seen.failure || connection.origin === undefined) throw error;
+    throw new CommandError(`${textOf(error)}\n${connection.origin}`, { cause: error });
+  } finally {
+    client.close();
+  }
 }
 
-/** The address of the agent, with its scheme. */
-export function urlOf(flags: Flags, { environment }: Terminal): string {
-  const given = flags.string('http-addr') ?? environment['CONSUL_HTTP_ADDR'] ?? DEFAULT_ADDRESS;
-  const url = given.includes('://') ? given : `http://${given}`;
-  // `CONSUL_HTTP_SSL` has precedence over an `http` scheme in the address.
-  return truth(environment, 'CONSUL_HTTP_SSL') ? url.replace(/^http:/, 'https:') : url;
+/** What the exchanges with an agent have shown. */
+interface Seen {
+  /** The last request got no answer, or was forbidden. */
+  failure: boolean;
+  denyByDefault: boolean;
 }
 
-/** Creates the API from flags and environment. Rejects if a named file cannot be read. */
-export async function openAgentApi(
-  flags: Flags,
-  terminal: Terminal,
-  disk: Disk,
-): Promise<AgentApi> {
-  const client = await openHttpClient(flags, terminal, disk);
-  const url = urlOf(flags, terminal);
+function apiOf(client: HttpClient, connection: Connection, flags: Flags, seen: Seen): AgentApi {
+  const { url, token } = connection;
   const common: Query = {
     dc: flags.has('datacenter') ? flags.string('datacenter') : undefined,
     stale: flags.has('stale') ? flags.bool('stale') : undefined,
@@ -187,10 +189,18 @@ export async function openAgentApi(
     try {
       return await exchange(request);
     } catch (error) {
+      seen.failure = !(error instanceof UnexpectedStatusError) || error.status === FORBIDDEN;
       if (error instanceof UnexpectedStatusError) throw error;
       const verb = `${request.method[0]}${request.method.slice(1).toLowerCase()}`;
       throw new Error(`${verb} "${url}${request.path}": ${dialText(error)}`, { cause: error });
     }
+  };
+  const ask = async ({ query = {}, ...request }: ApiRequest): Promise<HttpAnswer> => {
+    const path = withQuery(request.path, { ...common, ...query });
+    const answer = await told({ ...request, path }, (asked) => client.request(asked));
+    seen.failure = answer.status === FORBIDDEN;
+    seen.denyByDefault = answer.headers['x-consul-default-acl-policy'] === 'deny';
+    return answer;
   };
   const send = async (
     method: HttpRequest['method'],
@@ -198,19 +208,18 @@ export async function openAgentApi(
     query: Query,
     body?: Uint8Array | string,
   ): Promise<Buffer> => {
-    const full = withQuery(path, { ...common, ...query });
-    const request = { method, path: full, ...(body === undefined ? {} : { body }) };
-    return (await told(request, (asked) => client.expectOk(asked))).body;
+    const answer = await ask({ method, path, query, ...(body === undefined ? {} : { body }) });
+    if (answer.status >= 200 && answer.status <= 299) return answer.body;
+    throw new UnexpectedStatusError(answer.status, answer.body.toString('utf8'));
   };
   return {
+    connection,
+    mayBeFiltered: () => seen.denyByDefault || token !== '',
     get: (path, query = {}) => send('GET', path, query),
     put: (path, query = {}, body) => send('PUT', path, query, body),
     post: (path, query = {}, body) => send('POST', path, query, body),
     delete: (path, query = {}, body) => send('DELETE', path, query, body),
-    ask: ({ query = {}, ...request }) =>
-      told({ ...request, path: withQuery(request.path, { ...common, ...query }) }, (asked) =>
-        client.request(asked),
-      ),
+    ask,
     download: (path, take, signal) =>
       told({ method: 'GET', path: withQuery(path, common), ...(signal && { signal }) }, (request) =>
         client.stream(request, take),
@@ -219,7 +228,6 @@ export async function openAgentApi(
       const request = { method: 'PUT', path: withQuery(path, common) } as const;
       await told(request, (asked) => client.upload(asked, body));
     },
-    close: () => client.close(),
   };
 }
 
@@ -231,14 +239,8 @@ export function withAgentApi(
   disk: Disk,
   work: ApiWork,
 ): (flags: Flags, terminal: Terminal) => Promise<number> {
-  return async (flags, terminal) => {
-    const api = await openAgentApi(flags, terminal, disk);
-    try {
-      return await work(api, flags, terminal);
-    } finally {
-      api.close();
-    }
-  };
+  return (flags, terminal) =>
+    usingAgent({ flags, terminal, disk }, (api) => work(api, flags, terminal));
 }
 
 /** Runs `work` and wraps its error as `<text>: <error>`. */

@@ -3,7 +3,7 @@
  * to a `Terminal` and return an exit code, so that tests can run them without a process.
  */
 
-import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
+import type { ArgumentKind, FlagSpec, Flags } from '../config/flag-syntax.ts';
 
 /** Where a command writes, and what it can read from its environment. */
 export interface Terminal {
@@ -29,8 +29,10 @@ export interface Command {
   readonly path: readonly string[];
   /** One line for the list of commands. */
   readonly synopsis: string;
-  /** The arguments after the flags, for the usage line; '' if there are none. */
+  /** The arguments, for the usage line; '' if there are none. */
   readonly parameters: string;
+  /** Needed if there can be more than one argument. */
+  readonly argumentKind?: ArgumentKind;
   readonly flags: readonly FlagSpec[];
   /** Exit code for invalid flags, if 1 has another meaning. */
   readonly badFlagsCode?: number;

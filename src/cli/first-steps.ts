@@ -6,6 +6,7 @@ import { MOBIUS_VERSION } from '../base/version.ts';
 import type { AgentPlan } from '../config/plan.ts';
 import { codeOf } from '../world/errors.ts';
 import { FolderInUseError } from '../world/node/folder-lock.ts';
+import { DEFAULT_API } from './connection.ts';
 
 export interface NodeFacts {
   /** The command that started this program. */
@@ -21,8 +22,6 @@ export interface NodeFacts {
     readonly inspector: { readonly url: string } | undefined;
   };
 }
-
-export const DEFAULT_API = 'http://127.0.0.1:8500';
 
 export function apiOf({ addresses, ports }: AgentPlan): string {
   const [host = ''] = addresses.http;

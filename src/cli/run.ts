@@ -30,12 +30,14 @@ export async function runCommandLine(
   const found = findCommand(commands, normalised(args));
   if (found === undefined) return answerWithoutCommand(program, commands, args, terminal);
   const { command, rest } = found;
-  const outcome = parseFlags([...command.flags, ...scopeFlags(command)], rest);
+  const kind = command.argumentKind ?? (command.parameters === '' ? 'verbatim' : 'one');
+  const outcome = parseFlags([...command.flags, ...scopeFlags(command)], rest, kind);
   if (!outcome.ok) {
     if (!outcome.help) terminal.err(`${flagHint(command, outcome.text)}\n`);
     (outcome.help ? terminal.out : terminal.err)(`${usage(program, command)}\n`);
     return outcome.help ? 0 : (command.badFlagsCode ?? 1);
   }
+  if (kind === 'pair' && !rest.includes('--')) warnOfFlag(command, outcome.flags.rest[1], terminal);
   try {
     const scope = otherScope(command, outcome.flags);
     if (scope !== undefined) throw new CommandError(scope);
@@ -47,6 +49,13 @@ export async function runCommandLine(
       terminal.err(`${error instanceof Error ? error.stack : ''}\n`);
     return 1;
   }
+}
+
+/** Prints only the name: the value may be a token. */
+function warnOfFlag({ flags }: Command, second: string | undefined, terminal: Terminal): void {
+  const name = /^--?([^=]+)/.exec(second ?? '')?.[1];
+  if (!flags.some((flag) => flag.name === name)) return;
+  terminal.err(`Warning: -${name} is the second argument here. As a flag, put it first.\n`);
 }
 
 /** Flags that stand for a command, as in Consul. */
@@ -97,7 +106,12 @@ async function answerWithoutCommand(
     if (topic[0] === '-all' || topic[0] === '--all') terminal.out(`${reference(program, group)}\n`);
     else if (topic[0] === '-markdown') terminal.out(`${markdown(program, group)}\n`);
     else if (topic.length === 0 || HELP.has(topic[0] ?? '')) terminal.out(`${text}\n`);
-    else return runCommandLine(program, commands, [...prefix, ...topic, '-h'], terminal);
+    else {
+      // Without the arguments: after them, `-h` could be one more, and the command would run.
+      const words = [...prefix, ...topic];
+      const path = findCommand(commands, words)?.command.path ?? words;
+      return runCommandLine(program, commands, [...path, '-h'], terminal);
+    }
     return 0;
   }
   if (next !== undefined) {

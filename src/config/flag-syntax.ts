@@ -1,7 +1,7 @@
 /**
  * Parses command-line flags as Go's `flag` package does, since scripts written for Consul rely on
- * it: one or two dashes, `-name value` or `-name=value`, booleans without a value. Parsing stops at
- * the first argument that is not a flag or after `--`.
+ * it: one or two dashes, `-name value` or `-name=value`, booleans without a value. No flag follows
+ * `--`. Unlike in Go, flags may follow arguments where that cannot change the meaning of a line.
  */
 
 export type FlagKind = 'string' | 'bool' | 'int' | 'duration' | 'list';
@@ -19,7 +19,7 @@ export type FlagValue = string | boolean | number | readonly string[];
 export interface ParsedFlags {
   /** Only the flags that were given; lists in order of the command line. */
   readonly values: ReadonlyMap<string, FlagValue>;
-  /** The arguments after the flags. */
+  /** The arguments: all that is not a flag. */
   readonly rest: readonly string[];
 }
 
@@ -28,15 +28,32 @@ export type FlagsOutcome =
   /** `help` is set for `-h` and `-help`, which are not errors. */
   | { readonly ok: false; readonly help: boolean; readonly text: string };
 
+/**
+ * What the arguments are, which decides what a word with a dash means after the first of them.
+ *
+ * - `one`: there is no second argument, so it is a flag.
+ * - `several`: it is a flag if there is one of that name, and else an argument, such as `-5`.
+ * - `pair`: as `several`, but if only one word follows, that is the second argument.
+ * - `verbatim`: it is an argument, as in Go. For the command line of another program.
+ */
+export type ArgumentKind = 'one' | 'several' | 'pair' | 'verbatim';
+
+const HELP = ['h', 'help'];
+
 interface SplitFlag {
   readonly name: string;
   readonly value: string | undefined;
 }
 
 /** Parses `args` by `specs`. Never throws; error texts are Go's. */
-export function parseFlags(specs: readonly FlagSpec[], args: readonly string[]): FlagsOutcome {
+export function parseFlags(
+  specs: readonly FlagSpec[],
+  args: readonly string[],
+  kind: ArgumentKind = 'verbatim',
+): FlagsOutcome {
   const byName = new Map(specs.map((spec) => [spec.name, spec]));
   const values = new Map<string, FlagValue>();
+  const rest: string[] = [];
   let position = 0;
   while (position < args.length) {
     const argument = args[position] as string;
@@ -44,13 +61,21 @@ export function parseFlags(specs: readonly FlagSpec[], args: readonly string[]):
       position += 1;
       break;
     }
-    if (argument.length < 2 || !argument.startsWith('-')) break;
-    position += 1;
     const split = splitFlag(argument);
+    const isKnown = split !== undefined && (byName.has(split.name) || HELP.includes(split.name));
+    const hasDash = argument.length > 1 && argument.startsWith('-');
+    const isFlag = hasDash && (isKnown || rest.length === 0 || kind === 'one');
+    const isPair = kind === 'pair' && rest.length === 0 && args.length - position === 2;
+    if (!isFlag && (kind === 'verbatim' || isPair)) break;
+    position += 1;
+    if (!isFlag) {
+      rest.push(argument);
+      continue;
+    }
     if (split === undefined) return refusal(`bad flag syntax: ${argument}`);
     const spec = byName.get(split.name);
     if (spec === undefined) {
-      if (split.name === 'h' || split.name === 'help') return { ok: false, help: true, text: '' };
+      if (isKnown) return { ok: false, help: true, text: '' };
       return refusal(`flag provided but not defined: -${split.name}`);
     }
     let text = split.value;
@@ -62,7 +87,7 @@ export function parseFlags(specs: readonly FlagSpec[], args: readonly string[]):
     const problem = store(values, spec, text ?? 'true');
     if (problem !== undefined) return refusal(problem);
   }
-  return { ok: true, flags: { values, rest: args.slice(position) } };
+  return { ok: true, flags: { values, rest: [...rest, ...args.slice(position)] } };
 }
 
 function splitFlag(argument: string): SplitFlag | undefined {

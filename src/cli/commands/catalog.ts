@@ -17,6 +17,7 @@ import {
 } from '../all-datacenters.ts';
 import { columns } from '../columns.ts';
 import type { Command } from '../command.ts';
+import { warnIfHidden } from '../hidden-lists.ts';
 
 const COMMON = [...AGENT_FLAGS, ...ALL_DATACENTERS_FLAGS];
 /** Number of characters of a node ID in the short table. */
@@ -79,7 +80,9 @@ function nodes(disk: Disk): Command {
       );
       const found = read.answered.flatMap(({ Value }) => Value);
       if (found.length > 0) terminal.out(`${nodeTable(found, flags.bool('detailed'))}\n`);
-      else terminal.err('No nodes match the given query - try expanding your search.\n');
+      else if (!(await warnIfHidden(api, terminal, service ? ['node', 'service'] : ['node']))) {
+        terminal.err('No nodes match the given query - try expanding your search.\n');
+      }
       return reportUnanswered(read, terminal);
     }),
   };
@@ -145,7 +148,9 @@ function services(disk: Disk): Command {
         )
         .sort(([a = ''], [b = '']) => (a < b ? -1 : Number(a > b)));
       if (rows.length > 0) terminal.out(`${columns(rows)}\n`);
-      else terminal.err('No services match the given query - try expanding your search.\n');
+      else if (!(await warnIfHidden(api, terminal, ['service', 'node']))) {
+        terminal.err('No services match the given query - try expanding your search.\n');
+      }
       return reportUnanswered(read, terminal);
     }),
   };

@@ -16,6 +16,7 @@ import {
 import { type Colour, tinted } from '../colours.ts';
 import { columns } from '../columns.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import { warnIfHidden } from '../hidden-lists.ts';
 
 /** Exit code of `members` when no member matches the wanted status. */
 const NO_MATCH = 2;
@@ -67,6 +68,7 @@ function poolCommands(withApi: WithApi): readonly Command[] {
       path: ['join'],
       synopsis: 'Joins the agent to the cluster of another agent',
       parameters: 'ADDRESS...',
+      argumentKind: 'several',
       flags: [...AGENT_FLAGS, { name: 'wan', kind: 'bool', help: 'Join the WAN pool.' }],
       run: (flags, terminal) => {
         if (flags.rest.length === 0) {
@@ -158,6 +160,7 @@ async function members(api: AgentApi, flags: Flags, terminal: Terminal): Promise
   const shown = all
     .filter((member) => pattern.test(STATUS_NAMES[member.Status] ?? 'none'))
     .sort((a, b) => compareMembers(a, b));
+  if (all.length === 0) await warnIfHidden(api, terminal, ['node']);
   if (shown.length === 0) return NO_MATCH;
   const rows = flags.bool('detailed')
     ? [['Node', 'Address', 'Status', 'Tags'], ...shown.map(detailedRow)]

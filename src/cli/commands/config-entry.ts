@@ -14,6 +14,10 @@ import {
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, attempt, DATACENTER_FLAGS, withAgentApi } from '../agent-api.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
+import { warnIfHidden } from '../hidden-lists.ts';
+
+/** Every token may read these. */
+const OPEN_KINDS = ['proxy-defaults', 'mesh'];
 
 const KIND: FlagSpec = { name: 'kind', kind: 'string', help: 'Kind of the entry.' };
 const NAME: FlagSpec = { name: 'name', kind: 'string', help: 'Name of the entry.' };
@@ -53,6 +57,11 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
           api.get(`/v1/config/${kind}`, { filter: given.string('filter') }),
         );
         const entries = JSON.parse(body.toString('utf8')) as readonly { readonly Name: string }[];
+        if (entries.length === 0 && !OPEN_KINDS.includes(kind)) {
+          await warnIfHidden(api, terminal, [
+            kind === 'service-intentions' ? 'intention' : 'service',
+          ]);
+        }
         terminal.out(entries.map(({ Name }) => `${Name}\n`).join(''));
         return 0;
       }),

@@ -9,7 +9,7 @@ import type { Flags } from '../../config/flag-syntax.ts';
 import { envoyVersion, runEnvoy } from '../../mesh/envoy/program.ts';
 import { OLDEST_ENVOY } from '../../mesh/envoy/versions.ts';
 import type { World } from '../../world/world.ts';
-import { AGENT_FLAGS, type AgentApi, openAgentApi } from '../agent-api.ts';
+import { AGENT_FLAGS, type AgentApi, usingAgent } from '../agent-api.ts';
 import { type Waiting, whenAgentAnswers } from '../await-agent.ts';
 import type { Command, Terminal } from '../command.ts';
 import { agentJson } from '../envoy/agent-address.ts';
@@ -26,19 +26,20 @@ export function connectEnvoyCommand(world: World): Command {
     path: ['connect', 'envoy'],
     synopsis: 'Runs or configures Envoy as a proxy or gateway',
     parameters: '[-- arguments for Envoy]',
+    argumentKind: 'verbatim',
     flags: [...ENVOY_FLAGS, ...AGENT_FLAGS],
     run: async (flags, terminal) => {
       checkEnvoyFlags(flags);
       const step = (text: string): void => {
         if (flags.bool('enable-config-gen-logging')) terminal.err(`${text}\n`);
       };
-      const api = await openAgentApi(flags, terminal, world.disk);
       // Envoy takes a while to print its version, so the check runs in parallel.
       const usable = flags.bool('bootstrap') ? undefined : usableEnvoy(flags, terminal, world);
       usable?.catch(() => {
         // Errors of the flags or the agent are reported first; `await usable` reports this one.
       });
-      try {
+      // Envoy sends its token to a gRPC address, which may not be that of the node of `start`.
+      return usingAgent({ flags, terminal, disk: world.disk, token: 'named' }, async (api) => {
         const proxyId = await registeredProxy(flags, terminal, api, world);
         step(`Making the bootstrap of proxy ${proxyId}`);
         const bootstrap = await whenAgentAnswers(waitingOf(flags, terminal, world), () =>
@@ -54,9 +55,7 @@ export function connectEnvoyCommand(world: World): Command {
           args: flags.rest,
           bootstrap: JSON.stringify(bootstrap),
         });
-      } finally {
-        api.close();
-      }
+      });
     },
   };
 }

@@ -33,6 +33,7 @@ export function execCommand(world: ExecWorld, onInterrupt: (stop: () => void) =>
     path: ['exec'],
     synopsis: 'Runs a program on the nodes of a datacenter',
     parameters: '- | PROGRAM...',
+    argumentKind: 'verbatim',
     flags: [
       ...AGENT_FLAGS,
       ...DATACENTER_FLAGS,

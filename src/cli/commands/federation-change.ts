@@ -2,9 +2,8 @@
 
 import type { FlagSpec } from '../../config/flag-syntax.ts';
 import type { World } from '../../world/world.ts';
-import { AGENT_FLAGS } from '../agent-api.ts';
+import { AGENT_FLAGS, withAgentApi } from '../agent-api.ts';
 import { type Command, UsageError } from '../command.ts';
-import { DATA_DIR_FLAG, withOperatorApi } from '../federated/operator-api.ts';
 import type { Session } from '../federation-change/session.ts';
 import { admit, promote, remove } from '../federation-change/verbs.ts';
 
@@ -21,11 +20,11 @@ export function federationChangeCommands(world: World): readonly Command[] {
     path: ['federation', verb],
     synopsis,
     parameters: 'DATACENTER',
-    flags: [...own, DATA_DIR_FLAG, ...AGENT_FLAGS],
+    flags: [...own, ...AGENT_FLAGS],
     run: (flags, terminal) => {
       const [name, ...more] = flags.rest.map((word) => word.toLowerCase());
-      if (!name || more.length > 0) throw new UsageError('Name one datacenter, after the flags.');
-      return withOperatorApi(world.disk, async (api) => {
+      if (!name || more.length > 0) throw new UsageError('Name one datacenter.');
+      return withAgentApi(world.disk, async (api) => {
         await work({ api, clock: world.clock, flags, terminal, verb, name });
         return 0;
       })(flags, terminal);

@@ -23,12 +23,11 @@ export function federationExplainCommand(disk: Disk): Command {
     path: ['federation', 'explain'],
     synopsis: 'Walks the way between two datacenters, and says what is wrong and what to do',
     parameters: 'FROM TO',
+    argumentKind: 'several',
     flags: [{ name: 'json', kind: 'bool', help: 'Print one JSON object.' }, ...AGENT_FLAGS],
     run: (flags, terminal) => {
       if (flags.rest.length !== 2) {
-        throw new UsageError(
-          'Name two datacenters, after the flags: mobius federation explain east west',
-        );
+        throw new UsageError('Name two datacenters: mobius federation explain east west');
       }
       return withAgentApi(disk, explain)(flags, terminal);
     },

@@ -6,11 +6,10 @@ import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { looksLikeInvitation, readInvitation } from '../../federation/joining/invitation.ts';
 import type { InvitationKind } from '../../model/invitation.ts';
 import type { World } from '../../world/world.ts';
-import { AGENT_FLAGS, type AgentApi, attempt } from '../agent-api.ts';
+import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
 import { columns } from '../columns.ts';
 import { type Command, type Terminal, UsageError } from '../command.ts';
 import { consulOrderOf, writeConsulFiles } from '../federated/consul-files.ts';
-import { DATA_DIR_FLAG, withOperatorApi } from '../federated/operator-api.ts';
 
 const PATH = '/v1/operator/federation/invitations';
 
@@ -27,7 +26,6 @@ const Invited = z.extend(Status, { Invitation: z.string(), Servers: z.array(z.st
 
 const COMMON_FLAGS: readonly FlagSpec[] = [
   { name: 'datacenter', kind: 'string', help: 'Datacenter to ask; by default that of the agent.' },
-  DATA_DIR_FLAG,
   ...AGENT_FLAGS,
 ];
 
@@ -62,23 +60,21 @@ export function invitationCommands(world: World): readonly Command[] {
         },
         ...COMMON_FLAGS,
       ],
-      run: withOperatorApi(world.disk, (api, flags, terminal) =>
-        invite(world, api, flags, terminal),
-      ),
+      run: withAgentApi(world.disk, (api, flags, terminal) => invite(world, api, flags, terminal)),
     },
     {
       path: ['federation', 'invitations'],
       synopsis: 'Lists the invitations that a datacenter has issued',
       parameters: '',
       flags: COMMON_FLAGS,
-      run: withOperatorApi(world.disk, list),
+      run: withAgentApi(world.disk, list),
     },
     {
       path: ['federation', 'revoke'],
       synopsis: 'Revokes an invitation that has not been used',
       parameters: 'ID',
       flags: COMMON_FLAGS,
-      run: withOperatorApi(world.disk, revoke),
+      run: withAgentApi(world.disk, revoke),
     },
   ];
 }
@@ -100,8 +96,7 @@ async function invite(
   terminal: Terminal,
 ): Promise<number> {
   const [name] = flags.rest;
-  if (name === undefined || flags.rest.length > 1)
-    throw new UsageError('One name is needed, after the flags.');
+  if (name === undefined || flags.rest.length > 1) throw new UsageError('One name is needed.');
   const kind = kindOf(flags);
   const consul = flags.has('for-consul') ? await consulOrderOf(flags, name, world.disk) : undefined;
   const body = await attempt(`Error inviting ${name}`, () =>

@@ -14,6 +14,7 @@ import {
 } from '../agent-api.ts';
 import { columns } from '../columns.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
+import { warnIfHidden } from '../hidden-lists.ts';
 
 /** Exit code if the check itself failed, since 1 means `Denied`. */
 const NO_ANSWER = 2;
@@ -42,6 +43,7 @@ export function intentionCommands(disk: Disk): readonly Command[] {
       path: ['intention', 'check'],
       synopsis: 'Says whether one service may connect to another',
       parameters: 'SOURCE DESTINATION',
+      argumentKind: 'pair',
       flags,
       badFlagsCode: NO_ANSWER,
       run: (given, terminal) => answerOrFail(disk, check, given, terminal),
@@ -50,6 +52,7 @@ export function intentionCommands(disk: Disk): readonly Command[] {
       path: ['intention', 'get'],
       synopsis: 'Shows an intention',
       parameters: 'SOURCE DESTINATION | ID',
+      argumentKind: 'several',
       flags,
       run: withAgentApi(disk, get),
     },
@@ -76,6 +79,7 @@ export function intentionCommands(disk: Disk): readonly Command[] {
       path: ['intention', 'delete'],
       synopsis: 'Deletes an intention',
       parameters: 'SOURCE DESTINATION | ID',
+      argumentKind: 'several',
       flags,
       run: withAgentApi(disk, remove),
     },
@@ -87,6 +91,7 @@ function createCommand(disk: Disk): Command {
     path: ['intention', 'create'],
     synopsis: 'Allows or denies connections from one service to another',
     parameters: 'SOURCE DESTINATION | -file FILE...',
+    argumentKind: 'pair',
     flags: [
       ...AGENT_FLAGS,
       ...DATACENTER_FLAGS,
@@ -315,7 +320,8 @@ async function list(api: AgentApi, _flags: Flags, terminal: Terminal): Promise<n
   );
   const intentions = JSON.parse(body.toString('utf8')) as readonly Intention[];
   if (intentions.length === 0) {
-    terminal.err('There are no intentions.\n');
+    if (!(await warnIfHidden(api, terminal, ['intention'])))
+      terminal.err('There are no intentions.\n');
     return NO_ANSWER;
   }
   const rows = intentions.map(({ ID, SourceName, Action, DestinationName, Precedence }) => [

@@ -7,11 +7,12 @@ import {
   type AgentApi,
   attempt,
   DATACENTER_FLAGS,
-  openAgentApi,
   unlessMissing,
+  usingAgent,
 } from '../agent-api.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
 import { type ExactJson, parseJsonExactly } from '../exact-json.ts';
+import { warnIfHidden } from '../hidden-lists.ts';
 import { pairsToImport } from './kv-import.ts';
 import { keyPath, meantKey, refuseNewOddKey } from './kv-names.ts';
 
@@ -62,16 +63,13 @@ function getCommand(disk: Disk): Command {
     ],
     async run(flags, terminal) {
       const given = keyArgument(flags, flags.bool('keys') || flags.bool('recurse'));
-      const api = await openAgentApi(flags, terminal, disk);
-      try {
+      return usingAgent({ flags, terminal, disk }, async (api) => {
         const key =
           flags.bool('keys') || flags.bool('recurse') ? given : await meantKey(api, flags);
         if (flags.bool('keys')) return await printKeys(api, key, flags, terminal);
         if (flags.bool('recurse')) return await printTree(api, key, flags, terminal);
         return await printOne(api, key, flags, terminal);
-      } finally {
-        api.close();
-      }
+      });
     },
   };
 }
@@ -81,6 +79,7 @@ function putCommand(disk: Disk): Command {
     path: ['kv', 'put'],
     synopsis: 'Writes a key',
     parameters: 'KEY [DATA | @FILE | -]',
+    argumentKind: 'pair',
     flags: [
       ...COMMON,
       { name: 'acquire', kind: 'bool', help: 'Take the lock on the key; needs -session.' },
@@ -103,8 +102,7 @@ function putCommand(disk: Disk): Command {
       if ((flags.bool('acquire') || flags.bool('release')) && !flags.string('session')) {
         throw new CommandError('Error! Missing -session (required with -acquire and -release)');
       }
-      const api = await openAgentApi(flags, terminal, disk);
-      try {
+      return usingAgent({ flags, terminal, disk }, async (api) => {
         const key = await meantKey(api, flags);
         await refuseNewOddKey(api, key);
         const written = await attempt('Error! Failed writing data', () =>
@@ -122,9 +120,7 @@ function putCommand(disk: Disk): Command {
         if (written.toString().trim() !== 'true') throw new CommandError(refusedWrite(flags, key));
         terminal.out(`${successfulWrite(flags, key)}\n`);
         return 0;
-      } finally {
-        api.close();
-      }
+      });
     },
   };
 }
@@ -154,8 +150,7 @@ function deleteCommand(disk: Disk): Command {
       if (hasIndex && !flags.bool('cas')) {
         throw new CommandError('Cannot specify -modify-index without -cas!');
       }
-      const api = await openAgentApi(flags, terminal, disk);
-      try {
+      return usingAgent({ flags, terminal, disk }, async (api) => {
         const key = flags.bool('recurse') ? given : await meantKey(api, flags);
         const failure = flags.bool('recurse')
           ? `Error! Did not delete prefix ${key}`
@@ -174,9 +169,7 @@ function deleteCommand(disk: Disk): Command {
         const what = flags.bool('recurse') ? 'keys with prefix' : 'key';
         terminal.out(`Success! Deleted ${what}: ${key}\n`);
         return 0;
-      } finally {
-        api.close();
-      }
+      });
     },
   };
 }
@@ -188,9 +181,8 @@ function exportCommand(disk: Disk): Command {
     parameters: '[PREFIX]',
     flags: COMMON,
     async run(flags, terminal) {
-      const api = await openAgentApi(flags, terminal, disk);
-      try {
-        const pairs = await readTree(api, (flags.rest[0] ?? '').replace(/^\//, ''));
+      return usingAgent({ flags, terminal, disk }, async (api) => {
+        const pairs = await readTree(api, keyArgument(flags, true), terminal);
         const entries = pairs.map(
           (pair) =>
             `\t{\n\t\t"key": ${JSON.stringify(pair.Key)},\n\t\t"flags": ${pair.Flags},\n` +
@@ -198,9 +190,7 @@ function exportCommand(disk: Disk): Command {
         );
         terminal.out(entries.length === 0 ? '[]\n' : `[\n${entries.join(',\n')}\n]\n`);
         return 0;
-      } finally {
-        api.close();
-      }
+      });
     },
   };
 }
@@ -218,8 +208,7 @@ function importCommand(disk: Disk): Command {
       const text = await argumentOrFile(flags.rest[0], terminal, disk);
       if (text === undefined) throw new CommandError('Error! Missing DATA argument');
       const pairs = pairsToImport(text);
-      const api = await openAgentApi(flags, terminal, disk);
-      try {
+      return usingAgent({ flags, terminal, disk }, async (api) => {
         for (const pair of pairs) {
           const key = `${flags.string('prefix') ?? ''}${pair.key}`;
           await attempt(`Error! Failed writing data for key ${key}`, () =>
@@ -228,9 +217,7 @@ function importCommand(disk: Disk): Command {
           terminal.out(`Imported: ${key}\n`);
         }
         return 0;
-      } finally {
-        api.close();
-      }
+      });
     },
   };
 }
@@ -255,7 +242,7 @@ async function printTree(
   flags: Flags,
   terminal: Terminal,
 ): Promise<number> {
-  const pairs = await readTree(api, prefix);
+  const pairs = await readTree(api, prefix, terminal);
   const lines = pairs.map((pair) =>
     flags.bool('detailed') ? detailed(pair, flags) : `${pair.Key}:${shownValue(pair, flags)}`,
   );
@@ -276,12 +263,19 @@ async function printKeys(
     ),
   );
   const keys = body === undefined ? [] : listOf(parseJsonExactly(body.toString('utf8')));
+  if (keys.length === 0) await warnIfHidden(api, terminal, ['key'], prefix);
   terminal.out(keys.map((key) => `${String(key)}\n`).join(''));
   return 0;
 }
 
-function readTree(api: AgentApi, prefix: string): Promise<readonly Pair[]> {
-  return readPairs(api, prefix, { recurse: true });
+async function readTree(
+  api: AgentApi,
+  prefix: string,
+  terminal: Terminal,
+): Promise<readonly Pair[]> {
+  const pairs = await readPairs(api, prefix, { recurse: true });
+  if (pairs.length === 0) await warnIfHidden(api, terminal, ['key'], prefix);
+  return pairs;
 }
 
 async function readPairs(

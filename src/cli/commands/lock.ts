@@ -38,6 +38,7 @@ export function lockCommand(surroundings: LockSurroundings): Command {
     path: ['lock'],
     synopsis: 'Runs a program while holding a lock',
     parameters: 'PREFIX PROGRAM...',
+    argumentKind: 'verbatim',
     flags: [
       ...AGENT_FLAGS,
       ...DATACENTER_FLAGS,

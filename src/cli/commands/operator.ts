@@ -8,7 +8,7 @@ import {
   type AgentApi,
   attempt,
   DATACENTER_FLAGS,
-  openAgentApi,
+  withAgentApi,
 } from '../agent-api.ts';
 import { columns } from '../columns.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
@@ -81,15 +81,11 @@ const COMMON = { parameters: '', flags: FLAGS } as const;
 
 /** The commands for operators of servers. */
 export function operatorCommands(disk: Disk): readonly Command[] {
-  const withApi: WithApi = (work) => async (flags, terminal) => {
-    const api = await openAgentApi(flags, terminal, disk);
-    try {
-      await work(api, flags, terminal);
+  const withApi: WithApi = (work) =>
+    withAgentApi(disk, async (...call) => {
+      await work(...call);
       return 0;
-    } finally {
-      api.close();
-    }
-  };
+    });
   return [...raftCommands(withApi), usageCommand(disk), ...autopilotCommands(withApi)];
 }
 

@@ -26,6 +26,7 @@ export function rttCommand(disk: Disk): Command {
     path: ['rtt'],
     synopsis: 'Estimates the round trip time between two nodes',
     parameters: 'NODE [NODE]',
+    argumentKind: 'several',
     flags: [
       ...AGENT_FLAGS,
       {

@@ -13,6 +13,7 @@ import {
   withAgentApi,
 } from '../agent-api.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
+import { warnIfHidden } from '../hidden-lists.ts';
 
 type FileWorld = Pick<World, 'disk' | 'network' | 'clock'>;
 
@@ -27,6 +28,7 @@ export function serviceCommands(world: FileWorld, hostname: string): readonly Co
       path: ['services', 'register'],
       synopsis: 'Registers services with the local agent',
       parameters: '[FILE...]',
+      argumentKind: 'several',
       flags: [...flags, ...REGISTER_FLAGS],
       run: async (given, terminal) => {
         const services = given.has('name')
@@ -42,6 +44,7 @@ export function serviceCommands(world: FileWorld, hostname: string): readonly Co
       path: ['services', 'deregister'],
       synopsis: 'Deregisters services from the local agent',
       parameters: '[FILE...]',
+      argumentKind: 'several',
       flags: [...flags, { name: 'id', kind: 'string', help: 'ID of the service to deregister.' }],
       run: async (given, terminal) => {
         const ids = given.has('id')
@@ -282,6 +285,7 @@ interface ShownCheck {
 async function showMaintenance(api: AgentApi, terminal: Terminal): Promise<number> {
   const body = await attemptWithAgent('Error getting checks', () => api.get('/v1/agent/checks'));
   const checks = JSON.parse(body.toString('utf8')) as Readonly<Record<string, ShownCheck>>;
+  if (Object.keys(checks).length === 0) await warnIfHidden(api, terminal, ['node', 'service']);
   for (const { Node, CheckID, ServiceID, Notes } of Object.values(checks)) {
     if (CheckID === '_node_maintenance') {
       terminal.out(`Node:\n  Name:   ${Node}\n  Reason: ${Notes}\n\n`);

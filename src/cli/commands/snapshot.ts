@@ -4,13 +4,7 @@ import { dirname, extname } from 'node:path';
 import { readArchive } from '../../state/fsm/archive/read.ts';
 import { FileAppender } from '../../world/file-pieces.ts';
 import type { Disk } from '../../world/world.ts';
-import {
-  AGENT_FLAGS,
-  type AgentApi,
-  attempt,
-  DATACENTER_FLAGS,
-  openAgentApi,
-} from '../agent-api.ts';
+import { AGENT_FLAGS, type AgentApi, attempt, DATACENTER_FLAGS, usingAgent } from '../agent-api.ts';
 import type { Command, Terminal } from '../command.ts';
 import { byteSize, fileArgument, reading } from '../snapshot-file.ts';
 import { snapshotDecodeCommand } from './snapshot-decode.ts';
@@ -44,30 +38,29 @@ function saveCommand(disk: Disk): Command {
     ],
     async run(flags, terminal) {
       const given = fileArgument(flags);
-      const api = await openAgentApi(flags, terminal, disk);
-      let unverified = '';
-      try {
+      return usingAgent({ flags, terminal, disk }, async (api) => {
         const file = await withFacts(
           api,
           given,
           (flags.string('append-filename') ?? '').split(','),
         );
-        unverified = `${file}.unverified`;
-        const saved = createByteStatus(terminal, 'Saving');
-        await download(api, disk, unverified, saved);
-        const { Index } = await attempt('Error verifying snapshot file', () =>
-          reading(disk, unverified, (pieces) => readArchive(pieces, () => {})),
-        );
-        await attempt('Error writing snapshot file', async () => {
-          await disk.rename(unverified, file);
-          await disk.syncDirectory(dirname(file));
-        });
-        terminal.out(`Saved and verified snapshot to index ${Index}\n`);
-        return 0;
-      } finally {
-        api.close();
-        if (unverified !== '') await disk.remove(unverified);
-      }
+        const unverified = `${file}.unverified`;
+        try {
+          const saved = createByteStatus(terminal, 'Saving');
+          await download(api, disk, unverified, saved);
+          const { Index } = await attempt('Error verifying snapshot file', () =>
+            reading(disk, unverified, (pieces) => readArchive(pieces, () => {})),
+          );
+          await attempt('Error writing snapshot file', async () => {
+            await disk.rename(unverified, file);
+            await disk.syncDirectory(dirname(file));
+          });
+          terminal.out(`Saved and verified snapshot to index ${Index}\n`);
+          return 0;
+        } finally {
+          await disk.remove(unverified);
+        }
+      });
     },
   };
 }
@@ -135,17 +128,14 @@ function restoreCommand(disk: Disk): Command {
     async run(flags, terminal) {
       const file = fileArgument(flags);
       return reading(disk, file, async (pieces) => {
-        const api = await openAgentApi(flags, terminal, disk);
-        try {
+        return usingAgent({ flags, terminal, disk }, async (api) => {
           const sent = createByteStatus(terminal, 'Restoring');
           await attempt('Error restoring snapshot', () =>
             api.upload('/v1/snapshot', observed(pieces, sent)),
           );
           terminal.out('Restored snapshot\n');
           return 0;
-        } finally {
-          api.close();
-        }
+        });
       });
     },
   };

@@ -19,13 +19,13 @@ import { pause } from '../../world/pause.ts';
 import type { World } from '../../world/world.ts';
 import { openLogOf, runAgent, type StartSurroundings } from '../agent-process.ts';
 import { type Command, CommandError } from '../command.ts';
+import { DEFAULT_DATA_DIR } from '../connection.ts';
 import { FEDERATION_FLAGS, isFederated } from '../federated/flags.ts';
 import { startFederated } from '../federated/start.ts';
 import { otherFolder, readyFields, refusalText, welcome } from '../first-steps.ts';
 import { inspectAddress, inspectFlags } from '../inspect-flags.ts';
 
 const DEFAULT_ADDRESS = '127.0.0.1';
-const DEFAULT_FOLDER = './mobius-data';
 /** Interval at which it checks for a leader, and the number of checks before it logs a warning. */
 const LOOK_MS = 20;
 const LOOKS_BEFORE_WARNING = 250;
@@ -41,7 +41,7 @@ const FLAGS: readonly FlagSpec[] = [
     name: 'data-dir',
     kind: 'string',
     help: 'Directory for the data; made when missing.',
-    fallback: DEFAULT_FOLDER,
+    fallback: DEFAULT_DATA_DIR,
   },
   ...FEDERATION_FLAGS,
   { name: 'log-json', kind: 'bool', help: 'Write JSON lines on a terminal too.' },
@@ -62,7 +62,7 @@ export function startCommand(surroundings: StartSurroundings): Command {
     parameters: '',
     flags: FLAGS,
     async run(flags, terminal) {
-      const folder = flags.string('data-dir') ?? DEFAULT_FOLDER;
+      const folder = flags.string('data-dir') ?? DEFAULT_DATA_DIR;
       if (await isFederated(flags, world.disk, folder)) {
         return startFederated(surroundings, { flags, terminal, folder, logging: logFlags(flags) });
       }
@@ -108,7 +108,7 @@ function requestOf(flags: Flags, output: StartSurroundings['output']): LoadReque
     ['bind_addr', address],
     ['client_addr', address],
     ['ui_config.enabled', true],
-    ['data_dir', flags.string('data-dir') ?? DEFAULT_FOLDER],
+    ['data_dir', flags.string('data-dir') ?? DEFAULT_DATA_DIR],
     ['log_level', output === 'terminal' ? 'warn' : 'info'],
     ...logFlags(flags),
   ]);

@@ -104,6 +104,7 @@ export function tlsCommands(world: TlsWorld): readonly Command[] {
       path: ['tls', 'cert', 'renew'],
       synopsis: 'Renews certificates in place, with the same names and keys',
       parameters: 'FILE...',
+      argumentKind: 'several',
       flags: [
         { name: 'days', kind: 'int', help: 'Validity in days; by default that of the old one.' },
         { name: 'domain', kind: 'string', help: 'Domain of the cluster.', fallback: 'consul' },

@@ -3,7 +3,7 @@
 import type { OneTimeCode } from '../../api/http/watch/protocol.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import type { Disk } from '../../world/world.ts';
-import { AGENT_FLAGS, type AgentApi, attempt, tokenOf, urlOf, withAgentApi } from '../agent-api.ts';
+import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
 import { type Command, CommandError, UsageError } from '../command.ts';
 
 /** Resolves to false if no browser can be started. */
@@ -22,12 +22,12 @@ export function uiCommand(disk: Disk, openBrowser: OpenBrowser): Command {
     ],
     run: withAgentApi(disk, async (api, flags, terminal) => {
       if (flags.rest.length > 0) throw new UsageError('ui takes no arguments');
-      const agent = urlOf(flags, terminal).replace(/\/+$/, '');
+      const agent = api.connection.url.replace(/\/+$/, '');
       if (!/^https?:/.test(agent)) {
         throw new CommandError(`A browser cannot open ${agent}: name a port with -http-addr`);
       }
       const page = agent + (await pagePath(api));
-      const hasToken = (await tokenOf(flags, terminal, disk)) !== '';
+      const hasToken = api.connection.token !== '';
       const code = hasToken ? await attempt('Error logging in', () => codeFrom(api)) : null;
       const url = code === null ? page : `${page}#code=${code}`;
       if (flags.bool('print')) terminal.out(`${url}\n`);

@@ -14,6 +14,7 @@ export function validateCommand(
     path: ['validate'],
     synopsis: 'Checks configuration files and directories',
     parameters: 'FILE_OR_DIRECTORY...',
+    argumentKind: 'several',
     flags: [
       { name: 'quiet', kind: 'bool', help: 'Print nothing if the configuration is valid.' },
       { name: 'plan', kind: 'bool', help: 'Print what each setting does.' },

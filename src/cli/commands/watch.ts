@@ -7,8 +7,9 @@ import { parseGoBool } from '../../base/go/bool.ts';
 import { Indenter } from '../../base/json/indent.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import type { World } from '../../world/world.ts';
-import { AGENT_FLAGS, DATACENTER_FLAGS, openAgentApi } from '../agent-api.ts';
+import { AGENT_FLAGS, type AgentApi, DATACENTER_FLAGS, usingAgent } from '../agent-api.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import { type Listed, warnIfHidden } from '../hidden-lists.ts';
 
 /** If a program writes more, only its last bytes are shown. */
 const OUTPUT_BYTES_MAX = 1024 * 1024;
@@ -48,14 +49,27 @@ export function watchCommand(world: World, onInterrupt: (stop: () => void) => vo
     path: ['watch'],
     synopsis: 'Watches for changes, and runs a program for each',
     parameters: '[program...]',
+    argumentKind: 'verbatim',
     flags: FLAGS,
     run: (flags, terminal) => {
       const stop = new AbortController();
       onInterrupt(() => stop.abort());
-      return run(flags, { world, terminal, stop });
+      const watch = watchOf(flags);
+      return usingAgent({ flags, terminal, disk: world.disk }, (api) =>
+        run(api, watch, flags, { world, terminal, stop }),
+      );
     },
   };
 }
+
+/** What the types of watches list. */
+const LISTED: Readonly<Record<string, readonly Listed[]>> = {
+  keyprefix: ['key'],
+  nodes: ['node'],
+  services: ['service'],
+  service: ['service', 'node'],
+  checks: ['service', 'node'],
+};
 
 interface Running {
   readonly world: Pick<World, 'programs' | 'clock' | 'disk'>;
@@ -64,9 +78,12 @@ interface Running {
   readonly stop: AbortController;
 }
 
-async function run(flags: Flags, { world, terminal, stop }: Running): Promise<number> {
-  const watch = watchOf(flags);
-  const api = await openAgentApi(flags, terminal, world.disk);
+async function run(
+  api: AgentApi,
+  watch: Watch,
+  flags: Flags,
+  { world, terminal, stop }: Running,
+): Promise<number> {
   let failure: CommandError | undefined;
   const end = (text: string): void => {
     failure = new CommandError(text);
@@ -79,6 +96,10 @@ async function run(flags: Flags, { world, terminal, stop }: Running): Promise<nu
       return;
     }
     terminal.out(`${new Indenter().indent(news.json)}\n`);
+    const listed = LISTED[watch.type];
+    if (listed !== undefined && /^(\[\]|\{\}|null)$/.test(news.json.trim())) {
+      await warnIfHidden(api, terminal, listed, flags.string('prefix'));
+    }
     stop.abort();
   };
   let answered = false;
@@ -99,7 +120,7 @@ async function run(flags: Flags, { world, terminal, stop }: Running): Promise<nu
       },
     },
     stop.signal,
-  ).finally(() => api.close());
+  );
   if (failure !== undefined) throw failure;
   return 0;
 }

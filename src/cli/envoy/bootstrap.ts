@@ -10,7 +10,7 @@ import type { OpaqueSettings } from '../../mesh/xds/settings.ts';
 import { AccessLogs } from '../../model/access-logs.ts';
 import { PROXY_KINDS } from '../../model/service.ts';
 import type { World } from '../../world/world.ts';
-import { type AgentApi, attempt, tokenOf } from '../agent-api.ts';
+import { type AgentApi, attempt } from '../agent-api.ts';
 import type { Terminal } from '../command.ts';
 import { lanAddressOf, refusal } from '../gateway-flags.ts';
 import { agentAddress, agentJson, resolved } from './agent-address.ts';
@@ -53,7 +53,7 @@ export async function bootstrapOf(
     adminAccessLogPath: flags.string('admin-access-log-path') || NO_LOG,
     accessLogs: defaults.AccessLogs ? AccessLogs.of(defaults.AccessLogs) : null,
     ...(await agentAddress(flags, terminal, api, world)),
-    token: await tokenOf(flags, terminal, world.disk),
+    token: api.connection.token,
     oldTags: flags.bool('omit-deprecated-tags') ? 'omitted' : 'kept',
     // An agent that has just registered the proxy may not have merged the defaults yet.
     config: flags.bool('no-central-config') ? {} : { ...defaults.Config, ...service.Proxy?.Config },

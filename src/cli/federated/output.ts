@@ -3,7 +3,8 @@
 import { quoted, quotedInSentence } from '../../base/shell/words.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { MOBIUS_VERSION } from '../../base/version.ts';
-import { apiOf, DEFAULT_API, type NodeFacts, pageRows, readyFields } from '../first-steps.ts';
+import { DEFAULT_API } from '../connection.ts';
+import { apiOf, type NodeFacts, pageRows, readyFields } from '../first-steps.ts';
 import type { GatewayPlace } from './gateway-place.ts';
 
 export interface FederatedFacts extends NodeFacts {

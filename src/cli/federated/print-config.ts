@@ -8,7 +8,7 @@ import { nodeSettings } from '../../federation/joining/settings.ts';
 import { isUnspecified } from '../../world/addresses.ts';
 import type { StartSurroundings } from '../agent-process.ts';
 import { CommandError } from '../command.ts';
-import { DEFAULT_API } from '../first-steps.ts';
+import { DEFAULT_API } from '../connection.ts';
 import { wishedListener } from './gateway-place.ts';
 import type { StartOrder } from './prepare.ts';
 

@@ -8,6 +8,21 @@ import { byName, examplesOf, flagsOf } from './usage.ts';
 const OUTPUT = `On a terminal, errors, warnings and failed members have colours, unless \`NO_COLOR\` is set, and long
 commands show their progress. In a pipe or a file, the output is plain text.`;
 
+const ORDER = `Flags may stand before or after the arguments, and \`--\` ends them. In \`lock\`, \`exec\`, \`watch\` and
+\`connect envoy\`, all words from the first argument on belong to the program. A single word after the first argument of
+\`kv put\`, \`intention create\`, \`intention check\` or \`acl set-agent-token\` is the second argument, also with a dash.`;
+
+const DATA_DIR = `Beside the data directory of a federation's node, commands use its agent and its \`management.token\`:
+
+| You name | Agent | Token |
+| --- | --- | --- |
+| nothing, or the address of that node | the node | \`management.token\`, if the directory has it |
+| another address | that address | none |
+| a token, or \`-token=\` for none | the default address; with \`-data-dir\`, the node | that token |
+
+\`login\`, \`logout\` and \`connect envoy\` never use \`management.token\`. If the agent does not answer or refuses, the error
+says what was used. An empty list comes with a warning if the token may not read everything.`;
+
 const CONNECTION = `Commands send requests to the HTTP API of an agent, at \`http://…\`, \`https://…\` or \`unix://…\`. A flag has
 precedence over its variable. Either flag for a token has precedence over both \`CONSUL_HTTP_TOKEN\` and
 \`CONSUL_HTTP_TOKEN_FILE\`, and a file over a token. Three variables have no flag:
@@ -23,12 +38,13 @@ export function markdown(program: string, commands: readonly Command[]): string 
   return [
     '# Commands',
     '<!-- made by `npm run readme` -->',
-    `\`${program} COMMAND -h\` prints the same. Flags come before the arguments.`,
+    `\`${program} COMMAND -h\` prints the same.`,
+    ORDER,
     OUTPUT,
     firsts.map(({ path }) => `[${path[0]}](#${path.join('-')})`).join(' · '),
     ...(connection === undefined
       ? []
-      : ['## Flags of the connection', CONNECTION, table(connection)]),
+      : ['## Flags of the connection', CONNECTION, table(connection), DATA_DIR]),
     ...sorted.flatMap((command) => section(program, command)),
   ].join('\n\n');
 }

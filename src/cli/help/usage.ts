@@ -8,6 +8,7 @@ import { EXPLANATIONS } from './explanations.ts';
 /** The flags with which a command reaches its agent. They are listed after its own. */
 const CONNECTION_FLAGS = new Set([
   'http-addr',
+  'data-dir',
   'token',
   'token-file',
   'ca-file',

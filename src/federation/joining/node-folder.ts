@@ -8,22 +8,7 @@ import * as z from 'zod/mini';
 import { textOf } from '../../base/errors/text.ts';
 import type { Issued } from '../../wire/tls/pki/certificate.ts';
 import type { Disk } from '../../world/world.ts';
-
-const PUBLIC_MODE = 0o644;
-const SECRET_MODE = 0o600;
-
-const FILES = {
-  record: ['federation/node.json', SECRET_MODE],
-  trusted: ['federation/trusted-cas.pem', PUBLIC_MODE],
-  certificate: ['federation/agent.pem', PUBLIC_MODE],
-  key: ['federation/agent-key.pem', SECRET_MODE],
-  authority: ['federation/ca.pem', PUBLIC_MODE],
-  authorityKey: ['federation/ca-key.pem', SECRET_MODE],
-  gatewayToken: ['federation/gateway.token', SECRET_MODE],
-  managementToken: ['management.token', SECRET_MODE],
-} as const;
-
-export type NodeFile = keyof typeof FILES;
+import { NODE_FILES, type NodeFile } from './node-files.ts';
 
 const NodeRecord = z.object({
   role: z.enum(['server', 'client']),
@@ -69,7 +54,7 @@ export class NodeFolder {
   }
 
   path(file: NodeFile): string {
-    return `${this.folder}/${FILES[file][0]}`;
+    return `${this.folder}/${NODE_FILES[file][0]}`;
   }
 
   has(file: NodeFile): Promise<boolean> {
@@ -82,7 +67,7 @@ export class NodeFolder {
 
   async write(file: NodeFile, text: string): Promise<void> {
     await this.#create();
-    await this.#disk.writeFileAtomic(this.path(file), Buffer.from(text), FILES[file][1]);
+    await this.#disk.writeFileAtomic(this.path(file), Buffer.from(text), NODE_FILES[file][1]);
   }
 
   /** The CA of the datacenter with its key; client agents have none. */

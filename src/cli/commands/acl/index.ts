@@ -72,6 +72,7 @@ function agentTokenCommand(disk: Disk): Command {
     path: ['acl', 'set-agent-token'],
     synopsis: 'Gives the agent a token: default, agent, recovery, replication, dns and others',
     parameters: 'TYPE TOKEN',
+    argumentKind: 'pair',
     flags: ACL_FLAGS,
     run: withAgentApi(disk, async (api, flags, terminal) => {
       const [type = '', token, ...more] = flags.rest;

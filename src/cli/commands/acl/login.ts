@@ -1,9 +1,9 @@
 /** `login` and `logout`. */
 
 import { fileErrorText } from '../../../base/errors/file.ts';
-import { Flags, type FlagValue } from '../../../config/flag-syntax.ts';
+import type { Flags } from '../../../config/flag-syntax.ts';
 import type { Disk } from '../../../world/world.ts';
-import { AGENT_FLAGS, attempt, openAgentApi, withAgentApi } from '../../agent-api.ts';
+import { attempt, usingAgent } from '../../agent-api.ts';
 import { type Command, CommandError, type Terminal } from '../../command.ts';
 import { ACL_FLAGS, flag, type Row, required, textIn } from './objects.ts';
 
@@ -34,10 +34,10 @@ export function loginCommands(disk: Disk): readonly Command[] {
       flags: ACL_FLAGS,
       run: async (flags, terminal) => {
         if (flags.rest.length > 0) throw new CommandError(NO_ARGUMENTS);
-        return withAgentApi(disk, async (api) => {
+        return usingAgent({ flags, terminal, disk, token: 'named' }, async (api) => {
           await attempt('Error destroying token', () => api.post('/v1/acl/logout'));
           return 0;
-        })(flags, terminal);
+        });
       },
     },
   ];
@@ -58,8 +58,8 @@ async function login(disk: Disk, flags: Flags, terminal: Terminal): Promise<numb
   const BearerToken = Buffer.from(bytes).toString('utf8').trim();
   if (BearerToken === '') throw new CommandError(`No bearer token found in ${file}`);
   const Meta = Object.fromEntries(flags.list('meta').map(metaPair));
-  const api = await openAgentApi(withoutToken(flags), tokenless(terminal), disk);
-  try {
+  // The token file may be the one that this login writes.
+  return usingAgent({ flags, terminal, disk, token: 'none' }, async (api) => {
     const token = await attempt('Error logging in', async () => {
       const body = JSON.stringify({ AuthMethod, BearerToken, Meta });
       return JSON.parse((await api.post('/v1/acl/login', {}, body)).toString('utf8')) as Row;
@@ -68,28 +68,11 @@ async function login(disk: Disk, flags: Flags, terminal: Terminal): Promise<numb
       disk.writeFileAtomic(sink, Buffer.from(textIn(token, 'SecretID')), SINK_MODE),
     );
     return 0;
-  } finally {
-    api.close();
-  }
+  });
 }
 
 function metaPair(text: string): readonly [string, string] {
   const at = text.indexOf('=');
   if (at > 0) return [text.slice(0, at), text.slice(at + 1)];
   throw new CommandError(`Missing "=" value in argument: ${text}`);
-}
-
-/** Removes the token flags: the token file may be the one that this login writes. */
-function withoutToken(flags: Flags): Flags {
-  const values = new Map<string, FlagValue>();
-  for (const { name } of [...AGENT_FLAGS, { name: 'datacenter' }]) {
-    const value = flags.string(name);
-    if (value !== undefined && !name.startsWith('token')) values.set(name, value);
-  }
-  return new Flags({ values, rest: [] });
-}
-
-function tokenless(terminal: Terminal): Terminal {
-  const { CONSUL_HTTP_TOKEN: _, CONSUL_HTTP_TOKEN_FILE: __, ...environment } = terminal.environment;
-  return { ...terminal, environment };
 }

@@ -24,6 +24,7 @@ export function whyCommand(disk: Disk): Command {
     path: ['acl', 'why'],
     synopsis: 'Explains why a token may or may not make a request',
     parameters: '[GET|PUT|POST|DELETE] ROUTE|RPC-METHOD [NAME]',
+    argumentKind: 'several',
     flags: [
       ...ACL_FLAGS,
       flag(

@@ -1,0 +1,120 @@
+/**
+ * Which agent a command asks, and with which token: those that flags and variables name, or else
+ * those of the node that `start` keeps in its data directory.
+ */
+
+import { textOf } from '../base/errors/text.ts';
+import { parseGoBool } from '../base/go/bool.ts';
+import type { Flags } from '../config/flag-syntax.ts';
+import { NODE_FILES } from '../federation/joining/node-files.ts';
+import type { Disk } from '../world/world.ts';
+import { CommandError, type Terminal } from './command.ts';
+
+export const DEFAULT_API = 'http://127.0.0.1:8500';
+export const DEFAULT_DATA_DIR = './mobius-data';
+
+export interface Invocation {
+  readonly flags: Flags;
+  readonly terminal: Terminal;
+  readonly disk: Disk;
+  /** `named`: never the token of the data directory. `none`: no token at all. */
+  readonly token?: 'named' | 'none';
+}
+
+export interface Connection {
+  /** With its scheme. */
+  readonly url: string;
+  /** '' if there is none. */
+  readonly token: string;
+  /** A sentence on what was taken from the data directory. Absent if there is no node. */
+  readonly origin?: string;
+}
+
+/**
+ * The directory's token goes only to its agent. No other secret goes there unless the agent or the
+ * directory was named: a directory that happens to be here must not redirect it.
+ */
+export async function connectionOf(invocation: Invocation): Promise<Connection> {
+  const { flags, terminal, disk } = invocation;
+  const { environment } = terminal;
+  const withScheme = (address: string): string => {
+    const url = address.includes('://') ? address : `http://${address}`;
+    // `CONSUL_HTTP_SSL` has precedence over an `http` scheme in the address.
+    return truth(environment, 'CONSUL_HTTP_SSL') ? url.replace(/^http:/, 'https:') : url;
+  };
+  const address = flags.string('http-addr') ?? environment['CONSUL_HTTP_ADDR'];
+  const token = invocation.token === 'none' ? '' : await namedToken(invocation);
+  const named = { url: withScheme(address ?? DEFAULT_API), token: token ?? '' };
+  const directory = flags.string('data-dir') ?? DEFAULT_DATA_DIR;
+  const isChosen = flags.has('data-dir');
+  let node: StartedNode | undefined;
+  try {
+    node = await nodeIn(disk, directory);
+  } catch (cause) {
+    const text = `${directory} cannot be read: ${textOf(cause)}`;
+    if (isChosen) throw new CommandError(text, { cause });
+    // It may be that of another user.
+    return { ...named, origin: text };
+  }
+  if (node === undefined) {
+    if (isChosen) throw new CommandError(`${directory} holds no node of a federation.`);
+    return named;
+  }
+  const url = withScheme(node.api);
+  const hasSecret = token !== undefined || Boolean(environment['CONSUL_HTTP_AUTH']);
+  const isOpen = address === undefined && (isChosen || !hasSecret);
+  if (!isOpen && named.url.replace(/\/$/, '') !== url) {
+    const remedy = address === undefined ? ' To use it with your token, add -data-dir.' : '';
+    return { ...named, origin: `${directory} was not used: its agent is at ${url}.${remedy}` };
+  }
+  const agent = `Used the agent of ${directory}, at ${url},`;
+  if (token) return { url, token, origin: `${agent} with the token that you have named.` };
+  if (token !== undefined || invocation.token === 'named' || node.token === '') {
+    return { url, token: '', origin: `${agent} without a token.` };
+  }
+  return { url, token: node.token, origin: `${agent} with the token in ${node.tokenFile}.` };
+}
+
+interface StartedNode {
+  readonly api: string;
+  readonly tokenFile: string;
+  /** '' on an invited node. */
+  readonly token: string;
+}
+
+async function nodeIn(disk: Disk, directory: string): Promise<StartedNode | undefined> {
+  const read = async (path: string) => ((await disk.exists(path)) ? readText(disk, path) : '');
+  const record = await read(`${directory}/${NODE_FILES.record[0]}`);
+  const api: unknown = record && JSON.parse(record).api;
+  if (typeof api !== 'string' || api === '') return undefined;
+  const tokenFile = `${directory}/${NODE_FILES.managementToken[0]}`;
+  return { api, tokenFile, token: (await read(tokenFile))?.trim() ?? '' };
+}
+
+/**
+ * A file has precedence over a token, and flags have precedence over the environment, as in Consul
+ * 1.16. An empty flag or file gives '', so that a script's mistake does not gain it all rights.
+ */
+async function namedToken({ flags, terminal, disk }: Invocation): Promise<string | undefined> {
+  const { CONSUL_HTTP_TOKEN: variable, CONSUL_HTTP_TOKEN_FILE: file } = terminal.environment;
+  const token =
+    (await readText(disk, flags.string('token-file')))?.trim() ||
+    flags.string('token') ||
+    (await readText(disk, file))?.trim() ||
+    variable;
+  return token || (flags.has('token-file') || flags.has('token') || file ? '' : undefined);
+}
+
+export async function readText(disk: Disk, path: string | undefined): Promise<string | undefined> {
+  if (path === undefined || path === '') return undefined;
+  return Buffer.from(await disk.readFile(path)).toString('utf8');
+}
+
+/** Reads a boolean variable. An invalid value throws, so that a typing error cannot disable TLS. */
+export function truth(environment: Terminal['environment'], name: string): boolean | undefined {
+  const text = environment[name];
+  if (text === undefined || text === '') return undefined;
+  const value = parseGoBool(text);
+  if (value === null) throw new CommandError(`${name} must be true or false, got ${text}`);
+  return value;
+}

@@ -1,0 +1,120 @@
+/** Goal: commands find the node of `./mobius-data`, and say when ACLs may have emptied a list. */
+
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { loginCommands } from '../../src/cli/commands/acl/login.ts';
+import { catalogCommands } from '../../src/cli/commands/catalog.ts';
+import { clusterCommands } from '../../src/cli/commands/cluster.ts';
+import { configEntryCommands } from '../../src/cli/commands/config-entry.ts';
+import { connectEnvoyCommand } from '../../src/cli/commands/connect-envoy.ts';
+import { intentionCommands } from '../../src/cli/commands/intention.ts';
+import { kvCommands } from '../../src/cli/commands/kv.ts';
+import { watchCommand } from '../../src/cli/commands/watch.ts';
+import { connectionOf, DEFAULT_API } from '../../src/cli/connection.ts';
+import { Flags } from '../../src/config/flag-syntax.ts';
+import { createNodeWorld } from '../../src/world/node/node-world.ts';
+import { type BoxedServer, startBoxedServer } from '../replay/in-process.ts';
+import { createFolderDisk, type FolderDisk } from '../support/folder-disk.ts';
+import { createMemoryTerminal, runLine } from '../support/terminal.ts';
+
+type Texts = Readonly<Record<string, string>>;
+
+const ROOT = 'root-token';
+const NODE = 'http://127.0.0.2:8500';
+let server: BoxedServer;
+let disk: FolderDisk;
+
+async function keep(directory: string, api: string, token?: string): Promise<void> {
+  const write = (name: string, text: string) =>
+    disk.writeFileAtomic(`${directory}/${name}`, Buffer.from(text));
+  await disk.makeDirectory(`${directory}/federation`);
+  await write('federation/node.json', JSON.stringify({ api }));
+  if (token !== undefined) await write('management.token', `${token}\n`);
+}
+
+beforeAll(async () => {
+  [server, disk] = await Promise.all([startBoxedServer('by tokens'), createFolderDisk()]);
+  await disk.writeFileAtomic('empty', Buffer.alloc(0));
+  await keep('invited', server.target.baseUrl);
+  await keep('stopped', 'http://127.0.0.1:1', ROOT);
+});
+afterAll(() => Promise.all([server.close(), disk.destroy()]));
+
+function run(line: string, environment: Texts = {}) {
+  const world = { ...createNodeWorld(), disk };
+  const commands = [
+    ...[catalogCommands, clusterCommands, configEntryCommands].flatMap((of) => of(disk)),
+    ...[intentionCommands, kvCommands, loginCommands].flatMap((of) => of(disk)),
+    connectEnvoyCommand(world),
+    watchCommand(world, () => {}),
+  ];
+  return runLine(commands, line, environment);
+}
+
+describe('agent and token', () => {
+  beforeAll(() => keep('mobius-data', NODE, ROOT));
+
+  it.each<[Texts, Texts, string, string]>([
+    [{}, {}, NODE, ROOT],
+    [{ 'http-addr': '127.0.0.2:8500' }, {}, NODE, ROOT],
+    [{ 'http-addr': '127.0.0.2:8501' }, {}, 'http://127.0.0.2:8501', ''],
+    [{ 'http-addr': '127.0.0.3:8500', 'data-dir': 'mobius-data' }, {}, 'http://127.0.0.3:8500', ''],
+    [{}, { CONSUL_HTTP_ADDR: DEFAULT_API }, DEFAULT_API, ''],
+    [{ token: 'own' }, {}, DEFAULT_API, 'own'],
+    [{}, { CONSUL_HTTP_TOKEN: 'own' }, DEFAULT_API, 'own'],
+    [{}, { CONSUL_HTTP_AUTH: 'user:password' }, DEFAULT_API, ''],
+    [{ token: 'own', 'data-dir': 'mobius-data' }, {}, NODE, 'own'],
+    [{ token: '', 'http-addr': NODE }, {}, NODE, ''],
+    [{ 'token-file': 'empty', 'http-addr': NODE }, {}, NODE, ''],
+  ])('for %j and %j', async (given, environment, url, token) => {
+    const flags = new Flags({ values: new Map(Object.entries(given)), rest: [] });
+    const terminal = createMemoryTerminal(environment);
+    expect(await connectionOf({ flags, terminal, disk })).toMatchObject({ url, token });
+  });
+});
+
+describe('beside a running node', () => {
+  beforeAll(() => keep('mobius-data', server.target.baseUrl, ROOT));
+
+  it('writes and reads with its token', async () => {
+    expect(await run('kv put shop/price 12')).toMatchObject({ exit: 0, stderr: '' });
+    expect(await run('kv get shop/price')).toEqual({ exit: 0, stdout: '12\n', stderr: '' });
+    expect((await run('kv get nothing')).stderr).toBe('Error! No key exists at: nothing');
+  });
+
+  it.each([
+    ['kv put a b -data-dir=invited', /403.*\nUsed the agent of invited, at .*, without a token\.$/],
+    [
+      'members -data-dir=stopped',
+      /refused\nUsed .* with the token in stopped\/management\.token\.$/,
+    ],
+    ['members -http-addr=127.0.0.1:1', /refused\n\.\/mobius-data was not used: its agent is at /],
+    ['members -data-dir=nowhere', /^nowhere holds no node of a federation\.$/],
+    ['logout -data-dir=stopped', /without a token\.$/],
+    ['connect envoy -bootstrap -proxy-id=web -data-dir=stopped', /without a token\.$/],
+  ])('%s says what it has used', async (line, text) => {
+    expect(await run(line)).toEqual({ exit: 1, stdout: '', stderr: expect.stringMatching(text) });
+  });
+
+  it.each([
+    ['catalog nodes', 0, '', 'nodes'],
+    ['catalog services', 0, '', 'services'],
+    ['members', 2, '', 'nodes'],
+    ['kv get -recurse shop/', 0, '', 'keys'],
+    ['kv get -keys', 0, '', 'keys'],
+    ['kv export', 0, '[]\n', 'keys'],
+    ['config list -kind=service-defaults', 0, '', 'services'],
+    ['intention list', 2, '', 'intentions'],
+    ['watch -type=nodes', 0, '[]\n', 'nodes'],
+  ])('%s without a token says why it is empty', async (line, exit, stdout, what) => {
+    const seen = await run(`${line} -data-dir=invited`);
+    expect(seen).toMatchObject({ exit, stdout });
+    expect(seen.stderr).toContain(
+      `ACLs may have emptied this list: a request without a token may not read all ${what}.`,
+    );
+  });
+
+  it('does not blame ACLs if the token may read everything', async () => {
+    expect((await run('kv get -recurse nothing/')).stderr).toBe('');
+    expect((await run('intention list')).stderr).toBe('There are no intentions.');
+  });
+});

@@ -1,0 +1,86 @@
+/** Goal: flags may follow arguments, and every line that had a meaning without that keeps it. */
+
+import { expect, it } from 'vitest';
+import type { Command } from '../../src/cli/command.ts';
+import { aclCommands } from '../../src/cli/commands/acl/index.ts';
+import { connectEnvoyCommand } from '../../src/cli/commands/connect-envoy.ts';
+import { execCommand } from '../../src/cli/commands/exec.ts';
+import { federationCommands } from '../../src/cli/commands/federation.ts';
+import { intentionCommands } from '../../src/cli/commands/intention.ts';
+import { kvCommands } from '../../src/cli/commands/kv.ts';
+import { lockCommand } from '../../src/cli/commands/lock.ts';
+import { watchCommand } from '../../src/cli/commands/watch.ts';
+import { createNodeWorld } from '../../src/world/node/node-world.ts';
+import { runLine } from '../support/terminal.ts';
+
+const world = createNodeWorld();
+const ignore = (): void => {};
+
+/** The real commands, which only print their arguments and the names of their flags. */
+const commands = [
+  ...aclCommands(world.disk),
+  ...federationCommands(world),
+  ...intentionCommands(world.disk),
+  ...kvCommands(world.disk),
+  connectEnvoyCommand(world),
+  execCommand(world, ignore),
+  lockCommand({ world, startChild: () => Promise.reject(), onInterrupt: ignore }),
+  watchCommand(world, ignore),
+].map(
+  (command): Command => ({
+    ...command,
+    run: async (flags, terminal) => {
+      const names = command.flags.map(({ name }) => name).filter((name) => flags.has(name));
+      terminal.out(`${flags.rest.join(' ')}|${names.sort().join(' ')}`);
+      return 0;
+    },
+  }),
+);
+const run = (line: string) => runLine(commands, line, {});
+
+it.each([
+  ['federation promote west -yes', 'west|yes'],
+  ['federation invite -server east-2 --ttl 2h', 'east-2|server ttl'],
+  ['federation explain east -json west', 'east west|json'],
+  ['kv get shop/ -recurse -datacenter=west', 'shop/|datacenter recurse'],
+  ['kv put key 12 -cas -modify-index=3', 'key 12|cas modify-index'],
+  ['kv put key -5 -cas', 'key -5|cas'],
+  ['kv put key - -base64', 'key -|base64'],
+  ['kv put key -base64 -- -cas', 'key -cas|base64'],
+  ['intention create web db -deny', 'web db|deny'],
+])('%s has flags after an argument', async (line, stdout) => {
+  expect(await run(line)).toEqual({ exit: 0, stdout, stderr: '' });
+});
+
+it.each([
+  ['kv put key -5', 'key -5|'],
+  ['kv put key -h', 'key -h|'],
+  ['kv put key --', 'key --|'],
+  ['kv put key -cas', 'key -cas|'],
+  ['kv put -- -key -cas', '-key -cas|'],
+  ['kv get -- -key', '-key|'],
+  ['intention create web -deny', 'web -deny|'],
+  ['intention delete web -db', 'web -db|'],
+  ['acl set-agent-token agent -token', 'agent -token|'],
+  ['lock -n=2 jobs ./job -verbose -n 3 -- -h', 'jobs ./job -verbose -n 3 -- -h|n'],
+  ['exec ls -verbose', 'ls -verbose|'],
+  ['watch -type=nodes ./handler -type=x', './handler -type=x|type'],
+  ['connect envoy -sidecar-for=web -- -l debug -bootstrap', '-l debug -bootstrap|sidecar-for'],
+])('%s keeps its arguments', async (line, stdout) => {
+  expect(await run(line)).toMatchObject({ exit: 0, stdout });
+});
+
+it('warns of a value that looks like a flag, without printing it', async () => {
+  expect((await run('kv put key -token=secret')).stderr).toBe(
+    'Warning: -token is the second argument here. As a flag, put it first.',
+  );
+});
+
+it('refuses a mistyped flag after the only argument', async () => {
+  const { exit, stdout, stderr } = await run('kv delete key -datcenter=west');
+  expect([exit, stdout, stderr.split('\n')[1]]).toEqual([1, '', 'Did you mean: -datacenter']);
+});
+
+it.each(['kv get key -h', 'help kv put key', 'help lock jobs'])('%s only helps', async (line) => {
+  expect((await run(line)).stdout).toMatch(/^Usage: /);
+});
