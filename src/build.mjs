@@ -65,15 +65,23 @@ function inAscii(source) {
   return source.replace(/[^\0-\x7f]/g, escaped);
 }
 
-/** First words of commands, with the modules that `src/main.ts` loads for them. */
-function commandModules() {
-  const [, ...groups] = readFileSync(join(root, 'src/main.ts'), 'utf8').split(
-    /^ +(?:\{ )?words: /m,
+/** The first words of the commands in a module, and in those from which it imports commands. */
+function firstWordsIn(path) {
+  const text = readFileSync(path, 'utf8');
+  const own = [...text.matchAll(/\bpath: \['([a-z-]+)'/g)].map(([, word]) => word);
+  const parts = [...text.matchAll(/^import \{[^}]*\b[a-z]\w*Commands?\b[^}]*\} from '(.+)'/gm)];
+  return [...own, ...parts.flatMap(([, part]) => firstWordsIn(join(path, '..', part)))];
+}
+
+/** For each of the loaders in `src/main.ts`: its modules, and the first words of its commands. */
+function commandLoaders() {
+  const [, ...loaders] = readFileSync(join(root, 'src/main.ts'), 'utf8').split(
+    /^ {2}async \(\) =>/m,
   );
-  return groups.flatMap((text) => {
-    const words = [...text.slice(0, text.indexOf(']')).matchAll(/'([^']+)'/g)];
+  return loaders.map((text) => {
     const modules = [...text.matchAll(/import\('([^']+)'\)/g)].map(([, path]) => path);
-    return words.map(([, word]) => ({ word, modules }));
+    const words = new Set(modules.flatMap((path) => firstWordsIn(join(root, 'src', path))));
+    return { words: [...words], modules };
   });
 }
 
@@ -104,7 +112,9 @@ function only(modules) {
 async function buildCommands(build, options) {
   rmSync(commands, { recursive: true, force: true });
   mkdirSync(commands);
-  const short = commandModules().filter(({ word }) => !WHOLE.has(word));
+  const short = commandLoaders().flatMap(({ words, modules }) =>
+    words.filter((word) => !WHOLE.has(word)).map((word) => ({ word, modules })),
+  );
   for (const { word, modules } of [...short, GATEWAY]) {
     const outfile = join(commands, `${word}.cjs`);
     const external = ['../mobius.cjs'];
@@ -130,6 +140,7 @@ async function buildBundle() {
     minifyWhitespace: true,
     legalComments: 'none',
     define: {
+      FIRST_WORDS: JSON.stringify(commandLoaders().map(({ words }) => words)),
       // XState and others check this to leave their development warnings out.
       'process.env.NODE_ENV': '"production"',
       // msgpackr would search for a native module at each start; the bundle contains none.

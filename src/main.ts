@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import type { AgentSurroundings } from './cli/agent-process.ts';
 import { completionRequest, completions } from './cli/completion.ts';
 import { crashText } from './cli/crash.ts';
-import { type CommandGroup, commandsFor } from './cli/groups.ts';
+import { type CommandLoader, commandsFor } from './cli/loaders.ts';
 import { createProcessTerminal } from './cli/process-terminal.ts';
 import { programName } from './cli/program-name.ts';
 import { runCommandLine } from './cli/run.ts';
@@ -49,190 +49,109 @@ async function agentSurroundings(): Promise<AgentSurroundings> {
 }
 
 /**
- * The commands by their first words. Only the modules of the called command are loaded, so that a
- * short command does not load the parts of an agent. `src/build.mjs` reads this list as text: for
- * each of these words it builds a small file with only the modules imported here for that word.
+ * The modules of the commands, in the order of `--help`. Only those of the called command are
+ * loaded, so that a short command does not load the parts of an agent. `src/build.mjs` reads this
+ * list as text, and builds a small file for each first word that the modules of an entry define.
  */
-const GROUPS: readonly CommandGroup[] = [
-  {
-    words: ['agent'],
-    load: async () => {
-      const { agentCommand } = await import('./cli/commands/agent.ts');
-      return [agentCommand(await agentSurroundings(), () => process.argv.slice(3))];
-    },
+const LOADERS: readonly CommandLoader['load'][] = [
+  async () => {
+    const { startCommand } = await import('./cli/commands/start.ts');
+    const output = process.stdout.isTTY ? 'terminal' : 'pipe';
+    return [startCommand({ ...(await agentSurroundings()), program, output })];
   },
-  {
-    words: ['start'],
-    load: async () => {
-      const { startCommand } = await import('./cli/commands/start.ts');
-      const output = process.stdout.isTTY ? 'terminal' : 'pipe';
-      return [startCommand({ ...(await agentSurroundings()), program, output })];
-    },
+  async () => {
+    const { demoCommand } = await import('./cli/commands/demo.ts');
+    const watch = (interrupted: () => void, ended: () => void): void => {
+      onSignals(interrupted);
+      process.on('exit', ended);
+    };
+    const { onTypedLine } = await import('./cli/typed-lines.ts');
+    const onLine = (typed: (line: string) => void): void =>
+      void onTypedLine(process, world.programs, typed);
+    // The demo starts its servers from the same file.
+    const script = process.argv[1] ?? '';
+    return [demoCommand({ world, script, program, temporary: tmpdir(), watch, onLine })];
   },
-  {
-    words: ['acl'],
-    load: async () => (await import('./cli/commands/acl/index.ts')).aclCommands(world.disk),
+  async () => {
+    const { uiCommand } = await import('./cli/commands/ui.ts');
+    const { openBrowser } = await import('./cli/child-program.ts');
+    return [uiCommand(world.disk, (url) => openBrowser(url, process.platform, process.env))];
   },
-  {
-    words: ['login', 'logout'],
-    load: async () => (await import('./cli/commands/acl/login.ts')).loginCommands(world.disk),
+  async () => {
+    const { agentCommand } = await import('./cli/commands/agent.ts');
+    return [agentCommand(await agentSurroundings(), () => process.argv.slice(3))];
   },
-  {
-    words: ['catalog'],
-    load: async () => (await import('./cli/commands/catalog.ts')).catalogCommands(world.disk),
+  async () => {
+    const { validateCommand } = await import('./cli/commands/validate.ts');
+    return [validateCommand(world, hostname(), process.env['CONSUL_INTRO_TOKEN'])];
   },
-  {
-    words: ['completion'],
-    load: async () => {
-      const { completionCommand } = await import('./cli/commands/completion.ts');
-      const script = process.argv[1] ?? '';
-      const call = program === 'mobius' ? [program] : [process.execPath, resolve(script)];
-      return [completionCommand(world.disk, call)];
-    },
+  async () => (await import('./cli/commands/federation.ts')).federationCommands(world),
+  async () => (await import('./cli/commands/catalog.ts')).catalogCommands(world.disk),
+  async () => (await import('./cli/commands/services.ts')).serviceCommands(world, hostname()),
+  async () => {
+    const { connectGatewayCommand } = await import('./cli/commands/connect-gateway.ts');
+    const { openLog } = await agentSurroundings();
+    const gateway = connectGatewayCommand({
+      world,
+      openLog: () => openLog({ level: 'info' }),
+      watch: onSignals,
+      hostCores: availableParallelism(),
+    });
+    // A gateway has a file of its own, without the modules below.
+    if (process.argv[3] === 'gateway') return [gateway];
+    const { connectCaCommands } = await import('./cli/commands/connect-ca.ts');
+    const { connectEnvoyCommand } = await import('./cli/commands/connect-envoy.ts');
+    const { connectExposeCommand } = await import('./cli/commands/connect-expose.ts');
+    const { connectProxyCommand } = await import('./cli/commands/connect-proxy.ts');
+    return [
+      ...connectCaCommands(world.disk),
+      connectEnvoyCommand(world),
+      connectExposeCommand(world.disk),
+      gateway,
+      connectProxyCommand({ world, openLog, watch: onSignals }),
+    ];
   },
-  {
-    words: ['config'],
-    load: async () =>
-      (await import('./cli/commands/config-entry.ts')).configEntryCommands(world.disk),
+  async () => (await import('./cli/commands/intention.ts')).intentionCommands(world.disk),
+  async () => (await import('./cli/commands/config-entry.ts')).configEntryCommands(world.disk),
+  async () => (await import('./cli/commands/troubleshoot.ts')).troubleshootCommands(world),
+  async () => (await import('./cli/commands/kv.ts')).kvCommands(world.disk),
+  async () => {
+    const { lockCommand } = await import('./cli/commands/lock.ts');
+    const { startChild } = await import('./cli/child-program.ts');
+    return [lockCommand({ world, startChild, onInterrupt: onSignals })];
   },
-  {
-    words: ['event', 'force-leave', 'info', 'join', 'leave', 'members', 'reload'],
-    load: async () => (await import('./cli/commands/cluster.ts')).clusterCommands(world.disk),
+  async () => [(await import('./cli/commands/watch.ts')).watchCommand(world, onSignals)],
+  async () => (await import('./cli/commands/snapshot.ts')).snapshotCommands(world.disk),
+  async () => (await import('./cli/commands/acl/index.ts')).aclCommands(world.disk),
+  async () => (await import('./cli/commands/acl/login.ts')).loginCommands(world.disk),
+  async () => (await import('./cli/commands/tls.ts')).tlsCommands(world),
+  async () => (await import('./cli/commands/local.ts')).localCommands(world.random),
+  async () => [(await import('./cli/commands/keyring.ts')).keyringCommand(world.disk)],
+  async () => {
+    const { completionCommand } = await import('./cli/commands/completion.ts');
+    const script = process.argv[1] ?? '';
+    const call = program === 'mobius' ? [program] : [process.execPath, resolve(script)];
+    return [completionCommand(world.disk, call)];
   },
-  {
-    words: ['federation'],
-    load: async () => (await import('./cli/commands/federation.ts')).federationCommands(world),
+  async () => [
+    ...(await import('./cli/commands/operator.ts')).operatorCommands(world.disk),
+    ...(await import('./cli/commands/join-primary.ts')).joinPrimaryCommands(world.disk),
+  ],
+  async () => (await import('./cli/commands/cluster.ts')).clusterCommands(world.disk),
+  async () => [(await import('./cli/commands/rtt.ts')).rttCommand(world.disk)],
+  async () => {
+    const { monitorCommand } = await import('./cli/commands/monitor.ts');
+    return [monitorCommand(world.disk, onSignals)];
   },
-  {
-    words: ['intention'],
-    load: async () => (await import('./cli/commands/intention.ts')).intentionCommands(world.disk),
-  },
-  {
-    words: ['debug'],
-    load: async () => [(await import('./cli/commands/debug.ts')).debugCommand(world, onSignals)],
-  },
-  {
-    words: ['exec'],
-    load: async () => [(await import('./cli/commands/exec.ts')).execCommand(world, onSignals)],
-  },
-  {
-    words: ['keyring'],
-    load: async () => [(await import('./cli/commands/keyring.ts')).keyringCommand(world.disk)],
-  },
-  {
-    words: ['kv'],
-    load: async () => (await import('./cli/commands/kv.ts')).kvCommands(world.disk),
-  },
-  {
-    words: ['lock'],
-    load: async () => {
-      const { lockCommand } = await import('./cli/commands/lock.ts');
-      const { startChild } = await import('./cli/child-program.ts');
-      return [lockCommand({ world, startChild, onInterrupt: onSignals })];
-    },
-  },
-  {
-    words: ['monitor'],
-    load: async () => {
-      const { monitorCommand } = await import('./cli/commands/monitor.ts');
-      return [monitorCommand(world.disk, onSignals)];
-    },
-  },
-  {
-    words: ['rtt'],
-    load: async () => [(await import('./cli/commands/rtt.ts')).rttCommand(world.disk)],
-  },
-  {
-    words: ['watch'],
-    load: async () => [(await import('./cli/commands/watch.ts')).watchCommand(world, onSignals)],
-  },
-  {
-    words: ['maint', 'services'],
-    load: async () =>
-      (await import('./cli/commands/services.ts')).serviceCommands(world, hostname()),
-  },
-  {
-    words: ['snapshot'],
-    load: async () => (await import('./cli/commands/snapshot.ts')).snapshotCommands(world.disk),
-  },
-  {
-    words: ['operator'],
-    load: async () => [
-      ...(await import('./cli/commands/operator.ts')).operatorCommands(world.disk),
-      ...(await import('./cli/commands/join-primary.ts')).joinPrimaryCommands(world.disk),
-    ],
-  },
-  {
-    words: ['keygen', 'version'],
-    load: async () => (await import('./cli/commands/local.ts')).localCommands(world.random),
-  },
-  {
-    words: ['troubleshoot'],
-    load: async () => (await import('./cli/commands/troubleshoot.ts')).troubleshootCommands(world),
-  },
-  { words: ['tls'], load: async () => (await import('./cli/commands/tls.ts')).tlsCommands(world) },
-  {
-    words: ['ui'],
-    load: async () => {
-      const { uiCommand } = await import('./cli/commands/ui.ts');
-      const { openBrowser } = await import('./cli/child-program.ts');
-      return [uiCommand(world.disk, (url) => openBrowser(url, process.platform, process.env))];
-    },
-  },
-  {
-    words: ['validate'],
-    load: async () => {
-      const { validateCommand } = await import('./cli/commands/validate.ts');
-      return [validateCommand(world, hostname(), process.env['CONSUL_INTRO_TOKEN'])];
-    },
-  },
-  {
-    words: ['machines', 'routes'],
-    load: async () => (await import('./cli/structure-commands.ts')).structureCommandsOf(world.disk),
-  },
-  {
-    words: ['connect'],
-    load: async () => {
-      const { connectGatewayCommand } = await import('./cli/commands/connect-gateway.ts');
-      const { openLog } = await agentSurroundings();
-      const gateway = connectGatewayCommand({
-        world,
-        openLog: () => openLog({ level: 'info' }),
-        watch: onSignals,
-        hostCores: availableParallelism(),
-      });
-      // A gateway has a file of its own, without the modules below.
-      if (process.argv[3] === 'gateway') return [gateway];
-      const { connectCaCommands } = await import('./cli/commands/connect-ca.ts');
-      const { connectEnvoyCommand } = await import('./cli/commands/connect-envoy.ts');
-      const { connectExposeCommand } = await import('./cli/commands/connect-expose.ts');
-      const { connectProxyCommand } = await import('./cli/commands/connect-proxy.ts');
-      return [
-        ...connectCaCommands(world.disk),
-        connectEnvoyCommand(world),
-        connectExposeCommand(world.disk),
-        gateway,
-        connectProxyCommand({ world, openLog, watch: onSignals }),
-      ];
-    },
-  },
-  {
-    words: ['demo'],
-    load: async () => {
-      const { demoCommand } = await import('./cli/commands/demo.ts');
-      const watch = (interrupted: () => void, ended: () => void): void => {
-        onSignals(interrupted);
-        process.on('exit', ended);
-      };
-      const { onTypedLine } = await import('./cli/typed-lines.ts');
-      const onLine = (typed: (line: string) => void): void =>
-        void onTypedLine(process, world.programs, typed);
-      // The demo starts its servers from the same file.
-      const script = process.argv[1] ?? '';
-      return [demoCommand({ world, script, program, temporary: tmpdir(), watch, onLine })];
-    },
-  },
+  async () => [(await import('./cli/commands/debug.ts')).debugCommand(world, onSignals)],
+  async () => [(await import('./cli/commands/exec.ts')).execCommand(world, onSignals)],
+  async () => (await import('./cli/structure-commands.ts')).structureCommandsOf(world.disk),
 ];
+
+/** The first words of each loader's commands. Without the build, all commands are loaded. */
+declare const FIRST_WORDS: readonly (readonly string[])[] | undefined;
+const firstWords = typeof FIRST_WORDS === 'undefined' ? [] : FIRST_WORDS;
+const loaders = LOADERS.map((load, at) => ({ words: firstWords[at] ?? [], load }));
 
 // Only a child of the demo has an IPC channel. When the demo is gone, the child must end itself.
 process.once('disconnect', () => process.kill(process.pid, 'SIGTERM'));
@@ -240,11 +159,11 @@ process.once('disconnect', () => process.kill(process.pid, 'SIGTERM'));
 async function run(args: readonly string[]): Promise<void> {
   const asked = completionRequest(process.env);
   if (asked !== undefined) {
-    const words = await completions(GROUPS, asked);
+    const words = await completions(loaders, asked);
     process.stdout.write(words.map((word) => `${word}\n`).join(''), () => process.exit(0));
     return;
   }
-  const commands = await commandsFor(GROUPS, args[0]);
+  const commands = await commandsFor(loaders, args[0]);
   const code = await runCommandLine('mobius', commands, args, terminal);
   // Exits even if peers keep sockets open: everything that must be closed has been closed.
   process.stdout.write('', () => process.exit(code));

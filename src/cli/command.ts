@@ -24,11 +24,20 @@ export interface Terminal {
   readInput(): Promise<Buffer>;
 }
 
+/** The headings of `--help`, in their order. */
+export const GROUPS = ['Start', 'Federation', 'Services', 'Data', 'Security', 'Operate'] as const;
+
 export interface Command {
   /** The words of the command: `['kv', 'get']`. */
   readonly path: readonly string[];
   /** One line for the list of commands. */
   readonly synopsis: string;
+  /** Where `--help` lists the first word. Of the commands that share it, one says so. */
+  readonly group?: (typeof GROUPS)[number];
+  /** Paragraphs for its help, of at most 78 columns. */
+  readonly explanation?: string;
+  /** The flags and arguments of each example in its help. A test checks them. */
+  readonly examples: readonly string[];
   /** The arguments, for the usage line; '' if there are none. */
   readonly parameters: string;
   /** Needed if there can be more than one argument. */

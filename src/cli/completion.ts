@@ -4,7 +4,7 @@
  */
 
 import type { Command } from './command.ts';
-import { type CommandGroup, commandsFor } from './groups.ts';
+import { type CommandLoader, commandsFor } from './loaders.ts';
 
 export interface CompletionRequest {
   readonly line: string;
@@ -24,7 +24,7 @@ export function completionRequest(
 
 /** The words that can stand at the cursor, sorted. */
 export async function completions(
-  groups: readonly CommandGroup[],
+  loaders: readonly CommandLoader[],
   { line, point }: CompletionRequest,
 ): Promise<readonly string[]> {
   const [, ...words] = line.slice(0, point).trimStart().split(/\s+/);
@@ -33,9 +33,9 @@ export async function completions(
   // Only the commands that begin with this word are loaded: the shell waits for each completion.
   const found =
     first === undefined
-      ? groups.flatMap((group) => group.words)
-      : groups.some((group) => group.words.includes(first))
-        ? following(await commandsFor(groups, first), words, begun)
+      ? loaders.flatMap((loader) => loader.words)
+      : loaders.some((loader) => loader.words.includes(first))
+        ? following(await commandsFor(loaders, first), words, begun)
         : [];
   return [...new Set(found)].filter((word) => word.startsWith(begun)).sort();
 }

@@ -77,6 +77,7 @@ const SERVER = testCertificate('agent.example');
 const who: Command = {
   path: ['who'],
   synopsis: '',
+  examples: [],
   parameters: '',
   flags: AGENT_FLAGS,
   run: withAgentApi(nodeDisk, async (api, _flags, terminal) => {

@@ -3,8 +3,6 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { beforeAll, expect, it } from 'vitest';
-import { EXAMPLES } from '../../src/cli/help/examples.ts';
-import { EXPLANATIONS } from '../../src/cli/help/explanations.ts';
 import { type FlagKind, parseFlags } from '../../src/config/flag-syntax.ts';
 import { buildProgram } from '../replay/agents.ts';
 import { ROOT } from '../support/bundle.ts';
@@ -14,6 +12,9 @@ const printed = (...args: string[]): string =>
 
 interface Help {
   readonly command: string;
+  readonly explanation: readonly string[];
+  /** Without the words of the command. */
+  readonly examples: readonly string[];
   readonly flags: readonly { name: string; kind: FlagKind; help: string }[];
 }
 
@@ -26,6 +27,10 @@ beforeAll(async () => {
     .slice(1)
     .map((text) => ({
       command: text.slice(0, text.indexOf(' [flags]')),
+      explanation: text.split('\n\nExamples:')[0]?.split('\n').slice(4) ?? [],
+      examples: (/^Examples:\n\n((?:.+\n)+)/m.exec(text)?.[1]?.match(/.+/g) ?? []).map((line) =>
+        line.slice('  mobius '.length + text.indexOf(' [flags]')),
+      ),
       flags: [...text.matchAll(/^ {2}-([\w-]+)(?:=<(\w+)>)?\n +(.*)/gm)].map(
         ([, name = '', kind = 'bool', help = '']) => ({
           name,
@@ -47,15 +52,15 @@ it('--help fits 24 lines of 80 columns, and has every first word under a subject
   expect(new Set(words)).toEqual(new Set(helps.map(({ command }) => command.split(' ')[0])));
 });
 
-it('every command has an example, and every example a command', () => {
-  expect(Object.keys(EXAMPLES).sort()).toEqual(helps.map(({ command }) => command).sort());
+it('every command has an example', () => {
+  expect(helps.filter(({ examples }) => examples.length === 0)).toEqual([]);
   expect(printed('kv', 'put', '-h')).toContain('Examples:\n\n  mobius kv put shop/price 12\n');
 });
 
 it('the examples use only flags that their commands have', () => {
-  const refused = helps.flatMap(({ command, flags }) =>
-    (EXAMPLES[command] ?? []).filter(
-      (line) => !parseFlags(flags, line.match(/(?:'[^']*'|"[^"]*"|\S)+/g) ?? []).ok,
+  const refused = helps.flatMap(({ examples, flags }) =>
+    examples.filter(
+      (line) => !parseFlags(flags, line.match(/(?:'[^']*'|"[^"]*"|\S)+/g) ?? [], 'several').ok,
     ),
   );
   expect(refused).toEqual([]);
@@ -66,11 +71,19 @@ it('the manual has the current help of all commands (npm run readme writes it)',
   expect(page).toBe(printed('help', '-markdown'));
 });
 
-it('an explanation belongs to a command, and fits 80 columns', () => {
-  const commands = helps.map(({ command }) => command);
-  expect(Object.keys(EXPLANATIONS).filter((name) => !commands.includes(name))).toEqual([]);
-  const lines = Object.values(EXPLANATIONS).flatMap((text) => text.split('\n'));
-  expect(lines.filter((line) => line.length > 78)).toEqual([]);
+it('an explanation fits 80 columns', () => {
+  const lines = helps.flatMap(({ explanation }) => explanation);
+  expect(lines).toContain(
+    '  Use -force only if the primary is lost: what the new one has not replicated',
+  );
+  expect(lines.filter((line) => line.length > 80)).toEqual([]);
+});
+
+it('the build has found every first word, so that each loads only its own modules', () => {
+  const env = { ...process.env, COMP_LINE: 'mobius ' };
+  const found = execFileSync(process.execPath, [`${ROOT}/dist/main.js`], { env, encoding: 'utf8' });
+  const words = new Set(helps.map(({ command }) => command.split(' ')[0]));
+  expect(new Set(found.trimEnd().split('\n'))).toEqual(words);
 });
 
 it('a command explains itself, and lists its own flags before those of the connection', () => {

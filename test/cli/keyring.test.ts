@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { keyringCommand } from '../../src/cli/commands/keyring.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
-import type { Disk } from '../../src/world/world.ts';
+import { createMemoryDisk } from '../../src/world/memory-disk.ts';
 import { createMemoryTerminal, readRecordedRun } from '../support/terminal.ts';
 
 const KEY = 'pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=';
@@ -33,7 +33,7 @@ afterEach(() => {
 async function run(...args: string[]) {
   const { port } = server.address() as AddressInfo;
   const terminal = createMemoryTerminal({ CONSUL_HTTP_ADDR: `127.0.0.1:${port}` });
-  const command = keyringCommand({} as Disk);
+  const command = keyringCommand(createMemoryDisk());
   const exit = await runCommandLine('mobius', [command], ['keyring', ...args], terminal);
   return { exit, stdout: terminal.stdout(), stderr: terminal.stderr() };
 }

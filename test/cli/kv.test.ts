@@ -6,11 +6,11 @@ import { clusterCommands } from '../../src/cli/commands/cluster.ts';
 import { kvCommands } from '../../src/cli/commands/kv.ts';
 import { operatorCommands } from '../../src/cli/commands/operator.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
-import type { Disk } from '../../src/world/world.ts';
+import { createMemoryDisk } from '../../src/world/memory-disk.ts';
 
 // The texts are those of Consul 1.9.1; the server answers like its API.
 
-const noDisk = {} as Disk;
+const noDisk = createMemoryDisk();
 let server: http.Server;
 let address: string;
 let answers: Record<string, { status?: number; body: string }>;

@@ -10,6 +10,7 @@ const COMMANDS = [['login'], ['connect', 'envoy']].map(
   (path): Command => ({
     path,
     synopsis: '',
+    examples: [],
     parameters: '',
     flags: AGENT_FLAGS,
     run: async () => 0,

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { operatorCommands } from '../../src/cli/commands/operator.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
-import type { Disk } from '../../src/world/world.ts';
+import { createMemoryDisk } from '../../src/world/memory-disk.ts';
 import { type BoxedServer, startBoxedServer } from '../replay/in-process.ts';
 import { createMemoryTerminal, readRecordedRun } from '../support/terminal.ts';
 
@@ -39,7 +39,7 @@ it.each([
   const recorded = readRecordedRun(name);
   const terminal = createMemoryTerminal({ CONSUL_HTTP_ADDR: server.target.baseUrl });
   const args = recorded.command.split(' ').slice(1);
-  const code = await runCommandLine('consul', operatorCommands({} as Disk), args, terminal);
+  const code = await runCommandLine('consul', operatorCommands(createMemoryDisk()), args, terminal);
   expect(code).toBe(recorded.exit);
   expect(ofAnyRun(terminal.stdout())).toBe(ofAnyRun(recorded.stdout));
   expect(terminal.stderr().trimEnd()).toBe(recorded.stderr.trimEnd());

@@ -13,11 +13,17 @@ import { createMemoryTerminal, runLine } from '../support/terminal.ts';
 const command = (words: string): Command => ({
   path: words.split(' '),
   synopsis: `Does ${words}`,
+  examples: [],
   parameters: '',
   flags: [{ name: 'detailed', kind: 'bool', help: 'More.' }],
   run: async () => 0,
 });
-const COMMANDS = ['members', 'kv get', 'kv put', 'operator raft list-peers'].map(command);
+const COMMANDS: readonly Command[] = [
+  { ...command('members'), group: 'Federation' },
+  { ...command('kv get'), group: 'Data' },
+  command('kv put'),
+  { ...command('operator raft list-peers'), group: 'Operate' },
+];
 const run = (line: string) => runLine(COMMANDS, line, {});
 
 it.each([
@@ -65,7 +71,7 @@ it('gives no hint without a similar command', async () => {
   expect((await run('frobnicate')).stderr).not.toContain('Did you mean');
 });
 
-const GROUPS = [
+const LOADERS = [
   { words: ['members'], load: async () => COMMANDS.slice(0, 1) },
   { words: ['kv'], load: async () => COMMANDS.slice(1, 3) },
   { words: ['operator'], load: async () => COMMANDS.slice(3) },
@@ -81,7 +87,7 @@ it.each([
   ['mobius nothing ', []],
 ])('completes %j', async (line, words) => {
   const request = completionRequest({ COMP_LINE: `${line} rest`, COMP_POINT: `${line.length}` });
-  expect(await completions(GROUPS, request as never)).toEqual(words);
+  expect(await completions(LOADERS, request as never)).toEqual(words);
 });
 
 it('adds the completion to the settings of a shell once, and removes it again', async () => {

@@ -8,12 +8,10 @@ const sources = sourcesIn('src', 'actors', 'machines').filter(
   ({ path }) => !path.startsWith('src/cli/help/'),
 );
 
-/** The first words of all commands, from the table that loads them. */
-const FIRST_WORDS = [
-  ...(sources.find(({ path }) => path === 'src/main.ts')?.text ?? '').matchAll(
-    /words: \[([^\]]+)\]/g,
-  ),
-].flatMap(([, words = '']) => words.match(/[\w-]+/g) ?? []);
+/** The first words of all commands. */
+const FIRST_WORDS = sources
+  .filter(({ path }) => path.startsWith('src/cli/commands/'))
+  .flatMap(({ text }) => text.match(/(?<=\bpath: \[')[\w-]+/g) ?? []);
 
 const OURS = `(?:mobius|consul|\\$\\{program\\}) (?=(?:${FIRST_WORDS.join('|')})\\b|\\$\\{)`;
 const OTHERS = '(?:curl|openssl|ip|chmod|chown|rm|mv|kill|sudo|ssh|systemctl|nft|iptables|export) ';

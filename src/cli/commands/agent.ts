@@ -23,6 +23,19 @@ export function agentCommand(
   return {
     path: ['agent'],
     synopsis: 'Runs a server or a client agent, with the flags and files of Consul',
+    group: 'Start',
+    explanation: `
+Takes Consul's configuration files and flags. Use it if you manage
+certificates and tokens yourself, or come from Consul; "mobius start" needs no
+configuration.
+
+TLS, the gossip key and ACLs are off until you set them. "mobius validate"
+checks the files, and -plan prints each setting with its source.`,
+    examples: [
+      '-dev',
+      '-config-dir=/etc/mobius',
+      '-data-dir=/var/lib/mobius -retry-join=10.1.0.11',
+    ],
     parameters: '',
     flags: [...AGENT_FLAGS, ...inspectFlags('agent')],
     async run(flags, terminal) {

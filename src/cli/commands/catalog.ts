@@ -42,6 +42,8 @@ function datacenters(disk: Disk): Command {
   return {
     path: ['catalog', 'datacenters'],
     synopsis: 'Lists all known datacenters',
+    group: 'Services',
+    examples: [''],
     parameters: '',
     flags: [...AGENT_FLAGS, ...DATACENTER_FLAGS],
     run: withAgentApi(disk, async (api, _flags, terminal) => {
@@ -58,6 +60,7 @@ function nodes(disk: Disk): Command {
   return {
     path: ['catalog', 'nodes'],
     synopsis: 'Lists the nodes of a datacenter',
+    examples: ['-service=web', '-datacenter=west'],
     parameters: '',
     flags: [
       ...COMMON,
@@ -129,6 +132,7 @@ function services(disk: Disk): Command {
   return {
     path: ['catalog', 'services'],
     synopsis: 'Lists the services of a datacenter or node',
+    examples: ['-tags', '-datacenter=all'],
     parameters: '',
     flags: [
       ...COMMON,

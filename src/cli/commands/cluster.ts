@@ -60,6 +60,8 @@ function poolCommands(withApi: WithApi): readonly Command[] {
     {
       path: ['members'],
       synopsis: 'Lists the members of the LAN or WAN pool',
+      group: 'Federation',
+      examples: ['', '-wan'],
       parameters: '',
       flags: MEMBERS_FLAGS,
       run: withApi(members),
@@ -67,6 +69,8 @@ function poolCommands(withApi: WithApi): readonly Command[] {
     {
       path: ['join'],
       synopsis: 'Joins the agent to the cluster of another agent',
+      group: 'Federation',
+      examples: ['10.1.0.11'],
       parameters: 'ADDRESS...',
       argumentKind: 'several',
       flags: [...AGENT_FLAGS, { name: 'wan', kind: 'bool', help: 'Join the WAN pool.' }],
@@ -80,6 +84,8 @@ function poolCommands(withApi: WithApi): readonly Command[] {
     {
       path: ['leave'],
       synopsis: 'Makes the agent leave its cluster and stop',
+      group: 'Federation',
+      examples: [''],
       parameters: '',
       flags: AGENT_FLAGS,
       run: withApi(async (api, _flags, terminal) => {
@@ -91,6 +97,8 @@ function poolCommands(withApi: WithApi): readonly Command[] {
     {
       path: ['force-leave'],
       synopsis: 'Marks a failed member as left',
+      group: 'Federation',
+      examples: ['web-3', '-wan -prune west-1.west'],
       parameters: 'NODE',
       flags: [
         ...AGENT_FLAGS,
@@ -112,6 +120,8 @@ function agentCommands(withApi: WithApi): readonly Command[] {
     {
       path: ['reload'],
       synopsis: 'Makes the agent read its configuration and certificates again',
+      group: 'Operate',
+      examples: [''],
       parameters: '',
       flags: AGENT_FLAGS,
       run: withApi(async (api, _flags, terminal) => {
@@ -123,6 +133,8 @@ function agentCommands(withApi: WithApi): readonly Command[] {
     {
       path: ['event'],
       synopsis: 'Fires a user event',
+      group: 'Data',
+      examples: ['-name=deploy -service=web v2'],
       parameters: '[PAYLOAD]',
       flags: [
         ...AGENT_FLAGS,
@@ -140,6 +152,8 @@ function agentCommands(withApi: WithApi): readonly Command[] {
     {
       path: ['info'],
       synopsis: 'Prints statistics of the agent, its gossip pools and raft',
+      group: 'Operate',
+      examples: [''],
       parameters: '',
       flags: AGENT_FLAGS,
       run: withApi(info),

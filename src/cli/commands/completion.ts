@@ -36,6 +36,11 @@ export function completionCommand(disk: Disk, call: readonly string[]): Command 
   return {
     path: ['completion'],
     synopsis: 'Prints or installs shell completion',
+    group: 'Start',
+    explanation: `
+With -install, adds completion to those startup files of bash, zsh and fish
+that exist. With the name of a shell, prints the line for its startup file.`,
+    examples: ['-install', 'bash'],
     parameters: 'bash | zsh | fish',
     flags: [
       {

@@ -30,6 +30,8 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
     {
       path: ['config', 'read'],
       synopsis: 'Prints a config entry as JSON',
+      group: 'Services',
+      examples: ['-kind=service-defaults -name=web'],
       parameters: '',
       flags: [...flags, KIND, NAME],
       run: withAgentApi(disk, async (api, given, terminal) => {
@@ -44,6 +46,7 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
     {
       path: ['config', 'list'],
       synopsis: 'Lists the names of the config entries of a kind',
+      examples: ['-kind=service-defaults'],
       parameters: '',
       flags: [
         ...flags,
@@ -69,6 +72,7 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
     {
       path: ['config', 'delete'],
       synopsis: 'Deletes a config entry',
+      examples: ['-kind=service-defaults -name=web'],
       parameters: '',
       flags: [
         ...flags,
@@ -97,6 +101,7 @@ function writeCommand(disk: Disk, flags: readonly FlagSpec[]): Command {
   return {
     path: ['config', 'write'],
     synopsis: 'Creates or changes a config entry from HCL or JSON',
+    examples: ['web-defaults.hcl'],
     parameters: '<file, or - for standard input>',
     flags: [
       ...flags,

@@ -14,6 +14,8 @@ export function connectCaCommands(disk: Disk): readonly Command[] {
     {
       path: ['connect', 'ca', 'get-config'],
       synopsis: 'Prints the configuration of the certificate authority',
+      group: 'Services',
+      examples: [''],
       parameters: '',
       flags,
       run: withAgentApi(disk, async (api, _flags, terminal) => {
@@ -29,6 +31,7 @@ export function connectCaCommands(disk: Disk): readonly Command[] {
     {
       path: ['connect', 'ca', 'set-config'],
       synopsis: 'Changes the configuration of the certificate authority; may replace its root',
+      examples: ['-config-file=ca.json'],
       parameters: '',
       flags: [
         ...flags,

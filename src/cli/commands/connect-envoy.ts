@@ -25,6 +25,7 @@ export function connectEnvoyCommand(world: World): Command {
   return {
     path: ['connect', 'envoy'],
     synopsis: 'Runs or configures Envoy as a proxy or gateway',
+    examples: ['-sidecar-for=web', '-gateway=mesh -register -address=10.1.0.11:8443'],
     parameters: '[-- arguments for Envoy]',
     argumentKind: 'verbatim',
     flags: [...ENVOY_FLAGS, ...AGENT_FLAGS],

@@ -45,6 +45,7 @@ export function connectExposeCommand(disk: Disk): Command {
   return {
     path: ['connect', 'expose'],
     synopsis: 'Makes a service reachable through an ingress gateway',
+    examples: ['-ingress-gateway=edge -service=web -port=8080'],
     parameters: '',
     flags: [
       ...AGENT_FLAGS,

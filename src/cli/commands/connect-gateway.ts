@@ -71,6 +71,15 @@ export function connectGatewayCommand(surroundings: GatewaySurroundings): Comman
   return {
     path: ['connect', 'gateway'],
     synopsis: 'Runs a mesh gateway: the only way into a datacenter',
+    explanation: `
+Forwards the connections of servers and services between datacenters, by the
+server name in their TLS handshake. It decrypts nothing.
+
+Run it beside an agent that you have configured yourself. "mobius start
+-wan-address" has a gateway of its own.`,
+    examples: [
+      '-register -expose-servers -address=10.1.0.11:8443 -wan-address=east.example.com:8443',
+    ],
     parameters: '',
     flags: [...FLAGS, ...AGENT_FLAGS],
     run: async (flags, terminal) => {

@@ -83,6 +83,13 @@ export function connectProxyCommand(surroundings: ProxySurroundings): Command {
   return {
     path: ['connect', 'proxy'],
     synopsis: 'Runs a sidecar proxy without Envoy',
+    explanation: `
+Encrypts the TCP connections of a service, and accepts only the callers that
+intentions allow. Routes and intentions by HTTP path need an Envoy.
+
+With -sidecar-for, all settings come from the registration of the service.
+With -service and -upstream, a program that is not registered calls others.`,
+    examples: ['-sidecar-for=web', '-service=web -upstream=db:5432'],
     parameters: '',
     flags: [...FLAGS, ...AGENT_FLAGS],
     run: async (flags, terminal) => {

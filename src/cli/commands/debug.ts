@@ -37,6 +37,12 @@ export function debugCommand(world: DebugWorld, onInterrupt: (stop: () => void) 
   return {
     path: ['debug'],
     synopsis: 'Collects settings, metrics and logs of an agent into an archive',
+    group: 'Operate',
+    explanation: `
+Writes settings, members, host data, metrics and logs of an agent into one
+archive. Tokens and gossip keys are hidden in it; addresses, names and log
+lines are not.`,
+    examples: ['-duration=1m -output=incident'],
     parameters: '',
     flags: [
       ...AGENT_FLAGS,

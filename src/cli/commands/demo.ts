@@ -45,6 +45,14 @@ export function demoCommand(surroundings: DemoSurroundings): Command {
   return {
     path: ['demo'],
     synopsis: 'Starts datacenters on this machine, federated through mesh gateways',
+    group: 'Start',
+    explanation: `
+Each datacenter gets a server, a gateway and a few services, one of which
+calls the next datacenter through the mesh. Open the web page that is printed.
+
+Type the number of a datacenter and Enter to stop its gateway, or to start it
+again. Ctrl-C stops all processes and removes their files.`,
+    examples: ['', '-datacenters=3 -servers=3 -once'],
     parameters: '',
     flags: [
       { name: 'datacenters', kind: 'int', help: 'Number of datacenters.', fallback: '2' },

@@ -32,6 +32,14 @@ export function execCommand(world: ExecWorld, onInterrupt: (stop: () => void) =>
   return {
     path: ['exec'],
     synopsis: 'Runs a program on the nodes of a datacenter',
+    group: 'Operate',
+    explanation: `
+A node allows it with disable_remote_exec = false. The program then runs as
+the user of the agent, for every caller that may write keys and fire events.
+Agents of Consul and of mobius run each other's programs.
+
+With - as the program, a script is read from standard input.`,
+    examples: ["-service=web 'nginx -s reload'"],
     parameters: '- | PROGRAM...',
     argumentKind: 'verbatim',
     flags: [

@@ -13,12 +13,12 @@ const YES: FlagSpec = { name: 'yes', kind: 'bool', help: 'Do not ask.' };
 export function federationChangeCommands(world: World): readonly Command[] {
   const command = (
     verb: Session['verb'],
-    synopsis: string,
+    help: Pick<Command, 'synopsis' | 'explanation' | 'examples'>,
     own: readonly FlagSpec[],
     work: (session: Session) => Promise<void>,
   ): Command => ({
     path: ['federation', verb],
-    synopsis,
+    ...help,
     parameters: 'DATACENTER',
     flags: [...own, ...AGENT_FLAGS],
     run: (flags, terminal) => {
@@ -33,13 +33,32 @@ export function federationChangeCommands(world: World): readonly Command[] {
   return [
     command(
       'promote',
-      'Makes another datacenter the primary',
+      {
+        synopsis: 'Makes another datacenter the primary',
+        explanation: `
+Prints its plan and asks. Writes of config entries and ACLs wait for at most
+15 s while the new primary takes over. No file is edited, and nothing is
+restarted.
+
+Use -force only if the primary is lost: what the new one has not replicated
+is then lost too.`,
+        examples: ['-plan west', 'west', '-force west'],
+      },
       [PLAN, YES, { name: 'force', kind: 'bool', help: 'The primary is lost: do without it.' }],
       promote,
     ),
     command(
       'remove',
-      'Removes a datacenter, alive or dead, and keeps it out',
+      {
+        synopsis: 'Removes a datacenter, alive or dead, and keeps it out',
+        explanation: `
+Prints its plan and asks. The datacenter may be alive or dead, but must not
+be the primary. All others then ignore its gossip and refuse its calls.
+
+It still knows the gossip key and all global tokens. The plan says how to end
+each secret. "mobius federation admit" lets it join again.`,
+        examples: ['north', '-yes -delete-tokens -replace-gossip-key north'],
+      },
       [
         PLAN,
         YES,
@@ -48,6 +67,14 @@ export function federationChangeCommands(world: World): readonly Command[] {
       ],
       (session) => remove(session, world.random),
     ),
-    command('admit', 'Lets a removed datacenter join again', [PLAN], admit),
+    command(
+      'admit',
+      {
+        synopsis: 'Lets a removed datacenter join again',
+        examples: ['north'],
+      },
+      [PLAN],
+      admit,
+    ),
   ];
 }

@@ -22,6 +22,14 @@ export function federationExplainCommand(disk: Disk): Command {
   return {
     path: ['federation', 'explain'],
     synopsis: 'Walks the way between two datacenters, and says what is wrong and what to do',
+    explanation: `
+Opens new connections in both directions, prints each hop, and ends with one
+cause and one remedy. Apply the remedy and run it again: of several faults,
+it names the one to mend first.
+
+A datacenter that has never joined knows no token. Run the command on one of
+its servers, with the token of acl.tokens.agent_recovery.`,
+    examples: ['east west', '-json -token="$RECOVERY_TOKEN" west east'],
     parameters: 'FROM TO',
     argumentKind: 'several',
     flags: [{ name: 'json', kind: 'bool', help: 'Print one JSON object.' }, ...AGENT_FLAGS],

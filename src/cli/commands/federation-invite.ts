@@ -34,6 +34,19 @@ export function invitationCommands(world: World): readonly Command[] {
     {
       path: ['federation', 'invite'],
       synopsis: 'Prints an invitation with which a datacenter, a server or a client agent joins',
+      explanation: `
+Run it beside a node of "mobius start", and give the output to the new host
+as "mobius start -join=INVITATION". NAME is a new datacenter, unless -server
+or -client makes it a node.
+
+An invitation works once, for that name. Keep it as secret as a management
+token: an invited datacenter or server can read every token.`,
+      examples: [
+        'west',
+        '-server east-2',
+        '-client -datacenter=west app-1',
+        '-for-consul=files -node=north-1 north',
+      ],
       parameters: 'NAME',
       flags: [
         { name: 'server', kind: 'bool', help: 'NAME is a new server of an existing datacenter.' },
@@ -65,6 +78,7 @@ export function invitationCommands(world: World): readonly Command[] {
     {
       path: ['federation', 'invitations'],
       synopsis: 'Lists the invitations that a datacenter has issued',
+      examples: ['', '-datacenter=west'],
       parameters: '',
       flags: COMMON_FLAGS,
       run: withAgentApi(world.disk, list),
@@ -72,6 +86,7 @@ export function invitationCommands(world: World): readonly Command[] {
     {
       path: ['federation', 'revoke'],
       synopsis: 'Revokes an invitation that has not been used',
+      examples: ['5f1c09a27be4'],
       parameters: 'ID',
       flags: COMMON_FLAGS,
       run: withAgentApi(world.disk, revoke),

@@ -20,6 +20,14 @@ export function federationStatusCommand({ disk, clock }: Pick<World, 'disk' | 'c
   return {
     path: ['federation', 'status'],
     synopsis: 'Shows whether all datacenters reach each other; exits with 2 if something is wrong',
+    group: 'Federation',
+    explanation: `
+Shows the servers, gateways, links, replication and certificates of each
+datacenter. Faults come first, the worst at the top, each with what to do.
+
+The token needs operator = "read". To find where a broken link fails, run
+"mobius federation explain FROM TO".`,
+    examples: ['', '-watch', '-json -datacenter=west'],
     parameters: '',
     flags: [
       ...AGENT_FLAGS,

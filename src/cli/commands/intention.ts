@@ -42,6 +42,8 @@ export function intentionCommands(disk: Disk): readonly Command[] {
     {
       path: ['intention', 'check'],
       synopsis: 'Says whether one service may connect to another',
+      group: 'Services',
+      examples: ['web db'],
       parameters: 'SOURCE DESTINATION',
       argumentKind: 'pair',
       flags,
@@ -51,6 +53,7 @@ export function intentionCommands(disk: Disk): readonly Command[] {
     {
       path: ['intention', 'get'],
       synopsis: 'Shows an intention',
+      examples: ['web db'],
       parameters: 'SOURCE DESTINATION | ID',
       argumentKind: 'several',
       flags,
@@ -59,6 +62,7 @@ export function intentionCommands(disk: Disk): readonly Command[] {
     {
       path: ['intention', 'match'],
       synopsis: 'Lists the intentions that apply to a service',
+      examples: ['db'],
       parameters: 'SERVICE',
       flags: [
         ...flags,
@@ -71,6 +75,7 @@ export function intentionCommands(disk: Disk): readonly Command[] {
     {
       path: ['intention', 'list'],
       synopsis: 'Lists all intentions',
+      examples: [''],
       parameters: '',
       flags,
       run: withAgentApi(disk, list),
@@ -78,6 +83,7 @@ export function intentionCommands(disk: Disk): readonly Command[] {
     {
       path: ['intention', 'delete'],
       synopsis: 'Deletes an intention',
+      examples: ['web db'],
       parameters: 'SOURCE DESTINATION | ID',
       argumentKind: 'several',
       flags,
@@ -90,6 +96,7 @@ function createCommand(disk: Disk): Command {
   return {
     path: ['intention', 'create'],
     synopsis: 'Allows or denies connections from one service to another',
+    examples: ['web db', "-deny '*' db"],
     parameters: 'SOURCE DESTINATION | -file FILE...',
     argumentKind: 'pair',
     flags: [

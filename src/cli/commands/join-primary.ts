@@ -25,6 +25,7 @@ export function joinPrimaryCommands(disk: Disk): readonly Command[] {
       path: ['operator', 'join-primary'],
       synopsis:
         'Lists what replicating from a new or changed primary would delete, or agrees to it',
+      examples: ['', 'east'],
       parameters: '[PRIMARY]',
       flags: AGENT_FLAGS,
       run: (flags, terminal) => {

@@ -34,6 +34,8 @@ export function keyringCommand(disk: Disk): Command {
   return {
     path: ['keyring'],
     synopsis: 'Lists and changes the keys that encrypt gossip',
+    group: 'Security',
+    examples: ['-list', '-install="$NEW_KEY"'],
     parameters: '',
     flags: [
       ...AGENT_FLAGS,

@@ -47,6 +47,8 @@ function getCommand(disk: Disk): Command {
   return {
     path: ['kv', 'get'],
     synopsis: 'Reads a key, or all keys below a prefix',
+    group: 'Data',
+    examples: ['shop/price', '-recurse shop/'],
     parameters: '[KEY_OR_PREFIX]',
     flags: [
       ...COMMON,
@@ -78,6 +80,7 @@ function putCommand(disk: Disk): Command {
   return {
     path: ['kv', 'put'],
     synopsis: 'Writes a key',
+    examples: ['shop/price 12', 'shop/logo @logo.png', '-cas -modify-index=42 shop/price 13'],
     parameters: 'KEY [DATA | @FILE | -]',
     argumentKind: 'pair',
     flags: [
@@ -129,6 +132,7 @@ function deleteCommand(disk: Disk): Command {
   return {
     path: ['kv', 'delete'],
     synopsis: 'Deletes a key, or all keys below a prefix',
+    examples: ['shop/price', '-recurse shop/'],
     parameters: 'KEY_OR_PREFIX',
     flags: [
       ...COMMON,
@@ -178,6 +182,7 @@ function exportCommand(disk: Disk): Command {
   return {
     path: ['kv', 'export'],
     synopsis: 'Prints a tree of keys as JSON',
+    examples: ['shop/ > shop.json'],
     parameters: '[PREFIX]',
     flags: COMMON,
     async run(flags, terminal) {
@@ -199,6 +204,7 @@ function importCommand(disk: Disk): Command {
   return {
     path: ['kv', 'import'],
     synopsis: 'Writes the keys of an exported tree',
+    examples: ['@shop.json'],
     parameters: '[DATA | @FILE | -]',
     flags: [
       ...COMMON,

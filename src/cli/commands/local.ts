@@ -12,6 +12,8 @@ export function localCommands(random: Random): readonly Command[] {
     {
       path: ['version'],
       synopsis: 'Prints the version',
+      group: 'Start',
+      examples: [''],
       parameters: '',
       flags: [
         {
@@ -33,6 +35,8 @@ export function localCommands(random: Random): readonly Command[] {
     {
       path: ['keygen'],
       synopsis: 'Generates a key for gossip encryption',
+      group: 'Security',
+      examples: [''],
       parameters: '',
       flags: [],
       run: async (_flags, terminal) => {

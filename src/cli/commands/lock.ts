@@ -37,6 +37,14 @@ export function lockCommand(surroundings: LockSurroundings): Command {
   return {
     path: ['lock'],
     synopsis: 'Runs a program while holding a lock',
+    group: 'Data',
+    explanation: `
+Waits for the lock at a key prefix, runs the program, and releases the lock.
+Locks are shared with "consul lock".
+
+If the lock is lost, the program gets SIGTERM, and SIGKILL five seconds later.
+With -child-exit-code, the command exits with 2 if the program fails.`,
+    examples: ["backup 'pg_dump shop > shop.sql'", '-n=3 workers ./worker'],
     parameters: 'PREFIX PROGRAM...',
     argumentKind: 'verbatim',
     flags: [

@@ -13,6 +13,8 @@ export function monitorCommand(disk: Disk, onInterrupt: (stop: () => void) => vo
   return {
     path: ['monitor'],
     synopsis: 'Shows what a running agent logs, as it happens',
+    group: 'Operate',
+    examples: ['-log-level=debug'],
     parameters: '',
     flags: [
       ...AGENT_FLAGS,

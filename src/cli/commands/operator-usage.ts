@@ -16,6 +16,7 @@ export function usageCommand(disk: Disk): Command {
   return {
     path: ['operator', 'usage', 'instances'],
     synopsis: 'Counts services, their instances and nodes',
+    examples: ['-all-datacenters'],
     parameters: '',
     flags: [
       ...AGENT_FLAGS,

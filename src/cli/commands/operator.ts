@@ -95,11 +95,14 @@ function raftCommands(withApi: WithApi): readonly Command[] {
       ...COMMON,
       path: ['operator', 'raft', 'list-peers'],
       synopsis: 'Lists the servers of the raft configuration',
+      group: 'Operate',
+      examples: ['-stale'],
       run: withApi(listPeers),
     },
     {
       path: ['operator', 'raft', 'remove-peer'],
       synopsis: 'Takes a dead server out of the raft configuration',
+      examples: ['-address=10.1.0.13:8300'],
       parameters: '',
       flags: [
         ...FLAGS,
@@ -111,6 +114,7 @@ function raftCommands(withApi: WithApi): readonly Command[] {
     {
       path: ['operator', 'raft', 'transfer-leader'],
       synopsis: 'Transfers leadership to another server',
+      examples: [''],
       parameters: '',
       flags: [
         ...FLAGS,
@@ -132,6 +136,7 @@ function autopilotCommands(withApi: WithApi): readonly Command[] {
       ...COMMON,
       path: ['operator', 'autopilot', 'get-config'],
       synopsis: 'Prints the settings of autopilot',
+      examples: [''],
       run: withApi(async (api, _flags, terminal) => {
         for (const [name, value] of Object.entries(await config(api))) {
           if (name.endsWith('Index')) continue;
@@ -143,6 +148,7 @@ function autopilotCommands(withApi: WithApi): readonly Command[] {
     {
       path: ['operator', 'autopilot', 'set-config'],
       synopsis: 'Changes the settings of autopilot',
+      examples: ['-min-quorum=3'],
       parameters: '',
       flags: [...FLAGS, ...CONFIG_FLAGS.map(([spec]) => spec)],
       run: withApi(setConfig),
@@ -150,6 +156,7 @@ function autopilotCommands(withApi: WithApi): readonly Command[] {
     {
       path: ['operator', 'autopilot', 'state'],
       synopsis: 'Prints the health and role of each server',
+      examples: [''],
       parameters: '',
       flags: [
         ...FLAGS,

@@ -25,6 +25,8 @@ export function rttCommand(disk: Disk): Command {
   return {
     path: ['rtt'],
     synopsis: 'Estimates the round trip time between two nodes',
+    group: 'Federation',
+    examples: ['web-1 db-1', '-wan east-1.east west-1.west'],
     parameters: 'NODE [NODE]',
     argumentKind: 'several',
     flags: [

@@ -27,6 +27,8 @@ export function serviceCommands(world: FileWorld, hostname: string): readonly Co
     {
       path: ['services', 'register'],
       synopsis: 'Registers services with the local agent',
+      group: 'Services',
+      examples: ['-name=web -port=8080', 'web.hcl'],
       parameters: '[FILE...]',
       argumentKind: 'several',
       flags: [...flags, ...REGISTER_FLAGS],
@@ -43,6 +45,7 @@ export function serviceCommands(world: FileWorld, hostname: string): readonly Co
     {
       path: ['services', 'deregister'],
       synopsis: 'Deregisters services from the local agent',
+      examples: ['-id=web'],
       parameters: '[FILE...]',
       argumentKind: 'several',
       flags: [...flags, { name: 'id', kind: 'string', help: 'ID of the service to deregister.' }],
@@ -62,6 +65,7 @@ export function serviceCommands(world: FileWorld, hostname: string): readonly Co
 function peerListCommand(world: FileWorld, way: 'exported' | 'imported'): Command {
   return {
     path: ['services', `${way}-services`],
+    examples: [''],
     synopsis: `Lists the services ${way} by cluster peering, which only Consul has`,
     parameters: '',
     flags: [
@@ -234,6 +238,8 @@ function maintCommand({ disk }: FileWorld): Command {
   return {
     path: ['maint'],
     synopsis: 'Turns maintenance mode of the node or a service on or off, or shows it',
+    group: 'Services',
+    examples: ['-enable -reason="new disk"', '-disable'],
     parameters: '',
     flags: [
       ...AGENT_FLAGS,

@@ -18,6 +18,7 @@ export function snapshotDecodeCommand(disk: Disk): Command {
   return {
     path: ['snapshot', 'decode'],
     synopsis: 'Prints the records of a snapshot file as lines of JSON, with all secrets',
+    examples: ['backup.snap'],
     parameters: 'FILE',
     flags: [],
     run: async (flags, terminal) =>

@@ -18,6 +18,7 @@ export function snapshotInspectCommand(disk: Disk): Command {
   return {
     path: ['snapshot', 'inspect'],
     synopsis: 'Shows what a snapshot file holds',
+    examples: ['backup.snap'],
     parameters: 'FILE',
     flags: [
       {

@@ -27,6 +27,14 @@ function saveCommand(disk: Disk): Command {
   return {
     path: ['snapshot', 'save'],
     synopsis: 'Saves the state of a datacenter to a file',
+    group: 'Data',
+    explanation: `
+A snapshot has the whole state of one datacenter, with all tokens and the keys
+of its certificate authorities. Keep it secret. The token needs acl = "write".
+
+To rebuild a node of "mobius start" on a new host, you also need its data
+directory, without raft and serf.`,
+    examples: ['backup.snap'],
     parameters: 'FILE',
     flags: [
       ...COMMON,
@@ -123,6 +131,13 @@ function restoreCommand(disk: Disk): Command {
   return {
     path: ['snapshot', 'restore'],
     synopsis: 'Replaces the state of a datacenter by that of a file',
+    explanation: `
+Replaces the state of the datacenter on all its servers. After a restore in
+the primary, the secondaries go back to its config entries and ACLs too.
+
+Tokens that were created after the snapshot are lost, also those of hosts and
+datacenters that were invited since.`,
+    examples: ['backup.snap'],
     parameters: 'FILE',
     flags: COMMON,
     async run(flags, terminal) {

@@ -59,6 +59,26 @@ export function startCommand(surroundings: StartSurroundings): Command {
     path: ['start'],
     synopsis:
       'Starts a server without any configuration, alone or in a federation (also: no command)',
+    group: 'Start',
+    explanation: `
+Without flags, runs one server on loopback, without access control, to try
+things. It cannot join a federation later.
+
+With -wan-address, begins a federation: the server has a mesh gateway, TLS, a
+gossip key and ACLs, and writes a token with all rights to management.token
+in its data directory. Other datacenters must reach that one TCP port.
+
+With -join, the host joins as what its invitation names: a new datacenter, a
+server or a client agent. "mobius federation invite" prints an invitation.
+
+It runs until Ctrl-C. The node remembers its names and addresses, so "mobius
+start" with the same data directory starts it again.`,
+    examples: [
+      '',
+      '-datacenter=east -address=10.1.0.11 -wan-address=east.example.com:8443',
+      '-join=@west.invitation -address=10.2.0.11 -wan-address=west.example.com:8443',
+      '-join=@app-1.invitation -address=10.1.0.20 -data-dir=/var/lib/mobius',
+    ],
     parameters: '',
     flags: FLAGS,
     async run(flags, terminal) {

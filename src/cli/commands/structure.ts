@@ -26,6 +26,8 @@ function routesCommand(plan: ProgramStructure): Command {
   return {
     path: ['routes'],
     synopsis: 'Prints the messages between actors, each with its reason',
+    group: 'Operate',
+    examples: ['gateway-locator'],
     parameters: '[ACTOR]',
     flags: [
       {
@@ -66,6 +68,8 @@ function machinesCommand(plan: ProgramStructure, disk: Disk): Command {
   return {
     path: ['machines'],
     synopsis: 'Writes every statechart as JSON, for the visualizer',
+    group: 'Operate',
+    examples: ['charts'],
     parameters: '[DIRECTORY]',
     flags: [],
     run: async (flags, terminal) => {

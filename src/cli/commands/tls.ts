@@ -46,6 +46,8 @@ export function tlsCommands(world: TlsWorld): readonly Command[] {
     {
       path: ['tls', 'ca', 'create'],
       synopsis: 'Creates a certificate authority for the agents',
+      group: 'Security',
+      examples: [''],
       parameters: '',
       flags: [
         { name: 'days', kind: 'int', help: 'Validity in days.', fallback: '1825' },
@@ -68,6 +70,7 @@ export function tlsCommands(world: TlsWorld): readonly Command[] {
     {
       path: ['tls', 'cert', 'create'],
       synopsis: 'Creates a certificate for a server, a client or the command line',
+      examples: ['-server -dc=east -node=east-1', '-client -dc=east'],
       parameters: '',
       flags: [
         { name: 'server', kind: 'bool', help: 'A certificate for a server.' },
@@ -103,6 +106,7 @@ export function tlsCommands(world: TlsWorld): readonly Command[] {
     {
       path: ['tls', 'cert', 'renew'],
       synopsis: 'Renews certificates in place, with the same names and keys',
+      examples: ['east-server-consul-0.pem'],
       parameters: 'FILE...',
       argumentKind: 'several',
       flags: [

@@ -11,6 +11,7 @@ export function troubleshootPortsCommand({ network }: Pick<World, 'network'>): C
   return {
     path: ['troubleshoot', 'ports'],
     synopsis: 'Shows which ports of a server are open',
+    examples: ['-host=10.1.0.11'],
     parameters: '',
     flags: [
       {

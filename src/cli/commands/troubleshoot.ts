@@ -87,6 +87,8 @@ function upstreamsCommand(): Command {
   return {
     path: ['troubleshoot', 'upstreams'],
     synopsis: 'Lists the upstreams of a sidecar’s Envoy',
+    group: 'Services',
+    examples: [''],
     parameters: '',
     flags: ENVOY_FLAGS,
     run: async (flags, terminal) => {
@@ -116,6 +118,7 @@ function proxyCommand({ clock }: World): Command {
   return {
     path: ['troubleshoot', 'proxy'],
     synopsis: 'Checks why a sidecar’s Envoy does not reach an upstream',
+    examples: ['-upstream-envoy-id=db'],
     parameters: '',
     flags: [
       {

@@ -15,6 +15,8 @@ export function uiCommand(disk: Disk, openBrowser: OpenBrowser): Command {
   return {
     path: ['ui'],
     synopsis: 'Opens the web page of an agent, logged in with your token',
+    group: 'Start',
+    examples: ['', '-print -http-addr=10.0.0.5:8500'],
     parameters: '',
     flags: [
       ...AGENT_FLAGS,

@@ -13,6 +13,15 @@ export function validateCommand(
   return {
     path: ['validate'],
     synopsis: 'Checks configuration files and directories',
+    group: 'Start',
+    explanation: `
+Says whether an agent would start with these files. Certificates that do not
+exist on this host cause only a warning.
+
+With -plan it also prints each setting with its source, its effect, and
+whether a change needs a restart. "mobius agent -plan" does that for a whole
+command line.`,
+    examples: ['/etc/mobius', '-plan server.hcl'],
     parameters: 'FILE_OR_DIRECTORY...',
     argumentKind: 'several',
     flags: [

@@ -48,6 +48,8 @@ export function watchCommand(world: World, onInterrupt: (stop: () => void) => vo
   return {
     path: ['watch'],
     synopsis: 'Watches for changes, and runs a program for each',
+    group: 'Data',
+    examples: ['-type=service -service=web ./write-upstreams'],
     parameters: '[program...]',
     argumentKind: 'verbatim',
     flags: FLAGS,

@@ -2,7 +2,6 @@
 
 import type { FlagSpec } from '../../config/flag-syntax.ts';
 import type { Command } from '../command.ts';
-import { EXPLANATIONS } from './explanations.ts';
 import { byName, examplesOf, flagsOf } from './usage.ts';
 
 const OUTPUT = `On a terminal, errors, warnings and failed members have colours, unless \`NO_COLOR\` is set, and long
@@ -57,7 +56,7 @@ function section(program: string, command: Command): readonly string[] {
     `## ${name}`,
     `\`${call}\``,
     `${command.synopsis}.`,
-    EXPLANATIONS[name]?.trim() ?? '',
+    command.explanation?.trim() ?? '',
     `\`\`\`\n${examplesOf(program, command).join('\n')}\n\`\`\``,
     own.length === 0 ? '' : table(own),
     connection.length === 0

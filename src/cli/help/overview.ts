@@ -1,6 +1,6 @@
-/** `mobius --help`: three examples, then the first words of all commands by subject. */
+/** `mobius --help`: three examples, then the first words of all commands by group. */
 
-import type { Command } from '../command.ts';
+import { type Command, GROUPS } from '../command.ts';
 
 const FIRST_STEPS: readonly (readonly [line: string, effect: string])[] = [
   ['start', 'Start one server on this machine'],
@@ -8,20 +8,11 @@ const FIRST_STEPS: readonly (readonly [line: string, effect: string])[] = [
   ['kv put greeting hello', 'Write a key to the running server'],
 ];
 
-const SUBJECTS: Readonly<Record<string, string>> = {
-  Start: 'start demo ui agent validate version completion',
-  Federation: 'federation members join leave force-leave rtt',
-  Services: 'catalog services maint connect intention config troubleshoot',
-  Data: 'kv lock watch event snapshot',
-  Security: 'acl login logout tls keygen keyring',
-  Operate: 'operator reload info monitor debug exec routes machines',
-};
-
 /** Fits a terminal of 24 lines and 80 columns. */
 export function overview(program: string, commands: readonly Command[]): string {
   const examples = FIRST_STEPS.map(([line, effect]) => `  ${program} ${line.padEnd(24)}${effect}`);
-  const groups = bySubject(commands).map(
-    ([subject, words]) => `  ${subject.padEnd(12)}${words.join(', ')}`,
+  const groups = byGroup(commands).map(
+    ([group, words]) => `  ${group.padEnd(12)}${words.join(', ')}`,
   );
   return [
     `Usage: ${program} <command> [flags] [arguments]`,
@@ -31,14 +22,16 @@ export function overview(program: string, commands: readonly Command[]): string 
   ].join('\n\n');
 }
 
-/** A word that is missing from the table is still shown, under "Other". */
-function bySubject(commands: readonly Command[]): readonly (readonly [string, string[]])[] {
-  const left = new Set(commands.flatMap(({ path }) => path[0] ?? []));
-  const listed = Object.entries(SUBJECTS).map(([subject, words]): [string, string[]] => [
-    subject,
-    words.split(' ').filter((word) => left.delete(word)),
-  ]);
-  return [...listed, ['Other', [...left]] as [string, string[]]].filter(
-    ([, words]) => words.length > 0,
-  );
+/** A word without a group is still shown, under "Other". */
+function byGroup(commands: readonly Command[]): readonly (readonly [string, string[]])[] {
+  const groups = new Map<string, string | undefined>();
+  for (const { path, group } of commands) {
+    const [word = ''] = path;
+    groups.set(word, group ?? groups.get(word));
+  }
+  const wordsOf = (name: string) =>
+    [...groups.keys()].filter((word) => (groups.get(word) ?? 'Other') === name);
+  return [...GROUPS, 'Other']
+    .map((name) => [name, wordsOf(name)] as const)
+    .filter(([, words]) => words.length > 0);
 }

@@ -2,8 +2,6 @@
 
 import { describeFlags, type FlagSpec } from '../../config/flag-syntax.ts';
 import type { Command } from '../command.ts';
-import { EXAMPLES } from './examples.ts';
-import { EXPLANATIONS } from './explanations.ts';
 
 /** The flags with which a command reaches its agent. They are listed after its own. */
 const CONNECTION_FLAGS = new Set([
@@ -20,7 +18,7 @@ const CONNECTION_FLAGS = new Set([
 
 export function usage(program: string, command: Command): string {
   const name = command.path.join(' ');
-  const explanation = EXPLANATIONS[name]?.trim();
+  const explanation = command.explanation?.trim();
   const examples = examplesOf(program, command);
   const { own, connection } = flagsOf(command);
   return [
@@ -33,9 +31,8 @@ export function usage(program: string, command: Command): string {
   ].join('\n\n');
 }
 
-export function examplesOf(program: string, { path }: Command): readonly string[] {
-  const name = path.join(' ');
-  return (EXAMPLES[name] ?? []).map((rest) => `${program} ${name} ${rest}`.trimEnd());
+export function examplesOf(program: string, { path, examples }: Command): readonly string[] {
+  return examples.map((rest) => `${program} ${path.join(' ')} ${rest}`.trimEnd());
 }
 
 export function flagsOf({ flags }: Command): Record<'own' | 'connection', readonly FlagSpec[]> {

@@ -89,7 +89,7 @@ test.skipIf(!HAS_NAMESPACES)(
     figure(`from the first line until both read each other: ${Date.now() - beganMs} ms`);
 
     for (const host of [east, west]) {
-      expect((await host.run('kv put greeting hello')).stderr).toContain('403');
+      expect((await host.run('kv put -token= greeting hello')).stderr).toContain('403');
       expect(await host.output(`kv put ${token} greeting hello`)).toContain('Success');
     }
     expect((await east.run('acl bootstrap')).stderr).toContain('no longer allowed');

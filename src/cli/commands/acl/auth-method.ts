@@ -94,6 +94,7 @@ export function authMethodCommands(disk: Disk): readonly Command[] {
     printing(disk, SHAPE, {
       path: ['acl', 'auth-method', 'read'],
       synopsis: 'Prints an auth method with its settings',
+      examples: ['-name=ci'],
       flags: [NAME],
       run: async (api, flags) => {
         const name = required(flags, ['name'], 'Must specify the -name parameter');
@@ -106,11 +107,13 @@ export function authMethodCommands(disk: Disk): readonly Command[] {
     listing(disk, LIST_SHAPE, 'auth method', {
       path: ['acl', 'auth-method', 'list'],
       synopsis: 'Lists the auth methods',
+      examples: [''],
       run: (api) => readRows(api, '/v1/acl/auth-methods'),
     }),
     deleting(disk, 'Auth method', {
       path: ['acl', 'auth-method', 'delete'],
       synopsis: 'Deletes an auth method with its binding rules and tokens',
+      examples: ['-name=ci'],
       flags: [NAME],
       run: async (_, flags) => required(flags, ['name'], 'Must specify the -name parameter'),
     }),
@@ -125,6 +128,7 @@ function createCommand(disk: Disk): Command {
   return printing(disk, SHAPE, {
     path: ['acl', 'auth-method', 'create'],
     synopsis: 'Creates an auth method, which exchanges a JWT for an ACL token',
+    examples: ['-name=ci -type=jwt -config=@ci.json'],
     flags: [
       flag('type', 'string', 'Type of the method: jwt or kubernetes. Required.'),
       NAME,
@@ -150,6 +154,7 @@ function updateCommand(disk: Disk, path: (name: string) => string): Command {
   return printing(disk, SHAPE, {
     path: ['acl', 'auth-method', 'update'],
     synopsis: 'Changes the given settings of an auth method',
+    examples: ['-name=ci -max-token-ttl=1h'],
     flags: [
       NAME,
       ...CONTENT,

@@ -85,6 +85,7 @@ export function bindingRuleCommands(disk: Disk): readonly Command[] {
     printing(disk, SHAPE, {
       path: ['acl', 'binding-rule', 'read'],
       synopsis: 'Prints a binding rule',
+      examples: ['-id=5f0e2a9c'],
       flags: [ID],
       run: async (api, flags) => {
         const id = await ruleId(api, flags, 'Must specify the -id parameter.');
@@ -95,12 +96,14 @@ export function bindingRuleCommands(disk: Disk): readonly Command[] {
     listing(disk, SHAPE, 'binding rule', {
       path: ['acl', 'binding-rule', 'list'],
       synopsis: 'Lists the binding rules',
+      examples: ['-method=ci'],
       flags: [flag('method', 'string', 'List only the rules of this auth method.')],
       run: (api, flags) => readRows(api, RULES.list, { authmethod: flags.string('method') }),
     }),
     deleting(disk, 'Binding rule', {
       path: ['acl', 'binding-rule', 'delete'],
       synopsis: 'Deletes a binding rule; existing tokens keep their rights',
+      examples: ['-id=5f0e2a9c'],
       flags: [ID],
       run: async (api, flags) => ruleId(api, flags, 'Must specify the -id parameter'),
     }),
@@ -140,6 +143,7 @@ function createCommand(disk: Disk): Command {
   return printing(disk, SHAPE, {
     path: ['acl', 'binding-rule', 'create'],
     synopsis: 'Creates a binding rule, which gives rights to the tokens of a login',
+    examples: ['-method=ci -bind-type=service -bind-name=web'],
     flags: [flag('method', 'string', 'Name of the auth method. Required.'), ...CONTENT_FLAGS],
     run: async (api, flags) => {
       for (const name of ['method', 'bind-name']) {
@@ -158,6 +162,7 @@ function updateCommand(disk: Disk): Command {
   return printing(disk, SHAPE, {
     path: ['acl', 'binding-rule', 'update'],
     synopsis: 'Changes the given settings of a binding rule',
+    examples: ['-id=5f0e2a9c -bind-name=api'],
     flags: [
       ID,
       ...CONTENT_FLAGS,

@@ -6,7 +6,7 @@ import { type AgentApi, attempt, withAgentApi } from '../../agent-api.ts';
 import type { Command, Terminal } from '../../command.ts';
 import { ACL_FLAGS, FORMAT, META, printList, printOne, type Row, type Shape } from './objects.ts';
 
-interface Spec<Result> extends Pick<Command, 'path' | 'synopsis'> {
+interface Spec<Result> extends Pick<Command, 'path' | 'synopsis' | 'examples'> {
   /** Its own flags, without those of the connection and the output. */
   readonly flags?: readonly FlagSpec[];
   run(api: AgentApi, flags: Flags, terminal: Terminal): Promise<Result>;
@@ -14,13 +14,12 @@ interface Spec<Result> extends Pick<Command, 'path' | 'synopsis'> {
 
 function command<Result>(
   disk: Disk,
-  { path, synopsis, flags = [], run }: Spec<Result>,
+  { flags = [], run, ...described }: Spec<Result>,
   output: readonly FlagSpec[],
   finish: (result: Result, api: AgentApi, flags: Flags, terminal: Terminal) => unknown,
 ): Command {
   return {
-    path,
-    synopsis,
+    ...described,
     parameters: '',
     flags: [...ACL_FLAGS, ...flags, ...output],
     run: withAgentApi(disk, async (...call) => {

@@ -33,6 +33,8 @@ function bootstrapCommand(disk: Disk): Command {
   return {
     path: ['acl', 'bootstrap'],
     synopsis: 'Creates the first token, which may do everything; works once',
+    group: 'Security',
+    examples: [''],
     parameters: '[SECRET, @FILE, or - for standard input]',
     flags: [...ACL_FLAGS, FORMAT],
     run: withAgentApi(disk, async (api, flags, terminal) => {
@@ -71,6 +73,7 @@ function agentTokenCommand(disk: Disk): Command {
   return {
     path: ['acl', 'set-agent-token'],
     synopsis: 'Gives the agent a token: default, agent, recovery, replication, dns and others',
+    examples: ['replication "$REPLICATION_TOKEN"'],
     parameters: 'TYPE TOKEN',
     argumentKind: 'pair',
     flags: ACL_FLAGS,
@@ -102,6 +105,7 @@ function translateCommand(disk: Disk): Command {
   return {
     path: ['acl', 'translate-rules'],
     synopsis: 'Translates rules written before Consul 1.4',
+    examples: ['@old-rules.hcl'],
     parameters: 'RULES, @FILE, or - for standard input',
     flags: [
       ...ACL_FLAGS,

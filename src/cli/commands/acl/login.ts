@@ -16,6 +16,8 @@ export function loginCommands(disk: Disk): readonly Command[] {
     {
       path: ['login'],
       synopsis: 'Exchanges a JWT or Kubernetes token for an ACL token',
+      group: 'Security',
+      examples: ['-method=ci -bearer-token-file=job.jwt -token-sink-file=job.token'],
       parameters: '',
       flags: [
         ...ACL_FLAGS,
@@ -30,6 +32,8 @@ export function loginCommands(disk: Disk): readonly Command[] {
     {
       path: ['logout'],
       synopsis: 'Deletes an ACL token that was created by a login',
+      group: 'Security',
+      examples: ['-token-file=job.token'],
       parameters: '',
       flags: ACL_FLAGS,
       run: async (flags, terminal) => {

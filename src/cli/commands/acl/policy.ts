@@ -73,6 +73,7 @@ export function policyCommands(disk: Disk): readonly Command[] {
     printing(disk, POLICY_SHAPE, {
       path: ['acl', 'policy', 'read'],
       synopsis: 'Prints a policy with its rules',
+      examples: ['-name=deploy'],
       flags: NAMED,
       run: async (api, flags) => {
         const id = await policyId(api, flags);
@@ -83,11 +84,13 @@ export function policyCommands(disk: Disk): readonly Command[] {
     listing(disk, LIST_SHAPE, 'policy', {
       path: ['acl', 'policy', 'list'],
       synopsis: 'Lists the policies',
+      examples: [''],
       run: (api) => readRows(api, POLICIES.list),
     }),
     deleting(disk, 'Policy', {
       path: ['acl', 'policy', 'delete'],
       synopsis: 'Deletes a policy; tokens and roles lose it',
+      examples: ['-name=deploy'],
       flags: NAMED,
       run: async (api, flags) => policyId(api, flags),
     }),
@@ -108,6 +111,10 @@ function createCommand(disk: Disk): Command {
   return printing(disk, POLICY_SHAPE, {
     path: ['acl', 'policy', 'create'],
     synopsis: 'Creates a policy',
+    examples: [
+      '-name=deploy -rules=@deploy.hcl',
+      '-name=readers -rules=\'key_prefix "" { policy = "read" }\'',
+    ],
     flags: [
       flag('name', 'string', 'Name of the new policy. Required.'),
       ...CONTENT,
@@ -137,6 +144,7 @@ function updateCommand(disk: Disk): Command {
   return printing(disk, POLICY_SHAPE, {
     path: ['acl', 'policy', 'update'],
     synopsis: 'Changes the given settings of a policy',
+    examples: ['-name=deploy -rules=@deploy.hcl'],
     flags: [
       ...NAMED,
       ...CONTENT,

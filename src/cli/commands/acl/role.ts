@@ -58,17 +58,20 @@ export function roleCommands(disk: Disk): readonly Command[] {
     printing(disk, SHAPE, {
       path: ['acl', 'role', 'read'],
       synopsis: 'Prints a role',
+      examples: ['-name=developers'],
       flags: NAMED,
       run: namedRole,
     }),
     listing(disk, SHAPE, 'role', {
       path: ['acl', 'role', 'list'],
       synopsis: 'Lists the roles',
+      examples: [''],
       run: (api) => readRows(api, ROLES.list),
     }),
     deleting(disk, 'Role', {
       path: ['acl', 'role', 'delete'],
       synopsis: 'Deletes a role; tokens lose it',
+      examples: ['-name=developers'],
       flags: NAMED,
       run: async (api, flags) => {
         const refusal = 'Must specify the -id or -name parameters';
@@ -98,6 +101,7 @@ function createCommand(disk: Disk): Command {
   return printing(disk, SHAPE, {
     path: ['acl', 'role', 'create'],
     synopsis: 'Creates a role: rights that many tokens share',
+    examples: ['-name=developers -policy-name=readers'],
     flags: [
       flag('name', 'string', 'Name of the new role. Required.'),
       DESCRIPTION,
@@ -129,6 +133,7 @@ function updateCommand(disk: Disk): Command {
   return printing(disk, SHAPE, {
     path: ['acl', 'role', 'update'],
     synopsis: 'Changes a role, and adds the given policies and identities to it',
+    examples: ['-id=9b1d44e7 -policy-name=deploy'],
     flags: [
       flag('id', 'string', 'ID of the role, or its unique beginning. Required.'),
       flag('name', 'string', 'New name of the role.'),

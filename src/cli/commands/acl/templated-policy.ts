@@ -58,6 +58,7 @@ export function templatedPolicyCommands(disk: Disk): readonly Command[] {
     {
       path: ['acl', 'templated-policy', 'list'],
       synopsis: 'Lists the built-in templates for policies',
+      examples: [''],
       parameters: '',
       flags: [...ACL_FLAGS, FORMAT],
       run: withAgentApi(disk, async (api, flags, terminal) => {
@@ -72,6 +73,7 @@ export function templatedPolicyCommands(disk: Disk): readonly Command[] {
     printing(disk, SHAPE, {
       path: ['acl', 'templated-policy', 'read'],
       synopsis: 'Describes a template; with -meta also its rules',
+      examples: ['-name=builtin/dns -meta'],
       flags: [NAME],
       run: async (api, flags) => {
         const name = required(flags, ['name'], 'Must specify the -name parameter');
@@ -83,6 +85,7 @@ export function templatedPolicyCommands(disk: Disk): readonly Command[] {
     printing(disk, POLICY_SHAPE, {
       path: ['acl', 'templated-policy', 'preview'],
       synopsis: 'Prints the policy that a template gives with these variables',
+      examples: ['-name=builtin/service -var=name:web'],
       flags: [
         NAME,
         VARIABLE,

@@ -143,6 +143,7 @@ export function tokenCommands(disk: Disk): readonly Command[] {
     {
       path: ['acl', 'token', 'clone'],
       synopsis: 'Creates a token with the rights of another one',
+      examples: ['-accessor-id=3c7a10d2 -description="second host"'],
       parameters: '',
       flags: [
         ...ACL_FLAGS,
@@ -165,12 +166,14 @@ export function tokenCommands(disk: Disk): readonly Command[] {
     listing(disk, LIST_SHAPE, 'token', {
       path: ['acl', 'token', 'list'],
       synopsis: 'Lists the tokens; their secrets need the right to write ACLs',
+      examples: [''],
       run: async (api) =>
         (await readRows(api, TOKENS.list)).map((row) => ({ Legacy: false, ...row })),
     }),
     deleting(disk, 'Token', {
       path: ['acl', 'token', 'delete'],
       synopsis: 'Deletes a token, which stops working at once',
+      examples: ['-accessor-id=3c7a10d2'],
       flags: NAMED,
       run: async (api, flags) => tokenId(api, flags, 'Must specify the -id parameter'),
     }),
@@ -181,6 +184,7 @@ function readCommand(disk: Disk): Command {
   return {
     path: ['acl', 'token', 'read'],
     synopsis: 'Prints a token with its secret',
+    examples: ['-self', '-accessor-id=3c7a10d2 -expanded'],
     parameters: '',
     flags: [
       ...ACL_FLAGS,
@@ -209,6 +213,7 @@ function createCommand(disk: Disk): Command {
   return printing(disk, TOKEN_SHAPE, {
     path: ['acl', 'token', 'create'],
     synopsis: 'Creates a token',
+    examples: ['-service-identity=web', '-policy-name=deploy -expires-ttl=1h'],
     flags: [
       NAME,
       flag('accessor', 'string', 'Accessor ID of the token, a UUID; random by default.'),
@@ -258,6 +263,7 @@ function updateCommand(disk: Disk): Command {
   return printing(disk, TOKEN_SHAPE, {
     path: ['acl', 'token', 'update'],
     synopsis: 'Changes the given settings of a token',
+    examples: ['-accessor-id=3c7a10d2 -append-policy-name=readers'],
     flags: [
       ...NAMED,
       flag('description', 'string', 'What the token is for.'),

@@ -23,6 +23,7 @@ export function whyCommand(disk: Disk): Command {
   return {
     path: ['acl', 'why'],
     synopsis: 'Explains why a token may or may not make a request',
+    examples: ['PUT /v1/kv/shop/price'],
     parameters: '[GET|PUT|POST|DELETE] ROUTE|RPC-METHOD [NAME]',
     argumentKind: 'several',
     flags: [

@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest';
 import type { Command } from '../../src/cli/command.ts';
-import { commandsFor } from '../../src/cli/groups.ts';
+import { commandsFor } from '../../src/cli/loaders.ts';
 
 const command = (word: string): Command => ({
   path: [word],
   synopsis: '',
+  examples: [],
   parameters: '',
   flags: [],
   run: async () => 0,
@@ -12,7 +13,7 @@ const command = (word: string): Command => ({
 
 it('loads only the command that is called, and all commands to list them', async () => {
   const loaded: string[] = [];
-  const groups = [['a', 'b'], ['c']].map((words) => ({
+  const loaders = [['a', 'b'], ['c']].map((words) => ({
     words,
     load: async () => {
       loaded.push(...words);
@@ -20,7 +21,7 @@ it('loads only the command that is called, and all commands to list them', async
     },
   }));
   const namesFor = async (word: string | undefined) =>
-    (await commandsFor(groups, word)).map(({ path }) => path[0]);
+    (await commandsFor(loaders, word)).map(({ path }) => path[0]);
   expect(await namesFor('b')).toEqual(['a', 'b']);
   expect(loaded).toEqual(['a', 'b']);
   expect(await namesFor('unknown')).toEqual(['a', 'b', 'c']);

@@ -1,8 +1,8 @@
-/** Groups of commands that are loaded on demand. */
+/** Commands are loaded on demand. */
 
 import type { Command } from './command.ts';
 
-export interface CommandGroup {
+export interface CommandLoader {
   /** The first words of its commands. */
   readonly words: readonly string[];
   load(): Promise<readonly Command[]>;
@@ -10,10 +10,10 @@ export interface CommandGroup {
 
 /** Loads the commands that begin with `word`. If there are none, loads all, to list them. */
 export async function commandsFor(
-  groups: readonly CommandGroup[],
+  loaders: readonly CommandLoader[],
   word: string | undefined,
 ): Promise<readonly Command[]> {
-  const named = groups.filter(({ words }) => word !== undefined && words.includes(word));
-  const loaded = await Promise.all((named.length > 0 ? named : groups).map(({ load }) => load()));
+  const named = loaders.filter(({ words }) => word !== undefined && words.includes(word));
+  const loaded = await Promise.all((named.length > 0 ? named : loaders).map(({ load }) => load()));
   return loaded.flat();
 }
