@@ -9,8 +9,8 @@ import { type Respond, Responder } from '../../src/api/dns/responder.ts';
 import { dnsSettings } from '../../src/api/dns/settings.ts';
 import type { HttpContext } from '../../src/api/http/context.ts';
 import { textOf } from '../../src/base/errors/text.ts';
-import { DEFAULT_PORTS } from '../../src/config/defaults.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
+import { defaultOf } from '../../src/config/settings.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import { codeOf } from '../../src/world/errors.ts';
 import { limitedWarnings } from '../../src/world/log/repeats.ts';
@@ -68,7 +68,7 @@ export async function dnsListener(
       listeners.push(await listenDns({ ...world, respond, refused }, { address, port: ports.dns }));
     } catch (error) {
       await closeAll(listeners);
-      if (ports.dns === DEFAULT_PORTS.dns && codeOf(error) === 'EADDRINUSE') {
+      if (ports.dns === defaultOf('ports.dns') && codeOf(error) === 'EADDRINUSE') {
         context.log.warn(NO_DNS, { error: textOf(error) });
         return [];
       }

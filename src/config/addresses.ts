@@ -9,8 +9,8 @@ import {
   isPublic,
 } from '../world/address-template.ts';
 import { buildIssue, type ConfigIssue, valueIssue, warning } from './issues.ts';
-import type { AddressPlan } from './plan.ts';
-import type { Settings } from './settings.ts';
+import type { KeyOf } from './keys.ts';
+import { defaultOf, type Settings } from './settings.ts';
 
 const ANY = ['0.0.0.0', '::'];
 
@@ -32,7 +32,8 @@ export class AddressReader {
     this.#issues = issues;
   }
 
-  read(): AddressPlan {
+  /** IP addresses; those of listeners may also be `unix://path`. */
+  read() {
     const bind = this.#bind();
     const advertiseLan = this.#advertised(bind);
     const wan =
@@ -48,7 +49,7 @@ export class AddressReader {
         this.#issues.push(buildIssue('advertise.any', text));
       }
     }
-    const client = this.#several('client_addr') ?? ['127.0.0.1'];
+    const client: readonly string[] = this.#several('client_addr') ?? [defaultOf('client_addr')];
     if (client.some((address) => address.startsWith('unix://'))) {
       const text = 'client_addr cannot be a unix socket';
       this.#issues.push(valueIssue('client.unix', 'client_addr', text));
@@ -65,16 +66,15 @@ export class AddressReader {
       https: this.#several('addresses.https') ?? client,
       grpc: this.#several('addresses.grpc') ?? client,
       grpcTls: this.#several('addresses.grpc_tls') ?? client,
-      tagged: this.#settings.map('tagged_addresses'),
-    };
+    } as const;
   }
 
   /**
    * A list whose entries may be templates. The result of a template is split at whitespace; other
    * entries are kept unchanged.
    */
-  list(key: string): readonly string[] {
-    return this.#settings.list(key).flatMap((entry) => {
+  list(key: KeyOf<readonly string[]>): readonly string[] {
+    return this.#settings.get(key).flatMap((entry) => {
       const expanded = this.#expand(key, entry);
       if (expanded === undefined) return [];
       return expanded === entry ? [entry] : expanded.split(/\s+/).filter((part) => part !== '');
@@ -82,7 +82,7 @@ export class AddressReader {
   }
 
   #bind(): string {
-    const given = this.#settings.string('bind_addr') ?? '0.0.0.0';
+    const given = this.#settings.get('bind_addr');
     const expanded = this.#expand('bind_addr', given);
     if (expanded === undefined) return '0.0.0.0';
     const parts = expanded.split(/\s+/).filter((part) => part !== '');
@@ -137,9 +137,9 @@ export class AddressReader {
     return ordinary.length > 0 ? ordinary : addresses.filter(isOddPrivate);
   }
 
-  #ip(key: string): string | undefined {
-    const given = this.#settings.string(key);
-    if (given === undefined || given === '') return undefined;
+  #ip(key: KeyOf<string>): string | undefined {
+    const given = this.#settings.get(key);
+    if (given === '') return undefined;
     const expanded = this.#expand(key, given);
     if (expanded === undefined) return undefined;
     const parts = expanded.split(/\s+/).filter((part) => part !== '');
@@ -155,9 +155,9 @@ export class AddressReader {
     return undefined;
   }
 
-  #several(key: string): readonly string[] | undefined {
-    const given = this.#settings.string(key);
-    if (given === undefined || given === '') return undefined;
+  #several(key: KeyOf<string>): readonly string[] | undefined {
+    const given = this.#settings.get(key);
+    if (given === '') return undefined;
     const expanded = this.#expand(key, given);
     if (expanded === undefined) return undefined;
     const parts = expanded.split(/\s+/).filter((part) => part !== '');

@@ -8,7 +8,8 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { afterSentence, mobius } from '../base/shell/command.ts';
 import type { ListenerMaterial, TlsMaterial } from '../wire/tls/configurator.ts';
 import { type ConfigIssue, ruleIssue, warning } from './issues.ts';
-import type { AgentPlan, TlsFiles } from './plan.ts';
+import type { AgentPlan } from './plan.ts';
+import type { TlsFiles } from './tls-plan.ts';
 
 /** Checks the material that `plan` names. `nowMs` is the wall clock. */
 export function checkCertificates(

@@ -2,13 +2,14 @@
 
 import type { FlagKind, FlagSpec, Flags } from './flag-syntax.ts';
 import type { Fragment } from './fragment.ts';
+import type { SettingKey } from './keys.ts';
 
 interface AgentFlag extends FlagSpec {
   /** The configuration key that it sets; absent for flags that set none. */
-  readonly key?: string;
+  readonly key?: SettingKey;
 }
 
-function flag(name: string, kind: FlagKind, key: string | undefined, help: string): AgentFlag {
+function flag(name: string, kind: FlagKind, key: SettingKey | undefined, help: string): AgentFlag {
   return { name, kind, help, ...(key === undefined ? {} : { key }) };
 }
 

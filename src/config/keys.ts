@@ -20,7 +20,7 @@ import { TLS_KEYS } from './keys/tls.ts';
 export type { KeyDescription, KeyKind } from './keys/description.ts';
 
 /** Title → keys of the group. */
-export const KEY_GROUPS: Readonly<Record<string, KeyTable>> = {
+export const KEY_GROUPS = {
   Agent: NODE_KEYS,
   'Addresses and ports': NETWORK_KEYS,
   'Gossip and joining': GOSSIP_KEYS,
@@ -32,12 +32,28 @@ export const KEY_GROUPS: Readonly<Record<string, KeyTable>> = {
   'Log and metrics': LOG_KEYS,
   DNS: DNS_KEYS,
   ACLs: ACL_KEYS,
-};
+} satisfies Readonly<Record<string, KeyTable>>;
+
+/** `A & B` for `A | B`. */
+type AllOf<Union> = (Union extends unknown ? (one: Union) => void : never) extends (
+  all: infer All,
+) => void
+  ? All
+  : never;
+
+export type Keys = AllOf<(typeof KEY_GROUPS)[keyof typeof KEY_GROUPS]>;
+export type SettingKey = keyof Keys;
+export type ValueOf<Key extends SettingKey> = Keys[Key]['defaultValue'];
+/** The keys whose values have this type. */
+export type KeyOf<Value> = {
+  [Key in SettingKey]: ValueOf<Key> extends Value ? Key : never;
+}[SettingKey];
+
+/** The rows by name, for keys that the code names. `CONFIG_KEYS` is for keys that users have written. */
+export const KEYS: Keys = Object.assign({}, ...Object.values(KEY_GROUPS));
 
 /** Dotted key → description. An object exists if a dotted key begins with its name. */
-export const CONFIG_KEYS: ReadonlyMap<string, KeyDescription> = new Map(
-  Object.values(KEY_GROUPS).flatMap((table) => Object.entries(table)),
-);
+export const CONFIG_KEYS: ReadonlyMap<string, KeyDescription> = new Map(Object.entries(KEYS));
 
 /** Dotted names of all objects: `ports`, `dns_config.soa`, … */
 export const CONFIG_OBJECTS: ReadonlySet<string> = new Set(

@@ -6,7 +6,7 @@
 
 import type { TlsMaterial } from '../wire/tls/configurator.ts';
 import type { World } from '../world/world.ts';
-import { buildPlan, type HostFacts, type Mode } from './build.ts';
+import { buildPlan } from './build.ts';
 import { checkCertificates } from './certificates.ts';
 import { DEV_FRAGMENT } from './defaults.ts';
 import { checkServices } from './definition-rules.ts';
@@ -17,7 +17,7 @@ import { ineffectiveSettings } from './ineffective-settings.ts';
 import { type ConfigIssue, failureOf, ruleIssue, warning, warningTexts } from './issues.ts';
 import { type CertificatePlace, readMaterial } from './material.ts';
 import { withCurrentNames } from './old-names.ts';
-import type { AgentPlan } from './plan.ts';
+import type { AgentPlan, HostFacts, Mode } from './plan.ts';
 import { checkProtection } from './protection.ts';
 import { type ConfigFormat, parseSource, readSources } from './sources.ts';
 import { checkValues } from './values.ts';

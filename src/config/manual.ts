@@ -34,10 +34,10 @@ function withoutEffect(): string {
 }
 
 function row(key: string, description: KeyDescription): string {
-  const { kind, fallback, since, use } = description;
+  const { kind, defaultText, since, use } = description;
   const type = kind === 'opaque' ? 'block' : kind;
   const version = since === undefined ? '' : ` (${since})`;
-  const standard = fallback === '' ? '' : `\`${fallback}\``;
+  const standard = defaultText === '' ? '' : `\`${defaultText}\``;
   const live = use.kind === 'read' && use.when === 'reload' ? ' ↻' : '';
   return `| \`${key}\`${version} | ${type} | ${standard} | ${effectOf(description)}${live} |`;
 }

@@ -8,8 +8,8 @@ import { readCaPath } from '../world/regular-files.ts';
 import type { Disk } from '../world/world.ts';
 import { readCertificate } from './certificates.ts';
 import { type ConfigIssue, ruleIssue, warning } from './issues.ts';
-import type { AgentPlan, TlsFiles } from './plan.ts';
-import { haveSameFiles } from './tls-plan.ts';
+import type { AgentPlan } from './plan.ts';
+import { haveSameFiles, type TlsFiles } from './tls-plan.ts';
 
 /**
  * Whether the files must exist. `elsewhere`: the configuration is checked on another host than the

@@ -1,7 +1,6 @@
-/** `ui_config`: its part of the plan, and its rules, with Consul's texts and in Consul's order. */
+/** The rules of `ui_config`, with Consul's texts and in Consul's order. */
 
 import { type ConfigIssue, ruleIssue } from './issues.ts';
-import type { HttpPlan } from './plan.ts';
 import type { Settings } from './settings.ts';
 
 const BOTH =
@@ -13,23 +12,13 @@ const BOTH =
 /** Returns the first broken rule. `devMode`: the UI is enabled, whatever the settings say. */
 export function checkPage(settings: Settings, devMode: boolean): readonly ConfigIssue[] {
   const text =
-    pathProblem(settings.string('ui_config.content_path') || '/ui/') ??
+    pathProblem(settings.get('ui_config.content_path')) ??
     providerProblem(settings) ??
     proxyProblem(settings) ??
-    dashboardProblem(settings.map('ui_config.dashboard_url_templates'));
+    dashboardProblem(settings.get('ui_config.dashboard_url_templates'));
   if (text !== undefined) return [ruleIssue('ui_config', text)];
-  const both =
-    settings.bool('ui_config.enabled') && (settings.string('ui_config.dir') ?? '') !== '';
+  const both = settings.get('ui_config.enabled') && settings.get('ui_config.dir') !== '';
   return both && !devMode ? [ruleIssue('ui_config.both', BOTH, 'ui_config.dir')] : [];
-}
-
-export function pageOf(settings: Settings): HttpPlan['page'] {
-  return {
-    enabled: settings.bool('ui_config.enabled') ?? false,
-    path: `/${settings.string('ui_config.content_path') || 'ui'}/`.replace(/\/+/g, '/'),
-    folder: settings.string('ui_config.dir') ?? '',
-    dashboards: settings.map('ui_config.dashboard_url_templates'),
-  };
 }
 
 function pathProblem(path: string): string | undefined {
@@ -41,10 +30,10 @@ function pathProblem(path: string): string | undefined {
 }
 
 function providerProblem(settings: Settings): string | undefined {
-  const provider = settings.string('ui_config.metrics_provider') ?? '';
+  const provider = settings.get('ui_config.metrics_provider');
   const name = provider === '' ? undefined : nameProblem('ui_config.metrics_provider', provider);
   if (name !== undefined) return name;
-  const options = settings.string('ui_config.metrics_provider_options_json') ?? '';
+  const options = settings.get('ui_config.metrics_provider_options_json');
   if (options === '' || isJsonObject(options)) return undefined;
   return (
     'ui_config.metrics_provider_options_json must be empty or a string containing a valid JSON ' +
@@ -53,13 +42,13 @@ function providerProblem(settings: Settings): string | undefined {
 }
 
 function proxyProblem(settings: Settings): string | undefined {
-  const base = settings.string('ui_config.metrics_proxy.base_url') ?? '';
+  const base = settings.get('ui_config.metrics_proxy.base_url');
   if (base !== '' && !isWebAddress(base)) {
     const received = `received: ${JSON.stringify(base)}`;
     return `ui_config.metrics_proxy.base_url must be a valid http or https URL. ${received}`;
   }
   const wrong = settings
-    .list('ui_config.metrics_proxy.path_allowlist')
+    .get('ui_config.metrics_proxy.path_allowlist')
     .find((path) => !/^\/[^?#%]*$/.test(path));
   if (wrong === undefined) return undefined;
   const text = `path ${JSON.stringify(wrong)} is not an absolute path`;

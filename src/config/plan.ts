@@ -1,403 +1,331 @@
 /**
- * All settings of an agent: checked, with defaults applied, immutable. Durations are in
- * milliseconds, sizes in bytes; a disabled port is `null`.
+ * All settings of an agent, with defaults applied; immutable. Durations are in milliseconds, sizes
+ * in bytes. A field that holds the value of one key comes from the row of that key in `keys/`. This
+ * file computes the others. Pure: facts about the host are an argument.
  */
 
-import type { AgentTokenName } from '../acl/agent-tokens.ts';
-import type { AutoConfigAuthorization } from '../acl/login/assertions.ts';
-import type { Watch } from '../agent/watch/definition.ts';
-import type { ConfigEntryRow } from '../model/config-entry.ts';
-import type { IntentionPolicy } from '../model/intention-default.ts';
-import type { RequestLimitRules } from '../rpc/server/request-limit.ts';
-import type { DownPolicy } from '../rpc/tokens/remote-tokens.ts';
-import type { MetricFilter } from '../world/metrics/filter.ts';
-import type { MetricsTarget } from '../world/metrics/sender.ts';
-import type { CheckInFile, ServiceInFile } from './definitions.ts';
+import {
+  readConfiguredWatch,
+  type Watch,
+  type WatchParameters,
+} from '../agent/watch/definition.ts';
+import { textOf } from '../base/errors/text.ts';
+import { decodeGoBase64 } from '../base/go/base64.ts';
+import { goDurationText, parseGoDurationMs } from '../base/go/duration.ts';
+import { NS_PER_MS } from '../base/time.ts';
+import { readGatewayAddress } from '../federation/gateway-address.ts';
+import type { HostInterface } from '../world/address-template.ts';
+import { AddressReader } from './addresses.ts';
+import { autoConfigOf } from './auto-config-plan.ts';
+import { entriesInFiles } from './config-entries.ts';
+import { definedIn } from './definitions.ts';
+import { addAt, type Nested } from './dotted-paths.ts';
+import type { Fragment } from './fragment.ts';
+import { buildIssue, type ConfigIssue, ruleIssue, warning } from './issues.ts';
+import { CONFIG_KEYS, type Keys, type SettingKey, type ValueOf } from './keys.ts';
+import { defaultOf, Settings } from './settings.ts';
+import { telemetryOf } from './telemetry.ts';
+import { tlsOf } from './tls-plan.ts';
 
-export interface AgentPlan {
-  readonly role: 'server' | 'client';
-  readonly devMode: boolean;
-  readonly node: NodePlan;
-  readonly datacenter: string;
-  readonly primaryDatacenter: string;
-  /** Without the trailing dot. */
-  readonly domain: string;
-  readonly altDomain?: string;
-  /** Absent in dev mode: nothing is written to disk. */
-  readonly dataDir?: string;
-  readonly bootstrap: BootstrapPlan;
-  readonly addresses: AddressPlan;
-  readonly ports: PortPlan;
-  readonly tls: TlsPlan;
-  readonly gossip: GossipPlan;
-  readonly join: JoinPlan;
-  readonly raft: RaftPlan;
-  readonly limits: LimitPlan;
-  readonly connect: ConnectPlan;
-  readonly acls: AclPlan;
-  readonly autoEncrypt: AutoEncryptPlan;
-  readonly autoConfig: AutoConfigPlan;
-  readonly leave: LeavePlan;
-  readonly http: HttpPlan;
-  readonly dns: DnsPlan;
-  readonly telemetry: TelemetryPlan;
-  readonly checks: CheckPlan;
-  readonly autopilot: AutopilotPlan;
-  readonly log: LogPlan;
-  readonly definitions: DefinitionPlan;
-  /** Whether changed files trigger a reload. */
-  readonly autoReload: boolean;
-  readonly pidFile?: string;
-  readonly translateWanAddresses: boolean;
-  /** Whether `exec` may run programs on this host. */
-  readonly remoteExec: boolean;
-  readonly disableCoordinates: boolean;
-  readonly sessionTtlMinMs: number;
-}
+type PlainFields = Nested<{ [Key in SettingKey as NonNullable<Keys[Key]['plan']>]: ValueOf<Key> }>;
 
-export interface NodePlan {
-  readonly name: string;
-  /**
-   * Lower-case UUID. If absent, it is read from the file `node-id` in the data directory; if that
-   * is missing too, it is random.
-   */
-  readonly id?: string;
-  readonly meta: Readonly<Record<string, string>>;
-  readonly locality?: { readonly Region: string; readonly Zone: string };
-}
-
-export type BootstrapPlan =
-  | { readonly kind: 'none' }
-  /** Elects itself immediately. */
-  | { readonly kind: 'single' }
-  /** Starts the first election when this many servers have joined. */
-  | { readonly kind: 'expect'; readonly servers: number };
-
-/** IP addresses. */
-export interface AddressPlan {
-  readonly bind: string;
-  readonly serfLan: string;
-  readonly serfWan: string;
-  readonly advertiseLan: string;
-  readonly advertiseWan: string;
-  /** Each an IP or `unix://path`. */
-  readonly client: readonly string[];
-  readonly dns: readonly string[];
-  readonly http: readonly string[];
-  readonly https: readonly string[];
-  readonly grpc: readonly string[];
-  readonly grpcTls: readonly string[];
-  /** Configured tagged addresses, which override the computed ones. */
-  readonly tagged: Readonly<Record<string, string>>;
-}
-
-export interface PortPlan {
-  readonly dns: number | null;
-  readonly http: number | null;
-  readonly https: number | null;
-  readonly grpc: number | null;
-  readonly grpcTls: number | null;
-  readonly server: number;
-  readonly serfLan: number;
-  readonly serfWan: number | null;
-  /** Range for sidecars without a port; `null`: they must set one. */
-  readonly sidecar: { readonly min: number; readonly max: number } | null;
-  /** Ports on which proxies expose the checks of their services; `null`: none. */
-  readonly expose: { readonly min: number; readonly max: number } | null;
-}
-
-/** The files, versions and ciphers at the top are those of the server port and its clients. */
-export interface TlsPlan extends ListenerTlsPlan {
-  readonly verifyIncoming: boolean;
-  readonly verifyIncomingRpc: boolean;
-  readonly verifyIncomingHttps: boolean;
-  readonly verifyIncomingGrpc: boolean;
-  readonly verifyOutgoing: boolean;
-  readonly verifyServerHostname: boolean;
-  /** A listener without a CA, or without a certificate, uses that of the server port. */
-  readonly https: ListenerTlsPlan;
-  readonly grpc: ListenerTlsPlan;
-}
-
-export interface ListenerTlsPlan extends TlsFiles {
-  readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
-  /** Allowed TLS 1.2 cipher suites, in OpenSSL's format; absent: OpenSSL's default. */
-  readonly ciphers?: string;
-}
-
-export interface TlsFiles {
-  readonly caFile?: string;
-  /** A file of CAs, or a directory tree of such files. */
-  readonly caPath?: string;
-  readonly certFile?: string;
-  readonly keyFile?: string;
-}
+export type AgentPlan = PlainFields & ReturnType<typeof computedFields>;
 
 /** Timing and fan-out of one gossip pool. */
-export interface GossipTuning {
-  readonly gossipIntervalMs: number;
-  readonly gossipNodes: number;
-  readonly retransmitMult: number;
-  readonly probeIntervalMs: number;
-  readonly probeTimeoutMs: number;
-  readonly suspicionMult: number;
+export type GossipTuning = AgentPlan['gossip']['lan'];
+
+/** Facts about the host that the plan depends on. */
+export interface HostFacts {
+  readonly hostname: string;
+  readonly interfaces: readonly HostInterface[];
 }
 
-export interface GossipPlan {
-  /** 16, 24 or 32 bytes; absent: not encrypted, unless the keyring file has keys. */
-  readonly encryptKey?: Uint8Array;
-  readonly verifyIncoming: boolean;
-  readonly verifyOutgoing: boolean;
-  readonly keyringFile: boolean;
-  readonly lan: GossipTuning;
-  readonly wan: GossipTuning;
-  readonly allowedLan: readonly string[];
-  readonly allowedWan: readonly string[];
-  readonly rejoinAfterLeave: boolean;
-  readonly reconnectTimeoutLanMs: number;
-  readonly reconnectTimeoutWanMs: number;
-  /**
-   * Go duration after which other nodes remove this one if it has failed; `null`: their own
-   * default.
-   */
-  readonly advertisedReconnectTimeout: string | null;
+export type Mode = 'normal' | 'dev';
+
+type PortName<Key = SettingKey> = Key extends `ports.${infer Name}` ? Name : never;
+
+/** Adds to `issues` what it cannot read. */
+export function planOf(
+  merged: Fragment,
+  mode: Mode,
+  host: HostFacts,
+  issues: ConfigIssue[],
+): AgentPlan {
+  const settings = new Settings(merged);
+  const plan = computedFields(merged, mode, host, issues);
+  for (const [key, row] of CONFIG_KEYS) {
+    if (row.plan !== undefined) addAt(plan, row.plan, settings.get(key as SettingKey));
+  }
+  return plan as AgentPlan;
 }
 
-/** Addresses to try until a join succeeds. */
-export interface RetryJoinPlan {
-  readonly addresses: readonly string[];
-  readonly intervalMs: number;
-  /** 0 = no limit. */
-  readonly triesMax: number;
+function computedFields(merged: Fragment, mode: Mode, host: HostFacts, issues: ConfigIssue[]) {
+  const settings = new Settings(merged);
+  const addresses = new AddressReader(settings, host.interfaces, issues);
+  const server = settings.get('server');
+  const datacenter = settings.get('datacenter').toLowerCase();
+  const dataDir = settings.get('data_dir');
+  const altDomain = settings.get('alt_domain');
+  return {
+    role: server ? 'server' : 'client',
+    devMode: mode === 'dev',
+    connect: connectOf(settings, issues),
+    node: nodeOf(settings, host.hostname, issues),
+    datacenter,
+    primaryDatacenter: (settings.get('primary_datacenter') || datacenter).toLowerCase(),
+    /** Without the trailing dot. */
+    domain: bareDomain(settings.get('domain')),
+    ...(altDomain ? { altDomain: bareDomain(altDomain) } : {}),
+    /** Absent in dev mode: nothing is written to disk. */
+    ...(dataDir && mode !== 'dev' ? { dataDir } : {}),
+    bootstrap: bootstrapOf(settings, mode),
+    addresses: addresses.read(),
+    ports: portsOf(settings, issues),
+    tls: tlsOf(settings),
+    gossip: gossipOf(settings, issues),
+    join: joinOf(addresses),
+    raft: { preVote: !settings.get('raft_prevote_disabled') },
+    limits: ratesOf(settings),
+    acls: aclsOf(settings),
+    autoConfig: autoConfigOf(settings, addresses, issues),
+    leave: {
+      onTerminate: settings.get('leave_on_terminate') ?? !server,
+      skipOnInterrupt: settings.get('skip_leave_on_interrupt') ?? server,
+    },
+    http: httpOf(settings),
+    dns: dnsOf(settings, addresses),
+    telemetry: telemetryOf(settings, host.hostname, issues),
+    checks: {
+      localScripts:
+        settings.get('enable_script_checks') || settings.get('enable_local_script_checks'),
+    },
+    log: logOf(settings),
+    definitions: {
+      ...definedIn(merged),
+      configEntries: entriesInFiles(listOf(settings.get('config_entries.bootstrap')), issues),
+      watches: watchesOf(listOf(settings.get('watches')), issues),
+    },
+    remoteExec: !settings.get('disable_remote_exec'),
+  } as const;
 }
 
-export interface JoinPlan {
-  readonly startLan: readonly string[];
-  readonly startWan: readonly string[];
-  readonly retryLan: RetryJoinPlan;
-  readonly retryWan: RetryJoinPlan;
-  /** WAN addresses of the primary datacenter's gateways. */
-  readonly primaryGateways: { readonly addresses: readonly string[]; readonly intervalMs: number };
+function watchesOf(given: readonly unknown[], issues: ConfigIssue[]): readonly Watch[] {
+  return given.flatMap((parameters, place) => {
+    try {
+      return [readConfiguredWatch(parameters as WatchParameters)];
+    } catch (error) {
+      issues.push(ruleIssue('watch', `watches[${place}]: ${textOf(error)}`, 'watches'));
+      return [];
+    }
+  });
 }
 
-export interface RaftPlan {
-  readonly protocol: number;
-  /** 1 … 10; scales heartbeat, election and lease timeouts. */
-  readonly multiplier: number;
-  readonly snapshotThreshold: number;
-  readonly snapshotIntervalMs: number;
-  readonly trailingLogs: number;
-  readonly preVote: boolean;
+function connectOf(settings: Settings, issues: ConfigIssue[]) {
+  const implied = settings.get('auto_encrypt.allow_tls') || settings.get('auto_config.enabled');
+  const asked = implied || settings.get('connect.enabled');
+  const enabled = asked ?? true;
+  const federation = settings.get('connect.enable_mesh_gateway_wan_federation');
+  if (federation && !enabled) {
+    issues.push(
+      buildIssue(
+        'federation.connect',
+        "'connect.enable_mesh_gateway_wan_federation=true' requires 'connect.enabled=true'",
+        'connect.enabled',
+      ),
+    );
+  }
+  return {
+    enabled,
+    /** Whether a setting asks for the mesh. If none does, a primary without a mesh is no fault. */
+    required: asked === true || federation,
+    caConfig: (settings.get('connect.ca_config') ?? {}) as unknown,
+  } as const;
 }
 
-export interface LimitPlan {
-  readonly httpMaxConnsPerClient: number;
-  readonly httpsHandshakeTimeoutMs: number;
-  readonly rpcHandshakeTimeoutMs: number;
-  readonly rpcMaxConnsPerClient: number;
-  /** Requests per second; `null` = no limit. */
-  readonly rpcRate: number | null;
-  readonly rpcMaxBurst: number;
-  /** Fetches per second of one answer that the agent keeps; `null` = no limit. */
-  readonly fetchRate: number | null;
-  readonly fetchMaxBurst: number;
-  /** What a server takes from all agents together. */
-  readonly requests: RequestLimitRules;
-  readonly rpcHoldTimeoutMs: number;
-  /** Whether a server answers gRPC calls on its RPC port. */
-  readonly streaming: boolean;
-  /** Networks from which the RPC port accepts connections; empty = all. Consul has no such key. */
-  readonly serverAllowedCidrs: readonly string[];
-  readonly kvMaxValueSize: number;
-  readonly txnMaxReqLen: number;
+function nodeOf(settings: Settings, hostname: string, issues: ConfigIssue[]) {
+  const id = settings.get('node_id').toLowerCase();
+  if (id && !/^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(id)) {
+    issues.push(ruleIssue('node.id', `specified NodeID "${id}" is not a UUID`, 'node_id'));
+  }
+  const Region = settings.get('locality.region');
+  const Zone = settings.get('locality.zone');
+  return {
+    ...(Region + Zone === '' ? {} : { locality: { Region, Zone } }),
+    name: (settings.get('node_name') || hostname).trim(),
+    /** If absent, it is read from the file `node-id` in the data directory, or is random. */
+    ...(id ? { id } : {}),
+  } as const;
 }
 
-export interface ConnectPlan {
-  readonly enabled: boolean;
-  /** Whether a setting asks for the mesh. If none does, a primary without a mesh is no fault. */
-  readonly required: boolean;
-  /** WAN federation through mesh gateways. */
-  readonly meshGatewayWanFederation: boolean;
-  /** Decides calls that match no intention; `undefined`: the default of the ACLs does. */
-  readonly intentionPolicy: IntentionPolicy | undefined;
-  readonly caProvider: string;
-  readonly caConfig: unknown;
-  /** What settings of the CA may name, besides those of `caConfig`. */
-  readonly caAllowedPaths: readonly string[];
-  readonly caAllowedAddresses: readonly string[];
+/** `single` elects itself at once; `expect` when this many servers have joined. */
+function bootstrapOf(settings: Settings, mode: Mode) {
+  const expect = settings.get('bootstrap_expect');
+  // Expecting one server is the same as `bootstrap` (Consul warns and continues).
+  if (settings.get('bootstrap') || expect === 1 || mode === 'dev')
+    return { kind: 'single' } as const;
+  return expect > 1 ? ({ kind: 'expect', servers: expect } as const) : ({ kind: 'none' } as const);
 }
 
-/** ACL settings. The tokens are used even if ACLs are disabled here: servers may enforce them. */
-export interface AclPlan {
-  readonly enabled: boolean;
-  readonly defaultPolicy: 'allow' | 'deny';
-  readonly downPolicy: DownPolicy;
-  readonly tokenTtlMs: number;
-  readonly policyTtlMs: number;
-  readonly roleTtlMs: number;
-  /** In secondary datacenters: whether global tokens are replicated too. */
-  readonly tokenReplication: boolean;
-  /** Whether tokens set through the API survive a restart. */
-  readonly tokenPersistence: boolean;
-  /** Whether listing keys requires the `list` permission. */
-  readonly keyListPolicy: boolean;
-  /** The agent's own tokens; `''` = not set. */
-  readonly tokens: Readonly<Record<AgentTokenName, string>>;
-  /**
-   * Secret of the management token that the first leader of the primary datacenter creates; `''` =
-   * none.
-   */
-  readonly initialManagement: string;
-}
-
-/** Certificates that servers issue to client agents. */
-export interface AutoEncryptPlan {
-  /** On servers: whether they issue certificates. */
-  readonly allowTls: boolean;
-  /** On clients: whether they request a certificate before anything else. */
-  readonly tls: boolean;
-  /** DNS names in the agent's certificate besides the node's. */
-  readonly dnsNames: readonly string[];
-  /** IP addresses in the certificate besides loopback. */
-  readonly ipAddresses: readonly string[];
-}
-
-/** Settings that servers send to client agents, along with a certificate. */
-export interface AutoConfigPlan {
-  /** On clients: whether they request their settings before anything else. */
-  readonly enabled: boolean;
-  /** JWT that the servers check; `''` = it is in the file. */
-  readonly introToken: string;
-  readonly introTokenFile: string;
-  /** Server ports. */
-  readonly serverAddresses: readonly string[];
-  /** DNS names in the agent's certificate besides `localhost`. */
-  readonly dnsNames: readonly string[];
-  /** IP addresses in the certificate besides loopback. */
-  readonly ipAddresses: readonly string[];
-  readonly authorization: AutoConfigAuthorization;
-}
-
-export interface LeavePlan {
-  readonly onTerminate: boolean;
-  readonly skipOnInterrupt: boolean;
-  readonly drainMs: number;
-}
-
-export interface HttpPlan {
-  readonly defaultQueryTimeMs: number;
-  readonly maxQueryTimeMs: number;
-  readonly discoveryMaxStaleMs: number;
-  readonly blockEndpoints: readonly string[];
-  readonly responseHeaders: Readonly<Record<string, string>>;
-  /** Networks from which writes are allowed; empty = all. */
-  readonly allowWriteFrom: readonly string[];
-  /** Host names under which browsers may use the API. */
-  readonly allowedHosts: readonly string[];
-  readonly useCache: boolean;
-  readonly headerBytesMax: number;
-  /** Time limits of an HTTP/1 connection in each phase; 0 = no limit. */
-  readonly timeoutsMs: Readonly<Record<'idle' | 'head' | 'body' | 'answer', number>>;
-  /** What happens to paths with unprintable characters. */
-  readonly unprintable: 'refused' | 'taken';
-  /** Which names new keys may have. */
-  readonly keyNames: 'checked' | 'any';
-  /** Owner and mode of unix sockets; empty = the system's default. */
-  readonly sockets: { readonly user: string; readonly group: string; readonly mode: string };
-  readonly debugEndpoints: boolean;
-  readonly page: {
-    readonly enabled: boolean;
-    /** With a slash at both ends. */
-    readonly path: string;
-    /** A folder that is served in place of the built-in page; empty = none. */
-    readonly folder: string;
-    readonly dashboards: Readonly<Record<string, string>>;
+/** A disabled port is `null`. */
+function portsOf(settings: Settings, issues: ConfigIssue[]) {
+  const read = (name: PortName): number | null => {
+    const port = settings.get(`ports.${name}`);
+    return port <= 0 ? null : port;
   };
+  const needed = (name: 'server' | 'serf_lan'): number => {
+    const port = read(name);
+    if (port !== null) return port;
+    issues.push(
+      ruleIssue(
+        'port.needed',
+        `ports.${name} must be a valid port from 1 to 65535`,
+        `ports.${name}`,
+      ),
+    );
+    return defaultOf(`ports.${name}`);
+  };
+  const dns = (): number | null => {
+    const others = ['http', 'https', 'grpc', 'grpc_tls', 'server', 'serf_lan', 'serf_wan'] as const;
+    const taker = others.find((name) => read(name) === defaultOf('ports.dns'));
+    if (taker === undefined || settings.given('ports.dns') !== undefined) return read('dns');
+    const text = `DNS is off, since ports.${taker} has its default port: set ports.dns to another`;
+    issues.push(warning('dns.displaced', text));
+    return null;
+  };
+  return {
+    dns: dns(),
+    http: read('http'),
+    https: read('https'),
+    grpc: read('grpc'),
+    grpcTls: read('grpc_tls'),
+    server: needed('server'),
+    serfLan: needed('serf_lan'),
+    serfWan: read('serf_wan'),
+    sidecar: rangeOf('sidecar', read, issues),
+    expose: rangeOf('expose', read, issues),
+  } as const;
 }
 
-export interface DnsPlan {
-  /** IP addresses, each with or without a port. */
-  readonly recursors: readonly string[];
-  readonly recursorTimeoutMs: number;
-  /** `random`; any other value queries them in order. */
-  readonly recursorStrategy: string;
-  readonly allowStale: boolean;
-  readonly maxStaleMs: number;
-  readonly useCache: boolean;
-  /** 0 = no limit. */
-  readonly cacheMaxAgeMs: number;
-  readonly onlyPassing: boolean;
-  readonly nodeTtlMs: number;
-  /** By service name, which may end with `*`. */
-  readonly serviceTtlMs: Readonly<Record<string, number>>;
-  readonly udpAnswerLimit: number;
-  /** 0 = no limit. */
-  readonly aRecordLimit: number;
-  readonly enableTruncate: boolean;
-  readonly disableCompression: boolean;
-  readonly nodeMetaTxt: boolean;
-  /** SOA values are in seconds. */
-  readonly soaRefresh: number;
-  readonly soaRetry: number;
-  readonly soaExpire: number;
-  readonly soaMinTtl: number;
+/** A port range; `null` if both ends are zero. */
+function rangeOf(
+  name: 'sidecar' | 'expose',
+  read: (name: PortName) => number | null,
+  issues: ConfigIssue[],
+): { readonly min: number; readonly max: number } | null {
+  const min = read(`${name}_min_port`);
+  const max = read(`${name}_max_port`);
+  if ((max ?? -1) < (min ?? -1)) {
+    const text = `${name}_min_port must be less than ${name}_max_port. To disable, set both to zero.`;
+    issues.push(buildIssue('port.range', text, `ports.${name}_min_port`));
+  }
+  return min === null || max === null ? null : { min, max };
 }
 
-export interface TelemetryPlan {
-  /** Prefix of all metric names. */
-  readonly prefix: string;
-  /** Part of gauge names; absent if it must not be included. */
-  readonly hostname?: string;
-  /** Whether metrics are also available in Prometheus' format. */
-  readonly prometheus: boolean;
-  readonly filter: MetricFilter;
-  /** Whether request times are also published under their names of Consul 1.8. */
-  readonly oldNames: boolean;
-  /** Destinations of the metrics. */
-  readonly targets: readonly MetricsTarget[];
+function gossipOf(settings: Settings, issues: ConfigIssue[]) {
+  const forgottenMs = settings.get('advertise_reconnect_timeout');
+  const encrypt = settings.get('encrypt');
+  const key = encrypt ? keyOf(encrypt) : undefined;
+  if (typeof key === 'string') {
+    issues.push(ruleIssue('encrypt.invalid', `encrypt has invalid key: ${key}`, 'encrypt'));
+  }
+  return {
+    /** If absent, gossip is not encrypted, unless the keyring file has keys. */
+    ...(key !== undefined && typeof key !== 'string' ? { encryptKey: key } : {}),
+    keyringFile: !settings.get('disable_keyring_file'),
+    /** A Go duration; `null`: the other nodes use their own. */
+    advertisedReconnectTimeout: forgottenMs > 0 ? goDurationText(forgottenMs * NS_PER_MS) : null,
+  } as const;
 }
 
-export interface CheckPlan {
-  readonly updateIntervalMs: number;
-  readonly outputMaxSize: number;
-  readonly discardOutput: boolean;
-  readonly remoteScripts: boolean;
-  readonly localScripts: boolean;
-  readonly agentTls: boolean;
+/** Decodes a gossip key; returns the error text if it is invalid. */
+function keyOf(encoded: string): Uint8Array | string {
+  const decoded = decodeGoBase64(encoded);
+  if (!decoded.ok) return decoded.error;
+  if ([16, 24, 32].includes(decoded.bytes.length)) return Uint8Array.from(decoded.bytes);
+  return 'key size must be 16, 24 or 32 bytes';
 }
 
-export interface AutopilotPlan {
-  readonly cleanupDeadServers: boolean;
-  readonly lastContactThresholdMs: number;
-  readonly maxTrailingLogs: number;
-  readonly minQuorum: number;
-  readonly serverStabilizationTimeMs: number;
+function joinOf(addresses: AddressReader) {
+  return {
+    startLan: addresses.list('start_join'),
+    startWan: addresses.list('start_join_wan'),
+    retryLan: { addresses: addresses.list('retry_join') },
+    retryWan: { addresses: addresses.list('retry_join_wan') },
+    primaryGateways: { addresses: addresses.list('primary_gateways').map(dialable) },
+  } as const;
 }
 
-export interface LogPlan {
-  /** Upper case. */
-  readonly level: string;
-  /** Absent: depends on the output. */
-  readonly json?: boolean;
-  readonly file?: LogFilePlan;
-  /** Syslog facility; absent: nothing is sent to syslog. */
-  readonly syslog?: string;
+/** Adds the default port. An invalid address is returned unchanged, and `rules.ts` rejects it. */
+function dialable(entry: string): string {
+  const read = readGatewayAddress(entry);
+  return read.ok ? read.address : entry;
 }
 
-export interface LogFilePlan {
-  /** A path that ends with `/` is a folder. */
-  readonly path: string;
-  readonly rotateAfterMs: number;
-  /** 0 = no limit. */
-  readonly rotateBytes: number;
-  /** Number of rotated files to keep; 0 = all, negative = none. */
-  readonly filesMax: number;
+/** Each per second; `null`: no limit. */
+function ratesOf(settings: Settings) {
+  const rpcRate = settings.get('limits.rpc_rate');
+  const rateOf = (name: 'read_rate' | 'write_rate'): number | null => {
+    const rate = settings.get(`limits.request_limits.${name}`);
+    return rate < 0 ? null : rate;
+  };
+  return {
+    rpcRate: rpcRate <= 0 ? null : rpcRate,
+    fetchRate: settings.get('cache.entry_fetch_rate') ?? null,
+    requests: { readRate: rateOf('read_rate'), writeRate: rateOf('write_rate') },
+  } as const;
 }
 
-export interface DefinitionPlan {
-  readonly services: readonly ServiceInFile[];
-  readonly checks: readonly CheckInFile[];
-  /** A new leader of the primary datacenter writes those that do not exist yet. */
-  readonly configEntries: readonly ConfigEntryRow[];
-  readonly watches: readonly Watch[];
+/** The tokens that have two names. Tokens are used even if ACLs are disabled here: servers may enforce them. */
+function aclsOf(settings: Settings) {
+  const token = (name: 'agent_recovery' | 'agent_master' | 'initial_management' | 'master') =>
+    settings.get(`acl.tokens.${name}`);
+  return {
+    tokens: { recovery: token('agent_recovery') || token('agent_master') },
+    initialManagement: token('initial_management') || token('master'),
+  } as const;
+}
+
+function httpOf(settings: Settings) {
+  return {
+    unprintable: settings.get('disable_http_unprintable_char_filter') ? 'taken' : 'refused',
+    keyNames: settings.get('disable_kv_key_validation') ? 'any' : 'checked',
+    page: { path: `/${settings.get('ui_config.content_path')}/`.replace(/\/+/g, '/') },
+  } as const;
+}
+
+function dnsOf(settings: Settings, addresses: AddressReader) {
+  const ttls = Object.entries(settings.get('dns_config.service_ttl'));
+  return {
+    recursors: addresses.list('recursors'),
+    serviceTtlMs: Object.fromEntries(
+      ttls.map(([name, ttl]) => [name, parseGoDurationMs(ttl) ?? 0]),
+    ),
+  } as const;
+}
+
+function logOf(settings: Settings) {
+  const path = settings.get('log_file');
+  const json = settings.get('log_json');
+  const file = {
+    /** A path that ends with `/` is a directory. */
+    path,
+    rotateAfterMs: settings.get('log_rotate_duration'),
+    rotateBytes: settings.get('log_rotate_bytes'),
+    filesMax: settings.get('log_rotate_max_files'),
+  } as const;
+  return {
+    level: settings.get('log_level').toUpperCase(),
+    ...(json === undefined ? {} : { json }),
+    ...(path === '' ? {} : { file }),
+    ...(settings.get('enable_syslog') ? { syslog: settings.get('syslog_facility') } : {}),
+  } as const;
+}
+
+function bareDomain(domain: string): string {
+  return domain.replace(/\.$/, '');
+}
+
+function listOf(value: unknown): readonly unknown[] {
+  if (value === undefined || value === null) return [];
+  return Array.isArray(value) ? value : [value];
 }

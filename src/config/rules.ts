@@ -7,7 +7,8 @@ import { readGatewayAddress } from '../federation/gateway-address.ts';
 import { authorityComplaint } from '../model/ca/provider-config.ts';
 import { addressOf } from '../model/ca/vault-config.ts';
 import { autoConfigRules } from './auto-config-rules.ts';
-import { type ConfigIssue, ruleIssue, valueIssue, warning } from './issues.ts';
+import { type ConfigIssue, ruleIssue, warning } from './issues.ts';
+import { KEYS, type SettingKey } from './keys.ts';
 import { checkPage } from './page-rules.ts';
 import type { AgentPlan } from './plan.ts';
 import type { Settings } from './settings.ts';
@@ -17,9 +18,28 @@ const FEATURE = "'connect.enable_mesh_gateway_wan_federation = true'";
 
 /** Length of a DNS label (RFC 1035, 2.3.4). */
 const LABEL_LENGTH_MAX = 63;
-const META_PAIRS_MAX = 64;
-const META_KEY_LENGTH_MAX = 128;
-const META_VALUE_LENGTH_MAX = 512;
+
+/**
+ * Only the first broken rule is reported, so the rules of these rows have their places in Consul's
+ * order. Those of all other rows come last.
+ */
+const BEFORE_CA: readonly SettingKey[] = [
+  'autopilot.max_trailing_logs',
+  'dns_config.udp_answer_limit',
+  'dns_config.a_record_limit',
+  'performance.raft_multiplier',
+  'raft_protocol',
+  'check_output_max_size',
+  'node_meta',
+];
+const AFTER_CA: readonly SettingKey[] = [
+  'cache.entry_fetch_rate',
+  'cache.entry_fetch_max_burst',
+  'http_config.allow_write_http_from',
+];
+const OTHER_KEYS = (Object.keys(KEYS) as SettingKey[]).filter(
+  (key) => !BEFORE_CA.includes(key) && !AFTER_CA.includes(key),
+);
 
 type Check = (plan: AgentPlan, settings: Settings) => readonly (ConfigIssue | undefined | false)[];
 
@@ -29,12 +49,15 @@ export function checkRules(plan: AgentPlan, settings: Settings): readonly Config
     storageRules,
     dnsRules,
     serverRules,
-    valueRules,
+    rowRules(BEFORE_CA),
+    authorityRules,
+    rowRules(AFTER_CA),
     federationRules,
     portRules,
     (plan, settings) => checkPage(settings, plan.devMode),
     autoConfigRules,
     ownRules,
+    rowRules(OTHER_KEYS),
     warnings,
   ];
   return checks
@@ -73,17 +96,17 @@ function dnsRules(plan: AgentPlan, settings: Settings): readonly (ConfigIssue | 
   return [
     addresses.dns.some((address) => address.startsWith('unix://')) &&
       ruleIssue('dns.unix', 'DNS address cannot be a unix socket', 'addresses.dns'),
-    settings.list('recursors').some(isAny) &&
+    settings.get('recursors').some(isAny) &&
       ruleIssue('recursor.any', 'DNS recursor address cannot be 0.0.0.0, :: or [::]', 'recursors'),
-    reserved.some((word) => (settings.string('alt_domain') ?? '').startsWith(`${word}.`)) &&
+    reserved.some((word) => settings.get('alt_domain').startsWith(`${word}.`)) &&
       ruleIssue('alt_domain', `alt_domain cannot start with {${reserved.join(',')}}`, 'alt_domain'),
   ];
 }
 
 function serverRules(plan: AgentPlan, settings: Settings): readonly (ConfigIssue | false)[] {
   const server = plan.role === 'server';
-  const bootstrap = settings.bool('bootstrap') ?? false;
-  const expect = settings.int('bootstrap_expect') ?? 0;
+  const bootstrap = settings.get('bootstrap');
+  const expect = settings.get('bootstrap_expect');
   const rule = (broken: boolean, id: string, text: string): ConfigIssue | false =>
     broken && ruleIssue(id, text);
   return [
@@ -105,83 +128,31 @@ function serverRules(plan: AgentPlan, settings: Settings): readonly (ConfigIssue
       "'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive",
     ),
     rule(
-      (settings.bool('auto_encrypt.allow_tls') ?? false) && !server,
+      settings.get('auto_encrypt.allow_tls') && !server,
       'auto_encrypt.client',
       'auto_encrypt.allow_tls can only be used on a server.',
     ),
     rule(
-      (settings.bool('auto_encrypt.tls') ?? false) && server,
+      settings.get('auto_encrypt.tls') && server,
       'auto_encrypt.server',
       'auto_encrypt.tls can only be used on a client.',
     ),
     rule(
-      server && (settings.durationMs('advertise_reconnect_timeout') ?? 0) > 0,
+      server && settings.get('advertise_reconnect_timeout') > 0,
       'advertise_reconnect_timeout',
       'advertise_reconnect_timeout can only be used on a client',
     ),
   ];
 }
 
-function valueRules(plan: AgentPlan, settings: Settings): readonly (ConfigIssue | false)[] {
-  const notNegative = (key: string): ConfigIssue | false => {
-    const value = settings.int(key) ?? 0;
-    const text = `${key} cannot be ${value}. Must be greater than or equal to zero`;
-    return value < 0 && ruleIssue(`${key}.negative`, text, key);
-  };
-  const { multiplier, protocol } = plan.raft;
-  const rate = settings.float('cache.entry_fetch_rate');
-  const burst = settings.int('cache.entry_fetch_max_burst') ?? 2;
-  return [
-    notNegative('autopilot.max_trailing_logs'),
-    notNegative('dns_config.udp_answer_limit'),
-    notNegative('dns_config.a_record_limit'),
-    (multiplier < 1 || multiplier > 10) &&
-      ruleIssue(
-        'raft_multiplier',
-        `performance.raft_multiplier cannot be ${multiplier}. Must be between 1 and 10`,
-      ),
-    protocol !== 3 &&
-      ruleIssue(
-        'raft_protocol',
-        `raft_protocol version ${protocol} is not supported by this version of Consul`,
-      ),
-    plan.checks.outputMaxSize < 1 &&
-      ruleIssue(
-        'check_output_max_size',
-        'check_output_max_size must be positive, to discard check output use the ' +
-          'discard_check_output flag',
-        'check_output_max_size',
-      ),
-    ...metaRules(plan.node.meta),
-    ...authorityRules(plan),
-    rate !== undefined &&
-      rate <= 0 &&
-      ruleIssue('cache.rate', `cache.entry_fetch_rate must be strictly positive, was: ${rate}`),
-    burst <= 0 &&
-      ruleIssue(
-        'cache.burst',
-        `cache.entry_fetch_max_burst must be strictly positive, was: ${burst}`,
-      ),
-    ...plan.http.allowWriteFrom.map(
-      (cidr) =>
-        !isCidr(cidr) &&
-        valueIssue(
-          'cidr.invalid',
-          'http_config.allow_write_http_from',
-          `allow_write_http_from: invalid cidr: ${cidr}`,
-        ),
-    ),
-    ...(
-      ['serf_lan_allowed_cidrs', 'serf_wan_allowed_cidrs', 'server_allowed_cidrs'] as const
-    ).flatMap((key) =>
-      settings
-        .list(key)
-        .map(
-          (cidr) =>
-            !isCidr(cidr) && valueIssue('cidr.invalid', key, `${key}: invalid cidr: ${cidr}`),
-        ),
-    ),
-  ];
+function rowRules(keys: readonly SettingKey[]): Check {
+  return (_, settings) =>
+    keys.flatMap((key) => {
+      const { rule } = KEYS[key];
+      if (rule === undefined) return [];
+      const value = settings.get(key);
+      return value === undefined ? [] : rule(value as never, key);
+    });
 }
 
 /** Only servers sign certificates. The provider is used when a cluster first starts. */
@@ -205,35 +176,10 @@ function authorityRules({ connect, role }: AgentPlan): readonly (ConfigIssue | f
   ];
 }
 
-function metaRules(meta: Readonly<Record<string, string>>): readonly (ConfigIssue | false)[] {
-  const pairs = Object.entries(meta);
-  const wrong = (text: string): ConfigIssue =>
-    ruleIssue('node_meta.invalid', `node_meta invalid: ${text}`, 'node_meta');
-  const problems = pairs.map(([key, value]): ConfigIssue | false => {
-    const at = `Couldn't load metadata pair ('${key}', '${value}'): `;
-    if (key === '') return wrong(`${at}Key cannot be blank`);
-    if (!/^[a-zA-Z0-9_-]+$/.test(key)) return wrong(`${at}Key contains invalid characters`);
-    if (key.length > META_KEY_LENGTH_MAX) {
-      return wrong(`${at}Key is too long (limit: ${META_KEY_LENGTH_MAX} characters)`);
-    }
-    if (key.startsWith('consul-')) {
-      return wrong(`${at}Key prefix 'consul-' is reserved for internal use`);
-    }
-    if (value.length > META_VALUE_LENGTH_MAX) {
-      return wrong(`${at}Value is too long (limit: ${META_VALUE_LENGTH_MAX} characters)`);
-    }
-    return false;
-  });
-  const tooMany =
-    pairs.length > META_PAIRS_MAX &&
-    wrong(`Node metadata cannot contain more than ${META_PAIRS_MAX} key/value pairs`);
-  return [tooMany, ...problems];
-}
-
 function federationRules(plan: AgentPlan, settings: Settings): readonly (ConfigIssue | false)[] {
   const on = plan.connect.meshGatewayWanFederation;
   const server = plan.role === 'server';
-  const gateways = settings.list('primary_gateways').length > 0;
+  const gateways = settings.get('primary_gateways').length > 0;
   const rule = (broken: boolean, id: string, text: string): ConfigIssue | false =>
     broken && ruleIssue(`federation.${id}`, text);
   return [
@@ -333,15 +279,13 @@ function ownRules(plan: AgentPlan, settings: Settings): readonly (ConfigIssue | 
           `'key_file', or ${plan.role === 'server' ? "'connect.enabled'" : "'auto_encrypt.tls'"}`,
       ),
     !['TRACE', 'DEBUG', 'INFO', 'WARN', 'ERR', 'ERROR'].includes(level) &&
-      ruleIssue('log_level', `Invalid log level: ${settings.string('log_level')}. ${LOG_LEVELS}`),
-    (settings.int('retry_max') ?? 0) < 0 &&
-      ruleIssue('retry_max', `retry_max cannot be ${settings.int('retry_max')}`),
+      ruleIssue('log_level', `Invalid log level: ${settings.get('log_level')}. ${LOG_LEVELS}`),
   ];
 }
 
 function warnings(plan: AgentPlan, settings: Settings): readonly (ConfigIssue | false)[] {
-  const bootstrap = settings.bool('bootstrap') ?? false;
-  const expect = settings.int('bootstrap_expect') ?? 0;
+  const bootstrap = settings.get('bootstrap');
+  const expect = settings.get('bootstrap_expect');
   const on = plan.connect.meshGatewayWanFederation;
   const gateways = plan.join.primaryGateways.addresses.length > 0;
   const secondary = plan.primaryDatacenter !== plan.datacenter;
@@ -398,12 +342,13 @@ function warnings(plan: AgentPlan, settings: Settings): readonly (ConfigIssue | 
         'should be enabled. It is necessary to turn it off during a migration to TLS, but it ' +
         'should definitely be turned on afterwards.',
     ),
-    ...['', 'tls.defaults.', 'tls.internal_rpc.', 'tls.https.', 'tls.grpc.'].map((section) =>
-      warn(
-        /^tls(10|11|v1_0|v1_1)$/i.test(settings.string(`${section}tls_min_version`) ?? ''),
-        'tls.old',
-        `'${section}tls_min_version': mobius speaks TLS 1.2 and 1.3 only`,
-      ),
+    ...(['', 'tls.defaults.', 'tls.internal_rpc.', 'tls.https.', 'tls.grpc.'] as const).map(
+      (section) =>
+        warn(
+          /^tls(10|11|v1_0|v1_1)$/i.test(settings.given(`${section}tls_min_version`) ?? ''),
+          'tls.old',
+          `'${section}tls_min_version': mobius speaks TLS 1.2 and 1.3 only`,
+        ),
     ),
     warn(gateways && !on, 'gateways.unused', `'primary_gateways' is not used without ${FEATURE}`),
     warn(
@@ -413,13 +358,4 @@ function warnings(plan: AgentPlan, settings: Settings): readonly (ConfigIssue | 
         'somebody else lets it know the gateways of the primary',
     ),
   ];
-}
-
-function isCidr(text: string): boolean {
-  const found = /^([0-9a-fA-F.:]+)\/(\d{1,3})$/.exec(text);
-  if (found === null) return false;
-  const bits = Number(found[2]);
-  const six = (found[1] as string).includes(':');
-  if (!six) return /^(\d{1,3}\.){3}\d{1,3}$/.test(found[1] as string) && bits <= 32;
-  return bits <= 128;
 }

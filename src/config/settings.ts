@@ -1,8 +1,8 @@
-/** Typed access to merged settings. Reading a key as the wrong type is a bug and throws. */
+/** Reads merged settings by the rows of their keys: with their types and defaults. */
 
 import { parseGoDurationMs } from '../base/go/duration.ts';
 import type { Fragment } from './fragment.ts';
-import { CONFIG_KEYS, type KeyKind } from './keys.ts';
+import { KEYS, type KeyDescription, type SettingKey, type ValueOf } from './keys.ts';
 
 export class Settings {
   readonly #values: Fragment;
@@ -11,43 +11,27 @@ export class Settings {
     this.#values = values;
   }
 
-  string(key: string): string | undefined {
-    return this.#read(key, 'string') as string | undefined;
+  /** The value that applies. Durations are in milliseconds. */
+  get<Key extends SettingKey>(key: Key): ValueOf<Key> {
+    const value = this.given(key);
+    return value === undefined || meansDefault(KEYS[key], value) ? defaultOf(key) : value;
   }
 
-  bool(key: string): boolean | undefined {
-    return this.#read(key, 'bool') as boolean | undefined;
+  /** The value if it is set. A malformed duration reads as absent; `values.ts` rejects it. */
+  given<Key extends SettingKey>(key: Key): ValueOf<Key> | undefined {
+    const written = this.#values.get(key);
+    const isDuration = KEYS[key].kind === 'duration' && typeof written === 'string';
+    return (isDuration ? (parseGoDurationMs(written) ?? undefined) : written) as ValueOf<Key>;
   }
+}
 
-  int(key: string): number | undefined {
-    return this.#read(key, 'int') as number | undefined;
-  }
+export function defaultOf<Key extends SettingKey>(key: Key): ValueOf<Key> {
+  return KEYS[key].defaultValue;
+}
 
-  float(key: string): number | undefined {
-    return this.#read(key, 'float') as number | undefined;
-  }
-
-  list(key: string): readonly string[] {
-    return (this.#read(key, 'list') as readonly string[] | undefined) ?? [];
-  }
-
-  map(key: string): Readonly<Record<string, string>> {
-    return (this.#read(key, 'map') as Readonly<Record<string, string>> | undefined) ?? {};
-  }
-
-  opaque(key: string): unknown {
-    return this.#read(key, 'opaque');
-  }
-
-  /** In milliseconds. A malformed duration reads as absent; `values.ts` rejects it. */
-  durationMs(key: string): number | undefined {
-    const text = this.#read(key, 'duration') as string | undefined;
-    if (text === undefined || text === '') return undefined;
-    return parseGoDurationMs(text) ?? undefined;
-  }
-
-  #read(key: string, kind: KeyKind): unknown {
-    if (CONFIG_KEYS.get(key)?.kind !== kind) throw new TypeError(`${key} is not of type ${kind}`);
-    return this.#values.get(key);
-  }
+function meansDefault({ defaultIf, values }: KeyDescription, value: unknown): boolean {
+  // `values.ts` rejects other texts, except the empty one.
+  if (values !== undefined) return !values.includes(value as string);
+  if (defaultIf === 'not positive') return (value as number) <= 0;
+  return defaultIf !== undefined && !value;
 }

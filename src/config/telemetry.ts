@@ -4,22 +4,19 @@ import type { MetricFilter } from '../world/metrics/filter.ts';
 import type { LineForm } from '../world/metrics/lines.ts';
 import type { MetricsTarget } from '../world/metrics/sender.ts';
 import { type ConfigIssue, valueIssue, warning } from './issues.ts';
-import type { TelemetryPlan } from './plan.ts';
 import type { Settings } from './settings.ts';
 
-export function telemetryOf(
-  settings: Settings,
-  hostname: string,
-  issues: ConfigIssue[],
-): TelemetryPlan {
-  const prefix = settings.string('telemetry.metrics_prefix') ?? 'consul';
-  const named = settings.bool('telemetry.disable_hostname') ? {} : { hostname };
+export function telemetryOf(settings: Settings, hostname: string, issues: ConfigIssue[]) {
+  const prefix = settings.get('telemetry.metrics_prefix');
+  const named: { readonly hostname?: string } = settings.get('telemetry.disable_hostname')
+    ? {}
+    : { hostname };
   const target = (
     key: 'statsd_address' | 'statsite_address' | 'dogstatsd_addr',
     protocol: 'udp' | 'tcp',
     form: LineForm,
   ): readonly MetricsTarget[] => {
-    const text = settings.string(`telemetry.${key}`) ?? '';
+    const text = settings.get(`telemetry.${key}`);
     if (text === '') return [];
     const path = key === 'dogstatsd_addr' ? /^unix(?:gram)?:\/\/(.+)$/.exec(text)?.[1] : undefined;
     if (path !== undefined) return [{ protocol: 'unixgram', path, form }];
@@ -31,23 +28,24 @@ export function telemetryOf(
     issues.push(valueIssue('telemetry.address', `telemetry.${key}`, problem));
     return [];
   };
-  const tags = settings.list('telemetry.dogstatsd_tags');
+  const tags = settings.get('telemetry.dogstatsd_tags');
   return {
-    prefix,
+    /** `hostname` is part of the names of gauges. */
     ...named,
-    prometheus: (settings.durationMs('telemetry.prometheus_retention_time') ?? 0) > 0,
+    prometheus: settings.get('telemetry.prometheus_retention_time') > 0,
     filter: filterOf(settings, issues),
-    oldNames: !(settings.bool('telemetry.disable_compat_1.9') ?? false),
+    /** Whether request times are also published under their names of Consul 1.8. */
+    oldNames: !settings.get('telemetry.disable_compat_1.9'),
     targets: [
       ...target('statsite_address', 'tcp', { prefix, ...named }),
       ...target('statsd_address', 'udp', { prefix, ...named }),
       ...target('dogstatsd_addr', 'udp', { prefix, ...named, tags }),
     ],
-  };
+  } as const;
 }
 
 function filterOf(settings: Settings, issues: ConfigIssue[]): MetricFilter {
-  const rules = settings.list('telemetry.prefix_filter').filter((rule) => {
+  const rules = settings.get('telemetry.prefix_filter').filter((rule) => {
     if (/^[+-]/.test(rule)) return true;
     const text =
       rule === ''
@@ -56,6 +54,6 @@ function filterOf(settings: Settings, issues: ConfigIssue[]): MetricFilter {
     issues.push(warning('telemetry.filter', text));
     return false;
   });
-  const byDefault = (settings.bool('telemetry.filter_default') ?? true) ? 'allowed' : 'blocked';
+  const byDefault = settings.get('telemetry.filter_default') ? 'allowed' : 'blocked';
   return { rules, byDefault };
 }

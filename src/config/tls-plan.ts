@@ -1,17 +1,39 @@
 /** The TLS settings of the server port, of HTTPS and of gRPC. */
 
 import { cipherChoice } from '../wire/tls/ciphers.ts';
-import type { ListenerTlsPlan, TlsFiles, TlsPlan } from './plan.ts';
 import type { Settings } from './settings.ts';
 
 type Section = 'internal_rpc' | 'https' | 'grpc';
+type TextName =
+  | `ca_${'file' | 'path'}`
+  | `${'cert' | 'key'}_file`
+  | `tls_${'cipher_suites' | 'min_version'}`;
 
-export function tlsOf(settings: Settings): TlsPlan {
+export interface ListenerTlsPlan extends TlsFiles {
+  readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
+  /** Allowed TLS 1.2 cipher suites, in OpenSSL's format; absent: OpenSSL's default. */
+  readonly ciphers?: string;
+}
+
+export interface TlsFiles {
+  readonly caFile?: string;
+  /** A file of CAs, or a directory tree of such files. */
+  readonly caPath?: string;
+  readonly certFile?: string;
+  readonly keyFile?: string;
+}
+
+export type TlsPlan = ReturnType<typeof tlsOf>;
+
+/**
+ * The files, versions and ciphers at the top are those of the server port and its clients. A
+ * listener without a CA, or without a certificate, uses that of the server port.
+ */
+export function tlsOf(settings: Settings) {
   const truth = (name: 'verify_incoming' | 'verify_outgoing' | 'verify_server_hostname') =>
-    settings.bool(`tls.internal_rpc.${name}`) ??
-    settings.bool(`tls.defaults.${name}`) ??
-    settings.bool(name) ??
-    false;
+    settings.get(`tls.internal_rpc.${name}`) ??
+    settings.get(`tls.defaults.${name}`) ??
+    settings.get(name);
   const verifyIncoming = truth('verify_incoming');
   const verifyServerHostname = truth('verify_server_hostname');
   return {
@@ -19,20 +41,18 @@ export function tlsOf(settings: Settings): TlsPlan {
     https: sectionOf(settings, 'https'),
     grpc: sectionOf(settings, 'grpc'),
     verifyIncoming,
-    verifyIncomingRpc: verifyIncoming || (settings.bool('verify_incoming_rpc') ?? false),
+    verifyIncomingRpc: verifyIncoming || settings.get('verify_incoming_rpc'),
     verifyIncomingGrpc:
-      settings.bool('tls.grpc.verify_incoming') ??
-      settings.bool('tls.defaults.verify_incoming') ??
+      settings.get('tls.grpc.verify_incoming') ??
+      settings.get('tls.defaults.verify_incoming') ??
       false,
     verifyIncomingHttps:
-      settings.bool('tls.https.verify_incoming') ??
-      (settings.bool('verify_incoming_https') ||
-        (settings.bool('tls.defaults.verify_incoming') ??
-          settings.bool('verify_incoming') ??
-          false)),
+      settings.get('tls.https.verify_incoming') ??
+      (settings.get('verify_incoming_https') ||
+        (settings.get('tls.defaults.verify_incoming') ?? settings.get('verify_incoming'))),
     verifyOutgoing: truth('verify_outgoing') || verifyServerHostname,
     verifyServerHostname,
-  };
+  } as const;
 }
 
 /** All files and folders that the settings name, each once. */
@@ -52,10 +72,10 @@ function pathsOf(files: TlsFiles): readonly (string | undefined)[] {
 
 /** A key of the section overrides that of `tls.defaults`, which overrides that of the top level. */
 function sectionOf(settings: Settings, section: Section): ListenerTlsPlan {
-  const text = (name: string): string | undefined =>
-    settings.string(`tls.${section}.${name}`) ??
-    settings.string(`tls.defaults.${name}`) ??
-    settings.string(name);
+  const text = (name: TextName): string | undefined =>
+    settings.given(`tls.${section}.${name}`) ??
+    settings.given(`tls.defaults.${name}`) ??
+    settings.given(name);
   // `values.ts` rejects invalid names.
   const choice = cipherChoice(text('tls_cipher_suites') ?? '');
   return {

@@ -7,44 +7,8 @@ import { durationComplaint, parseGoDuration } from '../base/go/duration.ts';
 import { cipherChoice } from '../wire/tls/ciphers.ts';
 import type { Fragment } from './fragment.ts';
 import { type ConfigIssue, ruleIssue, valueIssue } from './issues.ts';
+import { STANZA_VERSIONS, TLS_VERSIONS } from './keys/tls.ts';
 import { CONFIG_KEYS } from './keys.ts';
-
-/** Names of TLS versions: at the top level, and since Consul 1.12 in the `tls` stanza. */
-const TLS_VERSIONS = ['tls10', 'tls11', 'tls12', 'tls13'];
-const STANZA_VERSIONS = ['TLS_AUTO', 'TLSv1_0', 'TLSv1_1', 'TLSv1_2', 'TLSv1_3'];
-
-/** Settings with a fixed set of values, and the error text for any other value. */
-const CHOICES: Readonly<
-  Record<string, { readonly values: readonly string[]; readonly text: (value: string) => string }>
-> = {
-  tls_min_version: {
-    values: [...TLS_VERSIONS, ...STANZA_VERSIONS],
-    text: (value) =>
-      `TLSMinVersion: value ${value} not supported, please specify one of ` +
-      `[${TLS_VERSIONS.join(', ')}]`,
-  },
-  'acl.default_policy': {
-    values: ['allow', 'deny'],
-    text: (value) => `unexpected ACL default policy value of ${JSON.stringify(value)}`,
-  },
-  default_intention_policy: {
-    values: ['', 'allow', 'deny'],
-    text: (value) =>
-      `default_intention_policy must be "allow" or "deny", not ${JSON.stringify(value)}`,
-  },
-  'acl.down_policy': {
-    values: ['allow', 'deny', 'extend-cache', 'async-cache'],
-    text: (value) => `invalid ACL down policy ${JSON.stringify(value)}`,
-  },
-  'limits.request_limits.mode': {
-    values: ['disabled', 'permissive', 'enforcing'],
-    text: (value) => `limits.request_limits.mode: invalid mode: ${JSON.stringify(value)}`,
-  },
-  'raft_logstore.backend': {
-    values: ['boltdb', 'wal'],
-    text: () => "raft_logstore.backend must be one of 'boltdb' or 'wal'",
-  },
-};
 
 /** `settings` must use current key names. */
 export function checkValues(settings: Fragment): readonly ConfigIssue[] {
@@ -52,7 +16,7 @@ export function checkValues(settings: Fragment): readonly ConfigIssue[] {
 }
 
 function problemsOf(key: string, value: unknown): readonly ConfigIssue[] {
-  const use = CONFIG_KEYS.get(key)?.use;
+  const { kind, use, values, refusal } = CONFIG_KEYS.get(key) ?? {};
   if (use?.kind === 'refused') return value === '' ? [] : [ruleIssue('key.refused', use.text, key)];
   if (key === 'dns_config.service_ttl') {
     return Object.entries(value as Readonly<Record<string, string>>).flatMap(([name, ttl]) =>
@@ -61,12 +25,11 @@ function problemsOf(key: string, value: unknown): readonly ConfigIssue[] {
   }
   if (typeof value === 'number') return portProblem(key, value);
   if (typeof value !== 'string' || value === '') return [];
-  if (CONFIG_KEYS.get(key)?.kind === 'duration') return durationProblem(key, value);
+  if (kind === 'duration') return durationProblem(key, value);
   if (key.endsWith('tls_cipher_suites')) return cipherProblem(key, value);
   if (/^tls\..*tls_min_version$/.test(key)) return versionProblem(key, value);
-  const choice = CHOICES[key];
-  if (choice === undefined || choice.values.includes(value)) return [];
-  return [ruleIssue('value.unknown', choice.text(value), key)];
+  if (refusal === undefined || values?.includes(value)) return [];
+  return [ruleIssue('value.unknown', refusal(value), key)];
 }
 
 function durationProblem(key: string, value: string): readonly ConfigIssue[] {

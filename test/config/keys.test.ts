@@ -5,13 +5,15 @@
  */
 
 import { readFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, expectTypeOf, it } from 'vitest';
 import { buildPlan } from '../../src/config/build.ts';
 import type { Fragment } from '../../src/config/fragment.ts';
 import { ineffectiveSettings } from '../../src/config/ineffective-settings.ts';
-import { CONFIG_KEYS, type KeyDescription, type KeyKind } from '../../src/config/keys.ts';
+import { CONFIG_KEYS, type KeyDescription, type KeyKind, type SettingKey } from '../../src/config/keys.ts';
 import { effectOf, withKeyTables } from '../../src/config/manual.ts';
+import type { AgentPlan } from '../../src/config/plan.ts';
 import { checkValues } from '../../src/config/values.ts';
+import { sourcesIn } from '../house/sources.ts';
 
 const HOST = {
   hostname: 'host1',
@@ -117,9 +119,11 @@ describe('a documented key', () => {
 
   it('has the default that applies without it', () => {
     const usual = planOf(new Map());
-    const wrong = read.filter(({ key, description: { kind, fallback } }) => {
-      if (fallback === '') return false;
-      return differences(usual, planOf(new Map([[key, parsedValue(kind, fallback)]]))).length > 0;
+    const wrong = read.filter(({ key, description: { kind, defaultText } }) => {
+      if (defaultText === '') return false;
+      return (
+        differences(usual, planOf(new Map([[key, parsedValue(kind, defaultText)]]))).length > 0
+      );
     });
     expect(wrong.map(({ key }) => key)).toEqual([]);
   });
@@ -166,4 +170,25 @@ it('describes each key without pointing to the row before it', () => {
   const leaning = /^(the same|its|their|several of them)\b|\b(same way|for them|such files)$/;
   const found = described.filter(({ description }) => leaning.test(effectOf(description)));
   expect(found.map(({ key }) => key)).toEqual([]);
+});
+
+it('gives its type to its field of the plan, and its name to the compiler', () => {
+  expectTypeOf<AgentPlan['dns']['nodeTtlMs']>().toEqualTypeOf<number>();
+  expectTypeOf<AgentPlan['acls']['defaultPolicy']>().toEqualTypeOf<'allow' | 'deny'>();
+  expectTypeOf<AgentPlan['pidFile']>().toEqualTypeOf<string | undefined>();
+  expectTypeOf<'gossip_wan.probe_timeout'>().toExtend<SettingKey>();
+  expectTypeOf<'gossip_wan.probe_time'>().not.toExtend<SettingKey>();
+  const { plan } = buildPlan(new Map([['gossip_wan.probe_timeout', '1.5s']]), 'normal', HOST);
+  expect([plan.gossip.lan.probeTimeoutMs, plan.gossip.wan.probeTimeoutMs]).toEqual([500, 1500]);
+});
+
+it('is added as CONTRIBUTING.md shows: only its row names the field of the example', () => {
+  const [, section = ''] =
+    /## Add a configuration key(.*?)\n## /s.exec(readFileSync('CONTRIBUTING.md', 'utf8')) ?? [];
+  const bare = (code: string): string => code.replace(/\s+/g, ' ');
+  const [row, use] = Array.from(section.matchAll(/```ts\n(.*?)```/gs), ([, code = '']) => bare(code));
+  expect(bare(readFileSync('src/config/keys/dns.ts', 'utf8'))).toContain(row);
+  expect(bare(readFileSync('src/api/dns/settings.ts', 'utf8'))).toContain(use);
+  const knowing = sourcesIn('src/config', 'src/api/http').filter(({ text }) => /udpAnswerLimit/i.test(text));
+  expect(knowing.map(({ path }) => path)).toEqual(['src/config/keys/dns.ts']);
 });

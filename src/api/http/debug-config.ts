@@ -1,6 +1,7 @@
 /**
  * The settings of an agent with the names and units of Consul's runtime configuration:
- * `DebugConfig` of `/v1/agent/self`, which tools and support scripts read. Secrets are hidden.
+ * `DebugConfig` of `/v1/agent/self`, which tools and support scripts read. Secrets are hidden. A
+ * value that is shown as it is has its name in the row of its key; this file computes the others.
  */
 
 import type { JwtSettings } from '../../acl/login/assertions.ts';
@@ -8,16 +9,20 @@ import { goDurationText } from '../../base/go/duration.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import { CONSUL_VERSION, PROTOCOL } from '../../base/version.ts';
-import type { AddressPlan, AgentPlan, GossipTuning } from '../../config/plan.ts';
+import { addAt, valueAt } from '../../config/dotted-paths.ts';
+import { CONFIG_KEYS } from '../../config/keys.ts';
+import type { AgentPlan } from '../../config/plan.ts';
+import { defaultOf } from '../../config/settings.ts';
 import { withoutSecrets } from '../../federation/gateway-address.ts';
 import type { DebugValue } from './agent-facts.ts';
 
 type Settings = Readonly<Record<string, DebugValue>>;
+type AddressPlan = AgentPlan['addresses'];
 
 const HIDDEN = 'hidden';
 
 export function debugConfig(plan: AgentPlan, nodeId: string): Settings {
-  return {
+  const shown = {
     ...identity(plan, nodeId),
     ...network(plan),
     ...tls(plan),
@@ -33,6 +38,12 @@ export function debugConfig(plan: AgentPlan, nodeId: string): Settings {
     ...telemetry(plan),
     ...FIXED,
   };
+  for (const row of CONFIG_KEYS.values()) {
+    if (row.debug === undefined) continue;
+    const value = (row.plan === undefined ? row.defaultValue : valueAt(plan, row.plan)) ?? '';
+    addAt(shown, row.debug, row.kind === 'duration' ? duration(Number(value)) : value);
+  }
+  return shown;
 }
 
 function duration(ms: number): string {
@@ -49,12 +60,7 @@ function identity(plan: AgentPlan, nodeId: string): Settings {
     DevMode: plan.devMode,
     DisableRemoteExec: !plan.remoteExec,
     EnableDebug: plan.http.debugEndpoints,
-    UIConfig: {
-      ContentPath: plan.http.page.path,
-      Dir: plan.http.page.folder,
-      Enabled: plan.http.page.enabled,
-    },
-    LeaveDrainTime: duration(plan.leave.drainMs),
+    UIConfig: { ContentPath: plan.http.page.path },
     LeaveOnTerm: plan.leave.onTerminate,
     Logging: {
       EnableSyslog: log.syslog !== undefined,
@@ -65,12 +71,10 @@ function identity(plan: AgentPlan, nodeId: string): Settings {
       LogRotateDuration: duration(log.file?.rotateAfterMs ?? 0),
       LogRotateMaxFiles: log.file?.filesMax ?? 0,
       Name: '',
-      SyslogFacility: log.syslog ?? 'LOCAL0',
+      SyslogFacility: log.syslog ?? defaultOf('syslog_facility'),
     },
     NodeID: nodeId,
-    NodeMeta: plan.node.meta,
     NodeName: plan.node.name,
-    PidFile: plan.pidFile ?? '',
     PrimaryDatacenter: plan.primaryDatacenter,
     ServerMode: plan.role === 'server',
     SkipLeaveOnInt: plan.leave.skipOnInterrupt,
@@ -78,7 +82,7 @@ function identity(plan: AgentPlan, nodeId: string): Settings {
   };
 }
 
-function network({ addresses, ports, translateWanAddresses }: AgentPlan): Settings {
+function network({ addresses, ports }: AgentPlan): Settings {
   const tcp = (address: string, port: number | null): string =>
     `tcp://${joinHostPort(address, port ?? -1)}`;
   const { advertiseLan, advertiseWan, bind } = addresses;
@@ -110,7 +114,6 @@ function network({ addresses, ports, translateWanAddresses }: AgentPlan): Settin
     SerfPortWAN: ports.serfWan ?? -1,
     ServerPort: ports.server,
     TaggedAddresses: taggedAddresses(addresses),
-    TranslateWANAddrs: translateWanAddresses,
   };
 }
 
@@ -140,19 +143,14 @@ function taggedAddresses({ advertiseLan, advertiseWan, tagged }: AddressPlan): S
   };
 }
 
-function tls({ tls: files, autoEncrypt }: AgentPlan): Settings {
+function tls({ tls: files }: AgentPlan): Settings {
   return {
-    AutoEncryptAllowTLS: autoEncrypt.allowTls,
-    AutoEncryptDNSSAN: autoEncrypt.dnsNames,
-    AutoEncryptIPSAN: autoEncrypt.ipAddresses,
-    AutoEncryptTLS: autoEncrypt.tls,
     CAFile: files.caFile ?? '',
     CAPath: files.caPath ?? '',
     CertFile: files.certFile ?? '',
     KeyFile: HIDDEN,
     TLSCipherSuites: files.ciphers?.split(':') ?? [],
     TLSMinVersion: files.minVersion === 'TLSv1.3' ? 'tls13' : 'tls12',
-    TLSPreferServerCipherSuites: false,
     VerifyIncoming: files.verifyIncoming,
     VerifyIncomingHTTPS: files.verifyIncomingHttps,
     VerifyIncomingRPC: files.verifyIncomingRpc,
@@ -169,7 +167,6 @@ function autoConfig({ autoConfig: plan }: AgentPlan): Settings {
   return {
     AutoConfig: {
       Authorizer: {
-        AllowReuse: false,
         AuthMethod: {
           ACLAuthMethodEnterpriseFields: {},
           Config: Object.fromEntries(
@@ -184,14 +181,9 @@ function autoConfig({ autoConfig: plan }: AgentPlan): Settings {
           TokenLocality: '',
           Type: 'jwt',
         },
-        ClaimAssertions: authorization.claimAssertions,
-        Enabled: authorization.enabled,
       },
-      DNSSANs: plan.dnsNames,
-      Enabled: plan.enabled,
       IPSANs: plan.ipAddresses,
       IntroToken: HIDDEN,
-      IntroTokenFile: plan.introTokenFile,
       ServerAddresses: plan.serverAddresses.map(withoutSecrets),
     },
   };
@@ -202,26 +194,6 @@ function gossip({ gossip: plan }: AgentPlan): Settings {
     AdvertiseReconnectTimeout: plan.advertisedReconnectTimeout ?? '0s',
     DisableKeyringFile: !plan.keyringFile,
     EncryptKey: HIDDEN,
-    EncryptVerifyIncoming: plan.verifyIncoming,
-    EncryptVerifyOutgoing: plan.verifyOutgoing,
-    ...tuning('LAN', plan.lan),
-    ...tuning('WAN', plan.wan),
-    ReconnectTimeoutLAN: duration(plan.reconnectTimeoutLanMs),
-    ReconnectTimeoutWAN: duration(plan.reconnectTimeoutWanMs),
-    RejoinAfterLeave: plan.rejoinAfterLeave,
-    SerfAllowedCIDRsLAN: plan.allowedLan,
-    SerfAllowedCIDRsWAN: plan.allowedWan,
-  };
-}
-
-function tuning(pool: 'LAN' | 'WAN', figures: GossipTuning): Settings {
-  return {
-    [`Gossip${pool}GossipInterval`]: duration(figures.gossipIntervalMs),
-    [`Gossip${pool}GossipNodes`]: figures.gossipNodes,
-    [`Gossip${pool}ProbeInterval`]: duration(figures.probeIntervalMs),
-    [`Gossip${pool}ProbeTimeout`]: duration(figures.probeTimeoutMs),
-    [`Gossip${pool}RetransmitMult`]: figures.retransmitMult,
-    [`Gossip${pool}SuspicionMult`]: figures.suspicionMult,
   };
 }
 
@@ -229,12 +201,7 @@ function joining({ join }: AgentPlan): Settings {
   const { startLan, startWan, retryLan, retryWan, primaryGateways } = join;
   return {
     PrimaryGateways: primaryGateways.addresses.map(withoutSecrets),
-    PrimaryGatewaysInterval: duration(primaryGateways.intervalMs),
-    RetryJoinIntervalLAN: duration(retryLan.intervalMs),
-    RetryJoinIntervalWAN: duration(retryWan.intervalMs),
     RetryJoinLAN: retryLan.addresses.map(withoutSecrets),
-    RetryJoinMaxAttemptsLAN: retryLan.triesMax,
-    RetryJoinMaxAttemptsWAN: retryWan.triesMax,
     RetryJoinWAN: retryWan.addresses.map(withoutSecrets),
     StartJoinAddrsLAN: startLan,
     StartJoinAddrsWAN: startWan,
@@ -245,97 +212,40 @@ function joining({ join }: AgentPlan): Settings {
 const RAFT_TIMEOUT_MS = 1_000;
 const LEADER_LEASE_MS = 500;
 
-function raft({ raft: plan, autopilot, sessionTtlMinMs }: AgentPlan): Settings {
+function raft({ raft: plan }: AgentPlan): Settings {
   return {
-    AutopilotCleanupDeadServers: autopilot.cleanupDeadServers,
-    AutopilotDisableUpgradeMigration: false,
-    AutopilotLastContactThreshold: duration(autopilot.lastContactThresholdMs),
-    AutopilotMaxTrailingLogs: autopilot.maxTrailingLogs,
-    AutopilotMinQuorum: autopilot.minQuorum,
-    AutopilotRedundancyZoneTag: '',
-    AutopilotServerStabilizationTime: duration(autopilot.serverStabilizationTimeMs),
-    AutopilotUpgradeVersionTag: '',
     ConsulRaftElectionTimeout: duration(RAFT_TIMEOUT_MS * plan.multiplier),
     ConsulRaftHeartbeatTimeout: duration(RAFT_TIMEOUT_MS * plan.multiplier),
     ConsulRaftLeaderLeaseTimeout: duration(LEADER_LEASE_MS * plan.multiplier),
-    RaftProtocol: plan.protocol,
-    RaftSnapshotInterval: duration(plan.snapshotIntervalMs),
-    RaftSnapshotThreshold: plan.snapshotThreshold,
-    RaftTrailingLogs: plan.trailingLogs,
-    SessionTTLMin: duration(sessionTtlMinMs),
   };
 }
 
-function http({ http: plan, limits, disableCoordinates }: AgentPlan): Settings {
+function http({ http: plan, limits }: AgentPlan): Settings {
   return {
-    AllowWriteHTTPFrom: plan.allowWriteFrom,
     Cache: {
-      EntryFetchMaxBurst: limits.fetchMaxBurst,
       // Go writes a missing limit as its largest number.
       EntryFetchRate: limits.fetchRate ?? Number.MAX_VALUE,
     },
-    DefaultQueryTime: duration(plan.defaultQueryTimeMs),
-    DisableCoordinates: disableCoordinates,
     DisableHTTPUnprintableCharFilter: plan.unprintable === 'taken',
-    DiscoveryMaxStale: duration(plan.discoveryMaxStaleMs),
-    HTTPBlockEndpoints: plan.blockEndpoints,
-    HTTPMaxConnsPerClient: limits.httpMaxConnsPerClient,
-    HTTPResponseHeaders: plan.responseHeaders,
-    HTTPSHandshakeTimeout: duration(limits.httpsHandshakeTimeoutMs),
-    HTTPUseCache: plan.useCache,
-    KVMaxValueSize: limits.kvMaxValueSize,
-    MaxQueryTime: duration(plan.maxQueryTimeMs),
-    RPCConfig: { EnableStreaming: limits.streaming },
-    RPCHandshakeTimeout: duration(limits.rpcHandshakeTimeoutMs),
-    RPCHoldTimeout: duration(limits.rpcHoldTimeoutMs),
-    RPCMaxBurst: limits.rpcMaxBurst,
-    RPCMaxConnsPerClient: limits.rpcMaxConnsPerClient,
     RPCRateLimit: limits.rpcRate ?? -1,
-    TxnMaxReqLen: limits.txnMaxReqLen,
-    UnixSocketGroup: plan.sockets.group,
-    UnixSocketMode: plan.sockets.mode,
-    UnixSocketUser: plan.sockets.user,
   };
 }
 
 function dns({ dns: plan, domain, altDomain }: AgentPlan): Settings {
   const ttls = Object.entries(plan.serviceTtlMs).map(([name, ms]) => [name, duration(ms)]);
   return {
-    DNSARecordLimit: plan.aRecordLimit,
-    DNSAllowStale: plan.allowStale,
     DNSAltDomain: altDomain === undefined ? '' : `${altDomain}.`,
-    DNSCacheMaxAge: duration(plan.cacheMaxAgeMs),
-    DNSDisableCompression: plan.disableCompression,
     DNSDomain: `${domain}.`,
-    DNSEnableTruncate: plan.enableTruncate,
-    DNSMaxStale: duration(plan.maxStaleMs),
-    DNSNodeMetaTXT: plan.nodeMetaTxt,
-    DNSNodeTTL: duration(plan.nodeTtlMs),
-    DNSOnlyPassing: plan.onlyPassing,
-    DNSRecursorTimeout: duration(plan.recursorTimeoutMs),
     DNSRecursors: plan.recursors,
-    DNSSOA: {
-      Expire: plan.soaExpire,
-      Minttl: plan.soaMinTtl,
-      Refresh: plan.soaRefresh,
-      Retry: plan.soaRetry,
-    },
     DNSServiceTTL: Object.fromEntries(ttls),
-    DNSUDPAnswerLimit: plan.udpAnswerLimit,
-    DNSUseCache: plan.useCache,
   };
 }
 
 /** Definitions show only fields that are also in the catalog: the others may contain tokens. */
 function checks({ checks: plan, definitions }: AgentPlan): Settings {
   return {
-    CheckOutputMaxSize: plan.outputMaxSize,
-    CheckUpdateInterval: duration(plan.updateIntervalMs),
     Checks: definitions.checks.map(({ ID, Name }) => ({ ID, Name })),
-    DiscardCheckOutput: plan.discardOutput,
-    EnableAgentTLSForChecks: plan.agentTls,
     EnableLocalScriptChecks: plan.localScripts,
-    EnableRemoteScriptChecks: plan.remoteScripts,
     Services: definitions.services.map(({ ID, Name, Port }) => ({ ID, Name, Port })),
     Watches: definitions.watches.map(({ type }) => ({ type })),
   };
@@ -346,12 +256,9 @@ function connect({ connect: plan, ports, definitions }: AgentPlan): Settings {
     ConfigEntryBootstrap: definitions.configEntries.map(({ Kind, Name }) => ({ Kind, Name })),
     // The configuration may contain a private key.
     ConnectCAConfig: Object.keys(plan.caConfig ?? {}).length === 0 ? {} : HIDDEN,
-    ConnectCAProvider: plan.caProvider,
     ConnectEnabled: plan.enabled,
-    ConnectMeshGatewayWANFederationEnabled: plan.meshGatewayWanFederation,
     ConnectSidecarMaxPort: ports.sidecar?.max ?? 0,
     ConnectSidecarMinPort: ports.sidecar?.min ?? 0,
-    DefaultIntentionPolicy: plan.intentionPolicy ?? '',
   };
 }
 
@@ -376,7 +283,6 @@ function telemetry({ telemetry: plan }: AgentPlan): Settings {
       DisableCompatOneNine: !plan.oldNames,
       DogstatsdAddr: targetOf('udp', 'tags'),
       FilterDefault: byDefault === 'allowed',
-      MetricsPrefix: plan.prefix,
       StatsdAddr: targetOf('udp', 'plain'),
       StatsiteAddr: targetOf('tcp', 'plain'),
     },
@@ -384,56 +290,27 @@ function telemetry({ telemetry: plan }: AgentPlan): Settings {
 }
 
 /** Tokens are never shown, nor whether any are set. */
-function acls({ acls: plan, primaryDatacenter, dataDir }: AgentPlan): Settings {
+function acls({ primaryDatacenter, dataDir }: AgentPlan): Settings {
   return {
     ACLDatacenter: primaryDatacenter,
-    ACLDefaultPolicy: plan.defaultPolicy,
-    ACLDisabledTTL: '2m0s',
-    ACLDownPolicy: plan.downPolicy,
-    ACLEnableKeyListPolicy: plan.keyListPolicy,
     ACLMasterToken: HIDDEN,
-    ACLPolicyTTL: duration(plan.policyTtlMs),
-    ACLRoleTTL: duration(plan.roleTtlMs),
-    ACLTokenReplication: plan.tokenReplication,
-    ACLTokenTTL: duration(plan.tokenTtlMs),
     ACLTokens: {
       ACLAgentMasterToken: HIDDEN,
       ACLAgentToken: HIDDEN,
       ACLDefaultToken: HIDDEN,
       ACLReplicationToken: HIDDEN,
       DataDir: dataDir ?? '',
-      EnablePersistence: plan.tokenPersistence,
       EnterpriseConfig: {},
     },
-    ACLsEnabled: plan.enabled,
   };
 }
 
 /** Settings that Consul has and this agent has not, with the values that apply here. */
 const FIXED: Settings = {
-  AEInterval: '1m0s',
-  CheckDeregisterIntervalMin: '1m0s',
-  CheckReapInterval: '30s',
-  ConsulCoordinateUpdateBatchSize: 128,
-  ConsulCoordinateUpdateMaxBatches: 5,
-  ConsulCoordinateUpdatePeriod: '5s',
-  ConsulServerHealthInterval: '2s',
   DisableAnonymousSignature: true,
-  DisableHostNodeID: true,
   DisableUpdateCheck: true,
-  EnableCentralServiceConfig: true,
   EnterpriseRuntimeConfig: {},
   ProtocolVersion: PROTOCOL.spoken,
   RPCProtocol: PROTOCOL.spoken,
-  ReadReplica: false,
-  Revision: '',
-  SegmentLimit: 64,
-  SegmentName: '',
-  SegmentNameLimit: 64,
   Segments: [],
-  ServerName: '',
-  SyncCoordinateIntervalMin: '15s',
-  SyncCoordinateRateTarget: 64,
-  UseStreamingBackend: false,
-  VersionPrerelease: '',
 };

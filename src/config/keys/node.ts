@@ -6,16 +6,17 @@ import {
   duration,
   ENTERPRISE,
   int,
-  type KeyTable,
   lacks,
   list,
   live,
   map,
+  NONE,
   opaque,
   refused,
   since,
   text,
 } from './description.ts';
+import { nodeMeta } from './rules.ts';
 
 const PARTS = 'actors/assembly/agent-parts.ts';
 const START = 'actors/assembly/start.ts';
@@ -24,17 +25,17 @@ const LOCAL = 'actors/assembly/local-parts.ts';
 const NO_SEGMENTS = refused('Network segments are not supported in this version of Consul');
 const FIXED = 'the program sets it itself, as in Consul';
 
-export const NODE_KEYS: KeyTable = {
-  server: bool('false', atStart(START, '`true` runs a server, `false` a client agent')),
+export const NODE_KEYS = {
+  server: bool(false, atStart(START, '`true` runs a server, `false` a client agent')),
   bootstrap: bool(
-    'false',
+    false,
     atStart(SERVER, 'the server elects itself without waiting for others; for a single server'),
   ),
   bootstrap_expect: int(
-    '0',
+    0,
     atStart(SERVER, 'number of servers to wait for before the first election'),
   ),
-  datacenter: text('dc1', atStart(SERVER, 'datacenter of the agent')),
+  datacenter: text('dc1', atStart(SERVER, 'datacenter of the agent'), { defaultIf: 'empty' }),
   primary_datacenter: text(
     '',
     atStart(
@@ -44,55 +45,68 @@ export const NODE_KEYS: KeyTable = {
   ),
   node_name: text('', atStart(LOCAL, 'name of the agent; the host name if absent')),
   node_id: text('', atStart(START, 'UUID of the agent; kept in `data_dir` if absent')),
-  node_meta: map('', live(LOCAL, 'metadata of the node in the catalog')),
+  node_meta: map(live(LOCAL, 'metadata of the node in the catalog'), {
+    plan: 'node.meta',
+    debug: 'NodeMeta',
+    rule: nodeMeta,
+  }),
   data_dir: text('', atStart(START, 'directory for state; needed except with `-dev`')),
   leave_on_terminate: bool(
-    '',
+    NONE,
     atStart(PARTS, 'SIGTERM makes the agent leave the cluster; on by default on client agents'),
   ),
   skip_leave_on_interrupt: bool(
-    '',
+    NONE,
     atStart(PARTS, 'Ctrl-C stops the agent without leaving the cluster; on by default on servers'),
   ),
   'performance.leave_drain_time': duration(
     '5s',
     atStart('actors/agent/leave.ts', 'pause between leaving and stopping, for requests under way'),
+    { plan: 'leave.drainMs', debug: 'LeaveDrainTime' },
   ),
-  disable_host_node_id: bool('true', lacks('node IDs are always random', true)),
-  disable_update_check: bool('false', lacks('mobius never asks for updates', true)),
-  disable_anonymous_signature: bool('false', lacks('mobius never asks for updates', true)),
+  disable_host_node_id: bool(true, lacks('node IDs are always random', true), {
+    debug: 'DisableHostNodeID',
+  }),
+  disable_update_check: bool(false, lacks('mobius never asks for updates', true)),
+  disable_anonymous_signature: bool(false, lacks('mobius never asks for updates', true)),
   disable_remote_exec: bool(
-    'true',
+    true,
     atStart('actors/agent/job-runner.ts', 'with `false`, `exec` runs programs on this host'),
   ),
-  pid_file: text('', atStart('src/cli/agent-process.ts', 'file that the process ID is written to')),
-  enable_debug: bool(
-    'false',
-    atStart('src/api/http/debug-config.ts', 'reported by `/v1/agent/self`; there are no profiles'),
+  pid_file: text(
+    NONE,
+    atStart('src/cli/agent-process.ts', 'file that the process ID is written to'),
+    { plan: 'pidFile', debug: 'PidFile', defaultIf: 'empty' },
   ),
-  protocol: int('2', lacks('mobius speaks protocol 2', 2)),
-  snapshot_agent: opaque('', ENTERPRISE),
-  read_replica: bool('false', ENTERPRISE),
-  non_voting_server: bool('false', ENTERPRISE),
-  segment: text('', NO_SEGMENTS),
-  segments: opaque('', NO_SEGMENTS),
-  segment_limit: int('64', lacks(FIXED)),
-  segment_name_limit: int('64', lacks(FIXED)),
+  enable_debug: bool(
+    false,
+    atStart('src/api/http/debug-config.ts', 'reported by `/v1/agent/self`; there are no profiles'),
+    { plan: 'http.debugEndpoints' },
+  ),
+  protocol: int(2, lacks('mobius speaks protocol 2', 2)),
+  snapshot_agent: opaque(ENTERPRISE),
+  read_replica: bool(false, ENTERPRISE, { debug: 'ReadReplica' }),
+  non_voting_server: bool(false, ENTERPRISE),
+  segment: text('', NO_SEGMENTS, { debug: 'SegmentName' }),
+  segments: opaque(NO_SEGMENTS),
+  segment_limit: int(64, lacks(FIXED), { debug: 'SegmentLimit' }),
+  segment_name_limit: int(64, lacks(FIXED), { debug: 'SegmentNameLimit' }),
   version: text('', lacks(FIXED)),
-  version_prerelease: text('', lacks(FIXED)),
-  revision: text('', lacks(FIXED)),
+  version_prerelease: text('', lacks(FIXED), { debug: 'VersionPrerelease' }),
+  revision: text('', lacks(FIXED), { debug: 'Revision' }),
   ...since('1.10', {
     license_path: text('', ENTERPRISE),
-    license_poll_base_time: duration('', ENTERPRISE),
-    license_poll_max_time: duration('', ENTERPRISE),
-    license_update_base_time: duration('', ENTERPRISE),
-    license_update_max_time: duration('', ENTERPRISE),
+    license_poll_base_time: duration(NONE, ENTERPRISE),
+    license_poll_max_time: duration(NONE, ENTERPRISE),
+    license_update_base_time: duration(NONE, ENTERPRISE),
+    license_update_max_time: duration(NONE, ENTERPRISE),
   }),
   ...since('1.11', { partition: text('', ENTERPRISE) }),
   ...since('1.12', {
     auto_reload_config: bool(
-      'false',
+      false,
       atStart('src/cli/commands/agent.ts', 'reads the files again as soon as they change'),
+      { plan: 'autoReload' },
     ),
   }),
   ...since('1.14', {
@@ -105,7 +119,7 @@ export const NODE_KEYS: KeyTable = {
     ),
   }),
   ...since('1.16', {
-    experiments: list('', lacks('mobius has no experiments')),
+    experiments: list(lacks('mobius has no experiments')),
     'locality.region': text(
       '',
       atStart('actors/assembly/local-parts.ts', 'the region of this node in the catalog'),
@@ -114,9 +128,9 @@ export const NODE_KEYS: KeyTable = {
       '',
       atStart('actors/assembly/local-parts.ts', 'the zone of this node in the catalog'),
     ),
-    'reporting.license.enabled': bool('', ENTERPRISE),
+    'reporting.license.enabled': bool(NONE, ENTERPRISE),
     server_rejoin_age_max: duration('168h', lacks('a server may come back after any time')),
   }),
-  ...since('after 1.16', { 'reporting.snapshot_retention_time': duration('', ENTERPRISE) }),
-  ...since('2.1', { feature_gates: opaque('', lacks('mobius has no feature gates')) }),
+  ...since('after 1.16', { 'reporting.snapshot_retention_time': duration(NONE, ENTERPRISE) }),
+  ...since('2.1', { feature_gates: opaque(lacks('mobius has no feature gates')) }),
 };

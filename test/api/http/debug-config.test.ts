@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { debugConfig } from '../../../src/api/http/debug-config.ts';
 import { CONSUL_VERSION } from '../../../src/base/version.ts';
 import { buildPlan } from '../../../src/config/build.ts';
+import { CONFIG_KEYS } from '../../../src/config/keys.ts';
 import { loadRecording } from '../../replay/recording.ts';
 
 const PORTS = { http: 1, dns: 2, server: 3, serf_lan: 4, serf_wan: 5, grpc: 6 } as const;
@@ -67,6 +68,20 @@ it('hides the secrets of cloud providers', () => {
   const text = JSON.stringify(shown(...keys.map((key): [string, unknown] => [key, entries])));
   expect(text.split('provider=aws secret_access_key=hidden')).toHaveLength(keys.length + 1);
   expect(text).not.toContain('cloud-secret');
+});
+
+it('shows no default in place of a value that has an effect', () => {
+  const wrong = [...CONFIG_KEYS].filter(
+    ([, { use, debug, plan }]) => use.kind === 'read' && debug !== undefined && plan === undefined,
+  );
+  expect(wrong.map(([key]) => key)).toEqual([]);
+});
+
+it('shows no token and no gossip key', () => {
+  const secrets = [...CONFIG_KEYS.keys()].filter((key) => /^encrypt$|\.tokens\.|_token$/.test(key));
+  expect(secrets.length).toBeGreaterThan(10);
+  const all = shown(...secrets.map((key): [string, unknown] => [key, 'top-secret']));
+  expect(JSON.stringify(all)).not.toContain('top-secret');
 });
 
 function portOf(name: string): number {
