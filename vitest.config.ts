@@ -37,6 +37,7 @@ const sharingModules = (name: string, files: readonly string[]) => ({
 
 export default defineConfig({
   test: {
+    globalSetup: ['./src/mesh/xds/build-messages.mjs'],
     testTimeout: 30_000,
     // The default of one second is too short on a busy machine.
     expect: { poll: { timeout: 20_000 } },

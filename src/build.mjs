@@ -128,6 +128,8 @@ async function buildBundle() {
   const { build } = await import('esbuild');
   const { consolePage } = await import('./api/inspector/build-page.mjs');
   const { buildFiles, webPage } = await import('./api/page/build-files.mjs');
+  const { default: buildMessages } = await import('./mesh/xds/build-messages.mjs');
+  buildMessages();
   const page = await buildFiles();
   const common = { absWorkingDir: root, bundle: true, platform: 'node', target: 'node20' };
   const program = {

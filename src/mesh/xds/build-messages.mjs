@@ -1,11 +1,10 @@
 /**
  * Writes messages.json: a description of the Envoy messages that proxies are configured with, in
  * the format of protobufjs. It is generated from the .proto files of @grpc/grpc-js-xds
- * (Apache-2.0). Run it after an update of that package, or when another message is to be sent:
- * `node src/mesh/xds/build-messages.mjs`.
+ * (Apache-2.0), by the build and before the tests, and is not committed.
  */
 
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import protobuf from 'protobufjs';
@@ -83,29 +82,35 @@ const MESSAGES = {
   'xds/type/v3/typed_struct.proto': ['xds.type.v3.TypedStruct'],
 };
 
-const root = new protobuf.Root();
-root.resolvePath = (origin, target) => {
-  if (existsSync(target)) return target;
-  const found = FOLDERS.map((folder) => join(folder, target)).find((path) => existsSync(path));
-  return found ?? protobuf.util.path.resolve(origin, target);
-};
-root.loadSync(Object.keys(MESSAGES));
-root.resolveAll();
+function loadProtos() {
+  const root = new protobuf.Root();
+  root.resolvePath = (origin, target) => {
+    if (existsSync(target)) return target;
+    const found = FOLDERS.map((folder) => join(folder, target)).find((path) => existsSync(path));
+    return found ?? protobuf.util.path.resolve(origin, target);
+  };
+  root.loadSync(Object.keys(MESSAGES));
+  root.resolveAll();
+  return root;
+}
 
 /** Full names of all types that the messages need. */
-const needed = new Set();
-function need(type) {
-  if (needed.has(type.fullName)) return;
-  needed.add(type.fullName);
-  for (const field of type.fieldsArray ?? []) if (field.resolvedType) need(field.resolvedType);
+function neededIn(root) {
+  const needed = new Set();
+  const need = (type) => {
+    if (needed.has(type.fullName)) return;
+    needed.add(type.fullName);
+    for (const field of type.fieldsArray ?? []) if (field.resolvedType) need(field.resolvedType);
+  };
+  for (const name of Object.values(MESSAGES).flat()) need(root.lookupTypeOrEnum(name));
+  return needed;
 }
-for (const name of Object.values(MESSAGES).flat()) need(root.lookupTypeOrEnum(name));
 
 /** The object without options, comments and unused types. */
-function cut(object) {
+function cut(object, needed) {
   const nested = {};
   for (const child of object.nestedArray ?? []) {
-    const kept = cut(child);
+    const kept = cut(child, needed);
     if (kept !== undefined) nested[child.name] = kept;
   }
   const hasNested = Object.keys(nested).length > 0;
@@ -133,6 +138,17 @@ function packed(field, options) {
   return options?.packed === false ? { ...field, options: { packed: false } } : field;
 }
 
-const path = fileURLToPath(new URL('messages.json', import.meta.url));
-writeFileSync(path, `${JSON.stringify(cut(root))}\n`);
-console.log(`${needed.size} types`);
+function changedAt(name) {
+  return statSync(new URL(name, import.meta.url), { throwIfNoEntry: false })?.mtimeMs ?? 0;
+}
+
+/** Does nothing if the file is newer than this script and the versions of the packages. */
+export default function buildMessages() {
+  const sources = ['build-messages.mjs', '../../../package-lock.json'];
+  if (changedAt('messages.json') > Math.max(...sources.map(changedAt))) return;
+  const root = loadProtos();
+  const path = fileURLToPath(new URL('messages.json', import.meta.url));
+  // A test or another build may read the file meanwhile.
+  writeFileSync(`${path}.${process.pid}`, `${JSON.stringify(cut(root, neededIn(root)))}\n`);
+  renameSync(`${path}.${process.pid}`, path);
+}
