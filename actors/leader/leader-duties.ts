@@ -99,7 +99,7 @@ export function federationDuties(
         duty('config-replicator', createConfigReplicatorActor(deps), REPLICATION_PAUSES),
         ...(acls === undefined
           ? []
-          : [...aclReplicators({ ...deps, acls }), replicationCheckDuty({ ...deps, acls })]),
+          : [...aclReplicators({ ...deps, acls }), replicationCheckDuty(deps)]),
         antiEntropy,
       ];
 }

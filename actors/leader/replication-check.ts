@@ -3,14 +3,18 @@
 import { fromPromise } from 'xstate';
 import { periodicDutyMachine } from '../../machines/leader/periodic-duty.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import type { AclReplicationState } from '../../src/federation/replication/acl-status.ts';
-import { replicationCheckChanges } from '../../src/federation/replication/check.ts';
+import {
+  replicationCheckChanges,
+  replicationHealth,
+} from '../../src/federation/replication/check.ts';
+import type { Copies } from '../../src/federation/replication/copies.ts';
 import { CONSUL_SERVICE, DeregisterRequest, RegisterRequest } from '../../src/model/catalog.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import { checkServiceNodes } from '../../src/state/store/read/health.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { Log } from '../../src/world/log/log.ts';
+import type { Clock } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 
 const LOOK_INTERVAL_MS = 5_000;
@@ -21,7 +25,9 @@ export interface ReplicationCheckDeps {
   readonly raftApply: RaftApply;
   readonly datacenter: string;
   readonly node: string;
-  readonly acls: { readonly state: AclReplicationState };
+  readonly primaryDatacenter: string;
+  readonly clock: Clock;
+  readonly copies: Pick<Copies, 'view'>;
 }
 
 export function replicationCheckDuty(deps: ReplicationCheckDeps): ChildSpec {
@@ -36,9 +42,10 @@ export function replicationCheckDuty(deps: ReplicationCheckDeps): ChildSpec {
 }
 
 async function update(deps: ReplicationCheckDeps): Promise<void> {
-  const { store, raftApply, acls } = deps;
+  const { store, raftApply, copies, clock } = deps;
+  const health = replicationHealth(copies.view(), deps.primaryDatacenter, clock.now());
   const servers = checkServiceNodes(store.view(), { service: CONSUL_SERVICE }).result;
-  for (const { kind, request } of replicationCheckChanges(acls.state.health, servers, deps)) {
+  for (const { kind, request } of replicationCheckChanges(health, servers, deps)) {
     if (kind === 'register') await raftApply(COMMAND_TYPES.Register, RegisterRequest, request);
     else await raftApply(COMMAND_TYPES.Deregister, DeregisterRequest, request);
   }

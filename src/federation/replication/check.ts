@@ -18,13 +18,43 @@ import {
   HEALTH_WARNING,
   HealthCheck,
 } from '../../model/health-check.ts';
+import type { CopyKind, CopyStatus } from './copies.ts';
 
 export const ACL_REPLICATION_CHECK_ID = 'acl-replication';
+
+const ACL_KINDS: readonly CopyKind[] = ['policies', 'roles', 'tokens'];
+/** A copy that is outdated for longer counts as failing. Five rounds have failed by then. */
+const FAILING_AFTER_MS = 30_000;
 
 export interface ReplicationHealth {
   readonly state: 'replicates' | 'fails';
   /** For operators: what is replicated, or since when it is not, and the last error. */
   readonly text: string;
+}
+
+/**
+ * Sums up the copies of ACL objects, which the checks `federation:copy:KIND` show one by one.
+ * `undefined` while it is too early to decide.
+ */
+export function replicationHealth(
+  copies: readonly CopyStatus[],
+  primary: string,
+  nowMs: number,
+): ReplicationHealth | undefined {
+  const acls = copies.filter(({ kind }) => ACL_KINDS.includes(kind));
+  const kindsOf = (some: readonly CopyStatus[]): string => some.map(({ kind }) => kind).join(', ');
+  // A token is often set a moment after the start.
+  const stopped = acls.find(({ stoppedBy }) => stoppedBy !== null && stoppedBy !== 'token');
+  if (stopped !== undefined) return { state: 'fails', text: `Stopped: ${stopped.lastError}` };
+  if (acls.length > 0 && acls.every(({ state }) => state === 'current')) {
+    return { state: 'replicates', text: `Up to date with ${primary}: ${kindsOf(acls)}` };
+  }
+  const late = acls.filter(({ lagMs }) => lagMs >= FAILING_AFTER_MS);
+  if (late.length === 0) return undefined;
+  const since = new Date(nowMs - Math.max(...late.map(({ lagMs }) => lagMs))).toISOString();
+  const error = late.findLast(({ lastError }) => lastError !== '')?.lastError ?? 'no response yet';
+  const text = `Behind ${primary} since ${since}: ${kindsOf(late)}. Last error: ${error}`;
+  return { state: 'fails', text };
 }
 
 /**
