@@ -4,13 +4,13 @@
  *
  * The cache is behind the RPC methods and not at the HTTP routes, so that HTTP, DNS and other
  * servers share it. Leadership, consistency, rights and metadata are still determined for each
- * request. `made-of.ts` caches what is derived from these results.
+ * request. `base/memoize.ts` caches what is derived from these results.
  */
 
+import { startMemoizing } from '../base/memoize.ts';
 import { type Indexed, query, type StoreQuery } from '../state/store/blocking-query.ts';
 import { ExactReader } from '../state/store/exact-reader.ts';
 import type { StoreSource } from '../state/store/store.ts';
-import { keepPart } from './made-of.ts';
 
 /**
  * Maximum size of all cached answers and the values derived from them. Beyond it the oldest answers
@@ -144,7 +144,7 @@ class KeptAnswers {
     }
     if (!this.grow(kept, bytesOf(kept.result))) return;
     const grow = (bytes: number): boolean => this.grow(kept, bytes);
-    for (const part of Object.values(kept.result)) keepPart(part, grow);
+    for (const part of Object.values(kept.result)) startMemoizing(part, grow);
   }
 
   #drop(kept: KeptAnswer<unknown>): void {

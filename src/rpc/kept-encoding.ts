@@ -3,6 +3,7 @@
  * client agents is encoded once; only the metadata around it is written for each of them.
  */
 
+import { countMemoized, isMemoizing, memoize, memoized } from '../base/memoize.ts';
 import type { Codec, CodecSteps } from '../wire/msgpack/codec.ts';
 import type { FieldCodecs } from '../wire/msgpack/schema.ts';
 import type { Fields } from '../wire/msgpack/struct-code.ts';
@@ -10,7 +11,6 @@ import { EncodedField } from '../wire/msgpack/struct-steps.ts';
 import { after } from '../world/maybe-promise.ts';
 import type { Clock } from '../world/world.ts';
 import { encodedSlices } from './long-values.ts';
-import { countMade, isKept, keepMade, madeOf } from './made-of.ts';
 
 /** Longer lists are encoded while they are sent: they would evict many other answers. */
 export const KEPT_ROWS_MAX = 5_000;
@@ -34,20 +34,20 @@ export function withKeptEncodings(
 }
 
 function keptEncoding(list: object, steps: CodecSteps<unknown>, clock: Clock): unknown {
-  const known = madeOf(list, steps);
+  const known = memoized(list, steps);
   if (known !== undefined) return known;
   const slices = encodedSlices(steps, list, clock);
   // A promise is cached too, because the next query may wake before it resolves.
   const encoding = Buffer.isBuffer(slices)
     ? new EncodedField([counted(list, slices)])
     : collected(list, slices);
-  keepMade(list, steps, encoding, 0);
+  memoize(list, steps, encoding, 0);
   return encoding;
 }
 
 function isWorthKeeping(list: unknown): list is object {
   const rows = Array.isArray(list) ? list.length : list instanceof Map ? list.size : 0;
-  return rows > 0 && rows <= KEPT_ROWS_MAX && isKept(list as object);
+  return rows > 0 && rows <= KEPT_ROWS_MAX && isMemoizing(list as object);
 }
 
 async function collected(list: object, slices: AsyncIterable<Buffer>): Promise<EncodedField> {
@@ -58,6 +58,6 @@ async function collected(list: object, slices: AsyncIterable<Buffer>): Promise<E
 
 function counted(list: object, slice: Buffer): Buffer {
   // A short slice keeps the whole pool that it is part of in memory.
-  countMade(list, slice.buffer.byteLength);
+  countMemoized(list, slice.buffer.byteLength);
   return slice;
 }

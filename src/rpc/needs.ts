@@ -6,11 +6,11 @@
 
 import type { Authorizer, Right } from '../acl/authorizer.ts';
 import { PERMISSION_DENIED } from '../acl/errors.ts';
+import { memoize, memoized } from '../base/memoize.ts';
 import type { StoreReader } from '../state/store/view.ts';
 import type { Sequence } from '../wire/msgpack/sequence.ts';
 import type { Steps } from '../world/turns.ts';
 import { RpcError } from './errors.ts';
-import { keepMade, madeOf } from './made-of.ts';
 
 /** A right, with a name if its resource has names. */
 export type Demand = readonly [right: Right, name?: string];
@@ -61,7 +61,7 @@ export function rowsOf<Request, Reply, Name extends keyof Reply>(
   function* filtered(reply: Reply, may: Authorizer, request: Request): Steps<Reply> {
     const rows = reply[name] as Rows | null;
     const seen = yield* shownRows(rows, (row) => passes(may, row, request));
-    if (rows && seen) keepMade(rows, may, seen, (seen.length ?? 0) * REFERENCE_BYTES);
+    if (rows && seen) memoize(rows, may, seen, (seen.length ?? 0) * REFERENCE_BYTES);
     return withRows(reply, seen);
   }
 
@@ -70,7 +70,7 @@ export function rowsOf<Request, Reply, Name extends keyof Reply>(
     const rows = reply[name] as Rows | null;
     if (isFew(rows) && rows.every((row) => passes(may, row, request))) return reply;
     // Cached rows answer a single question, so the result depends on the rights alone.
-    const seen = rows && (madeOf(rows, may) as Rows | undefined);
+    const seen = rows && (memoized(rows, may) as Rows | undefined);
     return seen ? withRows(reply, seen) : filtered(reply, may, request);
   };
 }

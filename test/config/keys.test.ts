@@ -9,7 +9,12 @@ import { describe, expect, expectTypeOf, it } from 'vitest';
 import { buildPlan } from '../../src/config/build.ts';
 import type { Fragment } from '../../src/config/fragment.ts';
 import { ineffectiveSettings } from '../../src/config/ineffective-settings.ts';
-import { CONFIG_KEYS, type KeyDescription, type KeyKind, type SettingKey } from '../../src/config/keys.ts';
+import {
+  CONFIG_KEYS,
+  type KeyDescription,
+  type KeyKind,
+  type SettingKey,
+} from '../../src/config/keys.ts';
 import { effectOf, withKeyTables } from '../../src/config/manual.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import { checkValues } from '../../src/config/values.ts';
@@ -186,9 +191,13 @@ it('is added as CONTRIBUTING.md shows: only its row names the field of the examp
   const [, section = ''] =
     /## Add a configuration key(.*?)\n## /s.exec(readFileSync('CONTRIBUTING.md', 'utf8')) ?? [];
   const bare = (code: string): string => code.replace(/\s+/g, ' ');
-  const [row, use] = Array.from(section.matchAll(/```ts\n(.*?)```/gs), ([, code = '']) => bare(code));
+  const [row, use] = Array.from(section.matchAll(/```ts\n(.*?)```/gs), ([, code = '']) =>
+    bare(code),
+  );
   expect(bare(readFileSync('src/config/keys/dns.ts', 'utf8'))).toContain(row);
   expect(bare(readFileSync('src/api/dns/settings.ts', 'utf8'))).toContain(use);
-  const knowing = sourcesIn('src/config', 'src/api/http').filter(({ text }) => /udpAnswerLimit/i.test(text));
+  const knowing = sourcesIn('src/config', 'src/api/http').filter(({ text }) =>
+    /udpAnswerLimit/i.test(text),
+  );
   expect(knowing.map(({ path }) => path)).toEqual(['src/config/keys/dns.ts']);
 });

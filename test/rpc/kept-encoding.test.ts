@@ -1,9 +1,9 @@
 // The lists of cached answers are encoded once for all agents that ask for them.
 
 import { expect, it } from 'vitest';
+import { startMemoizing } from '../../src/base/memoize.ts';
 import { KEPT_ROWS_MAX, withKeptEncodings } from '../../src/rpc/kept-encoding.ts';
 import { encodedSlices } from '../../src/rpc/long-values.ts';
-import { keepPart } from '../../src/rpc/made-of.ts';
 import type { Codec, CodecSteps } from '../../src/wire/msgpack/codec.ts';
 import { encode, str, struct, u64 } from '../../src/wire/msgpack/schema.ts';
 import { sequence } from '../../src/wire/msgpack/sequence.ts';
@@ -27,7 +27,7 @@ async function sendToThree(rows: number, answer: 'cached' | 'not cached') {
     counts.keptBytes += bytes;
     return true;
   };
-  if (answer === 'cached') keepPart(Rows, grow);
+  if (answer === 'cached') startMemoizing(Rows, grow);
   const clock = new WorkingClock();
   const send = async (LastContact: number): Promise<void> => {
     const reply = { Rows, LastContact };

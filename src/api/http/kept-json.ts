@@ -1,9 +1,9 @@
 /** Caches the JSON of cached RPC responses, so that it is generated only once. */
 
+import { isMemoizing, memoize, memoized } from '../../base/memoize.ts';
 import type { JsonOutput } from '../../model/json/output.ts';
 import { KEPT_BYTES_MAX } from '../../rpc/kept-answers.ts';
 import { joinedInTurns } from '../../rpc/long-values.ts';
-import { isKept, keepMade, madeOf } from '../../rpc/made-of.ts';
 import type { Clock } from '../../world/world.ts';
 import { SharedChunks } from './shared-chunks.ts';
 
@@ -14,14 +14,14 @@ const JSON_BYTES_MAX = KEPT_BYTES_MAX / 4;
 
 /** The JSON of `value`, if it is cached. */
 export function keptJson<T>(output: JsonOutput<T>, value: T): string | Uint8Array | undefined {
-  return isObject(value) ? (madeOf(value, output) as string | Uint8Array | undefined) : undefined;
+  return isObject(value) ? (memoized(value, output) as string | Uint8Array | undefined) : undefined;
 }
 
 /** Caches the JSON of `value` if `value` belongs to a cached response. */
 export function keepJson<T>(output: JsonOutput<T>, value: T, text: string): void {
-  if (!isObject(value) || !isKept(value)) return;
+  if (!isObject(value) || !isMemoizing(value)) return;
   const json = text.length > TEXT_LENGTH_MAX ? Buffer.from(text) : text;
-  keepMade(value, output, json, json.length);
+  memoize(value, output, json, json.length);
 }
 
 interface Begun {
@@ -56,7 +56,7 @@ export function keepingJson<T>(
   chunks: AsyncIterable<Uint8Array>,
   clock: Clock,
 ): AsyncIterable<Uint8Array> {
-  if (!isObject(value) || !isKept(value) || TOO_LONG.has(value)) return chunks;
+  if (!isObject(value) || !isMemoizing(value) || TOO_LONG.has(value)) return chunks;
   const shared = new SharedChunks(chunks, {
     bytesMax: JSON_BYTES_MAX,
     closed: (reason) => {
@@ -65,7 +65,7 @@ export function keepingJson<T>(
     },
     complete: async (all) => {
       const json = await joinedInTurns(all, clock);
-      keepMade(value, output, json, json.length);
+      memoize(value, output, json, json.length);
     },
   });
   BEGUN.set(value, { output, chunks: shared });

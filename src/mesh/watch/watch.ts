@@ -1,5 +1,6 @@
 /** What the watches of all kinds of proxies need. */
 
+import { Memo } from '../../base/memoize.ts';
 import { DCSpecificRequest, type QueryMeta, type QueryOptions } from '../../model/blocks.ts';
 import {
   type CheckServiceNode,
@@ -14,7 +15,6 @@ import type { Sequence } from '../../wire/msgpack/sequence.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { Clock, Random } from '../../world/world.ts';
 import type { ProxyResources } from '../xds/envoy.ts';
-import { SharedValues } from '../xds/shared-values.ts';
 import type { IntentionsDefault } from '../xds/sidecar/state.ts';
 import type { Follow, Watch, WatchListener } from './gathered-reads.ts';
 import type { SharedReads } from './shared-reads.ts';
@@ -78,7 +78,7 @@ type FullInstance = CheckServiceNode & {
   readonly Service: NodeService;
 };
 
-const INSTANCES = new SharedValues<Sequence<CheckServiceNode>, readonly FullInstance[]>();
+const INSTANCES = new Memo<Sequence<CheckServiceNode>, readonly FullInstance[]>();
 
 /** The instances with both a node and a service; the wire format allows either to be missing. */
 export function instancesIn(nodes: Sequence<CheckServiceNode> | null): readonly FullInstance[] {

@@ -1,6 +1,7 @@
 /** Encoded resources: one encoding is shared by all proxies that get the same resource. */
 
 import { createHash } from 'node:crypto';
+import { Memo } from '../../base/memoize.ts';
 import { encodeResource } from './codec.ts';
 import {
   CLUSTER_TYPE,
@@ -9,7 +10,6 @@ import {
   type ProxyResources,
   ROUTE_TYPE,
 } from './envoy.ts';
-import { SharedValues } from './shared-values.ts';
 
 export interface EncodedResource {
   readonly name: string;
@@ -31,7 +31,7 @@ export type ResourceSet = ReadonlyMap<string, ResourcesOfType>;
 /** Half of a SHA-256 hash, which is enough to distinguish any two contents. */
 const VERSION_BYTES = 16;
 
-const ENCODED = new SharedValues<object, EncodedResource>();
+const ENCODED = new Memo<object, EncodedResource>();
 
 function encode(type: string, name: string, resource: object): EncodedResource {
   return ENCODED.from(resource, type, () => {

@@ -3,17 +3,17 @@
  * their cluster, and Envoy resolves them every 5 s.
  */
 
+import { Memo } from '../../base/memoize.ts';
 import { ipFamily } from '../../model/ip.ts';
 import type { Cluster, ClusterLoadAssignment, LbEndpoint, ProxyResources } from './envoy.ts';
 import { assignment } from './load-assignment.ts';
-import { SharedValues } from './shared-values.ts';
 
 /** `LOGICAL_DNS` uses the first address of one name, `STRICT_DNS` all addresses of all names. */
 export type DnsDiscovery = 'LOGICAL_DNS' | 'STRICT_DNS';
 
 type Targets = Pick<ProxyResources, 'clusters' | 'endpoints'>;
 
-const NAMED = new SharedValues<ClusterLoadAssignment, readonly LbEndpoint[]>();
+const NAMED = new Memo<ClusterLoadAssignment, readonly LbEndpoint[]>();
 
 /** Moves each list of endpoints that has a host name into its cluster. */
 export function withHostNames({ clusters, endpoints }: Targets, type: DnsDiscovery): Targets {

@@ -1,5 +1,6 @@
 /** Converts instances of services to the endpoints of a cluster. */
 
+import { Memo } from '../../base/memoize.ts';
 import {
   type Address,
   type ServiceInstance,
@@ -14,9 +15,8 @@ import {
 } from '../../model/envoy/values.ts';
 import { type ClusterLoadAssignment, type LbEndpoint, socketAddress } from './envoy.ts';
 import { sortedOut } from './omissions.ts';
-import { SharedValues } from './shared-values.ts';
 
-const ASSIGNMENTS = new SharedValues<readonly LbEndpoint[], ClusterLoadAssignment>();
+const ASSIGNMENTS = new Memo<readonly LbEndpoint[], ClusterLoadAssignment>();
 
 /** The largest weight that Envoy accepts. */
 const WEIGHT_MAX = 128;

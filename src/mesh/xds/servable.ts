@@ -1,12 +1,12 @@
 /** The last step before resources are encoded, for all kinds of proxies. */
 
+import { Memo } from '../../base/memoize.ts';
 import type { ClusterLoadAssignment, Omission, ProxyResources } from './envoy.ts';
 import { bindable } from './omissions.ts';
-import { SharedValues } from './shared-values.ts';
 
 type Listeners = ProxyResources['listeners'];
 
-const BINDABLE = new SharedValues<Listeners, ReturnType<typeof bindable>>();
+const BINDABLE = new Memo<Listeners, ReturnType<typeof bindable>>();
 
 /** Leaves out the listeners that Envoy cannot open, and lists everything that was left out. */
 export function servable(

@@ -2,8 +2,8 @@
 
 import { beforeEach, expect, it } from 'vitest';
 import { begunJson, keepingJson, keptJson } from '../../../src/api/http/kept-json.ts';
+import { memoize, startMemoizing } from '../../../src/base/memoize.ts';
 import { sequence, str } from '../../../src/model/json/output.ts';
-import { keepMade, keepPart } from '../../../src/rpc/made-of.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
 const OUTPUT = sequence(str);
@@ -15,7 +15,7 @@ beforeEach(() => {
   rows = ['a'];
   keptBytes = 0;
   generated = 0;
-  keepPart(rows, (bytes) => {
+  startMemoizing(rows, (bytes) => {
     keptBytes += bytes;
     return true;
   });
@@ -92,6 +92,6 @@ it('is not cached when it is too long, and reaches all readers', async () => {
 });
 
 it('counts once, however many requests have derived it', () => {
-  for (let request = 0; request < 3; request++) keepMade(rows, OUTPUT, '["a"]', 5);
+  for (let request = 0; request < 3; request++) memoize(rows, OUTPUT, '["a"]', 5);
   expect(keptBytes).toBe(5);
 });

@@ -1,10 +1,10 @@
 /** `/v1/health/…` */
 
 import { parseGoBool } from '../../../base/go/bool.ts';
+import { memoize, memoized } from '../../../base/memoize.ts';
 import type { CheckServiceNode } from '../../../model/catalog.ts';
 import { HEALTH_PASSING } from '../../../model/health-check.ts';
 import { sequence } from '../../../model/json/output.ts';
-import { keepMade, madeOf } from '../../../rpc/made-of.ts';
 import * as method from '../../../rpc/methods/health.ts';
 import type { Sequence } from '../../../wire/msgpack/sequence.ts';
 import { after } from '../../../world/maybe-promise.ts';
@@ -122,10 +122,10 @@ function wantsPassing(http: HttpRequest, headers: Readonly<Record<string, string
 
 /** The entries whose checks all pass. For a cached response they are filtered only once. */
 function passing(nodes: Entries, clock: Clock): Entries | Promise<Entries> {
-  const known = madeOf(nodes, passingOnly) as Entries | undefined;
+  const known = memoized(nodes, passingOnly) as Entries | undefined;
   if (known !== undefined) return known;
   return after(atOnceOrInTurns(passingOnly(nodes), clock), (found) => {
-    keepMade(nodes, passingOnly, found, found.length * REFERENCE_BYTES);
+    memoize(nodes, passingOnly, found, found.length * REFERENCE_BYTES);
     return found;
   });
 }

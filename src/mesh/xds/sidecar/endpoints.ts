@@ -1,12 +1,12 @@
 /** The endpoints of each upstream of a sidecar. */
 
+import { Memo } from '../../../base/memoize.ts';
 import { addressFrom, type ServiceInstance } from '../../../federation/gateway/instances.ts';
 import { ipFamily } from '../../../model/ip.ts';
 import { gatewayDatacenter, type Way, waysTo } from '../../ways.ts';
 import { CLUSTER_TYPE, type ClusterLoadAssignment, type LbEndpoint } from '../envoy.ts';
 import { assignment, weighed } from '../load-assignment.ts';
 import { queryName } from '../names.ts';
-import { SharedValues } from '../shared-values.ts';
 import { readUserResource } from '../user-resource.ts';
 import { readUpstreamOptions } from './options.ts';
 import type { CallerState, QueryUpstream, ServiceUpstream } from './state.ts';
@@ -14,7 +14,7 @@ import { isDefaultChain, resolvedClusters } from './targets.ts';
 
 type HopKind = 'instances' | 'gateways';
 
-const ENDPOINTS = new SharedValues<readonly ServiceInstance[], readonly LbEndpoint[]>();
+const ENDPOINTS = new Memo<readonly ServiceInstance[], readonly LbEndpoint[]>();
 
 export function sidecarEndpoints(state: CallerState): readonly ClusterLoadAssignment[] {
   return state.upstreams.flatMap((upstream) =>

@@ -6,6 +6,7 @@
  * excludes what a higher one has decided, and intentions that agree with the default are left out.
  */
 
+import { Memo } from '../../../base/memoize.ts';
 import { permissionComplaint } from '../../../model/envoy/requests.ts';
 import { aboutEach, type Complaint, shown } from '../../../model/envoy/values.ts';
 import type { Intention, IntentionPermission } from '../../../model/intention.ts';
@@ -13,7 +14,6 @@ import { denyingFrom, enforcedIntentions } from '../../../model/intention-enforc
 import { ANY_SERVICE } from '../../../model/intention-rules.ts';
 import { type Extension, extension, type Omission } from '../envoy.ts';
 import { headerMatcher, methodMatcher, regex } from '../matchers.ts';
-import { SharedValues } from '../shared-values.ts';
 import type { IntentionsDefault } from './state.ts';
 
 export interface AccessRules {
@@ -51,7 +51,7 @@ export function accessOmissions(intentions: readonly Intention[]): readonly Omis
 }
 
 /** Expressions are compiled once for all proxies of a service. */
-const COMPLAINTS = new SharedValues<IntentionPermission, { readonly complaint: Complaint }>();
+const COMPLAINTS = new Memo<IntentionPermission, { readonly complaint: Complaint }>();
 
 function complaintOf(permission: IntentionPermission): Complaint {
   const judged = () => ({ complaint: permissionComplaint(permission) });

@@ -1,0 +1,65 @@
+/**
+ * Memoizes values that are derived from immutable objects. A value is attached to the object that
+ * it was derived from, so it cannot be returned for another one, and lives as long as that object.
+ */
+
+export class Memo<Source extends object, Value, Key = string> {
+  readonly #values = new WeakMap<Source, Map<Key, Value>>();
+
+  /** `key` identifies everything else that the value depends on. */
+  from(source: Source, key: Key, derive: () => Value): Value {
+    const known = this.get(source, key);
+    if (known !== undefined) return known;
+    const value = derive();
+    this.#values.set(source, (this.#values.get(source) ?? new Map()).set(key, value));
+    return value;
+  }
+
+  get(source: Source, key: Key): Value | undefined {
+    return this.#values.get(source)?.get(key);
+  }
+
+  forget(source: Source): void {
+    this.#values.delete(source);
+  }
+}
+
+/** Adds to the size of a cached answer. Returns false if the answer has been evicted. */
+type Grow = (bytes: number) => boolean;
+
+/** What is derived from parts of cached answers, such as JSON or the rows that a token may see. */
+const OF_ANSWERS = new Memo<object, unknown, object>();
+const SIZES = new WeakMap<object, Grow>();
+
+/** From now on, values that are derived from `part` are memoized, and count toward its answer. */
+export function startMemoizing(part: unknown, grow: Grow): void {
+  if (typeof part !== 'object' || part === null) return;
+  OF_ANSWERS.forget(part);
+  SIZES.set(part, grow);
+}
+
+export function isMemoizing(part: object): boolean {
+  return SIZES.has(part);
+}
+
+/** The value that `maker` derived from `part`. */
+export function memoized(part: object, maker: object): unknown {
+  return OF_ANSWERS.get(part, maker);
+}
+
+/**
+ * Stores a value that `maker` derived from `part`, if `part` belongs to a cached answer. Further
+ * values may be derived from this one.
+ */
+export function memoize(part: object, maker: object, value: unknown, bytes: number): void {
+  const grow = SIZES.get(part);
+  // Requests that arrive together may all have derived the value: only the first one is stored.
+  if (grow === undefined || memoized(part, maker) !== undefined || !grow(bytes)) return;
+  OF_ANSWERS.from(part, maker, () => value);
+  if (value !== part) startMemoizing(value, grow);
+}
+
+/** Counts more memory for a value that was stored before it was complete. */
+export function countMemoized(part: object, bytes: number): void {
+  SIZES.get(part)?.(bytes);
+}
