@@ -2,7 +2,11 @@
 
 import { describe, expect, it } from 'vitest';
 import { FULL_SYNC_MS } from '../../../machines/agent/local-services.ts';
-import { ACL_REPLICATION_CHECK_ID } from '../../../src/federation/replication/check.ts';
+import {
+  ACL_REPLICATION_CHECK_ID,
+  replicationHealth,
+} from '../../../src/federation/replication/check.ts';
+import { Copies } from '../../../src/federation/replication/copies.ts';
 import { NodeService, RegisterRequest } from '../../../src/model/catalog.ts';
 import { GETTING_CLIENT, LEAD_THREAD, RpcError } from '../../../src/rpc/errors.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
@@ -92,6 +96,26 @@ describe('the check of ACL replication', () => {
     await simulation.run(40_000);
     expect(output()).toContain('Last error: acl.tokens.replication is not set');
   });
+});
+
+it('sums up the copies of ACL objects, and no others', async () => {
+  const simulation = createSimulation({ seed: 1 });
+  const { clock } = simulation.host({ name: 'one', addresses: ['10.0.0.1'] }).world;
+  const copies = new Copies(clock);
+  const text = () => replicationHealth(copies.view(), 'dc1', clock.now())?.text;
+  copies.begun('config entries');
+  copies.begun('policies');
+  expect(text()).toBeUndefined();
+  copies.succeeded('policies', 7);
+  await simulation.run(60_000);
+  expect(text()).toBe('Up to date with dc1: policies');
+
+  copies.stopped({ reason: 'token', text: 'no token' });
+  expect(text()).toBeUndefined();
+  await simulation.run(30_000);
+  expect(text()).toMatch(/^Behind dc1 since \S+: policies\. Last error: no token$/);
+  copies.stopped({ reason: 'identity', text: 'another primary' });
+  expect(text()).toBe('Stopped: another primary');
 });
 
 it('stays while the agent compares its node with the catalog, and ends with the ACLs', async () => {
