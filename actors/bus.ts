@@ -69,8 +69,8 @@ export interface Bus {
   /** Delivers messages to the actors of `system`, by their `systemId`. */
   attach(system: ActorDirectory): void;
   /**
-   * Delivers messages for `name` to `receive`, for receivers that are not actors. Takes precedence
-   * over an actor of that name. Returns a function that ends it.
+   * Delivers messages for `name` to `receive`, in place of an actor of that name: for tests of
+   * a single sender. Returns a function that ends it.
    */
   receive<T extends MessageType>(
     name: ActorName,
@@ -97,9 +97,9 @@ export interface BusOptions {
   readonly clock: Clock;
   readonly log: Log;
   /**
-   * Whether this process runs an actor of that name. Messages to other names are dropped silently
-   * (questions are refused): a client agent, for instance, has no raft node. Default: every name is
-   * expected to run.
+   * Whether this process runs an actor of that name. Messages to other names are dropped unseen
+   * (questions are refused): a client agent has no raft node, a follower no replicator. Default:
+   * every name is expected to run.
    */
   readonly houses?: (name: string) => boolean;
 }
@@ -207,28 +207,26 @@ class QueueBus implements Bus {
   }
 
   #deliver(letter: Envelope): void {
+    const { reply, stream } = letter.message;
+    const receiver = this.#receivers.get(letter.to);
+    const actor = this.#system?.get(letter.to);
+    if (!receiver && !actor && reply === undefined && !this.#houses(letter.to)) {
+      stream?.destroy();
+      return;
+    }
     for (const observer of this.#observers) observer(letter);
-    const { reply } = letter.message;
     if (reply instanceof Question) reply.isDelivered = true;
     try {
-      const receiver = this.#receivers.get(letter.to);
       if (receiver) receiver(letter.message);
-      else this.#deliverToActor(letter);
+      else this.#deliverToActor(letter, actor);
     } catch (error) {
       this.#log.error('a receiver threw', { ...addressOf(letter), error });
     }
   }
 
-  #deliverToActor(letter: Envelope): void {
-    const actor = this.#system?.get(letter.to);
-    if (!actor) {
-      if (letter.message.reply === undefined && !this.#houses(letter.to)) {
-        letter.message.stream?.destroy();
-        return;
-      }
-      this.#bury(letter, 'no actor has that name');
-    } else if (actor.getSnapshot().status !== 'active')
-      this.#bury(letter, 'the receiver has ended');
+  #deliverToActor(letter: Envelope, actor: AnyActorRef | undefined): void {
+    if (!actor) this.#bury(letter, 'no actor has that name');
+    else if (actor.getSnapshot().status !== 'active') this.#bury(letter, 'the receiver has ended');
     else {
       actor.send(letter.message);
       if (actor.getSnapshot().status !== 'active') this.#latest.forget(letter);

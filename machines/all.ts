@@ -31,6 +31,7 @@ import { configBootstrapMachine } from './leader/config-bootstrap.ts';
 import { connectCaMachine } from './leader/connect-ca.ts';
 import { federationAntiEntropyMachine } from './leader/federation-anti-entropy.ts';
 import { federationChangeMachine } from './leader/federation-change.ts';
+import { federationChecksMachine } from './leader/federation-checks.ts';
 import { federationPrunerMachine } from './leader/federation-pruner.ts';
 import { federationPusherMachine } from './leader/federation-pusher.ts';
 import { leaderDutiesMachine } from './leader/leader-duties.ts';
@@ -75,6 +76,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   serverCertificateMachine,
   configBootstrapMachine,
   certificateRenewalMachine,
+  federationChecksMachine,
   periodicDutyMachine,
   tombstoneGcMachine,
   coordinateBatcherMachine,

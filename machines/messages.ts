@@ -16,6 +16,7 @@ import type { GossipMessages } from './routes/gossip.ts';
 import type { HttpMessages } from './routes/http.ts';
 import type { RaftMessages } from './routes/raft.ts';
 import type { ReloadMessages } from './routes/reload.ts';
+import type { ReplicationMessages } from './routes/replication.ts';
 import type { RpcMessages } from './routes/rpc.ts';
 import type { ServerMessages } from './routes/server.ts';
 import type { SupervisionMessages } from './routes/supervision.ts';
@@ -29,6 +30,7 @@ export interface Messages
     HttpMessages,
     RaftMessages,
     ReloadMessages,
+    ReplicationMessages,
     RpcMessages,
     ServerMessages,
     SupervisionMessages {}

@@ -13,6 +13,7 @@ import { GOSSIP_ROUTES } from './routes/gossip.ts';
 import { HTTP_ROUTES } from './routes/http.ts';
 import { RAFT_ROUTES } from './routes/raft.ts';
 import { RELOAD_ROUTES } from './routes/reload.ts';
+import { REPLICATION_ROUTES } from './routes/replication.ts';
 import { RPC_ROUTES } from './routes/rpc.ts';
 import { SERVER_ROUTES } from './routes/server.ts';
 import type { RouteShape } from './routes/shape.ts';
@@ -27,6 +28,7 @@ export const ROUTES = [
   ...SERVER_ROUTES,
   ...RPC_ROUTES,
   ...FEDERATION_ROUTES,
+  ...REPLICATION_ROUTES,
   ...GATEWAY_ROUTES,
   ...HTTP_ROUTES,
   ...CHECKS_ROUTES,

@@ -6,16 +6,14 @@
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { Authorizer } from '../../src/acl/authorizer.ts';
 import { writeInitialAcls } from '../../src/acl/initial.ts';
-import { tokenStripper } from '../../src/acl/local-token.ts';
 import { accessorIn, StoreTokens } from '../../src/acl/store-tokens.ts';
 import type { HttpAcls } from '../../src/api/http/acls.ts';
-import type { RpcForwarder } from '../../src/rpc/forwarder.ts';
 import type { Guard } from '../../src/rpc/guard.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { withNewTokens } from '../../src/rpc/tokens/new-tokens.ts';
 import { RemoteTokens } from '../../src/rpc/tokens/remote-tokens.ts';
 import { SecondaryTokens } from '../../src/rpc/tokens/secondary-tokens.ts';
-import type { BootstrapReset, EndpointDeps, ServerAcls } from '../../src/server/endpoints/deps.ts';
+import type { BootstrapReset, ReadDeps, ServerAcls } from '../../src/server/endpoints/deps.ts';
 import { readable } from '../../src/server/endpoints/read.ts';
 import { hasJoined } from '../../src/state/fsm/primary-join.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
@@ -33,20 +31,34 @@ type TokenResolver = Pick<HttpAcls, 'resolve' | 'accessorOf'>;
 const CATCH_UP_MS = 7_000;
 const CATCH_UP_POLL_MS = 20;
 
-/** The token resolver and the ACL settings of a server; `null` without ACLs. */
+/** What a server knows of tokens without asking another one; `null` without ACLs. */
+export function storedAcls({ plan, role, world, log }: Foundation, store: StoreSource) {
+  const { enabled, defaultPolicy, keyListPolicy } = plan.acls;
+  if (!enabled) return null;
+  const common = { store, clock: world.clock, datacenter: plan.datacenter, defaultPolicy };
+  const own = new StoreTokens({ ...common, log: log.child('acl') });
+  return {
+    own,
+    usesStoredTokens: () => role.isPrimary || role.replicatesTokens,
+    isStored: (secret: string) => own.has(secret),
+    settings: { keyListPolicy },
+    defaultPolicy,
+  };
+}
+
+export type StoredAcls = NonNullable<ReturnType<typeof storedAcls>>;
+
+/** The token resolver and the ACL settings of a server. */
 export function serverAcls(
   base: Foundation,
-  store: StoreSource,
-  forwarder: RpcForwarder,
-): ServerAcls | null {
-  const { plan, world } = base;
-  const { enabled, defaultPolicy, downPolicy, keyListPolicy } = plan.acls;
-  if (!enabled) return null;
-  forwarder.leaving = tokenStripper(store);
+  raft: ConsensusParts,
+  { own, ...stored }: StoredAcls,
+  forwarder: RpcCaller,
+): ServerAcls {
+  const { plan, role, world } = base;
+  const { defaultPolicy, downPolicy } = plan.acls;
   const { datacenter } = plan;
-  const { role } = base;
-  const common = { store, clock: world.clock, datacenter, defaultPolicy };
-  const own = new StoreTokens({ ...common, log: base.log.child('acl') });
+  const common = { store: raft.store, clock: world.clock, datacenter, defaultPolicy };
   const tokens = role.perReign(({ primaryDatacenter }) =>
     datacenter === primaryDatacenter
       ? own
@@ -60,18 +72,16 @@ export function serverAcls(
           replicatesTokens: role.replicatesTokens,
         }),
   );
-  const fresh = { ...common, rpc: forwarder, ahead: () => datacentersAhead(base, store) };
+  const fresh = { ...common, rpc: forwarder, ahead: () => datacentersAhead(base, raft) };
   const resolve = onceCaughtUp(
     base,
+    raft,
     withNewTokens(fresh, (secret) => tokens().resolve(secret)),
   );
   return {
     resolve: timedResolve(resolve, base.metrics, world.clock),
     tokenOf: (secret) => tokens().tokenOf(secret),
-    usesStoredTokens: () => role.isPrimary || role.replicatesTokens,
-    isStored: (secret) => own.has(secret),
-    settings: { keyListPolicy },
-    defaultPolicy,
+    ...stored,
     downPolicy,
     node: plan.node.name,
     bootstrapReset: bootstrapReset(base),
@@ -79,10 +89,13 @@ export function serverAcls(
 }
 
 /** Where a token may exist before this server has it. */
-function datacentersAhead({ role, views }: Foundation, store: StoreSource): readonly string[] {
+function datacentersAhead(
+  { role }: Foundation,
+  { consensus, store }: ConsensusParts,
+): readonly string[] {
   const { datacenter, primaryDatacenter: primary } = role;
-  const raft = views.raft();
-  const follows = raft?.leader !== undefined && raft.role !== 'leader';
+  const raft = consensus.view();
+  const follows = raft.leader !== undefined && raft.role !== 'leader';
   const copies =
     datacenter !== primary && role.replicatesTokens && hasJoined(store.view(), primary);
   return [...(follows ? [datacenter] : []), ...(copies ? [primary] : [])];
@@ -94,9 +107,10 @@ function datacentersAhead({ role, views }: Foundation, store: StoreSource): read
  */
 function onceCaughtUp(
   { views, world: { clock } }: Foundation,
+  { consensus }: ConsensusParts,
   resolve: Guard['resolve'],
 ): Guard['resolve'] {
-  const isCaughtUp = caughtUpSinceStart(views, clock);
+  const isCaughtUp = caughtUpSinceStart(consensus, views, clock);
   const later = async (secret: string): Promise<Authorizer> => {
     const giveUpAt = clock.monotonic() + CATCH_UP_MS;
     while (!isCaughtUp() && clock.monotonic() < giveUpAt) await pause(clock, CATCH_UP_POLL_MS);
@@ -109,7 +123,7 @@ function onceCaughtUp(
  * The same for the routes of this agent: requests wait until the tokens have been read from its
  * disk.
  */
-export function restoredGuard(deps: EndpointDeps, { resolve }: ServerAcls): TokenResolver {
+export function restoredGuard(deps: ReadDeps, { resolve }: ServerAcls): TokenResolver {
   return {
     accessorOf: (secret) => accessorIn(deps.store.view(), secret),
     async resolve(secret) {

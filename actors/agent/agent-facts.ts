@@ -16,7 +16,7 @@ import { INTERNAL_EVENT_FIRE } from '../../src/rpc/methods/internal.ts';
 import { encodeConsulEvent } from '../../src/wire/gossip/consul-event.ts';
 import type { LogReader } from '../../src/world/log/tap.ts';
 import type { DiskSpace } from '../../src/world/world.ts';
-import type { Foundation } from '../assembly/foundation.ts';
+import type { AgentBase, Foundation } from '../assembly/foundation.ts';
 import { agentSelf, type PoolsFigures, type SelfSources } from './agent-self.ts';
 import { RELOAD_TIMEOUT_MS } from './reload.ts';
 
@@ -25,7 +25,7 @@ const FORCE_LEAVE_TIMEOUT_MS = 10_000;
 const FIGURES_TIMEOUT_MS = 10_000;
 
 export interface AgentFactsDeps {
-  readonly base: Foundation;
+  readonly base: AgentBase;
   readonly rpc: RpcCaller;
   readonly events: EventLog<SeenEvent>;
   readonly self: SelfSources;

@@ -16,6 +16,13 @@ import { Metrics } from '../../src/world/metrics/metrics.ts';
 import type { Clock } from '../../src/world/world.ts';
 import type { AgentViews } from '../assembly/views.ts';
 
+export function addRaftMetrics(metrics: Metrics, raft: () => RaftView): void {
+  metrics.gauge('raft.applied_index', () => raft().appliedIndex);
+  metrics.gauge('raft.last_index', () => raft().lastIndex);
+  metrics.gauge('raft.peers', () => raft().configuration.servers.length);
+  metrics.gauge('server.isLeader', () => (raft().role === 'leader' ? 1 : 0));
+}
+
 /** Gauges that are computed from the latest views at each request. */
 export function createAgentMetrics(
   clock: Clock,
@@ -24,15 +31,6 @@ export function createAgentMetrics(
   tls: Pick<TlsConfigurator, 'configured'>,
 ): Metrics {
   const metrics = new Metrics(clock, telemetry.prefix, telemetry.hostname);
-  const ofRaft = (name: string, read: (raft: RaftView) => number): void =>
-    metrics.gauge(name, () => {
-      const raft = views.raft();
-      return raft === undefined ? null : read(raft);
-    });
-  ofRaft('raft.applied_index', (raft) => raft.appliedIndex);
-  ofRaft('raft.last_index', (raft) => raft.lastIndex);
-  ofRaft('raft.peers', (raft) => raft.configuration.servers.length);
-  ofRaft('server.isLeader', (raft) => (raft.role === 'leader' ? 1 : 0));
   for (const role of ['server', 'client'] as const) {
     metrics.gauge(`members.${role}s`, () => alive(views, role === 'server' ? 'consul' : 'node'));
   }

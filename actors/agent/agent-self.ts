@@ -8,7 +8,7 @@ import { debugConfig } from '../../src/api/http/debug-config.ts';
 import { CONSUL_VERSION } from '../../src/base/version.ts';
 import type { RaftView } from '../../src/state/consensus.ts';
 import { votersOf } from '../../src/wire/raft/servers.ts';
-import type { Foundation } from '../assembly/foundation.ts';
+import type { AgentBase } from '../assembly/foundation.ts';
 
 /** What the gossip pools report about themselves. `wan` is absent on client agents. */
 export interface PoolsFigures {
@@ -37,13 +37,13 @@ type Section = Readonly<Record<string, string>>;
 
 /** `meta`: the node's metadata, as of the last reload. */
 export function agentSelf(
-  base: Foundation,
+  base: AgentBase,
   sources: SelfSources,
   meta: Readonly<Record<string, string>>,
   pools: PoolsFigures,
 ): AgentSelf {
   const { plan, views } = base;
-  const raft = views.raft();
+  const raft = base.raft();
   const member = views.lan?.members.get(views.lan.self);
   if (member === undefined) throw new Error('the LAN pool has not started yet');
   return {
@@ -82,8 +82,8 @@ function agentSection({ local }: SelfSources): Section {
   };
 }
 
-function consulSection({ plan, views }: Foundation, { known }: SelfSources): Section {
-  const raft = views.raft();
+function consulSection({ plan, raft: view }: AgentBase, { known }: SelfSources): Section {
+  const raft = view();
   const { datacenters, servers } = known();
   const acl = plan.acls.enabled ? 'enabled' : 'disabled';
   if (plan.role === 'client') {
@@ -149,7 +149,7 @@ function runtimeSection(): Section {
   };
 }
 
-function poolSection(figures: PoolFigures, { plan }: Foundation): Section {
+function poolSection(figures: PoolFigures, { plan }: AgentBase): Section {
   return {
     ...(plan.disableCoordinates ? {} : { coordinate_resets: String(figures.coordinateResets) }),
     encrypted: String(figures.encrypted),

@@ -33,10 +33,12 @@ export interface CoordinatorDeps {
 
 export function createAgentActor(deps: CoordinatorDeps) {
   const { base } = deps;
+  const members = { lan: base.own('lan'), wan: base.own('wan') };
+  const coordinates = { lan: base.own('lanCoordinates'), wan: base.own('wanCoordinates') };
   return agentMachine.provide({
     actions: {
-      shareMembers: (_, { view }) => base.views.takeMembers(view),
-      shareCoordinates: (_, { view }) => base.views.takeCoordinates(view),
+      shareMembers: (_, { view }) => members[view.pool](view),
+      shareCoordinates: (_, { view }) => coordinates[view.pool](view),
       takeEvents: (_, { events }) => {
         for (const event of events) takeEvent(deps, event);
       },

@@ -21,7 +21,7 @@ import type { StoreReader, StoreView } from '../../src/state/store/view.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { pauseUnless } from '../../src/world/pause.ts';
 import { child } from '../assembly/child.ts';
-import type { Foundation } from '../assembly/foundation.ts';
+import type { AgentBase, Foundation } from '../assembly/foundation.ts';
 
 /** Longest wait for a change of the store. Members and keys are read again after it. */
 const LOOK_MS = 2_000;
@@ -31,7 +31,7 @@ const OTHER_AUTHORITY =
   'start with the directory "federation" of that setup';
 
 export function folderKeeperSpec(
-  base: Foundation,
+  base: AgentBase,
   node: ManagedNode,
   store: StoreSource | undefined,
 ): ChildSpec {
@@ -49,8 +49,7 @@ export function folderKeeperSpec(
     await keeper.keepServers();
     await keeper.keepGossipKey();
     // Until then the store has only the last snapshot, which may be older than the files.
-    if (store !== undefined && base.views.raft()?.leader)
-      await keeper.keepAuthorities(store.view());
+    if (store !== undefined && base.raft()?.leader) await keeper.keepAuthorities(store.view());
     lastFailure = '';
   };
   const logic = periodicDutyMachine.provide({

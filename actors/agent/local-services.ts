@@ -3,8 +3,9 @@
 import { fromCallback } from 'xstate';
 import type { LocalServicesContext } from '../../machines/agent/local-services.steps.ts';
 import { localServicesMachine } from '../../machines/agent/local-services.ts';
-import type { Reply } from '../../machines/messages.ts';
+import type { Message, Reply } from '../../machines/messages.ts';
 import type { Post } from '../../machines/routes.ts';
+import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { AgentTokens } from '../../src/acl/agent-tokens.ts';
 import { scriptComplaint } from '../../src/agent/local/check-rules.ts';
 import {
@@ -26,6 +27,7 @@ import { CATALOG_NODE_SERVICE_LIST } from '../../src/rpc/methods/catalog.ts';
 import { HEALTH_NODE_CHECKS } from '../../src/rpc/methods/health.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { World } from '../../src/world/world.ts';
+import { child } from '../assembly/child.ts';
 import type { Bus } from '../bus.ts';
 import { BlockedCalls } from './blocked-calls.ts';
 import { writeAll } from './catalog-writes.ts';
@@ -62,14 +64,7 @@ export function createLocalServicesActor(given: LocalServicesDeps) {
   const upkeep = new LocalUpkeep({ ...deps, datacenter });
   return localServicesMachine.provide({
     actors: {
-      upkeep: fromCallback(({ sendBack }) => {
-        // Writes that the old token was not allowed may be allowed with the new one.
-        const end = tokens.onChange(() => sendBack({ type: 'full-sync.due' }));
-        return () => {
-          end();
-          upkeep.stop();
-        };
-      }),
+      upkeep: fromCallback(() => () => upkeep.stop()),
     },
     actions: {
       readRemote: ({ self }) => {
@@ -91,7 +86,7 @@ export function createLocalServicesActor(given: LocalServicesDeps) {
       publish: ({ self, context }, { view }) => {
         upkeep.reconcile(view, self);
         deps.remember(context);
-        deps.post.send('http', { type: 'local-view.changed', view });
+        deps.post.send('local-view', { type: 'local-view.changed', view });
         deps.post.send('checks', { type: 'local-view.changed', view });
       },
       commit: (_, { view, reply }) => answerAfter(store.save(view), reply),
@@ -138,13 +133,13 @@ async function readRemote({ rpc, facts, maintains }: LocalServicesDeps): Promise
 
 /**
  * The interface for the HTTP API: sends commands as questions and holds the latest view.
- * `completed` adds the central settings to a proxy.
+ * `viewer` is the actor that receives the views. `completed` adds the central settings to a proxy.
  */
 export function createLocalServicesFacade(
   bus: Bus,
   settings: CheckSettings,
   completed: (service: LocalService) => Promise<LocalService>,
-): LocalServices & { close(): void } {
+): LocalServices & { readonly viewer: ChildSpec } {
   const post = bus.postFor('http');
   const listeners = new Set<() => void>();
   const limit = { timeoutMs: COMMAND_TIMEOUT_MS };
@@ -153,14 +148,16 @@ export function createLocalServicesFacade(
     const complaint = scriptComplaint(checks, settings);
     if (complaint !== null) throw new Error(complaint);
   };
-  const close = bus.receive<'local-view.changed'>('http', (message) => {
-    view = message.view;
-    const woken = [...listeners];
-    listeners.clear();
-    for (const changed of woken) changed();
-  });
+  const viewer = fromCallback<Message<'local-view.changed'>>(({ receive }) =>
+    receive((message) => {
+      view = message.view;
+      const woken = [...listeners];
+      listeners.clear();
+      for (const changed of woken) changed();
+    }),
+  );
   return {
-    close,
+    viewer: child('local-view', viewer),
     view: () => view,
     onChange(changed) {
       listeners.add(changed);

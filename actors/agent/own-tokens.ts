@@ -1,5 +1,6 @@
 /** The agent's own tokens, set by its configuration and by its API. */
 
+import { type Post, receiversOf } from '../../machines/routes.ts';
 import { type AgentTokenName, AgentTokens, type KeepTokens } from '../../src/acl/agent-tokens.ts';
 import { KEPT_TOKENS_FILE, keptTokensText, readKeptTokens } from '../../src/acl/kept-tokens.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
@@ -12,6 +13,7 @@ export async function ownTokens(
   { acls, node, dataDir }: AgentPlan,
   disk: Disk,
   log: Log,
+  post: Post<'agent'>,
 ): Promise<AgentTokens> {
   const { defaultPolicy, tokens: configured, tokenPersistence } = acls;
   const path = tokenPersistence && dataDir !== undefined ? `${dataDir}/${KEPT_TOKENS_FILE}` : null;
@@ -27,7 +29,10 @@ export async function ownTokens(
     path === null
       ? null
       : async (tokens) => disk.writeFileAtomic(path, Buffer.from(keptTokensText(tokens)));
-  const tokens = new AgentTokens(node.name, defaultPolicy, keep, kept);
+  const tokens = new AgentTokens(node.name, defaultPolicy, keep, kept, () => {
+    for (const to of receiversOf('agent', 'tokens.changed'))
+      post.send(to, { type: 'tokens.changed' });
+  });
   tokens.configure(configured);
   return tokens;
 }

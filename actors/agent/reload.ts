@@ -44,6 +44,9 @@ export function reloadSpec({ bus, log, tls, readAgain, actors }: ReloadDeps): Ch
         const accept = (): void => {
           tls.update(material);
           accepted?.();
+          for (const to of receiversOf('reload', 'certificates.reloaded')) {
+            post.send(to, { type: 'certificates.reloaded' });
+          }
         };
         return { plan: new Concealed(plan), warnings, waiting, accept };
       }),

@@ -47,9 +47,10 @@ export interface AgentParts {
 /** Actors of every agent that receive the list of the LAN pool's members. */
 const LAN_LISTENERS = ['agent', 'rpc-router', 'local-services', 'coordinate-sender'] as const;
 
-export async function agentParts(base: Foundation, control: AgentControl): Promise<AgentParts> {
-  const { plan, world, metrics } = base;
-  const server = plan.role === 'server' ? await serverParts(base) : undefined;
+export async function agentParts(given: Foundation, control: AgentControl): Promise<AgentParts> {
+  const { plan, world, metrics, fsm } = given;
+  const server = fsm && (await serverParts(given, fsm));
+  const base = { ...given, raft: () => server?.consensus.view() };
   const { rpc, lanListeners, children } = server ?? clientParts(base);
   const lan = await lanParts(base, [...LAN_LISTENERS, ...lanListeners]);
   const caller = ownCaller(base, rpc.router.forwarder, server?.rpc.limit);
@@ -99,7 +100,7 @@ export async function agentParts(base: Foundation, control: AgentControl): Promi
     listeners: [...listeners, ...(server ? serverCertificateSpecs(base, server) : [])],
     joiners: joinParts(base, server),
   };
-  const actors = [...namesIn(Object.values(parts).flat()), ...(server ? ['replicators'] : [])];
+  const actors = namesIn(Object.values(parts).flat());
   const reload = reloadSpec({ ...base, readAgain: control.readAgain, actors });
   return { parts: { ...parts, agent: [...parts.agent, reload] }, context };
 }

@@ -1,10 +1,17 @@
 /** The TLS settings of an agent, from its plan. */
 
 import type { AgentPlan } from '../../src/config/plan.ts';
+import { caRoots } from '../../src/state/store/index.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
 import { TlsConfigurator, type TlsMaterial } from '../../src/wire/tls/configurator.ts';
 
-export function createAgentTls(plan: AgentPlan, material: TlsMaterial): TlsConfigurator {
+export function createAgentTls(
+  plan: AgentPlan,
+  material: TlsMaterial,
+  store?: StoreSource,
+): TlsConfigurator {
   const { tls, datacenter, domain } = plan;
+  const signsForAgents = plan.autoEncrypt.allowTls || plan.autoConfig.authorization.enabled;
   return new TlsConfigurator(
     {
       datacenter,
@@ -20,5 +27,7 @@ export function createAgentTls(plan: AgentPlan, material: TlsMaterial): TlsConfi
       ...(tls.ciphers === undefined ? {} : { ciphers: tls.ciphers }),
     },
     material,
+    () =>
+      store && signsForAgents ? caRoots(store.view()).result.map(({ RootCert }) => RootCert) : [],
   );
 }

@@ -9,7 +9,7 @@ import { STATUS_RAFT_STATS } from '../../src/rpc/methods/status.ts';
 import { knownServers } from '../../src/server/autopilot/known-servers.ts';
 import type { KnownServer, ServerStats } from '../../src/server/autopilot/state.ts';
 import { nodeById } from '../../src/state/store/index.ts';
-import { type AutopilotBoard, createAutopilotActor } from '../leader/autopilot.ts';
+import { createAutopilotActor } from '../leader/autopilot.ts';
 import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import type { Foundation } from './foundation.ts';
@@ -20,7 +20,6 @@ export function autopilotDuty(
   base: Foundation,
   raft: ConsensusParts,
   rpc: ServerRpcParts,
-  board: AutopilotBoard,
 ): ChildSpec {
   const { plan, world, bus, log, views } = base;
   const logic = createAutopilotActor({
@@ -36,7 +35,7 @@ export function autopilotDuty(
       knownServers(views.lan, plan.datacenter, (id) => nodeById(raft.store.view(), id)?.Meta),
     statsOf: (server, signal) => statsOf(base, raft, rpc, server, signal),
     failedInWan: (name) => views.wan?.members.get(name)?.status === 'failed',
-    board,
+    publish: base.own('autopilot'),
   });
   return child('autopilot', logic);
 }

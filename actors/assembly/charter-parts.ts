@@ -35,6 +35,7 @@ export function charterParts(
     | 'random'
     | 'world'
     | 'log'
+    | 'copies'
   >,
 ): CharterParts {
   const { plan, role, views, bus, log } = base;
@@ -48,14 +49,12 @@ export function charterParts(
     ];
     return [...new Set(names)].filter((name) => !charterIn(view).Removed.includes(name)).sort();
   };
-  const board = { waiting: '' };
   const deps: StepDeps = {
     ...given,
     known,
     foreign: () => foreignDatacenters(views.wan),
-    isReachable: (name) => views.links.view().get(name)?.state === 'up',
+    isReachable: (name) => views.links.get(name)?.state === 'up',
     throughGateways: plan.connect.meshGatewayWanFederation,
-    copies: () => views.copies(),
     mesh: plan.connect.enabled,
     acls: plan.acls.enabled,
     token: () => replicationToken(base),
@@ -69,8 +68,11 @@ export function charterParts(
   });
   const input = { primary: role.configured, generation: 0, revision: 0 };
   return {
-    methods: [standingEndpoint(deps), ...federationChangeEndpoints(deps, board)],
-    duties: [federationChangeDuty(deps, board)],
+    methods: [
+      standingEndpoint(deps),
+      ...federationChangeEndpoints(deps, () => views.changeWaitsFor),
+    ],
+    duties: [federationChangeDuty(deps, base.own('changeWaitsFor'))],
     watch: child('charter-watch', watch, { input }),
   };
 }

@@ -12,7 +12,7 @@ import type { Dialer } from '../../src/rpc/dialer.ts';
 import { createSnapshotSpool, type SnapshotSpool } from '../../src/rpc/snapshot-spool.ts';
 import type { Consensus } from '../../src/state/consensus.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
-import { Fsm } from '../../src/state/fsm/fsm.ts';
+import type { Fsm } from '../../src/state/fsm/fsm.ts';
 import { createRaftApply, type RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import { LockDelays } from '../../src/state/store/lock-delays.ts';
 import { SessionTimers } from '../../src/state/store/session-timers.ts';
@@ -39,9 +39,8 @@ export interface ConsensusParts {
   readonly children: readonly ChildSpec[];
 }
 
-export function consensusParts(base: Foundation, dialer: Dialer): ConsensusParts {
+export function consensusParts(base: Foundation, fsm: Fsm, dialer: Dialer): ConsensusParts {
   const { bus, log, plan, world } = base;
-  const fsm = new Fsm({ log: log.child('fsm') });
   const self = {
     id: base.nodeId,
     address: joinHostPort(plan.addresses.advertiseLan, plan.ports.server),

@@ -8,20 +8,22 @@ import type { StatusSources } from '../../src/federation/status/server-report.ts
 import { serverOfMember } from '../../src/model/consul-tags.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import type { RouterView } from '../../src/rpc/router-view.ts';
+import type { InsecureDeps } from '../../src/server/endpoints/auto-encrypt.ts';
 import type {
   ConsensusView,
-  EndpointDeps,
+  KeyChange,
   RaftPeer,
   ReplicationFacts,
   ServerAcls,
 } from '../../src/server/endpoints/deps.ts';
+import type { EndpointDeps } from '../../src/server/endpoints/index.ts';
+import type { KeyringDeps } from '../../src/server/endpoints/keyring.ts';
 import type { Consensus, RaftView } from '../../src/state/consensus.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import type { LockDelays } from '../../src/state/store/lock-delays.ts';
 import type { SessionTimers } from '../../src/state/store/session-timers.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import { CONSUL_EVENT_PREFIX } from '../../src/wire/gossip/consul-event.ts';
-import type { AutopilotBoard } from '../leader/autopilot.ts';
 import { caughtUpSinceStart } from '../server/caught-up.ts';
 import { autoConfigFacts } from './auto-config-facts.ts';
 import { caWorld } from './ca-world.ts';
@@ -42,13 +44,14 @@ export interface EndpointSources {
   readonly sessionTimers: SessionTimers;
   readonly rpc: RpcCaller;
   readonly router: () => RouterView;
-  readonly autopilot: AutopilotBoard;
   readonly status: StatusSources;
-  readonly federationStatesSupported: () => boolean;
   readonly replication: () => ReplicationFacts | undefined;
 }
 
-export function endpointDeps(sources: EndpointSources): EndpointDeps {
+/** For all methods of the server port, also those for callers without a certificate. */
+export type PortDeps = EndpointDeps & InsecureDeps;
+
+export function endpointDeps(sources: EndpointSources): PortDeps {
   const { base, consensus, lockDelays } = sources;
   const post = base.bus.postFor('agent');
   return {
@@ -68,20 +71,20 @@ export function endpointDeps(sources: EndpointSources): EndpointDeps {
     raftApply: sources.raftApply,
     consensus: {
       view: () => consensusView(base, consensus),
-      restored: caughtUpSinceStart(base.views, base.world.clock),
+      restored: caughtUpSinceStart(consensus, base.views, base.world.clock),
       holdsLease: () => consensus.holdsLease(),
       verifyLeader: () => consensus.verifyLeader(),
       removeServer: (id) => consensus.removeServer(id, { prevIndex: 0 }),
       transferLeadership: (to) => consensus.leadershipTransfer(to),
     },
     sessionTimers: sources.sessionTimers,
-    autopilot: () => (consensus.view().role === 'leader' ? sources.autopilot.state : null),
+    autopilot: () => (consensus.view().role === 'leader' ? base.views.autopilot : null),
     lockDelayMs: (key) => lockDelays.remainingMs(key),
     datacenters: () => knownDatacenters(base, sources.router()),
     isCutOff: (name) => sources.router().down?.has(name) ?? false,
     serverName: (address) => serverNameAt(base, address),
     lanMembers: () => base.views.lan?.members.values() ?? [],
-    federationStatesSupported: sources.federationStatesSupported,
+    federationStatesSupported: () => base.views.federationStatesSupported,
     fireEvent: (name, payload) => fireEvent(post, name, payload),
     keys: keyRings(base.plan, post),
     datacenterMaps: () => datacenterMaps(base.views.wan, base.views.wanCoordinates),
@@ -113,9 +116,9 @@ async function fireEvent(post: Post<'agent'>, name: string, payload: Uint8Array)
   await post.ask('gossip.lan', { type: 'user-event.fire', ...event }, limit);
 }
 
-function keyRings({ ports }: AgentPlan, post: Post<'agent'>): EndpointDeps['keys'] {
+function keyRings({ ports }: AgentPlan, post: Post<'agent'>): KeyringDeps['keys'] {
   const change =
-    (pool: 'gossip.lan' | 'gossip.wan'): EndpointDeps['keys']['lan'] =>
+    (pool: 'gossip.lan' | 'gossip.wan'): KeyChange =>
     (order) =>
       post.ask(pool, { type: 'keys.change', ...order }, { timeoutMs: KEYS_TIMEOUT_MS });
   return { lan: change('gossip.lan'), wan: ports.serfWan === null ? null : change('gossip.wan') };

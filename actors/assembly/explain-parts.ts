@@ -7,17 +7,19 @@ import {
   serverNames,
 } from '../../src/federation/diagnosis/profile.ts';
 import { GATEWAY_KIND } from '../../src/federation/gateway-addresses.ts';
+import type { StatusSources } from '../../src/federation/status/server-report.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';
 import { federationExplainEndpoints } from '../../src/server/endpoints/federation-explain.ts';
 import { serviceDumpByKind } from '../../src/state/store/read/health.ts';
-import type { StoreSource } from '../../src/state/store/store.ts';
+import type { ConsensusParts } from './consensus-parts.ts';
 import { type Foundation, replicationToken } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
 export function explainMethods(
   { plan, role, clusterWorld: world, tls, views, tokens, managed }: Foundation,
-  store: StoreSource,
+  { store, consensus }: ConsensusParts,
   { dialer, pool, router }: ServerRpcParts,
+  { copies, conflicts }: Pick<StatusSources, 'copies' | 'conflicts'>,
 ): readonly ServedMethod[] {
   return federationExplainEndpoints({
     world,
@@ -38,7 +40,7 @@ export function explainMethods(
       Domain: plan.domain,
       ThroughGateways: plan.connect.meshGatewayWanFederation,
       Acls: plan.acls.enabled,
-      HasLeader: views.raft()?.leader !== undefined,
+      HasLeader: consensus.view().leader !== undefined,
       NowMs: world.clock.now(),
       Certificate: ownCertificate(tls.configured().identity?.certPem),
       Renews: managed !== undefined,
@@ -52,19 +54,19 @@ export function explainMethods(
       tokenReplication: role.replicatesTokens,
       secret: replicationToken({ role, tokens }),
     }),
-    refusal: () => views.links.refusal,
+    refusal: () => views.nameRefusal,
     downSinceMs: (datacenter) => {
-      const link = views.links.view().get(datacenter);
+      const link = views.links.get(datacenter);
       return link?.state === 'down' ? link.sinceMs : 0;
     },
     copying: () => ({
-      Copies: views.copies().map(({ kind, state, lagMs, lastError }) => ({
+      Copies: copies().map(({ kind, state, lagMs, lastError }) => ({
         Kind: kind,
         State: state,
         LagMs: lagMs,
         Error: lastError,
       })),
-      Conflicts: views.primary().conflicts.map(({ kind, cause, remedy }) => ({
+      Conflicts: conflicts().map(({ kind, cause, remedy }) => ({
         ID: kind,
         Cause: cause,
         ...sentRemedy(remedy),

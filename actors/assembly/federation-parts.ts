@@ -1,14 +1,14 @@
 /** Duties of the leader, and on federated servers the connections to other datacenters. */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { createViews } from '../../src/base/views.ts';
 import type { Reign } from '../../src/federation/charter/role.ts';
 import { AclReplicationState } from '../../src/federation/replication/acl-status.ts';
-import { Copies } from '../../src/federation/replication/copies.ts';
-import { SupportLatch } from '../../src/federation/support.ts';
+import type { Copies } from '../../src/federation/replication/copies.ts';
 import { configInFile } from '../../src/model/ca/provider-config.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import type { ReplicatedAcls, ReplicationFacts } from '../../src/server/endpoints/deps.ts';
-import type { JoinBoard } from '../../src/state/fsm/primary-join.ts';
+import type { Loss } from '../../src/state/fsm/primary-join.ts';
 import { createFederationSupportActor } from '../federation/federation-support.ts';
 import { createFloodJoinerActor } from '../federation/flood-joiner.ts';
 import { configBootstrapDuty } from '../leader/config-bootstrap.ts';
@@ -23,7 +23,6 @@ import type { PrimaryParts } from './primary-parts.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
 export interface FederationParts {
-  readonly supported: () => boolean;
   /** `undefined` in the primary datacenter. */
   readonly replication: () => ReplicationFacts | undefined;
   readonly children: readonly ChildSpec[];
@@ -37,7 +36,6 @@ interface Lasting {
   readonly raft: ConsensusParts;
   readonly rpc: ServerRpcParts;
   readonly primary: PrimaryParts;
-  readonly latch: SupportLatch;
   readonly copies: Copies;
 }
 
@@ -46,16 +44,17 @@ export function federationParts(
   raft: ConsensusParts,
   rpc: ServerRpcParts,
   primary: PrimaryParts,
+  copies: Copies,
 ): FederationParts {
   const { plan, bus, log } = base;
   const { datacenter, primaryDatacenter } = plan;
-  const latch = new SupportLatch();
-  const lasting = { base, raft, rpc, primary, latch, copies: publishedCopies(base) };
+  const lasting = { base, raft, rpc, primary, copies };
   const current = base.role.perReign((reign) => partsOfReign(lasting, reign));
   const support = createFederationSupportActor({
     log: log.child('federation-support'),
     store: raft.store,
-    latch,
+    post: bus.postFor('federation-support'),
+    publish: base.own('federationStatesSupported'),
   });
   const flood = createFloodJoinerActor({
     post: bus.postFor('flood-joiner'),
@@ -63,7 +62,6 @@ export function federationParts(
   });
   const wan = plan.ports.serfWan !== null;
   return {
-    supported: () => latch.latched,
     replication: () => current().replication,
     duties: () => current().duties(),
     children: [
@@ -75,14 +73,15 @@ export function federationParts(
   };
 }
 
-function partsOfReign({ base, rpc, primary, latch, copies, ...lasting }: Lasting, reign: Reign) {
+function partsOfReign({ base, rpc, primary, copies, ...lasting }: Lasting, reign: Reign) {
   const { plan, role, world, bus } = base;
   const { datacenter, primaryDatacenter } = reign;
   const isPrimary = datacenter === primaryDatacenter;
   const { checked, raftApply } = primary.copying(reign);
   const raft = { ...lasting.raft, raftApply };
   const log = base.log.child('leader-duties');
-  const join: JoinBoard = { losses: [] };
+  const join = createViews({ losses: [] as readonly Loss[] });
+  const publishLosses = join.own('losses');
   const acls = isPrimary ? undefined : replicatedAcls(base, reign);
   const entries = plan.definitions.configEntries;
   const lanMembers = () => base.views.lan?.members.values() ?? [];
@@ -90,9 +89,8 @@ function partsOfReign({ base, rpc, primary, latch, copies, ...lasting }: Lasting
   const duties = (): readonly ChildSpec[] => [
     ...(plan.connect.enabled ? authorityDuties(base, raft, checked, copies) : []),
     ...(hasEntries ? [configBootstrapDuty({ ...raft, log, entries, datacenter, lanMembers })] : []),
-    ...federationDuties({
+    ...federationDuties(bus, {
       copies,
-      post: bus.postFor('federation-replicator'),
       log: log.child('federation'),
       clock: world.clock,
       random: world.random,
@@ -100,7 +98,7 @@ function partsOfReign({ base, rpc, primary, latch, copies, ...lasting }: Lasting
       unchecked: rpc.router.forwarder,
       raftApply,
       store: raft.store,
-      support: latch,
+      supported: () => base.views.federationStatesSupported,
       datacenter,
       node: plan.node.name,
       primaryDatacenter,
@@ -108,26 +106,14 @@ function partsOfReign({ base, rpc, primary, latch, copies, ...lasting }: Lasting
       knownDatacenters: () => rpc.router.view().datacenters.map(({ name }) => name),
       token: () => replicationToken(base),
       acls: acls && { state: acls.state, tokens: role.replicatesTokens },
-      board: join,
+      publishLosses,
       lanMembers,
     }),
     ...primary.duties(),
   ];
-  const replication = isPrimary ? undefined : { primary: primaryDatacenter, join, acls, checked };
+  const losses = () => join.views.losses;
+  const replication = isPrimary ? undefined : { primary: primaryDatacenter, losses, acls, checked };
   return { duties, replication };
-}
-
-/** The pauses of copying end when the primary answers again, and when a setting has changed. */
-function publishedCopies({ role, world, bus, views, tokens }: Foundation): Copies {
-  const copies = new Copies(world.clock);
-  views.copies = () => copies.view();
-  bus.receive<'datacenter.recovered' | 'configuration.reloaded'>('replicators', (message) => {
-    if (message.type === 'configuration.reloaded') message.reply.answer(null);
-    else if (message.datacenter !== role.primaryDatacenter) return;
-    copies.wake();
-  });
-  tokens.onChange(() => copies.wake());
-  return copies;
 }
 
 function authorityDuties(

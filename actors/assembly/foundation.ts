@@ -4,10 +4,13 @@
  */
 
 import type { AgentTokens } from '../../src/acl/agent-tokens.ts';
+import type { Own } from '../../src/base/views.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { Role } from '../../src/federation/charter/role.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
 import type { FetchLimit } from '../../src/rpc/fetch-limit.ts';
+import type { RaftView } from '../../src/state/consensus.ts';
+import type { Fsm } from '../../src/state/fsm/fsm.ts';
 import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import { addressTest, filteredNetwork } from '../../src/world/filtered-network.ts';
 import type { Log } from '../../src/world/log/log.ts';
@@ -35,11 +38,20 @@ export interface Foundation {
   readonly nodeId: string;
   readonly tls: TlsConfigurator;
   readonly views: AgentViews;
+  readonly own: Own<AgentViews>;
+  /** The state machine with the store; client agents have none. */
+  readonly fsm: Fsm | undefined;
   readonly metrics: Metrics;
   /** The agent's own tokens. */
   readonly tokens: AgentTokens;
   /** Applies to each answer that the agent keeps for `?cached`, DNS or proxies. */
   readonly fetches: FetchLimit;
+}
+
+/** For the parts that are built after those of a server. */
+export interface AgentBase extends Foundation {
+  /** The current raft node; `undefined` on client agents. Cheap. */
+  readonly raft: () => RaftView | undefined;
 }
 
 /** The world with a network that accepts only peers in `cidrs`; all peers if the list is empty. */

@@ -103,10 +103,11 @@ function wanJoiner(base: Foundation, server: Server | undefined): ChildSpec {
   }
   if (plan.datacenter !== plan.primaryDatacenter) {
     const addresses = [anyServerOf(plan.primaryDatacenter)];
+    const publishRefusal = base.own('nameRefusal');
     const beforeJoin = async (): Promise<void> => {
       const refusal = (await server?.claimName()) ?? null;
-      const isNew = base.views.links.refusal === null;
-      base.views.links.refusal = refusal;
+      const isNew = base.views.nameRefusal === null;
+      publishRefusal(refusal);
       if (refusal === null) return;
       const [cause, remedy] = [refusal.cause, remedyText(refusal.remedy)];
       if (isNew) deps.log.error('the federation refuses this datacenter', { cause, remedy });

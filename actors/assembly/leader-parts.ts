@@ -26,16 +26,14 @@ export function leaderSpec(
   raft: ConsensusParts & LeaderBarrier,
   duties: () => readonly ChildSpec[],
 ): ChildSpec {
-  const { plan, bus, log, views } = base;
+  const { plan, bus, log, own } = base;
   const logic = createLeaderDutiesActor({
     post: bus.postFor('leader-duties'),
     bus,
     log: log.child('leader-duties'),
     node: plan.node.name,
     consensus: barrierOf(base, { ...raft, consensus: raft }),
-    readinessChanged: (ready) => {
-      views.readyForConsistentReads = ready;
-    },
+    readinessChanged: own('readyForConsistentReads'),
     sessionTimers: raft.sessionTimers,
     sessions: () => sessions(raft.store.view()).result,
   });

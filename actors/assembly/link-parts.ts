@@ -14,7 +14,7 @@ import type { Foundation } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
 export function linksSpec(
-  { plan, world, bus, log, metrics, views, tls, managed }: Foundation,
+  { plan, role, world, bus, log, metrics, views, own, tls, managed }: Foundation,
   store: Store,
   rpc: ServerRpcParts,
   picker: FailoverPicker,
@@ -35,7 +35,10 @@ export function linksSpec(
     metrics,
     pool: rpc.pool,
     router: () => rpc.router.view(),
-    board: views.links,
+    links: () => views.links,
+    publish: own('links'),
+    primary: () => role.primaryDatacenter,
+    refusal: () => views.nameRefusal,
     ownFault: () => invalidity(tls.configured(), owner, world.clock.now()),
     renews: owner.renews,
     store,

@@ -24,7 +24,7 @@ import { createChecksActor } from '../agent/checks.ts';
 import { createLocalServicesActor, createLocalServicesFacade } from '../agent/local-services.ts';
 import { createLocalStore, forgetfulStore, type LocalStore } from '../agent/local-store.ts';
 import { child } from './child.ts';
-import type { Foundation } from './foundation.ts';
+import type { AgentBase, Foundation } from './foundation.ts';
 
 export interface LocalParts {
   readonly services: LocalServices;
@@ -36,7 +36,7 @@ export interface LocalParts {
  * Reads the registrations from before the last restart. Rejects when they cannot be read, or when
  * the configuration files contain an invalid definition.
  */
-export async function localParts(base: Foundation, rpc: RpcCaller): Promise<LocalParts> {
+export async function localParts(base: AgentBase, rpc: RpcCaller): Promise<LocalParts> {
   const { plan, world, bus } = base;
   const log = base.log.child('local-services');
   const store = storeFor(base, log);
@@ -75,9 +75,7 @@ export async function localParts(base: Foundation, rpc: RpcCaller): Promise<Loca
     store,
     fetches: base.fetches,
     maintains: (id) =>
-      id === ACL_REPLICATION_CHECK_ID
-        ? replicatesAcls(base)
-        : isKeptCheck(id, base.views.raft()?.role),
+      id === ACL_REPLICATION_CHECK_ID ? replicatesAcls(base) : isKeptCheck(id, base.raft()?.role),
     remember: (context) => {
       last = context;
     },
@@ -90,6 +88,7 @@ export async function localParts(base: Foundation, rpc: RpcCaller): Promise<Loca
     services,
     counts: () => countsOf(services.view()),
     children: [
+      services.viewer,
       child('checks', checks),
       {
         id: 'local-services',
@@ -116,8 +115,8 @@ function countsOf({ services, checks }: LocalView): LocalCounts {
 }
 
 /** Whether this server is the leader and replicates the ACL objects of another datacenter. */
-function replicatesAcls({ plan, role, views }: Foundation): boolean {
-  return plan.acls.enabled && !role.isPrimary && views.raft()?.role === 'leader';
+function replicatesAcls({ plan, role, raft }: AgentBase): boolean {
+  return plan.acls.enabled && !role.isPrimary && raft()?.role === 'leader';
 }
 
 function storeFor({ plan, world: { disk, clock } }: Foundation, log: Log): LocalStore {

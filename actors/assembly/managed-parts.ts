@@ -1,18 +1,19 @@
 /** The parts that only a node has that `start` has set up for a federation. */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import type { EndpointDeps, InvitingFacts } from '../../src/server/endpoints/deps.ts';
+import type { InvitingFacts } from '../../src/server/endpoints/deps.ts';
 import { serveJoin } from '../../src/server/joining/conversation.ts';
 import { writeFounding } from '../../src/server/joining/founding.ts';
+import type { JoinDeps } from '../../src/server/joining/host.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { ByteStream } from '../../src/world/world.ts';
 import { certificateRenewalSpec } from '../agent/certificate-renewal.ts';
 import { folderKeeperSpec } from '../agent/folder-keeper.ts';
 import { leaderBarrier } from '../leader/initial-acls.ts';
-import type { Foundation } from './foundation.ts';
+import type { AgentBase, Foundation } from './foundation.ts';
 
 export function managedParts(
-  base: Foundation,
+  base: AgentBase,
   store: StoreSource | undefined,
 ): readonly ChildSpec[] {
   const { managed } = base;
@@ -31,18 +32,13 @@ export function invitingFacts({ managed, views, tokens }: Foundation): InvitingF
 }
 
 /** The first leader has its tokens before it answers anything, its own registration included. */
-export function withFounding(
-  deps: EndpointDeps,
-  barrier: () => Promise<void>,
-): () => Promise<void> {
+export function withFounding(deps: JoinDeps, barrier: () => Promise<void>): () => Promise<void> {
   const node = deps.inviting?.node;
   return node === undefined
     ? barrier
     : leaderBarrier({ barrier }, () => writeFounding(deps, node)).barrier;
 }
 
-export function joinService(
-  deps: EndpointDeps,
-): ((stream: ByteStream) => Promise<void>) | undefined {
+export function joinService(deps: JoinDeps): ((stream: ByteStream) => Promise<void>) | undefined {
   return deps.inviting && ((stream) => serveJoin(deps, stream));
 }

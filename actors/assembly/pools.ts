@@ -30,9 +30,8 @@ export async function lanParts(
   const files = filesOf(base, 'local');
   const poolLog = log.child('gossip.lan');
   const input = await inputOf(base, config, files);
-  const keysChanged = ({ keys }: typeof input.keyRing): void => {
-    base.views.lanKeys = keys;
-  };
+  const publishKeys = base.own('lanKeys');
+  const keysChanged = ({ keys }: typeof input.keyRing): void => publishKeys(keys);
   keysChanged(input.keyRing);
   return {
     transport: child(
@@ -71,9 +70,8 @@ export async function wanParts(
   const transport = await openTransport(base, 'WAN', at, plan.gossip.allowedWan);
   const files = filesOf(base, 'remote');
   const input = await inputOf(base, config, files);
-  const keysChanged = ({ keys }: typeof input.keyRing): void => {
-    base.views.wanKeys = keys;
-  };
+  const publishKeys = base.own('wanKeys');
+  const keysChanged = ({ keys }: typeof input.keyRing): void => publishKeys(keys);
   keysChanged(input.keyRing);
   return {
     transport: child(
@@ -89,7 +87,7 @@ export async function wanParts(
       createWanGossipActor({
         world: base.clusterWorld,
         post: bus.postFor('gossip.wan'),
-        log: wanPoolLog(log.child('gossip.wan'), base.views.links, base.world.clock),
+        log: wanPoolLog(log.child('gossip.wan'), () => base.views.links, base.world.clock),
         config,
         files,
         transport: plan.connect.meshGatewayWanFederation

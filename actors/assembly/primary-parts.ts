@@ -15,7 +15,7 @@ import {
   identityConflict,
   type PrimaryConflict,
 } from '../../src/federation/replication/conflict.ts';
-import { knownPrimary } from '../../src/federation/replication/identity.ts';
+import type { Copies } from '../../src/federation/replication/copies.ts';
 import { allUnderstand } from '../../src/federation/support.ts';
 import type { PrimaryStamp } from '../../src/model/primary-stamp.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';
@@ -50,6 +50,8 @@ export interface PrimaryParts {
   readonly snapshots: Pick<LocalSnapshots, 'restoring'>;
   /** For all calls whose answers a secondary copies in that reign, and for writing them. */
   readonly copying: (reign: Reign) => { checked: CheckedCalls; raftApply: RaftApply };
+  /** Disagreements about the primary, as this server knows them. */
+  readonly conflicts: () => readonly PrimaryConflict[];
   readonly methods: readonly ServedMethod[];
   /** Those of the present role. */
   readonly duties: () => readonly ChildSpec[];
@@ -61,6 +63,7 @@ export function primaryParts(
   base: Foundation,
   raft: ConsensusParts,
   rpc: ServerRpcParts,
+  copies: Pick<Copies, 'view'>,
 ): PrimaryParts {
   const { plan, role, views } = base;
   const { store, consensus } = raft;
@@ -69,8 +72,12 @@ export function primaryParts(
   const lineage = new LineageKeeper({ ...common, consensus, mayRecord });
   const throughGateways = plan.connect.meshGatewayWanFederation;
   const succession = new Succession({ ...common, lineage, throughGateways });
-  const charter = charterParts(base, rpc, { ...common, succession });
-  const authorities = publishedConflicts(base, common);
+  const charter = charterParts(base, rpc, { ...common, succession, copies: () => copies.view() });
+  const authorities = foreignAuthoritiesDuty({
+    ...common,
+    silent: () => silentDatacenters(views.wan, role.datacenter),
+    publish: base.own('foreignConflicts'),
+  });
   const stamps = {
     store,
     lineage,
@@ -94,6 +101,7 @@ export function primaryParts(
       },
     },
     copying: (reign) => copying(plan, common, rpc, reign, succession.copyingIn(reign)),
+    conflicts: () => conflictsOf(base, common),
     methods: charter.methods,
     duties: () => [
       ...(role.isPrimary && plan.connect.enabled ? [authorities] : []),
@@ -147,26 +155,11 @@ function copying(
   return { checked, raftApply };
 }
 
-/** Sets `views.primary`. Returns the duty that finds the conflicts which no tag shows. */
-function publishedConflicts({ role, views }: Foundation, common: Common): ChildSpec {
-  let found: readonly PrimaryConflict[] = [];
-  views.primary = () => {
-    const view = common.store.view();
-    const own = identityConflict(view, role);
-    const ofDuty = role.isPrimary && common.isReady() ? found : [];
-    const others = [...announcedConflicts(views.wan, view, role), ...ofDuty];
-    return {
-      identity: knownPrimary(view, role),
-      conflicts: own === null ? others : [own, ...others],
-    };
-  };
-  return foreignAuthoritiesDuty({
-    ...common,
-    silent: () => silentDatacenters(views.wan, role.datacenter),
-    publish: (conflicts) => {
-      found = conflicts;
-    },
-  });
+function conflictsOf({ role, views }: Foundation, common: Common): readonly PrimaryConflict[] {
+  const view = common.store.view();
+  const own = identityConflict(view, role);
+  const foreign = role.isPrimary && common.isReady() ? views.foreignConflicts : [];
+  return [...(own === null ? [] : [own]), ...announcedConflicts(views.wan, view, role), ...foreign];
 }
 
 function announcerSpec({ role, bus, log }: Foundation, { store }: ConsensusParts): ChildSpec {

@@ -1,17 +1,22 @@
 /** The RPC parts of an agent: dialer, connection pool, router, and on servers the methods. */
 
+import { tokenStripper } from '../../src/acl/local-token.ts';
 import { withCurrentPrimary } from '../../src/federation/charter/role.ts';
 import type { FailoverPicker } from '../../src/federation/gateway-picker.ts';
 import { unknownFieldLog } from '../../src/model/unknown-fields.ts';
 import { RpcPool } from '../../src/rpc/client/pool.ts';
 import { createDialer, type Dialer } from '../../src/rpc/dialer.ts';
+import { FollowerReads } from '../../src/rpc/follower-reads.ts';
+import type { ForwarderOptions } from '../../src/rpc/forwarder.ts';
 import { RpcError } from '../../src/rpc/method.ts';
 import type { RpcServerEntry } from '../../src/rpc/router-view.ts';
 import { RequestLimit } from '../../src/rpc/server/request-limit.ts';
 import { RpcServer } from '../../src/rpc/server/server.ts';
 import { createSnapshots, type SnapshotCaller } from '../../src/rpc/snapshots.ts';
 import type { TlsFacts } from '../../src/world/world.ts';
+import type { StoredAcls } from '../agent/acls.ts';
 import { createRpcRouterActor, type RpcRouter } from '../rpc/rpc-router.ts';
+import type { ConsensusParts } from './consensus-parts.ts';
 import type { Foundation } from './foundation.ts';
 
 export interface RpcParts {
@@ -21,10 +26,11 @@ export interface RpcParts {
   readonly snapshots: SnapshotCaller;
 }
 
-/** Without `snapshots`: they need consensus, which is built on these parts. */
+/** Without `snapshots`: a restore needs the parts of the primary, which are built on these. */
 export interface ServerRpcParts extends Omit<RpcParts, 'snapshots'> {
   readonly server: RpcServer;
   readonly limit: RequestLimit;
+  readonly leaving: ForwarderOptions['leaving'];
 }
 
 export function clientRpcParts(base: Foundation): RpcParts {
@@ -43,11 +49,11 @@ export function clientRpcParts(base: Foundation): RpcParts {
 /** The registry is empty at first: the methods depend on parts that are built later. */
 export function serverRpcParts(
   base: Foundation,
-  picker: FailoverPicker,
+  { dialer, raft, acls }: { dialer: Dialer; raft: ConsensusParts; acls: StoredAcls | null },
   refusalOf: (peer: TlsFacts | undefined) => string | undefined,
 ): ServerRpcParts {
-  const dialer = dialerOf(base, picker);
   const pool = poolOf(base, dialer);
+  const leaving = acls === null ? undefined : tokenStripper(raft.store);
   const limit = requestLimit(base, () => router.view().leading);
   const server: RpcServer = new RpcServer({
     clock: base.world.clock,
@@ -66,11 +72,13 @@ export function serverRpcParts(
     withCurrentPrimary(base.role, {
       ...routerDeps(base, pool),
       registry: server.registry,
+      leaving,
+      followerReads: new FollowerReads({ ...raft, clock: base.world.clock, pool, acls }),
       leaves: (datacenter) => base.metrics.count('rpc.cross-dc', { datacenter }),
       doubted: (datacenter) => post.send('links', { type: 'link.doubted', datacenter }),
     }),
   );
-  return { dialer, pool, router, server, limit };
+  return { dialer, pool, router, server, limit, leaving };
 }
 
 function requestLimit(base: Foundation, leading: () => boolean): RequestLimit {
@@ -88,7 +96,7 @@ function poolOf({ plan: { datacenter }, world, views }: Foundation, dialer: Dial
   return new RpcPool({ dialer, clock: world.clock, datacenter, lacks });
 }
 
-function dialerOf(base: Foundation, picker: FailoverPicker | undefined): Dialer {
+export function dialerOf(base: Foundation, picker: FailoverPicker | undefined): Dialer {
   const { plan, clusterWorld, tls } = base;
   return createDialer({
     network: clusterWorld.network,

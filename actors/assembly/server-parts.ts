@@ -16,9 +16,10 @@ import type { Fault } from '../../src/federation/diagnosis/fault.ts';
 import { gatewayReasons } from '../../src/federation/diagnosis/reasons.ts';
 import { createGatewayPicker, type FailoverPicker } from '../../src/federation/gateway-picker.ts';
 import { claimName } from '../../src/federation/name-claim.ts';
+import { Copies } from '../../src/federation/replication/copies.ts';
+import type { StatusSources } from '../../src/federation/status/server-report.ts';
 import { DCSpecificRequest } from '../../src/model/blocks.ts';
 import { faultOf } from '../../src/rpc/errors.ts';
-import { FollowerReads } from '../../src/rpc/follower-reads.ts';
 import type { Guard } from '../../src/rpc/guard.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';
 import { STATUS_PEERS } from '../../src/rpc/methods/status.ts';
@@ -26,7 +27,6 @@ import { serveSnapshot } from '../../src/rpc/server/snapshot-conversation.ts';
 import { timedMethod } from '../../src/rpc/server/times.ts';
 import { createSnapshots, type SnapshotCaller } from '../../src/rpc/snapshots.ts';
 import { insecureEndpoints } from '../../src/server/endpoints/auto-encrypt.ts';
-import type { EndpointDeps } from '../../src/server/endpoints/deps.ts';
 import { federationPushEndpoint } from '../../src/server/endpoints/federation-push.ts';
 import { guardedAll, serverEndpoints } from '../../src/server/endpoints/index.ts';
 import { readable } from '../../src/server/endpoints/read.ts';
@@ -34,19 +34,19 @@ import { RemoteCalls } from '../../src/server/grpc/remote-calls.ts';
 import { serverPortGrpc } from '../../src/server/grpc/services.ts';
 import { refusalLog } from '../../src/server/port/refusal-log.ts';
 import type { Consensus } from '../../src/state/consensus.ts';
+import type { Fsm } from '../../src/state/fsm/fsm.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
-import { caRoots } from '../../src/state/store/index.ts';
 import type { Store } from '../../src/state/store/store.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';
 import type { GrpcServer } from '../../src/wire/grpc/server.ts';
 import { checkFreePort } from '../../src/world/free-port.ts';
 import type { ByteStream, Endpoint, TlsFacts } from '../../src/world/world.ts';
-import { restoredGuard, serverAcls, tokenDuties } from '../agent/acls.ts';
+import { restoredGuard, serverAcls, storedAcls, tokenDuties } from '../agent/acls.ts';
+import { addRaftMetrics } from '../agent/agent-metrics.ts';
 import { createGatewayLocatorActor } from '../federation/gateway-locator.ts';
 import { createLinkCounts } from '../federation/packet-links.ts';
 import { createWanfedTransportActor } from '../federation/wanfed-transport.ts';
 import type { LanListener } from '../gossip/lan.ts';
-import type { AutopilotBoard } from '../leader/autopilot.ts';
 import { federationChecksDuty } from '../leader/federation-checks.ts';
 import { createFederationPusherActor } from '../leader/federation-pusher.ts';
 import { createAlpnListenerActor } from '../port/alpn-listener.ts';
@@ -63,7 +63,7 @@ import { upkeepSpec } from '../server/upkeep.ts';
 import { autopilotDuty } from './autopilot-parts.ts';
 import { child } from './child.ts';
 import { type ConsensusParts, consensusParts } from './consensus-parts.ts';
-import { endpointDeps } from './endpoint-deps.ts';
+import { endpointDeps, type PortDeps } from './endpoint-deps.ts';
 import { explainMethods } from './explain-parts.ts';
 import { federationParts } from './federation-parts.ts';
 import { type Foundation, worldAccepting } from './foundation.ts';
@@ -72,7 +72,7 @@ import { linksSpec } from './link-parts.ts';
 import { joinService, withFounding } from './managed-parts.ts';
 import { wanParts } from './pools.ts';
 import { type PrimaryParts, primaryParts } from './primary-parts.ts';
-import { type RpcParts, type ServerRpcParts, serverRpcParts } from './rpc-parts.ts';
+import { dialerOf, type RpcParts, type ServerRpcParts, serverRpcParts } from './rpc-parts.ts';
 import { statusSources } from './status-parts.ts';
 
 export interface ServerParts {
@@ -96,27 +96,23 @@ export interface ServerParts {
 }
 
 /** Rejects when the server port is taken or the WAN pool's sockets cannot be opened. */
-export async function serverParts(base: Foundation): Promise<ServerParts> {
+export async function serverParts(base: Foundation, fsm: Fsm): Promise<ServerParts> {
   await checkServerPort(base);
-  const picker = gatewayPicker(base, () => raft.store.view());
-  const refusalOf = removedPeers(base, () => raft.store.view());
-  const rpc = serverRpcParts(base, picker, refusalOf);
-  const raft: ConsensusParts = consensusParts(base, rpc.dialer);
-  base.role.readFrom(raft.store);
-  base.views.raft = () => raft.consensus.view();
-  const acls = serverAcls(base, raft.store, rpc.router.forwarder);
-  rpc.router.forwarder.followerReads = new FollowerReads({
-    ...raft,
-    clock: base.world.clock,
-    pool: rpc.pool,
-    acls,
-  });
-  const primary = primaryParts(base, raft, rpc);
+  const picker = gatewayPicker(base, () => fsm.store.view());
+  const refusalOf = removedPeers(base, () => fsm.store.view());
+  const dialer = dialerOf(base, picker);
+  const raft = consensusParts(base, fsm, dialer);
+  addRaftMetrics(base.metrics, () => raft.consensus.view());
+  const stored = storedAcls(base, raft.store);
+  const rpc = serverRpcParts(base, { dialer, raft, acls: stored }, refusalOf);
+  const acls = stored && serverAcls(base, raft, stored, rpc.router.forwarder);
+  const copies = new Copies(base.world.clock);
+  const primary = primaryParts(base, raft, rpc, copies);
   const snapshots = createSnapshots({
     dialer: rpc.dialer,
     clock: base.world.clock,
     router: () => rpc.router.view(),
-    leaving: (request) => rpc.router.forwarder.leaving(request),
+    ...(rpc.leaving && { leaving: rpc.leaving }),
     local: {
       consensus: raft.consensus,
       spool: raft.spool,
@@ -124,9 +120,10 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
       ...primary.snapshots,
     },
   });
-  const board: AutopilotBoard = { state: null };
-  const federation = federationParts(base, raft, rpc, primary);
-  const status = statusSources(base, raft, rpc);
+  const federation = federationParts(base, raft, rpc, primary, copies);
+  const { conflicts } = primary;
+  const status = statusSources(base, raft, rpc, { copies: () => copies.view(), conflicts });
+  const autopilot = autopilotDuty(base, raft, rpc);
   const deps = endpointDeps({
     status,
     ...raft,
@@ -135,12 +132,10 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
     acls,
     rpc: rpc.router.forwarder,
     router: () => rpc.router.view(),
-    autopilot: board,
-    federationStatesSupported: () => federation.supported(),
     replication: federation.replication,
   });
   const changes = new ChangeLog(base.world.clock);
-  serveMethods(base, raft, rpc, { ...deps, changes }, primary);
+  serveMethods(base, raft, rpc, { ...deps, changes, status }, primary);
   const federated = base.plan.connect.meshGatewayWanFederation;
   const wanPort = base.plan.ports.serfWan;
   const wan = wanPort === null ? undefined : await wanParts(base, wanPort, WAN_LISTENERS);
@@ -163,7 +158,7 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
       upkeepSpec(
         base.log.child('upkeep'),
         status,
-        addServerMetrics(base.metrics, status, () => board.state),
+        addServerMetrics(base.metrics, status, () => base.views.autopilot),
       ),
       changeLogSpec(
         base.log.child('change-log'),
@@ -173,14 +168,13 @@ export async function serverParts(base: Foundation): Promise<ServerParts> {
       leaderSpec(base, { ...raft, barrier: withFounding(deps, primary.barrier) }, () => [
         ...storeDuties(base, raft),
         ...tokenDuties(base, raft),
-        autopilotDuty(base, raft, rpc, board),
+        autopilot,
         ...federation.duties(),
         ...(federated && base.role.isPrimary ? [pusherSpec(base, raft.store, rpc, primary)] : []),
         federationChecksDuty({
           ...raft,
           log: base.log.child('federation-checks'),
           sources: status,
-          links: base.views.links,
         }),
       ]),
       portSpec(base, { ...rpc, snapshots }, deps, refusalOf),
@@ -201,27 +195,24 @@ function removedPeers({ plan, tls }: Foundation, stored: () => StoreReader): Pee
   return (peer) => removalRefusal(deps, peer);
 }
 
-/** Adds the methods that this server answers, and accepts certificates that it signs for agents. */
+/** Adds the methods that this server answers. */
 function serveMethods(
   base: Foundation,
   raft: ConsensusParts,
   rpc: ServerRpcParts,
-  deps: EndpointDeps,
+  deps: PortDeps & { readonly status: StatusSources },
   primary: PrimaryParts,
 ): void {
-  const { plan, metrics, world, tls } = base;
+  const { plan, metrics, world } = base;
   const { server } = rpc;
   const explaining = guardedAll(deps, [
-    ...explainMethods(base, raft.store, rpc),
+    ...explainMethods(base, raft, rpc, deps.status),
     ...primary.methods,
   ]);
   for (const method of [...serverEndpoints(deps), ...explaining]) {
     server.registry.add(timedMethod(primary.served(method), metrics, world.clock));
   }
   for (const method of insecureEndpoints(deps)) server.insecureRegistry.add(method);
-  if (plan.autoEncrypt.allowTls || plan.autoConfig.authorization.enabled) {
-    tls.trustMesh(() => caRoots(raft.store.view()).result.map(({ RootCert }) => RootCert));
-  }
   if (plan.connect.meshGatewayWanFederation) {
     server.registry.add(pushEndpoint(base, raft));
   }
@@ -365,7 +356,7 @@ function serverEndpoint({ addresses, ports }: Foundation['plan']): Endpoint {
 }
 
 /** The gRPC services: for client agents since Consul 1.10, and for servers of other datacenters. */
-function grpcServer(base: Foundation, rpc: ServerRpcParts, deps: EndpointDeps): GrpcServer {
+function grpcServer(base: Foundation, rpc: ServerRpcParts, deps: PortDeps): GrpcServer {
   const { network } = base.world;
   const remote = new RemoteCalls({
     dialer: rpc.dialer,
@@ -386,7 +377,7 @@ const noGrpc = (): Promise<void> =>
 function portSpec(
   base: Foundation,
   rpc: ServerParts['rpc'],
-  deps: EndpointDeps,
+  deps: PortDeps,
   refusalOf: PeerRefusal,
 ): ChildSpec {
   const grpc = grpcServer(base, rpc, deps);

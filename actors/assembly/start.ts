@@ -7,11 +7,13 @@
 import type { AgentEnding } from '../../machines/agent/agent.ts';
 import { nodeIdOf } from '../../src/agent/identity.ts';
 import type { HttpContext } from '../../src/api/http/context.ts';
+import { createViews } from '../../src/base/views.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { ReadAgain } from '../../src/config/reload.ts';
 import { Role } from '../../src/federation/charter/role.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
 import { FetchLimit } from '../../src/rpc/fetch-limit.ts';
+import { Fsm } from '../../src/state/fsm/fsm.ts';
 import type { TlsMaterial } from '../../src/wire/tls/configurator.ts';
 import { boundNetwork } from '../../src/world/bound-network.ts';
 import type { Log } from '../../src/world/log/log.ts';
@@ -33,7 +35,7 @@ import { agentParts, fetchRules } from './agent-parts.ts';
 import { createAgentTls } from './agent-tls.ts';
 import type { Foundation } from './foundation.ts';
 import { agentTree, namesIn } from './tree.ts';
-import { AgentViews } from './views.ts';
+import { INITIAL_VIEWS } from './views.ts';
 
 export interface StartRequest {
   readonly plan: AgentPlan;
@@ -70,6 +72,8 @@ type Beginning = StartRequest & Pick<Foundation, 'bus'> & Partial<SentConfigurat
 
 /** Time in which the response to a leave request can reach the client. */
 const LAST_ANSWER_MS = 200;
+/** Far above the sum of the limits that the steps of a leave have. */
+const LEAVE_TIMEOUT_MS = 3_600_000;
 
 /** Rejects when an address or port cannot be bound, or a file or the node ID cannot be read. */
 export async function startAgent(given: StartRequest): Promise<RunningAgent> {
@@ -88,7 +92,7 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
   let ending: AgentEnding = { kind: 'stopped' };
   const { parts, context } = await agentParts(base, {
     onLog: listen,
-    leave: () => askToLeave(root),
+    leave: () => askToLeave(bus),
     readAgain: request.readAgain,
     endTree: (why) => {
       ending = why;
@@ -153,14 +157,15 @@ async function layFoundation({
     world.disk,
     world.random,
   );
-  const tls = createAgentTls(plan, material);
+  const fsm = plan.role === 'server' ? new Fsm({ log: log.child('fsm') }) : undefined;
+  const tls = createAgentTls(plan, material, fsm?.store);
   if (sent !== undefined) useCertificate(tls, sent);
-  const views = new AgentViews();
-  const tokens = await ownTokens(plan, world.disk, log);
+  const { views, own } = createViews(INITIAL_VIEWS);
+  const tokens = await ownTokens(plan, world.disk, log, bus.postFor('agent'));
   const fetches = new FetchLimit(world.clock, fetchRules(plan));
   return {
     plan,
-    role: new Role(plan),
+    role: new Role(plan, fsm?.store),
     world,
     clusterWorld: { ...world, network: boundNetwork(world.network, plan.addresses.bind) },
     log,
@@ -170,6 +175,8 @@ async function layFoundation({
     nodeId,
     tls,
     views,
+    own,
+    fsm,
     metrics: createAgentMetrics(world.clock, plan.telemetry, views, tls),
     tokens,
     fetches,
@@ -177,11 +184,8 @@ async function layFoundation({
 }
 
 /** Requests a leave; resolves when the pools have been left. */
-function askToLeave(root: Root): Promise<void> {
-  return new Promise((resolve, reject) => {
-    root.actor.system.get('agent')?.send({
-      type: 'leave.requested',
-      reply: { answer: () => resolve(), refuse: reject },
-    });
-  });
+async function askToLeave(bus: Bus): Promise<void> {
+  await bus
+    .postFor('http')
+    .ask('agent', { type: 'leave.requested' }, { timeoutMs: LEAVE_TIMEOUT_MS });
 }

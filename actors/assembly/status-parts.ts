@@ -26,6 +26,7 @@ export function statusSources(
   { plan, nodeId, role, world, clusterWorld, views, tls, managed }: Foundation,
   { store, consensus }: ConsensusParts,
   { router, pool }: ServerRpcParts,
+  replication: Pick<StatusSources, 'copies' | 'conflicts'>,
 ): StatusSources {
   const { datacenter } = plan;
   const node = plan.node.name;
@@ -48,9 +49,8 @@ export function statusSources(
       // A server that is joining is no fault: no election counts on it yet.
       return isNew && !isVoter(configuration, nodeId) ? undefined : obstacle;
     },
-    links: () => views.links.view(),
-    copies: () => views.copies(),
-    conflicts: () => views.primary().conflicts,
+    links: () => views.links,
+    ...replication,
     tls: () => tls.configured(),
     servers: (name) => serversIn(views[name]).filter(({ status }) => status !== 'left'),
     ownIds: () =>

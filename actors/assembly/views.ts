@@ -1,53 +1,48 @@
-/** The latest views that other actors publish, for synchronous reads. */
+/** What the actors of an agent publish for synchronous reads, by owner. */
 
-import { LinkBoard } from '../../src/federation/links/view.ts';
-import type { PrimaryView } from '../../src/federation/replication/conflict.ts';
-import type { CopyStatus } from '../../src/federation/replication/copies.ts';
+import type { Fault } from '../../src/federation/diagnosis/fault.types.ts';
+import type { LinksView } from '../../src/federation/links/view.ts';
+import type { PrimaryConflict } from '../../src/federation/replication/conflict.ts';
 import type { CoordinatesView, MembersView } from '../../src/model/member.ts';
-import type { RaftView } from '../../src/state/consensus.ts';
+import type { AutopilotState } from '../../src/model/operator.ts';
 
-export class AgentViews {
-  #lan: MembersView | undefined;
-  #wan: MembersView | undefined;
-  #lanCoordinates: CoordinatesView | undefined;
-  #wanCoordinates: CoordinatesView | undefined;
-  /** The current raft node; `undefined` on client agents. Cheap. */
-  raft: () => RaftView | undefined = () => undefined;
-  /** Each kind that this server copies from the primary; empty unless it leads a secondary. */
-  copies: () => readonly CopyStatus[] = () => [];
-  /** The primary as this server knows it, and disagreements about it. */
-  primary: () => PrimaryView = () => ({ identity: null, conflicts: [] });
-  /** The links to other datacenters; none on client agents. */
-  readonly links = new LinkBoard();
-  /** Keys of the LAN pool, the primary one first; empty without encryption. */
-  lanKeys: readonly Uint8Array[] = [];
-  wanKeys: readonly Uint8Array[] = [];
-  /** Whether this server leads and has applied everything that former leaders committed. */
-  readyForConsistentReads = false;
-
-  takeMembers(view: MembersView): void {
-    if (view.pool === 'lan') this.#lan = view;
-    else this.#wan = view;
-  }
-
-  takeCoordinates(view: CoordinatesView): void {
-    if (view.pool === 'lan') this.#lanCoordinates = view;
-    else this.#wanCoordinates = view;
-  }
-
-  get lanCoordinates(): CoordinatesView | undefined {
-    return this.#lanCoordinates;
-  }
-
-  get wanCoordinates(): CoordinatesView | undefined {
-    return this.#wanCoordinates;
-  }
-
-  get lan(): MembersView | undefined {
-    return this.#lan;
-  }
-
-  get wan(): MembersView | undefined {
-    return this.#wan;
-  }
+export interface AgentViews {
+  /** `agent`: the members and coordinates that the pools have sent it. */
+  readonly lan: MembersView | undefined;
+  readonly wan: MembersView | undefined;
+  readonly lanCoordinates: CoordinatesView | undefined;
+  readonly wanCoordinates: CoordinatesView | undefined;
+  /** `gossip.lan`, `gossip.wan`: the primary key first; empty without encryption. */
+  readonly lanKeys: readonly Uint8Array[];
+  readonly wanKeys: readonly Uint8Array[];
+  /** `links`: the links to other datacenters. */
+  readonly links: LinksView;
+  /** `retry-join.wan`: why the primary has refused this datacenter's name. */
+  readonly nameRefusal: Fault | null;
+  /** `federation-support`: never becomes false again. */
+  readonly federationStatesSupported: boolean;
+  /** `leader-duties`: this server leads and has applied everything that former leaders committed. */
+  readonly readyForConsistentReads: boolean;
+  /** `autopilot`: `null` before the first state of a leadership. */
+  readonly autopilot: AutopilotState | null;
+  /** `federation-change`: what the running promotion or removal waits for. */
+  readonly changeWaitsFor: string;
+  /** `foreign-authorities`: the conflicts that no gossip tag shows. */
+  readonly foreignConflicts: readonly PrimaryConflict[];
 }
+
+export const INITIAL_VIEWS: AgentViews = {
+  lan: undefined,
+  wan: undefined,
+  lanCoordinates: undefined,
+  wanCoordinates: undefined,
+  lanKeys: [],
+  wanKeys: [],
+  links: new Map(),
+  nameRefusal: null,
+  federationStatesSupported: false,
+  readyForConsistentReads: false,
+  autopilot: null,
+  changeWaitsFor: '',
+  foreignConflicts: [],
+};

@@ -7,6 +7,7 @@ import { type Post, receiversOf } from '../../machines/routes.ts';
 import { goDurationText } from '../../src/base/go/duration.ts';
 import { remedyText } from '../../src/base/shell/remedy.ts';
 import { NS_PER_SECOND, SECOND_MS } from '../../src/base/time.ts';
+import type { Publish } from '../../src/base/views.ts';
 import { type Dialed, type Fault, faultOfDial } from '../../src/federation/diagnosis/fault.ts';
 import { anyServerEntry } from '../../src/federation/join-addresses.ts';
 import {
@@ -15,12 +16,13 @@ import {
   withoutGateways,
 } from '../../src/federation/links/faults.ts';
 import { Prober } from '../../src/federation/links/prober.ts';
-import type { Link, LinkBoard } from '../../src/federation/links/view.ts';
+import type { Link, LinksView } from '../../src/federation/links/view.ts';
 import type { RpcPool } from '../../src/rpc/client/pool.ts';
 import type { RouterView, RpcServerEntry } from '../../src/rpc/router-view.ts';
 import { endpointText } from '../../src/world/errors.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { Metrics } from '../../src/world/metrics/metrics.ts';
+import { soon } from '../../src/world/microtask.ts';
 import type { Clock } from '../../src/world/world.ts';
 
 export interface LinkDeps {
@@ -30,7 +32,13 @@ export interface LinkDeps {
   readonly metrics: Metrics;
   readonly pool: RpcPool;
   readonly router: () => RouterView;
-  readonly board: LinkBoard;
+  /** The view that was published last. */
+  readonly links: () => LinksView;
+  readonly publish: Publish<LinksView>;
+  /** The name of the present primary. */
+  readonly primary: () => string;
+  /** Why the primary has refused this datacenter's name; `null` if it has not. */
+  readonly refusal: () => Fault | null;
   /** Why the certificate of this server is not valid now, if it is not. */
   readonly ownFault: () => Fault | undefined;
   /** Whether this server renews its certificate by itself; remedies depend on it. */
@@ -40,6 +48,7 @@ export interface LinkDeps {
 }
 
 const RECOVERY_RECEIVERS = receiversOf('links', 'datacenter.recovered');
+const PRIMARY_RECEIVERS = receiversOf('links', 'primary.recovered');
 /** While a datacenter answers but is not joined, only every n-th probe makes a handshake. */
 const UNJOINED_PROBES = 5;
 /** Of all links together. Beyond it, each link has one probe at a time. */
@@ -79,8 +88,8 @@ export function createLinkActor(deps: LinkDeps) {
   const forget = (datacenter: string): void => {
     bindings.get(datacenter)?.prober.stop();
     bindings.delete(datacenter);
-    deps.board.remove(datacenter);
-    deps.post.send('rpc-router', { type: 'links.changed', links: deps.board.view() });
+    deps.publish(new Map([...deps.links()].filter(([name]) => name !== datacenter)));
+    deps.post.send('rpc-router', { type: 'links.changed', links: deps.links() });
   };
   return { logic, forget };
 }
@@ -111,14 +120,15 @@ class LinkBinding {
   }
 
   publish(report: Omit<Link, 'sinceMs'>): void {
-    const { board, clock, post, log, metrics } = this.#deps;
+    const { links, publish, clock, post, log, metrics } = this.#deps;
     const { datacenter, state, fault } = report;
-    const before = board.view().get(datacenter);
+    const before = links().get(datacenter);
     const link = { ...report, sinceMs: before?.state === state ? before.sinceMs : clock.now() };
-    board.publish(link);
+    publish(new Map(links()).set(datacenter, link));
     if (before?.state === state && before.fault?.cause === fault?.cause) return;
-    post.send('rpc-router', { type: 'links.changed', links: board.view() });
+    post.send('rpc-router', { type: 'links.changed', links: links() });
     if (before?.state === state) return;
+    post.send('federation-checks', { type: 'link.switched', datacenter });
     if (state === 'down') metrics.count('federation.link.failures', { datacenter });
     logChange(log, before, link);
   }
@@ -178,11 +188,16 @@ class LinkBinding {
     if (node !== undefined) post.send('rpc-router', { type: 'link.answered', datacenter, node });
     for (const to of RECOVERY_RECEIVERS)
       post.send(to, { type: 'datacenter.recovered', datacenter });
+    if (datacenter !== this.#deps.primary()) return;
+    // After the new state of the link, which this transition publishes: until then calls fail at once.
+    soon(() => {
+      for (const to of PRIMARY_RECEIVERS) post.send(to, { type: 'primary.recovered' });
+    });
   }
 
   /** Gateways route to any server of a datacenter. An answer means that a join can succeed now. */
   async #probeUnjoined(turn: number): Promise<void> {
-    const { gateways, board } = this.#deps;
+    const { gateways, refusal } = this.#deps;
     if (gateways === undefined) {
       this.#tell({ type: 'probe.failed', fault: noServersFault(this.#ends) });
       return;
@@ -193,7 +208,7 @@ class LinkBinding {
     if (!this.#answersUnjoined) this.announceRecovery();
     this.#answersUnjoined = true;
     if (this.#servers().length > 0) return;
-    this.#tell({ type: 'probe.failed', fault: board.refusal ?? notJoinedFault(this.#ends) });
+    this.#tell({ type: 'probe.failed', fault: refusal() ?? notJoinedFault(this.#ends) });
   }
 
   #faultOf(error: unknown, server: RpcServerEntry | undefined): Fault {

@@ -3,6 +3,7 @@
 import { fromPromise } from 'xstate';
 import { autopilotMachine } from '../../machines/leader/autopilot.ts';
 import type { Post } from '../../machines/routes.ts';
+import type { Publish } from '../../src/base/views.ts';
 import {
   type AutopilotConfig,
   AutopilotSetConfigRequest,
@@ -49,27 +50,28 @@ export interface AutopilotDeps {
   readonly statsOf: (server: KnownServer, signal: AbortSignal) => Promise<ServerStats>;
   /** Whether the WAN pool reports a member of this name as failed. */
   readonly failedInWan: (name: string) => boolean;
-  /** Holds the state that the endpoints read; written only by this actor. */
-  readonly board: AutopilotBoard;
-}
-
-/** The latest state; `null` before the first one of a leadership. */
-export interface AutopilotBoard {
-  state: AutopilotState | null;
+  /** `null` before the first state of a leadership. */
+  readonly publish: Publish<AutopilotState | null>;
 }
 
 export function createAutopilotActor(deps: AutopilotDeps): typeof autopilotMachine {
   let time = startedTime(deps.clock);
+  let state: AutopilotState | null = null;
   return autopilotMachine.provide({
     actors: {
       prepare: fromPromise(() => prepare(deps)),
-      update: fromPromise(({ signal }) => update(deps, signal, time)),
+      update: fromPromise(async ({ signal }) => {
+        state = nextState(await observe(deps, signal, time), state);
+        deps.publish(state);
+        await promote(deps, time, state);
+      }),
       reconcile: fromPromise(() => cleanUp(deps)),
     },
     actions: {
       forget: () => {
         time = startedTime(deps.clock);
-        deps.board.state = null;
+        state = null;
+        deps.publish(state);
       },
       announceFailure: (_, { error }) => deps.log.error('autopilot failed', { error }),
     },
@@ -104,11 +106,11 @@ async function prepare(deps: AutopilotDeps): Promise<void> {
   await deps.raftApply(COMMAND_TYPES.Autopilot, AutopilotSetConfigRequest, request);
 }
 
-async function update(deps: AutopilotDeps, signal: AbortSignal, time: StartedTime): Promise<void> {
+async function observe(deps: AutopilotDeps, signal: AbortSignal, time: StartedTime) {
   const known = deps.knownServers();
   const stats = await fetchStats(deps, known, signal);
   const { leader, lastIndex, lastTerm } = deps.consensus.view();
-  const input = {
+  return {
     config: configOf(deps) ?? deps.initialConfig,
     peers: peersOf(deps),
     leaderId: leader?.id ?? '',
@@ -118,8 +120,6 @@ async function update(deps: AutopilotDeps, signal: AbortSignal, time: StartedTim
     stats,
     nowMs: time.nowMs(),
   };
-  deps.board.state = nextState(input, deps.board.state);
-  await promote(deps, time, deps.board.state);
 }
 
 /** Promotes each server to a voter that has been healthy for long enough. Runs at every update. */

@@ -60,14 +60,9 @@ function createConnectCaActor(deps: ConnectCaDeps): typeof connectCaMachine {
   const what = isPrimary ? 'CA initialization failed' : 'cannot follow the CA of the primary';
   const failures = new FailureLog(deps, `${what} (will retry if still leader)`);
   const epochs = new EpochTracker(deps);
-  let wakes = 0;
   return connectCaMachine.provide({
     actors: {
       ...(!isPrimary && { published: publishedCopy(copies, 'CA roots') }),
-      retryEarlier: fromPromise(async ({ signal }) => {
-        await copies.whenWoken(wakes, signal);
-        wakes = copies.wakes;
-      }),
       rootMoved: fromPromise(({ signal }) => whenRootMoved(deps, signal)),
       found: fromPromise((): Promise<Tending> => foundAuthority(deps, deps.settings)),
       tend: fromPromise(() => maintainAuthority(deps)),

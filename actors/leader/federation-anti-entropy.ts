@@ -8,10 +8,8 @@ import {
 import { textOf } from '../../src/base/errors/text.ts';
 import { GATEWAY_KIND } from '../../src/federation/gateway-addresses.ts';
 import { identityConflict } from '../../src/federation/replication/conflict.ts';
-import type { Copies } from '../../src/federation/replication/copies.ts';
 import { FailureLog } from '../../src/federation/replication/failures.ts';
 import { FOLLOWED_ROW } from '../../src/federation/replication/identity.ts';
-import type { SupportLatch } from '../../src/federation/support.ts';
 import type { CheckServiceNode } from '../../src/model/catalog.ts';
 import { FederationState, FederationStateRequest } from '../../src/model/federation-state.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
@@ -25,6 +23,7 @@ import type { StoreSource } from '../../src/state/store/store.ts';
 import { goTimeFromUnixMs } from '../../src/wire/msgpack/time.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { Clock, Random } from '../../src/world/world.ts';
+import { untilRestarted } from './replicator.ts';
 
 export interface FederationAntiEntropyDeps {
   readonly log: Log;
@@ -35,8 +34,8 @@ export interface FederationAntiEntropyDeps {
   /** Rejects when this server is no longer the leader. */
   readonly verifyLeader: () => Promise<void>;
   readonly store: StoreSource;
-  readonly support: SupportLatch;
-  readonly copies: Pick<Copies, 'wakes' | 'whenWoken'>;
+  /** Whether all servers support federation states. */
+  readonly supported: () => boolean;
   readonly datacenter: string;
   readonly primaryDatacenter: string;
   /** Replication token; empty without ACLs. */
@@ -46,15 +45,10 @@ export interface FederationAntiEntropyDeps {
 export function createFederationAntiEntropyActor(
   deps: FederationAntiEntropyDeps,
 ): typeof federationAntiEntropyMachine {
-  const { log, copies } = deps;
+  const { log } = deps;
   const failures = new FailureLog(deps, 'error performing anti-entropy sync of federation state');
-  let wakes = 0;
   return federationAntiEntropyMachine.provide({
     actors: {
-      retryEarlier: fromPromise(async ({ signal }) => {
-        await copies.whenWoken(wakes, signal);
-        wakes = copies.wakes;
-      }),
       read: fromPromise(({ input, signal }: { input: { minIndex: number }; signal: AbortSignal }) =>
         readOwn(deps, input.minIndex, signal),
       ),
@@ -79,8 +73,7 @@ async function readOwn(
   minQueryIndex: number,
   signal: AbortSignal,
 ): Promise<OwnState> {
-  await deps.support.whenLatched;
-  signal.throwIfAborted();
+  if (!deps.supported()) await untilRestarted();
   try {
     await deps.verifyLeader();
     const { index, result } = await blockingQuery(

@@ -6,13 +6,13 @@ import {
   type StepInput,
 } from '../../machines/leader/federation-change.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import type { Publish } from '../../src/base/views.ts';
 import { changeIn } from '../../src/federation/charter/change.ts';
-import type { ChangeBoard } from '../../src/server/endpoints/charter-change.ts';
 import { runStep, type StepDeps } from '../../src/server/primary/change-steps.ts';
 import { child } from '../assembly/child.ts';
 import { followStore } from '../federation/store-watch.ts';
 
-export function federationChangeDuty(deps: StepDeps, board: ChangeBoard): ChildSpec {
+export function federationChangeDuty(deps: StepDeps, publishWaiting: Publish<string>): ChildSpec {
   const { store } = deps;
   const logic = federationChangeMachine.provide({
     actors: {
@@ -27,9 +27,7 @@ export function federationChangeDuty(deps: StepDeps, board: ChangeBoard): ChildS
       }),
     },
     actions: {
-      reportWaiting: (_, { waiting }) => {
-        board.waiting = waiting;
-      },
+      reportWaiting: (_, { waiting }) => publishWaiting(waiting),
     },
   });
   return child('federation-change', logic);

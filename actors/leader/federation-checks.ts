@@ -1,12 +1,11 @@
 /** While this server leads: dials the local gateways, and keeps the checks of the federation. */
 
 import { fromPromise } from 'xstate';
-import { periodicDutyMachine } from '../../machines/leader/periodic-duty.ts';
+import { federationChecksMachine } from '../../machines/leader/federation-checks.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
 import { lanAddress } from '../../src/federation/gateway-addresses.ts';
-import type { LinkBoard } from '../../src/federation/links/view.ts';
 import { checkChanges, type PeerCertificates } from '../../src/federation/status/checks.ts';
 import {
   localGateways,
@@ -22,12 +21,9 @@ import { ConsensusError } from '../../src/state/consensus.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import type { Log } from '../../src/world/log/log.ts';
-import { pause, pauseUnless } from '../../src/world/pause.ts';
+import { pause } from '../../src/world/pause.ts';
 import { child } from '../assembly/child.ts';
 
-const LOOK_EVERY_MS = SECOND_MS;
-/** Between two looks that changes of links have caused. */
-const PAUSE_MS = 20;
 /** A refusal on the local network comes at once, and is then part of the same look. */
 const DIAL_WAIT_MS = 100;
 const ASK_EVERY_MS = 10 * SECOND_MS;
@@ -36,11 +32,10 @@ export interface FederationChecksDeps {
   readonly log: Log;
   readonly sources: StatusSources;
   readonly raftApply: RaftApply;
-  readonly links: Pick<LinkBoard, 'changed'>;
 }
 
 export function federationChecksDuty(deps: FederationChecksDeps): ChildSpec {
-  const { log, sources, raftApply, links } = deps;
+  const { log, sources, raftApply } = deps;
   const peers = peerCertificates(sources);
   const logChanges = changeLog(log, sources);
   const look = async (signal: AbortSignal): Promise<void> => {
@@ -59,16 +54,8 @@ export function federationChecksDuty(deps: FederationChecksDeps): ChildSpec {
       ),
     );
   };
-  const lookAndWait = async (signal: AbortSignal): Promise<void> => {
-    const { changed } = links;
-    try {
-      await look(signal);
-    } finally {
-      await pauseUnless(changed, sources.clock, LOOK_EVERY_MS);
-    }
-  };
-  const logic = periodicDutyMachine.provide({
-    actors: { run: fromPromise(({ signal }) => lookAndWait(signal)) },
+  const logic = federationChecksMachine.provide({
+    actors: { update: fromPromise(({ signal }) => look(signal)) },
     actions: {
       announceFailure: (_, { error }) => {
         // Raft logs its own troubles, and the next leader writes the checks.
@@ -77,7 +64,7 @@ export function federationChecksDuty(deps: FederationChecksDeps): ChildSpec {
       },
     },
   });
-  return child('federation-checks', logic, { input: { intervalMs: PAUSE_MS } });
+  return child('federation-checks', logic);
 }
 
 interface Peer {

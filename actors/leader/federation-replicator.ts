@@ -10,7 +10,6 @@ import {
   replicationSteps,
 } from '../../src/federation/replication/difference.ts';
 import { NOT_THE_KNOWN_PRIMARY } from '../../src/federation/replication/failures.ts';
-import type { SupportLatch } from '../../src/federation/support.ts';
 import { DCSpecificRequest } from '../../src/model/blocks.ts';
 import { type FederationState, FederationStateRequest } from '../../src/model/federation-state.ts';
 import { reasonOf } from '../../src/rpc/errors.ts';
@@ -24,6 +23,7 @@ import {
   createReplicatorActor,
   REPLICATION_PAUSES,
   type ReplicatorDeps,
+  untilRestarted,
   writeInTurn,
 } from './replicator.ts';
 
@@ -31,7 +31,8 @@ export interface FederationReplicatorDeps extends ReplicatorDeps {
   readonly post: Post<'federation-replicator'>;
   readonly rpc: RpcCaller;
   readonly raftApply: RaftApply;
-  readonly support: SupportLatch;
+  /** Whether all servers support federation states. */
+  readonly supported: () => boolean;
   readonly datacenter: string;
 }
 
@@ -45,7 +46,7 @@ export function createFederationReplicatorActor(
   const { post, clock, store } = deps;
   return createReplicatorActor<FederationState>(deps, {
     kind: 'federation states',
-    permitted: () => deps.support.whenLatched,
+    permitted: () => (deps.supported() ? Promise.resolve() : untilRestarted()),
     fetch: (minIndex, signal) => primaryStates(deps, minIndex, signal),
     apply: async (remote, lastIndex, signal) => {
       const local = federationStates(store.view()).result;

@@ -80,26 +80,31 @@ export function createLeaderDutiesActor(deps: LeaderDutiesDeps) {
 
 /** The duties of the federation, in order of start. */
 export function federationDuties(
-  deps: FederationReplicatorDeps &
+  bus: Pick<Bus, 'postFor'>,
+  deps: Omit<FederationReplicatorDeps, 'post'> &
     FederationAntiEntropyDeps &
     FederationPrunerDeps &
     ConfigReplicatorDeps &
-    PrimaryJoinDeps & { readonly node: string },
+    Omit<PrimaryJoinDeps, 'post'> & { readonly node: string },
 ): readonly ChildSpec[] {
   const { acls } = deps;
   const primary = deps.datacenter === deps.primaryDatacenter;
   const duty = (id: string, logic: ChildSpec['logic'], input?: unknown): ChildSpec =>
     child(id, logic, { input });
   const antiEntropy = duty('federation-anti-entropy', createFederationAntiEntropyActor(deps));
-  return primary
-    ? [antiEntropy, duty('federation-pruner', createFederationPrunerActor(deps))]
-    : [
-        duty('federation-replicator', createFederationReplicatorActor(deps), REPLICATION_PAUSES),
-        duty('primary-join', createPrimaryJoinActor(deps)),
-        duty('config-replicator', createConfigReplicatorActor(deps), REPLICATION_PAUSES),
-        ...(acls === undefined
-          ? []
-          : [...aclReplicators({ ...deps, acls }), replicationCheckDuty(deps)]),
-        antiEntropy,
-      ];
+  if (primary) return [antiEntropy, duty('federation-pruner', createFederationPrunerActor(deps))];
+  const post = bus.postFor('federation-replicator');
+  return [
+    duty(
+      'federation-replicator',
+      createFederationReplicatorActor({ ...deps, post }),
+      REPLICATION_PAUSES,
+    ),
+    duty('primary-join', createPrimaryJoinActor({ ...deps, post: bus.postFor('primary-join') })),
+    duty('config-replicator', createConfigReplicatorActor(deps), REPLICATION_PAUSES),
+    ...(acls === undefined
+      ? []
+      : [...aclReplicators({ ...deps, acls }), replicationCheckDuty(deps)]),
+    antiEntropy,
+  ];
 }

@@ -2,6 +2,8 @@
 
 import { fromPromise } from 'xstate';
 import { primaryJoinMachine } from '../../machines/leader/primary-join.ts';
+import { type Post, receiversOf } from '../../machines/routes.ts';
+import type { Publish } from '../../src/base/views.ts';
 import { storedCharter } from '../../src/federation/charter/charter.ts';
 import {
   type AclKind,
@@ -33,7 +35,6 @@ import { FEDERATION_STATE_LIST } from '../../src/rpc/methods/federation-state.ts
 import { hasOwnRoot } from '../../src/server/ca/authority.ts';
 import {
   hasJoined,
-  type JoinBoard,
   type Loss,
   lossText,
   recordJoined,
@@ -47,10 +48,11 @@ import type { GoTime } from '../../src/wire/msgpack/time.ts';
 import { pauseUnless } from '../../src/world/pause.ts';
 import { primaryOf } from './acl-replicators.ts';
 import { primaryEntries } from './config-replicator.ts';
-import { type ReplicatorDeps, whenTokenIsSet } from './replicator.ts';
+import { type ReplicatorDeps, requireToken } from './replicator.ts';
 
 /** Time between questions to a primary that is refused. */
 const PROBE_PAUSE_MS = 3000;
+const HELD = receiversOf('primary-join', 'replication.released');
 
 export interface PrimaryJoinDeps extends ReplicatorDeps {
   readonly datacenter: string;
@@ -59,25 +61,28 @@ export interface PrimaryJoinDeps extends ReplicatorDeps {
   /** Does not. Its answers are only shown to operators. */
   readonly unchecked: RpcCaller;
   readonly raftApply: RaftApply;
-  readonly board: JoinBoard;
+  readonly post: Post<'primary-join'>;
+  readonly publishLosses: Publish<readonly Loss[]>;
 }
 
 export function createPrimaryJoinActor(deps: PrimaryJoinDeps): typeof primaryJoinMachine {
-  const { log, primaryDatacenter: primary, board, copies } = deps;
+  const { log, primaryDatacenter: primary, publishLosses, copies } = deps;
   const text = 'failed to compare with the primary datacenter (will retry if still leader)';
   const failures = new FailureLog(deps, text);
   const conflicts = new ConflictLog(log);
   const isRefused = (reader: StoreReader): boolean => identityConflict(reader, deps) !== null;
-  let wakes = 0;
   const state = deps.acls?.state;
+  const release = (reason: 'identity' | 'consent'): void => {
+    state?.goesOn(reason);
+    if (!copies.released(reason)) return;
+    for (const to of HELD) deps.post.send(to, { type: 'replication.released' });
+  };
   return primaryJoinMachine.provide({
     actors: {
-      retryEarlier: fromPromise(({ signal }) => copies.whenWoken(wakes, signal)),
       compare: fromPromise(async ({ signal }) => {
-        wakes = copies.wakes;
         if (isRefused(deps.store.view())) return 'refused';
         if (hasJoined(deps.store.view(), primary)) return 'joined';
-        await whenTokenIsSet(deps, signal);
+        await requireToken(deps);
         return (await wasCopyBefore(deps, signal)) ? [] : losses(deps, signal);
       }),
       record: fromPromise(() => recordJoined(deps.raftApply, primary)),
@@ -99,8 +104,7 @@ export function createPrimaryJoinActor(deps: PrimaryJoinDeps): typeof primaryJoi
         const conflict = identityConflict(deps.store.view(), deps);
         conflicts.report(conflict === null ? [] : [conflict]);
         if (conflict === null) {
-          state?.goesOn('identity');
-          copies.released('identity');
+          release('identity');
           return;
         }
         state?.held('identity', conflictText(conflict));
@@ -108,15 +112,14 @@ export function createPrimaryJoinActor(deps: PrimaryJoinDeps): typeof primaryJoi
       },
       announceLosses: (_, { losses: own }) => {
         const text = lossText(primary, own);
-        board.losses = own;
+        publishLosses(own);
         state?.held('consent', text);
         copies.stopped({ reason: 'consent', text });
         log.warn(text);
       },
       announceJoined: () => {
-        board.losses = [];
-        state?.goesOn('consent');
-        copies.released('consent');
+        publishLosses([]);
+        release('consent');
         failures.succeeded();
       },
       announceRetry: (_, { error }) => {
@@ -136,9 +139,9 @@ export function createPrimaryJoinActor(deps: PrimaryJoinDeps): typeof primaryJoi
  * an operator has restored, ends the conflict in the store. Failures only mean that it lasts.
  */
 async function probe(deps: PrimaryJoinDeps, signal: AbortSignal): Promise<void> {
-  const { rpc, clock, board, primaryDatacenter: Datacenter } = deps;
+  const { rpc, clock, primaryDatacenter: Datacenter } = deps;
   const found = await losses({ ...deps, rpc: deps.unchecked }, signal).catch(() => []);
-  if (!signal.aborted) board.losses = found;
+  if (!signal.aborted) deps.publishLosses(found);
   while (!signal.aborted) {
     // The roots need no token, but exist only with a mesh.
     await rpc.call(CONNECT_CA_ROOTS, DCSpecificRequest.of({ Datacenter }), signal).catch(() => {

@@ -76,15 +76,10 @@ export function createReplicatorActor<Row>(
   const { log, clock, random, copies } = deps;
   const failures = new FailureLog(deps, 'replication error (will retry if still leader)');
   const epochs = new EpochTracker(deps);
-  let wakes = 0;
   return replicatorMachine.provide({
     actors: {
       published: publishedCopy(copies, kind),
-      permitted: fromPromise(async ({ signal }) => {
-        wakes = copies.wakes;
-        await permitted(signal);
-        wakes = copies.wakes;
-      }),
+      permitted: fromPromise(({ signal }) => permitted(signal)),
       fetch: fromPromise<FetchedRows, { readonly minIndex: number }>(async ({ input, signal }) => {
         const found = await epochs.fetch(input.minIndex, (minIndex) => fetch(minIndex, signal));
         return { ...found, nowMs: clock.monotonic() };
@@ -92,10 +87,7 @@ export function createReplicatorActor<Row>(
       apply: fromPromise(({ input, signal }: { input: ApplyInput; signal: AbortSignal }) =>
         epochs.apply(input.lastIndex, (last) => apply(input.rows as readonly Row[], last, signal)),
       ),
-      retryEarlier: fromPromise(({ signal }) => {
-        const woken = copies.whenWoken(wakes, signal);
-        return retryEarlier === undefined ? woken : Promise.race([woken, retryEarlier(signal)]);
-      }),
+      ...(retryEarlier && { retryEarlier: fromPromise(({ signal }) => retryEarlier(signal)) }),
     },
     actions: {
       reportStart: () => replicated.started?.(),
@@ -143,7 +135,7 @@ export async function writeInTurn<Item>(
 
 /** Resolves when the primary's records may replace those that were made in this datacenter. */
 export async function whenReplaceable(deps: ReplicatorDeps, signal: AbortSignal): Promise<void> {
-  await whenTokenIsSet(deps, signal);
+  await requireToken(deps);
   await whenRecorded(deps, (reader) => hasJoined(reader, deps.primaryDatacenter), signal);
 }
 
@@ -151,20 +143,21 @@ const NO_TOKEN =
   'acl.tokens.replication is not set. Set it in the configuration, or with ' +
   '"mobius acl set-agent-token replication TOKEN"';
 
+/** Holds an attempt until a message makes the chart replace it with a new one. */
+export function untilRestarted(): Promise<never> {
+  return new Promise(() => {});
+}
+
 /**
- * Waits for a replication token. With ACLs, the primary answers a request without a token with an
- * empty list, and all records here would be deleted.
+ * Holds the attempt if there is no replication token. With ACLs, the primary answers a request
+ * without a token with an empty list, and all records here would be deleted.
  */
-export async function whenTokenIsSet(
-  { acls, token, copies }: Pick<ReplicatorDeps, 'acls' | 'token' | 'copies'>,
-  signal: AbortSignal,
-): Promise<void> {
+export async function requireToken({ acls, token, copies }: ReplicatorDeps): Promise<void> {
   if (acls === undefined) return;
-  while (token() === '') {
+  if (token() === '') {
     acls.state.failed(NO_TOKEN);
     copies.stopped({ reason: 'token', text: NO_TOKEN });
-    await copies.whenWoken(copies.wakes, signal);
-    signal.throwIfAborted();
+    await untilRestarted();
   }
   copies.released('token');
 }

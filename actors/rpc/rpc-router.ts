@@ -4,7 +4,7 @@ import { rpcRouterMachine } from '../../machines/rpc/router.ts';
 import type { PingResult, PingTarget, RouterEvent } from '../../machines/rpc/router.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import type { RpcPool } from '../../src/rpc/client/pool.ts';
-import { RpcForwarder } from '../../src/rpc/forwarder.ts';
+import { type ForwarderOptions, RpcForwarder } from '../../src/rpc/forwarder.ts';
 import { STATUS_PING } from '../../src/rpc/methods/status.ts';
 import type { DatacenterView, RouterView, RpcServerEntry } from '../../src/rpc/router-view.ts';
 import type { RpcRegistry } from '../../src/rpc/server/registry.ts';
@@ -14,7 +14,7 @@ import type { World } from '../../src/world/world.ts';
 /** A server that accepts a connection but answers no ping within this time is skipped. */
 const PING_LIMIT_MS = 10_000;
 
-export interface RpcRouterDeps {
+export interface RpcRouterDeps extends Pick<ForwarderOptions, 'leaving' | 'followerReads'> {
   readonly world: World;
   readonly log: Log;
   readonly role: 'server' | 'client';
@@ -86,6 +86,8 @@ export function createRpcRouterActor(deps: RpcRouterDeps): RpcRouter {
     ...(deps.registry !== undefined && { registry: deps.registry }),
     view: () => latest,
     leaves: deps.leaves,
+    leaving: deps.leaving,
+    followerReads: deps.followerReads,
     report: (report) => {
       tell(report);
       if (report.datacenter !== deps.datacenter) deps.doubted?.(report.datacenter);

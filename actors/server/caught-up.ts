@@ -4,22 +4,24 @@
  * before that would take instances away from proxies, and bring deleted tokens back.
  */
 
-import type { RaftView } from '../../src/state/consensus.ts';
+import type { Consensus, RaftView } from '../../src/state/consensus.ts';
 import type { Clock } from '../../src/world/world.ts';
 import type { AgentViews } from '../assembly/views.ts';
 
 /** Without a leader, a server uses what its store has from this time after its start on. */
 const LEADERLESS_MS = 7_000;
 
-type Views = Pick<AgentViews, 'raft' | 'readyForConsistentReads'>;
-
 /** Returns the function that says whether the store may be read. */
-export function caughtUpSinceStart(views: Views, clock: Pick<Clock, 'monotonic'>): () => boolean {
+export function caughtUpSinceStart(
+  consensus: Pick<Consensus, 'view'>,
+  views: Pick<AgentViews, 'readyForConsistentReads'>,
+  clock: Pick<Clock, 'monotonic'>,
+): () => boolean {
   const waitsUntilMs = clock.monotonic() + LEADERLESS_MS;
   let caughtUp = false;
   return () => {
-    const raft = views.raft();
-    if (raft === undefined || raft.role === 'shutdown') {
+    const raft = consensus.view();
+    if (raft.role === 'shutdown') {
       caughtUp = false;
       return false;
     }

@@ -23,7 +23,7 @@ export type AgentEvent =
   | Message<'coordinates.changed'>
   | Message<'user-events.received'>
   | Message<'retry-join.exhausted'>
-  | { readonly type: 'leave.requested'; readonly reply: Reply<null> }
+  | Message<'leave.requested'>
   | { readonly type: 'leave.finished' }
   | { readonly type: 'handover.finished' };
 

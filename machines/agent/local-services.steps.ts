@@ -71,6 +71,7 @@ export type LocalServicesEvent =
   | Message<'local-proxy.judged'>
   | Message<'lan-members.changed'>
   | Message<'leader.reported'>
+  | Message<'tokens.changed'>
   | Message<'checks.resulted'>
   | Message<'service.doomed'>
   /** The settings that the servers add to a proxy have changed. */

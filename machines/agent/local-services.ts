@@ -281,6 +281,7 @@ export const localServicesMachine = localSetup.createMachine({
     },
     'outputs.due': { actions: [take] },
     'full-sync.due': { actions: [wantFullSync] },
+    'tokens.changed': { actions: [wantFullSync] },
     'lan-members.changed': [
       { guard: 'serverJoined', actions: [noteMembers, armSoon] },
       { actions: [noteMembers] },

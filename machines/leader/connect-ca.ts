@@ -10,6 +10,8 @@ import { fromCallback, fromPromise, setup } from 'xstate';
 import { textOf } from '../../src/base/errors/text.ts';
 import { doubledPauseMs } from '../../src/base/time.ts';
 import type { IndexedCARoots } from '../../src/model/connect-ca.ts';
+import { outputOf } from '../invoked.ts';
+import { onRetry, type RetryEvent } from './retry.ts';
 
 /** Pause between the polls of a secondary: the rate of Consul's watch of the primary's roots. */
 const ROUND_PAUSE_MS = 5000;
@@ -35,15 +37,14 @@ export interface ConnectCaContext extends ConnectCaInput {
   readonly fetched: IndexedCARoots | null;
   readonly failures: number;
   readonly error: string;
+  readonly retryDue: boolean;
 }
 
 const s = setup({
-  types: { context: {} as ConnectCaContext, input: {} as ConnectCaInput },
+  types: { context: {} as ConnectCaContext, events: {} as RetryEvent, input: {} as ConnectCaInput },
   actors: {
     /** Publishes the state of a secondary's copy while the authority runs. */
     published: fromCallback(() => {}),
-    /** Resolves when another attempt may succeed before the pause after a failure is over. */
-    retryEarlier: fromPromise<void>(() => new Promise(() => {})),
     /** Creates the missing parts of the primary's authority. */
     found: fromPromise<Tending>(async () => 'tended'),
     /** Resolves when a root in Vault has become active without an intermediate. */
@@ -63,7 +64,10 @@ const s = setup({
     reportAdopted: (_, _params: { readonly index: number }) => {},
     announceRetry: (_, _params: { readonly error: string }) => {},
   },
-  guards: { isPrimary: ({ context }) => context.role === 'primary' },
+  guards: {
+    isRetryDue: ({ context }) => context.retryDue,
+    isPrimary: ({ context }) => context.role === 'primary',
+  },
   delays: {
     roundPause: ROUND_PAUSE_MS,
     tendPause: TEND_PAUSE_MS,
@@ -93,8 +97,16 @@ const noteAdopted = s.assign(({ context }) => ({
 export const connectCaMachine = s.createMachine({
   id: 'connect-ca',
   options: { maxIterations: 1000 },
-  context: ({ input }) => ({ ...input, lastIndex: 0, fetched: null, failures: 0, error: '' }),
+  context: ({ input }) => ({
+    ...input,
+    lastIndex: 0,
+    fetched: null,
+    failures: 0,
+    error: '',
+    retryDue: false,
+  }),
   invoke: { src: 'published' },
+  on: onRetry({ actions: s.assign({ retryDue: true }) }),
   initial: 'choosing',
   states: {
     choosing: { always: [{ guard: 'isPrimary', target: 'founding' }, { target: 'fetching' }] },
@@ -132,7 +144,7 @@ export const connectCaMachine = s.createMachine({
         input: ({ context }) => ({ minIndex: context.lastIndex }),
         onDone: {
           target: 'adopting',
-          actions: s.assign(({ event }) => ({ fetched: event.output })),
+          actions: s.assign(({ event }) => ({ fetched: outputOf<IndexedCARoots>(event) })),
         },
         onError: { target: 'backingOff', actions: noteFailure },
       },
@@ -154,7 +166,8 @@ export const connectCaMachine = s.createMachine({
     pacing: { after: { roundPause: 'fetching' } },
     backingOff: {
       entry: { type: 'announceRetry', params: ({ context }) => ({ error: context.error }) },
-      invoke: { src: 'retryEarlier', onDone: 'choosing' },
+      exit: s.assign({ retryDue: false }),
+      always: { guard: 'isRetryDue', target: 'choosing' },
       after: { backoff: 'choosing' },
     },
   },

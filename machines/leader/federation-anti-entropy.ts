@@ -12,6 +12,8 @@ import type { CheckServiceNode } from '../../src/model/catalog.ts';
 import type { FederationState } from '../../src/model/federation-state.ts';
 import { type Bucket, fullBucket, takeToken } from '../../src/world/token-bucket.ts';
 import { failureOf, outputOf } from '../invoked.ts';
+import type { Message } from '../messages.ts';
+import { onRetry, type RetryEvent } from './retry.ts';
 
 /** Writes: one in five seconds after a burst of five; fixed, as in Consul 1.8. */
 const WRITE_RULES = { rate: 0.2, burst: 5 };
@@ -34,6 +36,7 @@ export interface AntiEntropyContext {
   readonly bucket: Bucket;
   readonly waitMs: number;
   readonly error: string;
+  readonly retryDue: boolean;
 }
 
 /** Whether the stored record must be replaced. */
@@ -44,13 +47,12 @@ function mustWrite(state: OwnState): boolean {
 const s = setup({
   types: {
     context: {} as AntiEntropyContext,
+    events: {} as RetryEvent | Message<'federation-states.supported'>,
   },
   actors: {
-    /** Resolves when another attempt may succeed before the pause after a failure is over. */
-    retryEarlier: fromPromise<void>(() => new Promise(() => {})),
     /**
-     * Waits until all servers support federation states, and then until the local record or the
-     * local gateways change after `minIndex`; 0 = reads at once.
+     * Waits until the local record or the local gateways change after `minIndex`; 0 = reads at once.
+     * Never resolves if it was started before all servers supported federation states.
      */
     read: fromPromise<OwnState, { readonly minIndex: number }>(() => new Promise(() => {})),
     write: fromPromise<void, { readonly gateways: readonly CheckServiceNode[] }>(async () => {}),
@@ -61,6 +63,7 @@ const s = setup({
     announceFailure: (_, _params: { readonly error: string }) => {},
   },
   guards: {
+    isRetryDue: ({ context }) => context.retryDue,
     mustWrite: (_, params: { readonly state: OwnState }) => mustWrite(params.state),
   },
   delays: {
@@ -97,10 +100,13 @@ export const federationAntiEntropyMachine = s.createMachine({
     bucket: fullBucket(WRITE_RULES),
     waitMs: 0,
     error: '',
+    retryDue: false,
   },
+  on: onRetry({ actions: s.assign({ retryDue: true }) }),
   initial: 'reading',
   states: {
     reading: {
+      on: { 'federation-states.supported': { target: 'reading', reenter: true } },
       invoke: {
         src: 'read',
         input: ({ context }) => ({ minIndex: context.index }),
@@ -130,7 +136,8 @@ export const federationAntiEntropyMachine = s.createMachine({
     },
     backingOff: {
       entry: { type: 'announceFailure', params: ({ context }) => ({ error: context.error }) },
-      invoke: { src: 'retryEarlier', onDone: 'reading' },
+      exit: s.assign({ retryDue: false }),
+      always: { guard: 'isRetryDue', target: 'reading' },
       after: { backoff: 'reading' },
     },
   },

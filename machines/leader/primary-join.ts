@@ -9,6 +9,7 @@ import { fromPromise, setup } from 'xstate';
 import { doubledPauseMs } from '../../src/base/time.ts';
 import type { Loss } from '../../src/state/fsm/primary-join.ts';
 import { failureOf, outputOf } from '../invoked.ts';
+import { onRetry, type RetryEvent } from './retry.ts';
 
 /** Time between comparisons, and between warnings, while no operator has agreed. */
 const ASK_AGAIN_MS = 60_000;
@@ -21,13 +22,12 @@ export interface PrimaryJoinContext {
   readonly losses: readonly Loss[];
   readonly failures: number;
   readonly error: string;
+  readonly retryDue: boolean;
 }
 
 const s = setup({
-  types: { context: {} as PrimaryJoinContext },
+  types: { context: {} as PrimaryJoinContext, events: {} as RetryEvent },
   actors: {
-    /** Resolves when another attempt may succeed before the pause after a failure is over. */
-    retryEarlier: fromPromise<void>(() => new Promise(() => {})),
     /**
      * Resolves with `refused` if the store records a conflict about the primary's identity, with
      * `joined` if it records that this datacenter has joined, else with the data that would be lost.
@@ -50,6 +50,7 @@ const s = setup({
     announceRetry: (_, _params: { readonly error: string }) => {},
   },
   guards: {
+    isRetryDue: ({ context }) => context.retryDue,
     isRefused: (_, params: { readonly found: Found }) => params.found === 'refused',
     hasJoined: (_, params: { readonly found: Found }) => params.found === 'joined',
     losesNothing: (_, params: { readonly found: Found }) => params.found.length === 0,
@@ -73,11 +74,14 @@ const noteFailure = s.assign(({ context, event }) => ({
 export const primaryJoinMachine = s.createMachine({
   id: 'primary-join',
   options: { maxIterations: 1000 },
-  context: { losses: [], failures: 0, error: '' },
+  context: { losses: [], failures: 0, error: '', retryDue: false },
+  on: onRetry({ actions: s.assign({ retryDue: true }) }),
   initial: 'comparing',
   states: {
     comparing: {
-      entry: 'reportConflict',
+      entry: [s.assign({ retryDue: false }), 'reportConflict'],
+      // It may be waiting for a token.
+      on: { 'tokens.changed': { target: 'comparing', reenter: true } },
       invoke: {
         src: 'compare',
         onDone: [
@@ -133,7 +137,7 @@ export const primaryJoinMachine = s.createMachine({
     },
     backingOff: {
       entry: { type: 'announceRetry', params: ({ context }) => ({ error: context.error }) },
-      invoke: { src: 'retryEarlier', onDone: 'comparing' },
+      always: { guard: 'isRetryDue', target: 'comparing' },
       after: { backoff: 'comparing' },
     },
   },

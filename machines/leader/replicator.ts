@@ -8,6 +8,8 @@ import { fromCallback, fromPromise, setup } from 'xstate';
 import { doubledPauseMs } from '../../src/base/time.ts';
 import { type Bucket, fullBucket, takeToken } from '../../src/world/token-bucket.ts';
 import { failureOf, outputOf } from '../invoked.ts';
+import type { Message } from '../messages.ts';
+import { onRetry, type RetryEvent } from './retry.ts';
 
 /** Rounds: one a second after a burst of five; fixed, as in Consul. */
 const ROUND_RULES = { rate: 1, burst: 5 };
@@ -43,14 +45,22 @@ export interface ReplicatorContext {
   readonly bucket: Bucket;
   readonly waitMs: number;
   readonly error: string;
+  readonly retryDue: boolean;
 }
 
 const s = setup({
-  types: { context: {} as ReplicatorContext, input: {} as ReplicatorInput },
+  types: {
+    context: {} as ReplicatorContext,
+    events: {} as RetryEvent | Message<'federation-states.supported'>,
+    input: {} as ReplicatorInput,
+  },
   actors: {
     /** Publishes the state of the copy while the replicator runs. */
     published: fromCallback(() => {}),
-    /** Resolves when the records of the primary may replace those of this datacenter. */
+    /**
+     * Resolves when the records of the primary may replace those of this datacenter. It is started
+     * again after each message that may have changed this.
+     */
     permitted: fromPromise<void>(async () => {}),
     /** Long poll of the primary's list for a change after `minIndex`. */
     fetch: fromPromise<FetchedRows, { readonly minIndex: number }>(() => new Promise(() => {})),
@@ -72,6 +82,7 @@ const s = setup({
     announceRetry: (_, _params: { readonly error: string }) => {},
   },
   guards: {
+    isRetryDue: ({ context }) => context.retryDue,
     movedBackwards: ({ context }, params: { readonly index: number }) =>
       params.index < context.lastIndex,
   },
@@ -117,6 +128,8 @@ const reportReached = {
   }),
 } as const;
 
+const AGAIN = { target: 'waiting', reenter: true } as const;
+
 export const replicatorMachine = s.createMachine({
   id: 'replicator',
   entry: 'reportStart',
@@ -130,11 +143,15 @@ export const replicatorMachine = s.createMachine({
     bucket: fullBucket(ROUND_RULES),
     waitMs: 0,
     error: '',
+    retryDue: false,
   }),
   invoke: { src: 'published' },
+  on: onRetry({ actions: s.assign({ retryDue: true }) }),
   initial: 'waiting',
   states: {
     waiting: {
+      entry: s.assign({ retryDue: false }),
+      on: { ...onRetry(AGAIN), 'federation-states.supported': AGAIN },
       invoke: {
         src: 'permitted',
         onDone: 'fetching',
@@ -180,6 +197,7 @@ export const replicatorMachine = s.createMachine({
     backingOff: {
       entry: { type: 'announceRetry', params: ({ context }) => ({ error: context.error }) },
       invoke: { src: 'retryEarlier', onDone: 'waiting' },
+      always: { guard: 'isRetryDue', target: 'waiting' },
       after: { backoff: 'waiting' },
     },
   },

@@ -21,6 +21,8 @@ export interface FederationMessages {
   'datacenter.recovered': { readonly datacenter: string };
   /** A link has changed its state or its fault. */
   'links.changed': { readonly links: LinksView };
+  /** A link has changed its state. */
+  'link.switched': { readonly datacenter: string };
   /** This server of a remote datacenter was the first to answer a probe. */
   'link.answered': { readonly datacenter: string; readonly node: string };
   /** A call or a dial to a remote datacenter has failed. */
@@ -104,9 +106,9 @@ export const FEDERATION_ROUTES = [
   },
   {
     from: 'links',
-    type: 'datacenter.recovered',
-    to: 'replicators',
-    why: 'the primary answers again: replicate at once instead of after the pause',
+    type: 'link.switched',
+    to: 'federation-checks',
+    why: 'the health check of the link follows at once',
   },
   {
     from: 'gossip.wan',

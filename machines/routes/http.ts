@@ -77,7 +77,7 @@ export const HTTP_ROUTES = [
   {
     from: 'local-services',
     type: 'local-view.changed',
-    to: 'http',
+    to: 'local-view',
     why: "the agent's own services and checks, for its API",
   },
   {

@@ -63,12 +63,6 @@ export const RELOAD_ROUTES = [
     to: 'http-listener',
     why: 'the limit of connections for each client, and the metadata that the API shows',
   },
-  {
-    from: 'reload',
-    type: 'configuration.reloaded',
-    to: 'replicators',
-    why: 'a new token or certificate may let replication succeed: try at once',
-  },
   { from: 'reload', type: 'configuration.reloaded', to: 'watches', why: 'the watches to run' },
   {
     from: 'reload',

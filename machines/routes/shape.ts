@@ -10,3 +10,13 @@ export interface RouteShape {
   /** One line: the purpose of this message. */
   readonly why: string;
 }
+
+type Lines<To extends string, Route> = { [Name in To]: Route & { readonly to: Name } }[To];
+
+/** One line for each receiver. */
+export function toEach<const To extends string, const Route extends Omit<RouteShape, 'to'>>(
+  receivers: readonly To[],
+  route: Route,
+): readonly Lines<To, Route>[] {
+  return receivers.map((to) => ({ ...route, to }));
+}

@@ -43,23 +43,25 @@ export class AgentTokens {
   readonly #configured = new Map<AgentTokenName, string>();
   readonly #kept: Map<AgentTokenName, string>;
   readonly #keep: KeepTokens | null;
-  readonly #listeners = new Set<() => void>();
+  readonly #changed: () => void;
   readonly #recovery: Authorizer;
 
   /**
    * `kept`: tokens that were set through the API before the last restart. They take precedence over
-   * configured ones.
+   * configured ones. `changed` is called when a token has another secret.
    */
   constructor(
     node: string,
     defaultPolicy: DefaultPolicy,
     keep: KeepTokens | null = null,
     kept: ReadonlyMap<AgentTokenName, string> = new Map(),
+    changed: () => void = () => {},
   ) {
     const own = { resource: 'agent', match: 'exact', name: node, level: 'write' } as const;
     const nodes = { resource: 'node', match: 'prefix', name: '', level: 'read' } as const;
     this.#recovery = new PolicyAuthorizer([{ ...NO_RULES, named: [own, nodes] }], defaultPolicy);
     this.#keep = keep;
+    this.#changed = changed;
     this.#kept = new Map(kept);
     for (const [name, secret] of kept) this.#secrets.set(name, secret);
   }
@@ -111,16 +113,10 @@ export class AgentTokens {
     this.#set(name, secret);
   }
 
-  /** Calls `changed` whenever a token has changed. Returns the function that ends this. */
-  onChange(changed: () => void): () => void {
-    this.#listeners.add(changed);
-    return () => void this.#listeners.delete(changed);
-  }
-
   #set(name: AgentTokenName, secret: string): void {
     if (this.secret(name) === secret) return;
     this.#secrets.set(name, secret);
-    for (const changed of [...this.#listeners]) changed();
+    this.#changed();
   }
 
   /**

@@ -20,30 +20,3 @@ export function allUnderstand(
   }
   return found;
 }
-
-/**
- * Whether federation states can be used. It is false at first and never becomes false again after
- * it was set. The actor `federation-support` sets it, endpoints read it, and leader duties wait for
- * it.
- */
-export class SupportLatch {
-  /** Resolves as soon as it is set. */
-  readonly whenLatched: Promise<void>;
-  #latched = false;
-  #resolve: () => void = () => {};
-
-  constructor() {
-    this.whenLatched = new Promise((resolve) => {
-      this.#resolve = resolve;
-    });
-  }
-
-  get latched(): boolean {
-    return this.#latched;
-  }
-
-  set(): void {
-    this.#latched = true;
-    this.#resolve();
-  }
-}

@@ -73,6 +73,10 @@ export interface ForwarderOptions {
   readonly report: (report: CallReport) => void;
   /** Called for each call that is sent to a remote datacenter. */
   readonly leaves?: ((datacenter: string) => void) | undefined;
+  /** Changes requests before they are sent to a remote datacenter; only on servers with ACLs. */
+  readonly leaving?: (<Request>(request: Request) => Request) | undefined;
+  /** Only on servers. */
+  readonly followerReads?: FollowerReads | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly holdTimeoutMs?: number;
@@ -85,10 +89,6 @@ export interface ForwarderOptions {
 const HELD_HOPS_MAX = 1;
 
 export class RpcForwarder implements RpcCaller {
-  /** Changes requests before they are sent to a remote datacenter; set by servers with ACLs. */
-  leaving: <Request>(request: Request) => Request = (request) => request;
-  /** Set by servers, once they have a store. */
-  followerReads: FollowerReads | undefined;
   readonly #options: ForwarderOptions;
   /** Wakes the calls that wait for their next attempt. */
   readonly #held = new Set<() => void>();
@@ -212,10 +212,11 @@ export class RpcForwarder implements RpcCaller {
     if (route.allowStale && view.heardFromLeader) return local(origin);
     const toLeader = () => this.#toLeader(route, method, request, origin, local);
     const { leading, leader } = view;
-    if (leading || !leader || !this.followerReads?.suits(leader, method.name, request)) {
+    const { followerReads } = this.#options;
+    if (leading || !leader || !followerReads?.suits(leader, method.name, request)) {
       return toLeader();
     }
-    const own = this.followerReads.read(leader, method.name, origin, local);
+    const own = followerReads.read(leader, method.name, origin, local);
     return own.then((reply) => reply ?? toLeader());
   }
 
@@ -239,7 +240,7 @@ export class RpcForwarder implements RpcCaller {
     const servers = remoteServers(view, name);
     const server = this.#firstWith(method, servers) ?? servers[0];
     this.#options.leaves?.(name);
-    return this.#callServer(server, method, this.leaving(request), origin);
+    return this.#callServer(server, method, this.#options.leaving?.(request) ?? request, origin);
   }
 
   /**

@@ -5,12 +5,12 @@ import { identityUri } from '../../src/model/ca/identity.ts';
 import { CASignRequest } from '../../src/model/connect-ca.ts';
 import { maySign } from '../../src/rpc/permits/certificate.ts';
 import { insecureEndpoints } from '../../src/server/endpoints/auto-encrypt.ts';
-import type { EndpointDeps } from '../../src/server/endpoints/deps.ts';
 import { sequence } from '../../src/wire/tls/pki/der.ts';
 import { createKey } from '../../src/wire/tls/pki/keys.ts';
 import { createRequest } from '../../src/wire/tls/pki/request.ts';
 import { attribute, extension, OID, uriName } from '../../src/wire/tls/pki/x509.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
+import { simulatedServer } from '../support/simulated-server.ts';
 
 function requestOf(kind: 'service' | 'agent', name: string): string {
   const uri = identityUri({ kind, host: 'x.consul', datacenter: 'dc1', name });
@@ -31,9 +31,11 @@ it('issues certificates of services and agents to callers with write permission 
 });
 
 it('requires this permission also from agents that have no certificate yet', () => {
-  const acls = { resolve: () => may(''), settings: { keyListPolicy: false } };
-  const consensus = { holdsLease: () => false, view: () => ({ leading: false }) };
-  const deps = { acls, consensus, store: { view: () => null } } as unknown as EndpointDeps;
+  const deps = simulatedServer({
+    acls: { resolve: () => may('') },
+    view: () => ({ leading: false }),
+    consensus: { holdsLease: () => false },
+  });
   const sign = insecureEndpoints(deps).find(({ method }) => method.name === 'AutoEncrypt.Sign');
   const request = CASignRequest.of({ CSR: requestOf('agent', 'n1') });
   const origin = { remote: null, signal: new AbortController().signal };

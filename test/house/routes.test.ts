@@ -2,7 +2,7 @@ import { expect, expectTypeOf, it } from 'vitest';
 import { ALL_MACHINES } from '../../machines/all.ts';
 import type { MessageType } from '../../machines/messages.ts';
 import { ROUTES, type Route, type RouteShape } from '../../machines/routes.ts';
-import { sourcesIn } from './sources.ts';
+import { codeOf, sourcesIn } from './sources.ts';
 
 const routes: readonly RouteShape[] = ROUTES;
 
@@ -11,6 +11,10 @@ const MACHINE_OF: Readonly<Record<string, string>> = {
   'dns-listener': 'listeners',
   'http-listener': 'listeners',
   'federation-replicator': 'replicator',
+  'config-replicator': 'replicator',
+  'acl-policy-replicator': 'replicator',
+  'acl-role-replicator': 'replicator',
+  'acl-token-replicator': 'replicator',
   'gossip.lan': 'gossip-pool',
   'gossip.wan': 'gossip-pool',
   'retry-join.lan': 'retry-join',
@@ -19,17 +23,16 @@ const MACHINE_OF: Readonly<Record<string, string>> = {
   'retry-join.primary-gateways': 'retry-join',
 };
 
-/** Receivers and senders without a statechart. */
+/** Actors that are one callback, without a statechart. */
 const WITHOUT_CHART: ReadonlySet<string> = new Set([
-  'process',
-  'consensus',
-  'gateway-picker',
-  'http',
-  'replicators',
+  'local-view',
   'socket-transport.lan',
   'socket-transport.wan',
   'watches',
 ]);
+
+/** Plain code that sends on behalf of callers. It receives nothing. */
+const SENDERS: ReadonlySet<string> = new Set(['process', 'consensus', 'gateway-picker', 'http']);
 
 const eventsByMachine: ReadonlyMap<string, readonly string[]> = new Map(
   ALL_MACHINES.map((machine) => [machine.id, machine.events]),
@@ -47,10 +50,26 @@ function eventsOf(actor: string): readonly string[] | undefined {
   return eventsByMachine.get(MACHINE_OF[actor] ?? actor);
 }
 
+const isActor = (name: string): boolean => WITHOUT_CHART.has(name) || eventsOf(name) !== undefined;
+
+function isBetweenActors({ from, to }: Pick<RouteShape, 'from' | 'to'>): boolean {
+  return (isActor(from) || SENDERS.has(from)) && isActor(to);
+}
+
 it('names only actors that exist', () => {
-  const names = [...new Set(routes.flatMap(({ from, to }) => [from, to]))];
-  const unknown = names.filter((name) => !WITHOUT_CHART.has(name) && eventsOf(name) === undefined);
-  expect(unknown).toEqual([]);
+  expect(routes.filter((route) => !isBetweenActors(route))).toEqual([]);
+});
+
+it('a route to something that is no actor is found', () => {
+  expect(isBetweenActors({ from: 'links', to: 'replicators' })).toBe(false);
+  expect(isBetweenActors({ from: 'local-services', to: 'http' })).toBe(false);
+});
+
+it('no callback stands in for a receiver, and only the bus sends to an actor by its name', () => {
+  const bypass =
+    /\bbus\s*\.receive\b|\bsystem\s*\.get\([^)]*\)\s*\??\.send\b|\bsendTo\(\s*\(\{ system/;
+  const found = sourcesIn('actors', 'machines', 'src').filter((one) => bypass.test(codeOf(one)));
+  expect(found.map(({ path }) => path)).toEqual([]);
 });
 
 it('lists no route twice, and says why each exists in one line', () => {

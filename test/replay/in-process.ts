@@ -4,7 +4,7 @@
  * (members, federation states) is written here directly.
  */
 
-import { createActor } from 'xstate';
+import { type AnyActorRef, createActor } from 'xstate';
 import { withFirstSettings } from '../../actors/agent/central-settings.ts';
 import { createChecksActor } from '../../actors/agent/checks.ts';
 import {
@@ -39,17 +39,18 @@ import {
 import { callerBy, OwnCall, type RpcCaller, RpcError, routeOf } from '../../src/rpc/method.ts';
 import { RpcRegistry } from '../../src/rpc/server/registry.ts';
 import { nextState } from '../../src/server/autopilot/state.ts';
-import type { RaftApply, ServerAcls } from '../../src/server/endpoints/deps.ts';
+import type { RaftApply } from '../../src/server/endpoints/deps.ts';
 import { serverEndpoints } from '../../src/server/endpoints/index.ts';
-import { COMMAND_TYPES, typeByte } from '../../src/state/fsm/command-types.ts';
-import { Fsm } from '../../src/state/fsm/fsm.ts';
+import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
+import type { Fsm } from '../../src/state/fsm/fsm.ts';
 import { serviceDumpByKind } from '../../src/state/store/index.ts';
 import { goTimeFromUnixMs } from '../../src/wire/msgpack/time.ts';
-import { MsgpackWriter } from '../../src/wire/msgpack/writer.ts';
 import { silentLog } from '../../src/world/log/log.ts';
 import { Metrics } from '../../src/world/metrics/metrics.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import type { World } from '../../src/world/world.ts';
+import { committingTo, simulatedServer } from '../support/simulated-server.ts';
+import { StoreHarness } from '../support/store-harness.ts';
 import type { Target } from './replay.ts';
 
 const DATACENTER = 'dc1';
@@ -73,41 +74,16 @@ export async function startBoxedServer(
   facts: Partial<AgentFacts> = {},
 ): Promise<BoxedServer> {
   const world = createNodeWorld();
-  const fsm = new Fsm({ log: silentLog });
+  const state = new StoreHarness();
+  const { fsm } = state;
   const lockDelays = new Map<string, number>();
-  let lastIndex = 0;
-
-  const raftApply: RaftApply = async (type, codec, request) => {
-    const writer = new MsgpackWriter();
-    writer.bytes(Uint8Array.of(typeByte(type)));
-    codec.encode(writer, request);
-    lastIndex += 1;
-    const entry = { index: lastIndex, term: 1, data: writer.finish(), extensions: null };
-    const { responses, effects } = fsm.apply([entry]);
-    for (const { key, delayMs } of effects.lockDelays) {
+  const commit = committingTo(state);
+  const raftApply: RaftApply = (type, codec, request) => {
+    const response = commit(type, codec, request);
+    for (const { key, delayMs } of state.effects.lockDelays) {
       lockDelays.set(key, world.clock.monotonic() + delayMs);
     }
-    const response = responses[0];
-    if (response instanceof Error) throw response;
     return response;
-  };
-
-  const consensus = {
-    holdsLease: () => true,
-    restored: () => true,
-    verifyLeader: async () => {},
-    removeServer: async () => {},
-    transferLeadership: async () => {},
-    view: () => ({
-      leading: true,
-      leaderAddress: RAFT_ADDRESS,
-      lastContactMs: 0,
-      readyForConsistentReads: true,
-      peers: [{ id: NODE_ID, address: RAFT_ADDRESS, voter: true }],
-      lastLogTerm: 1,
-      lastLogIndex: lastIndex,
-      appliedIndex: lastIndex,
-    }),
   };
   const storeTokens = new StoreTokens({
     store: fsm.store,
@@ -115,16 +91,11 @@ export async function startBoxedServer(
     datacenter: DATACENTER,
     defaultPolicy: 'deny',
   });
-  const serverAcls: ServerAcls = {
-    resolve: (secret) => storeTokens.resolve(secret),
-    usesStoredTokens: () => true,
-    isStored: (secret) => storeTokens.has(secret),
-    tokenOf: (secret) => storeTokens.tokenOf(secret),
-    settings: { keyListPolicy: false },
-    defaultPolicy: 'deny',
-    downPolicy: 'extend-cache',
+  const serverAcls = {
+    resolve: (secret: string) => storeTokens.resolve(secret),
+    isStored: (secret: string) => storeTokens.has(secret),
+    tokenOf: (secret: string) => storeTokens.tokenOf(secret),
     node: NODE,
-    bootstrapReset: { read: async () => 0, remove: async () => {} },
   };
   const tokens = new AgentTokens(NODE, 'deny');
   const acls: HttpAcls = {
@@ -143,33 +114,25 @@ export async function startBoxedServer(
     return found.served.handle(request, new OwnCall(by)) as never;
   });
   const rpc = { ...caller, isServedHere: () => true };
-  const methods = serverEndpoints({
-    replication: () => undefined,
-    datacenter: DATACENTER,
-    acls: access === 'open' ? null : serverAcls,
-    store: fsm.store,
-    rpc,
-    log: silentLog,
-    clock: world.clock,
-    random: world.random,
-    world: { ...world, allowed: { configured: null, paths: [], addresses: [] } },
+  const deps = simulatedServer({
+    world,
+    state,
     raftApply,
-    consensus,
-    sessionTimers: { reset: () => {}, clear: () => {}, settled: async () => {} },
-    autopilot: () => autopilotState(lastIndex),
+    rpc,
+    acls: access === 'open' ? null : serverAcls,
+    view: () => ({
+      leaderAddress: RAFT_ADDRESS,
+      peers: [{ id: NODE_ID, address: RAFT_ADDRESS, voter: true }],
+      lastLogIndex: state.index,
+      appliedIndex: state.index,
+    }),
+    autopilot: () => autopilotState(state.index),
     lockDelayMs: (key) => Math.max((lockDelays.get(key) ?? 0) - world.clock.monotonic(), 0),
-    datacenters: () => [DATACENTER],
-    isCutOff: () => false,
     serverName: () => NODE,
-    federationStatesSupported: () => true,
     fireEvent: async () => {},
-    autoEncrypt: null,
     connect: { enabled: true, primary: true },
-    keys: { lan: noGossip, wan: null },
-    datacenterMaps: () => [],
-    updateCoordinate: () => {},
   });
-  for (const served of methods) registry.add(served);
+  for (const served of serverEndpoints(deps)) registry.add(served);
   if (access === 'by tokens') {
     const { clock, random } = world;
     const initialManagement = ROOT_TOKEN;
@@ -376,14 +339,20 @@ function startLocalServices(world: World, rpc: RpcCaller, tokens: AgentTokens) {
     post,
   });
   const checks = createActor(pool, { clock: world.clock }).start();
-  bus.attach({ get: (name) => (name === 'checks' ? checks : actor.system.get(name)) });
+  const viewer = createActor(facade.viewer.logic).start();
+  const actors = new Map<string, AnyActorRef>([
+    ['checks', checks],
+    ['local-view', viewer],
+    ['local-services', actor],
+  ]);
+  bus.attach(actors);
   actor.start();
   return {
     facade,
     stop: () => {
       checks.stop();
       actor.stop();
-      facade.close();
+      viewer.stop();
     },
   };
 }

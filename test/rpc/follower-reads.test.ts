@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { AppliedWaiters } from '../../actors/raft/applied-waiters.ts';
+import { PolicyAuthorizer } from '../../src/acl/authorizer.ts';
 import { KeyRequest } from '../../src/model/kv.ts';
 import type { ReadPosition } from '../../src/model/operator.ts';
 import type { CallOptions } from '../../src/rpc/client/pool.ts';
@@ -7,11 +8,12 @@ import { FollowerReads, type FollowerReadsDeps } from '../../src/rpc/follower-re
 import { OwnCall } from '../../src/rpc/method.ts';
 import { STATUS_READ_POSITION } from '../../src/rpc/methods/status.ts';
 import type { RpcServerEntry } from '../../src/rpc/router-view.ts';
-import type { EndpointDeps } from '../../src/server/endpoints/deps.ts';
 import { statusEndpoints } from '../../src/server/endpoints/status.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
 import { ROOT } from '../support/acl-agent.ts';
 import { type AclCluster, START_MS, startAclCluster } from '../support/acl-cluster.ts';
 import { ManualClock } from '../support/manual-clock.ts';
+import { simulatedServer } from '../support/simulated-server.ts';
 
 const LEADER = { node: 'leader' } as RpcServerEntry;
 const POSITION: ReadPosition = { Index: 10, Term: 2, ACLs: 'deny' };
@@ -58,11 +60,18 @@ async function leaderPosition(
   keyListPolicy = false,
   isStoring = true,
 ): Promise<ReadPosition> {
-  const served = statusEndpoints({
-    consensus: { holdsLease: () => true, view: () => ({ appliedIndex: 10, lastLogTerm: 2 }) },
-    store: { view: () => ({ appliedIndex: storeIndex }) },
-    acls: { defaultPolicy: 'deny', settings: { keyListPolicy }, usesStoredTokens: () => isStoring },
-  } as unknown as EndpointDeps).find(({ method }) => method.name === STATUS_READ_POSITION.name);
+  const deps = simulatedServer({
+    view: () => ({ appliedIndex: 10, lastLogTerm: 2 }),
+    store: { view: () => ({ appliedIndex: storeIndex }) } as StoreSource,
+    acls: {
+      resolve: () => new PolicyAuthorizer([], 'deny'),
+      settings: { keyListPolicy },
+      usesStoredTokens: () => isStoring,
+    },
+  });
+  const served = statusEndpoints(deps).find(
+    ({ method }) => method.name === STATUS_READ_POSITION.name,
+  );
   return served?.handle({}, new OwnCall()) as ReadPosition;
 }
 

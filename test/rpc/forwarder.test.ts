@@ -241,10 +241,10 @@ describe('a call', () => {
 
   it('to another datacenter is sent without local tokens', async () => {
     const cluster = new Cluster();
-    const [a, x] = [cluster.add('a'), cluster.add('x', 'dc2')];
+    const leaving = <Request>(request: Request) => ({ ...request, Text: 'no token' });
+    const [a, x] = [cluster.add('a', 'dc1', 'server', { leaving }), cluster.add('x', 'dc2')];
     x.view = { ...empty('dc2'), leading: true };
     a.view = { ...empty('dc1'), leading: true, datacenters: [dc('dc2', [x])] };
-    a.forwarder.leaving = (request) => ({ ...request, Text: 'no token' });
     expect((await a.forwarder.call(WRITE, write('dc2'))).Text).toBe('no token');
     expect((await a.forwarder.call(WRITE, write('dc1'))).Text).toBe('w');
   });

@@ -15,12 +15,12 @@ import { CONFIG_ENTRY_APPLY, CONFIG_ENTRY_DELETE } from '../../src/rpc/methods/c
 import { KVS_APPLY } from '../../src/rpc/methods/kvs.ts';
 import { TXN_APPLY, TXN_READ } from '../../src/rpc/methods/txn.ts';
 import { configEntryEndpoints } from '../../src/server/endpoints/config-entry.ts';
-import type { EndpointDeps } from '../../src/server/endpoints/deps.ts';
 import { kvsEndpoints } from '../../src/server/endpoints/kvs.ts';
 import { txnEndpoints } from '../../src/server/endpoints/txn.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import { encode } from '../../src/wire/msgpack/schema.ts';
 import { ManualClock } from '../support/manual-clock.ts';
+import { simulatedServer } from '../support/simulated-server.ts';
 import { StoreHarness } from '../support/store-harness.ts';
 
 const SESSION = '11111111-2222-3333-4444-555555555555';
@@ -38,7 +38,7 @@ function newLeader() {
   harness.node('n');
   let delayMs = 0;
   const written: unknown[] = [];
-  const deps = {
+  const deps = simulatedServer({
     store: harness.store,
     clock: new ManualClock(),
     lockDelayMs: () => delayMs,
@@ -47,7 +47,6 @@ function newLeader() {
       return true;
     },
     consensus: {
-      view: () => ({ leading: true }),
       holdsLease: () => false,
       verifyLeader: async () => {
         harness.session('create', { ID: SESSION, Node: 'n' });
@@ -56,7 +55,7 @@ function newLeader() {
         delayMs = 15_000;
       },
     },
-  } as unknown as EndpointDeps;
+  });
   const { signal } = new AbortController();
   const call = (methods: readonly ServedMethod[], name: string, request: unknown) =>
     methods.find(({ method }) => method.name === name)?.handle(request, { remote: null, signal });

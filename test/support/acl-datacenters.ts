@@ -4,6 +4,7 @@
  */
 
 import { createActor } from 'xstate';
+import { type Bus, createBus } from '../../actors/bus.ts';
 import { aclReplicators } from '../../actors/leader/acl-replicators.ts';
 import { createConfigReplicatorActor } from '../../actors/leader/config-replicator.ts';
 import { createPrimaryJoinActor } from '../../actors/leader/primary-join.ts';
@@ -11,6 +12,7 @@ import { replicationCheckDuty } from '../../actors/leader/replication-check.ts';
 import { REPLICATION_PAUSES } from '../../actors/leader/replicator.ts';
 import { createSupervisorActor } from '../../actors/supervisor.ts';
 import { dutiesPlan } from '../../machines/leader/leader-duties.ts';
+import { receiversOf } from '../../machines/routes.ts';
 import { writeInitialAcls } from '../../src/acl/initial.ts';
 import { StoreTokens } from '../../src/acl/store-tokens.ts';
 import type { DownPolicy } from '../../src/acl/token-cache.ts';
@@ -27,15 +29,15 @@ import {
 } from '../../src/rpc/method.ts';
 import { RpcRegistry } from '../../src/rpc/server/registry.ts';
 import { SecondaryTokens } from '../../src/rpc/tokens/secondary-tokens.ts';
-import type { EndpointDeps } from '../../src/server/endpoints/deps.ts';
 import { serverEndpoints } from '../../src/server/endpoints/index.ts';
 import { Fsm } from '../../src/state/fsm/fsm.ts';
-import type { JoinBoard } from '../../src/state/fsm/primary-join.ts';
+import type { Loss } from '../../src/state/fsm/primary-join.ts';
 import { createRaftApply } from '../../src/state/fsm/raft-apply.ts';
 import { createMemoryLog, silentLog } from '../../src/world/log/log.ts';
 import { pause } from '../../src/world/pause.ts';
 import type { Simulation } from '../../src/world/simulated/simulation.ts';
 import type { World } from '../../src/world/world.ts';
+import { simulatedServer } from './simulated-server.ts';
 
 const PRIMARY = 'dc1';
 const SECONDARY = 'dc2';
@@ -62,7 +64,8 @@ export class AclDatacenter {
   readonly log = createMemoryLog();
   readonly raftApply: ReturnType<typeof createRaftApply>;
   readonly state: AclReplicationState;
-  readonly board: JoinBoard = { losses: [] };
+  #losses: readonly Loss[] = [];
+  readonly #bus: Bus;
   /** Calls this datacenter and the other one. */
   readonly rpc: RpcCaller;
   /** Set to make calls from here to the other datacenter fail. */
@@ -94,6 +97,7 @@ export class AclDatacenter {
     this.#others = others;
     others.set(name, this);
     const { clock, random } = this.world;
+    this.#bus = createBus({ clock, log: this.log, houses: () => false });
     this.copies = new Copies(clock);
     this.state = new AclReplicationState(clock);
     this.raftApply = createRaftApply({
@@ -124,11 +128,19 @@ export class AclDatacenter {
 
   set replicationToken(secret: string) {
     this.#replicationToken = secret;
-    this.copies.wake();
+    const post = this.#bus.postFor('agent');
+    for (const to of receiversOf('agent', 'tokens.changed'))
+      post.send(to, { type: 'tokens.changed' });
   }
 
-  #endpointDeps(): EndpointDeps {
-    const { clock, random } = this.world;
+  linkRecovered(): void {
+    const post = this.#bus.postFor('links');
+    for (const to of receiversOf('links', 'primary.recovered'))
+      post.send(to, { type: 'primary.recovered' });
+  }
+
+  #endpointDeps() {
+    const { clock } = this.world;
     const options = { store: this.fsm.store, clock, datacenter: this.name };
     const own = new StoreTokens({ ...options, defaultPolicy: 'deny' });
     const tokens =
@@ -143,36 +155,25 @@ export class AclDatacenter {
             tokenTtlMs: TOKEN_TTL_MS,
             ...this.#settings,
           });
-    const { state, board: join } = this;
+    const { state } = this;
     const acls = { state, localTokens: () => this.#settings.replicatesTokens };
-    return {
+    return simulatedServer({
       ...options,
-      random,
+      world: this.world,
       rpc: this.rpc,
       log: this.log,
       raftApply: this.raftApply,
       acls: {
         resolve: (secret: string) => tokens.resolve(secret),
         tokenOf: (secret: string) => tokens.tokenOf(secret),
-        settings: { keyListPolicy: false },
-        defaultPolicy: 'deny',
         downPolicy: this.#settings.downPolicy,
         node: this.node,
-        bootstrapReset: { read: async () => 0, remove: async () => {} },
       },
       replication: () =>
         this.name === SECONDARY
-          ? { primary: PRIMARY, join, acls, checked: this.#checked }
+          ? { primary: PRIMARY, losses: () => this.#losses, acls, checked: this.#checked }
           : undefined,
-      connect: { enabled: false, primary: true },
-      consensus: {
-        view: () => ({ leading: true, readyForConsistentReads: true }),
-        restored: () => true,
-        holdsLease: () => true,
-        verifyLeader: async () => {},
-      },
-      federationStatesSupported: () => true,
-    } as unknown as EndpointDeps;
+    });
   }
 
   /** Writes what the leader of a primary datacenter writes first. */
@@ -199,7 +200,10 @@ export class AclDatacenter {
       copies: this.copies,
       unchecked: this.rpc,
       acls: { state: this.state, tokens: this.#settings.replicatesTokens },
-      board: this.board,
+      post: this.#bus.postFor('primary-join'),
+      publishLosses: (losses: readonly Loss[]) => {
+        this.#losses = losses;
+      },
       lanMembers: () => this.lanMembers,
     };
     this.state.started(PRIMARY, 'tokens');
@@ -212,6 +216,7 @@ export class AclDatacenter {
       replicationCheckDuty(deps),
     ]);
     const actor = createActor(createSupervisorActor({ log: this.log }), { input: duties, clock });
+    this.#bus.attach(actor.system);
     actor.start();
     this.#duties = actor;
   }

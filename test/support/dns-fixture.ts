@@ -10,13 +10,13 @@ import { AgentCache } from '../../src/api/http/agent-cache.ts';
 import { buildPlan } from '../../src/config/build.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { catalogEndpoints } from '../../src/server/endpoints/catalog.ts';
-import type { EndpointDeps } from '../../src/server/endpoints/deps.ts';
 import { healthEndpoints } from '../../src/server/endpoints/health.ts';
 import { silentLog } from '../../src/world/log/log.ts';
 import { Metrics } from '../../src/world/metrics/metrics.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import type { World } from '../../src/world/world.ts';
 import { type Asking, questionBytes, type Told, toldBy } from './dns-messages.ts';
+import { simulatedServer } from './simulated-server.ts';
 import { StoreHarness } from './store-harness.ts';
 
 const SERVER = '10.9.0.1';
@@ -121,15 +121,8 @@ export async function exchange(
 }
 
 function callerOf(store: StoreHarness, world: World, lastContactMs: () => number): RpcCaller {
-  const deps = {
-    ...world,
-    datacenter: 'dc1',
-    store: store.store,
-    consensus: {
-      view: () => ({ leading: false, leaderAddress: 'a', lastContactMs: lastContactMs() }),
-      restored: () => true,
-    },
-  } as unknown as EndpointDeps;
+  const view = () => ({ leading: false, lastContactMs: lastContactMs() });
+  const deps = simulatedServer({ world, state: store, view });
   const served = [...healthEndpoints(deps), ...catalogEndpoints(deps)];
   return {
     call: async <Request, Reply>(

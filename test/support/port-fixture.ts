@@ -52,6 +52,7 @@ export interface PortFixture {
 
 export interface PortFixtureOptions {
   readonly settings?: Partial<TlsSettings>;
+  readonly meshRoots?: () => readonly string[];
   /** Without TLS material. */
   readonly bare?: boolean;
   readonly perClientMax?: () => number;
@@ -72,6 +73,7 @@ export async function portFixture(options: PortFixtureOptions = {}): Promise<Por
   const tls = new TlsConfigurator(
     { ...SETTINGS, ...options.settings },
     options.bare ? { caPem: [] } : { caPem: [CA], identity: identity('server') },
+    options.meshRoots,
   );
   const rpc = new RpcServer({ clock: world.clock, methods: echoMethods() });
   const counts = createPortCounts();

@@ -2,7 +2,7 @@
 
 import { RpcPool } from '../../src/rpc/client/pool.ts';
 import type { Dialer } from '../../src/rpc/dialer.ts';
-import { type CallReport, RpcForwarder } from '../../src/rpc/forwarder.ts';
+import { type CallReport, type ForwarderOptions, RpcForwarder } from '../../src/rpc/forwarder.ts';
 import { type RpcMethod, type RpcOrigin, type ServedMethod, serve } from '../../src/rpc/method.ts';
 import type { DatacenterView, RouterView, RpcServerEntry } from '../../src/rpc/router-view.ts';
 import { RpcServer } from '../../src/rpc/server/server.ts';
@@ -44,7 +44,12 @@ export class Cluster {
   /** The error when a node that is down is dialed. */
   refusal = new Error('dial tcp: connect: connection refused');
 
-  add(name: string, datacenter = 'dc1', role: 'server' | 'client' = 'server'): Node {
+  add(
+    name: string,
+    datacenter = 'dc1',
+    role: 'server' | 'client' = 'server',
+    more: Pick<ForwarderOptions, 'leaving'> = {},
+  ): Node {
     const entry: RpcServerEntry = {
       node: name,
       datacenter,
@@ -81,6 +86,7 @@ export class Cluster {
     };
     const reports: CallReport[] = [];
     const forwarder = new RpcForwarder({
+      ...more,
       role,
       node: name,
       primaryDatacenter: 'dc1',

@@ -21,6 +21,10 @@ const DRAWN: ReadonlySet<string> = new Set([
   'gateway-locator → wanfed-transport',
   'gateway-locator → links',
   'links → rpc-router',
+  'links → federation-replicator',
+  'links → federation-anti-entropy',
+  'agent → federation-replicator',
+  'agent → federation-anti-entropy',
   'http → local-services',
 ]);
 

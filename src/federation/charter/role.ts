@@ -20,19 +20,16 @@ export interface RoleSettings extends DatacenterNames {
 export class Role implements DatacenterNames {
   readonly datacenter: string;
   readonly #settings: RoleSettings;
-  #store: Pick<StoreSource, 'view'> | undefined;
+  readonly #store: Pick<StoreSource, 'view'> | undefined;
   #reign: Reign;
 
-  constructor(settings: RoleSettings) {
+  /** Client agents have no store. Their servers route all calls. */
+  constructor(settings: RoleSettings, store?: Pick<StoreSource, 'view'>) {
     const { datacenter, primaryDatacenter } = settings;
     this.datacenter = datacenter;
     this.#settings = settings;
-    this.#reign = { datacenter, primaryDatacenter, generation: 0 };
-  }
-
-  /** Client agents have no store. Their servers route all calls. */
-  readFrom(store: Pick<StoreSource, 'view'>): void {
     this.#store = store;
+    this.#reign = { datacenter, primaryDatacenter, generation: 0 };
   }
 
   /** `primary_datacenter` */

@@ -3,7 +3,7 @@
 import { SECOND_MS } from '../../base/time.ts';
 import type { Log, LogFields } from '../../world/log/log.ts';
 import type { Clock } from '../../world/world.ts';
-import type { Link, LinkBoard } from './view.ts';
+import type { Link, LinksView } from './view.ts';
 
 /** Gossip needs this long to recover after a link has. */
 const SETTLING_MS = 30 * SECOND_MS;
@@ -12,11 +12,11 @@ const SETTLING_MS = 30 * SECOND_MS;
  * The log of the WAN pool. A failed exchange is logged by the link that it used, if it lasts.
  * Suspicions are expected while any link is broken, or has just returned.
  */
-export function wanPoolLog(log: Log, board: LinkBoard, clock: Clock): Log {
+export function wanPoolLog(log: Log, view: () => LinksView, clock: Clock): Log {
   const isUnsettled = ({ state, sinceMs }: Link): boolean =>
     state !== 'up' || clock.now() - sinceMs < SETTLING_MS;
   const isConsequence = (text: string, fields: LogFields = {}): boolean => {
-    const links = board.view();
+    const links = view();
     if (text.startsWith('Refuting a ')) return [...links.values()].some(isUnsettled);
     if (text !== 'Push/Pull failed') return false;
     const link = links.get(String(fields['peer']).split('.').at(-1) ?? '');

@@ -39,32 +39,3 @@ export interface Answer extends Pick<Link, 'server' | 'via'> {
 
 /** By datacenter. */
 export type LinksView = ReadonlyMap<string, Link>;
-
-/** Holds the latest view. */
-export class LinkBoard {
-  #view: LinksView = new Map();
-  #changed = new AbortController();
-  /** Why the primary has refused this datacenter's name; `null` if it has not. */
-  refusal: Fault | null = null;
-
-  view(): LinksView {
-    return this.#view;
-  }
-
-  publish(link: Link): void {
-    const before = this.#view.get(link.datacenter);
-    this.#view = new Map(this.#view).set(link.datacenter, link);
-    if (before?.state === link.state) return;
-    this.#changed.abort();
-    this.#changed = new AbortController();
-  }
-
-  /** Aborted at the next change of a link's state. */
-  get changed(): AbortSignal {
-    return this.#changed.signal;
-  }
-
-  remove(datacenter: string): void {
-    this.#view = new Map([...this.#view].filter(([name]) => name !== datacenter));
-  }
-}

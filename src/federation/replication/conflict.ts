@@ -4,13 +4,7 @@ import { mobius, runAt, type ShellCommand } from '../../base/shell/command.ts';
 import { advice, type Remedy, remedyText } from '../../base/shell/remedy.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Log } from '../../world/log/log.ts';
-import {
-  type DatacenterNames,
-  type Followed,
-  followedOf,
-  type PrimaryIdentity,
-  type Refused,
-} from './identity.ts';
+import { type DatacenterNames, type Followed, followedOf, type Refused } from './identity.ts';
 
 export interface PrimaryConflict {
   /**
@@ -23,14 +17,6 @@ export interface PrimaryConflict {
   readonly datacenter: string;
   readonly cause: string;
   readonly remedy: Remedy;
-}
-
-/** What a server knows about the primary. */
-export interface PrimaryView {
-  /** `null` in a secondary that has never reached its primary. */
-  readonly identity: PrimaryIdentity | null;
-  /** Empty if all is well. */
-  readonly conflicts: readonly PrimaryConflict[];
 }
 
 /** Why this secondary copies nothing; `null` if its primary is the known one. */

@@ -59,8 +59,6 @@ export class Copies {
   readonly #clock: Clock;
   readonly #kinds = new Map<CopyKind, Progress>();
   readonly #stops = new Map<StopReason, Stop & { readonly sinceMs: number }>();
-  readonly #sleepers = new Set<() => void>();
-  #wakes = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -120,36 +118,8 @@ export class Copies {
     this.#stops.set(stop.reason, { ...stop, sinceMs });
   }
 
-  /** The reason no longer applies. */
-  released(reason: StopReason): void {
-    if (this.#stops.delete(reason)) this.wake();
-  }
-
-  /** Ends the pause of every replicator: something has changed that may let it succeed. */
-  wake(): void {
-    this.#wakes += 1;
-    for (const sleeper of [...this.#sleepers]) sleeper();
-  }
-
-  /** The number of calls of `wake` so far. */
-  get wakes(): number {
-    return this.#wakes;
-  }
-
-  /**
-   * Resolves when `wakes` is above `seen`, or `signal` is aborted. A replicator notes the number
-   * before each attempt, so that it misses no change during an attempt that then fails.
-   */
-  whenWoken(seen: number, signal: AbortSignal): Promise<void> {
-    if (this.#wakes > seen || signal.aborted) return Promise.resolve();
-    return new Promise((resolve) => {
-      const end = (): void => {
-        this.#sleepers.delete(end);
-        signal.removeEventListener('abort', end);
-        resolve();
-      };
-      this.#sleepers.add(end);
-      signal.addEventListener('abort', end);
-    });
+  /** The reason no longer applies. Returns whether it did until now. */
+  released(reason: StopReason): boolean {
+    return this.#stops.delete(reason);
   }
 }

@@ -10,7 +10,7 @@ import { RpcError, type RpcMethod, type ServedMethod } from '../../rpc/method.ts
 import { hasTokens } from '../../rpc/tokens/secondary-tokens.ts';
 import { hasJoined } from '../../state/fsm/primary-join.ts';
 import { tokenByAccessor } from '../../state/store/index.ts';
-import type { EndpointDeps, ReplicatedAcls, ReplicationFacts } from './deps.ts';
+import type { Needs, ReplicatedAcls, ReplicationFacts } from './deps.ts';
 
 interface Place extends ReplicationFacts {
   /** Whether this datacenter may have local tokens. */
@@ -53,6 +53,8 @@ const RULES: Readonly<Record<string, (request: TokenRequest, place: Place) => De
   'ACL.BindingRuleDelete': logsIn,
 };
 
+type RoutingDeps = Needs<'replication' | 'store' | 'rpc'>;
+
 function refused(text: string): never {
   throw new RpcError(text);
 }
@@ -71,7 +73,7 @@ function logsIn(_: unknown, { localTokens }: Place): Decision {
 
 /** The same methods, but calls about tokens are forwarded to the primary where necessary. */
 export function withPrimary(
-  deps: EndpointDeps,
+  deps: RoutingDeps,
   methods: readonly ServedMethod[],
 ): readonly ServedMethod[] {
   const { store, rpc } = deps;

@@ -24,15 +24,22 @@ import { NO_LEADER } from '../../rpc/errors.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import { AUTO_CONFIG_INITIAL } from '../../rpc/methods/auto-encrypt.ts';
 import { CONNECT_CA_ROOTS } from '../../rpc/methods/connect-ca.ts';
+import type { TokenDeps } from './acl/tokens.ts';
 import { newToken, storedToken } from './acl/tokens.ts';
+import type { CaDeps } from './connect-ca.ts';
 import { leafSigner, requireConnect } from './connect-ca.ts';
-import type { AutoConfigFacts, ConsensusView, EndpointDeps } from './deps.ts';
+import type { AutoConfigFacts, ConsensusView } from './deps.ts';
 
 const DISABLED = 'Auto Config is disabled';
 /** These characters could end a text in a claim assertion, or begin an escape in it. */
 const UNSAFE = /[`'"\\\s]/;
 
-export function autoConfigEndpoint(deps: EndpointDeps): ServedMethod {
+export interface AutoConfigDeps extends CaDeps, TokenDeps {
+  /** Absent unless `auto_config.authorization.enabled` is set. */
+  readonly autoConfig?: AutoConfigFacts | undefined;
+}
+
+export function autoConfigEndpoint(deps: AutoConfigDeps): ServedMethod {
   const { autoConfig: facts } = deps;
   if (facts === undefined) {
     return serve(AUTO_CONFIG_INITIAL, async () => {
@@ -125,7 +132,7 @@ function requireOwnName({ CSR, Node }: AutoConfigRequest): void {
 }
 
 async function answerTo(
-  deps: EndpointDeps,
+  deps: AutoConfigDeps,
   facts: AutoConfigFacts,
   sign: SignLeaf,
   { Node, Segment, Partition, CSR }: AutoConfigRequest,
@@ -146,7 +153,7 @@ async function answerTo(
 
 /** The certificate of the agent, if it requests one, and the CAs that it must trust. */
 async function certificatesFor(
-  deps: EndpointDeps,
+  deps: AutoConfigDeps,
   facts: AutoConfigFacts,
   sign: SignLeaf,
   CSR: string,
@@ -165,7 +172,7 @@ async function certificatesFor(
 
 /** Adds a new token with the rights of the node. */
 async function withToken(
-  deps: EndpointDeps,
+  deps: AutoConfigDeps,
   settings: AclSettings,
   node: string,
 ): Promise<AclSettings> {

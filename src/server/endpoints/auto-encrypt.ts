@@ -8,16 +8,29 @@ import { SignedResponse } from '../../model/connect-ca.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import { AUTO_ENCRYPT_SIGN } from '../../rpc/methods/auto-encrypt.ts';
 import { CONNECT_CA_ROOTS, CONNECT_CA_SIGN } from '../../rpc/methods/connect-ca.ts';
+import type { JoinDeps } from '../joining/host.ts';
+import type { AutoConfigDeps } from './auto-config.ts';
 import { autoConfigEndpoint } from './auto-config.ts';
 import { requireConnect } from './connect-ca.ts';
-import type { EndpointDeps } from './deps.ts';
 import { guardedAll } from './index.ts';
 import { renewalEndpoint } from './invitations.ts';
 
 const NOT_ALLOWED = 'AutoEncrypt.AllowTLS must be enabled in order to use this endpoint';
 const FOREIGN = 'insecure dialing prohibited between datacenters';
 
-export function insecureEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+/** Sent to an agent along with its first certificate. */
+interface AutoEncryptFacts {
+  /** PEM texts of the CAs that this server was configured with. */
+  configuredCaPem(): readonly string[];
+  verifiesServerHostname(): boolean;
+}
+
+export interface InsecureDeps extends AutoConfigDeps, JoinDeps {
+  /** Certificates for agents that have none yet; `null` unless `auto_encrypt.allow_tls` is set. */
+  readonly autoEncrypt: AutoEncryptFacts | null;
+}
+
+export function insecureEndpoints(deps: InsecureDeps): readonly ServedMethod[] {
   return guardedAll(deps, [
     serve(AUTO_ENCRYPT_SIGN, async (request) => {
       requireConnect(deps);

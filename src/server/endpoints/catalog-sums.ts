@@ -13,10 +13,12 @@ import { INTERNAL_CATALOG_OVERVIEW, INTERNAL_NODE_DUMP } from '../../rpc/methods
 import { OPERATOR_USAGE } from '../../rpc/methods/operator.ts';
 import { nodeDump } from '../../state/store/index.ts';
 import { inTurns } from '../../world/turns.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { Needs, ReadDeps } from './deps.ts';
 import { answerRead, readable, withSteps } from './read.ts';
 
-export function catalogSumEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+type SumDeps = ReadDeps & Needs<'rpc' | 'datacenters'>;
+
+export function catalogSumEndpoints(deps: SumDeps): readonly ServedMethod[] {
   return [
     serve(OPERATOR_USAGE, async (request, origin) => {
       const own = await answerRead<Pick<UsageReply, 'Usage'>>(deps, request, origin, (reader) => {
@@ -39,7 +41,7 @@ export function catalogSumEndpoints(deps: EndpointDeps): readonly ServedMethod[]
 
 /** A datacenter that does not answer is left out, as in Consul. */
 async function usageElsewhere(
-  deps: EndpointDeps,
+  deps: SumDeps,
   request: UsageRequest,
   { signal }: RpcOrigin,
 ): Promise<UsageReply['Usage']> {

@@ -12,7 +12,7 @@ import { isAnyAddress, serviceComplaints } from '../../model/service-rules.ts';
 import { uuidComplaint } from '../../model/uuid.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { requireFeature } from './config-entry-write.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { Needs } from './deps.ts';
 
 /** The registration as it will be written. Throws an RpcError with Consul's text. */
 export function preparedRegistration(request: RegisterRequest): RegisterRequest {
@@ -70,7 +70,7 @@ function preparedCheck(check: HealthCheck, node: string): HealthCheck {
 }
 
 /** Throws an RpcError for a check of a session while a server would not update it. */
-export function requireKnownCheck(deps: EndpointDeps, { Type }: HealthCheck): void {
+export function requireKnownCheck(deps: Needs<'lanMembers'>, { Type }: HealthCheck): void {
   if (Type === SESSION_CHECK) requireFeature(deps, SESSION_CHECKS);
 }
 

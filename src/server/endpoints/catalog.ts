@@ -31,16 +31,18 @@ import {
 import { sortedTexts } from '../../world/sorted-texts.ts';
 import type { Steps } from '../../world/turns.ts';
 import { preparedRegistration, refusePeer, requireKnownCheck } from './catalog-write.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { Needs, WriteDeps } from './deps.ts';
 import { answerList } from './list.ts';
 import { inCatalogRow, inService, withMergedSettings } from './merged-settings.ts';
 import { answerRead, questionOf, withSteps } from './read.ts';
 
-export function catalogEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+type CatalogDeps = WriteDeps & Needs<'datacenters' | 'lanMembers'>;
+
+export function catalogEndpoints(deps: CatalogDeps): readonly ServedMethod[] {
   return [...catalogWrites(deps), ...catalogLists(deps), ...catalogNodeReads(deps)];
 }
 
-function catalogWrites(deps: EndpointDeps): readonly ServedMethod[] {
+function catalogWrites(deps: CatalogDeps): readonly ServedMethod[] {
   return [
     serve(method.CATALOG_REGISTER, async (request) => {
       const prepared = preparedRegistration(request);
@@ -60,7 +62,7 @@ function catalogWrites(deps: EndpointDeps): readonly ServedMethod[] {
 /** Estimated size of a service name with its tags, bytes. */
 const SERVICE_BYTES = 128;
 
-function catalogLists(deps: EndpointDeps): readonly ServedMethod[] {
+function catalogLists(deps: CatalogDeps): readonly ServedMethod[] {
   return [
     serve(method.CATALOG_LIST_DATACENTERS, async () => deps.datacenters()),
 
@@ -136,7 +138,7 @@ function instancesFor(reader: StoreReader, request: ServiceSpecificRequest) {
   return serviceNodes(reader, { service, tags: wantedTags(request), connect, nodeMeta });
 }
 
-function catalogNodeReads(deps: EndpointDeps): readonly ServedMethod[] {
+function catalogNodeReads(deps: CatalogDeps): readonly ServedMethod[] {
   return [
     serve(method.CATALOG_NODE_SERVICES, async (request, origin) => {
       if (request.Node === '') throw new RpcError('Must provide node');

@@ -14,17 +14,13 @@ import { planRemoval } from '../primary/removal-plan.ts';
 import { admitDatacenter } from '../primary/removals.ts';
 import { inCharterTurn } from '../primary/turn.ts';
 
-/** What only the leader's memory has. */
-export interface ChangeBoard {
-  waiting: string;
-}
-
 type Kind = 'move' | 'takeover' | 'removal';
 type Planner = (request: ChangeRequest, signal: AbortSignal) => Promise<Proposal>;
 
+/** `waiting`: what the running change waits for; only the leader's memory has it. */
 export function federationChangeEndpoints(
   deps: StepDeps,
-  board: ChangeBoard,
+  waiting: () => string,
 ): readonly ServedMethod[] {
   const { store } = deps;
   const changing = (served: method.ChangeMethod, kind: Kind, planner: Planner): ServedMethod =>
@@ -32,7 +28,7 @@ export function federationChangeEndpoints(
       const request = await checked(deps, given, kind);
       const running = runningChange(deps);
       if (running !== null && kindOf(running) === kind && running.name === request.Name) {
-        return planOf(deps, { Progress: progressOf(running, board) });
+        return planOf(deps, { Progress: progressOf(running, waiting()) });
       }
       if (running !== null && kind !== 'takeover') return planOf(deps, busyWith(running));
       const { reign } = deps.role;
@@ -46,7 +42,7 @@ export function federationChangeEndpoints(
         begun,
         () => reign === deps.role.reign && before === changeIn(store.view()),
       );
-      return planOf(deps, { ...plan, Progress: progressOf(begun, { waiting: '' }) });
+      return planOf(deps, { ...plan, Progress: progressOf(begun, '') });
     });
   return [
     changing(method.OPERATOR_PROMOTE, 'move', ({ Name }, signal) => planMove(deps, Name, signal)),
@@ -60,7 +56,7 @@ export function federationChangeEndpoints(
     serve(method.OPERATOR_CHANGE_PROGRESS, async () => {
       await deps.barrier();
       const change = changeIn(store.view());
-      return change === null ? ChangeProgress.zero() : progressOf(change, board);
+      return change === null ? ChangeProgress.zero() : progressOf(change, waiting());
     }),
   ];
 }
@@ -121,7 +117,7 @@ function planOf({ role }: StepDeps, parts: Partial<ChangePlan>): ChangePlan {
   return ChangePlan.of({ Primary: role.primaryDatacenter, RunsIn: role.datacenter, ...parts });
 }
 
-function progressOf(change: Change, { waiting }: ChangeBoard): ChangeProgress {
+function progressOf(change: Change, waiting: string): ChangeProgress {
   return {
     ID: change.id,
     Name: change.name,

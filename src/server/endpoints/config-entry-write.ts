@@ -16,10 +16,12 @@ import { type MeshFeature, olderServersComplaint } from '../../model/server-vers
 import { RpcError } from '../../rpc/method.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { configEntries, configEntry, SERVICE_INTENTIONS } from '../../state/store/index.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { Needs } from './deps.ts';
 
 /** Intentions keep this condition for Consul's proxies. At those of mobius it denies. */
 const JWT = /^(Sources\[\d+\]\.Permissions\[\d+\]\.)?JWT$/;
+
+export type ConfigWriteDeps = Needs<'datacenter' | 'store' | 'log' | 'raftApply' | 'lanMembers'>;
 
 /** Throws an `RpcError` for an invalid entry. Keeps `ModifyIndex`, which check-and-set compares. */
 export function preparedEntry(row: ConfigEntryRow): ConfigEntryRow {
@@ -35,20 +37,20 @@ export function preparedEntry(row: ConfigEntryRow): ConfigEntryRow {
 }
 
 /** Throws an `RpcError` while a server of this datacenter does not know the feature. */
-export function requireFeature(deps: EndpointDeps, feature: MeshFeature | undefined): void {
+export function requireFeature(deps: Needs<'lanMembers'>, feature: MeshFeature | undefined): void {
   const complaint = olderServersComplaint(deps.lanMembers?.() ?? [], feature);
   if (complaint !== null) throw new RpcError(complaint);
 }
 
 /** Only agents of Consul send such entries: the API of mobius refuses them. */
-export function warnOfForeign({ log }: EndpointDeps, row: ConfigEntryRow): void {
+export function warnOfForeign({ log }: ConfigWriteDeps, row: ConfigEntryRow): void {
   if (isConfigEntryKind(row.Kind) && lackedSettings(configEntryFields(row)).length === 0) return;
   const text = 'config entry is stored, but takes full effect only on agents of Consul';
   log.warn(text, { kind: row.Kind, name: row.Name });
 }
 
 /** A secondary datacenter of Consul could not copy intentions that name an unknown provider. */
-export function requireJwtProviders({ store }: EndpointDeps, row: ConfigEntryRow): void {
+export function requireJwtProviders({ store }: ConfigWriteDeps, row: ConfigEntryRow): void {
   if (row.Kind !== SERVICE_INTENTIONS) return;
   for (const name of jwtProvidersOf(row)) {
     if (configEntry(store.view(), 'jwt-provider', name).result !== null) continue;
@@ -56,7 +58,7 @@ export function requireJwtProviders({ store }: EndpointDeps, row: ConfigEntryRow
   }
 }
 
-export function refuseUsedProvider({ store }: EndpointDeps, name: string): void {
+export function refuseUsedProvider({ store }: ConfigWriteDeps, name: string): void {
   const rows = configEntries(store.view(), SERVICE_INTENTIONS).result;
   const user = rows.find((row) => jwtProvidersOf(row).includes(name));
   if (user === undefined) return;
@@ -70,7 +72,7 @@ export function refuseUsedProvider({ store }: EndpointDeps, name: string): void 
 const BINDING_ROUNDS_MAX = 3;
 
 /** Updates the bound entries of API gateways after a write or deletion of this kind. */
-export async function bindGateways(deps: EndpointDeps, kind: string): Promise<void> {
+export async function bindGateways(deps: ConfigWriteDeps, kind: string): Promise<void> {
   if (!BINDING_KINDS.includes(kind)) return;
   for (let round = 0; round < BINDING_ROUNDS_MAX; round++) {
     const view = deps.store.view();

@@ -35,7 +35,7 @@ import {
   requireJwtProviders,
   warnOfForeign,
 } from './config-entry-write.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { Needs, WriteDeps } from './deps.ts';
 import { intentionsMayChange } from './intention-write.ts';
 import { answerRead, leadingCurrent, queryMeta } from './read.ts';
 
@@ -45,6 +45,8 @@ const KINDS_BY_DEFAULT: ReadonlySet<string> = new Set(
 );
 
 const SERVICE_DEFAULTS_FIELDS = filterFields(ServiceDefaultsEntry);
+
+type ConfigEntryDeps = WriteDeps & Needs<'log' | 'lanMembers'>;
 
 /** As in Consul, only `service-defaults` can be filtered. */
 function entryFilter({
@@ -62,7 +64,7 @@ function entryFilter({
   return ({ body }) => passes(decode(ServiceDefaultsEntry, body));
 }
 
-export function configEntryEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+export function configEntryEndpoints(deps: ConfigEntryDeps): readonly ServedMethod[] {
   return [
     serve(method.CONFIG_ENTRY_APPLY, async (request) => {
       const command = await upsertCommand(deps, request);
@@ -120,7 +122,7 @@ export function configEntryEndpoints(deps: EndpointDeps): readonly ServedMethod[
 }
 
 /** The command for the log. Rejects with an `RpcError` for a request that must not get there. */
-async function upsertCommand(deps: EndpointDeps, request: ConfigEntryRequest) {
+async function upsertCommand(deps: ConfigEntryDeps, request: ConfigEntryRequest) {
   requireKind(request);
   const Entry = preparedEntry(request.Entry);
   requireFeature(deps, featureOfEntry(Entry));
@@ -129,7 +131,7 @@ async function upsertCommand(deps: EndpointDeps, request: ConfigEntryRequest) {
   return { ...request, Op: request.Op === 'upsert-cas' ? 'upsert-cas' : 'upsert', Entry };
 }
 
-async function deleteCommand(deps: EndpointDeps, request: ConfigEntryRequest) {
+async function deleteCommand(deps: ConfigEntryDeps, request: ConfigEntryRequest) {
   requireKind(request);
   if (request.Kind === 'jwt-provider') refuseUsedProvider(deps, request.Entry.Name);
   if (request.Op === 'delete-cas') requireFeature(deps, DELETE_CAS);
@@ -139,7 +141,7 @@ async function deleteCommand(deps: EndpointDeps, request: ConfigEntryRequest) {
 }
 
 /** Takes the way of a write up to the store. Empty if nothing refuses it. */
-async function refusalOf(deps: EndpointDeps, request: ConfigEntryRequest): Promise<string> {
+async function refusalOf(deps: ConfigEntryDeps, request: ConfigEntryRequest): Promise<string> {
   const { store } = deps;
   if (store.dryRun === undefined) {
     throw new RpcError(unknownMethodText(method.CONFIG_ENTRY_DRY_RUN.name));

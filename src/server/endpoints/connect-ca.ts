@@ -22,7 +22,7 @@ import { LeafNumbers } from '../ca/leaf-numbers.ts';
 import { signForSecondary } from '../ca/primary.ts';
 import { RequestLimit } from '../ca/request-limit.ts';
 import { signLeafInVault } from '../ca/vault/leaf.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { Needs, WriteDeps } from './deps.ts';
 import { answerRead, readable } from './read.ts';
 
 const NOT_ENABLED = 'Connect must be enabled in order to use this endpoint';
@@ -34,7 +34,14 @@ const CHANGES = {
   rotated: 'CA rotated to new root under provider',
 } as const;
 
-export function connectCaEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+export interface CaDeps
+  extends WriteDeps,
+    Needs<'replication' | 'connect' | 'rpc' | 'log' | 'world'> {
+  /** The domain in the names of servers. Absent: `consul`. */
+  readonly domain?: string;
+}
+
+export function connectCaEndpoints(deps: CaDeps): readonly ServedMethod[] {
   const signLimited = leafSigner(deps);
   return [
     serve(CONNECT_CA_ROOTS, async (request, origin) => {
@@ -91,7 +98,7 @@ export function connectCaEndpoints(deps: EndpointDeps): readonly ServedMethod[] 
 }
 
 /** Signs certificate requests (PEM) at the rate that the settings of the CA allow. */
-export function leafSigner(deps: EndpointDeps): (requestPem: string) => Promise<IssuedCert> {
+export function leafSigner(deps: CaDeps): (requestPem: string) => Promise<IssuedCert> {
   const { store, raftApply, clock, random, world, datacenter, domain } = deps;
   const limit = new RequestLimit(clock);
   const numbers = new LeafNumbers(deps);
@@ -108,6 +115,6 @@ export function leafSigner(deps: EndpointDeps): (requestPem: string) => Promise<
 }
 
 /** Throws an RpcError if Connect is disabled. */
-export function requireConnect(deps: EndpointDeps): void {
+export function requireConnect(deps: Needs<'connect'>): void {
   if (!deps.connect.enabled) throw new RpcError(NOT_ENABLED);
 }

@@ -1,11 +1,10 @@
 /**
- * What the endpoints need from the rest of the server. Each part of the server implements its own
- * interface.
+ * What the endpoints need from the rest of the server. Each group of endpoints names its needs in
+ * its own file, and declares there what no other group uses.
  */
 
 import type { AutoConfigAuthorization } from '../../acl/login/assertions.ts';
 import type { DownPolicy } from '../../acl/token-cache.ts';
-import type { ChangeLog } from '../../federation/changes/log.ts';
 import type { ManagedNode } from '../../federation/joining/node-folder.ts';
 import type { AclReplicationState } from '../../federation/replication/acl-status.ts';
 import type { CheckedCalls } from '../../federation/replication/checked-calls.ts';
@@ -16,15 +15,13 @@ import type {
   AutoConfigResponse,
   SentSettings,
 } from '../../model/auto-config.ts';
-import type { Coordinate, DatacenterMap } from '../../model/coordinate.ts';
 import type { IntentionPolicy } from '../../model/intention-default.ts';
 import type { Member } from '../../model/member.ts';
-import type { AutopilotState } from '../../model/operator.ts';
 import type { Guard } from '../../rpc/guard.ts';
 import type { RpcCaller } from '../../rpc/method.ts';
 import type { Obstacle } from '../../state/consensus.ts';
 import type { CommandType } from '../../state/fsm/command-types.ts';
-import type { JoinBoard } from '../../state/fsm/primary-join.ts';
+import type { Loss } from '../../state/fsm/primary-join.ts';
 import type { QueryTimes } from '../../state/store/blocking-query.ts';
 import type { DryRunStore, StoreSource } from '../../state/store/store.ts';
 import type { Codec } from '../../wire/msgpack/codec.ts';
@@ -82,15 +79,6 @@ export interface ConsensusFacts {
   transferLeadership(to: RaftPeer | undefined): Promise<void>;
 }
 
-/** Timers of sessions, which run only on the leader. */
-export interface SessionTimers {
-  /** Starts or restarts the timer of a session with a TTL. */
-  reset(id: string, ttlMs: number): void;
-  clear(id: string): void;
-  /** Resolves when no write that ends the session is in progress. */
-  settled(id: string): Promise<void>;
-}
-
 /** A key operation for all members of a gossip pool. */
 export interface KeyOrder {
   readonly operation: 'list' | 'install' | 'use' | 'remove';
@@ -116,13 +104,6 @@ export interface KeyAnswers {
 }
 
 export type KeyChange = (order: KeyOrder) => Promise<KeyAnswers>;
-
-/** Sent to an agent along with its first certificate. */
-export interface AutoEncryptFacts {
-  /** PEM texts of the CAs that this server was configured with. */
-  configuredCaPem(): readonly string[];
-  verifiesServerHostname(): boolean;
-}
 
 /** What a server sends to new client agents, and how it authorizes them. */
 export interface AutoConfigFacts {
@@ -175,71 +156,52 @@ export interface ReplicatedAcls {
 /** Replication from the primary datacenter to this secondary. */
 export interface ReplicationFacts {
   readonly primary: string;
-  readonly join: JoinBoard;
+  /** What the join would delete here, as far as the leader knows. */
+  readonly losses: () => readonly Loss[];
   /** Calls whose answers are copied. */
   readonly checked: RpcCaller & Pick<CheckedCalls, 'agree'>;
   /** Absent without ACLs. */
   readonly acls?: ReplicatedAcls | undefined;
 }
 
-export interface EndpointDeps {
+/** What every read needs. */
+export interface ReadDeps {
   readonly datacenter: string;
+  /** Without `dryRun`, the dry run of config entries is not served. */
+  readonly store: StoreSource & Partial<DryRunStore>;
+  /** Absent: Consul's defaults. */
+  readonly queryTimes?: QueryTimes;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly consensus: ConsensusFacts;
+}
+
+/** What several groups need. */
+interface SharedDeps extends ReadDeps {
+  readonly raftApply: RaftApply;
   /** `null`: ACLs are disabled, and all requests are allowed. */
   readonly acls: ServerAcls | null;
   /** `undefined` in the primary datacenter. It changes when the primary moves, like `connect.primary`. */
   readonly replication: () => ReplicationFacts | undefined;
   /** Whether Connect is enabled, and whether this is the primary datacenter. */
   readonly connect: { readonly enabled: boolean; readonly primary: boolean };
-  /** The domain in the names of servers. Absent: `consul`. */
-  readonly domain?: string;
-  /** Certificates for agents that have none yet; `null` unless `auto_encrypt.allow_tls` is set. */
-  readonly autoEncrypt: AutoEncryptFacts | null;
-  /** Absent unless `auto_config.authorization.enabled` is set. */
-  readonly autoConfig?: AutoConfigFacts | undefined;
-  /** Absent on servers that were set up by hand. */
-  readonly inviting?: InvitingFacts | undefined;
-  /** Absent: the methods of the federation's status are not served. */
-  readonly status?: StatusSources;
-  /** Absent: the last changes are not served. */
-  readonly changes?: ChangeLog;
-  /** Without `dryRun`, the dry run of config entries is not served. */
-  readonly store: StoreSource & Partial<DryRunStore>;
-  /** Absent: Consul's defaults. */
-  readonly queryTimes?: QueryTimes;
-  /** `session_ttl_min`; absent: 10 s. */
-  readonly sessionTtlMinMs?: number;
+  /** `default_intention_policy`, if it is set. */
+  readonly intentionPolicy?: IntentionPolicy | undefined;
   /** Calls other servers: the leader, and servers of remote datacenters. */
   readonly rpc: RpcCaller;
   readonly log: Log;
-  readonly clock: Clock;
-  readonly random: Random;
   /** Access to the identity providers that verify logins, and to Vault. */
   readonly world: CaWorld;
-  /** `default_intention_policy`, if it is set. */
-  readonly intentionPolicy?: IntentionPolicy | undefined;
-  readonly raftApply: RaftApply;
-  readonly consensus: ConsensusFacts;
-  readonly sessionTimers: SessionTimers;
-  /** Autopilot's state of the servers; `null` before its first check, and on followers. */
-  autopilot(): AutopilotState | null;
+  /** Absent: the methods of the federation's status are not served. */
+  readonly status?: StatusSources;
   /** The rest of a key's lock delay in milliseconds; 0 = the key can be locked. */
   lockDelayMs(key: string): number;
   /** Names of all known datacenters, nearest first, including the local one. */
   datacenters(): readonly string[];
-  /** Whether the link to a datacenter is down. */
-  isCutOff(datacenter: string): boolean;
-  /** Node name of a server by its Raft address, from the LAN pool; `null` = unknown. */
-  serverName(raftAddress: string): string | null;
   /** The members of the LAN pool; absent: this server is alone. */
   lanMembers?(): Iterable<Member>;
-  /** Whether all servers of this datacenter support federation states. */
-  federationStatesSupported(): boolean;
-  /** Fires a user event in the LAN pool. `name` is the user's, without prefix. */
-  fireEvent(name: string, payload: Uint8Array): Promise<void>;
-  /** Key operations on the gossip pools; `wan` is `null` on servers without a WAN pool. */
-  readonly keys: { readonly lan: KeyChange; readonly wan: KeyChange | null };
-  /** Coordinates of the servers of all datacenters, as far as they are known. */
-  datacenterMaps(): readonly DatacenterMap[];
-  /** Adds a coordinate to the next batch that is written to the store. */
-  updateCoordinate(coordinate: Coordinate): void;
 }
+
+export type Needs<Name extends keyof SharedDeps> = Pick<SharedDeps, Name>;
+
+export type WriteDeps = ReadDeps & Needs<'raftApply'>;

@@ -4,10 +4,12 @@ import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import { DISCOVERY_CHAIN_GET } from '../../rpc/methods/discovery-chain.ts';
 import { discoveryChain } from '../../state/store/index.ts';
 import { requireConnect } from './connect-ca.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { Needs, ReadDeps } from './deps.ts';
 import { answerRead } from './read.ts';
 
-export function discoveryChainEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+type ChainDeps = ReadDeps & Needs<'connect'>;
+
+export function discoveryChainEndpoints(deps: ChainDeps): readonly ServedMethod[] {
   return [
     serve(DISCOVERY_CHAIN_GET, async (request, origin) => {
       requireConnect(deps);

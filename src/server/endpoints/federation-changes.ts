@@ -1,13 +1,19 @@
 /** `Operator.Changes` on a server. */
 
 import { NS_PER_MS } from '../../base/time.ts';
+import type { ChangeLog } from '../../federation/changes/log.ts';
 import { type ServedMethod, serve } from '../../rpc/method.ts';
 import { OPERATOR_CHANGES } from '../../rpc/methods/federation-changes.ts';
 import { queryTimeMs } from '../../state/store/blocking-query.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { ReadDeps } from './deps.ts';
 import { queryMeta } from './read.ts';
 
-export function federationChangeEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+interface ChangeLogDeps extends ReadDeps {
+  /** Absent: the last changes are not served. */
+  readonly changes?: ChangeLog;
+}
+
+export function federationChangeEndpoints(deps: ChangeLogDeps): readonly ServedMethod[] {
   const { changes } = deps;
   if (changes === undefined) return [];
   return [

@@ -13,10 +13,15 @@ import * as method from '../../rpc/methods/federation-state.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { federationState, federationStates } from '../../state/store/index.ts';
 import { goTimeFromUnixMs, isZeroTime } from '../../wire/msgpack/time.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { WriteDeps } from './deps.ts';
 import { answerRead } from './read.ts';
 
-export function federationStateEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+interface FederationStateDeps extends WriteDeps {
+  /** Whether all servers of this datacenter support federation states. */
+  federationStatesSupported(): boolean;
+}
+
+export function federationStateEndpoints(deps: FederationStateDeps): readonly ServedMethod[] {
   return [
     serve(method.FEDERATION_STATE_APPLY, async (request) => {
       requireSupport(deps);
@@ -60,12 +65,12 @@ export function federationStateEndpoints(deps: EndpointDeps): readonly ServedMet
   ];
 }
 
-function requireSupport(deps: EndpointDeps): void {
+function requireSupport(deps: FederationStateDeps): void {
   if (!deps.federationStatesSupported()) throw new RpcError(FEDERATION_STATES_DISABLED);
 }
 
 function preparedApply(
-  deps: EndpointDeps,
+  deps: FederationStateDeps,
   request: FederationStateRequest,
 ): FederationStateRequest {
   const { State, Op } = request;

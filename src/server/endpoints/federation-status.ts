@@ -30,7 +30,7 @@ import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/federation-status.ts';
 import { NOTHING } from '../../rpc/needs.ts';
 import { queryTimeMs } from '../../state/store/blocking-query.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { Needs, ReadDeps } from './deps.ts';
 import { queryMeta } from './read.ts';
 
 const SERVER_LIMIT_MS = 1_000;
@@ -39,7 +39,9 @@ const DATACENTER_LIMIT_MS = 2_500;
 
 type Asking<Part, Whole> = (token: string) => Omit<Gathering<Part, Whole>, 'clock'>;
 
-export function federationStatusEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+type FederationStatusDeps = ReadDeps & Needs<'status' | 'rpc'>;
+
+export function federationStatusEndpoints(deps: FederationStatusDeps): readonly ServedMethod[] {
   const { status: sources } = deps;
   if (sources === undefined) return [];
   const gathered = <Part, Whole>(served: method.StatusMethod<Whole>, how: Asking<Part, Whole>) =>
@@ -96,7 +98,7 @@ function ownStatus(sources: StatusSources): FederationStatus {
 }
 
 function askingServers(
-  { rpc, datacenter }: EndpointDeps,
+  { rpc, datacenter }: FederationStatusDeps,
   sources: StatusSources,
 ): Asking<ServerReport, DatacenterStatus> {
   const alive = () => namesOf(sources.servers('lan').filter(({ status }) => status === 'alive'));
@@ -114,7 +116,10 @@ function askingServers(
   });
 }
 
-function askingDatacenters({ rpc, datacenter, clock }: EndpointDeps, sources: StatusSources) {
+function askingDatacenters(
+  { rpc, datacenter, clock }: FederationStatusDeps,
+  sources: StatusSources,
+) {
   const last = new Map<string, DatacenterStatus>();
   const peers = (): readonly string[] => [datacenter, ...sources.links().keys()];
   const asking: Asking<DatacenterStatus, FederationStatus> = (token) => {

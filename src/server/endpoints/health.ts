@@ -18,12 +18,12 @@ import {
   serviceInstances,
 } from '../../state/store/index.ts';
 import { instancesQuestion, wantedTags } from './catalog.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { ReadDeps } from './deps.ts';
 import { answerList } from './list.ts';
 import { inInstance, withMergedSettings } from './merged-settings.ts';
 import { questionOf } from './read.ts';
 
-export function healthEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+export function healthEndpoints(deps: ReadDeps): readonly ServedMethod[] {
   const checks = { as: 'HealthChecks', fields: HEALTH_CHECK_FIELDS } as const;
   const nodeOf = (check: HealthCheck): string => check.Node;
   return [

@@ -10,7 +10,7 @@ import { catalogEndpoints } from './catalog.ts';
 import { catalogSumEndpoints } from './catalog-sums.ts';
 import { configEntryEndpoints } from './config-entry.ts';
 import { connectCaEndpoints } from './connect-ca.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { Needs, ReadDeps } from './deps.ts';
 import { discoveryChainEndpoints } from './discovery-chain.ts';
 import { federationChangeEndpoints } from './federation-changes.ts';
 import { federationStateEndpoints } from './federation-state.ts';
@@ -31,40 +31,47 @@ import { statusEndpoints } from './status.ts';
 import { txnEndpoints } from './txn.ts';
 import { virtualAddressEndpoints } from './virtual-addresses.ts';
 
+const GROUPS = [
+  aclEndpoints,
+  catalogEndpoints,
+  catalogSumEndpoints,
+  healthEndpoints,
+  kvsEndpoints,
+  sessionEndpoints,
+  txnEndpoints,
+  preparedQueryEndpoints,
+  statusEndpoints,
+  operatorEndpoints,
+  primaryJoinEndpoints,
+  invitationEndpoints,
+  federationStateEndpoints,
+  federationStatusEndpoints,
+  federationChangeEndpoints,
+  internalEndpoints,
+  meshServiceEndpoints,
+  virtualAddressEndpoints,
+  keyringEndpoints,
+  coordinateEndpoints,
+  configEntryEndpoints,
+  connectCaEndpoints,
+  intentionEndpoints,
+  discoveryChainEndpoints,
+] as const;
+
+/** The needs of all groups together: for the code that builds a server, not for endpoints. */
+export type EndpointDeps = (typeof GROUPS)[number] extends (deps: infer All) => unknown
+  ? All
+  : never;
+
 export function serverEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
-  const methods = [
-    ...aclEndpoints(deps),
-    ...catalogEndpoints(deps),
-    ...catalogSumEndpoints(deps),
-    ...healthEndpoints(deps),
-    ...kvsEndpoints(deps),
-    ...sessionEndpoints(deps),
-    ...txnEndpoints(deps),
-    ...preparedQueryEndpoints(deps),
-    ...statusEndpoints(deps),
-    ...operatorEndpoints(deps),
-    ...primaryJoinEndpoints(deps),
-    ...invitationEndpoints(deps),
-    ...federationStateEndpoints(deps),
-    ...federationStatusEndpoints(deps),
-    ...federationChangeEndpoints(deps),
-    ...internalEndpoints(deps),
-    ...meshServiceEndpoints(deps),
-    ...virtualAddressEndpoints(deps),
-    ...keyringEndpoints(deps),
-    ...coordinateEndpoints(deps),
-    ...configEntryEndpoints(deps),
-    ...connectCaEndpoints(deps),
-    ...intentionEndpoints(deps),
-    ...discoveryChainEndpoints(deps),
-  ];
+  const methods = GROUPS.flatMap((group) => group(deps));
   const all = [...methods, ...explainEndpoints(deps, methods)];
   return withPrimary(deps, guardedAll(deps, all));
 }
 
 /** The same methods, with ACL checks of their callers. */
 export function guardedAll(
-  deps: EndpointDeps,
+  deps: ReadDeps & Needs<'acls'>,
   methods: readonly ServedMethod[],
 ): readonly ServedMethod[] {
   const { acls, store, clock } = deps;

@@ -27,7 +27,7 @@ import {
 } from '../../state/store/index.ts';
 import { goTimeFromUnixMs } from '../../wire/msgpack/time.ts';
 import { requireFeature } from './config-entry-write.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { Needs, WriteDeps } from './deps.ts';
 import { leadingCurrent } from './read.ts';
 
 /** A change of the intentions to one destination. */
@@ -37,9 +37,11 @@ interface Change {
   readonly id: string;
 }
 
+export type IntentionWriteDeps = WriteDeps & Needs<'lanMembers'>;
+
 /** Returns the ID of an intention that has one, else `''`. Rejects with an RpcError. */
 export async function applyIntention(
-  deps: EndpointDeps,
+  deps: IntentionWriteDeps,
   request: IntentionRequest,
 ): Promise<string> {
   if (request.Mutation !== null) {
@@ -68,13 +70,13 @@ export async function applyIntention(
  * decide about connections, so a change of the config entries would be acknowledged and have no
  * effect.
  */
-export async function intentionsMayChange(deps: EndpointDeps): Promise<void> {
+export async function intentionsMayChange(deps: IntentionWriteDeps): Promise<void> {
   await leadingCurrent(deps);
   if (legacyIntentions(deps.store.view()).result.length === 0) return;
   throw new RpcError('Intentions are read only while being upgraded to config entries');
 }
 
-function changeOf(deps: EndpointDeps, op: string, wish: Intention): Change {
+function changeOf(deps: IntentionWriteDeps, op: string, wish: Intention): Change {
   switch (op) {
     case 'create':
       return creation(deps, wish);
@@ -89,14 +91,14 @@ function changeOf(deps: EndpointDeps, op: string, wish: Intention): Change {
   }
 }
 
-function creation(deps: EndpointDeps, given: Intention): Change {
+function creation(deps: IntentionWriteDeps, given: Intention): Change {
   if (given.ID !== '') throw new RpcError('ID must be empty when creating a new intention');
   const wish = { ...given, ID: randomUuid(deps.random), SourceType: given.SourceType || 'consul' };
   const Destination = { Name: wish.DestinationName };
   return { mutation: { Destination, Value: legacySource(deps, wish) }, id: wish.ID };
 }
 
-function update(deps: EndpointDeps, given: Intention): Change {
+function update(deps: IntentionWriteDeps, given: Intention): Change {
   const known = knownIntention(deps, given.ID);
   if (known === null) throw new RpcError(`Cannot modify non-existent intention: '${given.ID}'`);
   if (known.DestinationName !== given.DestinationName) {
@@ -108,7 +110,7 @@ function update(deps: EndpointDeps, given: Intention): Change {
   return { mutation: { ID: wish.ID, Value: legacySource(deps, wish) }, id: wish.ID };
 }
 
-function knownIntention(deps: EndpointDeps, id: string): Intention | null {
+function knownIntention(deps: IntentionWriteDeps, id: string): Intention | null {
   const complaint = uuidKeyComplaint(id);
   if (complaint !== null) {
     const where = 'Intention lookup failed: failed config entry lookup: index error';
@@ -117,7 +119,7 @@ function knownIntention(deps: EndpointDeps, id: string): Intention | null {
   return intentionById(deps.store.view(), id).result;
 }
 
-function upsert(deps: EndpointDeps, wish: Intention): Change {
+function upsert(deps: IntentionWriteDeps, wish: Intention): Change {
   if (wish.ID !== '') throw new RpcError('ID must not be specified');
   // A missing name of a header has Consul's text, which the state machine returns.
   const named = wish.Permissions?.every(({ HTTP }) => !HTTP?.Header?.some(({ Name }) => !Name));
@@ -133,7 +135,7 @@ function upsert(deps: EndpointDeps, wish: Intention): Change {
   return { mutation: { ...namesOf(wish), Value: sourceOf(wish) }, id: '' };
 }
 
-function removal(deps: EndpointDeps, wish: Intention): Change {
+function removal(deps: IntentionWriteDeps, wish: Intention): Change {
   const { SourceName, DestinationName } = wish;
   const pair = { source: SourceName, destination: DestinationName };
   if (exactIntention(deps.store.view(), pair).result === null) {
@@ -143,7 +145,7 @@ function removal(deps: EndpointDeps, wish: Intention): Change {
   return { mutation: namesOf(wish), id: '' };
 }
 
-function removalById(deps: EndpointDeps, id: string): Change {
+function removalById(deps: IntentionWriteDeps, id: string): Change {
   const known = knownIntention(deps, id);
   if (known === null) throw new RpcError(`Cannot delete non-existent intention: '${id}'`);
   return { mutation: { ID: id }, id };
@@ -160,7 +162,7 @@ function sourceOf(wish: Intention): SourceIntention {
 }
 
 /** The source of an intention that has an ID. Throws an RpcError. */
-function legacySource({ clock }: EndpointDeps, wish: Intention): SourceIntention {
+function legacySource({ clock }: IntentionWriteDeps, wish: Intention): SourceIntention {
   const complaint = legacyComplaint(wish);
   if (complaint !== null) throw new RpcError(complaint);
   const now = goTimeFromUnixMs(clock.now());

@@ -19,7 +19,8 @@ import {
   type StoreReader,
 } from '../../state/store/index.ts';
 import { requireConnect } from './connect-ca.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { Needs } from './deps.ts';
+import type { IntentionWriteDeps } from './intention-write.ts';
 import { applyIntention } from './intention-write.ts';
 import { collected } from './list.ts';
 import { answerRead, readable, withSteps } from './read.ts';
@@ -27,7 +28,9 @@ import { answerRead, readable, withSteps } from './read.ts';
 /** Callers compare the whole text. */
 const NOT_FOUND = 'Intention not found';
 
-export function intentionEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+type IntentionDeps = IntentionWriteDeps & Needs<'connect' | 'acls' | 'intentionPolicy'>;
+
+export function intentionEndpoints(deps: IntentionDeps): readonly ServedMethod[] {
   return [
     serve(method.INTENTION_APPLY, async (request) => {
       requireConnect(deps);

@@ -7,7 +7,7 @@ import type {
   IndexedNodesWithGateways,
   ServiceDumpRequest,
 } from '../../model/catalog.ts';
-import type { CoordinateUpdateRequest } from '../../model/coordinate.ts';
+import type { Coordinate, CoordinateUpdateRequest, DatacenterMap } from '../../model/coordinate.ts';
 import type { EventFireRequest, EventFireResponse } from '../../model/event.ts';
 import { CHECK_SERVICE_NODE_FIELDS, NODE_INFO_FIELDS } from '../../model/filter/fields.ts';
 import { compileFilter } from '../../model/filter/filter.ts';
@@ -31,14 +31,26 @@ import {
 } from '../../state/store/index.ts';
 import { TERMINATING_GATEWAY } from '../../state/store/read/gateways.ts';
 import { gatewayInstances } from '../../state/store/read/health.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { Needs, ReadDeps } from './deps.ts';
 import { answerList, collected } from './list.ts';
 import { answerRead, queryMeta, withSteps } from './read.ts';
 
 /** Dimensions of a coordinate. */
 const DIMENSIONS = 8;
 
-export function internalEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+interface CoordinateDeps extends ReadDeps {
+  /** Coordinates of the servers of all datacenters, as far as they are known. */
+  datacenterMaps(): readonly DatacenterMap[];
+  /** Adds a coordinate to the next batch that is written to the store. */
+  updateCoordinate(coordinate: Coordinate): void;
+}
+
+interface InternalDeps extends ReadDeps, Needs<'acls' | 'intentionPolicy'> {
+  /** Fires a user event in the LAN pool. `name` is the user's, without prefix. */
+  fireEvent(name: string, payload: Uint8Array): Promise<void>;
+}
+
+export function internalEndpoints(deps: InternalDeps): readonly ServedMethod[] {
   return [
     serve(method.INTERNAL_NODE_INFO, async (request, origin) =>
       answerRead(deps, request, origin, (reader) => {
@@ -120,7 +132,7 @@ export function internalEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
 }
 
 async function answerServiceDump(
-  deps: EndpointDeps,
+  deps: InternalDeps,
   request: ServiceDumpRequest,
   origin: RpcOrigin,
 ): Promise<IndexedNodesWithGateways> {
@@ -146,7 +158,7 @@ async function answerServiceDump(
 }
 
 async function fireEvent(
-  deps: EndpointDeps,
+  deps: InternalDeps,
   { Name, Payload }: EventFireRequest,
 ): Promise<EventFireResponse> {
   try {
@@ -158,7 +170,7 @@ async function fireEvent(
   return queryMeta(deps, 0);
 }
 
-export function coordinateEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+export function coordinateEndpoints(deps: CoordinateDeps): readonly ServedMethod[] {
   return [
     serve(coordinate.COORDINATE_LIST_DATACENTERS, async () => deps.datacenterMaps()),
 

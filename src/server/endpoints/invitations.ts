@@ -4,15 +4,15 @@ import { signAgent } from '../../federation/joining/authority.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/invitation.ts';
 import { readRequest } from '../../wire/tls/pki/request.ts';
+import type { JoinDeps } from '../joining/host.ts';
 import { hostOf } from '../joining/host.ts';
 import { invite, revoke } from '../joining/inviting.ts';
 import { judged } from '../joining/maker.ts';
 import { statusOf, storedInvitations } from '../joining/records.ts';
 import { redeemInvitation } from '../joining/redeeming.ts';
-import type { EndpointDeps } from './deps.ts';
 import { readable } from './read.ts';
 
-export function invitationEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+export function invitationEndpoints(deps: JoinDeps): readonly ServedMethod[] {
   let turn: Promise<unknown> = Promise.resolve();
   /** One change at a time, on a store that is current: an invitation must work only once. */
   const inTurn = <T>(change: () => Promise<T>): Promise<T> => {
@@ -48,7 +48,7 @@ export function invitationEndpoints(deps: EndpointDeps): readonly ServedMethod[]
   ];
 }
 
-export function renewalEndpoint(deps: EndpointDeps): ServedMethod {
+export function renewalEndpoint(deps: JoinDeps): ServedMethod {
   return serve(method.INVITATION_RENEW, ({ Node: node, CSR }) => {
     const host = hostOf(deps);
     const { datacenter, random, clock } = deps;

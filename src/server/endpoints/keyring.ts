@@ -10,7 +10,7 @@ import { decodeGoBase64 } from '../../base/go/base64.ts';
 import { KeyringRequest, KeyringResponse } from '../../model/event.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import { INTERNAL_KEYRING_OPERATION, KEYRING_OPERATION_THERE } from '../../rpc/methods/internal.ts';
-import type { EndpointDeps, KeyChange, KeyOrder } from './deps.ts';
+import type { KeyChange, KeyOrder, Needs, ReadDeps } from './deps.ts';
 import { queryMeta } from './read.ts';
 
 const OPERATIONS: readonly string[] = [
@@ -21,7 +21,12 @@ const OPERATIONS: readonly string[] = [
 ] satisfies readonly KeyOrder['operation'][];
 const RELAY_FACTOR_MAX = 5;
 
-export function keyringEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+export interface KeyringDeps extends ReadDeps, Needs<'status' | 'rpc' | 'datacenters'> {
+  /** Key operations on the gossip pools; `wan` is `null` on servers without a WAN pool. */
+  readonly keys: { readonly lan: KeyChange; readonly wan: KeyChange | null };
+}
+
+export function keyringEndpoints(deps: KeyringDeps): readonly ServedMethod[] {
   return [
     serve(INTERNAL_KEYRING_OPERATION, async (request, origin) => {
       refuseUnusable(request);
@@ -49,7 +54,7 @@ export function keyringEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
 }
 
 async function askDatacenter(
-  { rpc }: EndpointDeps,
+  { rpc }: KeyringDeps,
   Datacenter: string,
   request: KeyringRequest,
   signal: AbortSignal,
@@ -69,7 +74,7 @@ async function askDatacenter(
 }
 
 /** Does not wait for servers behind links that are down. Gossip calls them alive for a minute. */
-function withoutCut({ status }: EndpointDeps, wan: KeyChange): KeyChange {
+function withoutCut({ status }: KeyringDeps, wan: KeyChange): KeyChange {
   return async (order) => {
     const without = (status?.servers('wan') ?? [])
       .filter((one) => one.status === 'alive')
@@ -96,7 +101,7 @@ function refuseUnusable({ Operation, LocalOnly, RelayFactor }: KeyringRequest): 
 }
 
 async function askPool(
-  deps: EndpointDeps,
+  deps: KeyringDeps,
   pool: 'lan' | 'wan',
   change: KeyChange,
   request: KeyringRequest,

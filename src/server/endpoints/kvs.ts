@@ -9,11 +9,13 @@ import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { kvGet, kvKeys, kvList, type StoreReader, sessionById } from '../../state/store/index.ts';
 import { isEmpty } from '../../wire/msgpack/sequence.ts';
 import { inTurns } from '../../world/turns.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { Needs, WriteDeps } from './deps.ts';
 import { answerRead, leadingCurrent } from './read.ts';
 import { validSessionId } from './session.ts';
 
-export function kvsEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+type KvDeps = WriteDeps & Needs<'acls' | 'lockDelayMs'>;
+
+export function kvsEndpoints(deps: KvDeps): readonly ServedMethod[] {
   return [
     serve(method.KVS_APPLY, async (request) => {
       if (request.Op === 'lock') await leadingCurrent(deps);
@@ -71,7 +73,7 @@ function entriesBytes({ Entries }: { readonly Entries: readonly DirEntry[] | nul
  * Checks what only the leader can check. Returns false if a lock is refused because of the key's
  * lock delay, which is kept in the leader's memory. Throws for requests that would fail anyway.
  */
-function mayApply(deps: EndpointDeps, { Op, DirEnt }: KVSRequest): boolean {
+function mayApply(deps: KvDeps, { Op, DirEnt }: KVSRequest): boolean {
   const op = Op as KVOp;
   if (DirEnt.Key === '' && op !== 'delete-tree') throw new RpcError('Must provide key');
   if (op !== 'lock') return true;

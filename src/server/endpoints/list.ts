@@ -11,7 +11,7 @@ import type { Indexed } from '../../state/store/blocking-query.ts';
 import { Selection } from '../../state/store/selection.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Steps } from '../../world/turns.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { ReadDeps } from './deps.ts';
 import { sortNear } from './near.ts';
 import { answerRead, type Keeping, questionOf } from './read.ts';
 
@@ -34,7 +34,7 @@ export interface ListRead<Name extends string, Row> {
 type ListReply<Name extends string, Row> = { readonly [N in Name]: readonly Row[] };
 
 export function answerList<Name extends string, Row>(
-  deps: EndpointDeps,
+  deps: ReadDeps,
   request: QueryOptions & { readonly Source?: QuerySource },
   origin: RpcOrigin,
   list: ListRead<Name, Row>,

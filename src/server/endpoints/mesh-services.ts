@@ -9,10 +9,12 @@ import {
   peeredUpstreams,
 } from '../../state/store/index.ts';
 import { requireConnect } from './connect-ca.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { Needs, ReadDeps } from './deps.ts';
 import { answerRead } from './read.ts';
 
-export function meshServiceEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+type MeshServiceDeps = ReadDeps & Needs<'connect' | 'acls' | 'intentionPolicy'>;
+
+export function meshServiceEndpoints(deps: MeshServiceDeps): readonly ServedMethod[] {
   const otherwise = intentionsDefault(deps);
   const upstreams = (
     described: typeof method.INTERNAL_INTENTION_UPSTREAMS,

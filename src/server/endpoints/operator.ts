@@ -1,5 +1,6 @@
 /** `Operator.*` on a server: the Raft configuration, and autopilot's state and configuration. */
 
+import type { AutopilotState } from '../../model/operator.ts';
 import {
   AutopilotHealthReply,
   type AutopilotServerHealth,
@@ -10,7 +11,7 @@ import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/operator.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { autopilotConfiguration } from '../../state/store/index.ts';
-import type { EndpointDeps, RaftPeer } from './deps.ts';
+import type { Needs, RaftPeer, WriteDeps } from './deps.ts';
 import { readable } from './read.ts';
 
 const UNKNOWN_NODE = '(unknown)';
@@ -19,11 +20,18 @@ const RAFT_PROTOCOL = '3';
 /** Serf's status codes. */
 const SERF_STATUS: Readonly<Record<string, number>> = { alive: 1, left: 3, failed: 4 };
 
-export function operatorEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+interface OperatorDeps extends WriteDeps, Needs<'log'> {
+  /** Autopilot's state of the servers; `null` before its first check, and on followers. */
+  autopilot(): AutopilotState | null;
+  /** Node name of a server by its Raft address, from the LAN pool; `null` = unknown. */
+  serverName(raftAddress: string): string | null;
+}
+
+export function operatorEndpoints(deps: OperatorDeps): readonly ServedMethod[] {
   return [...raftEndpoints(deps), ...autopilotEndpoints(deps)];
 }
 
-function raftEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+function raftEndpoints(deps: OperatorDeps): readonly ServedMethod[] {
   return [
     serve(method.OPERATOR_RAFT_GET_CONFIGURATION, async () => {
       const view = deps.consensus.view();
@@ -67,7 +75,7 @@ function raftEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
 
 /** Rejects if the server is not in the configuration: the operator has probably mistyped it. */
 async function removePeer(
-  deps: EndpointDeps,
+  deps: OperatorDeps,
   isMeant: (peer: RaftPeer) => boolean,
   by: 'address' | 'id',
   name: string,
@@ -83,7 +91,7 @@ async function removePeer(
   });
 }
 
-function autopilotEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+function autopilotEndpoints(deps: OperatorDeps): readonly ServedMethod[] {
   return [
     serve(method.OPERATOR_AUTOPILOT_GET_CONFIGURATION, async (request) => {
       await readable(deps, request);

@@ -16,7 +16,7 @@ import { seesInstance } from '../../rpc/visible.ts';
 import { listNodes } from '../../state/store/index.ts';
 import { queryInstances } from '../../state/store/read/query-instances.ts';
 import { inTurns } from '../../world/turns.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { Needs, ReadDeps } from './deps.ts';
 import { sortNear } from './near.ts';
 import { queryMeta } from './read.ts';
 
@@ -29,9 +29,14 @@ interface Wish {
   readonly Token: string;
 }
 
+export interface ExecuteDeps extends ReadDeps, Needs<'acls' | 'rpc' | 'log' | 'datacenters'> {
+  /** Whether the link to a datacenter is down. */
+  isCutOff(datacenter: string): boolean;
+}
+
 /** Instances of this datacenter in random order. */
 export async function executeHere(
-  deps: EndpointDeps,
+  deps: ExecuteDeps,
   query: PreparedQuery,
   wish: Wish,
 ): Promise<PreparedQueryExecuteResponse> {
@@ -42,7 +47,7 @@ export async function executeHere(
 
 /** Instances that the query's token may see, or the caller's token if the query has none. */
 async function visibleInstances(
-  { acls, store, clock }: EndpointDeps,
+  { acls, store, clock }: ExecuteDeps,
   query: PreparedQuery,
   { Connect, Token }: Wish,
 ): Promise<readonly CheckServiceNode[]> {
@@ -56,7 +61,7 @@ async function visibleInstances(
 
 /** The same, sorted by distance. If there are no instances, the result of a remote datacenter. */
 export async function executeWithFailover(
-  deps: EndpointDeps,
+  deps: ExecuteDeps,
   query: PreparedQuery,
   request: PreparedQueryExecuteRequest,
   origin: RpcOrigin,
@@ -71,7 +76,7 @@ export async function executeWithFailover(
 }
 
 function answered(
-  deps: EndpointDeps,
+  deps: ExecuteDeps,
   query: PreparedQuery,
   nodes: readonly CheckServiceNode[],
 ): PreparedQueryExecuteResponse {
@@ -95,7 +100,7 @@ function limited<T>(rows: readonly T[], limit: number): readonly T[] {
 }
 
 /** Fisher–Yates shuffle, which spreads the load over the instances. */
-function shuffled<T>({ random }: EndpointDeps, rows: readonly T[]): readonly T[] {
+function shuffled<T>({ random }: ExecuteDeps, rows: readonly T[]): readonly T[] {
   const order = [...rows];
   for (let at = order.length - 1; at > 0; at--) {
     const other = Math.floor(random.float() * (at + 1));
@@ -106,7 +111,7 @@ function shuffled<T>({ random }: EndpointDeps, rows: readonly T[]): readonly T[]
 
 /** Where distances are measured from: the source in the request, else `Near` of the query. */
 function sortSource(
-  deps: EndpointDeps,
+  deps: ExecuteDeps,
   query: PreparedQuery,
   { Source, Agent }: PreparedQueryExecuteRequest,
 ): QuerySource {
@@ -119,7 +124,7 @@ function sortSource(
 }
 
 /** The node with this address; `''` when none has it. */
-function nodeAt(deps: EndpointDeps, address: string): string {
+function nodeAt(deps: ExecuteDeps, address: string): string {
   if (address === '') return '';
   for (const node of listNodes(deps.store.view()).result) {
     if (node.Address === address) return node.Node;
@@ -140,7 +145,7 @@ function ownFirst(near: readonly CheckServiceNode[], node: string): readonly Che
 
 /** Queries one datacenter after the other until one has instances. */
 async function failedOver(
-  deps: EndpointDeps,
+  deps: ExecuteDeps,
   query: PreparedQuery,
   request: PreparedQueryExecuteRequest,
   here: PreparedQueryExecuteResponse,

@@ -8,11 +8,14 @@ import * as method from '../../rpc/methods/prepared-query.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { preparedQueries, preparedQuery, resolvedQuery } from '../../state/store/index.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { Needs } from './deps.ts';
+import type { ExecuteDeps } from './prepared-query-execute.ts';
 import { executeHere, executeWithFailover } from './prepared-query-execute.ts';
 import { answerRead, leadingCurrent, queryMeta, readable } from './read.ts';
 
-export function preparedQueryEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+type QueryDeps = ExecuteDeps & Needs<'raftApply'>;
+
+export function preparedQueryEndpoints(deps: QueryDeps): readonly ServedMethod[] {
   return [
     serve(method.PREPARED_QUERY_APPLY, (request) => apply(deps, request)),
 
@@ -51,7 +54,7 @@ export function preparedQueryEndpoints(deps: EndpointDeps): readonly ServedMetho
 }
 
 function resolved(
-  deps: EndpointDeps,
+  deps: QueryDeps,
   idOrName: string,
   agent: { readonly Segment: string },
 ): PreparedQuery {
@@ -77,7 +80,7 @@ function lookedUp(
   return { index, query: result };
 }
 
-async function apply(deps: EndpointDeps, request: PreparedQueryRequest): Promise<string> {
+async function apply(deps: QueryDeps, request: PreparedQueryRequest): Promise<string> {
   if (request.Query === null) throw new RpcError('Missing prepared query');
   await leadingCurrent(deps);
   const query = withId(deps, request.Op, request.Query);
@@ -93,7 +96,7 @@ async function apply(deps: EndpointDeps, request: PreparedQueryRequest): Promise
 }
 
 /** A new query gets an ID; an existing one must be in the store. */
-function withId(deps: EndpointDeps, op: string, query: PreparedQuery): PreparedQuery {
+function withId(deps: QueryDeps, op: string, query: PreparedQuery): PreparedQuery {
   const view = deps.store.view();
   if (op !== 'create') {
     const found = lookedUp(view, query.ID, 'Prepared Query lookup failed: ');

@@ -9,9 +9,11 @@ import {
   OPERATOR_PRIMARY_JOIN_STATUS,
 } from '../../rpc/methods/primary-join.ts';
 import { hasJoined, recordJoined } from '../../state/fsm/primary-join.ts';
-import type { EndpointDeps, ReplicationFacts } from './deps.ts';
+import type { Needs, ReplicationFacts } from './deps.ts';
 
-export function primaryJoinEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+type PrimaryJoinDeps = Needs<'datacenter' | 'replication' | 'store' | 'log' | 'raftApply'>;
+
+export function primaryJoinEndpoints(deps: PrimaryJoinDeps): readonly ServedMethod[] {
   const replicated = (): ReplicationFacts => {
     const replication = deps.replication();
     if (replication !== undefined) return replication;
@@ -19,8 +21,8 @@ export function primaryJoinEndpoints(deps: EndpointDeps): readonly ServedMethod[
   };
   return [
     serve(OPERATOR_PRIMARY_JOIN_STATUS, async () => {
-      const { primary, join } = replicated();
-      const Losses = join.losses.map(({ kind, name }) => ({ Kind: kind, Name: name }));
+      const { primary, losses } = replicated();
+      const Losses = losses().map(({ kind, name }) => ({ Kind: kind, Name: name }));
       const view = deps.store.view();
       const followed = followedOf(view, primary);
       const conflict = identityConflict(view, { ...deps, primaryDatacenter: primary });

@@ -16,7 +16,7 @@ import {
 import { after } from '../../world/maybe-promise.ts';
 import { pause } from '../../world/pause.ts';
 import { atOnceOrInTurns, type Steps } from '../../world/turns.ts';
-import type { ConsensusFacts, EndpointDeps } from './deps.ts';
+import type { ConsensusFacts, ReadDeps } from './deps.ts';
 
 /** Error for a consistent read if a new leader is not ready in time (Consul 1.9). */
 const NOT_READY = 'Not ready to serve consistent reads';
@@ -48,7 +48,7 @@ export function questionOf(...parts: readonly unknown[]): string {
  * response is made for each request.
  */
 export function answerRead<T extends object>(
-  deps: EndpointDeps,
+  deps: ReadDeps,
   options: QueryOptions,
   origin: RpcOrigin,
   read: Read<T>,
@@ -64,7 +64,7 @@ export function answerRead<T extends object>(
 
 async function answerLater<T extends object>(
   unready: Promise<void> | null,
-  deps: EndpointDeps,
+  deps: ReadDeps,
   options: QueryOptions,
   origin: RpcOrigin,
   read: Read<T>,
@@ -78,7 +78,7 @@ async function answerLater<T extends object>(
   return withMeta(deps, await result, index);
 }
 
-function withMeta<T extends object>(deps: EndpointDeps, result: T, index: number): T & QueryMeta {
+function withMeta<T extends object>(deps: ReadDeps, result: T, index: number): T & QueryMeta {
   // Not `{ ...result, … }`: V8 would create a new hidden class for each copy that gets more fields.
   return Object.assign({}, result, queryMeta(deps, index));
 }
@@ -86,7 +86,7 @@ function withMeta<T extends object>(deps: EndpointDeps, result: T, index: number
 type Answer<T> = Indexed<T | Promise<T>>;
 
 function currentAnswer<T extends object>(
-  deps: EndpointDeps,
+  deps: ReadDeps,
   origin: RpcOrigin,
   read: Read<T>,
   keeping: Keeping<T> | undefined,
@@ -104,7 +104,7 @@ function currentAnswer<T extends object>(
  * others use its cached response.
  */
 async function changedAnswer<T extends object>(
-  deps: EndpointDeps,
+  deps: ReadDeps,
   options: QueryOptions,
   origin: RpcOrigin,
   read: Read<T>,
@@ -129,7 +129,7 @@ async function changedAnswer<T extends object>(
 }
 
 function keptRead<T extends object>(
-  deps: EndpointDeps,
+  deps: ReadDeps,
   read: Read<T>,
   { question, bytesOf }: Keeping<T>,
 ): KeptRead<T | Steps<T>, T> {
@@ -143,7 +143,7 @@ function keptRead<T extends object>(
  */
 function finished<T extends object>(
   found: T | Steps<T>,
-  { clock }: EndpointDeps,
+  { clock }: ReadDeps,
   origin?: RpcOrigin,
 ): T | Promise<T> {
   return isSteps(found) ? atOnceOrInTurns(found, clock, origin?.signal) : found;
@@ -168,13 +168,13 @@ function isSteps<T extends object>(found: T | Steps<T>): found is Steps<T> {
 type Consistency = Pick<QueryOptions, 'RequireConsistent' | 'AllowStale'>;
 
 /** Resolves when the store can be read with the requested consistency. */
-export async function readable(deps: EndpointDeps, wanted: Consistency): Promise<void> {
+export async function readable(deps: ReadDeps, wanted: Consistency): Promise<void> {
   await untilReadable(deps, wanted);
 }
 
 /** The same; `null` if the store can be read at once, which is nearly always the case. */
 export function untilReadable(
-  deps: EndpointDeps,
+  deps: ReadDeps,
   { RequireConsistent, AllowStale }: Consistency,
 ): Promise<void> | null {
   const { consensus } = deps;
@@ -183,7 +183,7 @@ export function untilReadable(
   return consensus.holdsLease() || !consensus.view().leading ? null : leadingCurrent(deps);
 }
 
-export function queryMeta(deps: EndpointDeps, index: number): QueryMeta {
+export function queryMeta(deps: ReadDeps, index: number): QueryMeta {
   const view = deps.consensus.view();
   return {
     Index: index,
@@ -198,7 +198,7 @@ export function queryMeta(deps: EndpointDeps, index: number): QueryMeta {
  * Waits until this server can answer a consistent read; rejects if it is not the leader. The wait
  * is limited, because heartbeats may be answered while nothing can be committed.
  */
-async function consistent(deps: EndpointDeps): Promise<void> {
+async function consistent(deps: ReadDeps): Promise<void> {
   const { clock, consensus, random } = deps;
   const giveUpAt = clock.monotonic() + READY_TIMEOUT_MS;
   await verifiedTogether(deps);
@@ -209,7 +209,7 @@ async function consistent(deps: EndpointDeps): Promise<void> {
 }
 
 /** A new process first loads its state from disk; until then an empty store means nothing. */
-async function restored({ clock, consensus }: EndpointDeps): Promise<void> {
+async function restored({ clock, consensus }: ReadDeps): Promise<void> {
   const giveUpAt = clock.monotonic() + READY_TIMEOUT_MS;
   while (!consensus.restored()) {
     if (clock.monotonic() >= giveUpAt) throw new RpcError(NOT_RESTORED);
@@ -223,11 +223,11 @@ async function restored({ clock, consensus }: EndpointDeps): Promise<void> {
  * paused or partitioned may have missed writes, and a new one has not applied all entries yet; both
  * must first confirm their leadership with the other servers.
  */
-export async function leadingCurrent(deps: EndpointDeps): Promise<void> {
+export async function leadingCurrent(deps: ReadDeps): Promise<void> {
   if (!deps.consensus.holdsLease()) await verified(deps);
 }
 
-function verified({ clock, consensus }: EndpointDeps): Promise<void> {
+function verified({ clock, consensus }: ReadDeps): Promise<void> {
   return new Promise((resolve, reject) => {
     const late = clock.setTimeout(() => reject(new RpcError(NOT_READY)), READY_TIMEOUT_MS);
     const settled = (): void => clock.clearTimeout(late);
@@ -242,7 +242,7 @@ const NEXT_VERIFICATIONS = new WeakMap<ConsensusFacts, Promise<void>>();
  * Verifies leadership once for all reads of one turn of the event loop. The verification begins
  * after the turn, and so after each of these reads has arrived.
  */
-function verifiedTogether(deps: EndpointDeps): Promise<void> {
+function verifiedTogether(deps: ReadDeps): Promise<void> {
   const { clock, consensus } = deps;
   const shared = NEXT_VERIFICATIONS.get(consensus);
   if (shared !== undefined) return shared;

@@ -9,13 +9,28 @@ import * as method from '../../rpc/methods/session.ts';
 import { CONSENSUS_TEXTS } from '../../state/consensus.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { nodeSessions, sessionById, sessions } from '../../state/store/index.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { WriteDeps } from './deps.ts';
 import { answerRead } from './read.ts';
 
 const TTL_MIN_MS = 10_000;
 const TTL_MAX_NS = 24 * 3600e9;
 
-export function sessionEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+/** Timers of sessions, which run only on the leader. */
+interface SessionTimers {
+  /** Starts or restarts the timer of a session with a TTL. */
+  reset(id: string, ttlMs: number): void;
+  clear(id: string): void;
+  /** Resolves when no write that ends the session is in progress. */
+  settled(id: string): Promise<void>;
+}
+
+interface SessionDeps extends WriteDeps {
+  /** `session_ttl_min`; absent: 10 s. */
+  readonly sessionTtlMinMs?: number;
+  readonly sessionTimers: SessionTimers;
+}
+
+export function sessionEndpoints(deps: SessionDeps): readonly ServedMethod[] {
   return [
     serve(method.SESSION_APPLY, async (request) =>
       request.Op === 'destroy' ? destroy(deps, request) : create(deps, request),
@@ -69,7 +84,7 @@ export function validSessionId(id: string): string {
   return id;
 }
 
-async function create(deps: EndpointDeps, request: SessionRequest): Promise<string> {
+async function create(deps: SessionDeps, request: SessionRequest): Promise<string> {
   const ttlMinNs = (deps.sessionTtlMinMs ?? TTL_MIN_MS) * NS_PER_MS;
   const session = preparedSession(request.Session, ttlMinNs);
   const view = deps.store.view();
@@ -81,7 +96,7 @@ async function create(deps: EndpointDeps, request: SessionRequest): Promise<stri
   return id;
 }
 
-async function destroy(deps: EndpointDeps, request: SessionRequest): Promise<string> {
+async function destroy(deps: SessionDeps, request: SessionRequest): Promise<string> {
   const { ID } = request.Session;
   if (ID === '') throw new RpcError('Must provide ID');
   validSessionId(ID);
@@ -112,7 +127,7 @@ function ttlNs(text: string): number {
   return ttl;
 }
 
-function startTimer(deps: EndpointDeps, session: Session): void {
+function startTimer(deps: SessionDeps, session: Session): void {
   const ttl = ttlNs(session.TTL);
   if (ttl > 0) deps.sessionTimers.reset(session.ID, ttl / NS_PER_MS);
 }

@@ -6,12 +6,14 @@ import { aclSettingsText } from '../../rpc/follower-reads.ts';
 import { type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/status.ts';
 import { pause } from '../../world/pause.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { Needs } from './deps.ts';
 
 /** Followers then forward their reads. */
 const NO_POSITION = { Index: 0, Term: 0, ACLs: '' };
 
-export function statusEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+type StatusDeps = Needs<'acls' | 'store' | 'clock' | 'consensus'>;
+
+export function statusEndpoints(deps: StatusDeps): readonly ServedMethod[] {
   return [
     serve(method.STATUS_PING, async () => ({})),
 

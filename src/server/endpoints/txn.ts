@@ -21,10 +21,12 @@ import {
   withCheckId,
 } from './catalog-write.ts';
 import { requireFeature } from './config-entry-write.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { Needs, WriteDeps } from './deps.ts';
 import { leadingCurrent, queryMeta, readable } from './read.ts';
 
-export function txnEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+type TxnDeps = WriteDeps & Needs<'lockDelayMs' | 'lanMembers'>;
+
+export function txnEndpoints(deps: TxnDeps): readonly ServedMethod[] {
   return [
     serve(method.TXN_APPLY, async (request) => {
       if (request.Ops?.some(({ KV }) => KV?.Verb === 'lock')) await leadingCurrent(deps);
@@ -54,7 +56,7 @@ interface PreparedOps {
 }
 
 /** Checks and completes each operation like the method for its kind. */
-function preparedOps(deps: EndpointDeps, ops: readonly TxnOp[]): PreparedOps {
+function preparedOps(deps: TxnDeps, ops: readonly TxnOp[]): PreparedOps {
   const prepared: TxnOp[] = [];
   const errors: TxnError[] = [];
   ops.forEach((op, OpIndex) => {
@@ -68,7 +70,7 @@ function preparedOps(deps: EndpointDeps, ops: readonly TxnOp[]): PreparedOps {
   return { ops: prepared, errors };
 }
 
-function preparedOp(deps: EndpointDeps, op: TxnOp): TxnOp {
+function preparedOp(deps: TxnDeps, op: TxnOp): TxnOp {
   const kinds: string[] = [];
   for (const kind in op) if (op[kind as keyof TxnOp] !== null) kinds.push(kind);
   if (kinds.length > 1) {
@@ -89,7 +91,7 @@ function preparedOp(deps: EndpointDeps, op: TxnOp): TxnOp {
 }
 
 /** Lock delays are kept in the leader's memory, so the state machine cannot check them. */
-function refuseKV(deps: EndpointDeps, { Verb, DirEnt }: TxnKVOp): void {
+function refuseKV(deps: TxnDeps, { Verb, DirEnt }: TxnKVOp): void {
   if (DirEnt.Key === '' && Verb !== 'delete-tree') throw new RpcError('Must provide key');
   if (Verb === 'lock' && deps.lockDelayMs(DirEnt.Key) > 0) {
     throw new RpcError(`failed to lock key ${JSON.stringify(DirEnt.Key)} due to lock delay`);

@@ -25,13 +25,15 @@ import {
   isAssigning,
   virtualRow,
 } from '../../state/store/read/virtual-ip.ts';
-import type { EndpointDeps } from './deps.ts';
+import type { Needs, WriteDeps } from './deps.ts';
 import { readable } from './read.ts';
 
 /** Maximum number of virtual IPs that can be assigned to one service by hand (Consul 1.16). */
 const MANUAL_ADDRESSES_MAX = 8;
 
-export function virtualAddressEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+type AddressDeps = WriteDeps & Needs<'connect' | 'rpc' | 'lanMembers'>;
+
+export function virtualAddressEndpoints(deps: AddressDeps): readonly ServedMethod[] {
   return [
     serve(CATALOG_VIRTUAL_IP, async (request, origin) => {
       await readable(deps, request);
@@ -62,7 +64,7 @@ export function virtualAddressEndpoints(deps: EndpointDeps): readonly ServedMeth
 }
 
 /** Whether a service of the mesh has no address yet, and all servers can assign one. */
-function isOwed(deps: EndpointDeps, service: string): boolean {
+function isOwed(deps: AddressDeps, service: string): boolean {
   const view = deps.store.view();
   if (!deps.connect.enabled || virtualRow(view, service) !== undefined) return false;
   const isInMesh =
@@ -74,7 +76,7 @@ function isOwed(deps: EndpointDeps, service: string): boolean {
  * Addresses are assigned only by writes. So the rows of the service are written again as they are,
  * by check-and-set: one that has changed meanwhile got its address with that change.
  */
-async function assignNow(deps: EndpointDeps, service: string): Promise<void> {
+async function assignNow(deps: AddressDeps, service: string): Promise<void> {
   const { store, raftApply, datacenter: Datacenter } = deps;
   for (const Key of [VIRTUAL_ADDRESSES, VIRTUAL_ADDRESSES_OF_GATEWAYS]) {
     if (isAssigning(store.view(), Key)) continue;

@@ -6,7 +6,7 @@ import { framed } from '../../wire/grpc/frames.ts';
 import type { GrpcHandler } from '../../wire/grpc/services.ts';
 import { textOf } from '../../wire/protobuf.ts';
 import { encodeProtobuf } from '../../wire/protobuf-writer.ts';
-import type { EndpointDeps } from '../endpoints/deps.ts';
+import type { Needs } from '../endpoints/deps.ts';
 import { decodedRequest } from './subscribe-request.ts';
 
 const SUCCESS = framed(encodeProtobuf((writer) => writer.integer(1, 1), null));
@@ -15,7 +15,7 @@ const SUCCESS = framed(encodeProtobuf((writer) => writer.integer(1, 1), null));
 export function operatorService({
   rpc,
   datacenter,
-}: Pick<EndpointDeps, 'rpc' | 'datacenter'>): Readonly<Record<string, GrpcHandler>> {
+}: Needs<'rpc' | 'datacenter'>): Readonly<Record<string, GrpcHandler>> {
   return {
     async TransferLeader(call) {
       const request = RaftRemovePeerRequest.of({

@@ -9,7 +9,7 @@ import { framed } from '../../wire/grpc/frames.ts';
 import type { GrpcCall, GrpcHandler } from '../../wire/grpc/services.ts';
 import { GrpcError } from '../../wire/grpc/status.ts';
 import { encodeProtobuf } from '../../wire/protobuf-writer.ts';
-import type { EndpointDeps } from '../endpoints/deps.ts';
+import type { ConsensusFacts, Needs } from '../endpoints/deps.ts';
 
 /** The index of a list that has always been empty. */
 const INDEX = 1;
@@ -19,8 +19,8 @@ const DISABLED = 'peering must be enabled to use this endpoint';
 const EMPTY = framed();
 const EMPTY_AT_INDEX = framed(encodeProtobuf((writer) => writer.integer(1, INDEX), null));
 
-export interface PeeringDeps extends Pick<EndpointDeps, 'clock' | 'random' | 'queryTimes'> {
-  readonly consensus: Pick<EndpointDeps['consensus'], 'view'>;
+export interface PeeringDeps extends Needs<'clock' | 'random' | 'queryTimes'> {
+  readonly consensus: Pick<ConsensusFacts, 'view'>;
 }
 
 export function peeringService(deps: PeeringDeps): Readonly<Record<string, GrpcHandler>> {

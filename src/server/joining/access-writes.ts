@@ -16,8 +16,8 @@ import { randomUuid } from '../../model/uuid.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { policyByName, tokens } from '../../state/store/read/acl.ts';
 import type { StoreReader } from '../../state/store/view.ts';
+import type { TokenDeps } from '../endpoints/acl/tokens.ts';
 import { newToken, storedToken } from '../endpoints/acl/tokens.ts';
-import type { EndpointDeps } from '../endpoints/deps.ts';
 
 export type Tokens = Pick<Grant, 'AgentToken' | 'GatewayToken' | 'ReplicationToken'>;
 
@@ -32,7 +32,7 @@ export interface NewDatacenter {
 
 /** In the primary. It gets a replication token too, for the day when it becomes a secondary. */
 export async function writeDatacenterAccess(
-  deps: EndpointDeps,
+  deps: TokenDeps,
   { datacenter, node, authorityPem, secrets }: NewDatacenter,
 ): Promise<Tokens> {
   const link = async (content: PolicyContent) => {
@@ -58,7 +58,7 @@ export async function writeDatacenterAccess(
 }
 
 /** A local token, so that a secondary can add nodes while the primary is away. */
-export function writeNodeToken(deps: EndpointDeps, node: string): Promise<string> {
+export function writeNodeToken(deps: TokenDeps, node: string): Promise<string> {
   const NodeIdentities = [{ NodeName: node, Datacenter: deps.datacenter }];
   return writeToken(deps, deps.datacenter, `agent ${node}`, { NodeIdentities, Local: true });
 }
@@ -69,7 +69,7 @@ export function allTokens(reader: StoreReader): readonly ACLToken[] {
 
 /** Resolves with the secret. */
 async function writeToken(
-  deps: EndpointDeps,
+  deps: TokenDeps,
   datacenter: string,
   use: TokenUse,
   content: Partial<ACLToken>,
@@ -82,7 +82,7 @@ async function writeToken(
   return (known ?? (await storedToken(deps, newToken(deps, view, wanted)))).SecretID;
 }
 
-async function writePolicy(deps: EndpointDeps, content: PolicyContent): Promise<ACLPolicy> {
+async function writePolicy(deps: TokenDeps, content: PolicyContent): Promise<ACLPolicy> {
   const ID = policyByName(deps.store.view(), content.Name).result?.ID ?? randomUuid(deps.random);
   const policy = ACLPolicy.of({ ...content, ID });
   const Policies = [{ ...policy, Hash: policyHash(policy) }];

@@ -15,7 +15,7 @@ import {
 import { INVITATION_REDEEM } from '../../rpc/methods/invitation.ts';
 import { pause } from '../../world/pause.ts';
 import type { ByteStream } from '../../world/world.ts';
-import type { EndpointDeps } from '../endpoints/deps.ts';
+import type { JoinDeps } from './host.ts';
 import { hostOf } from './host.ts';
 
 /** A question has about 1.5 kB. */
@@ -26,7 +26,7 @@ const REFUSAL_DELAY_MS = SECOND_MS;
 const LINGER_MS = 5 * SECOND_MS;
 
 /** Rejects if the caller sends no valid question. */
-export async function serveJoin(deps: EndpointDeps, stream: ByteStream): Promise<void> {
+export async function serveJoin(deps: JoinDeps, stream: ByteStream): Promise<void> {
   const { clock } = deps;
   const limits = { clock, bytesMax: QUESTION_BYTES_MAX, timeoutMs: QUESTION_MS };
   try {
@@ -46,10 +46,7 @@ export async function serveJoin(deps: EndpointDeps, stream: ByteStream): Promise
   }
 }
 
-async function answerTo(
-  deps: EndpointDeps,
-  { Redeem }: JoinQuestion,
-): Promise<Partial<JoinAnswer>> {
+async function answerTo(deps: JoinDeps, { Redeem }: JoinQuestion): Promise<Partial<JoinAnswer>> {
   try {
     if (Redeem === null) {
       return { Authority: hostOf(deps).authority.certPem, NowMs: Math.floor(deps.clock.now()) };

@@ -1,15 +1,12 @@
 /** What the first server of a datacenter writes when it leads for the first time. */
 
 import type { ManagedNode } from '../../federation/joining/node-folder.ts';
-import type { EndpointDeps } from '../endpoints/deps.ts';
 import { writeDatacenterAccess } from './access-writes.ts';
+import type { JoinDeps } from './host.ts';
 import { storeAuthority, storedAuthority } from './records.ts';
 
 /** The CA comes last: with it in the store, the founding is complete. */
-export async function writeFounding(
-  deps: EndpointDeps,
-  { record, files }: ManagedNode,
-): Promise<void> {
+export async function writeFounding(deps: JoinDeps, { record, files }: ManagedNode): Promise<void> {
   if (!record.founding || storedAuthority(deps.store.view(), 'agent-ca') !== undefined) return;
   const authority = await files.authority();
   if (authority === undefined) throw new Error(`${files.path('authority')} is missing`);

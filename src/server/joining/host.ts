@@ -11,16 +11,24 @@ import type { Member } from '../../model/member.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { federationState } from '../../state/store/read/small-tables.ts';
 import type { Issued } from '../../wire/tls/pki/certificate.ts';
-import type { EndpointDeps, InvitingFacts } from '../endpoints/deps.ts';
+import type { TokenDeps } from '../endpoints/acl/tokens.ts';
+import type { InvitingFacts, Needs } from '../endpoints/deps.ts';
 import { storedAuthority } from './records.ts';
 
+export interface JoinDeps
+  extends TokenDeps,
+    Needs<'replication' | 'rpc' | 'log' | 'datacenters' | 'lanMembers'> {
+  /** Absent on servers that were set up by hand. */
+  readonly inviting?: InvitingFacts | undefined;
+}
+
 export interface Host extends InvitingFacts {
-  readonly deps: EndpointDeps;
+  readonly deps: JoinDeps;
   readonly authority: Issued;
 }
 
 /** Throws an `RpcError` on a server that cannot invite. */
-export function hostOf(deps: EndpointDeps): Host {
+export function hostOf(deps: JoinDeps): Host {
   const { inviting, datacenter } = deps;
   if (inviting === undefined) {
     throw new RpcError(

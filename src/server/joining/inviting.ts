@@ -16,7 +16,7 @@ import type {
   InviteRequest,
 } from '../../model/invitation.ts';
 import { RpcError } from '../../rpc/method.ts';
-import type { EndpointDeps } from '../endpoints/deps.ts';
+import type { JoinDeps } from './host.ts';
 import { type Host, obstacle, primaryGateways, serverAddresses } from './host.ts';
 import { hashOf, judged, makerOf } from './maker.ts';
 import {
@@ -85,7 +85,7 @@ export async function invite(
 }
 
 /** Forgets old invitations, and revokes earlier ones for the name, so that only one host gets it. */
-async function makeRoom(deps: EndpointDeps, kind: InvitationKind, name: string): Promise<void> {
+async function makeRoom(deps: JoinDeps, kind: InvitationKind, name: string): Promise<void> {
   const { store, raftApply, clock } = deps;
   const all = storedInvitations(store.view());
   let count = all.length;
@@ -106,7 +106,7 @@ async function makeRoom(deps: EndpointDeps, kind: InvitationKind, name: string):
   throw new RpcError(`${INVITATIONS_MAX} ${CONFLICTS.full}: use or revoke some of them first`);
 }
 
-export async function revoke(deps: EndpointDeps, id: string): Promise<InvitationStatus> {
+export async function revoke(deps: JoinDeps, id: string): Promise<InvitationStatus> {
   const record = storedInvitation(deps.store.view(), id);
   if (record === undefined) {
     throw new RpcError(`${deps.datacenter} ${NO_SUCH_INVITATION} ${JSON.stringify(id)}`);

@@ -16,7 +16,7 @@ import type { InviteRequest } from '../../model/invitation.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { ACL_TOKEN_READ } from '../../rpc/methods/acl.ts';
 import { tokenByAccessor } from '../../state/store/read/acl.ts';
-import type { EndpointDeps } from '../endpoints/deps.ts';
+import type { JoinDeps } from './host.ts';
 import type { InvitationRecord, Maker } from './records.ts';
 
 export function hashOf(content: string | Uint8Array): string {
@@ -25,7 +25,7 @@ export function hashOf(content: string | Uint8Array): string {
 
 /** `untilMs`: when the token expires. Rejects if the invitation would have ended already. */
 export async function makerOf(
-  deps: EndpointDeps,
+  deps: JoinDeps,
   { Token, From }: InviteRequest,
 ): Promise<{ readonly maker: Maker; readonly untilMs: number }> {
   const token = await deps.acls?.tokenOf(Token);
@@ -57,10 +57,7 @@ function expiryOf(token: ACLToken): number {
  * The record as it counts now: revoked if its maker has ended. This is not stored, because tokens
  * end in many ways, also by replication and under a leader of an earlier release.
  */
-export async function judged(
-  deps: EndpointDeps,
-  record: InvitationRecord,
-): Promise<InvitationRecord> {
+export async function judged(deps: JoinDeps, record: InvitationRecord): Promise<InvitationRecord> {
   const { maker } = record;
   if (maker === undefined || deps.clock.now() >= record.expiresAtMs) return record;
   const { Removed } = charterIn(deps.store.view());
@@ -70,7 +67,7 @@ export async function judged(
   return revoked === undefined ? record : { ...record, revoked };
 }
 
-async function endOfToken(deps: EndpointDeps, maker: Maker): Promise<string | undefined> {
+async function endOfToken(deps: JoinDeps, maker: Maker): Promise<string | undefined> {
   const token = await presentToken(deps, maker.accessorId);
   // An accessor ID can be given to a new token.
   if (token === null || hashOf(token.SecretID) !== maker.secretHash) {
@@ -82,7 +79,7 @@ async function endOfToken(deps: EndpointDeps, maker: Maker): Promise<string | un
 }
 
 /** A secondary that does not replicate tokens asks the primary. */
-async function presentToken(deps: EndpointDeps, TokenID: string): Promise<ACLToken | null> {
+async function presentToken(deps: JoinDeps, TokenID: string): Promise<ACLToken | null> {
   const stored = tokenByAccessor(deps.store.view(), TokenID).result;
   const Datacenter = deps.replication()?.primary;
   if (stored !== null || Datacenter === undefined || deps.acls?.usesStoredTokens()) return stored;

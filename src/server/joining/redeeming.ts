@@ -22,9 +22,9 @@ import { Grant, type RedeemReply, type RedeemRequest } from '../../model/invitat
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { PkiError } from '../../wire/tls/pki/pki-error.ts';
 import { readRequest } from '../../wire/tls/pki/request.ts';
-import type { EndpointDeps } from '../endpoints/deps.ts';
 import { admitDatacenter } from '../primary/removals.ts';
 import { allTokens, writeDatacenterAccess, writeNodeToken } from './access-writes.ts';
+import type { JoinDeps } from './host.ts';
 import { type Host, obstacle, primaryGateways, primaryOf, serverAddresses } from './host.ts';
 import { hashOf, judged } from './maker.ts';
 import {
@@ -61,7 +61,7 @@ export async function redeemInvitation(host: Host, request: RedeemRequest): Prom
 }
 
 /** Without the secret, a caller learns nothing about the invitation. */
-async function authenticated(deps: EndpointDeps, { ID, Secret }: RedeemRequest) {
+async function authenticated(deps: JoinDeps, { ID, Secret }: RedeemRequest) {
   const record = storedInvitation(deps.store.view(), ID);
   if (record?.secretHash === hashOf(Secret)) return record;
   if (record !== undefined && statusOf(record, deps.clock.now()).State === 'open') {
@@ -112,11 +112,7 @@ async function bind(host: Host, record: InvitationRecord, used: User) {
 }
 
 /** Whether the same host asks again. After a removal, or the deletion of its token, it may not. */
-function isRepetition(
-  deps: EndpointDeps,
-  record: InvitationRecord,
-  { node, keyHash }: User,
-): boolean {
+function isRepetition(deps: JoinDeps, record: InvitationRecord, { node, keyHash }: User): boolean {
   if (record.used?.keyHash !== keyHash || record.used.node !== node) return false;
   const datacenter = record.kind === 'datacenter' ? record.name : deps.datacenter;
   if (record.granted && charterIn(deps.store.view()).Removed.includes(datacenter)) return false;
@@ -127,7 +123,7 @@ function isRepetition(
 }
 
 /** A former holder of the name keeps no rights. */
-async function deleteFormerTokens(deps: EndpointDeps, { kind, name }: InvitationRecord) {
+async function deleteFormerTokens(deps: JoinDeps, { kind, name }: InvitationRecord) {
   const ofNode = tokenDescription(deps.datacenter, `agent ${name}`);
   const TokenIDs = allTokens(deps.store.view())
     .filter((token) =>

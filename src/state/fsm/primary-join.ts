@@ -71,8 +71,3 @@ export function lossText(primary: string, losses: readonly Loss[]): string {
     `Nothing is replicated before ${inSentence(mobius('operator join-primary', {}, primary))} agrees`
   );
 }
-
-/** The leader's knowledge of the join, for the API. */
-export interface JoinBoard {
-  losses: readonly Loss[];
-}

@@ -85,10 +85,20 @@ const CLIENT_AUTH_OID = '1.3.6.1.5.5.7.3.2';
 export class TlsConfigurator {
   readonly #settings: TlsSettings;
   #material: TlsMaterial;
-  #meshRoots: () => readonly string[] = () => [];
+  readonly #meshRoots: () => readonly string[];
   #given = NOTHING_GIVEN;
 
-  constructor(settings: TlsSettings, material: TlsMaterial) {
+  /**
+   * `meshRoots`: the PEM texts of the mesh CA, if its certificates are trusted too
+   * (`auto_encrypt.allow_tls`). It is called for each connection. These certificates never prove that
+   * a peer is a server.
+   */
+  constructor(
+    settings: TlsSettings,
+    material: TlsMaterial,
+    meshRoots = (): readonly string[] => [],
+  ) {
+    this.#meshRoots = meshRoots;
     this.#settings = settings;
     this.#material = material;
   }
@@ -96,15 +106,6 @@ export class TlsConfigurator {
   /** Replaces the certificates for new connections. */
   update(material: TlsMaterial): void {
     this.#material = material;
-  }
-
-  /**
-   * Also trusts certificates of the mesh CA (`auto_encrypt.allow_tls`). `roots` is called for each
-   * connection and returns the CA's PEM texts. These certificates never prove that a peer is a
-   * server.
-   */
-  trustMesh(roots: () => readonly string[]): void {
-    this.#meshRoots = roots;
   }
 
   /**

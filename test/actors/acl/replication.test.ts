@@ -101,7 +101,7 @@ describe('a new secondary', () => {
     expect(secondary.log.lines.filter(({ level }) => level === 'warn')).toEqual([]);
 
     secondary.cut = false;
-    secondary.copies.wake();
+    secondary.linkRecovered();
     await simulation.run(1000);
     expect((await status()).LastErrorMessage).toBe('');
   });

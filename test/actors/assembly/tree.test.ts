@@ -113,6 +113,7 @@ describe('the tree of an agent', () => {
           socket-transport.lan
           gossip.lan
         supervisor.local  one-for-one, 5
+          local-view
           checks
           local-services
           coordinate-sender
@@ -141,6 +142,7 @@ describe('the tree of an agent', () => {
           socket-transport.lan
           gossip.lan
         supervisor.local  one-for-one, 5
+          local-view
           checks
           local-services
           coordinate-sender
@@ -249,7 +251,7 @@ describe('the tree of an agent', () => {
       ?.send({ type: 'lan-members.changed', view: null });
     const supervisor = agent.root.actor.getSnapshot().children['supervisor.local'];
     const restarted = (): boolean => {
-      const [, child] = supervisor.getSnapshot().context.view;
+      const [, , child] = supervisor.getSnapshot().context.view;
       return child.restarts === 1 && child.status === 'running';
     };
     await at.simulation.runUntil(restarted, 30_000);

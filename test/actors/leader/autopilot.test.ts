@@ -90,7 +90,7 @@ function lead() {
       ),
     statsOf: async () => ({ LastContact: 0, LastTerm: 2, LastIndex: 9 }),
     failedInWan: () => false,
-    board: { state: null },
+    publish: () => {},
   });
   createActor(logic, { clock }).start();
   return { clock, done, promotion, status };

@@ -10,7 +10,6 @@ import { createFederationReplicatorActor } from '../../../actors/leader/federati
 import { REPLICATION_PAUSES } from '../../../actors/leader/replicator.ts';
 import type { Message } from '../../../machines/messages.ts';
 import { Copies } from '../../../src/federation/replication/copies.ts';
-import { SupportLatch } from '../../../src/federation/support.ts';
 import {
   type FederationState,
   FederationStateRequest,
@@ -62,12 +61,6 @@ function setUp(seed: number) {
   return { simulation, world, log, copies, bus, fsm, raftApply, refusals, put, names, start };
 }
 
-function latched(): SupportLatch {
-  const support = new SupportLatch();
-  support.set();
-  return support;
-}
-
 const unreachable: RpcCaller = {
   call: () => Promise.reject(new Error('Remote DC has no server currently reachable')),
 };
@@ -116,7 +109,7 @@ describe('federation replicator', () => {
   type Outcome = Message<'replication.failed' | 'replication.succeeded'>;
 
   /** The replicator of dc2, the results that it reports to the locator, and its writes. */
-  function replicate(t: ReturnType<typeof setUp>, rpc: RpcCaller, support = latched()) {
+  function replicate(t: ReturnType<typeof setUp>, rpc: RpcCaller, supported = () => true) {
     const reported: Outcome[] = [];
     const written: string[] = [];
     t.bus.receive<Outcome['type']>('gateway-locator', (message) => {
@@ -136,13 +129,13 @@ describe('federation replicator', () => {
       rpc,
       raftApply,
       store: t.fsm.store,
-      support,
+      supported,
       datacenter: 'dc2',
       primaryDatacenter: 'dc1',
       token: () => '',
     };
-    t.start(createFederationReplicatorActor(deps), REPLICATION_PAUSES);
-    return { reported, written };
+    const actor = t.start(createFederationReplicatorActor(deps), REPLICATION_PAUSES);
+    return { reported, written, actor };
   }
 
   /** A primary that answers the first poll, and after it only once its index is another one. */
@@ -167,15 +160,17 @@ describe('federation replicator', () => {
     ]);
   });
 
-  test('any other failure is logged once, and a wake ends the pause', async () => {
+  test('any other failure is logged once, and a new token ends the pause', async () => {
     const t = setUp(3);
-    const { reported } = replicate(t, { call: () => Promise.reject(new Error('ACL not found')) });
+    const { reported, actor } = replicate(t, {
+      call: () => Promise.reject(new Error('ACL not found')),
+    });
     await t.simulation.run(200_000);
     expect(t.log.lines.filter(({ level }) => level === 'warn')).toMatchObject([
       { fields: { error: 'failed to retrieve federation states: ACL not found' } },
     ]);
     const attempts = reported.length;
-    t.copies.wake();
+    actor.send({ type: 'tokens.changed' });
     await t.simulation.run(10);
     expect(reported).toHaveLength(attempts + 1);
   });
@@ -210,11 +205,12 @@ describe('federation replicator', () => {
 
   test('nothing is fetched before all servers support federation states', async () => {
     const t = setUp(11);
-    const support = new SupportLatch();
-    const { reported } = replicate(t, unreachable, support);
+    let supported = false;
+    const { reported, actor } = replicate(t, unreachable, () => supported);
     await t.simulation.run(60_000);
     expect(reported).toEqual([]);
-    support.set();
+    supported = true;
+    actor.send({ type: 'federation-states.supported' });
     await t.simulation.run(10);
     expect(reported).toHaveLength(1);
   });
@@ -226,11 +222,10 @@ describe('federation anti-entropy', () => {
     clock: t.world.clock,
     random: t.world.random,
     rpc: unreachable,
-    copies: t.copies,
     raftApply: t.raftApply,
     verifyLeader: async () => {},
     store: t.fsm.store,
-    support: latched(),
+    supported: () => true,
     datacenter,
     primaryDatacenter: 'dc1',
     token: () => '',
@@ -262,12 +257,15 @@ describe('federation anti-entropy', () => {
 
   test('without support nothing is read, written or logged; with support all is', async () => {
     const t = setUp(6);
-    const support = new SupportLatch();
-    t.start(createFederationAntiEntropyActor({ ...deps(t, 'dc1'), support }));
+    let supported = false;
+    const actor = t.start(
+      createFederationAntiEntropyActor({ ...deps(t, 'dc1'), supported: () => supported }),
+    );
     await t.simulation.run(60_000);
     expect(t.names()).toEqual([]);
     expect(t.log.lines).toEqual([]);
-    support.set();
+    supported = true;
+    actor.send({ type: 'federation-states.supported' });
     await t.simulation.run(10);
     expect(t.names()).toEqual(['dc1']);
   });

@@ -18,12 +18,12 @@ import { KEPT_BYTES_MAX, keptAnswers } from '../../../src/rpc/kept-answers.ts';
 import { OwnCall, type RpcCaller } from '../../../src/rpc/method.ts';
 import { HEALTH_SERVICE_NODES } from '../../../src/rpc/methods/health.ts';
 import { catalogEndpoints } from '../../../src/server/endpoints/catalog.ts';
-import type { EndpointDeps } from '../../../src/server/endpoints/deps.ts';
 import { healthEndpoints } from '../../../src/server/endpoints/health.ts';
 import { guardedAll } from '../../../src/server/endpoints/index.ts';
 import { kvsEndpoints } from '../../../src/server/endpoints/kvs.ts';
 import type { StoreSource } from '../../../src/state/store/store.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
+import { simulatedServer } from '../../support/simulated-server.ts';
 import { StoreHarness, sessionId } from '../../support/store-harness.ts';
 
 const TABLE = new RouteTable([...KV_ROUTES, ...HEALTH_ROUTES, ...CATALOG_ROUTES]);
@@ -42,18 +42,8 @@ function callerOf(
   access: 'open' | 'by tokens',
   clock = new ManualClock(),
 ): RpcCaller {
-  const acls = {
-    resolve: (token: string) => RIGHTS.get(token),
-    settings: { keyListPolicy: false },
-  };
-  const deps = {
-    acls: access === 'open' ? null : acls,
-    datacenter: 'dc1',
-    store,
-    clock,
-    random: { float: () => 0 },
-    consensus: { view: () => ({ leading: true }), holdsLease: () => true, restored: () => true },
-  } as unknown as EndpointDeps;
+  const acls = { resolve: (token: string) => RIGHTS.get(token) as PolicyAuthorizer };
+  const deps = simulatedServer({ acls: access === 'open' ? null : acls, store, clock });
   const all = [...kvsEndpoints(deps), ...healthEndpoints(deps), ...catalogEndpoints(deps)];
   const methods = new Map(guardedAll(deps, all).map((served) => [served.method.name, served]));
   return {

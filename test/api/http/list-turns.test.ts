@@ -24,10 +24,10 @@ import { CATALOG_SERVICE_NODES } from '../../../src/rpc/methods/catalog.ts';
 import { INTERNAL_SERVICE_DUMP } from '../../../src/rpc/methods/internal.ts';
 import { catalogEndpoints } from '../../../src/server/endpoints/catalog.ts';
 import { catalogSumEndpoints } from '../../../src/server/endpoints/catalog-sums.ts';
-import type { EndpointDeps } from '../../../src/server/endpoints/deps.ts';
 import { healthEndpoints } from '../../../src/server/endpoints/health.ts';
 import { internalEndpoints } from '../../../src/server/endpoints/internal.ts';
 import { CountedStore } from '../../support/counted-rows.ts';
+import { simulatedServer } from '../../support/simulated-server.ts';
 import { StoreHarness } from '../../support/store-harness.ts';
 import { WorkingClock } from '../../support/working-clock.ts';
 
@@ -103,14 +103,7 @@ function filled(): StoreHarness {
 }
 
 function contextOf(store: CountedStore, clock: WorkingClock): HttpContext {
-  const deps = {
-    acls: null,
-    datacenter: 'dc1',
-    store,
-    clock,
-    random: { float: () => 0 },
-    consensus: { view: () => ({ leading: true }), holdsLease: () => true, restored: () => true },
-  } as unknown as EndpointDeps;
+  const deps = simulatedServer({ store, clock });
   const all = [
     ...healthEndpoints(deps),
     ...catalogEndpoints(deps),

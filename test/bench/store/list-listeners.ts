@@ -7,19 +7,17 @@ import { RouteTable } from '../../../src/api/http/router.ts';
 import { RpcPool } from '../../../src/rpc/client/pool.ts';
 import { OwnCall, type RpcCaller } from '../../../src/rpc/method.ts';
 import { RpcServer } from '../../../src/rpc/server/server.ts';
-import type { EndpointDeps } from '../../../src/server/endpoints/deps.ts';
 import { kvsEndpoints } from '../../../src/server/endpoints/kvs.ts';
 import type { StoreSource } from '../../../src/state/store/store.ts';
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import type { World } from '../../../src/world/world.ts';
+import { simulatedServer } from '../../support/simulated-server.ts';
 
 const HOST = '127.0.0.1';
 
 /** Calls the endpoints of a leader with this store, in the same process. */
-export function leaderCaller({ clock, random }: World, store: StoreSource): RpcCaller {
-  const view = () => ({ leading: true });
-  const consensus = { view, holdsLease: () => true };
-  const methods = kvsEndpoints({ clock, random, store, consensus } as unknown as EndpointDeps);
+export function leaderCaller(world: World, store: StoreSource): RpcCaller {
+  const methods = kvsEndpoints(simulatedServer({ world, store }));
   return {
     call: async (method, request, by) => {
       const served = methods.find((one) => one.method.name === method.name);
@@ -34,7 +32,7 @@ export async function openRpc(
   caller: RpcCaller,
   port: number,
 ): Promise<void> {
-  const methods = kvsEndpoints({} as EndpointDeps).map(({ method }) => ({
+  const methods = kvsEndpoints(simulatedServer()).map(({ method }) => ({
     method,
     handle: (request: unknown) => caller.call(method, request),
   }));

@@ -172,6 +172,7 @@ it('reaches every state and transition', () => {
         { type: 'service.doomed', id: 'web' },
         { type: 'outputs.due' },
         { type: 'full-sync.due' },
+        { type: 'tokens.changed' },
         { type: 'lan-members.changed', view: members('join', 'consul') },
         { type: 'lan-members.changed', view: members('failed', 'node') },
         { type: 'leader.reported', node: 's1' },

@@ -2,6 +2,7 @@ import { it } from 'vitest';
 import { connectCaMachine } from '../../../machines/leader/connect-ca.ts';
 import { IndexedCARoots } from '../../../src/model/connect-ca.ts';
 import { modelTest } from '../../support/model-test.ts';
+import { RETRY_EVENTS } from './retry-events.ts';
 
 it('reaches every state and transition', () => {
   const id = (state: string): string => `0.connect-ca.${state}`;
@@ -24,7 +25,7 @@ it('reaches every state and transition', () => {
         return [done('tending', 'tended'), done('tending', 'rotated'), failed('tending')];
       }
       if (value === 'adopting') return [done('adopting'), failed('adopting')];
-      if (value === 'backingOff') return [done('backingOff')];
+      if (value === 'backingOff') return RETRY_EVENTS;
       if (value !== 'fetching') return [];
       return [done('fetching', IndexedCARoots.of({ Index: 7 })), failed('fetching')];
     },

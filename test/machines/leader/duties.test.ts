@@ -7,11 +7,13 @@ import {
   federationAntiEntropyMachine,
   type OwnState,
 } from '../../../machines/leader/federation-anti-entropy.ts';
+import { federationChecksMachine } from '../../../machines/leader/federation-checks.ts';
 import { federationPrunerMachine } from '../../../machines/leader/federation-pruner.ts';
 import type { FederationState } from '../../../src/model/federation-state.ts';
 import { gateway, membersView, record, server } from '../../support/federation-fixture.ts';
 import { modelTest } from '../../support/model-test.ts';
 import { createStepper, type Effect } from '../../support/step.ts';
+import { RETRY_EVENTS } from './retry-events.ts';
 
 const done = (id: string, output?: unknown) => ({ type: `xstate.done.actor.${id}`, output });
 const failed = (id: string, text = 'boom') => ({
@@ -36,6 +38,16 @@ function run(
   return { snapshot: step.snapshot, value: step.snapshot.value, did: own.map((e) => e.type), own };
 }
 
+test('the checks of the federation are updated again if a link switches during an update', () => {
+  const UPDATE = '0.federation-checks.updating';
+  const switched = { type: 'link.switched' };
+  modelTest(federationChecksMachine, {
+    events: ({ value }) => (value === 'updating' ? [done(UPDATE), failed(UPDATE)] : [switched]),
+  });
+  expect(run(federationChecksMachine, [done(UPDATE)]).value).toBe('waiting');
+  expect(run(federationChecksMachine, [switched, done(UPDATE)]).value).toBe('pausing');
+});
+
 describe('federation anti-entropy', () => {
   const A = 'federation-anti-entropy';
   const READ = `0.${A}.reading`;
@@ -50,9 +62,9 @@ describe('federation anti-entropy', () => {
     modelTest(federationAntiEntropyMachine, {
       events: (snapshot: AnyMachineSnapshot) => {
         if (snapshot.matches('reading')) {
-          return [own(null), own(stored), failed(READ)];
+          return [own(null), own(stored), failed(READ), { type: 'federation-states.supported' }];
         }
-        if (snapshot.matches('backingOff')) return [done(WRITE.replace('writing', 'backingOff'))];
+        if (snapshot.matches('backingOff')) return RETRY_EVENTS;
         return snapshot.matches('writing') ? [done(WRITE), failed(WRITE)] : [];
       },
       key: ({ index, failures }: AntiEntropyContext) => [index, Math.min(failures, 3)],

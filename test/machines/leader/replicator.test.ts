@@ -11,6 +11,7 @@ import { type ConfigEntryRow, configEntryRow } from '../../../src/model/config-e
 import { any, encode } from '../../../src/wire/msgpack/schema.ts';
 import { modelTest } from '../../support/model-test.ts';
 import { createStepper } from '../../support/step.ts';
+import { RETRY_EVENTS } from './retry-events.ts';
 
 function entry(Name: string, ModifyIndex: number, Protocol = 'http'): ConfigEntryRow {
   const fields = { Kind: 'service-defaults', Name, Protocol, CreateIndex: 1, ModifyIndex };
@@ -61,15 +62,28 @@ describe('a replicator', () => {
   it('reaches every state and transition', () => {
     modelTest(replicatorMachine, {
       inputs: [input],
-      key: ({ lastIndex, failures }) => [lastIndex, Math.min(failures, 2)],
+      key: ({ lastIndex, failures, retryDue }) => [lastIndex, retryDue, Math.min(failures, 2)],
       situationsMax: 2000,
       events: ({ value }) => {
-        if (value === 'waiting' || value === 'applying') return [done(value), failed(value)];
-        if (value === 'backingOff') return [done(value)];
+        if (value === 'waiting')
+          return [
+            done(value),
+            failed(value),
+            ...RETRY_EVENTS,
+            { type: 'federation-states.supported' },
+          ];
+        if (value === 'applying') return [done(value), failed(value)];
+        if (value === 'backingOff') return [done(value), ...RETRY_EVENTS];
         if (value !== 'fetching') return [];
         return [got(7, entry('a', 7)), got(3), failed('fetching')];
       },
     });
+  });
+
+  it.each(RETRY_EVENTS)('$type ends one pause, also if it came during the attempt', (retry) => {
+    expect(run(failed('fetching'), retry).value).toBe('waiting');
+    expect(run(retry, failed('fetching')).value).toBe('waiting');
+    expect(run(retry, failed('fetching'), permitted, failed('fetching')).value).toBe('backingOff');
   });
 
   it('remembers the index of a round once all is written', () => {
@@ -113,9 +127,10 @@ it('joining the primary reaches every state and transition', () => {
         return [
           ...['joined', 'refused', [], own].map((found) => done(value, found)),
           failed(value),
+          { type: 'tokens.changed' },
         ];
       }
-      return value === 'backingOff' ? [done(value)] : [done(String(value)), failed(String(value))];
+      return value === 'backingOff' ? RETRY_EVENTS : [done(String(value)), failed(String(value))];
     },
   });
 });

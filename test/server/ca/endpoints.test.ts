@@ -4,19 +4,17 @@ import { expect, it } from 'vitest';
 import { DCSpecificRequest } from '../../../src/model/blocks.ts';
 import { CASignRequest } from '../../../src/model/connect-ca.ts';
 import { insecureEndpoints } from '../../../src/server/endpoints/auto-encrypt.ts';
+import type { CaDeps } from '../../../src/server/endpoints/connect-ca.ts';
 import { connectCaEndpoints } from '../../../src/server/endpoints/connect-ca.ts';
-import type { EndpointDeps } from '../../../src/server/endpoints/deps.ts';
 import { intentionEndpoints } from '../../../src/server/endpoints/intention.ts';
-import { StoreHarness } from '../../support/store-harness.ts';
+import { simulatedServer } from '../../support/simulated-server.ts';
 
 async function answerOf(
-  connect: EndpointDeps['connect'],
+  connect: CaDeps['connect'],
   name: string,
   request: unknown,
 ): Promise<string> {
-  // Requests are rejected before any other part of the server is used.
-  const store: EndpointDeps['store'] = new StoreHarness().store;
-  const deps = { acls: null, connect, autoEncrypt: null, store } as EndpointDeps;
+  const deps = simulatedServer({ connect });
   const served = [
     ...connectCaEndpoints(deps),
     ...intentionEndpoints(deps),

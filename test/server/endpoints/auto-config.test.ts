@@ -8,11 +8,13 @@ import { createAgentRequest } from '../../../src/agent/certificate.ts';
 import { AutoConfigRequest, AutoConfigResponse } from '../../../src/model/auto-config.ts';
 import { autoConfigEndpoint } from '../../../src/server/endpoints/auto-config.ts';
 import type {
+  AutoConfigFacts,
   ConsensusView,
-  EndpointDeps,
   ServerAcls,
 } from '../../../src/server/endpoints/deps.ts';
 import { createNodeRandom } from '../../../src/world/node/random.ts';
+import type { Clock } from '../../../src/world/world.ts';
+import { type ServerSetup, simulatedServer } from '../../support/simulated-server.ts';
 import { StoreHarness } from '../../support/store-harness.ts';
 
 const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
@@ -28,14 +30,12 @@ const LEADING: Partial<ConsensusView> = { leading: true, leaderAddress: null };
 async function answerTo(
   given: Partial<AutoConfigRequest>,
   view = LEADING,
-  more: Partial<EndpointDeps> = {},
+  more: ServerSetup = {},
 ): Promise<string> {
-  const deps = {
-    replication: () => undefined,
+  const deps = simulatedServer({
     ...more,
-    datacenter: 'dc1',
-    clock: { now: () => NOW_S * 1000, monotonic: () => 0 },
-    consensus: { view: () => view },
+    clock: { now: () => NOW_S * 1000, monotonic: () => 0 } as Clock,
+    view: () => view,
     rpc: { call: () => Promise.reject(new Error('No cluster leader')) },
     autoConfig: {
       autoConfig: {
@@ -54,8 +54,8 @@ async function answerTo(
         passedOn.push(`${Datacenter} ${address}`);
         return AutoConfigResponse.of({});
       },
-    },
-  } as unknown as EndpointDeps;
+    } as unknown as AutoConfigFacts,
+  });
   const origin = { remote: null, signal: new AbortController().signal };
   const request = AutoConfigRequest.of({ Node: 'two', JWT: await jwt(), ...given });
   return Promise.resolve(autoConfigEndpoint(deps).handle(request, origin)).then(

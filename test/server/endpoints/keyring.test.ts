@@ -3,21 +3,21 @@
 import { expect, test } from 'vitest';
 import { decodeGoBase64 } from '../../../src/base/go/base64.ts';
 import { KeyringRequest, KeyringResponse } from '../../../src/model/event.ts';
-import type { RpcMethod } from '../../../src/rpc/method.ts';
-import type { EndpointDeps, KeyAnswers, KeyOrder } from '../../../src/server/endpoints/deps.ts';
+import type { RpcCaller, RpcMethod } from '../../../src/rpc/method.ts';
+import type { KeyAnswers, KeyOrder } from '../../../src/server/endpoints/deps.ts';
 import { keyringEndpoints } from '../../../src/server/endpoints/keyring.ts';
+import { type ServerSetup, simulatedServer } from '../../support/simulated-server.ts';
 
 const DONE: KeyAnswers = { messages: {}, keys: {}, primaryKeys: {}, nodes: 3, error: '' };
 
-function serverOf(dc1: Partial<EndpointDeps>) {
+function serverOf(dc1: ServerSetup) {
   const orders: string[] = [];
   const forwarded: KeyringRequest[] = [];
   const pool = (name: string) => async (order: KeyOrder) => {
     orders.push(`${name} ${order.operation} ${Buffer.from(order.key).toString()}`);
     return DONE;
   };
-  const deps = {
-    datacenter: 'dc1',
+  const deps = simulatedServer({
     datacenters: () => ['dc1', 'dc2', 'dc3'],
     keys: { lan: pool('lan'), wan: pool('wan') },
     rpc: {
@@ -26,10 +26,9 @@ function serverOf(dc1: Partial<EndpointDeps>) {
         forwarded.push(request);
         return { Responses: [KeyringResponse.of({ Datacenter: request.Datacenter })] };
       },
-    },
-    consensus: { view: () => ({ leading: true, leaderAddress: null, lastContactMs: 0 }) },
+    } as RpcCaller,
     ...dc1,
-  } as unknown as EndpointDeps;
+  });
   const [served] = keyringEndpoints(deps);
   const ask = async (request: Partial<KeyringRequest>) =>
     (await served?.handle(KeyringRequest.of(request), {

@@ -11,17 +11,16 @@ import {
   PreparedQueryRequest,
   ServiceQuery,
 } from '../../../src/model/prepared-query.ts';
+import type { RpcCaller } from '../../../src/rpc/method.ts';
 import { RpcError, type RpcMethod } from '../../../src/rpc/method.ts';
 import * as method from '../../../src/rpc/methods/prepared-query.ts';
-import type { EndpointDeps } from '../../../src/server/endpoints/deps.ts';
 import { preparedQueryEndpoints } from '../../../src/server/endpoints/prepared-query.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
-import { silentLog } from '../../../src/world/log/log.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
+import { simulatedServer } from '../../support/simulated-server.ts';
 import { StoreHarness, sessionId } from '../../support/store-harness.ts';
 
 const ORIGIN = { remote: null, signal: new AbortController().signal };
-const VIEW = { leading: true, leaderAddress: 'a', lastContactMs: 0, readyForConsistentReads: true };
 
 const CUT_OFF = 'the link is down';
 
@@ -43,27 +42,13 @@ beforeEach(() => {
   }
 });
 
-function deps(): EndpointDeps {
-  return {
-    datacenter: 'dc1',
-    acls: null,
-    store: store.store,
+function deps() {
+  return simulatedServer({
+    state: store,
     clock: new ManualClock(),
-    random: { float: () => chance, bytes: (n: number) => new Uint8Array(n).fill(++drawn) },
-    log: silentLog,
-    consensus: {
-      view: () => VIEW,
-      restored: () => true,
-      holdsLease: () => true,
-      verifyLeader: async () => {},
-    },
+    random: { float: () => chance, uint32: () => 0, bytes: (n) => new Uint8Array(n).fill(++drawn) },
     datacenters: () => ['dc1', ...Object.keys(remotes)],
     isCutOff: (name: string) => remotes[name] === CUT_OFF,
-    raftApply: async (type: never, codec: never, request: never) => {
-      const answer = store.apply(type, codec, request);
-      if (answer instanceof Error) throw answer;
-      return answer;
-    },
     rpc: {
       call: async (_: unknown, request: { readonly Datacenter: string }) => {
         asked.push(request.Datacenter);
@@ -72,8 +57,8 @@ function deps(): EndpointDeps {
         const Nodes = answer.map((name) => ({ Node: { Node: name }, Service: null, Checks: null }));
         return { Nodes, Datacenter: request.Datacenter };
       },
-    },
-  } as unknown as EndpointDeps;
+    } as RpcCaller,
+  });
 }
 
 function call<Request, Reply>(to: RpcMethod<Request, Reply>, request: Request): Promise<Reply> {

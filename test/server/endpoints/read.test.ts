@@ -2,20 +2,18 @@
 
 import { describe, expect, it } from 'vitest';
 import { QueryOptions } from '../../../src/model/blocks.ts';
-import type { EndpointDeps } from '../../../src/server/endpoints/deps.ts';
 import { answerRead } from '../../../src/server/endpoints/read.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
-import { StoreHarness } from '../../support/store-harness.ts';
+import { simulatedServer } from '../../support/simulated-server.ts';
 
 const ORIGIN = { remote: null, signal: new AbortController().signal };
 
 function start() {
-  const { store } = new StoreHarness();
   const clock = new ManualClock();
   const disk = { read: false };
   const view = () => ({ leading: false, leaderAddress: null, lastContactMs: null });
-  const consensus = { view, restored: () => disk.read };
-  const deps = { store, clock, consensus } as unknown as EndpointDeps;
+  const consensus = { restored: () => disk.read };
+  const deps = simulatedServer({ clock, view, consensus });
   let reads = 0;
   const answer = answerRead(deps, QueryOptions.of({ AllowStale: true }), ORIGIN, () => {
     reads++;
@@ -45,16 +43,14 @@ describe('a stale read at a server that has just started', () => {
 
 describe('consistent reads', () => {
   it('share one verification of leadership if they arrive in the same turn', async () => {
-    const { store } = new StoreHarness();
     const clock = new ManualClock();
     let verifications = 0;
     const consensus = {
-      view: () => ({ leading: true, readyForConsistentReads: true }),
       verifyLeader: async () => {
         verifications += 1;
       },
     };
-    const deps = { store, clock, consensus } as unknown as EndpointDeps;
+    const deps = simulatedServer({ clock, consensus });
     const ask = () =>
       answerRead(deps, QueryOptions.of({ RequireConsistent: true }), ORIGIN, () => ({
         index: 7,

@@ -4,23 +4,24 @@ import { expect, test } from 'vitest';
 import { SessionSpecificRequest } from '../../../src/model/session.ts';
 import { routeOf } from '../../../src/rpc/method.ts';
 import { SESSION_RENEW } from '../../../src/rpc/methods/session.ts';
-import type { EndpointDeps } from '../../../src/server/endpoints/deps.ts';
 import { sessionEndpoints } from '../../../src/server/endpoints/session.ts';
+import { simulatedServer } from '../../support/simulated-server.ts';
 
 const ID = '11111111-2222-3333-4444-555555555555';
 
 test('a renewal that had to wait is rejected when another server leads by then', async () => {
   let leading = true;
   let endIsWritten = (): void => {};
-  const deps = {
-    consensus: { view: () => ({ leading }) },
+  const deps = simulatedServer({
+    view: () => ({ leading }),
     sessionTimers: {
+      ...simulatedServer().sessionTimers,
       settled: () =>
         new Promise<void>((resolve) => {
           endIsWritten = resolve;
         }),
     },
-  } as unknown as EndpointDeps;
+  });
   const renew = sessionEndpoints(deps).find(({ method }) => method === SESSION_RENEW);
   const { signal } = new AbortController();
   const request = SessionSpecificRequest.of({ SessionID: ID });

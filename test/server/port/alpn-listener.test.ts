@@ -295,7 +295,8 @@ describe('the server port', () => {
   });
 
   it('accepts certificates of the mesh like others, except for raft', async () => {
-    const fixture = await open({ settings: { verifyIncoming: true } });
+    const meshRoots: string[] = [];
+    const fixture = await open({ settings: { verifyIncoming: true }, meshRoots: () => meshRoots });
     const { random, clock } = fixture.world;
     const making = { random, nowMs: clock.now() };
     const mesh = createCa({ days: 1 }, making);
@@ -314,7 +315,7 @@ describe('the server port', () => {
     const alpn = (protocol: string) => ({ alpn: [protocol], identity: pretender });
     const untrusted = collect(await fixture.connectTls(alpn('consul/rpc-single')));
     await until(() => untrusted.closed() || untrusted.ended());
-    fixture.tls.trustMesh(() => [mesh.certPem]);
+    meshRoots.push(mesh.certPem);
     const stream = await fixture.connectTls(alpn('consul/rpc-single'));
     const got = collect(stream);
     stream.write(request('trusted'));

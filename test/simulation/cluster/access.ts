@@ -5,7 +5,11 @@
  */
 
 import { createActor } from 'xstate';
-import { createRpcRouterActor, type RpcRouter } from '../../../actors/rpc/rpc-router.ts';
+import {
+  createRpcRouterActor,
+  type RpcRouter,
+  type RpcRouterDeps,
+} from '../../../actors/rpc/rpc-router.ts';
 import type { RouterInput } from '../../../machines/rpc/router.types.ts';
 import type { Member, MembersView } from '../../../src/model/member.ts';
 import { RpcPool } from '../../../src/rpc/client/pool.ts';
@@ -48,13 +52,8 @@ export function serveAgents(
     dispatch: (served, request, origin) => router.forwarder.dispatch(served, request, origin),
   });
   const pool = poolOf(world);
-  const router = routerOf(world, pool, node, server);
-  router.forwarder.followerReads = new FollowerReads({
-    ...state,
-    pool,
-    clock: world.clock,
-    acls: null,
-  });
+  const followerReads = new FollowerReads({ ...state, pool, clock: world.clock, acls: null });
+  const router = routerOf(world, pool, node, { registry: server.registry, followerReads });
   void world.network.listenTcp({ address, port: RPC_PORT }, (stream) => server.serveMulti(stream));
   return { router, input: inputOf(world, 'server', node) };
 }
@@ -65,7 +64,12 @@ function poolOf({ clock, network }: World): RpcPool {
   return new RpcPool({ dialer: { dial }, clock });
 }
 
-function routerOf(world: World, pool: RpcPool, node: string, server?: RpcServer): RpcRouter {
+function routerOf(
+  world: World,
+  pool: RpcPool,
+  node: string,
+  server?: Pick<RpcRouterDeps, 'registry' | 'followerReads'>,
+): RpcRouter {
   return createRpcRouterActor({
     world,
     log: silentLog,
@@ -74,7 +78,7 @@ function routerOf(world: World, pool: RpcPool, node: string, server?: RpcServer)
     datacenter: DATACENTER,
     primaryDatacenter: DATACENTER,
     pool,
-    ...(server !== undefined && { registry: server.registry }),
+    ...server,
   });
 }
 

@@ -3,7 +3,6 @@
 import { Session, SessionRequest } from '../../../src/model/session.ts';
 import type { ServedMethod } from '../../../src/rpc/method.ts';
 import { catalogEndpoints } from '../../../src/server/endpoints/catalog.ts';
-import type { EndpointDeps } from '../../../src/server/endpoints/deps.ts';
 import { kvsEndpoints } from '../../../src/server/endpoints/kvs.ts';
 import { sessionEndpoints } from '../../../src/server/endpoints/session.ts';
 import { statusEndpoints } from '../../../src/server/endpoints/status.ts';
@@ -14,8 +13,9 @@ import type { Fsm } from '../../../src/state/fsm/fsm.ts';
 import type { createRaftApply } from '../../../src/state/fsm/raft-apply.ts';
 import type { LockDelays } from '../../../src/state/store/lock-delays.ts';
 import { SessionTimers } from '../../../src/state/store/session-timers.ts';
-import { type MemoryLog, silentLog } from '../../../src/world/log/log.ts';
+import type { MemoryLog } from '../../../src/world/log/log.ts';
 import type { World } from '../../../src/world/world.ts';
+import { simulatedServer } from '../../support/simulated-server.ts';
 import { DATACENTER } from './datacenter.ts';
 
 /** The endpoints that callers and autopilot use. */
@@ -56,23 +56,13 @@ interface Parts {
   readonly lockDelays: LockDelays;
 }
 
-function noGossip(): Promise<never> {
-  return Promise.reject(new Error('there is no gossip'));
-}
-
 /** Without gossip there are no other datacenters, no events and no server names. */
-function endpointDeps(parts: Parts, ready: () => boolean): EndpointDeps {
+function endpointDeps(parts: Parts, ready: () => boolean) {
   const { world, fsm, consensus, raftApply, timers, lockDelays } = parts;
-  return {
+  return simulatedServer({
     datacenter: DATACENTER,
-    acls: null,
-    replication: () => undefined,
-    connect: { enabled: false, primary: true },
-    autoEncrypt: null,
     store: fsm.store,
-    clock: world.clock,
-    random: world.random,
-    world: { ...world, allowed: { configured: null, paths: [], addresses: [] } },
+    world,
     raftApply,
     consensus: {
       view: () => {
@@ -95,20 +85,9 @@ function endpointDeps(parts: Parts, ready: () => boolean): EndpointDeps {
       removeServer: (id) => consensus.removeServer(id, { prevIndex: 0 }),
       transferLeadership: (to) => consensus.leadershipTransfer(to),
     },
-    rpc: { call: () => Promise.reject(new Error('there are no other datacenters')) },
-    log: silentLog,
-    autopilot: () => null,
     sessionTimers: timers,
     lockDelayMs: (key) => lockDelays.remainingMs(key),
-    datacenters: () => [DATACENTER],
-    isCutOff: () => false,
-    serverName: () => null,
-    federationStatesSupported: () => true,
-    fireEvent: noGossip,
-    keys: { lan: noGossip, wan: null },
-    datacenterMaps: () => [],
-    updateCoordinate: () => {},
-  };
+  });
 }
 
 export function methodsOf(parts: Parts, ready: () => boolean): readonly ServedMethod[] {

@@ -73,7 +73,7 @@ function autopilotOf(cluster: Cluster, leader: SimulatedServer) {
       return { ...told, LastContact: parseGoDuration(told.LastContact) ?? 0 };
     },
     failedInWan: () => false,
-    board: { state: null },
+    publish: () => {},
   });
 }
 

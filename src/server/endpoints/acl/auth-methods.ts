@@ -15,13 +15,15 @@ import { RpcError, type ServedMethod, serve } from '../../../rpc/method.ts';
 import * as method from '../../../rpc/methods/acl.ts';
 import { COMMAND_TYPES } from '../../../state/fsm/command-types.ts';
 import { authMethodByName, authMethods } from '../../../state/store/index.ts';
-import type { EndpointDeps } from '../deps.ts';
+import type { Needs, WriteDeps } from '../deps.ts';
 import { answerRead } from '../read.ts';
 import { TTL_MAX_NS, TTL_MIN_NS } from './names.ts';
 import { written } from './policies.ts';
 
 /** Opens a stored auth method, so that it can verify tokens. */
 export type OpenMethods = (row: ACLAuthMethod) => Promise<AuthMethod>;
+
+type AuthMethodDeps = WriteDeps & Needs<'replication' | 'world'>;
 
 /** Opens each version of an auth method once. This is safe because rows are immutable. */
 export function openMethods(deps: LoginDeps): OpenMethods {
@@ -41,7 +43,7 @@ export function openMethods(deps: LoginDeps): OpenMethods {
   };
 }
 
-export function authMethodEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+export function authMethodEndpoints(deps: AuthMethodDeps): readonly ServedMethod[] {
   return [
     serve(method.ACL_AUTH_METHOD_READ, async (request, origin) =>
       answerRead(deps, request, origin, (reader) => {
@@ -69,7 +71,7 @@ export function authMethodEndpoints(deps: EndpointDeps): readonly ServedMethod[]
   ];
 }
 
-async function setAuthMethod(deps: EndpointDeps, given: ACLAuthMethod): Promise<ACLAuthMethod> {
+async function setAuthMethod(deps: AuthMethodDeps, given: ACLAuthMethod): Promise<ACLAuthMethod> {
   const refused = (why: string): RpcError => new RpcError(`Invalid Auth Method: ${why}`);
   if (given.Name === '') throw refused('no Name is set');
   if (!isAuthMethodName(given.Name)) {

@@ -13,16 +13,13 @@ import * as method from '../../../rpc/methods/acl.ts';
 import { COMMAND_TYPES } from '../../../state/fsm/command-types.ts';
 import { authMethodByName, bindingRuleById, bindingRules } from '../../../state/store/index.ts';
 import type { StoreReader } from '../../../state/store/view.ts';
-import type { EndpointDeps } from '../deps.ts';
+import type { WriteDeps } from '../deps.ts';
 import { answerRead } from '../read.ts';
 import type { OpenMethods } from './auth-methods.ts';
 import { freshUuid } from './names.ts';
 import { written } from './policies.ts';
 
-export function bindingRuleEndpoints(
-  deps: EndpointDeps,
-  open: OpenMethods,
-): readonly ServedMethod[] {
+export function bindingRuleEndpoints(deps: WriteDeps, open: OpenMethods): readonly ServedMethod[] {
   return [
     serve(method.ACL_BINDING_RULE_READ, async (request, origin) =>
       answerRead(deps, request, origin, (reader) => {
@@ -53,7 +50,7 @@ export function bindingRuleEndpoints(
 }
 
 async function setBindingRule(
-  deps: EndpointDeps,
+  deps: WriteDeps,
   open: OpenMethods,
   given: ACLBindingRule,
 ): Promise<ACLBindingRule> {
@@ -77,7 +74,7 @@ async function setBindingRule(
 }
 
 /** The rule with its ID, new or existing. An existing rule keeps its auth method. */
-function identified(deps: EndpointDeps, view: StoreReader, given: ACLBindingRule): ACLBindingRule {
+function identified(deps: WriteDeps, view: StoreReader, given: ACLBindingRule): ACLBindingRule {
   const find = (id: string): ACLBindingRule | null => bindingRuleById(view, id).result;
   if (given.ID === '') {
     return { ...given, ID: freshUuid(deps.random, (id) => find(id) !== null) };

@@ -6,7 +6,7 @@ import type { ACLPolicy, ACLToken } from '../../../model/acl.ts';
 import type { ExpandedTokenInfo } from '../../../model/acl-rpc.ts';
 import { policyById, roleById } from '../../../state/store/index.ts';
 import type { StoreReader } from '../../../state/store/view.ts';
-import type { EndpointDeps } from '../deps.ts';
+import type { Needs } from '../deps.ts';
 
 export const NOT_EXPANDED: ExpandedTokenInfo = {
   ExpandedPolicies: null,
@@ -18,7 +18,7 @@ export const NOT_EXPANDED: ExpandedTokenInfo = {
 
 /** Links to deleted objects are skipped. */
 export function expandedToken(
-  { acls }: EndpointDeps,
+  { acls }: Needs<'acls'>,
   reader: StoreReader,
   token: ACLToken,
 ): ExpandedTokenInfo {

@@ -20,15 +20,17 @@ import * as method from '../../../rpc/methods/acl.ts';
 import { policyById, roleById } from '../../../state/store/index.ts';
 import { decode } from '../../../wire/msgpack/schema.ts';
 import { inTurns, type Steps } from '../../../world/turns.ts';
-import type { EndpointDeps, ServerAcls } from '../deps.ts';
+import type { Needs, ReadDeps, ServerAcls } from '../deps.ts';
 import { queryMeta, readable } from '../read.ts';
 
 const REASONS_MAX = 50;
 /** Maximum number of recorded checks. For a long list, those of the first rows are enough. */
 const QUESTIONS_MAX = 10_000;
 
+type ExplainDeps = ReadDeps & Needs<'acls' | 'rpc'>;
+
 export function explainEndpoints(
-  deps: EndpointDeps,
+  deps: ExplainDeps,
   methods: readonly ServedMethod[],
 ): readonly ServedMethod[] {
   const { acls } = deps;
@@ -63,7 +65,7 @@ export function explainEndpoints(
 
 /** The token of the request, or the one that it names, wherever it is stored. */
 async function tokenOf(
-  deps: EndpointDeps,
+  deps: ExplainDeps,
   acls: ServerAcls,
   { AccessorID, Token }: ACLExplainRequest,
 ): Promise<ACLToken> {
@@ -74,7 +76,7 @@ async function tokenOf(
 }
 
 async function readToken(
-  { datacenter: Datacenter, rpc }: EndpointDeps,
+  { datacenter: Datacenter, rpc }: ExplainDeps,
   TokenID: string,
   Token: string,
 ): Promise<ACLToken | null> {
@@ -83,7 +85,7 @@ async function readToken(
   return (await rpc.call(method.ACL_TOKEN_READ, request)).Token;
 }
 
-function explainerOf(deps: EndpointDeps, acls: ServerAcls, token: ACLToken): Explainer {
+function explainerOf(deps: ExplainDeps, acls: ServerAcls, token: ACLToken): Explainer {
   const view = deps.store.view();
   const sources = ruleSources(token, deps.datacenter, {
     policy: (id) => policyById(view, id).result ?? undefined,
@@ -183,7 +185,7 @@ interface Trial {
 }
 
 async function isRefused(
-  deps: EndpointDeps,
+  deps: ExplainDeps,
   { settings }: ServerAcls,
   { method: { needs }, handle }: ServedMethod,
   { call, questions, origin }: Trial,

@@ -10,18 +10,21 @@ import { COMMAND_TYPES } from '../../../state/fsm/command-types.ts';
 import { tokenByAccessor, tokenBySecret } from '../../../state/store/index.ts';
 import { ACL_BOOTSTRAP_ROW } from '../../../state/store/write/acl.ts';
 import { goTimeFromUnixMs } from '../../../wire/msgpack/time.ts';
-import type { EndpointDeps, ServerAcls } from '../deps.ts';
+import type { Needs, ServerAcls } from '../deps.ts';
 import { readable } from '../read.ts';
 import { authMethodEndpoints, openMethods } from './auth-methods.ts';
 import { bindingRuleEndpoints } from './binding-rules.ts';
 import { disabledAclEndpoints } from './disabled.ts';
 import { legacyEndpoints } from './legacy.ts';
+import type { LoginEndpointDeps } from './login.ts';
 import { loginEndpoints } from './login.ts';
 import { policyEndpoints, roleEndpoints, written } from './policies.ts';
 import { resolveEndpoints } from './resolve.ts';
 import { tokenEndpoints } from './tokens.ts';
 
-export function aclEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+type AclDeps = LoginEndpointDeps & Needs<'log' | 'world'>;
+
+export function aclEndpoints(deps: AclDeps): readonly ServedMethod[] {
   const { acls } = deps;
   if (acls === null) return disabledAclEndpoints();
   const open = openMethods(deps);
@@ -49,7 +52,7 @@ export function aclEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
  * Creates the first management token. This works once. It works again if the reset file contains
  * the index of the last bootstrap, which requires access to the leader's disk.
  */
-async function bootstrap(deps: EndpointDeps, { bootstrapReset }: ServerAcls, wish: string) {
+async function bootstrap(deps: AclDeps, { bootstrapReset }: ServerAcls, wish: string) {
   // A secondary that was made primary sets the mark before its first consistent read.
   await readable(deps, { RequireConsistent: true, AllowStale: false });
   const done = deps.store.view().indexRow(ACL_BOOTSTRAP_ROW);
@@ -79,7 +82,7 @@ async function bootstrap(deps: EndpointDeps, { bootstrapReset }: ServerAcls, wis
   return written(tokenByAccessor(deps.store.view(), accessor).result, 'token');
 }
 
-function requireUnused(deps: EndpointDeps, secret: string): void {
+function requireUnused(deps: AclDeps, secret: string): void {
   const complaint = uuidComplaint(secret);
   if (complaint !== null) throw new RpcError(complaint);
   if (tokenBySecret(deps.store.view(), secret).result === null) return;

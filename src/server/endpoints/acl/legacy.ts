@@ -13,14 +13,14 @@ import * as method from '../../../rpc/methods/acl-legacy.ts';
 import { COMMAND_TYPES } from '../../../state/fsm/command-types.ts';
 import { tokenByAccessor, tokenBySecret, tokens } from '../../../state/store/index.ts';
 import { goTimeFromUnixMs } from '../../../wire/msgpack/time.ts';
-import type { EndpointDeps } from '../deps.ts';
 import { answerRead } from '../read.ts';
 import { freshUuid } from './names.ts';
+import type { TokenDeps } from './tokens.ts';
 import { storedToken } from './tokens.ts';
 
 const ALL = { local: false, global: true, policy: '', role: '', method: '' } as const;
 
-export function legacyEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+export function legacyEndpoints(deps: TokenDeps): readonly ServedMethod[] {
   const shown = (token: ACLToken): readonly LegacyACL[] =>
     token.Type === '' || isExpired(token, deps.clock) ? [] : [legacyOf(token)];
   return [
@@ -51,7 +51,7 @@ function legacyOf(token: ACLToken): LegacyACL {
   return { ID, Name, Type, Rules, CreateIndex, ModifyIndex };
 }
 
-async function setToken(deps: EndpointDeps, given: LegacyACLRequest['ACL']): Promise<string> {
+async function setToken(deps: TokenDeps, given: LegacyACLRequest['ACL']): Promise<string> {
   const { Name: Description, Type, Rules } = given;
   if (Type !== 'client' && Type !== 'management') throw new RpcError('Invalid ACL Type');
   const view = deps.store.view();
@@ -92,7 +92,7 @@ function isLegacy(token: ACLToken): boolean {
   );
 }
 
-async function deleteToken(deps: EndpointDeps, secret: string): Promise<string> {
+async function deleteToken(deps: TokenDeps, secret: string): Promise<string> {
   if (secret === '') throw new RpcError('Missing ACL ID');
   if (secret === ANONYMOUS_SECRET) {
     throw new RpcError(`${PERMISSION_DENIED}: Cannot delete anonymous token`);

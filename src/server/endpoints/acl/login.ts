@@ -27,14 +27,20 @@ import {
   roleByName,
   tokenBySecret,
 } from '../../../state/store/index.ts';
-import type { EndpointDeps } from '../deps.ts';
+import type { Needs } from '../deps.ts';
 import type { OpenMethods } from './auth-methods.ts';
+import type { TokenDeps } from './tokens.ts';
 import { loginToken } from './tokens.ts';
 
 const ONLY_IN_PRIMARY =
   'creating global tokens via auth methods is only permitted in the primary datacenter';
 
-export function loginEndpoints(deps: EndpointDeps, open: OpenMethods): readonly ServedMethod[] {
+export type LoginEndpointDeps = TokenDeps & Needs<'replication' | 'rpc'>;
+
+export function loginEndpoints(
+  deps: LoginEndpointDeps,
+  open: OpenMethods,
+): readonly ServedMethod[] {
   return [
     serve(method.ACL_LOGIN, async ({ Auth, Token }) => {
       if (Auth === null) throw new RpcError('Invalid Login request: Missing auth parameters');
@@ -62,7 +68,7 @@ export function loginEndpoints(deps: EndpointDeps, open: OpenMethods): readonly 
 }
 
 async function login(
-  deps: EndpointDeps,
+  deps: LoginEndpointDeps,
   open: OpenMethods,
   { AuthMethod, BearerToken, Meta }: ACLLoginParams,
 ): Promise<ACLToken> {
@@ -91,7 +97,7 @@ async function login(
 
 /** Verifies the bearer token, then applies the binding rules that exist at that time. */
 async function bindingsFor(
-  deps: EndpointDeps,
+  deps: LoginEndpointDeps,
   open: OpenMethods,
   row: ACLAuthMethod,
   bearerToken: string,
@@ -110,7 +116,7 @@ async function bindingsFor(
 }
 
 /** Roles and policies that do not exist are skipped. */
-function rightsOf(deps: EndpointDeps, bindings: readonly Binding[]) {
+function rightsOf(deps: LoginEndpointDeps, bindings: readonly Binding[]) {
   const named = (type: Binding['type']): readonly string[] =>
     bindings.filter((one) => one.type === type).map(({ name }) => name);
   const view = deps.store.view();

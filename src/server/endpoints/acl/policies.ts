@@ -26,11 +26,11 @@ import {
   roles,
 } from '../../../state/store/index.ts';
 import type { StoreReader } from '../../../state/store/view.ts';
-import type { EndpointDeps } from '../deps.ts';
+import type { WriteDeps } from '../deps.ts';
 import { answerRead } from '../read.ts';
 import { each, freshUuid, preparedIdentities, requireName } from './names.ts';
 
-export function policyEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+export function policyEndpoints(deps: WriteDeps): readonly ServedMethod[] {
   return [
     serve(method.ACL_POLICY_READ, async (request, origin) =>
       answerRead(deps, request, origin, (reader) => {
@@ -73,7 +73,7 @@ export function policyEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
   ];
 }
 
-async function setPolicy(deps: EndpointDeps, given: ACLPolicy): Promise<ACLPolicy> {
+async function setPolicy(deps: WriteDeps, given: ACLPolicy): Promise<ACLPolicy> {
   requireName('Policy', given.Name);
   const view = deps.store.view();
   const ID = identityOf(deps, given, {
@@ -102,7 +102,7 @@ async function setPolicy(deps: EndpointDeps, given: ACLPolicy): Promise<ACLPolic
   return written(policyById(deps.store.view(), ID).result, 'policy');
 }
 
-export function roleEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+export function roleEndpoints(deps: WriteDeps): readonly ServedMethod[] {
   return [
     serve(method.ACL_ROLE_READ, async (request, origin) =>
       answerRead(deps, request, origin, (reader) => {
@@ -143,7 +143,7 @@ export function roleEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
   ];
 }
 
-async function setRole(deps: EndpointDeps, given: ACLRole): Promise<ACLRole> {
+async function setRole(deps: WriteDeps, given: ACLRole): Promise<ACLRole> {
   requireName('Role', given.Name);
   const view = deps.store.view();
   const ID = identityOf(deps, given, {
@@ -168,7 +168,7 @@ interface Known {
 
 /** The ID to write an object under, new or existing. Throws an RpcError when its name is taken. */
 function identityOf(
-  deps: EndpointDeps,
+  deps: WriteDeps,
   { ID, Name }: { readonly ID: string; readonly Name: string },
   known: Known,
 ): string {

@@ -9,10 +9,10 @@ import { RpcError, type ServedMethod, serve } from '../../../rpc/method.ts';
 import * as method from '../../../rpc/methods/acl.ts';
 import { denied } from '../../../rpc/needs.ts';
 import { policyById, roleById } from '../../../state/store/index.ts';
-import type { EndpointDeps, ServerAcls } from '../deps.ts';
+import type { ReadDeps, ServerAcls } from '../deps.ts';
 import { queryMeta, readable } from '../read.ts';
 
-export function resolveEndpoints(deps: EndpointDeps, acls: ServerAcls): readonly ServedMethod[] {
+export function resolveEndpoints(deps: ReadDeps, acls: ServerAcls): readonly ServedMethod[] {
   return [
     serve(method.ACL_POLICY_RESOLVE, async (request) => {
       await readable(deps, request);

@@ -24,7 +24,7 @@ import { tokenByAccessor, tokenBySecret, tokens } from '../../../state/store/ind
 import type { StoreReader } from '../../../state/store/view.ts';
 import { NO_PRIVILEGES } from '../../../state/store/write/acl.ts';
 import { type GoTime, goTimeFromUnixMs, isZeroTime } from '../../../wire/msgpack/time.ts';
-import type { EndpointDeps } from '../deps.ts';
+import type { Needs, WriteDeps } from '../deps.ts';
 import { answerRead } from '../read.ts';
 import { expandedToken, NOT_EXPANDED } from './expanded.ts';
 import { each, freshUuid, preparedIdentities, TTL_MAX_NS, TTL_MIN_NS } from './names.ts';
@@ -32,7 +32,9 @@ import { policyLinks, roleLinks, written } from './policies.ts';
 
 const ONE_FILTER = 'can only filter by one of policy, role, serviceName, or methodName at a time';
 
-export function tokenEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
+export type TokenDeps = WriteDeps & Needs<'acls'>;
+
+export function tokenEndpoints(deps: TokenDeps): readonly ServedMethod[] {
   const { clock } = deps;
   return [
     serve(method.ACL_TOKEN_READ, async (request, origin) =>
@@ -94,7 +96,7 @@ export function tokenEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
 
 /** Creates a token with the same rights. Without a description it also gets that of its source. */
 async function cloneToken(
-  deps: EndpointDeps,
+  deps: TokenDeps,
   accessor: string,
   description: string,
 ): Promise<ACLToken> {
@@ -131,7 +133,7 @@ function stubOf(token: ACLToken): ACLTokenListStub {
   return { ...shown, Legacy: Rules !== '' };
 }
 
-async function deleteToken(deps: EndpointDeps, accessor: string, caller: string): Promise<string> {
+async function deleteToken(deps: TokenDeps, accessor: string, caller: string): Promise<string> {
   if (uuidComplaint(accessor) !== null) {
     throw new RpcError('Accessor ID is missing or an invalid UUID');
   }
@@ -151,7 +153,7 @@ async function deleteToken(deps: EndpointDeps, accessor: string, caller: string)
 
 /** Writes a token and returns it as stored. Rejects with an RpcError. */
 async function setToken(
-  deps: EndpointDeps,
+  deps: TokenDeps,
   given: ACLToken,
   how: 'create' | 'update',
 ): Promise<ACLToken> {
@@ -175,7 +177,7 @@ async function setToken(
  * Writes the token of a login. Rejects with an RpcError, also if the token would have no rights
  * because its roles were deleted.
  */
-export async function loginToken(deps: EndpointDeps, given: ACLToken): Promise<ACLToken> {
+export async function loginToken(deps: TokenDeps, given: ACLToken): Promise<ACLToken> {
   const own = newToken(deps, deps.store.view(), given);
   const prepared = {
     ...own,
@@ -195,7 +197,7 @@ export async function loginToken(deps: EndpointDeps, given: ACLToken): Promise<A
 
 /** Writes a token and returns it as stored. */
 export async function storedToken(
-  deps: EndpointDeps,
+  deps: TokenDeps,
   token: ACLToken,
   rules: { readonly AllowMissingLinks?: boolean; readonly ProhibitUnprivileged?: boolean } = {},
 ): Promise<ACLToken> {
@@ -206,7 +208,7 @@ export async function storedToken(
 }
 
 /** Adds the IDs and times of a new token. */
-export function newToken(deps: EndpointDeps, view: StoreReader, given: ACLToken): ACLToken {
+export function newToken(deps: TokenDeps, view: StoreReader, given: ACLToken): ACLToken {
   const isTaken = (id: string): boolean =>
     tokenByAccessor(view, id).result !== null || tokenBySecret(view, id).result !== null;
   const checked = (name: 'AccessorID' | 'SecretID'): string => {
@@ -254,7 +256,7 @@ function expiryOf({ ExpirationTTL, ExpirationTime }: ACLToken, nowMs: number): G
   return given ?? goTimeFromUnixMs(nowMs + lastsNs / NS_PER_MS);
 }
 
-function changedToken(deps: EndpointDeps, view: StoreReader, given: ACLToken): ACLToken {
+function changedToken(deps: TokenDeps, view: StoreReader, given: ACLToken): ACLToken {
   const { AccessorID } = given;
   if (uuidComplaint(AccessorID) !== null) throw new RpcError('AccessorID is not a valid UUID');
   const known = tokenByAccessor(view, AccessorID).result;
