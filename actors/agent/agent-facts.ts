@@ -33,12 +33,6 @@ export interface AgentFactsDeps {
   readonly onLog: (reader: LogReader) => () => void;
   /** Leaves the pools; resolves when the leave has finished. */
   readonly leave: () => Promise<void>;
-  readonly shown: ShownSettings;
-}
-
-/** Settings that the API shows; a reload replaces them. */
-export interface ShownSettings {
-  meta: Readonly<Record<string, string>>;
 }
 
 export function createAgentFacts(deps: AgentFactsDeps): AgentFacts {
@@ -51,7 +45,13 @@ export function createAgentFacts(deps: AgentFactsDeps): AgentFacts {
     own: { datacenter: base.plan.datacenter, node: base.plan.node.name, segment: '' },
     role: base.plan.role,
     defaultToken: () => base.tokens.secret('default'),
-    self: async () => agentSelf(base, deps.self, deps.shown.meta, await figuresOf(base, post)),
+    self: async () =>
+      agentSelf(
+        base,
+        deps.self,
+        base.views.reloadedMeta ?? base.plan.node.meta,
+        await figuresOf(base, post),
+      ),
     host: async () =>
       hostFacts(base.world.clock.now(), await spaceOf(base), await readFactTexts(base.world.disk)),
     onLog: deps.onLog,

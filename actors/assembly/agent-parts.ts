@@ -57,11 +57,10 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
   const local = await localParts(base, caller);
   const events = new EventLog<SeenEvent>();
   const self = { local: () => local.counts(), known: () => knownOf(rpc.router.view()) };
-  const shown = { meta: plan.node.meta };
   const context: HttpContext = {
     rpc: countedCaller(caller, metrics),
     snapshots: rpc.snapshots,
-    agent: createAgentFacts({ ...control, base, rpc: caller, events, self, shown }),
+    agent: createAgentFacts({ ...control, base, rpc: caller, events, self }),
     local: local.services,
     cache: new AgentCache(world.clock, base.fetches),
     clock: world.clock,
@@ -70,7 +69,7 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
     ...agentAcls(base, caller, server?.acls),
     ...apiSettings(plan),
   };
-  const listeners = await agentListeners(base, context, server?.store, shown);
+  const listeners = await agentListeners(base, context, server?.store);
   const coordinator = createAgentActor({
     base,
     events,

@@ -8,7 +8,6 @@ import type { HttpContext } from '../../src/api/http/context.ts';
 import { askOwnApi } from '../../src/api/http/own-api.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
-import type { ShownSettings } from '../agent/agent-facts.ts';
 import { dnsListener } from '../agent/dns-listener.ts';
 import { openHttpListener } from '../agent/http-listener.ts';
 import { listenersSpec } from '../agent/listeners.ts';
@@ -21,7 +20,6 @@ export async function agentListeners(
   base: Foundation,
   context: HttpContext,
   store: StoreSource | undefined,
-  shown: ShownSettings,
 ): Promise<readonly ChildSpec[]> {
   const { plan, world, log, metrics } = base;
   const watches = watchesSpec(
@@ -34,7 +32,7 @@ export async function agentListeners(
   );
   metrics.only(plan.telemetry.filter);
   return [
-    await httpListener(base, context, shown),
+    await httpListener(base, context),
     ...(await dnsListener(base, context, store)),
     ...(await proxyListener(base, context)),
     watches,
@@ -47,16 +45,13 @@ export async function agentListeners(
   ];
 }
 
-async function httpListener(
-  base: Foundation,
-  context: HttpContext,
-  shown: ShownSettings,
-): Promise<ChildSpec> {
+async function httpListener(base: Foundation, context: HttpContext): Promise<ChildSpec> {
   const { plan, tls, world, log } = base;
+  const publishMeta = base.own('reloadedMeta');
   let { limits } = plan;
   const reconfigure = (read: AgentPlan): void => {
     limits = read.limits;
-    shown.meta = read.node.meta;
+    publishMeta(read.node.meta);
   };
   const listeners = await openHttpListener({
     plan,

@@ -15,6 +15,8 @@ export interface AgentViews {
   /** `gossip.lan`, `gossip.wan`: the primary key first; empty without encryption. */
   readonly lanKeys: readonly Uint8Array[];
   readonly wanKeys: readonly Uint8Array[];
+  /** `http-listener`: the node's metadata as of the last reload. */
+  readonly reloadedMeta: Readonly<Record<string, string>> | undefined;
   /** `links`: the links to other datacenters. */
   readonly links: LinksView;
   /** `retry-join.wan`: why the primary has refused this datacenter's name. */
@@ -38,6 +40,7 @@ export const INITIAL_VIEWS: AgentViews = {
   wanCoordinates: undefined,
   lanKeys: [],
   wanKeys: [],
+  reloadedMeta: undefined,
   links: new Map(),
   nameRefusal: null,
   federationStatesSupported: false,

@@ -81,7 +81,7 @@ export const primaryJoinMachine = s.createMachine({
     comparing: {
       entry: [s.assign({ retryDue: false }), 'reportConflict'],
       // It may be waiting for a token.
-      on: { 'tokens.changed': { target: 'comparing', reenter: true } },
+      on: onRetry({ target: 'comparing', reenter: true }),
       invoke: {
         src: 'compare',
         onDone: [

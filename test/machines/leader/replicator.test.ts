@@ -127,7 +127,7 @@ it('joining the primary reaches every state and transition', () => {
         return [
           ...['joined', 'refused', [], own].map((found) => done(value, found)),
           failed(value),
-          { type: 'tokens.changed' },
+          ...RETRY_EVENTS,
         ];
       }
       return value === 'backingOff' ? RETRY_EVENTS : [done(String(value)), failed(String(value))];
