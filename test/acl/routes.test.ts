@@ -5,8 +5,7 @@
  */
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { routeRights } from '../../src/api/http/needs.ts';
-import { HTTP_ROUTE_TABLE } from '../../src/api/http/routes.ts';
+import { API_ROUTES, HTTP_ROUTE_TABLE } from '../../src/api/http/routes.ts';
 import { type AclAgent, type Answered, ROOT, startAclAgent } from '../support/acl-agent.ts';
 import { inspectAgent } from '../support/inspected.ts';
 import { policyFor } from '../support/policy-text.ts';
@@ -189,9 +188,9 @@ test('no secret is in logs, metrics, the inspector, or responses without acl:wri
 
 test('a route that the agent answers itself needs exactly the rights it declares', async () => {
   const { context } = agent.running;
-  const named = HTTP_ROUTE_TABLE.routes.flatMap(({ path, methods }) => {
+  const named = API_ROUTES.flatMap(({ path, methods, operations }) => {
     const name = path.endsWith('/') ? 'web' : '';
-    const rights = routeRights(path, context, name);
+    const rights = operations[0]?.rights?.demands?.(context, name) ?? [];
     const ends = /leave|reload|join|monitor|maintenance|metrics-proxy/.test(path);
     return rights.length === 0 || ends ? [] : [{ path, name, rights, method: methods[0] ?? 'GET' }];
   });

@@ -3,7 +3,12 @@
 import { parseGoDuration } from '../../base/go/duration.ts';
 import { partOf } from '../../base/text/detached.ts';
 import { NS_PER_MS } from '../../base/time.ts';
-import type { QueryMeta, QueryOptions, QuerySource } from '../../model/blocks.ts';
+import type {
+  DCSpecificRequest,
+  QueryMeta,
+  QueryOptions,
+  QuerySource,
+} from '../../model/blocks.ts';
 import { ipFamily } from '../../model/ip.ts';
 import { badRequest, type HttpRequest, prefixedBadRequest } from './message.ts';
 
@@ -27,6 +32,11 @@ export interface OwnFacts {
   readonly datacenter: string;
   readonly node: string;
   readonly segment: string;
+}
+
+interface Agent {
+  readonly own: OwnFacts;
+  defaultToken(): string;
 }
 
 /**
@@ -135,6 +145,40 @@ export function requestToken(request: HttpRequest): string {
   if (direct) return direct;
   const { authorization = '' } = request.headers;
   return partOf(authorization, /^bearer\s+(\S+)\s*$/i.exec(authorization)?.[1] ?? '');
+}
+
+/** The token of the request, or the default of the agent. */
+export function tokenOf(request: HttpRequest, agent: Agent): string {
+  return requestToken(request) || agent.defaultToken();
+}
+
+export function datacenterOf({ query }: HttpRequest, agent: Agent): string {
+  return query.get('dc') || agent.own.datacenter;
+}
+
+/** The fields that all writes have in common. */
+export function written(request: HttpRequest, { agent }: { readonly agent: Agent }) {
+  return { Datacenter: datacenterOf(request, agent), Token: tokenOf(request, agent) };
+}
+
+/** The fields of a read that is about no single node or service. */
+export function wholeDatacenter(request: HttpRequest, { agent }: { readonly agent: Agent }) {
+  return { NodeMetaFilters: null, Source: querySource(request, agent.own) };
+}
+
+/** A request without filters; these routes ignore `index` and `wait`. */
+export function plainRequest(
+  request: HttpRequest,
+  context: { readonly agent: Agent },
+): DCSpecificRequest {
+  return {
+    ...readOptions(request, context.agent.own).options,
+    MinQueryIndex: 0,
+    MaxQueryTime: 0,
+    Filter: '',
+    ...written(request, context),
+    ...wholeDatacenter(request, context),
+  };
 }
 
 /** Refuses a namespace on the routes that check for one; throws an HttpError (400). */

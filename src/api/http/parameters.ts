@@ -1,37 +1,59 @@
 /**
- * What becomes of a URL parameter that has no effect on its route. Clients add their common options
- * to every request, so most are only named in a header and in the log. Those without which the
- * request would read or write more than was asked are refused.
+ * The URL parameters that many operations have, and what becomes of one that has no effect on its
+ * route. Clients add their common options to every request, so most are only named in a header and
+ * in the log. Those without which the request would read or write more than was asked are refused.
  */
 
 import { type HttpAnswer, type HttpRequest, prefixedBadRequest } from './message.ts';
 import { refuseNamespace } from './options.ts';
 import { NO_QUERY } from './query.ts';
-import { ROUTE_PARAMETERS } from './route-parameters.ts';
 import type { Route } from './router.ts';
 
 const IGNORED_HEADER = 'X-Mobius-Ignored-Parameters';
 
 /** `scopes.ts` refuses the last three if they name anything but this cluster. */
-const EVERYWHERE = ['token', 'pretty', 'peer', 'partition', 'sameness-group'];
+export const EVERYWHERE = ['token', 'pretty', 'peer', 'partition', 'sameness-group'];
 /** The client chooses the names, so the header has limits. */
 const SHOWN = { namesMax: 8, lengthMax: 64 };
 const NOTHING: readonly string[] = [];
 
-/** The routes with their parameters. A route that the table lacks takes none. */
-export function withParameters<Context>(
-  routes: readonly Route<Context>[],
-): readonly Route<Context>[] {
-  return routes.map((route) => {
-    const listed = ROUTE_PARAMETERS[route.path.slice('/v1/'.length)] ?? '';
-    if (listed === '*') return route;
-    const sets = route.methods.map((method) => {
-      const names = typeof listed === 'string' ? listed : (listed[method] ?? '');
-      return [method, new Set([...EVERYWHERE, ...names.split(' ').filter(Boolean)])] as const;
-    });
-    return { ...route, parameters: new Map(sets) };
-  });
+export interface Parameter {
+  /** `flag`: its presence counts. `texts`: it may be repeated. */
+  readonly type: 'flag' | 'text' | 'texts' | 'whole';
+  readonly says: string;
 }
+
+export type Parameters = Readonly<Record<string, Parameter>>;
+
+export const flag = (says: string): Parameter => ({ type: 'flag', says });
+export const text = (says: string): Parameter => ({ type: 'text', says });
+export const texts = (says: string): Parameter => ({ type: 'texts', says });
+export const whole = (says: string): Parameter => ({ type: 'whole', says });
+
+export const DC = { dc: text('The datacenter, if it is not that of the agent.') };
+/** A read that a server answers. */
+export const ASK = {
+  ...DC,
+  stale: flag('Any server may answer, also without a leader.'),
+  consistent: flag('The leadership is verified before the answer.'),
+  leader: flag('The usual consistency, even if `discovery_max_stale` is set.'),
+};
+export const BLOCKING = {
+  index: whole('Wait until `X-Consul-Index` differs from this.'),
+  wait: text('How long to wait at most, such as `30s`.'),
+};
+/** A blocking query. */
+export const READ = {
+  ...ASK,
+  max_stale: text('Any server may answer that is at most so far behind, such as `5s`.'),
+  ...BLOCKING,
+};
+export const CACHED = { cached: flag('The cache of the agent may answer.') };
+export const LIST_FILTER = { filter: text('Only the items for which this expression is true.') };
+export const NEAR = { near: text('Sort by the round trip from this node, or from `_agent`.') };
+export const CAS = {
+  cas: whole('Write only if `ModifyIndex` is still this; 0: only if there is none.'),
+};
 
 /** The names of the parameters without effect. Throws an HttpError (400) for one that is refused. */
 export function ignoredParameters(

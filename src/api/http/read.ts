@@ -35,20 +35,26 @@ export type Answerer<Reply> = (
   headers: Readonly<Record<string, string>>,
   clock: Clock,
   http: HttpRequest,
+  context: HttpContext,
 ) => HttpAnswer | Promise<HttpAnswer>;
 
 /** How one route reads. */
 export interface Read<Request extends QueryOptions, Reply extends QueryMeta> {
   readonly method: RpcMethod<Request, Reply>;
   /** Completes the request with the common options; throws an HttpError. */
-  readonly request: (read: ReadOptions, http: HttpRequest) => Request;
+  readonly request: (
+    read: ReadOptions,
+    http: HttpRequest,
+    context: HttpContext,
+    name: string,
+  ) => Request;
   readonly answer: Answerer<Reply>;
-  /** Whether a failed read has the index headers, too. */
-  readonly failedMeta: 'sent' | 'none';
-  /** Whether a header shows the consistency of the read. */
-  readonly consistency: 'sent' | 'none';
-  /** Whether `?cached` is supported, or the cache is used in any case. */
-  readonly cached: 'offered' | 'offered, without waiting' | 'always' | 'none';
+  /** Set if a failed read has the index headers, too. */
+  readonly failedMeta?: 'sent' | undefined;
+  /** Set if a header shows the consistency of the read. */
+  readonly consistency?: 'sent' | undefined;
+  /** Set if `?cached` is supported, or the cache is used in any case. */
+  readonly cached?: 'offered' | 'offered, without waiting' | 'always' | undefined;
 }
 
 /** Most small reads are answered at once, without a promise. */
@@ -56,15 +62,17 @@ export function answerRead<Request extends QueryOptions, Reply extends QueryMeta
   http: HttpRequest,
   context: HttpContext,
   read: Read<Request, Reply>,
+  name = '',
 ): HttpAnswer | Promise<HttpAnswer> {
   const options = settledOptions(http, context);
-  const request = read.request(options, http);
-  const isCached = read.cached === 'always' || (options.cache !== null && read.cached !== 'none');
+  const request = read.request(options, http, context, name);
+  const isCached =
+    read.cached === 'always' || (options.cache !== null && read.cached !== undefined);
   const answer = () =>
     isCached
       ? answerCached(http, context, read, request, options)
       : answerFresh(http, context, read, request);
-  return read.failedMeta === 'none' ? answer() : caught(answer, failWithMeta);
+  return read.failedMeta === undefined ? answer() : caught(answer, failWithMeta);
 }
 
 function failWithMeta(error: unknown): never {
@@ -79,7 +87,7 @@ function answerFresh<Request extends QueryOptions, Reply extends QueryMeta>(
 ): HttpAnswer | Promise<HttpAnswer> {
   return after(ask(http, context, read.method, request), (reply) => {
     if (!isTooStale(reply, request)) {
-      return read.answer(reply, headersOf(reply, read, request), context.clock, http);
+      return read.answer(reply, headersOf(reply, read, request), context.clock, http, context);
     }
     const fresh = { ...request, AllowStale: false, MaxStaleDuration: 0 };
     return answerFresh(http, context, read, fresh);
@@ -95,7 +103,7 @@ async function answerCached<Request extends QueryOptions, Reply extends QueryMet
 ): Promise<HttpAnswer> {
   const { reply, headers } = await askCache(http, context, read, request, options);
   const all = { ...headersOf(reply, read, request), ...headers };
-  return read.answer(reply, all, context.clock, http);
+  return read.answer(reply, all, context.clock, http, context);
 }
 
 function headersOf(
@@ -104,7 +112,7 @@ function headersOf(
   request: QueryOptions,
 ): Readonly<Record<string, string>> {
   const headers = metaHeaders(reply);
-  return consistency === 'none' ? headers : { ...headers, ...consistencyHeader(request) };
+  return consistency === undefined ? headers : { ...headers, ...consistencyHeader(request) };
 }
 
 function isTooStale({ LastContact }: QueryMeta, request: QueryOptions): boolean {

@@ -5,7 +5,7 @@ import { ACL_ROUTES } from './handlers/acl.ts';
 import { ACL_LEGACY_ROUTES } from './handlers/acl-legacy.ts';
 import { ACL_LOGIN_ROUTES } from './handlers/acl-login.ts';
 import { ACL_TEMPLATE_ROUTES } from './handlers/acl-templates.ts';
-import { whyRoute } from './handlers/acl-why.ts';
+import { whyRoutes } from './handlers/acl-why.ts';
 import { AGENT_ROUTES } from './handlers/agent.ts';
 import { AGENT_CHECK_ROUTES } from './handlers/agent-checks.ts';
 import { AGENT_HEALTH_ROUTES } from './handlers/agent-health.ts';
@@ -21,7 +21,7 @@ import { CONNECT_LEAF_ROUTES } from './handlers/connect-leaf.ts';
 import { COORDINATE_ROUTES } from './handlers/coordinate.ts';
 import { DISCOVERY_CHAIN_ROUTES } from './handlers/discovery-chain.ts';
 import { EVENT_ROUTES } from './handlers/event.ts';
-import { allDatacentersRoute } from './handlers/federation-all.ts';
+import { allDatacentersRoutes } from './handlers/federation-all.ts';
 import { FEDERATION_CHANGE_ROUTES } from './handlers/federation-changes.ts';
 import { FEDERATION_EXPLAIN_ROUTES } from './handlers/federation-explain.ts';
 import { FEDERATION_STATE_ROUTES } from './handlers/federation-states.ts';
@@ -45,59 +45,56 @@ import { SNAPSHOT_ROUTES } from './handlers/snapshot.ts';
 import { STATUS_ROUTES } from './handlers/status.ts';
 import { TXN_ROUTES } from './handlers/txn.ts';
 import { VIRTUAL_IP_ROUTES } from './handlers/virtual-ip.ts';
-import { withNeeds } from './needs.ts';
-import { withParameters } from './parameters.ts';
+import type { ApiRoute } from './operation.ts';
 import { RouteTable } from './router.ts';
-import { watchRoute } from './watch/route.ts';
+import { watchRoutes } from './watch/route.ts';
 
-export const HTTP_ROUTE_TABLE: RouteTable<HttpContext> = new RouteTable(
-  withParameters(
-    withNeeds([
-      ...STATUS_ROUTES,
-      ...OPERATOR_ROUTES,
-      ...PRIMARY_JOIN_ROUTES,
-      ...AGENT_ROUTES,
-      ...AGENT_SERVICE_ROUTES,
-      ...AGENT_CHECK_ROUTES,
-      ...AGENT_HEALTH_ROUTES,
-      ...AGENT_INSIGHT_ROUTES,
-      ...ACL_ROUTES,
-      ...ACL_LOGIN_ROUTES,
-      ...ACL_TEMPLATE_ROUTES,
-      ...ONE_TIME_CODE_ROUTES,
-      ...ACL_LEGACY_ROUTES,
-      whyRoute(() => HTTP_ROUTE_TABLE),
-      ...CATALOG_ROUTES,
-      ...CATALOG_SUM_ROUTES,
-      ...HEALTH_ROUTES,
-      ...KV_ROUTES,
-      ...KV_SEARCH_ROUTES,
-      ...SESSION_ROUTES,
-      ...TXN_ROUTES,
-      ...PREPARED_QUERY_ROUTES,
-      ...EVENT_ROUTES,
-      ...COORDINATE_ROUTES,
-      ...SNAPSHOT_ROUTES,
-      ...FEDERATION_STATE_ROUTES,
-      ...FEDERATION_EXPLAIN_ROUTES,
-      ...FEDERATION_STATUS_ROUTES,
-      ...FEDERATION_CHANGE_ROUTES,
-      ...CHARTER_CHANGE_ROUTES,
-      watchRoute(() => HTTP_ROUTE_TABLE),
-      allDatacentersRoute(() => HTTP_ROUTE_TABLE),
-      ...INVITATION_ROUTES,
-      ...CONFIG_ROUTES,
-      ...CONNECT_CA_ROUTES,
-      ...CONNECT_LEAF_ROUTES,
-      ...CONNECT_AUTHORIZE_ROUTES,
-      ...INTERNAL_UI_ROUTES,
-      ...INTERNAL_UI_SERVICE_ROUTES,
-      ...KEYRING_ROUTES,
-      ...PEERING_ROUTES,
-      ...VIRTUAL_IP_ROUTES,
-      ...INTENTION_ROUTES,
-      ...DISCOVERY_CHAIN_ROUTES,
-      ...LACKING_ROUTES,
-    ]),
-  ),
-);
+export const API_ROUTES: readonly ApiRoute[] = [
+  ...STATUS_ROUTES,
+  ...OPERATOR_ROUTES,
+  ...PRIMARY_JOIN_ROUTES,
+  ...AGENT_ROUTES,
+  ...AGENT_SERVICE_ROUTES,
+  ...AGENT_CHECK_ROUTES,
+  ...AGENT_HEALTH_ROUTES,
+  ...AGENT_INSIGHT_ROUTES,
+  ...ACL_ROUTES,
+  ...ACL_LOGIN_ROUTES,
+  ...ACL_TEMPLATE_ROUTES,
+  ...ONE_TIME_CODE_ROUTES,
+  ...ACL_LEGACY_ROUTES,
+  ...whyRoutes(() => HTTP_ROUTE_TABLE),
+  ...CATALOG_ROUTES,
+  ...CATALOG_SUM_ROUTES,
+  ...HEALTH_ROUTES,
+  ...KV_ROUTES,
+  ...KV_SEARCH_ROUTES,
+  ...SESSION_ROUTES,
+  ...TXN_ROUTES,
+  ...PREPARED_QUERY_ROUTES,
+  ...EVENT_ROUTES,
+  ...COORDINATE_ROUTES,
+  ...SNAPSHOT_ROUTES,
+  ...FEDERATION_STATE_ROUTES,
+  ...FEDERATION_EXPLAIN_ROUTES,
+  ...FEDERATION_STATUS_ROUTES,
+  ...FEDERATION_CHANGE_ROUTES,
+  ...CHARTER_CHANGE_ROUTES,
+  ...watchRoutes(() => HTTP_ROUTE_TABLE),
+  ...allDatacentersRoutes(() => HTTP_ROUTE_TABLE),
+  ...INVITATION_ROUTES,
+  ...CONFIG_ROUTES,
+  ...CONNECT_CA_ROUTES,
+  ...CONNECT_LEAF_ROUTES,
+  ...CONNECT_AUTHORIZE_ROUTES,
+  ...INTERNAL_UI_ROUTES,
+  ...INTERNAL_UI_SERVICE_ROUTES,
+  ...KEYRING_ROUTES,
+  ...PEERING_ROUTES,
+  ...VIRTUAL_IP_ROUTES,
+  ...INTENTION_ROUTES,
+  ...DISCOVERY_CHAIN_ROUTES,
+  ...LACKING_ROUTES,
+];
+
+export const HTTP_ROUTE_TABLE: RouteTable<HttpContext> = new RouteTable(API_ROUTES);

@@ -39,6 +39,8 @@ export type InputShape =
   | { readonly kind: 'list' | 'map'; readonly item: InputShape }
   | {
       readonly kind: 'object';
+      readonly name: string;
+      readonly fields: Readonly<Record<string, { readonly shape?: InputShape }>>;
       /** The field for any spelling of its key; `later`: only later versions have it. */
       fieldOf(key: string): InputShape | 'later' | undefined;
     };
@@ -347,7 +349,7 @@ export function object<F extends Fields>(fields: F, rules: ObjectRules<F>): Json
     return isOfLater(key) ? 'later' : undefined;
   };
   return {
-    shape: { kind: 'object', fieldOf },
+    shape: { kind: 'object', name: rules.name, fields, fieldOf },
     zero: () => zero() as ObjectOf<F>,
     read(value, path) {
       const read = zero();

@@ -12,6 +12,7 @@ import { isEmpty as isEmptySequence, type Sequence } from '../../wire/msgpack/se
 import { type GoTime, goTimeToRfc3339, isZeroTime } from '../../wire/msgpack/time.ts';
 import { sortedTexts } from '../../world/sorted-texts.ts';
 import type { Steps } from '../../world/turns.ts';
+import { type JsonSchema, orNull, schemaOf } from './schema.ts';
 
 /** Minimum length of the joined items of a list, except for the last ones. */
 const PIECE_CHARACTERS = 2_048;
@@ -26,13 +27,34 @@ export interface JsonOutput<T> {
    * generates no text, such as a part of a sort, yields an empty piece.
    */
   pieces?(value: T): Generator<string>;
+  /** Absent: any JSON. */
+  schema?(): JsonSchema;
 }
 
-export const str: JsonOutput<string> = { text: jsonString, isEmpty: (value) => value === '' };
+function listSchema(item: JsonOutput<never>, nil: string): () => JsonSchema {
+  return () => ({ type: nil === 'null' ? ['array', 'null'] : 'array', items: schemaOf(item) });
+}
+
+function mapSchema(item: JsonOutput<never>, nil: string): () => JsonSchema {
+  return () => ({
+    type: nil === 'null' ? ['object', 'null'] : 'object',
+    additionalProperties: schemaOf(item),
+  });
+}
+
+/** Describes an object whose text is composed by hand. */
+export const anyObject = { schema: (): JsonSchema => ({ type: 'object' }) };
+
+export const str: JsonOutput<string> = {
+  text: jsonString,
+  isEmpty: (value) => value === '',
+  schema: () => ({ type: 'string' }),
+};
 
 export const bool: JsonOutput<boolean> = {
   text: (value) => (value ? 'true' : 'false'),
   isEmpty: (value) => !value,
+  schema: () => ({ type: 'boolean' }),
 };
 
 /** Any integer, exact. */
@@ -40,6 +62,7 @@ export const int: JsonOutput<number | bigint> = {
   // V8 is slow at converting a bigint, and most of them are 0.
   text: (value) => (value === 0n ? '0' : String(value)),
   isEmpty: (value) => value === 0 || value === 0n,
+  schema: () => ({ type: 'integer' }),
 };
 
 /** Go prints a float in plain digits between 1e-6 and 1e21, else with a two-digit exponent. */
@@ -56,6 +79,7 @@ export const float: JsonOutput<number> = {
     return String(value);
   },
   isEmpty: (value) => value === 0,
+  schema: () => ({ type: 'number' }),
 };
 
 /** Digits that distinguish any two 32-bit floats. */
@@ -71,6 +95,7 @@ export const float32: JsonOutput<number> = {
     return float.text(value);
   },
   isEmpty: float.isEmpty,
+  schema: () => ({ type: 'number' }),
 };
 
 /** Bytes in base64; nil is `null`. */
@@ -89,17 +114,20 @@ function asBuffer(bytes: Uint8Array): Buffer {
 export const base64OrNull: JsonOutput<Uint8Array | null> = {
   text: (value) => base64.text(value === null || value.length === 0 ? null : value),
   isEmpty: base64.isEmpty,
+  schema: () => ({ type: ['string', 'null'], contentEncoding: 'base64' }),
 };
 
 /** Nanoseconds as text, `10s`. */
 export const durationText: JsonOutput<number> = {
   text: (value) => `"${goDurationText(value)}"`,
   isEmpty: (value) => value === 0,
+  schema: () => ({ type: 'string' }),
 };
 
 export const time: JsonOutput<GoTime> = {
   text: (value) => `"${goTimeToRfc3339(value)}"`,
   isEmpty: isZeroTime,
+  schema: () => ({ type: 'string', format: 'date-time' }),
 };
 
 /** A list; `nil` is the JSON for a missing one. */
@@ -115,6 +143,7 @@ export function list<T>(
       return text === '' ? '[]' : `${text}]`;
     },
     isEmpty: (value) => value === null || value.length === 0,
+    schema: listSchema(item, nil),
   };
 }
 
@@ -130,6 +159,7 @@ export function map<T>(
       return `{${entries.map(([key, one]) => `${jsonString(key)}:${item.text(one)}`).join(',')}}`;
     },
     isEmpty: (value) => value === null || Object.keys(value).length === 0,
+    schema: mapSchema(item, nil),
   };
 }
 
@@ -139,6 +169,7 @@ export function sequence<T>(
   nil: 'null' | '[]' = '[]',
 ): JsonOutput<Sequence<T> | null> {
   return inPieces(
+    listSchema(item, nil),
     (value) => value === null || isEmptySequence(value),
     function* pieces(value) {
       if (value === null) {
@@ -179,7 +210,7 @@ export function longMap<T>(
   item: JsonOutput<T>,
   nil: 'null' | '{}' = 'null',
 ): JsonOutput<Readonly<Record<string, T>> | null> {
-  return inPieces(map(item).isEmpty, function* pieces(value) {
+  return inPieces(mapSchema(item, nil), map(item).isEmpty, function* pieces(value) {
     if (value === null) yield nil;
     else yield* entryPieces(item, Object.keys(value), (key) => value[key] as T);
   });
@@ -191,6 +222,7 @@ export function textMap<T>(
   nil: 'null' | '{}' = 'null',
 ): JsonOutput<ReadonlyMap<string, T> | null> {
   return inPieces(
+    mapSchema(item, nil),
     (value) => value === null || value.size === 0,
     function* pieces(value) {
       if (value === null) yield nil;
@@ -230,19 +262,25 @@ function* behind<T>(before: string, out: JsonOutput<T>, value: T): Generator<str
 }
 
 function inPieces<T>(
+  schema: () => JsonSchema,
   isEmpty: (value: T) => boolean,
   pieces: (value: T) => Generator<string>,
 ): JsonOutput<T> {
-  return { text: (value) => [...pieces(value)].join(''), isEmpty, pieces };
+  return { text: (value) => [...pieces(value)].join(''), isEmpty, pieces, schema };
 }
 
 /** A pointer; nil is `null`. */
 export function nullable<T>(target: JsonOutput<T>): JsonOutput<T | null> {
   const isNil = (value: T | null): value is null => value === null;
+  const schema = () => orNull(schemaOf(target));
   if (target.pieces === undefined) {
-    return { text: (value) => (isNil(value) ? 'null' : target.text(value)), isEmpty: isNil };
+    return {
+      text: (value) => (isNil(value) ? 'null' : target.text(value)),
+      isEmpty: isNil,
+      schema,
+    };
   }
-  return inPieces(isNil, function* pieces(value) {
+  return inPieces(schema, isNil, function* pieces(value) {
     if (isNil(value)) yield 'null';
     else yield* behind('', target, value);
   });
@@ -253,6 +291,7 @@ export function via<T, Shown>(shape: (value: T) => Shown, out: JsonOutput<Shown>
   return {
     text: (value) => out.text(shape(value)),
     isEmpty: (value) => out.isEmpty(shape(value)),
+    schema: () => schemaOf(out),
   };
 }
 
@@ -298,7 +337,10 @@ interface WrittenField<T> {
 }
 
 /** An object: fields in the order of output. Fields of `T` that are not listed are left out. */
-export function object<T>(fields: { readonly [K in keyof T]?: ObjectField<T[K]> }): JsonOutput<T> {
+export function object<T>(
+  fields: { readonly [K in keyof T]?: ObjectField<T[K]> },
+  title?: string,
+): JsonOutput<T> {
   const written = Object.entries(fields).map(([name, field]): WrittenField<T> => {
     const described = field as ObjectField<unknown>;
     return {
@@ -309,8 +351,14 @@ export function object<T>(fields: { readonly [K in keyof T]?: ObjectField<T[K]> 
     };
   });
   const never = (): boolean => false;
+  const schema = (): JsonSchema => ({
+    ...(title !== undefined && { title }),
+    type: 'object',
+    properties: Object.fromEntries(written.map((one) => [keyOf(one), schemaOf(one.out)])),
+    required: written.filter(({ omit }) => !omit).map(keyOf),
+  });
   if (written.some(({ out }) => out.pieces !== undefined)) {
-    return inPieces(never, (value) => objectPieces(written, value));
+    return inPieces(schema, never, (value) => objectPieces(written, value));
   }
   let write: ((value: T) => string) | undefined;
   return {
@@ -319,7 +367,12 @@ export function object<T>(fields: { readonly [K in keyof T]?: ObjectField<T[K]> 
       return write(value);
     },
     isEmpty: never,
+    schema,
   };
+}
+
+function keyOf({ head }: { readonly head: string }): string {
+  return JSON.parse(head.slice(0, -1));
 }
 
 /**

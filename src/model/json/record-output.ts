@@ -83,7 +83,8 @@ function recordOutput(
   codec: RecordCodec<Readonly<Record<string, unknown>>>,
   form: JsonForm,
 ): JsonOutput<unknown> {
-  const made = RECORDS[form].get(codec) ?? output.object(jsonFields(codec, form));
+  const made =
+    RECORDS[form].get(codec) ?? output.object(jsonFields(codec, form), codec.record.name);
   RECORDS[form].set(codec, made);
   return made;
 }

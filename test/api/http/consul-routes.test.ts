@@ -7,8 +7,7 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import type { HttpContext } from '../../../src/api/http/context.ts';
 import { Query } from '../../../src/api/http/query.ts';
-import { ROUTE_PARAMETERS } from '../../../src/api/http/route-parameters.ts';
-import { HTTP_ROUTE_TABLE } from '../../../src/api/http/routes.ts';
+import { API_ROUTES, HTTP_ROUTE_TABLE } from '../../../src/api/http/routes.ts';
 import { type AclAgent, answerOf, ROOT, startAclAgent } from '../../support/acl-agent.ts';
 
 const IGNORED = 'X-Mobius-Ignored-Parameters';
@@ -120,13 +119,11 @@ it('has every route, with at least the methods of Consul', () => {
   expect(missing).toEqual([]);
 });
 
-it('lists the parameters of each route that is not refused as a whole', async () => {
-  const paths = HTTP_ROUTE_TABLE.routes
-    .map(({ path }) => path)
-    .filter((path) => path.startsWith('/v1/'));
-  const listed = Object.keys(ROUTE_PARAMETERS).map((path) => `/v1/${path}`);
-  expect(paths).toEqual(expect.arrayContaining(listed));
-  for (const path of paths.filter((one) => !listed.includes(one))) {
+it('describes each route that is not refused as a whole', async () => {
+  const lacking = API_ROUTES.filter(({ operations }) => operations.some((one) => one.lacking));
+  const paths = lacking.map(({ path }) => path).filter((path) => /^\/v1\/(?!.*metrics)/.test(path));
+  expect(paths).toContain('/v1/namespaces');
+  for (const path of paths) {
     expect(await agent.ask('GET', path)).toMatchObject({
       status: 404,
       text: expect.stringContaining(`unsupported route ${path}: mobius has no`),

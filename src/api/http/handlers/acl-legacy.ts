@@ -9,21 +9,62 @@ import * as method from '../../../rpc/methods/acl-legacy.ts';
 import type { HttpContext } from '../context.ts';
 import { legaciesJson, legacyIdJson, legacyInput } from '../json/acl-legacy.ts';
 import { type HttpAnswer, HttpError, type HttpRequest, jsonAnswer } from '../message.ts';
-import { answerRead, shown } from '../read.ts';
-import type { Route } from '../router.ts';
-import { ACL_READ, type AclRoute, aclRoute, written } from './acl-common.ts';
-import { rest } from './path.ts';
+import { routesOf } from '../operation.ts';
+import { written } from '../options.ts';
+import { DC } from '../parameters.ts';
+import { call, read, TRUE } from '../plain-operations.ts';
+import { answerRead } from '../read.ts';
+import { ACL_READ, requireAcls } from './acl-common.ts';
 
-const ROUTES: readonly AclRoute[] = [
-  ['/v1/acl/create', { PUT: create }],
-  ['/v1/acl/update', { PUT: update }],
-  ['/v1/acl/destroy/', { PUT: destroy }],
-  ['/v1/acl/info/', { GET: info }],
-  ['/v1/acl/clone/', { PUT: clone }],
-  ['/v1/acl/list', { GET: list }],
-];
+const SETS = { parameters: DC, rpc: method.ACL_APPLY, reply: legacyIdJson };
 
-export const ACL_LEGACY_ROUTES: readonly Route<HttpContext>[] = ROUTES.map(aclRoute);
+export const ACL_LEGACY_ROUTES = routesOf(
+  {
+    'PUT /v1/acl/create': {
+      ...SETS,
+      says: 'Creates a legacy token.',
+      body: legacyInput,
+      handler: create,
+    },
+    'PUT /v1/acl/update': {
+      ...SETS,
+      says: 'Replaces a legacy token.',
+      body: legacyInput,
+      handler: update,
+    },
+    'PUT /v1/acl/destroy/{secret}': call({
+      says: 'Deletes a legacy token.',
+      unnamed: 'Missing ACL',
+      rpc: method.ACL_APPLY,
+      fields: ({ name }) => ({ Op: 'delete', ACL: LegacyACL.of({ ID: name }) }),
+      reply: TRUE,
+    }),
+    'GET /v1/acl/info/{secret}': read({
+      ...ACL_READ,
+      says: 'Shows a legacy token.',
+      unnamed: 'Missing ACL',
+      rpc: method.ACL_GET,
+      fields: ({ name }) => ({ ACL: name }),
+      reply: legaciesJson,
+      shows: ({ ACLs }) => ACLs,
+    }),
+    'PUT /v1/acl/clone/{secret}': {
+      ...SETS,
+      says: 'Creates a legacy token with the rules of another one.',
+      unnamed: 'Missing ACL',
+      handler: clone,
+    },
+    'GET /v1/acl/list': read({
+      ...ACL_READ,
+      says: 'Lists the legacy tokens.',
+      rpc: method.ACL_LIST,
+      fields: () => ({ NodeMetaFilters: null, Source: DCSpecificRequest.zero().Source }),
+      reply: legaciesJson,
+      shows: ({ ACLs }) => ACLs,
+    }),
+  },
+  { check: requireAcls },
+);
 
 async function create(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   return set(http, context, await given(http));
@@ -53,31 +94,7 @@ async function set(http: HttpRequest, context: HttpContext, ACL: LegacyACL): Pro
   return jsonAnswer(legacyIdJson.text({ ID }));
 }
 
-async function destroy(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const ACL = LegacyACL.of({ ID: secretIn(http, '/v1/acl/destroy/') });
-  const request = { ...written(http, context), Op: 'delete', ACL };
-  await context.rpc.call(method.ACL_APPLY, request, http.signal);
-  return jsonAnswer('true');
-}
-
-function secretIn(http: HttpRequest, path: string): string {
-  const secret = rest(http.path, path);
-  if (secret === '') throw new HttpError(400, 'Missing ACL');
-  return secret;
-}
-
-async function info(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const ACL = secretIn(http, '/v1/acl/info/');
-  return answerRead(http, context, {
-    ...ACL_READ,
-    method: method.ACL_GET,
-    request: ({ datacenter: Datacenter, options }) => ({ ...options, Datacenter, ACL }),
-    answer: shown(legaciesJson, ({ ACLs }) => ACLs),
-  });
-}
-
-async function clone(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const ACL = secretIn(http, '/v1/acl/clone/');
+async function clone(http: HttpRequest, context: HttpContext, ACL: string): Promise<HttpAnswer> {
   return answerRead(http, context, {
     ...ACL_READ,
     method: method.ACL_GET,
@@ -87,15 +104,5 @@ async function clone(http: HttpRequest, context: HttpContext): Promise<HttpAnswe
       if (source === undefined) throw new HttpError(403, PERMISSION_DENIED);
       return set(http, context, { ...source, ID: '' });
     },
-  });
-}
-
-async function list(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  return answerRead(http, context, {
-    ...ACL_READ,
-    method: method.ACL_LIST,
-    request: ({ datacenter: Datacenter, options }) =>
-      DCSpecificRequest.of({ ...options, Datacenter }),
-    answer: shown(legaciesJson, ({ ACLs }) => ACLs),
   });
 }

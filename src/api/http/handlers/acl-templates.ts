@@ -7,20 +7,39 @@ import {
   templateComplaint,
   templatePolicy,
 } from '../../../acl/templates.ts';
+import { anyObject } from '../../../model/json/output.ts';
 import type { HttpContext } from '../context.ts';
 import { policyJson, templateVariablesInput } from '../json/acl.ts';
 import { badRequest, type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
-import type { Route } from '../router.ts';
-import { aclRoute, decoded, named } from './acl-common.ts';
+import { routesOf } from '../operation.ts';
+import { everywhere } from '../rights.ts';
+import { decoded, requireAcls } from './acl-common.ts';
 
-const BY_NAME = '/v1/acl/templated-policy/name/';
-const PREVIEW = '/v1/acl/templated-policy/preview/';
-
-export const ACL_TEMPLATE_ROUTES: readonly Route<HttpContext>[] = [
-  aclRoute(['/v1/acl/templated-policies', { GET: list }]),
-  aclRoute([BY_NAME, { GET: read }]),
-  { ...aclRoute([PREVIEW, { POST: preview }]), writes: 'nothing' },
-];
+const UNNAMED = 'Bad request: Missing templated policy Name';
+export const ACL_TEMPLATE_ROUTES = routesOf(
+  {
+    'GET /v1/acl/templated-policies': {
+      says: 'Lists the templates of policies.',
+      reply: anyObject,
+      handler: list,
+    },
+    'GET /v1/acl/templated-policy/name/{name}': {
+      says: 'Shows the template of a policy.',
+      unnamed: UNNAMED,
+      reply: anyObject,
+      handler: one,
+    },
+    'POST /v1/acl/templated-policy/preview/{name}': {
+      says: 'Shows the policy that a template gives for these variables.',
+      writes: 'nothing',
+      unnamed: UNNAMED,
+      body: templateVariablesInput,
+      reply: policyJson,
+      handler: preview,
+    },
+  },
+  { check: requireAcls, rights: everywhere('acl:read') },
+);
 
 /** The JSON schema of the variables of a template that has any. */
 const NAME_SCHEMA = JSON.stringify({
@@ -43,16 +62,19 @@ function list(): HttpAnswer {
   return jsonAnswer(JSON.stringify(Object.fromEntries(entries)));
 }
 
-function read(http: HttpRequest): HttpAnswer {
-  const name = named(http, BY_NAME, 'templated policy Name');
+function one(_http: HttpRequest, _context: HttpContext, name: string): HttpAnswer {
   const template = POLICY_TEMPLATES.get(name);
   if (template === undefined) throw badRequest(`Invalid templated policy Name: ${name}`);
   return jsonAnswer(JSON.stringify(shown(name, template)));
 }
 
-async function preview(http: HttpRequest): Promise<HttpAnswer> {
+async function preview(
+  http: HttpRequest,
+  _context: HttpContext,
+  name: string,
+): Promise<HttpAnswer> {
   const use = {
-    TemplateName: named(http, PREVIEW, 'templated policy Name'),
+    TemplateName: name,
     TemplateVariables: await decoded(http, templateVariablesInput, 'Variables'),
   };
   const complaint = templateComplaint(use);

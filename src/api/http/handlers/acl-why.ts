@@ -1,21 +1,17 @@
 /** `/v1/internal/acl/why`, a route of our own: why a token may or may not do something. */
 
-import { ACL_DISABLED } from '../../../acl/errors.ts';
 import { ACLExplainRequest, type ACLExplanation, type ACLReason } from '../../../model/acl-rpc.ts';
 import * as input from '../../../model/json/input.ts';
 import { bool, int, list, object, str } from '../../../model/json/output.ts';
 import { ACL_EXPLAIN } from '../../../rpc/methods/acl.ts';
 import type { HttpContext } from '../context.ts';
-import {
-  type HttpAnswer,
-  HttpError,
-  type HttpRequest,
-  jsonAnswer,
-  prefixedBadRequest,
-} from '../message.ts';
-import type { Route, RouteTable } from '../router.ts';
+import { type HttpAnswer, type HttpRequest, jsonAnswer, prefixedBadRequest } from '../message.ts';
+import { routesOf } from '../operation.ts';
+import { written } from '../options.ts';
+import { DC } from '../parameters.ts';
+import type { RouteTable } from '../router.ts';
 import { type Judge, simulateRequest } from '../simulated-request.ts';
-import { decoded, written } from './acl-common.ts';
+import { decoded, requireAcls } from './acl-common.ts';
 
 const PATH = '/v1/internal/acl/why';
 
@@ -59,12 +55,18 @@ const whyJson = object<Answer>({
 });
 
 /** `table` returns the table of all routes, which includes this one. */
-export function whyRoute(table: () => RouteTable<HttpContext>): Route<HttpContext> {
-  return {
-    path: PATH,
-    methods: ['POST'],
-    handler: (http, context) => why(http, context, table()),
-  };
+export function whyRoutes(table: () => RouteTable<HttpContext>) {
+  return routesOf({
+    'POST /v1/internal/acl/why': {
+      says: 'Explains why a token may or may not make a request.',
+      parameters: DC,
+      check: requireAcls,
+      rpc: ACL_EXPLAIN,
+      body: whyInput,
+      reply: whyJson,
+      handler: (http, context) => why(http, context, table()),
+    },
+  });
 }
 
 async function why(
@@ -72,7 +74,6 @@ async function why(
   context: HttpContext,
   table: RouteTable<HttpContext>,
 ): Promise<HttpAnswer> {
-  if (context.acls === undefined) throw new HttpError(401, ACL_DISABLED);
   const { AccessorID, Method, Path, Name, Body } = await decoded(http, whyInput, 'Request');
   const common = { ...written(http, context), AccessorID };
   const ask = (more: Partial<ACLExplainRequest>): Promise<ACLExplanation> =>

@@ -1,7 +1,7 @@
 /** `/v1/acl/…` and `/v1/agent/token/…`; profiling is not offered. */
 
 import { agentTokenName } from '../../../acl/agent-tokens.ts';
-import { ACL_DISABLED, ACL_NOT_FOUND, PERMISSION_DENIED } from '../../../acl/errors.ts';
+import { ACL_NOT_FOUND, PERMISSION_DENIED } from '../../../acl/errors.ts';
 import { RulesError } from '../../../acl/parse.ts';
 import { withoutEmptyVariables } from '../../../acl/template-copies.ts';
 import { translateRules } from '../../../acl/translate.ts';
@@ -10,7 +10,6 @@ import { ACLPolicy, ACLRole, ACLToken } from '../../../model/acl.ts';
 import {
   ACLBootstrapRequest,
   ACLTokenGetRequest,
-  type ACLTokenResponse,
   RemoteACLAuthorizationRequest,
 } from '../../../model/acl-rpc.ts';
 import { DCSpecificRequest } from '../../../model/blocks.ts';
@@ -26,57 +25,194 @@ import {
   prefixedBadRequest,
   textAnswer,
 } from '../message.ts';
-import type { ReadOptions } from '../options.ts';
-import { answerRead, shown } from '../read.ts';
-import type { Route } from '../router.ts';
-import {
-  ACL_READ,
-  type AclRoute,
-  aclRoute,
-  decoded,
-  idOf,
-  named,
-  oneOrNone,
-  written,
-} from './acl-common.ts';
-import { rest } from './path.ts';
+import { type Operation, routesOf } from '../operation.ts';
+import { datacenterOf, type ReadOptions, written } from '../options.ts';
+import { ASK, DC, flag, READ, text } from '../parameters.ts';
+import { call, read, TRUE } from '../plain-operations.ts';
+import { answerRead } from '../read.ts';
+import { everywhere, onNode } from '../rights.ts';
+import { ACL_READ, decoded, idOf, requireAcls, undecodable } from './acl-common.ts';
 
 const QUESTIONS_MAX = 64;
-const CLONE = '/clone';
-
-const ROUTES: readonly AclRoute[] = [
-  ['/v1/acl/bootstrap', { PUT: bootstrap }],
-  ['/v1/acl/replication', { GET: replication }],
-  ['/v1/acl/policies', { GET: policies }],
-  ['/v1/acl/policy', { PUT: setPolicy }],
-  ['/v1/acl/policy/', { GET: policyById, PUT: setPolicy, DELETE: deletePolicy }],
-  ['/v1/acl/policy/name/', { GET: policyByName }],
-  ['/v1/acl/roles', { GET: roles }],
-  ['/v1/acl/role', { PUT: setRole }],
-  ['/v1/acl/role/name/', { GET: roleByName }],
-  ['/v1/acl/role/', { GET: roleById, PUT: setRole, DELETE: deleteRole }],
-  ['/v1/acl/tokens', { GET: tokens }],
-  ['/v1/acl/token', { PUT: setToken }],
-  ['/v1/acl/token/self', { GET: ownToken }],
-  ['/v1/acl/token/', { GET: tokenByAccessor, PUT: setToken, DELETE: deleteToken }],
-  ['/v1/acl/rules/translate', { POST: translate }],
-  ['/v1/acl/rules/translate/', { GET: translateToken }],
-  ['/v1/internal/acl/authorize', { POST: authorize }],
-  ['/v1/agent/token/', { PUT: setAgentToken }],
-];
-
-/** Profiles of Go programs do not exist here: returns 401 when ACLs are disabled, else 404. */
-const PROFILES: Route<HttpContext> = {
-  path: '/debug/pprof/',
-  methods: ['GET', 'POST'],
-  handler: missing,
+const NO_TOKEN_ID = 'Bad request: Missing token ID';
+const BY_POLICY = { policy: text('Only those with the policy of this ID.') };
+const TOKEN_WRITE = {
+  rpc: method.ACL_TOKEN_SET,
+  body: json.tokenInput,
+  unreadable: undecodable('Token'),
+  reply: json.tokenJson,
 };
 
-export const ACL_ROUTES: readonly Route<HttpContext>[] = [...ROUTES.map(aclRoute), PROFILES];
+const PROFILE: Operation = {
+  says: 'Profiles of Go programs do not exist here.',
+  lacking: true,
+  rights: { ...everywhere('operator:read'), silent: true },
+  check: requireAcls,
+  handler: () => emptyAnswer(404),
+};
 
-async function missing(_: HttpRequest, { acls }: HttpContext): Promise<HttpAnswer> {
-  throw acls === undefined ? new HttpError(401, ACL_DISABLED) : new HttpError(404, '');
-}
+export const ACL_ROUTES = [
+  ...routesOf(
+    {
+      'PUT /v1/acl/bootstrap': {
+        says: 'Creates the first management token.',
+        rpc: method.ACL_BOOTSTRAP_TOKENS,
+        body: json.bootstrapInput,
+        reply: json.bootstrapJson,
+        handler: bootstrap,
+      },
+      'GET /v1/acl/replication': call({
+        says: 'Shows the state of ACL replication.',
+        rpc: method.ACL_REPLICATION_STATUS,
+        fields: ({ http, context }) =>
+          DCSpecificRequest.of({ Datacenter: datacenterOf(http, context.agent) }),
+        reply: json.replicationJson,
+      }),
+      'GET /v1/acl/policies': read({
+        ...ACL_READ,
+        says: 'Lists the policies.',
+        rpc: method.ACL_POLICY_LIST,
+        fields: () => ({}),
+        reply: json.policiesJson,
+        shows: ({ Policies }) => Policies,
+      }),
+      'PUT /v1/acl/policy': setPolicy('Creates a policy.'),
+      'GET /v1/acl/policy/{id}': readPolicy('ID', (PolicyID) => ({ PolicyID, PolicyName: '' })),
+      'PUT /v1/acl/policy/{id}': setPolicy('Replaces a policy.'),
+      'DELETE /v1/acl/policy/{id}': call({
+        says: 'Deletes a policy.',
+        unnamed: 'Bad request: Missing policy ID',
+        rpc: method.ACL_POLICY_DELETE,
+        fields: ({ name }) => ({ PolicyID: name }),
+        reply: TRUE,
+      }),
+      // Consul's Go client escapes the name twice. No name contains a `%`.
+      'GET /v1/acl/policy/name/{name}': readPolicy('Name', (name) => ({
+        PolicyID: '',
+        PolicyName: name.replace(/%2f/gi, '/'),
+      })),
+      'GET /v1/acl/roles': read({
+        ...ACL_READ,
+        says: 'Lists the roles.',
+        parameters: BY_POLICY,
+        rpc: method.ACL_ROLE_LIST,
+        fields: ({ http }) => ({ Policy: http.query.get('policy') }),
+        reply: json.rolesJson,
+        // A server cannot tell the stale read of another agent from that of a secondary that copies.
+        shows: ({ Roles }) => Roles?.map(withoutEmptyVariables) ?? null,
+      }),
+      'PUT /v1/acl/role': setRole('Creates a role.'),
+      'GET /v1/acl/role/name/{name}': readRole('Name', (RoleName) => ({ RoleID: '', RoleName })),
+      'GET /v1/acl/role/{id}': readRole('ID', (RoleID) => ({ RoleID, RoleName: '' })),
+      'PUT /v1/acl/role/{id}': setRole('Replaces a role.'),
+      'DELETE /v1/acl/role/{id}': call({
+        says: 'Deletes a role.',
+        unnamed: 'Bad request: Missing role ID',
+        rpc: method.ACL_ROLE_DELETE,
+        fields: ({ name }) => ({ RoleID: name }),
+        reply: TRUE,
+      }),
+      'GET /v1/acl/tokens': read({
+        ...ACL_READ,
+        says: 'Lists the tokens.',
+        parameters: {
+          ...BY_POLICY,
+          role: text('Only those with the role of this ID.'),
+          authmethod: text('Only those from logins with this auth method.'),
+          servicename: text('Only those with the identity of this service.'),
+        },
+        rpc: method.ACL_TOKEN_LIST,
+        fields: ({ http: { query } }) => ({
+          IncludeLocal: true,
+          IncludeGlobal: true,
+          Policy: query.get('policy'),
+          Role: query.get('role'),
+          AuthMethod: query.get('authmethod'),
+          ServiceName: query.get('servicename'),
+        }),
+        reply: json.tokensJson,
+        shows: ({ Tokens }) => Tokens,
+      }),
+      'PUT /v1/acl/token': call({
+        ...TOKEN_WRITE,
+        says: 'Creates a token.',
+        fields: ({ body }) => ({ ACLToken: ACLToken.of(body), Create: true }),
+      }),
+      'GET /v1/acl/token/self': {
+        says: 'Shows the token of the request.',
+        parameters: READ,
+        rpc: method.ACL_TOKEN_READ,
+        reply: json.tokenJson,
+        handler: ownToken,
+      },
+      'GET /v1/acl/token/{accessor}': {
+        says: 'Shows a token.',
+        parameters: { ...READ, expanded: flag('Add its policies and roles, and the defaults.') },
+        unnamed: NO_TOKEN_ID,
+        rpc: method.ACL_TOKEN_READ,
+        reply: [json.tokenJson, json.expandedTokenJson],
+        handler: tokenByAccessor,
+      },
+      'PUT /v1/acl/token/{accessor}': call({
+        ...TOKEN_WRITE,
+        says: 'Replaces a token.',
+        fields: ({ body, name }) => {
+          if (body.AccessorID !== '' && body.AccessorID !== name) {
+            throw prefixedBadRequest('Token Accessor ID in URL and payload do not match');
+          }
+          return { ACLToken: ACLToken.of({ ...body, AccessorID: name }), Create: false };
+        },
+      }),
+      'PUT /v1/acl/token/{accessor}/clone': call({
+        ...TOKEN_WRITE,
+        says: 'Creates a token with the rights of another one.',
+        rpc: method.ACL_TOKEN_CLONE,
+        fields: ({ body, name }) => ({
+          ACLToken: ACLToken.of({ ...body, AccessorID: name }),
+          Create: true,
+        }),
+      }),
+      'DELETE /v1/acl/token/{accessor}': call({
+        says: 'Deletes a token.',
+        unnamed: NO_TOKEN_ID,
+        rpc: method.ACL_TOKEN_DELETE,
+        fields: ({ name }) => ({ TokenID: name }),
+        reply: TRUE,
+      }),
+      'POST /v1/acl/rules/translate': {
+        says: 'Translates rules from before Consul 1.4.',
+        rights: everywhere('acl:read'),
+        body: 'text/plain',
+        reply: 'text/plain',
+        handler: translate,
+      },
+      'GET /v1/acl/rules/translate/{accessor}': {
+        says: 'Translates the rules of a token from before Consul 1.4.',
+        parameters: ASK,
+        unnamed: NO_TOKEN_ID,
+        rpc: method.ACL_TOKEN_READ,
+        reply: 'text/plain',
+        handler: translateToken,
+      },
+      'POST /v1/internal/acl/authorize': {
+        says: 'Checks up to 64 rights of the token.',
+        parameters: DC,
+        rpc: method.ACL_AUTHORIZE,
+        body: json.questionsInput,
+        reply: json.authorizationsJson,
+        handler: authorize,
+      },
+      'PUT /v1/agent/token/{kind}': {
+        says: 'Sets a token of the agent.',
+        rights: onNode('agent:write'),
+        body: json.agentTokenInput,
+        handler: setAgentToken,
+      },
+    },
+    { check: requireAcls },
+  ),
+  ...routesOf({ 'GET /debug/pprof/{profile}': PROFILE, 'POST /debug/pprof/{profile}': PROFILE }),
+];
 
 async function bootstrap(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const hasBody = (await http.body()).length > 0;
@@ -93,138 +229,55 @@ async function bootstrap(http: HttpRequest, context: HttpContext): Promise<HttpA
   }
 }
 
-async function replication(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const Datacenter = http.query.get('dc') || context.agent.own.datacenter;
-  const request = DCSpecificRequest.of({ Datacenter });
-  const status = await context.rpc.call(method.ACL_REPLICATION_STATUS, request, http.signal);
-  return jsonAnswer(json.replicationJson.text(status));
-}
-
-async function policies(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  return answerRead(http, context, {
+function readPolicy(by: string, which: (name: string) => { PolicyID: string; PolicyName: string }) {
+  return read({
     ...ACL_READ,
-    method: method.ACL_POLICY_LIST,
-    request: ({ datacenter, options }) => ({ ...options, Datacenter: datacenter }),
-    answer: shown(json.policiesJson, ({ Policies }) => Policies),
+    says: `Shows a policy by its ${by === 'ID' ? by : 'name'}.`,
+    unnamed: `Bad request: Missing policy ${by}`,
+    rpc: method.ACL_POLICY_READ,
+    fields: ({ name }) => which(name),
+    reply: json.policyJson,
+    shows: ({ Policy }) => Policy ?? undefined,
+    none: (_, headers) =>
+      textAnswer(404, `Requested policy does not exist: ${ACL_NOT_FOUND}`, headers),
   });
 }
 
-async function policyById(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  return readPolicy(http, context, named(http, '/v1/acl/policy/', 'policy ID'), '');
-}
-
-async function policyByName(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  // Consul's Go client escapes the name twice. No name contains a `%`.
-  const name = named(http, '/v1/acl/policy/name/', 'policy Name').replace(/%2f/gi, '/');
-  return readPolicy(http, context, '', name);
-}
-
-async function readPolicy(
-  http: HttpRequest,
-  context: HttpContext,
-  PolicyID: string,
-  PolicyName: string,
-): Promise<HttpAnswer> {
-  return answerRead(http, context, {
-    ...ACL_READ,
-    method: method.ACL_POLICY_READ,
-    request: ({ datacenter: Datacenter, options }) => ({
-      ...options,
-      Datacenter,
-      PolicyID,
-      PolicyName,
+function setPolicy(says: string) {
+  return call({
+    says,
+    rpc: method.ACL_POLICY_SET,
+    body: json.policyInput,
+    unreadable: undecodable('Policy'),
+    fields: ({ body, name }) => ({
+      Policy: ACLPolicy.of({ ...body, ID: idOf(name, body.ID, 'Policy') }),
     }),
-    answer: oneOrNone(json.policyJson, ({ Policy }) => Policy, 'no policy'),
+    reply: json.policyJson,
   });
 }
 
-async function setPolicy(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const given = await decoded(http, json.policyInput, 'Policy');
-  const ID = idOf(http, '/v1/acl/policy/', given.ID, 'Policy');
-  const Policy = ACLPolicy.of({ ...given, ID });
-  const request = { ...written(http, context), Policy };
-  const policy = await context.rpc.call(method.ACL_POLICY_SET, request, http.signal);
-  return jsonAnswer(json.policyJson.text(policy));
-}
-
-async function deletePolicy(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const PolicyID = named(http, '/v1/acl/policy/', 'policy ID');
-  const request = { ...written(http, context), PolicyID };
-  await context.rpc.call(method.ACL_POLICY_DELETE, request, http.signal);
-  return jsonAnswer('true');
-}
-
-async function roles(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  return answerRead(http, context, {
+function readRole(by: string, which: (name: string) => { RoleID: string; RoleName: string }) {
+  return read({
     ...ACL_READ,
-    method: method.ACL_ROLE_LIST,
-    request: ({ datacenter, options }) => ({
-      ...options,
-      Datacenter: datacenter,
-      Policy: http.query.get('policy'),
-    }),
-    // A server cannot tell the stale read of another agent from that of a secondary that copies.
-    answer: shown(json.rolesJson, ({ Roles }) => Roles?.map(withoutEmptyVariables) ?? null),
+    says: `Shows a role by its ${by === 'ID' ? by : 'name'}.`,
+    unnamed: `Bad request: Missing role ${by}`,
+    rpc: method.ACL_ROLE_READ,
+    fields: ({ name }) => which(name),
+    reply: json.roleJson,
+    shows: ({ Role }) => Role ?? undefined,
   });
 }
 
-async function roleById(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  return readRole(http, context, named(http, '/v1/acl/role/', 'role ID'), '');
-}
-
-async function roleByName(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  return readRole(http, context, '', named(http, '/v1/acl/role/name/', 'role Name'));
-}
-
-async function readRole(
-  http: HttpRequest,
-  context: HttpContext,
-  RoleID: string,
-  RoleName: string,
-): Promise<HttpAnswer> {
-  return answerRead(http, context, {
-    ...ACL_READ,
-    method: method.ACL_ROLE_READ,
-    request: ({ datacenter, options }) => ({
-      ...options,
-      Datacenter: datacenter,
-      RoleID,
-      RoleName,
+function setRole(says: string) {
+  return call({
+    says,
+    rpc: method.ACL_ROLE_SET,
+    body: json.roleInput,
+    unreadable: undecodable('Role'),
+    fields: ({ body, name }) => ({
+      Role: ACLRole.of({ ...body, ID: idOf(name, body.ID, 'Role') }),
     }),
-    answer: oneOrNone(json.roleJson, ({ Role }) => Role, 'not found'),
-  });
-}
-
-async function setRole(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const given = await decoded(http, json.roleInput, 'Role');
-  const Role = ACLRole.of({ ...given, ID: idOf(http, '/v1/acl/role/', given.ID, 'Role') });
-  const request = { ...written(http, context), Role };
-  const role = await context.rpc.call(method.ACL_ROLE_SET, request, http.signal);
-  return jsonAnswer(json.roleJson.text(role));
-}
-
-async function deleteRole(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const RoleID = named(http, '/v1/acl/role/', 'role ID');
-  const request = { ...written(http, context), RoleID };
-  await context.rpc.call(method.ACL_ROLE_DELETE, request, http.signal);
-  return jsonAnswer('true');
-}
-
-async function tokens(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  return answerRead(http, context, {
-    ...ACL_READ,
-    method: method.ACL_TOKEN_LIST,
-    request: ({ datacenter, options }) => ({
-      ...options,
-      Datacenter: datacenter,
-      IncludeLocal: true,
-      IncludeGlobal: true,
-      Policy: http.query.get('policy'),
-      Role: http.query.get('role'),
-      AuthMethod: http.query.get('authmethod'),
-      ServiceName: http.query.get('servicename'),
-    }),
-    answer: shown(json.tokensJson, ({ Tokens }) => Tokens),
+    reply: json.roleJson,
   });
 }
 
@@ -235,9 +288,11 @@ async function ownToken(http: HttpRequest, context: HttpContext): Promise<HttpAn
   }));
 }
 
-/** `?expanded` (since Consul 1.12) adds the policies, roles and defaults that decide on rights. */
-async function tokenByAccessor(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const TokenID = named(http, '/v1/acl/token/', 'token ID');
+async function tokenByAccessor(
+  http: HttpRequest,
+  context: HttpContext,
+  TokenID: string,
+): Promise<HttpAnswer> {
   const Expanded = http.query.has('expanded');
   return readToken(http, context, () => ({ TokenID, TokenIDType: 'accessor', Expanded }));
 }
@@ -254,43 +309,13 @@ async function readToken(
     method: method.ACL_TOKEN_READ,
     request: (read) =>
       ACLTokenGetRequest.of({ ...read.options, Datacenter: read.datacenter, ...which(read) }),
-    answer: (reply, headers) => {
+    answer: ({ Token, ...more }, headers) => {
+      if (Token === null) return textAnswer(403, ACL_NOT_FOUND, headers);
       // Servers of Consul before 1.12 return only the token.
-      const output = reply.ResolvedByAgent === '' ? PLAIN_TOKEN : EXPANDED_TOKEN;
-      return output(reply, headers);
+      if (more.ResolvedByAgent === '') return jsonAnswer(json.tokenJson.text(Token), headers);
+      return jsonAnswer(json.expandedTokenJson.text({ ...more, ...Token }), headers);
     },
   });
-}
-
-const PLAIN_TOKEN = oneOrNone(json.tokenJson, ({ Token }: ACLTokenResponse) => Token, 'forbidden');
-const EXPANDED_TOKEN = oneOrNone(
-  json.expandedTokenJson,
-  ({ Token, ...more }: ACLTokenResponse) => Token && { ...more, ...Token },
-  'forbidden',
-);
-
-/** Creates a token when the path has no accessor ID. */
-async function setToken(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const path = '/v1/acl/token/';
-  const isNew = !http.path.startsWith(path);
-  const clones = http.path.endsWith(CLONE);
-  const given = await decoded(http, json.tokenInput, 'Token');
-  const inPath = isNew ? '' : rest(http.path, path);
-  const accessor = clones ? inPath.slice(0, -CLONE.length) : inPath;
-  if (!isNew && !clones && given.AccessorID !== '' && given.AccessorID !== accessor) {
-    throw prefixedBadRequest('Token Accessor ID in URL and payload do not match');
-  }
-  const token = ACLToken.of({ ...given, ...(!isNew && { AccessorID: accessor }) });
-  const request = { ...written(http, context), ACLToken: token, Create: isNew || clones };
-  const to = clones ? method.ACL_TOKEN_CLONE : method.ACL_TOKEN_SET;
-  return jsonAnswer(json.tokenJson.text(await context.rpc.call(to, request, http.signal)));
-}
-
-async function deleteToken(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const TokenID = named(http, '/v1/acl/token/', 'token ID');
-  const request = { ...written(http, context), TokenID };
-  await context.rpc.call(method.ACL_TOKEN_DELETE, request, http.signal);
-  return jsonAnswer('true');
 }
 
 async function translate(http: HttpRequest): Promise<HttpAnswer> {
@@ -302,9 +327,11 @@ async function translate(http: HttpRequest): Promise<HttpAnswer> {
   }
 }
 
-/** Translates the rules of a token from before Consul 1.4. */
-async function translateToken(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const TokenID = named(http, '/v1/acl/rules/translate/', 'token ID');
+async function translateToken(
+  http: HttpRequest,
+  context: HttpContext,
+  TokenID: string,
+): Promise<HttpAnswer> {
   return answerRead(http, context, {
     ...ACL_READ,
     method: method.ACL_TOKEN_READ,
@@ -343,9 +370,12 @@ async function authorize(http: HttpRequest, context: HttpContext): Promise<HttpA
   }
 }
 
-async function setAgentToken(http: HttpRequest, { acls }: HttpContext): Promise<HttpAnswer> {
+async function setAgentToken(
+  http: HttpRequest,
+  { acls }: HttpContext,
+  given: string,
+): Promise<HttpAnswer> {
   const { Token } = await decoded(http, json.agentTokenInput, 'Request');
-  const given = rest(http.path, '/v1/agent/token/');
   const name = agentTokenName(given);
   if (name === undefined) throw new HttpError(404, `Token ${JSON.stringify(given)} is unknown`);
   await acls?.tokens.change(name, Token);

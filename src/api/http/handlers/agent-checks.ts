@@ -17,28 +17,57 @@ import {
   type HttpRequest,
   jsonAnswer,
 } from '../message.ts';
+import { type Operation, routesOf } from '../operation.ts';
 import { refuseNamespace, requestToken } from '../options.ts';
-import type { Route } from '../router.ts';
+import { LIST_FILTER, text } from '../parameters.ts';
+import { onNode, SEES_LOCAL, WRITES_LOCAL } from '../rights.ts';
 import { decodedBody } from './body.ts';
-import { maintenanceCheck, maintenanceWish } from './maintenance.ts';
-import { rest } from './path.ts';
+import { MAINTENANCE, maintenanceCheck, maintenanceWish } from './maintenance.ts';
 
 const checksJson = map(healthCheckJson, '{}');
 const STATUSES: ReadonlySet<string> = new Set(['passing', 'warning', 'critical']);
 
-export const AGENT_CHECK_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/agent/checks', methods: ['GET'], handler: checks },
-  { path: '/v1/agent/check/register', methods: ['PUT'], handler: register },
-  { path: '/v1/agent/check/deregister/', methods: ['PUT'], handler: deregister },
-  { path: '/v1/agent/check/pass/', methods: ['PUT'], handler: feed('pass', 'passing') },
-  { path: '/v1/agent/check/warn/', methods: ['PUT'], handler: feed('warn', 'warning') },
-  { path: '/v1/agent/check/fail/', methods: ['PUT'], handler: feed('fail', 'critical') },
-  { path: '/v1/agent/check/update/', methods: ['PUT'], handler: update },
-  { path: '/v1/agent/maintenance', methods: ['PUT'], handler: maintenance },
+export const AGENT_CHECK_ROUTES = [
+  ...routesOf(
+    {
+      'GET /v1/agent/checks': {
+        says: 'Lists the checks of the agent.',
+        parameters: LIST_FILTER,
+        rights: SEES_LOCAL,
+        reply: checksJson,
+        handler: checks,
+      },
+      'PUT /v1/agent/check/register': {
+        says: 'Adds a check to the agent.',
+        body: checkRegistrationInput,
+        handler: register,
+      },
+      'PUT /v1/agent/check/deregister/{id}': {
+        says: 'Removes a check from the agent.',
+        handler: deregister,
+      },
+      'PUT /v1/agent/check/pass/{id}': feed('passing'),
+      'PUT /v1/agent/check/warn/{id}': feed('warning'),
+      'PUT /v1/agent/check/fail/{id}': feed('critical'),
+      'PUT /v1/agent/check/update/{id}': {
+        says: 'Sets status and output of a TTL check.',
+        body: ttlUpdateInput,
+        handler: update,
+      },
+    },
+    { check: refuseNamespace, rights: WRITES_LOCAL },
+  ),
+  ...routesOf({
+    'PUT /v1/agent/maintenance': {
+      says: 'Begins or ends the maintenance of the node.',
+      parameters: MAINTENANCE,
+      rights: onNode('node:write'),
+      handler: maintenance,
+    },
+  }),
 ];
 
 async function checks(http: HttpRequest, { local }: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
   const passes = checkFilter(http.query.get('filter'));
   const { checks: all, exposed } = local.view();
   const shown = Array.from(all, ([id, { check }]) => {
@@ -58,7 +87,6 @@ function checkFilter(expression: string) {
 }
 
 async function register(http: HttpRequest, { local }: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
   const body = await decodedBody(http, checkRegistrationInput);
   if (body.Name === '') throw badRequest('Missing check name');
   if (body.Status !== '' && !STATUSES.has(body.Status)) throw badRequest('Bad check status');
@@ -78,28 +106,35 @@ async function register(http: HttpRequest, { local }: HttpContext): Promise<Http
   return emptyAnswer();
 }
 
-async function deregister(http: HttpRequest, { local }: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  const id = rest(http.path, '/v1/agent/check/deregister/');
+async function deregister(
+  _http: HttpRequest,
+  { local }: HttpContext,
+  id: string,
+): Promise<HttpAnswer> {
   if (id === '') throw new Error('CheckID missing');
   await local.deregisterCheck(id);
   return emptyAnswer();
 }
 
-function feed(verb: string, status: string) {
-  return async (http: HttpRequest, { local }: HttpContext): Promise<HttpAnswer> => {
-    refuseNamespace(http);
-    const id = rest(http.path, `/v1/agent/check/${verb}/`);
-    await local.updateTtl(id, status, http.query.get('note'));
-    return emptyAnswer();
+function feed(status: string): Operation {
+  return {
+    says: `Sets a TTL check to ${status}.`,
+    parameters: { note: text('The output of the check.') },
+    async handler(http, { local }, id) {
+      await local.updateTtl(id, status, http.query.get('note'));
+      return emptyAnswer();
+    },
   };
 }
 
-async function update(http: HttpRequest, { local }: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
+async function update(
+  http: HttpRequest,
+  { local }: HttpContext,
+  name: string,
+): Promise<HttpAnswer> {
   const body = await decodedBody(http, ttlUpdateInput);
   if (!STATUSES.has(body.Status)) throw badRequest(`Invalid check status: '${body.Status}'`);
-  await local.updateTtl(rest(http.path, '/v1/agent/check/update/'), body.Status, body.Output);
+  await local.updateTtl(name, body.Status, body.Output);
   return emptyAnswer();
 }
 

@@ -9,12 +9,11 @@ import { list } from '../../../model/json/output.ts';
 import type { HttpContext } from '../context.ts';
 import { localHealthJson } from '../json/local-health.ts';
 import type { HttpAnswer, HttpRequest } from '../message.ts';
+import { routesOf } from '../operation.ts';
 import { refuseNamespace } from '../options.ts';
-import type { Route } from '../router.ts';
-import { rest } from './path.ts';
+import { text } from '../parameters.ts';
+import { onName, onService } from '../rights.ts';
 
-const BY_ID = '/v1/agent/health/service/id/';
-const BY_NAME = '/v1/agent/health/service/name/';
 const JSON_TYPE = 'application/json';
 const TEXT_TYPE = 'text/plain';
 const NOT_FOUND = 404;
@@ -25,13 +24,32 @@ const WORST_CODE = 503;
 
 const healthListJson = list(localHealthJson);
 
-export const AGENT_HEALTH_ROUTES: readonly Route<HttpContext>[] = [
-  { path: BY_ID, methods: ['GET'], handler: byId },
-  { path: BY_NAME, methods: ['GET'], handler: byName },
-];
+export const AGENT_HEALTH_ROUTES = routesOf(
+  {
+    'GET /v1/agent/health/service/id/{id}': {
+      says: 'Reports the health of a service of the agent.',
+      rights: onService('service:read'),
+      reply: [localHealthJson, TEXT_TYPE],
+      handler: byId,
+    },
+    'GET /v1/agent/health/service/name/{service}': {
+      says: 'Reports the health of the services of the agent that have this name.',
+      rights: onName('service:read'),
+      reply: [healthListJson, TEXT_TYPE],
+      handler: byName,
+    },
+  },
+  {
+    parameters: { format: text('`text`: only the status, as plain text.') },
+    statuses: {
+      404: 'There is no such service.',
+      429: 'A check warns.',
+      503: 'A check is critical.',
+    },
+  },
+);
 
-async function byId(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const id = rest(http.path, BY_ID);
+async function byId(http: HttpRequest, context: HttpContext, id: string): Promise<HttpAnswer> {
   if (id === '') throw new Error('Bad request: Missing serviceID');
   refuseNamespace(http);
   const view = context.local.view();
@@ -48,8 +66,7 @@ async function byId(http: HttpRequest, context: HttpContext): Promise<HttpAnswer
   return answer(codeOf(status), status, JSON_TYPE, localHealthJson.text(shown(context, health)));
 }
 
-async function byName(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const name = rest(http.path, BY_NAME);
+async function byName(http: HttpRequest, context: HttpContext, name: string): Promise<HttpAnswer> {
   if (name === '') throw new Error('Bad request: Missing service Name');
   refuseNamespace(http);
   const view = context.local.view();

@@ -2,7 +2,7 @@
 
 import type { HostFacts } from '../../../agent/host-facts.ts';
 import { Indenter } from '../../../base/json/indent.ts';
-import { any, int, list, nullable, object, str } from '../../../model/json/output.ts';
+import { any, anyObject, int, list, nullable, object, str } from '../../../model/json/output.ts';
 import { type LineForm, lineText } from '../../../world/log/line.ts';
 import type { LogLine } from '../../../world/log/log.ts';
 import { INTERVAL_MS } from '../../../world/metrics/metrics.ts';
@@ -17,14 +17,50 @@ import {
   jsonAnswer,
   prefixedBadRequest,
 } from '../message.ts';
-import type { Route } from '../router.ts';
+import { routesOf } from '../operation.ts';
+import { flag, text } from '../parameters.ts';
+import { everywhere, onNode } from '../rights.ts';
 
-export const AGENT_INSIGHT_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/agent/metrics', methods: ['GET'], handler: metrics },
-  { path: '/v1/agent/metrics/stream', methods: ['GET'], handler: metricsStream },
-  { path: '/v1/agent/monitor', methods: ['GET'], handler: monitor },
-  { path: '/v1/agent/host', methods: ['GET'], handler: host },
-];
+const hostJson = object<HostFacts>({
+  Memory: any,
+  CPU: list(any),
+  Host: any,
+  Disk: nullable(any),
+  CollectionTime: int,
+  Errors: list(str, 'null'),
+} as never);
+
+export const AGENT_INSIGHT_ROUTES = routesOf(
+  {
+    'GET /v1/agent/metrics': {
+      says: 'Shows the metrics of the last interval.',
+      parameters: { format: text('`prometheus`: the totals, in its format.') },
+      reply: [anyObject, 'text/plain'],
+      handler: metrics,
+    },
+    'GET /v1/agent/metrics/stream': {
+      says: 'Sends the metrics of each interval when it ends.',
+      reply: 'text/plain',
+      handler: metricsStream,
+    },
+    'GET /v1/agent/monitor': {
+      says: 'Sends the log while it is written.',
+      parameters: {
+        loglevel: text('The lowest level; `info` unless given.'),
+        logjson: flag('Lines as JSON.'),
+      },
+      reply: 'text/plain',
+      handler: monitor,
+    },
+    'GET /v1/agent/host': {
+      says: 'Shows memory, processors and disk of the host.',
+      rights: everywhere('operator:read'),
+      reply: hostJson,
+      handler: host,
+    },
+  },
+  { rights: onNode('agent:read') },
+);
 
 /** Without a type a browser would guess one, and log lines contain texts of users. */
 const STREAM_HEADERS = { 'Content-Type': 'text/plain; charset=utf-8' } as const;
@@ -44,7 +80,6 @@ async function metrics(
   };
 }
 
-/** Since Consul 1.10: sends the metrics of each interval when it ends. */
 async function metricsStream(_: HttpRequest, { clock, metrics }: HttpContext): Promise<HttpAnswer> {
   return {
     status: 200,
@@ -106,15 +141,6 @@ async function monitor(http: HttpRequest, { agent, clock }: HttpContext): Promis
       }),
   };
 }
-
-const hostJson = object<HostFacts>({
-  Memory: any,
-  CPU: list(any),
-  Host: any,
-  Disk: nullable(any),
-  CollectionTime: int,
-  Errors: list(str, 'null'),
-} as never);
 
 async function host(_http: HttpRequest, { agent }: HttpContext): Promise<HttpAnswer> {
   return jsonAnswer(hostJson.text(await agent.host()));

@@ -22,35 +22,67 @@ import {
   jsonAnswer,
   textAnswer,
 } from '../message.ts';
+import { routesOf } from '../operation.ts';
 import { refuseNamespace, requestToken, waitTimeNs } from '../options.ts';
+import { BLOCKING, flag, LIST_FILTER, text } from '../parameters.ts';
 import { waitMs } from '../read.ts';
-import type { Route } from '../router.ts';
+import { onService, SEES_LOCAL, WRITES_LOCAL } from '../rights.ts';
 import { waitUntil } from '../wait.ts';
 import { decodedBody } from './body.ts';
-import { maintenanceCheck, maintenanceWish } from './maintenance.ts';
-import { rest } from './path.ts';
+import { MAINTENANCE, maintenanceCheck, maintenanceWish } from './maintenance.ts';
 
 const servicesJson = map(agentServiceJson, '{}');
 
-export const AGENT_SERVICE_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/agent/services', methods: ['GET'], handler: services },
-  { path: '/v1/agent/service/', methods: ['GET'], handler: service },
-  { path: '/v1/agent/service/register', methods: ['PUT'], handler: register },
-  { path: '/v1/agent/service/deregister/', methods: ['PUT'], handler: deregister },
-  { path: '/v1/agent/service/maintenance/', methods: ['PUT'], handler: maintenance },
-];
+export const AGENT_SERVICE_ROUTES = routesOf(
+  {
+    'GET /v1/agent/services': {
+      says: 'Lists the services of the agent.',
+      parameters: LIST_FILTER,
+      rights: SEES_LOCAL,
+      reply: servicesJson,
+      handler: services,
+    },
+    'GET /v1/agent/service/{id}': {
+      says: 'Shows a service of the agent.',
+      parameters: {
+        hash: text('Wait until `ContentHash` differs from this.'),
+        wait: BLOCKING.wait,
+      },
+      rights: onService('service:read'),
+      reply: agentServiceJson,
+      handler: service,
+    },
+    'PUT /v1/agent/service/register': {
+      says: 'Adds a service to the agent, or replaces it.',
+      parameters: { 'replace-existing-checks': flag('Remove its checks that the body lacks.') },
+      rights: WRITES_LOCAL,
+      body: serviceRegistrationInput,
+      handler: register,
+    },
+    'PUT /v1/agent/service/deregister/{id}': {
+      says: 'Removes a service from the agent.',
+      rights: WRITES_LOCAL,
+      handler: deregister,
+    },
+    'PUT /v1/agent/service/maintenance/{id}': {
+      says: 'Begins or ends the maintenance of a service.',
+      parameters: MAINTENANCE,
+      rights: onService('service:write'),
+      unnamed: 'Missing service ID',
+      handler: maintenance,
+    },
+  },
+  { check: refuseNamespace },
+);
 
 async function services(http: HttpRequest, { agent, local }: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
   const passes = compileFilter<NodeService>(http.query.get('filter'), NODE_SERVICE_FIELDS);
   const kept = [...local.view().services.values()].map(effectiveService).filter(passes);
   const shown = kept.map((one) => [one.ID, agentService(one, agent.own.datacenter)]);
   return jsonAnswer(servicesJson.text(Object.fromEntries(shown)));
 }
 
-async function service(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  const id = rest(http.path, '/v1/agent/service/');
+async function service(http: HttpRequest, context: HttpContext, id: string): Promise<HttpAnswer> {
   const known = http.query.get('hash');
   const find = () => {
     const local = context.local.view().services.get(id);
@@ -73,7 +105,6 @@ function hashOf(service: NodeService | undefined): string {
 }
 
 async function register(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
   const body = await decodedBody(http, serviceRegistrationInput);
   const registered = registeredService(body, requestToken(http));
   if (!registered.ok) {
@@ -91,18 +122,21 @@ async function register(http: HttpRequest, context: HttpContext): Promise<HttpAn
   return emptyAnswer();
 }
 
-async function deregister(http: HttpRequest, { local }: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  const id = rest(http.path, '/v1/agent/service/deregister/');
+async function deregister(
+  _http: HttpRequest,
+  { local }: HttpContext,
+  id: string,
+): Promise<HttpAnswer> {
   if (id === '') throw new Error('ServiceID missing');
   await local.deregisterService(id);
   return emptyAnswer();
 }
 
-async function maintenance(http: HttpRequest, { local }: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  const serviceId = rest(http.path, '/v1/agent/service/maintenance/');
-  if (serviceId === '') throw badRequest('Missing service ID');
+async function maintenance(
+  http: HttpRequest,
+  { local }: HttpContext,
+  serviceId: string,
+): Promise<HttpAnswer> {
   const wish = maintenanceWish(http);
   if (!local.view().services.has(serviceId)) {
     throw new HttpError(404, `No service registered with ID ${JSON.stringify(serviceId)}`);

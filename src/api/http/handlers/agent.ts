@@ -3,9 +3,15 @@
 import { CONSUL_VERSION } from '../../../base/version.ts';
 import type { ObjectShape } from '../../../model/filter/fields.ts';
 import { compileFilter } from '../../../model/filter/filter.ts';
-import { list, str } from '../../../model/json/output.ts';
+import { anyObject, list, str } from '../../../model/json/output.ts';
 import type { HttpContext } from '../context.ts';
-import { memberFields, memberJson, type ShownMember, selfText } from '../json/agent-objects.ts';
+import {
+  memberFields,
+  memberJson,
+  type ShownMember,
+  selfJson,
+  selfText,
+} from '../json/agent-objects.ts';
 import {
   badRequest,
   emptyAnswer,
@@ -13,8 +19,9 @@ import {
   type HttpRequest,
   jsonAnswer,
 } from '../message.ts';
-import type { Route } from '../router.ts';
-import { rest } from './path.ts';
+import { routesOf } from '../operation.ts';
+import { flag, LIST_FILTER, text } from '../parameters.ts';
+import { everywhere, NO_RIGHTS, onNode, type Rights } from '../rights.ts';
 
 const membersJson = list(memberJson);
 
@@ -37,21 +44,60 @@ const MEMBER_FIELDS: ObjectShape = {
   },
 };
 
-export const AGENT_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/agent/self', methods: ['GET'], handler: self },
-  { path: '/v1/agent/version', methods: ['GET'], handler: version },
-  { path: '/v1/agent/members', methods: ['GET'], handler: members },
-  { path: '/v1/agent/join/', methods: ['PUT'], handler: join },
-  { path: '/v1/agent/leave', methods: ['PUT'], handler: leave },
-  { path: '/v1/agent/force-leave/', methods: ['PUT'], handler: forceLeave },
-  { path: '/v1/agent/reload', methods: ['PUT'], handler: reload },
-];
+const WAN = text('With any value: the WAN pool.');
+
+const SEES_MEMBERS: Rights = {
+  says: 'node:read on each member',
+  seen: ({ agent }, may) => ({
+    agent: {
+      ...agent,
+      members: (pool) => agent.members(pool).filter(({ name }) => may.allows('node:read', name)),
+    },
+  }),
+};
+
+export const AGENT_ROUTES = routesOf(
+  {
+    'GET /v1/agent/self': {
+      says: 'Shows the settings and the state of the agent.',
+      rights: onNode('agent:read'),
+      reply: selfJson,
+      handler: self,
+    },
+    'GET /v1/agent/version': {
+      says: 'Shows the version of Consul that the agent reports.',
+      rights: NO_RIGHTS,
+      reply: anyObject,
+      handler: version,
+    },
+    'GET /v1/agent/members': {
+      says: 'Lists the members of a gossip pool.',
+      parameters: { wan: WAN, segment: text('Only `_all` is accepted.'), ...LIST_FILTER },
+      rights: SEES_MEMBERS,
+      reply: membersJson,
+      handler: members,
+    },
+    'PUT /v1/agent/join/{address}': {
+      says: 'Joins the gossip pool of the agent at this address.',
+      parameters: { wan: WAN },
+      handler: join,
+    },
+    'PUT /v1/agent/leave': { says: 'Leaves the cluster, and stops the agent.', handler: leave },
+    'PUT /v1/agent/force-leave/{node}': {
+      says: 'Marks a failed member as having left.',
+      parameters: { prune: flag('Remove it from the list.'), wan: flag('Only in the WAN pool.') },
+      rights: everywhere('operator:write'),
+      handler: forceLeave,
+    },
+    'PUT /v1/agent/reload': { says: 'Reads the configuration files again.', handler: reload },
+  },
+  { rights: onNode('agent:write') },
+);
 
 async function self(_http: HttpRequest, { agent }: HttpContext): Promise<HttpAnswer> {
   return jsonAnswer(selfText(await agent.self(), agent.own, CONSUL_VERSION));
 }
 
-/** Since Consul 1.12. Returns the Consul version that this program reports everywhere. */
 async function version(): Promise<HttpAnswer> {
   return jsonAnswer(
     `{"SHA":"","BuildDate":"1970-01-01T00:00:01Z","HumanVersion":${str.text(CONSUL_VERSION)},"FIPS":""}`,
@@ -73,8 +119,11 @@ async function members({ query }: HttpRequest, { agent }: HttpContext): Promise<
   return jsonAnswer(membersJson.text(shown.filter(passes)));
 }
 
-async function join(http: HttpRequest, { agent }: HttpContext): Promise<HttpAnswer> {
-  const address = rest(http.path, '/v1/agent/join/');
+async function join(
+  http: HttpRequest,
+  { agent }: HttpContext,
+  address: string,
+): Promise<HttpAnswer> {
   await agent.join(http.query.get('wan') === '' ? 'lan' : 'wan', [address]);
   return emptyAnswer();
 }
@@ -84,8 +133,11 @@ async function leave(_http: HttpRequest, { agent }: HttpContext): Promise<HttpAn
   return emptyAnswer();
 }
 
-async function forceLeave(http: HttpRequest, { agent }: HttpContext): Promise<HttpAnswer> {
-  const node = rest(http.path, '/v1/agent/force-leave/');
+async function forceLeave(
+  http: HttpRequest,
+  { agent }: HttpContext,
+  node: string,
+): Promise<HttpAnswer> {
   const pools = http.query.has('wan') ? 'wan' : 'both';
   await agent.forceLeave(node, http.query.has('prune') ? 'prune' : 'leave', pools);
   return emptyAnswer();

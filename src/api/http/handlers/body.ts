@@ -2,18 +2,23 @@
 
 import { JsonDecodeError } from '../../../base/json/parse.ts';
 import { decodeJson, type JsonInput } from '../../../model/json/input.ts';
-import { badRequest, type HttpError, type HttpRequest, prefixedBadRequest } from '../message.ts';
+import { badRequest, type HttpError, type HttpRequest } from '../message.ts';
 
-/** Decodes the body; rejects with an HttpError (400). */
-export async function decodedBody<T>(http: HttpRequest, input: JsonInput<T>): Promise<T> {
-  const body = await http.body();
-  return decodedText(body.toString('utf8'), input);
+const UNREADABLE = 'Request decode failed';
+
+/** Decodes the body; rejects with an HttpError (400), whose text begins with `unreadable`. */
+export async function decodedBody<T>(
+  http: HttpRequest,
+  input: JsonInput<T>,
+  unreadable = UNREADABLE,
+): Promise<T> {
+  const refusal = (text: string) => badRequest(unreadable + text.slice(UNREADABLE.length));
+  return decodedText((await http.body()).toString('utf8'), input, refusal);
 }
 
 /** As `decodedBody`, with the prefix that newer handlers put before their error texts. */
-export async function prefixedBody<T>(http: HttpRequest, input: JsonInput<T>): Promise<T> {
-  const body = await http.body();
-  return decodedText(body.toString('utf8'), input, prefixedBadRequest);
+export function prefixedBody<T>(http: HttpRequest, input: JsonInput<T>): Promise<T> {
+  return decodedBody(http, input, `Bad request: ${UNREADABLE}`);
 }
 
 export function decodedText<T>(
@@ -25,6 +30,6 @@ export function decodedText<T>(
     return decodeJson(input, text);
   } catch (error) {
     if (!(error instanceof JsonDecodeError)) throw error;
-    throw refusal(`Request decode failed: ${error.message}`);
+    throw refusal(`${UNREADABLE}: ${error.message}`);
   }
 }

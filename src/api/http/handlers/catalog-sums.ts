@@ -21,15 +21,18 @@ import { inTurns } from '../../../world/turns.ts';
 import type { HttpContext } from '../context.ts';
 import { longAnswer } from '../long-list.ts';
 import { type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
-import { querySource, type ReadOptions, refuseNamespace, requestToken } from '../options.ts';
+import { routesOf } from '../operation.ts';
+import {
+  datacenterOf,
+  querySource,
+  type ReadOptions,
+  refuseNamespace,
+  tokenOf,
+} from '../options.ts';
 import { ownOrOtherwise } from '../own-methods.ts';
+import { flag, READ } from '../parameters.ts';
 import { answerRead } from '../read.ts';
-import type { Route } from '../router.ts';
-
-export const CATALOG_SUM_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/operator/usage', methods: ['GET'], handler: usage },
-  { path: '/v1/internal/ui/catalog-overview', methods: ['GET'], handler: overview },
-];
+import { everywhere } from '../rights.ts';
 
 const usageJson = map(
   object<Usage>({
@@ -41,9 +44,34 @@ const usageJson = map(
   }),
 );
 
+const sumsJson = sequence(
+  object<HealthSum>({ Name: omit(str), Total: int, Passing: int, Warning: int, Critical: int }),
+  'null',
+);
+
+const overviewJson = object<Overview>({ Nodes: sumsJson, Services: sumsJson, Checks: sumsJson });
+
+export const CATALOG_SUM_ROUTES = routesOf({
+  'GET /v1/operator/usage': {
+    says: 'Counts nodes, services and instances.',
+    parameters: { ...READ, global: flag('In all datacenters.') },
+    rights: everywhere('operator:read'),
+    check: refuseNamespace,
+    rpc: OPERATOR_USAGE,
+    reply: object({ Usage: usageJson }),
+    handler: usage,
+  },
+  'GET /v1/internal/ui/catalog-overview': {
+    says: 'Counts nodes, services and checks by their health.',
+    parameters: READ,
+    rpc: INTERNAL_NODE_DUMP,
+    reply: overviewJson,
+    handler: overview,
+  },
+});
+
 function usage(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  const datacenter = http.query.get('dc') || context.agent.own.datacenter;
+  const datacenter = datacenterOf(http, context.agent);
   const Global = http.query.has('global');
   const read = { ...nodeDump(http, context), consistency: 'sent' } as const;
   return ownOrOtherwise(context, {
@@ -84,7 +112,6 @@ function nodeDump(http: HttpRequest, { agent }: HttpContext) {
   return {
     method: INTERNAL_NODE_DUMP,
     failedMeta: 'sent',
-    cached: 'none',
     request: ({ datacenter, options }: ReadOptions) => ({
       ...options,
       Datacenter: datacenter,
@@ -99,7 +126,7 @@ async function usageElsewhere(
   http: HttpRequest,
   { rpc, agent, clock }: HttpContext,
 ): Promise<Readonly<Record<string, Usage>>> {
-  const Token = requestToken(http) || agent.defaultToken();
+  const Token = tokenOf(http, agent);
   const names = await rpc.call(CATALOG_LIST_DATACENTERS, DatacentersRequest.of({}), http.signal);
   const found = await Promise.allSettled(
     names
@@ -115,17 +142,9 @@ async function usageElsewhere(
   );
 }
 
-const sumsJson = sequence(
-  object<HealthSum>({ Name: omit(str), Total: int, Passing: int, Warning: int, Critical: int }),
-  'null',
-);
-
-const overviewJson = object<Overview>({ Nodes: sumsJson, Services: sumsJson, Checks: sumsJson });
-
 async function overview(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   return answerRead(http, context, {
     ...nodeDump(http, context),
-    consistency: 'none',
     answer: async ({ Dump }, _, clock) => {
       const sums = await inTurns(overviewOf(Dump ?? []), clock, http.signal);
       return longAnswer(overviewJson, sums, {}, clock);

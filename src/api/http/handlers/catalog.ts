@@ -1,11 +1,6 @@
 /** `/v1/catalog/…` */
 
-import type { NodeSpecificRequest } from '../../../model/blocks.ts';
-import type {
-  NodeServiceList,
-  NodeServices,
-  ServiceSpecificRequest,
-} from '../../../model/catalog.ts';
+import type { NodeServiceList, NodeServices } from '../../../model/catalog.ts';
 import { instanceComplaint } from '../../../model/envoy/instances.ts';
 import {
   list,
@@ -25,21 +20,20 @@ import {
   nodeJson,
   nodeServiceJson,
 } from '../json/objects.ts';
-import { badRequest, HttpError, type HttpRequest, jsonAnswer } from '../message.ts';
+import { HttpError, type HttpRequest, jsonAnswer } from '../message.ts';
+import { routesOf } from '../operation.ts';
 import {
-  completed,
+  datacenterOf,
   nodeMetaFilters,
   querySource,
-  type ReadOptions,
   readOptions,
   refuseNamespace,
   requestToken,
 } from '../options.ts';
-import { answerRead, cacheHeaders, shown, withDefaultToken } from '../read.ts';
-import type { Route } from '../router.ts';
+import { CACHED, flag, LIST_FILTER, NEAR, texts } from '../parameters.ts';
+import { type Asked, call, given, read, TRUE } from '../plain-operations.ts';
+import { cacheHeaders, withDefaultToken } from '../read.ts';
 import { isAbroad, reachable, wanNode, wanService, wanServiceNode } from '../wan-addresses.ts';
-import { decodedBody } from './body.ts';
-import { rest } from './path.ts';
 
 const gatewayServicesJson = sequence(gatewayServiceJson, 'null');
 const datacentersJson = list(str);
@@ -57,42 +51,116 @@ const nodeServiceListJson = object<NodeServiceList>({
 const MERGE = 'merge-central-config';
 const CATALOG_READ = { failedMeta: 'sent', consistency: 'sent' } as const;
 
-export const CATALOG_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/catalog/register', methods: ['PUT'], handler: register },
-  { path: '/v1/catalog/deregister', methods: ['PUT'], handler: deregister },
-  { path: '/v1/catalog/datacenters', methods: ['GET'], handler: datacenters },
-  { path: '/v1/catalog/nodes', methods: ['GET'], handler: nodes },
-  { path: '/v1/catalog/services', methods: ['GET'], handler: services },
-  { path: '/v1/catalog/service/', methods: ['GET'], handler: instances('plain') },
-  { path: '/v1/catalog/connect/', methods: ['GET'], handler: instances('connect') },
-  { path: '/v1/catalog/node/', methods: ['GET'], handler: node },
-  { path: '/v1/catalog/node-services/', methods: ['GET'], handler: nodeServiceList },
-  { path: '/v1/catalog/gateway-services/', methods: ['GET'], handler: gatewayServices },
+export const BY_NODE = { ...LIST_FILTER, 'node-meta': texts('Only nodes with this `key:value`.') };
+const MERGED = { [MERGE]: flag('Add the defaults from config entries.') };
+export const INSTANCES = {
+  ...BY_NODE,
+  ...NEAR,
+  tag: texts('Only instances with this tag.'),
+  ...MERGED,
+};
+
+export const CATALOG_ROUTES = [
+  ...routesOf({
+    'PUT /v1/catalog/register': call({
+      says: 'Writes a node, with a service and checks, to the catalog.',
+      rpc: method.CATALOG_REGISTER,
+      body: registerInput,
+      fields: (asked) => {
+        const refused = asked.body.Service && instanceComplaint(asked.body.Service);
+        if (refused !== null) throw new HttpError(400, `Invalid service: ${refused}`);
+        return completedBody(asked);
+      },
+      reply: TRUE,
+    }),
+    'PUT /v1/catalog/deregister': call({
+      says: 'Removes a node, a service or a check from the catalog.',
+      rpc: method.CATALOG_DEREGISTER,
+      body: deregisterInput,
+      fields: completedBody,
+      reply: TRUE,
+    }),
+    'GET /v1/catalog/datacenters': {
+      says: 'Lists the datacenters, the nearest first.',
+      parameters: CACHED,
+      rpc: method.CATALOG_LIST_DATACENTERS,
+      reply: datacentersJson,
+      handler: datacenters,
+    },
+    'GET /v1/catalog/nodes': read({
+      ...CATALOG_READ,
+      says: 'Lists the nodes.',
+      parameters: { ...BY_NODE, ...NEAR },
+      rpc: method.CATALOG_LIST_NODES,
+      fields: nodeFields,
+      reply: nodesJson,
+      shows: ({ Nodes }, http, context) => reachable(http, context, Nodes, wanNode),
+    }),
+  }),
+  ...routesOf(
+    {
+      'GET /v1/catalog/services': read({
+        ...CATALOG_READ,
+        says: 'Lists the names of the services, with their tags.',
+        parameters: BY_NODE,
+        cached: 'offered',
+        rpc: method.CATALOG_LIST_SERVICES,
+        fields: nodeFields,
+        reply: servicesJson,
+        shows: ({ Services }) => Services,
+      }),
+      'GET /v1/catalog/service/{service}': instances('plain', 'Lists the instances of a service.'),
+      'GET /v1/catalog/connect/{service}': instances(
+        'connect',
+        'Lists the instances by which the mesh reaches a service.',
+      ),
+      'GET /v1/catalog/node/{node}': read({
+        ...CATALOG_READ,
+        says: 'Shows a node with its services by ID; `null` if there is none.',
+        parameters: LIST_FILTER,
+        rpc: method.CATALOG_NODE_SERVICES,
+        fields: ({ name }) => ({ Node: given(name, 'node name') }),
+        reply: nodeServicesJson,
+        shows: ({ NodeServices: found }, http, context) => {
+          if (found === null || !isAbroad(http, context)) return found;
+          const services = Object.entries(found.Services ?? {}).map(([id, one]) => [
+            id,
+            wanService(one),
+          ]);
+          return {
+            Node: found.Node && wanNode(found.Node),
+            Services: Object.fromEntries(services) as NodeServices['Services'],
+          };
+        },
+      }),
+      'GET /v1/catalog/node-services/{node}': read({
+        ...CATALOG_READ,
+        says: 'Shows a node with the list of its services.',
+        parameters: { ...LIST_FILTER, ...MERGED },
+        rpc: method.CATALOG_NODE_SERVICE_LIST,
+        fields: ({ name, http }) => ({
+          Node: given(name, 'node name'),
+          MergeCentralConfig: http.query.has(MERGE),
+        }),
+        reply: nodeServiceListJson,
+        shows: ({ NodeServices: found }, http, context) => ({
+          Node: found.Node && isAbroad(http, context) ? wanNode(found.Node) : found.Node,
+          Services: reachable(http, context, found.Services, wanService),
+        }),
+      }),
+      'GET /v1/catalog/gateway-services/{gateway}': read({
+        ...CATALOG_READ,
+        says: 'Lists the services that are bound to a gateway; `null` if there are none.',
+        rpc: method.CATALOG_GATEWAY_SERVICES,
+        fields: ({ http, context, name }) =>
+          serviceFields(http, context, given(name, 'gateway name'), 'plain'),
+        reply: gatewayServicesJson,
+        shows: ({ Services }) => Services,
+      }),
+    },
+    { check: refuseNamespace },
+  ),
 ];
-
-async function register(http: HttpRequest, context: HttpContext) {
-  const body = await decodedBody(http, registerInput);
-  const refused = body.Service && instanceComplaint(body.Service);
-  if (refused !== null) throw new HttpError(400, `Invalid service: ${refused}`);
-  const request = {
-    ...body,
-    Datacenter: body.Datacenter || http.query.get('dc') || context.agent.own.datacenter,
-    Token: requestToken(http) || body.Token || context.agent.defaultToken(),
-  };
-  await context.rpc.call(method.CATALOG_REGISTER, request, http.signal);
-  return jsonAnswer('true');
-}
-
-async function deregister(http: HttpRequest, context: HttpContext) {
-  const body = await decodedBody(http, deregisterInput);
-  const request = {
-    ...body,
-    Datacenter: body.Datacenter || http.query.get('dc') || context.agent.own.datacenter,
-    Token: requestToken(http) || body.Token || context.agent.defaultToken(),
-  };
-  await context.rpc.call(method.CATALOG_DEREGISTER, request, http.signal);
-  return jsonAnswer('true');
-}
 
 async function datacenters(http: HttpRequest, context: HttpContext) {
   const read = withDefaultToken(readOptions(http, context.agent.own), context);
@@ -118,67 +186,47 @@ async function datacenters(http: HttpRequest, context: HttpContext) {
   return jsonAnswer(datacentersJson.text(cached.value), cacheHeaders(cached));
 }
 
-function nodes(http: HttpRequest, context: HttpContext) {
-  return answerRead(http, context, {
-    ...CATALOG_READ,
-    cached: 'none',
-    method: method.CATALOG_LIST_NODES,
-    request: ({ datacenter, options }) => ({
-      ...options,
-      Datacenter: datacenter,
-      NodeMetaFilters: nodeMetaFilters(http),
-      Source: querySource(http, context.agent.own),
-    }),
-    answer: shown(nodesJson, ({ Nodes }) => reachable(http, context, Nodes, wanNode)),
-  });
-}
-
-function services(http: HttpRequest, context: HttpContext) {
-  refuseNamespace(http);
-  return answerRead(http, context, {
-    ...CATALOG_READ,
-    cached: 'offered',
-    method: method.CATALOG_LIST_SERVICES,
-    request: ({ datacenter, options }) => ({
-      ...options,
-      Datacenter: datacenter,
-      NodeMetaFilters: nodeMetaFilters(http),
-      Source: querySource(http, context.agent.own),
-    }),
-    answer: shown(servicesJson, (reply) => reply.Services),
-  });
-}
-
-function instances(kind: 'plain' | 'connect') {
-  return (http: HttpRequest, context: HttpContext) => {
-    refuseNamespace(http);
-    const name = rest(http.path, `/v1/catalog/${kind === 'plain' ? 'service' : 'connect'}/`);
-    return answerRead(http, context, {
-      ...CATALOG_READ,
-      cached: 'offered',
-      method: method.CATALOG_SERVICE_NODES,
-      request: (read) => {
-        if (name === '') throw badRequest('Missing service name');
-        return serviceRequest(http, context, read, name, kind);
-      },
-      answer: shown(catalogServicesJson, ({ ServiceNodes }) =>
-        reachable(http, context, ServiceNodes, wanServiceNode),
-      ),
-    });
+/** The body may name the datacenter, and the token if the request has none. */
+function completedBody<Body extends { Datacenter: string; Token: string }>({
+  http,
+  context: { agent },
+  body,
+}: Asked<Body>): Body {
+  return {
+    ...body,
+    Datacenter: body.Datacenter || datacenterOf(http, agent),
+    Token: requestToken(http) || body.Token || agent.defaultToken(),
   };
 }
 
-/** The request for the instances of a service, for the catalog and health routes. */
-export function serviceRequest(
+export function nodeFields({ http, context }: Asked) {
+  return { NodeMetaFilters: nodeMetaFilters(http), Source: querySource(http, context.agent.own) };
+}
+
+function instances(kind: 'plain' | 'connect', says: string) {
+  return read({
+    ...CATALOG_READ,
+    says,
+    parameters: INSTANCES,
+    cached: 'offered',
+    rpc: method.CATALOG_SERVICE_NODES,
+    fields: ({ http, context, name }) =>
+      serviceFields(http, context, given(name, 'service name'), kind),
+    reply: catalogServicesJson,
+    shows: ({ ServiceNodes }, http, context) =>
+      reachable(http, context, ServiceNodes, wanServiceNode),
+  });
+}
+
+/** Of the request for the instances of a service, for the catalog and health routes. */
+export function serviceFields(
   http: HttpRequest,
   context: HttpContext,
-  read: ReadOptions,
   name: string,
   kind: 'plain' | 'connect' | 'ingress',
-): ServiceSpecificRequest {
+) {
   const tags = http.query.all('tag');
-  return completed(read.options, {
-    Datacenter: read.datacenter,
+  return {
     NodeMetaFilters: nodeMetaFilters(http),
     ServiceName: name,
     ServiceKind: '',
@@ -191,64 +239,5 @@ export function serviceRequest(
     Ingress: kind === 'ingress',
     HealthFilterType: 0,
     MergeCentralConfig: http.query.has(MERGE),
-  });
-}
-
-function nodeRequest(read: ReadOptions, node: string): NodeSpecificRequest {
-  if (node === '') throw badRequest('Missing node name');
-  return { ...read.options, Datacenter: read.datacenter, Node: node };
-}
-
-async function node(http: HttpRequest, context: HttpContext) {
-  refuseNamespace(http);
-  return answerRead(http, context, {
-    ...CATALOG_READ,
-    cached: 'none',
-    method: method.CATALOG_NODE_SERVICES,
-    request: (read) => nodeRequest(read, rest(http.path, '/v1/catalog/node/')),
-    answer: shown(nodeServicesJson, ({ NodeServices: found }) => {
-      if (found === null || !isAbroad(http, context)) return found;
-      const services = Object.entries(found.Services ?? {}).map(([id, one]) => [
-        id,
-        wanService(one),
-      ]);
-      return {
-        Node: found.Node && wanNode(found.Node),
-        Services: Object.fromEntries(services) as NodeServices['Services'],
-      };
-    }),
-  });
-}
-
-async function nodeServiceList(http: HttpRequest, context: HttpContext) {
-  refuseNamespace(http);
-  return answerRead(http, context, {
-    ...CATALOG_READ,
-    cached: 'none',
-    method: method.CATALOG_NODE_SERVICE_LIST,
-    request: (read) => ({
-      ...nodeRequest(read, rest(http.path, '/v1/catalog/node-services/')),
-      MergeCentralConfig: http.query.has(MERGE),
-    }),
-    answer: shown(nodeServiceListJson, ({ NodeServices: found }) => ({
-      Node: found.Node && isAbroad(http, context) ? wanNode(found.Node) : found.Node,
-      Services: reachable(http, context, found.Services, wanService),
-    })),
-  });
-}
-
-/** The services that are bound to a gateway; `null` when there are none. */
-async function gatewayServices(http: HttpRequest, context: HttpContext) {
-  refuseNamespace(http);
-  const name = rest(http.path, '/v1/catalog/gateway-services/');
-  return answerRead(http, context, {
-    ...CATALOG_READ,
-    cached: 'none',
-    method: method.CATALOG_GATEWAY_SERVICES,
-    request: (read) => {
-      if (name === '') throw badRequest('Missing gateway name');
-      return serviceRequest(http, context, read, name, 'plain');
-    },
-    answer: shown(gatewayServicesJson, ({ Services }) => Services),
-  });
+  };
 }

@@ -6,20 +6,35 @@ import { jsonOf } from '../../../model/json/record-output.ts';
 import * as method from '../../../rpc/methods/charter-change.ts';
 import type { HttpContext } from '../context.ts';
 import { type HttpAnswer, type HttpRequest, jsonAnswer, prefixedBadRequest } from '../message.ts';
-import type { Route } from '../router.ts';
-import { writeFields } from './operator.ts';
-import { plainRequest } from './status.ts';
+import { routesOf } from '../operation.ts';
+import { written } from '../options.ts';
+import { DC, flag, text } from '../parameters.ts';
+import { ask } from '../plain-operations.ts';
 
-const PATH = '/v1/operator/federation';
 const CONFLICT = 409;
 
 const planJson = jsonOf(ChangePlan);
 const progressJson = jsonOf(ChangeProgress);
 
-export const CHARTER_CHANGE_ROUTES: readonly Route<HttpContext>[] = [
-  {
-    path: `${PATH}/promote`,
-    methods: ['PUT'],
+const CHANGE = {
+  parameters: {
+    ...DC,
+    name: text('The datacenter that is meant.'),
+    plan: flag('Only show the plan.'),
+  },
+  reply: planJson,
+  statuses: { [CONFLICT]: 'The plan has `Refusals`.' },
+};
+
+export const CHARTER_CHANGE_ROUTES = routesOf({
+  'PUT /v1/operator/federation/promote': {
+    ...CHANGE,
+    says: 'Makes a datacenter the primary.',
+    parameters: {
+      ...CHANGE.parameters,
+      force: flag('Without the present primary, which is lost.'),
+    },
+    rpc: method.OPERATOR_PROMOTE,
     handler: (http, context) =>
       change(
         isSet(http, 'force') ? method.OPERATOR_TAKE_OVER : method.OPERATOR_PROMOTE,
@@ -27,18 +42,25 @@ export const CHARTER_CHANGE_ROUTES: readonly Route<HttpContext>[] = [
         context,
       ),
   },
-  {
-    path: `${PATH}/remove`,
-    methods: ['PUT'],
+  'PUT /v1/operator/federation/remove': {
+    ...CHANGE,
+    says: 'Removes a datacenter from the federation.',
+    parameters: { ...CHANGE.parameters, 'delete-tokens': flag('Also delete its tokens.') },
+    rpc: method.OPERATOR_REMOVE,
     handler: (http, context) => change(method.OPERATOR_REMOVE, http, context),
   },
-  {
-    path: `${PATH}/admit`,
-    methods: ['PUT'],
+  'PUT /v1/operator/federation/admit': {
+    ...CHANGE,
+    says: 'Lets a removed datacenter join again.',
+    rpc: method.OPERATOR_ADMIT,
     handler: (http, context) => change(method.OPERATOR_ADMIT, http, context),
   },
-  { path: `${PATH}/progress`, methods: ['GET'], handler: progress },
-];
+  'GET /v1/operator/federation/progress': ask({
+    says: 'Shows how far a promotion or a removal has come.',
+    rpc: method.OPERATOR_CHANGE_PROGRESS,
+    reply: progressJson,
+  }),
+});
 
 function isSet({ query }: HttpRequest, name: string): boolean {
   if (!query.has(name)) return false;
@@ -55,7 +77,7 @@ async function change(
   const Name = http.query.get('name').toLowerCase();
   if (Name === '') throw prefixedBadRequest('Must specify ?name with the datacenter');
   const request = ChangeRequest.of({
-    ...writeFields(http, context),
+    ...written(http, context),
     ...(asked === method.OPERATOR_TAKE_OVER && { Datacenter: Name }),
     Name,
     Plan: isSet(http, 'plan'),
@@ -64,10 +86,4 @@ async function change(
   const plan = await context.rpc.call(asked, request, http.signal);
   const answer = jsonAnswer(planJson.text(plan));
   return plan.Refusals.length > 0 ? { ...answer, status: CONFLICT } : answer;
-}
-
-async function progress(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const request = plainRequest(http, context);
-  const found = await context.rpc.call(method.OPERATOR_CHANGE_PROGRESS, request, http.signal);
-  return jsonAnswer(progressJson.text(found));
 }

@@ -29,7 +29,7 @@ import {
   jsonAnswer,
   prefixedBadRequest,
 } from '../message.ts';
-import { refuseNamespace, requestToken } from '../options.ts';
+import { datacenterOf, tokenOf } from '../options.ts';
 import { ownOrOtherwise } from '../own-methods.ts';
 import type { ConfigDryRun } from '../watch/protocol.ts';
 import { casIndex } from './kv.ts';
@@ -123,7 +123,6 @@ async function upsertRequest(
   http: HttpRequest,
   context: HttpContext,
 ): Promise<ConfigEntryRequest | string> {
-  refuseNamespace(http);
   const body = await http.body();
   const read = textOfFile(body);
   const text = read.ok ? read.text : body.toString('utf8');
@@ -148,9 +147,9 @@ function requestOf(
   const row = configEntryRow(encode(anyCodec, { ...entry, CreateIndex: 0, ModifyIndex: cas ?? 0 }));
   return {
     Kind: row.Kind,
-    Datacenter: http.query.get('dc') || agent.own.datacenter,
+    Datacenter: datacenterOf(http, agent),
     Op: cas === null ? operation : `${operation}-cas`,
-    Token: requestToken(http) || agent.defaultToken(),
+    Token: tokenOf(http, agent),
     Entry: row,
   };
 }

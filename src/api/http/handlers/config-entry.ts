@@ -1,6 +1,7 @@
 /** `/v1/config…` */
 
-import { sequence } from '../../../model/json/output.ts';
+import { any } from '../../../model/json/input.ts';
+import { anyObject, sequence } from '../../../model/json/output.ts';
 import * as method from '../../../rpc/methods/config-entry.ts';
 import type { HttpContext } from '../context.ts';
 import { configEntryJson } from '../json/config-entry.ts';
@@ -11,23 +12,63 @@ import {
   jsonAnswer,
   prefixedBadRequest,
 } from '../message.ts';
+import { routesOf } from '../operation.ts';
 import { refuseNamespace } from '../options.ts';
+import { CAS, DC, LIST_FILTER, READ } from '../parameters.ts';
+import { TRUE } from '../plain-operations.ts';
 import { answerRead, shown } from '../read.ts';
-import type { Route } from '../router.ts';
 import { deleteEntry, dryRun, putEntry } from './config-entry-write.ts';
-import { rest } from './path.ts';
 
-export const CONFIG_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/config', methods: ['PUT'], handler: putEntry },
-  { path: '/v1/config-dry-run', methods: ['POST'], writes: 'nothing', handler: dryRun },
-  { path: '/v1/config/', methods: ['GET', 'DELETE'], handler: one },
-];
+const WRITE = { ...DC, ...CAS };
 
 const configEntriesJson = sequence(configEntryJson);
 
-async function one(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  const [kind = '', ...names] = rest(http.path, '/v1/config/').split('/');
+export const CONFIG_ROUTES = routesOf(
+  {
+    'PUT /v1/config': {
+      says: 'Writes a config entry, given as JSON or HCL.',
+      parameters: WRITE,
+      rpc: method.CONFIG_ENTRY_APPLY,
+      body: any,
+      reply: TRUE,
+      handler: putEntry,
+    },
+    'POST /v1/config-dry-run': {
+      says: 'Reports whether a config entry would be accepted.',
+      parameters: WRITE,
+      writes: 'nothing',
+      rpc: method.CONFIG_ENTRY_DRY_RUN,
+      body: any,
+      reply: anyObject,
+      handler: dryRun,
+    },
+    'GET /v1/config/{kind}': {
+      says: 'Lists the config entries of a kind.',
+      parameters: { ...READ, ...LIST_FILTER },
+      rpc: method.CONFIG_ENTRY_LIST,
+      reply: configEntriesJson,
+      handler: one,
+    },
+    'GET /v1/config/{kind}/{name}': {
+      says: 'Shows a config entry.',
+      parameters: READ,
+      rpc: method.CONFIG_ENTRY_GET,
+      reply: configEntryJson,
+      handler: one,
+    },
+    'DELETE /v1/config/{kind}/{name}': {
+      says: 'Deletes a config entry.',
+      parameters: WRITE,
+      rpc: method.CONFIG_ENTRY_DELETE,
+      reply: [anyObject, TRUE],
+      handler: one,
+    },
+  },
+  { check: refuseNamespace },
+);
+
+async function one(http: HttpRequest, context: HttpContext, path: string): Promise<HttpAnswer> {
+  const [kind = '', ...names] = path.split('/');
   const name = names.join('/');
   if (names.length === 0) {
     if (http.method === 'GET') return list(http, context, kind);
@@ -38,9 +79,6 @@ async function one(http: HttpRequest, context: HttpContext): Promise<HttpAnswer>
     throw prefixedBadRequest('unsupported parameter "filter": only lists of entries have a filter');
   }
   return answerRead(http, context, {
-    failedMeta: 'none',
-    consistency: 'none',
-    cached: 'none',
     method: method.CONFIG_ENTRY_GET,
     request: ({ datacenter, options }) => ({
       ...options,
@@ -60,9 +98,6 @@ async function one(http: HttpRequest, context: HttpContext): Promise<HttpAnswer>
 /** The entries of a kind, or of all. */
 async function list(http: HttpRequest, context: HttpContext, kind: string): Promise<HttpAnswer> {
   return answerRead(http, context, {
-    failedMeta: 'none',
-    consistency: 'none',
-    cached: 'none',
     method: method.CONFIG_ENTRY_LIST,
     request: ({ datacenter, options }) => ({
       ...options,

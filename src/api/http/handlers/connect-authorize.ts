@@ -3,22 +3,21 @@
  * its certificate. Services that implement the mesh's TLS themselves call it for each connection.
  */
 
+import type { Authorizer } from '../../../acl/authorizer.ts';
+import { PERMISSION_DENIED } from '../../../acl/errors.ts';
 import { readIdentity } from '../../../model/ca/identity.ts';
 import { type Intention, IntentionQueryRequest } from '../../../model/intention.ts';
 import { intentionsDefault } from '../../../model/intention-default.ts';
 import { enforcedIntentions } from '../../../model/intention-enforced.ts';
 import { object as objectIn, str as strIn } from '../../../model/json/input.ts';
 import { bool, object, str } from '../../../model/json/output.ts';
+import { RpcError } from '../../../rpc/method.ts';
 import { INTENTION_MATCH } from '../../../rpc/methods/intention.ts';
 import type { HttpContext } from '../context.ts';
 import { type HttpAnswer, type HttpRequest, jsonAnswer, prefixedBadRequest } from '../message.ts';
-import { requestToken } from '../options.ts';
-import type { Route } from '../router.ts';
+import { routesOf } from '../operation.ts';
+import { tokenOf } from '../options.ts';
 import { prefixedBody } from './body.ts';
-
-export const CONNECT_AUTHORIZE_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/agent/connect/authorize', methods: ['POST'], handler: authorize },
-];
 
 const question = objectIn(
   { Target: strIn, ClientCertURI: strIn, ClientCertSerial: strIn },
@@ -30,7 +29,36 @@ const answerJson = object<{ readonly Authorized: boolean; readonly Reason: strin
   Reason: str,
 });
 
+export const CONNECT_AUTHORIZE_ROUTES = routesOf({
+  'POST /v1/agent/connect/authorize': {
+    says: 'Decides whether the owner of a certificate may connect to a service.',
+    rights: { says: 'service:write on the target', seen: authorizesOwnTarget },
+    rpc: INTENTION_MATCH,
+    body: question,
+    reply: answerJson,
+    handler: authorize,
+  },
+});
+
 const ANY = '*';
+
+/** Requires a right for the target, whose name is known only when its intentions are read. */
+function authorizesOwnTarget({ rpc }: HttpContext, may: Authorizer): Partial<HttpContext> {
+  return {
+    rpc: {
+      call: async (method, request, signal) => {
+        if (method.name === INTENTION_MATCH.name) {
+          const { Match } = request as unknown as IntentionQueryRequest;
+          const targets = (Match?.Entries ?? []).map(({ Name }) => Name);
+          if (!targets.every((name) => may.allows('service:write', name))) {
+            throw new RpcError(PERMISSION_DENIED);
+          }
+        }
+        return rpc.call(method, request, signal);
+      },
+    },
+  };
+}
 
 async function authorize(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const { Target, ClientCertURI } = await prefixedBody(http, question);
@@ -38,7 +66,7 @@ async function authorize(http: HttpRequest, context: HttpContext): Promise<HttpA
   const source = sourceOf(ClientCertURI);
   const request = IntentionQueryRequest.of({
     Datacenter: context.agent.own.datacenter,
-    Token: requestToken(http) || context.agent.defaultToken(),
+    Token: tokenOf(http, context.agent),
     Match: { Type: 'destination', Entries: [{ Namespace: 'default', Name: Target }] },
   });
   const { Matches } = await context.rpc.call(INTENTION_MATCH, request, http.signal);

@@ -25,26 +25,53 @@ import {
   jsonAnswer,
   prefixedBadRequest,
 } from '../message.ts';
-import { querySource, type ReadOptions, readOptions, requestToken } from '../options.ts';
+import { routesOf } from '../operation.ts';
+import { querySource, type ReadOptions, readOptions, tokenOf } from '../options.ts';
+import { ASK, BLOCKING, CACHED, DC, READ, text } from '../parameters.ts';
 import { answerRead, shown, withDefaultToken } from '../read.ts';
-import type { Route } from '../router.ts';
+import { NO_RIGHTS } from '../rights.ts';
 import { prefixedBody } from './body.ts';
-
-export const CONNECT_CA_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/connect/ca/roots', methods: ['GET'], handler: roots },
-  {
-    path: '/v1/connect/ca/configuration',
-    methods: ['GET', 'PUT'],
-    handler: (http, context) =>
-      http.method === 'PUT' ? setConfiguration(http, context) : configuration(http, context),
-  },
-  { path: '/v1/agent/connect/ca/roots', methods: ['GET'], handler: agentRoots },
-];
 
 const rootsJson = object<IndexedCARoots>({
   ActiveRootID: str,
   TrustDomain: str,
   Roots: list(jsonOf(CARoot)),
+});
+
+const configurationJson = jsonOf(CAConfiguration);
+
+const configurationInput = inputOf(CAConfiguration);
+
+export const CONNECT_CA_ROUTES = routesOf({
+  'GET /v1/connect/ca/roots': {
+    says: 'Lists the root certificates of the mesh.',
+    parameters: { ...READ, pem: text('`true`: only the certificates, as PEM.') },
+    rpc: CONNECT_CA_ROOTS,
+    reply: [rootsJson, 'application/pem-certificate-chain'],
+    handler: roots,
+  },
+  'GET /v1/connect/ca/configuration': {
+    says: 'Shows the configuration of the certificate authority.',
+    parameters: ASK,
+    rpc: CONNECT_CA_CONFIGURATION_GET,
+    reply: configurationJson,
+    handler: configuration,
+  },
+  'PUT /v1/connect/ca/configuration': {
+    says: 'Replaces the configuration of the certificate authority.',
+    parameters: DC,
+    rpc: CONNECT_CA_CONFIGURATION_SET,
+    body: configurationInput,
+    handler: setConfiguration,
+  },
+  'GET /v1/agent/connect/ca/roots': {
+    says: 'Lists the root certificates of the mesh, from the cache of the agent.',
+    parameters: { ...DC, ...BLOCKING, ...CACHED },
+    rights: NO_RIGHTS,
+    rpc: CONNECT_CA_ROOTS,
+    reply: rootsJson,
+    handler: agentRoots,
+  },
 });
 
 async function roots(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
@@ -55,7 +82,6 @@ async function roots(http: HttpRequest, context: HttpContext): Promise<HttpAnswe
   return answerRead(http, context, {
     ...rootsRead(http, context),
     failedMeta: 'sent',
-    cached: 'none',
     answer: asPem ? pemAnswer : shownRoots,
   });
 }
@@ -63,7 +89,6 @@ async function roots(http: HttpRequest, context: HttpContext): Promise<HttpAnswe
 async function agentRoots(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   return answerRead(http, context, {
     ...rootsRead(http, context),
-    failedMeta: 'none',
     cached: 'always',
     answer: shownRoots,
   });
@@ -71,7 +96,6 @@ async function agentRoots(http: HttpRequest, context: HttpContext): Promise<Http
 
 function rootsRead(http: HttpRequest, context: HttpContext) {
   return {
-    consistency: 'none',
     method: CONNECT_CA_ROOTS,
     request: ({ datacenter, options }: ReadOptions) => ({
       ...options,
@@ -96,9 +120,6 @@ function pemAnswer({ Roots }: IndexedCARoots): HttpAnswer {
   };
 }
 
-const configurationJson = jsonOf(CAConfiguration);
-const configurationInput = inputOf(CAConfiguration);
-
 async function configuration(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const { datacenter, options } = withDefaultToken(readOptions(http, context.agent.own), context);
   const request = {
@@ -114,7 +135,7 @@ async function configuration(http: HttpRequest, context: HttpContext): Promise<H
 async function setConfiguration(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const Config = await prefixedBody(http, configurationInput);
   const { datacenter } = readOptions(http, context.agent.own);
-  const Token = requestToken(http) || context.agent.defaultToken();
+  const Token = tokenOf(http, context.agent);
   const request = CARequest.of({ Datacenter: datacenter, Token, Config });
   try {
     await context.rpc.call(CONNECT_CA_CONFIGURATION_SET, request, http.signal);

@@ -8,19 +8,25 @@ import { silentLog } from '../../../world/log/log.ts';
 import { type AgentCache, CERTIFICATE_ENTRIES_MAX, type Fetch } from '../agent-cache.ts';
 import type { HttpContext } from '../context.ts';
 import { type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
+import { routesOf } from '../operation.ts';
 import { readOptions } from '../options.ts';
+import { BLOCKING, CACHED } from '../parameters.ts';
 import { waitMs, withDefaultToken } from '../read.ts';
-import type { Route } from '../router.ts';
+import { onName } from '../rights.ts';
 import { whileOpen } from '../wait.ts';
-import { rest } from './path.ts';
-
-const LEAF_PATH = '/v1/agent/connect/ca/leaf/';
-
-export const CONNECT_LEAF_ROUTES: readonly Route<HttpContext>[] = [
-  { path: LEAF_PATH, methods: ['GET'], handler: leaf },
-];
 
 const leafJson = jsonOf(IssuedCert);
+
+export const CONNECT_LEAF_ROUTES = routesOf({
+  'GET /v1/agent/connect/ca/leaf/{service}': {
+    says: 'Returns the certificate and the private key of a service.',
+    parameters: { ...BLOCKING, ...CACHED },
+    // Checked before any cache is read, because the response contains a private key.
+    rights: onName('service:write'),
+    reply: leafJson,
+    handler: leaf,
+  },
+});
 
 /** By the cache, whose entries are their followers. */
 const READS = new WeakMap<AgentCache, SharedReads>();
@@ -32,8 +38,7 @@ function readsOf({ cache, rpc, clock }: HttpContext): SharedReads {
   return reads;
 }
 
-async function leaf(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const service = rest(http.path, LEAF_PATH);
+async function leaf(http: HttpRequest, context: HttpContext, service: string): Promise<HttpAnswer> {
   const { options, cache } = withDefaultToken(readOptions(http, context.agent.own), context);
   const { datacenter } = context.agent.own;
   const { rpc, clock, random } = context;

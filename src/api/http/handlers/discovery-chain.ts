@@ -1,13 +1,16 @@
 /** `/v1/discovery-chain/:service` */
 
-import type { DiscoveryChainRequest } from '../../../model/discovery-chain.ts';
+import type {
+  CompiledDiscoveryChain,
+  DiscoveryChainRequest,
+} from '../../../model/discovery-chain.ts';
 import {
   duration,
   type InputOf,
   object as objectInput,
   str as strInput,
 } from '../../../model/json/input.ts';
-import { nullable } from '../../../model/json/output.ts';
+import { nullable, object } from '../../../model/json/output.ts';
 import { inputOf } from '../../../model/json/record-input.ts';
 import { MeshGatewayConfig } from '../../../model/service-parts.ts';
 import { DISCOVERY_CHAIN_GET } from '../../../rpc/methods/discovery-chain.ts';
@@ -20,13 +23,12 @@ import {
   jsonAnswer,
   prefixedBadRequest,
 } from '../message.ts';
+import { routesOf } from '../operation.ts';
 import { refuseNamespace } from '../options.ts';
+import { CACHED, READ, text } from '../parameters.ts';
 import { answerRead } from '../read.ts';
-import type { Route } from '../router.ts';
 import { decodedText } from './body.ts';
-import { rest } from './path.ts';
 
-const PATH = '/v1/discovery-chain/';
 const MODES: readonly string[] = ['', 'none', 'local', 'remote'];
 
 const overridesInput = objectInput(
@@ -37,16 +39,36 @@ const overridesInput = objectInput(
   },
   { name: 'discoveryChainReadRequest', unknown: 'refuse values' },
 );
-const shownChain = nullable(chainJson);
+const replyJson = object<{ readonly Chain: CompiledDiscoveryChain | null }>({
+  Chain: nullable(chainJson),
+});
 
-export const DISCOVERY_CHAIN_ROUTES: readonly Route<HttpContext>[] = [
-  { path: PATH, methods: ['GET', 'POST'], handler: chain },
-];
+export const DISCOVERY_CHAIN_ROUTES = routesOf(
+  {
+    'GET /v1/discovery-chain/{service}': {
+      says: 'Shows how requests to a service are routed.',
+      handler: chain,
+    },
+    'POST /v1/discovery-chain/{service}': {
+      says: 'Shows how requests to a service are routed with the settings of an upstream.',
+      body: overridesInput,
+      handler: chain,
+    },
+  },
+  {
+    parameters: {
+      ...READ,
+      ...CACHED,
+      'compile-dc': text('The datacenter that the requests come from.'),
+    },
+    check: refuseNamespace,
+    unnamed: 'Bad request: Missing chain name',
+    rpc: DISCOVERY_CHAIN_GET,
+    reply: replyJson,
+  },
+);
 
-async function chain(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  const Name = rest(http.path, PATH);
-  if (Name === '') throw prefixedBadRequest('Missing chain name');
+async function chain(http: HttpRequest, context: HttpContext, Name: string): Promise<HttpAnswer> {
   const overrides = http.method === 'POST' ? await overridesOf(http) : overridesInput.zero();
   return answerRead(http, context, {
     failedMeta: 'sent',
@@ -63,7 +85,7 @@ async function chain(http: HttpRequest, context: HttpContext): Promise<HttpAnswe
       EvaluateInPartition: namesPartition(http) ? 'default' : null,
       Datacenter: datacenter,
     }),
-    answer: ({ Chain }, headers) => jsonAnswer(`{"Chain":${shownChain.text(Chain)}}`, headers),
+    answer: ({ Chain }, headers) => jsonAnswer(replyJson.text({ Chain }), headers),
   });
 }
 

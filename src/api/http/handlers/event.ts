@@ -7,25 +7,52 @@ import { compilePattern } from '../../../model/pattern.ts';
 import type { SeenEvent } from '../agent-facts.ts';
 import type { HttpContext } from '../context.ts';
 import { eventJson } from '../json/agent-objects.ts';
-import { badRequest, type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
-import { queryIndex, requestToken, waitTimeNs } from '../options.ts';
-import type { Route } from '../router.ts';
+import { type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
+import { routesOf } from '../operation.ts';
+import { datacenterOf, queryIndex, tokenOf, waitTimeNs } from '../options.ts';
+import { BLOCKING, DC, text } from '../parameters.ts';
+import type { Rights } from '../rights.ts';
 import { waitUntil } from '../wait.ts';
-import { rest } from './path.ts';
 
 const eventsJson = list(eventJson);
 const EVENT_VERSION = 1;
 /** Longest time that an event list waits for a change, and the default. */
 const WAIT_MAX_MS = 600_000;
 
-export const EVENT_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/event/fire/', methods: ['PUT'], handler: fire },
-  { path: '/v1/event/list', methods: ['GET'], handler: seen },
-];
+const SEES_EVENTS: Rights = {
+  says: 'event:read on each event',
+  seen: ({ agent }, may) => ({
+    agent: {
+      ...agent,
+      events: () => agent.events().filter(({ name }) => may.allows('event:read', name)),
+    },
+  }),
+};
 
-async function fire(http: HttpRequest, { agent }: HttpContext): Promise<HttpAnswer> {
-  const name = rest(http.path, '/v1/event/fire/');
-  if (name === '') throw badRequest('Missing name');
+export const EVENT_ROUTES = routesOf({
+  'PUT /v1/event/fire/{name}': {
+    says: 'Sends an event to the agents of a datacenter.',
+    parameters: {
+      ...DC,
+      node: text('Only nodes whose names match this pattern.'),
+      service: text('Only nodes with a service that matches this pattern.'),
+      tag: text('The service needs a tag that matches this pattern.'),
+    },
+    unnamed: 'Missing name',
+    body: 'application/octet-stream',
+    reply: eventJson,
+    handler: fire,
+  },
+  'GET /v1/event/list': {
+    says: 'Lists the last events that the agent has seen.',
+    parameters: { name: text('Only events of this name.'), ...BLOCKING },
+    rights: SEES_EVENTS,
+    reply: eventsJson,
+    handler: seen,
+  },
+});
+
+async function fire(http: HttpRequest, { agent }: HttpContext, name: string): Promise<HttpAnswer> {
   const { query } = http;
   const filters = {
     nodeFilter: query.get('node'),
@@ -35,9 +62,9 @@ async function fire(http: HttpRequest, { agent }: HttpContext): Promise<HttpAnsw
   refuseFilters(filters);
   const body = await http.body();
   const payload = body.length > 0 ? body : null;
-  const datacenter = query.get('dc') || agent.own.datacenter;
+  const datacenter = datacenterOf(http, agent);
   const event = { name, payload, ...filters };
-  const id = await agent.fireEvent(datacenter, event, requestToken(http) || agent.defaultToken());
+  const id = await agent.fireEvent(datacenter, event, tokenOf(http, agent));
   return jsonAnswer(eventJson.text({ ...event, id, version: EVENT_VERSION, ltime: 0n }));
 }
 

@@ -2,9 +2,9 @@
 
 import { parseGoDuration } from '../../../base/go/duration.ts';
 import { NS_PER_MS } from '../../../base/time.ts';
+import { any, int, list, object, omit, str } from '../../../model/json/output.ts';
 import { pauseUnless } from '../../../world/pause.ts';
 import type { Clock } from '../../../world/world.ts';
-import type { HttpContext } from '../context.ts';
 import {
   type AllRoutes,
   bodyOf,
@@ -14,13 +14,12 @@ import {
   innerReads,
 } from '../inner-read.ts';
 import { HttpError, type HttpRequest, jsonAnswer, prefixedBadRequest } from '../message.ts';
+import { routesOf } from '../operation.ts';
 import { queryIndex } from '../options.ts';
-import { ignoredParameters, withIgnored } from '../parameters.ts';
+import { ignoredParameters, text, withIgnored } from '../parameters.ts';
 import { headBytes, REQUEST_BYTES } from '../request-memory.ts';
-import type { Route } from '../router.ts';
 import { whileOpen } from '../wait.ts';
 import type { DatacenterAnswer, ReadFailure } from '../watch/protocol.ts';
-import { rest } from './path.ts';
 
 const PATH = '/v1/federation/all/';
 const TIMEOUT_MS = { usual: 5_000, max: 60_000 };
@@ -32,28 +31,37 @@ const LOCAL =
 /** Parameters that are not passed on. */
 const OWN = ['timeout', 'pretty', 'token', 'index', 'wait'];
 
-export function allDatacentersRoute(all: AllRoutes): Route<HttpContext> {
+export function allDatacentersRoutes(all: AllRoutes) {
   const readsOf = innerReads(all);
-  return {
-    path: PATH,
-    methods: ['GET'],
-    async handler(http, context) {
-      const { target, ignored } = targetOf(http, all);
-      const timeoutMs = timeoutOf(http);
-      const reads = { read: readsOf(http, context), clock: context.clock, timeoutMs, bytes: 0 };
-      const items = await whileOpen(http, async (over) => {
-        const names = await datacenters(reads.read, over);
-        http.hold?.(names.length * (REQUEST_BYTES + headBytes(target.length)));
-        return Promise.all(names.map((name) => itemOf(name, target, reads, over)));
-      });
-      return withIgnored(jsonAnswer(`[${items.join(',')}]`), ignored);
+  return routesOf({
+    'GET /v1/federation/all/{route}': {
+      says: 'Makes a read in every datacenter, with the parameters of that route.',
+      parameters: { timeout: text('How long to wait: `5s` unless given, at most `1m`.') },
+      passesParameters: true,
+      reply: list(
+        object({
+          Datacenter: str,
+          Value: omit(any),
+          Error: omit(object({ Status: int, Message: str })),
+        }),
+      ),
+      async handler(http, context, route) {
+        const { target, ignored } = targetOf(http, route, all);
+        const timeoutMs = timeoutOf(http);
+        const reads = { read: readsOf(http, context), clock: context.clock, timeoutMs, bytes: 0 };
+        const items = await whileOpen(http, async (over) => {
+          const names = await datacenters(reads.read, over);
+          http.hold?.(names.length * (REQUEST_BYTES + headBytes(target.length)));
+          return Promise.all(names.map((name) => itemOf(name, target, reads, over)));
+        });
+        return withIgnored(jsonAnswer(`[${items.join(',')}]`), ignored);
+      },
     },
-  };
+  });
 }
 
 /** The path and query of the read, up to the value of `dc`, and its parameters without effect. Throws an HttpError. */
-function targetOf(http: HttpRequest, all: AllRoutes) {
-  const route = rest(http.path, PATH);
+function targetOf(http: HttpRequest, route: string, all: AllRoutes) {
   const match = all().match(`/v1/${route}`);
   if (match.kind !== 'route' || !match.route.methods.includes('GET')) {
     throw new HttpError(404, `/v1/${route} is no read. Example: ${PATH}catalog/services`);

@@ -7,15 +7,22 @@ import { jsonOf } from '../../../model/json/record-output.ts';
 import { OPERATOR_CHANGES } from '../../../rpc/methods/federation-changes.ts';
 import type { HttpContext } from '../context.ts';
 import { type HttpAnswer, HttpError, type HttpRequest, jsonAnswer } from '../message.ts';
+import { routesOf } from '../operation.ts';
 import { ownOrOtherwise } from '../own-methods.ts';
+import { READ } from '../parameters.ts';
 import { answerRead } from '../read.ts';
-import type { Route } from '../router.ts';
 
 const changesJson = list(jsonOf(Change));
 
-export const FEDERATION_CHANGE_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/federation/changes', methods: ['GET'], handler: changes },
-];
+export const FEDERATION_CHANGE_ROUTES = routesOf({
+  'GET /v1/federation/changes': {
+    says: 'Lists what has happened to leader, members, gateways, links and checks.',
+    parameters: READ,
+    rpc: OPERATOR_CHANGES,
+    reply: changesJson,
+    handler: changes,
+  },
+});
 
 function changes(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   return ownOrOtherwise(context, {
@@ -23,9 +30,6 @@ function changes(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
     own: () =>
       answerRead(http, context, {
         method: OPERATOR_CHANGES,
-        failedMeta: 'none',
-        consistency: 'none',
-        cached: 'none',
         // The changes are read from the memory of a server, and need no leader.
         request: ({ datacenter: Datacenter, options: { Token, MinQueryIndex, MaxQueryTime } }) =>
           DCSpecificRequest.of({

@@ -6,6 +6,7 @@ import {
   type Explanation,
   namesProblem,
 } from '../../../model/federation-explain.ts';
+import { anyObject } from '../../../model/json/output.ts';
 import {
   FEDERATION_EXPLAIN,
   FEDERATION_EXPLAIN_OWN,
@@ -18,8 +19,9 @@ import {
   jsonAnswer,
   prefixedBadRequest,
 } from '../message.ts';
-import { requestToken } from '../options.ts';
-import type { Route } from '../router.ts';
+import { routesOf } from '../operation.ts';
+import { tokenOf } from '../options.ts';
+import { text } from '../parameters.ts';
 
 /** A walk ends earlier by itself, but the token may have to be resolved in another datacenter. */
 const ANSWER_MS = 9_500;
@@ -32,9 +34,18 @@ const NOT_OURS =
   'The server that answered runs Consul or an earlier version, which cannot explain. Ask the agent ' +
   'of a mobius server, in this datacenter or the other one.';
 
-export const FEDERATION_EXPLAIN_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/federation/explain', methods: ['GET'], handler: explain },
-];
+export const FEDERATION_EXPLAIN_ROUTES = routesOf({
+  'GET /v1/federation/explain': {
+    says: 'Finds the hop at which calls between two datacenters fail.',
+    parameters: {
+      from: text('The calling datacenter; that of the agent unless given.'),
+      to: text('The called datacenter.'),
+    },
+    rpc: FEDERATION_EXPLAIN,
+    reply: anyObject,
+    handler: explain,
+  },
+});
 
 async function explain(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const { rpc, agent, acls, clock } = context;
@@ -42,7 +53,7 @@ async function explain(http: HttpRequest, context: HttpContext): Promise<HttpAns
   const To = http.query.get('to');
   const problem = namesProblem(From, To);
   if (problem !== undefined) throw prefixedBadRequest(problem);
-  const Token = requestToken(http) || agent.defaultToken();
+  const Token = tokenOf(http, agent);
   const asked = { From, To, AllowStale: true };
   const answer =
     acls?.tokens.recovery(Token) === undefined

@@ -8,59 +8,45 @@ import {
   federationStateResponseJson,
   storedEntryJson,
 } from '../json/objects.ts';
-import {
-  emptyAnswer,
-  type HttpAnswer,
-  type HttpRequest,
-  jsonAnswer,
-  prefixedBadRequest,
-} from '../message.ts';
-import { querySource, type ReadOptions } from '../options.ts';
-import { answerRead, shown } from '../read.ts';
-import type { Route } from '../router.ts';
-import { rest } from './path.ts';
+import { emptyAnswer, type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
+import { routesOf } from '../operation.ts';
+import { wholeDatacenter } from '../options.ts';
+import { READ } from '../parameters.ts';
+import { read } from '../plain-operations.ts';
+import { answerRead } from '../read.ts';
 
 const statesJson = list(federationStateJson);
 const gatewaysJson = map(list(storedEntryJson), '{}');
-const STATES_READ = { failedMeta: 'sent', consistency: 'none', cached: 'none' } as const;
+const STATES_READ = { failedMeta: 'sent' } as const;
 
-export const FEDERATION_STATE_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/internal/federation-states', methods: ['GET'], handler: states },
-  { path: '/v1/internal/federation-states/mesh-gateways', methods: ['GET'], handler: gateways },
-  { path: '/v1/internal/federation-state/', methods: ['GET'], handler: state },
-];
-
-function listRequest(http: HttpRequest, context: HttpContext) {
-  return ({ datacenter, options }: ReadOptions) => ({
-    ...options,
-    Filter: '',
-    Datacenter: datacenter,
-    NodeMetaFilters: null,
-    Source: querySource(http, context.agent.own),
-  });
-}
-
-async function states(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  return answerRead(http, context, {
+export const FEDERATION_STATE_ROUTES = routesOf({
+  'GET /v1/internal/federation-states': read({
     ...STATES_READ,
-    method: method.FEDERATION_STATE_LIST,
-    request: listRequest(http, context),
-    answer: shown(statesJson, (reply) => reply.States),
-  });
-}
-
-async function gateways(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  return answerRead(http, context, {
+    says: 'Lists the federation states of all datacenters.',
+    rpc: method.FEDERATION_STATE_LIST,
+    fields: ({ http, context }) => wholeDatacenter(http, context),
+    reply: statesJson,
+    shows: ({ States }) => States,
+  }),
+  'GET /v1/internal/federation-states/mesh-gateways': read({
     ...STATES_READ,
-    method: method.FEDERATION_STATE_LIST_MESH_GATEWAYS,
-    request: listRequest(http, context),
-    answer: shown(gatewaysJson, (reply) => reply.DatacenterNodes),
-  });
-}
+    says: 'Lists the mesh gateways of each datacenter.',
+    rpc: method.FEDERATION_STATE_LIST_MESH_GATEWAYS,
+    fields: ({ http, context }) => wholeDatacenter(http, context),
+    reply: gatewaysJson,
+    shows: ({ DatacenterNodes }) => DatacenterNodes,
+  }),
+  'GET /v1/internal/federation-state/{datacenter}': {
+    says: 'Shows the federation state of a datacenter.',
+    parameters: READ,
+    unnamed: 'Bad request: Missing datacenter name',
+    rpc: method.FEDERATION_STATE_GET,
+    reply: federationStateResponseJson,
+    handler: state,
+  },
+});
 
-async function state(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const name = rest(http.path, '/v1/internal/federation-state/');
-  if (name === '') throw prefixedBadRequest('Missing datacenter name');
+async function state(http: HttpRequest, context: HttpContext, name: string): Promise<HttpAnswer> {
   if (name.includes('/')) return emptyAnswer(404);
   return answerRead(http, context, {
     ...STATES_READ,

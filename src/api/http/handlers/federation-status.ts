@@ -11,27 +11,31 @@ import {
 } from '../../../rpc/methods/federation-status.ts';
 import type { HttpContext } from '../context.ts';
 import { type HttpAnswer, HttpError, type HttpRequest, jsonAnswer } from '../message.ts';
-import { requestToken } from '../options.ts';
+import { routesOf } from '../operation.ts';
+import { tokenOf } from '../options.ts';
+import { READ } from '../parameters.ts';
 import { answerRead } from '../read.ts';
-import type { Route } from '../router.ts';
 
 const NOT_OURS =
   'All servers of that datacenter run Consul or an earlier version, which report no status: ask a datacenter that has a mobius server.';
 
 const statusJson = jsonOf(FederationStatus);
 
-export const FEDERATION_STATUS_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/federation/status', methods: ['GET'], handler: status },
-];
+export const FEDERATION_STATUS_ROUTES = routesOf({
+  'GET /v1/federation/status': {
+    says: 'Shows links, gateways, replication and certificates of all datacenters.',
+    parameters: READ,
+    rpc: OPERATOR_FEDERATION_STATUS,
+    reply: statusJson,
+    handler: status,
+  },
+});
 
 async function status(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const token = requestToken(http) || context.agent.defaultToken();
+  const token = tokenOf(http, context.agent);
   const recovers = context.acls?.tokens.recovery(token) !== undefined;
   const answer = answerRead(http, context, {
     method: recovers ? OPERATOR_OWN_STATUS : OPERATOR_FEDERATION_STATUS,
-    failedMeta: 'none',
-    consistency: 'none',
-    cached: 'none',
     // The status is read from the memory of servers, and needs no leader.
     request: ({ datacenter, options: { Token, MinQueryIndex, MaxQueryTime } }) =>
       DCSpecificRequest.of({

@@ -2,7 +2,11 @@
 
 import { parseGoBool } from '../../../base/go/bool.ts';
 import { memoize, memoized } from '../../../base/memoize.ts';
-import type { CheckServiceNode } from '../../../model/catalog.ts';
+import type {
+  CheckServiceNode,
+  IndexedCheckServiceNodes,
+  ServiceSpecificRequest,
+} from '../../../model/catalog.ts';
 import { HEALTH_PASSING } from '../../../model/health-check.ts';
 import { sequence } from '../../../model/json/output.ts';
 import * as method from '../../../rpc/methods/health.ts';
@@ -10,16 +14,16 @@ import type { Sequence } from '../../../wire/msgpack/sequence.ts';
 import { after } from '../../../world/maybe-promise.ts';
 import { atOnceOrInTurns, type Steps } from '../../../world/turns.ts';
 import type { Clock } from '../../../world/world.ts';
-import type { HttpContext } from '../context.ts';
 import { healthCheckJson, serviceEntryJson } from '../json/objects.ts';
 import { longAnswer } from '../long-list.ts';
-import { badRequest, HttpError, type HttpRequest } from '../message.ts';
-import { nodeMetaFilters, querySource, refuseNamespace } from '../options.ts';
-import { answerRead, shown } from '../read.ts';
-import type { Route } from '../router.ts';
+import { HttpError, type HttpRequest } from '../message.ts';
+import { type Operation, routesOf } from '../operation.ts';
+import { refuseNamespace } from '../options.ts';
+import { CACHED, flag, LIST_FILTER, NEAR, READ } from '../parameters.ts';
+import { given, read } from '../plain-operations.ts';
+import { answerRead, type Read } from '../read.ts';
 import { reachable, wanInstance } from '../wan-addresses.ts';
-import { serviceRequest } from './catalog.ts';
-import { rest } from './path.ts';
+import { BY_NODE, INSTANCES, nodeFields, serviceFields } from './catalog.ts';
 
 type Entries = Sequence<CheckServiceNode>;
 
@@ -28,86 +32,76 @@ const REFERENCE_BYTES = 8;
 const checksJson = sequence(healthCheckJson);
 const entriesJson = sequence(serviceEntryJson);
 
-const CHECKS_READ = { failedMeta: 'sent', consistency: 'sent', cached: 'none' } as const;
+const CHECKS_READ = { failedMeta: 'sent', consistency: 'sent', reply: checksJson } as const;
 
-export const HEALTH_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/health/node/', methods: ['GET'], handler: nodeChecks },
-  { path: '/v1/health/checks/', methods: ['GET'], handler: serviceChecks },
-  { path: '/v1/health/state/', methods: ['GET'], handler: checksInState },
-  { path: '/v1/health/service/', methods: ['GET'], handler: instances('plain') },
-  { path: '/v1/health/connect/', methods: ['GET'], handler: instances('connect') },
-  { path: '/v1/health/ingress/', methods: ['GET'], handler: instances('ingress') },
-];
+export const HEALTH_ROUTES = routesOf(
+  {
+    'GET /v1/health/node/{node}': read({
+      ...CHECKS_READ,
+      says: 'Lists the checks of a node.',
+      parameters: LIST_FILTER,
+      rpc: method.HEALTH_NODE_CHECKS,
+      fields: ({ name }) => ({ Node: given(name, 'node name') }),
+      shows: (reply) => reply.HealthChecks,
+    }),
+    'GET /v1/health/checks/{service}': read({
+      ...CHECKS_READ,
+      says: 'Lists the checks of a service.',
+      parameters: { ...BY_NODE, ...NEAR },
+      rpc: method.HEALTH_SERVICE_CHECKS,
+      fields: ({ http, context, name }) =>
+        serviceFields(http, context, given(name, 'service name'), 'plain'),
+      shows: (reply) => reply.HealthChecks,
+    }),
+    'GET /v1/health/state/{state}': read({
+      ...CHECKS_READ,
+      says: 'Lists the checks that are `passing`, `warning` or `critical`, or `any`.',
+      parameters: { ...BY_NODE, ...NEAR },
+      rpc: method.HEALTH_CHECKS_IN_STATE,
+      fields: (asked) => ({ State: given(asked.name, 'check state'), ...nodeFields(asked) }),
+      shows: (reply) => reply.HealthChecks,
+    }),
+    'GET /v1/health/service/{service}': instances('plain', 'Lists the instances of a service.'),
+    'GET /v1/health/connect/{service}': instances(
+      'connect',
+      'Lists the instances by which the mesh reaches a service.',
+    ),
+    'GET /v1/health/ingress/{service}': instances(
+      'ingress',
+      'Lists the ingress gateways of a service.',
+    ),
+  },
+  { check: refuseNamespace },
+);
 
-function nodeChecks(http: HttpRequest, context: HttpContext) {
-  refuseNamespace(http);
-  const node = rest(http.path, '/v1/health/node/');
-  return answerRead(http, context, {
-    ...CHECKS_READ,
-    method: method.HEALTH_NODE_CHECKS,
-    request: ({ datacenter, options }) => {
-      if (node === '') throw badRequest('Missing node name');
-      return { ...options, Datacenter: datacenter, Node: node };
+function instances(kind: 'plain' | 'connect' | 'ingress', says: string): Operation {
+  const plan: Read<ServiceSpecificRequest, IndexedCheckServiceNodes> = {
+    cached: 'offered',
+    method: method.HEALTH_SERVICE_NODES,
+    request: ({ datacenter, options }, http, context, name) =>
+      Object.assign(
+        options,
+        { Datacenter: datacenter },
+        serviceFields(http, context, given(name, 'service name'), kind),
+      ),
+    answer: (reply, headers, clock, http, context) => {
+      const nodes = reply.Nodes ?? [];
+      return after(wantsPassing(http, headers) ? passing(nodes, clock) : nodes, (shown) =>
+        longAnswer(entriesJson, reachable(http, context, shown, wanInstance), headers, clock),
+      );
     },
-    answer: shown(checksJson, (reply) => reply.HealthChecks),
-  });
-}
-
-function serviceChecks(http: HttpRequest, context: HttpContext) {
-  refuseNamespace(http);
-  const name = rest(http.path, '/v1/health/checks/');
-  return answerRead(http, context, {
-    ...CHECKS_READ,
-    method: method.HEALTH_SERVICE_CHECKS,
-    request: (read) => {
-      if (name === '') throw badRequest('Missing service name');
-      return serviceRequest(http, context, read, name, 'plain');
+  };
+  return {
+    says: `${says} Each has its node and its checks.`,
+    parameters: {
+      ...READ,
+      ...CACHED,
+      ...INSTANCES,
+      passing: flag('Only those whose checks all pass.'),
     },
-    answer: shown(checksJson, (reply) => reply.HealthChecks),
-  });
-}
-
-function checksInState(http: HttpRequest, context: HttpContext) {
-  refuseNamespace(http);
-  const state = rest(http.path, '/v1/health/state/');
-  return answerRead(http, context, {
-    ...CHECKS_READ,
-    method: method.HEALTH_CHECKS_IN_STATE,
-    request: ({ datacenter, options }) => {
-      if (state === '') throw badRequest('Missing check state');
-      return {
-        ...options,
-        Datacenter: datacenter,
-        NodeMetaFilters: nodeMetaFilters(http),
-        State: state,
-        Source: querySource(http, context.agent.own),
-      };
-    },
-    answer: shown(checksJson, (reply) => reply.HealthChecks),
-  });
-}
-
-function instances(kind: 'plain' | 'connect' | 'ingress') {
-  const prefix = `/v1/health/${kind === 'plain' ? 'service' : kind}/`;
-  return (http: HttpRequest, context: HttpContext) => {
-    refuseNamespace(http);
-    const name = rest(http.path, prefix);
-    return answerRead(http, context, {
-      failedMeta: 'none',
-      consistency: 'none',
-      cached: 'offered',
-      method: method.HEALTH_SERVICE_NODES,
-      request: (read) => {
-        if (name === '') throw badRequest('Missing service name');
-        return serviceRequest(http, context, read, name, kind);
-      },
-      answer: (reply, headers, clock) => {
-        const nodes = reply.Nodes ?? [];
-        return after(wantsPassing(http, headers) ? passing(nodes, clock) : nodes, (shown) =>
-          longAnswer(entriesJson, reachable(http, context, shown, wanInstance), headers, clock),
-        );
-      },
-    });
+    rpc: plan.method,
+    reply: entriesJson,
+    handler: (http, context, name) => answerRead(http, context, plan, name),
   };
 }
 

@@ -14,14 +14,14 @@ import {
   jsonAnswer,
   prefixedBadRequest,
 } from '../message.ts';
-import { FAILED_META_HEADERS, refuseNamespace, requestToken } from '../options.ts';
+import { routesOf } from '../operation.ts';
+import { FAILED_META_HEADERS, refuseNamespace, written } from '../options.ts';
+import { CACHED, DC, LIST_FILTER, READ, text, texts } from '../parameters.ts';
+import { read, TRUE } from '../plain-operations.ts';
 import { answerRead, shown } from '../read.ts';
-import type { Route } from '../router.ts';
 import { withErrorHeaders } from '../serve.ts';
 import { decodedText, prefixedBody } from './body.ts';
-import { rest } from './path.ts';
 
-const BY_ID = '/v1/connect/intentions/';
 const NOT_FOUND = 'Intention not found';
 const NAMESPACE = 'default';
 
@@ -30,26 +30,92 @@ const matchesJson = longMap(list(intentionJson, 'null'));
 const createdJson = object({ ID: str });
 const decisionJson = object({ Allowed: bool });
 
-export const INTENTION_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/connect/intentions', methods: ['GET', 'POST'], handler: all },
-  { path: '/v1/connect/intentions/match', methods: ['GET'], handler: match },
-  { path: '/v1/connect/intentions/check', methods: ['GET'], handler: check },
-  { path: '/v1/connect/intentions/exact', methods: ['GET', 'PUT', 'DELETE'], handler: exact },
-  { path: BY_ID, methods: ['GET', 'PUT', 'DELETE'], handler: byId },
-];
+const WRITE = { parameters: DC, rpc: method.INTENTION_APPLY, reply: TRUE };
+const PAIR = {
+  ...DC,
+  source: text('The service that connects.'),
+  destination: text('The service that it connects to.'),
+};
 
-async function all(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  if (http.method === 'POST') return create(http, context);
-  return answerRead(http, context, {
-    failedMeta: 'sent',
-    consistency: 'none',
-    cached: 'none',
-    method: method.INTENTION_LIST,
-    request: ({ datacenter, options }) => ({ ...options, Datacenter: datacenter, Legacy: false }),
-    answer: shown(listJson, ({ Intentions }) => Intentions),
-  });
-}
+export const INTENTION_ROUTES = routesOf(
+  {
+    'GET /v1/connect/intentions': read({
+      says: 'Lists the intentions.',
+      parameters: LIST_FILTER,
+      failedMeta: 'sent',
+      rpc: method.INTENTION_LIST,
+      fields: () => ({ Legacy: false }),
+      reply: listJson,
+      shows: ({ Intentions }) => Intentions,
+    }),
+    'POST /v1/connect/intentions': {
+      ...WRITE,
+      says: 'Creates an intention with an ID.',
+      body: intentionInput,
+      reply: createdJson,
+      handler: create,
+    },
+    'GET /v1/connect/intentions/match': {
+      says: 'Lists the intentions that apply to services, by precedence.',
+      parameters: {
+        ...READ,
+        ...CACHED,
+        by: text('`source` or `destination`.'),
+        name: texts('The name of a service.'),
+      },
+      rpc: method.INTENTION_MATCH,
+      reply: matchesJson,
+      handler: match,
+    },
+    'GET /v1/connect/intentions/check': {
+      says: 'Decides whether one service may connect to another.',
+      parameters: { ...PAIR, 'source-type': text('`consul` unless given.') },
+      rpc: method.INTENTION_CHECK,
+      reply: decisionJson,
+      handler: check,
+    },
+    'GET /v1/connect/intentions/exact': {
+      says: 'Shows the intention between two services.',
+      parameters: { ...READ, ...PAIR },
+      rpc: method.INTENTION_GET,
+      reply: intentionJson,
+      handler: exact,
+    },
+    'PUT /v1/connect/intentions/exact': {
+      ...WRITE,
+      says: 'Writes the intention between two services.',
+      parameters: PAIR,
+      body: intentionInput,
+      handler: exact,
+    },
+    'DELETE /v1/connect/intentions/exact': {
+      ...WRITE,
+      says: 'Deletes the intention between two services.',
+      parameters: PAIR,
+      handler: exact,
+    },
+    'GET /v1/connect/intentions/{id}': {
+      says: 'Shows an intention by its ID.',
+      parameters: READ,
+      rpc: method.INTENTION_GET,
+      reply: intentionJson,
+      handler: byId,
+    },
+    'PUT /v1/connect/intentions/{id}': {
+      ...WRITE,
+      says: 'Replaces an intention by its ID.',
+      body: intentionInput,
+      reply: createdJson,
+      handler: byId,
+    },
+    'DELETE /v1/connect/intentions/{id}': {
+      ...WRITE,
+      says: 'Deletes an intention by its ID.',
+      handler: byId,
+    },
+  },
+  { check: refuseNamespace },
+);
 
 async function create(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const ID = await write(http, context, 'create', await legacyBody(http));
@@ -78,9 +144,7 @@ function fieldsOf(body: InputOf<typeof intentionInput>): Partial<Intention> {
   return { ...texts, Permissions, Meta, SourceNS: NAMESPACE, DestinationNS: NAMESPACE };
 }
 
-async function byId(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  const ID = rest(http.path, BY_ID);
+async function byId(http: HttpRequest, context: HttpContext, ID: string): Promise<HttpAnswer> {
   if (http.method === 'PUT') {
     const wish = { ...(await legacyBody(http)), ID };
     return jsonAnswer(createdJson.text({ ID: await write(http, context, 'update', wish) }));
@@ -97,7 +161,6 @@ async function byId(http: HttpRequest, context: HttpContext): Promise<HttpAnswer
 }
 
 async function exact(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
   const { foreign, ...names } = namesOf(http);
   if (http.method === 'GET') {
     refuseForeign(foreign, { source: 'SourceNS', destination: 'DestinationNS' });
@@ -119,9 +182,6 @@ async function one(
 ): Promise<HttpAnswer> {
   try {
     return await answerRead(http, context, {
-      failedMeta: 'none',
-      consistency: 'none',
-      cached: 'none',
       method: method.INTENTION_GET,
       request: ({ datacenter, options }) =>
         IntentionQueryRequest.of({ ...options, Filter: '', Datacenter: datacenter, ...wanted }),
@@ -141,7 +201,6 @@ async function one(
 }
 
 async function match(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
   if (!http.query.has('by')) throw new Error("required query parameter 'by' not set");
   const by = http.query.get('by');
   if (by !== 'source' && by !== 'destination') {
@@ -181,12 +240,10 @@ async function match(http: HttpRequest, context: HttpContext): Promise<HttpAnswe
 }
 
 async function check(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
   const { foreign, ...names } = namesOf(http);
   refuseForeign(foreign, { source: 'source namespace', destination: 'destination namespace' });
   const request = IntentionQueryRequest.of({
-    Datacenter: http.query.get('dc') || context.agent.own.datacenter,
-    Token: requestToken(http) || context.agent.defaultToken(),
+    ...written(http, context),
     Check: { ...names, SourceType: http.query.get('source-type') || 'consul' },
   });
   return jsonAnswer(
@@ -255,9 +312,8 @@ function write(
   intention: Partial<Intention>,
 ): Promise<string> {
   const request = IntentionRequest.of({
-    Datacenter: http.query.get('dc') || context.agent.own.datacenter,
+    ...written(http, context),
     Op: op,
-    Token: requestToken(http) || context.agent.defaultToken(),
     Intention: Intention.of(intention),
   });
   return context.rpc.call(method.INTENTION_APPLY, request, http.signal);

@@ -5,7 +5,6 @@ import type {
   GatewayService,
   ServiceSpecificRequest,
 } from '../../../model/catalog.ts';
-import { IntentionQueryRequest } from '../../../model/intention.ts';
 import { intentionJson } from '../../../model/json/intention.ts';
 import { sequence } from '../../../model/json/output.ts';
 import { BY_REGISTRATION, IntentionDecisionSummary } from '../../../model/topology.ts';
@@ -21,31 +20,64 @@ import {
 } from '../json/ui-summary.ts';
 import { longAnswer } from '../long-list.ts';
 import { badRequest, type HttpAnswer, type HttpRequest } from '../message.ts';
-import { querySource, type ReadOptions, refuseNamespace } from '../options.ts';
-import { answerRead, shown } from '../read.ts';
-import type { Route } from '../router.ts';
+import { routesOf } from '../operation.ts';
+import { datacenterOf, querySource, type ReadOptions, refuseNamespace } from '../options.ts';
+import { LIST_FILTER, READ, text } from '../parameters.ts';
+import { read } from '../plain-operations.ts';
+import { answerRead } from '../read.ts';
 import { isShownInTopology, type Summaries, summarize } from '../ui-summary.ts';
-import { rest } from './path.ts';
 
-const GATEWAY_SERVICES = '/v1/internal/ui/gateway-services-nodes/';
-const GATEWAY_INTENTIONS = '/v1/internal/ui/gateway-intentions/';
-const TOPOLOGY = '/v1/internal/ui/service-topology/';
-const UI_READ = { failedMeta: 'sent', consistency: 'none', cached: 'none' } as const;
+const UI_READ = { failedMeta: 'sent' } as const;
 const TOPOLOGY_KINDS = ['', 'ingress-gateway'];
 
 const listedJson = sequence(listedServiceJson, 'null');
 const summariesJson = sequence(serviceSummaryJson, 'null');
 const intentionsJson = sequence(intentionJson);
 
-export const INTERNAL_UI_SERVICE_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/internal/ui/services', methods: ['GET'], handler: services },
-  { path: GATEWAY_SERVICES, methods: ['GET'], handler: gatewayServices },
-  { path: GATEWAY_INTENTIONS, methods: ['GET'], handler: gatewayIntentions },
-  { path: TOPOLOGY, methods: ['GET'], handler: topology },
-];
+export const INTERNAL_UI_SERVICE_ROUTES = routesOf(
+  {
+    'GET /v1/internal/ui/services': {
+      says: 'Lists the services with the sums of their instances and checks.',
+      parameters: { ...READ, ...LIST_FILTER },
+      rpc: method.INTERNAL_SERVICE_DUMP,
+      reply: listedJson,
+      handler: services,
+    },
+    'GET /v1/internal/ui/gateway-services-nodes/{gateway}': {
+      says: 'Lists the services behind a gateway, with their sums.',
+      parameters: READ,
+      unnamed: 'Missing gateway name',
+      rpc: method.INTERNAL_GATEWAY_SERVICE_DUMP,
+      reply: summariesJson,
+      handler: gatewayServices,
+    },
+    'GET /v1/internal/ui/gateway-intentions/{gateway}': read({
+      ...UI_READ,
+      says: 'Lists the intentions of the services behind a gateway.',
+      unnamed: 'Missing gateway name',
+      rpc: method.INTERNAL_GATEWAY_INTENTIONS,
+      fields: ({ name }) => ({
+        IntentionID: '',
+        Check: null,
+        Exact: null,
+        Match: { Type: 'destination', Entries: [{ Namespace: '', Name: name }] },
+      }),
+      reply: intentionsJson,
+      shows: ({ Intentions }) => Intentions ?? [],
+    }),
+    'GET /v1/internal/ui/service-topology/{service}': {
+      says: 'Shows the upstreams and downstreams of a service.',
+      parameters: { ...READ, kind: text('Required: empty, or `ingress-gateway`.') },
+      unnamed: 'Missing service name',
+      rpc: method.INTERNAL_SERVICE_TOPOLOGY,
+      reply: topologyJson,
+      handler: topology,
+    },
+  },
+  { check: refuseNamespace },
+);
 
 async function services(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
   return answerRead(http, context, {
     ...UI_READ,
     method: method.INTERNAL_SERVICE_DUMP,
@@ -101,16 +133,17 @@ function* listedOf(
   }
 }
 
-async function gatewayServices(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  const name = rest(http.path, GATEWAY_SERVICES);
-  if (name === '') throw badRequest('Missing gateway name');
+async function gatewayServices(
+  http: HttpRequest,
+  context: HttpContext,
+  name: string,
+): Promise<HttpAnswer> {
   return answerRead(http, context, {
     ...UI_READ,
     method: method.INTERNAL_GATEWAY_SERVICE_DUMP,
     request: (read) => serviceRequest(http, context, read, name, ''),
     answer: async ({ Dump }, headers, clock) => {
-      const datacenter = http.query.get('dc') || context.agent.own.datacenter;
+      const datacenter = datacenterOf(http, context.agent);
       const domains = context.agent.domains.map((domain) => `${datacenter}.${domain}`);
       const found = await inTurns(summarize(Dump ?? [], domains), clock, http.signal);
       return longAnswer(summariesJson, found.names.length === 0 ? null : found, headers, clock);
@@ -118,28 +151,11 @@ async function gatewayServices(http: HttpRequest, context: HttpContext): Promise
   });
 }
 
-async function gatewayIntentions(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  const name = rest(http.path, GATEWAY_INTENTIONS);
-  if (name === '') throw badRequest('Missing gateway name');
-  return answerRead(http, context, {
-    ...UI_READ,
-    method: method.INTERNAL_GATEWAY_INTENTIONS,
-    request: ({ datacenter, options }) =>
-      IntentionQueryRequest.of({
-        ...options,
-        Filter: '',
-        Datacenter: datacenter,
-        Match: { Type: 'destination', Entries: [{ Namespace: '', Name: name }] },
-      }),
-    answer: shown(intentionsJson, ({ Intentions }) => Intentions ?? []),
-  });
-}
-
-async function topology(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  const name = rest(http.path, TOPOLOGY);
-  if (name === '') throw badRequest('Missing service name');
+async function topology(
+  http: HttpRequest,
+  context: HttpContext,
+  name: string,
+): Promise<HttpAnswer> {
   if (!http.query.has('kind')) throw badRequest('Missing service kind');
   const kind = http.query.get('kind');
   if (!TOPOLOGY_KINDS.includes(kind)) {

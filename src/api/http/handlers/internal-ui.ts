@@ -5,65 +5,50 @@ import { sequence } from '../../../model/json/output.ts';
 import { INTERNAL_NODE_DUMP, INTERNAL_NODE_INFO } from '../../../rpc/methods/internal.ts';
 import type { HttpContext } from '../context.ts';
 import { nodeInfoJson } from '../json/objects.ts';
-import {
-  badRequest,
-  emptyAnswer,
-  type HttpAnswer,
-  HttpError,
-  type HttpRequest,
-  jsonAnswer,
-} from '../message.ts';
-import { querySource, refuseNamespace } from '../options.ts';
-import { answerRead, shown } from '../read.ts';
-import type { Route } from '../router.ts';
-import { rest } from './path.ts';
+import { HttpError, type HttpRequest } from '../message.ts';
+import { routesOf } from '../operation.ts';
+import { refuseNamespace, wholeDatacenter } from '../options.ts';
+import { LIST_FILTER } from '../parameters.ts';
+import { read } from '../plain-operations.ts';
+import { everywhere } from '../rights.ts';
 
-const NODE = '/v1/internal/ui/node/';
-const UI_READ = { failedMeta: 'sent', consistency: 'none', cached: 'none' } as const;
+const UI_READ = { failedMeta: 'sent' } as const;
 
 const nodesJson = sequence(nodeInfoJson);
 
-export const INTERNAL_UI_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/internal/ui/nodes', methods: ['GET'], handler: nodes },
-  { path: NODE, methods: ['GET'], handler: node },
-  { path: '/v1/internal/ui/metrics-proxy/', methods: ['GET'], handler: metricsProxy },
-];
-
-async function nodes(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  return answerRead(http, context, {
-    ...UI_READ,
-    method: INTERNAL_NODE_DUMP,
-    request: ({ datacenter, options }) => ({
-      ...options,
-      Datacenter: datacenter,
-      NodeMetaFilters: null,
-      Source: querySource(http, context.agent.own),
-    }),
-    answer: shown(nodesJson, ({ Dump }) => withVersions(Dump ?? [], http, context)),
-  });
-}
-
-async function node(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  const Node = rest(http.path, NODE);
-  if (Node === '') throw badRequest('Missing node name');
-  return answerRead(http, context, {
-    ...UI_READ,
-    method: INTERNAL_NODE_INFO,
-    request: ({ datacenter, options }) => ({
-      ...options,
-      Filter: '',
-      Datacenter: datacenter,
-      Node,
-    }),
-    answer: ({ Dump }, headers) => {
-      const [found] = withVersions(Dump ?? [], http, context);
-      if (found === undefined) return emptyAnswer(404);
-      return jsonAnswer(nodeInfoJson.text(found), headers);
+export const INTERNAL_UI_ROUTES = [
+  ...routesOf(
+    {
+      'GET /v1/internal/ui/nodes': read({
+        ...UI_READ,
+        says: 'Lists the nodes with their services and checks.',
+        parameters: LIST_FILTER,
+        rpc: INTERNAL_NODE_DUMP,
+        fields: ({ http, context }) => wholeDatacenter(http, context),
+        reply: nodesJson,
+        shows: ({ Dump }, http, context) => withVersions(Dump ?? [], http, context),
+      }),
+      'GET /v1/internal/ui/node/{node}': read({
+        ...UI_READ,
+        says: 'Shows a node with its services and checks.',
+        unnamed: 'Missing node name',
+        rpc: INTERNAL_NODE_INFO,
+        fields: ({ name }) => ({ Node: name }),
+        reply: nodeInfoJson,
+        shows: ({ Dump }, http, context) => [...withVersions(Dump ?? [], http, context)][0],
+      }),
     },
-  });
-}
+    { check: refuseNamespace },
+  ),
+  ...routesOf({
+    'GET /v1/internal/ui/metrics-proxy/{path}': {
+      says: 'No metrics are proxied.',
+      lacking: true,
+      rights: everywhere('node:read-all', 'service:read-all'),
+      handler: metricsProxy,
+    },
+  }),
+];
 
 /** As in Consul, a node that has not registered its version gets the one that gossip knows. */
 function* withVersions(

@@ -11,7 +11,6 @@ import {
   type InvitationStatus,
   type InviteReply,
   InviteRequest,
-  RevokeRequest,
 } from '../../../model/invitation.ts';
 import { list, object, str } from '../../../model/json/output.ts';
 import * as method from '../../../rpc/methods/invitation.ts';
@@ -23,21 +22,12 @@ import {
   jsonAnswer,
   prefixedBadRequest,
 } from '../message.ts';
-import type { Route } from '../router.ts';
-import { writeFields } from './operator.ts';
-import { plainRequest } from './status.ts';
-
-const PATH = '/v1/operator/federation/invitations';
+import { type Operation, type OperationHandler, routesOf } from '../operation.ts';
+import { written } from '../options.ts';
+import { DC, text } from '../parameters.ts';
+import { ask, call } from '../plain-operations.ts';
 
 const OF_EARLIER_RELEASE = 'this server does not support the field';
-
-export const INVITATION_ROUTES: readonly Route<HttpContext>[] = [
-  {
-    path: PATH,
-    methods: ['GET', 'PUT', 'DELETE'],
-    handler: (http, context) => invitations(http, context).catch(withStatus),
-  },
-];
 
 const STATUS_FIELDS = {
   ID: str,
@@ -49,34 +39,60 @@ const STATUS_FIELDS = {
   MadeBy: str,
   EndsWith: list(str),
 };
+
 const statusJson = object<InvitationStatus>(STATUS_FIELDS);
+
 const statusesJson = list(statusJson);
+
 const replyJson = object<InviteReply>({ ...STATUS_FIELDS, Invitation: str, Servers: list(str) });
 
-async function invitations(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
+export const INVITATION_ROUTES = routesOf({
+  'GET /v1/operator/federation/invitations': withStatuses(
+    ask({ says: 'Lists the invitations.', rpc: method.INVITATION_LIST, reply: statusesJson }),
+  ),
+  'PUT /v1/operator/federation/invitations': withStatuses({
+    says: 'Invites a datacenter, a server or a client agent.',
+    parameters: {
+      ...DC,
+      kind: text('`datacenter` unless given, `server` or `client`.'),
+      name: text('The name of the datacenter or node.'),
+      ttl: text('How long it is valid, such as `1h`.'),
+    },
+    rpc: method.INVITE_DATACENTER,
+    reply: replyJson,
+    handler: invite,
+  }),
+  'DELETE /v1/operator/federation/invitations': withStatuses(
+    call({
+      says: 'Revokes an invitation.',
+      parameters: { id: text('The ID of the invitation.') },
+      rpc: method.INVITATION_REVOKE,
+      fields: ({ http }) => ({ ID: required(http, 'id') }),
+      reply: statusJson,
+    }),
+  ),
+});
+
+async function invite(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const { rpc } = context;
-  if (http.method === 'GET') {
-    const all = await rpc.call(method.INVITATION_LIST, plainRequest(http, context), http.signal);
-    return jsonAnswer(statusesJson.text(all));
-  }
-  if (http.method === 'DELETE') {
-    const request = RevokeRequest.of({ ...writeFields(http, context), ID: required(http, 'id') });
-    return jsonAnswer(
-      statusJson.text(await rpc.call(method.INVITATION_REVOKE, request, http.signal)),
-    );
-  }
   const Kind = http.query.get('kind') || 'datacenter';
   const wish = { Kind, Name: required(http, 'name'), LifeMs: lifeMs(http.query.get('ttl')) };
   const complaint = wishComplaint(wish);
   if (complaint !== undefined) throw prefixedBadRequest(complaint);
   const From = context.agent.own.datacenter;
-  const request = InviteRequest.of({ ...writeFields(http, context), ...wish, From });
-  const invite = Kind === 'datacenter' ? method.INVITE_DATACENTER : method.INVITE_NODE;
-  const reply = await rpc.call(invite, request, http.signal).catch((error: unknown) => {
+  const request = InviteRequest.of({ ...written(http, context), ...wish, From });
+  const by = Kind === 'datacenter' ? method.INVITE_DATACENTER : method.INVITE_NODE;
+  const reply = await rpc.call(by, request, http.signal).catch((error: unknown) => {
     if (!textOf(error).includes(OF_EARLIER_RELEASE)) throw error;
-    return rpc.call(invite, { ...request, From: '' }, http.signal);
+    return rpc.call(by, { ...request, From: '' }, http.signal);
   });
   return jsonAnswer(replyJson.text(reply));
+}
+
+function withStatuses(operation: Operation): Operation {
+  const handler: OperationHandler = (...asked) =>
+    Promise.resolve(operation.handler(...asked)).catch(withStatus);
+  return { ...operation, handler };
 }
 
 function withStatus(error: unknown): never {

@@ -10,8 +10,7 @@ import { KVS_GET, KVS_LIST_KEYS } from '../../../rpc/methods/kvs.ts';
 import { isEmpty } from '../../../wire/msgpack/sequence.ts';
 import type { HttpContext } from '../context.ts';
 import { badRequest, type HttpRequest } from '../message.ts';
-import { written } from './acl-common.ts';
-import { rest } from './path.ts';
+import { written } from '../options.ts';
 
 const DOUBTFUL = /^[/\s]|\s$|(^|\/)\.\.(\/|$)/;
 
@@ -46,7 +45,7 @@ export async function meansOddName(
   if (query.has('exact')) return true;
   const isPrefix = query.has('recurse') || query.has('keys');
   if (isPrefix && spelling === 'plain') return false;
-  const Key = rest(http.path, '/v1/kv/');
+  const Key = http.path.slice('/v1/kv/'.length);
   const options = {
     ...written(http, context),
     AllowStale: http.method === 'GET' && query.has('stale'),

@@ -20,8 +20,10 @@ import {
   jsonAnswer,
   prefixedBadRequest,
 } from '../message.ts';
-import { requestToken } from '../options.ts';
-import type { Method, Route } from '../router.ts';
+import { routesOf } from '../operation.ts';
+import { tokenOf } from '../options.ts';
+import { text, whole } from '../parameters.ts';
+import type { Method } from '../router.ts';
 import { prefixedBody } from './body.ts';
 
 const RELAY_FACTOR_MAX = 5;
@@ -45,9 +47,37 @@ const keyringJson = list(
   }),
 );
 
-export const KEYRING_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/operator/keyring', methods: ['GET', 'POST', 'PUT', 'DELETE'], handler: keyring },
-];
+export const KEYRING_ROUTES = routesOf(
+  {
+    'GET /v1/operator/keyring': {
+      says: 'Lists the gossip keys of all pools.',
+      reply: keyringJson,
+      handler: keyring,
+    },
+    'POST /v1/operator/keyring': {
+      says: 'Installs a gossip key.',
+      body: keyringInput,
+      handler: keyring,
+    },
+    'PUT /v1/operator/keyring': {
+      says: 'Encrypts gossip with this installed key.',
+      body: keyringInput,
+      handler: keyring,
+    },
+    'DELETE /v1/operator/keyring': {
+      says: 'Removes a gossip key.',
+      body: keyringInput,
+      handler: keyring,
+    },
+  },
+  {
+    parameters: {
+      'relay-factor': whole('Through how many other nodes each answer is also sent, at most 5.'),
+      'local-only': text('`true`: list only the keys of this datacenter.'),
+    },
+    rpc: INTERNAL_KEYRING_OPERATION,
+  },
+);
 
 async function keyring(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const operation = OPERATIONS[http.method as Method];
@@ -59,7 +89,7 @@ async function keyring(http: HttpRequest, context: HttpContext): Promise<HttpAns
       Key: wish.Key,
       RelayFactor: wish.RelayFactor,
       LocalOnly: wish.LocalOnly,
-      Token: requestToken(http) || context.agent.defaultToken(),
+      Token: tokenOf(http, context.agent),
     }),
     http.signal,
   );

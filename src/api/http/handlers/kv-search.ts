@@ -1,27 +1,40 @@
 /** `/v1/kv-search`: keys by a part of their path, a page at a time. */
 
 import { htmlSafe } from '../../../base/text/json-escape.ts';
+import { list, nullable, object, str } from '../../../model/json/output.ts';
 import { searchedKeys } from '../../../model/key-search.ts';
 import { KVS_LIST_KEYS, KVS_SEARCH_KEYS } from '../../../rpc/methods/kvs.ts';
 import { sortedTexts } from '../../../world/sorted-texts.ts';
 import { inTurns } from '../../../world/turns.ts';
 import type { HttpContext } from '../context.ts';
 import { type HttpAnswer, type HttpRequest, jsonAnswer, prefixedBadRequest } from '../message.ts';
+import { routesOf } from '../operation.ts';
 import { type ReadOptions, refuseNamespace } from '../options.ts';
 import { ownOrOtherwise } from '../own-methods.ts';
+import { READ, text, whole } from '../parameters.ts';
 import { answerRead } from '../read.ts';
-import type { Route } from '../router.ts';
 import type { KeyPage } from '../watch/protocol.ts';
 
 const LIMIT = { usual: 100, max: 10_000 };
-const READ = { failedMeta: 'none', consistency: 'none', cached: 'none' } as const;
-
-export const KV_SEARCH_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/kv-search', methods: ['GET'], handler: search },
-];
+export const KV_SEARCH_ROUTES = routesOf({
+  'GET /v1/kv-search': {
+    says: 'Finds keys by a part of their path, a page at a time.',
+    parameters: {
+      ...READ,
+      prefix: text('Only keys that begin with it.'),
+      contains: text('Only keys that have it in their path, in any case.'),
+      after: text('The `Next` of the page before.'),
+      separator: text('Cut the keys after it.'),
+      limit: whole('Keys on a page: 100 unless given, at most 10,000.'),
+    },
+    check: refuseNamespace,
+    rpc: KVS_SEARCH_KEYS,
+    reply: object({ Keys: list(str), Next: nullable(str) }),
+    handler: search,
+  },
+});
 
 async function search(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
   const { query } = http;
   if (query.has('filter')) throw prefixedBadRequest('keys have no "filter": use "contains"');
   const limit = limitOf(http);
@@ -37,14 +50,12 @@ async function search(http: HttpRequest, context: HttpContext): Promise<HttpAnsw
     key: `${KVS_SEARCH_KEYS.name} ${query.get('dc')}`,
     own: () =>
       answerRead(http, context, {
-        ...READ,
         method: KVS_SEARCH_KEYS,
         request: (read) => ({ ...listing(read), ...wanted }),
         answer: ({ Keys }, headers) => jsonAnswer(pageJson([...(Keys ?? [])], limit), headers),
       }),
     otherwise: () =>
       answerRead(http, context, {
-        ...READ,
         method: KVS_LIST_KEYS,
         request: listing,
         answer: async ({ Keys }, headers, clock) => {

@@ -15,40 +15,75 @@ import {
   type HttpRequest,
   jsonAnswer,
 } from '../message.ts';
-import { completed, refuseNamespace, requestToken } from '../options.ts';
+import { routesOf } from '../operation.ts';
+import { completed, datacenterOf, refuseNamespace, tokenOf } from '../options.ts';
+import { CAS, DC, flag, READ, text, whole } from '../parameters.ts';
+import { TRUE } from '../plain-operations.ts';
 import { answerRead, type Read } from '../read.ts';
-import type { Route } from '../router.ts';
 import { isDoubtfulKey, meansOddName, refuseNewKey } from './key-names.ts';
-import { rest } from './path.ts';
 
 const pairsJson = list(kvPairJson);
 
-const KV_READ = { failedMeta: 'none', consistency: 'none', cached: 'none' } as const;
 const UINT64_MAX = 0xffff_ffff_ffff_ffffn;
 
-export const KV_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/kv/', methods: ['GET', 'PUT', 'DELETE'], meansOddName, handler: kv },
-];
+const RECURSE = flag('All keys with this prefix.');
+const EXACT = flag('Keep empty, `.` and `..` parts of the name.');
 
-function kv(http: HttpRequest, context: HttpContext): HttpAnswer | Promise<HttpAnswer> {
-  refuseNamespace(http);
-  const key = keyOf(http);
-  if (http.method === 'PUT') return put(http, context, key);
-  if (http.method === 'DELETE') return remove(http, context, key);
+export const KV_ROUTES = routesOf(
+  {
+    'GET /v1/kv/{key}': {
+      says: 'Reads a key, or all keys below a prefix.',
+      parameters: {
+        ...READ,
+        keys: flag('Only the names of the keys with this prefix.'),
+        raw: flag('Only the value, as it is.'),
+        recurse: RECURSE,
+        separator: text('With `keys`: cut the names after it.'),
+        seperator: text('An older spelling of `separator`.'),
+        exact: EXACT,
+      },
+      rpc: method.KVS_GET,
+      reply: [pairsJson, list(str), 'text/plain'],
+      handler: get,
+    },
+    'PUT /v1/kv/{key}': {
+      says: 'Writes a key; `false` if a condition is not met.',
+      parameters: {
+        ...DC,
+        flags: whole('A number that is stored with the key.'),
+        ...CAS,
+        acquire: text('Lock the key for this session.'),
+        release: text('Release the lock of this session.'),
+        exact: EXACT,
+      },
+      unnamed: 'Missing key name',
+      rpc: method.KVS_APPLY,
+      body: 'application/octet-stream',
+      reply: TRUE,
+      handler: put,
+    },
+    'DELETE /v1/kv/{key}': {
+      says: 'Deletes a key, or all keys below a prefix.',
+      parameters: { ...DC, recurse: RECURSE, ...CAS, exact: EXACT },
+      rpc: method.KVS_APPLY,
+      reply: TRUE,
+      handler: remove,
+    },
+  },
+  { check: refuseNamespace, meansOddName },
+);
+
+function get(http: HttpRequest, context: HttpContext, key: string) {
   if (http.query.has('keys')) return keys(http, context, key);
-  return http.query.has('recurse') ? recurse(http, context, key) : answerRead(http, context, GET);
-}
-
-function keyOf({ path }: HttpRequest): string {
-  return rest(path, '/v1/kv/');
+  return http.query.has('recurse')
+    ? recurse(http, context, key)
+    : answerRead(http, context, GET, key);
 }
 
 /** By far the most frequent read, so this object is not created for each request. */
 const GET: Read<KeyRequest, IndexedDirEntries> = {
-  ...KV_READ,
   method: method.KVS_GET,
-  request: ({ datacenter, options }, http) => {
-    const key = keyOf(http);
+  request: ({ datacenter, options }, _http, _context, key) => {
     if (key === '') throw badRequest('Missing key name');
     return completed(options, { Filter: '', Datacenter: datacenter, Key: key });
   },
@@ -73,7 +108,6 @@ function rawAnswer(entry: DirEntry, headers: Readonly<Record<string, string>>): 
 
 function recurse(http: HttpRequest, context: HttpContext, prefix: string) {
   return answerRead(http, context, {
-    ...KV_READ,
     method: method.KVS_LIST,
     request: ({ datacenter, options }) => ({
       ...options,
@@ -90,7 +124,6 @@ function recurse(http: HttpRequest, context: HttpContext, prefix: string) {
 
 function keys(http: HttpRequest, context: HttpContext, prefix: string) {
   return answerRead(http, context, {
-    ...KV_READ,
     method: method.KVS_LIST_KEYS,
     request: ({ datacenter, options }) => ({
       ...options,
@@ -108,7 +141,6 @@ function keys(http: HttpRequest, context: HttpContext, prefix: string) {
 }
 
 async function put(http: HttpRequest, context: HttpContext, key: string): Promise<HttpAnswer> {
-  if (key === '') throw badRequest('Missing key name');
   refuseConflicts(http, ['cas', 'acquire', 'release']);
   const flags = http.query.has('flags') ? parseUint(http.query.get('flags')) : 0n;
   const { op, index, session } = putOperation(http);
@@ -160,8 +192,8 @@ async function remove(http: HttpRequest, context: HttpContext, key: string): Pro
 }
 
 function apply(http: HttpRequest, { agent, rpc }: HttpContext, Op: KVOp, DirEnt: DirEntry) {
-  const Datacenter = http.query.get('dc') || agent.own.datacenter;
-  const Token = requestToken(http) || agent.defaultToken();
+  const Datacenter = datacenterOf(http, agent);
+  const Token = tokenOf(http, agent);
   return askBy(rpc, method.KVS_APPLY, { Datacenter, Token, Op, DirEnt }, http);
 }
 

@@ -1,8 +1,7 @@
 /** Routes of parts that mobius lacks. They have the status 404, as in Consul's free edition. */
 
-import type { HttpContext } from '../context.ts';
 import { textAnswer } from '../message.ts';
-import type { Route } from '../router.ts';
+import { routesOf } from '../operation.ts';
 
 /** By part. The paths are below `/v1/`. */
 const LACKING: Readonly<Record<string, readonly string[]>> = {
@@ -20,14 +19,16 @@ const LACKING: Readonly<Record<string, readonly string[]>> = {
   'rate limits for single RPC methods': ['internal/rpc/methods'],
 };
 
-function lacking(path: string, part: string): Route<HttpContext> {
-  const answer = textAnswer(404, `unsupported route ${path}: mobius has no ${part}`);
-  return { path, methods: ['GET', 'PUT', 'POST', 'DELETE'], handler: () => answer };
+function lacking(path: string, part: string) {
+  const says = `unsupported route ${path}: mobius has no ${part}`;
+  const operation = { says, lacking: true, handler: () => textAnswer(404, says) } as const;
+  const verbs = ['GET', 'PUT', 'POST', 'DELETE'];
+  return routesOf(Object.fromEntries(verbs.map((verb) => [`${verb} ${path}`, operation])));
 }
 
-export const LACKING_ROUTES: readonly Route<HttpContext>[] = [
+export const LACKING_ROUTES = [
   ...Object.entries(LACKING).flatMap(([part, paths]) =>
-    paths.map((path) => lacking(`/v1/${path}`, part)),
+    paths.flatMap((path) => lacking(`/v1/${path}`, part)),
   ),
-  lacking('/api/', 'resources of the second catalog, which Consul has given up'),
+  ...lacking('/api/', 'resources of the second catalog, which Consul has given up'),
 ];

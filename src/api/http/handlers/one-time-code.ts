@@ -5,6 +5,7 @@
 
 import { ACL_DISABLED } from '../../../acl/errors.ts';
 import * as input from '../../../model/json/input.ts';
+import { object, str } from '../../../model/json/output.ts';
 import type { HttpContext } from '../context.ts';
 import {
   type HttpAnswer,
@@ -13,8 +14,8 @@ import {
   jsonAnswer,
   prefixedBadRequest,
 } from '../message.ts';
+import { routesOf } from '../operation.ts';
 import { requestToken } from '../options.ts';
-import type { Route } from '../router.ts';
 import type { ExchangedCode, OneTimeCode } from '../watch/protocol.ts';
 import { prefixedBody } from './body.ts';
 
@@ -27,10 +28,25 @@ const NO_STORE = { 'Cache-Control': 'no-store' };
 
 const exchangeInput = input.object({ Code: input.str }, { name: 'Exchange', unknown: 'refuse' });
 
-export const ONE_TIME_CODE_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/acl/one-time-code', methods: ['POST'], writes: 'nothing', handler: create },
-  { path: '/v1/acl/one-time-code/exchange', methods: ['POST'], writes: 'nothing', handler: use },
-];
+const codeJson = object<OneTimeCode>({ Code: str, ExpiresAt: str });
+const exchangedJson = object<ExchangedCode>({ SecretID: str });
+
+export const ONE_TIME_CODE_ROUTES = routesOf(
+  {
+    'POST /v1/acl/one-time-code': {
+      says: 'Makes a code that stands for the token, once and for a minute.',
+      reply: codeJson,
+      handler: create,
+    },
+    'POST /v1/acl/one-time-code/exchange': {
+      says: 'Exchanges such a code for its token.',
+      body: exchangeInput,
+      reply: exchangedJson,
+      handler: use,
+    },
+  },
+  { writes: 'nothing' },
+);
 
 interface Kept {
   readonly secret: string;
@@ -70,7 +86,7 @@ async function create(http: HttpRequest, context: HttpContext): Promise<HttpAnsw
     ExpiresAt: new Date(clock.now() + VALID_MS).toISOString(),
   };
   codes.set(made.Code, { secret, untilMs: clock.monotonic() + VALID_MS });
-  return jsonAnswer(JSON.stringify(made), NO_STORE);
+  return jsonAnswer(codeJson.text(made), NO_STORE);
 }
 
 async function use(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {

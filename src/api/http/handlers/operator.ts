@@ -1,8 +1,7 @@
 /** `/v1/operator/raft/…` and `/v1/operator/autopilot/…` */
 
 import { textOf } from '../../../base/errors/text.ts';
-import { JsonDecodeError } from '../../../base/json/parse.ts';
-import { decodeJson } from '../../../model/json/input.ts';
+import { anyObject } from '../../../model/json/output.ts';
 import { RaftRemovePeerRequest } from '../../../model/operator.ts';
 import { isUnknownMethod } from '../../../rpc/errors.ts';
 import * as method from '../../../rpc/methods/operator.ts';
@@ -21,38 +20,63 @@ import {
   jsonAnswer,
   prefixedBadRequest,
 } from '../message.ts';
-import { requestToken } from '../options.ts';
-import type { Route } from '../router.ts';
+import { routesOf } from '../operation.ts';
+import { plainRequest, written } from '../options.ts';
+import { ASK, CAS, DC, text } from '../parameters.ts';
+import { ask, TRUE } from '../plain-operations.ts';
+import { decodedBody } from './body.ts';
 import { casIndex } from './kv.ts';
-import { plainRequest } from './status.ts';
 
-export const OPERATOR_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/operator/raft/configuration', methods: ['GET'], handler: raftConfiguration },
-  { path: '/v1/operator/raft/transfer-leader', methods: ['POST'], handler: transferLeader },
-  { path: '/v1/operator/raft/peer', methods: ['DELETE'], handler: removePeer },
-  {
-    path: '/v1/operator/autopilot/configuration',
-    methods: ['GET', 'PUT'],
-    handler: autopilotConfiguration,
+export const OPERATOR_ROUTES = routesOf({
+  'GET /v1/operator/raft/configuration': ask({
+    says: 'Lists the servers of the Raft group.',
+    rpc: method.OPERATOR_RAFT_GET_CONFIGURATION,
+    reply: raftConfigurationJson,
+  }),
+  'POST /v1/operator/raft/transfer-leader': {
+    says: 'Transfers the leadership to another server.',
+    parameters: { ...DC, id: text('The ID of that server; the best candidate unless given.') },
+    rpc: method.OPERATOR_RAFT_TRANSFER_LEADER,
+    reply: anyObject,
+    handler: transferLeader,
   },
-  { path: '/v1/operator/autopilot/health', methods: ['GET'], handler: serverHealth },
-  { path: '/v1/operator/autopilot/state', methods: ['GET'], handler: autopilotState },
-];
+  'DELETE /v1/operator/raft/peer': {
+    says: 'Removes a server from the Raft group.',
+    parameters: { ...DC, id: text('Its ID.'), address: text('Its `IP:port`, in place of the ID.') },
+    rpc: method.OPERATOR_RAFT_REMOVE_PEER_BY_ID,
+    handler: removePeer,
+  },
+  'GET /v1/operator/autopilot/configuration': ask({
+    says: 'Shows the configuration of autopilot.',
+    rpc: method.OPERATOR_AUTOPILOT_GET_CONFIGURATION,
+    reply: autopilotConfigJson,
+  }),
+  'PUT /v1/operator/autopilot/configuration': {
+    says: 'Replaces the configuration of autopilot.',
+    parameters: { ...DC, ...CAS },
+    rpc: method.OPERATOR_AUTOPILOT_SET_CONFIGURATION,
+    body: autopilotConfigInput,
+    reply: TRUE,
+    handler: setAutopilotConfiguration,
+  },
+  'GET /v1/operator/autopilot/health': {
+    says: 'Shows the health of the servers.',
+    parameters: ASK,
+    rpc: method.OPERATOR_SERVER_HEALTH,
+    reply: serverHealthJson,
+    statuses: { 429: 'A server is not healthy.' },
+    handler: serverHealth,
+  },
+  'GET /v1/operator/autopilot/state': ask({
+    says: 'Shows what autopilot knows about the servers.',
+    rpc: method.OPERATOR_AUTOPILOT_STATE,
+    reply: autopilotStateJson,
+  }),
+});
 
-async function raftConfiguration(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const request = plainRequest(http, context);
-  const reply = await context.rpc.call(
-    method.OPERATOR_RAFT_GET_CONFIGURATION,
-    request,
-    http.signal,
-  );
-  return jsonAnswer(raftConfigurationJson.text(reply));
-}
-
-/** Since Consul 1.15: transfers leadership to the server with this ID, or to the best candidate. */
 async function transferLeader(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const ID = http.query.get('id');
-  const request = RaftRemovePeerRequest.of({ ...writeFields(http, context), ID });
+  const request = RaftRemovePeerRequest.of({ ...written(http, context), ID });
   try {
     await context.rpc.call(method.OPERATOR_RAFT_TRANSFER_LEADER, request, http.signal);
   } catch (cause) {
@@ -66,7 +90,7 @@ async function transferLeader(http: HttpRequest, context: HttpContext): Promise<
 async function removePeer(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const { query } = http;
   const request = RaftRemovePeerRequest.of({
-    ...writeFields(http, context),
+    ...written(http, context),
     ID: query.get('id'),
     Address: query.get('address'),
   });
@@ -86,52 +110,26 @@ async function removePeer(http: HttpRequest, context: HttpContext): Promise<Http
   return emptyAnswer();
 }
 
-async function autopilotConfiguration(
-  http: HttpRequest,
-  context: HttpContext,
-): Promise<HttpAnswer> {
-  if (http.method === 'PUT') return setAutopilotConfiguration(http, context);
-  const reply = await context.rpc.call(
-    method.OPERATOR_AUTOPILOT_GET_CONFIGURATION,
-    plainRequest(http, context),
-    http.signal,
-  );
-  return jsonAnswer(autopilotConfigJson.text(reply));
-}
-
 async function setAutopilotConfiguration(
   http: HttpRequest,
   context: HttpContext,
 ): Promise<HttpAnswer> {
-  const config = decodedConfig((await http.body()).toString('utf8'));
+  const config = await decodedBody(
+    http,
+    autopilotConfigInput,
+    'Bad request: Error parsing autopilot config',
+  );
   const cas = http.query.has('cas') ? wantedIndex(http) : null;
   const applied = await context.rpc.call(
     method.OPERATOR_AUTOPILOT_SET_CONFIGURATION,
     {
-      ...writeFields(http, context),
+      ...written(http, context),
       Config: { ...config, CreateIndex: 0, ModifyIndex: cas ?? 0 },
       CAS: cas !== null,
     },
     http.signal,
   );
   return jsonAnswer(cas === null || applied ? 'true' : 'false');
-}
-
-/** The fields that all writes of operators have in common. */
-export function writeFields(http: HttpRequest, context: HttpContext) {
-  return {
-    Datacenter: http.query.get('dc') || context.agent.own.datacenter,
-    Token: requestToken(http) || context.agent.defaultToken(),
-  };
-}
-
-function decodedConfig(text: string) {
-  try {
-    return decodeJson(autopilotConfigInput, text);
-  } catch (error) {
-    if (!(error instanceof JsonDecodeError)) throw error;
-    throw prefixedBadRequest(`Error parsing autopilot config: ${error.message}`);
-  }
 }
 
 function wantedIndex({ query }: HttpRequest): number {
@@ -146,10 +144,4 @@ async function serverHealth(http: HttpRequest, context: HttpContext): Promise<Ht
   const request = plainRequest(http, context);
   const reply = await context.rpc.call(method.OPERATOR_SERVER_HEALTH, request, http.signal);
   return jsonAnswer(serverHealthJson.text(reply), {}, reply.Healthy ? 200 : 429);
-}
-
-async function autopilotState(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const request = plainRequest(http, context);
-  const reply = await context.rpc.call(method.OPERATOR_AUTOPILOT_STATE, request, http.signal);
-  return jsonAnswer(autopilotStateJson.text(reply));
 }

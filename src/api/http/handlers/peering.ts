@@ -3,19 +3,18 @@
  * get an empty list; only requests for a new peering are refused.
  */
 
+import { any, list } from '../../../model/json/output.ts';
 import type { HttpContext } from '../context.ts';
 import {
-  badRequest,
   emptyAnswer,
   type HttpAnswer,
   HttpError,
   type HttpRequest,
   jsonAnswer,
 } from '../message.ts';
-import type { Route } from '../router.ts';
-import { rest } from './path.ts';
+import { type Operation, routesOf } from '../operation.ts';
+import { LIST_FILTER, text } from '../parameters.ts';
 
-const ONE = '/v1/peering/';
 /** The headers of a list that was never written. */
 const EMPTY_META = {
   'X-Consul-Index': '1',
@@ -23,15 +22,45 @@ const EMPTY_META = {
   'X-Consul-Lastcontact': '0',
 };
 
-export const PEERING_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/peerings', methods: ['GET'], handler: none },
-  { path: '/v1/exported-services', methods: ['GET'], handler: none },
-  { path: '/v1/imported-services', methods: ['GET'], handler: none },
-  { path: '/v1/peering/token', methods: ['POST'], handler: create },
-  { path: '/v1/peering/establish', methods: ['POST'], handler: create },
-  { path: ONE, methods: ['GET', 'DELETE'], handler: one },
-  { path: '/v1/internal/ui/exported-services', methods: ['GET'], handler: exported },
-];
+const UNNAMED = 'Must specify a name to fetch.';
+const NEW_PEERING: Operation = {
+  says: 'Fails as in a Consul whose peering is disabled.',
+  handler: create,
+};
+
+export const PEERING_ROUTES = routesOf({
+  'GET /v1/peerings': { says: 'Lists the peers: there are none.', reply: list(any), handler: none },
+  'GET /v1/exported-services': {
+    says: 'Lists the services for peers: there are none.',
+    parameters: LIST_FILTER,
+    reply: list(any),
+    handler: none,
+  },
+  'GET /v1/imported-services': {
+    says: 'Lists the services of peers: there are none.',
+    parameters: LIST_FILTER,
+    reply: list(any),
+    handler: none,
+  },
+  'POST /v1/peering/token': NEW_PEERING,
+  'POST /v1/peering/establish': NEW_PEERING,
+  'GET /v1/peering/{name}': {
+    says: 'Answers 404, because there are no peers.',
+    unnamed: UNNAMED,
+    handler: one,
+  },
+  'DELETE /v1/peering/{name}': {
+    says: 'Does nothing, because there are no peers.',
+    unnamed: UNNAMED,
+    handler: one,
+  },
+  'GET /v1/internal/ui/exported-services': {
+    says: 'Lists the services for one peer: there are none.',
+    parameters: { peer: text('The name of the peer.') },
+    reply: list(any),
+    handler: exported,
+  },
+});
 
 function none(): HttpAnswer {
   return jsonAnswer('[]', EMPTY_META);
@@ -43,9 +72,7 @@ async function exported({ query }: HttpRequest): Promise<HttpAnswer> {
   return jsonAnswer('[]', EMPTY_META);
 }
 
-async function one(http: HttpRequest): Promise<HttpAnswer> {
-  const name = rest(http.path, ONE);
-  if (name === '') throw badRequest('Must specify a name to fetch.');
+async function one(http: HttpRequest, _context: HttpContext, name: string): Promise<HttpAnswer> {
   if (http.method === 'DELETE') return emptyAnswer();
   throw new HttpError(404, `Peering not found for ${JSON.stringify(name)}`);
 }

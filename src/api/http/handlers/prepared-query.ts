@@ -2,14 +2,14 @@
 
 import { textOf } from '../../../base/errors/text.ts';
 import { parseGoBool } from '../../../base/go/bool.ts';
-import { jsonString } from '../../../base/text/json-escape.ts';
-import { sequence } from '../../../model/json/output.ts';
+import { sequence, via } from '../../../model/json/output.ts';
 import { withoutTargets } from '../../../model/prepared-query/failover.ts';
 import { queryComplaint } from '../../../model/prepared-query/rules.ts';
 import type { PreparedQuery, PreparedQueryExecuteRequest } from '../../../model/prepared-query.ts';
 import { FAILOVER_TARGETS, olderServersComplaint } from '../../../model/server-versions.ts';
 import * as method from '../../../rpc/methods/prepared-query.ts';
 import type { HttpContext } from '../context.ts';
+import { createdJson } from '../json/objects.ts';
 import {
   EMPTY_QUERY,
   preparedQueryInput,
@@ -17,96 +17,104 @@ import {
   queryExecuteJson,
   queryExplainJson,
 } from '../json/prepared-query.ts';
-import {
-  emptyAnswer,
-  type HttpAnswer,
-  HttpError,
-  type HttpRequest,
-  jsonAnswer,
-} from '../message.ts';
+import { emptyAnswer, type HttpAnswer, HttpError, type HttpRequest } from '../message.ts';
+import { type OperationHandler, routesOf } from '../operation.ts';
 import {
   consistencyLevel,
   FAILED_META_HEADERS,
   lateHeaders,
   querySource,
   type ReadOptions,
-  requestToken,
   sourceAddress,
+  wholeDatacenter,
+  written,
 } from '../options.ts';
+import { CACHED, DC, NEAR, READ, text, whole } from '../parameters.ts';
+import { call, read } from '../plain-operations.ts';
 import { answerRead, shown } from '../read.ts';
-import type { Method, Route } from '../router.ts';
 import { isRemote, wanInstance } from '../wan-addresses.ts';
 import { decodedBody } from './body.ts';
-import { rest } from './path.ts';
 
 const queriesJson = sequence(preparedQueryJson);
-const QUERY_READ = { failedMeta: 'sent', consistency: 'sent', cached: 'none' } as const;
+const QUERY_READ = { failedMeta: 'sent', consistency: 'sent' } as const;
 
-export const PREPARED_QUERY_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/query', methods: ['GET', 'POST'], handler: all },
-  {
-    path: '/v1/query/',
-    methods: ['GET', 'PUT', 'DELETE'],
-    methodsAt: (path) => (verbOf(path) === null ? ONE_QUERY : RUNS),
-    handler: one,
-  },
-];
+const RUN = { ...READ, ...NEAR, limit: whole('At most so many instances.') };
 
-const ONE_QUERY: readonly Method[] = ['GET', 'PUT', 'DELETE'];
-const RUNS: readonly Method[] = ['GET'];
-
-/** The action that a path requests, if it is not to read or write a query. */
-function verbOf(path: string): 'execute' | 'explain' | null {
-  if (path.endsWith('/execute')) return 'execute';
-  return path.endsWith('/explain') ? 'explain' : null;
-}
-
-async function all(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  if (http.method === 'POST') return create(http, context);
-  return answerRead(http, context, {
+export const PREPARED_QUERY_ROUTES = routesOf({
+  'GET /v1/query': read({
     ...QUERY_READ,
-    method: method.PREPARED_QUERY_LIST,
-    request: ({ datacenter, options }) => ({
-      ...options,
-      Filter: '',
-      Datacenter: datacenter,
-      NodeMetaFilters: null,
-      Source: querySource(http, context.agent.own),
-    }),
-    answer: shown(queriesJson, (reply) => reply.Queries),
-  });
-}
+    says: 'Lists the prepared queries.',
+    rpc: method.PREPARED_QUERY_LIST,
+    fields: ({ http, context }) => wholeDatacenter(http, context),
+    reply: queriesJson,
+    shows: ({ Queries }) => Queries,
+  }),
+  'POST /v1/query': call({
+    says: 'Creates a prepared query.',
+    rpc: method.PREPARED_QUERY_APPLY,
+    body: preparedQueryInput,
+    fields: ({ context, body }) => ({ Op: 'create' as const, Query: forServers(context, body) }),
+    reply: via((ID: string) => ({ ID }), createdJson),
+  }),
+  'GET /v1/query/{id}': {
+    says: 'Shows a prepared query, in a list.',
+    parameters: READ,
+    methodsAt: (path) => (/\/(execute|explain)$/.test(path) ? ['GET'] : ['GET', 'PUT', 'DELETE']),
+    rpc: method.PREPARED_QUERY_GET,
+    reply: queriesJson,
+    handler: orNotFound(get),
+  },
+  'GET /v1/query/{query}/execute': {
+    says: 'Runs a prepared query, by its ID or name.',
+    parameters: {
+      ...RUN,
+      ...CACHED,
+      connect: text('`true`: the instances by which the mesh reaches the service.'),
+    },
+    rpc: method.PREPARED_QUERY_EXECUTE,
+    reply: queryExecuteJson,
+    handler: orNotFound(execute),
+  },
+  'GET /v1/query/{query}/explain': {
+    says: 'Shows the query that a name stands for, with its template filled in.',
+    parameters: RUN,
+    rpc: method.PREPARED_QUERY_EXPLAIN,
+    reply: queryExplainJson,
+    handler: orNotFound(explain),
+  },
+  'PUT /v1/query/{id}': {
+    says: 'Replaces a prepared query.',
+    parameters: DC,
+    rpc: method.PREPARED_QUERY_APPLY,
+    body: preparedQueryInput,
+    handler: update,
+  },
+  'DELETE /v1/query/{id}': call({
+    says: 'Deletes a prepared query.',
+    rpc: method.PREPARED_QUERY_APPLY,
+    fields: ({ name }) => ({ Op: 'delete' as const, Query: { ...EMPTY_QUERY, ID: name } }),
+  }),
+});
 
-async function one(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const below = rest(http.path, '/v1/query/');
-  const verb = verbOf(http.path);
-  const id = verb === null ? below : below.slice(0, -verb.length - 1);
-  if (http.method === 'PUT') return update(http, context, id);
-  if (http.method === 'DELETE') {
-    await apply(http, context, 'delete', { ...EMPTY_QUERY, ID: id });
-    return emptyAnswer();
-  }
-  try {
-    if (verb === 'execute') return await execute(http, context, id);
-    return await (verb === 'explain' ? explain(http, context, id) : get(http, context, id));
-  } catch (error) {
-    const text = textOf(error);
-    // The text may come from another server, and each RPC hop may have added a prefix.
-    if (!text.includes(method.QUERY_NOT_FOUND)) throw error;
-    throw new HttpError(404, text, lateHeaders(http, FAILED_META_HEADERS));
-  }
-}
-
-async function create(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const query = await decodedBody(http, preparedQueryInput);
-  const id = await apply(http, context, 'create', forServers(context, query));
-  return jsonAnswer(`{"ID":${jsonString(id)}}`);
+function orNotFound(handler: OperationHandler): OperationHandler {
+  return async (http, context, name) => {
+    try {
+      return await handler(http, context, name);
+    } catch (error) {
+      const text = textOf(error);
+      // The text may come from another server, and each RPC hop may have added a prefix.
+      if (!text.includes(method.QUERY_NOT_FOUND)) throw error;
+      throw new HttpError(404, text, lateHeaders(http, FAILED_META_HEADERS));
+    }
+  };
 }
 
 async function update(http: HttpRequest, context: HttpContext, id: string): Promise<HttpAnswer> {
   const sent = (await http.body()).length > 0;
   const query = sent ? await decodedBody(http, preparedQueryInput) : EMPTY_QUERY;
-  await apply(http, context, 'update', { ...forServers(context, query), ID: id });
+  const Query = { ...forServers(context, query), ID: id };
+  const request = { ...written(http, context), Op: 'update', Query } as const;
+  await context.rpc.call(method.PREPARED_QUERY_APPLY, request, http.signal);
   return emptyAnswer();
 }
 
@@ -118,24 +126,6 @@ function forServers({ agent }: HttpContext, query: PreparedQuery): PreparedQuery
   const complaint = queryComplaint(query);
   if (complaint !== null) throw new HttpError(500, `Invalid prepared query: ${complaint}`);
   return { ...query, Service: { ...query.Service, Failover } };
-}
-
-function apply(
-  http: HttpRequest,
-  context: HttpContext,
-  op: 'create' | 'update' | 'delete',
-  query: PreparedQuery,
-): Promise<string> {
-  return context.rpc.call(
-    method.PREPARED_QUERY_APPLY,
-    {
-      Datacenter: http.query.get('dc') || context.agent.own.datacenter,
-      Op: op,
-      Query: query,
-      Token: requestToken(http) || context.agent.defaultToken(),
-    },
-    http.signal,
-  );
 }
 
 function get(http: HttpRequest, context: HttpContext, id: string) {

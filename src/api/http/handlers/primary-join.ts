@@ -6,21 +6,11 @@ import {
   OPERATOR_PRIMARY_JOIN,
   OPERATOR_PRIMARY_JOIN_STATUS,
 } from '../../../rpc/methods/primary-join.ts';
-import type { HttpContext } from '../context.ts';
-import {
-  emptyAnswer,
-  type HttpAnswer,
-  type HttpRequest,
-  jsonAnswer,
-  prefixedBadRequest,
-} from '../message.ts';
-import type { Route } from '../router.ts';
-import { writeFields } from './operator.ts';
-import { plainRequest } from './status.ts';
-
-export const PRIMARY_JOIN_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/operator/primary-join', methods: ['GET', 'PUT'], handler: primaryJoin },
-];
+import { prefixedBadRequest } from '../message.ts';
+import { routesOf } from '../operation.ts';
+import { written } from '../options.ts';
+import { text } from '../parameters.ts';
+import { ask, call } from '../plain-operations.ts';
 
 const statusJson = object<PrimaryJoinStatus>({
   Primary: str,
@@ -33,15 +23,21 @@ const statusJson = object<PrimaryJoinStatus>({
   Remedy: str,
 });
 
-async function primaryJoin(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  if (http.method === 'GET') {
-    const request = plainRequest(http, context);
-    const status = await context.rpc.call(OPERATOR_PRIMARY_JOIN_STATUS, request, http.signal);
-    return jsonAnswer(statusJson.text(status));
-  }
-  const Primary = http.query.get('primary');
-  if (Primary === '') throw prefixedBadRequest('Must specify ?primary with the datacenter to join');
-  const request = PrimaryJoinRequest.of({ ...writeFields(http, context), Primary });
-  await context.rpc.call(OPERATOR_PRIMARY_JOIN, request, http.signal);
-  return emptyAnswer();
-}
+export const PRIMARY_JOIN_ROUTES = routesOf({
+  'GET /v1/operator/primary-join': ask({
+    says: 'Lists what joining the primary datacenter would delete.',
+    rpc: OPERATOR_PRIMARY_JOIN_STATUS,
+    reply: statusJson,
+  }),
+  'PUT /v1/operator/primary-join': call({
+    says: 'Confirms that this datacenter joins the primary.',
+    parameters: { primary: text('The name of the primary datacenter.') },
+    rpc: OPERATOR_PRIMARY_JOIN,
+    fields: ({ http, context }) => {
+      const Primary = http.query.get('primary');
+      if (Primary === '')
+        throw prefixedBadRequest('Must specify ?primary with the datacenter to join');
+      return PrimaryJoinRequest.of({ ...written(http, context), Primary });
+    },
+  }),
+});

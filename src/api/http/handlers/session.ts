@@ -1,6 +1,5 @@
 /** `/v1/session/…` */
 
-import { jsonString } from '../../../base/text/json-escape.ts';
 import { SERF_HEALTH_CHECK_ID } from '../../../model/health-check.ts';
 import { sequence } from '../../../model/json/output.ts';
 import { Session } from '../../../model/session.ts';
@@ -8,34 +7,68 @@ import * as method from '../../../rpc/methods/session.ts';
 import { isEmpty } from '../../../wire/msgpack/sequence.ts';
 import type { HttpContext } from '../context.ts';
 import { type SessionCreate, sessionCreateInput } from '../json/bodies.ts';
-import { sessionJson } from '../json/objects.ts';
-import {
-  badRequest,
-  type HttpAnswer,
-  HttpError,
-  type HttpRequest,
-  jsonAnswer,
-} from '../message.ts';
-import { readOptions, refuseNamespace, requestToken } from '../options.ts';
-import { answerRead, shown, withDefaultToken } from '../read.ts';
-import type { Route } from '../router.ts';
+import { createdJson, sessionJson } from '../json/objects.ts';
+import { type HttpAnswer, HttpError, type HttpRequest, jsonAnswer } from '../message.ts';
+import { routesOf } from '../operation.ts';
+import { readOptions, refuseNamespace, tokenOf } from '../options.ts';
+import { DC } from '../parameters.ts';
+import { call, given, read, TRUE } from '../plain-operations.ts';
+import { withDefaultToken } from '../read.ts';
 import { decodedText } from './body.ts';
-import { rest } from './path.ts';
 
 const sessionsJson = sequence(sessionJson);
-const SESSION_READ = { failedMeta: 'none', consistency: 'none', cached: 'none' } as const;
-
-export const SESSION_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/session/create', methods: ['PUT'], handler: create },
-  { path: '/v1/session/destroy/', methods: ['PUT'], handler: destroy },
-  { path: '/v1/session/renew/', methods: ['PUT'], handler: renew },
-  { path: '/v1/session/info/', methods: ['GET'], handler: info },
-  { path: '/v1/session/node/', methods: ['GET'], handler: ofNode },
-  { path: '/v1/session/list', methods: ['GET'], handler: all },
-];
+export const SESSION_ROUTES = routesOf(
+  {
+    'PUT /v1/session/create': {
+      says: 'Creates a session.',
+      parameters: DC,
+      rpc: method.SESSION_APPLY,
+      body: sessionCreateInput,
+      reply: createdJson,
+      handler: create,
+    },
+    'PUT /v1/session/destroy/{id}': call({
+      says: 'Ends a session, and releases its locks.',
+      unnamed: 'Missing session',
+      rpc: method.SESSION_APPLY,
+      fields: ({ name }) => ({ Op: 'destroy' as const, Session: Session.of({ ID: name }) }),
+      reply: TRUE,
+    }),
+    'PUT /v1/session/renew/{id}': {
+      says: 'Starts the TTL of a session again.',
+      parameters: DC,
+      unnamed: 'Missing session',
+      rpc: method.SESSION_RENEW,
+      reply: sessionsJson,
+      handler: renew,
+    },
+    'GET /v1/session/info/{id}': read({
+      says: 'Shows a session, in a list that is empty if there is none.',
+      failedMeta: 'sent',
+      rpc: method.SESSION_GET,
+      fields: ({ name }) => ({ SessionID: given(name, 'session'), Session: '' }),
+      reply: sessionsJson,
+      shows: ({ Sessions }) => Sessions,
+    }),
+    'GET /v1/session/node/{node}': read({
+      says: 'Lists the sessions of a node.',
+      rpc: method.SESSION_NODE_SESSIONS,
+      fields: ({ name }) => ({ Node: given(name, 'node name') }),
+      reply: sessionsJson,
+      shows: ({ Sessions }) => Sessions,
+    }),
+    'GET /v1/session/list': read({
+      says: 'Lists the sessions.',
+      rpc: method.SESSION_LIST,
+      fields: () => ({ SessionID: '', Session: '' }),
+      reply: sessionsJson,
+      shows: ({ Sessions }) => Sessions,
+    }),
+  },
+  { check: refuseNamespace },
+);
 
 async function create(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
   const text = (await http.body()).toString('utf8');
   const body = text === '' ? sessionCreateInput.zero() : decodedText(text, sessionCreateInput);
   const id = await context.rpc.call(
@@ -44,11 +77,11 @@ async function create(http: HttpRequest, context: HttpContext): Promise<HttpAnsw
       Datacenter: http.query.get('dc') || body.Datacenter || context.agent.own.datacenter,
       Op: 'create',
       Session: sessionOf(body, context.agent.own.node),
-      Token: requestToken(http) || context.agent.defaultToken(),
+      Token: tokenOf(http, context.agent),
     },
     http.signal,
   );
-  return jsonAnswer(`{"ID":${jsonString(id)}}`);
+  return jsonAnswer(createdJson.text({ ID: id }));
 }
 
 function sessionOf({ Datacenter: _, ...body }: SessionCreate, ownNode: string): Session {
@@ -77,25 +110,7 @@ function boundTo({
   return { NodeChecks: newer, Checks: same || (newer ?? []).length === 0 ? null : older };
 }
 
-async function destroy(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  const id = sessionId(http, '/v1/session/destroy/');
-  await context.rpc.call(
-    method.SESSION_APPLY,
-    {
-      Datacenter: http.query.get('dc') || context.agent.own.datacenter,
-      Op: 'destroy',
-      Session: Session.of({ ID: id }),
-      Token: requestToken(http) || context.agent.defaultToken(),
-    },
-    http.signal,
-  );
-  return jsonAnswer('true');
-}
-
-async function renew(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  const id = sessionId(http, '/v1/session/renew/');
+async function renew(http: HttpRequest, context: HttpContext, id: string): Promise<HttpAnswer> {
   const { datacenter, options } = withDefaultToken(readOptions(http, context.agent.own), context);
   const { Sessions } = await context.rpc.call(
     method.SESSION_RENEW,
@@ -106,55 +121,4 @@ async function renew(http: HttpRequest, context: HttpContext): Promise<HttpAnswe
     throw new HttpError(404, `Session id '${id}' not found`);
   }
   return jsonAnswer(sessionsJson.text(Sessions));
-}
-
-async function info(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  return answerRead(http, context, {
-    ...SESSION_READ,
-    failedMeta: 'sent',
-    method: method.SESSION_GET,
-    request: ({ datacenter, options }) => ({
-      ...options,
-      Datacenter: datacenter,
-      SessionID: sessionId(http, '/v1/session/info/'),
-      Session: '',
-    }),
-    answer: shown(sessionsJson, (reply) => reply.Sessions),
-  });
-}
-
-async function ofNode(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  const node = rest(http.path, '/v1/session/node/');
-  return answerRead(http, context, {
-    ...SESSION_READ,
-    method: method.SESSION_NODE_SESSIONS,
-    request: ({ datacenter, options }) => {
-      if (node === '') throw badRequest('Missing node name');
-      return { ...options, Datacenter: datacenter, Node: node };
-    },
-    answer: shown(sessionsJson, (reply) => reply.Sessions),
-  });
-}
-
-async function all(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  return answerRead(http, context, {
-    ...SESSION_READ,
-    method: method.SESSION_LIST,
-    request: ({ datacenter, options }) => ({
-      ...options,
-      Datacenter: datacenter,
-      SessionID: '',
-      Session: '',
-    }),
-    answer: shown(sessionsJson, (reply) => reply.Sessions),
-  });
-}
-
-function sessionId(http: HttpRequest, prefix: string): string {
-  const id = rest(http.path, prefix);
-  if (id === '') throw badRequest('Missing session');
-  return id;
 }

@@ -4,17 +4,28 @@ import { SNAPSHOT_RESTORE, SNAPSHOT_SAVE, SnapshotRequest } from '../../../model
 import { NO_ARCHIVE } from '../../../rpc/snapshots.ts';
 import type { HttpContext } from '../context.ts';
 import { emptyAnswer, type HttpAnswer, type HttpRequest } from '../message.ts';
-import { metaHeaders, requestToken } from '../options.ts';
-import type { Route } from '../router.ts';
+import { routesOf } from '../operation.ts';
+import { metaHeaders, written } from '../options.ts';
+import { ASK, DC } from '../parameters.ts';
 
-export const SNAPSHOT_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/snapshot', methods: ['GET', 'PUT'], handler: snapshot },
-];
+export const SNAPSHOT_ROUTES = routesOf({
+  'GET /v1/snapshot': {
+    says: 'Saves the state of a datacenter as an archive.',
+    parameters: { ...DC, stale: ASK.stale },
+    reply: 'application/x-gzip',
+    handler: snapshot,
+  },
+  'PUT /v1/snapshot': {
+    says: 'Replaces the state of a datacenter by that of an archive.',
+    parameters: DC,
+    body: 'application/octet-stream',
+    handler: snapshot,
+  },
+});
 
 async function snapshot(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const request = SnapshotRequest.of({
-    Datacenter: http.query.get('dc') || context.agent.own.datacenter,
-    Token: requestToken(http) || context.agent.defaultToken(),
+    ...written(http, context),
     AllowStale: http.query.has('stale'),
     Op: http.method === 'PUT' ? SNAPSHOT_RESTORE : SNAPSHOT_SAVE,
   });

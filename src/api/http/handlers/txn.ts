@@ -21,16 +21,25 @@ import {
   type HttpRequest,
   jsonAnswer,
 } from '../message.ts';
-import { metaHeaders, readOptions, requestToken } from '../options.ts';
+import { routesOf } from '../operation.ts';
+import { metaHeaders, readOptions, written } from '../options.ts';
+import { ASK } from '../parameters.ts';
 import { withDefaultToken } from '../read.ts';
-import type { Route } from '../router.ts';
 import { isDoubtfulKey, refuseNewKey } from './key-names.ts';
 
 const CREATING_VERBS: ReadonlySet<string> = new Set(['set', 'cas', 'lock']);
 
-export const TXN_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/txn', methods: ['PUT'], handler: txn },
-];
+export const TXN_ROUTES = routesOf({
+  'PUT /v1/txn': {
+    says: 'Reads and writes keys, nodes, services and checks: all of them or none.',
+    parameters: ASK,
+    rpc: method.TXN_APPLY,
+    body: txnInput,
+    reply: [txnResponseJson, txnReadResponseJson],
+    statuses: { 409: 'An operation has failed, and nothing was written.' },
+    handler: txn,
+  },
+});
 
 async function txn(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const ops = await operations(http, context);
@@ -53,9 +62,8 @@ async function write(
   const reply = await context.rpc.call(
     method.TXN_APPLY,
     {
-      Datacenter: http.query.get('dc') || context.agent.own.datacenter,
+      ...written(http, context),
       Ops: ops,
-      Token: requestToken(http) || context.agent.defaultToken(),
     },
     http.signal,
   );

@@ -5,21 +5,15 @@ import { bool, list, object, str } from '../../../model/json/output.ts';
 import { ManualAddressesRequest, type ManualAddressesResponse } from '../../../model/virtual-ip.ts';
 import { INTERNAL_ASSIGN_MANUAL_SERVICE_VIPS } from '../../../rpc/methods/internal.ts';
 import type { HttpContext } from '../context.ts';
-import { badRequest, type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
-import { refuseNamespace, requestToken } from '../options.ts';
-import type { Route } from '../router.ts';
-import { decodedText } from './body.ts';
-
-export const VIRTUAL_IP_ROUTES: readonly Route<HttpContext>[] = [
-  { path: '/v1/internal/service-virtual-ip', methods: ['PUT'], handler: assign },
-];
+import { type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
+import { routesOf } from '../operation.ts';
+import { refuseNamespace, tokenOf } from '../options.ts';
+import { decodedBody } from './body.ts';
 
 const requestInput = input.object(
   { Service: input.str, ManualVIPs: input.list(input.str), Datacenter: input.str },
   { name: 'AssignServiceManualVIPsRequest', unknown: 'refuse' },
 );
-
-type Owner = NonNullable<ManualAddressesResponse['UnassignedFrom']>[number];
 
 const responseJson = object<ManualAddressesResponse>({
   Found: bool,
@@ -29,13 +23,25 @@ const responseJson = object<ManualAddressesResponse>({
   ),
 });
 
+export const VIRTUAL_IP_ROUTES = routesOf({
+  'PUT /v1/internal/service-virtual-ip': {
+    says: 'Assigns virtual IP addresses to a service.',
+    check: refuseNamespace,
+    rpc: INTERNAL_ASSIGN_MANUAL_SERVICE_VIPS,
+    body: requestInput,
+    reply: responseJson,
+    handler: assign,
+  },
+});
+
+type Owner = NonNullable<ManualAddressesResponse['UnassignedFrom']>[number];
+
 async function assign(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  refuseNamespace(http);
-  const wish = decodedText((await http.body()).toString('utf8'), requestInput, badRequest);
+  const wish = await decodedBody(http, requestInput);
   const request = ManualAddressesRequest.of({
     ...wish,
     Datacenter: wish.Datacenter || context.agent.own.datacenter,
-    Token: requestToken(http) || context.agent.defaultToken(),
+    Token: tokenOf(http, context.agent),
   });
   const method = INTERNAL_ASSIGN_MANUAL_SERVICE_VIPS;
   return jsonAnswer(responseJson.text(await context.rpc.call(method, request, http.signal)));

@@ -7,15 +7,16 @@ import {
   bool,
   float,
   int,
-  type JsonOutput,
   list,
   map,
   nullable,
   object,
+  omit,
   str,
+  via,
 } from '../../../model/json/output.ts';
 import type { Member, MemberStatus } from '../../../model/member.ts';
-import type { AgentSelf, DebugValue, SeenEvent } from '../agent-facts.ts';
+import type { AgentSelf, SeenEvent } from '../agent-facts.ts';
 
 const STATUS_CODES: Readonly<Record<MemberStatus, number>> = {
   alive: 1,
@@ -70,11 +71,6 @@ export const memberJson = object<ShownMember>({
   DelegateCur: int,
 });
 
-const debugJson: JsonOutput<DebugValue> = {
-  text: (value) => any.text(value),
-  isEmpty: () => false,
-};
-
 const configJson = object<{
   readonly Datacenter: string;
   readonly NodeName: string;
@@ -91,30 +87,37 @@ const coordinateJson = object<NonNullable<AgentSelf['coordinate']>>({
   Height: float,
 });
 
-/** `/v1/agent/self` */
+export const selfJson = object({
+  Config: configJson,
+  DebugConfig: map(any, '{}'),
+  Coord: nullable(coordinateJson),
+  Member: memberJson,
+  Stats: map(map(str, '{}'), '{}'),
+  Meta: map(str, '{}'),
+  xDS: omit({ text: JSON.stringify, isEmpty: (value: unknown) => value === null }),
+});
+
 export function selfText(
   self: AgentSelf,
   own: { readonly datacenter: string; readonly node: string },
   version: string,
 ): string {
-  const config = configJson.text({
-    Datacenter: own.datacenter,
-    NodeName: own.node,
-    NodeID: self.nodeId,
-    Revision: '',
-    Server: self.server,
-    Version: version,
+  return selfJson.text({
+    Config: {
+      Datacenter: own.datacenter,
+      NodeName: own.node,
+      NodeID: self.nodeId,
+      Revision: '',
+      Server: self.server,
+      Version: version,
+    },
+    DebugConfig: self.debugConfig,
+    Coord: self.coordinate,
+    Member: memberFields(self.member),
+    Stats: self.stats,
+    Meta: self.meta,
+    xDS: self.xds && shownXds(self.xds),
   });
-  const parts = [
-    `"Config":${config}`,
-    `"DebugConfig":${map(debugJson, '{}').text(self.debugConfig)}`,
-    `"Coord":${nullable(coordinateJson).text(self.coordinate)}`,
-    `"Member":${memberJson.text(memberFields(self.member))}`,
-    `"Stats":${map(map(str, '{}'), '{}').text(self.stats)}`,
-    `"Meta":${map(str, '{}').text(self.meta)}`,
-    ...(self.xds === null ? [] : [`"xDS":${JSON.stringify(shownXds(self.xds))}`]),
-  ];
-  return `{${parts.join(',')}}`;
 }
 
 /** The ports are included only if there is one with TLS, as in Consul since 1.14. */
@@ -146,17 +149,16 @@ const shownEvent = object<ShownEvent>({
   LTime: int,
 });
 
-export const eventJson: JsonOutput<SeenEvent> = {
-  text: (event) =>
-    shownEvent.text({
-      ID: event.id,
-      Name: event.name,
-      Payload: event.payload,
-      NodeFilter: event.nodeFilter,
-      ServiceFilter: event.serviceFilter,
-      TagFilter: event.tagFilter,
-      Version: event.version,
-      LTime: event.ltime,
-    }),
-  isEmpty: () => false,
-};
+export const eventJson = via(
+  (event: SeenEvent): ShownEvent => ({
+    ID: event.id,
+    Name: event.name,
+    Payload: event.payload,
+    NodeFilter: event.nodeFilter,
+    ServiceFilter: event.serviceFilter,
+    TagFilter: event.tagFilter,
+    Version: event.version,
+    LTime: event.ltime,
+  }),
+  shownEvent,
+);

@@ -15,11 +15,14 @@ import { Coordinate, DatacenterMap } from '../../../model/coordinate.ts';
 import { CompiledDiscoveryChain } from '../../../model/discovery-chain.ts';
 import { FederationState, FederationStateResponse } from '../../../model/federation-state.ts';
 import { HealthCheck } from '../../../model/health-check.ts';
-import { via } from '../../../model/json/output.ts';
+import { object, str, via } from '../../../model/json/output.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
 import { DirEntry } from '../../../model/kv.ts';
 import { RaftConfigurationResponse } from '../../../model/operator.ts';
 import { Session } from '../../../model/session.ts';
+
+/** The answer of a write that gives something an ID. */
+export const createdJson = object<{ readonly ID: string }>({ ID: str });
 
 export const nodeJson = jsonOf(Node);
 export const nodeServiceJson = jsonOf(NodeService);

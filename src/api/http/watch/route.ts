@@ -11,10 +11,10 @@ import type { HttpContext } from '../context.ts';
 import { prefixedBody } from '../handlers/body.ts';
 import { type AllRoutes, type InnerRead, innerReads } from '../inner-read.ts';
 import { type HttpAnswer, type HttpRequest, prefixedBadRequest } from '../message.ts';
-import { requestToken } from '../options.ts';
+import { routesOf } from '../operation.ts';
+import { tokenOf } from '../options.ts';
 import { parseQuery } from '../query.ts';
 import { headBytes } from '../request-memory.ts';
-import type { Route } from '../router.ts';
 import { onClosing, onDisconnect } from '../wait.ts';
 import { budgetOf } from './budget.ts';
 import { type FollowedRoute, follow } from './follow.ts';
@@ -50,37 +50,42 @@ const requestInput = input.object(
   { name: 'WatchRequest', unknown: 'refuse' },
 );
 
-export function watchRoute(all: AllRoutes): Route<HttpContext> {
+export function watchRoutes(all: AllRoutes) {
   const readsOf = innerReads(all);
-  return {
-    path: '/v1/watch',
-    methods: ['POST'],
-    writes: 'nothing',
-    async handler(http, context): Promise<HttpAnswer> {
-      const { Watches } = await prefixedBody(http, requestInput);
-      if (Watches === null) throw prefixedBadRequest('the body needs a list of "Watches"');
-      const watches = checked({ Watches });
-      http.hold?.(watches.reduce((sum, { Path }) => sum + WATCH_BYTES + headBytes(Path.length), 0));
-      const release = budgetOf(context).takeWatches(http.remoteAddress, watches.length);
-      // The stream of a client that is gone may never be read.
-      const cancel = onDisconnect(http, release);
-      const ended = (): void => {
-        cancel();
-        release();
-      };
-      const outbox = new Outbox();
-      const chunks = stream({
-        http,
-        context,
-        outbox,
-        watches,
-        ended,
-        read: readsOf(http, context),
-      });
-      const clientEnded = (): void => outbox.close();
-      return { status: 200, headers: HEADERS, body: null, chunks, clientEnded };
+  return routesOf({
+    'POST /v1/watch': {
+      says: 'Follows many reads over one connection, with changed rows only.',
+      body: requestInput,
+      reply: HEADERS['Content-Type'],
+      writes: 'nothing',
+      async handler(http, context): Promise<HttpAnswer> {
+        const { Watches } = await prefixedBody(http, requestInput);
+        if (Watches === null) throw prefixedBadRequest('the body needs a list of "Watches"');
+        const watches = checked({ Watches });
+        http.hold?.(
+          watches.reduce((sum, { Path }) => sum + WATCH_BYTES + headBytes(Path.length), 0),
+        );
+        const release = budgetOf(context).takeWatches(http.remoteAddress, watches.length);
+        // The stream of a client that is gone may never be read.
+        const cancel = onDisconnect(http, release);
+        const ended = (): void => {
+          cancel();
+          release();
+        };
+        const outbox = new Outbox();
+        const chunks = stream({
+          http,
+          context,
+          outbox,
+          watches,
+          ended,
+          read: readsOf(http, context),
+        });
+        const clientEnded = (): void => outbox.close();
+        return { status: 200, headers: HEADERS, body: null, chunks, clientEnded };
+      },
     },
-  };
+  });
 }
 
 type CheckedWatch = Watch & FollowedRoute;
@@ -187,9 +192,7 @@ async function followAll(parts: Stream, over: AbortSignal): Promise<void> {
 /** `null` without ACLs, and for a token that is not known here; each read reports why. */
 async function rightsOf({ http, context }: Stream): Promise<Authorizer | null> {
   try {
-    return (
-      (await context.acls?.resolve(requestToken(http) || context.agent.defaultToken())) ?? null
-    );
+    return (await context.acls?.resolve(tokenOf(http, context.agent))) ?? null;
   } catch {
     return null;
   }

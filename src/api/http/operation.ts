@@ -1,0 +1,125 @@
+/**
+ * The one description of an operation of the HTTP API. Its route, the checks of its parameters and
+ * rights, the OpenAPI document, the manual's reference and the types of clients follow from it.
+ */
+
+import type { JsonInput } from '../../model/json/input.ts';
+import type { JsonOutput } from '../../model/json/output.ts';
+import type { MethodName } from '../../rpc/method.ts';
+import type { HttpContext } from './context.ts';
+import { badRequest, type HttpAnswer, type HttpRequest } from './message.ts';
+import { EVERYWHERE, type Parameters } from './parameters.ts';
+import { guarded, type Rights } from './rights.ts';
+import type { Method, Route } from './router.ts';
+
+/** `name`: what the path has in place of its `{…}`. */
+export type OperationHandler = (
+  http: HttpRequest,
+  context: HttpContext,
+  name: string,
+) => HttpAnswer | Promise<HttpAnswer>;
+
+/** JSON, or the media type of another body. */
+export type Content = Pick<JsonOutput<never>, 'schema'> | string;
+
+export interface Description extends Pick<Route<HttpContext>, (typeof OF_ROUTE)[number]> {
+  /** One sentence for users. */
+  readonly says: string;
+  /** The URL parameters that have an effect. */
+  readonly parameters?: Parameters;
+  /** Takes all others too, for another route, which checks them. */
+  readonly passesParameters?: true;
+  /** What the agent checks itself. Servers check the rights for their RPC methods. */
+  readonly rights?: Rights;
+  /** Runs after the check of rights; throws an HttpError. */
+  readonly check?: (http: HttpRequest, context: HttpContext) => void;
+  /** The text of the 400 for a path without a name. Absent: the name may be empty. */
+  readonly unnamed?: string;
+  /** The method that it usually calls on a server. */
+  readonly rpc?: MethodName;
+  /** JSON, or the media type of another body. */
+  readonly body?: JsonInput<unknown> | string;
+  /** A list has the alternatives. Absent: the answer is empty. */
+  readonly reply?: Content | readonly Content[];
+  /** The meaning of each status other than 200 that also comes with a `reply`. */
+  readonly statuses?: Readonly<Record<number, string>>;
+  /** Set for a route that only refuses: documents leave it out. */
+  readonly lacking?: true;
+}
+
+export interface Operation extends Description {
+  readonly handler: OperationHandler;
+}
+
+export interface PlacedOperation extends Operation {
+  readonly verb: Method;
+  /** Such as `/v1/query/{query}/execute`. A name may contain slashes. */
+  readonly template: string;
+}
+
+export interface ApiRoute extends Route<HttpContext> {
+  readonly operations: readonly PlacedOperation[];
+}
+
+const OF_ROUTE = ['methodsAt', 'writes', 'meansOddName'] as const;
+
+/** The routes for operations, by verb and path. `common` applies to each that does not differ. */
+export function routesOf(
+  operations: { readonly [key: `${Method} /${string}`]: Operation },
+  common: Partial<Description> = {},
+): readonly ApiRoute[] {
+  const byPath = new Map<string, PlacedOperation[]>();
+  for (const [key, operation] of Object.entries(operations)) {
+    const [verb, template] = key.split(' ') as [Method, string];
+    const [path = ''] = template.split('{');
+    if (path.startsWith('/v1/agent/') && (operation.rights ?? common.rights) === undefined) {
+      throw new Error(`${key} does not say what rights it needs`);
+    }
+    const placed = Object.assign({ verb, template }, common, operation);
+    byPath.set(path, [...(byPath.get(path) ?? []), placed]);
+  }
+  return Array.from(byPath, ([path, placed]) => routeOf(path, placed));
+}
+
+function routeOf(path: string, operations: readonly PlacedOperation[]): ApiRoute {
+  const parameters = new Map<string, ReadonlySet<string>>();
+  for (const { verb, parameters: own = {}, passesParameters } of operations) {
+    if (passesParameters) continue;
+    parameters.set(verb, new Set([...(parameters.get(verb) ?? EVERYWHERE), ...Object.keys(own)]));
+  }
+  const choices = operations
+    .map((one) => ({ verb: one.verb, end: endOf(one.template), handler: handlerOf(one) }))
+    .sort((a, b) => b.end.length - a.end.length);
+  const handler: ApiRoute['handler'] = (http, context) => {
+    // Paths outside `/v1/` come here with any verb.
+    let chosen = choices[0] as (typeof choices)[number];
+    for (const one of choices) {
+      if (one.verb !== http.method || !http.path.endsWith(one.end)) continue;
+      chosen = one;
+      break;
+    }
+    const name = http.path.slice(path.length, http.path.length - chosen.end.length);
+    return chosen.handler(http, context, name);
+  };
+  const methods = [...new Set(operations.map(({ verb }) => verb))];
+  const route = { path, methods, parameters, operations, handler };
+  for (const key of OF_ROUTE) {
+    const value = operations.find((one) => one[key] !== undefined)?.[key];
+    if (value !== undefined) Object.assign(route, { [key]: value });
+  }
+  return route;
+}
+
+/** What follows the last name. */
+function endOf(template: string): string {
+  return template.includes('}') ? template.slice(template.lastIndexOf('}') + 1) : '';
+}
+
+function handlerOf({ handler, check, unnamed, rights }: Operation): OperationHandler {
+  const checked: OperationHandler = (http, context, name) => {
+    check?.(http, context);
+    if (unnamed !== undefined && name === '') throw badRequest(unnamed);
+    return handler(http, context, name);
+  };
+  return rights === undefined ? checked : guarded(checked, rights);
+}
