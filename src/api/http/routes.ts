@@ -36,6 +36,7 @@ import { KV_ROUTES } from './handlers/kv.ts';
 import { KV_SEARCH_ROUTES } from './handlers/kv-search.ts';
 import { LACKING_ROUTES } from './handlers/lacking.ts';
 import { ONE_TIME_CODE_ROUTES } from './handlers/one-time-code.ts';
+import { openApiRoutes } from './handlers/openapi.ts';
 import { OPERATOR_ROUTES } from './handlers/operator.ts';
 import { PEERING_ROUTES } from './handlers/peering.ts';
 import { PREPARED_QUERY_ROUTES } from './handlers/prepared-query.ts';
@@ -94,6 +95,7 @@ export const API_ROUTES: readonly ApiRoute[] = [
   ...VIRTUAL_IP_ROUTES,
   ...INTENTION_ROUTES,
   ...DISCOVERY_CHAIN_ROUTES,
+  ...openApiRoutes(() => API_ROUTES),
   ...LACKING_ROUTES,
 ];
 

@@ -79,12 +79,14 @@ const RECORDS: Readonly<Record<JsonForm, WeakMap<object, JsonOutput<unknown>>>> 
   agent: new WeakMap(),
 };
 
+const TITLE_ENDS = { catalog: '', stored: 'Stored', agent: 'OfAgent' } as const;
+
 function recordOutput(
   codec: RecordCodec<Readonly<Record<string, unknown>>>,
   form: JsonForm,
 ): JsonOutput<unknown> {
   const made =
-    RECORDS[form].get(codec) ?? output.object(jsonFields(codec, form), codec.record.name);
+    RECORDS[form].get(codec) ?? output.object(jsonFields(codec, form), codec.record.name + TITLE_ENDS[form]);
   RECORDS[form].set(codec, made);
   return made;
 }

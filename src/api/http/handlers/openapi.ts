@@ -1,0 +1,23 @@
+/** `/v1/openapi.json` */
+
+import { anyObject } from '../../../model/json/output.ts';
+import { jsonAnswer } from '../message.ts';
+import { openApiDocument } from '../openapi/document.ts';
+import { type ApiRoute, routesOf } from '../operation.ts';
+import { NO_RIGHTS } from '../rights.ts';
+
+/** `all` returns all routes, which include this one. */
+export function openApiRoutes(all: () => readonly ApiRoute[]) {
+  let text: string | undefined;
+  return routesOf({
+    'GET /v1/openapi.json': {
+      says: 'Describes this API as an OpenAPI 3.1 document.',
+      rights: NO_RIGHTS,
+      reply: anyObject,
+      handler() {
+        text ??= JSON.stringify(openApiDocument(all()));
+        return jsonAnswer(text);
+      },
+    },
+  });
+}
