@@ -1,5 +1,6 @@
 /** The gateway's client for the HTTP API of its local agent. */
 
+import { api } from '../../wire/http/api.ts';
 import { AgentHttp } from '../../wire/http/agent-client.ts';
 import { type HttpClient, UnexpectedStatusError } from '../../wire/http/client.ts';
 import type { GatewayTrouble } from '../../wire/wanfed/inquiry.ts';
@@ -88,13 +89,19 @@ export function createAgentClient(options: AgentClientOptions): AgentClient {
         stop();
       };
     };
-  const service = (id: string) => agent.json('GET', `/v1/agent/service/${encodeURIComponent(id)}`);
+  const service = (id: string) => agent.send('GET /v1/agent/service/{id}', { id });
   return {
-    watchAgent: watch('/v1/agent/self', parseSelf),
+    watchAgent: watch(api('GET /v1/agent/self'), parseSelf),
     // Any server may respond, since the gateway must work without a leader.
-    watchServers: watch('/v1/health/service/consul?stale', noteServers),
+    watchServers: watch(
+      api('GET /v1/health/service/{service}', { service: 'consul', stale: true }),
+      noteServers,
+    ),
     watchGateways: withRereads(
-      watch('/v1/internal/federation-states/mesh-gateways?stale', parseInstancesByDatacenter),
+      watch(
+        api('GET /v1/internal/federation-states/mesh-gateways', { stale: true }),
+        parseInstancesByDatacenter,
+      ),
     ),
     mesh: createMeshClient(agent),
     trouble: () => outages.trouble,
@@ -110,7 +117,7 @@ export function createAgentClient(options: AgentClientOptions): AgentClient {
     deregister: (id) => agent.deregister(id),
     service: async (id) => parseAgentService(await service(id)),
     gateways: async () =>
-      parseAgentServices(await agent.json('GET', '/v1/agent/services')).filter(
+      parseAgentServices(await agent.send('GET /v1/agent/services', {})).filter(
         (service) => service.Kind === 'mesh-gateway',
       ),
   };

@@ -3,6 +3,7 @@
  * invalid.
  */
 
+import { api } from '../../wire/http/api.ts';
 import * as z from 'zod/mini';
 import type { ServiceInstance } from './instances.ts';
 
@@ -36,9 +37,8 @@ const instances = z.nullable(z.array(instance));
 const instancesByDatacenter = z.nullable(z.record(z.string(), instances));
 
 /** The request for the instances that accept mesh traffic for a service, or for a subset of it. */
-export function connectPath(service: string, filter: string): string {
-  const path = `/v1/health/connect/${encodeURIComponent(service)}?stale`;
-  return filter === '' ? path : `${path}&filter=${encodeURIComponent(filter)}`;
+export function connectPath(service: string, filter: string, dc = ''): string {
+  return api('GET /v1/health/connect/{service}', { service, stale: true, filter, dc });
 }
 
 /** The body of `/v1/health/service/<name>` and of `connectPath`. */

@@ -1,5 +1,6 @@
 /** What the built-in gateway reads from its agent to carry the traffic of services. */
 
+import { api } from '../../wire/http/api.ts';
 import * as z from 'zod/mini';
 import { textOf } from '../../base/errors/text.ts';
 import type { AgentHttp, Outages } from '../../wire/http/agent-client.ts';
@@ -52,10 +53,16 @@ export function createMeshClient(agent: AgentHttp): MeshClient {
     (changed) =>
       agent.watch(path, outages, (body) => changed(parse(body)), { waitS: WAIT_S, pauseMs });
   return {
-    trustDomain: watch('/v1/connect/ca/roots?stale', (body) => roots.parse(body).TrustDomain),
-    resolvers: watch('/v1/config/service-resolver?stale', parseResolvers),
+    trustDomain: watch(
+      api('GET /v1/connect/ca/roots', { stale: true }),
+      (body) => roots.parse(body).TrustDomain,
+    ),
+    resolvers: watch(
+      api('GET /v1/config/{kind}', { kind: 'service-resolver', stale: true }),
+      parseResolvers,
+    ),
     serviceNames: watch(
-      '/v1/catalog/services?stale',
+      api('GET /v1/catalog/services', { stale: true }),
       (body) => Object.keys(names.parse(body) ?? {}),
       NAMES_PAUSE_MS,
     ),
@@ -63,10 +70,18 @@ export function createMeshClient(agent: AgentHttp): MeshClient {
     instances: async (service, filter) =>
       parseInstances(await agent.lookUp(connectPath(service, filter))),
     mayRead: (service) =>
-      agent.lookUp(`/v1/config/service-resolver/${encodeURIComponent(service)}?stale`).then(
-        () => true,
-        (error: unknown) => !(error instanceof UnexpectedStatusError && error.status === 403),
-      ),
+      agent
+        .lookUp(
+          api('GET /v1/config/{kind}/{name}', {
+            kind: 'service-resolver',
+            name: service,
+            stale: true,
+          }),
+        )
+        .then(
+          () => true,
+          (error: unknown) => !(error instanceof UnexpectedStatusError && error.status === 403),
+        ),
   };
 }
 

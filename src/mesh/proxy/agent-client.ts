@@ -1,5 +1,6 @@
 /** What a built-in proxy reads from its local agent, and its registration there. */
 
+import { api } from '../../wire/http/api.ts';
 import * as z from 'zod/mini';
 import { AgentOutages } from '../../federation/gateway/agent-outages.ts';
 import { readIdentity } from '../../model/ca/identity.ts';
@@ -73,7 +74,7 @@ export class ProxyAgentClient extends AgentHttp {
   }
 
   watchSettings(proxyId: string, changed: (settings: ProxySettings) => void): () => void {
-    return this.watch(`/v1/agent/service/${encodeURIComponent(proxyId)}`, this.#outages, (body) =>
+    return this.watch(api('GET /v1/agent/service/{id}', { id: proxyId }), this.#outages, (body) =>
       changed(parseProxySettings(body)),
     );
   }
@@ -86,12 +87,12 @@ export class ProxyAgentClient extends AgentHttp {
       if (leaf !== undefined && rootsPem !== undefined) changed({ leaf, rootsPem, datacenter });
     };
     const ends = [
-      this.watch('/v1/agent/connect/ca/roots', this.#outages, (body) => {
+      this.watch(api('GET /v1/agent/connect/ca/roots'), this.#outages, (body) => {
         rootsPem = rootsAnswer.parse(body).Roots.map(({ RootCert }) => RootCert);
         report();
       }),
       this.watch(
-        `/v1/agent/connect/ca/leaf/${encodeURIComponent(service)}`,
+        api('GET /v1/agent/connect/ca/leaf/{service}', { service }),
         this.#outages,
         (body) => {
           const { CertPEM: certPem, PrivateKeyPEM: keyPem, ServiceURI } = leafAnswer.parse(body);
@@ -109,14 +110,14 @@ export class ProxyAgentClient extends AgentHttp {
   /** Whether the owner of a certificate may connect to `service`. */
   async authorize(service: string, uri: string, serialNumber: string): Promise<Decision> {
     const question = { Target: service, ClientCertURI: uri, ClientCertSerial: serialNumber };
-    const body = await this.json('POST', '/v1/agent/connect/authorize', question);
+    const body = await this.send('POST /v1/agent/connect/authorize', {}, question);
     return decisionAnswer.parse(body);
   }
 
   /** Passes the check of a registration; false if the proxy must be registered again. */
   async keepAlive({ Check: { CheckID: id } }: ProxyRegistration): Promise<boolean> {
     try {
-      await this.json('PUT', `/v1/agent/check/pass/${encodeURIComponent(id)}`);
+      await this.send('PUT /v1/agent/check/pass/{id}', { id });
       return true;
     } catch (error) {
       // Usually the agent has lost its data, and does not have the check. If it refuses the request

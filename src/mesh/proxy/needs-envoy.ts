@@ -1,5 +1,6 @@
 /** What is configured for a service and has no effect on the built-in proxy, one text each. */
 
+import { api } from '../../wire/http/api.ts';
 import * as z from 'zod/mini';
 import type { CompiledDiscoveryChain } from '../../model/discovery-chain.ts';
 import { changesHeaders } from '../../model/header-changes.ts';
@@ -60,20 +61,28 @@ export async function envoyEntries(
       .lookUp(path)
       .then(textsOf)
       .catch(() => []);
-  const name = encodeURIComponent(service);
   return [
-    ...(await read(`/v1/connect/intentions/match?stale&by=destination&name=${name}`, (body) =>
-      (matches.parse(body)[service] ?? [])
-        .filter(({ Permissions }) => (Permissions ?? []).length > 0)
-        .map(({ SourceName }) => `the permissions of ${SourceName}: its connections are denied`),
+    ...(await read(
+      api('GET /v1/connect/intentions/match', { stale: true, by: 'destination', name: service }),
+      (body) =>
+        (matches.parse(body)[service] ?? [])
+          .filter(({ Permissions }) => (Permissions ?? []).length > 0)
+          .map(({ SourceName }) => `the permissions of ${SourceName}: its connections are denied`),
     )),
-    ...(await read('/v1/config/proxy-defaults/global?stale', (body) => [
-      ...(defaults.parse(body).AccessLogs?.Enabled ? ['the access logs of proxy-defaults'] : []),
-      ...extensionsIn(body),
-    ])),
-    ...(await read(`/v1/config/service-defaults/${name}?stale`, extensionsIn)),
-    ...(await read('/v1/config/mesh/mesh?stale', (body) =>
-      isSet(mesh.parse(body).TLS) ? ['the TLS settings of the mesh entry'] : [],
+    ...(await read(
+      api('GET /v1/config/{kind}/{name}', { kind: 'proxy-defaults', name: 'global', stale: true }),
+      (body) => [
+        ...(defaults.parse(body).AccessLogs?.Enabled ? ['the access logs of proxy-defaults'] : []),
+        ...extensionsIn(body),
+      ],
+    )),
+    ...(await read(
+      api('GET /v1/config/{kind}/{name}', { kind: 'service-defaults', name: service, stale: true }),
+      extensionsIn,
+    )),
+    ...(await read(
+      api('GET /v1/config/{kind}/{name}', { kind: 'mesh', name: 'mesh', stale: true }),
+      (body) => (isSet(mesh.parse(body).TLS) ? ['the TLS settings of the mesh entry'] : []),
     )),
   ];
 }

@@ -1,5 +1,6 @@
 /** The reads behind one upstream of a built-in proxy, over the HTTP API of its agent. */
 
+import { api } from '../../wire/http/api.ts';
 import * as z from 'zod/mini';
 import { textOf } from '../../base/errors/text.ts';
 import { parseJson } from '../../base/json/parse.ts';
@@ -53,8 +54,11 @@ export class HttpUpstreamReads implements UpstreamReads {
 
   chain(question: ChainQuestion): Follow<CompiledDiscoveryChain> {
     const { Name, EvaluateInDatacenter, OverrideMeshGateway, OverrideProtocol } = question;
-    const where = `compile-dc=${encodeURIComponent(EvaluateInDatacenter)}`;
-    const path = `/v1/discovery-chain/${encodeURIComponent(Name)}?stale&${where}`;
+    const path = api('POST /v1/discovery-chain/{service}', {
+      service: Name,
+      stale: true,
+      'compile-dc': EvaluateInDatacenter,
+    });
     const OverrideConnectTimeout = `${question.OverrideConnectTimeout / NS_PER_MS}ms`;
     const overrides = { OverrideMeshGateway, OverrideProtocol, OverrideConnectTimeout };
     const ask = async () => parseChain(await this.#agent.lookUp(path, overrides));
@@ -62,7 +66,7 @@ export class HttpUpstreamReads implements UpstreamReads {
   }
 
   instancesOf({ Service, Datacenter, Subset }: DiscoveryTarget): Follow<TargetInstances> {
-    const path = `${connectPath(Service, Subset.Filter)}&dc=${encodeURIComponent(Datacenter)}`;
+    const path = connectPath(Service, Subset.Filter, Datacenter);
     const ask = async () => parseInstances(await this.#agent.lookUp(path));
     return (changed) => {
       let instances: Instances | undefined;
@@ -82,8 +86,12 @@ export class HttpUpstreamReads implements UpstreamReads {
   }
 
   query(name: string, datacenter: string): Follow<Instances> {
-    const where = `dc=${encodeURIComponent(datacenter)}`;
-    const path = `/v1/query/${encodeURIComponent(name)}/execute?connect=true&stale&${where}`;
+    const path = api('GET /v1/query/{query}/execute', {
+      query: name,
+      connect: 'true',
+      stale: true,
+      dc: datacenter,
+    });
     const ask = async () => parseInstances(queryAnswer.parse(await this.#agent.lookUp(path)).Nodes);
     return (changed) =>
       this.#follow(datacenter, ask, changed, (error) => {
@@ -97,16 +105,17 @@ export class HttpUpstreamReads implements UpstreamReads {
    */
   async #gateways(datacenter: string): Promise<Instances> {
     const states = await this.#agent
-      .lookUp('/v1/internal/federation-states/mesh-gateways?stale')
+      .lookUp(api('GET /v1/internal/federation-states/mesh-gateways', { stale: true }))
       // Old servers have no such states. Any other cause fails the next read too.
       .then(parseInstancesByDatacenter, () => undefined);
     const stated = states?.get(datacenter) ?? [];
     if (datacenter !== this.datacenter && stated.length > 0) return stated;
     const names = new Set([USUAL_GATEWAY, ...stated.map(({ Service }) => Service.Service)]);
-    const query = `stale&dc=${encodeURIComponent(datacenter)}`;
     const lists = await Promise.all(
       Array.from(names, (name) =>
-        this.#agent.lookUp(`/v1/health/service/${encodeURIComponent(name)}?${query}`),
+        this.#agent.lookUp(
+          api('GET /v1/health/service/{service}', { service: name, stale: true, dc: datacenter }),
+        ),
       ),
     );
     return lists.flatMap(parseInstances).filter(({ Service }) => Service.Kind === 'mesh-gateway');

@@ -86,7 +86,8 @@ function recordOutput(
   form: JsonForm,
 ): JsonOutput<unknown> {
   const made =
-    RECORDS[form].get(codec) ?? output.object(jsonFields(codec, form), codec.record.name + TITLE_ENDS[form]);
+    RECORDS[form].get(codec) ??
+    output.object(jsonFields(codec, form), codec.record.name + TITLE_ENDS[form]);
   RECORDS[form].set(codec, made);
   return made;
 }

@@ -1,5 +1,6 @@
 /** The client of a program that runs beside its agent: a gateway or a sidecar. */
 
+import { type OperationKey, type ValuesOf, targetOf, verbOf, type Verb } from './api.ts';
 import { followQuery, type Mark, paced } from '../../world/follow-query.ts';
 import { pauseUnless } from '../../world/pause.ts';
 import type { Clock } from '../../world/world.ts';
@@ -46,10 +47,19 @@ export class AgentHttp {
   }
 
   /** Sends JSON, and resolves to the JSON of the answer; `null` if it has no body. */
-  async json(method: 'GET' | 'PUT' | 'POST', path: string, content?: object): Promise<unknown> {
+  async #json(method: Verb, path: string, content?: unknown): Promise<unknown> {
     const body = content === undefined ? {} : { body: JSON.stringify(content) };
     const request = { method, path, timeoutMs: REQUEST_TIMEOUT_MS, ...body };
     return JSON.parse((await this.#client.expectOk(request)).body.toString('utf8') || 'null');
+  }
+
+  /** The answer has no type: the agent may be of another version, so callers check it. */
+  send<Key extends OperationKey>(
+    key: Key,
+    values: ValuesOf<Key>,
+    content?: object,
+  ): Promise<unknown> {
+    return this.#json(verbOf(key), targetOf(key, values), content);
   }
 
   /** A read of which there may be thousands at once: they take turns. With `content`, a POST. */
@@ -57,7 +67,7 @@ export class AgentHttp {
     if (this.#lookups < LOOKUPS_MAX) this.#lookups += 1;
     else await new Promise<void>((resolve) => this.#queued.push(resolve));
     try {
-      return await this.json(content === undefined ? 'GET' : 'POST', path, content);
+      return await this.#json(content === undefined ? 'GET' : 'POST', path, content);
     } finally {
       const next = this.#queued.shift();
       if (next === undefined) this.#lookups -= 1;
@@ -66,11 +76,11 @@ export class AgentHttp {
   }
 
   async register(registration: object): Promise<void> {
-    await this.json('PUT', '/v1/agent/service/register', registration);
+    await this.send('PUT /v1/agent/service/register', {}, registration);
   }
 
   async deregister(id: string): Promise<void> {
-    await this.json('PUT', `/v1/agent/service/deregister/${encodeURIComponent(id)}`);
+    await this.send('PUT /v1/agent/service/deregister/{id}', { id });
   }
 
   /**

@@ -13,7 +13,7 @@ export type Target<Reply> = string & { readonly reply?: Reply };
 
 export type Verb = 'GET' | 'PUT' | 'POST' | 'DELETE';
 
-type Values = Readonly<Record<string, string | number | boolean | undefined>>;
+export type Parameters = Readonly<Record<string, string | number | boolean | undefined>>;
 
 /** The values may be left out if the path has no names. */
 type Given<Key extends OperationKey> = Key extends `${string}{${string}`
@@ -25,7 +25,10 @@ export function verbOf(key: OperationKey): Verb {
 }
 
 /** The target of a request. Names and parameters are escaped. */
-export function api<Key extends OperationKey>(key: Key, ...given: Given<Key>): Target<ReplyOf<Key>> {
+export function api<Key extends OperationKey>(
+  key: Key,
+  ...given: Given<Key>
+): Target<ReplyOf<Key>> {
   return targetOf(key, given[0] ?? {});
 }
 
@@ -41,7 +44,7 @@ export function targetOf(key: OperationKey, values: object): string {
 }
 
 /** `path` with a query. `true` gives a bare name; `false`, `undefined` and '' are left out. */
-export function withQuery(path: string, parameters: Values): string {
+export function withQuery(path: string, parameters: Parameters): string {
   const query = Object.entries(parameters)
     .filter(([, value]) => value !== undefined && value !== false && value !== '')
     .map(([name, value]) => (value === true ? name : `${name}=${encodeURIComponent(`${value}`)}`));

@@ -7,7 +7,8 @@ import type { JsonSchema } from '../../../model/json/schema.ts';
 import type { ApiRoute, PlacedOperation } from '../operation.ts';
 import { bodySchema, Components, namesIn, offered, replySchema } from './document.ts';
 
-const HEAD = '/** Generated from the descriptions in `src/api/http/handlers` by `npm run readme`. */\n';
+const HEAD =
+  '/** Generated from the descriptions in `src/api/http/handlers` by `npm run readme`. */\n';
 
 const PARAMETER_TYPES = { flag: 'Flag', text: 'Text', texts: 'Text', whole: 'Whole' } as const;
 const PARAMETER_DECLARATIONS = [
@@ -21,14 +22,18 @@ function typeOf(schema: JsonSchema): string {
   if ($ref !== undefined) return `Schemas['${$ref.slice($ref.lastIndexOf('/') + 1)}']`;
   if (anyOf !== undefined) return anyOf.map(typeOf).join(' | ');
   if (type === undefined) return 'unknown';
-  return [type].flat().map((one) => singleType(one, schema)).join(' | ');
+  return [type]
+    .flat()
+    .map((one) => singleType(one, schema))
+    .join(' | ');
 }
 
 function singleType(type: string, schema: JsonSchema): string {
-  const { items = {}, properties, required = [], additionalProperties = {} } = schema;
+  const { items = {}, properties, required = [], additionalProperties } = schema;
   if (type === 'array') return `readonly (${typeOf(items)})[]`;
   if (type !== 'object') return type === 'integer' ? 'number' : type;
-  if (properties === undefined) return `Readonly<Record<string, ${typeOf(additionalProperties)}>>`;
+  if (additionalProperties) return `Readonly<Record<string, ${typeOf(additionalProperties)}>>`;
+  if (properties === undefined) return 'unknown';
   const fields = Object.entries(properties).map(
     ([key, one]) => `${keyOf(key)}${required.includes(key) ? '' : '?'}: ${typeOf(one)}`,
   );
@@ -43,7 +48,9 @@ function lineOf(operation: PlacedOperation, components: Components): string {
   const { verb, template, parameters = {} } = operation;
   const values = [
     ...namesIn(template).map((name) => `${name}: string`),
-    ...Object.entries(parameters).map(([name, { type }]) => `${keyOf(name)}?: ${PARAMETER_TYPES[type]}`),
+    ...Object.entries(parameters).map(
+      ([name, { type }]) => `${keyOf(name)}?: ${PARAMETER_TYPES[type]}`,
+    ),
   ];
   const [body, reply] = [bodySchema(operation), replySchema(operation)].map((schema) =>
     schema === undefined ? 'null' : typeOf(components.add(schema)),
@@ -55,7 +62,9 @@ function lineOf(operation: PlacedOperation, components: Components): string {
 export function clientTypes(routes: readonly ApiRoute[]): string {
   const components = new Components();
   const operations = offered(routes).map((one) => lineOf(one, components));
-  const schemas = Object.entries(components.schemas).map(([name, one]) => `  ${name}: ${typeOf(one)};`);
+  const schemas = Object.entries(components.schemas).map(
+    ([name, one]) => `  ${name}: ${typeOf(one)};`,
+  );
   return [
     HEAD,
     ...PARAMETER_DECLARATIONS,

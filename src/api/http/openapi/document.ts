@@ -108,7 +108,9 @@ export function bodySchema({ body }: PlacedOperation): JsonSchema | undefined {
 
 /** Of the replies that are JSON; `undefined` if there is none. */
 export function replySchema(operation: PlacedOperation): JsonSchema | undefined {
-  const schemas = repliesOf(operation).flatMap((one) => (typeof one === 'string' ? [] : [schemaOf(one)]));
+  const schemas = repliesOf(operation).flatMap((one) =>
+    typeof one === 'string' ? [] : [schemaOf(one)],
+  );
   return schemas.length > 1 ? { anyOf: schemas } : schemas[0];
 }
 
@@ -116,7 +118,11 @@ function repliesOf({ reply = [] }: PlacedOperation): readonly Content[] {
   return [reply].flat();
 }
 
-function contentOf(json: JsonSchema | undefined, others: readonly unknown[], components: Components) {
+function contentOf(
+  json: JsonSchema | undefined,
+  others: readonly unknown[],
+  components: Components,
+) {
   const types = others.filter((one) => typeof one === 'string');
   return {
     ...(json && { [JSON_TYPE]: { schema: components.add(json) } }),
@@ -130,20 +136,32 @@ function queryParameter([name, { type, says }]: readonly [string, Parameter]) {
 
 function operationObject(operation: PlacedOperation, components: Components) {
   const { verb, template, says, parameters = {}, body, reply, statuses, rights, rpc } = operation;
-  const content = reply && { content: contentOf(replySchema(operation), repliesOf(operation), components) };
+  const content = reply && {
+    content: contentOf(replySchema(operation), repliesOf(operation), components),
+  };
   const answers = Object.entries({ 200: 'Success.', ...statuses });
-  const words = template.replace('/v1', '').replaceAll('{', 'by-').match(/[a-z]+/g) ?? ['index'];
+  const words = template
+    .replace('/v1', '')
+    .replaceAll('{', 'by-')
+    .match(/[a-z]+/g) ?? ['index'];
   return {
     operationId: [verb.toLowerCase(), ...words].join('-'),
     summary: says,
     tags: [subjectOf(operation)],
     parameters: [
-      ...namesIn(template).map((name) => ({ name, in: 'path', required: true, schema: { type: 'string' } })),
+      ...namesIn(template).map((name) => ({
+        name,
+        in: 'path',
+        required: true,
+        schema: { type: 'string' },
+      })),
       ...Object.entries(parameters).map(queryParameter),
     ],
     ...(body && { requestBody: { content: contentOf(bodySchema(operation), [body], components) } }),
     responses: {
-      ...Object.fromEntries(answers.map(([status, description]) => [status, { description, ...content }])),
+      ...Object.fromEntries(
+        answers.map(([status, description]) => [status, { description, ...content }]),
+      ),
       default: { $ref: '#/components/responses/Failure' },
     },
     ...(rights && { 'x-agent-rights': rights.says }),
@@ -156,7 +174,10 @@ export function openApiDocument(routes: readonly ApiRoute[]) {
   const paths: Record<string, Record<string, ReturnType<typeof operationObject>>> = {};
   for (const operation of offered(routes)) {
     const { template, verb } = operation;
-    paths[template] = { ...paths[template], [verb.toLowerCase()]: operationObject(operation, components) };
+    paths[template] = {
+      ...paths[template],
+      [verb.toLowerCase()]: operationObject(operation, components),
+    };
   }
   return {
     openapi: '3.1.0',

@@ -20,7 +20,8 @@ ${Object.entries(READ)
   .map(([name, { says }]) => `| \`${name}\` | ${says} |\n`)
   .join('')}`;
 
-const COLUMNS = '| Operation | Purpose | Parameters | RPC method; rights |\n| --- | --- | --- | --- |\n';
+const COLUMNS =
+  '| Operation | Purpose | Parameters | RPC method; rights |\n| --- | --- | --- | --- |\n';
 
 function rowOf({ verb, template, says, parameters = {}, rpc, rights }: PlacedOperation): string {
   const blocks = Object.keys(READ).every((name) => name in parameters);

@@ -1,5 +1,7 @@
 /** The JSON of the catalog, as far as the page reads it. */
 
+import { api } from '../../../../wire/http/api.ts';
+
 export type Verdict = 'passing' | 'warning' | 'critical';
 
 export interface Check {
@@ -64,8 +66,8 @@ export interface ServiceSummary {
   readonly ConnectedWithProxy?: boolean;
 }
 
-export const SERVICES = '/v1/internal/ui/services';
-export const NODES = '/v1/catalog/nodes';
+export const SERVICES = api('GET /v1/internal/ui/services');
+export const NODES = api('GET /v1/catalog/nodes');
 /** The check that gossip keeps for each agent. */
 export const MEMBER_CHECK = 'serfHealth';
 

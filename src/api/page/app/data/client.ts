@@ -1,5 +1,15 @@
 /** Requests to the agent's API. The token travels in a header, never in an address. */
 
+import {
+  type Target,
+  type OperationKey,
+  type ValuesOf,
+  type BodyOf,
+  type ReplyOf,
+  targetOf,
+  verbOf,
+  type Verb,
+} from '../../../../wire/http/api.ts';
 import { signal } from '@preact/signals';
 
 /** The token that requests carry; empty for none. Only `login.ts` sets it. */
@@ -8,10 +18,8 @@ export const token = signal('');
 /** What stands before `/v1/`, such as `/consul` behind a proxy. Only `main.tsx` sets it. */
 export const apiPrefix = signal('');
 
-export type Method = 'GET' | 'PUT' | 'POST' | 'DELETE';
-
 export interface Asked {
-  readonly method: Method;
+  readonly method: Verb;
   readonly path: string;
   readonly body?: string | undefined;
 }
@@ -30,9 +38,9 @@ export class ApiError extends Error {
   }
 }
 
-export interface RequestOptions {
+export interface RequestOptions<Json = unknown> {
   /** Sent as JSON. */
-  readonly json?: unknown;
+  readonly json?: Json;
   /** Sent as it is. */
   readonly body?: BodyInit;
   readonly headers?: Readonly<Record<string, string>>;
@@ -41,20 +49,9 @@ export interface RequestOptions {
   readonly token?: string;
 }
 
-export type Parameters = Readonly<Record<string, string | number | boolean | undefined>>;
-
-/** `path` with a query. `true` gives a bare name; `false`, `undefined` and '' are left out. */
-export function withQuery(path: string, parameters: Parameters): string {
-  const query = Object.entries(parameters)
-    .filter(([, value]) => value !== undefined && value !== false && value !== '')
-    .map(([name, value]) => (value === true ? name : `${name}=${encodeURIComponent(`${value}`)}`));
-  if (query.length === 0) return path;
-  return `${path}${path.includes('?') ? '&' : '?'}${query.join('&')}`;
-}
-
 /** Resolves for a status of 2xx, and rejects with an `ApiError` otherwise. */
 export async function request(
-  method: Method,
+  method: Verb,
   path: string,
   options: RequestOptions = {},
 ): Promise<Response> {
@@ -77,11 +74,20 @@ export async function request(
 
 /** The JSON of the answer; `null` if it has no body. */
 export async function call<Answer>(
-  method: Method,
-  path: string,
+  method: Verb,
+  path: Target<Answer>,
   options: RequestOptions = {},
 ): Promise<Answer> {
   return JSON.parse((await (await request(method, path, options)).text()) || 'null');
+}
+
+/** As `call`, with the types of the operation's description. */
+export function send<Key extends OperationKey>(
+  key: Key,
+  values: ValuesOf<Key>,
+  options?: RequestOptions<BodyOf<Key>>,
+): Promise<ReplyOf<Key>> {
+  return call(verbOf(key), targetOf(key, values), options);
 }
 
 export function messageOf(error: unknown): string {

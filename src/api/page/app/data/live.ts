@@ -1,7 +1,8 @@
-/** Hooks that read the API. The type of an answer is the caller's claim, and is not checked. */
+/** Hooks that read the API. The type of an answer comes with the target that `api` makes. */
 
+import { api, withQuery, type Target } from '../../../../wire/http/api.ts';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
-import { ApiError, call, messageOf, token, withQuery } from './client.ts';
+import { ApiError, call, messageOf, token } from './client.ts';
 import { settings } from './settings.ts';
 import { follow, type Live, LOADING, stateOf } from './stream.ts';
 
@@ -18,13 +19,13 @@ function useAll<Value>(paths: readonly string[]): readonly Live<Value>[] {
 }
 
 /** Follows a GET route; none for `undefined`. The rows of a list are in no particular order. */
-export function useLive<Value>(path: string | undefined): Live<Value> {
+export function useLive<Value>(path: Target<Value> | undefined): Live<Value> {
   return useAll<Value>(path === undefined ? [] : [path])[0] ?? LOADING;
 }
 
 /** All datacenters: that of the agent first, then by name. */
 export function useDatacenters(): readonly string[] {
-  const { value } = useLive<readonly string[]>('/v1/catalog/datacenters');
+  const { value } = useLive(api('GET /v1/catalog/datacenters'));
   const own = settings.datacenter;
   return useMemo(() => [own, ...(value ?? []).filter((name) => name !== own).sort()], [value]);
 }
@@ -37,7 +38,10 @@ export interface Part<Value> extends Live<Value> {
  * Follows a route in each datacenter, or in `only` if that is not empty. The result is the same
  * array until one of its parts changes.
  */
-export function useEverywhere<Value>(path: string | undefined, only = ''): readonly Part<Value>[] {
+export function useEverywhere<Value>(
+  path: Target<Value> | undefined,
+  only = '',
+): readonly Part<Value>[] {
   const all = useDatacenters();
   const names = path === undefined ? [] : only === '' ? all : [only];
   const states = useAll<Value>(names.map((dc) => withQuery(path ?? '', { dc })));
@@ -53,7 +57,7 @@ export function useEverywhere<Value>(path: string | undefined, only = ''): reado
 
 /** Reads a GET route once, and again after `reload`, with another token or another `version`. */
 export function useRead<Value>(
-  path: string | undefined,
+  path: Target<Value> | undefined,
   version = '',
 ): Live<Value> & { reload(): void } {
   const [round, setRound] = useState(0);

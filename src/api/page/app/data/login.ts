@@ -1,9 +1,10 @@
 /** Runs the login chart, and gives its token to the client. */
 
+import { api } from '../../../../wire/http/api.ts';
 import { signal } from '@preact/signals';
 import { createActor, fromCallback } from 'xstate';
-import { type Identity, type LoginEvent, loginMachine } from '../charts/login.ts';
-import { ApiError, call, messageOf, request, token } from './client.ts';
+import { type LoginEvent, loginMachine } from '../charts/login.ts';
+import { ApiError, messageOf, request, token, send } from './client.ts';
 import { settings } from './settings.ts';
 import { store, stored } from './stored.ts';
 
@@ -11,7 +12,7 @@ const UNKNOWN = 'This token is unknown, has expired or was deleted.';
 
 const exchange = fromCallback<LoginEvent, string>(({ input, sendBack }) => {
   const options = { json: { Code: input }, token: '' };
-  call<{ SecretID: string }>('POST', '/v1/acl/one-time-code/exchange', options).then(
+  send('POST /v1/acl/one-time-code/exchange', {}, options).then(
     ({ SecretID }) => sendBack({ type: 'code.exchanged', secret: SecretID }),
     (error) => sendBack({ type: 'code.refused', problem: messageOf(error) }),
   );
@@ -26,12 +27,12 @@ async function verdictOn(secret: string): Promise<LoginEvent> {
   if (!/^[ -~]+$/.test(secret)) return { type: 'token.refused', problem: UNKNOWN };
   const options = { token: secret, signal: AbortSignal.timeout(5_000) };
   try {
-    const { AccessorID, Description } = await call<Identity>('GET', '/v1/acl/token/self', options);
+    const { AccessorID, Description } = await send('GET /v1/acl/token/self', {}, options);
     return { type: 'token.accepted', identity: { AccessorID, Description } };
   } catch (error) {
     if (!(error instanceof ApiError) || error.status !== 403) return { type: 'token.accepted' };
     // Only the agent knows its recovery token.
-    return request('GET', '/v1/agent/self', options).then(
+    return request('GET', api('GET /v1/agent/self'), options).then(
       () => ({
         type: 'token.accepted',
         identity: { AccessorID: '', Description: 'Recovery token' },

@@ -1,7 +1,7 @@
 /** What the token may do, so that buttons can follow it. Questions of one moment share a request. */
 
 import { type Signal, signal } from '@preact/signals';
-import { call, token, withQuery } from './client.ts';
+import { token, send } from './client.ts';
 import { settings } from './settings.ts';
 
 /** The limit of `/v1/internal/acl/authorize`. */
@@ -64,8 +64,7 @@ async function ask(dc: string | undefined, asked: readonly Answer[]): Promise<vo
     Segment: right.name ?? '',
     Access: right.access,
   }));
-  const path = withQuery('/v1/internal/acl/authorize', { dc });
-  const got = await call<readonly { Allow: boolean }[]>('POST', path, { json }).catch(() => []);
+  const got = await send('POST /v1/internal/acl/authorize', { dc }, { json }).catch(() => []);
   asked.forEach((answer, at) => {
     answer.allowed.value = got[at]?.Allow ?? true;
   });

@@ -1,5 +1,6 @@
 /** All watches of the page, and the stream of `/v1/watch` that feeds them. */
 
+import { api } from '../../../../wire/http/api.ts';
 import { batch, effect, type Signal, signal } from '@preact/signals';
 import { createActor, fromCallback } from 'xstate';
 import type { FailureLine, RowsLine, ValueLine } from '../../../http/watch/protocol.ts';
@@ -105,7 +106,7 @@ async function read(
   const used = [...watches.values()].filter(({ users }) => users > 0);
   const byId = new Map(used.map((watch) => [watch.id, watch]));
   const Watches = used.map(({ id, path, index }) => ({ ID: id, Path: path, Index: index }));
-  const { body } = await request('POST', '/v1/watch', { json: { Watches }, signal });
+  const { body } = await request('POST', api('POST /v1/watch'), { json: { Watches }, signal });
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
   const unheard = new Set(byId.keys());
   let begun = '';

@@ -1,9 +1,10 @@
 /** What a view shows in place of its data: empty, loading, refused, failed, or partly old. */
 
+import { api } from '../../../../wire/http/api.ts';
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { ApiError, type Asked, call, messageOf, token } from '../data/client.ts';
+import { ApiError, type Asked, messageOf, token, send } from '../data/client.ts';
 import { type Live, type Part, useLive } from '../data/live.ts';
 import { settings } from '../data/settings.ts';
 import { href, hrefWith } from '../shell/address.ts';
@@ -71,14 +72,9 @@ export function Failure({ error }: { readonly error: unknown }) {
   return <Notice tone="critical">{messageOf(error)}</Notice>;
 }
 
-interface Reason {
-  readonly Allowed: boolean;
-  readonly Remedy: string;
-}
-
 async function missingRules({ method, path, body }: Asked): Promise<readonly string[]> {
-  const json = { Method: method, Path: path, Body: body };
-  const why = await call<{ Reasons: Reason[] | null }>('POST', '/v1/internal/acl/why', { json });
+  const json = { Method: method, Path: path, Body: body ?? '' };
+  const why = await send('POST /v1/internal/acl/why', {}, { json });
   const rules = (why.Reasons ?? []).filter((one) => !one.Allowed).map((one) => one.Remedy);
   return [...new Set(rules)];
 }
@@ -131,7 +127,7 @@ export function Loaded<Value>({ live: { value, error }, children }: LoadedProps<
 
 /** Names the datacenters of a list that do not answer, or that refuse the token. */
 export function Gaps({ parts }: { readonly parts: readonly Part<unknown>[] }) {
-  const known = useLive<readonly string[]>('/v1/catalog/datacenters').value;
+  const known = useLive(api('GET /v1/catalog/datacenters')).value;
   const failed = parts.filter(({ error }) => error !== undefined && error.status !== 404);
   const refused = failed.filter(({ error }) => error?.status === 403);
   const isAllRefused = refused.length === parts.length;

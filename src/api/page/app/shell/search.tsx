@@ -1,5 +1,6 @@
 /** One box that finds views, actions, and the services, nodes and keys of all datacenters. */
 
+import { api } from '../../../../wire/http/api.ts';
 import uFuzzy from '@leeoniya/ufuzzy';
 import { useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import type { KeyPage } from '../../../http/watch/protocol.ts';
@@ -10,7 +11,7 @@ import {
   SERVICES,
   type ServiceSummary,
 } from '../data/catalog.ts';
-import { call, withQuery } from '../data/client.ts';
+import { call } from '../data/client.ts';
 import { useDatacenters, useEverywhere } from '../data/live.ts';
 import { settings } from '../data/settings.ts';
 import { Dialog } from '../parts/dialog.tsx';
@@ -81,7 +82,7 @@ function useKeys(query: string): readonly Hit[] {
   useEffect(() => {
     const stop = new AbortController();
     const ask = async (dc: string): Promise<void> => {
-      const path = withQuery('/v1/kv-search', { dc, contains: query, limit: EACH_KIND_MAX });
+      const path = api('GET /v1/kv-search', { dc, contains: query, limit: EACH_KIND_MAX });
       // A datacenter that fails or refuses has no keys to offer; the view Keys says why.
       const page = await call<KeyPage>('GET', path, { signal: stop.signal }).catch(() => undefined);
       if (page) setFound((before) => new Map(before).set(dc, page.Keys));

@@ -1,7 +1,7 @@
 /** An ACL object to read, with what links to it. */
 
+import { api, withQuery, type Target } from '../../../../../wire/http/api.ts';
 import { useState } from 'preact/hooks';
-import { withQuery } from '../../data/client.ts';
 import { useLive } from '../../data/live.ts';
 import { Code } from '../../editor/code.tsx';
 import { Button } from '../../parts/controls.tsx';
@@ -166,8 +166,8 @@ function Users({
   readonly id: string;
   readonly dc: string;
 }) {
-  const { value: tokens } = useLive<readonly AclObject[]>(
-    withQuery('/v1/acl/tokens', { [name]: id, dc }),
+  const { value: tokens } = useLive(
+    api('GET /v1/acl/tokens', { [name]: id, dc }) as Target<readonly AclObject[]>,
   );
   if (tokens === undefined) return null;
   return (
@@ -198,8 +198,8 @@ const RULE_COLUMNS: readonly Column<AclObject>[] = [
 ];
 
 function BindingRules({ method, dc }: { readonly method: string; readonly dc: string }) {
-  const { value: rules } = useLive<readonly AclObject[]>(
-    withQuery('/v1/acl/binding-rules', { authmethod: method, dc }),
+  const { value: rules } = useLive(
+    api('GET /v1/acl/binding-rules', { authmethod: method, dc }) as Target<readonly AclObject[]>,
   );
   return (
     <Section

@@ -1,8 +1,9 @@
 /** The fields of an ACL object. */
 
+import { withQuery } from '../../../../../wire/http/api.ts';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { messageOf, withQuery } from '../../data/client.ts';
+import { messageOf } from '../../data/client.ts';
 import { useDatacenters, useLive } from '../../data/live.ts';
 import { CodeEditor } from '../../editor/code.tsx';
 import { SelectField, TextField, TextInput, Toggles } from '../../editor/fields.tsx';

@@ -1,7 +1,8 @@
 /** One ACL object. The API has no `cas` for these, so a write first reads the object again. */
 
+import { withQuery } from '../../../../../wire/http/api.ts';
 import { useState } from 'preact/hooks';
-import { ApiError, call, withQuery } from '../../data/client.ts';
+import { ApiError, call } from '../../data/client.ts';
 import { useLive } from '../../data/live.ts';
 import { login } from '../../data/login.ts';
 import { settings } from '../../data/settings.ts';
@@ -17,23 +18,7 @@ import { go, href, parameter } from '../../shell/address.ts';
 import { deleteCommand, writeCommand } from './commands.ts';
 import { Details } from './details.tsx';
 import { Form } from './form.tsx';
-import {
-  type AclKind,
-  type AclObject,
-  AUTH_METHODS,
-  BINDING_RULES,
-  bodyOf,
-  idOf,
-  isBuiltIn,
-  isLocal,
-  POLICIES,
-  pathOf,
-  type Settings,
-  settingsIn,
-  settingsText,
-  TOKENS,
-  titleOf,
-} from './objects.ts';
+import { type AclKind, type AclObject, AUTH_METHODS, BINDING_RULES, bodyOf, idOf, isBuiltIn, isLocal, POLICIES, pathOf, type Settings, settingsIn, settingsText, TOKENS, titleOf } from './objects.ts';
 import { capital, MAY_WRITE, pluralOf } from './parts.tsx';
 
 const useAclEditing = editingHook<Settings>();

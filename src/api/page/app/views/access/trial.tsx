@@ -1,7 +1,8 @@
 /** Tries a token against a request, which is not carried out, and shows the rules that decide. */
 
+import { api, type Target } from '../../../../../wire/http/api.ts';
+import { send } from '../../data/client.ts';
 import { useState } from 'preact/hooks';
-import { call, withQuery } from '../../data/client.ts';
 import { useDatacenters, useLive } from '../../data/live.ts';
 import { can } from '../../data/rights.ts';
 import { settings } from '../../data/settings.ts';
@@ -56,17 +57,21 @@ export function Trial() {
   const [typed, setBody] = useState('');
   const Body = Method === 'PUT' || Method === 'POST' ? typed : '';
   const mayList = can({ resource: 'acl', access: 'read' });
-  const { value: tokens = [] } = useLive<readonly AclObject[]>(
-    mayList ? withQuery('/v1/acl/tokens', { dc }) : undefined,
+  const { value: tokens = [] } = useLive(
+    mayList ? (api('GET /v1/acl/tokens', { dc }) as Target<readonly AclObject[]>) : undefined,
   );
   const offered = tokens.filter(
     (one, at) => at < TOKENS_OFFERED_MAX || one.AccessorID === AccessorID,
   );
   const { value, error } = useResult(
     () =>
-      call<Why>('POST', withQuery('/v1/internal/acl/why', { dc }), {
-        json: { AccessorID, Method, Path, Body },
-      }),
+      send(
+        'POST /v1/internal/acl/why',
+        { dc },
+        {
+          json: { AccessorID, Method, Path, Body },
+        },
+      ),
     [dc, AccessorID, Method, Path, Body],
   );
   return (

@@ -1,13 +1,16 @@
 /** Reads and writes of config entries. An index counts only in the primary, which makes all writes. */
 
 import type { ConfigDryRun } from '../../../../http/watch/protocol.ts';
-import { ApiError, call, withQuery } from '../../data/client.ts';
+import { api, withQuery, type Target } from '../../../../../wire/http/api.ts';
+import { ApiError, call, send } from '../../data/client.ts';
 import type { Right } from '../../data/rights.ts';
 import { settings } from '../../data/settings.ts';
 import { type ConfigEntry, nameOf } from './entry-text.ts';
 
+const DRY_RUN = api('POST /v1/config-dry-run') as Target<ConfigDryRun<ConfigEntry>>;
+
 export function entryRoute(kind: string, name: string): string {
-  return `/v1/config/${encodeURIComponent(kind)}/${encodeURIComponent(name)}`;
+  return api('GET /v1/config/{kind}/{name}', { kind, name });
 }
 
 export async function readEntry<Entry = ConfigEntry>(
@@ -24,7 +27,7 @@ export async function readEntry<Entry = ConfigEntry>(
 
 /** The entry that the text describes. Rejects with the reason if it would be refused. */
 export async function tryEntry(body: string): Promise<ConfigEntry> {
-  const run = await call<ConfigDryRun<ConfigEntry>>('POST', '/v1/config-dry-run', { body });
+  const run = await call('POST', DRY_RUN, { body });
   if (run.Error === null && run.Entry !== null) return run.Entry;
   // The server lists its reasons in the form of Go's multierror.
   const reasons = (run.Error ?? '').replace(/\d+ errors? occurred:\s+\* /, '').split('\n\t* ');
@@ -33,7 +36,7 @@ export async function tryEntry(body: string): Promise<ConfigEntry> {
 
 /** `false` if the entry is no longer at the index. */
 export function writeEntry(body: string, cas: number): Promise<boolean> {
-  return call('PUT', withQuery('/v1/config', { cas }), { body });
+  return send('PUT /v1/config', { cas }, { body });
 }
 
 export function deleteEntry(entry: ConfigEntry): Promise<boolean> {

@@ -1,5 +1,6 @@
 /** `config` lists, `config/KIND/NAME` shows an entry, `config/KIND` creates one. */
 
+import { api, type Target } from '../../../../../wire/http/api.ts';
 import { useMemo } from 'preact/hooks';
 import { type Part, useEverywhere } from '../../data/live.ts';
 import { byText, counted } from '../../data/words.ts';
@@ -43,7 +44,9 @@ function columnsOf(parts: readonly Part<unknown>[]): readonly Column<Copied<Conf
 }
 
 function List() {
-  const parts = useEverywhere<readonly ConfigEntry[]>('/v1/config/');
+  const parts = useEverywhere(
+    api('GET /v1/config/{kind}', { kind: '' }) as Target<readonly ConfigEntry[]>,
+  );
   const all = useMemo(
     () =>
       gathered(parts, (entry) => `${nameOf(entry)} ${entry.Kind}`).toSorted((a, b) =>

@@ -1,7 +1,7 @@
 /** One datacenter: its servers, gateways, copies of the primary, and the certificate that ends first. */
 
+import { api } from '../../../../../wire/http/api.ts';
 import type { ComponentChildren } from 'preact';
-import { withQuery } from '../../data/client.ts';
 import { useLive } from '../../data/live.ts';
 import { byText, counted, span } from '../../data/words.ts';
 import { Icon, type IconName } from '../../parts/icon.tsx';
@@ -51,8 +51,8 @@ export function Box({ one, status, ways }: BoxProps) {
 
 function Standing({ one }: { readonly one: Datacenter }) {
   const isCurrent = one.Report === 'current';
-  const path = withQuery('/v1/operator/autopilot/state', { dc: one.Name });
-  const { value, error } = useLive<{ FailureTolerance: number }>(isCurrent ? path : undefined);
+  const path = api('GET /v1/operator/autopilot/state', { dc: one.Name });
+  const { value, error } = useLive(isCurrent ? path : undefined);
   if (one.Report === 'unsupported') return <span title="Its servers make no report.">Consul</span>;
   if (one.Report === 'old' && one.ReportedAt) {
     return (

@@ -1,7 +1,7 @@
 /** One direction in detail: what its link says now, and a walk of `/v1/federation/explain`. */
 
+import { api, type Target } from '../../../../../wire/http/api.ts';
 import type { SentPart } from '../../../../../base/shell/remedy.ts';
-import { withQuery } from '../../data/client.ts';
 import { useRead } from '../../data/live.ts';
 import { command } from '../../editor/command.ts';
 import { Button } from '../../parts/controls.tsx';
@@ -36,7 +36,10 @@ interface HopsProps {
 export function Hops({ way, hasGateways }: HopsProps) {
   const { from, to, link, broken } = way;
   // The walk is repeated when the link changes, so that the two never disagree for long.
-  const walk = useRead<Explanation>(withQuery('/v1/federation/explain', { from, to }), way.health);
+  const walk = useRead(
+    api('GET /v1/federation/explain', { from, to }) as Target<Explanation>,
+    way.health,
+  );
   const since = broken?.finding.Since;
   return (
     <Dialog

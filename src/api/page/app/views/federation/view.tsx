@@ -1,5 +1,6 @@
 /** The first screen: one sentence, what to do about it, the drawing, and the last changes. */
 
+import { api, type Target } from '../../../../../wire/http/api.ts';
 import './federation.css';
 import { useState } from 'preact/hooks';
 import type { FederationChange } from '../../../../http/watch/protocol.ts';
@@ -23,7 +24,7 @@ const MATRIX_FROM = 9;
 const CHANGES_SHOWN = 8;
 
 export function View() {
-  const live = useLive<Federation>('/v1/federation/status');
+  const live = useLive(api('GET /v1/federation/status') as Target<Federation>);
   const count = live.value?.Datacenters.length ?? 0;
   const form = parameter('form') || (count >= MATRIX_FROM ? 'matrix' : 'map');
   const tabs = [
@@ -161,7 +162,7 @@ function Alone({ status, ways }: StatusProps) {
 }
 
 function Changes() {
-  const live = useLive<readonly FederationChange[]>('/v1/federation/changes');
+  const live = useLive(api('GET /v1/federation/changes') as Target<readonly FederationChange[]>);
   const [showsAll, setShowsAll] = useState(false);
   const all = [...(live.value ?? [])].sort((a, b) => b.ID - a.ID);
   const more = !showsAll && all.length > CHANGES_SHOWN && (

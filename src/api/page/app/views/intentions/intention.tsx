@@ -1,6 +1,6 @@
 /** One intention, and the form that creates or changes it. */
 
-import { withQuery } from '../../data/client.ts';
+import { withQuery } from '../../../../../wire/http/api.ts';
 import { useEverywhere, useLive } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
 import { Difference } from '../../editor/code.tsx';

@@ -1,6 +1,7 @@
 /** "May a call b?", with the intention that decides, those that it overrides, and the default. */
 
-import { request, withQuery } from '../../data/client.ts';
+import { api } from '../../../../../wire/http/api.ts';
+import { request } from '../../data/client.ts';
 import { useLive } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
 import { command } from '../../editor/command.ts';
@@ -13,7 +14,7 @@ import { intentionHref, serviceName, Verdict } from './marks.tsx';
 import { type Action, covering, type Intention, matchText } from './rules.ts';
 
 export function useServiceNames(): readonly string[] {
-  const { value = {} } = useLive<Readonly<Record<string, unknown>>>('/v1/catalog/services');
+  const { value = {} } = useLive(api('GET /v1/catalog/services'));
   return Object.keys(value).filter((name) => !name.endsWith('-sidecar-proxy'));
 }
 
@@ -44,7 +45,7 @@ interface AnswerProps {
 
 export function Answer({ source, destination, dc, intentions }: AnswerProps) {
   const { value, error } = useResult(async () => {
-    const path = withQuery('/v1/connect/intentions/check', { source, destination, dc });
+    const path = api('GET /v1/connect/intentions/check', { source, destination, dc });
     const response = await request('GET', path);
     const { Allowed }: { Allowed: boolean } = await response.json();
     const policy = response.headers.get('X-Consul-Default-Acl-Policy');

@@ -3,7 +3,7 @@
  * of another source of that entry is no conflict: the write is repeated on top of it.
  */
 
-import { ApiError, call, messageOf } from '../../data/client.ts';
+import { ApiError, messageOf, send } from '../../data/client.ts';
 import { isSame, type Outcome, type Version, type Write } from '../../editor/editing.ts';
 import { deleteEntry, readEntry, tryEntry, writeEntry } from '../config/store.ts';
 import { entryWith, type Intention, type IntentionsEntry, intentionIn } from './rules.ts';
@@ -65,6 +65,6 @@ function removeFrom(entry: IntentionsEntry, intention: Intention): Promise<boole
   if (entry.Sources.length === 1) return deleteEntry(entry);
   const id = entry.Sources.find(({ Name }) => Name === intention.SourceName)?.LegacyID;
   // Only this route, which has no `cas`, leaves the other intentions their IDs.
-  if (id) return call('DELETE', `/v1/connect/intentions/${id}`);
+  if (id) return send('DELETE /v1/connect/intentions/{id}', { id });
   return writeEntry(JSON.stringify(entryWith(entry, intention, null)), entry.ModifyIndex ?? 0);
 }

@@ -1,5 +1,6 @@
 /** `intentions` lists, `intentions/SOURCE/DESTINATION` shows one, `intentions/create` makes one. */
 
+import { api, type Target } from '../../../../../wire/http/api.ts';
 import './intentions.css';
 import { useEffect, useMemo } from 'preact/hooks';
 import { type Part, useEverywhere, useLive } from '../../data/live.ts';
@@ -16,7 +17,7 @@ import { intentionHref, serviceName, Verdict } from './marks.tsx';
 import { Answer, Question, useServiceNames } from './question.tsx';
 import { type Intention, matchText, ruleOf } from './rules.ts';
 
-const ROUTE = '/v1/connect/intentions';
+const ROUTE = api('GET /v1/connect/intentions') as Target<readonly Intention[]>;
 
 export function View() {
   const [first = '', destination = ''] = place.value.rest;
@@ -30,7 +31,7 @@ export function View() {
 
 /** Consul's page names an intention by its ID, or by `[partition:]namespace:name` of both sides. */
 function ByConsulName({ name }: { readonly name: string }) {
-  const live = useLive<readonly Intention[]>(ROUTE);
+  const live = useLive(ROUTE);
   const words = name.split(':');
   const [source, destination] = [words[words.length / 2 - 1], words.at(-1)];
   const found = live.value?.find(
@@ -81,7 +82,7 @@ function idOf({ SourceName, DestinationName, SourcePeer = '' }: Intention): stri
 }
 
 function List() {
-  const parts = useEverywhere<readonly Intention[]>(ROUTE);
+  const parts = useEverywhere(ROUTE);
   const all = useMemo(() => gathered(parts, idOf).toSorted((a, b) => byText(a.id, b.id)), [parts]);
   const names = useServiceNames();
   const [text, dc] = [parameter('q').toLowerCase(), parameter('dc')];

@@ -1,8 +1,8 @@
 /** The keys of a folder in all datacenters, a page at a time; with a search, those at any depth. */
 
+import { api } from '../../../../../wire/http/api.ts';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { KeyPage } from '../../../../http/watch/protocol.ts';
-import { withQuery } from '../../data/client.ts';
 import { type Part, useDatacenters, useEverywhere } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
 import { counted } from '../../data/words.ts';
@@ -42,7 +42,7 @@ function useSearch(): string {
 export function Folder({ path }: { readonly path: string }) {
   const [dc, after, contains] = [parameter('dc'), parameter('after'), useSearch()];
   const query = { prefix: path, contains, separator: contains ? '' : '/', limit: PAGE_KEYS, after };
-  const parts = useEverywhere<KeyPage>(withQuery('/v1/kv-search', query), dc);
+  const parts = useEverywhere<KeyPage>(api('GET /v1/kv-search', query), dc);
   const { rows, next } = useMemo(() => mergedPages(parts), [parts]);
   // Consul's page makes a folder as an empty key with the folder's name.
   const inside = rows.filter(({ key }) => key !== path);

@@ -1,7 +1,7 @@
 /** One key: read first, edited on purpose. Also the form for a new key. */
 
+import { api } from '../../../../../wire/http/api.ts';
 import { useMemo, useState } from 'preact/hooks';
-import { withQuery } from '../../data/client.ts';
 import { type Part, useDatacenters, useEverywhere, useLive } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
 import { base64Of, bytesOf, hexOf, sizeOf, sizeText, textOf } from '../../editor/bytes.ts';
@@ -213,7 +213,7 @@ interface Session {
 }
 
 function Lock({ dc, session }: { readonly dc: string; readonly session: string }) {
-  const route = withQuery(`/v1/session/info/${encodeURIComponent(session)}`, { dc });
+  const route = api('GET /v1/session/info/{id}', { id: session, dc });
   const holder = useLive<readonly Session[]>(route).value?.[0];
   return (
     <Notice>

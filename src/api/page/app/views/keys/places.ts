@@ -1,6 +1,6 @@
 /** Addresses of keys and folders in the page. */
 
-import type { Parameters } from '../../data/client.ts';
+import type { Parameters } from '../../../../../wire/http/api.ts';
 import { href } from '../../shell/address.ts';
 import { fitsInPath } from './pairs.ts';
 

@@ -1,7 +1,8 @@
 /** Reads and writes of keys. They are transactions, which reach every key and keep all digits. */
 
+import { api, withQuery } from '../../../../../wire/http/api.ts';
 import type { KeyPage } from '../../../../http/watch/protocol.ts';
-import { ApiError, call, request, withQuery } from '../../data/client.ts';
+import { ApiError, call, request } from '../../data/client.ts';
 import { counted } from '../../data/words.ts';
 import { bytesOf } from '../../editor/bytes.ts';
 import { FOLDER_KEYS_MAX, fitsInPath, type Pair, pairsOf } from './pairs.ts';
@@ -40,7 +41,7 @@ const isMissing = ({ What }: Failure): boolean => What.endsWith("doesn't exist")
  */
 async function transact(dc: string, body: string): Promise<Transacted> {
   try {
-    const response = await request('PUT', withQuery('/v1/txn', { dc }), { body });
+    const response = await request('PUT', api('PUT /v1/txn', { dc }), { body });
     return { pairs: pairsOf(await response.text()), missing: [] };
   } catch (cause) {
     if (!(cause instanceof ApiError) || cause.status !== 409) throw cause;
@@ -86,7 +87,7 @@ export async function readKey(dc: string, key: string): Promise<Pair | null> {
 /** The key, or all keys of the folder. Rejects for a folder past the limit, before reading it. */
 export async function readPairs(dc: string, path: string): Promise<readonly Pair[]> {
   if (!isFolder(path)) return [(await readKey(dc, path)) ?? []].flat();
-  const search = withQuery('/v1/kv-search', { dc, prefix: path, limit: FOLDER_KEYS_MAX });
+  const search = api('GET /v1/kv-search', { dc, prefix: path, limit: FOLDER_KEYS_MAX });
   if ((await call<KeyPage>('GET', search)).Next !== null) {
     throw new Error(
       `${path || 'The store'} has more than ${counted(FOLDER_KEYS_MAX, 'key')} in ${dc}, the most ` +

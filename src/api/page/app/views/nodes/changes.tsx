@@ -1,7 +1,8 @@
 /** The changes that can be made to a node. Each is shown first. */
 
+import { api } from '../../../../../wire/http/api.ts';
 import { quoted } from '../../../../../base/shell/words.ts';
-import { call, withQuery } from '../../data/client.ts';
+import { call, send } from '../../data/client.ts';
 import { proxyPath, settings } from '../../data/settings.ts';
 import { counted } from '../../data/words.ts';
 import { command } from '../../editor/command.ts';
@@ -23,7 +24,7 @@ export function switchMaintenance(name: string, to: 'on' | 'off'): void {
     command: command('maint', { enable: isOn, disable: !isOn }),
     verb: isOn ? 'Begin' : 'End',
     danger: isOn,
-    run: () => call('PUT', `/v1/agent/maintenance?enable=${isOn}`),
+    run: () => send('PUT /v1/agent/maintenance', { enable: String(isOn) }),
     done: `Maintenance has ${isOn ? 'begun' : 'ended'}.`,
   });
 }
@@ -40,7 +41,7 @@ export function forceLeave(name: string): void {
     command: command('force-leave', {}, name),
     verb: 'Force out',
     danger: true,
-    run: () => call('PUT', `/v1/agent/force-leave/${encodeURIComponent(name)}`),
+    run: () => send('PUT /v1/agent/force-leave/{node}', { node: name }),
     done: `${name} is forced out.`,
   });
 }
@@ -74,13 +75,13 @@ export function deregister({ name, dc, state, services }: Registered): void {
     command: curlLine('/v1/catalog/deregister', json),
     verb: 'Deregister',
     danger: true,
-    run: () => call('PUT', '/v1/catalog/deregister', { json }),
+    run: () => send('PUT /v1/catalog/deregister', {}, { json }),
     done: `${name} is deregistered.`,
   }).then((isMade) => isMade && go(href(['nodes'])));
 }
 
 export function endSession(id: string, behavior: string, dc: string): void {
-  const path = withQuery(`/v1/session/destroy/${id}`, { dc });
+  const path = api('PUT /v1/session/destroy/{id}', { id, dc });
   void proposeChange({
     title: 'End the session',
     shown: <p>The keys that it has locked are {behavior === 'delete' ? 'deleted' : 'released'}.</p>,

@@ -1,5 +1,6 @@
 /** One node: its services, checks and sessions, and what can be done to it. */
 
+import { api, type Target } from '../../../../../wire/http/api.ts';
 import {
   addressOf,
   type CatalogNode,
@@ -8,7 +9,6 @@ import {
   MEMBER_CHECK,
   type NodeService,
 } from '../../data/catalog.ts';
-import { withQuery } from '../../data/client.ts';
 import { useLive, useRead } from '../../data/live.ts';
 import { can } from '../../data/rights.ts';
 import { settings } from '../../data/settings.ts';
@@ -49,8 +49,8 @@ export function versionOf({ Meta }: CatalogNode): string | undefined {
 
 export function NodeView({ name }: { readonly name: string }) {
   const dc = parameter('dc') || settings.datacenter;
-  const live = useLive<NodeInfo>(
-    withQuery(`/v1/internal/ui/node/${encodeURIComponent(name)}`, { dc }),
+  const live = useLive(
+    api('GET /v1/internal/ui/node/{node}', { node: name, dc }) as Target<NodeInfo>,
   );
   return (
     <Page
@@ -83,7 +83,7 @@ function Actions({ node, dc }: NodeProps) {
   // These two routes act on the agent that serves the page, and on its gossip pool.
   const isLocal = dc === settings.datacenter;
   const asks = isLocal && can({ resource: 'agent', access: 'read', name });
-  const self = useRead<{ Config: { NodeName: string } }>(asks ? '/v1/agent/self' : undefined);
+  const self = useRead(asks ? api('GET /v1/agent/self') : undefined);
   const rests = checks.some(({ CheckID }) => CheckID === MAINTENANCE_CHECK);
   const writes = { resource: 'node', access: 'write', name, dc } as const;
   return (
@@ -165,7 +165,7 @@ function Details({ node, dc }: NodeProps) {
 
 function Sessions({ node: { Node: name }, dc }: NodeProps) {
   const live = useLive<readonly Session[] | null>(
-    withQuery(`/v1/session/node/${encodeURIComponent(name)}`, { dc }),
+    api('GET /v1/session/node/{node}', { node: name, dc }),
   );
   const end = ({ ID, Behavior }: Session) => (
     <Button

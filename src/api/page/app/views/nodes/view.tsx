@@ -1,5 +1,6 @@
 /** All nodes of all datacenters, or one of them. */
 
+import { api, type Target } from '../../../../../wire/http/api.ts';
 import { useMemo } from 'preact/hooks';
 import {
   type CatalogNode,
@@ -10,7 +11,6 @@ import {
   NODES,
   RANK,
 } from '../../data/catalog.ts';
-import { withQuery } from '../../data/client.ts';
 import { type Part, useEverywhere } from '../../data/live.ts';
 import { byText, counted } from '../../data/words.ts';
 import { HealthFilter, pairsOf, Trouble } from '../../parts/checks.tsx';
@@ -22,9 +22,10 @@ import { type Column, Table } from '../../parts/table.tsx';
 import { href, parameter, place } from '../../shell/address.ts';
 import { memberState, NodeView, versionOf } from './node.tsx';
 
-const CHECKS = withQuery('/v1/health/state/any', {
+const CHECKS = api('GET /v1/health/state/{state}', {
+  state: 'any',
   filter: `Status != passing or CheckID == ${MEMBER_CHECK}`,
-});
+}) as Target<readonly Check[]>;
 
 interface Row {
   readonly dc: string;
@@ -95,8 +96,11 @@ function rowsOf(
 function List() {
   const [only, text = '', health] = ['dc', 'q', 'health'].map(parameter);
   const parts = useEverywhere<readonly CatalogNode[]>(NODES, only);
-  const checks = useEverywhere<readonly Check[]>(CHECKS, only);
-  const servers = useEverywhere<readonly CatalogNode[]>('/v1/catalog/service/consul', only);
+  const checks = useEverywhere(CHECKS, only);
+  const servers = useEverywhere<readonly Pick<CatalogNode, 'Node'>[]>(
+    api('GET /v1/catalog/service/{service}', { service: 'consul' }),
+    only,
+  );
   const all = useMemo(
     () =>
       parts

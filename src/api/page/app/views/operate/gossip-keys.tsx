@@ -1,5 +1,6 @@
 /** The keys of each gossip pool. Asking all members is costly, so this is read once, not followed. */
 
+import { api } from '../../../../../wire/http/api.ts';
 import { useState } from 'preact/hooks';
 import { useRead } from '../../data/live.ts';
 import { byText } from '../../data/words.ts';
@@ -48,7 +49,7 @@ function rowsOf(pools: readonly Pool[]): readonly Row[] {
 }
 
 export function GossipKeys() {
-  const read = useRead<readonly Pool[]>('/v1/operator/keyring');
+  const read = useRead<readonly Pool[]>(api('GET /v1/operator/keyring'));
   if (/encryption not enabled/i.test(read.error?.message ?? '')) {
     return (
       <Empty icon="lock" title="Gossip is not encrypted" command="mobius keygen">

@@ -1,8 +1,9 @@
 /** The log of the page's own agent, from the moment the view is opened. */
 
+import { api } from '../../../../../wire/http/api.ts';
 import { signal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { ApiError, request, token, withQuery } from '../../data/client.ts';
+import { ApiError, request, token } from '../../data/client.ts';
 import { claimStream, mayStream, noteUse } from '../../data/windows.ts';
 import { command } from '../../editor/command.ts';
 import { Button, ChoiceFilter, TextFilter } from '../../parts/controls.tsx';
@@ -53,7 +54,7 @@ async function readLog(
   stop: AbortSignal,
   take: (lines: readonly Line[]) => void,
 ): Promise<never> {
-  const { body } = await request('GET', withQuery('/v1/agent/monitor', { loglevel }), {
+  const { body } = await request('GET', api('GET /v1/agent/monitor', { loglevel }), {
     signal: stop,
   });
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader();

@@ -1,6 +1,7 @@
 /** The raft peers of each datacenter, with what autopilot knows of them. */
 
-import { call, withQuery } from '../../data/client.ts';
+import { api, type Target } from '../../../../../wire/http/api.ts';
+import { send } from '../../data/client.ts';
 import { type Part, useEverywhere } from '../../data/live.ts';
 import { byText, counted } from '../../data/words.ts';
 import { command } from '../../editor/command.ts';
@@ -45,7 +46,7 @@ function proposeTransfer({ ID, Node, dc }: Row): void {
     command: command('operator raft transfer-leader', { datacenter: dc, id: ID }),
     verb: 'Transfer',
     done: `Transferred the leadership of ${dc}`,
-    run: () => call('POST', withQuery('/v1/operator/raft/transfer-leader', { dc, id: ID })),
+    run: () => send('POST /v1/operator/raft/transfer-leader', { dc, id: ID }),
   });
 }
 
@@ -62,7 +63,7 @@ function proposeRemoval({ ID, Node, Address, dc }: Row): void {
     verb: 'Remove',
     danger: true,
     done: `Removed ${Node}`,
-    run: () => call('DELETE', withQuery('/v1/operator/raft/peer', { dc, id: ID })),
+    run: () => send('DELETE /v1/operator/raft/peer', { dc, id: ID }),
   });
 }
 
@@ -112,11 +113,13 @@ const COLUMNS: readonly Column<Row>[] = [
 export function Servers() {
   const dc = parameter('dc');
   // Any server answers a stale read, so the peers show also without a leader.
-  const parts = useEverywhere<{ Servers: readonly Peer[] }>(
-    '/v1/operator/raft/configuration?stale',
+  const parts = useEverywhere(
+    api('GET /v1/operator/raft/configuration', { stale: true }) as Target<{
+      Servers: readonly Peer[];
+    }>,
     dc,
   );
-  const states = useEverywhere<Autopilot>('/v1/operator/autopilot/state', dc);
+  const states = useEverywhere(api('GET /v1/operator/autopilot/state') as Target<Autopilot>, dc);
   return (
     <>
       <Gaps parts={parts} />

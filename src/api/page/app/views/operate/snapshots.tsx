@@ -1,7 +1,8 @@
 /** Saves the state of a datacenter as a file. */
 
+import { api } from '../../../../../wire/http/api.ts';
 import { useState } from 'preact/hooks';
-import { request, withQuery } from '../../data/client.ts';
+import { request } from '../../data/client.ts';
 import { useDatacenters } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
 import { sizeText } from '../../editor/bytes.ts';
@@ -26,7 +27,7 @@ export function Snapshots() {
 }
 
 async function save(dc: string): Promise<string> {
-  const response = await request('GET', withQuery('/v1/snapshot', { dc }));
+  const response = await request('GET', api('GET /v1/snapshot', { dc }));
   const archive = await response.blob();
   const index = response.headers.get('X-Consul-Index');
   download(archive, `${dc}-${new Date().toISOString().slice(0, 10)}-${index}.snap`);

@@ -1,7 +1,7 @@
 /** The discovery chain of a service as a tree: routes, splits, targets and their failover. */
 
+import { api, type Target as ApiTarget } from '../../../../../wire/http/api.ts';
 import type { ComponentChildren } from 'preact';
-import { withQuery } from '../../data/client.ts';
 import { useLive } from '../../data/live.ts';
 import { Icon } from '../../parts/icon.tsx';
 import { Section } from '../../parts/page.tsx';
@@ -46,8 +46,8 @@ interface Chain {
 }
 
 export function Routing({ name, dc }: { readonly name: string; readonly dc: string }) {
-  const path = withQuery(`/v1/discovery-chain/${encodeURIComponent(name)}`, { dc });
-  const chain = useLive<{ Chain: Chain }>(path).value?.Chain;
+  const path = api('GET /v1/discovery-chain/{service}', { service: name, dc });
+  const chain = useLive(path as ApiTarget<{ Chain: Chain }>).value?.Chain;
   if (chain === undefined) return null;
   const first = chain.Nodes[chain.StartNode]?.Resolver;
   // A redirect leads to the default resolver of another service.

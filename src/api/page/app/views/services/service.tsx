@@ -1,5 +1,6 @@
 /** One service in all datacenters: its instances, its checks, its callers and upstreams, its routes. */
 
+import { api, type Target } from '../../../../../wire/http/api.ts';
 import { addressOf, type Check, healthOfChecks, type Instance, RANK } from '../../data/catalog.ts';
 import { useEverywhere } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
@@ -57,9 +58,14 @@ const nameOf = ({ Node, Service }: Instance): string => `${Node.Node}/${Service.
 export function View() {
   const [name = ''] = place.value.rest;
   const only = parameter('dc');
-  const escaped = encodeURIComponent(name);
-  const parts = useEverywhere<readonly Instance[]>(`/v1/health/service/${escaped}`, only);
-  const proxies = useEverywhere<readonly Instance[]>(`/v1/health/connect/${escaped}`, only);
+  const parts = useEverywhere(
+    api('GET /v1/health/service/{service}', { service: name }) as Target<readonly Instance[]>,
+    only,
+  );
+  const proxies = useEverywhere(
+    api('GET /v1/health/connect/{service}', { service: name }) as Target<readonly Instance[]>,
+    only,
+  );
   const rows = parts
     .flatMap(({ dc, value = [], error }, at) => {
       const sidecars = new Map(

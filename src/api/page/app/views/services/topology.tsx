@@ -1,5 +1,6 @@
 /** Callers and upstreams of a service in all datacenters, each with the intention that decides. */
 
+import { api, type Target } from '../../../../../wire/http/api.ts';
 import type { ComponentChildren } from 'preact';
 import {
   healthOfChecks,
@@ -7,7 +8,6 @@ import {
   type Instance,
   type ServiceSummary,
 } from '../../data/catalog.ts';
-import { withQuery } from '../../data/client.ts';
 import { type Part, useEverywhere, useLive } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
 import { byText } from '../../data/words.ts';
@@ -54,8 +54,8 @@ interface TopologyProps {
 
 /** The intentions that name a service at one end, the one with the highest precedence first. */
 function useIntentions(by: 'source' | 'destination', name: string) {
-  const path = withQuery('/v1/connect/intentions/match', { by, name });
-  const { value } = useLive<Readonly<Record<string, readonly Intention[] | null>>>(path);
+  const path = api('GET /v1/connect/intentions/match', { by, name });
+  const { value } = useLive(path as Target<Readonly<Record<string, readonly Intention[] | null>>>);
   return value && (value[name] ?? []);
 }
 
@@ -83,13 +83,16 @@ function distinct(all: readonly Neighbour[]): readonly Neighbour[] {
 }
 
 export function Topology({ name, kind, health, dcs, proxies }: TopologyProps) {
-  const escaped = encodeURIComponent(name);
   const isGateway = kind === 'ingress-gateway' || kind === 'terminating-gateway';
   const parts = useEverywhere<Neighbours>(
-    kind === '' ? `/v1/internal/ui/service-topology/${escaped}?kind=` : undefined,
+    kind === ''
+      ? api('GET /v1/internal/ui/service-topology/{service}', { service: name, kind: true })
+      : undefined,
   );
   const linked = useEverywhere<readonly ServiceSummary[] | null>(
-    isGateway ? `/v1/internal/ui/gateway-services-nodes/${escaped}` : undefined,
+    isGateway
+      ? api('GET /v1/internal/ui/gateway-services-nodes/{gateway}', { gateway: name })
+      : undefined,
   );
   const inbound = useIntentions('destination', name);
   const outbound = useIntentions('source', name);
@@ -178,8 +181,8 @@ function Card({
   readonly one: Neighbour;
   readonly children: ComponentChildren;
 }) {
-  const path = withQuery(`/v1/health/service/${encodeURIComponent(name)}`, { dc });
-  const { value, error } = useLive<readonly Instance[]>(summary ? undefined : path);
+  const path = api('GET /v1/health/service/{service}', { service: name, dc });
+  const { value, error } = useLive(summary ? undefined : (path as Target<readonly Instance[]>));
   const read =
     value?.length && !error ? healthOfChecks(value.flatMap(({ Checks }) => Checks)) : 'unknown';
   return (

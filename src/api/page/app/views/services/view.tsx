@@ -1,5 +1,6 @@
 /** All services of all datacenters, or one of them. */
 
+import { api, type Target } from '../../../../../wire/http/api.ts';
 import './services.css';
 import { useMemo } from 'preact/hooks';
 import {
@@ -10,7 +11,6 @@ import {
   SERVICES,
   type ServiceSummary,
 } from '../../data/catalog.ts';
-import { withQuery } from '../../data/client.ts';
 import { type Part, useEverywhere } from '../../data/live.ts';
 import { counted } from '../../data/words.ts';
 import { HealthFilter, Tags, Trouble } from '../../parts/checks.tsx';
@@ -23,7 +23,7 @@ import { href, parameter, place } from '../../shell/address.ts';
 import { Later } from '../../shell/later.tsx';
 import { commonTags, type ServiceRow, serviceRows, tagsOf, troubleOf } from './rows.ts';
 
-const FAILING = withQuery('/v1/health/state/any', { filter: 'Status != passing' });
+const FAILING = api('GET /v1/health/state/{state}', { state: 'any', filter: 'Status != passing' });
 /** With more datacenters, they share one column. */
 const COLUMNS_MAX = 4;
 const TAGS_MAX = 100;
@@ -50,7 +50,7 @@ function kindOf({ kind, summaries }: ServiceRow): string {
 function List() {
   const [dc, text, health, kind, tag] = ['dc', 'q', 'health', 'kind', 'tag'].map(parameter);
   const parts = useEverywhere<readonly ServiceSummary[] | null>(SERVICES, dc);
-  const failing = useEverywhere<readonly Check[]>(FAILING, dc).map(({ value }) => value);
+  const failing = useEverywhere(FAILING as Target<readonly Check[]>, dc).map(({ value }) => value);
   const all = useMemo(() => serviceRows(parts.map(({ value }) => value)), [parts]);
   const tags = useMemo(() => commonTags(all, TAGS_MAX), [all]);
   const rows = useMemo(() => {
