@@ -146,6 +146,7 @@ const LOADERS: readonly CommandLoader['load'][] = [
   async () => [(await import('./cli/commands/debug.ts')).debugCommand(world, onSignals)],
   async () => [(await import('./cli/commands/exec.ts')).execCommand(world, onSignals)],
   async () => (await import('./cli/structure-commands.ts')).structureCommandsOf(world.disk),
+  async () => [(await import('./cli/commands/openapi.ts')).openApiCommand()],
 ];
 
 /** The first words of each loader's commands. Without the build, all commands are loaded. */

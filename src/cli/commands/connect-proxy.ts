@@ -176,7 +176,9 @@ async function registeredSidecar(
   waiting: Waiting,
 ): Promise<string> {
   try {
-    const services = await whenAgentAnswers(waiting, () => agent.send('GET /v1/agent/services', {}));
+    const services = await whenAgentAnswers(waiting, () =>
+      agent.send('GET /v1/agent/services', {}),
+    );
     return sidecarOf(service, Object.values(services as Record<string, SidecarCandidate>));
   } catch (error) {
     throw refusal(`${PREPARING}${textOf(error).replace(/^==> /, '')}`, error);

@@ -41,8 +41,8 @@ export interface Operations {
   'GET /v1/acl/roles': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; policy?: Text }; body: null; reply: readonly (Schemas['ACLRole'])[] };
   'POST /v1/acl/rules/translate': { values: Record<string, never>; body: null; reply: null };
   'GET /v1/acl/rules/translate/{accessor}': { values: { accessor: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: null };
-  'GET /v1/acl/templated-policies': { values: Record<string, never>; body: null; reply: Readonly<Record<string, unknown>> };
-  'GET /v1/acl/templated-policy/name/{name}': { values: { name: string }; body: null; reply: Readonly<Record<string, unknown>> };
+  'GET /v1/acl/templated-policies': { values: Record<string, never>; body: null; reply: unknown };
+  'GET /v1/acl/templated-policy/name/{name}': { values: { name: string }; body: null; reply: unknown };
   'POST /v1/acl/templated-policy/preview/{name}': { values: { name: string }; body: Schemas['ACLTemplatedPolicyVariablesInput']; reply: Schemas['ACLPolicy'] };
   'PUT /v1/acl/token': { values: { dc?: Text }; body: Schemas['ACLTokenInput']; reply: Schemas['ACLToken'] };
   'GET /v1/acl/token/self': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: Schemas['ACLToken'] };
@@ -70,7 +70,7 @@ export interface Operations {
   'PUT /v1/agent/leave': { values: Record<string, never>; body: null; reply: null };
   'PUT /v1/agent/maintenance': { values: { enable?: Text; reason?: Text }; body: null; reply: null };
   'GET /v1/agent/members': { values: { wan?: Text; segment?: Text; filter?: Text }; body: null; reply: readonly (Readonly<{ Name: string; Addr: string; Port: number; Tags: Readonly<Record<string, string>> | null; Status: number; ProtocolMin: number; ProtocolMax: number; ProtocolCur: number; DelegateMin: number; DelegateMax: number; DelegateCur: number }>)[] };
-  'GET /v1/agent/metrics': { values: { format?: Text }; body: null; reply: Readonly<Record<string, unknown>> };
+  'GET /v1/agent/metrics': { values: { format?: Text }; body: null; reply: unknown };
   'GET /v1/agent/metrics/stream': { values: Record<string, never>; body: null; reply: null };
   'GET /v1/agent/monitor': { values: { loglevel?: Text; logjson?: Flag }; body: null; reply: null };
   'PUT /v1/agent/reload': { values: Record<string, never>; body: null; reply: null };
@@ -81,7 +81,7 @@ export interface Operations {
   'GET /v1/agent/service/{id}': { values: { id: string; hash?: Text; wait?: Text }; body: null; reply: Schemas['AgentServiceOfAgent'] };
   'GET /v1/agent/services': { values: { filter?: Text }; body: null; reply: Readonly<Record<string, Schemas['AgentServiceOfAgent']>> };
   'PUT /v1/agent/token/{kind}': { values: { kind: string }; body: Schemas['AgentTokenInput']; reply: null };
-  'GET /v1/agent/version': { values: Record<string, never>; body: null; reply: Readonly<Record<string, unknown>> };
+  'GET /v1/agent/version': { values: Record<string, never>; body: null; reply: unknown };
   'GET /v1/catalog/connect/{service}': { values: { service: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; cached?: Flag; filter?: Text; 'node-meta'?: Text; near?: Text; tag?: Text; 'merge-central-config'?: Flag }; body: null; reply: readonly (Schemas['ServiceNode'])[] };
   'GET /v1/catalog/datacenters': { values: { cached?: Flag }; body: null; reply: readonly (string)[] };
   'PUT /v1/catalog/deregister': { values: { dc?: Text }; body: Schemas['DeregisterRequestInput']; reply: boolean };
@@ -93,10 +93,10 @@ export interface Operations {
   'GET /v1/catalog/service/{service}': { values: { service: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; cached?: Flag; filter?: Text; 'node-meta'?: Text; near?: Text; tag?: Text; 'merge-central-config'?: Flag }; body: null; reply: readonly (Schemas['ServiceNode'])[] };
   'GET /v1/catalog/services': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; cached?: Flag; filter?: Text; 'node-meta'?: Text }; body: null; reply: Readonly<Record<string, readonly (string)[]>> };
   'PUT /v1/config': { values: { dc?: Text; cas?: Whole }; body: unknown; reply: boolean };
-  'POST /v1/config-dry-run': { values: { dc?: Text; cas?: Whole }; body: unknown; reply: Readonly<Record<string, unknown>> };
+  'POST /v1/config-dry-run': { values: { dc?: Text; cas?: Whole }; body: unknown; reply: unknown };
   'GET /v1/config/{kind}': { values: { kind: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; filter?: Text }; body: null; reply: readonly (unknown)[] };
   'GET /v1/config/{kind}/{name}': { values: { kind: string; name: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: unknown };
-  'DELETE /v1/config/{kind}/{name}': { values: { kind: string; name: string; dc?: Text; cas?: Whole }; body: null; reply: Readonly<Record<string, unknown>> | boolean };
+  'DELETE /v1/config/{kind}/{name}': { values: { kind: string; name: string; dc?: Text; cas?: Whole }; body: null; reply: unknown | boolean };
   'GET /v1/connect/ca/configuration': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Schemas['CAConfiguration'] };
   'PUT /v1/connect/ca/configuration': { values: { dc?: Text }; body: Schemas['CAConfigurationInput']; reply: null };
   'GET /v1/connect/ca/roots': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; pem?: Text }; body: null; reply: Readonly<{ ActiveRootID: string; TrustDomain: string; Roots: readonly (Schemas['CARoot'])[] }> };
@@ -121,7 +121,7 @@ export interface Operations {
   'GET /v1/exported-services': { values: { filter?: Text }; body: null; reply: readonly (unknown)[] };
   'GET /v1/federation/all/{route}': { values: { route: string; timeout?: Text }; body: null; reply: readonly (Readonly<{ Datacenter: string; Value?: unknown; Error?: Readonly<{ Status: number; Message: string }> }>)[] };
   'GET /v1/federation/changes': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: readonly (Schemas['Change'])[] };
-  'GET /v1/federation/explain': { values: { from?: Text; to?: Text }; body: null; reply: Readonly<Record<string, unknown>> };
+  'GET /v1/federation/explain': { values: { from?: Text; to?: Text }; body: null; reply: unknown };
   'GET /v1/federation/status': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: Schemas['FederationStatus'] };
   'GET /v1/health/checks/{service}': { values: { service: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; filter?: Text; 'node-meta'?: Text; near?: Text }; body: null; reply: readonly (Schemas['HealthCheck'])[] };
   'GET /v1/health/connect/{service}': { values: { service: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; cached?: Flag; filter?: Text; 'node-meta'?: Text; near?: Text; tag?: Text; 'merge-central-config'?: Flag; passing?: Flag }; body: null; reply: readonly (Schemas['CheckServiceNode'])[] };
@@ -148,7 +148,7 @@ export interface Operations {
   'GET /v1/kv/{key}': { values: { key: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; keys?: Flag; raw?: Flag; recurse?: Flag; separator?: Text; seperator?: Text; exact?: Flag }; body: null; reply: readonly (Schemas['DirEntry'])[] | readonly (string)[] };
   'PUT /v1/kv/{key}': { values: { key: string; dc?: Text; flags?: Whole; cas?: Whole; acquire?: Text; release?: Text; exact?: Flag }; body: null; reply: boolean };
   'DELETE /v1/kv/{key}': { values: { key: string; dc?: Text; recurse?: Flag; cas?: Whole; exact?: Flag }; body: null; reply: boolean };
-  'GET /v1/openapi.json': { values: Record<string, never>; body: null; reply: Readonly<Record<string, unknown>> };
+  'GET /v1/openapi.json': { values: Record<string, never>; body: null; reply: unknown };
   'GET /v1/operator/autopilot/configuration': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Schemas['AutopilotConfiguration'] };
   'PUT /v1/operator/autopilot/configuration': { values: { dc?: Text; cas?: Whole }; body: Schemas['AutopilotConfigurationInput']; reply: boolean };
   'GET /v1/operator/autopilot/health': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Readonly<{ Healthy: boolean; FailureTolerance: number; Servers: readonly (Readonly<{ ID: string; Name: string; Address: string; SerfStatus: string; Version: string; Leader: boolean; LastContact: string; LastTerm: number; LastIndex: number; Healthy: boolean; Voter: boolean; StableSince: string; Obstacle?: string }>)[] | null }> };
@@ -168,7 +168,7 @@ export interface Operations {
   'PUT /v1/operator/primary-join': { values: { dc?: Text; primary?: Text }; body: null; reply: null };
   'GET /v1/operator/raft/configuration': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Schemas['RaftConfigurationResponse'] };
   'DELETE /v1/operator/raft/peer': { values: { dc?: Text; id?: Text; address?: Text }; body: null; reply: null };
-  'POST /v1/operator/raft/transfer-leader': { values: { dc?: Text; id?: Text }; body: null; reply: Readonly<Record<string, unknown>> };
+  'POST /v1/operator/raft/transfer-leader': { values: { dc?: Text; id?: Text }; body: null; reply: unknown };
   'GET /v1/operator/usage': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; global?: Flag }; body: null; reply: Readonly<{ Usage: Readonly<Record<string, Readonly<{ Services: number; ServiceInstances: number; ConnectServiceInstances: Readonly<Record<string, number>> | null; BillableServiceInstances: number; Nodes: number }>>> | null }> };
   'POST /v1/peering/establish': { values: Record<string, never>; body: null; reply: null };
   'POST /v1/peering/token': { values: Record<string, never>; body: null; reply: null };

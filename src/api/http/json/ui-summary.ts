@@ -4,6 +4,9 @@ import { bool, int, list, object, omit, str } from '../../../model/json/output.t
 import type { IntentionDecisionSummary } from '../../../model/topology.ts';
 import type { ServiceSummary } from '../ui-summary.ts';
 
+/** Always written, but optional for clients: Consul 1.9 does not send it. */
+const laterBool = omit({ ...bool, isEmpty: () => false });
+
 const summaryFields = {
   Kind: omit(str),
   Name: str,
@@ -19,7 +22,7 @@ const summaryFields = {
     AssociatedServiceCount: omit(int),
     Addresses: omit(list(str)),
   }),
-  ConnectNative: bool,
+  ConnectNative: laterBool,
 };
 
 export const serviceSummaryJson = object<ServiceSummary>(summaryFields);
@@ -65,7 +68,7 @@ export interface ShownTopology {
 
 export const topologyJson = object<ShownTopology>({
   Protocol: str,
-  TransparentProxy: bool,
+  TransparentProxy: laterBool,
   Upstreams: linkedServicesJson,
   Downstreams: linkedServicesJson,
   FilteredByACLs: bool,

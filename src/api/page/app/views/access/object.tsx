@@ -18,7 +18,23 @@ import { go, href, parameter } from '../../shell/address.ts';
 import { deleteCommand, writeCommand } from './commands.ts';
 import { Details } from './details.tsx';
 import { Form } from './form.tsx';
-import { type AclKind, type AclObject, AUTH_METHODS, BINDING_RULES, bodyOf, idOf, isBuiltIn, isLocal, POLICIES, pathOf, type Settings, settingsIn, settingsText, TOKENS, titleOf } from './objects.ts';
+import {
+  type AclKind,
+  type AclObject,
+  AUTH_METHODS,
+  BINDING_RULES,
+  bodyOf,
+  idOf,
+  isBuiltIn,
+  isLocal,
+  POLICIES,
+  pathOf,
+  type Settings,
+  settingsIn,
+  settingsText,
+  TOKENS,
+  titleOf,
+} from './objects.ts';
 import { capital, MAY_WRITE, pluralOf } from './parts.tsx';
 
 const useAclEditing = editingHook<Settings>();

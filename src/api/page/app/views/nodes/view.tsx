@@ -74,7 +74,7 @@ export function View() {
 function rowsOf(
   { dc, value = [], error }: Part<readonly CatalogNode[]>,
   checks: readonly Check[] = [],
-  servers: readonly CatalogNode[] = [],
+  servers: readonly Pick<CatalogNode, 'Node'>[] = [],
 ): readonly Row[] {
   const byNode = new Map(value.map(({ Node }): [string, Check[]] => [Node, []]));
   for (const check of checks) byNode.get(check.Node)?.push(check);
@@ -97,7 +97,7 @@ function List() {
   const [only, text = '', health] = ['dc', 'q', 'health'].map(parameter);
   const parts = useEverywhere<readonly CatalogNode[]>(NODES, only);
   const checks = useEverywhere(CHECKS, only);
-  const servers = useEverywhere<readonly Pick<CatalogNode, 'Node'>[]>(
+  const servers = useEverywhere(
     api('GET /v1/catalog/service/{service}', { service: 'consul' }),
     only,
   );
