@@ -6,6 +6,13 @@
 import { textOf } from '../base/errors/text.ts';
 import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
 import {
+  type OperationKey,
+  placed,
+  type ReplyOf,
+  type ValuesOf,
+  verbOf,
+} from '../wire/http/api.ts';
+import {
   type HttpAnswer,
   HttpClient,
   type HttpRequest,
@@ -72,6 +79,19 @@ export interface AgentApi {
   readonly connection: Connection;
   /** Whether the answers so far may lack what the token must not read. */
   mayBeFiltered(): boolean;
+  /** The body of the answer to a described operation. */
+  send<Key extends OperationKey>(
+    key: Key,
+    values?: ValuesOf<Key>,
+    body?: Uint8Array | string,
+  ): Promise<Buffer>;
+  /** As `send`, and parses the JSON. Numbers beyond 2^53 are rounded. */
+  read<Key extends OperationKey>(
+    key: Key,
+    values?: ValuesOf<Key>,
+    body?: string,
+  ): Promise<ReplyOf<Key>>;
+  /** This and the next three are for paths that are made at run time. */
   get(path: string, query?: Query): Promise<Buffer>;
   put(path: string, query?: Query, body?: Uint8Array | string): Promise<Buffer>;
   post(path: string, query?: Query, body?: Uint8Array | string): Promise<Buffer>;
@@ -212,7 +232,14 @@ function apiOf(client: HttpClient, connection: Connection, flags: Flags, seen: S
     if (answer.status >= 200 && answer.status <= 299) return answer.body;
     throw new UnexpectedStatusError(answer.status, answer.body.toString('utf8'));
   };
+  const described = (key: OperationKey, values: object = {}, body?: Uint8Array | string) => {
+    const { path, query } = placed(key, values);
+    return send(verbOf(key), path, query, body);
+  };
   return {
+    send: described,
+    read: async (key, values, body) =>
+      JSON.parse((await described(key, values, body)).toString('utf8')),
     connection,
     mayBeFiltered: () => seen.denyByDefault || token !== '',
     get: (path, query = {}) => send('GET', path, query),

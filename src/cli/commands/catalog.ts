@@ -47,10 +47,10 @@ function datacenters(disk: Disk): Command {
     parameters: '',
     flags: [...AGENT_FLAGS, ...DATACENTER_FLAGS],
     run: withAgentApi(disk, async (api, _flags, terminal) => {
-      const body = await attempt('Error listing datacenters', () =>
-        api.get('/v1/catalog/datacenters'),
+      const names = await attempt('Error listing datacenters', () =>
+        api.read('GET /v1/catalog/datacenters'),
       );
-      for (const name of JSON.parse(body.toString('utf8')) as string[]) terminal.out(`${name}\n`);
+      for (const name of names) terminal.out(`${name}\n`);
       return 0;
     }),
   };

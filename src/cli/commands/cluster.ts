@@ -89,7 +89,7 @@ function poolCommands(withApi: WithApi): readonly Command[] {
       parameters: '',
       flags: AGENT_FLAGS,
       run: withApi(async (api, _flags, terminal) => {
-        await attempt('Error leaving', () => api.put('/v1/agent/leave'));
+        await attempt('Error leaving', () => api.send('PUT /v1/agent/leave'));
         terminal.out('Graceful leave complete\n');
         return 0;
       }),
@@ -125,7 +125,7 @@ function agentCommands(withApi: WithApi): readonly Command[] {
       parameters: '',
       flags: AGENT_FLAGS,
       run: withApi(async (api, _flags, terminal) => {
-        await attempt('Error reloading', () => api.put('/v1/agent/reload'));
+        await attempt('Error reloading', () => api.send('PUT /v1/agent/reload'));
         terminal.out('Configuration reload triggered\n');
         return 0;
       }),
@@ -163,14 +163,13 @@ function agentCommands(withApi: WithApi): readonly Command[] {
 
 async function members(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
   const pattern = statusPattern(flags.string('status') ?? '.*');
-  const body = await attempt('Error retrieving members', () =>
-    api.get('/v1/agent/members', {
+  const all = await attempt('Error retrieving members', () =>
+    api.read('GET /v1/agent/members', {
       segment: flags.string('segment') ?? '_all',
       filter: flags.string('filter') || undefined,
-      wan: flags.bool('wan') ? 1 : undefined,
+      wan: flags.bool('wan') ? '1' : undefined,
     }),
   );
-  const all = JSON.parse(body.toString('utf8')) as readonly Member[];
   const shown = all
     .filter((member) => pattern.test(STATUS_NAMES[member.Status] ?? 'none'))
     .sort((a, b) => compareMembers(a, b));
@@ -253,8 +252,9 @@ async function join(api: AgentApi, flags: Flags, terminal: Terminal): Promise<nu
   let joined = 0;
   for (const address of flags.rest) {
     try {
-      await api.put(`/v1/agent/join/${encodeURIComponent(address)}`, {
-        wan: flags.bool('wan') ? 1 : undefined,
+      await api.send('PUT /v1/agent/join/{address}', {
+        address,
+        wan: flags.bool('wan') ? '1' : undefined,
       });
       joined += 1;
     } catch (error) {
@@ -269,7 +269,8 @@ async function join(api: AgentApi, flags: Flags, terminal: Terminal): Promise<nu
 
 async function forceLeave(api: AgentApi, flags: Flags): Promise<number> {
   await attempt('Error force leaving', () =>
-    api.put(`/v1/agent/force-leave/${encodeURIComponent(flags.rest[0] as string)}`, {
+    api.send('PUT /v1/agent/force-leave/{node}', {
+      node: flags.rest[0] as string,
       prune: flags.bool('prune'),
       wan: flags.bool('wan'),
     }),
@@ -278,23 +279,24 @@ async function forceLeave(api: AgentApi, flags: Flags): Promise<number> {
 }
 
 async function fireEvent(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
-  const body = await attemptWithAgent('Error firing event', () =>
-    api.put(
-      `/v1/event/fire/${encodeURIComponent(flags.string('name') ?? '')}`,
-      { node: flags.string('node'), service: flags.string('service'), tag: flags.string('tag') },
+  const event = await attemptWithAgent('Error firing event', () =>
+    api.read(
+      'PUT /v1/event/fire/{name}',
+      {
+        name: flags.string('name') ?? '',
+        node: flags.string('node'),
+        service: flags.string('service'),
+        tag: flags.string('tag'),
+      },
       flags.rest[0] ?? '',
     ),
   );
-  const event = JSON.parse(body.toString('utf8')) as { readonly ID: string };
   terminal.out(`Event ID: ${event.ID}\n`);
   return 0;
 }
 
 async function info(api: AgentApi, _flags: Flags, terminal: Terminal): Promise<number> {
-  const body = await attempt('Error querying agent', () => api.get('/v1/agent/self'));
-  const self = JSON.parse(body.toString('utf8')) as {
-    readonly Stats?: Readonly<Record<string, Readonly<Record<string, string>>>>;
-  };
+  const self = await attempt('Error querying agent', () => api.read('GET /v1/agent/self'));
   for (const section of Object.keys(self.Stats ?? {}).sort()) {
     terminal.out(`${section}:\n`);
     const figures = self.Stats?.[section] ?? {};

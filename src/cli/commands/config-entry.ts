@@ -123,7 +123,7 @@ function writeCommand(disk: Disk, flags: readonly FlagSpec[]): Command {
       const name = `${entry.Kind}/${entry.Name}`;
       const cas = given.bool('cas') ? (given.int('modify-index') ?? 0) : undefined;
       const answer = await attempt(`Error writing config entry ${name}`, () =>
-        api.put('/v1/config', { cas }, json),
+        api.send('PUT /v1/config', { cas }, json),
       );
       if (!answer.toString('utf8').includes('true')) {
         throw new CommandError(`Config entry not updated: ${name}`);

@@ -6,8 +6,6 @@ import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, attempt, DATACENTER_FLAGS, withAgentApi } from '../agent-api.ts';
 import { type Command, CommandError } from '../command.ts';
 
-const CONFIGURATION_PATH = '/v1/connect/ca/configuration';
-
 export function connectCaCommands(disk: Disk): readonly Command[] {
   const flags = [...AGENT_FLAGS, ...DATACENTER_FLAGS];
   return [
@@ -20,7 +18,7 @@ export function connectCaCommands(disk: Disk): readonly Command[] {
       flags,
       run: withAgentApi(disk, async (api, _flags, terminal) => {
         const body = await attempt('Error querying CA configuration', () =>
-          api.get(CONFIGURATION_PATH),
+          api.send('GET /v1/connect/ca/configuration'),
         );
         const { ForceWithoutCrossSigning, ...config } = JSON.parse(body.toString('utf8'));
         const shown = ForceWithoutCrossSigning ? { ForceWithoutCrossSigning, ...config } : config;
@@ -50,7 +48,7 @@ export function connectCaCommands(disk: Disk): readonly Command[] {
           ? JSON.stringify({ ...JSON.parse(read), ForceWithoutCrossSigning: true })
           : read;
         await attempt('Error setting CA configuration', () =>
-          api.put(CONFIGURATION_PATH, {}, config),
+          api.send('PUT /v1/connect/ca/configuration', {}, config),
         );
         terminal.out('Configuration updated!\n');
         return 0;

@@ -78,7 +78,7 @@ async function registeredProxy(
     const Check = { ...described.Check, Name: `${Kind} listening`, Status: 'critical' } as const;
     const registration = { ...described, Kind, Check };
     await whenAgentAnswers(waiting, () =>
-      api.put('/v1/agent/service/register', {}, JSON.stringify(registration)),
+      api.send('PUT /v1/agent/service/register', {}, JSON.stringify(registration)),
     );
     if (!flags.bool('bootstrap')) terminal.out(`Registered service: ${registration.Name}\n`);
     return registration.ID;

@@ -12,7 +12,6 @@ import {
 } from '../agent-api.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
 
-const INTENTION = '/v1/connect/intentions/exact';
 const KIND = 'ingress-gateway';
 
 interface ExposedService {
@@ -118,7 +117,7 @@ async function openListener(api: AgentApi, wish: Wish, terminal: Terminal): Prom
       : listeners.map((one) => (one === listener ? changed : one));
   const body = { ...(entry ?? { Kind: KIND, Name: gateway }), Listeners: all };
   const written = await attempt('Error writing ingress config entry', () =>
-    api.put('/v1/config', { cas: entry?.ModifyIndex ?? 0 }, JSON.stringify(body)),
+    api.send('PUT /v1/config', { cas: entry?.ModifyIndex ?? 0 }, JSON.stringify(body)),
   );
   if (written.toString('utf8').trim() !== 'true') {
     throw new CommandError(
@@ -136,15 +135,17 @@ async function allow(
 ): Promise<void> {
   const names = `"${source}" -> "${destination}"`;
   const existing = await attempt('Error looking up existing intention', () =>
-    found<{ readonly Action?: string }>(() => api.get(INTENTION, { source, destination })),
+    found<{ readonly Action?: string }>(() =>
+      api.send('GET /v1/connect/intentions/exact', { source, destination }),
+    ),
   );
   if (existing?.Action === 'allow') {
     terminal.out(`Intention already exists for ${names}\n`);
     return;
   }
   await attempt('Error upserting intention', () =>
-    api.put(
-      INTENTION,
+    api.send(
+      'PUT /v1/connect/intentions/exact',
       { source, destination },
       JSON.stringify({ SourceType: 'consul', Action: 'allow' }),
     ),

@@ -98,11 +98,7 @@ async function wishOf(
     const [duration, interval] = [durationMs, intervalMs].map(durationText);
     throw new Error(`duration (${duration}) must be longer than interval (${interval})`);
   }
-  const own = await attempt('error querying target agent', () => api.get('/v1/agent/self'));
-  const self = JSON.parse(own.toString('utf8')) as {
-    readonly Config: { readonly Version: string };
-    readonly DebugConfig: { readonly EnableDebug?: boolean };
-  };
+  const self = await attempt('error querying target agent', () => api.read('GET /v1/agent/self'));
   let targets = flags.list('capture').length > 0 ? flags.list('capture') : TARGETS;
   for (const target of targets) {
     if (!TARGETS.includes(target) && STATIC[target] === undefined) {
@@ -214,7 +210,7 @@ function look(
   const wants = (target: string): boolean => targets.includes(target);
   return [
     ...(wants('metrics')
-      ? [api.get('/v1/agent/metrics').then((body) => write('metrics.json', indented(body)))]
+      ? [api.send('GET /v1/agent/metrics').then((body) => write('metrics.json', indented(body)))]
       : []),
     ...(wants('logs') ? [logs(api, over).then((text) => write('consul.log', text))] : []),
     ...(wants('pprof')

@@ -176,10 +176,9 @@ async function sessionFor(
   { api, flags, terminal, world }: Call,
   say: (text: string) => void,
 ): Promise<Session> {
-  const self = await attempt('Error querying Consul agent', () => api.get('/v1/agent/self'));
-  const { Config: own } = JSON.parse(self.toString('utf8')) as {
-    readonly Config: { readonly Datacenter: string; readonly NodeName: string };
-  };
+  const { Config: own } = await attempt('Error querying Consul agent', () =>
+    api.read('GET /v1/agent/self'),
+  );
   const datacenter = flags.string('datacenter') ?? '';
   const wish = { Behavior: 'delete', TTL: SESSION_TTL } as const;
   const open = (more: Pick<SessionWish, 'Name' | 'Node' | 'Checks'>): Promise<Session> =>
@@ -189,11 +188,11 @@ async function sessionFor(
   return attempt('Failed to create session', async () => {
     if (datacenter === '' || datacenter === own.Datacenter) return open({ Name: 'Remote Exec' });
     say('Remote exec in foreign datacenter, using Session TTL');
-    const found = await api.get('/v1/health/service/consul', { passing: 1 });
-    const [server] = JSON.parse(found.toString('utf8')) as readonly {
-      readonly Node: { readonly Node: string };
-    }[];
-    if (server === undefined) throw new Error('Failed to find Consul server in remote datacenter');
+    const [server] = await api.read('GET /v1/health/service/{service}', {
+      service: 'consul',
+      passing: true,
+    });
+    if (!server?.Node) throw new Error('Failed to find Consul server in remote datacenter');
     const { Node } = server.Node;
     say(`Binding session to remote node ${Node}@${datacenter}`);
     const Name = `Remote Exec via ${own.NodeName}@${own.Datacenter}`;

@@ -46,7 +46,7 @@ async function explain(api: AgentApi, flags: Flags, terminal: Terminal): Promise
   const [from, to] = flags.rest;
   terminal.status?.(`Walking from ${from} to ${to} and back`);
   const body = await attempt('Error explaining the federation', () =>
-    api.get('/v1/federation/explain', { from, to }),
+    api.send('GET /v1/federation/explain', { from, to }),
   ).catch((error: unknown) => {
     if (!(error instanceof Error) || !error.message.includes('code: 403')) throw error;
     throw new CommandError(`${error.message}\n${TOKEN_HINT}`, { cause: error });

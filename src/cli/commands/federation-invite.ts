@@ -11,8 +11,6 @@ import { columns } from '../columns.ts';
 import { type Command, type Terminal, UsageError } from '../command.ts';
 import { consulOrderOf, writeConsulFiles } from '../federated/consul-files.ts';
 
-const PATH = '/v1/operator/federation/invitations';
-
 const Status = z.object({
   ID: z.string(),
   Kind: z.string(),
@@ -115,7 +113,7 @@ async function invite(
   const kind = kindOf(flags);
   const consul = flags.has('for-consul') ? await consulOrderOf(flags, name, world.disk) : undefined;
   const body = await attempt(`Error inviting ${name}`, () =>
-    api.put(PATH, { kind, name, ttl: flags.string('ttl') }),
+    api.send('PUT /v1/operator/federation/invitations', { kind, name, ttl: flags.string('ttl') }),
   );
   const invited = Invited.parse(JSON.parse(body.toString('utf8')));
   if (consul !== undefined) {
@@ -140,7 +138,9 @@ async function invite(
 
 async function list(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
   if (flags.rest.length > 0) throw new UsageError('This command takes no arguments.');
-  const body = await attempt('Error listing invitations', () => api.get(PATH));
+  const body = await attempt('Error listing invitations', () =>
+    api.send('GET /v1/operator/federation/invitations'),
+  );
   const rows = z
     .array(Status)
     .parse(JSON.parse(body.toString('utf8')))
@@ -164,7 +164,9 @@ async function revoke(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
   if (given === undefined || flags.rest.length > 1)
     throw new UsageError('One ID is needed; "federation invitations" lists them.');
   const id = looksLikeInvitation(given) ? readInvitation(given).id : given;
-  const body = await attempt('Error revoking the invitation', () => api.delete(PATH, { id }));
+  const body = await attempt('Error revoking the invitation', () =>
+    api.send('DELETE /v1/operator/federation/invitations', { id }),
+  );
   const { Kind, Name } = Status.parse(JSON.parse(body.toString('utf8')));
   terminal.out(`Revoked the invitation for the ${Kind} ${Name}\n`);
   return 0;

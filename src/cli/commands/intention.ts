@@ -19,7 +19,6 @@ import { warnIfHidden } from '../hidden-lists.ts';
 /** Exit code if the check itself failed, since 1 means `Denied`. */
 const NO_ANSWER = 2;
 const DEFAULT_NAMESPACE = 'default';
-const EXACT = '/v1/connect/intentions/exact';
 
 interface Intention {
   readonly ID?: string;
@@ -121,7 +120,7 @@ function createCommand(disk: Disk): Command {
         if (flags.bool('replace') && (await replace(api, intention))) continue;
         const text = described(intention);
         await attempt(`Error creating intention ${JSON.stringify(text)}`, () =>
-          api.post('/v1/connect/intentions', {}, JSON.stringify(intention)),
+          api.send('POST /v1/connect/intentions', {}, JSON.stringify(intention)),
         );
         terminal.out(`Created: ${text}\n`);
       }
@@ -194,7 +193,11 @@ async function replace(api: AgentApi, intention: Intention): Promise<boolean> {
   await attempt(`Error replacing ${names}`, () =>
     old.ID
       ? api.put(`/v1/connect/intentions/${old.ID}`, {}, JSON.stringify(intention))
-      : api.put(EXACT, { source, destination }, JSON.stringify(intention)),
+      : api.send(
+          'PUT /v1/connect/intentions/exact',
+          { source, destination },
+          JSON.stringify(intention),
+        ),
   );
   return true;
 }
@@ -206,8 +209,8 @@ async function found(
 ): Promise<Intention | undefined> {
   const body = await unlessMissing(() =>
     'id' in wish
-      ? api.get(`/v1/connect/intentions/${encodeURIComponent(wish.id)}`)
-      : api.get(EXACT, wish),
+      ? api.send('GET /v1/connect/intentions/{id}', { id: wish.id })
+      : api.send('GET /v1/connect/intentions/exact', wish),
   );
   return body === undefined ? undefined : (JSON.parse(body.toString('utf8')) as Intention);
 }
@@ -218,11 +221,7 @@ async function check(api: AgentApi, flags: Flags, terminal: Terminal): Promise<n
     throw new CommandError('Error: command requires exactly two arguments: src and dst');
   }
   const body = await attempt('Error checking the connection', () =>
-    api.get('/v1/connect/intentions/check', {
-      source,
-      destination,
-      'source-type': 'consul',
-    }),
+    api.send('GET /v1/connect/intentions/check', { source, destination, 'source-type': 'consul' }),
   );
   const { Allowed } = JSON.parse(body.toString('utf8')) as { readonly Allowed: boolean };
   terminal.out(Allowed ? 'Allowed\n' : 'Denied\n');
@@ -314,7 +313,7 @@ async function match(api: AgentApi, flags: Flags, terminal: Terminal): Promise<n
   }
   const by = flags.bool('source') ? 'source' : 'destination';
   const body = await attempt('Error matching the connection', () =>
-    api.get('/v1/connect/intentions/match', { by, name }),
+    api.send('GET /v1/connect/intentions/match', { by, name }),
   );
   const matches = JSON.parse(body.toString('utf8')) as Record<string, readonly Intention[] | null>;
   terminal.out((matches[name] ?? []).map((intention) => `${described(intention)}\n`).join(''));
@@ -323,7 +322,7 @@ async function match(api: AgentApi, flags: Flags, terminal: Terminal): Promise<n
 
 async function list(api: AgentApi, _flags: Flags, terminal: Terminal): Promise<number> {
   const body = await attempt('Failed to retrieve the intentions list', () =>
-    api.get('/v1/connect/intentions'),
+    api.send('GET /v1/connect/intentions'),
   );
   const intentions = JSON.parse(body.toString('utf8')) as readonly Intention[];
   if (intentions.length === 0) {
@@ -347,8 +346,8 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
   if (first === undefined || more.length > 0) throw new CommandError(ONE_OR_TWO);
   await attempt('Error deleting the intention', () =>
     destination === undefined
-      ? api.delete(`/v1/connect/intentions/${encodeURIComponent(first)}`)
-      : api.delete(EXACT, { source: first, destination }),
+      ? api.send('DELETE /v1/connect/intentions/{id}', { id: first })
+      : api.send('DELETE /v1/connect/intentions/exact', { source: first, destination }),
   );
   terminal.out('Intention deleted.\n');
   return 0;

@@ -6,7 +6,6 @@ import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
 import { type Command, type Terminal, UsageError } from '../command.ts';
 
-const PATH = '/v1/operator/primary-join';
 const COULD_NOT = 'Error joining the primary datacenter';
 
 interface Status {
@@ -39,11 +38,11 @@ export function joinPrimaryCommands(disk: Disk): readonly Command[] {
 async function joinPrimary(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
   const [primary] = flags.rest;
   if (primary !== undefined) {
-    await attempt(COULD_NOT, () => api.put(PATH, { primary }));
+    await attempt(COULD_NOT, () => api.send('PUT /v1/operator/primary-join', { primary }));
     terminal.out(`Joined: this datacenter becomes a replica of ${primary}\n`);
     return 0;
   }
-  const body = await attempt(COULD_NOT, () => api.get(PATH));
+  const body = await attempt(COULD_NOT, () => api.send('GET /v1/operator/primary-join'));
   terminal.out(`${described(JSON.parse(body.toString('utf8')) as Status)}\n`);
   return 0;
 }

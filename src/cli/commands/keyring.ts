@@ -6,7 +6,6 @@ import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, type Query, withAgentApi } from '../agent-api.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 
-const PATH = '/v1/operator/keyring';
 const RELAY_FACTOR_MAX = 5;
 
 /** The actions, of which each call allows one: flag → the line that announces it. */
@@ -97,15 +96,15 @@ async function perform(
   try {
     if (action === 'list' || action === 'list-primary') {
       const local = flags.bool('local-only') ? 'true' : undefined;
-      const body = await api.get(PATH, { ...query, 'local-only': local });
+      const body = await api.send('GET /v1/operator/keyring', { ...query, 'local-only': local });
       const pools = JSON.parse(body.toString('utf8')) as readonly PoolKeys[];
       for (const pool of pools) terminal.out(poolText(pool, action));
       return 0;
     }
     const body = JSON.stringify({ Key: flags.string(action) });
-    if (action === 'install') await api.post(PATH, query, body);
-    else if (action === 'use') await api.put(PATH, query, body);
-    else await api.delete(PATH, query, body);
+    if (action === 'install') await api.send('POST /v1/operator/keyring', query, body);
+    else if (action === 'use') await api.send('PUT /v1/operator/keyring', query, body);
+    else await api.send('DELETE /v1/operator/keyring', query, body);
     return 0;
   } catch (error) {
     const text = textOf(error);

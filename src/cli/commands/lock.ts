@@ -84,7 +84,7 @@ async function runLocked(
     if (flags.bool('verbose')) terminal.out(`${text}\n`);
   };
   const wish = wishOf(flags);
-  await attempt('Error querying Consul agent', () => api.get('/v1/agent/self'));
+  await attempt('Error querying Consul agent', () => api.send('GET /v1/agent/self'));
   const interrupted = new AbortController();
   onInterrupt(() => interrupted.abort());
   const claim = claimOf(wish, { ...wish, ask: api.ask, clock: world.clock }, say);

@@ -40,13 +40,12 @@ export function usageCommand(disk: Disk): Command {
       if (flags.bool('billable') && flags.bool('connect')) {
         throw new CommandError('Cannot specify both -billable and -connect flags');
       }
-      const body = await attempt('Error fetching usage information', () =>
-        api.get('/v1/operator/usage', { global: flags.bool('all-datacenters') }),
+      const { Usage: all } = await attempt('Error fetching usage information', () =>
+        api.read('GET /v1/operator/usage', { global: flags.bool('all-datacenters') }),
       );
-      const { Usage: all } = JSON.parse(body.toString('utf8')) as {
-        readonly Usage: Readonly<Record<string, Usage>>;
-      };
-      const found = Object.entries(all).sort(([a], [b]) => (a < b ? -1 : 1));
+      const found = Object.entries(all as Readonly<Record<string, Usage>>).sort(([a], [b]) =>
+        a < b ? -1 : 1,
+      );
       const parts = [
         ...(flags.bool('connect') ? [] : [services(found), nodes(found)]),
         ...(flags.bool('billable') ? [] : [connect(found)]),

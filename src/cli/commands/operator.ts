@@ -14,18 +14,7 @@ import { columns } from '../columns.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
 import { usageCommand } from './operator-usage.ts';
 
-interface Peer {
-  readonly Node: string;
-  readonly ID: string;
-  readonly Address: string;
-  readonly Leader: boolean;
-  readonly Voter: boolean;
-  readonly ProtocolVersion: string;
-}
-
 type AutopilotConfig = Readonly<Record<string, string | number | boolean>>;
-
-const CONFIG_PATH = '/v1/operator/autopilot/configuration';
 
 /** Flags, and the field that each one sets. */
 const CONFIG_FLAGS: readonly (readonly [FlagSpec, string])[] = [
@@ -122,7 +111,7 @@ function raftCommands(withApi: WithApi): readonly Command[] {
       ],
       run: withApi(async (api, given, terminal) => {
         await attempt('Error transfering leadership: Failed to transfer leadership', () =>
-          api.post('/v1/operator/raft/transfer-leader', { id: given.string('id') }),
+          api.send('POST /v1/operator/raft/transfer-leader', { id: given.string('id') }),
         );
         terminal.out('Success\n');
       }),
@@ -168,11 +157,11 @@ function autopilotCommands(withApi: WithApi): readonly Command[] {
 }
 
 async function listPeers(api: AgentApi, _flags: Flags, terminal: Terminal): Promise<void> {
-  const body = await attempt('Error getting peers: Failed to retrieve raft configuration', () =>
-    api.get('/v1/operator/raft/configuration'),
+  const { Servers } = await attempt(
+    'Error getting peers: Failed to retrieve raft configuration',
+    () => api.read('GET /v1/operator/raft/configuration'),
   );
-  const { Servers } = JSON.parse(body.toString('utf8')) as { readonly Servers: readonly Peer[] };
-  const rows = Servers.map((peer) => [
+  const rows = (Servers ?? []).map((peer) => [
     peer.Node,
     peer.ID,
     peer.Address,
@@ -196,13 +185,15 @@ async function removePeer(api: AgentApi, flags: Flags, terminal: Terminal): Prom
     throw new CommandError('Error removing peer: cannot give both an address and id');
   }
   const by = address === '' ? { id } : { address };
-  await attempt('Error removing peer', () => api.delete('/v1/operator/raft/peer', by));
+  await attempt('Error removing peer', () => api.send('DELETE /v1/operator/raft/peer', by));
   const [[name, value] = []] = Object.entries(by);
   terminal.out(`Removed peer with ${name} ${JSON.stringify(value)}\n`);
 }
 
 async function config(api: AgentApi): Promise<AutopilotConfig> {
-  const body = await attempt('Error querying Autopilot configuration', () => api.get(CONFIG_PATH));
+  const body = await attempt('Error querying Autopilot configuration', () =>
+    api.send('GET /v1/operator/autopilot/configuration'),
+  );
   return JSON.parse(body.toString('utf8')) as AutopilotConfig;
 }
 
@@ -217,7 +208,7 @@ async function setConfig(api: AgentApi, flags: Flags, terminal: Terminal): Promi
   );
   const text = JSON.stringify({ ...before, ...Object.fromEntries(changes) });
   const answer = await attempt('Error setting Autopilot configuration', () =>
-    api.put(CONFIG_PATH, { cas: Number(ModifyIndex) }, text),
+    api.send('PUT /v1/operator/autopilot/configuration', { cas: Number(ModifyIndex) }, text),
   );
   if (answer.toString('utf8').trim() !== 'true') {
     throw new CommandError('Configuration could not be atomically updated, please try again');
@@ -254,10 +245,9 @@ async function state(api: AgentApi, flags: Flags, terminal: Terminal): Promise<v
   if (format !== 'pretty' && format !== 'json') {
     throw new CommandError(`Unknown format: ${format}`);
   }
-  const body = await attempt('Error querying Autopilot state', () =>
-    api.get('/v1/operator/autopilot/state'),
-  );
-  const known = JSON.parse(body.toString('utf8')) as State;
+  const known = (await attempt('Error querying Autopilot state', () =>
+    api.read('GET /v1/operator/autopilot/state'),
+  )) as State;
   terminal.out(
     format === 'json' ? `${JSON.stringify(known, null, 4)}\n` : `${prettyState(known)}\n`,
   );

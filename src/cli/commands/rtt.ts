@@ -64,10 +64,9 @@ async function rtt(api: AgentApi, flags: Flags, terminal: Terminal): Promise<num
 }
 
 async function ownName(api: AgentApi, pool: 'LAN' | 'WAN'): Promise<string> {
-  const body = await attempt('Unable to look up agent info', () => api.get('/v1/agent/self'));
-  const { Config } = JSON.parse(body.toString('utf8')) as {
-    readonly Config: { readonly NodeName: string; readonly Datacenter: string };
-  };
+  const { Config } = await attempt('Unable to look up agent info', () =>
+    api.read('GET /v1/agent/self'),
+  );
   return pool === 'WAN' ? `${Config.NodeName}.${Config.Datacenter}` : Config.NodeName;
 }
 

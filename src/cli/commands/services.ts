@@ -281,16 +281,10 @@ function wishOf(flags: Flags): 'enable' | 'disable' | 'show' {
   return disable ? 'disable' : 'show';
 }
 
-interface ShownCheck {
-  readonly Node: string;
-  readonly CheckID: string;
-  readonly ServiceID: string;
-  readonly Notes: string;
-}
-
 async function showMaintenance(api: AgentApi, terminal: Terminal): Promise<number> {
-  const body = await attemptWithAgent('Error getting checks', () => api.get('/v1/agent/checks'));
-  const checks = JSON.parse(body.toString('utf8')) as Readonly<Record<string, ShownCheck>>;
+  const checks = await attemptWithAgent('Error getting checks', () =>
+    api.read('GET /v1/agent/checks'),
+  );
   if (Object.keys(checks).length === 0) await warnIfHidden(api, terminal, ['node', 'service']);
   for (const { Node, CheckID, ServiceID, Notes } of Object.values(checks)) {
     if (CheckID === '_node_maintenance') {

@@ -78,21 +78,16 @@ async function withFacts(api: AgentApi, file: string, wanted: readonly string[])
   const ending = extname(file);
   let name = file.slice(0, file.length - ending.length);
   if (wanted.includes('version')) {
-    const body = await attempt('Error fetching version of Consul agent Leader', () =>
-      api.get('/v1/operator/autopilot/health'),
+    const { Servers } = await attempt('Error fetching version of Consul agent Leader', () =>
+      api.read('GET /v1/operator/autopilot/health'),
     );
-    const { Servers } = JSON.parse(body.toString('utf8')) as {
-      readonly Servers: readonly { readonly Leader: boolean; readonly Version: string }[];
-    };
-    name += `-${Servers.find(({ Leader }) => Leader)?.Version ?? ''}`;
+    name += `-${Servers?.find(({ Leader }) => Leader)?.Version ?? ''}`;
   }
   if (wanted.includes('dc')) {
-    const body = await attempt('Error connecting to Consul agent and fetching datacenter', () =>
-      api.get('/v1/agent/self'),
+    const { Config } = await attempt(
+      'Error connecting to Consul agent and fetching datacenter',
+      () => api.read('GET /v1/agent/self'),
     );
-    const { Config } = JSON.parse(body.toString('utf8')) as {
-      readonly Config: { readonly Datacenter: string };
-    };
     name += `-${Config.Datacenter}`;
   }
   return `${name}${ending}`;

@@ -54,7 +54,7 @@ async function pagePath(api: AgentApi): Promise<string> {
 /** `null` if there is nothing to log in to, or the agent makes no codes. */
 async function codeFrom(api: AgentApi): Promise<string | null> {
   try {
-    const made: OneTimeCode = JSON.parse((await api.post('/v1/acl/one-time-code')).toString());
+    const made: OneTimeCode = await api.read('POST /v1/acl/one-time-code');
     return made.Code;
   } catch (error) {
     const status = error instanceof UnexpectedStatusError ? error.status : 0;

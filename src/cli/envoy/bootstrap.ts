@@ -77,7 +77,11 @@ interface ProxyDefaults {
 /** An agent without servers still knows its proxies, and Envoy can wait for the rest. */
 async function proxyDefaults(api: AgentApi, terminal: Terminal): Promise<ProxyDefaults> {
   try {
-    const body = await api.get('/v1/config/proxy-defaults/global', { stale: true });
+    const body = await api.send('GET /v1/config/{kind}/{name}', {
+      kind: 'proxy-defaults',
+      name: 'global',
+      stale: true,
+    });
     return JSON.parse(body.toString('utf8')) as ProxyDefaults;
   } catch (error) {
     if (!textOf(error).includes('response code: 404')) {

@@ -1,7 +1,7 @@
 /** The gateway's client for the HTTP API of its local agent. */
 
-import { api } from '../../wire/http/api.ts';
 import { AgentHttp } from '../../wire/http/agent-client.ts';
+import { api } from '../../wire/http/api.ts';
 import { type HttpClient, UnexpectedStatusError } from '../../wire/http/client.ts';
 import type { GatewayTrouble } from '../../wire/wanfed/inquiry.ts';
 import type { Log } from '../../world/log/log.ts';

@@ -3,8 +3,8 @@
  * invalid.
  */
 
-import { api } from '../../wire/http/api.ts';
 import * as z from 'zod/mini';
+import { api } from '../../wire/http/api.ts';
 import type { ServiceInstance } from './instances.ts';
 
 const textMap = z.nullish(z.record(z.string(), z.string()));

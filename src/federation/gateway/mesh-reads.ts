@@ -1,9 +1,9 @@
 /** What the built-in gateway reads from its agent to carry the traffic of services. */
 
-import { api } from '../../wire/http/api.ts';
 import * as z from 'zod/mini';
 import { textOf } from '../../base/errors/text.ts';
 import type { AgentHttp, Outages } from '../../wire/http/agent-client.ts';
+import { api } from '../../wire/http/api.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import { connectPath, parseInstances } from './answers.ts';
 import type { ServiceInstance } from './instances.ts';

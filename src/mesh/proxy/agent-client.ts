@@ -1,10 +1,10 @@
 /** What a built-in proxy reads from its local agent, and its registration there. */
 
-import { api } from '../../wire/http/api.ts';
 import * as z from 'zod/mini';
 import { AgentOutages } from '../../federation/gateway/agent-outages.ts';
 import { readIdentity } from '../../model/ca/identity.ts';
 import { AgentHttp, type Outages } from '../../wire/http/agent-client.ts';
+import { api } from '../../wire/http/api.ts';
 import { type HttpClient, UnexpectedStatusError } from '../../wire/http/client.ts';
 import type { Log } from '../../world/log/log.ts';
 import { limitedWarnings } from '../../world/log/repeats.ts';

@@ -1,6 +1,5 @@
 /** The reads behind one upstream of a built-in proxy, over the HTTP API of its agent. */
 
-import { api } from '../../wire/http/api.ts';
 import * as z from 'zod/mini';
 import { textOf } from '../../base/errors/text.ts';
 import { parseJson } from '../../base/json/parse.ts';
@@ -16,6 +15,7 @@ import { readLoose } from '../../model/json/input.ts';
 import { inputOf } from '../../model/json/record-input.ts';
 import { isLinkDown } from '../../rpc/router-view.ts';
 import type { AgentHttp } from '../../wire/http/agent-client.ts';
+import { api } from '../../wire/http/api.ts';
 import { RecentReads } from '../../wire/http/recent-reads.ts';
 import type { Clock } from '../../world/world.ts';
 import type { Follow } from '../watch/gathered-reads.ts';

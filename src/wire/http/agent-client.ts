@@ -1,9 +1,9 @@
 /** The client of a program that runs beside its agent: a gateway or a sidecar. */
 
-import { type OperationKey, type ValuesOf, targetOf, verbOf, type Verb } from './api.ts';
 import { followQuery, type Mark, paced } from '../../world/follow-query.ts';
 import { pauseUnless } from '../../world/pause.ts';
 import type { Clock } from '../../world/world.ts';
+import { type OperationKey, targetOf, type ValuesOf, type Verb, verbOf } from './api.ts';
 import { CONNECTIONS_MAX, type HttpClient } from './client.ts';
 
 const REQUEST_TIMEOUT_MS = 10_000;

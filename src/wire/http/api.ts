@@ -34,13 +34,19 @@ export function api<Key extends OperationKey>(
 
 /** As `api`, for callers that have checked the values themselves. */
 export function targetOf(key: OperationKey, values: object): string {
+  const { path, query } = placed(key, values);
+  return withQuery(path, query);
+}
+
+/** The path with its names, and the values that are left for its query. */
+export function placed(key: OperationKey, values: object): { path: string; query: Parameters } {
   const query = new Map(Object.entries(values));
   const path = key.slice(key.indexOf(' ') + 1).replace(/\{(\w+)\}/g, (_, name: string) => {
     const value = encodeURIComponent(query.get(name));
     query.delete(name);
     return value;
   });
-  return withQuery(path, Object.fromEntries(query));
+  return { path, query: Object.fromEntries(query) };
 }
 
 /** `path` with a query. `true` gives a bare name; `false`, `undefined` and '' are left out. */

@@ -49,6 +49,17 @@ it.each([
   expect(readFileSync(path, 'utf8')).toBe(made(API_ROUTES));
 });
 
+it('has steps in CONTRIBUTING.md that show real code of four files', () => {
+  const [, steps = ''] =
+    /## Add an endpoint\n(.*?)\n## /s.exec(readFileSync('CONTRIBUTING.md', 'utf8')) ?? [];
+  const examples = [...steps.matchAll(/```ts\s+\/\/ (\S+)(.*?)```/gs)];
+  const squeezed = (text: string): string => text.replace(/\s+/g, ' ').trim();
+  expect(examples).toHaveLength(4);
+  for (const [, path = '', code = ''] of examples) {
+    expect(squeezed(readFileSync(path, 'utf8'))).toContain(squeezed(code));
+  }
+});
+
 it('refuses an operation of the agent that does not state its rights', () => {
   const handler = () => ({ status: 200, headers: {}, body: null });
   expect(() => routesOf({ 'GET /v1/agent/new': { says: 'New.', handler } })).toThrow(

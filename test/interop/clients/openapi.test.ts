@@ -45,8 +45,11 @@ function recordedBodies(paths: Paths) {
   const schemaIn = (part?: WithContent) => part?.content?.[JSON_TYPE]?.schema ?? { not: {} };
   return readdirSync(RECORDINGS).flatMap((file) => {
     // The recordings have placeholders for the ports of the agent.
- const text = readFileSync(join(RECORDINGS, file), 'utf8').replace(/"\$\{\w+_port\d?\}"/g, '8300');
- const { exchanges }: Recording = JSON.parse(text);
+    const text = readFileSync(join(RECORDINGS, file), 'utf8').replace(
+      /"\$\{\w+_port\d?\}"/g,
+      '8300',
+    );
+    const { exchanges }: Recording = JSON.parse(text);
     return exchanges.flatMap(({ name, request, response, volatile }) => {
       const operation = operationOf(paths, request.method, request.path);
       const answer = operation?.responses[response.status];
@@ -55,8 +58,8 @@ function recordedBodies(paths: Paths) {
       const about = `${file} "${name}"`;
       const { body } = response;
       // Where the whole body is volatile, only its type was recorded.
- const isKept = !volatile.includes('$') || JSON.stringify(body) !== '{}';
- const isJson = response.headers['Content-Type'] === JSON_TYPE && body !== '' && isKept;
+      const isKept = !volatile.includes('$') || JSON.stringify(body) !== '{}';
+      const isJson = response.headers['Content-Type'] === JSON_TYPE && body !== '' && isKept;
       const reply = { name: `${about}, reply`, schema: schemaIn(answer), body };
       const sent = {
         name: `${about}, request`,
@@ -82,8 +85,10 @@ it.skipIf(VALIDATOR === null)('the document is valid, and the recordings fit it'
   const env = { ...process.env, PYTHONPATH: VALIDATOR ?? '' };
   const faults = JSON.parse((await run('python3', [SCRIPT, input], { env })).stdout);
   expect(faults).toEqual([
-// Consul labels this text as JSON, and so does mobius.
-expect.stringContaining('"local health by id unknown text", reply'), expect.stringMatching(/^wrong: /)]);
+    // Consul labels this text as JSON, and so does mobius.
+    expect.stringContaining('"local health by id unknown text", reply'),
+    expect.stringMatching(/^wrong: /),
+  ]);
   expect(bodies.length).toBeGreaterThan(500);
   figure(`${bodies.length} recorded bodies fit the OpenAPI document`);
 });

@@ -43,10 +43,19 @@ const SETTINGS = {
 };
 
 /** The status is 504 if there is no answer, as for a list of events that blocks. */
-async function forward(host: number, { method, url: path, headers }: IncomingMessage, body: Buffer) {
+async function forward(
+  host: number,
+  { method, url: path, headers }: IncomingMessage,
+  body: Buffer,
+) {
   try {
     const signal = AbortSignal.timeout(ANSWER_MS);
-    const own = { ...headers, host: 'localhost', 'accept-encoding': 'identity', 'x-consul-token': TOKEN };
+    const own = {
+      ...headers,
+      host: 'localhost',
+      'accept-encoding': 'identity',
+      'x-consul-token': TOKEN,
+    };
     const sent = request(lone.url(host, ''), { method, path, headers: own, signal }).end(body);
     const [answer] = (await once(sent, 'response')) as [IncomingMessage];
     const type = answer.headers['content-type'];
@@ -61,14 +70,20 @@ const counts = { requests: 0, failedInBoth: 0, unanswered: 0 };
 const relay = createServer(async (asked, response) => {
   const body = await buffer(asked);
   if (new RegExp(LEFT_OUT).test(asked.url ?? '')) return void response.writeHead(404).end();
-  const [ours, theirs] = await Promise.all([forward(OURS, asked, body), forward(THEIRS, asked, body)]);
+  const [ours, theirs] = await Promise.all([
+    forward(OURS, asked, body),
+    forward(THEIRS, asked, body),
+  ]);
   counts.requests += 1;
   if (ours.status === 504) counts.unanswered += 1;
   if (ours.status === 500 && theirs.status === 500) counts.failedInBoth += 1;
   else if (ours.status === 500) {
     const kind = `${asked.method} ${asked.url?.split(/[/?]/, 4).join('/')} ${ours.body.subarray(0, 24)}`;
     const shown = [asked.url, body, ours.body, `Consul: ${theirs.status} ${theirs.body}`];
-    findings.set(kind, `${asked.method} ${shown.map((one) => String(one).slice(0, 300)).join('\n  ')}`);
+    findings.set(
+      kind,
+      `${asked.method} ${shown.map((one) => String(one).slice(0, 300)).join('\n  ')}`,
+    );
   }
   response.writeHead(ours.status, ours.type ? { 'Content-Type': ours.type } : {}).end(ours.body);
 });
@@ -78,7 +93,11 @@ process.env['CHECKPOINT_DISABLE'] = '1';
 lone.start(configOf(OURS));
 const consul = startCommand(consulPath, configOf(THEIRS));
 try {
-  await Promise.all([lone.leads(OURS), lone.leads(THEIRS), once(relay.listen(0, '127.0.0.1'), 'listening')]);
+  await Promise.all([
+    lone.leads(OURS),
+    lone.leads(THEIRS),
+    once(relay.listen(0, '127.0.0.1'), 'listening'),
+  ]);
   const document = `http://127.0.0.1:${(relay.address() as AddressInfo).port}/v1/openapi.json`;
   const args = [
     ...['-m', 'schemathesis.cli', 'run', document, '--exclude-path-regex', LEFT_OUT],
@@ -87,7 +106,10 @@ try {
     ...['--generation-database', 'none', '--suppress-health-check', 'all'],
   ];
   const env = { ...process.env, PYTHONPATH: packages };
-  const [code] = await once(spawn('python3', args, { env, cwd: lone.folder, stdio: 'inherit' }), 'exit');
+  const [code] = await once(
+    spawn('python3', args, { env, cwd: lone.folder, stdio: 'inherit' }),
+    'exit',
+  );
   console.log(counts, `${findings.size} kinds of 500 that Consul does not give`);
   for (const finding of findings.values()) console.log(finding);
   process.exitCode = code === 0 && findings.size === 0 ? 0 : 1;

@@ -50,7 +50,7 @@ function bootstrapCommand(disk: Disk): Command {
             ).trim();
       const given = BootstrapSecret === '' ? undefined : JSON.stringify({ BootstrapSecret });
       const body = await attempt('Failed ACL bootstrapping', () =>
-        api.put('/v1/acl/bootstrap', {}, given),
+        api.send('PUT /v1/acl/bootstrap', {}, given),
       );
       printOne(terminal, flags, TOKEN_SHAPE, JSON.parse(body.toString('utf8')) as Row);
       return 0;

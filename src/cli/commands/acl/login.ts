@@ -39,7 +39,7 @@ export function loginCommands(disk: Disk): readonly Command[] {
       run: async (flags, terminal) => {
         if (flags.rest.length > 0) throw new CommandError(NO_ARGUMENTS);
         return usingAgent({ flags, terminal, disk, token: 'named' }, async (api) => {
-          await attempt('Error destroying token', () => api.post('/v1/acl/logout'));
+          await attempt('Error destroying token', () => api.send('POST /v1/acl/logout'));
           return 0;
         });
       },
@@ -66,7 +66,7 @@ async function login(disk: Disk, flags: Flags, terminal: Terminal): Promise<numb
   return usingAgent({ flags, terminal, disk, token: 'none' }, async (api) => {
     const token = await attempt('Error logging in', async () => {
       const body = JSON.stringify({ AuthMethod, BearerToken, Meta });
-      return JSON.parse((await api.post('/v1/acl/login', {}, body)).toString('utf8')) as Row;
+      return JSON.parse((await api.send('POST /v1/acl/login', {}, body)).toString('utf8')) as Row;
     });
     await attempt('Error writing token to file sink', () =>
       disk.writeFileAtomic(sink, Buffer.from(textIn(token, 'SecretID')), SINK_MODE),

@@ -47,7 +47,9 @@ export function whyCommand(disk: Disk): Command {
       const Body = await dataOf(flags.string('data') ?? '', disk, terminal);
       const answer = await attempt('Error asking about the token', async () => {
         const body = JSON.stringify({ ...asked, AccessorID, Body });
-        return JSON.parse((await api.post('/v1/internal/acl/why', {}, body)).toString()) as Row;
+        return JSON.parse(
+          (await api.send('POST /v1/internal/acl/why', {}, body)).toString(),
+        ) as Row;
       });
       terminal.out(`${format === 'json' ? indented(answer) : prettyAnswer(answer)}\n`);
       return 0;

@@ -1,16 +1,16 @@
 /** Requests to the agent's API. The token travels in a header, never in an address. */
 
-import {
-  type Target,
-  type OperationKey,
-  type ValuesOf,
-  type BodyOf,
-  type ReplyOf,
-  targetOf,
-  verbOf,
-  type Verb,
-} from '../../../../wire/http/api.ts';
 import { signal } from '@preact/signals';
+import {
+  type BodyOf,
+  type OperationKey,
+  type ReplyOf,
+  type Target,
+  targetOf,
+  type ValuesOf,
+  type Verb,
+  verbOf,
+} from '../../../../wire/http/api.ts';
 
 /** The token that requests carry; empty for none. Only `login.ts` sets it. */
 export const token = signal('');

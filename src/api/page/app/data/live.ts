@@ -1,7 +1,7 @@
 /** Hooks that read the API. The type of an answer comes with the target that `api` makes. */
 
-import { api, withQuery, type Target } from '../../../../wire/http/api.ts';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { api, type Target, withQuery } from '../../../../wire/http/api.ts';
 import { ApiError, call, messageOf, token } from './client.ts';
 import { settings } from './settings.ts';
 import { follow, type Live, LOADING, stateOf } from './stream.ts';

@@ -1,10 +1,10 @@
 /** Runs the login chart, and gives its token to the client. */
 
-import { api } from '../../../../wire/http/api.ts';
 import { signal } from '@preact/signals';
 import { createActor, fromCallback } from 'xstate';
+import { api } from '../../../../wire/http/api.ts';
 import { type LoginEvent, loginMachine } from '../charts/login.ts';
-import { ApiError, messageOf, request, token, send } from './client.ts';
+import { ApiError, messageOf, request, send, token } from './client.ts';
 import { settings } from './settings.ts';
 import { store, stored } from './stored.ts';
 

@@ -1,7 +1,7 @@
 /** What the token may do, so that buttons can follow it. Questions of one moment share a request. */
 
 import { type Signal, signal } from '@preact/signals';
-import { token, send } from './client.ts';
+import { send, token } from './client.ts';
 import { settings } from './settings.ts';
 
 /** The limit of `/v1/internal/acl/authorize`. */

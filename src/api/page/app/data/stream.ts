@@ -1,8 +1,8 @@
 /** All watches of the page, and the stream of `/v1/watch` that feeds them. */
 
-import { api } from '../../../../wire/http/api.ts';
 import { batch, effect, type Signal, signal } from '@preact/signals';
 import { createActor, fromCallback } from 'xstate';
+import { api } from '../../../../wire/http/api.ts';
 import type { FailureLine, RowsLine, ValueLine } from '../../../http/watch/protocol.ts';
 import { connectionMachine } from '../charts/connection.ts';
 import { ApiError, messageOf, request, token } from './client.ts';

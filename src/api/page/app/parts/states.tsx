@@ -1,10 +1,10 @@
 /** What a view shows in place of its data: empty, loading, refused, failed, or partly old. */
 
-import { api } from '../../../../wire/http/api.ts';
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { ApiError, type Asked, messageOf, token, send } from '../data/client.ts';
+import { api } from '../../../../wire/http/api.ts';
+import { ApiError, type Asked, messageOf, send, token } from '../data/client.ts';
 import { type Live, type Part, useLive } from '../data/live.ts';
 import { settings } from '../data/settings.ts';
 import { href, hrefWith } from '../shell/address.ts';

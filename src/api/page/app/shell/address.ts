@@ -1,7 +1,7 @@
 /** The address holds all state of the page: `PATH/view/rest…?query`. */
 
-import { withQuery, type Parameters } from '../../../../wire/http/api.ts';
 import { signal } from '@preact/signals';
+import { type Parameters, withQuery } from '../../../../wire/http/api.ts';
 import { pagePath } from '../data/settings.ts';
 import { fromConsul } from './consul-addresses.ts';
 

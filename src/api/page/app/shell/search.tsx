@@ -1,8 +1,8 @@
 /** One box that finds views, actions, and the services, nodes and keys of all datacenters. */
 
-import { api } from '../../../../wire/http/api.ts';
 import uFuzzy from '@leeoniya/ufuzzy';
 import { useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { api } from '../../../../wire/http/api.ts';
 import type { KeyPage } from '../../../http/watch/protocol.ts';
 import {
   type CatalogNode,

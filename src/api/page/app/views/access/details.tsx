@@ -1,7 +1,7 @@
 /** An ACL object to read, with what links to it. */
 
-import { api, withQuery, type Target } from '../../../../../wire/http/api.ts';
 import { useState } from 'preact/hooks';
+import { api, type Target, withQuery } from '../../../../../wire/http/api.ts';
 import { useLive } from '../../data/live.ts';
 import { Code } from '../../editor/code.tsx';
 import { Button } from '../../parts/controls.tsx';

@@ -1,8 +1,8 @@
 /** The fields of an ACL object. */
 
-import { withQuery } from '../../../../../wire/http/api.ts';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { withQuery } from '../../../../../wire/http/api.ts';
 import { messageOf } from '../../data/client.ts';
 import { useDatacenters, useLive } from '../../data/live.ts';
 import { CodeEditor } from '../../editor/code.tsx';

@@ -1,7 +1,7 @@
 /** One ACL object. The API has no `cas` for these, so a write first reads the object again. */
 
-import { withQuery } from '../../../../../wire/http/api.ts';
 import { useState } from 'preact/hooks';
+import { withQuery } from '../../../../../wire/http/api.ts';
 import { ApiError, call } from '../../data/client.ts';
 import { useLive } from '../../data/live.ts';
 import { login } from '../../data/login.ts';

@@ -1,8 +1,8 @@
 /** Tries a token against a request, which is not carried out, and shows the rules that decide. */
 
+import { useState } from 'preact/hooks';
 import { api, type Target } from '../../../../../wire/http/api.ts';
 import { send } from '../../data/client.ts';
-import { useState } from 'preact/hooks';
 import { useDatacenters, useLive } from '../../data/live.ts';
 import { can } from '../../data/rights.ts';
 import { settings } from '../../data/settings.ts';

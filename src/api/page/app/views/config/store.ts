@@ -1,7 +1,7 @@
 /** Reads and writes of config entries. An index counts only in the primary, which makes all writes. */
 
+import { api, type Target, withQuery } from '../../../../../wire/http/api.ts';
 import type { ConfigDryRun } from '../../../../http/watch/protocol.ts';
-import { api, withQuery, type Target } from '../../../../../wire/http/api.ts';
 import { ApiError, call, send } from '../../data/client.ts';
 import type { Right } from '../../data/rights.ts';
 import { settings } from '../../data/settings.ts';

@@ -1,7 +1,7 @@
 /** `config` lists, `config/KIND/NAME` shows an entry, `config/KIND` creates one. */
 
-import { api, type Target } from '../../../../../wire/http/api.ts';
 import { useMemo } from 'preact/hooks';
+import { api, type Target } from '../../../../../wire/http/api.ts';
 import { type Part, useEverywhere } from '../../data/live.ts';
 import { byText, counted } from '../../data/words.ts';
 import { type Copied, Copies, gathered, hasAnswer, isWaiting } from '../../editor/copies.tsx';

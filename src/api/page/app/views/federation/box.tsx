@@ -1,7 +1,7 @@
 /** One datacenter: its servers, gateways, copies of the primary, and the certificate that ends first. */
 
-import { api } from '../../../../../wire/http/api.ts';
 import type { ComponentChildren } from 'preact';
+import { api } from '../../../../../wire/http/api.ts';
 import { useLive } from '../../data/live.ts';
 import { byText, counted, span } from '../../data/words.ts';
 import { Icon, type IconName } from '../../parts/icon.tsx';

@@ -1,7 +1,7 @@
 /** One direction in detail: what its link says now, and a walk of `/v1/federation/explain`. */
 
-import { api, type Target } from '../../../../../wire/http/api.ts';
 import type { SentPart } from '../../../../../base/shell/remedy.ts';
+import { api, type Target } from '../../../../../wire/http/api.ts';
 import { useRead } from '../../data/live.ts';
 import { command } from '../../editor/command.ts';
 import { Button } from '../../parts/controls.tsx';

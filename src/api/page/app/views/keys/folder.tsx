@@ -1,7 +1,7 @@
 /** The keys of a folder in all datacenters, a page at a time; with a search, those at any depth. */
 
-import { api } from '../../../../../wire/http/api.ts';
 import { useEffect, useMemo, useState } from 'preact/hooks';
+import { api } from '../../../../../wire/http/api.ts';
 import type { KeyPage } from '../../../../http/watch/protocol.ts';
 import { type Part, useDatacenters, useEverywhere } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';

@@ -1,7 +1,7 @@
 /** One key: read first, edited on purpose. Also the form for a new key. */
 
-import { api } from '../../../../../wire/http/api.ts';
 import { useMemo, useState } from 'preact/hooks';
+import { api } from '../../../../../wire/http/api.ts';
 import { type Part, useDatacenters, useEverywhere, useLive } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
 import { base64Of, bytesOf, hexOf, sizeOf, sizeText, textOf } from '../../editor/bytes.ts';

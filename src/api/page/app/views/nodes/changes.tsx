@@ -1,7 +1,7 @@
 /** The changes that can be made to a node. Each is shown first. */
 
-import { api } from '../../../../../wire/http/api.ts';
 import { quoted } from '../../../../../base/shell/words.ts';
+import { api } from '../../../../../wire/http/api.ts';
 import { call, send } from '../../data/client.ts';
 import { proxyPath, settings } from '../../data/settings.ts';
 import { counted } from '../../data/words.ts';

@@ -1,7 +1,7 @@
 /** All nodes of all datacenters, or one of them. */
 
-import { api, type Target } from '../../../../../wire/http/api.ts';
 import { useMemo } from 'preact/hooks';
+import { api, type Target } from '../../../../../wire/http/api.ts';
 import {
   type CatalogNode,
   type Check,

@@ -1,7 +1,7 @@
 /** The keys of each gossip pool. Asking all members is costly, so this is read once, not followed. */
 
-import { api } from '../../../../../wire/http/api.ts';
 import { useState } from 'preact/hooks';
+import { api } from '../../../../../wire/http/api.ts';
 import { useRead } from '../../data/live.ts';
 import { byText } from '../../data/words.ts';
 import { Button } from '../../parts/controls.tsx';

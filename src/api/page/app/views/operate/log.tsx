@@ -1,8 +1,8 @@
 /** The log of the page's own agent, from the moment the view is opened. */
 
-import { api } from '../../../../../wire/http/api.ts';
 import { signal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { api } from '../../../../../wire/http/api.ts';
 import { ApiError, request, token } from '../../data/client.ts';
 import { claimStream, mayStream, noteUse } from '../../data/windows.ts';
 import { command } from '../../editor/command.ts';

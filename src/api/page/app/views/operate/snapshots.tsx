@@ -1,7 +1,7 @@
 /** Saves the state of a datacenter as a file. */
 
-import { api } from '../../../../../wire/http/api.ts';
 import { useState } from 'preact/hooks';
+import { api } from '../../../../../wire/http/api.ts';
 import { request } from '../../data/client.ts';
 import { useDatacenters } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';

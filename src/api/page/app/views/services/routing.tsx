@@ -1,7 +1,7 @@
 /** The discovery chain of a service as a tree: routes, splits, targets and their failover. */
 
-import { api, type Target as ApiTarget } from '../../../../../wire/http/api.ts';
 import type { ComponentChildren } from 'preact';
+import { type Target as ApiTarget, api } from '../../../../../wire/http/api.ts';
 import { useLive } from '../../data/live.ts';
 import { Icon } from '../../parts/icon.tsx';
 import { Section } from '../../parts/page.tsx';

@@ -1,7 +1,7 @@
 /** Callers and upstreams of a service in all datacenters, each with the intention that decides. */
 
-import { api, type Target } from '../../../../../wire/http/api.ts';
 import type { ComponentChildren } from 'preact';
+import { api, type Target } from '../../../../../wire/http/api.ts';
 import {
   healthOfChecks,
   healthOfSummary,
