@@ -17,10 +17,10 @@ export interface Operations {
   'DELETE /v1/acl/binding-rule/{id}': { values: { id: string; dc?: Text }; body: null; reply: boolean };
   'GET /v1/acl/binding-rules': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; authmethod?: Text }; body: null; reply: readonly (Schemas['ACLBindingRule'])[] };
   'PUT /v1/acl/bootstrap': { values: Record<string, never>; body: Schemas['BootstrapRequestInput']; reply: Readonly<{ ID: string; Name?: string; AccessorID: string; SecretID: string; Description: string; Policies?: readonly (Schemas['ACLLink'])[] | null; Roles?: readonly (Schemas['ACLLink'])[] | null; ServiceIdentities?: readonly (Schemas['ACLServiceIdentity'])[] | null; NodeIdentities?: readonly (Schemas['ACLNodeIdentity'])[] | null; TemplatedPolicies?: readonly (Schemas['ACLTemplatedPolicy'])[] | null; Rules?: string; Local: boolean; AuthMethod?: string; ExpirationTime?: string | null; ExpirationTTL?: string; CreateTime: string; Hash: string | null; CreateIndex: number; ModifyIndex: number }> };
-  'PUT /v1/acl/clone/{secret}': { values: { secret: string; dc?: Text }; body: null; reply: Readonly<{ ID: string }> };
+  'PUT /v1/acl/clone/{id}': { values: { id: string; dc?: Text }; body: null; reply: Readonly<{ ID: string }> };
   'PUT /v1/acl/create': { values: { dc?: Text }; body: Schemas['ACLInput']; reply: Readonly<{ ID: string }> };
-  'PUT /v1/acl/destroy/{secret}': { values: { secret: string; dc?: Text }; body: null; reply: boolean };
-  'GET /v1/acl/info/{secret}': { values: { secret: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: readonly (Schemas['ACL'])[] };
+  'PUT /v1/acl/destroy/{id}': { values: { id: string; dc?: Text }; body: null; reply: boolean };
+  'GET /v1/acl/info/{id}': { values: { id: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: readonly (Schemas['ACL'])[] };
   'GET /v1/acl/list': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: readonly (Schemas['ACL'])[] };
   'POST /v1/acl/login': { values: { dc?: Text }; body: Schemas['ACLLoginParamsInput']; reply: Schemas['ACLToken'] };
   'POST /v1/acl/logout': { values: { dc?: Text }; body: null; reply: boolean };

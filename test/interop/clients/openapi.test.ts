@@ -46,8 +46,8 @@ function recordedBodies(paths: Paths) {
   return readdirSync(RECORDINGS).flatMap((file) => {
     // The recordings have placeholders for the ports of the agent.
     const text = readFileSync(join(RECORDINGS, file), 'utf8').replace(
-      /"\$\{\w+_port\d?\}"/g,
-      '8300',
+      /Port":"\$\{\w+\}"/g,
+      'Port":8300',
     );
     const { exchanges }: Recording = JSON.parse(text);
     return exchanges.flatMap(({ name, request, response, volatile }) => {

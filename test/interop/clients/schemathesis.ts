@@ -2,6 +2,7 @@
  * `npm run fuzz:api -- --examples 50 --seed 1`: Schemathesis makes requests from the OpenAPI
  * document. Each goes to a server of mobius and one of Consul, both started here on loopback. The
  * run fails if only mobius answers 500, or if an answer of mobius does not fit the document.
+ * `CONSUL_BIN` should be 1.9.1, whose statuses mobius keeps: later versions changed some to 400 or 404.
  */
 
 import { spawn } from 'node:child_process';
@@ -78,7 +79,7 @@ const relay = createServer(async (asked, response) => {
   if (ours.status === 504) counts.unanswered += 1;
   if (ours.status === 500 && theirs.status === 500) counts.failedInBoth += 1;
   else if (ours.status === 500) {
-    const kind = `${asked.method} ${asked.url?.split(/[/?]/, 4).join('/')} ${ours.body.subarray(0, 24)}`;
+    const kind = `${asked.method} ${asked.url?.split(/[/?]/, 4).join('/')} ${ours.body.subarray(0, 12)}`;
     const shown = [asked.url, body, ours.body, `Consul: ${theirs.status} ${theirs.body}`];
     findings.set(
       kind,

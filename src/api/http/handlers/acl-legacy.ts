@@ -32,14 +32,14 @@ export const ACL_LEGACY_ROUTES = routesOf(
       body: legacyInput,
       handler: update,
     },
-    'PUT /v1/acl/destroy/{secret}': call({
+    'PUT /v1/acl/destroy/{id}': call({
       says: 'Deletes a legacy token.',
       unnamed: 'Missing ACL',
       rpc: method.ACL_APPLY,
       fields: ({ name }) => ({ Op: 'delete', ACL: LegacyACL.of({ ID: name }) }),
       reply: TRUE,
     }),
-    'GET /v1/acl/info/{secret}': read({
+    'GET /v1/acl/info/{id}': read({
       ...ACL_READ,
       says: 'Shows a legacy token.',
       unnamed: 'Missing ACL',
@@ -48,7 +48,7 @@ export const ACL_LEGACY_ROUTES = routesOf(
       reply: legaciesJson,
       shows: ({ ACLs }) => ACLs,
     }),
-    'PUT /v1/acl/clone/{secret}': {
+    'PUT /v1/acl/clone/{id}': {
       ...SETS,
       says: 'Creates a legacy token with the rules of another one.',
       unnamed: 'Missing ACL',

@@ -59,6 +59,8 @@ export async function deleteEntry(
 }
 
 export async function dryRun(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
+  // The write answers 500 for this, as in Consul.
+  if (!/^\d{0,19}$/.test(http.query.get('cas'))) throw prefixedBadRequest('"cas" must be an index');
   const request = await upsertRequest(http, context);
   if (typeof request === 'string') {
     return dryRunAnswer({ Error: request, Entry: null, Current: null, Checked: 'entry' });

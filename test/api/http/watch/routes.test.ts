@@ -287,6 +287,12 @@ describe('config entries', () => {
     expect((await dryRun(body, query)).Error).toMatch(text);
   });
 
+  it('a dry run refuses a `cas` that is no index', async () => {
+    const asked = { token: ROOT, body: DEFAULTS };
+    const answer = await cluster.ask('leader', 'POST /v1/config-dry-run?cas=-1', asked);
+    expect(answer).toMatchObject({ status: 400, text: 'Bad request: "cas" must be an index' });
+  });
+
   it('with older servers, a dry run checks the entry alone, and the token', async () => {
     const ask = (token: string, body: string) =>
       cluster.simulation.settle(sendToOlder('client', 'POST /v1/config-dry-run', { token, body }));
