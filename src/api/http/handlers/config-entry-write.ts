@@ -128,10 +128,10 @@ async function upsertRequest(
   const body = await http.body();
   const read = textOfFile(body);
   const text = read.ok ? read.text : body.toString('utf8');
-  const cas = http.query.get('cas') === '' ? null : casIndex(http.query.get('cas'));
   try {
     // Every entry in HCL has a `=`. Other texts get the errors of JSON, as from Consul.
     const entry = configEntryOf(parseJson(text.includes('=') ? entryTextAsJson(text) : text));
+    const cas = http.query.get('cas') === '' ? null : casIndex(http.query.get('cas'));
     return requestOf(http, context, 'upsert', entry, cas);
   } catch (error) {
     if (error instanceof JsonDecodeError || error instanceof HclError) return error.message;

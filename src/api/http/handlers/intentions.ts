@@ -15,7 +15,7 @@ import {
   prefixedBadRequest,
 } from '../message.ts';
 import { routesOf } from '../operation.ts';
-import { FAILED_META_HEADERS, refuseNamespace, written } from '../options.ts';
+import { FAILED_META_HEADERS, readOptions, refuseNamespace, written } from '../options.ts';
 import { CACHED, DC, LIST_FILTER, READ, text, texts } from '../parameters.ts';
 import { read, TRUE } from '../plain-operations.ts';
 import { answerRead, shown } from '../read.ts';
@@ -118,14 +118,22 @@ export const INTENTION_ROUTES = routesOf(
 );
 
 async function create(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const ID = await write(http, context, 'create', await legacyBody(http));
+  const ID = await write(http, context, 'create', await legacyBody(http, unreadable));
   return jsonAnswer(createdJson.text({ ID }));
 }
 
-/** Only this route answers an unreadable body with a server error (500). */
-async function legacyBody(http: HttpRequest): Promise<Partial<Intention>> {
-  const refusal = (text: string): HttpError =>
-    new HttpError(500, text.replace(/^Request decode failed/, 'Failed to decode request body'));
+/** Only this operation answers an unreadable body with a server error (500). */
+function unreadable(text: string): HttpError {
+  return new HttpError(
+    500,
+    text.replace(/^Request decode failed/, 'Failed to decode request body'),
+  );
+}
+
+async function legacyBody(
+  http: HttpRequest,
+  refusal: (text: string) => HttpError,
+): Promise<Partial<Intention>> {
   const body = decodedText((await http.body()).toString('utf8'), intentionInput, refusal);
   for (const side of ['SourceNS', 'DestinationNS'] as const) {
     if (body[side] !== '' && body[side] !== NAMESPACE) {
@@ -146,7 +154,7 @@ function fieldsOf(body: InputOf<typeof intentionInput>): Partial<Intention> {
 
 async function byId(http: HttpRequest, context: HttpContext, ID: string): Promise<HttpAnswer> {
   if (http.method === 'PUT') {
-    const wish = { ...(await legacyBody(http)), ID };
+    const wish = { ...(await legacyBody(http, prefixedBadRequest)), ID };
     return jsonAnswer(createdJson.text({ ID: await write(http, context, 'update', wish) }));
   }
   if (http.method === 'DELETE') {
@@ -201,6 +209,8 @@ async function one(
 }
 
 async function match(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
+  // An invalid common parameter (400) comes before the server errors below.
+  readOptions(http, context.agent.own);
   if (!http.query.has('by')) throw new Error("required query parameter 'by' not set");
   const by = http.query.get('by');
   if (by !== 'source' && by !== 'destination') {

@@ -287,6 +287,14 @@ describe('config entries', () => {
     expect((await dryRun(body, query)).Error).toMatch(text);
   });
 
+  it.each([
+    'PUT /v1/config?cas=x',
+    'PUT /v1/connect/intentions/f8dd85eb-94fe-2f5d-26d0-d3407955f5ad',
+    'GET /v1/connect/intentions/match?wait=x',
+  ])('%s with an unreadable body or parameter gets 400, as from Consul', async (line) => {
+    expect((await cluster.ask('leader', line, { token: ROOT, body: '[' })).status).toBe(400);
+  });
+
   it('a dry run refuses a `cas` that is no index', async () => {
     const asked = { token: ROOT, body: DEFAULTS };
     const answer = await cluster.ask('leader', 'POST /v1/config-dry-run?cas=-1', asked);
