@@ -52,7 +52,7 @@ it('autopilot state says why a server cannot vote, also for an obstacle of a lat
   const { port } = agent.address() as AddressInfo;
   const terminal = createMemoryTerminal({ CONSUL_HTTP_ADDR: `127.0.0.1:${port}` });
   const args = ['operator', 'autopilot', 'state'];
-  await runCommandLine('mobius', operatorCommands({} as Disk), args, terminal);
+  await runCommandLine('mobius', operatorCommands(createMemoryDisk()), args, terminal);
   agent.close();
   expect(terminal.stdout().match(/Cannot Vote:.*/g)).toEqual([
     expect.stringMatching(/^Cannot Vote: +its disk refuses writes\. Free space/),
