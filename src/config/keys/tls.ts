@@ -70,7 +70,7 @@ export const TLS_KEYS = {
   ),
   'auto_encrypt.allow_tls': bool(
     false,
-    atStart('actors/assembly/server-parts.ts', 'a server issues certificates to client agents'),
+    atStart('actors/assembly/endpoint-deps.ts', 'a server issues certificates to client agents'),
     { plan: 'autoEncrypt.allowTls', debug: 'AutoEncryptAllowTLS' },
   ),
   'auto_encrypt.dns_san': list(
