@@ -59,7 +59,7 @@ export function serverAcls(
   const { defaultPolicy, downPolicy } = plan.acls;
   const { datacenter } = plan;
   const common = { store: raft.store, clock: world.clock, datacenter, defaultPolicy };
-  const tokens = role.perReign(({ primaryDatacenter }) =>
+  const tokens = role.perEpoch(({ primaryDatacenter }) =>
     datacenter === primaryDatacenter
       ? own
       : new SecondaryTokens({

@@ -38,26 +38,26 @@ export async function adoptFromConsul(deps: Deps, keep: Keeper): Promise<void> {
   if (files.length === 0) return;
   // Without one of its checks, a service could look healthier than it is.
   const refused = new Set<string>();
-  for (const { id, serviceId, complaint } of [
-    ...services.map(({ value: { service }, complaint }) => ({
+  for (const { id, serviceId, violation } of [
+    ...services.map(({ value: { service }, violation }) => ({
       id: service.ID,
       serviceId: service.ID,
-      complaint,
+      violation,
     })),
-    ...checks.map(({ value, complaint }) => ({ ...value, complaint })),
+    ...checks.map(({ value, violation }) => ({ ...value, violation })),
   ]) {
-    if (complaint === null) continue;
+    if (violation === null) continue;
     if (serviceId !== '') refused.add(serviceId);
     log.warn('a registration of Consul is not taken over', {
       id,
       service: serviceId,
-      reason: complaint,
+      reason: violation,
     });
   }
   const taken = services.filter(({ value }) => !refused.has(value.service.ID));
   for (const { value } of taken) await keep.service(value);
-  for (const { value, complaint } of checks) {
-    if (complaint === null && !refused.has(value.serviceId)) await keep.check(value);
+  for (const { value, violation } of checks) {
+    if (violation === null && !refused.has(value.serviceId)) await keep.check(value);
   }
   for (const result of results) await keep.result(result);
   for (const below of ['services', 'checks/state'])

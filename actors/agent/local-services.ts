@@ -7,7 +7,7 @@ import type { Message, Reply } from '../../machines/messages.ts';
 import type { Post } from '../../machines/routes.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { AgentTokens } from '../../src/acl/agent-tokens.ts';
-import { scriptComplaint } from '../../src/agent/local/check-rules.ts';
+import { scriptViolation } from '../../src/agent/local/check-rules.ts';
 import {
   type CheckDefinition,
   type CheckSettings,
@@ -145,8 +145,8 @@ export function createLocalServicesFacade(
   const limit = { timeoutMs: COMMAND_TIMEOUT_MS };
   let view: LocalView = EMPTY_LOCAL_VIEW;
   const refuseScripts = (checks: readonly CheckDefinition[]): void => {
-    const complaint = scriptComplaint(checks, settings);
-    if (complaint !== null) throw new Error(complaint);
+    const violation = scriptViolation(checks, settings);
+    if (violation !== null) throw new Error(violation);
   };
   const viewer = fromCallback<Message<'local-view.changed'>>(({ receive }) =>
     receive((message) => {

@@ -4,7 +4,7 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { charterIn } from '../../src/federation/charter/charter.ts';
 import { foreignDatacenters } from '../../src/federation/replication/announcement.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';
-import { federationChangeEndpoints } from '../../src/server/endpoints/charter-change.ts';
+import { federationChangeEndpoints } from '../../src/server/endpoints/federation-change.ts';
 import type { StepDeps } from '../../src/server/primary/change-steps.ts';
 import { catchUp, standingEndpoint } from '../../src/server/primary/standing.ts';
 import { federationStates } from '../../src/state/store/read/small-tables.ts';

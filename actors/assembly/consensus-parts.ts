@@ -6,7 +6,7 @@ import { joinHostPort, splitHostPort } from '../../src/base/text/host-port.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import { serverOfMember } from '../../src/model/consul-tags.ts';
 import type { MembersView } from '../../src/model/member.ts';
-import { olderServersComplaint, SYSTEM_METADATA } from '../../src/model/server-versions.ts';
+import { olderServersViolation, SYSTEM_METADATA } from '../../src/model/server-versions.ts';
 import { Session, SessionRequest } from '../../src/model/session.ts';
 import type { Dialer } from '../../src/rpc/dialer.ts';
 import { createSnapshotSpool, type SnapshotSpool } from '../../src/rpc/snapshot-spool.ts';
@@ -91,10 +91,10 @@ export function consensusParts(base: Foundation, fsm: Fsm, dialer: Dialer): Cons
 function sparingOlderServers({ views }: Foundation, raftApply: RaftApply): RaftApply {
   return (type, codec, request) => {
     if (type !== COMMAND_TYPES.SystemMetadata) return raftApply(type, codec, request);
-    const complaint = olderServersComplaint(views.lan?.members.values() ?? [], SYSTEM_METADATA);
-    return complaint === null
+    const violation = olderServersViolation(views.lan?.members.values() ?? [], SYSTEM_METADATA);
+    return violation === null
       ? raftApply(type, codec, request)
-      : Promise.reject(new Error(complaint));
+      : Promise.reject(new Error(violation));
   };
 }
 

@@ -2,7 +2,7 @@
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { createViews } from '../../src/base/views.ts';
-import type { Reign } from '../../src/federation/charter/role.ts';
+import type { PrimaryEpoch } from '../../src/federation/charter/role.ts';
 import { AclReplicationState } from '../../src/federation/replication/acl-status.ts';
 import type { Copies } from '../../src/federation/replication/copies.ts';
 import { configInFile } from '../../src/model/ca/provider-config.ts';
@@ -49,7 +49,7 @@ export function federationParts(
   const { plan, bus, log } = base;
   const { datacenter, primaryDatacenter } = plan;
   const lasting = { base, raft, rpc, primary, copies };
-  const current = base.role.perReign((reign) => partsOfReign(lasting, reign));
+  const current = base.role.perEpoch((epoch) => partsOfEpoch(lasting, epoch));
   const support = createFederationSupportActor({
     log: log.child('federation-support'),
     store: raft.store,
@@ -73,16 +73,16 @@ export function federationParts(
   };
 }
 
-function partsOfReign({ base, rpc, primary, copies, ...lasting }: Lasting, reign: Reign) {
+function partsOfEpoch({ base, rpc, primary, copies, ...lasting }: Lasting, epoch: PrimaryEpoch) {
   const { plan, role, world, bus } = base;
-  const { datacenter, primaryDatacenter } = reign;
+  const { datacenter, primaryDatacenter } = epoch;
   const isPrimary = datacenter === primaryDatacenter;
-  const { checked, raftApply } = primary.copying(reign);
+  const { checked, raftApply } = primary.copying(epoch);
   const raft = { ...lasting.raft, raftApply };
   const log = base.log.child('leader-duties');
   const join = createViews({ losses: [] as readonly Loss[] });
   const publishLosses = join.own('losses');
-  const acls = isPrimary ? undefined : replicatedAcls(base, reign);
+  const acls = isPrimary ? undefined : replicatedAcls(base, epoch);
   const entries = plan.definitions.configEntries;
   const lanMembers = () => base.views.lan?.members.values() ?? [];
   const hasEntries = entries.length > 0 && isPrimary && role.configured === datacenter;
@@ -146,7 +146,7 @@ function authorityDuties(
 /** State of the ACL replication in a secondary datacenter; `undefined` where there is none. */
 function replicatedAcls(
   base: Foundation,
-  { primaryDatacenter }: Reign,
+  { primaryDatacenter }: PrimaryEpoch,
 ): ReplicatedAcls | undefined {
   const { plan, role, world } = base;
   if (!plan.acls.enabled) return undefined;

@@ -5,7 +5,7 @@ import {
   startingState,
 } from '../../machines/agent/local-services.steps.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import { scriptComplaint } from '../../src/agent/local/check-rules.ts';
+import { scriptViolation } from '../../src/agent/local/check-rules.ts';
 import type { CheckSettings, LocalView } from '../../src/agent/local/definitions.ts';
 import { fileDefinitions, withChosenPorts } from '../../src/agent/local/file-definitions.ts';
 import { localView } from '../../src/agent/local/state.ts';
@@ -128,9 +128,9 @@ function storeFor({ plan, world: { disk, clock } }: Foundation, log: Log): Local
 function allowedOf(kept: LocalView, settings: CheckSettings, log: Log): LocalView {
   const checks = new Map(kept.checks);
   for (const [id, { definition }] of kept.checks) {
-    const complaint = scriptComplaint([definition], settings);
-    if (complaint === null) continue;
-    log.warn('a check is not restored', { check: id, reason: complaint });
+    const violation = scriptViolation([definition], settings);
+    if (violation === null) continue;
+    log.warn('a check is not restored', { check: id, reason: violation });
     checks.delete(id);
   }
   return { ...kept, checks };

@@ -5,7 +5,7 @@
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { storedCharter } from '../../src/federation/charter/charter.ts';
-import { type Reign, withCurrentPrimary } from '../../src/federation/charter/role.ts';
+import { type PrimaryEpoch, withCurrentPrimary } from '../../src/federation/charter/role.ts';
 import {
   announcedConflicts,
   silentDatacenters,
@@ -48,8 +48,8 @@ export interface PrimaryParts {
   /** A stamp with the whole history. */
   readonly stamp: () => Promise<PrimaryStamp | null>;
   readonly snapshots: Pick<LocalSnapshots, 'restoring'>;
-  /** For all calls whose answers a secondary copies in that reign, and for writing them. */
-  readonly copying: (reign: Reign) => { checked: CheckedCalls; raftApply: RaftApply };
+  /** For all calls whose answers a secondary copies in that epoch, and for writing them. */
+  readonly copying: (epoch: PrimaryEpoch) => { checked: CheckedCalls; raftApply: RaftApply };
   /** Disagreements about the primary, as this server knows them. */
   readonly conflicts: () => readonly PrimaryConflict[];
   readonly methods: readonly ServedMethod[];
@@ -100,7 +100,7 @@ export function primaryParts(
         return restorePrimary({ ...common, lineage }, shared, replaceAll);
       },
     },
-    copying: (reign) => copying(plan, common, rpc, reign, succession.copyingIn(reign)),
+    copying: (epoch) => copying(plan, common, rpc, epoch, succession.copyingIn(epoch)),
     conflicts: () => conflictsOf(base, common),
     methods: charter.methods,
     duties: () => [
@@ -137,7 +137,7 @@ function copying(
   { connect }: Foundation['plan'],
   { rpc, store, clock }: Common,
   { router }: ServerRpcParts,
-  { primaryDatacenter }: Reign,
+  { primaryDatacenter }: PrimaryEpoch,
   raftApply: RaftApply,
 ) {
   const server = (): string | undefined =>

@@ -5,7 +5,7 @@ import { configBootstrapMachine } from '../../machines/leader/config-bootstrap.t
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { ConfigEntryRequest, type ConfigEntryRow } from '../../src/model/config-entry.ts';
 import type { Member } from '../../src/model/member.ts';
-import { featureOfEntry, olderServersComplaint } from '../../src/model/server-versions.ts';
+import { featureOfEntry, olderServersViolation } from '../../src/model/server-versions.ts';
 import { writeInAnyOrder } from '../../src/state/fsm/any-order.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import { closeOlderIntentions } from '../../src/state/fsm/intention-format.ts';
@@ -51,10 +51,10 @@ async function writeMissing(deps: ConfigBootstrapDeps, signal: AbortSignal): Pro
   const missing = entries.filter(
     ({ Kind, Name }) => configEntry(store.view(), Kind, Name).result === null,
   );
-  const complaintOf = (entry: ConfigEntryRow): string | null =>
-    olderServersComplaint(deps.lanMembers?.() ?? [], featureOfEntry(entry));
-  const known = missing.filter((entry) => complaintOf(entry) === null);
-  const [complaint] = missing.flatMap((entry) => complaintOf(entry) ?? []);
+  const violationOf = (entry: ConfigEntryRow): string | null =>
+    olderServersViolation(deps.lanMembers?.() ?? [], featureOfEntry(entry));
+  const known = missing.filter((entry) => violationOf(entry) === null);
+  const [violation] = missing.flatMap((entry) => violationOf(entry) ?? []);
   if (known.some(({ Kind }) => Kind === SERVICE_INTENTIONS)) await closeOlderIntentions(deps);
   await writeInAnyOrder(known, {
     attempt: ({ Kind, Name }) => `Failed to apply configuration entry "${Kind}" / "${Name}"`,
@@ -68,5 +68,5 @@ async function writeMissing(deps: ConfigBootstrapDeps, signal: AbortSignal): Pro
       log.info('wrote a config entry of the configuration', { kind: Kind, name: Name });
     },
   });
-  if (complaint !== undefined) throw new Error(complaint);
+  if (violation !== undefined) throw new Error(violation);
 }

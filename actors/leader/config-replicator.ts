@@ -10,7 +10,7 @@ import { CONFIG_ENTRY_KINDS, type ConfigEntryRow, MESH } from '../../src/model/c
 import { FOREIGN_KINDS } from '../../src/model/config-entry-foreign.ts';
 import { ConfigEntryListAllRequest } from '../../src/model/config-entry-rpc.ts';
 import type { Member } from '../../src/model/member.ts';
-import { featureOfKind, olderServersComplaint } from '../../src/model/server-versions.ts';
+import { featureOfKind, olderServersViolation } from '../../src/model/server-versions.ts';
 import { reasonOf } from '../../src/rpc/errors.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { ACL_AUTHORIZE } from '../../src/rpc/methods/acl.ts';
@@ -89,7 +89,7 @@ function heldKinds(
 ): ReadonlyMap<string, string> {
   const held = new Map<string, string>();
   for (const kind of new Set(entries.map(({ Kind }) => Kind))) {
-    const reason = olderServersComplaint(deps.lanMembers?.() ?? [], featureOfKind(kind));
+    const reason = olderServersViolation(deps.lanMembers?.() ?? [], featureOfKind(kind));
     if (reason !== null) held.set(kind, reason);
   }
   return held;

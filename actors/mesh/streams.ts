@@ -10,7 +10,7 @@ import {
 import { LISTENER_TYPE } from '../../src/mesh/xds/envoy.ts';
 import type { XdsStream } from '../../src/mesh/xds/grpc.ts';
 import type { ProxyRequest } from '../../src/mesh/xds/protocol.ts';
-import { requestComplaint, UnregisteredStreams } from '../../src/mesh/xds/stream-limits.ts';
+import { requestViolation, UnregisteredStreams } from '../../src/mesh/xds/stream-limits.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { limitedWarnings } from '../../src/world/log/repeats.ts';
 import type { Clock, TimerId } from '../../src/world/world.ts';
@@ -105,8 +105,8 @@ export class ProxyStreams {
   #enforceLimits(open: Open, request: ProxyRequest, named: string): void {
     const { context } = open.actor.getSnapshot();
     const proxy = context.proxy || named;
-    const complaint = requestComplaint(context.exchange.types, request, named);
-    if (complaint !== null) this.#refuse(open, complaint);
+    const violation = requestViolation(context.exchange.types, request, named);
+    if (violation !== null) this.#refuse(open, violation);
     else if (context.resources.size > 0 || this.#options.isRegistered(proxy)) {
       this.#unregistered.forget(open);
     } else {

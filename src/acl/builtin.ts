@@ -81,18 +81,18 @@ export function anonymousToken(createTime: GoTime): ACLToken {
 }
 
 /** A token that may do everything. */
-export function managementToken(wish: {
+export function managementToken(options: {
   readonly accessor: string;
   readonly secret: string;
   readonly description: string;
   readonly createTime?: GoTime;
 }): ACLToken {
   const token = ACLToken.of({
-    AccessorID: wish.accessor,
-    SecretID: wish.secret,
-    Description: wish.description,
+    AccessorID: options.accessor,
+    SecretID: options.secret,
+    Description: options.description,
     Policies: [{ ID: GLOBAL_MANAGEMENT_ID, Name: '' }],
-    CreateTime: wish.createTime ?? ZERO_TIME,
+    CreateTime: options.createTime ?? ZERO_TIME,
     // Clients and servers before Consul 1.11 recognise such tokens by this type.
     Type: 'management',
   });

@@ -116,7 +116,7 @@ export function templatePolicy(use: TemplateUse, datacenters: readonly string[] 
 }
 
 /** Why a token or a role cannot have this; `null` if it can. */
-export function templateComplaint(use: TemplateUse): string | null {
+export function templateViolation(use: TemplateUse): string | null {
   const template = POLICY_TEMPLATES.get(use.TemplateName);
   const named = JSON.stringify(use.TemplateName);
   if (template === undefined) {

@@ -60,14 +60,14 @@ export const GATEWAY_FLAGS: readonly FlagSpec[] = [
   },
 ];
 
-export interface GatewayWish {
+export interface GatewayOptions {
   /** `mesh`, `terminating`, `ingress`; '' for a proxy that is no gateway. */
   readonly kind: string;
   readonly registers: boolean;
 }
 
 /** Throws for invalid combinations, with Consul's texts and in Consul's order. */
-export function checkGatewayFlags(flags: Flags): GatewayWish {
+export function checkGatewayFlags(flags: Flags): GatewayOptions {
   const old = flags.bool('mesh-gateway');
   if (old && flags.has('gateway')) {
     throw refusal(

@@ -16,14 +16,14 @@ export function entriesInFiles(
   issues: ConfigIssue[],
 ): readonly ConfigEntryRow[] {
   return written.flatMap((one, place) => {
-    const entry = entryOrComplaint(one);
+    const entry = entryOrViolation(one);
     if (typeof entry !== 'string') return [entry];
     issues.push(buildIssue('config-entry.invalid', `${KEY}[${place}]: ${entry}`, KEY));
     return [];
   });
 }
 
-function entryOrComplaint(written: unknown): ConfigEntryRow | string {
+function entryOrViolation(written: unknown): ConfigEntryRow | string {
   try {
     const entry = configEntryOf(parseJson(JSON.stringify(written)));
     // The first one: only where there is none yet.

@@ -4,9 +4,9 @@
  */
 
 import type { ServiceDescription, SidecarDescription } from '../agent/local/described-service.ts';
-import { proxyComplaints, weightsComplaint } from '../agent/local/registration.ts';
+import { proxyViolations, weightsViolation } from '../agent/local/registration.ts';
 import { joinedErrors } from '../base/errors/joined.ts';
-import { serviceMetaComplaint } from '../model/metadata.ts';
+import { serviceMetaViolation } from '../model/metadata.ts';
 import { type ConfigIssue, ruleIssue, valueIssue } from './issues.ts';
 
 const MESH_GATEWAY_MODES: ReadonlySet<string> = new Set(['', 'none', 'local', 'remote']);
@@ -15,21 +15,21 @@ export function checkServices(services: readonly ServiceDescription[]): readonly
   return services.flatMap((service) => {
     const sidecar = service.Connect?.SidecarService ?? null;
     const issues = [
-      ...valueComplaints(service),
-      ...(sidecar === null ? [] : [...valueComplaints(sidecar), ...sidecarComplaints(sidecar)]),
+      ...valueViolations(service),
+      ...(sidecar === null ? [] : [...valueViolations(sidecar), ...sidecarViolations(sidecar)]),
     ].map((text) => valueIssue('definition.invalid', 'services', text));
-    const complaints = proxyComplaints(service);
-    if (complaints.length === 0) return issues;
-    const text = `service ${JSON.stringify(service.Name)}: ${joinedErrors(complaints)}`;
+    const violations = proxyViolations(service);
+    if (violations.length === 0) return issues;
+    const text = `service ${JSON.stringify(service.Name)}: ${joinedErrors(violations)}`;
     return [...issues, ruleIssue('definition.rule', text, 'services')];
   });
 }
 
-function valueComplaints(service: SidecarDescription): readonly string[] {
+function valueViolations(service: SidecarDescription): readonly string[] {
   const { Name, Kind, Meta, Weights } = service;
   const { MeshGateway, Upstreams } = service.Proxy ?? {};
-  const meta = serviceMetaComplaint(Kind, Meta);
-  const weights = Weights === null ? null : weightsComplaint(Weights);
+  const meta = serviceMetaViolation(Kind, Meta);
+  const weights = Weights === null ? null : weightsViolation(Weights);
   const modes = [MeshGateway, ...(Upstreams ?? []).map((one) => one.MeshGateway)]
     .map((gateway) => gateway?.Mode ?? '')
     .filter((mode) => !MESH_GATEWAY_MODES.has(mode));
@@ -40,7 +40,7 @@ function valueComplaints(service: SidecarDescription): readonly string[] {
   ];
 }
 
-function sidecarComplaints({ ID, Connect }: SidecarDescription): readonly string[] {
+function sidecarViolations({ ID, Connect }: SidecarDescription): readonly string[] {
   const nested = (Connect?.SidecarService ?? null) !== null;
   return [
     ...(ID === '' ? [] : ["sidecar_service can't specify an ID"]),

@@ -6,7 +6,7 @@
 
 import { checkRegistrationInput, serviceFileInput } from '../agent/local/bodies.ts';
 import type { ServiceDescription, SidecarDescription } from '../agent/local/described-service.ts';
-import { durationComplaint, parseGoDuration } from '../base/go/duration.ts';
+import { durationViolation, parseGoDuration } from '../base/go/duration.ts';
 import { JsonNumber, type JsonValue } from '../base/json/parse.ts';
 import type { InputOf, InputShape } from '../model/json/input.ts';
 import { type ConfigIssue, fileIssue, valueIssue } from './issues.ts';
@@ -178,7 +178,7 @@ class DefinitionReader {
     if (typeof value !== 'string') return this.#mismatch('string', value, path);
     if (value === '' || parseGoDuration(value) !== null) return value === '' ? null : value;
     const name = `check[${id}]${path.slice(path.lastIndexOf('.'))}`;
-    const text = `${name}: invalid duration: ${JSON.stringify(value)}: ${durationComplaint(value)}`;
+    const text = `${name}: invalid duration: ${JSON.stringify(value)}: ${durationViolation(value)}`;
     this.invalid.push(valueIssue('duration.invalid', path, text));
     return null;
   }

@@ -4,7 +4,7 @@
  */
 
 import { readGatewayAddress } from '../federation/gateway-address.ts';
-import { authorityComplaint } from '../model/ca/provider-config.ts';
+import { authorityViolation } from '../model/ca/provider-config.ts';
 import { addressOf } from '../model/ca/vault-config.ts';
 import { autoConfigRules } from './auto-config-rules.ts';
 import { type ConfigIssue, ruleIssue, warning } from './issues.ts';
@@ -162,7 +162,7 @@ function authorityRules({ connect, role }: AgentPlan): readonly (ConfigIssue | f
     return [ruleIssue('ca_provider', `${caProvider} is not a valid CA provider`)];
   }
   if (role === 'client') return [];
-  const text = authorityComplaint(caProvider, caConfig);
+  const text = authorityViolation(caProvider, caConfig);
   const each = (key: string, values: readonly string[], wanted: string) =>
     values.map((value) =>
       ruleIssue(key, `connect.${key}: "${value}" is not ${wanted}`, `connect.${key}`),

@@ -3,7 +3,7 @@
  * when the key gets one. The texts are Consul's.
  */
 
-import { durationComplaint, parseGoDuration } from '../base/go/duration.ts';
+import { durationViolation, parseGoDuration } from '../base/go/duration.ts';
 import { cipherChoice } from '../wire/tls/ciphers.ts';
 import type { Fragment } from './fragment.ts';
 import { type ConfigIssue, ruleIssue, valueIssue } from './issues.ts';
@@ -34,7 +34,7 @@ function problemsOf(key: string, value: unknown): readonly ConfigIssue[] {
 
 function durationProblem(key: string, value: string): readonly ConfigIssue[] {
   if (parseGoDuration(value) !== null) return [];
-  const text = `${key}: invalid duration: ${JSON.stringify(value)}: ${durationComplaint(value)}`;
+  const text = `${key}: invalid duration: ${JSON.stringify(value)}: ${durationViolation(value)}`;
   return [valueIssue('duration.invalid', key, text)];
 }
 

@@ -19,7 +19,7 @@ export type AccessLogs = TypeOf<typeof AccessLogs>;
 const OUTPUTS = ['', 'stdout', 'stderr', 'file'];
 
 /** The error in the words of Consul 1.16; `null` for valid settings. */
-export function accessLogsComplaint(logs: AccessLogs | null): string | null {
+export function accessLogsViolation(logs: AccessLogs | null): string | null {
   if (logs === null) return null;
   const { Type, Path, JSONFormat, TextFormat } = logs;
   if (!OUTPUTS.includes(Type)) return `invalid access log type: ${Type}`;

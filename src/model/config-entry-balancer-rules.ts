@@ -12,7 +12,7 @@ export function isHashBased(balancer: LoadBalancer | null): boolean {
 }
 
 /** Returns `null` for valid settings. */
-export function loadBalancerComplaint(balancer: LoadBalancer): string | null {
+export function loadBalancerViolation(balancer: LoadBalancer): string | null {
   const { Policy, RingHashConfig, LeastRequestConfig } = balancer;
   const policies = balancer.HashPolicies ?? [];
   const policy = JSON.stringify(Policy);
@@ -27,13 +27,13 @@ export function loadBalancerComplaint(balancer: LoadBalancer): string | null {
     return `Bad LoadBalancer configuration: HashPolicies specified for non-hash-based Policy: ${policy}`;
   }
   for (const [at, one] of policies.entries()) {
-    const complaint = hashPolicyComplaint(one);
-    if (complaint !== null) return `Bad LoadBalancer HashPolicy[${at}]: ${complaint}`;
+    const violation = hashPolicyViolation(one);
+    if (violation !== null) return `Bad LoadBalancer HashPolicy[${at}]: ${violation}`;
   }
   return null;
 }
 
-function hashPolicyComplaint({
+function hashPolicyViolation({
   Field,
   FieldValue,
   SourceIP,

@@ -1,37 +1,37 @@
 /** Validates `service-defaults` and `proxy-defaults`. */
 
 import { joinedErrors } from '../base/errors/joined.ts';
-import { accessLogsComplaint } from './access-logs.ts';
+import { accessLogsViolation } from './access-logs.ts';
 import type { ProxyDefaultsEntry, ServiceDefaultsEntry } from './config-entry-defaults.ts';
-import { failoverPolicyComplaint, localityComplaint } from './config-entry-paid.ts';
-import { balanceComplaint, upstreamComplaints } from './upstream-settings.ts';
+import { failoverPolicyViolation, localityViolation } from './config-entry-paid.ts';
+import { balanceViolation, upstreamViolations } from './upstream-settings.ts';
 
 /** Envoy refuses a listener with a higher limit. */
 export const REQUEST_HEADERS_KB_MAX = 8192;
 const PORT_MAX = 65_535;
 
-export function serviceDefaultsComplaint(entry: ServiceDefaultsEntry): string | null {
-  const complaints = [
-    balanceComplaint('balance_inbound_connections', entry.BalanceInboundConnections),
-    ...upstreamComplaints(entry.UpstreamConfig),
-    destinationComplaint(entry),
+export function serviceDefaultsViolation(entry: ServiceDefaultsEntry): string | null {
+  const violations = [
+    balanceViolation('balance_inbound_connections', entry.BalanceInboundConnections),
+    ...upstreamViolations(entry.UpstreamConfig),
+    destinationViolation(entry),
     (entry.MaxRequestHeadersKB ?? 0) > REQUEST_HEADERS_KB_MAX
       ? `MaxRequestHeadersKB must be at most ${REQUEST_HEADERS_KB_MAX}`
       : null,
   ].filter((one) => one !== null);
-  return modesComplaint(entry) ?? (complaints.length === 0 ? null : joinedErrors(complaints));
+  return modesViolation(entry) ?? (violations.length === 0 ? null : joinedErrors(violations));
 }
 
-export function proxyDefaultsComplaint(entry: ProxyDefaultsEntry): string | null {
+export function proxyDefaultsViolation(entry: ProxyDefaultsEntry): string | null {
   return (
-    accessLogsComplaint(entry.AccessLogs) ??
-    failoverPolicyComplaint(entry.FailoverPolicy) ??
-    localityComplaint(entry.PrioritizeByLocality) ??
-    modesComplaint(entry)
+    accessLogsViolation(entry.AccessLogs) ??
+    failoverPolicyViolation(entry.FailoverPolicy) ??
+    localityViolation(entry.PrioritizeByLocality) ??
+    modesViolation(entry)
   );
 }
 
-function modesComplaint(entry: ServiceDefaultsEntry | ProxyDefaultsEntry): string | null {
+function modesViolation(entry: ServiceDefaultsEntry | ProxyDefaultsEntry): string | null {
   const oneOf = (name: 'Mode' | 'MutualTLSMode', first: string, second: string): string | null =>
     ['', first, second].includes(entry[name])
       ? null
@@ -39,7 +39,7 @@ function modesComplaint(entry: ServiceDefaultsEntry | ProxyDefaultsEntry): strin
   return oneOf('Mode', 'direct', 'transparent') ?? oneOf('MutualTLSMode', 'strict', 'permissive');
 }
 
-function destinationComplaint({
+function destinationViolation({
   Destination,
   UpstreamConfig,
 }: ServiceDefaultsEntry): string | null {

@@ -5,26 +5,26 @@ import { type MsgpackAny, MsgpackReader } from '../wire/msgpack/reader.ts';
 import { decode, encode } from '../wire/msgpack/schema.ts';
 import { type ConfigEntryRow, configEntryRow, MESH } from './config-entry.ts';
 import { ProxyDefaultsEntry, ServiceDefaultsEntry } from './config-entry-defaults.ts';
-import { proxyDefaultsComplaint, serviceDefaultsComplaint } from './config-entry-defaults-rules.ts';
+import { proxyDefaultsViolation, serviceDefaultsViolation } from './config-entry-defaults-rules.ts';
 import { FOREIGN_KINDS } from './config-entry-foreign.ts';
-import { MeshEntry, meshComplaint } from './config-entry-mesh.ts';
-import { metaComplaint } from './config-entry-meta-rules.ts';
-import { resolverComplaint } from './config-entry-resolver-rules.ts';
-import { normalizedRouter, routerComplaint } from './config-entry-router-rules.ts';
+import { MeshEntry, meshViolation } from './config-entry-mesh.ts';
+import { metaViolation } from './config-entry-meta-rules.ts';
+import { resolverViolation } from './config-entry-resolver-rules.ts';
+import { normalizedRouter, routerViolation } from './config-entry-router-rules.ts';
 import {
   ServiceResolverEntry,
   ServiceRouterEntry,
   ServiceSplitterEntry,
 } from './config-entry-routing.ts';
-import { normalizedSplitter, splitterComplaint } from './config-entry-splitter-rules.ts';
+import { normalizedSplitter, splitterViolation } from './config-entry-splitter-rules.ts';
 import { IngressGatewayEntry, TerminatingGatewayEntry } from './gateway-entries.ts';
 import {
-  ingressComplaint,
+  ingressViolation,
   normalizedIngress,
-  terminatingComplaint,
+  terminatingViolation,
 } from './gateway-entry-rules.ts';
 import { ServiceIntentions } from './intention.ts';
-import { normalizedSources, sourcesComplaint } from './intention-rules.ts';
+import { normalizedSources, sourcesViolation } from './intention-rules.ts';
 import { BOOKKEEPING, isMap, laterPaths, saysNothing } from './later-fields.ts';
 import { normalizedUpstreams } from './upstream-settings.ts';
 
@@ -42,18 +42,18 @@ interface EntryKind {
 
 export type PreparedEntry =
   | { readonly ok: true; readonly body: Uint8Array }
-  | { readonly ok: false; readonly complaint: string };
+  | { readonly ok: false; readonly violation: string };
 
 function kind<Entry extends AnyEntry>(
   Kind: string,
   codec: Codec<Entry>,
   normalized: (entry: Entry) => Entry,
-  complaintOf: (entry: Entry) => string | null | undefined,
+  violationOf: (entry: Entry) => string | null | undefined,
 ): readonly [string, EntryKind] {
   const prepare = (body: Uint8Array): PreparedEntry => {
     const entry = { ...normalized(decode(codec, body)), Kind };
-    const complaint = complaintOf(entry) ?? metaComplaint(entry.Meta);
-    if (complaint !== null) return { ok: false, complaint };
+    const violation = violationOf(entry) ?? metaViolation(entry.Meta);
+    if (violation !== null) return { ok: false, violation };
     return { ok: true, body: encode(codec, entry) };
   };
   const unknown = (body: Uint8Array): readonly string[] => {
@@ -76,19 +76,19 @@ const KINDS: ReadonlyMap<string, EntryKind> = new Map([
       Protocol: entry.Protocol.toLowerCase(),
       UpstreamConfig: normalizedUpstreams(entry.UpstreamConfig),
     }),
-    serviceDefaultsComplaint,
+    serviceDefaultsViolation,
   ),
   kind(
     'proxy-defaults',
     ProxyDefaultsEntry,
     (entry) => ({ ...entry, Name: 'global' }),
-    proxyDefaultsComplaint,
+    proxyDefaultsViolation,
   ),
-  kind('service-router', ServiceRouterEntry, normalizedRouter, routerComplaint),
-  kind('service-splitter', ServiceSplitterEntry, normalizedSplitter, splitterComplaint),
-  kind('service-resolver', ServiceResolverEntry, unchanged, resolverComplaint),
-  kind('ingress-gateway', IngressGatewayEntry, normalizedIngress, ingressComplaint),
-  kind('terminating-gateway', TerminatingGatewayEntry, unchanged, terminatingComplaint),
+  kind('service-router', ServiceRouterEntry, normalizedRouter, routerViolation),
+  kind('service-splitter', ServiceSplitterEntry, normalizedSplitter, splitterViolation),
+  kind('service-resolver', ServiceResolverEntry, unchanged, resolverViolation),
+  kind('ingress-gateway', IngressGatewayEntry, normalizedIngress, ingressViolation),
+  kind('terminating-gateway', TerminatingGatewayEntry, unchanged, terminatingViolation),
   kind(
     'service-intentions',
     ServiceIntentions,
@@ -96,9 +96,9 @@ const KINDS: ReadonlyMap<string, EntryKind> = new Map([
       ...entry,
       Sources: normalizedSources(entry.Name, entry.Sources ?? [], 'without IDs'),
     }),
-    ({ Name, Sources }) => sourcesComplaint(Name, Sources ?? [], 'without IDs'),
+    ({ Name, Sources }) => sourcesViolation(Name, Sources ?? [], 'without IDs'),
   ),
-  kind(MESH, MeshEntry, (entry) => ({ ...entry, Name: MESH }), meshComplaint),
+  kind(MESH, MeshEntry, (entry) => ({ ...entry, Name: MESH }), meshViolation),
 ]);
 
 /** A client's entry in the form in which it is stored, or the reason why it is refused. */
@@ -110,7 +110,7 @@ export function keptEntry(row: ConfigEntryRow): ConfigEntryRow | string {
   const entryKind = KINDS.get(row.Kind);
   if (entryKind === undefined) return `invalid config entry kind: ${row.Kind}`;
   const prepared = entryKind.prepare(row.body);
-  return prepared.ok ? configEntryRow(prepared.body) : prepared.complaint;
+  return prepared.ok ? configEntryRow(prepared.body) : prepared.violation;
 }
 
 /**

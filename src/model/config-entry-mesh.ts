@@ -79,12 +79,12 @@ export const CIPHER_SUITES: ReadonlyMap<string, string> = new Map([
   ['TLS_RSA_WITH_AES_256_CBC_SHA', 'AES256-SHA'],
 ]);
 
-export function meshComplaint({ TLS, HTTP }: MeshEntry): string | null {
+export function meshViolation({ TLS, HTTP }: MeshEntry): string | null {
   const paths = HTTP?.Incoming?.RequestNormalization;
   const at = 'HTTP.Incoming.RequestNormalization';
   return (
-    tlsComplaint('TLS.Incoming', TLS?.Incoming) ??
-    tlsComplaint('TLS.Outgoing', TLS?.Outgoing) ??
+    tlsViolation('TLS.Incoming', TLS?.Incoming) ??
+    tlsViolation('TLS.Outgoing', TLS?.Outgoing) ??
     oneOf(
       `${at}.PathWithEscapedSlashesAction`,
       paths?.PathWithEscapedSlashesAction,
@@ -99,7 +99,7 @@ export function meshComplaint({ TLS, HTTP }: MeshEntry): string | null {
 }
 
 /** `at` is the path of the settings, for the text. */
-export function tlsComplaint(at: string, tls: MeshTls | null | undefined): string | null {
+export function tlsViolation(at: string, tls: MeshTls | null | undefined): string | null {
   if (tls == null) return null;
   const { TLSMinVersion: min, TLSMaxVersion: max } = tls;
   const suites = tls.CipherSuites ?? [];
@@ -107,7 +107,7 @@ export function tlsComplaint(at: string, tls: MeshTls | null | undefined): strin
     oneOf(`${at}.TLSMinVersion`, min, TLS_VERSIONS),
     oneOf(`${at}.TLSMaxVersion`, max, TLS_VERSIONS),
     ...suites.map((suite) => oneOf(`${at}.CipherSuites`, suite || ' ', [...CIPHER_SUITES.keys()])),
-  ].find((complaint) => complaint !== null);
+  ].find((violation) => violation !== null);
   if (unknown !== undefined) return unknown;
   const rank = (version: string): number => TLS_VERSIONS.indexOf(version);
   if (rank(max) > 0 && rank(max) < rank(min)) {

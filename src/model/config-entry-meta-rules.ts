@@ -7,18 +7,18 @@ const KEY_BYTES_MAX = 128;
 const VALUE_BYTES_MAX = 512;
 
 /** Returns `null` for valid metadata. */
-export function metaComplaint(meta: Readonly<Record<string, string>> | null): string | null {
+export function metaViolation(meta: Readonly<Record<string, string>> | null): string | null {
   const pairs = Object.entries(meta ?? {});
-  const complaints: string[] = [];
-  if (pairs.length > PAIRS_MAX) complaints.push(`Meta exceeds maximum element count ${PAIRS_MAX}`);
+  const violations: string[] = [];
+  if (pairs.length > PAIRS_MAX) violations.push(`Meta exceeds maximum element count ${PAIRS_MAX}`);
   for (const [key, value] of pairs) {
     const quoted = JSON.stringify(key);
     if (Buffer.byteLength(key) > KEY_BYTES_MAX) {
-      complaints.push(`Meta key ${quoted} exceeds maximum length ${KEY_BYTES_MAX}`);
+      violations.push(`Meta key ${quoted} exceeds maximum length ${KEY_BYTES_MAX}`);
     }
     if (Buffer.byteLength(value) > VALUE_BYTES_MAX) {
-      complaints.push(`Meta value for key ${quoted} exceeds maximum length ${VALUE_BYTES_MAX}`);
+      violations.push(`Meta value for key ${quoted} exceeds maximum length ${VALUE_BYTES_MAX}`);
     }
   }
-  return complaints.length === 0 ? null : joinedErrors(complaints);
+  return violations.length === 0 ? null : joinedErrors(violations);
 }

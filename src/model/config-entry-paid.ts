@@ -2,15 +2,15 @@
 
 type WithMode = { readonly Mode: string } | null;
 
-export function partitionComplaint({ Partition }: { readonly Partition: string }): string | null {
+export function partitionViolation({ Partition }: { readonly Partition: string }): string | null {
   return onlyValue('Partition', Partition, 'default');
 }
 
-export function failoverPolicyComplaint(policy: WithMode): string | null {
+export function failoverPolicyViolation(policy: WithMode): string | null {
   return onlyValue('the failover policy', policy?.Mode ?? '', 'sequential');
 }
 
-export function localityComplaint(policy: WithMode): string | null {
+export function localityViolation(policy: WithMode): string | null {
   return onlyValue('PrioritizeByLocality', policy?.Mode ?? '', 'none');
 }
 

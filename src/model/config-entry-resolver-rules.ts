@@ -1,8 +1,8 @@
 /** Validates `service-resolver` entries, with the error texts of Consul 1.9. */
 
 import { goDurationText } from '../base/go/duration.ts';
-import { loadBalancerComplaint } from './config-entry-balancer-rules.ts';
-import { failoverPolicyComplaint, localityComplaint } from './config-entry-paid.ts';
+import { loadBalancerViolation } from './config-entry-balancer-rules.ts';
+import { failoverPolicyViolation, localityViolation } from './config-entry-paid.ts';
 import type {
   ResolverFailover,
   ResolverRedirect,
@@ -15,31 +15,31 @@ const SUBSET_CHARACTERS_MAX = 63;
 const SUBSET = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/;
 
 /** Why an entry is refused; `null` for a valid one. */
-export function resolverComplaint(entry: ServiceResolverEntry): string | null {
+export function resolverViolation(entry: ServiceResolverEntry): string | null {
   const { Name, DefaultSubset, LoadBalancer } = entry;
   if (Name === '') return 'Name is required';
-  const complaint = subsetsComplaint(entry);
-  if (complaint !== null) return complaint;
+  const violation = subsetsViolation(entry);
+  if (violation !== null) return violation;
   if (DefaultSubset !== '' && !hasSubset(entry, DefaultSubset)) {
     return `DefaultSubset ${JSON.stringify(DefaultSubset)} is not a valid subset`;
   }
   const wrong =
-    localityComplaint(entry.PrioritizeByLocality) ??
-    redirectComplaint(entry) ??
-    failoversComplaint(entry);
+    localityViolation(entry.PrioritizeByLocality) ??
+    redirectViolation(entry) ??
+    failoversViolation(entry);
   if (wrong !== null) return wrong;
   for (const timeout of ['ConnectTimeout', 'RequestTimeout'] as const) {
     if (entry[timeout] < 0)
       return `Bad ${timeout} '${goDurationText(entry[timeout])}', must be >= 0`;
   }
-  return LoadBalancer === null ? null : loadBalancerComplaint(LoadBalancer);
+  return LoadBalancer === null ? null : loadBalancerViolation(LoadBalancer);
 }
 
 function hasSubset({ Subsets }: ServiceResolverEntry, name: string): boolean {
   return Object.hasOwn(Subsets ?? {}, name);
 }
 
-function subsetsComplaint({ Subsets }: ServiceResolverEntry): string | null {
+function subsetsViolation({ Subsets }: ServiceResolverEntry): string | null {
   for (const name of Object.keys(Subsets ?? {})) {
     if (name === '') return 'Subset defined with empty name';
     const invalid = `Subset ${JSON.stringify(name)} is invalid: must be`;
@@ -56,7 +56,7 @@ function subsetsComplaint({ Subsets }: ServiceResolverEntry): string | null {
   return null;
 }
 
-function redirectComplaint(entry: ServiceResolverEntry): string | null {
+function redirectViolation(entry: ServiceResolverEntry): string | null {
   if (entry.Redirect === null) return null;
   if (Object.keys(entry.Failover ?? {}).length > 0) {
     return 'Redirect and Failover cannot both be set';
@@ -74,24 +74,24 @@ function redirectComplaint(entry: ServiceResolverEntry): string | null {
   return `Redirect.ServiceSubset ${quoted} is not a valid subset of ${JSON.stringify(Service)}`;
 }
 
-function failoversComplaint(entry: ServiceResolverEntry): string | null {
+function failoversViolation(entry: ServiceResolverEntry): string | null {
   for (const [subset, failover] of Object.entries(entry.Failover ?? {})) {
-    const complaint = failoverComplaint(entry, subset, failover);
-    if (complaint !== null) return `Bad Failover[${JSON.stringify(subset)}]${complaint}`;
+    const violation = failoverViolation(entry, subset, failover);
+    if (violation !== null) return `Bad Failover[${JSON.stringify(subset)}]${violation}`;
   }
   return null;
 }
 
-function failoverComplaint(
+function failoverViolation(
   entry: ServiceResolverEntry,
   subset: string,
   failover: ResolverFailover,
 ): string | null {
   const { Service, ServiceSubset, Namespace, Datacenters, Targets, Policy } = failover;
   if (subset !== EVERY_SUBSET && !hasSubset(entry, subset)) return ': not a valid subset';
-  const paid = failoverPolicyComplaint(Policy);
+  const paid = failoverPolicyViolation(Policy);
   if (paid !== null) return `: ${paid}`;
-  if ((Targets ?? []).length > 0) return targetsComplaint(entry, failover);
+  if ((Targets ?? []).length > 0) return targetsViolation(entry, failover);
   const datacenters = Datacenters ?? [];
   if (Service + ServiceSubset + Namespace === '' && datacenters.length === 0) {
     return ' one of Service, ServiceSubset, Namespace, or Datacenters is required';
@@ -104,7 +104,7 @@ function failoverComplaint(
   return datacenters.includes('') ? '.Datacenters: found empty datacenter' : null;
 }
 
-function targetsComplaint(entry: ServiceResolverEntry, failover: ResolverFailover): string | null {
+function targetsViolation(entry: ServiceResolverEntry, failover: ResolverFailover): string | null {
   const others = ['Datacenters', 'ServiceSubset', 'Service', 'Namespace'] as const;
   const other = others.find((name) => (failover[name]?.length ?? 0) > 0);
   if (other !== undefined) return `: Targets cannot be set with ${other}`;

@@ -1,6 +1,6 @@
 /** Validates `service-router` entries, with the error texts of Consul 1.9. */
 
-import { partitionComplaint } from './config-entry-paid.ts';
+import { partitionViolation } from './config-entry-paid.ts';
 import type {
   HttpRouteMatch,
   QueryParamMatch,
@@ -8,8 +8,8 @@ import type {
   ServiceRoute,
   ServiceRouterEntry,
 } from './config-entry-routing.ts';
-import { headerChangesComplaint } from './header-changes.ts';
-import { headersComplaint, methodsComplaint } from './http-match-rules.ts';
+import { headerChangesViolation } from './header-changes.ts';
+import { headersViolation, methodsViolation } from './http-match-rules.ts';
 
 /** Converts methods to upper case. */
 export function normalizedRouter(entry: ServiceRouterEntry): ServiceRouterEntry {
@@ -24,20 +24,20 @@ function withUpperCaseMethods(route: ServiceRoute): ServiceRoute {
 }
 
 /** Why a normalized entry is refused; `null` for a valid one. */
-export function routerComplaint({ Name, Routes }: ServiceRouterEntry): string | null {
+export function routerViolation({ Name, Routes }: ServiceRouterEntry): string | null {
   if (Name === '') return 'Name is required';
   for (const [at, route] of (Routes ?? []).entries()) {
-    const complaint = routeComplaint(route);
-    if (complaint !== null) return `Route[${at}] ${complaint}`;
+    const violation = routeViolation(route);
+    if (violation !== null) return `Route[${at}] ${violation}`;
   }
   return null;
 }
 
-function routeComplaint({ Match, Destination }: ServiceRoute): string | null {
+function routeViolation({ Match, Destination }: ServiceRoute): string | null {
   const http = Match?.HTTP ?? null;
-  const complaint =
-    (http && matchComplaint(http)) ?? (Destination && destinationComplaint(Destination));
-  if (complaint !== null) return complaint;
+  const violation =
+    (http && matchViolation(http)) ?? (Destination && destinationViolation(Destination));
+  if (violation !== null) return violation;
   const hasPrefix = http !== null && (http.PathExact !== '' || http.PathPrefix !== '');
   if ((Destination?.PrefixRewrite ?? '') === '' || hasPrefix) return null;
   return 'cannot make use of PrefixRewrite without configuring either PathExact or PathPrefix';
@@ -50,14 +50,14 @@ const RETRY_CONDITIONS: ReadonlySet<string> = new Set([
   'unavailable',
 ]);
 
-function destinationComplaint(destination: RouteDestination): string | null {
+function destinationViolation(destination: RouteDestination): string | null {
   const unknown = destination.RetryOn?.find((one) => !RETRY_CONDITIONS.has(one));
   if (unknown !== undefined)
     return `contains an invalid retry condition: ${JSON.stringify(unknown)}`;
-  return partitionComplaint(destination) ?? headerChangesComplaint(destination);
+  return partitionViolation(destination) ?? headerChangesViolation(destination);
 }
 
-function matchComplaint(http: HttpRouteMatch): string | null {
+function matchViolation(http: HttpRouteMatch): string | null {
   for (const part of ['PathExact', 'PathPrefix'] as const) {
     if (http[part] !== '' && !http[part].startsWith('/')) {
       return `${part} doesn't start with '/': ${JSON.stringify(http[part])}`;
@@ -68,13 +68,13 @@ function matchComplaint(http: HttpRouteMatch): string | null {
     return 'should only contain at most one of PathExact, PathPrefix, or PathRegex';
   }
   return (
-    headersComplaint(http.Header ?? []) ??
-    paramsComplaint(http.QueryParam ?? []) ??
-    methodsComplaint(http.Methods ?? [])
+    headersViolation(http.Header ?? []) ??
+    paramsViolation(http.QueryParam ?? []) ??
+    methodsViolation(http.Methods ?? [])
   );
 }
 
-function paramsComplaint(params: readonly QueryParamMatch[]): string | null {
+function paramsViolation(params: readonly QueryParamMatch[]): string | null {
   for (const [at, { Name, Present, Exact, Regex }] of params.entries()) {
     if (Name === '') return `QueryParam[${at}] missing required Name field`;
     if ([Present, Exact !== '', Regex !== ''].filter(Boolean).length !== 1) {

@@ -1,8 +1,8 @@
 /** Validates `service-splitter` entries, with the error texts of Consul 1.9. */
 
-import { partitionComplaint } from './config-entry-paid.ts';
+import { partitionViolation } from './config-entry-paid.ts';
 import type { ServiceSplitterEntry } from './config-entry-routing.ts';
-import { headerChangesComplaint } from './header-changes.ts';
+import { headerChangesViolation } from './header-changes.ts';
 import { WEIGHT_STEPS, weightOfSteps, weightSteps } from './split-weights.ts';
 
 const DECIMALS = 6;
@@ -17,14 +17,14 @@ export function normalizedSplitter(entry: ServiceSplitterEntry): ServiceSplitter
 }
 
 /** Why a normalized entry is refused; `null` for a valid one. */
-export function splitterComplaint({ Name, Splits }: ServiceSplitterEntry): string | null {
+export function splitterViolation({ Name, Splits }: ServiceSplitterEntry): string | null {
   const splits = Splits ?? [];
   if (Name === '') return 'Name is required';
   if (splits.length === 0) return 'no splits configured';
   const seen = new Set<string>();
   for (const [at, split] of splits.entries()) {
-    const complaint = partitionComplaint(split) ?? headerChangesComplaint(split);
-    if (complaint !== null) return `Splits[${at}] ${complaint}`;
+    const violation = partitionViolation(split) ?? headerChangesViolation(split);
+    if (violation !== null) return `Splits[${at}] ${violation}`;
     // Splits with their own headers may share a destination.
     if (split.RequestHeaders !== null || split.ResponseHeaders !== null) continue;
     const { Service, ServiceSubset, Namespace } = split;

@@ -7,14 +7,14 @@ import type {
   IngressService,
   TerminatingGatewayEntry,
 } from './gateway-entries.ts';
-import { changedNames, headerChangesComplaint } from './header-changes.ts';
+import { changedNames, headerChangesViolation } from './header-changes.ts';
 import {
-  gatewayTlsComplaint,
+  gatewayTlsViolation,
   listenerTls,
-  listenerTlsComplaint,
-  serviceTlsComplaint,
+  listenerTlsViolation,
+  serviceTlsViolation,
 } from './ingress-tls.ts';
-import { healthComplaint } from './upstream-settings.ts';
+import { healthViolation } from './upstream-settings.ts';
 
 const PROTOCOLS = ['tcp', 'http', 'http2', 'grpc'];
 const EVERY_SERVICE = '*';
@@ -31,22 +31,22 @@ export function normalizedIngress(entry: IngressGatewayEntry): IngressGatewayEnt
 }
 
 /** Why a normalized entry is refused; `undefined` for a valid one. */
-export function ingressComplaint(entry: IngressGatewayEntry): string | undefined {
+export function ingressViolation(entry: IngressGatewayEntry): string | undefined {
   const { Listeners, TLS, Defaults } = entry;
   const check = Defaults?.PassiveHealthCheck;
-  const general = gatewayTlsComplaint(TLS) ?? (check ? healthComplaint(check) : null);
+  const general = gatewayTlsViolation(TLS) ?? (check ? healthViolation(check) : null);
   if (general !== null) return general;
   const ports = new Set<number>();
   for (const listener of Listeners ?? []) {
     if (ports.has(listener.Port)) return `port ${listener.Port} declared on two listeners`;
     ports.add(listener.Port);
-    const complaint = listenerComplaint(listener, TLS) ?? listenerTlsComplaint(TLS, listener);
-    if (complaint !== undefined) return complaint;
+    const violation = listenerViolation(listener, TLS) ?? listenerTlsViolation(TLS, listener);
+    if (violation !== undefined) return violation;
   }
   return undefined;
 }
 
-function listenerComplaint(listener: IngressListener, tls: GatewayTls): string | undefined {
+function listenerViolation(listener: IngressListener, tls: GatewayTls): string | undefined {
   const { Port, Protocol, Services } = listener;
   const services = Services ?? [];
   if (!PROTOCOLS.includes(Protocol)) {
@@ -59,16 +59,16 @@ function listenerComplaint(listener: IngressListener, tls: GatewayTls): string |
   }
   const hosts = new Set<string>();
   for (const service of services) {
-    const complaint =
-      serviceComplaint(service, Protocol, place) ??
-      hostsComplaint(service, hosts, tls.Enabled, place) ??
-      settingsComplaint(service, listener, tls);
-    if (complaint !== undefined) return complaint;
+    const violation =
+      serviceViolation(service, Protocol, place) ??
+      hostsViolation(service, hosts, tls.Enabled, place) ??
+      settingsViolation(service, listener, tls);
+    if (violation !== undefined) return violation;
   }
   return undefined;
 }
 
-function serviceComplaint(
+function serviceViolation(
   { Name, Hosts }: IngressService,
   protocol: string,
   place: string,
@@ -87,30 +87,30 @@ function serviceComplaint(
   return undefined;
 }
 
-function settingsComplaint(
+function settingsViolation(
   service: IngressService,
   listener: IngressListener,
   tls: GatewayTls,
 ): string | undefined {
   const { Name, PassiveHealthCheck: check } = service;
   const place = `(service ${JSON.stringify(Name)} on listener on port ${listener.Port})`;
-  const complaint =
+  const violation =
     (listener.Protocol === 'tcp'
-      ? tcpHeadersComplaint(service)
-      : headerChangesComplaint(service)) ??
-    (check && healthComplaint(check));
-  if (complaint !== null) return `${complaint} ${place}`;
-  return serviceTlsComplaint(listenerTls(tls, listener), service, place);
+      ? tcpHeadersViolation(service)
+      : headerChangesViolation(service)) ??
+    (check && healthViolation(check));
+  if (violation !== null) return `${violation} ${place}`;
+  return serviceTlsViolation(listenerTls(tls, listener), service, place);
 }
 
-function tcpHeadersComplaint({ RequestHeaders, ResponseHeaders }: IngressService): string | null {
+function tcpHeadersViolation({ RequestHeaders, ResponseHeaders }: IngressService): string | null {
   const only = 'headers only valid for http, http2 and grpc protocols';
   if (changedNames(RequestHeaders).length > 0) return `request ${only}`;
   return changedNames(ResponseHeaders).length > 0 ? `response ${only}` : null;
 }
 
 /** Adds the hosts to `seen`, which contains those of the whole listener. */
-function hostsComplaint(
+function hostsViolation(
   { Hosts }: IngressService,
   seen: Set<string>,
   tls: boolean,
@@ -119,13 +119,13 @@ function hostsComplaint(
   for (const host of Hosts ?? []) {
     if (seen.has(host)) return `Hosts must be unique within a specific listener ${place}`;
     seen.add(host);
-    const complaint = hostComplaint(host, tls);
-    if (complaint !== undefined) return complaint;
+    const violation = hostViolation(host, tls);
+    if (violation !== undefined) return violation;
   }
   return undefined;
 }
 
-function hostComplaint(host: string, tls: boolean): string | undefined {
+function hostViolation(host: string, tls: boolean): string | undefined {
   if (host === '*') {
     if (!tls) return undefined;
     return "Host '*' is not allowed when TLS is enabled, all hosts must be valid DNS records to add as a DNSSAN";
@@ -146,7 +146,7 @@ function isDomainName(host: string): boolean {
 }
 
 /** Why an entry is refused; `undefined` for a valid one. */
-export function terminatingComplaint({ Services }: TerminatingGatewayEntry): string | undefined {
+export function terminatingViolation({ Services }: TerminatingGatewayEntry): string | undefined {
   const seen = new Set<string>();
   for (const { Name, CAFile, CertFile, KeyFile } of Services ?? []) {
     if (Name === '') return 'Service name cannot be blank.';

@@ -47,11 +47,11 @@ export function bothChanges(
 const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
 
 /** Envoy would refuse all routes of a listener for one header that it cannot change. */
-export function headerChangesComplaint(place: WithHeaderChanges): string | null {
-  return complaint('request', place.RequestHeaders) ?? complaint('response', place.ResponseHeaders);
+export function headerChangesViolation(place: WithHeaderChanges): string | null {
+  return violation('request', place.RequestHeaders) ?? violation('response', place.ResponseHeaders);
 }
 
-function complaint(of: 'request' | 'response', changes: HeaderChanges | null): string | null {
+function violation(of: 'request' | 'response', changes: HeaderChanges | null): string | null {
   const fixed = changedNames(changes).find(
     (name) => !TOKEN.test(name) || name.toLowerCase() === 'host',
   );

@@ -21,7 +21,7 @@ export function headerConditions(rule: HeaderRule): number {
   return [Present, Exact, Prefix, Suffix, Contains, Regex].filter(Boolean).length;
 }
 
-export function headersComplaint(headers: readonly HeaderRule[]): string | null {
+export function headersViolation(headers: readonly HeaderRule[]): string | null {
   for (const [at, rule] of headers.entries()) {
     if (rule.Name === '') return `Header[${at}] missing required Name field`;
     if (headerConditions(rule) !== 1) {
@@ -35,7 +35,7 @@ export function headersComplaint(headers: readonly HeaderRule[]): string | null 
   return null;
 }
 
-export function methodsComplaint(methods: readonly string[]): string | null {
+export function methodsViolation(methods: readonly string[]): string | null {
   const seen = new Set<string>();
   for (const method of methods) {
     const quoted = JSON.stringify(method);

@@ -1,6 +1,6 @@
 /** The TLS settings of an ingress gateway: those of a service, its listener and the gateway. */
 
-import { tlsComplaint } from './config-entry-mesh.ts';
+import { tlsViolation } from './config-entry-mesh.ts';
 import type {
   GatewayTls,
   IngressListener,
@@ -33,24 +33,24 @@ function mergedSource(
   return ClusterName === '' && CertResource === '' ? null : { ClusterName, CertResource };
 }
 
-export function gatewayTlsComplaint(tls: GatewayTls): string | undefined {
+export function gatewayTlsViolation(tls: GatewayTls): string | undefined {
   if (tls.SDS?.CertResource && tls.SDS.ClusterName === '') {
     return 'TLS.SDS.ClusterName is required if CertResource is set';
   }
-  return tlsComplaint('TLS', tls) ?? undefined;
+  return tlsViolation('TLS', tls) ?? undefined;
 }
 
 /** The texts about SDS are Consul's. */
-export function listenerTlsComplaint(
+export function listenerTlsViolation(
   gateway: GatewayTls,
   listener: IngressListener,
 ): string | undefined {
   const place = `(listener on port ${listener.Port})`;
   const tls = listenerTls(gateway, listener);
   // A listener for TLS 1.3 alone may inherit cipher suites, which are then meant for the others.
-  const complaint =
-    tlsComplaint('TLS', listener.TLS) ?? tlsComplaint('TLS', { ...tls, CipherSuites: null });
-  if (complaint !== null) return `${complaint} ${place}`;
+  const violation =
+    tlsViolation('TLS', listener.TLS) ?? tlsViolation('TLS', { ...tls, CipherSuites: null });
+  if (violation !== null) return `${violation} ${place}`;
   if (tls.SDS?.CertResource === '' && gateway.SDS?.ClusterName) {
     return `TLS.SDS.CertResource is required if ClusterName is set for gateway ${place}`;
   }
@@ -63,7 +63,7 @@ export function listenerTlsComplaint(
   return undefined;
 }
 
-export function serviceTlsComplaint(
+export function serviceTlsViolation(
   listener: GatewayTls,
   service: IngressService,
   place: string,

@@ -1,7 +1,7 @@
 /** Changes of single intentions. Each is a source in the config entry of its destination. */
 
 import { peerOf, ServiceIntentions, type SourceIntention } from './intention.ts';
-import { normalizedSources, type SourceForm, sourcesComplaint } from './intention-rules.ts';
+import { normalizedSources, type SourceForm, sourcesViolation } from './intention-rules.ts';
 
 type Sources = readonly SourceIntention[];
 
@@ -66,7 +66,7 @@ export function changedEntry(
     );
   }
   const Sources = normalizedSources(destination, apply(known), form);
-  const complaint = Sources.length === 0 ? null : sourcesComplaint(destination, Sources, form);
+  const violation = Sources.length === 0 ? null : sourcesViolation(destination, Sources, form);
   const head = before ?? { Kind: 'service-intentions', Name: destination };
-  return complaint ?? ServiceIntentions.of({ ...head, Sources });
+  return violation ?? ServiceIntentions.of({ ...head, Sources });
 }

@@ -1,7 +1,7 @@
 /** Validates and normalizes intentions, with the error texts of Consul 1.9. */
 
 import { joinedErrors } from '../base/errors/joined.ts';
-import { headersComplaint, methodsComplaint } from './http-match-rules.ts';
+import { headersViolation, methodsViolation } from './http-match-rules.ts';
 import {
   type Intention,
   type IntentionPermission,
@@ -20,22 +20,22 @@ function precedenceOf(source: string, destination: string): number {
 }
 
 /** Why an intention that is written by ID is invalid; `null` for a valid one. */
-export function legacyComplaint(intention: Intention): string | null {
+export function legacyViolation(intention: Intention): string | null {
   const { SourceName, DestinationName, Description, Action, Permissions, SourceType } = intention;
-  const complaints: string[] = [];
-  if (SourceName === '') complaints.push('SourceName must be set');
-  if (DestinationName === '') complaints.push('DestinationName must be set');
-  if (isPartial(SourceName)) complaints.push(`SourceName: ${BAD_WILDCARD}`);
-  if (isPartial(DestinationName)) complaints.push(`DestinationName: ${BAD_WILDCARD}`);
+  const violations: string[] = [];
+  if (SourceName === '') violations.push('SourceName must be set');
+  if (DestinationName === '') violations.push('DestinationName must be set');
+  if (isPartial(SourceName)) violations.push(`SourceName: ${BAD_WILDCARD}`);
+  if (isPartial(DestinationName)) violations.push(`DestinationName: ${BAD_WILDCARD}`);
   if (Buffer.byteLength(Description) > DESCRIPTION_BYTES_MAX) {
-    complaints.push(`Description exceeds maximum length ${DESCRIPTION_BYTES_MAX}`);
+    violations.push(`Description exceeds maximum length ${DESCRIPTION_BYTES_MAX}`);
   }
-  if (!isAction(Action)) complaints.push("Action must be set to 'allow' or 'deny'");
+  if (!isAction(Action)) violations.push("Action must be set to 'allow' or 'deny'");
   if ((Permissions ?? []).length > 0) {
-    complaints.push('Permissions must not be set when using the legacy APIs');
+    violations.push('Permissions must not be set when using the legacy APIs');
   }
-  if (SourceType !== 'consul') complaints.push("SourceType must be set to 'consul'");
-  return complaints.length === 0 ? null : joinedErrors(complaints);
+  if (SourceType !== 'consul') violations.push("SourceType must be set to 'consul'");
+  return violations.length === 0 ? null : joinedErrors(violations);
 }
 
 /**
@@ -77,7 +77,7 @@ function normalizedPermissions(
 }
 
 /** Why the sources of a destination are invalid; `null` for valid ones. */
-export function sourcesComplaint(
+export function sourcesViolation(
   destination: string,
   sources: readonly SourceIntention[],
   form: SourceForm,
@@ -87,8 +87,8 @@ export function sourcesComplaint(
   if (sources.length === 0) return 'At least one source is required';
   const names = new Set<string>();
   for (const [at, source] of sources.entries()) {
-    const complaint = sourceComplaint(destination, source, form);
-    if (complaint !== null) return `Sources[${at}].${complaint}`;
+    const violation = sourceViolation(destination, source, form);
+    if (violation !== null) return `Sources[${at}].${violation}`;
     const key = `${peerOf(source)}/${source.Name}`;
     if (names.has(key)) {
       return `Sources[${at}] defines ${JSON.stringify(source.Name)} more than once`;
@@ -98,7 +98,7 @@ export function sourcesComplaint(
   return null;
 }
 
-function sourceComplaint(
+function sourceViolation(
   destination: string,
   source: SourceIntention,
   form: SourceForm,
@@ -123,13 +123,13 @@ function sourceComplaint(
   }
   if (Type !== 'consul') return "Type must be set to 'consul'";
   for (const [at, rule] of rules.entries()) {
-    const complaint = ruleComplaint(rule);
-    if (complaint !== null) return `Permissions[${at}].${complaint}`;
+    const violation = ruleViolation(rule);
+    if (violation !== null) return `Permissions[${at}].${violation}`;
   }
   return null;
 }
 
-function ruleComplaint({ Action, HTTP }: IntentionPermission): string | null {
+function ruleViolation({ Action, HTTP }: IntentionPermission): string | null {
   if (!isAction(Action)) return "Action must be set to 'allow' or 'deny'";
   if (HTTP === null) return 'HTTP is required';
   for (const part of ['PathExact', 'PathPrefix'] as const) {
@@ -143,8 +143,8 @@ function ruleComplaint({ Action, HTTP }: IntentionPermission): string | null {
   }
   const headers = HTTP.Header ?? [];
   const methods = HTTP.Methods ?? [];
-  const complaint = headersComplaint(headers) ?? methodsComplaint(methods);
-  if (complaint !== null) return `HTTP.${complaint}`;
+  const violation = headersViolation(headers) ?? methodsViolation(methods);
+  if (violation !== null) return `HTTP.${violation}`;
   const empty = paths.length + headers.length + methods.length === 0;
   return empty ? 'HTTP should not be empty' : null;
 }

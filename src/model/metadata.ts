@@ -10,38 +10,38 @@ const WAN_FEDERATION_KEY = 'consul-wan-federation';
 type Meta = Readonly<Record<string, string>> | null;
 
 /** Consul's error text for invalid metadata of a service instance; `null` if it is valid. */
-export function serviceMetaComplaint(kind: string, meta: Meta): string | null {
+export function serviceMetaViolation(kind: string, meta: Meta): string | null {
   const pairs = Object.entries(meta ?? {});
   if (pairs.length > PAIRS_MAX) return `Cannot contain more than ${PAIRS_MAX} key/value pairs`;
-  return pairsComplaint(pairs, (key) => kind === 'mesh-gateway' && key === WAN_FEDERATION_KEY);
+  return pairsViolation(pairs, (key) => kind === 'mesh-gateway' && key === WAN_FEDERATION_KEY);
 }
 
 /**
- * Like `serviceMetaComplaint`, for node metadata that servers store or query: it may contain
+ * Like `serviceMetaViolation`, for node metadata that servers store or query: it may contain
  * reserved keys.
  */
-export function nodeMetaComplaint(meta: Meta): string | null {
+export function nodeMetaViolation(meta: Meta): string | null {
   const pairs = Object.entries(meta ?? {});
   if (pairs.length > PAIRS_MAX) {
     return `Node metadata cannot contain more than ${PAIRS_MAX} key/value pairs`;
   }
-  return pairsComplaint(pairs, () => true);
+  return pairsViolation(pairs, () => true);
 }
 
-function pairsComplaint(
+function pairsViolation(
   pairs: readonly (readonly [string, string])[],
   reservedAllowed: (key: string) => boolean,
 ): string | null {
   for (const [key, value] of pairs) {
-    const complaint = pairComplaint(key, value, reservedAllowed(key));
-    if (complaint !== null) {
-      return `Couldn't load metadata pair ('${key}', '${value}'): ${complaint}`;
+    const violation = pairViolation(key, value, reservedAllowed(key));
+    if (violation !== null) {
+      return `Couldn't load metadata pair ('${key}', '${value}'): ${violation}`;
     }
   }
   return null;
 }
 
-function pairComplaint(key: string, value: string, reservedAllowed: boolean): string | null {
+function pairViolation(key: string, value: string, reservedAllowed: boolean): string | null {
   if (key === '') return 'Key cannot be blank';
   if (!/^[A-Za-z0-9_-]+$/.test(key)) return 'Key contains invalid characters';
   if (key.length > KEY_LENGTH_MAX) return `Key is too long (limit: ${KEY_LENGTH_MAX} characters)`;

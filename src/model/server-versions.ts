@@ -85,7 +85,7 @@ export function featureOfRules(rules: readonly IntentionPermission[]): MeshFeatu
 }
 
 /** Why the feature cannot be used yet; `null` if all servers among the members know it. */
-export function olderServersComplaint(
+export function olderServersViolation(
   members: Iterable<Member>,
   feature: MeshFeature | undefined,
 ): string | null {

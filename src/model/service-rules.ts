@@ -12,11 +12,11 @@ const DESTINATION_TYPES = ['', 'service', 'prepared_query'];
 const EXPOSED_PROTOCOLS = ['', 'http', 'http2'];
 
 /** All errors of an instance, in Consul's words; empty for a valid one. */
-export function serviceComplaints(service: NodeService): readonly string[] {
-  return [...portsComplaints(service), ...kindComplaints(service)];
+export function serviceViolations(service: NodeService): readonly string[] {
+  return [...portsViolations(service), ...kindViolations(service)];
 }
 
-function portsComplaints({ Kind, Port, Ports, Connect }: NodeService): string[] {
+function portsViolations({ Kind, Port, Ports, Connect }: NodeService): string[] {
   if (Ports === null || Ports.length === 0) return [];
   if (Kind !== '') return [`Ports cannot be set for a ${Kind}`];
   if (Port !== 0) return ['Cannot set both Port and Ports'];
@@ -35,20 +35,20 @@ function portsComplaints({ Kind, Port, Ports, Connect }: NodeService): string[] 
   return defaults > 1 ? ['Only one port can be marked as default'] : [];
 }
 
-function kindComplaints(service: NodeService): readonly string[] {
+function kindViolations(service: NodeService): readonly string[] {
   switch (service.Kind) {
     case 'connect-proxy':
-      return proxyComplaints(service);
+      return proxyViolations(service);
     case 'mesh-gateway':
     case 'terminating-gateway':
     case 'ingress-gateway':
-      return gatewayComplaints(service, service.Kind);
+      return gatewayViolations(service, service.Kind);
     default:
       return [];
   }
 }
 
-function proxyComplaints(service: NodeService): string[] {
+function proxyViolations(service: NodeService): string[] {
   const found: string[] = [];
   const destination = service.Proxy.DestinationServiceName;
   if (destination.trim() === '') {
@@ -64,20 +64,20 @@ function proxyComplaints(service: NodeService): string[] {
     found.push('A Proxy cannot also be Connect Native, only typical services');
   return [
     ...found,
-    ...socketComplaints(service.Proxy.LocalServiceSocketPath),
-    ...upstreamComplaints(service.Proxy.Upstreams ?? []),
-    ...exposeComplaints(service.Proxy.Expose.Paths ?? []),
+    ...socketViolations(service.Proxy.LocalServiceSocketPath),
+    ...upstreamViolations(service.Proxy.Upstreams ?? []),
+    ...exposeViolations(service.Proxy.Expose.Paths ?? []),
   ];
 }
 
-function upstreamComplaints(upstreams: readonly Upstream[]): string[] {
+function upstreamViolations(upstreams: readonly Upstream[]): string[] {
   const found: string[] = [];
   const keys = new Set<string>();
   const binds = new Set<string>();
   for (const upstream of upstreams) {
     if (upstream.CentrallyConfigured) continue;
-    const complaint =
-      upstreamComplaint(upstream) ??
+    const violation =
+      upstreamViolation(upstream) ??
       repeated(
         keys,
         upstreamKey(upstream),
@@ -91,12 +91,12 @@ function upstreamComplaints(upstreams: readonly Upstream[]): string[] {
           'upstreams cannot contain duplicates by local bind address and port; ' +
           `${JSON.stringify(bind)} is specified twice`,
       );
-    if (complaint !== undefined) found.push(complaint);
+    if (violation !== undefined) found.push(violation);
   }
   return found;
 }
 
-function upstreamComplaint(upstream: Upstream): string | undefined {
+function upstreamViolation(upstream: Upstream): string | undefined {
   if (!DESTINATION_TYPES.includes(upstream.DestinationType)) {
     return `unknown upstream destination type: ${JSON.stringify(upstream.DestinationType)}`;
   }
@@ -109,10 +109,10 @@ function upstreamComplaint(upstream: Upstream): string | undefined {
   if (mode !== '' && (path === '' || !/^0?[0-7]{3}$/.test(mode))) {
     return `upstream local bind socket mode ${JSON.stringify(mode)} must be octal, as in "0660", and needs a socket path`;
   }
-  return socketComplaints(path)[0];
+  return socketViolations(path)[0];
 }
 
-function socketComplaints(path: string): string[] {
+function socketViolations(path: string): string[] {
   if (Buffer.byteLength(path) <= SOCKET_PATH_BYTES_MAX) return [];
   return [`socket path ${JSON.stringify(path)} is longer than ${SOCKET_PATH_BYTES_MAX} bytes`];
 }
@@ -139,7 +139,7 @@ function repeated<T>(seen: Set<T>, value: T, text: (value: T) => string): string
   return undefined;
 }
 
-function exposeComplaints(paths: readonly ExposePath[]): string[] {
+function exposeViolations(paths: readonly ExposePath[]): string[] {
   const found: (string | undefined)[] = [];
   const ports = new Set<number>();
   for (const { Path, ListenerPort, Protocol } of paths) {
@@ -157,10 +157,10 @@ function exposeComplaints(paths: readonly ExposePath[]): string[] {
       );
     }
   }
-  return found.filter((complaint) => complaint !== undefined);
+  return found.filter((violation) => violation !== undefined);
 }
 
-function gatewayComplaints(service: NodeService, kind: string): string[] {
+function gatewayViolations(service: NodeService, kind: string): string[] {
   const proxy = service.Proxy;
   const found: string[] = [];
   if (service.Port === 0 && kind !== 'ingress-gateway') {

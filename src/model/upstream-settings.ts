@@ -104,43 +104,43 @@ function normalized(settings: UpstreamSettings): UpstreamSettings {
 }
 
 /** Returns the errors, in the words of Consul 1.16. */
-export function upstreamComplaints(configuration: UpstreamConfiguration | null): readonly string[] {
+export function upstreamViolations(configuration: UpstreamConfiguration | null): readonly string[] {
   const { Overrides = null, Defaults = null } = configuration ?? {};
   const overrides = (Overrides ?? []).flatMap((settings) => {
-    const complaint = nameComplaint(settings.Name) ?? settingsComplaint(settings);
-    return complaint === null
+    const violation = nameViolation(settings.Name) ?? settingsViolation(settings);
+    return violation === null
       ? []
-      : [`error in upstream override for ${settings.Name}:: ${complaint}`];
+      : [`error in upstream override for ${settings.Name}:: ${violation}`];
   });
   if (Defaults === null) return overrides;
   const unnamed = Defaults.Name === '' ? null : 'Name must be empty';
-  const complaint = unnamed ?? settingsComplaint(Defaults);
-  return complaint === null
+  const violation = unnamed ?? settingsViolation(Defaults);
+  return violation === null
     ? overrides
-    : [...overrides, `error in upstream defaults: ${complaint}`];
+    : [...overrides, `error in upstream defaults: ${violation}`];
 }
 
-function nameComplaint(name: string): string | null {
+function nameViolation(name: string): string | null {
   if (name === '') return 'Name is required';
   return name === '*' ? 'Wildcard name is not supported' : null;
 }
 
-function settingsComplaint(settings: UpstreamSettings): string | null {
+function settingsViolation(settings: UpstreamSettings): string | null {
   const { Limits, PassiveHealthCheck: check, BalanceOutboundConnections: balance } = settings;
-  const complaints = [
-    check === null ? null : healthComplaint(check),
-    Limits === null ? null : limitsComplaint(Limits),
-    balanceComplaint('balance_outbound_connections', balance),
+  const violations = [
+    check === null ? null : healthViolation(check),
+    Limits === null ? null : limitsViolation(Limits),
+    balanceViolation('balance_outbound_connections', balance),
   ].filter((one) => one !== null);
-  return complaints.length === 0 ? null : joinedErrors(complaints);
+  return violations.length === 0 ? null : joinedErrors(violations);
 }
 
 /** Validates how connections are balanced over Envoy's threads. */
-export function balanceComplaint(name: string, value: string): string | null {
+export function balanceViolation(name: string, value: string): string | null {
   return value === '' || value === 'exact_balance' ? null : `invalid value for ${name}: ${value}`;
 }
 
-export function healthComplaint(check: PassiveHealthCheck): string | null {
+export function healthViolation(check: PassiveHealthCheck): string | null {
   const wrong = (setting: string): string => `passive health check ${setting}`;
   const percentage = 'must be a percentage between 0 and 100';
   if (check.Interval < 0) return wrong('interval cannot be negative');
@@ -154,7 +154,7 @@ export function healthComplaint(check: PassiveHealthCheck): string | null {
   return (check.BaseEjectionTime ?? 0) < 0 ? wrong('base_ejection_time cannot be negative') : null;
 }
 
-function limitsComplaint(limits: UpstreamLimits): string | null {
+function limitsViolation(limits: UpstreamLimits): string | null {
   const negative = (value: number | null): boolean => value !== null && value < 0;
   if (negative(limits.MaxConnections)) return 'max connections cannot be negative';
   if (negative(limits.MaxPendingRequests)) return 'max pending requests cannot be negative';

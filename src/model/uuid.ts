@@ -3,7 +3,7 @@
 import type { Random } from '../world/world.ts';
 
 /** Why a text is not a UUID, in the words of Go's library; `null` for a valid one. */
-export function uuidComplaint(text: string): string | null {
+export function uuidViolation(text: string): string | null {
   if (text.length !== 36) return 'uuid string is wrong length';
   return /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i.test(text)
     ? null
@@ -11,7 +11,7 @@ export function uuidComplaint(text: string): string | null {
 }
 
 /** Why a text cannot be the ID of a row, in the words of Consul's store; `null` for a valid one. */
-export function uuidKeyComplaint(text: string): string | null {
+export function uuidKeyViolation(text: string): string | null {
   if (text.length !== 36) return 'UUID must be 36 characters';
   const digits = text.replaceAll('-', '');
   const hyphens = text.length - digits.length;

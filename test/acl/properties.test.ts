@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { PolicyAuthorizer } from '../../src/acl/authorizer.ts';
 import { parseRules } from '../../src/acl/parse.ts';
 import type { Level } from '../../src/acl/rules.ts';
-import { type PolicyWish, policy, QUESTIONS, type Question, textOf } from './random-policies.ts';
+import { type PolicyOptions, policy, QUESTIONS, type Question, textOf } from './random-policies.ts';
 
 interface Plain {
   readonly match: 'exact' | 'prefix';
@@ -26,7 +26,7 @@ function strongest(levels: readonly Level[]): Level | undefined {
 }
 
 /** One rule for each name in any of the policies. */
-function rulesFor(policies: readonly PolicyWish[], resource: string): readonly Plain[] {
+function rulesFor(policies: readonly PolicyOptions[], resource: string): readonly Plain[] {
   const about = resource === 'intention' ? 'service' : resource;
   const all = policies.flatMap((one) => one.rules).filter((rule) => rule.resource === about);
   return all.map(({ match, name }) => {
@@ -43,7 +43,7 @@ function longestPrefix(rules: readonly Plain[], name: string): Plain | undefined
   return covering.sort((a, b) => b.name.length - a.name.length)[0];
 }
 
-function reference(policies: readonly PolicyWish[], { right, name }: Question): boolean {
+function reference(policies: readonly PolicyOptions[], { right, name }: Question): boolean {
   const [resource = '', access = ''] = right.split(':');
   const plain = policies.flatMap((one) => {
     const level = one.plain[resource as 'acl'];

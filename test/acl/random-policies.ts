@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import type { Right } from '../../src/acl/authorizer.ts';
 import type { Level, NamedResource } from '../../src/acl/rules.ts';
 
-export interface RuleWish {
+export interface RuleOptions {
   readonly resource: NamedResource;
   readonly match: 'exact' | 'prefix';
   readonly name: string;
@@ -12,8 +12,8 @@ export interface RuleWish {
   readonly intentions: Level | '';
 }
 
-export interface PolicyWish {
-  readonly rules: readonly RuleWish[];
+export interface PolicyOptions {
+  readonly rules: readonly RuleOptions[];
   readonly plain: Readonly<Partial<Record<'acl' | 'keyring' | 'operator', Level>>>;
 }
 
@@ -26,7 +26,7 @@ const NAMES = ['', 'a', 'ab', 'abc', 'a/', 'a/b', 'b', '*', 'é'] as const;
 const name = fc.constantFrom(...NAMES);
 const level = fc.constantFrom<Level>('read', 'write', 'deny');
 
-const rule: fc.Arbitrary<RuleWish> = fc.oneof(
+const rule: fc.Arbitrary<RuleOptions> = fc.oneof(
   fc.record({
     resource: fc.constant('key' as const),
     match: fc.constantFrom('exact', 'prefix'),
@@ -50,7 +50,7 @@ const rule: fc.Arbitrary<RuleWish> = fc.oneof(
   }),
 );
 
-export const policy: fc.Arbitrary<PolicyWish> = fc.record({
+export const policy: fc.Arbitrary<PolicyOptions> = fc.record({
   rules: fc.array(rule, { maxLength: 8 }),
   plain: fc.record({ acl: level, keyring: level, operator: level }, { requiredKeys: [] }),
 });
@@ -83,7 +83,7 @@ export const QUESTIONS: readonly Question[] = [
   ]),
 ];
 
-export function textOf({ rules, plain }: PolicyWish): string {
+export function textOf({ rules, plain }: PolicyOptions): string {
   const blocks = rules.map(({ resource, match, name: of, policy: given, intentions }) => {
     const label = match === 'exact' ? resource : `${resource}_prefix`;
     const more = intentions === '' ? '' : ` intentions = "${intentions}"`;

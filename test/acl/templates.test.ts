@@ -42,8 +42,8 @@ const QUESTIONS = [
   ...['service:read:x', 'service:write:x', 'service:write:web', 'service:write:web-sidecar-proxy'],
 ];
 
-async function rightsOf(wish: object): Promise<string> {
-  const { SecretID } = await json('PUT', 'acl/token', wish);
+async function rightsOf(options: object): Promise<string> {
+  const { SecretID } = await json('PUT', 'acl/token', options);
   const asked = QUESTIONS.map((one) => one.split(':')).map(([Resource, Access, Segment]) => ({
     Resource,
     Access,

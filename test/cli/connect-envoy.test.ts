@@ -229,10 +229,10 @@ it.each([
   [{ envoy_tracing_json: '{' }, 'invalid envoy_tracing_json: '],
   [{ envoy_stats_flush_interval: 5 }, 'envoy_stats_flush_interval: 5 must be a string'],
   [{ envoy_bootstrap_json_tpl: '{{ .Nope }}' }, 'invalid envoy_bootstrap_json_tpl: '],
-])('refuses %j', async (config, complaint) => {
+])('refuses %j', async (config, violation) => {
   expect(await withConfig(config)).toMatchObject({
     exit: 1,
-    stderr: expect.stringContaining(complaint),
+    stderr: expect.stringContaining(violation),
   });
 });
 
@@ -261,9 +261,9 @@ it.each([
   ['-proxy-id=web', 'Service web is not a Connect proxy or gateway'],
   ['-proxy-id=p -envoy-ready-bind-port=1', 'need each other'],
   ['-proxy-id=p -prometheus-cert-file=c', 'Must provide a CA'],
-])('refuses %s', async (flags, complaint) => {
+])('refuses %s', async (flags, violation) => {
   expect(await run(`${flags} ${AS_ROOT}`)).toMatchObject({
     exit: 1,
-    stderr: expect.stringContaining(complaint),
+    stderr: expect.stringContaining(violation),
   });
 });

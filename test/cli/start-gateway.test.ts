@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { startCommand } from '../../src/cli/commands/start.ts';
-import { type AddressWishes, placeGateway } from '../../src/cli/federated/gateway-place.ts';
+import { type AddressOptions, placeGateway } from '../../src/cli/federated/gateway-place.ts';
 import { quietAtFirst } from '../../src/cli/federated/readiness.ts';
 import { runCommandLine } from '../../src/cli/run.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
@@ -24,13 +24,15 @@ import { createMemoryTerminal } from '../support/terminal.ts';
 describe('on a host with the addresses 10.0.0.5 and 203.0.113.5', () => {
   const [LAN, WAN, NAT] = ['10.0.0.5', '203.0.113.5', '198.51.100.7'];
 
-  async function placed(bind: string, advertiseLan: string, wishes: Partial<AddressWishes>) {
+  async function placed(bind: string, advertiseLan: string, options: Partial<AddressOptions>) {
     const simulation = createSimulation({ seed: 1 });
     const { world } = simulation.host({ name: 'host', addresses: [LAN, WAN] });
     simulation.network.name('east.example', [NAT, WAN]);
     await simulation.settle(world.network.listenTcp({ address: WAN, port: 9000 }, () => {}));
     const plan = { addresses: { bind, advertiseLan } } as AgentPlan;
-    return simulation.settle(placeGateway(world, plan, { address: '', wanAddress: '', ...wishes }));
+    return simulation.settle(
+      placeGateway(world, plan, { address: '', wanAddress: '', ...options }),
+    );
   }
 
   it.each([

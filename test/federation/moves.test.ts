@@ -97,10 +97,10 @@ test('a move is planned, refused, agreed to, and survives a restore', {
   expect(await east.json('GET', '/v1/operator/federation/progress')).toMatchObject({ Phase: '' });
 
   const before = await west.saveSnapshot();
-  const complaints = () => [east, west, north].flatMap((site) => site.logged('warn', 'error'));
-  const earlier = complaints();
+  const violations = () => [east, west, north].flatMap((site) => site.logged('warn', 'error'));
+  const earlier = violations();
   expect(await run('promote west', { answers: ['Y\r\n'] })).toMatch(/\nwest is the primary\.\n$/);
-  expect(complaints()).toEqual(earlier);
+  expect(violations()).toEqual(earlier);
   expect((await west.ask('PUT', '/v1/acl/bootstrap', { token: '' })).status).toBe(403);
   expect((await west.ask('GET', '/v1/acl/token/self', { token: other })).status).toBe(403);
   expect(await east.json('GET', '/v1/acl/replication')).toMatchObject({

@@ -85,9 +85,9 @@ it.each([
     { Splits: [{ Weight: 100, ResponseHeaders: { Add: { a: '1\n2' } } }] },
     'must be one line',
   ],
-])('service-%s with %j is refused', async (kind, fields, complaint) => {
+])('service-%s with %j is refused', async (kind, fields, violation) => {
   const entry = { Kind: `service-${kind}`, Name: 'x', ...fields };
-  expect((await one.ask('PUT', 'config', entry)).text).toContain(complaint);
+  expect((await one.ask('PUT', 'config', entry)).text).toContain(violation);
 });
 
 it('a service becomes permissive only while the mesh entry allows that, and is still copied', async () => {

@@ -9,7 +9,7 @@ import {
   SourceIntention,
 } from '../../src/model/intention.ts';
 import type { Member } from '../../src/model/member.ts';
-import { featureOfEntry, olderServersComplaint } from '../../src/model/server-versions.ts';
+import { featureOfEntry, olderServersViolation } from '../../src/model/server-versions.ts';
 import { CONFIG_ENTRY_APPLY } from '../../src/rpc/methods/config-entry.ts';
 import { INTENTION_APPLY } from '../../src/rpc/methods/intention.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
@@ -71,8 +71,8 @@ it.each([
     { HTTP: { Incoming: { RequestNormalization: { HeadersWithUnderscoresAction: 'drop' } } } },
     'cannot be "drop": use one of ALLOW, REJECT_REQUEST, DROP_HEADER',
   ],
-])('a mesh entry with %j is refused', async (fields, complaint) => {
-  expect((await one.ask('PUT', 'config', { Kind: 'mesh', ...fields })).text).toContain(complaint);
+])('a mesh entry with %j is refused', async (fields, violation) => {
+  expect((await one.ask('PUT', 'config', { Kind: 'mesh', ...fields })).text).toContain(violation);
 });
 
 it('header rules are stored with Contains and IgnoreCase, where these make sense', async () => {
@@ -92,8 +92,8 @@ it("a write of Consul's agents with an unknown field is refused by its name", as
   const { rpc } = one.running.context;
   const upsert = (fields: object) => {
     const names = { SourceName: 'web', DestinationName: 'db', Action: 'allow' };
-    const wish = decode(Intention, encode(any, { ...names, ...fields }));
-    const request = IntentionRequest.of({ Datacenter: 'dc1', Op: 'upsert', Intention: wish });
+    const options = decode(Intention, encode(any, { ...names, ...fields }));
+    const request = IntentionRequest.of({ Datacenter: 'dc1', Op: 'upsert', Intention: options });
     return simulation.settle(rpc.call(INTENTION_APPLY, request));
   };
   await expect(upsert({ JWT })).rejects.toThrow('intentions with JWT are not supported');
@@ -154,22 +154,22 @@ it('servers that would crash at an entry or misread it are named', () => {
     server('sixteen', { build: '1.16.4:abc' }),
     server('two', { build: '2.1.0:abc' }),
   ];
-  const complaint = ({ Entry }: ConfigEntryRequest) =>
-    olderServersComplaint(members, featureOfEntry(Entry));
+  const violation = ({ Entry }: ConfigEntryRequest) =>
+    olderServersViolation(members, featureOfEntry(Entry));
   const withHeader = (test: object) =>
     intentionsTo('api', [source('web', { Permissions: [{ HTTP: { Header: [test] } }] })]);
-  expect(complaint(requestOf('mesh', { Kind: 'mesh' }))).toBe(
+  expect(violation(requestOf('mesh', { Kind: 'mesh' }))).toBe(
     'these servers do not know the config entry "mesh": nine. Upgrade or remove them first',
   );
-  expect(complaint(withHeader({ Contains: 'a' }))).toContain(': nine, sixteen.');
-  expect(complaint(withHeader({ Exact: 'a' }))).toBeNull();
+  expect(violation(withHeader({ Contains: 'a' }))).toContain(': nine, sixteen.');
+  expect(violation(withHeader({ Exact: 'a' }))).toBeNull();
   const entry = (Kind: string, fields = {}) => requestOf(Kind, { Kind, Name: 'a', ...fields });
   const Failover = { '*': { Targets: [{ Service: 'b' }] } };
-  expect(complaint(entry('service-resolver', { Failover }))).toContain(': nine, ours.');
-  expect(complaint(entry('service-defaults', { MutualTLSMode: 'permissive' }))).toContain(
+  expect(violation(entry('service-resolver', { Failover }))).toContain(': nine, ours.');
+  expect(violation(entry('service-defaults', { MutualTLSMode: 'permissive' }))).toContain(
     ': nine, ours.',
   );
-  expect(complaint(entry('file-system-certificate'))).toContain(': nine, sixteen.');
+  expect(violation(entry('file-system-certificate'))).toContain(': nine, sixteen.');
 });
 
 it('a match reads only the entries that it returns', () => {

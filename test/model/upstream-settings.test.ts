@@ -1,18 +1,18 @@
 /** Goal: invalid settings are rejected with the texts of Consul 1.16. */
 
 import { expect, it } from 'vitest';
-import { AccessLogs, accessLogsComplaint } from '../../src/model/access-logs.ts';
+import { AccessLogs, accessLogsViolation } from '../../src/model/access-logs.ts';
 import {
   PassiveHealthCheck,
   UpstreamLimits,
   UpstreamSettings,
-  upstreamComplaints,
+  upstreamViolations,
 } from '../../src/model/upstream-settings.ts';
 
 it('reports each invalid upstream with all its errors', () => {
   const check = PassiveHealthCheck.of({ Interval: -1e9 });
   const limits = UpstreamLimits.of({ MaxConnections: -1 });
-  const complaints = upstreamComplaints({
+  const violations = upstreamViolations({
     Defaults: UpstreamSettings.of({ Name: 'q', Limits: limits }),
     Overrides: [
       UpstreamSettings.of({ Protocol: 'http' }),
@@ -21,7 +21,7 @@ it('reports each invalid upstream with all its errors', () => {
       UpstreamSettings.of({ Name: 'both', PassiveHealthCheck: check, Limits: limits }),
     ],
   });
-  expect(complaints).toEqual([
+  expect(violations).toEqual([
     'error in upstream override for :: Name is required',
     'error in upstream override for *:: Wildcard name is not supported',
     'error in upstream override for both:: 2 errors occurred:\n' +
@@ -41,6 +41,6 @@ it.each([
   ],
   [{ JSONFormat: '[]' }, 'invalid access log json for JSON format: it is no object'],
   [{ Type: 'stderr', JSONFormat: '{"a":"%DURATION%"}' }, null],
-])('reports for access logs %j: %s', (logs, complaint) => {
-  expect(accessLogsComplaint({ ...AccessLogs.zero(), ...logs })).toBe(complaint);
+])('reports for access logs %j: %s', (logs, violation) => {
+  expect(accessLogsViolation({ ...AccessLogs.zero(), ...logs })).toBe(violation);
 });

@@ -12,7 +12,7 @@ import { AgentTokens } from '../../src/acl/agent-tokens.ts';
 import { emptyLocalState, localView, withService } from '../../src/agent/local/state.ts';
 import { HTTP_ROUTE_TABLE } from '../../src/api/http/routes.ts';
 import { loadPlan } from '../../src/config/load.ts';
-import { authorityComplaint } from '../../src/model/ca/provider-config.ts';
+import { authorityViolation } from '../../src/model/ca/provider-config.ts';
 import { NodeService } from '../../src/model/catalog.ts';
 import { silentLog } from '../../src/world/log/log.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
@@ -238,7 +238,7 @@ it('warns of script checks that any client can register', async () => {
 
 it('makes no RSA key below 2048 bits', () => {
   expect(
-    authorityComplaint('consul', { private_key_type: 'rsa', private_key_bits: 1024 }),
+    authorityViolation('consul', { private_key_type: 'rsa', private_key_bits: 1024 }),
   ).toContain('2048');
 });
 

@@ -14,7 +14,7 @@ import { seeds } from '../support/seeds.ts';
 import { WholeFederation } from '../support/whole/federation.ts';
 import { type Dc, serverPlan } from '../support/whole/plan.ts';
 import type { WholeServer } from '../support/whole/server.ts';
-import { complaints, logLengths, Operator } from '../support/whole/status.ts';
+import { logLengths, Operator, violations } from '../support/whole/status.ts';
 
 useRepeatableSignatures();
 
@@ -43,7 +43,7 @@ describe.each(seeds([1]))('seed %i', { timeout: 120_000 }, (seed) => {
   test('three servers and two gateways: quiet, then each fault shows in time', async () => {
     const { federation, simulation, operator, east, west, cut } = await stand(seed, 3, 2);
     expect((await operator.status(west)).Summary).toBe('2 datacenters, all reach each other.');
-    expect(complaints(federation.servers)).toEqual([]);
+    expect(violations(federation.servers)).toEqual([]);
     const gatewayLines = federation.gateways.flatMap(({ log }) => log.lines);
     expect(gatewayLines.filter(({ level }) => level === 'warn')).toEqual([]);
 
@@ -106,14 +106,14 @@ describe.each(seeds([1]))('seed %i', { timeout: 120_000 }, (seed) => {
       await simulation.run(12_000);
       expect((await operator.status(east)).Findings).toEqual([]);
     }
-    expect(complaints(federation.servers)).toEqual([]);
+    expect(violations(federation.servers)).toEqual([]);
     const used = (await operator.status(east)).Datacenters[0]?.Links[0]?.Server;
     federation
       .serversOf('dc2')
       .find(({ node }) => node === used)
       ?.crash();
     await simulation.run(15_000);
-    expect(complaints(federation.servers).filter((line) => line.includes(DOWN))).toEqual([]);
+    expect(violations(federation.servers).filter((line) => line.includes(DOWN))).toEqual([]);
   });
 
   test('a primary that is cut off for five minutes: one line, quick errors, quick copies', async () => {
@@ -153,7 +153,7 @@ describe.each(seeds([1]))('seed %i', { timeout: 120_000 }, (seed) => {
     await simulation.run(3_000);
     expect((await operator.ask(west, '/v1/config/service-defaults/web')).status).toBe(200);
     await operator.untilHealthy(5_000);
-    expect(complaints(federation.servers, logged)).toEqual([
+    expect(violations(federation.servers, logged)).toEqual([
       `server1.dc1: ${DOWN}`,
       `server1.dc2: ${DOWN}`,
     ]);
@@ -163,7 +163,7 @@ describe.each(seeds([1]))('seed %i', { timeout: 120_000 }, (seed) => {
     await operator.ask(west, '/v1/agent/leave', 'PUT');
     await simulation.run(20_000);
     expect(west.logs.at(-1)).toBe(leaving);
-    expect(complaints(federation.servers, before)).toEqual([]);
+    expect(violations(federation.servers, before)).toEqual([]);
     expect((await operator.status(east)).Summary).toMatch(/^1 datacenter/);
   });
 
@@ -198,7 +198,7 @@ describe.each(seeds([1]))('seed %i', { timeout: 120_000 }, (seed) => {
     expect(simulation.nowMs - askedAtMs).toBeLessThan(100);
     await simulation.run(4_000);
     expect((await operator.ask(west, '/v1/config/service-defaults/web')).status).toBe(200);
-    expect(complaints([west]).filter((line) => line.includes(DOWN))).toEqual([]);
+    expect(violations([west]).filter((line) => line.includes(DOWN))).toEqual([]);
   });
 
   test('a second group under the name of a datacenter is refused and named', async () => {

@@ -7,7 +7,7 @@ import type { ACLBindingRule } from '../../model/acl.ts';
 import { compileFilter } from '../../model/filter/filter.ts';
 import { FilterError } from '../../model/filter/parse.ts';
 import { isIdentityName, isPolicyName, isRoleName } from '../names.ts';
-import { POLICY_TEMPLATES, templateComplaint } from '../templates.ts';
+import { POLICY_TEMPLATES, templateViolation } from '../templates.ts';
 import { type AuthMethod, LoginError, type LoginIdentity } from './auth-method.ts';
 import { filledTemplate } from './template.ts';
 
@@ -46,7 +46,7 @@ function bindingOf(
 /** Why the template of a binding, or its variable, is invalid; `null` if neither is. */
 function templateFault({ type, name, variables }: Binding): string | null {
   if (type !== 'templated-policy') return null;
-  return templateComplaint({ TemplateName: name, TemplateVariables: variables });
+  return templateViolation({ TemplateName: name, TemplateVariables: variables });
 }
 
 /** Throws a `LoginError` for a rule that could never bind anything. */

@@ -29,7 +29,7 @@ function isAlias(check: CheckDescription): boolean {
 }
 
 /** Consul's error text for an invalid check; `null` if it is valid. */
-export function checkComplaint(check: CheckDescription): string | null {
+export function checkViolation(check: CheckDescription): string | null {
   const script = (check.ScriptArgs ?? []).length > 0;
   const { HTTP, TCP, UDP, GRPC, H2PING, OSService } = check;
   const probes = script || [HTTP, TCP, UDP, GRPC, H2PING, OSService].some((text) => text !== '');
@@ -62,7 +62,7 @@ const SCRIPTS_DISABLED: Readonly<Record<Origin, string>> = {
 };
 
 /** Why this agent may not run the scripts of `checks`; `null` if it may, or if there are none. */
-export function scriptComplaint(
+export function scriptViolation(
   checks: readonly CheckDefinition[],
   { scripts }: CheckSettings,
 ): string | null {

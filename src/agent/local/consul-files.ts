@@ -13,7 +13,7 @@ import {
   str,
 } from '../../model/json/input.ts';
 import { inputOf } from '../../model/json/record-input.ts';
-import { checkComplaint, checkDefinition } from './check-rules.ts';
+import { checkDefinition, checkViolation } from './check-rules.ts';
 import type { CheckDefinition, LocalService } from './definitions.ts';
 import { unservedSettings } from './unserved-settings.ts';
 
@@ -35,7 +35,7 @@ const resultFile = object({ CheckID: str, Status: str, Output: str, Expires: int
 /** A registration, and why this agent cannot carry it out; `null` if it can. */
 export interface Found<T> {
   readonly value: T;
-  readonly complaint: string | null;
+  readonly violation: string | null;
 }
 
 /** The files have every field of Consul's records, also those that no registration sets. */
@@ -50,7 +50,7 @@ export function serviceOfConsul(text: string): Found<LocalService> {
   if (service.ID === '') throw new Error('the file has no service');
   return {
     value: { origin: 'client', service, token },
-    complaint: unservedSettings(service)[0] ?? null,
+    violation: unservedSettings(service)[0] ?? null,
   };
 }
 
@@ -62,8 +62,8 @@ export function checkOfConsul(text: string): Found<CheckDefinition> {
   const value = checkDefinition(described, { id, name, serviceId, token, origin: 'client' });
   // Only maintenance is stored without a way to run it.
   if (ChkType === null)
-    return { value: { ...value, run: { kind: 'maintenance' } }, complaint: null };
-  return { value, complaint: checkComplaint(described) };
+    return { value: { ...value, run: { kind: 'maintenance' } }, violation: null };
+  return { value, violation: checkViolation(described) };
 }
 
 /** The last result of a TTL check. */

@@ -9,7 +9,7 @@ import {
 import type { CheckDescription } from '../../model/check-description.ts';
 import { ipFamily } from '../../model/ip.ts';
 import { isAnyAddress } from '../../model/service-rules.ts';
-import { checkComplaint, checkDefinition } from './check-rules.ts';
+import { checkDefinition, checkViolation } from './check-rules.ts';
 import type { CheckDefinition, LocalService } from './definitions.ts';
 
 /** Fields that are not listed here have the same form in the catalog. */
@@ -73,7 +73,7 @@ export function withAddressTags(service: NodeService): NodeService {
   return { ...service, TaggedAddresses: { ...tags, ...service.TaggedAddresses } };
 }
 
-export function addressTagComplaint({ TaggedAddresses }: NodeService): string | null {
+export function addressTagViolation({ TaggedAddresses }: NodeService): string | null {
   for (const [tag, { Address }] of Object.entries(TaggedAddresses ?? {})) {
     const family = /^(?:lan|wan)_ipv([46])$/.exec(tag)?.[1];
     if (family !== undefined && ipFamily(Address) !== Number(family)) {
@@ -92,10 +92,10 @@ export function describedChecks({ Check, Checks }: SidecarDescription): readonly
 }
 
 /** The error text for the first invalid check; it begins with `what`. */
-export function checksComplaint(checks: readonly DescribedCheck[], what: string): string | null {
+export function checksViolation(checks: readonly DescribedCheck[], what: string): string | null {
   for (const check of checks) {
-    const complaint = checkComplaint(check);
-    if (complaint !== null) return `${what}${complaint}`;
+    const violation = checkViolation(check);
+    if (violation !== null) return `${what}${violation}`;
     if (!STATUSES.has(check.Status)) {
       return "Status for checks must 'passing', 'warning', 'critical'";
     }

@@ -2,10 +2,10 @@
 
 import { sameValue } from '../../base/same-value.ts';
 import {
-  checkComplaint,
   checkDefinition,
+  checkViolation,
   type DescribedCheckOfNode,
-  scriptComplaint,
+  scriptViolation,
 } from './check-rules.ts';
 import type {
   CheckDefinition,
@@ -16,8 +16,8 @@ import type {
   Registration,
 } from './definitions.ts';
 import {
-  addressTagComplaint,
-  checksComplaint,
+  addressTagViolation,
+  checksViolation,
   describedChecks,
   type ServiceDescription,
 } from './described-service.ts';
@@ -55,26 +55,26 @@ function serviceInFile(described: ServiceDescription, settings: CheckSettings): 
   const refuse = (what: string, text: string | null): void => {
     if (text !== null) throw new DefinitionError(`Failed to ${what} service ${name}: ${text}`);
   };
-  refuse('validate checks for', checksComplaint(describedChecks(described), ''));
+  refuse('validate checks for', checksViolation(describedChecks(described), ''));
   const sidecar = described.Connect?.SidecarService ?? null;
   if (sidecar !== null) {
-    refuse('validate sidecar for', checksComplaint(describedChecks(sidecar), ''));
+    refuse('validate sidecar for', checksViolation(describedChecks(sidecar), ''));
   }
   refuse('register', described.Name === '' ? 'Service name missing' : null);
   const registration = registrationOf(described, described.Token, 'file');
-  refuse('register', addressTagComplaint(registration.service.service));
-  refuse('register', scriptComplaint(registration.checks, settings));
-  refuse('register sidecar for', scriptComplaint(registration.sidecar?.checks ?? [], settings));
+  refuse('register', addressTagViolation(registration.service.service));
+  refuse('register', scriptViolation(registration.checks, settings));
+  refuse('register sidecar for', scriptViolation(registration.sidecar?.checks ?? [], settings));
   return registration;
 }
 
 function checkInFile(described: DescribedCheckOfNode, settings: CheckSettings): CheckDefinition {
   const { Name: name, ServiceID: serviceId, Token: token } = described;
   const id = described.ID || name;
-  const complaint = id === '' ? 'CheckID missing' : checkComplaint(described);
-  if (complaint !== null) throw checkRefusal(name, complaint);
+  const violation = id === '' ? 'CheckID missing' : checkViolation(described);
+  if (violation !== null) throw checkRefusal(name, violation);
   const check = checkDefinition(described, { id, name, serviceId, token, origin: 'file' });
-  const refused = scriptComplaint([check], settings);
+  const refused = scriptViolation([check], settings);
   if (refused !== null) throw checkRefusal(name, refused);
   return check;
 }

@@ -1,14 +1,14 @@
 /** Validates the description of a service from a client, and converts it to a registration. */
 
 import type { Weights } from '../../model/catalog.ts';
-import { instanceComplaint } from '../../model/envoy/instances.ts';
-import { serviceMetaComplaint } from '../../model/metadata.ts';
-import { isAnyAddress, serviceComplaints } from '../../model/service-rules.ts';
+import { instanceViolation } from '../../model/envoy/instances.ts';
+import { serviceMetaViolation } from '../../model/metadata.ts';
+import { isAnyAddress, serviceViolations } from '../../model/service-rules.ts';
 import type { Origin, Registration, SidecarRegistration } from './definitions.ts';
 import {
-  addressTagComplaint,
+  addressTagViolation,
   checkDefinitions,
-  checksComplaint,
+  checksViolation,
   describedChecks,
   describedService,
   type ServiceDescription,
@@ -34,18 +34,18 @@ const WEIGHT_MAX = 65_535;
 const SOME_PORT = 1;
 
 export function registeredService(body: ServiceDescription, token: string): RegisteredService {
-  const plain = plainComplaint(body);
+  const plain = plainViolation(body);
   if (plain !== null) return refusal(plain);
-  const complaints = proxyComplaints(body);
-  if (complaints.length > 0) return { ok: false, texts: complaints, form: 'joined' };
-  const badCheck = checksComplaint(describedChecks(body), 'Invalid check: ');
+  const violations = proxyViolations(body);
+  if (violations.length > 0) return { ok: false, texts: violations, form: 'joined' };
+  const badCheck = checksViolation(describedChecks(body), 'Invalid check: ');
   if (badCheck !== null) return refusal(badCheck);
   const registration = registrationOf(body, token || body.Token, 'client');
   const { service, sidecar } = registration;
   const badSidecar =
     sidecar === null ? null : sidecarRefusal(body.Connect?.SidecarService, sidecar);
   if (badSidecar !== null) return badSidecar;
-  const badAddress = addressTagComplaint(service.service);
+  const badAddress = addressTagViolation(service.service);
   if (badAddress !== null) return { ok: false, texts: [badAddress], form: 'server error' };
   return { ok: true, ...registration };
 }
@@ -70,7 +70,7 @@ function refusal(text: string): Refusal {
 }
 
 /** The errors in a service's settings as a proxy, a gateway, or the parent of a sidecar. */
-export function proxyComplaints(body: ServiceDescription): readonly string[] {
+export function proxyViolations(body: ServiceDescription): readonly string[] {
   const sidecar = body.Connect?.SidecarService ?? null;
   const row = describedService(body);
   const rows = [row, ...(sidecar === null ? [] : [describedService(sidecar)])];
@@ -78,14 +78,14 @@ export function proxyComplaints(body: ServiceDescription): readonly string[] {
   if (unserved.length > 0) return unserved;
   // The rules only check whether there is a sidecar, not its content.
   const Connect = { ...row.Connect, SidecarService: sidecar === null ? null : {} };
-  const complaints = [...serviceComplaints({ ...row, Connect }), ...nestingComplaints(sidecar)];
-  if (complaints.length > 0) return complaints;
+  const violations = [...serviceViolations({ ...row, Connect }), ...nestingViolations(sidecar)];
+  if (violations.length > 0) return violations;
   // A sidecar with a negative port gets one from the agent.
   const placed = rows.map((one) => (one === row ? one : { ...one, Port: Math.max(one.Port, 0) }));
-  return placed.flatMap((one) => instanceComplaint(one) ?? []);
+  return placed.flatMap((one) => instanceViolation(one) ?? []);
 }
 
-function nestingComplaints(sidecar: SidecarDescription | null): readonly string[] {
+function nestingViolations(sidecar: SidecarDescription | null): readonly string[] {
   if (sidecar === null) return [];
   const nested = (sidecar.Connect?.SidecarService ?? null) !== null;
   return [
@@ -101,30 +101,30 @@ function sidecarRefusal(
   { service: { service } }: SidecarRegistration,
 ): Refusal | null {
   if (!described) return null;
-  const badCheck = checksComplaint(
+  const badCheck = checksViolation(
     describedChecks(described),
     'Invalid check in sidecar_service: ',
   );
   if (badCheck !== null) return refusal(badCheck);
-  const badMeta = serviceMetaComplaint(described.Kind, described.Meta);
+  const badMeta = serviceMetaViolation(described.Kind, described.Meta);
   if (badMeta !== null) return refusal(`Invalid SidecarService: ${badMeta}`);
-  const complaints = serviceComplaints({ ...service, Port: service.Port || SOME_PORT });
-  if (complaints.length > 0) return { ok: false, texts: complaints, form: 'joined' };
-  const badAddress = addressTagComplaint(service);
+  const violations = serviceViolations({ ...service, Port: service.Port || SOME_PORT });
+  if (violations.length > 0) return { ok: false, texts: violations, form: 'joined' };
+  const badAddress = addressTagViolation(service);
   return badAddress === null ? null : refusal(badAddress);
 }
 
-function plainComplaint(body: ServiceDescription): string | null {
+function plainViolation(body: ServiceDescription): string | null {
   if (body.Name === '') return 'Missing service name';
   if (isAnyAddress(body.Address)) return 'Invalid service address';
-  const weights = body.Weights === null ? null : weightsComplaint(body.Weights);
+  const weights = body.Weights === null ? null : weightsViolation(body.Weights);
   if (weights !== null) return `Invalid Weights: ${weights}`;
-  const meta = serviceMetaComplaint(body.Kind, body.Meta);
+  const meta = serviceMetaViolation(body.Kind, body.Meta);
   return meta === null ? null : `Invalid Service Meta: ${meta}`;
 }
 
 /** The error text for invalid weights; `null` if they are valid. */
-export function weightsComplaint({ Passing, Warning }: Weights): string | null {
+export function weightsViolation({ Passing, Warning }: Weights): string | null {
   if (Passing < 1) return 'Passing must be greater than 0';
   if (Warning < 0) return 'Warning must be greater or equal than 0';
   return Passing > WEIGHT_MAX || Warning > WEIGHT_MAX

@@ -40,8 +40,8 @@ export async function sessionThat(
   Behavior: 'release' | 'delete',
   signal: AbortSignal,
 ): Promise<Session | undefined> {
-  const wish = { Name, TTL: SESSION_TTL, Behavior };
-  const session = await openSession(ask, clock, wish).catch((cause: unknown) => {
+  const options = { Name, TTL: SESSION_TTL, Behavior };
+  const session = await openSession(ask, clock, options).catch((cause: unknown) => {
     throw new Error(`failed to create session: ${textOf(cause)}`, { cause });
   });
   let held = false;

@@ -25,7 +25,7 @@ export interface Pair {
   readonly index: string;
 }
 
-export interface ReadWish {
+export interface ReadOptions {
   /** Wait until the answer is newer than this index. */
   readonly index?: string;
   readonly waitMs?: number;
@@ -48,19 +48,19 @@ export class KvClient {
     this.#ask = ask;
   }
 
-  async get(key: string, wish: ReadWish = {}): Promise<Found<Pair | undefined>> {
-    const { found, index } = await this.#read(key, {}, wish);
+  async get(key: string, options: ReadOptions = {}): Promise<Found<Pair | undefined>> {
+    const { found, index } = await this.#read(key, {}, options);
     const [entry] = found;
     return { found: entry === undefined ? undefined : pairOf(entry), index };
   }
 
-  async list(prefix: string, wish: ReadWish = {}): Promise<Found<readonly Pair[]>> {
-    const { found, index } = await this.#read(prefix, { recurse: true }, wish);
+  async list(prefix: string, options: ReadOptions = {}): Promise<Found<readonly Pair[]>> {
+    const { found, index } = await this.#read(prefix, { recurse: true }, options);
     return { found: found.map(pairOf), index };
   }
 
-  async keys(prefix: string, wish: ReadWish = {}): Promise<Found<readonly string[]>> {
-    const { found, index } = await this.#read(prefix, { keys: true }, wish);
+  async keys(prefix: string, options: ReadOptions = {}): Promise<Found<readonly string[]>> {
+    const { found, index } = await this.#read(prefix, { keys: true }, options);
     return { found: found.map(String), index };
   }
 
@@ -92,7 +92,7 @@ export class KvClient {
   async #read(
     key: string,
     form: AskQuery,
-    { index, waitMs, consistent, signal }: ReadWish,
+    { index, waitMs, consistent, signal }: ReadOptions,
   ): Promise<Found<readonly JsonValue[]>> {
     const answer = await this.#ask({
       method: 'GET',

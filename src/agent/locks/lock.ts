@@ -68,8 +68,8 @@ export class Lock implements Claim {
 
   lost(signal: AbortSignal): Promise<void> {
     return whileHeld(this.#options, signal, async (index) => {
-      const wish = { consistent: true, signal, ...(index !== undefined && { index }) };
-      const seen = await this.#kv.get(this.#key, wish);
+      const desired = { consistent: true, signal, ...(index !== undefined && { index }) };
+      const seen = await this.#kv.get(this.#key, desired);
       return seen.found?.session === this.#session?.id ? seen.index : undefined;
     });
   }

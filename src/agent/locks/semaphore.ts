@@ -103,8 +103,8 @@ export class Semaphore implements Claim {
 
   lost(signal: AbortSignal): Promise<void> {
     return whileHeld(this.#options, signal, async (index) => {
-      const wish = { consistent: true, signal, ...(index !== undefined && { index }) };
-      const seen = await this.#kv.list(`${this.#prefix}/`, wish);
+      const desired = { consistent: true, signal, ...(index !== undefined && { index }) };
+      const seen = await this.#kv.list(`${this.#prefix}/`, desired);
       const holds = this.#placesIn(seen.found).holders.has(this.#session?.id ?? '');
       return holds ? seen.index : undefined;
     });

@@ -5,7 +5,7 @@ import { pauseUnless } from '../../world/pause.ts';
 import type { Clock } from '../../world/world.ts';
 import { type AskAgent, okText } from './kv-client.ts';
 
-export interface SessionWish {
+export interface SessionOptions {
   readonly Name: string;
   /** As a Go duration. */
   readonly TTL: string;
@@ -28,14 +28,14 @@ const RETRY_MS = 1_000;
 export async function openSession(
   ask: AskAgent,
   clock: Clock,
-  wish: SessionWish,
+  options: SessionOptions,
   failed: (error: unknown) => void = () => {},
 ): Promise<Session> {
   const path = '/v1/session/create';
-  const text = okText(await ask({ method: 'PUT', path, body: JSON.stringify(wish) }));
+  const text = okText(await ask({ method: 'PUT', path, body: JSON.stringify(options) }));
   const { ID: id } = JSON.parse(text) as { readonly ID: string };
   const over = new AbortController();
-  void renew(ask, clock, { id, ttlMs: parseGoDurationMs(wish.TTL) ?? 0 }, over.signal, failed);
+  void renew(ask, clock, { id, ttlMs: parseGoDurationMs(options.TTL) ?? 0 }, over.signal, failed);
   let ended: Promise<void> | undefined;
   const end = async (): Promise<void> => {
     over.abort();

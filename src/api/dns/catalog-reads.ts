@@ -175,14 +175,14 @@ export class CatalogReads {
     const { cacheMaxAgeMs } = this.#settings;
     // The same key as for `?cached`, so that both share one cache entry.
     const plain = { ...request, AllowStale: true };
-    const wish = { maxAgeMs: cacheMaxAgeMs === 0 ? null : cacheMaxAgeMs, mustRevalidate: false };
+    const desired = { maxAgeMs: cacheMaxAgeMs === 0 ? null : cacheMaxAgeMs, mustRevalidate: false };
     const key = `${method.name} ${JSON.stringify(plain)}`;
     const refresh = caching === 'kept fresh' ? 'blocking' : 'none';
     const { signal } = this.#ended;
     const found = await cachedFor<Reply>(
       this.#context,
       request.Token,
-      { key, wish, minIndex: 0, timeoutMs: 0, refresh, signal },
+      { key, options: desired, minIndex: 0, timeoutMs: 0, refresh, signal },
       async (minIndex, refreshing) => {
         const waiting = { MinQueryIndex: minIndex, MaxQueryTime: REFRESH_WAIT_MS * NS_PER_MS };
         const asked = refresh === 'blocking' ? { ...plain, ...waiting } : plain;

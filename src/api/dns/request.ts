@@ -55,6 +55,6 @@ function refusal({ id, flags }: DnsHeader, code: number, question: Question | nu
 /** The initial flags of a response, including those that are copied from the question. */
 function answerFlags(asked: number): number {
   const opcode = asked & OPCODE_MASK;
-  const wishes = FLAG.recursionDesired | FLAG.checkingDisabled;
-  return FLAG.response | opcode | (opcode === OPCODE_QUERY ? asked & wishes : 0);
+  const options = FLAG.recursionDesired | FLAG.checkingDisabled;
+  return FLAG.response | opcode | (opcode === OPCODE_QUERY ? asked & options : 0);
 }

@@ -8,7 +8,7 @@ import { textOf } from '../../base/errors/text.ts';
 import { FetchLimit, type FetchTurn } from '../../rpc/fetch-limit.ts';
 import { followQuery } from '../../world/follow-query.ts';
 import type { Clock } from '../../world/world.ts';
-import type { CacheWish } from './options.ts';
+import type { CacheOptions } from './options.ts';
 
 /** Cached entries. When the cache is full, further responses are fetched but not cached. */
 export const CACHE_ENTRIES_MAX = 1024;
@@ -52,7 +52,7 @@ export type Fetch<T> = (
 export interface CacheRequest {
   /** Identifies the request: it must include everything that changes the response. */
   readonly key: string;
-  readonly wish: CacheWish;
+  readonly options: CacheOptions;
   /** The rights of the request's token. An entry that was fetched with others is fetched again. */
   readonly rights?: object;
   /** Wait for an answer above this index; 0 = any. */
@@ -126,11 +126,11 @@ export class AgentCache {
     return minIndex > 0 && refresh === 'blocking' && this.#entries.get(key) === entry;
   }
 
-  #tooOld(entry: Entry, { wish, refresh }: CacheRequest): boolean {
+  #tooOld(entry: Entry, { options, refresh }: CacheRequest): boolean {
     const ageMs = this.#ageMs(entry);
     if (refresh === 'none' && ageMs > UNREFRESHED_MAX_AGE_MS) return true;
-    if (wish.maxAgeMs !== null && ageMs > wish.maxAgeMs) return true;
-    return wish.mustRevalidate && wish.maxAgeMs === 0;
+    if (options.maxAgeMs !== null && ageMs > options.maxAgeMs) return true;
+    return options.mustRevalidate && options.maxAgeMs === 0;
   }
 
   #ageMs(entry: Entry): number {

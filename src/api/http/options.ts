@@ -13,7 +13,7 @@ import { ipFamily } from '../../model/ip.ts';
 import { badRequest, type HttpRequest, prefixedBadRequest } from './message.ts';
 
 /** How fresh a cached answer must be. */
-export interface CacheWish {
+export interface CacheOptions {
   /** Largest age in ms; `null` = any. */
   readonly maxAgeMs: number | null;
   readonly mustRevalidate: boolean;
@@ -24,7 +24,7 @@ export interface ReadOptions {
   /** The options as they are sent in an RPC. */
   readonly options: QueryOptions;
   /** Set when `?cached` asks for the agent's cache. */
-  readonly cache: CacheWish | null;
+  readonly cache: CacheOptions | null;
 }
 
 /** Facts of the agent, used where parameters are missing. */
@@ -76,7 +76,7 @@ export function readOptions(
   if (query.has('cached') && consistent) {
     throw badRequest('Cannot specify ?cached with ?consistent, conflicting semantics.');
   }
-  const cache = query.has('cached') ? cacheWish(request) : null;
+  const cache = query.has('cached') ? cacheOptions(request) : null;
   return {
     datacenter: query.get('dc') || own.datacenter,
     cache,
@@ -123,7 +123,7 @@ function maxStaleNs(request: HttpRequest): number {
   return limit;
 }
 
-function cacheWish(request: HttpRequest): CacheWish {
+function cacheOptions(request: HttpRequest): CacheOptions {
   let maxAgeMs: number | null = null;
   let mustRevalidate = false;
   for (const part of (request.headers['cache-control'] ?? '').toLowerCase().split(',')) {

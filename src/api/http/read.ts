@@ -236,7 +236,7 @@ async function askCache<Request extends QueryOptions, Reply extends QueryMeta>(
   request: Request,
   options: ReadOptions,
 ): Promise<CachedReply<Reply>> {
-  const wish = options.cache ?? { maxAgeMs: null, mustRevalidate: false };
+  const desired = options.cache ?? { maxAgeMs: null, mustRevalidate: false };
   const plain = { ...request, MinQueryIndex: 0, MaxQueryTime: 0, AllowStale: true };
   const refresh = read.cached === 'offered, without waiting' ? 'none' : 'blocking';
   const cached = await whileOpen(http, (signal) =>
@@ -246,7 +246,7 @@ async function askCache<Request extends QueryOptions, Reply extends QueryMeta>(
       request.Token,
       {
         key: `${read.method.name} ${JSON.stringify(plain)}`,
-        wish,
+        options: desired,
         minIndex: request.MinQueryIndex,
         timeoutMs: waitMs(request.MaxQueryTime, context),
         refresh,
@@ -283,9 +283,9 @@ export function cacheHeaders(cached: {
 }
 
 /** How long a request may wait inside this process: default, limit and jitter. */
-export function waitMs(wishedNs: number, context: HttpContext): number {
+export function waitMs(desiredNs: number, context: HttpContext): number {
   const { random, reads } = context;
-  return queryTimeMs(wishedNs / NS_PER_MS, { random, ...reads });
+  return queryTimeMs(desiredNs / NS_PER_MS, { random, ...reads });
 }
 
 /** The response for a list or object of any length: its JSON with the headers of the read. */

@@ -13,7 +13,7 @@ import { AGENT_INSIGHT_ROUTES } from './handlers/agent-insight.ts';
 import { AGENT_SERVICE_ROUTES } from './handlers/agent-services.ts';
 import { CATALOG_ROUTES } from './handlers/catalog.ts';
 import { CATALOG_SUM_ROUTES } from './handlers/catalog-sums.ts';
-import { CHARTER_CHANGE_ROUTES } from './handlers/charter-change.ts';
+import { CHANGE_LOG_ROUTES } from './handlers/change-log.ts';
 import { CONFIG_ROUTES } from './handlers/config-entry.ts';
 import { CONNECT_AUTHORIZE_ROUTES } from './handlers/connect-authorize.ts';
 import { CONNECT_CA_ROUTES } from './handlers/connect-ca.ts';
@@ -22,7 +22,7 @@ import { COORDINATE_ROUTES } from './handlers/coordinate.ts';
 import { DISCOVERY_CHAIN_ROUTES } from './handlers/discovery-chain.ts';
 import { EVENT_ROUTES } from './handlers/event.ts';
 import { allDatacentersRoutes } from './handlers/federation-all.ts';
-import { FEDERATION_CHANGE_ROUTES } from './handlers/federation-changes.ts';
+import { FEDERATION_CHANGE_ROUTES } from './handlers/federation-change.ts';
 import { FEDERATION_EXPLAIN_ROUTES } from './handlers/federation-explain.ts';
 import { FEDERATION_STATE_ROUTES } from './handlers/federation-states.ts';
 import { FEDERATION_STATUS_ROUTES } from './handlers/federation-status.ts';
@@ -79,8 +79,8 @@ export const API_ROUTES: readonly ApiRoute[] = [
   ...FEDERATION_STATE_ROUTES,
   ...FEDERATION_EXPLAIN_ROUTES,
   ...FEDERATION_STATUS_ROUTES,
+  ...CHANGE_LOG_ROUTES,
   ...FEDERATION_CHANGE_ROUTES,
-  ...CHARTER_CHANGE_ROUTES,
   ...watchRoutes(() => HTTP_ROUTE_TABLE),
   ...allDatacentersRoutes(() => HTTP_ROUTE_TABLE),
   ...INVITATION_ROUTES,

@@ -39,7 +39,7 @@ export function parseGoDurationMs(text: string): number | null {
 }
 
 /** The reason that `time.ParseDuration` gives for an invalid text. */
-export function durationComplaint(text: string): string {
+export function durationViolation(text: string): string {
   const rest = text.replace(/^[+-]/, '');
   const number = /^(\d+(?:\.\d*)?|\.\d+)/.exec(rest);
   if (number === null) return `time: invalid duration ${JSON.stringify(text)}`;

@@ -32,7 +32,7 @@ interface GatewayEntry {
   readonly ModifyIndex?: number;
 }
 
-interface Wish {
+interface Options {
   readonly gateway: string;
   readonly service: string;
   readonly port: number;
@@ -61,17 +61,17 @@ export function connectExposeCommand(disk: Disk): Command {
       { name: 'host', kind: 'list', help: 'Host name of the service; may be repeated.' },
     ],
     run: async (flags, terminal) => {
-      const wish = wishOf(flags);
+      const options = optionsOf(flags);
       return withAgentApi(disk, async (api) => {
-        await openListener(api, wish, terminal);
-        await allow(api, wish, terminal);
+        await openListener(api, options, terminal);
+        await allow(api, options, terminal);
         return 0;
       })(flags, terminal);
     },
   };
 }
 
-function wishOf(flags: Flags): Wish {
+function optionsOf(flags: Flags): Options {
   const service = flags.string('service') ?? '';
   if (service === '') throw new CommandError('A service name must be given via the -service flag.');
   const gateway = flags.string('ingress-gateway') ?? '';
@@ -87,8 +87,8 @@ function wishOf(flags: Flags): Wish {
 }
 
 /** Adds the service to the listener of its port, or updates it there. */
-async function openListener(api: AgentApi, wish: Wish, terminal: Terminal): Promise<void> {
-  const { gateway, service, port, protocol, hosts } = wish;
+async function openListener(api: AgentApi, options: Options, terminal: Terminal): Promise<void> {
+  const { gateway, service, port, protocol, hosts } = options;
   const entry = await attempt('Error fetching existing ingress gateway configuration', () =>
     found<GatewayEntry>(() => api.get(`/v1/config/${KIND}/${encodeURIComponent(gateway)}`)),
   );
@@ -130,7 +130,7 @@ async function openListener(api: AgentApi, wish: Wish, terminal: Terminal): Prom
 /** Allows connections from the gateway to the service. */
 async function allow(
   api: AgentApi,
-  { gateway: source, service: destination }: Wish,
+  { gateway: source, service: destination }: Options,
   terminal: Terminal,
 ): Promise<void> {
   const names = `"${source}" -> "${destination}"`;

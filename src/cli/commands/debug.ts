@@ -67,15 +67,15 @@ lines are not.`,
       }
       const stop = new AbortController();
       onInterrupt(() => stop.abort());
-      const wish = await wishOf(api, flags, world, terminal).catch((cause: unknown) => {
+      const options = await optionsOf(api, flags, world, terminal).catch((cause: unknown) => {
         throw new CommandError(`==> Capture validation failed: ${textOf(cause)}`, { cause });
       });
-      return collect({ api, terminal, world, signal: stop.signal }, wish);
+      return collect({ api, terminal, world, signal: stop.signal }, options);
     }),
   };
 }
 
-interface Wish {
+interface Options {
   readonly version: string;
   readonly targets: readonly string[];
   readonly intervalMs: number;
@@ -84,12 +84,12 @@ interface Wish {
   readonly archived: boolean;
 }
 
-async function wishOf(
+async function optionsOf(
   api: AgentApi,
   flags: Flags,
   { clock, disk }: DebugWorld,
   terminal: Terminal,
-): Promise<Wish> {
+): Promise<Options> {
   const intervalMs = parseGoDurationMs(flags.string('interval') ?? '30s') ?? Number.NaN;
   const durationMs = parseGoDurationMs(flags.string('duration') ?? '2m') ?? Number.NaN;
   if (!(durationMs >= DURATION_MIN_MS)) throw new Error('duration must be longer than 10s');
@@ -130,14 +130,14 @@ interface Surroundings {
   readonly signal: AbortSignal;
 }
 
-async function collect(around: Surroundings, wish: Wish): Promise<number> {
+async function collect(around: Surroundings, options: Options): Promise<number> {
   const { api, terminal, world } = around;
-  const { folder, targets } = wish;
-  const archive = wish.archived ? `${folder}.tar.gz` : folder;
-  const [interval, duration] = [wish.intervalMs, wish.durationMs].map(durationText);
+  const { folder, targets } = options;
+  const archive = options.archived ? `${folder}.tar.gz` : folder;
+  const [interval, duration] = [options.intervalMs, options.durationMs].map(durationText);
   terminal.out(
     '==> Starting debugger and capturing static information...\n' +
-      `     Agent Version: '${wish.version}'\n` +
+      `     Agent Version: '${options.version}'\n` +
       `          Interval: '${interval}'\n` +
       `          Duration: '${duration}'\n` +
       `            Output: '${archive}'\n` +
@@ -153,16 +153,16 @@ async function collect(around: Surroundings, wish: Wish): Promise<number> {
       .then((body) => write(`${target}.json`, indented(body)))
       .catch((error: unknown) => terminal.err(`==> Static capture failed: ${textOf(error)}\n`));
   }
-  if (targets.some((target) => STATIC[target] === undefined)) await watch(around, wish, write);
+  if (targets.some((target) => STATIC[target] === undefined)) await watch(around, options, write);
   const index = {
     Version: PROTOCOL,
-    AgentVersion: wish.version,
+    AgentVersion: options.version,
     Interval: interval,
     Duration: duration,
     Targets: targets,
   };
   await write('index.json', JSON.stringify(index, null, '\t'));
-  if (wish.archived) await pack(folder, archive, world);
+  if (options.archived) await pack(folder, archive, world);
   terminal.out(`    Saved debug archive: ${archive}\n`);
   return 0;
 }
@@ -174,21 +174,21 @@ function indented(json: Buffer): string {
 type Write = (name: string, content: string | Uint8Array) => Promise<void>;
 
 /** Captures one folder per interval, named by its start time in seconds. */
-async function watch(around: Surroundings, wish: Wish, write: Write): Promise<void> {
+async function watch(around: Surroundings, options: Options, write: Write): Promise<void> {
   const { terminal, world, signal } = around;
   const { clock } = world;
-  const endsAt = clock.monotonic() + wish.durationMs;
+  const endsAt = clock.monotonic() + options.durationMs;
   const nowText = (): string => new Date(clock.now()).toISOString();
   terminal.out(`==> Beginning capture interval ${nowText()} (0)\n`);
   for (let count = 1; !signal.aborted && clock.monotonic() < endsAt; count++) {
     const at = Math.floor(clock.now() / 1000);
-    await world.disk.makeDirectory(`${wish.folder}/${at}`);
+    await world.disk.makeDirectory(`${options.folder}/${at}`);
     const writeHere: Write = (name, content) => write(`${at}/${name}`, content);
-    const waitMs = Math.min(wish.intervalMs, endsAt - clock.monotonic());
+    const waitMs = Math.min(options.intervalMs, endsAt - clock.monotonic());
     const leftMs = Math.ceil((endsAt - clock.monotonic()) / 1000) * 1000;
     terminal.status?.(`Capturing for ${durationText(leftMs)} more; Ctrl-C ends it earlier`);
     const over = pauseUnless(signal, clock, waitMs);
-    const captures = await Promise.allSettled([over, ...look(around, wish, writeHere, over)]);
+    const captures = await Promise.allSettled([over, ...look(around, options, writeHere, over)]);
     for (const capture of captures) {
       if (capture.status === 'rejected') {
         terminal.err(`==> Capture failure ${textOf(capture.reason)}\n`);
@@ -202,7 +202,7 @@ async function watch(around: Surroundings, wish: Wish, write: Write): Promise<vo
 /** Starts all captures of one interval. */
 function look(
   { api }: Surroundings,
-  { targets, intervalMs }: Wish,
+  { targets, intervalMs }: Options,
   write: Write,
   over: Promise<void>,
 ): readonly Promise<void>[] {

@@ -3,7 +3,7 @@
 import { followJob, type JobCounts, type JobNews } from '../../agent/exec/follow-job.ts';
 import { DEFAULT_PREFIX, JOB_KEY, type Job, REMOTE_EXEC_EVENT } from '../../agent/exec/protocol.ts';
 import { joinKey, KvClient } from '../../agent/locks/kv-client.ts';
-import { openSession, type Session, type SessionWish } from '../../agent/locks/session.ts';
+import { openSession, type Session, type SessionOptions } from '../../agent/locks/session.ts';
 import { parseGoDuration } from '../../base/go/duration.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
@@ -70,12 +70,12 @@ With - as the program, a script is read from standard input.`,
       { name: 'verbose', kind: 'bool', help: 'Print each step.' },
     ],
     async run(flags, terminal) {
-      const wish = { ...waitsOf(flags), job: await jobOf(flags, terminal) };
+      const options = { ...waitsOf(flags), job: await jobOf(flags, terminal) };
       refuseFilters(flags);
       const stop = new AbortController();
       onInterrupt(() => stop.abort());
       return withAgentApi(world.disk, (api) =>
-        runJob({ api, flags, terminal, world, signal: stop.signal }, wish),
+        runJob({ api, flags, terminal, world, signal: stop.signal }, options),
       )(flags, terminal);
     },
   };
@@ -180,9 +180,9 @@ async function sessionFor(
     api.read('GET /v1/agent/self'),
   );
   const datacenter = flags.string('datacenter') ?? '';
-  const wish = { Behavior: 'delete', TTL: SESSION_TTL } as const;
-  const open = (more: Pick<SessionWish, 'Name' | 'Node' | 'Checks'>): Promise<Session> =>
-    openSession(api.ask, world.clock, { ...wish, ...more }, (error) =>
+  const options = { Behavior: 'delete', TTL: SESSION_TTL } as const;
+  const open = (more: Pick<SessionOptions, 'Name' | 'Node' | 'Checks'>): Promise<Session> =>
+    openSession(api.ask, world.clock, { ...options, ...more }, (error) =>
       terminal.err(`Session renew failed: ${String(error)}\n`),
     );
   return attempt('Failed to create session', async () => {

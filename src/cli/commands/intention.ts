@@ -205,12 +205,12 @@ async function replace(api: AgentApi, intention: Intention): Promise<boolean> {
 /** Finds an intention by its two services or by ID; `undefined` if there is none. */
 async function found(
   api: AgentApi,
-  wish: { readonly source: string; readonly destination: string } | { readonly id: string },
+  options: { readonly source: string; readonly destination: string } | { readonly id: string },
 ): Promise<Intention | undefined> {
   const body = await unlessMissing(() =>
-    'id' in wish
-      ? api.send('GET /v1/connect/intentions/{id}', { id: wish.id })
-      : api.send('GET /v1/connect/intentions/exact', wish),
+    'id' in options
+      ? api.send('GET /v1/connect/intentions/{id}', { id: options.id })
+      : api.send('GET /v1/connect/intentions/exact', options),
   );
   return body === undefined ? undefined : (JSON.parse(body.toString('utf8')) as Intention);
 }
@@ -246,8 +246,8 @@ async function answerOrFail(
 async function get(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
   const [first, destination, ...more] = flags.rest;
   if (first === undefined || more.length > 0) throw new CommandError(ONE_OR_TWO);
-  const wish = destination === undefined ? { id: first } : { source: first, destination };
-  const intention = await attempt('Error reading the intention', () => found(api, wish));
+  const options = destination === undefined ? { id: first } : { source: first, destination };
+  const intention = await attempt('Error reading the intention', () => found(api, options));
   if (intention === undefined) {
     const which =
       destination === undefined

@@ -19,7 +19,7 @@ export async function meantKey(api: AgentApi, flags: Flags): Promise<string> {
   return given.startsWith('/') && !(await exists(api, given)) ? given.slice(1) : given;
 }
 
-/** Such a name is more often a mistake, such as an empty variable, than a wish. */
+/** Such a name is more often a mistake, such as an empty variable, than intended. */
 export async function refuseNewOddKey(api: AgentApi, key: string): Promise<void> {
   if (!ODD.test(key) || (await exists(api, key))) return;
   throw new CommandError(

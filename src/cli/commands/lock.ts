@@ -83,11 +83,11 @@ async function runLocked(
   const say = (text: string): void => {
     if (flags.bool('verbose')) terminal.out(`${text}\n`);
   };
-  const wish = wishOf(flags);
+  const desired = optionsOf(flags);
   await attempt('Error querying Consul agent', () => api.send('GET /v1/agent/self'));
   const interrupted = new AbortController();
   onInterrupt(() => interrupted.abort());
-  const claim = claimOf(wish, { ...wish, ask: api.ask, clock: world.clock }, say);
+  const claim = claimOf(desired, { ...desired, ask: api.ask, clock: world.clock }, say);
   say('Attempting lock acquisition');
   const held = await attempt('Lock acquisition failed', () => claim.acquire(interrupted.signal));
   if (!held) throw new CommandError('Shutdown triggered or timeout during lock acquisition');
@@ -95,7 +95,7 @@ async function runLocked(
   if (interrupted.signal.aborted) terminal.err('Shutdown triggered during lock acquisition\n');
   else {
     say('Starting handler');
-    const { program } = wish;
+    const { program } = desired;
     const { environment } = terminal;
     const child = await startChild({
       args:
@@ -122,7 +122,7 @@ async function runLocked(
   return failed && flags.bool('child-exit-code') ? CHILD_FAILED : 0;
 }
 
-interface LockWish {
+interface LockOptions {
   readonly prefix: string;
   readonly program: readonly string[];
   readonly limit: number;
@@ -131,7 +131,7 @@ interface LockWish {
   readonly retries: number;
 }
 
-function wishOf(flags: Flags): LockWish {
+function optionsOf(flags: Flags): LockOptions {
   const limit = flags.int('n') ?? 1;
   if (limit <= 0) throw new CommandError('Lock holder limit must be positive');
   const [first = '', ...program] = flags.rest;
@@ -154,7 +154,7 @@ function wishOf(flags: Flags): LockWish {
 }
 
 function claimOf(
-  { prefix, limit }: LockWish,
+  { prefix, limit }: LockOptions,
   options: ClaimOptions,
   say: (text: string) => void,
 ): Claim {

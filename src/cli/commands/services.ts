@@ -249,24 +249,24 @@ function maintCommand({ disk }: FileWorld): Command {
       { name: 'service', kind: 'string', help: 'ID of a service; the node when absent.' },
     ],
     run: withAgentApi(disk, async (api, flags, terminal) => {
-      const wish = wishOf(flags);
-      if (wish === 'show') return showMaintenance(api, terminal);
+      const options = optionsOf(flags);
+      if (options === 'show') return showMaintenance(api, terminal);
       const id = flags.string('service') ?? '';
       const what = id === '' ? 'node' : 'service';
       const path =
         id === '' ? '/v1/agent/maintenance' : `${SERVICE}/maintenance/${encodeURIComponent(id)}`;
-      const query = { enable: String(wish === 'enable'), reason: flags.string('reason') };
-      const doing = wish === 'enable' ? 'enabling' : 'disabling';
+      const query = { enable: String(options === 'enable'), reason: flags.string('reason') };
+      const doing = options === 'enable' ? 'enabling' : 'disabling';
       await attempt(`Error ${doing} ${what} maintenance`, () => api.put(path, query));
       const title = id === '' ? 'Node' : 'Service';
       const whose = id === '' ? '' : ` for ${JSON.stringify(id)}`;
-      terminal.out(`${title} maintenance is now ${wish}d${whose}\n`);
+      terminal.out(`${title} maintenance is now ${options}d${whose}\n`);
       return 0;
     }),
   };
 }
 
-function wishOf(flags: Flags): 'enable' | 'disable' | 'show' {
+function optionsOf(flags: Flags): 'enable' | 'disable' | 'show' {
   const [enable, disable] = [flags.bool('enable'), flags.bool('disable')];
   if (enable && disable) {
     throw new CommandError('Only one of -enable or -disable may be provided');

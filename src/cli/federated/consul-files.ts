@@ -7,7 +7,7 @@ import { inSentence, mobius } from '../../base/shell/command.ts';
 import { DAY_MS } from '../../base/time.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import { createAuthority, proofOf, signAgent } from '../../federation/joining/authority.ts';
-import { type Invitation, nameComplaint } from '../../federation/joining/invitation.ts';
+import { type Invitation, nameViolation } from '../../federation/joining/invitation.ts';
 import { redeem } from '../../federation/joining/redeem.ts';
 import { memberSettings } from '../../federation/joining/settings.ts';
 import type { Grant } from '../../model/invitation.ts';
@@ -33,9 +33,9 @@ export async function consulOrderOf(
 ): Promise<ConsulOrder> {
   const folder = flags.string('for-consul') ?? '';
   const node = (flags.string('node') ?? `${datacenter}-1`).toLowerCase();
-  const complaint = nameComplaint('node', node);
-  if (complaint !== undefined)
-    throw new CommandError(`Choose another name with -node: ${complaint}.`);
+  const violation = nameViolation('node', node);
+  if (violation !== undefined)
+    throw new CommandError(`Choose another name with -node: ${violation}.`);
   if (folder === '' || ((await disk.exists(folder)) && (await disk.list(folder)).length > 0)) {
     throw new CommandError(
       `-for-consul needs a new or empty directory, got ${JSON.stringify(folder)}`,

@@ -15,7 +15,7 @@ import { CommandError } from '../command.ts';
 /** A start does not wait longer for the addresses of its own public name. */
 const LOOKUP_MS = 3 * SECOND_MS;
 
-export type AddressWishes = Pick<
+export type AddressOptions = Pick<
   NodeRecord,
   'address' | 'wanAddress' | 'gatewayAddress' | 'proxyProtocolFrom'
 >;
@@ -34,15 +34,15 @@ export interface GatewayPlace {
 }
 
 /** `-gateway-address` with the port that applies; its host is '' if it has none. */
-export function wishedListener({ wanAddress, gatewayAddress = '' }: AddressWishes): Address {
+export function desiredListener({ wanAddress, gatewayAddress = '' }: AddressOptions): Address {
   if (/^:\d+$|^[^:]+:\d+$|\]:\d+$/.test(gatewayAddress)) return splitHostPort(gatewayAddress);
   return { host: gatewayAddress, port: splitHostPort(wanAddress).port };
 }
 
 /** Finds the most common mistakes before an invitation is spent, or a flag is remembered. */
-export async function checkAddresses(network: Network, wishes: AddressWishes): Promise<void> {
-  const { address, wanAddress } = wishes;
-  const { host, port } = wanAddress === '' ? { host: '', port: 0 } : wishedListener(wishes);
+export async function checkAddresses(network: Network, options: AddressOptions): Promise<void> {
+  const { address, wanAddress } = options;
+  const { host, port } = wanAddress === '' ? { host: '', port: 0 } : desiredListener(options);
   if (address !== '') await checkListener(network, { host: address, port }, 'address');
   if (host !== '') await checkListener(network, { host, port }, 'gateway-address');
 }
@@ -68,17 +68,17 @@ async function checkListener(network: Network, { host, port }: Address, flag: st
 export async function placeGateway(
   world: Pick<World, 'network' | 'clock'>,
   { addresses: { bind, advertiseLan } }: AgentPlan,
-  wishes: AddressWishes,
+  options: AddressOptions,
 ): Promise<GatewayPlace> {
   const { network } = world;
-  const { wanAddress, proxyProtocolFrom: proxySenders = [] } = wishes;
-  const { host: wished, port } = wishedListener(wishes);
+  const { wanAddress, proxyProtocolFrom: proxySenders = [] } = options;
+  const { host: desired, port } = desiredListener(options);
   const advertised = (await hasAddress(network, advertiseLan)) ? [advertiseLan] : [];
-  const named = [...new Set([bind, ...advertised, wished])].filter((at) => !isUnspecified(at));
-  const isEverywhere = named.length === 0 || (wished !== '' && isUnspecified(wished));
-  const hosts = isEverywhere ? [wished || '0.0.0.0'] : named;
+  const named = [...new Set([bind, ...advertised, desired])].filter((at) => !isUnspecified(at));
+  const isEverywhere = named.length === 0 || (desired !== '' && isUnspecified(desired));
+  const hosts = isEverywhere ? [desired || '0.0.0.0'] : named;
   for (const host of hosts) await checkListener(network, { host, port }, 'gateway-address');
-  const more = wished === '' && !isEverywhere ? await ownAddressesOf(world, wanAddress) : [];
+  const more = desired === '' && !isEverywhere ? await ownAddressesOf(world, wanAddress) : [];
   const failures: string[] = [];
   for (const address of more.filter((one) => !hosts.includes(one))) {
     await checkFreePort(network, { address, port }).then(

@@ -9,7 +9,7 @@ import {
   type Invitation,
   JoinRefusal,
   looksLikeInvitation,
-  nameComplaint,
+  nameViolation,
   readInvitation,
 } from '../../federation/joining/invitation.ts';
 import { ManagedNode, NodeFolder } from '../../federation/joining/node-folder.ts';
@@ -20,7 +20,7 @@ import type { StartSurroundings } from '../agent-process.ts';
 import { CommandError, type Terminal } from '../command.ts';
 import { PROXY_SENDERS_FLAG, proxySendersOf } from '../proxy-senders.ts';
 import { addressOf, certificateLifeOf, gatewayAddressOf, wanAddressOf } from './flags.ts';
-import { type AddressWishes, checkAddresses } from './gateway-place.ts';
+import { type AddressOptions, checkAddresses } from './gateway-place.ts';
 
 const GATEWAY_FLAGS = ['wan-address', 'gateway-address', PROXY_SENDERS_FLAG.name];
 
@@ -96,7 +96,7 @@ async function newNode(
   const place = placeOf(flags, hostname, invitation);
   const lifeMs = certificateLifeOf(flags) ?? CERTIFICATE_LIFE_MS;
   refuseForRole(invitation?.kind ?? 'server', flags);
-  await checkedWishes(world, flags, place);
+  await checkedOptions(world, flags, place);
   if (invitation === undefined) return found(world, files, place, lifeMs);
   if (invitation.kind === 'datacenter' && place.wanAddress === '') {
     throw new CommandError(
@@ -122,9 +122,9 @@ function placeOf(flags: Flags, hostname: string, invitation: Invitation | undefi
     if (chosen !== (bound[what] ?? chosen)) {
       throw new JoinRefusal(`the invitation is for the ${what} ${bound[what]}, not for ${chosen}`);
     }
-    const complaint = nameComplaint(what, chosen);
-    if (complaint === undefined) return chosen;
-    throw new CommandError(`Choose another name with -${what}: ${complaint}.`);
+    const violation = nameViolation(what, chosen);
+    if (violation === undefined) return chosen;
+    throw new CommandError(`Choose another name with -${what}: ${violation}.`);
   };
   return {
     datacenter: name('datacenter'),
@@ -135,19 +135,19 @@ function placeOf(flags: Flags, hostname: string, invitation: Invitation | undefi
 }
 
 /** The addresses of the flags, or else those of the last start. Throws if they cannot be used. */
-async function checkedWishes({ network }: World, flags: Flags, before: AddressWishes) {
-  const wishes = {
+async function checkedOptions({ network }: World, flags: Flags, before: AddressOptions) {
+  const options = {
     address: addressOf(flags) ?? before.address,
     wanAddress: wanAddressOf(flags) ?? before.wanAddress,
     gatewayAddress: gatewayAddressOf(flags) ?? before.gatewayAddress,
     proxyProtocolFrom: proxySendersOf(flags) ?? before.proxyProtocolFrom,
   };
   const stray = GATEWAY_FLAGS.find((name) => flags.has(name));
-  if (wishes.wanAddress === '' && stray !== undefined) {
+  if (options.wanAddress === '' && stray !== undefined) {
     throw new CommandError(`-${stray} is for a gateway, and this node has none: add -wan-address.`);
   }
-  await checkAddresses(network, wishes);
-  return wishes;
+  await checkAddresses(network, options);
+  return options;
 }
 
 function refuseForRole(role: string, flags: Flags): void {
@@ -176,7 +176,7 @@ async function applyFlags(world: World, node: ManagedNode, flags: Flags): Promis
   const { record } = node;
   refuseForRole(record.role, flags);
   await node.change({
-    ...(await checkedWishes(world, flags, record)),
+    ...(await checkedOptions(world, flags, record)),
     certificateLifeMs: certificateLifeOf(flags) ?? record.certificateLifeMs,
   });
 }

@@ -9,7 +9,7 @@ import { isUnspecified } from '../../world/addresses.ts';
 import type { StartSurroundings } from '../agent-process.ts';
 import { CommandError } from '../command.ts';
 import { DEFAULT_API } from '../connection.ts';
-import { wishedListener } from './gateway-place.ts';
+import { desiredListener } from './gateway-place.ts';
 import type { StartOrder } from './prepare.ts';
 
 /** It changes nothing, so the node may be running. */
@@ -42,7 +42,7 @@ export async function printConfig(
 
 function gatewayCommand({ record, files }: ManagedNode) {
   const lan = record.address || '{{ GetPrivateIP }}';
-  const { host, port } = wishedListener(record);
+  const { host, port } = desiredListener(record);
   const hosts = host !== '' && isUnspecified(host) ? [host] : [...new Set([lan, host || lan])];
   return mobius('connect gateway', {
     gateway: 'mesh',

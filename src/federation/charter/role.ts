@@ -7,7 +7,7 @@ import type { DatacenterNames } from '../replication/identity.ts';
 import { charterIn, moveInEffect } from './charter.ts';
 
 /** The time between two moves. */
-export interface Reign extends DatacenterNames {
+export interface PrimaryEpoch extends DatacenterNames {
   /** Of the move that began it; 0 before the first. */
   readonly generation: number;
 }
@@ -21,7 +21,7 @@ export class Role implements DatacenterNames {
   readonly datacenter: string;
   readonly #settings: RoleSettings;
   readonly #store: Pick<StoreSource, 'view'> | undefined;
-  #reign: Reign;
+  #epoch: PrimaryEpoch;
 
   /** Client agents have no store. Their servers route all calls. */
   constructor(settings: RoleSettings, store?: Pick<StoreSource, 'view'>) {
@@ -29,7 +29,7 @@ export class Role implements DatacenterNames {
     this.datacenter = datacenter;
     this.#settings = settings;
     this.#store = store;
-    this.#reign = { datacenter, primaryDatacenter, generation: 0 };
+    this.#epoch = { datacenter, primaryDatacenter, generation: 0 };
   }
 
   /** `primary_datacenter` */
@@ -38,19 +38,19 @@ export class Role implements DatacenterNames {
   }
 
   /** The same object until the next move. */
-  get reign(): Reign {
+  get epoch(): PrimaryEpoch {
     const move = this.#store && moveInEffect(charterIn(this.#store.view()), this.configured);
     const primaryDatacenter = move?.To ?? this.configured;
     const generation = move?.Generation ?? 0;
-    const last = this.#reign;
+    const last = this.#epoch;
     if (last.primaryDatacenter !== primaryDatacenter || last.generation !== generation) {
-      this.#reign = { datacenter: this.datacenter, primaryDatacenter, generation };
+      this.#epoch = { datacenter: this.datacenter, primaryDatacenter, generation };
     }
-    return this.#reign;
+    return this.#epoch;
   }
 
   get primaryDatacenter(): string {
-    return this.reign.primaryDatacenter;
+    return this.epoch.primaryDatacenter;
   }
 
   get isPrimary(): boolean {
@@ -71,12 +71,12 @@ export class Role implements DatacenterNames {
     return tokens.find((token) => token)?.SecretID ?? '';
   }
 
-  /** A function that calls `make` once in each reign. */
-  perReign<Made>(make: (reign: Reign) => Made): () => Made {
-    let last: { readonly reign: Reign; readonly made: Made } | undefined;
+  /** A function that calls `make` once in each epoch. */
+  perEpoch<Made>(make: (epoch: PrimaryEpoch) => Made): () => Made {
+    let last: { readonly epoch: PrimaryEpoch; readonly made: Made } | undefined;
     return () => {
-      const { reign } = this;
-      if (last?.reign !== reign) last = { reign, made: make(reign) };
+      const { epoch } = this;
+      if (last?.epoch !== epoch) last = { epoch, made: make(epoch) };
       return last.made;
     };
   }

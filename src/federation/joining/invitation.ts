@@ -82,7 +82,7 @@ function checksumOf(body: Uint8Array): Buffer {
 }
 
 /** Why `name` cannot be a label in the names of certificates; `undefined` if it can. */
-export function nameComplaint(what: 'datacenter' | 'node', name: string): string | undefined {
+export function nameViolation(what: 'datacenter' | 'node', name: string): string | undefined {
   if (/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(name)) return undefined;
   return (
     `the name of a ${what} has up to 63 letters, digits and inner hyphens, ` +

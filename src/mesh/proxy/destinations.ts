@@ -12,7 +12,12 @@ import type {
   DiscoveryGraphNode,
   DiscoveryTarget,
 } from '../../model/discovery-chain.ts';
-import { gatewayDatacenter, usableHops, type Way, waysTo } from '../ways.ts';
+import {
+  type FailoverPath,
+  failoverPaths,
+  gatewayDatacenter,
+  usableHops,
+} from '../failover-paths.ts';
 import type { QueryUpstream, ServiceUpstream, UpstreamState } from '../xds/sidecar/state.ts';
 
 /** An instance, or a gateway that leads to instances. */
@@ -58,7 +63,7 @@ function chainDestinations(
   if (!resolver) return [];
   const ids = [resolver.Target, ...(resolver.Failover?.Targets ?? [])];
   const targets = ids.flatMap((id) => chain.Targets?.[id] ?? []);
-  const ways = waysTo(targets, upstream, own);
+  const ways = failoverPaths(targets, upstream, own);
   return targets.map((target, at) => {
     const way = ways[at];
     const identity = { datacenter: target.Datacenter, service: target.Service };
@@ -89,7 +94,7 @@ function lastNode(
   return next === undefined ? node : lastNode(chain, next.NextNode, share);
 }
 
-function lackOf(target: DiscoveryTarget, way: Way | undefined, own: string): string {
+function lackOf(target: DiscoveryTarget, way: FailoverPath | undefined, own: string): string {
   if (way === undefined) return `${target.Datacenter} has not answered`;
   const through = gatewayDatacenter(target, own);
   if (through === undefined || way.hops.length > 0) {

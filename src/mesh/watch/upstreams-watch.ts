@@ -11,7 +11,7 @@ import type {
   DiscoveryChainRequest,
   DiscoveryTarget,
 } from '../../model/discovery-chain.ts';
-import { gatewayDatacenter } from '../ways.ts';
+import { gatewayDatacenter } from '../failover-paths.ts';
 import { Settings } from '../xds/settings.ts';
 import type { QueryUpstream, UpstreamState } from '../xds/sidecar/state.ts';
 import type { Follow, GatheredReads, Waiting } from './gathered-reads.ts';

@@ -1,7 +1,7 @@
 /** Access logs of Envoy for connections and requests, as configured in `proxy-defaults`. */
 
 import type { AccessLogs } from '../../model/access-logs.ts';
-import { logFormatComplaint } from '../../model/envoy/entries.ts';
+import { logFormatViolation } from '../../model/envoy/entries.ts';
 import type { Extension, FilterChain, Listener, Omission } from './envoy.ts';
 import { loggerJson } from './logger.ts';
 import { readUserMessage } from './user-resource.ts';
@@ -14,7 +14,7 @@ const UNTAKEN = { responseFlagFilter: { flags: ['NR'] } };
 /** Adds access logs to the listener if they are enabled. */
 export function withAccessLogs(listener: Listener, logs: AccessLogs | null): Listener {
   if (!logs?.Enabled) return listener;
-  const usual = logFormatComplaint(logs) !== null && { JSONFormat: '', TextFormat: '' };
+  const usual = logFormatViolation(logs) !== null && { JSONFormat: '', TextFormat: '' };
   const logger = loggerJson({ ...logs, ...usual });
   const typedConfig = {
     '@type': logger['@type'],
@@ -34,6 +34,6 @@ export function withAccessLogs(listener: Listener, logs: AccessLogs | null): Lis
 
 /** An invalid format is replaced by the default one. */
 export function logOmissions(logs: AccessLogs | null): readonly Omission[] {
-  const reason = logFormatComplaint(logs);
+  const reason = logFormatViolation(logs);
   return reason === null ? [] : [{ part: 'the format of access logs', reason }];
 }

@@ -8,10 +8,10 @@ import {
 } from '../../federation/gateway/instances.ts';
 import {
   about,
-  type Complaint,
-  hostComplaint,
-  portComplaint,
+  hostViolation,
+  portViolation,
   shown,
+  type Violation,
 } from '../../model/envoy/values.ts';
 import { type ClusterLoadAssignment, type LbEndpoint, socketAddress } from './envoy.ts';
 import { sortedOut } from './omissions.ts';
@@ -48,17 +48,17 @@ export function assignment(
 ): ClusterLoadAssignment {
   return ASSIGNMENTS.from(lbEndpoints, clusterName, () => {
     const partOf = () => `an instance of ${shown(clusterName)}`;
-    const { kept, omissions } = sortedOut(lbEndpoints, partOf, endpointComplaint);
+    const { kept, omissions } = sortedOut(lbEndpoints, partOf, endpointViolation);
     const endpoints = [{ locality: {}, lbEndpoints: kept }];
     return { clusterName, endpoints, ...(omissions.length > 0 && { omissions }) };
   });
 }
 
-function endpointComplaint({ endpoint: { address: at } }: LbEndpoint): Complaint {
+function endpointViolation({ endpoint: { address: at } }: LbEndpoint): Violation {
   if (!('socketAddress' in at)) return null;
   const { address, portValue } = at.socketAddress;
   return (
-    about('the address', hostComplaint(address)) ??
-    about(`the port at ${address}`, portComplaint(portValue))
+    about('the address', hostViolation(address)) ??
+    about(`the port at ${address}`, portViolation(portValue))
   );
 }

@@ -6,10 +6,10 @@
 import { textOf } from '../../base/errors/text.ts';
 import {
   about,
-  type Complaint,
   isPlainIp,
-  portComplaint,
+  portViolation,
   shown,
+  type Violation,
 } from '../../model/envoy/values.ts';
 import type { Listener, Omission, ProxyResources } from './envoy.ts';
 
@@ -18,15 +18,15 @@ export interface Sorted<Item> {
   readonly omissions: readonly Omission[];
 }
 
-/** Separates the items without a complaint from the others. */
+/** Separates the items without a violation from the others. */
 export function sortedOut<Item>(
   items: readonly Item[],
   partOf: (item: Item) => string,
-  complaintOf: (item: Item) => Complaint,
+  violationOf: (item: Item) => Violation,
 ): Sorted<Item> {
   const omissions: Omission[] = [];
   const kept = items.filter((item) => {
-    const reason = complaintOf(item);
+    const reason = violationOf(item);
     if (reason !== null) omissions.push({ part: partOf(item), reason });
     return reason === null;
   });
@@ -38,7 +38,7 @@ export function servicePart(name: string): string {
 }
 
 /** Why a resource cannot be made; `null` if it can. */
-export function failureOf(make: () => unknown): Complaint {
+export function failureOf(make: () => unknown): Violation {
   try {
     make();
     return null;
@@ -60,7 +60,7 @@ export function bindable(
       const { address = '', portValue = 0 } = at.socketAddress;
       // The zone names an interface of the host of the proxy.
       if (!isPlainIp(address.replace(/%\w+$/, ''))) return `${shown(address)} is no IP address`;
-      return about('its port', portComplaint(portValue));
+      return about('its port', portViolation(portValue));
     },
   );
 }

@@ -23,7 +23,7 @@ function textsOf({ type, names, known }: ProxyRequest, proxy: string): readonly 
 }
 
 /** Why a request is refused; `null` if it is within the limits. */
-export function requestComplaint(
+export function requestViolation(
   subscriptions: Subscriptions,
   request: ProxyRequest,
   proxy: string,

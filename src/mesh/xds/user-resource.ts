@@ -15,7 +15,7 @@ type Json = Readonly<Record<string, unknown>>;
 export function readUserResource(url: string, text: string): WrittenByUser {
   const resource = readUserMessage(url, text);
   const { name } = resource;
-  if (typeof name !== 'string' || name === '') throw complaint(url, new Error('it has no name'));
+  if (typeof name !== 'string' || name === '') throw violation(url, new Error('it has no name'));
   return { ...resource, name };
 }
 
@@ -26,11 +26,11 @@ export function readUserMessage(url: string, text: string): Json {
     if (named !== url) throw new Error(`its type is ${JSON.stringify(named)}, not ${url}`);
     return messageOf(typeOf(url), fields);
   } catch (cause) {
-    throw complaint(url, cause);
+    throw violation(url, cause);
   }
 }
 
-function complaint(url: string, cause: unknown): Error {
+function violation(url: string, cause: unknown): Error {
   const type = url.slice(url.lastIndexOf('.') + 1);
   return new Error(`a ${type} in Envoy's own terms cannot be used: ${textOf(cause)}`, { cause });
 }

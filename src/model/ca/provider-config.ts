@@ -79,7 +79,7 @@ export function clusterIdIn(config: OpaqueMap): string {
 }
 
 /** Why a provider is not supported; `undefined` if it is. */
-export function providerComplaint(provider: string): string | undefined {
+export function providerViolation(provider: string): string | undefined {
   if (provider === 'consul' || provider === 'vault') return undefined;
   if (provider !== 'aws-pca') return `unknown CA provider "${provider}"`;
   return (
@@ -105,9 +105,9 @@ export function checkSettings(provider: string, config: OpaqueMap | null): void 
 }
 
 /** Why the CA settings of an agent's file are invalid; `undefined` if they are valid. */
-export function authorityComplaint(provider: string, block: unknown): string | undefined {
-  const complaint = providerComplaint(provider);
-  if (complaint !== undefined) return complaint;
+export function authorityViolation(provider: string, block: unknown): string | undefined {
+  const violation = providerViolation(provider);
+  if (violation !== undefined) return violation;
   try {
     const config = configInFile(block, provider);
     clusterIdIn(config);

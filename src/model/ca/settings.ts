@@ -1,6 +1,6 @@
 /** The names of the CA providers' settings, and their values, read as leniently as in Consul. */
 
-import { durationComplaint, parseGoDuration } from '../../base/go/duration.ts';
+import { durationViolation, parseGoDuration } from '../../base/go/duration.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
 import { isMap } from '../later-fields.ts';
@@ -91,7 +91,7 @@ export function durationIn(config: OpaqueMap, key: Key): number | null {
   if (typeof value === 'number' || typeof value === 'bigint') return Number(value) / NS_PER_MS;
   const nanoseconds = typeof value === 'string' ? parseGoDuration(value) : null;
   if (nanoseconds !== null) return nanoseconds / NS_PER_MS;
-  throw undecodable(`error decoding '${key}': ${durationComplaint(String(value))}`);
+  throw undecodable(`error decoding '${key}': ${durationViolation(String(value))}`);
 }
 
 export function numberIn(config: OpaqueMap, key: Key, fallback: number): number {
@@ -110,6 +110,6 @@ function shownValue(value: MsgpackAny): string {
   return typeof value === 'string' ? JSON.stringify(value) : `a value of type ${typeof value}`;
 }
 
-function undecodable(complaint: string): Error {
-  return new Error(`error decoding config: 1 error(s) decoding:\n\n* ${complaint}`);
+function undecodable(violation: string): Error {
+  return new Error(`error decoding config: 1 error(s) decoding:\n\n* ${violation}`);
 }

@@ -19,99 +19,99 @@ import {
   TerminatingGatewayEntry,
 } from '../gateway-entries.ts';
 import { ServiceIntentions } from '../intention.ts';
-import { formatComplaint } from './format.ts';
+import { formatViolation } from './format.ts';
 import {
-  balancerComplaint,
-  headersComplaint,
-  permissionComplaint,
-  routeComplaint,
+  balancerViolation,
+  headersViolation,
+  permissionViolation,
+  routeViolation,
 } from './requests.ts';
 import {
   about,
   aboutEach,
-  type Complaint,
-  lineComplaint,
-  nameComplaint,
-  portComplaint,
-  serverNameComplaint,
+  lineViolation,
+  nameViolation,
+  portViolation,
+  serverNameViolation,
   shown,
-  wildcardComplaint,
+  type Violation,
+  wildcardViolation,
 } from './values.ts';
 
 /** Returns the field with its fault; `null` for an entry that proxies accept. */
-export function entryComplaint({ Kind, body }: ConfigEntryRow): Complaint {
+export function entryViolation({ Kind, body }: ConfigEntryRow): Violation {
   switch (Kind) {
     case 'service-intentions':
       return aboutEach('Sources', decode(ServiceIntentions, body).Sources, ({ Permissions }) =>
-        aboutEach('.Permissions', Permissions, permissionComplaint),
+        aboutEach('.Permissions', Permissions, permissionViolation),
       );
     case 'service-router':
       return aboutEach(
         'Routes',
         decode(ServiceRouterEntry, body).Routes,
         (route) =>
-          routeComplaint(route) ?? about('.Destination', targetComplaint(route.Destination)),
+          routeViolation(route) ?? about('.Destination', targetViolation(route.Destination)),
       );
     case 'service-splitter':
       return aboutEach(
         'Splits',
         decode(ServiceSplitterEntry, body).Splits,
-        (split) => headersComplaint(split) ?? targetComplaint(split),
+        (split) => headersViolation(split) ?? targetViolation(split),
       );
     case 'service-resolver':
-      return resolverComplaint(decode(ServiceResolverEntry, body));
+      return resolverViolation(decode(ServiceResolverEntry, body));
     case 'service-defaults':
       return about(
         'ExternalSNI',
-        serverNameComplaint(decode(ServiceDefaultsEntry, body).ExternalSNI),
+        serverNameViolation(decode(ServiceDefaultsEntry, body).ExternalSNI),
       );
     case 'proxy-defaults':
-      return logFormatComplaint(decode(ProxyDefaultsEntry, body).AccessLogs);
+      return logFormatViolation(decode(ProxyDefaultsEntry, body).AccessLogs);
     case 'ingress-gateway':
       return aboutEach(
         'Listeners',
         decode(IngressGatewayEntry, body).Listeners,
         ({ Port, Services }) =>
-          about('.Port', portComplaint(Port)) ??
-          aboutEach('.Services', Services, publishedComplaint),
+          about('.Port', portViolation(Port)) ??
+          aboutEach('.Services', Services, publishedViolation),
       );
     case 'terminating-gateway':
-      return aboutEach('Services', decode(TerminatingGatewayEntry, body).Services, linkComplaint);
+      return aboutEach('Services', decode(TerminatingGatewayEntry, body).Services, linkViolation);
     default:
       return null;
   }
 }
 
-function targetComplaint(
+function targetViolation(
   target: { readonly Service: string; readonly Datacenter?: string } | null,
-): Complaint {
+): Violation {
   return (
-    about('.Service', nameComplaint(target?.Service ?? '')) ??
-    about('.Datacenter', nameComplaint(target?.Datacenter ?? ''))
+    about('.Service', nameViolation(target?.Service ?? '')) ??
+    about('.Datacenter', nameViolation(target?.Datacenter ?? ''))
   );
 }
 
-function resolverComplaint(entry: ServiceResolverEntry): Complaint {
+function resolverViolation(entry: ServiceResolverEntry): Violation {
   const subsets = Object.entries(entry.Subsets ?? {}).map(([name, { Filter }]) =>
-    about(`Subsets[${shown(name)}].Filter`, filterComplaint(Filter)),
+    about(`Subsets[${shown(name)}].Filter`, filterViolation(Filter)),
   );
   const failovers = Object.entries(entry.Failover ?? {}).map(([name, failover]) =>
     about(
       `Failover[${shown(name)}]`,
-      targetComplaint(failover) ??
-        aboutEach('.Datacenters', failover.Datacenters, nameComplaint) ??
-        aboutEach('.Targets', failover.Targets, targetComplaint),
+      targetViolation(failover) ??
+        aboutEach('.Datacenters', failover.Datacenters, nameViolation) ??
+        aboutEach('.Targets', failover.Targets, targetViolation),
     ),
   );
   return (
-    [...subsets, ...failovers].find((complaint) => complaint !== null) ??
-    about('Redirect', targetComplaint(entry.Redirect)) ??
-    about('LoadBalancer', balancerComplaint(entry.LoadBalancer))
+    [...subsets, ...failovers].find((violation) => violation !== null) ??
+    about('Redirect', targetViolation(entry.Redirect)) ??
+    about('LoadBalancer', balancerViolation(entry.LoadBalancer))
   );
 }
 
 /** For the filter of a subset. */
-export function filterComplaint(filter: string): Complaint {
+export function filterViolation(filter: string): Violation {
   try {
     if (filter !== '') compileFilter(filter, CHECK_SERVICE_NODE_FIELDS);
     return null;
@@ -121,30 +121,30 @@ export function filterComplaint(filter: string): Complaint {
 }
 
 /** For a service of an ingress gateway. */
-export function publishedComplaint(service: IngressService): Complaint {
+export function publishedViolation(service: IngressService): Violation {
   return (
-    about('.Name', nameComplaint(service.Name)) ??
-    aboutEach('.Hosts', service.Hosts, (host) => lineComplaint(host)) ??
-    headersComplaint(service)
+    about('.Name', nameViolation(service.Name)) ??
+    aboutEach('.Hosts', service.Hosts, (host) => lineViolation(host)) ??
+    headersViolation(service)
   );
 }
 
 /** For a service of a terminating gateway. */
-export function linkComplaint({ Name, SNI }: LinkedService): Complaint {
-  const name = nameComplaint(Name) ?? (Name === '*' ? null : wildcardComplaint(Name));
-  return about('.Name', name) ?? about('.SNI', serverNameComplaint(SNI));
+export function linkViolation({ Name, SNI }: LinkedService): Violation {
+  const name = nameViolation(Name) ?? (Name === '*' ? null : wildcardViolation(Name));
+  return about('.Name', name) ?? about('.SNI', serverNameViolation(SNI));
 }
 
 /** Operators may use any expression of CEL: their logs belong to no single service. */
 const CEL = /%(?:TYPED_)?CEL\(.*?\)(?::\d+)?%/g;
 
-export function logFormatComplaint(logs: AccessLogs | null): Complaint {
+export function logFormatViolation(logs: AccessLogs | null): Violation {
   if (!logs?.Enabled) return null;
-  const complaintOf = (format: string) => formatComplaint(format.replace(CEL, ''));
-  const inJson = textsIn(JSON.parse(logs.JSONFormat || '{}')).map(complaintOf);
+  const violationOf = (format: string) => formatViolation(format.replace(CEL, ''));
+  const inJson = textsIn(JSON.parse(logs.JSONFormat || '{}')).map(violationOf);
   return (
-    about('AccessLogs.TextFormat', complaintOf(logs.TextFormat)) ??
-    about('AccessLogs.JSONFormat', inJson.find((complaint) => complaint !== null) ?? null)
+    about('AccessLogs.TextFormat', violationOf(logs.TextFormat)) ??
+    about('AccessLogs.JSONFormat', inJson.find((violation) => violation !== null) ?? null)
   );
 }
 

@@ -2,7 +2,7 @@
 
 import { RE2JS, RE2JSSyntaxException } from 're2js';
 import { expandedSize } from '../pattern-size.ts';
-import { type Complaint, shown } from './values.ts';
+import { shown, type Violation } from './values.ts';
 
 const CHARACTERS_MAX = 32_768;
 /**
@@ -26,7 +26,7 @@ const UNKNOWN_SCRIPTS: ReadonlySet<string> = new Set([
   ...['Beria_Erfe', 'Sidetic', 'Tai_Yo', 'Tolong_Siki', 'Unknown'],
 ]);
 
-export function expressionComplaint(expression: string): Complaint {
+export function expressionViolation(expression: string): Violation {
   if (expression === '') return null;
   // Envoy 1.40 reads an expression byte by byte, and earlier versions as UTF-8.
   const bytes = Buffer.from(expression).toString('latin1');

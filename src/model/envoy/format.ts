@@ -4,7 +4,7 @@
  * Envoy 1.40 accepts.
  */
 
-import { type Complaint, shown } from './values.ts';
+import { shown, type Violation } from './values.ts';
 
 const PART = /%%|%(?<name>[A-Z0-9_]+)(?:\((?<argument>[^)]*)\))?(?::(?<length>\d{1,9}))?%|%/g;
 
@@ -103,7 +103,7 @@ export const FORMAT_VARIABLES: ReadonlyMap<string, Variable> = new Map([
   ...taking(ATTRIBUTE, 'allowed', ['CEL']),
 ]);
 
-export function formatComplaint(format: string): Complaint {
+export function formatViolation(format: string): Violation {
   for (const { 0: text, groups: { name, argument = '', length } = {} } of format.matchAll(PART)) {
     if (text === '%%') continue;
     if (name === undefined) return ` ${shown(format)} has a single "%": write "%%" for that sign`;

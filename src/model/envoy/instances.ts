@@ -4,29 +4,29 @@
  */
 
 import type { NodeService, Upstream } from '../catalog.ts';
-import { about, aboutEach, type Complaint, nameComplaint, portComplaint, shown } from './values.ts';
+import { about, aboutEach, nameViolation, portViolation, shown, type Violation } from './values.ts';
 
 /** Returns the field with its fault; `null` for an instance that proxies accept. */
-export function instanceComplaint({ Port, TaggedAddresses, Proxy: proxy }: NodeService): Complaint {
+export function instanceViolation({ Port, TaggedAddresses, Proxy: proxy }: NodeService): Violation {
   const tagged = Object.entries(TaggedAddresses ?? {}).map(([name, address]) =>
-    about(`TaggedAddresses[${shown(name)}].Port`, portComplaint(address.Port)),
+    about(`TaggedAddresses[${shown(name)}].Port`, portViolation(address.Port)),
   );
   return (
-    about('Port', portComplaint(Port)) ??
-    tagged.find((complaint) => complaint !== null) ??
+    about('Port', portViolation(Port)) ??
+    tagged.find((violation) => violation !== null) ??
     // A negative one counts as not set.
-    about('Proxy.LocalServicePort', portComplaint(Math.max(proxy.LocalServicePort, 0))) ??
-    aboutEach('Proxy.Upstreams', proxy.Upstreams, upstreamComplaint) ??
+    about('Proxy.LocalServicePort', portViolation(Math.max(proxy.LocalServicePort, 0))) ??
+    aboutEach('Proxy.Upstreams', proxy.Upstreams, upstreamViolation) ??
     aboutEach('Proxy.Expose.Paths', proxy.Expose.Paths, ({ LocalPathPort }) =>
-      about('.LocalPathPort', portComplaint(LocalPathPort)),
+      about('.LocalPathPort', portViolation(LocalPathPort)),
     )
   );
 }
 
-function upstreamComplaint({ DestinationName, Datacenter, LocalBindPort }: Upstream): Complaint {
+function upstreamViolation({ DestinationName, Datacenter, LocalBindPort }: Upstream): Violation {
   return (
-    about('.DestinationName', nameComplaint(DestinationName)) ??
-    about('.Datacenter', nameComplaint(Datacenter)) ??
-    about('.LocalBindPort', portComplaint(LocalBindPort))
+    about('.DestinationName', nameViolation(DestinationName)) ??
+    about('.Datacenter', nameViolation(Datacenter)) ??
+    about('.LocalBindPort', portViolation(LocalBindPort))
   );
 }

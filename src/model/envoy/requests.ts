@@ -3,14 +3,14 @@
 import type { LoadBalancer, ServiceRoute } from '../config-entry-routing.ts';
 import {
   type HeaderChanges,
-  headerChangesComplaint,
+  headerChangesViolation,
   type WithHeaderChanges,
 } from '../header-changes.ts';
 import type { HeaderRule } from '../http-match-rules.ts';
 import type { IntentionPermission } from '../intention.ts';
-import { expressionComplaint } from './expression.ts';
-import { formatComplaint } from './format.ts';
-import { about, aboutEach, type Complaint, lineComplaint, shown } from './values.ts';
+import { expressionViolation } from './expression.ts';
+import { formatViolation } from './format.ts';
+import { about, aboutEach, lineViolation, shown, type Violation } from './values.ts';
 
 /** The limits are those in the descriptions of Envoy's messages. */
 const HEADER_BYTES_MAX = 16_384;
@@ -24,63 +24,63 @@ interface Conditions {
   readonly Header: readonly HeaderRule[] | null;
 }
 
-export function permissionComplaint({ HTTP }: IntentionPermission): Complaint {
-  return about('.HTTP', HTTP && conditionsComplaint(HTTP));
+export function permissionViolation({ HTTP }: IntentionPermission): Violation {
+  return about('.HTTP', HTTP && conditionsViolation(HTTP));
 }
 
-function conditionsComplaint({ PathRegex, Header }: Conditions): Complaint {
+function conditionsViolation({ PathRegex, Header }: Conditions): Violation {
   return (
-    about('.PathRegex', expressionComplaint(PathRegex)) ??
-    aboutEach('.Header', Header, (test) => testComplaint(test, HEADER_BYTES_MAX))
+    about('.PathRegex', expressionViolation(PathRegex)) ??
+    aboutEach('.Header', Header, (test) => testViolation(test, HEADER_BYTES_MAX))
   );
 }
 
-function testComplaint(
+function testViolation(
   { Name, Regex }: Pick<HeaderRule, 'Name' | 'Regex'>,
   nameBytesMax: number,
-): Complaint {
+): Violation {
   if (Name === '') return '.Name is required';
   return (
-    about('.Name', lineComplaint(Name, nameBytesMax)) ?? about('.Regex', expressionComplaint(Regex))
+    about('.Name', lineViolation(Name, nameBytesMax)) ?? about('.Regex', expressionViolation(Regex))
   );
 }
 
-export function routeComplaint({ Match, Destination: to }: ServiceRoute): Complaint {
+export function routeViolation({ Match, Destination: to }: ServiceRoute): Violation {
   const http = Match?.HTTP ?? null;
   const matching =
     http &&
-    (conditionsComplaint(http) ??
-      aboutEach('.QueryParam', http.QueryParam, (one) => testComplaint(one, PARAMETER_BYTES_MAX)));
+    (conditionsViolation(http) ??
+      aboutEach('.QueryParam', http.QueryParam, (one) => testViolation(one, PARAMETER_BYTES_MAX)));
   const changing =
-    to && (about('.PrefixRewrite', lineComplaint(to.PrefixRewrite)) ?? headersComplaint(to));
+    to && (about('.PrefixRewrite', lineViolation(to.PrefixRewrite)) ?? headersViolation(to));
   return about('.Match.HTTP', matching) ?? about('.Destination', changing);
 }
 
-export function headersComplaint(place: WithHeaderChanges): Complaint {
+export function headersViolation(place: WithHeaderChanges): Violation {
   return (
-    about(': ', headerChangesComplaint(place)) ??
-    about('.RequestHeaders', addedComplaint(place.RequestHeaders)) ??
-    about('.ResponseHeaders', addedComplaint(place.ResponseHeaders))
+    about(': ', headerChangesViolation(place)) ??
+    about('.RequestHeaders', addedViolation(place.RequestHeaders)) ??
+    about('.ResponseHeaders', addedViolation(place.ResponseHeaders))
   );
 }
 
-function addedComplaint(changes: HeaderChanges | null): Complaint {
+function addedViolation(changes: HeaderChanges | null): Violation {
   const added = [...Object.entries(changes?.Add ?? {}), ...Object.entries(changes?.Set ?? {})];
   if (added.length > ADDED_HEADERS_MAX) return ` must add at most ${ADDED_HEADERS_MAX} headers`;
   for (const [name, value] of added) {
-    const complaint =
-      about(': the name', lineComplaint(name, HEADER_BYTES_MAX)) ??
-      about(`[${shown(name)}]`, lineComplaint(value, HEADER_BYTES_MAX) ?? formatComplaint(value));
-    if (complaint !== null) return complaint;
+    const violation =
+      about(': the name', lineViolation(name, HEADER_BYTES_MAX)) ??
+      about(`[${shown(name)}]`, lineViolation(value, HEADER_BYTES_MAX) ?? formatViolation(value));
+    if (violation !== null) return violation;
   }
   return null;
 }
 
-export function choiceComplaint(count: number): Complaint {
+export function choiceViolation(count: number): Violation {
   return count === 1 ? '.LeastRequestConfig.ChoiceCount must be at least 2' : null;
 }
 
-export function balancerComplaint(balancer: LoadBalancer | null): Complaint {
+export function balancerViolation(balancer: LoadBalancer | null): Violation {
   if (balancer === null) return null;
   const least = balancer.RingHashConfig?.MinimumRingSize || RING_SIZE_DEFAULT_MIN;
   const most = balancer.RingHashConfig?.MaximumRingSize || RING_SIZE_MAX;
@@ -89,11 +89,11 @@ export function balancerComplaint(balancer: LoadBalancer | null): Complaint {
     return `.RingHashConfig must have ${sizes}`;
   }
   return (
-    choiceComplaint(balancer.LeastRequestConfig?.ChoiceCount ?? 0) ??
+    choiceViolation(balancer.LeastRequestConfig?.ChoiceCount ?? 0) ??
     aboutEach('.HashPolicies', balancer.HashPolicies, ({ SourceIP, FieldValue }) => {
       if (SourceIP) return null;
       if (FieldValue === '') return ' needs SourceIP, or Field and FieldValue';
-      return about('.FieldValue', lineComplaint(FieldValue));
+      return about('.FieldValue', lineViolation(FieldValue));
     })
   );
 }

@@ -4,12 +4,12 @@
  * this directory are applied twice: to writes, and to what a proxy is about to get, which may be
  * older or come from Consul. `test/interop/mesh/envoy-values.test.ts` compares them with a real Envoy.
  *
- * A complaint continues the name of its field: `Port` + ` must be from 0 to 65535`.
+ * A violation continues the name of its field: `Port` + ` must be from 0 to 65535`.
  */
 
 import { ipFamily } from '../ip.ts';
 
-export type Complaint = string | null;
+export type Violation = string | null;
 
 const PORT_MAX = 65_535;
 /** The limit of TLS for a server name (SNI). */
@@ -29,46 +29,46 @@ export function shown(text: string): string {
   return `${JSON.stringify(text.slice(0, SHOWN_CHARACTERS_MAX))}${cut ? '…' : ''}`;
 }
 
-/** Puts the name of a field before the complaint about its value. */
-export function about(field: string, complaint: Complaint): Complaint {
-  return complaint === null ? null : `${field}${complaint}`;
+/** Puts the name of a field before the violation about its value. */
+export function about(field: string, violation: Violation): Violation {
+  return violation === null ? null : `${field}${violation}`;
 }
 
-/** The first complaint about an item of a list, after its index. */
+/** The first violation about an item of a list, after its index. */
 export function aboutEach<Item>(
   field: string,
   items: readonly Item[] | null | undefined,
-  complaintOf: (item: Item) => Complaint,
-): Complaint {
+  violationOf: (item: Item) => Violation,
+): Violation {
   for (const [at, item] of (items ?? []).entries()) {
-    const complaint = complaintOf(item);
-    if (complaint !== null) return `${field}[${at}]${complaint}`;
+    const violation = violationOf(item);
+    if (violation !== null) return `${field}[${at}]${violation}`;
   }
   return null;
 }
 
-export function lineComplaint(text: string, bytesMax = Number.POSITIVE_INFINITY): Complaint {
+export function lineViolation(text: string, bytesMax = Number.POSITIVE_INFINITY): Violation {
   if (NOT_ONE_LINE.test(text)) return ` ${shown(text)} must be one line of text`;
   const bytes = Buffer.byteLength(text);
   return bytes > bytesMax ? ` ${shown(text)} has ${bytes} bytes; the limit is ${bytesMax}` : null;
 }
 
 /** For the name of a service or datacenter, which becomes a part of server names. */
-export function nameComplaint(name: string): Complaint {
-  return lineComplaint(name, NAME_BYTES_MAX);
+export function nameViolation(name: string): Violation {
+  return lineViolation(name, NAME_BYTES_MAX);
 }
 
 /** For a server name (SNI) that a proxy sends. */
-export function serverNameComplaint(name: string): Complaint {
-  return lineComplaint(name, SERVER_NAME_BYTES_MAX);
+export function serverNameViolation(name: string): Violation {
+  return lineViolation(name, SERVER_NAME_BYTES_MAX);
 }
 
 /** For a name by which a listener selects its filter chain. There, `*` is a wildcard. */
-export function wildcardComplaint(name: string): Complaint {
+export function wildcardViolation(name: string): Violation {
   return name.includes('*') ? ` ${shown(name)} must not contain "*"` : null;
 }
 
-export function portComplaint(port: number): Complaint {
+export function portViolation(port: number): Violation {
   return port >= 0 && port <= PORT_MAX ? null : ` must be from 0 to ${PORT_MAX}, and is ${port}`;
 }
 
@@ -80,7 +80,7 @@ export function isPlainIp(text: string): boolean {
 }
 
 /** For the address of an instance. */
-export function hostComplaint(host: string): Complaint {
+export function hostViolation(host: string): Violation {
   if (HOST_NAME.test(host) || isPlainIp(host)) return null;
   return ` ${shown(host)} is neither an IP address nor a host name`;
 }

@@ -5,7 +5,7 @@
  */
 
 import { decodeGoBase64 } from '../../base/go/base64.ts';
-import { durationComplaint, parseGoDuration } from '../../base/go/duration.ts';
+import { durationViolation, parseGoDuration } from '../../base/go/duration.ts';
 import { JsonDecodeError, JsonNumber, type JsonValue, parseJson } from '../../base/json/parse.ts';
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
 import { type GoTime, goTimeFromUnixMs, ZERO_TIME } from '../../wire/msgpack/time.ts';
@@ -168,7 +168,7 @@ export const duration: JsonInput<number> = {
       ).read(value, path);
     }
     const nanoseconds = parseGoDuration(value);
-    if (nanoseconds === null) throw new JsonDecodeError(durationComplaint(value));
+    if (nanoseconds === null) throw new JsonDecodeError(durationViolation(value));
     return nanoseconds;
   },
 };

@@ -1,7 +1,7 @@
 /** Validates prepared queries. Templates are validated by the store, which compiles them. */
 
-import { durationComplaint, parseGoDuration } from '../../base/go/duration.ts';
-import { nodeMetaComplaint } from '../metadata.ts';
+import { durationViolation, parseGoDuration } from '../../base/go/duration.ts';
+import { nodeMetaViolation } from '../metadata.ts';
 import type { PreparedQuery } from '../prepared-query.ts';
 import { isTemplate } from './template.ts';
 
@@ -9,7 +9,7 @@ import { isTemplate } from './template.ts';
 const REDACTED_TOKEN = '<hidden>';
 
 /** Why a query is invalid, in Consul's words; `null` for a valid one. */
-export function queryComplaint(query: PreparedQuery): string | null {
+export function queryViolation(query: PreparedQuery): string | null {
   const { Name, Session, Token, Service, DNS } = query;
   if (Name === '' && !isTemplate(query) && Session === '') return 'Must be bound to a session';
   if (Token === REDACTED_TOKEN) {
@@ -24,12 +24,12 @@ export function queryComplaint(query: PreparedQuery): string | null {
   if (Service.Peer !== '' || Targets?.some(({ Peer }) => Peer !== '')) {
     return 'Peer: mobius has no cluster peering, name a Datacenter';
   }
-  return nodeMetaComplaint(Service.NodeMeta) ?? ttlComplaint(DNS.TTL);
+  return nodeMetaViolation(Service.NodeMeta) ?? ttlViolation(DNS.TTL);
 }
 
-function ttlComplaint(ttl: string): string | null {
+function ttlViolation(ttl: string): string | null {
   if (ttl === '') return null;
   const nanoseconds = parseGoDuration(ttl);
-  if (nanoseconds === null) return `Bad DNS TTL '${ttl}': ${durationComplaint(ttl)}`;
+  if (nanoseconds === null) return `Bad DNS TTL '${ttl}': ${durationViolation(ttl)}`;
   return nanoseconds < 0 ? `DNS TTL '${nanoseconds}', must be >=0` : null;
 }

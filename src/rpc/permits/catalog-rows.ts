@@ -7,7 +7,7 @@
 import type { Authorizer } from '../../acl/authorizer.ts';
 import type { NodeService } from '../../model/catalog.ts';
 import { SERF_HEALTH_CHECK_ID } from '../../model/health-check.ts';
-import { uuidComplaint } from '../../model/uuid.ts';
+import { uuidViolation } from '../../model/uuid.ts';
 import { nodeById, nodeByName } from '../../state/store/read/catalog.ts';
 import { checkOn, serviceOn } from '../../state/store/read/on-node.ts';
 import type { StoreReader } from '../../state/store/view.ts';
@@ -20,7 +20,7 @@ export function mayWriteNode(name: string, may: Authorizer, stored: StoreReader)
 
 /** A known ID under another name renames that node, which removes everything on it. */
 export function mayUseNodeId(id: string, may: Authorizer, stored: StoreReader): boolean {
-  const known = id === '' || uuidComplaint(id) !== null ? undefined : nodeById(stored, id);
+  const known = id === '' || uuidViolation(id) !== null ? undefined : nodeById(stored, id);
   return known === undefined || may.allows('node:write', known.Node);
 }
 

@@ -2,7 +2,7 @@
 
 import type { Authorizer } from '../../acl/authorizer.ts';
 import type { IntentionRequest } from '../../model/intention.ts';
-import { uuidKeyComplaint } from '../../model/uuid.ts';
+import { uuidKeyViolation } from '../../model/uuid.ts';
 import { intentionById } from '../../state/store/read/intentions.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 
@@ -16,7 +16,7 @@ export function mayApplyIntention(
 ): boolean {
   if (Intention === null) return true;
   const names: string[] = [];
-  if (Intention.ID !== '' && uuidKeyComplaint(Intention.ID) === null) {
+  if (Intention.ID !== '' && uuidKeyViolation(Intention.ID) === null) {
     const known = intentionById(stored, Intention.ID).result;
     if (known !== null) names.push(known.DestinationName);
   }

@@ -9,7 +9,7 @@ import { sameValue } from '../../base/same-value.ts';
 import {
   checkSettings,
   isVault,
-  providerComplaint,
+  providerViolation,
   readProviderConfig,
   withDefaults,
 } from '../../model/ca/provider-config.ts';
@@ -70,8 +70,8 @@ export async function establishConfig(
   };
   const isUntried = isVault(stored) && caRoots(deps.store.view()).result.length === 0;
   const kept = isUntried && !sameValue(stored?.Config, inFiles.Config) ? null : stored;
-  const complaint = providerComplaint((kept ?? inFiles).Provider);
-  if (complaint !== undefined) throw new Error(complaint);
+  const violation = providerViolation((kept ?? inFiles).Provider);
+  if (violation !== undefined) throw new Error(violation);
   const clusterId = stored?.ClusterID || newClusterId();
   if (kept !== null && kept.ClusterID === clusterId) return kept;
   const made = CAConfiguration.of({

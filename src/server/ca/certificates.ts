@@ -158,7 +158,7 @@ export interface SigningOrder {
 }
 
 /** Why a request for an intermediate is rejected; `undefined` if it is valid. */
-export function intermediateComplaint(requestPem: string, clusterId: string): string | undefined {
+export function intermediateViolation(requestPem: string, clusterId: string): string | undefined {
   const [uri, ...more] = readRequest(requestPem).uris;
   const own = authorityUri(clusterId);
   if (uri === undefined || more.length > 0) {

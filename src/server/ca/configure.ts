@@ -2,7 +2,7 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import { sameValue } from '../../base/same-value.ts';
-import { checkSettings, isVault, providerComplaint } from '../../model/ca/provider-config.ts';
+import { checkSettings, isVault, providerViolation } from '../../model/ca/provider-config.ts';
 import { storedNames } from '../../model/ca/settings.ts';
 import { CAConfiguration, type IndexedCARoots, STATE_READ_ONLY } from '../../model/connect-ca.ts';
 import { caConfiguration } from '../../state/store/read/small-tables.ts';
@@ -43,8 +43,8 @@ export function configureAuthority(
 }
 
 function checked(stored: CAConfiguration, request: CAConfiguration): CAConfiguration {
-  const complaint = providerComplaint(request.Provider);
-  if (complaint !== undefined) throw new Error(`could not initialize provider: ${complaint}`);
+  const violation = providerViolation(request.Provider);
+  if (violation !== undefined) throw new Error(`could not initialize provider: ${violation}`);
   try {
     const Config = storedNames(request.Config, request.Provider);
     checkSettings(request.Provider, Config);

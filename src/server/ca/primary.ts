@@ -35,7 +35,7 @@ import {
 import {
   checkRoot,
   createRoot,
-  intermediateComplaint,
+  intermediateViolation,
   type MadeRoot,
   rootRecord,
   signIntermediate,
@@ -115,8 +115,8 @@ export async function signForSecondary(deps: AuthorityDeps, requestPem: string):
 }
 
 function checkRequest(requestPem: string, { ClusterID }: CAConfiguration): void {
-  const complaint = intermediateComplaint(requestPem, ClusterID);
-  if (complaint !== undefined) throw new Error(complaint);
+  const violation = intermediateViolation(requestPem, ClusterID);
+  if (violation !== undefined) throw new Error(violation);
 }
 
 /** Applies a checked configuration, and replaces the root if the configuration requires it. */

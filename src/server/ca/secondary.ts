@@ -134,13 +134,13 @@ async function keepIntermediate(deps: SecondaryDeps, place: Place): Promise<void
 async function intermediateInVault(
   deps: SecondaryDeps,
   { state, active: { RootCert }, clusterId, config }: Place,
-  wish: 'keep' | 'replace',
+  options: 'keep' | 'replace',
 ): Promise<void> {
   const pki = new VaultPki(deps, { ...config, ClusterID: clusterId });
   const held = await pki.prepareIntermediate();
   const isGood = isFreshIntermediate(held, { rootPem: RootCert, clusterId }, deps.clock.now());
   const IntermediateCert =
-    isGood && wish === 'keep' ? held : await pki.replaceIntermediate('sec', RootCert, deps.sign);
+    isGood && options === 'keep' ? held : await pki.replaceIntermediate('sec', RootCert, deps.sign);
   if (samePem(IntermediateCert, state.IntermediateCert) && samePem(RootCert, state.RootCert))
     return;
   const ProviderState = { ...state, RootCert, IntermediateCert };

@@ -8,8 +8,8 @@ import {
   SESSION_CHECK,
 } from '../../model/health-check.ts';
 import { SESSION_CHECKS } from '../../model/server-versions.ts';
-import { isAnyAddress, serviceComplaints } from '../../model/service-rules.ts';
-import { uuidComplaint } from '../../model/uuid.ts';
+import { isAnyAddress, serviceViolations } from '../../model/service-rules.ts';
+import { uuidViolation } from '../../model/uuid.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { requireFeature } from './config-entry-write.ts';
 import type { Needs } from './deps.ts';
@@ -40,14 +40,14 @@ export function refusePeer({ PeerName }: { readonly PeerName: string }): void {
 /** Throws an RpcError for a node without a name or with an invalid ID. */
 export function refuseBadNode(node: { readonly Node: string; readonly ID: string }): void {
   if (node.Node === '') throw new RpcError('Must provide node');
-  const complaint = node.ID === '' ? null : uuidComplaint(node.ID);
-  if (complaint !== null) throw new RpcError(`Bad node ID: ${complaint}`);
+  const violation = node.ID === '' ? null : uuidViolation(node.ID);
+  if (violation !== null) throw new RpcError(`Bad node ID: ${violation}`);
 }
 
 /** The instance with defaults for missing fields. Throws an RpcError if it is invalid. */
 export function preparedService(service: NodeService): NodeService {
-  const complaints = serviceComplaints(service);
-  if (complaints.length > 0) throw new RpcError(joinedErrors(complaints));
+  const violations = serviceViolations(service);
+  if (violations.length > 0) throw new RpcError(joinedErrors(violations));
   if (service.ID !== '' && service.Service === '') {
     throw new RpcError('Must provide service name with ID');
   }

@@ -10,9 +10,9 @@ import {
 import { BINDING_KINDS, bindingChanges } from '../../model/config-entry-binding.ts';
 import { keptEntry, laterSettings } from '../../model/config-entry-kinds.ts';
 import { invalidKey, lackedSettings } from '../../model/config-entry-lacks.ts';
-import { entryComplaint } from '../../model/envoy/entries.ts';
+import { entryViolation } from '../../model/envoy/entries.ts';
 import { jwtProvidersOf } from '../../model/intention-jwt.ts';
-import { type MeshFeature, olderServersComplaint } from '../../model/server-versions.ts';
+import { type MeshFeature, olderServersViolation } from '../../model/server-versions.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { configEntries, configEntry, SERVICE_INTENTIONS } from '../../state/store/index.ts';
@@ -31,15 +31,15 @@ export function preparedEntry(row: ConfigEntryRow): ConfigEntryRow {
   }
   const prepared = keptEntry(row);
   if (typeof prepared === 'string') throw new RpcError(prepared);
-  const refused = entryComplaint(prepared);
+  const refused = entryViolation(prepared);
   if (refused !== null) throw new RpcError(refused);
   return { ...prepared, CreateIndex: 0, ModifyIndex: row.ModifyIndex };
 }
 
 /** Throws an `RpcError` while a server of this datacenter does not know the feature. */
 export function requireFeature(deps: Needs<'lanMembers'>, feature: MeshFeature | undefined): void {
-  const complaint = olderServersComplaint(deps.lanMembers?.() ?? [], feature);
-  if (complaint !== null) throw new RpcError(complaint);
+  const violation = olderServersViolation(deps.lanMembers?.() ?? [], feature);
+  if (violation !== null) throw new RpcError(violation);
 }
 
 /** Only agents of Consul send such entries: the API of mobius refuses them. */

@@ -8,11 +8,11 @@ import { aclEndpoints } from './acl/index.ts';
 import { withPrimary } from './acl-routing.ts';
 import { catalogEndpoints } from './catalog.ts';
 import { catalogSumEndpoints } from './catalog-sums.ts';
+import { changeLogEndpoints } from './change-log.ts';
 import { configEntryEndpoints } from './config-entry.ts';
 import { connectCaEndpoints } from './connect-ca.ts';
 import type { Needs, ReadDeps } from './deps.ts';
 import { discoveryChainEndpoints } from './discovery-chain.ts';
-import { federationChangeEndpoints } from './federation-changes.ts';
 import { federationStateEndpoints } from './federation-state.ts';
 import { federationStatusEndpoints } from './federation-status.ts';
 import { healthEndpoints } from './health.ts';
@@ -46,7 +46,7 @@ const GROUPS = [
   invitationEndpoints,
   federationStateEndpoints,
   federationStatusEndpoints,
-  federationChangeEndpoints,
+  changeLogEndpoints,
   internalEndpoints,
   meshServiceEndpoints,
   virtualAddressEndpoints,

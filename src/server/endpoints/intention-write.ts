@@ -4,7 +4,7 @@
  * intentions to the same destination at the same time.
  */
 
-import { permissionComplaint } from '../../model/envoy/requests.ts';
+import { permissionViolation } from '../../model/envoy/requests.ts';
 import { aboutEach } from '../../model/envoy/values.ts';
 import {
   Intention,
@@ -12,10 +12,10 @@ import {
   IntentionRequest,
   SourceIntention,
 } from '../../model/intention.ts';
-import { legacyComplaint } from '../../model/intention-rules.ts';
+import { legacyViolation } from '../../model/intention-rules.ts';
 import { laterPaths } from '../../model/later-fields.ts';
 import { featureOfRules } from '../../model/server-versions.ts';
-import { randomUuid, uuidKeyComplaint } from '../../model/uuid.ts';
+import { randomUuid, uuidKeyViolation } from '../../model/uuid.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { closeOlderIntentions } from '../../state/fsm/intention-format.ts';
@@ -47,14 +47,14 @@ export async function applyIntention(
   if (request.Mutation !== null) {
     throw new RpcError('Mutation field is internal only and must not be set via RPC');
   }
-  const wish = request.Intention ?? Intention.zero();
-  const unknown = [...(wish.SourcePeer === '' ? [] : ['SourcePeer']), ...laterPaths(wish)];
+  const options = request.Intention ?? Intention.zero();
+  const unknown = [...(options.SourcePeer === '' ? [] : ['SourcePeer']), ...laterPaths(options)];
   if (unknown.length > 0) {
     throw new RpcError(`intentions with ${unknown.join(', ')} are not supported`);
   }
-  requireFeature(deps, featureOfRules(wish.Permissions ?? []));
+  requireFeature(deps, featureOfRules(options.Permissions ?? []));
   await intentionsMayChange(deps);
-  const { mutation, id } = changeOf(deps, request.Op, wish);
+  const { mutation, id } = changeOf(deps, request.Op, options);
   await closeOlderIntentions(deps);
   const command = IntentionRequest.of({
     Datacenter: deps.datacenter,
@@ -76,16 +76,16 @@ export async function intentionsMayChange(deps: IntentionWriteDeps): Promise<voi
   throw new RpcError('Intentions are read only while being upgraded to config entries');
 }
 
-function changeOf(deps: IntentionWriteDeps, op: string, wish: Intention): Change {
+function changeOf(deps: IntentionWriteDeps, op: string, options: Intention): Change {
   switch (op) {
     case 'create':
-      return creation(deps, wish);
+      return creation(deps, options);
     case 'update':
-      return update(deps, wish);
+      return update(deps, options);
     case 'upsert':
-      return upsert(deps, wish);
+      return upsert(deps, options);
     case 'delete':
-      return wish.ID === '' ? removal(deps, wish) : removalById(deps, wish.ID);
+      return options.ID === '' ? removal(deps, options) : removalById(deps, options.ID);
     default:
       throw new RpcError(`Invalid Intention operation: ${op}`);
   }
@@ -93,9 +93,13 @@ function changeOf(deps: IntentionWriteDeps, op: string, wish: Intention): Change
 
 function creation(deps: IntentionWriteDeps, given: Intention): Change {
   if (given.ID !== '') throw new RpcError('ID must be empty when creating a new intention');
-  const wish = { ...given, ID: randomUuid(deps.random), SourceType: given.SourceType || 'consul' };
-  const Destination = { Name: wish.DestinationName };
-  return { mutation: { Destination, Value: legacySource(deps, wish) }, id: wish.ID };
+  const options = {
+    ...given,
+    ID: randomUuid(deps.random),
+    SourceType: given.SourceType || 'consul',
+  };
+  const Destination = { Name: options.DestinationName };
+  return { mutation: { Destination, Value: legacySource(deps, options) }, id: options.ID };
 }
 
 function update(deps: IntentionWriteDeps, given: Intention): Change {
@@ -106,43 +110,43 @@ function update(deps: IntentionWriteDeps, given: Intention): Change {
       'Cannot modify DestinationNS or DestinationName for an intention once it exists.',
     );
   }
-  const wish = { ...given, SourceType: given.SourceType || 'consul' };
-  return { mutation: { ID: wish.ID, Value: legacySource(deps, wish) }, id: wish.ID };
+  const options = { ...given, SourceType: given.SourceType || 'consul' };
+  return { mutation: { ID: options.ID, Value: legacySource(deps, options) }, id: options.ID };
 }
 
 function knownIntention(deps: IntentionWriteDeps, id: string): Intention | null {
-  const complaint = uuidKeyComplaint(id);
-  if (complaint !== null) {
+  const violation = uuidKeyViolation(id);
+  if (violation !== null) {
     const where = 'Intention lookup failed: failed config entry lookup: index error';
-    throw new RpcError(`${where}: ${complaint}`);
+    throw new RpcError(`${where}: ${violation}`);
   }
   return intentionById(deps.store.view(), id).result;
 }
 
-function upsert(deps: IntentionWriteDeps, wish: Intention): Change {
-  if (wish.ID !== '') throw new RpcError('ID must not be specified');
+function upsert(deps: IntentionWriteDeps, options: Intention): Change {
+  if (options.ID !== '') throw new RpcError('ID must not be specified');
   // A missing name of a header has Consul's text, which the state machine returns.
-  const named = wish.Permissions?.every(({ HTTP }) => !HTTP?.Header?.some(({ Name }) => !Name));
-  const refused = named ? aboutEach('Permissions', wish.Permissions, permissionComplaint) : null;
+  const named = options.Permissions?.every(({ HTTP }) => !HTTP?.Header?.some(({ Name }) => !Name));
+  const refused = named ? aboutEach('Permissions', options.Permissions, permissionViolation) : null;
   if (refused !== null) throw new RpcError(refused);
-  if (Object.keys(wish.Meta ?? {}).length > 0) {
-    const entry = serviceIntentions(deps.store.view(), wish.DestinationName).result;
+  if (Object.keys(options.Meta ?? {}).length > 0) {
+    const entry = serviceIntentions(deps.store.view(), options.DestinationName).result;
     if (entry === null) throw new RpcError('Meta must not be specified');
-    if (!sameTexts(entry.Meta ?? {}, wish.Meta ?? {})) {
+    if (!sameTexts(entry.Meta ?? {}, options.Meta ?? {})) {
       throw new RpcError('Meta must not be specified, or should be unchanged during an update.');
     }
   }
-  return { mutation: { ...namesOf(wish), Value: sourceOf(wish) }, id: '' };
+  return { mutation: { ...namesOf(options), Value: sourceOf(options) }, id: '' };
 }
 
-function removal(deps: IntentionWriteDeps, wish: Intention): Change {
-  const { SourceName, DestinationName } = wish;
+function removal(deps: IntentionWriteDeps, options: Intention): Change {
+  const { SourceName, DestinationName } = options;
   const pair = { source: SourceName, destination: DestinationName };
   if (exactIntention(deps.store.view(), pair).result === null) {
     const names = `source=${JSON.stringify(SourceName)}, destination=${JSON.stringify(DestinationName)}`;
     throw new RpcError(`Cannot delete non-existent intention: ${names}`);
   }
-  return { mutation: namesOf(wish), id: '' };
+  return { mutation: namesOf(options), id: '' };
 }
 
 function removalById(deps: IntentionWriteDeps, id: string): Change {
@@ -156,20 +160,20 @@ function namesOf({ SourceName, DestinationName }: Intention) {
 }
 
 /** The source of an intention that is identified by names. */
-function sourceOf(wish: Intention): SourceIntention {
-  const { SourceName: Name, SourceType: Type, Action, Description, Permissions } = wish;
+function sourceOf(options: Intention): SourceIntention {
+  const { SourceName: Name, SourceType: Type, Action, Description, Permissions } = options;
   return SourceIntention.of({ Name, Action, Description, Type, Permissions });
 }
 
 /** The source of an intention that has an ID. Throws an RpcError. */
-function legacySource({ clock }: IntentionWriteDeps, wish: Intention): SourceIntention {
-  const complaint = legacyComplaint(wish);
-  if (complaint !== null) throw new RpcError(complaint);
+function legacySource({ clock }: IntentionWriteDeps, options: Intention): SourceIntention {
+  const violation = legacyViolation(options);
+  if (violation !== null) throw new RpcError(violation);
   const now = goTimeFromUnixMs(clock.now());
   return {
-    ...sourceOf(wish),
-    LegacyID: wish.ID,
-    LegacyMeta: wish.Meta,
+    ...sourceOf(options),
+    LegacyID: options.ID,
+    LegacyMeta: options.Meta,
     LegacyCreateTime: now,
     LegacyUpdateTime: now,
   };

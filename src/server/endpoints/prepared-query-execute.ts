@@ -23,7 +23,7 @@ import { queryMeta } from './read.ts';
 /** The requesting node is moved to the front only if it is among this many nearest instances. */
 const OWN_NODE_DEPTH = 10;
 
-interface Wish {
+interface Options {
   readonly Limit: number;
   readonly Connect: boolean;
   readonly Token: string;
@@ -38,10 +38,10 @@ export interface ExecuteDeps extends ReadDeps, Needs<'acls' | 'rpc' | 'log' | 'd
 export async function executeHere(
   deps: ExecuteDeps,
   query: PreparedQuery,
-  wish: Wish,
+  options: Options,
 ): Promise<PreparedQueryExecuteResponse> {
-  const { Limit } = wish;
-  const found = await visibleInstances(deps, query, wish);
+  const { Limit } = options;
+  const found = await visibleInstances(deps, query, options);
   return answered(deps, query, limited(shuffled(deps, found), Limit));
 }
 
@@ -49,7 +49,7 @@ export async function executeHere(
 async function visibleInstances(
   { acls, store, clock }: ExecuteDeps,
   query: PreparedQuery,
-  { Connect, Token }: Wish,
+  { Connect, Token }: Options,
 ): Promise<readonly CheckServiceNode[]> {
   // Local instances of the same name are not those of the peer.
   if (query.Service.Peer !== '') return [];

@@ -1,6 +1,6 @@
 /** `PreparedQuery.*` on a server. */
 
-import { queryComplaint } from '../../model/prepared-query/rules.ts';
+import { queryViolation } from '../../model/prepared-query/rules.ts';
 import { type PreparedQuery, PreparedQueryRequest } from '../../model/prepared-query.ts';
 import { randomUuid } from '../../model/uuid.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
@@ -85,8 +85,8 @@ async function apply(deps: QueryDeps, request: PreparedQueryRequest): Promise<st
   await leadingCurrent(deps);
   const query = withId(deps, request.Op, request.Query);
   if (request.Op === 'create' || request.Op === 'update') {
-    const complaint = queryComplaint(query);
-    if (complaint !== null) throw new RpcError(`Invalid prepared query: ${complaint}`);
+    const violation = queryViolation(query);
+    if (violation !== null) throw new RpcError(`Invalid prepared query: ${violation}`);
   } else if (request.Op !== 'delete') {
     throw new RpcError(`Unknown prepared query operation: ${request.Op}`);
   }

@@ -1,9 +1,9 @@
 /** `Session.*` on a server. */
 
-import { durationComplaint, goDurationText, parseGoDuration } from '../../base/go/duration.ts';
+import { durationViolation, goDurationText, parseGoDuration } from '../../base/go/duration.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import { type Session, SessionRequest } from '../../model/session.ts';
-import { randomUuid, uuidKeyComplaint } from '../../model/uuid.ts';
+import { randomUuid, uuidKeyViolation } from '../../model/uuid.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/session.ts';
 import { CONSENSUS_TEXTS } from '../../state/consensus.ts';
@@ -79,8 +79,8 @@ export function sessionEndpoints(deps: SessionDeps): readonly ServedMethod[] {
 
 /** Returns the ID. Throws the error of Consul's store if it is not a valid one. */
 export function validSessionId(id: string): string {
-  const complaint = uuidKeyComplaint(id);
-  if (complaint !== null) throw new RpcError(`failed session lookup: index error: ${complaint}`);
+  const violation = uuidKeyViolation(id);
+  if (violation !== null) throw new RpcError(`failed session lookup: index error: ${violation}`);
   return id;
 }
 
@@ -122,7 +122,7 @@ function ttlNs(text: string): number {
   if (text === '') return 0;
   const ttl = parseGoDuration(text);
   if (ttl === null) {
-    throw new RpcError(`Session TTL '${text}' invalid: ${durationComplaint(text)}`);
+    throw new RpcError(`Session TTL '${text}' invalid: ${durationViolation(text)}`);
   }
   return ttl;
 }

@@ -5,7 +5,7 @@
 
 import { ConfigEntryRequest } from '../../model/config-entry.ts';
 import { ipFamily } from '../../model/ip.ts';
-import { ASSIGNED_ADDRESSES, olderServersComplaint } from '../../model/server-versions.ts';
+import { ASSIGNED_ADDRESSES, olderServersViolation } from '../../model/server-versions.ts';
 import { SystemMetadataEntry, SystemMetadataRequest } from '../../model/system-metadata.ts';
 import { TXN_OPS_MAX, TxnOp, TxnRequest } from '../../model/txn.ts';
 import {
@@ -69,7 +69,7 @@ function isOwed(deps: AddressDeps, service: string): boolean {
   if (!deps.connect.enabled || virtualRow(view, service) !== undefined) return false;
   const isInMesh =
     entryWithAddress(view, service) !== undefined || instancesWithAddress(view, service).length > 0;
-  return isInMesh && olderServersComplaint(deps.lanMembers?.() ?? [], ASSIGNED_ADDRESSES) === null;
+  return isInMesh && olderServersViolation(deps.lanMembers?.() ?? [], ASSIGNED_ADDRESSES) === null;
 }
 
 /**

@@ -60,9 +60,9 @@ function unchanging(deps: PeeringDeps, message: Uint8Array): GrpcHandler {
 function newsIsOver(deps: PeeringDeps, { headers, signal }: GrpcCall): Promise<void> {
   const { clock } = deps;
   if (Number(headers['min-query-index'] ?? 0) < INDEX) return Promise.resolve();
-  const wishedMs = parseGoDurationMs(headers['max-query-time'] ?? '') ?? 0;
+  const desiredMs = parseGoDurationMs(headers['max-query-time'] ?? '') ?? 0;
   return new Promise((resolve) => {
-    const timer = clock.setTimeout(() => resolve(), queryTimeMs(wishedMs, deps));
+    const timer = clock.setTimeout(() => resolve(), queryTimeMs(desiredMs, deps));
     const left = (): void => {
       clock.clearTimeout(timer);
       resolve();

@@ -4,7 +4,7 @@ import { blank, inSentence, mobius } from '../../base/shell/command.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { carriesServers, wanAddress } from '../../federation/gateway-addresses.ts';
-import { CONFLICTS } from '../../federation/joining/wishes.ts';
+import { CONFLICTS } from '../../federation/joining/options.ts';
 import { serverOfMember } from '../../model/consul-tags.ts';
 import type { InvitationKind } from '../../model/invitation.ts';
 import type { Member } from '../../model/member.ts';

@@ -8,7 +8,11 @@ import {
   INVITATION_SECRET_BYTES,
   invitationText,
 } from '../../federation/joining/invitation.ts';
-import { CONFLICTS, NO_SUCH_INVITATION, wishComplaint } from '../../federation/joining/wishes.ts';
+import {
+  CONFLICTS,
+  NO_SUCH_INVITATION,
+  optionsViolation,
+} from '../../federation/joining/options.ts';
 import type {
   InvitationKind,
   InvitationStatus,
@@ -47,7 +51,7 @@ export async function invite(
     0,
     ADDRESSES_MAX,
   );
-  const refusal = wishComplaint({ ...request, Kind: kind }) ?? obstacle(host, kind, name);
+  const refusal = optionsViolation({ ...request, Kind: kind }) ?? obstacle(host, kind, name);
   if (refusal !== undefined) throw new RpcError(refusal);
   if (addresses.length === 0) {
     throw new RpcError(

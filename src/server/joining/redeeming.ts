@@ -16,7 +16,7 @@ import {
   signAgent,
   spkiOf,
 } from '../../federation/joining/authority.ts';
-import { JoinRefusal, nameComplaint } from '../../federation/joining/invitation.ts';
+import { JoinRefusal, nameViolation } from '../../federation/joining/invitation.ts';
 import { ACLTokenBatchDeleteRequest } from '../../model/acl.ts';
 import { Grant, type RedeemReply, type RedeemRequest } from '../../model/invitation.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
@@ -84,8 +84,8 @@ function provenKey({ kind, name }: InvitationRecord, request: RedeemRequest): Bu
       `the invitation is for the ${kind} ${name}, not for the ${request.Kind} ${asked}`,
     );
   }
-  const complaint = nameComplaint('node', request.Node);
-  if (complaint !== undefined) throw new JoinRefusal(complaint);
+  const violation = nameViolation('node', request.Node);
+  if (violation !== undefined) throw new JoinRefusal(violation);
   const { spki } = readRequest(request.CSR);
   if (kind !== 'datacenter') return spki;
   if (isAuthorityOf(name, request.Authority) && spkiOf(request.Authority).equals(spki)) return spki;

@@ -75,11 +75,11 @@ export function fenced(served: ServedMethod, deps: FenceDeps): ServedMethod {
     handle: async (request, origin) => {
       const waits = !mayBeLocal(method.name, request) && isClosed(role, store.view());
       if (waits) return later(request, origin);
-      const { reign } = role;
+      const { epoch } = role;
       try {
         return await served.handle(request, origin);
       } catch (error) {
-        const hasMoved = role.reign !== reign || isClosed(role, store.view());
+        const hasMoved = role.epoch !== epoch || isClosed(role, store.view());
         if (!hasMoved || !textOf(error).includes(MOVING)) throw error;
         return later(request, origin);
       }

@@ -10,7 +10,7 @@ import { identityConflict } from '../../federation/replication/conflict.ts';
 import { knownPrimary } from '../../federation/replication/identity.ts';
 import { crossSigns, readProviderConfig } from '../../model/ca/provider-config.ts';
 import type { Move } from '../../model/charter.ts';
-import type { ChangePlan, CopyPosition } from '../../model/charter-change.ts';
+import type { ChangePlan, CopyPosition } from '../../model/federation-change.ts';
 import type { Standing } from '../../model/standing.ts';
 import { randomUuid } from '../../model/uuid.ts';
 import { hasJoined } from '../../state/fsm/primary-join.ts';

@@ -6,7 +6,7 @@ import { SECOND_MS } from '../../base/time.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { trustedAuthorities } from '../../federation/joining/access.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
-import type { ChangeRequest, OpenInvitation } from '../../model/charter-change.ts';
+import type { ChangeRequest, OpenInvitation } from '../../model/federation-change.ts';
 import { type InvitationStatus, RevokeRequest } from '../../model/invitation.ts';
 import { RpcError, type RpcMethod } from '../../rpc/method.ts';
 import { INVITATION_LIST, INVITATION_REVOKE } from '../../rpc/methods/invitation.ts';

@@ -9,7 +9,7 @@ import type { CopyStatus } from '../../federation/replication/copies.ts';
 import { followedIn, knownPrimary } from '../../federation/replication/identity.ts';
 import { type Standing, StandingRequest } from '../../model/standing.ts';
 import { type RpcCaller, type ServedMethod, serve } from '../../rpc/method.ts';
-import { STATUS_STANDING } from '../../rpc/methods/charter-change.ts';
+import { STATUS_STANDING } from '../../rpc/methods/federation-change.ts';
 import { tokenBySecret } from '../../state/store/read/acl.ts';
 import { caRoots } from '../../state/store/read/small-tables.ts';
 import type { StoreSource } from '../../state/store/store.ts';

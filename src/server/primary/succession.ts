@@ -13,7 +13,7 @@ import {
 } from '../../federation/charter/charter.ts';
 import { sharedDigest } from '../../federation/charter/digest.ts';
 import { isNewer, isSameMove, mayBeAhead, withMove } from '../../federation/charter/order.ts';
-import type { Reign, Role } from '../../federation/charter/role.ts';
+import type { PrimaryEpoch, Role } from '../../federation/charter/role.ts';
 import {
   FOLLOWED_ROW,
   followedIn,
@@ -59,11 +59,11 @@ export class Succession {
     this.#deps = deps;
   }
 
-  /** For the writes of replicators: what is late must not change the data of the next reign. */
-  copyingIn(reign: Reign): RaftApply {
+  /** For the writes of replicators: what is late must not change the data of the next epoch. */
+  copyingIn(epoch: PrimaryEpoch): RaftApply {
     const { role, raftApply } = this.#deps;
     return async (type, codec, request) => {
-      if (this.#isTakingOver || role.reign !== reign) throw new Error('the primary is changing');
+      if (this.#isTakingOver || role.epoch !== epoch) throw new Error('the primary is changing');
       return raftApply(type, codec, request);
     };
   }

@@ -165,10 +165,10 @@ const QUERY_TIMES: QueryTimes = { defaultMs: QUERY_TIME_DEFAULT_MS, maxMs: QUERY
 
 /** How long a query waits: the requested time, within limits, plus a random part. */
 export function queryTimeMs(
-  wishedMs: number,
+  desiredMs: number,
   { queryTimes = QUERY_TIMES, random }: Pick<BlockingDeps, 'queryTimes' | 'random'>,
 ): number {
-  const timeMs = Math.min(wishedMs <= 0 ? queryTimes.defaultMs : wishedMs, queryTimes.maxMs);
+  const timeMs = Math.min(desiredMs <= 0 ? queryTimes.defaultMs : desiredMs, queryTimes.maxMs);
   const steps = Math.floor((random.float() * timeMs) / QUERY_JITTER_FRACTION / JITTER_STEP_MS);
   return timeMs + steps * JITTER_STEP_MS;
 }

@@ -147,9 +147,9 @@ describe('connect gateway', () => {
     agent.outage = undefined;
     await registered(agent).toBe(true);
     expect(log.lines.filter(({ level }) => level === 'warn')).toEqual([]);
-    const complaints = log.lines.filter(({ text }) => text === 'waits for the agent');
-    expect(complaints).toHaveLength(1);
-    expect(String(complaints[0]?.fields['error'])).toContain('500 (No cluster leader)');
+    const violations = log.lines.filter(({ text }) => text === 'waits for the agent');
+    expect(violations).toHaveLength(1);
+    expect(String(violations[0]?.fields['error'])).toContain('500 (No cluster leader)');
   });
 
   it('runs a gateway that another program registered, and leaves it registered', async () => {

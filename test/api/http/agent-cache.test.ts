@@ -38,7 +38,7 @@ class Source {
 
 const ask = (more: Partial<CacheRequest> = {}): CacheRequest => ({
   key: 'k',
-  wish: { maxAgeMs: null, mustRevalidate: false },
+  options: { maxAgeMs: null, mustRevalidate: false },
   minIndex: 0,
   timeoutMs: 300_000,
   refresh: 'blocking',
@@ -70,8 +70,8 @@ describe('the cache of the agent', () => {
       news = value;
     });
     await clock.advance(20_000);
-    const wish = { maxAgeMs: 10_000, mustRevalidate: false };
-    expect((await cache.get(ask({ wish }), source.fetch)).value).toBe('value 1');
+    const options = { maxAgeMs: 10_000, mustRevalidate: false };
+    expect((await cache.get(ask({ options }), source.fetch)).value).toBe('value 1');
     source.change();
     await settle();
     expect(news).toBe('value 2');
@@ -82,9 +82,9 @@ describe('the cache of the agent', () => {
     const clock = new ManualClock();
     const cache = new AgentCache(clock);
     const source = new Source();
-    const wish = { maxAgeMs: 0, mustRevalidate: false };
+    const options = { maxAgeMs: 0, mustRevalidate: false };
     const heard: string[] = [];
-    for (const more of [{ minIndex: 1 }, { minIndex: 1, wish }]) {
+    for (const more of [{ minIndex: 1 }, { minIndex: 1, options }]) {
       void cache.get<string>(ask(more), source.fetch).then(({ value }) => heard.push(value));
       await clock.advance(1);
     }

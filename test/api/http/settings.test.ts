@@ -117,10 +117,10 @@ it('session_ttl_min: a session may not have a shorter TTL', async () => {
 
 it.each([
   ['default_query_time', '', 30_000],
-  ['a shorter wish', '&wait=5s', 5_000],
+  ['a shorter options', '&wait=5s', 5_000],
   ['max_query_time', '&wait=5m', 60_000],
-])('%s: how long a blocking query waits', async (_, wish, expectedMs) => {
-  const { tookMs } = await ask(`GET /v1/kv/none?index=1000000${wish}`);
+])('%s: how long a blocking query waits', async (_, options, expectedMs) => {
+  const { tookMs } = await ask(`GET /v1/kv/none?index=1000000${options}`);
   // The simulated time has fractions, so a difference of two can be off in its last digit.
   expect(Math.round(tookMs)).toBeGreaterThanOrEqual(expectedMs);
   expect(tookMs).toBeLessThan(expectedMs * 1.1);

@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { DAY_MS, MINUTE_MS } from '../../../src/base/time.ts';
 import { planText } from '../../../src/cli/federation-change/plan-text.ts';
 import type { Invitation } from '../../../src/federation/joining/invitation.ts';
-import type { ChangePlan } from '../../../src/model/charter-change.ts';
+import type { ChangePlan } from '../../../src/model/federation-change.ts';
 import type { InvitationStatus } from '../../../src/model/invitation.ts';
 import * as makers from '../../../src/server/joining/maker.ts';
 import type { Maker } from '../../../src/server/joining/records.ts';

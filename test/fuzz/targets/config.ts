@@ -3,7 +3,7 @@
 import { buildPlan } from '../../../src/config/build.ts';
 import { mergeFragments } from '../../../src/config/fragment.ts';
 import { parseSource } from '../../../src/config/sources.ts';
-import { intermediateComplaint, rootRecord } from '../../../src/server/ca/certificates.ts';
+import { intermediateViolation, rootRecord } from '../../../src/server/ca/certificates.ts';
 import { parseSigningKey } from '../../../src/wire/tls/pki/keys.ts';
 import { decodePem, encodePem } from '../../../src/wire/tls/pki/pem.ts';
 import { PkiError } from '../../../src/wire/tls/pki/pki-error.ts';
@@ -114,7 +114,7 @@ const certificates: Target = {
     return [
       decodePem(pem),
       declared(() => readRequest(pem).uris, PkiError),
-      declared(() => intermediateComplaint(pem, 'cluster'), PkiError),
+      declared(() => intermediateViolation(pem, 'cluster'), PkiError),
       declared(() => rootRecord(pem, 'cluster'), PkiError),
       declared(() => parseSigningKey(pem).spki, PkiError),
       declared(() => readCa({ certPem: pem, keyPem: CA_KEY }).keyId, PkiError),

@@ -13,7 +13,7 @@ import {
 } from '../../../src/api/http/options.ts';
 import { parseQuery } from '../../../src/api/http/query.ts';
 import {
-  durationComplaint,
+  durationViolation,
   goDurationText,
   parseGoDuration,
 } from '../../../src/base/go/duration.ts';
@@ -205,7 +205,7 @@ const duration: Target = {
   read(pieces) {
     const text = textOf(pieces);
     const nanoseconds = parseGoDuration(text);
-    if (nanoseconds === null) return durationComplaint(text);
+    if (nanoseconds === null) return durationViolation(text);
     const printed = goDurationText(nanoseconds);
     if (Number.isSafeInteger(nanoseconds)) {
       must(parseGoDuration(printed) === nanoseconds, `${nanoseconds} is printed as ${printed}`);

@@ -90,8 +90,8 @@ describe.skipIf(!installed)('a client agent', () => {
 
     const rules = { Name: 'web', Rules: 'service "web" { policy = "write" }' };
     expect((await ask(`${agent}/v1/acl/policy`, ROOT, 'PUT', rules)).status).toBe(200);
-    const wish = { Policies: [{ Name: 'web' }] };
-    const made = await ask(`${agent}/v1/acl/token`, ROOT, 'PUT', wish);
+    const options = { Policies: [{ Name: 'web' }] };
+    const made = await ask(`${agent}/v1/acl/token`, ROOT, 'PUT', options);
     const { SecretID, AccessorID } = JSON.parse(made.text) as Record<string, string>;
     const register = async (Name: string): Promise<number> =>
       (await ask(`${agent}/v1/agent/service/register`, SecretID ?? '', 'PUT', { Name })).status;

@@ -14,7 +14,7 @@ import { POLICY_TEMPLATES } from '../../../src/acl/templates.ts';
 import { rulesOf, tokenParts } from '../../../src/acl/token-rules.ts';
 import { ACLPolicy, ACLRole, ACLToken } from '../../../src/model/acl.ts';
 import {
-  type PolicyWish,
+  type PolicyOptions,
   policy,
   QUESTIONS,
   type Question,
@@ -66,12 +66,17 @@ async function allowedByConsul(
   const allowed: Question[] = [];
   for (let at = 0; at < questions.length; at += QUESTIONS_MAX) {
     const asked = questions.slice(at, at + QUESTIONS_MAX);
-    const wishes = asked.map(({ right, name }) => {
+    const options = asked.map(({ right, name }) => {
       const [Resource, Access] = right.split(':');
       return { Resource, Access, Segment: name };
     });
     const path = '/v1/internal/acl/authorize';
-    const answers = await ask<readonly { readonly Allow: boolean }[]>('POST', path, secret, wishes);
+    const answers = await ask<readonly { readonly Allow: boolean }[]>(
+      'POST',
+      path,
+      secret,
+      options,
+    );
     allowed.push(...asked.filter((_, index) => answers[index]?.Allow === true));
   }
   return allowed;
@@ -80,7 +85,7 @@ async function allowedByConsul(
 /** The permissions of a token or a role. */
 interface Holder {
   readonly policies: readonly {
-    readonly wish: PolicyWish;
+    readonly options: PolicyOptions;
     readonly datacenters: string[] | null;
   }[];
   readonly services: readonly string[];
@@ -92,7 +97,7 @@ const beginnings = fc.subarray(['a', 'ab', 'b']);
 const holder: fc.Arbitrary<Holder> = fc.record({
   policies: fc.array(
     fc.record({
-      wish: policy,
+      options: policy,
       datacenters: fc.constantFrom(null, null, null, ['dc1'], ['dc2'], ['dc1', 'dc2']),
     }),
     { maxLength: 2 },
@@ -108,7 +113,7 @@ const holder: fc.Arbitrary<Holder> = fc.record({
   ),
 });
 /** Of two uses of one template, Consul keeps the datacenters of the first only; here both count. */
-const tokenWish = fc.record({ own: holder, role: fc.option(holder) }).map(({ own, role }) => {
+const tokenOptions = fc.record({ own: holder, role: fc.option(holder) }).map(({ own, role }) => {
   const isOwn = (name: string): boolean => own.templates.some((one) => one.name === name);
   return {
     own,
@@ -145,10 +150,10 @@ function questionsOn(names: readonly string[]): readonly Question[] {
 /** Writes the policies of a holder, and returns them as stored. */
 async function written({ policies }: Holder, mark: string): Promise<readonly ACLPolicy[]> {
   const stored: ACLPolicy[] = [];
-  for (const [place, { wish, datacenters }] of policies.entries()) {
+  for (const [place, { options, datacenters }] of policies.entries()) {
     const given = {
       Name: `p-${mark}-${place}`,
-      Rules: `# ${mark}.${place}\n${textOf(wish)}`,
+      Rules: `# ${mark}.${place}\n${textOf(options)}`,
       Datacenters: datacenters,
     };
     const { ID } = await ask<{ ID: string }>('PUT', '/v1/acl/policy', ROOT, given);
@@ -197,18 +202,20 @@ afterAll(() => {
 describe.skipIf(reference.missing)(reference.title, () => {
   it(`gives ${TOKENS} random tokens exactly the same rights as our code`, async () => {
     let asked = 0;
-    for (const [number, wish] of fc.sample(tokenWish, { numRuns: TOKENS, seed: SEED }).entries()) {
+    for (const [number, options] of fc
+      .sample(tokenOptions, { numRuns: TOKENS, seed: SEED })
+      .entries()) {
       const marks = [`${number}t`, `${number}r`] as const;
-      const policies = [...(await written(wish.own, marks[0]))];
-      const own = { Policies: linksTo(policies), ...identitiesOf(wish.own, marks[0]) };
+      const policies = [...(await written(options.own, marks[0]))];
+      const own = { Policies: linksTo(policies), ...identitiesOf(options.own, marks[0]) };
       const roles: ACLRole[] = [];
-      if (wish.role !== null) {
-        const ofRole = await written(wish.role, marks[1]);
+      if (options.role !== null) {
+        const ofRole = await written(options.role, marks[1]);
         policies.push(...ofRole);
         const given = {
           Name: `r-${number}`,
           Policies: linksTo(ofRole),
-          ...identitiesOf(wish.role, marks[1]),
+          ...identitiesOf(options.role, marks[1]),
         };
         const { ID } = await ask<{ ID: string }>('PUT', '/v1/acl/role', ROOT, given);
         roles.push(ACLRole.of({ ...given, ID }));

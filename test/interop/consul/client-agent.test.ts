@@ -75,10 +75,10 @@ describe.skipIf(CONSUL === null).each(VARIANTS)('$title', (variant) => {
 
     test('the log of a real Consul has no unexpected errors', () => {
       const real = datacenter.agents.filter(({ maker }) => maker === 'consul');
-      const complaints = real.flatMap(({ name, lines }) =>
+      const violations = real.flatMap(({ name, lines }) =>
         unexplained(lines).map((line) => `${name}: ${line}`),
       );
-      expect(complaints).toEqual([]);
+      expect(violations).toEqual([]);
     });
   });
 });

@@ -194,10 +194,10 @@ describe.skipIf(!installed).each<[string, readonly [Program, Program]]>([
       const quietFrom = real().log.length;
       await pause(QUIET_MS);
       const { log } = real();
-      const complaints = log.slice(settledAt).filter((line) => /\[(WARN|ERROR)\]/.test(line));
+      const violations = log.slice(settledAt).filter((line) => /\[(WARN|ERROR)\]/.test(line));
       // The test itself caused the errors of early HTTP requests.
       const own = /agent\.http|memberlist/;
-      expect(complaints.filter((line) => !own.test(line))).toEqual([]);
+      expect(violations.filter((line) => !own.test(line))).toEqual([]);
       expect(log.slice(quietFrom).filter((line) => line.includes('memberlist'))).toEqual([]);
     },
     2 * (LAST_PROBES_MS + QUIET_MS),

@@ -103,8 +103,8 @@ interface Made {
   readonly SecretID: string;
 }
 
-async function createToken(wish: object): Promise<Made> {
-  const token = JSON.parse(await put(1, 'acl/token', wish)) as Made;
+async function createToken(options: object): Promise<Made> {
+  const token = JSON.parse(await put(1, 'acl/token', options)) as Made;
   await validEverywhere(token.SecretID);
   return token;
 }

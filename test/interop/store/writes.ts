@@ -252,8 +252,8 @@ export class Pair {
   protected newSession(Node: string, Checks: readonly string[], Name: string): Write {
     const Behavior = this.of(['release', 'delete']);
     return async () => {
-      const wish = { Name, Node, NodeChecks: Checks, Behavior, LockDelay: '0s' };
-      const { status, text } = await this.real.put('/v1/session/create', wish);
+      const options = { Name, Node, NodeChecks: Checks, Behavior, LockDelay: '0s' };
+      const { status, text } = await this.real.put('/v1/session/create', options);
       const ID = status === 200 ? (JSON.parse(text) as { ID: string }).ID : 'refused';
       if (status === 200) this.sessions.push(ID);
       const session = { ID, Name, Node, Behavior, NodeChecks: Checks, Checks: null, LockDelay: 0 };

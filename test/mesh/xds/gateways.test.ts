@@ -223,13 +223,13 @@ it.each([
     'response header "a" must be one line',
   ],
   [{ Defaults: { PassiveHealthCheck: { MaxEjectionPercent: 101 } } }, 'must be a percentage'],
-])('refuses the ingress entry %j', async (entry, complaint) => {
+])('refuses the ingress entry %j', async (entry, violation) => {
   const { text } = await agent.ask('PUT', 'config', {
     Kind: 'ingress-gateway',
     Name: 'x',
     ...entry,
   });
-  expect(text).toContain(complaint);
+  expect(text).toContain(violation);
 });
 
 const sidecar = (proxy: object) => ({

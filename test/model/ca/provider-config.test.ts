@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest';
 import { HOUR_MS } from '../../../src/base/time.ts';
 import {
-  authorityComplaint,
+  authorityViolation,
   configInFile,
   readProviderConfig,
 } from '../../../src/model/ca/provider-config.ts';
@@ -69,11 +69,11 @@ it.each<[OpaqueMap, string]>([
   [{ cluster_id: 'mine' }, 'cluster_id was supplied but was not a valid UUID'],
   [{ leaf_ttl: '24h' }, 'the CA provider "consul" has no setting "leaf_ttl"'],
 ])('rejects %j', (config, text) => {
-  expect(authorityComplaint('consul', config)).toContain(text);
+  expect(authorityViolation('consul', config)).toContain(text);
 });
 
 it('reports why other providers are not supported', () => {
-  expect(authorityComplaint('aws-pca', {})).toContain('"aws-pca" is not supported');
+  expect(authorityViolation('aws-pca', {})).toContain('"aws-pca" is not supported');
 });
 
 it('signs at the configured rate, and rejects requests that would wait for long', async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { authorityComplaint, configInFile } from '../../../src/model/ca/provider-config.ts';
+import { authorityViolation, configInFile } from '../../../src/model/ca/provider-config.ts';
 import { readVaultConfig } from '../../../src/model/ca/vault-config.ts';
 import type { OpaqueMap } from '../../../src/model/opaque.ts';
 
@@ -65,10 +65,10 @@ it.each<[OpaqueMap, string]>([
   [byMethod('jwt', { jwt: 'secret' }), "missing 'role' value"],
   [byMethod('cert', {}, { parameters: {} }), 'AuthMethod has no setting "parameters"'],
 ])('rejects %j', (config, text) => {
-  expect(authorityComplaint('vault', config)).toContain(text);
-  expect(authorityComplaint('vault', config)).not.toContain('secret');
+  expect(authorityViolation('vault', config)).toContain(text);
+  expect(authorityViolation('vault', config)).not.toContain('secret');
 });
 
 it('rejects the settings of Vault for the built-in provider', () => {
-  expect(authorityComplaint('consul', PLACE)).toContain('"consul" has no setting "address"');
+  expect(authorityViolation('consul', PLACE)).toContain('"consul" has no setting "address"');
 });

@@ -42,8 +42,8 @@ const splits = fc
   .array(fc.tuple(service, subset, fc.nat(WEIGHT_STEPS)), { minLength: 1, maxLength: 4 })
   .map((parts) => {
     let left = WEIGHT_STEPS;
-    return parts.map(([Service, ServiceSubset, wished], at) => {
-      const steps = at === parts.length - 1 ? left : Math.min(left, wished);
+    return parts.map(([Service, ServiceSubset, desired], at) => {
+      const steps = at === parts.length - 1 ? left : Math.min(left, desired);
       left -= steps;
       return ServiceSplit.of({ Service, ServiceSubset, Weight: weightOfSteps(steps) });
     });

@@ -1,8 +1,8 @@
 /** Three datacenters with ACLs, set up as by hand, and the commands that change their federation. */
 
-import type { ChangePlan, ChangeProgress } from '../../../src/model/charter-change.ts';
+import type { ChangePlan, ChangeProgress } from '../../../src/model/federation-change.ts';
 import { type Standing, StandingRequest } from '../../../src/model/standing.ts';
-import { STATUS_STANDING } from '../../../src/rpc/methods/charter-change.ts';
+import { STATUS_STANDING } from '../../../src/rpc/methods/federation-change.ts';
 import { pause } from '../../../src/world/pause.ts';
 import { createSimulation, type Simulation } from '../../../src/world/simulated/simulation.ts';
 import type { Clock } from '../../../src/world/world.ts';

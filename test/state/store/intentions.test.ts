@@ -23,14 +23,14 @@ function migrated(): StoreHarness {
   return store;
 }
 
-interface Wish {
+interface Options {
   readonly id?: string;
   readonly source?: string;
   readonly value?: Partial<SourceIntention>;
 }
 
 /** All of them have the destination `web`. */
-function change(store: StoreHarness, Op: string, { id, source, value }: Wish): FsmResponse {
+function change(store: StoreHarness, Op: string, { id, source, value }: Options): FsmResponse {
   const Mutation = IntentionMutation.of({
     ID: id ?? '',
     Destination: { Name: Op === 'update' || id !== undefined ? '' : 'web' },

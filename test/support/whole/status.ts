@@ -69,7 +69,7 @@ export class Operator {
 }
 
 /** Warnings and errors of the present processes of these servers, from the n-th line on. */
-export function complaints(servers: readonly WholeServer[], from?: ReadonlyMap<unknown, number>) {
+export function violations(servers: readonly WholeServer[], from?: ReadonlyMap<unknown, number>) {
   return servers.flatMap(({ name, logs }) => {
     const log = logs.at(-1);
     return (log?.lines ?? [])

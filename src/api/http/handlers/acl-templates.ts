@@ -4,8 +4,8 @@ import { rulesText } from '../../../acl/identities.ts';
 import {
   POLICY_TEMPLATES,
   type PolicyTemplate,
-  templateComplaint,
   templatePolicy,
+  templateViolation,
 } from '../../../acl/templates.ts';
 import { anyObject } from '../../../model/json/output.ts';
 import type { HttpContext } from '../context.ts';
@@ -77,7 +77,7 @@ async function preview(
     TemplateName: name,
     TemplateVariables: await decoded(http, templateVariablesInput, 'Variables'),
   };
-  const complaint = templateComplaint(use);
-  if (complaint !== null) throw badRequest(complaint);
+  const violation = templateViolation(use);
+  if (violation !== null) throw badRequest(violation);
   return jsonAnswer(policyJson.text(templatePolicy(use, null)));
 }

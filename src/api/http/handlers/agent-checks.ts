@@ -1,7 +1,7 @@
 /** `/v1/agent/check…` and node maintenance. */
 
 import { checkRegistrationInput, ttlUpdateInput } from '../../../agent/local/bodies.ts';
-import { checkComplaint, checkDefinition } from '../../../agent/local/check-rules.ts';
+import { checkDefinition, checkViolation } from '../../../agent/local/check-rules.ts';
 import { NODE_MAINTENANCE_ID } from '../../../agent/local/definitions.ts';
 import { HEALTH_CHECK_FIELDS } from '../../../model/filter/fields.ts';
 import { compileFilter } from '../../../model/filter/filter.ts';
@@ -22,7 +22,7 @@ import { refuseNamespace, requestToken } from '../options.ts';
 import { LIST_FILTER, text } from '../parameters.ts';
 import { onNode, SEES_LOCAL, WRITES_LOCAL } from '../rights.ts';
 import { decodedBody } from './body.ts';
-import { MAINTENANCE, maintenanceCheck, maintenanceWish } from './maintenance.ts';
+import { MAINTENANCE, maintenanceCheck, maintenanceOptions } from './maintenance.ts';
 
 const checksJson = map(healthCheckJson, '{}');
 const STATUSES: ReadonlySet<string> = new Set(['passing', 'warning', 'critical']);
@@ -90,8 +90,8 @@ async function register(http: HttpRequest, { local }: HttpContext): Promise<Http
   const body = await decodedBody(http, checkRegistrationInput);
   if (body.Name === '') throw badRequest('Missing check name');
   if (body.Status !== '' && !STATUSES.has(body.Status)) throw badRequest('Bad check status');
-  const complaint = checkComplaint(body);
-  if (complaint !== null) throw badRequest(`Invalid check: ${complaint}`);
+  const violation = checkViolation(body);
+  if (violation !== null) throw badRequest(`Invalid check: ${violation}`);
   const token = requestToken(http) || body.Token;
   const id = body.ID || body.Name;
   await local.registerCheck(
@@ -139,10 +139,10 @@ async function update(
 }
 
 async function maintenance(http: HttpRequest, { local }: HttpContext): Promise<HttpAnswer> {
-  const wish = maintenanceWish(http);
-  if (wish.enable === 'no') await local.deregisterCheck(NODE_MAINTENANCE_ID);
+  const options = maintenanceOptions(http);
+  if (options.enable === 'no') await local.deregisterCheck(NODE_MAINTENANCE_ID);
   else if (!local.view().checks.has(NODE_MAINTENANCE_ID)) {
-    const check = maintenanceCheck(NODE_MAINTENANCE_ID, '', wish.reason, requestToken(http));
+    const check = maintenanceCheck(NODE_MAINTENANCE_ID, '', options.reason, requestToken(http));
     await local.registerCheck(check);
   }
   return emptyAnswer();

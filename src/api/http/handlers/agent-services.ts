@@ -29,7 +29,7 @@ import { waitMs } from '../read.ts';
 import { onService, SEES_LOCAL, WRITES_LOCAL } from '../rights.ts';
 import { waitUntil } from '../wait.ts';
 import { decodedBody } from './body.ts';
-import { MAINTENANCE, maintenanceCheck, maintenanceWish } from './maintenance.ts';
+import { MAINTENANCE, maintenanceCheck, maintenanceOptions } from './maintenance.ts';
 
 const servicesJson = map(agentServiceJson, '{}');
 
@@ -137,14 +137,19 @@ async function maintenance(
   { local }: HttpContext,
   serviceId: string,
 ): Promise<HttpAnswer> {
-  const wish = maintenanceWish(http);
+  const options = maintenanceOptions(http);
   if (!local.view().services.has(serviceId)) {
     throw new HttpError(404, `No service registered with ID ${JSON.stringify(serviceId)}`);
   }
   const id = serviceMaintenanceId(serviceId);
-  if (wish.enable === 'no') await local.deregisterCheck(id);
+  if (options.enable === 'no') await local.deregisterCheck(id);
   else if (!local.view().checks.has(id)) {
-    const check: CheckDefinition = maintenanceCheck(id, serviceId, wish.reason, requestToken(http));
+    const check: CheckDefinition = maintenanceCheck(
+      id,
+      serviceId,
+      options.reason,
+      requestToken(http),
+    );
     await local.registerCheck(check);
   }
   return emptyAnswer();

@@ -1,7 +1,7 @@
 /** `/v1/catalog/…` */
 
 import type { NodeServiceList, NodeServices } from '../../../model/catalog.ts';
-import { instanceComplaint } from '../../../model/envoy/instances.ts';
+import { instanceViolation } from '../../../model/envoy/instances.ts';
 import {
   list,
   longMap,
@@ -67,7 +67,7 @@ export const CATALOG_ROUTES = [
       rpc: method.CATALOG_REGISTER,
       body: registerInput,
       fields: (asked) => {
-        const refused = asked.body.Service && instanceComplaint(asked.body.Service);
+        const refused = asked.body.Service && instanceViolation(asked.body.Service);
         if (refused !== null) throw new HttpError(400, `Invalid service: ${refused}`);
         return completedBody(asked);
       },
@@ -175,7 +175,7 @@ async function datacenters(http: HttpRequest, context: HttpContext) {
   const cached = await context.cache.get(
     {
       key: method.CATALOG_LIST_DATACENTERS.name,
-      wish: read.cache,
+      options: read.cache,
       minIndex: 0,
       timeoutMs: 0,
       refresh: 'none',

@@ -47,7 +47,7 @@ async function leaf(http: HttpRequest, context: HttpContext, service: string): P
     context.cache.get<IssuedCert>(
       {
         key: `leaf ${service}`,
-        wish: cache ?? { maxAgeMs: null, mustRevalidate: false },
+        options: cache ?? { maxAgeMs: null, mustRevalidate: false },
         minIndex: options.MinQueryIndex,
         timeoutMs: waitMs(options.MaxQueryTime, context),
         refresh: 'blocking',

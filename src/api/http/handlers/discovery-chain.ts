@@ -96,8 +96,8 @@ function namesPartition({ query, headers }: HttpRequest): boolean {
 
 async function overridesOf(http: HttpRequest): Promise<InputOf<typeof overridesInput>> {
   const text = (await http.body()).toString('utf8');
-  const overrides = decodedText(text, overridesInput, (complaint) =>
-    prefixedBadRequest(complaint.replace(/^Request decode failed/, 'Request decoding failed')),
+  const overrides = decodedText(text, overridesInput, (violation) =>
+    prefixedBadRequest(violation.replace(/^Request decode failed/, 'Request decoding failed')),
   );
   if (!MODES.includes(overrides.OverrideMeshGateway.Mode)) {
     throw badRequest('Invalid OverrideMeshGateway.Mode parameter');

@@ -115,6 +115,6 @@ function indexOf(events: readonly SeenEvent[]): bigint {
 }
 
 function timeoutMs(http: HttpRequest): number {
-  const wished = waitTimeNs(http) / NS_PER_MS;
-  return wished > 0 ? Math.min(wished, WAIT_MAX_MS) : WAIT_MAX_MS;
+  const desired = waitTimeNs(http) / NS_PER_MS;
+  return desired > 0 ? Math.min(desired, WAIT_MAX_MS) : WAIT_MAX_MS;
 }

@@ -4,7 +4,7 @@ import { Intention, IntentionQueryRequest, IntentionRequest } from '../../../mod
 import type { InputOf } from '../../../model/json/input.ts';
 import { intentionInput, intentionJson } from '../../../model/json/intention.ts';
 import { bool, list, longMap, object, sequence, str } from '../../../model/json/output.ts';
-import { uuidKeyComplaint } from '../../../model/uuid.ts';
+import { uuidKeyViolation } from '../../../model/uuid.ts';
 import * as method from '../../../rpc/methods/intention.ts';
 import type { HttpContext } from '../context.ts';
 import {
@@ -154,16 +154,16 @@ function fieldsOf(body: InputOf<typeof intentionInput>): Partial<Intention> {
 
 async function byId(http: HttpRequest, context: HttpContext, ID: string): Promise<HttpAnswer> {
   if (http.method === 'PUT') {
-    const wish = { ...(await legacyBody(http, prefixedBadRequest)), ID };
-    return jsonAnswer(createdJson.text({ ID: await write(http, context, 'update', wish) }));
+    const desired = { ...(await legacyBody(http, prefixedBadRequest)), ID };
+    return jsonAnswer(createdJson.text({ ID: await write(http, context, 'update', desired) }));
   }
   if (http.method === 'DELETE') {
     await write(http, context, 'delete', { ID });
     return jsonAnswer('true');
   }
-  const complaint = uuidKeyComplaint(ID);
-  if (complaint !== null) {
-    throw prefixedBadRequest(`failed config entry lookup: index error: ${complaint}`);
+  const violation = uuidKeyViolation(ID);
+  if (violation !== null) {
+    throw prefixedBadRequest(`failed config entry lookup: index error: ${violation}`);
   }
   return one(http, context, { IntentionID: ID });
 }
@@ -221,8 +221,8 @@ async function match(http: HttpRequest, context: HttpContext): Promise<HttpAnswe
   const Entries = names.map((text) => {
     const { name, namespace } = nameIn('name', text);
     if (namespace !== NAMESPACE) {
-      const complaint = enterpriseOnly('match entry namespace', namespace);
-      throw withErrorHeaders(complaint, FAILED_META_HEADERS);
+      const violation = enterpriseOnly('match entry namespace', namespace);
+      throw withErrorHeaders(violation, FAILED_META_HEADERS);
     }
     return { Namespace: NAMESPACE, Name: name };
   });

@@ -1,12 +1,12 @@
 /** `/v1/operator/federation/invitations`: creates, lists and revokes invitations. */
 
 import { textOf } from '../../../base/errors/text.ts';
-import { durationComplaint, parseGoDurationMs } from '../../../base/go/duration.ts';
+import { durationViolation, parseGoDurationMs } from '../../../base/go/duration.ts';
 import {
   CONFLICTS,
   NO_SUCH_INVITATION,
-  wishComplaint,
-} from '../../../federation/joining/wishes.ts';
+  optionsViolation,
+} from '../../../federation/joining/options.ts';
 import {
   type InvitationStatus,
   type InviteReply,
@@ -76,11 +76,11 @@ export const INVITATION_ROUTES = routesOf({
 async function invite(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const { rpc } = context;
   const Kind = http.query.get('kind') || 'datacenter';
-  const wish = { Kind, Name: required(http, 'name'), LifeMs: lifeMs(http.query.get('ttl')) };
-  const complaint = wishComplaint(wish);
-  if (complaint !== undefined) throw prefixedBadRequest(complaint);
+  const options = { Kind, Name: required(http, 'name'), LifeMs: lifeMs(http.query.get('ttl')) };
+  const violation = optionsViolation(options);
+  if (violation !== undefined) throw prefixedBadRequest(violation);
   const From = context.agent.own.datacenter;
-  const request = InviteRequest.of({ ...written(http, context), ...wish, From });
+  const request = InviteRequest.of({ ...written(http, context), ...options, From });
   const by = Kind === 'datacenter' ? method.INVITE_DATACENTER : method.INVITE_NODE;
   const reply = await rpc.call(by, request, http.signal).catch((error: unknown) => {
     if (!textOf(error).includes(OF_EARLIER_RELEASE)) throw error;
@@ -112,7 +112,7 @@ function required(http: HttpRequest, name: string): string {
 function lifeMs(text: string): number {
   if (text === '') return 0;
   const ms = parseGoDurationMs(text);
-  if (ms === null) throw prefixedBadRequest(`ttl: ${durationComplaint(text)}`);
+  if (ms === null) throw prefixedBadRequest(`ttl: ${durationViolation(text)}`);
   if (ms <= 0) throw prefixedBadRequest(`ttl must be positive, got ${text}`);
   return Math.ceil(ms);
 }

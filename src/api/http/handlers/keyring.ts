@@ -81,14 +81,14 @@ export const KEYRING_ROUTES = routesOf(
 
 async function keyring(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const operation = OPERATIONS[http.method as Method];
-  const wish = await wishOf(http);
+  const options = await optionsOf(http);
   const { Responses } = await context.rpc.call(
     INTERNAL_KEYRING_OPERATION,
     KeyringRequest.of({
       Operation: operation,
-      Key: wish.Key,
-      RelayFactor: wish.RelayFactor,
-      LocalOnly: wish.LocalOnly,
+      Key: options.Key,
+      RelayFactor: options.RelayFactor,
+      LocalOnly: options.LocalOnly,
       Token: tokenOf(http, context.agent),
     }),
     http.signal,
@@ -98,10 +98,10 @@ async function keyring(http: HttpRequest, context: HttpContext): Promise<HttpAns
   return operation === 'list' ? jsonAnswer(keyringJson.text(Responses)) : emptyAnswer();
 }
 
-type KeyringWish = InputOf<typeof keyringInput>;
+type KeyringOptions = InputOf<typeof keyringInput>;
 
 /** The body, completed by the query parameters; throws an HttpError (400). */
-async function wishOf(http: HttpRequest): Promise<KeyringWish> {
+async function optionsOf(http: HttpRequest): Promise<KeyringOptions> {
   const lists = http.method === 'GET';
   const body = lists ? keyringInput.zero() : await prefixedBody(http, keyringInput);
   const factor = http.query.get('relay-factor');
@@ -109,14 +109,14 @@ async function wishOf(http: HttpRequest): Promise<KeyringWish> {
   return {
     ...body,
     RelayFactor: factor === '' ? body.RelayFactor : relayFactor(factor),
-    LocalOnly: localOnly === '' ? body.LocalOnly : localOnlyWish(localOnly, lists),
+    LocalOnly: localOnly === '' ? body.LocalOnly : localOnlyOptions(localOnly, lists),
   };
 }
 
 function relayFactor(text: string): number {
   if (!/^[+-]?\d+$/.test(text)) {
-    const complaint = `strconv.Atoi: parsing ${JSON.stringify(text)}: invalid syntax`;
-    throw prefixedBadRequest(`Error parsing relay factor: ${complaint}`);
+    const violation = `strconv.Atoi: parsing ${JSON.stringify(text)}: invalid syntax`;
+    throw prefixedBadRequest(`Error parsing relay factor: ${violation}`);
   }
   const factor = Number(text);
   if (factor >= 0 && factor <= RELAY_FACTOR_MAX) return factor;
@@ -125,11 +125,11 @@ function relayFactor(text: string): number {
   );
 }
 
-function localOnlyWish(text: string, lists: boolean): boolean {
+function localOnlyOptions(text: string, lists: boolean): boolean {
   const local = parseGoBool(text);
   if (local === null) {
-    const complaint = `strconv.ParseBool: parsing ${JSON.stringify(text)}: invalid syntax`;
-    throw prefixedBadRequest(`Error parsing local-only: ${complaint}`);
+    const violation = `strconv.ParseBool: parsing ${JSON.stringify(text)}: invalid syntax`;
+    throw prefixedBadRequest(`Error parsing local-only: ${violation}`);
   }
   if (local && !lists) {
     throw prefixedBadRequest(

@@ -10,13 +10,13 @@ export const MAINTENANCE = {
   reason: text('Shown in the notes of its check.'),
 };
 
-export interface MaintenanceWish {
+export interface MaintenanceOptions {
   readonly enable: 'yes' | 'no';
   readonly reason: string;
 }
 
 /** Reads `?enable=&reason=`; throws an HttpError (400). */
-export function maintenanceWish({ query }: HttpRequest): MaintenanceWish {
+export function maintenanceOptions({ query }: HttpRequest): MaintenanceOptions {
   if (!query.has('enable')) throw badRequest('Missing value for enable');
   const enable = parseGoBool(query.get('enable'));
   if (enable === null) {

@@ -4,9 +4,9 @@ import { textOf } from '../../../base/errors/text.ts';
 import { parseGoBool } from '../../../base/go/bool.ts';
 import { sequence, via } from '../../../model/json/output.ts';
 import { withoutTargets } from '../../../model/prepared-query/failover.ts';
-import { queryComplaint } from '../../../model/prepared-query/rules.ts';
+import { queryViolation } from '../../../model/prepared-query/rules.ts';
 import type { PreparedQuery, PreparedQueryExecuteRequest } from '../../../model/prepared-query.ts';
-import { FAILOVER_TARGETS, olderServersComplaint } from '../../../model/server-versions.ts';
+import { FAILOVER_TARGETS, olderServersViolation } from '../../../model/server-versions.ts';
 import * as method from '../../../rpc/methods/prepared-query.ts';
 import type { HttpContext } from '../context.ts';
 import { createdJson } from '../json/objects.ts';
@@ -122,9 +122,9 @@ async function update(http: HttpRequest, context: HttpContext, id: string): Prom
 function forServers({ agent }: HttpContext, query: PreparedQuery): PreparedQuery {
   const Failover = withoutTargets(query.Service.Failover);
   if (Failover === query.Service.Failover) return query;
-  if (olderServersComplaint(agent.members('lan'), FAILOVER_TARGETS) === null) return query;
-  const complaint = queryComplaint(query);
-  if (complaint !== null) throw new HttpError(500, `Invalid prepared query: ${complaint}`);
+  if (olderServersViolation(agent.members('lan'), FAILOVER_TARGETS) === null) return query;
+  const violation = queryViolation(query);
+  if (violation !== null) throw new HttpError(500, `Invalid prepared query: ${violation}`);
   return { ...query, Service: { ...query.Service, Failover } };
 }
 

@@ -1,7 +1,7 @@
 /** `PUT /v1/txn`. A transaction that only reads is handled as a read, with its consistency mode. */
 
 import { JsonDecodeError } from '../../../base/json/parse.ts';
-import { instanceComplaint } from '../../../model/envoy/instances.ts';
+import { instanceViolation } from '../../../model/envoy/instances.ts';
 import { decodeJson } from '../../../model/json/input.ts';
 import type { JsonOutput } from '../../../model/json/output.ts';
 import {
@@ -53,7 +53,7 @@ async function write(
 ): Promise<HttpAnswer> {
   for (const { KV, Service } of ops) {
     const refused =
-      Service && CREATING_VERBS.has(Service.Verb) && instanceComplaint(Service.Service);
+      Service && CREATING_VERBS.has(Service.Verb) && instanceViolation(Service.Service);
     if (refused) throw new HttpError(400, `Invalid service: ${refused}`);
     if (KV === null || !CREATING_VERBS.has(KV.Verb) || !isDoubtfulKey(KV.DirEnt.Key, context))
       continue;

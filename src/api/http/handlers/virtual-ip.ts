@@ -37,10 +37,10 @@ export const VIRTUAL_IP_ROUTES = routesOf({
 type Owner = NonNullable<ManualAddressesResponse['UnassignedFrom']>[number];
 
 async function assign(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const wish = await decodedBody(http, requestInput);
+  const options = await decodedBody(http, requestInput);
   const request = ManualAddressesRequest.of({
-    ...wish,
-    Datacenter: wish.Datacenter || context.agent.own.datacenter,
+    ...options,
+    Datacenter: options.Datacenter || context.agent.own.datacenter,
     Token: tokenOf(http, context.agent),
   });
   const method = INTERNAL_ASSIGN_MANUAL_SERVICE_VIPS;

@@ -142,9 +142,9 @@ function framingOf(headers: HeaderBlock['headers']): Framing | null {
 
 function connectionOf({ connection }: HeaderBlock['headers']): HeaderBlock['connection'] {
   if (connection === undefined) return '';
-  const wishes = connection.toLowerCase().split(',').map(withoutBlanks);
-  if (wishes.includes('close')) return 'close';
-  return wishes.includes('keep-alive') ? 'keep-alive' : '';
+  const options = connection.toLowerCase().split(',').map(withoutBlanks);
+  if (options.includes('close')) return 'close';
+  return options.includes('keep-alive') ? 'keep-alive' : '';
 }
 
 /** Removes only spaces and tabs: `trim` would also remove some bytes of UTF-8 characters. */

@@ -225,15 +225,15 @@ function place(layers: readonly Cell[][], gap: number): void {
   for (let round = 0; round < ROUNDS; round++) {
     const downward = round % 2 === 0;
     for (const layer of downward ? layers : [...layers].reverse()) {
-      spread(layer, gap, (cell) => wishedX(cell, downward ? cell.up : cell.down));
+      spread(layer, gap, (cell) => desiredX(cell, downward ? cell.up : cell.down));
     }
   }
   for (const layer of layers)
-    spread(layer, gap, (cell) => wishedX(cell, [...cell.up, ...cell.down]));
+    spread(layer, gap, (cell) => desiredX(cell, [...cell.up, ...cell.down]));
 }
 
 /** The desired position: the mean of the neighbours. Passing edges weigh more, to stay straight. */
-function wishedX(cell: Cell, neighbours: readonly Cell[]): number {
+function desiredX(cell: Cell, neighbours: readonly Cell[]): number {
   if (neighbours.length === 0) return cell.x;
   let sum = 0;
   let weights = 0;
@@ -249,7 +249,7 @@ function wishedX(cell: Cell, neighbours: readonly Cell[]): number {
  * Places a layer as close to the desired positions as its order and gaps allow, by least squares
  * (pool adjacent violators).
  */
-function spread(layer: readonly Cell[], gap: number, wish: (cell: Cell) => number): void {
+function spread(layer: readonly Cell[], gap: number, desired: (cell: Cell) => number): void {
   const offsets: number[] = [];
   let offset = 0;
   for (const [index, cell] of layer.entries()) {
@@ -259,7 +259,7 @@ function spread(layer: readonly Cell[], gap: number, wish: (cell: Cell) => numbe
   }
   const blocks: { sum: number; count: number }[] = [];
   for (const [index, cell] of layer.entries()) {
-    let block = { sum: wish(cell) - (offsets[index] ?? 0), count: 1 };
+    let block = { sum: desired(cell) - (offsets[index] ?? 0), count: 1 };
     let last = blocks.at(-1);
     while (last && last.sum / last.count > block.sum / block.count) {
       block = { sum: block.sum + last.sum, count: block.count + last.count };

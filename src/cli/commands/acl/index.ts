@@ -40,13 +40,13 @@ function bootstrapCommand(disk: Disk): Command {
     run: withAgentApi(disk, async (api, flags, terminal) => {
       // Checked before the request: the secret is shown only once.
       formatOf(flags);
-      const [wish, ...more] = flags.rest;
+      const [options, ...more] = flags.rest;
       if (more.length > 0) throw new CommandError('This command takes up to one argument');
       const BootstrapSecret =
-        wish === undefined
+        options === undefined
           ? ''
           : (
-              await attempt('Error reading provided token', () => dataOf(wish, disk, terminal))
+              await attempt('Error reading provided token', () => dataOf(options, disk, terminal))
             ).trim();
       const given = BootstrapSecret === '' ? undefined : JSON.stringify({ BootstrapSecret });
       const body = await attempt('Failed ACL bootstrapping', () =>

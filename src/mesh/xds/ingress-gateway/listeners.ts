@@ -1,6 +1,6 @@
 /** The listeners of an ingress gateway: one for each port of its entry, at each of its addresses. */
 
-import { lineComplaint } from '../../../model/envoy/values.ts';
+import { lineViolation } from '../../../model/envoy/values.ts';
 import type { GatewayTls, SecretSource } from '../../../model/gateway-entries.ts';
 import { withAccessLogs } from '../access-logs.ts';
 import {
@@ -77,7 +77,7 @@ function httpChains(state: IngressState, { port, protocol, ...own }: Port): read
   const isNew = (name: string): boolean => taken.size < taken.add(name).size;
   const separate = own.services.flatMap((service) => {
     if (service.tls === null) return [];
-    const names = serverNamesOf(service).filter((name) => lineComplaint(name) === null);
+    const names = serverNamesOf(service).filter((name) => lineViolation(name) === null);
     const serverNames = names.filter(isNew);
     if (serverNames.length === 0 && (names.length > 0 || !isNew(ANY_NAME))) return [];
     return [

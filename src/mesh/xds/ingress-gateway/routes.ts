@@ -1,6 +1,6 @@
 /** The routes of an ingress gateway: the host selects a service, whose discovery chain follows. */
 
-import { lineComplaint } from '../../../model/envoy/values.ts';
+import { lineViolation } from '../../../model/envoy/values.ts';
 import type { Route, RouteConfiguration, VirtualHost } from '../envoy.ts';
 import { headerOptions } from '../header-changes.ts';
 import { isHttp } from '../sidecar/options.ts';
@@ -59,7 +59,7 @@ function claim({ name, settings }: RoutedService): number {
 /** Without hosts, a service has the names that DNS gives it, in any domain. */
 function hostsOf({ name, settings: { Hosts } }: RoutedService): readonly string[] {
   const hosts = Hosts?.length ? Hosts : [`${name}.ingress.*`];
-  return hosts.filter((host) => lineComplaint(host) === null);
+  return hosts.filter((host) => lineViolation(host) === null);
 }
 
 function virtualHost(service: RoutedService, domains: readonly string[]): VirtualHost {

@@ -3,7 +3,7 @@
 import type { AccessLogs } from '../../../model/access-logs.ts';
 import type { GatewayService } from '../../../model/catalog.ts';
 import type { CompiledDiscoveryChain } from '../../../model/discovery-chain.ts';
-import { publishedComplaint } from '../../../model/envoy/entries.ts';
+import { publishedViolation } from '../../../model/envoy/entries.ts';
 import { about } from '../../../model/envoy/values.ts';
 import type {
   GatewayTls,
@@ -91,7 +91,7 @@ export function routedPorts(
     const sorted = sortedOut(
       listed,
       ({ name }) => `${servicePart(name)} at port ${port.port}`,
-      ({ settings }) => about('in the entry of the gateway, Service', publishedComplaint(settings)),
+      ({ settings }) => about('in the entry of the gateway, Service', publishedViolation(settings)),
     );
     omissions.push(...sorted.omissions);
     const kept = new Set(sorted.kept);

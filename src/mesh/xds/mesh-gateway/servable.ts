@@ -1,14 +1,14 @@
 /** The state of a mesh gateway without the parts for which Envoy would refuse the others too. */
 
 import { type Resolver, remoteDatacenters } from '../../../federation/gateway/snapshot.ts';
-import { filterComplaint } from '../../../model/envoy/entries.ts';
-import { choiceComplaint } from '../../../model/envoy/requests.ts';
+import { filterViolation } from '../../../model/envoy/entries.ts';
+import { choiceViolation } from '../../../model/envoy/requests.ts';
 import {
   about,
-  type Complaint,
-  lineComplaint,
+  lineViolation,
   shown,
-  wildcardComplaint,
+  type Violation,
+  wildcardViolation,
 } from '../../../model/envoy/values.ts';
 import type { Omission } from '../envoy.ts';
 import { servicePart, sortedOut } from '../omissions.ts';
@@ -19,13 +19,13 @@ export function servableState(state: MeshGatewayState): {
   readonly omissions: readonly Omission[];
 } {
   const services = sortedOut([...state.services.keys()], servicePart, (name) =>
-    resolverComplaint(state.resolvers.get(name)),
+    resolverViolation(state.resolvers.get(name)),
   );
-  const serverComplaint = distinctNames();
+  const serverViolation = distinctNames();
   const servers = sortedOut(
     state.servers,
     ({ Node }) => `server ${shown(Node.Node)}`,
-    ({ Node }) => serverComplaint(Node.Node),
+    ({ Node }) => serverViolation(Node.Node),
   );
   // In reverse, so that a name in lower case comes before the same one with capitals.
   const remote = remoteDatacenters(state).toReversed();
@@ -45,22 +45,22 @@ export function servableState(state: MeshGatewayState): {
   };
 }
 
-function resolverComplaint(resolver: Resolver | undefined): Complaint {
+function resolverViolation(resolver: Resolver | undefined): Violation {
   if (resolver === undefined) return null;
-  const filters = Object.values(resolver.subsets).map(({ filter }) => filterComplaint(filter));
+  const filters = Object.values(resolver.subsets).map(({ filter }) => filterViolation(filter));
   return (
-    about('the filter of a subset', filters.find((complaint) => complaint !== null) ?? null) ??
-    about('LoadBalancer', choiceComplaint(resolver.loadBalancer.choiceCount))
+    about('the filter of a subset', filters.find((violation) => violation !== null) ?? null) ??
+    about('LoadBalancer', choiceViolation(resolver.loadBalancer.choiceCount))
   );
 }
 
 /** For names that select the filter chains of one listener. Envoy ignores their case. */
-function distinctNames(): (name: string) => Complaint {
+function distinctNames(): (name: string) => Violation {
   const seen = new Set<string>();
   return (name) => {
     if (seen.size === seen.add(name.toLowerCase()).size) return 'its name occurs twice';
     if (name === '' || name.startsWith('.')) return 'its name must begin with a letter or digit';
-    return about('its name', lineComplaint(name) ?? wildcardComplaint(name));
+    return about('its name', lineViolation(name) ?? wildcardViolation(name));
   };
 }
 

@@ -3,7 +3,7 @@
 import { Memo } from '../../../base/memoize.ts';
 import { addressFrom, type ServiceInstance } from '../../../federation/gateway/instances.ts';
 import { ipFamily } from '../../../model/ip.ts';
-import { gatewayDatacenter, type Way, waysTo } from '../../ways.ts';
+import { type FailoverPath, failoverPaths, gatewayDatacenter } from '../../failover-paths.ts';
 import { CLUSTER_TYPE, type ClusterLoadAssignment, type LbEndpoint } from '../envoy.ts';
 import { assignment, weighed } from '../load-assignment.ts';
 import { queryName } from '../names.ts';
@@ -35,7 +35,7 @@ function serviceEndpoints(
       : undefined;
   return resolvedClusters(upstream.chain).flatMap(({ members }) => {
     const targets = members.map(({ target }) => target);
-    const ways = waysTo(targets, upstream, state.datacenter);
+    const ways = failoverPaths(targets, upstream, state.datacenter);
     return members.flatMap(({ cluster, target }, at) => {
       const [name, way] = [userName ?? cluster, ways[at]];
       const isDirect = gatewayDatacenter(target, state.datacenter) === undefined;
@@ -57,7 +57,7 @@ function serviceEndpoints(
 }
 
 function wayEndpoints(
-  { hops, onlyPassing, usable }: Way,
+  { hops, onlyPassing, usable }: FailoverPath,
   own: string,
   kind: HopKind,
 ): readonly LbEndpoint[] {

@@ -7,8 +7,8 @@
  */
 
 import { Memo } from '../../../base/memoize.ts';
-import { permissionComplaint } from '../../../model/envoy/requests.ts';
-import { aboutEach, type Complaint, shown } from '../../../model/envoy/values.ts';
+import { permissionViolation } from '../../../model/envoy/requests.ts';
+import { aboutEach, shown, type Violation } from '../../../model/envoy/values.ts';
 import type { Intention, IntentionPermission } from '../../../model/intention.ts';
 import { denyingFrom, enforcedIntentions } from '../../../model/intention-enforced.ts';
 import { ANY_SERVICE } from '../../../model/intention-rules.ts';
@@ -43,19 +43,19 @@ export function requestAccess(rules: AccessRules): Extension {
 /** The intentions that deny from some permission on, because Envoy would refuse that one. */
 export function accessOmissions(intentions: readonly Intention[]): readonly Omission[] {
   return intentions.flatMap(({ SourceName, DestinationName, Permissions }) => {
-    const complaint = aboutEach('Permissions', Permissions, complaintOf);
-    if (complaint === null) return [];
+    const violation = aboutEach('Permissions', Permissions, violationOf);
+    if (violation === null) return [];
     const part = `the intention ${shown(SourceName)} => ${shown(DestinationName)}`;
-    return [{ part, reason: `${complaint}; requests that no earlier one matches are denied` }];
+    return [{ part, reason: `${violation}; requests that no earlier one matches are denied` }];
   });
 }
 
 /** Expressions are compiled once for all proxies of a service. */
-const COMPLAINTS = new Memo<IntentionPermission, { readonly complaint: Complaint }>();
+const VIOLATIONS = new Memo<IntentionPermission, { readonly violation: Violation }>();
 
-function complaintOf(permission: IntentionPermission): Complaint {
-  const judged = () => ({ complaint: permissionComplaint(permission) });
-  return COMPLAINTS.from(permission, '', judged).complaint;
+function violationOf(permission: IntentionPermission): Violation {
+  const judged = () => ({ violation: permissionViolation(permission) });
+  return VIOLATIONS.from(permission, '', judged).violation;
 }
 
 interface Policy {
@@ -70,7 +70,7 @@ function accessRules(rules: AccessRules, subject: 'connections' | 'requests'): o
   const policies: Record<string, Policy> = {};
   const sources: object[] = [];
   const deciding = decidingIntentions(enforcedIntentions(rules.intentions)).map((one) =>
-    denyingFrom(one, (permission) => complaintOf(permission) !== null),
+    denyingFrom(one, (permission) => violationOf(permission) !== null),
   );
   let listedIntentions = 0;
   for (const intention of deciding) {

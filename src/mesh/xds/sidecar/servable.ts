@@ -2,16 +2,16 @@
 
 import type { CompiledDiscoveryChain, DiscoveryGraphNode } from '../../../model/discovery-chain.ts';
 import {
-  balancerComplaint,
-  headersComplaint,
-  routeComplaint,
+  balancerViolation,
+  headersViolation,
+  routeViolation,
 } from '../../../model/envoy/requests.ts';
 import {
   about,
   aboutEach,
-  type Complaint,
-  lineComplaint,
-  serverNameComplaint,
+  lineViolation,
+  serverNameViolation,
+  type Violation,
 } from '../../../model/envoy/values.ts';
 import { CLUSTER_TYPE, LISTENER_TYPE } from '../envoy.ts';
 import { queryName } from '../names.ts';
@@ -22,49 +22,49 @@ import { readUpstreamOptions } from './options.ts';
 import type { CallerState, UpstreamState } from './state.ts';
 
 /** A chain is shared by all proxies that call its service, and outlasts many changes. */
-const COMPLAINTS = new WeakMap<CompiledDiscoveryChain, Complaint>();
+const VIOLATIONS = new WeakMap<CompiledDiscoveryChain, Violation>();
 
 export function servableUpstreams({ upstreams, trustDomain }: CallerState): Sorted<UpstreamState> {
   return sortedOut(
     upstreams,
     ({ id }) => servicePart(id),
     (upstream) =>
-      about('its name', lineComplaint(upstream.id)) ??
+      about('its name', lineViolation(upstream.id)) ??
       (upstream.kind === 'service'
-        ? chainComplaint(upstream.chain)
-        : sniComplaint(queryName(upstream.query, upstream.datacenter, trustDomain))) ??
-      userComplaint(upstream),
+        ? chainViolation(upstream.chain)
+        : sniViolation(queryName(upstream.query, upstream.datacenter, trustDomain))) ??
+      userViolation(upstream),
   );
 }
 
-function chainComplaint(chain: CompiledDiscoveryChain): Complaint {
-  const known = COMPLAINTS.get(chain);
+function chainViolation(chain: CompiledDiscoveryChain): Violation {
+  const known = VIOLATIONS.get(chain);
   if (known !== undefined) return known;
-  const complaints = [
-    ...Object.values(chain.Targets ?? {}).map(({ SNI }) => sniComplaint(SNI)),
-    ...Object.values(chain.Nodes ?? {}).map(nodeComplaint),
+  const violations = [
+    ...Object.values(chain.Targets ?? {}).map(({ SNI }) => sniViolation(SNI)),
+    ...Object.values(chain.Nodes ?? {}).map(nodeViolation),
   ];
-  const complaint = complaints.find((one) => one !== null) ?? null;
-  COMPLAINTS.set(chain, complaint);
-  return complaint;
+  const violation = violations.find((one) => one !== null) ?? null;
+  VIOLATIONS.set(chain, violation);
+  return violation;
 }
 
-function sniComplaint(name: string): Complaint {
-  return about('the server name (SNI)', serverNameComplaint(name));
+function sniViolation(name: string): Violation {
+  return about('the server name (SNI)', serverNameViolation(name));
 }
 
-function nodeComplaint({ Routes, Splits, LoadBalancer }: DiscoveryGraphNode): Complaint {
+function nodeViolation({ Routes, Splits, LoadBalancer }: DiscoveryGraphNode): Violation {
   return (
-    aboutEach('Routes', Routes, ({ Definition }) => Definition && routeComplaint(Definition)) ??
+    aboutEach('Routes', Routes, ({ Definition }) => Definition && routeViolation(Definition)) ??
     aboutEach('Splits', Splits, ({ Definition, Weight }) =>
-      Weight < 0 ? '.Weight must not be negative' : Definition && headersComplaint(Definition),
+      Weight < 0 ? '.Weight must not be negative' : Definition && headersViolation(Definition),
     ) ??
-    about('LoadBalancer', balancerComplaint(LoadBalancer)) ??
+    about('LoadBalancer', balancerViolation(LoadBalancer)) ??
     failureOf(() => [balancing(LoadBalancer), hashPolicies(LoadBalancer)])
   );
 }
 
-function userComplaint({ config }: UpstreamState): Complaint {
+function userViolation({ config }: UpstreamState): Violation {
   if (Object.keys(config).length === 0) return null;
   const { clusterJson, listenerJson } = readUpstreamOptions(config);
   return failureOf(() => [

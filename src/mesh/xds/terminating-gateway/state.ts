@@ -4,14 +4,14 @@ import type { ServiceInstance } from '../../../federation/gateway/instances.ts';
 import type { AccessLogs } from '../../../model/access-logs.ts';
 import type { MeshEntry } from '../../../model/config-entry-mesh.ts';
 import type { ResolverSubset, ServiceResolverEntry } from '../../../model/config-entry-routing.ts';
-import { filterComplaint, linkComplaint } from '../../../model/envoy/entries.ts';
-import { balancerComplaint } from '../../../model/envoy/requests.ts';
+import { filterViolation, linkViolation } from '../../../model/envoy/entries.ts';
+import { balancerViolation } from '../../../model/envoy/requests.ts';
 import {
   about,
-  type Complaint,
-  serverNameComplaint,
+  serverNameViolation,
   shown,
-  wildcardComplaint,
+  type Violation,
+  wildcardViolation,
 } from '../../../model/envoy/values.ts';
 import type { LinkedService } from '../../../model/gateway-entries.ts';
 import type { Intention } from '../../../model/intention.ts';
@@ -69,7 +69,7 @@ export function destinationsOf(state: TerminatingState): Sorted<Destination> {
     ({ service }) => servicePart(service.name),
     (one) => {
       const owner = owners.get(one.name) ?? one;
-      if (owner === one) return destinationComplaint(one);
+      if (owner === one) return destinationViolation(one);
       return `its server name (SNI) is that of ${shown(owner.service.name)}`;
     },
   );
@@ -86,13 +86,13 @@ function claim({ name, service }: Destination): number {
   return Number(isListed) * 4 + Number(isSubset) * 2 + Number(isLowerCase);
 }
 
-function destinationComplaint({ name, service, subset }: Destination): Complaint {
+function destinationViolation({ name, service, subset }: Destination): Violation {
   const balancer = service.resolver?.LoadBalancer ?? null;
   return (
-    about('the server name (SNI)', serverNameComplaint(name) ?? wildcardComplaint(name)) ??
-    about('in the entry of the gateway, Service', linkComplaint(service.link)) ??
-    about('the filter of its subset', filterComplaint(subset?.Filter ?? '')) ??
-    about('LoadBalancer', balancerComplaint(balancer)) ??
+    about('the server name (SNI)', serverNameViolation(name) ?? wildcardViolation(name)) ??
+    about('in the entry of the gateway, Service', linkViolation(service.link)) ??
+    about('the filter of its subset', filterViolation(subset?.Filter ?? '')) ??
+    about('LoadBalancer', balancerViolation(balancer)) ??
     failureOf(() => [balancing(balancer), hashPolicies(balancer)])
   );
 }

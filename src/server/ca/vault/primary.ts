@@ -79,8 +79,8 @@ export async function changeToVault(
     }
   }
   const [before, after] = [stored, wanted].map(({ Config }) => readProviderConfig(Config).keyKind);
-  const wish = sameValue(before, after) ? 'keep' : 'replace';
-  const root = await signingRoot(deps, wanted, { pki, rootPem, crossSigned }, wish);
+  const options = sameValue(before, after) ? 'keep' : 'replace';
+  const root = await signingRoot(deps, wanted, { pki, rootPem, crossSigned }, options);
   const { index, result } = caRoots(deps.store.view());
   const Roots = withActiveRoot([...result, ...restored], root, deps.clock.now());
   const Config = { ...wanted, ModifyIndex: stored.ModifyIndex };
@@ -118,11 +118,11 @@ async function signingRoot(
   { clock }: AuthorityDeps,
   { ClusterID: clusterId }: CAConfiguration,
   { pki, rootPem, crossSigned }: FoundRoot,
-  wish: 'keep' | 'replace',
+  options: 'keep' | 'replace',
 ): Promise<CARoot> {
   const held = await pki.prepareIntermediate();
   const signer =
-    wish === 'keep' && isFreshIntermediate(held, { rootPem, clusterId }, clock.now())
+    options === 'keep' && isFreshIntermediate(held, { rootPem, clusterId }, clock.now())
       ? held
       : await pki.replaceIntermediate('pri', rootPem, (csr) => pki.signIntermediate(csr));
   return CARoot.of({

@@ -7,7 +7,7 @@ import {
   ACLBindingRuleBatchDeleteRequest,
   ACLBindingRuleBatchSetRequest,
 } from '../../../model/acl.ts';
-import { uuidComplaint } from '../../../model/uuid.ts';
+import { uuidViolation } from '../../../model/uuid.ts';
 import { RpcError, type ServedMethod, serve } from '../../../rpc/method.ts';
 import * as method from '../../../rpc/methods/acl.ts';
 import { COMMAND_TYPES } from '../../../state/fsm/command-types.ts';
@@ -79,7 +79,7 @@ function identified(deps: WriteDeps, view: StoreReader, given: ACLBindingRule): 
   if (given.ID === '') {
     return { ...given, ID: freshUuid(deps.random, (id) => find(id) !== null) };
   }
-  if (uuidComplaint(given.ID) !== null) throw new RpcError('Binding Rule ID invalid UUID');
+  if (uuidViolation(given.ID) !== null) throw new RpcError('Binding Rule ID invalid UUID');
   const before = find(given.ID);
   if (before === null) throw new RpcError(`cannot find binding rule ${given.ID}`);
   if (given.AuthMethod !== '' && given.AuthMethod !== before.AuthMethod) {

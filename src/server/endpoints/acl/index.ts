@@ -3,7 +3,7 @@
 import { managementToken } from '../../../acl/builtin.ts';
 import { ACLTokenBootstrapRequest } from '../../../model/acl.ts';
 import { ACLReplicationStatus } from '../../../model/acl-rpc.ts';
-import { randomUuid, uuidComplaint } from '../../../model/uuid.ts';
+import { randomUuid, uuidViolation } from '../../../model/uuid.ts';
 import { RpcError, type ServedMethod, serve } from '../../../rpc/method.ts';
 import * as method from '../../../rpc/methods/acl.ts';
 import { COMMAND_TYPES } from '../../../state/fsm/command-types.ts';
@@ -52,7 +52,7 @@ export function aclEndpoints(deps: AclDeps): readonly ServedMethod[] {
  * Creates the first management token. This works once. It works again if the reset file contains
  * the index of the last bootstrap, which requires access to the leader's disk.
  */
-async function bootstrap(deps: AclDeps, { bootstrapReset }: ServerAcls, wish: string) {
+async function bootstrap(deps: AclDeps, { bootstrapReset }: ServerAcls, options: string) {
   // A secondary that was made primary sets the mark before its first consistent read.
   await readable(deps, { RequireConsistent: true, AllowStale: false });
   const done = deps.store.view().indexRow(ACL_BOOTSTRAP_ROW);
@@ -65,7 +65,7 @@ async function bootstrap(deps: AclDeps, { bootstrapReset }: ServerAcls, wish: st
       throw new RpcError(`Invalid bootstrap reset index (specified ${ResetIndex}, ${reset})`);
     }
   }
-  const secret = wish || randomUuid(deps.random);
+  const secret = options || randomUuid(deps.random);
   requireUnused(deps, secret);
   // Removed even if the command fails: a restored snapshot could make the index valid again.
   await bootstrapReset.remove();
@@ -83,8 +83,8 @@ async function bootstrap(deps: AclDeps, { bootstrapReset }: ServerAcls, wish: st
 }
 
 function requireUnused(deps: AclDeps, secret: string): void {
-  const complaint = uuidComplaint(secret);
-  if (complaint !== null) throw new RpcError(complaint);
+  const violation = uuidViolation(secret);
+  if (violation !== null) throw new RpcError(violation);
   if (tokenBySecret(deps.store.view(), secret).result === null) return;
   throw new RpcError(
     'Provided token cannot be used because a token with that secret already exists.',

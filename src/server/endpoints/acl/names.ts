@@ -1,7 +1,7 @@
 /** Valid names of ACL objects, and the identities that tokens and roles may have. */
 
 import { isIdentityName, isPolicyName, isRoleName } from '../../../acl/names.ts';
-import { POLICY_TEMPLATES, templateComplaint, templateKey } from '../../../acl/templates.ts';
+import { POLICY_TEMPLATES, templateKey, templateViolation } from '../../../acl/templates.ts';
 import type { ACLTemplatedPolicy, ACLToken } from '../../../model/acl.ts';
 import { randomUuid } from '../../../model/uuid.ts';
 import { RpcError } from '../../../rpc/method.ts';
@@ -66,8 +66,8 @@ function preparedTemplates(
     if (use.TemplateName === '') {
       throw new RpcError(`templated policy is missing the template name field on this ${holder}`);
     }
-    const complaint = templateComplaint(use);
-    if (complaint !== null) throw new RpcError(complaint);
+    const violation = templateViolation(use);
+    if (violation !== null) throw new RpcError(violation);
     const merged = byKey.get(templateKey(use)) ?? { use, places: new Set<string>() };
     byKey.set(templateKey(use), merged);
     if ((use.Datacenters ?? []).length === 0) merged.places = null;

@@ -13,7 +13,7 @@ import {
   type ACLToken,
 } from '../../../model/acl.ts';
 import { policyHash, roleHash } from '../../../model/acl-hash.ts';
-import { uuidComplaint } from '../../../model/uuid.ts';
+import { uuidViolation } from '../../../model/uuid.ts';
 import { RpcError, type ServedMethod, serve } from '../../../rpc/method.ts';
 import * as method from '../../../rpc/methods/acl.ts';
 import { COMMAND_TYPES } from '../../../state/fsm/command-types.ts';
@@ -181,7 +181,7 @@ function identityOf(
     }
     return freshUuid(deps.random, (id) => known.byId(id) !== null);
   }
-  if (uuidComplaint(ID) !== null) throw new RpcError(`${kind} ID invalid UUID`);
+  if (uuidViolation(ID) !== null) throw new RpcError(`${kind} ID invalid UUID`);
   const before = known.byId(ID);
   if (before === null) throw new RpcError(`cannot find ${kind.toLowerCase()} ${ID}`);
   if (before.Name !== Name && namesake !== null && namesake.ID !== ID) {

@@ -15,7 +15,7 @@ import {
 } from '../../../model/acl.ts';
 import { tokenHash } from '../../../model/acl-hash.ts';
 import type { ACLTokenListStub } from '../../../model/acl-rpc.ts';
-import { uuidComplaint } from '../../../model/uuid.ts';
+import { uuidViolation } from '../../../model/uuid.ts';
 import { RpcError, type ServedMethod, serve } from '../../../rpc/method.ts';
 import * as method from '../../../rpc/methods/acl.ts';
 import { denied } from '../../../rpc/needs.ts';
@@ -134,7 +134,7 @@ function stubOf(token: ACLToken): ACLTokenListStub {
 }
 
 async function deleteToken(deps: TokenDeps, accessor: string, caller: string): Promise<string> {
-  if (uuidComplaint(accessor) !== null) {
+  if (uuidViolation(accessor) !== null) {
     throw new RpcError('Accessor ID is missing or an invalid UUID');
   }
   if (accessor === ANONYMOUS_ACCESSOR) {
@@ -214,7 +214,7 @@ export function newToken(deps: TokenDeps, view: StoreReader, given: ACLToken): A
   const checked = (name: 'AccessorID' | 'SecretID'): string => {
     const id = given[name];
     if (id === '') return freshUuid(deps.random, isTaken);
-    if (uuidComplaint(id) !== null)
+    if (uuidViolation(id) !== null)
       throw new RpcError(`Invalid Token: ${name} is not a valid UUID`);
     if (isTaken(id)) throw new RpcError(`Invalid Token: ${name} is already in use`);
     if (id.startsWith(RESERVED_PREFIX)) {
@@ -258,7 +258,7 @@ function expiryOf({ ExpirationTTL, ExpirationTime }: ACLToken, nowMs: number): G
 
 function changedToken(deps: TokenDeps, view: StoreReader, given: ACLToken): ACLToken {
   const { AccessorID } = given;
-  if (uuidComplaint(AccessorID) !== null) throw new RpcError('AccessorID is not a valid UUID');
+  if (uuidViolation(AccessorID) !== null) throw new RpcError('AccessorID is not a valid UUID');
   const known = tokenByAccessor(view, AccessorID).result;
   if (known === null || isExpired(known, deps.clock)) {
     throw new RpcError(`Cannot find token ${JSON.stringify(AccessorID)}`);

@@ -2,7 +2,7 @@
 
 import { compileTemplate, isTemplate } from '../../../model/prepared-query/template.ts';
 import type { PreparedQuery } from '../../../model/prepared-query.ts';
-import { uuidComplaint } from '../../../model/uuid.ts';
+import { uuidViolation } from '../../../model/uuid.ts';
 import type { Indexed } from '../blocking-query.ts';
 import { maxIndex } from '../index-rows.ts';
 import { nameKey } from '../table.ts';
@@ -32,7 +32,7 @@ export function resolvedQuery(
 ): PreparedQuery | null {
   if (idOrName === '') throw new StoreError('Missing Query ID');
   const byId =
-    uuidComplaint(idOrName) === null
+    uuidViolation(idOrName) === null
       ? reader.first(preparedQueriesTable, nameKey(idOrName))
       : undefined;
   if (byId !== undefined && isTemplate(byId)) {

@@ -11,7 +11,7 @@ import {
   type TxnResponse,
   type TxnResult,
 } from '../../../model/txn.ts';
-import { uuidComplaint } from '../../../model/uuid.ts';
+import { uuidViolation } from '../../../model/uuid.ts';
 import { checksTable, kvsTable, servicesTable } from '../tables.ts';
 import { StoreError } from '../transaction.ts';
 import type { StoreReader } from '../view.ts';
@@ -107,9 +107,9 @@ export function readNode(reader: StoreReader, node: Node): TxnResults {
 }
 
 export function findNode(reader: StoreReader, node: Node): TxnResults {
-  const complaint = node.ID === '' ? null : uuidComplaint(node.ID);
-  if (complaint !== null) {
-    refuse(`node lookup by ID failed, wrong UUID: ${complaint} for '${node.ID}'`);
+  const violation = node.ID === '' ? null : uuidViolation(node.ID);
+  if (violation !== null) {
+    refuse(`node lookup by ID failed, wrong UUID: ${violation} for '${node.ID}'`);
   }
   const kept = node.ID === '' ? nodeByName(reader, node.Node) : nodeById(reader, node.ID);
   return kept === undefined ? NO_TXN_RESULT : [{ ...EMPTY_RESULT, Node: kept }];

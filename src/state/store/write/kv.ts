@@ -1,7 +1,7 @@
 /** Writes of the key/value store. */
 
 import type { DirEntry } from '../../../model/kv.ts';
-import { uuidKeyComplaint } from '../../../model/uuid.ts';
+import { uuidKeyViolation } from '../../../model/uuid.ts';
 import { newestTombstone } from '../read/kv.ts';
 import { sameBytes } from '../same.ts';
 import { kvsTable, sessionsTable, tombstonesTable } from '../tables.ts';
@@ -91,8 +91,8 @@ export function kvUnlock(tx: Transaction, entry: DirEntry): DirEntry | null {
 }
 
 function refuseUnknownSession(tx: Transaction, id: string): void {
-  const complaint = uuidKeyComplaint(id);
-  if (complaint !== null) refuse(`failed session lookup: index error: ${complaint}`);
+  const violation = uuidKeyViolation(id);
+  if (violation !== null) refuse(`failed session lookup: index error: ${violation}`);
   if (tx.first(sessionsTable, id.toLowerCase()) === undefined) {
     refuse(`invalid session ${quoted(id)}`);
   }

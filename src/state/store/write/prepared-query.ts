@@ -3,7 +3,7 @@
 import { TemplateError } from '../../../base/hil/values.ts';
 import { compileTemplate, isTemplate } from '../../../model/prepared-query/template.ts';
 import type { PreparedQuery } from '../../../model/prepared-query.ts';
-import { uuidKeyComplaint } from '../../../model/uuid.ts';
+import { uuidKeyViolation } from '../../../model/uuid.ts';
 import { nameKey, type TableIndex } from '../table.ts';
 import { preparedQueriesTable, sessionsTable } from '../tables.ts';
 import type { Transaction } from '../transaction.ts';
@@ -24,8 +24,8 @@ export function setPreparedQuery(tx: Transaction, query: PreparedQuery): void {
 }
 
 function refuseBadSession(tx: Transaction, id: string): void {
-  const complaint = uuidKeyComplaint(id);
-  if (complaint !== null) refuse(`invalid session: index error: ${complaint}`);
+  const violation = uuidKeyViolation(id);
+  if (violation !== null) refuse(`invalid session: index error: ${violation}`);
   if (tx.first(sessionsTable, nameKey(id)) === undefined) refuse(`invalid session ${quoted(id)}`);
 }
 

@@ -192,7 +192,7 @@ export function OneObject({ kind, id }: { readonly kind: AclKind; readonly id: s
     id: `${kind.one} ${dc} ${id}`,
     stored: versionOf(kind, object),
     check,
-    write: (wish) => update(kind, id, owner, wish),
+    write: (options) => update(kind, id, owner, options),
     onSaved: () => toast(`Saved the ${kind.noun}`),
   });
   const { content } = editing.stored;

@@ -96,8 +96,8 @@ export function NewEntry({ kind }: { readonly kind: string }) {
     stored: ABSENT,
     first: textOf({ Kind: kind, ...KINDS[kind]?.example }),
     check: async ({ draft }) => void (await tryEntry(draft)),
-    write: (wish) =>
-      write(wish, (entry) =>
+    write: (options) =>
+      write(options, (entry) =>
         go(href(['config', entry.Kind, nameOf(entry)], { format }), 'replace'),
       ),
   });
@@ -159,7 +159,7 @@ export function Entry({ kind, name }: { readonly kind: string; readonly name: st
         `The ${entry.Kind === kind ? '"Name"' : '"Kind"'} of an entry cannot change. Create a new entry instead.`,
       );
     },
-    write: (wish) => write(wish, () => {}),
+    write: (options) => write(options, () => {}),
   });
   const needs = rightToWrite(kind, name);
   const { content } = editing.stored;

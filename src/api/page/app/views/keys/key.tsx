@@ -56,17 +56,17 @@ function stepOf({ base: { content, index }, draft }: Write<Draft>): Step {
   };
 }
 
-async function write(wish: Write<Draft>): Promise<Outcome<Draft>> {
-  const { datacenter, key } = wish.draft;
+async function write(options: Write<Draft>): Promise<Outcome<Draft>> {
+  const { datacenter, key } = options.draft;
   const made: MadeStep[] = [];
   try {
-    await makeSteps([stepOf(wish)], made);
+    await makeSteps([stepOf(options)], made);
   } catch (error) {
     if (!(error instanceof StaleError)) throw error;
     return { written: false, stored: versionOf(datacenter, await readKey(datacenter, key)) };
   }
   announce(`Saved ${key}`, made);
-  return { written: true, stored: { content: wish.draft, index: made[0]?.index ?? 0 } };
+  return { written: true, stored: { content: options.draft, index: made[0]?.index ?? 0 } };
 }
 
 async function check({ base, draft }: Write<Draft>): Promise<void> {
@@ -305,7 +305,7 @@ function Form({
         name={draft.key}
         textOf={contentText}
         merge={merge}
-        command={(wish) => stepsCommand([stepOf(wish)])}
+        command={(options) => stepsCommand([stepOf(options)])}
       />
       <div class="key-form">
         <TextField

@@ -24,7 +24,7 @@ import { isFolder, readKeys, readPairs } from './store.ts';
 
 export type Transfer = 'Copy' | 'Move' | 'Import' | 'Export' | 'Delete';
 
-interface Wish {
+interface Options {
   readonly dc: string;
   readonly path: string;
   readonly toDc: string;
@@ -37,29 +37,29 @@ type Next = () => unknown;
 
 const keysOf = (entries: readonly Entry[]) => entries.map(({ key }) => key);
 const nameOf = (path: string): string => path || 'all keys';
-const fileOf = ({ dc, path }: Wish) =>
+const fileOf = ({ dc, path }: Options) =>
   `${`${dc}-${path}`.replace(/\W+/g, '-').replace(/-$/, '')}.json`;
-const exporting = ({ dc, path }: Wish) =>
+const exporting = ({ dc, path }: Options) =>
   command('kv export', { datacenter: dc }, ...(path ? [path] : []));
 
-async function source({ dc, path }: Wish): Promise<Place> {
+async function source({ dc, path }: Options): Promise<Place> {
   const pairs = await readPairs(dc, path);
   if (pairs.length === 0) throw new Error(`${dc} has no key at ${path || '/'} that you may read.`);
   return { datacenter: dc, path, pairs };
 }
 
-function destinationOf({ path, toPath }: Wish): string {
+function destinationOf({ path, toPath }: Options): string {
   const given = toPath.replace(/^\/+/, '');
   if (isFolder(path)) return isFolder(given) ? given : `${given}/`;
   return isFolder(given) ? given + path.slice(parentOf(path).length) : given;
 }
 
-async function prepareCopy(wish: Wish, verb: 'Copy' | 'Move'): Promise<Next> {
-  const { dc, path, toDc } = wish;
-  const toPath = destinationOf(wish);
+async function prepareCopy(options: Options, verb: 'Copy' | 'Move'): Promise<Next> {
+  const { dc, path, toDc } = options;
+  const toPath = destinationOf(options);
   if (dc === toDc && path === toPath) throw new Error('Choose another path or datacenter.');
   if (toPath !== path) requireReadable(toPath);
-  const from = await source(wish);
+  const from = await source(options);
   const pairs = await readKeys(toDc, keysOf(renamed(from, { path: toPath })));
   const steps = (verb === 'Copy' ? copying : moving)(from, {
     datacenter: toDc,
@@ -67,7 +67,7 @@ async function prepareCopy(wish: Wish, verb: 'Copy' | 'Move'): Promise<Next> {
     pairs,
   });
   if (steps.length === 0) throw new Error('The destination has these values already.');
-  const piped = `${exporting(wish)} | ${command('kv import', { datacenter: toDc }, '-')}`;
+  const piped = `${exporting(options)} | ${command('kv import', { datacenter: toDc }, '-')}`;
   const proposal = {
     verb,
     subject: `${nameOf(path)} to ${path === toPath ? toDc : toPath || '/'}`,
@@ -78,7 +78,7 @@ async function prepareCopy(wish: Wish, verb: 'Copy' | 'Move'): Promise<Next> {
   return async () => (await proposeSteps(proposal)) && go(keyHref(toPath, { dc: toDc }));
 }
 
-async function prepareImport({ dc, toPath: prefix, file }: Wish): Promise<Next> {
+async function prepareImport({ dc, toPath: prefix, file }: Options): Promise<Next> {
   if (file === undefined) throw new Error('Choose a file first.');
   requireReadable(prefix);
   const entries = importedEntries(file.bytes).map((one) => ({ ...one, key: prefix + one.key }));
@@ -94,24 +94,24 @@ async function prepareImport({ dc, toPath: prefix, file }: Wish): Promise<Next> 
   return () => proposeSteps({ verb: 'Import', subject: file.name, done, steps, summary });
 }
 
-async function prepareExport(wish: Wish): Promise<Next> {
-  const { pairs } = await source(wish);
-  download(exportText(pairs), fileOf(wish));
+async function prepareExport(options: Options): Promise<Next> {
+  const { pairs } = await source(options);
+  download(exportText(pairs), fileOf(options));
   return () => toast(`Exported ${counted(pairs.length, 'key')}`);
 }
 
-async function prepareDeletion(wish: Wish): Promise<Next> {
-  const { dc, path } = wish;
-  const steps = deleting(dc, (await source(wish)).pairs);
+async function prepareDeletion(options: Options): Promise<Next> {
+  const { dc, path } = options;
+  const steps = deleting(dc, (await source(options)).pairs);
   const summary = command('kv delete', { datacenter: dc, recurse: true }, path);
   const done = `Deleted ${counted(steps.length, 'key')}`;
   const proposal = { verb: 'Delete', subject: nameOf(path), done, steps, summary };
   return async () => (await proposeSteps(proposal)) && go(keyHref(parentOf(path)));
 }
 
-const PREPARE: Readonly<Record<Transfer, (wish: Wish) => Promise<Next>>> = {
-  Copy: (wish) => prepareCopy(wish, 'Copy'),
-  Move: (wish) => prepareCopy(wish, 'Move'),
+const PREPARE: Readonly<Record<Transfer, (options: Options) => Promise<Next>>> = {
+  Copy: (options) => prepareCopy(options, 'Copy'),
+  Move: (options) => prepareCopy(options, 'Move'),
   Import: prepareImport,
   Export: prepareExport,
   Delete: prepareDeletion,
@@ -127,12 +127,12 @@ interface TransferProps {
 export function TransferDialog({ transfer, dc, path, onClose }: TransferProps) {
   const datacenters = useDatacenters();
   const toPath = transfer === 'Import' ? '' : path;
-  const [wish, setWish] = useState<Wish>({ dc, path, toDc: dc, toPath, file: undefined });
+  const [options, setOptions] = useState<Options>({ dc, path, toDc: dc, toPath, file: undefined });
   const [attempt, setAttempt] = useState<'running' | { readonly error: unknown }>();
-  const change = (changes: Partial<Wish>) => setWish((before) => ({ ...before, ...changes }));
+  const change = (changes: Partial<Options>) => setOptions((before) => ({ ...before, ...changes }));
   const submit = (): void => {
     setAttempt('running');
-    PREPARE[transfer](wish).then(
+    PREPARE[transfer](options).then(
       (next) => {
         onClose();
         next();
@@ -158,14 +158,14 @@ export function TransferDialog({ transfer, dc, path, onClose }: TransferProps) {
       <div class="form-row">
         <SelectField
           label={isCopy ? 'From datacenter' : 'Datacenter'}
-          value={wish.dc}
+          value={options.dc}
           choices={datacenters}
           onChange={(name) => change({ dc: name })}
         />
         {isCopy && (
           <SelectField
             label="To datacenter"
-            value={wish.toDc}
+            value={options.toDc}
             choices={datacenters}
             onChange={(toDc) => change({ toDc })}
           />
@@ -176,7 +176,9 @@ export function TransferDialog({ transfer, dc, path, onClose }: TransferProps) {
           <FileButton onFile={(bytes, name) => change({ file: { bytes, name } })}>
             Choose a file
           </FileButton>
-          <span class="muted">{wish.file?.name ?? 'As Export or mobius kv export writes it'}</span>
+          <span class="muted">
+            {options.file?.name ?? 'As Export or mobius kv export writes it'}
+          </span>
         </div>
       )}
       {(isCopy || transfer === 'Import') && (
@@ -186,11 +188,11 @@ export function TransferDialog({ transfer, dc, path, onClose }: TransferProps) {
             isCopy ? undefined : 'It is put before each key of the file, which has whole paths.'
           }
           autofocus={isCopy}
-          value={wish.toPath}
+          value={options.toPath}
           onChange={(text) => change({ toPath: text })}
         />
       )}
-      {transfer === 'Export' && <Command text={intoFile(exporting(wish), fileOf(wish))} />}
+      {transfer === 'Export' && <Command text={intoFile(exporting(options), fileOf(options))} />}
       {typeof attempt === 'object' && <Failure error={attempt.error} />}
     </Dialog>
   );

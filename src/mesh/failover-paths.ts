@@ -1,5 +1,5 @@
 /**
- * The ways to the targets of a resolver, and which of them take new connections. Envoys get them as
+ * The paths to the targets of a resolver, and which of them take new connections. Envoys get them as
  * endpoints; the built-in sidecar dials them itself.
  */
 
@@ -7,7 +7,7 @@ import { isHealthy, type ServiceInstance, weightOf } from '../federation/gateway
 import type { DiscoveryTarget } from '../model/discovery-chain.ts';
 import type { ServiceUpstream } from './xds/sidecar/state.ts';
 
-export interface Way {
+export interface FailoverPath {
   /** What the proxy connects to: the instances of the target, or mesh gateways. */
   readonly hops: readonly ServiceInstance[];
   /** Whether a hop with a warning is unhealthy. */
@@ -18,32 +18,38 @@ export interface Way {
 
 type Known = Pick<ServiceUpstream, 'instances' | 'gateways' | 'cutOff'>;
 
-const CLOSED: Way = { hops: [], onlyPassing: false, usable: 'none' };
+const CLOSED: FailoverPath = { hops: [], onlyPassing: false, usable: 'none' };
 
 /**
- * One way for each target, in the order of failover; `undefined` while an answer is missing.
+ * One path for each target, in the order of failover; `undefined` while an answer is missing.
  *
  * A target whose datacenter is cut off is skipped if another one can take the connections.
  * Otherwise it keeps its last known hops: its services may work although its servers do not answer.
  */
-export function waysTo(
+export function failoverPaths(
   targets: readonly DiscoveryTarget[],
   known: Known,
   own: string,
-): readonly (Way | undefined)[] {
-  const ways = targets.map((target) => ({
-    way: wayTo(target, known, own),
+): readonly (FailoverPath | undefined)[] {
+  const paths = targets.map((target) => ({
+    path: pathTo(target, known, own),
     isCutOff: known.cutOff?.has(target.ID) === true,
   }));
   const skips =
-    ways.some(({ isCutOff }) => isCutOff) &&
-    ways.some(({ way, isCutOff }) => !isCutOff && way !== undefined && usableHops(way).length > 0);
-  return ways.map(({ way, isCutOff }) =>
-    skips && isCutOff ? { ...(way ?? CLOSED), usable: 'none' } : way,
+    paths.some(({ isCutOff }) => isCutOff) &&
+    paths.some(
+      ({ path, isCutOff }) => !isCutOff && path !== undefined && usableHops(path).length > 0,
+    );
+  return paths.map(({ path, isCutOff }) =>
+    skips && isCutOff ? { ...(path ?? CLOSED), usable: 'none' } : path,
   );
 }
 
-export function usableHops({ hops, onlyPassing, usable }: Way): readonly ServiceInstance[] {
+export function usableHops({
+  hops,
+  onlyPassing,
+  usable,
+}: FailoverPath): readonly ServiceInstance[] {
   if (usable === 'healthy') return hops.filter((hop) => weightOf(hop, onlyPassing) > 0);
   return usable === 'all' ? hops : [];
 }
@@ -58,7 +64,7 @@ export function gatewayDatacenter(
   return MeshGateway.Mode === 'remote' ? Datacenter : undefined;
 }
 
-function wayTo(target: DiscoveryTarget, known: Known, own: string): Way | undefined {
+function pathTo(target: DiscoveryTarget, known: Known, own: string): FailoverPath | undefined {
   const instances = known.instances.get(target.ID);
   if (instances === undefined) return undefined;
   const onlyPassing = target.Subset.OnlyPassing;

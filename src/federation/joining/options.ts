@@ -3,7 +3,7 @@
 import { goDurationText } from '../../base/go/duration.ts';
 import { DAY_MS, NS_PER_MS } from '../../base/time.ts';
 import { INVITATION_KINDS, type InviteRequest } from '../../model/invitation.ts';
-import { nameComplaint } from './invitation.ts';
+import { nameViolation } from './invitation.ts';
 
 const LIFE_MAX_MS = 30 * DAY_MS;
 
@@ -16,7 +16,7 @@ export const CONFLICTS = {
   full: 'invitations are open',
 } as const;
 
-export function wishComplaint({
+export function optionsViolation({
   Kind,
   Name,
   LifeMs,
@@ -26,5 +26,5 @@ export function wishComplaint({
   }
   if (LifeMs > LIFE_MAX_MS)
     return `an invitation lasts at most ${goDurationText(LIFE_MAX_MS * NS_PER_MS)}`;
-  return nameComplaint(Kind === 'datacenter' ? 'datacenter' : 'node', Name.toLowerCase());
+  return nameViolation(Kind === 'datacenter' ? 'datacenter' : 'node', Name.toLowerCase());
 }

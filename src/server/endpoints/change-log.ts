@@ -3,7 +3,7 @@
 import { NS_PER_MS } from '../../base/time.ts';
 import type { ChangeLog } from '../../federation/changes/log.ts';
 import { type ServedMethod, serve } from '../../rpc/method.ts';
-import { OPERATOR_CHANGES } from '../../rpc/methods/federation-changes.ts';
+import { OPERATOR_CHANGES } from '../../rpc/methods/change-log.ts';
 import { queryTimeMs } from '../../state/store/blocking-query.ts';
 import type { ReadDeps } from './deps.ts';
 import { queryMeta } from './read.ts';
@@ -13,7 +13,7 @@ interface ChangeLogDeps extends ReadDeps {
   readonly changes?: ChangeLog;
 }
 
-export function federationChangeEndpoints(deps: ChangeLogDeps): readonly ServedMethod[] {
+export function changeLogEndpoints(deps: ChangeLogDeps): readonly ServedMethod[] {
   const { changes } = deps;
   if (changes === undefined) return [];
   return [

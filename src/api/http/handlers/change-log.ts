@@ -1,10 +1,10 @@
 /** `/v1/federation/changes` */
 
 import { DCSpecificRequest } from '../../../model/blocks.ts';
-import { Change } from '../../../model/federation-change.ts';
+import { Change } from '../../../model/change-log.ts';
 import { list } from '../../../model/json/output.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
-import { OPERATOR_CHANGES } from '../../../rpc/methods/federation-changes.ts';
+import { OPERATOR_CHANGES } from '../../../rpc/methods/change-log.ts';
 import type { HttpContext } from '../context.ts';
 import { type HttpAnswer, HttpError, type HttpRequest, jsonAnswer } from '../message.ts';
 import { routesOf } from '../operation.ts';
@@ -14,7 +14,7 @@ import { answerRead } from '../read.ts';
 
 const changesJson = list(jsonOf(Change));
 
-export const FEDERATION_CHANGE_ROUTES = routesOf({
+export const CHANGE_LOG_ROUTES = routesOf({
   'GET /v1/federation/changes': {
     says: 'Lists what has happened to leader, members, gateways, links and checks.',
     parameters: READ,

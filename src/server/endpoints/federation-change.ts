@@ -3,10 +3,10 @@
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import { type Change, changeIn, writeChange } from '../../federation/charter/change.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
-import { ChangePlan, ChangeProgress, type ChangeRequest } from '../../model/charter-change.ts';
+import { ChangePlan, ChangeProgress, type ChangeRequest } from '../../model/federation-change.ts';
 import { randomUuid } from '../../model/uuid.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
-import * as method from '../../rpc/methods/charter-change.ts';
+import * as method from '../../rpc/methods/federation-change.ts';
 import type { StepDeps } from '../primary/change-steps.ts';
 import { type Proposal, planMove, planTakeover } from '../primary/promotion-plan.ts';
 import { revokeInvitations } from '../primary/removal-invitations.ts';
@@ -31,7 +31,7 @@ export function federationChangeEndpoints(
         return planOf(deps, { Progress: progressOf(running, waiting()) });
       }
       if (running !== null && kind !== 'takeover') return planOf(deps, busyWith(running));
-      const { reign } = deps.role;
+      const { epoch } = deps.role;
       const before = changeIn(store.view());
       const { change, ...plan } = await planner(request, signal);
       if (request.Plan || change === undefined || plan.Refusals?.length) return planOf(deps, plan);
@@ -40,7 +40,7 @@ export function federationChangeEndpoints(
       await begin(
         deps,
         begun,
-        () => reign === deps.role.reign && before === changeIn(store.view()),
+        () => epoch === deps.role.epoch && before === changeIn(store.view()),
       );
       return planOf(deps, { ...plan, Progress: progressOf(begun, '') });
     });

@@ -1,9 +1,9 @@
 /** `/v1/operator/federation/{promote,remove,admit,progress}` */
 
 import { parseGoBool } from '../../../base/go/bool.ts';
-import { ChangePlan, ChangeProgress, ChangeRequest } from '../../../model/charter-change.ts';
+import { ChangePlan, ChangeProgress, ChangeRequest } from '../../../model/federation-change.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
-import * as method from '../../../rpc/methods/charter-change.ts';
+import * as method from '../../../rpc/methods/federation-change.ts';
 import type { HttpContext } from '../context.ts';
 import { type HttpAnswer, type HttpRequest, jsonAnswer, prefixedBadRequest } from '../message.ts';
 import { routesOf } from '../operation.ts';
@@ -26,7 +26,7 @@ const CHANGE = {
   statuses: { [CONFLICT]: 'The plan has `Refusals`.' },
 };
 
-export const CHARTER_CHANGE_ROUTES = routesOf({
+export const FEDERATION_CHANGE_ROUTES = routesOf({
   'PUT /v1/operator/federation/promote': {
     ...CHANGE,
     says: 'Makes a datacenter the primary.',

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 import type { ServiceInstance } from '../../src/federation/gateway/instances.ts';
-import { usableHops, waysTo } from '../../src/mesh/ways.ts';
+import { failoverPaths, usableHops } from '../../src/mesh/failover-paths.ts';
 import { chainTarget } from './xds/sidecar-state.ts';
 
 /** From texts such as `a` and `b!`: the instance `b` is critical. */
@@ -36,7 +36,7 @@ it.each([
     gateways: new Map([['dc2', instances(gateways)]]),
     cutOff: new Set(link === 'down' ? [far.ID] : []),
   };
-  const ways = waysTo([far, near], known, 'dc1');
+  const ways = failoverPaths([far, near], known, 'dc1');
   const ids = ways.map((way) => way && usableHops(way).map(({ Service }) => Service.ID));
   expect(ids.map((list) => list?.join(' '))).toEqual(usable);
 });
@@ -51,5 +51,5 @@ it.each([
     gateways: new Map([['dc2', instances('g')]]),
   };
   const target = { ...far, Subset: { Filter: '', OnlyPassing } };
-  expect(waysTo([target], known, 'dc1')).toMatchObject([{ usable }]);
+  expect(failoverPaths([target], known, 'dc1')).toMatchObject([{ usable }]);
 });
