@@ -8,6 +8,7 @@ import type { Own } from '../../src/base/views.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { Role } from '../../src/federation/charter/role.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
+import type { Warnings } from '../../src/federation/status/warnings.ts';
 import type { FetchLimit } from '../../src/rpc/fetch-limit.ts';
 import type { RaftView } from '../../src/state/consensus.ts';
 import type { Fsm } from '../../src/state/fsm/fsm.ts';
@@ -42,6 +43,8 @@ export interface Foundation {
   /** The state machine with the store; client agents have none. */
   readonly fsm: Fsm | undefined;
   readonly metrics: Metrics;
+  /** A server shows them in the status of its federation. */
+  readonly warnings: Warnings;
   /** The agent's own tokens. */
   readonly tokens: AgentTokens;
   /** Applies to each answer that the agent keeps for `?cached`, DNS or proxies. */

@@ -12,6 +12,7 @@ import type { AgentPlan } from '../../src/config/plan.ts';
 import type { ReadAgain } from '../../src/config/reload.ts';
 import { Role } from '../../src/federation/charter/role.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
+import { Warnings } from '../../src/federation/status/warnings.ts';
 import { FetchLimit } from '../../src/rpc/fetch-limit.ts';
 import { Fsm } from '../../src/state/fsm/fsm.ts';
 import type { TlsMaterial } from '../../src/wire/tls/configurator.ts';
@@ -178,6 +179,7 @@ async function layFoundation({
     own,
     fsm,
     metrics: createAgentMetrics(world.clock, plan.telemetry, views, tls),
+    warnings: new Warnings(),
     tokens,
     fetches,
   };

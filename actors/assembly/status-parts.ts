@@ -23,7 +23,7 @@ function serversIn(view: MembersView | undefined): readonly ServerFacts[] {
 }
 
 export function statusSources(
-  { plan, nodeId, role, world, clusterWorld, views, tls, managed }: Foundation,
+  { plan, nodeId, role, world, clusterWorld, views, tls, managed, warnings }: Foundation,
   { store, consensus }: ConsensusParts,
   { router, pool }: ServerRpcParts,
   replication: Pick<StatusSources, 'copies' | 'conflicts'>,
@@ -41,6 +41,7 @@ export function statusSources(
     clock: world.clock,
     store,
     dials: new GatewayDials(clusterWorld),
+    warnings,
     leading: () => router.view().leading,
     leader: () => (router.view().leading ? node : (router.view().leader?.node ?? '')),
     obstacle: () => {

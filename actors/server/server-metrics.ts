@@ -5,6 +5,7 @@ import { NS_PER_MS, SECOND_MS } from '../../src/base/time.ts';
 import { copyName } from '../../src/federation/status/checks.ts';
 import { severity } from '../../src/federation/status/findings.ts';
 import { type StatusSources, serverReport } from '../../src/federation/status/server-report.ts';
+import { byKind } from '../../src/federation/status/warnings.ts';
 import type { CertificateStatus, ServerReport } from '../../src/model/federation-status.ts';
 import type { AutopilotState } from '../../src/model/operator.ts';
 import type { Guard } from '../../src/rpc/guard.ts';
@@ -43,6 +44,9 @@ export function addServerMetrics(
     return [
       ...linkGauges(sources),
       ...(report.Leading ? leaderGauges(report) : []),
+      ...[...byKind(report.Warnings)].flatMap(([kind, { length }]) =>
+        gauge('federation.warnings', length, { kind }),
+      ),
       ...certificateGauges(report.Certificates, sources.clock.now()),
       ...gauge('autopilot.healthy', state()?.Healthy ?? null),
       ...gauge('autopilot.failure_tolerance', state()?.FailureTolerance ?? null),

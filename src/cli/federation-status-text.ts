@@ -3,14 +3,15 @@
 import { receivedRemedy, remedyText } from '../base/shell/remedy.ts';
 import { printable } from '../base/text/printable.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../base/time.ts';
+import { byKind } from '../federation/status/warnings.ts';
 import type { FederationStatus } from '../model/federation-status.ts';
 import { type Colour, tinted } from './colours.ts';
 import { columns } from './columns.ts';
 import type { Terminal } from './command.ts';
 
-type Omitted = 'Since' | 'Fault' | 'Via' | 'Server' | 'LastSuccess' | 'ReportedAt';
+type Omitted = 'Since' | 'Fault' | 'Via' | 'Server' | 'LastSuccess' | 'ReportedAt' | 'Warnings';
 
-/** JSON leaves out empty fields. */
+/** JSON leaves out empty fields, and an earlier release has no warnings. */
 type InJson<T> = T extends readonly (infer Item)[]
   ? readonly InJson<Item>[]
   : T extends object
@@ -21,19 +22,17 @@ type InJson<T> = T extends readonly (infer Item)[]
 
 export type ShownStatus = InJson<FederationStatus>;
 type Datacenter = ShownStatus['Datacenters'][number];
+type Finding = ShownStatus['Findings'][number];
 type Row = readonly [label: string, text: string, health?: string];
 
 const COLOURS: Readonly<Record<string, Colour>> = { warning: 'yellow', critical: 'red' };
 
+/** Of each kind. In a large federation, many datacenters have the same one. */
+const WARNINGS_SHOWN = 3;
+
 export function statusText(status: ShownStatus, terminal: Terminal): string {
   const nowMs = Date.parse(status.Time);
-  const findings = status.Findings.map(({ Health, Since, Fault }) =>
-    [
-      tinted(terminal, COLOURS[Health] ?? 'red', printable(Fault?.Cause ?? '')),
-      ...(Since ? [`  Since ${Since} (${span(nowMs - Date.parse(Since))}).`] : []),
-      `  ${printable(remedyText(receivedRemedy(Fault?.Remedy ?? '', Fault?.RemedyParts)))}`,
-    ].join('\n'),
-  );
+  const findings = status.Findings.map((finding) => findingText(finding, nowMs, terminal));
   const head = status.Healthy ? tinted(terminal, 'green', status.Summary) : findings.join('\n');
   const blocks = status.Datacenters.map((one) => {
     const rows = rowsOf(one, nowMs);
@@ -44,7 +43,24 @@ export function statusText(status: ShownStatus, terminal: Terminal): string {
     });
     return [titleOf(one, status, nowMs), ...painted].join('\n').trimEnd();
   });
-  return [head, ...blocks].join('\n\n');
+  const warnings = [...byKind(status.Warnings ?? [])].flatMap(([kind, all]) => {
+    const more = all.length - WARNINGS_SHOWN;
+    return [
+      ...all.slice(0, WARNINGS_SHOWN).map((one) => `Warning: ${findingText(one, nowMs, terminal)}`),
+      ...(more > 0
+        ? [`Warning: ${more} more of the kind ${printable(kind)}; -json lists all.`]
+        : []),
+    ];
+  });
+  return [head, ...blocks, ...(warnings.length > 0 ? [warnings.join('\n')] : [])].join('\n\n');
+}
+
+function findingText({ Health, Since, Fault }: Finding, nowMs: number, terminal: Terminal): string {
+  return [
+    tinted(terminal, COLOURS[Health] ?? 'red', printable(Fault?.Cause ?? '')),
+    ...(Since ? [`  Since ${Since} (${span(nowMs - Date.parse(Since))}).`] : []),
+    `  ${printable(remedyText(receivedRemedy(Fault?.Remedy ?? '', Fault?.RemedyParts)))}`,
+  ].join('\n');
 }
 
 function titleOf(one: Datacenter, status: ShownStatus, nowMs: number): string {

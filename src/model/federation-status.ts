@@ -79,6 +79,8 @@ const PARTS = {
   Certificates: list(CertificateStatus),
   /** What is wrong besides these parts. */
   Findings: list(Finding),
+  /** What the next fault would break. Earlier releases neither send nor read these. */
+  Warnings: list(Finding),
 };
 
 /** What one server knows. Only a leader has copies. */
@@ -109,6 +111,8 @@ export const FederationStatus = record('FederationStatus', {
   Primary: str,
   /** All that is wrong in all datacenters, the worst first. */
   Findings: list(Finding),
+  /** The warnings of all datacenters that report. They do not change `Healthy`. */
+  Warnings: list(Finding),
   Datacenters: list(DatacenterStatus),
 });
 export type FederationStatus = TypeOf<typeof FederationStatus>;

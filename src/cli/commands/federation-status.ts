@@ -24,6 +24,7 @@ export function federationStatusCommand({ disk, clock }: Pick<World, 'disk' | 'c
     explanation: `
 Shows the servers, gateways, links, replication and certificates of each
 datacenter. Faults come first, the worst at the top, each with what to do.
+Warnings come last: they say what the next fault would break.
 
 The token needs operator = "read". To find where a broken link fails, run
 "mobius federation explain FROM TO".`,
@@ -33,6 +34,7 @@ The token needs operator = "read". To find where a broken link fails, run
       ...AGENT_FLAGS,
       { name: 'datacenter', kind: 'string', help: 'Show what this datacenter sees.' },
       { name: 'json', kind: 'bool', help: 'Print JSON; with -watch, one line for each change.' },
+      { name: 'strict', kind: 'bool', help: 'Exit with 2 also if there is a warning.' },
       { name: 'watch', kind: 'bool', help: 'Print the status again after each change.' },
     ],
     run: (flags, terminal) => {
@@ -41,7 +43,8 @@ The token needs operator = "read". To find where a broken link fails, run
         const first = await attempt(COULD_NOT, () => read(api));
         print(first.status, flags, terminal);
         if (flags.bool('watch')) await watch({ api, clock, flags, terminal }, first.index);
-        return first.status.Healthy ? 0 : NOT_WELL;
+        const { Healthy, Warnings = [] } = first.status;
+        return Healthy && !(flags.bool('strict') && Warnings.length > 0) ? 0 : NOT_WELL;
       })(flags, terminal);
     },
   };

@@ -25,8 +25,8 @@ export type Hop = (typeof HOPS)[number];
 export interface Fault {
   /** Stable, for programs: `tcp.refused`. */
   readonly id: string;
-  /** The first step that fails. */
-  readonly hop: Hop;
+  /** The first step that fails; `upkeep` in a warning, where none does yet. */
+  readonly hop: Hop | 'upkeep';
   /** Where the remedy is applied. */
   readonly datacenter: string;
   /** Whole sentences. */

@@ -35,7 +35,7 @@ export type Finding =
   | Failure;
 
 export interface Failure {
-  readonly hop: Hop;
+  readonly hop: Fault['hop'];
   readonly status: 'failed';
   readonly text: string;
   readonly rank: Rank;

@@ -95,7 +95,7 @@ function wayFindings(probe: PathProbe, survey: Survey): readonly Finding[] {
     ok('large-packet', `${LARGE_BYTES / 1024} kB pass${Peer === null ? '' : ' both ways'}`),
   ];
   const isPassed = ({ hop }: Finding): boolean =>
-    probe.Failed === '' || HOPS.indexOf(hop) < HOPS.indexOf(probe.Failed as Hop);
+    probe.Failed === '' || HOPS.indexOf(hop as Hop) < HOPS.indexOf(probe.Failed as Hop);
   return [
     ...lines.filter(isPassed),
     ...(role === 'gateway' && isPassed(ok('gateway', '')) ? gatewayFindings(probe, survey) : []),

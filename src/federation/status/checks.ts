@@ -22,6 +22,7 @@ import { serviceChecks } from '../../state/store/read/health.ts';
 import { serviceOn } from '../../state/store/read/on-node.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { PASSING, worstFirst } from './findings.ts';
+import { byKind } from './warnings.ts';
 
 /** The certificates of the other servers: `unknown` until one has answered. */
 export type PeerCertificates = ReadonlyMap<
@@ -87,6 +88,15 @@ function leaderChecks(report: ServerReport): readonly Wanted[] {
   ];
 }
 
+/** Many datacenters lack a spare on purpose, and their checks must be able to pass. */
+function warningChecks({ Node, Warnings }: ServerReport): readonly Wanted[] {
+  return [...byKind(Warnings)]
+    .filter(([kind]) => !kind.startsWith('spare.'))
+    .map(([kind, [first = PASSING]]) =>
+      checkOf(Node, `federation:warning:${kind}`, `Warning: ${kind}`, first, ''),
+    );
+}
+
 /** `CA roots` becomes `ca-roots`. */
 export function copyName(kind: string): string {
   return kind.toLowerCase().replaceAll(' ', '-');
@@ -102,7 +112,11 @@ export function checkChanges(
   const theirs = [...peers.values()].flatMap((known) => (typeof known === 'string' ? [] : known));
   // Other programs and releases would take this server out of DNS for a critical check.
   const mixed = [...peers.values()].includes('unsupported');
-  const wanted = [...leaderChecks(report), ...theirs.map(certificateCheck)].map((check) =>
+  const wanted = [
+    ...leaderChecks(report),
+    ...warningChecks(report),
+    ...theirs.map(certificateCheck),
+  ].map((check) =>
     mixed && check.Status === HEALTH_CRITICAL ? { ...check, Status: HEALTH_WARNING } : check,
   );
   const keyOf = ({ Node, CheckID }: Wanted): string => `${Node}/${CheckID}`;

@@ -45,6 +45,7 @@ export function datacenterStatus(
       ...reports.flatMap(({ Findings }) => Findings),
       ...Servers.flatMap((server) => serverFindings(sources.datacenter, server, parts)),
     ],
+    Warnings: worstFirst(reports.flatMap(({ Warnings }) => Warnings)),
   };
 }
 
@@ -127,6 +128,7 @@ export function federationStatus(
     Time: timeText(clock.now()),
     Primary: primaryDatacenter,
     Findings,
+    Warnings: worstFirst(current.flatMap(({ Warnings }) => Warnings)),
     Datacenters,
   };
 }

@@ -28,6 +28,7 @@ import type { CopyStatus as Copy } from '../replication/copies.ts';
 import { certificateStatus, configuredLifetimes, meshLifetimes } from './certificates.ts';
 import { finding, optionalTime, PASSING, sentence } from './findings.ts';
 import { type GatewayDials, gatewayStatuses } from './gateways.ts';
+import type { Warning, Warnings } from './warnings.ts';
 
 /** The first round of a new leader is no fault for this long. */
 const STARTING_MS = 10 * SECOND_MS;
@@ -45,6 +46,7 @@ export interface StatusSources {
   readonly clock: Clock;
   readonly store: StoreSource;
   readonly dials: GatewayDials;
+  readonly warnings: Pick<Warnings, 'of'>;
   leading(): boolean;
   /** Node name of the leader; `''` if there is none. */
   leader(): string;
@@ -79,7 +81,15 @@ export function serverReport(sources: StatusSources): ServerReport {
     Copies: copyStatuses(sources),
     Certificates: [...ownCertificates(sources), ...(Leading ? meshCertificates(sources) : [])],
     Findings: [...(Leading ? disagreements(sources) : []), ...voteFindings(sources)],
+    Warnings: sources.warnings
+      .of(Leading ? 'leader' : 'follower')
+      .map((warning) => warningFinding(sources.datacenter, warning)),
   };
+}
+
+export function warningFinding(datacenter: string, warning: Warning): Finding {
+  const { kind: id, cause, remedy, sinceMs } = warning;
+  return finding('warning', { id, hop: 'upkeep', datacenter, cause, remedy }, sinceMs);
 }
 
 export function localGateways({ store }: StatusSources): readonly CheckServiceNode[] {

@@ -67,6 +67,8 @@ export interface Federation {
   readonly Datacenter: string;
   readonly Primary: string;
   readonly Findings: readonly Finding[];
+  /** Absent from servers of earlier releases. */
+  readonly Warnings?: readonly Finding[];
   readonly Datacenters: readonly Datacenter[];
 }
 

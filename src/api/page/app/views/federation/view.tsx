@@ -49,7 +49,8 @@ function Whole({ status, form }: { readonly status: Federation; readonly form: s
         <Headline status={status} ways={ways} />
         <Form status={status} ways={ways} />
       </div>
-      <MoreFindings findings={status.Findings.slice(1)} ways={ways} />
+      <MoreFindings title="Also wrong" findings={status.Findings.slice(1)} ways={ways} />
+      <MoreFindings title="Warnings" findings={status.Warnings ?? []} ways={[]} />
       <Changes />
       {chosen && <Hops way={chosen} hasGateways={hasGateways} />}
     </>
@@ -107,14 +108,15 @@ function Explain({ finding, ways }: { readonly finding: Finding; readonly ways: 
 }
 
 interface FindingsProps {
+  readonly title: string;
   readonly findings: readonly Finding[];
   readonly ways: readonly Way[];
 }
 
-function MoreFindings({ findings, ways }: FindingsProps) {
+function MoreFindings({ title, findings, ways }: FindingsProps) {
   if (findings.length === 0) return null;
   return (
-    <Section title="Also wrong" note={findings.length}>
+    <Section title={title} note={findings.length}>
       <ul class="lines">
         {findings.map((finding) => (
           <li key={finding.Fault?.Cause}>
