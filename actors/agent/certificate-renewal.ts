@@ -13,6 +13,7 @@ import { textOf } from '../../src/base/errors/text.ts';
 import { splitHostPort } from '../../src/base/text/host-port.ts';
 import { proofOf, renewalInMs, signAgent } from '../../src/federation/joining/authority.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
+import { passesOf } from '../../src/federation/members/passes.ts';
 import { callInsecure } from '../../src/rpc/client/insecure.ts';
 import { INVITATION_RENEW } from '../../src/rpc/methods/invitation.ts';
 import { serverAddresses } from '../../src/server/joining/host.ts';
@@ -59,7 +60,8 @@ async function signOwn(
   const authority = await files.authority();
   if (authority === undefined)
     throw new Error('this server has not got the CA from its leader yet');
-  const subject = { ...record, spki: parseSigningKey(keyPem).spki };
+  const passes = passesOf(await files.read('certificate'));
+  const subject = { ...record, spki: parseSigningKey(keyPem).spki, passes };
   const making = { random: world.random, nowMs: world.clock.now() };
   return signAgent(subject, record.certificateLifeMs, authority, making);
 }

@@ -31,6 +31,8 @@ export interface Subject {
   readonly node: string;
   /** SubjectPublicKeyInfo. */
   readonly spki: Uint8Array;
+  /** What shows that the node was admitted after an expulsion (`members/passes.ts`). */
+  readonly passes?: readonly string[];
 }
 
 function domainsOf(datacenter: string): readonly string[] {
@@ -96,10 +98,10 @@ export function proofOf(keyPem: string): string {
 
 export function signAgent(subject: Subject, lifeMs: number, ca: Issued, making: Making): string {
   const commonName = `${subject.role}.${subject.datacenter}.${DOMAIN}`;
-  const nodeNames = subject.role === 'server' ? [`${subject.node}.${commonName}`] : [];
   const content = {
     commonName,
-    dnsNames: [...nodeNames, commonName, 'localhost'],
+    dnsNames: [`${subject.node}.${commonName}`, commonName, 'localhost'],
+    uris: subject.passes ?? [],
     ipAddresses: ['127.0.0.1'],
     extendedUsage: ['serverAuth', 'clientAuth'],
     notBeforeMs: making.nowMs - Math.min(CLOCK_SLACK_MS, lifeMs / 20),

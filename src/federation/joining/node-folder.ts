@@ -6,6 +6,7 @@
 import { dirname } from 'node:path';
 import * as z from 'zod/mini';
 import { textOf } from '../../base/errors/text.ts';
+import type { Expulsion } from '../../model/membership.ts';
 import type { Issued } from '../../wire/tls/pki/certificate.ts';
 import type { Disk } from '../../world/world.ts';
 import { NODE_FILES, type NodeFile } from './node-files.ts';
@@ -40,6 +41,8 @@ const NodeRecord = z.object({
   endorsement: z.string(),
   agentToken: z.string(),
   replicationToken: z.string(),
+  /** They count from the first moment of a start, when the store is not current yet. */
+  expulsions: z.optional(z.readonly(z.array(z.custom<Expulsion>()))),
 });
 export type NodeRecord = Readonly<z.infer<typeof NodeRecord>>;
 
@@ -101,6 +104,7 @@ export class NodeFolder {
 export class ManagedNode {
   readonly files: NodeFolder;
   #record: NodeRecord;
+  #lastChange: Promise<unknown> = Promise.resolve();
 
   private constructor(files: NodeFolder, record: NodeRecord) {
     this.files = files;
@@ -126,8 +130,14 @@ export class ManagedNode {
     return this.#record;
   }
 
-  /** Writes only if something differs. */
-  async change(changes: Partial<NodeRecord>): Promise<void> {
+  /** Writes only if something differs, and after the changes that were asked for before. */
+  change(changes: Partial<NodeRecord>): Promise<void> {
+    const done = this.#lastChange.then(() => this.#write(changes));
+    this.#lastChange = done.catch(() => {});
+    return done;
+  }
+
+  async #write(changes: Partial<NodeRecord>): Promise<void> {
     const record = { ...this.#record, ...changes };
     if (recordText(record) === recordText(this.#record)) return;
     await this.files.write('record', recordText(record));

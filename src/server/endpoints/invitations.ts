@@ -1,6 +1,8 @@
 /** `Invitation.…` on a server. */
 
 import { signAgent } from '../../federation/joining/authority.ts';
+import { passesFor } from '../../federation/members/passes.ts';
+import { memberIn } from '../../federation/members/records.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/invitation.ts';
 import { readRequest } from '../../wire/tls/pki/request.ts';
@@ -10,18 +12,17 @@ import { invite, revoke } from '../joining/inviting.ts';
 import { judged } from '../joining/maker.ts';
 import { statusOf, storedInvitations } from '../joining/records.ts';
 import { redeemInvitation } from '../joining/redeeming.ts';
+import { renewalRefusal } from '../members/renewal.ts';
+import { inMembersTurn } from '../members/turn.ts';
 import { readable } from './read.ts';
 
 export function invitationEndpoints(deps: JoinDeps): readonly ServedMethod[] {
-  let turn: Promise<unknown> = Promise.resolve();
   /** One change at a time, on a store that is current: an invitation must work only once. */
-  const inTurn = <T>(change: () => Promise<T>): Promise<T> => {
-    const done = turn
-      .then(() => readable(deps, { AllowStale: false, RequireConsistent: true }))
-      .then(change);
-    turn = done.catch(() => {});
-    return done;
-  };
+  const inTurn = <T>(change: () => Promise<T>): Promise<T> =>
+    inMembersTurn(deps.store, async () => {
+      await readable(deps, { AllowStale: false, RequireConsistent: true });
+      return change();
+    });
   return [
     serve(method.INVITE_DATACENTER, (request) =>
       inTurn(() => invite(hostOf(deps), 'datacenter', request)),
@@ -52,7 +53,12 @@ export function renewalEndpoint(deps: JoinDeps): ServedMethod {
   return serve(method.INVITATION_RENEW, ({ Node: node, CSR }) => {
     const host = hostOf(deps);
     const { datacenter, random, clock } = deps;
-    const subject = { role: 'client', datacenter, node, spki: readRequest(CSR).spki } as const;
+    const view = deps.store.view();
+    const { spki } = readRequest(CSR);
+    const refusal = renewalRefusal(view, datacenter, node, spki);
+    if (refusal !== undefined) throw new RpcError(refusal);
+    const passes = memberIn(view, node) === undefined ? [] : passesFor(view, spki);
+    const subject = { role: 'client', datacenter, node, spki, passes } as const;
     const { certificateLifeMs } = host.node.record;
     return signAgent(subject, certificateLifeMs, host.authority, { random, nowMs: clock.now() });
   });

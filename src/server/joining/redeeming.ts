@@ -17,6 +17,8 @@ import {
   spkiOf,
 } from '../../federation/joining/authority.ts';
 import { JoinRefusal, nameViolation } from '../../federation/joining/invitation.ts';
+import { passesFor } from '../../federation/members/passes.ts';
+import { digestOf, expulsionsIn, writeMember } from '../../federation/members/records.ts';
 import { ACLTokenBatchDeleteRequest } from '../../model/acl.ts';
 import { Grant, type RedeemReply, type RedeemRequest } from '../../model/invitation.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
@@ -46,6 +48,9 @@ export async function redeemInvitation(host: Host, request: RedeemRequest): Prom
   try {
     const record = await authenticated(host.deps, request);
     const spki = provenKey(record, request);
+    if (expulsionsIn(host.deps.store.view()).some(({ Key }) => Key === digestOf(spki))) {
+      throw new JoinRefusal('this host has the key of an expelled node: use an empty directory');
+    }
     const used = { node: request.Node, keyHash: hashOf(spki) };
     await bind(host, record, used);
     const own =
@@ -171,8 +176,11 @@ async function nodeGrant(
 ): Promise<Partial<Grant>> {
   const { deps, authority } = host;
   const { record, files } = host.node;
-  const subject = { role, node, spki, datacenter: deps.datacenter };
+  const passes = passesFor(deps.store.view(), spki);
+  const subject = { role, node, spki, passes, datacenter: deps.datacenter };
   const making = { random: deps.random, nowMs: deps.clock.now() };
+  const sinceMs = Math.floor(making.nowMs);
+  await writeMember(deps.raftApply, { name: node, role, spki: spki.toString('base64'), sinceMs });
   const ofClient = {
     Servers: serverAddresses(deps.lanMembers?.() ?? [], 'gossip'),
     Authorities: [authority.certPem],

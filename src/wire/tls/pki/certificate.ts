@@ -124,6 +124,7 @@ export interface CertificateContent extends Omit<CertificateRequest, 'days'> {
   readonly notAfterMs: number;
   /** SubjectPublicKeyInfo of the owner. */
   readonly ownerSpki: Uint8Array;
+  readonly uris?: readonly string[];
 }
 
 /** The PEM text of a certificate for a key that exists already. Throws like `createCertificate`. */
@@ -133,6 +134,7 @@ export function signCertificate(content: CertificateContent, ca: Issued, random:
   const names = [
     ...content.dnsNames.map(dnsName),
     ...content.ipAddresses.map((address) => taggedBytes(7, addressBytes(address))),
+    ...(content.uris ?? []).map(uriName),
   ];
   const extensions = [
     usage([KEY_USAGE.digitalSignature, KEY_USAGE.keyEncipherment]),

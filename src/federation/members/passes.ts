@@ -1,0 +1,56 @@
+/**
+ * A pass shows that a key was admitted after an expulsion. It is a name in the node's certificate,
+ * so a peer that has been away since the expulsion can check it without any news.
+ */
+
+import { sign, verify, X509Certificate } from 'node:crypto';
+import type { Seal } from '../../model/membership.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { createKey, parseSigningKey, readPublicKey } from '../../wire/tls/pki/keys.ts';
+import type { Random } from '../../world/world.ts';
+import { type WriteCommand, writeRecord } from '../replication/identity.ts';
+import { digestOf, recordsIn } from './records.ts';
+
+const SEAL_PREFIX = 'members-secret-seal-';
+const PASS_PREFIX = 'mobius://pass/';
+
+interface SealKey {
+  readonly publicKey: string;
+  readonly keyPem: string;
+}
+
+/** Stores the key of a new seal, and resolves with its public key. */
+export async function createSealKey(raftApply: WriteCommand, random: Random): Promise<string> {
+  const { pem, spki } = createKey(random);
+  const key: SealKey = { publicKey: spki.toString('base64'), keyPem: pem };
+  await writeRecord(raftApply, SEAL_PREFIX + digestOf(key.publicKey), key);
+  return key.publicKey;
+}
+
+/** One pass for each seal of this datacenter. Only a member may get them. */
+export function passesFor(reader: StoreReader, spki: Uint8Array): readonly string[] {
+  return recordsIn<SealKey>(reader, SEAL_PREFIX).map(({ publicKey, keyPem }) => {
+    const signature = sign('sha256', spki, parseSigningKey(keyPem).key);
+    return prefixOf(publicKey) + signature.toString('base64url');
+  });
+}
+
+/** The passes in a certificate, for the next one of the same key. */
+export function passesOf(certificate: string | X509Certificate): readonly string[] {
+  const read = typeof certificate === 'string' ? new X509Certificate(certificate) : certificate;
+  return (read.subjectAltName?.split(', ') ?? [])
+    .filter((name) => name.startsWith(`URI:${PASS_PREFIX}`))
+    .map((name) => name.slice('URI:'.length));
+}
+
+export function hasPass(certificate: X509Certificate, spki: Uint8Array, seal: Seal): boolean {
+  const prefix = prefixOf(seal.PublicKey);
+  const pass = passesOf(certificate).find((name) => name.startsWith(prefix));
+  if (pass === undefined) return false;
+  const key = readPublicKey(Buffer.from(seal.PublicKey, 'base64'));
+  return verify('sha256', spki, key, Buffer.from(pass.slice(prefix.length), 'base64url'));
+}
+
+function prefixOf(publicKey: string): string {
+  return `${PASS_PREFIX}${digestOf(publicKey).slice(0, 8)}/`;
+}

@@ -1,0 +1,39 @@
+/**
+ * A member whose token or certificate is out of date has nothing to show but its key. So it gets
+ * secrets encrypted to the key in the membership record: ECDH with a fresh key, HKDF, AES-GCM.
+ */
+
+import { createCipheriv, createDecipheriv, diffieHellman, hkdfSync } from 'node:crypto';
+import { createKey, parseSigningKey, readPublicKey } from '../../wire/tls/pki/keys.ts';
+import type { Random } from '../../world/world.ts';
+
+/** Of a key on P-256. */
+const SPKI_BYTES = 91;
+const TAG_BYTES = 16;
+const CIPHER = 'aes-256-gcm';
+/** Each key encrypts one message. */
+const NONCE = Buffer.alloc(12);
+
+/** `spki` is base64, as in the record. */
+export function encryptFor(spki: string, plain: Uint8Array, random: Random): Buffer {
+  const fresh = createKey(random);
+  const publicKey = readPublicKey(Buffer.from(spki, 'base64'));
+  const key = keyFrom(diffieHellman({ privateKey: fresh.key, publicKey }), fresh.spki);
+  const cipher = createCipheriv(CIPHER, key, NONCE);
+  return Buffer.concat([fresh.spki, cipher.update(plain), cipher.final(), cipher.getAuthTag()]);
+}
+
+/** Throws if the message is for another key, or was altered. */
+export function decryptWith(keyPem: string, message: Uint8Array): Buffer {
+  const fresh = Buffer.from(message.subarray(0, SPKI_BYTES));
+  const keys = { privateKey: parseSigningKey(keyPem).key, publicKey: readPublicKey(fresh) };
+  const key = keyFrom(diffieHellman(keys), fresh);
+  const decipher = createDecipheriv(CIPHER, key, NONCE, { authTagLength: TAG_BYTES });
+  decipher.setAuthTag(message.subarray(-TAG_BYTES));
+  const body = message.subarray(SPKI_BYTES, -TAG_BYTES);
+  return Buffer.concat([decipher.update(body), decipher.final()]);
+}
+
+function keyFrom(shared: Buffer, salt: Buffer): Buffer {
+  return Buffer.from(hkdfSync('sha256', shared, salt, 'mobius member', 32));
+}

@@ -1,0 +1,119 @@
+/**
+ * The membership record: the nodes of this datacenter with their keys, and the expulsions of the
+ * whole federation. They are rows of system metadata, which Consul's servers and earlier releases
+ * keep without reading them. The name of a row decides what a restore does with it.
+ */
+
+import { createHash } from 'node:crypto';
+import type { Expulsion } from '../../model/membership.ts';
+import { systemMetadataTable } from '../../state/store/tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { recordIn, type WriteCommand, writeRecord } from '../replication/identity.ts';
+
+const NODE_PREFIX = 'members-node-';
+const EXPELLED_PREFIX = 'members-expelled-';
+const RETIRED_PREFIX = 'members-retired-';
+const KEPT_PREFIX = 'members-token-';
+
+export interface MemberNode {
+  readonly name: string;
+  readonly role: 'server' | 'client';
+  /** SubjectPublicKeyInfo of the node's key, base64. The key never changes. */
+  readonly spki: string;
+  readonly sinceMs: number;
+}
+
+/** Stands for a key or a secret where that must not, or need not, be stored. */
+export function digestOf(value: Uint8Array | string): string {
+  return createHash('sha256').update(value).digest('hex').slice(0, 32);
+}
+
+export function keyOf({ spki }: Pick<MemberNode, 'spki'>): string {
+  return digestOf(Buffer.from(spki, 'base64'));
+}
+
+/** The values of the rows whose names begin with `prefix`. */
+export function recordsIn<T>(reader: StoreReader, prefix: string): readonly T[] {
+  return reader.scan(systemMetadataTable, prefix).map(({ Key }) => recordIn(reader, Key) as T);
+}
+
+export function memberIn(reader: StoreReader, name: string): MemberNode | undefined {
+  return (recordIn(reader, NODE_PREFIX + name) as MemberNode | null) ?? undefined;
+}
+
+export function membersIn(reader: StoreReader): readonly MemberNode[] {
+  return recordsIn(reader, NODE_PREFIX);
+}
+
+export function memberWithKey(reader: StoreReader, spki: Uint8Array): MemberNode | undefined {
+  const wanted = Buffer.from(spki).toString('base64');
+  return membersIn(reader).find((node) => node.spki === wanted);
+}
+
+export function writeMember(raftApply: WriteCommand, node: MemberNode): Promise<void> {
+  return writeRecord(raftApply, NODE_PREFIX + node.name, node);
+}
+
+export function deleteMember(raftApply: WriteCommand, name: string): Promise<void> {
+  return writeRecord(raftApply, NODE_PREFIX + name, null);
+}
+
+export function expulsionsIn(reader: StoreReader): readonly Expulsion[] {
+  return recordsIn(reader, EXPELLED_PREFIX);
+}
+
+export function writeExpulsion(raftApply: WriteCommand, expulsion: Expulsion): Promise<void> {
+  return writeRecord(raftApply, EXPELLED_PREFIX + expulsion.ID, expulsion);
+}
+
+/** Those of `offered` that add something to `known`. */
+export function newExpulsions(
+  known: readonly Expulsion[],
+  offered: readonly Expulsion[],
+): readonly Expulsion[] {
+  const byId = new Map(known.map((one) => [one.ID, one]));
+  return offered.filter(({ ID, Seal }) => {
+    const before = byId.get(ID);
+    return before === undefined || (before.Seal === null && Seal !== null);
+  });
+}
+
+/** The union; `known` itself if `offered` adds nothing. */
+export function mergedExpulsions(
+  known: readonly Expulsion[],
+  offered: readonly Expulsion[],
+): readonly Expulsion[] {
+  const added = newExpulsions(known, offered);
+  if (added.length === 0) return known;
+  return [...new Map([...known, ...added].map((one) => [one.ID, one])).values()];
+}
+
+/** No restore brings back a token with one of these secrets. */
+export async function retireSecrets(
+  raftApply: WriteCommand,
+  secrets: readonly string[],
+): Promise<void> {
+  if (secrets.length === 0) return;
+  const digests = secrets.map(digestOf);
+  await writeRecord(raftApply, RETIRED_PREFIX + digestOf(digests.join()), digests);
+}
+
+/** Digests of the secrets. */
+export function retiredIn(reader: StoreReader): readonly string[] {
+  return recordsIn<readonly string[]>(reader, RETIRED_PREFIX).flat();
+}
+
+/** A restore keeps this token, although its description is not that of a managed one. */
+export function keepToken(raftApply: WriteCommand, accessorId: string): Promise<void> {
+  return writeRecord(raftApply, KEPT_PREFIX + accessorId, [accessorId]);
+}
+
+/** Accessor IDs. */
+export function keptTokensIn(reader: StoreReader): readonly string[] {
+  return recordsIn<readonly string[]>(reader, KEPT_PREFIX).flat();
+}
+
+/** Whether the row has a private key or another secret of this datacenter. */
+export function isSecretRow(key: string): boolean {
+  return /^(agent-ca|members-secret-|upkeep-secret-)/.test(key);
+}
