@@ -117,7 +117,7 @@ test('nothing is removed for entries that the store refuses in any order', async
   expect(await configDetour(remote, local, -1)).toBeUndefined();
 });
 
-test.each(seeds([1, 2]))('seed %i: the secondary reaches each set', async (seed) => {
+test.each(seeds([1, 2, 5283674]))('seed %i: the secondary reaches each set', async (seed) => {
   const simulation = createSimulation({ seed });
   const [primary, secondary] = await simulation.settle(aclDatacenters(simulation));
   const kinds = new Set<unknown>();

@@ -5,7 +5,7 @@
  * nothing is removed unless it leads to the goal.
  */
 
-import type { ConfigEntryRow } from '../../model/config-entry.ts';
+import { type ConfigEntryRow, configEntryRow } from '../../model/config-entry.ts';
 import { linkedServices } from '../../model/discovery-chain/links.ts';
 import { writeInAnyOrder } from '../../state/fsm/any-order.ts';
 import type { RaftApply } from '../../state/fsm/raft-apply.ts';
@@ -15,6 +15,7 @@ import { nameKey } from '../../state/store/table.ts';
 import { configEntriesTable } from '../../state/store/tables.ts';
 import { StoreError } from '../../state/store/transaction.ts';
 import { deleteConfigEntry, setConfigEntry } from '../../state/store/write/small-tables.ts';
+import { any, encode } from '../../wire/msgpack/schema.ts';
 import type { Log } from '../../world/log/log.ts';
 import {
   type ConfigReplicationStep,
@@ -26,6 +27,7 @@ import {
 /** Intentions are never removed: their absence could allow more. */
 const ROUTING = ['service-router', 'service-splitter', 'service-resolver'];
 const ROUTING_AND_GATEWAYS = [...ROUTING, 'ingress-gateway'];
+const DEFAULTS = 'service-defaults';
 
 type Rows = readonly ConfigEntryRow[];
 
@@ -57,7 +59,9 @@ export async function reachConfigEntries(
     if (detour === undefined) throw error;
     const wanted = new Set(steps.map(({ entry }) => configEntryKey(entry)));
     const allowed = detour.filter(
-      ({ entry }) => ROUTING_AND_GATEWAYS.includes(entry.Kind) || wanted.has(configEntryKey(entry)),
+      ({ entry }) =>
+        [...ROUTING_AND_GATEWAYS, DEFAULTS].includes(entry.Kind) ||
+        wanted.has(configEntryKey(entry)),
     );
     const removed = allowed.flatMap(({ op, entry }) =>
       op === 'delete' ? [configEntryKey(entry)] : [],
@@ -78,16 +82,45 @@ export async function configDetour(
   const blocked = configReplicationSteps(remote, local, lastIndex).map(({ entry }) => entry);
   const keys = new Set(blocked.map(configEntryKey));
   const near = connectedTo(blocked, local, remote);
+  const all = removals(near.filter(({ Kind }) => ROUTING_AND_GATEWAYS.includes(Kind)));
   const choices = [
-    near.filter((row) => ROUTING.includes(row.Kind) && keys.has(configEntryKey(row))),
-    near.filter(({ Kind }) => ROUTING.includes(Kind)),
-    near.filter(({ Kind }) => ROUTING_AND_GATEWAYS.includes(Kind)),
+    removals(near.filter((row) => ROUTING.includes(row.Kind) && keys.has(configEntryKey(row)))),
+    removals(near.filter(({ Kind }) => ROUTING.includes(Kind))),
+    all,
+    ...['http', 'http2', 'grpc'].map((protocol) => [...interimDefaults(near, protocol), ...all]),
   ];
-  for (const removed of choices) {
-    const steps = await tried(removed, { remote, local, lastIndex });
+  for (const first of choices) {
+    const steps = await tried(first, { remote, local, lastIndex });
     if (steps !== undefined) return steps;
   }
   return undefined;
+}
+
+/**
+ * Callers go first. The store checks only the chains that link to an entry directly. So it may let a resolver go that
+ * a farther router needs, and then refuse every change of that router's chain.
+ */
+function removals(rows: Rows): readonly ConfigReplicationStep[] {
+  const rank = ({ Kind }: ConfigEntryRow): number => ROUTING.indexOf(Kind);
+  return rows.toSorted((a, b) => rank(a) - rank(b)).map((entry) => ({ op: 'delete', entry }));
+}
+
+/**
+ * Gives linked services that have no protocol of their own the same one. Without it, the store may
+ * refuse every removal: a chain is broken already, or permissions need the protocol of a split's
+ * target. The primary lacks these entries, so they go again.
+ */
+function interimDefaults(rows: Rows, Protocol: string): readonly ConfigReplicationStep[] {
+  const have = new Set(
+    rows.filter(({ Kind }) => Kind === DEFAULTS).map(({ Name }) => nameKey(Name)),
+  );
+  const linked = rows
+    .filter((row) => ROUTING.includes(row.Kind) && linkedServices(row).length > 0)
+    .flatMap((row) => [row.Name, ...linkedServices(row)]);
+  return [...new Set(linked)]
+    .filter((name) => !have.has(nameKey(name)))
+    .map((Name) => configEntryRow(encode(any, { Kind: DEFAULTS, Name, Protocol })))
+    .map((entry) => ({ op: 'upsert', entry }));
 }
 
 /** The local entries of all services that are linked with those of `blocked`, in any direction. */
@@ -110,7 +143,7 @@ function connectedTo(blocked: Rows, local: Rows, remote: Rows): Rows {
 }
 
 async function tried(
-  removed: Rows,
+  first: readonly ConfigReplicationStep[],
   { remote, local, lastIndex }: { remote: Rows; local: Rows; lastIndex: number },
 ): Promise<readonly ConfigReplicationStep[] | undefined> {
   const copy = new Store();
@@ -130,7 +163,7 @@ async function tried(
       () => false,
     );
   // An entry that cannot be removed may not be in the way.
-  await succeeds(removed.map((entry) => ({ op: 'delete', entry })));
+  await succeeds(first);
   copy.publish();
   const left = configEntries(copy.view()).result;
   return (await succeeds(configReplicationSteps(remote, left, lastIndex))) ? done : undefined;
