@@ -114,3 +114,13 @@ it('deletes by index only an entry that has it', async () => {
   expect((await remove('-cas', `-modify-index=${ModifyIndex}`)).exit).toBe(0);
   expect((await fetch(url)).status).toBe(404);
 });
+
+it('takes a name with characters of URLs as that name, not as its beginning', async () => {
+  await run(['config', 'write', 'def.hcl']);
+  for (const name of ['web?old', 'web#old', 'w%65b']) {
+    const entry = ['-kind=service-defaults', `-name=${name}`];
+    expect((await run(['config', 'read', ...entry])).exit).toBe(1);
+    await run(['config', 'delete', ...entry]);
+  }
+  expect((await fetch(`${server.target.baseUrl}/v1/config/service-defaults/web`)).status).toBe(200);
+});

@@ -35,9 +35,10 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
       parameters: '',
       flags: [...flags, KIND, NAME],
       run: withAgentApi(disk, async (api, given, terminal) => {
-        const name = entryName(given);
+        const entry = namedEntry(given);
+        const name = `${entry.kind}/${entry.name}`;
         const body = await attempt(`Error reading config entry ${name}`, () =>
-          api.get(`/v1/config/${name}`),
+          api.send('GET /v1/config/{kind}/{name}', entry),
         );
         terminal.out(`${shownEntry(body.toString('utf8'))}\n`);
         return 0;
@@ -57,7 +58,7 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
         const kind = required(given, 'kind');
         const text = `Error listing config entries for kind ${JSON.stringify(kind)}`;
         const body = await attempt(text, () =>
-          api.get(`/v1/config/${kind}`, { filter: given.string('filter') }),
+          api.send('GET /v1/config/{kind}', { kind, filter: given.string('filter') }),
         );
         const entries = JSON.parse(body.toString('utf8')) as readonly { readonly Name: string }[];
         if (entries.length === 0 && !OPEN_KINDS.includes(kind)) {
@@ -82,10 +83,11 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
         { name: 'modify-index', kind: 'int', help: 'Index for -cas.' },
       ],
       run: withAgentApi(disk, async (api, given, terminal) => {
-        const name = entryName(given);
+        const entry = namedEntry(given);
+        const name = `${entry.kind}/${entry.name}`;
         const cas = deletionIndex(given);
         const answer = await attempt(`Error deleting config entry ${name}`, () =>
-          api.delete(`/v1/config/${name}`, { cas }),
+          api.send('DELETE /v1/config/{kind}/{name}', { ...entry, cas }),
         );
         if (cas !== undefined && !answer.toString('utf8').includes('true')) {
           throw new CommandError(`Config entry not deleted: ${name}`);
@@ -152,8 +154,8 @@ function required(flags: Flags, name: 'kind' | 'name'): string {
 }
 
 /** `<kind>/<name>`. */
-function entryName(flags: Flags): string {
-  return `${required(flags, 'kind')}/${required(flags, 'name')}`;
+function namedEntry(flags: Flags): { readonly kind: string; readonly name: string } {
+  return { kind: required(flags, 'kind'), name: required(flags, 'name') };
 }
 
 async function readSource(source: string, disk: Disk, terminal: Terminal): Promise<string> {

@@ -90,7 +90,9 @@ function optionsOf(flags: Flags): Options {
 async function openListener(api: AgentApi, options: Options, terminal: Terminal): Promise<void> {
   const { gateway, service, port, protocol, hosts } = options;
   const entry = await attempt('Error fetching existing ingress gateway configuration', () =>
-    found<GatewayEntry>(() => api.get(`/v1/config/${KIND}/${encodeURIComponent(gateway)}`)),
+    found<GatewayEntry>(() =>
+      api.send('GET /v1/config/{kind}/{name}', { kind: KIND, name: gateway }),
+    ),
   );
   const listeners = entry?.Listeners ?? [];
   const listener = listeners.find(({ Port }) => Port === port);

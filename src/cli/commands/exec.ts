@@ -204,10 +204,10 @@ async function fire({ api, flags }: Call, payload: string): Promise<string> {
   const filters = Object.fromEntries(
     FILTERS.map((name) => [name, flags.string(name) || undefined]),
   );
-  const body = await attempt('Failed to fire event', () =>
-    api.put(`/v1/event/fire/${REMOTE_EXEC_EVENT}`, filters, payload),
+  const event = await attempt('Failed to fire event', () =>
+    api.read('PUT /v1/event/fire/{name}', { ...filters, name: REMOTE_EXEC_EVENT }, payload),
   );
-  return (JSON.parse(body.toString('utf8')) as { readonly ID: string }).ID;
+  return event.ID;
 }
 
 function show(news: JobNews, terminal: Terminal, say: (text: string) => void): void {

@@ -192,7 +192,7 @@ async function replace(api: AgentApi, intention: Intention): Promise<boolean> {
   if (old === undefined) return false;
   await attempt(`Error replacing ${names}`, () =>
     old.ID
-      ? api.put(`/v1/connect/intentions/${old.ID}`, {}, JSON.stringify(intention))
+      ? api.send('PUT /v1/connect/intentions/{id}', { id: old.ID }, JSON.stringify(intention))
       : api.send(
           'PUT /v1/connect/intentions/exact',
           { source, destination },

@@ -17,8 +17,6 @@ import { warnIfHidden } from '../hidden-lists.ts';
 
 type FileWorld = Pick<World, 'disk' | 'network' | 'clock'>;
 
-const SERVICE = '/v1/agent/service';
-
 export function serviceCommands(world: FileWorld, hostname: string): readonly Command[] {
   const flags = [...AGENT_FLAGS, ...DATACENTER_FLAGS];
   const inFiles = (paths: readonly string[], terminal: Terminal) =>
@@ -84,7 +82,7 @@ function peerListCommand(world: FileWorld, way: 'exported' | 'imported'): Comman
       if (format !== 'pretty' && format !== 'json')
         throw new CommandError(`Unknown format: ${format}`);
       const body = await attempt(`Error reading ${way} services`, () =>
-        api.get(`/v1/${way}-services`, { filter: flags.string('filter') }),
+        api.send(`GET /v1/${way}-services`, { filter: flags.string('filter') }),
       );
       const found = JSON.parse(body.toString('utf8')) as readonly { readonly Service: string }[];
       const names = found.map(({ Service }) => Service).join('\n') || `No ${way} services found`;
@@ -213,7 +211,7 @@ async function register(
 ): Promise<number> {
   for (const service of services) {
     await attempt(`Error registering service ${JSON.stringify(service.Name)}`, () =>
-      api.put(`${SERVICE}/register`, {}, JSON.stringify(service)),
+      api.send('PUT /v1/agent/service/register', {}, JSON.stringify(service)),
     );
     terminal.out(`Registered service: ${service.Name}\n`);
   }
@@ -227,7 +225,7 @@ async function deregister(
 ): Promise<number> {
   for (const id of ids) {
     await attempt(`Error deregistering service ${JSON.stringify(id)}`, () =>
-      api.put(`${SERVICE}/deregister/${encodeURIComponent(id)}`),
+      api.send('PUT /v1/agent/service/deregister/{id}', { id }),
     );
     terminal.out(`Deregistered service: ${id}\n`);
   }
@@ -253,11 +251,13 @@ function maintCommand({ disk }: FileWorld): Command {
       if (options === 'show') return showMaintenance(api, terminal);
       const id = flags.string('service') ?? '';
       const what = id === '' ? 'node' : 'service';
-      const path =
-        id === '' ? '/v1/agent/maintenance' : `${SERVICE}/maintenance/${encodeURIComponent(id)}`;
       const query = { enable: String(options === 'enable'), reason: flags.string('reason') };
       const doing = options === 'enable' ? 'enabling' : 'disabling';
-      await attempt(`Error ${doing} ${what} maintenance`, () => api.put(path, query));
+      await attempt(`Error ${doing} ${what} maintenance`, () =>
+        id === ''
+          ? api.send('PUT /v1/agent/maintenance', query)
+          : api.send('PUT /v1/agent/service/maintenance/{id}', { id, ...query }),
+      );
       const title = id === '' ? 'Node' : 'Service';
       const whose = id === '' ? '' : ` for ${JSON.stringify(id)}`;
       terminal.out(`${title} maintenance is now ${options}d${whose}\n`);

@@ -93,7 +93,7 @@ function agentTokenCommand(disk: Disk): Command {
       if (name === undefined) throw new CommandError('Unknown token type');
       const named = JSON.stringify(type);
       await attempt(`Failed to set ACL token ${named}`, () =>
-        api.put(`/v1/agent/token/${name}`, {}, JSON.stringify({ Token })),
+        api.send('PUT /v1/agent/token/{kind}', { kind: name }, JSON.stringify({ Token })),
       );
       terminal.out(`ACL token ${named} set successfully\n`);
       return 0;

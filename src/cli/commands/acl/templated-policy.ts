@@ -96,11 +96,10 @@ export function templatedPolicyCommands(disk: Disk): readonly Command[] {
         if (use === undefined || more.length > 0) {
           throw new CommandError('Must specify one templated policy, by -name or -file');
         }
-        const name = encodeURIComponent(use.TemplateName);
         const body = await attempt('Failed to generate the templated policy preview', () =>
-          api.post(
-            `/v1/acl/templated-policy/preview/${name}`,
-            {},
+          api.send(
+            'POST /v1/acl/templated-policy/preview/{name}',
+            { name: use.TemplateName },
             JSON.stringify(use.TemplateVariables ?? {}),
           ),
         );
