@@ -2,6 +2,8 @@
  * `npm run fuzz:api -- --examples 50 --seed 1`: Schemathesis makes requests from the OpenAPI
  * document. Each goes to a server of mobius and one of Consul, both started here on loopback. The
  * run fails if only mobius answers 500, or if an answer of mobius does not fit the document.
+ * Consul has no status but 500 for causes such as an unknown datacenter. Where it lacks the route or
+ * ignores the parameter, such a 500 is listed, but does not fail the run.
  * `CONSUL_BIN` should be 1.9.1, whose statuses mobius keeps: later versions changed some to 400 or 404.
  */
 
@@ -66,7 +68,10 @@ async function forward(
   }
 }
 
-const findings = new Map<string, string>();
+const findings = new Map<string, { readonly cause: string; readonly text: string }>();
+const consulsCauses = new Set<string>();
+/** The words of an error, up to the first value that it quotes. */
+const causeOf = (body: Buffer): string => /^[a-z ]*/i.exec(String(body))?.[0] ?? '';
 const counts = { requests: 0, failedInBoth: 0, unanswered: 0 };
 const relay = createServer(async (asked, response) => {
   const body = await buffer(asked);
@@ -77,14 +82,14 @@ const relay = createServer(async (asked, response) => {
   ]);
   counts.requests += 1;
   if (ours.status === 504) counts.unanswered += 1;
-  if (ours.status === 500 && theirs.status === 500) counts.failedInBoth += 1;
+  if (theirs.status === 500) consulsCauses.add(causeOf(theirs.body));
+  // Consul drops the connection when a handler panics.
+  if (ours.status === 500 && theirs.status >= 500) counts.failedInBoth += 1;
   else if (ours.status === 500) {
     const kind = `${asked.method} ${asked.url?.split(/[/?]/, 4).join('/')} ${ours.body.subarray(0, 12)}`;
     const shown = [asked.url, body, ours.body, `Consul: ${theirs.status} ${theirs.body}`];
-    findings.set(
-      kind,
-      `${asked.method} ${shown.map((one) => String(one).slice(0, 300)).join('\n  ')}`,
-    );
+    const text = `${asked.method} ${shown.map((one) => String(one).slice(0, 300)).join('\n  ')}`;
+    findings.set(kind, { cause: causeOf(ours.body), text });
   }
   response.writeHead(ours.status, ours.type ? { 'Content-Type': ours.type } : {}).end(ours.body);
 });
@@ -111,9 +116,13 @@ try {
     spawn('python3', args, { env, cwd: lone.folder, stdio: 'inherit' }),
     'exit',
   );
-  console.log(counts, `${findings.size} kinds of 500 that Consul does not give`);
-  for (const finding of findings.values()) console.log(finding);
-  process.exitCode = code === 0 && findings.size === 0 ? 0 : 1;
+  const all = [...findings.values()];
+  const unknown = all.filter(({ cause }) => cause === '' || !consulsCauses.has(cause));
+  console.log(counts, `${all.length} kinds of 500 that Consul does not give for that request`);
+  for (const { text } of all) console.log(text);
+  console.log(`${unknown.length} of them have a cause for which Consul never gave a 500`);
+  for (const { text } of unknown) console.log(text);
+  process.exitCode = code === 0 && unknown.length === 0 ? 0 : 1;
 } finally {
   relay.close();
   await Promise.all([lone.endAll(), killProgram(consul)]);
