@@ -39,16 +39,7 @@ export async function dnsListener(
   const { plan, world } = base;
   const { addresses, ports } = plan;
   if (ports.dns === null) return [];
-  const context: DnsContext = {
-    rpc: http.rpc,
-    cache: http.cache,
-    acls: http.acls,
-    own: http.agent.own,
-    token: () => base.tokens.forDns(),
-    world,
-    metrics: base.metrics,
-    log: base.log.child('dns'),
-  };
+  const context = dnsContext(base, http);
   const recursors = new Recursors(world, context.log);
   const version = store === undefined ? null : catalogVersion(store, context.token);
   const responderFor = (latest: AgentPlan): Responder =>
@@ -76,6 +67,19 @@ export async function dnsListener(
     }
   }
   return [listenersSpec('dns-listener', listeners, () => desk.responder.close(), reconfigure)];
+}
+
+export function dnsContext(base: Foundation, http: HttpContext): DnsContext {
+  return {
+    rpc: http.rpc,
+    cache: http.cache,
+    acls: http.acls,
+    own: http.agent.own,
+    token: () => base.tokens.forDns(),
+    world: base.world,
+    metrics: base.metrics,
+    log: base.log.child('dns'),
+  };
 }
 
 /** Measures the duration of questions, under Consul's names. */

@@ -69,7 +69,7 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
     ...agentAcls(base, caller, server?.acls),
     ...apiSettings(plan),
   };
-  const listeners = await agentListeners(base, context, server?.store);
+  const listeners = await agentListeners(base, context, server?.endpoints);
   const coordinator = createAgentActor({
     base,
     events,

@@ -4,22 +4,23 @@
  */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { dnsSettings } from '../../src/api/dns/settings.ts';
 import type { HttpContext } from '../../src/api/http/context.ts';
 import { askOwnApi } from '../../src/api/http/own-api.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
-import type { StoreSource } from '../../src/state/store/store.ts';
-import { dnsListener } from '../agent/dns-listener.ts';
+import type { EndpointDeps } from '../../src/server/endpoints/index.ts';
+import { dnsContext, dnsListener } from '../agent/dns-listener.ts';
 import { openHttpListener } from '../agent/http-listener.ts';
 import { listenersSpec } from '../agent/listeners.ts';
 import { metricsSenderSpecs } from '../agent/metrics-sender.ts';
 import { watchesSpec } from '../agent/watches.ts';
 import type { Foundation } from './foundation.ts';
 
-/** Rejects when an address or port cannot be bound. `store` is given on servers only. */
+/** Rejects when an address or port cannot be bound. `endpoints` is given on servers only. */
 export async function agentListeners(
   base: Foundation,
   context: HttpContext,
-  store: StoreSource | undefined,
+  endpoints: EndpointDeps | undefined,
 ): Promise<readonly ChildSpec[]> {
   const { plan, world, log, metrics } = base;
   const watches = watchesSpec(
@@ -33,8 +34,8 @@ export async function agentListeners(
   metrics.only(plan.telemetry.filter);
   return [
     await httpListener(base, context),
-    ...(await dnsListener(base, context, store)),
-    ...(await proxyListener(base, context)),
+    ...(await dnsListener(base, context, endpoints?.store)),
+    ...(await proxyListener(base, context, endpoints)),
     watches,
     ...metricsSenderSpecs({
       targets: plan.telemetry.targets,
@@ -48,10 +49,12 @@ export async function agentListeners(
 async function httpListener(base: Foundation, context: HttpContext): Promise<ChildSpec> {
   const { plan, tls, world, log } = base;
   const publishMeta = base.own('reloadedMeta');
+  const publishDns = base.own('reloadedDns');
   let { limits } = plan;
   const reconfigure = (read: AgentPlan): void => {
     limits = read.limits;
     publishMeta(read.node.meta);
+    publishDns(read.dns);
   };
   const listeners = await openHttpListener({
     plan,
@@ -68,9 +71,12 @@ async function httpListener(base: Foundation, context: HttpContext): Promise<Chi
 
 /** The gRPC listener from which Envoys get their configuration. */
 async function proxyListener(
-  { plan, tls, tokens, world, log, fetches }: Foundation,
-  { acls, rpc, local }: HttpContext,
+  base: Foundation,
+  context: HttpContext,
+  endpoints: EndpointDeps | undefined,
 ): Promise<readonly ChildSpec[]> {
+  const { plan, tls, tokens, world, log, fetches, views } = base;
+  const { acls, rpc, local } = context;
   const { grpc, grpcTls } = plan.ports;
   if (grpc === null && grpcTls === null) return [];
   const clientCertificate = plan.tls.verifyIncomingGrpc ? 'require' : 'none';
@@ -97,6 +103,12 @@ async function proxyListener(
     random: world.random,
     log: log.child('proxies'),
     fetches,
+    server: endpoints && {
+      node: plan.node.name,
+      endpoints,
+      dns: dnsContext(base, context),
+      dnsSettings: () => dnsSettings({ ...plan, dns: views.reloadedDns ?? plan.dns }),
+    },
   });
   return [spec];
 }

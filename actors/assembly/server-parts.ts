@@ -80,6 +80,7 @@ export interface ServerParts {
   readonly consensus: Consensus;
   readonly store: Store;
   readonly raftApply: RaftApply;
+  readonly endpoints: PortDeps;
   /** Resolves tokens for routes that the agent answers itself; absent without ACLs. */
   readonly acls: Pick<Guard, 'resolve'> | undefined;
   readonly picker: FailoverPicker;
@@ -144,6 +145,7 @@ export async function serverParts(base: Foundation, fsm: Fsm): Promise<ServerPar
     consensus: raft.consensus,
     store: raft.store,
     raftApply: raft.raftApply,
+    endpoints: deps,
     acls: acls === null ? undefined : restoredGuard(deps, acls),
     picker,
     claimName: () => claimName(status, rpc.pool),

@@ -1,5 +1,6 @@
 /** What the actors of an agent publish for synchronous reads, by owner. */
 
+import type { AgentPlan } from '../../src/config/plan.ts';
 import type { Fault } from '../../src/federation/diagnosis/fault.types.ts';
 import type { LinksView } from '../../src/federation/links/view.ts';
 import type { PrimaryConflict } from '../../src/federation/replication/conflict.ts';
@@ -17,6 +18,8 @@ export interface AgentViews {
   readonly wanKeys: readonly Uint8Array[];
   /** `http-listener`: the node's metadata as of the last reload. */
   readonly reloadedMeta: Readonly<Record<string, string>> | undefined;
+  /** `http-listener`: the settings of DNS as of the last reload, for questions over gRPC. */
+  readonly reloadedDns: AgentPlan['dns'] | undefined;
   /** `links`: the links to other datacenters. */
   readonly links: LinksView;
   /** `retry-join.wan`: why the primary has refused this datacenter's name. */
@@ -41,6 +44,7 @@ export const INITIAL_VIEWS: AgentViews = {
   lanKeys: [],
   wanKeys: [],
   reloadedMeta: undefined,
+  reloadedDns: undefined,
   links: new Map(),
   nameRefusal: null,
   federationStatesSupported: false,

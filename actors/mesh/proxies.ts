@@ -5,8 +5,6 @@
 
 import { type Actor, type AnyActorRef, createActor } from 'xstate';
 import type { proxyWatchMachine } from '../../machines/mesh/proxy-watch.ts';
-import type { ExposedChecks } from '../../src/agent/local/definitions.ts';
-import { checkPaths } from '../../src/agent/local/exposed-checks.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { sameValue } from '../../src/base/same-value.ts';
 import { watchEnvoyGateway } from '../../src/mesh/watch/envoy-gateway.ts';
@@ -30,6 +28,10 @@ const WATCHES: ReadonlyMap<string, ProxyWatch> = new Map([
   ['connect-proxy', watchSidecar],
 ]);
 
+export function isServedKind(kind: string): boolean {
+  return WATCHES.has(kind);
+}
+
 /** A proxy that connects again within this time finds its configuration and its certificate. */
 export const KEPT_WITHOUT_STREAM_MS = 60_000;
 
@@ -37,11 +39,13 @@ const NOTHING: ReadonlySet<string> = new Set();
 
 export interface ProxiesDeps extends Omit<WatchDeps, 'checkPaths' | 'reads' | 'rpc'> {
   /** Reads and calls that are made with the rights of a proxy. */
-  readonly callsOf: (id: string) => Pick<WatchDeps, 'reads' | 'rpc'>;
-  /** The registration of a proxy with this agent, if there is one. */
+  readonly callsOf: (id: string) => Pick<WatchDeps, 'reads' | 'rpc' | 'certificates'>;
+  /** The registration of a proxy, if there is one. */
   readonly registered: (id: string) => NodeService | undefined;
-  /** The checks of this agent that reach services through proxies. */
-  readonly exposedChecks: () => ExposedChecks;
+  /** The paths for the checks that reach a service through its proxy. */
+  readonly checkPathsOf: (service: string) => readonly ExposePath[];
+  /** Called when the watch of a proxy has ended. */
+  readonly ended?: (id: string) => void;
   readonly noteProblem?: NoteProblem;
   /** The actor that the watches are children of. */
   readonly parent?: AnyActorRef;
@@ -109,6 +113,11 @@ export class Proxies {
     for (const [id, proxy] of this.#proxies) this.#readRegistration(id, proxy);
   }
 
+  registrationChanged(id: string): void {
+    const proxy = this.#proxies.get(id);
+    if (proxy !== undefined) this.#readRegistration(id, proxy);
+  }
+
   close(): void {
     for (const [id, proxy] of this.#proxies) this.#end(id, proxy);
   }
@@ -144,6 +153,7 @@ export class Proxies {
     this.#disarm(proxy);
     this.#proxies.delete(id);
     proxy.actor.send({ type: 'shutdown' });
+    this.#deps.ended?.(id);
   }
 
   #disarm(proxy: Proxy): void {
@@ -175,7 +185,7 @@ export class Proxies {
   #readRegistration(id: string, proxy: Proxy): void {
     const registration = this.#deps.registered(id);
     const opened = registration?.Proxy.DestinationServiceID ?? '';
-    const paths = checkPaths(this.#deps.exposedChecks(), opened);
+    const paths = this.#deps.checkPathsOf(opened);
     if (registration === proxy.registration && sameValue(paths, proxy.checkPaths)) return;
     // Rights are checked by the registration, so the key of another service must not be handed out.
     if (identityOf(registration) !== identityOf(proxy.registration)) proxy.resources = undefined;

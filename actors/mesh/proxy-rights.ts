@@ -11,6 +11,7 @@ import type { LocalServices } from '../../src/api/http/local-services.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { SharedReads } from '../../src/mesh/watch/shared-reads.ts';
 import type { WatchDeps } from '../../src/mesh/watch/watch.ts';
+import type { NodeService } from '../../src/model/catalog.ts';
 import { callerWithToken } from '../../src/rpc/caller-with-token.ts';
 import type { FetchLimit } from '../../src/rpc/fetch-limit.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
@@ -22,7 +23,7 @@ const TOKENS_MAX = 1_024;
 
 /** Why a stream is ended; the codes are those of gRPC. */
 export interface StreamRefusal {
-  readonly code: 'PermissionDenied' | 'Unauthenticated' | 'Unavailable';
+  readonly code: 'PermissionDenied' | 'Unauthenticated' | 'Unavailable' | 'Internal';
   readonly text: string;
 }
 
@@ -33,26 +34,38 @@ export function streamRights(
   acls: Pick<HttpAcls, 'resolve'>,
   services: Pick<LocalServices, 'view'>,
 ): StreamRights {
-  return async (token, proxy) => {
+  return (token, proxy) => {
     const service = services.view().services.get(proxy)?.service;
-    const isSidecar = service?.Kind === 'connect-proxy';
-    const name = isSidecar ? service.Proxy.DestinationServiceName : (service?.Service ?? proxy);
-    try {
-      const may = await acls.resolve(token);
-      if (may.allows('service:write', name)) return null;
-      const lacks = `token lacks permission 'service:write' on ${JSON.stringify(name)}`;
-      return { code: 'PermissionDenied', text: `permission denied: ${lacks}` };
-    } catch (error) {
-      const text = textOf(error);
-      if (text.includes(ACL_NOT_FOUND)) {
-        return { code: 'Unauthenticated', text: `unauthenticated: ${text}` };
-      }
-      const isDenied = text.includes(PERMISSION_DENIED);
-      return isDenied
-        ? { code: 'PermissionDenied', text: `permission denied: ${text}` }
-        : { code: 'Unavailable', text };
-    }
+    return refusalOf(acls, token, service === undefined ? proxy : identityName(service));
   };
+}
+
+/** The service that a proxy acts as. */
+export function identityName({ Kind, Service, Proxy: proxy }: NodeService): string {
+  return Kind === 'connect-proxy' ? proxy.DestinationServiceName : Service;
+}
+
+/** Without a `name`, any valid token passes. */
+export async function refusalOf(
+  acls: Pick<HttpAcls, 'resolve'>,
+  token: string,
+  name: string | undefined,
+): Promise<StreamRefusal | null> {
+  try {
+    const may = await acls.resolve(token);
+    if (name === undefined || may.allows('service:write', name)) return null;
+    const lacks = `token lacks permission 'service:write' on ${JSON.stringify(name)}`;
+    return { code: 'PermissionDenied', text: `permission denied: ${lacks}` };
+  } catch (error) {
+    const text = textOf(error);
+    if (text.includes(ACL_NOT_FOUND)) {
+      return { code: 'Unauthenticated', text: `unauthenticated: ${text}` };
+    }
+    const isDenied = text.includes(PERMISSION_DENIED);
+    return isDenied
+      ? { code: 'PermissionDenied', text: `permission denied: ${text}` }
+      : { code: 'Unavailable', text };
+  }
 }
 
 type Calls = Pick<WatchDeps, 'reads' | 'rpc'>;

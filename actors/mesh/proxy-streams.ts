@@ -123,6 +123,7 @@ async function openAll(
 ): Promise<readonly XdsListener[]> {
   const { clock, network, log } = deps;
   const warn = limitedWarnings(log, clock);
+  const isServer = deps.server !== undefined;
   const listeners: XdsListener[] = [];
   for (const place of placesOf(deps, issued)) {
     const failed: XdsListenOptions['failed'] = (from, error) => {
@@ -131,7 +132,7 @@ async function openAll(
       else log.debug('the connection of a proxy failed', fields);
     };
     try {
-      listeners.push(await listenXds({ ...place, clock, network, answering, failed }));
+      listeners.push(await listenXds({ ...place, isServer, clock, network, answering, failed }));
     } catch (cause) {
       closeAll(listeners);
       throw new Error(`Error starting gRPC server: ${textOf(cause)}`, { cause });

@@ -1,6 +1,7 @@
 /** Answers the calls of proxies: each gets its configuration as a stream. */
 
 import type { AnyActorRef } from 'xstate';
+import { checkPaths } from '../../src/agent/local/exposed-checks.ts';
 import type { HttpAcls } from '../../src/api/http/acls.ts';
 import type { LocalServices } from '../../src/api/http/local-services.ts';
 import { answerXds } from '../../src/mesh/xds/grpc.ts';
@@ -11,7 +12,8 @@ import type { Random } from '../../src/world/world.ts';
 import { Proxies } from './proxies.ts';
 import { proxyProblems } from './proxy-problems.ts';
 import { type ProxyCallsDeps, proxyCalls, streamRights } from './proxy-rights.ts';
-import { ProxyStreams } from './streams.ts';
+import { type DataplaneServer, serveDataplanes } from './served-dataplanes.ts';
+import { type ProxySource, ProxyStreams } from './streams.ts';
 
 export interface ServedProxiesDeps extends ProxyCallsDeps {
   readonly datacenter: string;
@@ -25,6 +27,8 @@ export interface ServedProxiesDeps extends ProxyCallsDeps {
   /** `default_intention_policy`, if it is set. */
   readonly intentionPolicy?: IntentionPolicy | undefined;
   readonly random: Random;
+  /** Absent on client agents. */
+  readonly server?: DataplaneServer | undefined;
 }
 
 export interface ServedProxies {
@@ -34,37 +38,49 @@ export interface ServedProxies {
 
 /** `parent` is the actor that the machines of streams and watches are children of. */
 export function serveProxies(deps: ServedProxiesDeps, parent: AnyActorRef): ServedProxies {
-  const { acls, services, clock, log } = deps;
+  const { acls, services, server, clock, log } = deps;
   const noteProblem = proxyProblems((id, problem) => {
     // A new check is an actor, and XState does not expect one to be created inside an action.
     queueMicrotask(() => services.proxyJudged(id, problem));
   });
+  const common = { ...deps, parent, intentionsDefault: intentionsDefault(deps) };
   const proxies = new Proxies({
-    ...deps,
+    ...common,
     noteProblem,
-    parent,
-    intentionsDefault: intentionsDefault(deps),
     callsOf: proxyCalls(deps),
     registered: (id) => services.view().services.get(id)?.service,
-    exposedChecks: () => services.view().exposed,
+    checkPathsOf: (service) => checkPaths(services.view().exposed, service),
   });
+  const rights = acls && streamRights(acls, services);
+  const ownSource = (id: string, token: string): ProxySource => ({
+    name: id,
+    mayMove: false,
+    isRegistered: () => services.view().services.has(id),
+    follow: (changed) => proxies.follow(id, changed),
+    refusal: rights && (() => rights(token, id)),
+    listening: () => services.proxyListens(id),
+    noteProblem: (stream, problem) => noteProblem(id, stream, problem),
+  });
+  const dataplanes = server && serveDataplanes(server, common);
   const streams = new ProxyStreams({
-    proxies,
+    sourceOf: ({ id, node }, token) => {
+      const isOwn = node === '' || (node === server?.node && services.view().services.has(id));
+      if (isOwn || dataplanes === undefined) return ownSource(id, token);
+      return dataplanes.proxies.source({ node, id, token });
+    },
+    surplus: dataplanes?.surplus,
     clock,
     log,
-    rights: acls === undefined ? null : streamRights(acls, services),
-    isRegistered: (id) => services.view().services.has(id),
-    noteProblem,
-    listening: (id) => services.proxyListens(id),
     parent,
   });
   const unfollow = followRegistrations(services, () => proxies.registrationsChanged());
   return {
-    answer: (call) => answerXds(call, (stream) => streams.accept(stream)),
+    answer: (call) => answerXds(call, (stream) => streams.accept(stream), dataplanes?.answer),
     close: () => {
       unfollow();
       streams.close();
       proxies.close();
+      dataplanes?.proxies.close();
     },
   };
 }

@@ -7,16 +7,17 @@ import {
   proxyStreamFastPath,
   proxyStreamMachine,
 } from '../../machines/mesh/proxy-stream.ts';
+import { BALANCE_EVERY_MS } from '../../src/mesh/dataplane/balance.ts';
+import type { ResourceSet } from '../../src/mesh/xds/encoded.ts';
 import { LISTENER_TYPE } from '../../src/mesh/xds/envoy.ts';
-import type { XdsStream } from '../../src/mesh/xds/grpc.ts';
+import type { NamedProxy, XdsStream } from '../../src/mesh/xds/grpc.ts';
 import type { ProxyRequest } from '../../src/mesh/xds/protocol.ts';
 import { requestViolation, UnregisteredStreams } from '../../src/mesh/xds/stream-limits.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { limitedWarnings } from '../../src/world/log/repeats.ts';
 import type { Clock, TimerId } from '../../src/world/world.ts';
-import type { Proxies } from './proxies.ts';
-import { type NoteProblem, refusalsText } from './proxy-problems.ts';
-import type { StreamRights } from './proxy-rights.ts';
+import { refusalsText } from './proxy-problems.ts';
+import type { StreamRefusal } from './proxy-rights.ts';
 
 /** Consul's interval. */
 const CHECK_INTERVAL_MS = 300_000;
@@ -24,16 +25,31 @@ const CHECK_INTERVAL_MS = 300_000;
 const TOO_MANY_UNREGISTERED =
   'too much waits for proxies that are not registered with this agent: register the proxy first';
 
+const SURPLUS = 'this server has more than its share of the proxies: connect to another one';
+
+/** Where the configuration of one stream comes from: the agent's own services, or the catalog. */
+export interface ProxySource {
+  /** For the log and the inspector. */
+  readonly name: string;
+  /** Whether other servers can serve the proxy too. */
+  readonly mayMove: boolean;
+  isRegistered(): boolean;
+  /** `doubted` has the rights checked again. Returns the function that ends this. */
+  follow(changed: (resources: ResourceSet) => void, doubted: () => void): () => void;
+  /** Absent: every stream is allowed. */
+  readonly refusal?: (() => Promise<StreamRefusal | null>) | undefined;
+  /** Called when the proxy has accepted its listeners. */
+  listening?(): void;
+  /** '' ends the problem of this stream. */
+  noteProblem?(stream: object, problem: string): void;
+}
+
 export interface ProxyStreamsOptions {
-  readonly proxies: Proxies;
+  readonly sourceOf: (proxy: NamedProxy, token: string) => ProxySource;
+  /** How many of so many streams should move to other servers now. Absent: a client agent. */
+  readonly surplus?: ((streams: number) => number) | undefined;
   readonly clock: Clock;
   readonly log: Log;
-  /** `null`: ACLs are disabled. */
-  readonly rights: StreamRights | null;
-  readonly isRegistered: (proxy: string) => boolean;
-  /** Called when a proxy has accepted its listeners. */
-  readonly listening: (proxy: string) => void;
-  readonly noteProblem: NoteProblem;
   /** The actor that the streams' machines are children of. */
   readonly parent: AnyActorRef;
 }
@@ -41,6 +57,8 @@ export interface ProxyStreamsOptions {
 interface Open {
   readonly stream: XdsStream;
   readonly actor: Actor<typeof proxyStreamMachine>;
+  /** Set by the first request that names a proxy. */
+  source?: ProxySource;
   unfollow: () => void;
 }
 
@@ -52,17 +70,18 @@ export class ProxyStreams {
   readonly #unregistered = new UnregisteredStreams<Open>();
   readonly #warn: ReturnType<typeof limitedWarnings>;
   #timer: TimerId | undefined;
+  #balanceTimer: TimerId | undefined;
 
   constructor(options: ProxyStreamsOptions) {
     this.#options = options;
     this.#warn = limitedWarnings(options.log, options.clock);
     this.#logic = withFastPath(proxyStreamMachine, proxyStreamFastPath).provide({
       actions: {
-        follow: ({ self }, { proxy }) => {
+        follow: ({ self }) => {
           // XState does not expect an actor to be created inside an action.
           queueMicrotask(() => {
             const open = this.#open.get(self);
-            if (open !== undefined) this.#follow(open, proxy);
+            if (open?.source !== undefined) this.#follow(open, open.source);
           });
         },
         send: ({ self }, { responses }) => {
@@ -74,11 +93,11 @@ export class ProxyStreams {
           this.#open.get(self)?.stream.refuse('InvalidArgument', reason),
       },
     });
-    if (options.rights !== null) this.#checkLater();
+    this.#checkLater();
   }
 
   accept(stream: XdsStream): void {
-    const { listening, parent } = this.#options;
+    const { sourceOf, parent } = this.#options;
     const input = { form: stream.form };
     const actor = createActor(this.#logic, { input, parent, id: 'proxy-stream' });
     const open: Open = { stream, actor, unfollow: () => {} };
@@ -86,16 +105,18 @@ export class ProxyStreams {
     actor.start();
     stream.listen({
       request: (request, proxy) => {
-        this.#enforceLimits(open, request, proxy?.id ?? '');
-        this.#send(open, { type: 'request.received', request, proxy: proxy?.id ?? '' });
+        if (proxy !== undefined) open.source ??= sourceOf(proxy, stream.token);
+        const named = (proxy && open.source?.name) ?? '';
+        this.#enforceLimits(open, request, named);
+        this.#send(open, { type: 'request.received', request, proxy: named });
         const { type, nonce, refusal } = request;
         const taken = type === LISTENER_TYPE && nonce !== '' && refusal === '';
-        if (taken) listening(actor.getSnapshot().context.proxy);
+        if (taken) open.source?.listening?.();
       },
       ended: () => {
         this.#send(open, { type: 'stream.ended' });
         this.#open.delete(actor);
-        this.#options.noteProblem(actor.getSnapshot().context.proxy, open, '');
+        open.source?.noteProblem?.(open, '');
         this.#unregistered.forget(open);
         open.unfollow();
       },
@@ -104,10 +125,9 @@ export class ProxyStreams {
 
   #enforceLimits(open: Open, request: ProxyRequest, named: string): void {
     const { context } = open.actor.getSnapshot();
-    const proxy = context.proxy || named;
     const violation = requestViolation(context.exchange.types, request, named);
     if (violation !== null) this.#refuse(open, violation);
-    else if (context.resources.size > 0 || this.#options.isRegistered(proxy)) {
+    else if (context.resources.size > 0 || open.source?.isRegistered()) {
       this.#unregistered.forget(open);
     } else {
       for (const oldest of this.#unregistered.count(open, request, named)) {
@@ -126,47 +146,62 @@ export class ProxyStreams {
     if (!this.#open.has(actor)) return;
     const before = actor.getSnapshot().context.refusals;
     actor.send(event);
-    const { proxy, refusals } = actor.getSnapshot().context;
+    const { refusals } = actor.getSnapshot().context;
     // Also if it is unchanged: the check is gone if the proxy was deregistered in the meantime.
     if (before.length + refusals.length > 0 && this.#open.has(actor)) {
-      this.#options.noteProblem(proxy, open, refusalsText(refusals));
+      open.source?.noteProblem?.(open, refusalsText(refusals));
     }
   }
 
-  #follow(open: Open, proxy: string): void {
-    const { proxies, log, rights } = this.#options;
-    log.info('proxy connected', { proxy });
+  #follow(open: Open, source: ProxySource): void {
+    this.#options.log.info('proxy connected', { proxy: source.name });
     let permitted = Promise.resolve();
-    open.unfollow = proxies.follow(proxy, (resources) => {
+    const take = (resources: ResourceSet): void => {
       this.#unregistered.forget(open);
       const changed = { type: 'resources.changed', resources } as const;
-      if (rights === null) this.#send(open, changed);
+      if (source.refusal === undefined) this.#send(open, changed);
       // In sequence, so that an older configuration never follows a newer one.
       else {
         permitted = permitted.then(async () => {
           if (await this.#mayGoOn(open)) this.#send(open, changed);
         });
       }
-    });
+    };
+    open.unfollow = source.follow(take, () => void this.#mayGoOn(open));
+    if (source.mayMove) this.#balanceLater();
   }
 
   /** The proxies keep their configuration, and reconnect until this agent is available again. */
   close(): void {
-    if (this.#timer !== undefined) this.#options.clock.clearTimeout(this.#timer);
+    for (const timer of [this.#timer, this.#balanceTimer]) {
+      if (timer !== undefined) this.#options.clock.clearTimeout(timer);
+    }
     for (const { stream } of [...this.#open.values()])
       stream.refuse('Unavailable', 'the agent is shutting down');
   }
 
   /** Ends a stream whose token does not allow it, or no longer does. */
-  async #mayGoOn({ stream, actor }: Open): Promise<boolean> {
-    const { proxy } = actor.getSnapshot().context;
-    const refusal = proxy === '' ? null : await this.#options.rights?.(stream.token, proxy);
+  async #mayGoOn({ stream, actor, source }: Open): Promise<boolean> {
+    const refusal = await source?.refusal?.();
     if (refusal == null) return true;
     if (this.#open.has(actor)) {
-      this.#options.log.warn('proxy refused', { proxy, reason: refusal.text });
+      this.#options.log.warn('proxy refused', { proxy: source?.name, reason: refusal.text });
       stream.refuse(refusal.code, refusal.text);
     }
     return false;
+  }
+
+  /** The oldest streams move: one that has just arrived may have come from a server that is full. */
+  #balanceLater(): void {
+    const { clock, log, surplus } = this.#options;
+    this.#balanceTimer ??= clock.setTimeout(() => {
+      this.#balanceTimer = undefined;
+      const movable = [...this.#open.values()].filter(({ source }) => source?.mayMove);
+      const moved = movable.slice(0, surplus?.(movable.length) ?? 0);
+      if (moved.length > 0) log.info('proxies are sent to other servers', { count: moved.length });
+      for (const { stream } of moved) stream.refuse('ResourceExhausted', SURPLUS);
+      if (movable.length > 0) this.#balanceLater();
+    }, BALANCE_EVERY_MS);
   }
 
   /** Checks the rights at intervals too, since a stream may go without changes for long. */

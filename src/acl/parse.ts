@@ -112,7 +112,8 @@ function byKey(object: HclObject): ReadonlyMap<string, readonly unknown[]> {
 /** The value of a key that takes one. Of several, `deny` applies, else the last one. */
 function oneOf(values: readonly unknown[] | undefined, what: string, doubts: string[]): unknown {
   if (values === undefined) return '';
-  if (values.length > 1) doubts.push(`${what} is set more than once: keep one value`);
+  // The chart for Kubernetes repeats a rule with the same value.
+  if (new Set(values).size > 1) doubts.push(`${what} is set more than once: keep one value`);
   return values.find((value) => levelOf(value, 'key') === 'deny') ?? values.at(-1);
 }
 

@@ -53,7 +53,7 @@ export function filteredNetwork(
     tlsClient: (stream, options) => network.tlsClient(stream, options),
     tlsServer: (stream, options) => network.tlsServer(stream, options),
     http2Client: (stream) => network.http2Client(stream),
-    http2Server: (stream, accepted) => network.http2Server(stream, accepted),
+    http2Server: (...given) => network.http2Server(...given),
     join: (...given) => network.join(...given),
     askUdp: (to, datagram) => network.askUdp(to, datagram),
     resolve: (host) => network.resolve(host),

@@ -317,9 +317,13 @@ export interface Network {
   http2Client(stream: ByteStream): Promise<Http2Client>;
   /**
    * Serves HTTP/2 requests on `stream`, which must not be used afterwards. Resolves when the
-   * connection has closed.
+   * connection has closed. HTTP/2 requires an `:authority`, but some clients of gRPC send an empty one.
    */
-  http2Server(stream: ByteStream, accepted: (exchange: Http2Exchange) => void): Promise<void>;
+  http2Server(
+    stream: ByteStream,
+    accepted: (exchange: Http2Exchange) => void,
+    authority?: 'may be empty',
+  ): Promise<void>;
   /**
    * Sends one datagram and waits for a response, at most `timeoutMs`. Rejects with `ECONNREFUSED`
    * when the host reports that nothing listens on the port.

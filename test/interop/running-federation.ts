@@ -99,11 +99,17 @@ export class RunningFederation {
     });
   }
 
+  /** Starts all processes, and waits for nothing. */
+  static async begin(options: RunningOptions): Promise<RunningFederation> {
+    const begun = new RunningFederation(options);
+    await begun.#files.write(begun.plan);
+    for (const id of begun.#arguments.keys()) begun.up(id);
+    return begun;
+  }
+
   /** Starts all processes; resolves when all see each other and answer for all datacenters. */
   static async start(options: RunningOptions): Promise<RunningFederation> {
-    const standing = new RunningFederation(options);
-    await standing.#files.write(standing.plan);
-    for (const id of standing.#arguments.keys()) standing.up(id);
+    const standing = await RunningFederation.begin(options);
     await standing.healthy(STAND_LIMIT_MS).catch(async (error: unknown) => {
       await standing.stop();
       throw error;

@@ -180,7 +180,7 @@ async function newcomers(simulation: Simulation, agent: MeshAgent) {
     ...{ intentionsDefault: 'allow', agentAddress: '10.0.0.1' },
     callsOf: () => ({ rpc, reads: new SharedReads(rpc, clock, silentLog) }),
     registered: (id) => local.view().services.get(id)?.service,
-    exposedChecks: () => local.view().exposed,
+    checkPathsOf: () => [],
   });
   const sets = new Map<string, ResourceSet>();
   for (const id of PROXIES) proxies.follow(id, (resources) => sets.set(id, resources));

@@ -42,8 +42,14 @@ export class SimulatedEnvoy {
   readonly #subscribed = new Map<string, readonly string[]>();
   readonly #nonces = new Map<string, string>();
 
-  /** With the ID '' it does not name itself. */
-  constructor(client: Http2Client, id: string, form: ExchangeForm = 'changes', token = '') {
+  /** With the ID '' it does not name itself. With a `node` it is a proxy without an agent. */
+  constructor(
+    client: Http2Client,
+    id: string,
+    form: ExchangeForm = 'changes',
+    token = '',
+    node = '',
+  ) {
     this.#delta = form === 'changes';
     const method = `${this.#delta ? 'Delta' : 'Stream'}AggregatedResources`;
     const headers = {
@@ -66,7 +72,8 @@ export class SimulatedEnvoy {
         this.status ??= statusOf(trailers);
       },
     });
-    this.send({ node: { id }, typeUrl: CLUSTER_TYPE });
+    const metadata = node === '' ? null : { fields: { node_name: { stringValue: node } } };
+    this.send({ node: { id, metadata }, typeUrl: CLUSTER_TYPE });
     this.send({ typeUrl: LISTENER_TYPE });
   }
 

@@ -79,7 +79,7 @@ export const ENVOY_FLAGS: readonly FlagSpec[] = [
     help: 'Directory of CA certificates for metrics over TLS.',
   },
   { name: 'enable-config-gen-logging', kind: 'bool', help: 'Print each step to standard error.' },
-  { name: 'node-name', kind: 'string', help: 'Refused: each proxy needs a local agent.' },
+  { name: 'node-name', kind: 'string', help: 'Refused: use consul-dataplane.' },
   { name: 'namespace', kind: 'string', help: 'Only `default`.' },
   { name: 'partition', kind: 'string', help: 'Only `default`.' },
 ];
@@ -88,8 +88,8 @@ export const ENVOY_FLAGS: readonly FlagSpec[] = [
 export function checkEnvoyFlags(flags: Flags): void {
   if (flags.string('node-name')) {
     throw refusal(
-      '-node-name is for proxies without an agent (consul-dataplane), which mobius does not ' +
-        'serve: run an agent on this node, and register the proxy with it',
+      '-node-name is for proxies without an agent: start such a proxy with consul-dataplane, ' +
+        'or run an agent on this node, and register the proxy with it',
     );
   }
   for (const name of ['namespace', 'partition']) {

@@ -33,6 +33,7 @@ export function certificateOf(
   service: string,
   hosts: readonly string[] = [],
 ): Follow<IssuedCert> {
+  if (deps.certificates !== undefined) return deps.certificates(service, hosts);
   const key = `certificate ${JSON.stringify([service, hosts])}`;
   return (changed) => deps.reads.share(key, changed, keepCertificate(deps, service, hosts));
 }

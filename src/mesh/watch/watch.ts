@@ -8,6 +8,7 @@ import {
   type NodeService,
   ServiceDumpRequest,
 } from '../../model/catalog.ts';
+import type { IssuedCert } from '../../model/connect-ca.ts';
 import type { ExposePath } from '../../model/service-parts.ts';
 import type { RpcCaller, RpcMethod } from '../../rpc/method.ts';
 import { INTERNAL_SERVICE_DUMP } from '../../rpc/methods/internal.ts';
@@ -22,6 +23,8 @@ import type { SharedReads } from './shared-reads.ts';
 export interface WatchDeps {
   readonly reads: SharedReads;
   readonly rpc: RpcCaller;
+  /** Absent: certificates are signed by `rpc`, and shared by `reads`. */
+  readonly certificates?: (service: string, hosts: readonly string[]) => Follow<IssuedCert>;
   readonly datacenter: string;
   /** DNS domain without the trailing dot. */
   readonly domain: string;

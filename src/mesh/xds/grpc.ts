@@ -4,8 +4,9 @@
  * elsewhere.
  */
 
+import protobuf from 'protobufjs';
 import { framed } from '../../wire/grpc/frames.ts';
-import type { GrpcStream } from '../../wire/grpc/server.ts';
+import type { AnswerCall, GrpcStream } from '../../wire/grpc/server.ts';
 import type { GrpcCode } from '../../wire/grpc/status.ts';
 import { typeOf } from './codec.ts';
 import type { EncodedResource } from './encoded.ts';
@@ -21,6 +22,8 @@ const METHODS: Readonly<Record<string, ExchangeForm>> = {
 /** The proxy that a request names. Some proxies name themselves only in their first request. */
 export interface NamedProxy {
   readonly id: string;
+  /** Its node in the catalog, if it has no agent; else ''. */
+  readonly node: string;
 }
 
 export interface StreamListener {
@@ -40,25 +43,39 @@ export interface XdsStream {
   refuse(code: GrpcCode, text: string): void;
 }
 
-/** Answers a call, or passes it to `accept` as a stream. */
-export function answerXds(call: GrpcStream, accept: (stream: XdsStream) => void): void {
+/** Passes a call of xDS to `accept` as a stream, and any other to `otherwise`. */
+export function answerXds(
+  call: GrpcStream,
+  accept: (stream: XdsStream) => void,
+  otherwise: AnswerCall = refuseUnknown,
+): void {
   const path = call.headers[':path'] ?? '';
   const form = Object.hasOwn(METHODS, path) ? METHODS[path] : undefined;
   if (form !== undefined) accept(streamOf(call, form));
-  else call.end('Unimplemented', `unknown method ${path}${reasonOf(path)}`);
+  else otherwise(call);
+}
+
+function refuseUnknown(call: GrpcStream): void {
+  const path = call.headers[':path'] ?? '';
+  call.end('Unimplemented', `unknown method ${path}${reasonOf(path)}`);
 }
 
 /** consul-dataplane and the servers of peers call the same port as Envoys. */
 function reasonOf(path: string): string {
-  if (/^\/hashicorp\.consul\.(dataplane|serverdiscovery)\./.test(path)) {
-    return ': mobius does not serve consul-dataplane; run an agent and `mobius connect envoy`';
+  if (/^\/hashicorp\.consul\.(acl|dataplane|dns|serverdiscovery)\./.test(path)) {
+    return ': this is a client agent, and consul-dataplane needs the address of a server';
   }
   return path.includes('.peerstream.') ? ': mobius has no cluster peering' : '';
 }
 
 /** The fields that are read, of both kinds of requests. */
 interface DecodedRequest {
-  readonly node?: { readonly id: string } | null;
+  readonly node?: {
+    readonly id: string;
+    readonly metadata?: {
+      readonly fields?: Readonly<Record<string, { readonly stringValue?: string }>>;
+    } | null;
+  } | null;
   readonly typeUrl: string;
   readonly responseNonce: string;
   readonly errorDetail?: { readonly message: string } | null;
@@ -78,9 +95,14 @@ function streamOf(call: GrpcStream, form: ExchangeForm): XdsStream {
     form,
     token: call.headers['x-consul-token'] ?? '',
     listen(listener) {
+      let isNamed = false;
       call.received = (message) => {
-        const request = typeOf(REQUESTS[form]).decode(message) as unknown as DecodedRequest;
-        listener.request(requestOf(request), request.node ?? undefined);
+        const bytes = isNamed && form === 'changes' ? withoutNode(message) : message;
+        const request = typeOf(REQUESTS[form]).decode(bytes) as unknown as DecodedRequest;
+        const { id = '', metadata } = request.node ?? {};
+        const node = metadata?.fields?.['node_name']?.stringValue ?? '';
+        isNamed ||= id !== '';
+        listener.request(requestOf(request), id === '' ? undefined : { id, node });
       };
       call.requestsEnded = () => call.end('OK');
       call.signal.addEventListener('abort', () => listener.ended(), { once: true });
@@ -88,6 +110,16 @@ function streamOf(call: GrpcStream, form: ExchangeForm): XdsStream {
     send: (response) => void call.send((form === 'changes' ? encodeDelta : encodeWhole)(response)),
     refuse: (code, text) => call.end(code, text),
   };
+}
+
+/** The tag of the first field of a request for changes. */
+const NODE_TAG = 0x0a;
+
+/** The Envoy of a dataplane describes itself in every request: 60 KB, mostly its extensions. */
+function withoutNode(message: Uint8Array): Uint8Array {
+  if (message[0] !== NODE_TAG) return message;
+  const reader = protobuf.Reader.create(message).skip(1);
+  return message.subarray(reader.skip(reader.uint32()).pos);
 }
 
 function requestOf(message: DecodedRequest): ProxyRequest {

@@ -20,6 +20,9 @@ const LIMITS: GrpcLimits = {
   unfinishedBytesMax: 64 * 1024 * 1024,
 };
 
+/** Each pod has a connection to one of the servers, with two lasting calls and its DNS questions. */
+const SERVER_LIMITS: GrpcLimits = { ...LIMITS, connectionsMax: 16_384, callsMax: 65_536 };
+
 export interface XdsListener {
   readonly endpoint: Endpoint;
   close(): void;
@@ -27,6 +30,8 @@ export interface XdsListener {
 
 export interface XdsListenOptions {
   readonly at: Endpoint;
+  /** Whether programs without an agent connect too. */
+  readonly isServer?: boolean;
   /** The current settings for a new connection, which is closed without any. Absent: no TLS. */
   readonly tls?: () => TlsServerOptions | undefined;
   readonly network: Pick<Network, 'listenTcp' | 'tlsServer' | 'http2Server'>;
@@ -46,7 +51,15 @@ export async function listenXds(options: XdsListenOptions): Promise<XdsListener>
     if (settings === undefined) throw new Error('there is no certificate to serve');
     return network.tlsServer(connection, settings);
   };
-  const server = new GrpcServer({ network, clock, limits: LIMITS, answering, secured });
+  const server = new GrpcServer({
+    network,
+    clock,
+    answering,
+    secured,
+    ...(options.isServer
+      ? { limits: SERVER_LIMITS, authority: 'may be empty' }
+      : { limits: LIMITS }),
+  });
   const open = new Set<ByteStream>();
   const listener = await network.listenTcp(at, (connection) => {
     open.add(connection);

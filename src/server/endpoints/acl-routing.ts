@@ -23,7 +23,7 @@ interface Place extends ReplicationFacts {
 type Decision = 'here' | 'primary';
 
 const NO_LOCAL_TOKENS = 'Local tokens are disabled';
-const NO_AUTH_METHODS = 'Token replication is required for auth methods to function';
+export const NO_AUTH_METHODS = 'Token replication is required for auth methods to function';
 
 interface TokenRequest {
   readonly ACLToken: ACLToken;

@@ -122,7 +122,7 @@ const SCALARS: Readonly<Partial<Record<ScalarKind, WriteField<never>>>> = {
 };
 
 /** Free-form settings as `google.protobuf.Struct`, whose numbers are all doubles. */
-const settings: WriteField<Readonly<Record<string, MsgpackAny>> | null> = (
+export const settings: WriteField<Readonly<Record<string, MsgpackAny>> | null> = (
   writer,
   number,
   value,

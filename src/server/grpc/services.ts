@@ -10,6 +10,7 @@ import {
   type GrpcServices,
 } from '../../wire/grpc/services.ts';
 import type { Network } from '../../world/world.ts';
+import { aclService } from './acl.ts';
 import { operatorService } from './operator.ts';
 import { configEntryService, type PeeringDeps, peeringService } from './peering.ts';
 import type { RemoteCalls } from './remote-calls.ts';
@@ -57,6 +58,7 @@ function grpcServices(deps: GrpcDeps): GrpcServices {
     } else await subscriptions.serve(call, subscribeRequest(message));
   };
   return {
+    ...aclService(deps),
     'subscribe.StateChangeSubscription': { Subscribe: subscribe },
     'hashicorp.consul.internal.peering.PeeringService': peeringService(deps),
     'hashicorp.consul.internal.configentry.ConfigEntryService': configEntryService(deps),

@@ -62,6 +62,7 @@ export interface GrpcServerOptions {
   readonly room?: CallRoom | undefined;
   /** Called for each connection. Resolves to the function that answers its calls. */
   readonly answering: () => Promise<AnswerCall>;
+  readonly authority?: 'may be empty' | undefined;
   /** The TLS handshake of a connection, if it is still to be done. */
   readonly secured?: (connection: ByteStream) => Promise<ByteStream>;
 }
@@ -101,7 +102,7 @@ export class GrpcServer {
       };
       const stream = (await secured?.(connection)) ?? connection;
       const answer = await answering();
-      await network.http2Server(stream, (exchange) => {
+      const accepted = (exchange: Http2Exchange): void => {
         try {
           for (const places of shared.places) places.check();
         } catch (error) {
@@ -110,7 +111,8 @@ export class GrpcServer {
         }
         const call = new OpenCall(exchange, shared);
         if (room === undefined || call.takes(callBytes(exchange.headers))) answer(call);
-      });
+      };
+      await network.http2Server(stream, accepted, this.#options.authority);
     } finally {
       this.#connections.free();
     }

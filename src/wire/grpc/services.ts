@@ -2,6 +2,7 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import type { Endpoint } from '../../world/world.ts';
+import { framed } from './frames.ts';
 import type { AnswerCall, GrpcStream } from './server.ts';
 import { GrpcError } from './status.ts';
 
@@ -54,4 +55,28 @@ function handlerOf(services: GrpcServices, path: string): GrpcHandler {
   const handler = Object.hasOwn(methods, method) ? methods[method] : undefined;
   if (handler !== undefined) return handler;
   throw new GrpcError('Unimplemented', `unknown method ${method} for service ${service}`);
+}
+
+/** Throws a `GrpcError` for bytes that are not such a message. */
+export function requestOf<Request>(
+  described: { decode(bytes: Uint8Array): Request },
+  call: GrpcCall,
+): Request {
+  try {
+    return described.decode(call.request);
+  } catch (cause) {
+    throw new GrpcError('Internal', `the request cannot be read: ${textOf(cause)}`, { cause });
+  }
+}
+
+/** A method with one response. */
+export function unary<Request, Reply>(
+  request: { decode(bytes: Uint8Array): Request },
+  reply: { encode(value: Reply): Uint8Array },
+  answer: (asked: Request, call: GrpcCall) => Promise<Reply>,
+): GrpcHandler {
+  return async (call) => {
+    call.send(framed(reply.encode(await answer(requestOf(request, call), call))));
+    call.end('OK');
+  };
 }

@@ -4,6 +4,7 @@ import type { ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import { HTTP2_KEEPALIVE_MS, HTTP2_STREAMS_MAX } from '../http2-calls.ts';
 import type { ByteStream, Http2Exchange, Http2Headers, StreamListener } from '../world.ts';
+import { FRAME_HEAD_BYTES, relayed } from './empty-authority.ts';
 import { textsOf } from './http2.ts';
 import { plainBytes, takeSocket } from './stream.ts';
 
@@ -24,6 +25,7 @@ const PREFACE_MS_MAX = 10_000;
 export async function http2Server(
   stream: ByteStream,
   accepted: (exchange: Http2Exchange) => void,
+  authority?: 'may be empty',
 ): Promise<void> {
   const { performServerHandshake } = process.getBuiltinModule('node:http2');
   // The session needs the socket itself: over other streams, Node's HTTP/2 crashes the process when
@@ -32,11 +34,16 @@ export async function http2Server(
   const socket = takeSocket(stream);
   // Otherwise the connection would stay open after the peer has closed its side.
   socket.allowHalfOpen = false;
-  if (!(await beginsWithPreface(socket))) {
+  const mayLackName = authority !== undefined && stream.tls === undefined;
+  const head = await prefaceOf(socket, mayLackName ? FRAME_HEAD_BYTES : 0);
+  if (head === null) {
     socket.destroy();
     return;
   }
-  const session = performServerHandshake(socket, {
+  // Go's gRPC begins with settings that are empty. Envoy does not, and needs no relay.
+  const isRelayed = mayLackName && head.readUIntBE(PREFACE.length, 3) === 0;
+  const served = isRelayed ? await relayed(socket, PREFACE.length) : socket;
+  const session = performServerHandshake(served, {
     maxSessionMemory: SESSION_MEGABYTES_MAX,
     settings: { maxConcurrentStreams: HTTP2_STREAMS_MAX },
   });
@@ -60,27 +67,29 @@ export async function http2Server(
     else socket.once('close', () => resolve());
   });
   clearInterval(keepalive);
+  if (isRelayed) session.destroy();
 }
 
 /**
- * Whether the client speaks HTTP/2. A session takes much memory and does not notice every closed
- * connection, so only real clients get one.
+ * The preface and `more` bytes, which stay unread; `null` if the client does not speak HTTP/2. A
+ * session takes much memory and does not notice every closed connection, so only real clients get one.
  */
-function beginsWithPreface(socket: Socket): Promise<boolean> {
+function prefaceOf(socket: Socket, more: number): Promise<Buffer | null> {
   return new Promise((resolve) => {
-    const end = (speaks: boolean): void => {
+    const end = (head: Buffer | null): void => {
       clearTimeout(timer);
       socket.off('readable', look).off('close', gone);
-      resolve(speaks);
+      resolve(head);
     };
-    const gone = (): void => end(false);
+    const gone = (): void => end(null);
     const look = (): void => {
       // Fewer bytes than requested are returned only when the client has ended its side.
-      const head: Buffer | null = socket.read(PREFACE.length);
+      const head: Buffer | null = socket.read(PREFACE.length + more);
       if (head === null) return;
-      const speaks = head.equals(PREFACE);
+      const isWhole = head.length === PREFACE.length + more;
+      const speaks = isWhole && head.subarray(0, PREFACE.length).equals(PREFACE);
       if (speaks) socket.unshift(head);
-      end(speaks);
+      end(speaks ? head : null);
     };
     const timer = setTimeout(gone, PREFACE_MS_MAX);
     socket.on('error', () => {});

@@ -228,6 +228,12 @@ export function terraformProviderPeer(): Peer {
   return path === undefined ? { missing: 'no program in TERRAFORM_PROVIDER_CONSUL' } : { path };
 }
 
+/** A build of consul-dataplane, which no registry of the suite has. */
+export function dataplanePeer(): Peer {
+  const path = process.env['CONSUL_DATAPLANE_BIN'];
+  return path === undefined ? { missing: 'no program in CONSUL_DATAPLANE_BIN' } : { path };
+}
+
 function consulIn(variable: string): Peer {
   const path = process.env[variable];
   return path === undefined ? { missing: `no consul in ${variable}` } : ifItRuns(path);

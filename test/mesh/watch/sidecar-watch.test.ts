@@ -3,7 +3,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { KEPT_WITHOUT_STREAM_MS, Proxies } from '../../../actors/mesh/proxies.ts';
-import { NO_EXPOSED_CHECKS } from '../../../src/agent/local/exposed-checks.ts';
 import { SharedReads } from '../../../src/mesh/watch/shared-reads.ts';
 import type { ResourceSet } from '../../../src/mesh/xds/encoded.ts';
 import { CLUSTER_TYPE, ENDPOINT_TYPE, LISTENER_TYPE } from '../../../src/mesh/xds/envoy.ts';
@@ -47,7 +46,7 @@ async function started(registration: NodeService, prepare: (rpc: FakeServers) =>
   const clock = new ManualClock();
   const rpc = new FakeServers();
   const log = createMemoryLog();
-  const registered = { current: registration, exposed: NO_EXPOSED_CHECKS };
+  const registered = { current: registration };
   const seen: ResourceSet[] = [];
   rpc.set(CONNECT_CA_SIGN, () => IssuedCert.of({ CertPEM }));
   rpc.set(CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG, () => ({}));
@@ -72,7 +71,7 @@ async function started(registration: NodeService, prepare: (rpc: FakeServers) =>
     domain: 'consul',
     intentionsDefault: 'allow',
     registered: () => registered.current,
-    exposedChecks: () => registered.exposed,
+    checkPathsOf: () => [],
     agentAddress: '127.0.0.9',
   });
   const unfollow = proxies.follow('web-proxy', (resources) => seen.push(resources));

@@ -40,7 +40,7 @@ it('encodes only the characters of a refusal that gRPC does not permit', async (
 });
 
 it.each([
-  ['dataplane.DataplaneService/GetSupportedDataplaneFeatures', 'does not serve consul-dataplane'],
+  ['dataplane.DataplaneService/GetSupportedDataplaneFeatures', 'needs the address of a server'],
   ['internal.peerstream.PeerStreamService/StreamResources', 'has no cluster peering'],
 ])('names the missing part for %s', async (method, text) => {
   expect((await answerTo(`/hashicorp.consul.${method}`))['grpc-message']).toContain(text);

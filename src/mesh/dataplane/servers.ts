@@ -1,0 +1,79 @@
+/** `ServerDiscoveryService`: the servers to which a program without an agent can move. */
+
+import { sameValue } from '../../base/same-value.ts';
+import { serverOfMember } from '../../model/consul-tags.ts';
+import type { ConsensusFacts, Needs } from '../../server/endpoints/deps.ts';
+import { nodeById } from '../../state/store/read/catalog.ts';
+import { framed } from '../../wire/grpc/frames.ts';
+import { type GrpcHandler, type GrpcServices, requestOf } from '../../wire/grpc/services.ts';
+import { GrpcError } from '../../wire/grpc/status.ts';
+import { flag, message, repeated, text } from '../../wire/protobuf-message.ts';
+import { pause } from '../../world/pause.ts';
+import type { Keep, SharedReads } from '../watch/shared-reads.ts';
+import { requireToken, type TokenResolver, tokenOf } from './rights.ts';
+
+export interface ServerListDeps extends Needs<'store' | 'clock' | 'lanMembers'> {
+  readonly consensus: Pick<ConsensusFacts, 'view'>;
+  readonly acls?: TokenResolver;
+}
+
+export interface ReadyServer {
+  readonly id: string;
+  readonly address: string;
+  readonly wanAddress: string;
+  readonly version: string;
+}
+
+const WatchServersRequest = message({ wan: [1, flag] });
+const WatchServersResponse = message({
+  servers: [1, repeated(message({ id: [1, text], address: [2, text], version: [3, text] }))],
+});
+
+/** Members and raft's configuration are views, which wake no reader. */
+const LOOK_EVERY_MS = 1_000;
+
+/** The voters that gossip finds alive. A new server gets its vote when it has caught up. */
+export function readyServers(deps: ServerListDeps): readonly ReadyServer[] {
+  const { peers } = deps.consensus.view();
+  const voters = new Set(peers.filter(({ voter }) => voter).map(({ id }) => id));
+  const ready: ReadyServer[] = [];
+  for (const member of deps.lanMembers?.() ?? []) {
+    const server = member.status === 'alive' ? serverOfMember(member) : null;
+    if (server === null || !voters.has(server.id)) continue;
+    const { id, address, version } = server;
+    const wanAddress = nodeById(deps.store.view(), id)?.TaggedAddresses?.['wan'] || address;
+    ready.push({ id, address, wanAddress, version });
+  }
+  return ready.sort((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+/** All calls share one list, by `reads`. */
+export function serverDiscoveryService(deps: ServerListDeps, reads: SharedReads): GrpcServices {
+  const keep: Keep<readonly ReadyServer[]> = async (publish, signal) => {
+    // An empty list is not sent: it would leave the clients without a server to try.
+    let latest: readonly ReadyServer[] = [];
+    while (!signal.aborted) {
+      const servers = readyServers(deps);
+      if (servers.length > 0 && !sameValue(servers, latest)) {
+        latest = servers;
+        publish(servers);
+      }
+      await pause(deps.clock, LOOK_EVERY_MS);
+    }
+  };
+  const WatchServers: GrpcHandler = async (call) => {
+    const { wan } = requestOf(WatchServersRequest, call);
+    await requireToken(deps.acls, tokenOf(call));
+    if (call.signal.aborted) return;
+    const send = async (ready: readonly ReadyServer[]): Promise<void> => {
+      await requireToken(deps.acls, tokenOf(call));
+      const servers = ready.map((one) => ({ ...one, address: wan ? one.wanAddress : one.address }));
+      call.send(framed(WatchServersResponse.encode({ servers })));
+    };
+    const refuse = (error: unknown): void =>
+      error instanceof GrpcError ? call.end(error.code, error.message) : call.end('Internal');
+    const end = reads.share('ready servers', (ready) => void send(ready).catch(refuse), keep);
+    call.signal.addEventListener('abort', end, { once: true });
+  };
+  return { 'hashicorp.consul.serverdiscovery.ServerDiscoveryService': { WatchServers } };
+}
