@@ -25,6 +25,8 @@ import { wanfedTransportMachine } from './federation/wanfed-transport.ts';
 import { fsmMachine } from './fsm.ts';
 import { gatewayMachine } from './gateway/gateway.ts';
 import { gatewayRegistrationMachine } from './gateway/gateway-registration.ts';
+import { tunnelMachine } from './gateway/tunnel.ts';
+import { wayMachine } from './gateway/way.ts';
 import { poolMachine } from './gossip/pool.ts';
 import { autopilotMachine } from './leader/autopilot.ts';
 import { configBootstrapMachine } from './leader/config-bootstrap.ts';
@@ -106,5 +108,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   gatewayMachine,
   proxyWatchMachine,
   gatewayRegistrationMachine,
+  tunnelMachine,
+  wayMachine,
   demoMachine,
 ];

@@ -74,6 +74,7 @@ import { wanParts } from './pools.ts';
 import { type PrimaryParts, primaryParts } from './primary-parts.ts';
 import { dialerOf, type RpcParts, type ServerRpcParts, serverRpcParts } from './rpc-parts.ts';
 import { statusSources } from './status-parts.ts';
+import { withFarDials } from './way-parts.ts';
 
 export interface ServerParts {
   readonly rpc: ServerRpcParts & Pick<RpcParts, 'snapshots'>;
@@ -97,7 +98,8 @@ export interface ServerParts {
 }
 
 /** Rejects when the server port is taken or the WAN pool's sockets cannot be opened. */
-export async function serverParts(base: Foundation, fsm: Fsm): Promise<ServerParts> {
+export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerParts> {
+  const base: Foundation = withFarDials(given, () => picker.choices);
   await checkServerPort(base);
   const picker = gatewayPicker(base, () => fsm.store.view());
   const refusalOf = removedPeers(base, () => fsm.store.view());

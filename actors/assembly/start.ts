@@ -13,6 +13,7 @@ import type { ReadAgain } from '../../src/config/reload.ts';
 import { Role } from '../../src/federation/charter/role.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
 import { Warnings } from '../../src/federation/status/warnings.ts';
+import type { TunnelTrust } from '../../src/federation/ways/tunnel.ts';
 import { FetchLimit } from '../../src/rpc/fetch-limit.ts';
 import { Fsm } from '../../src/state/fsm/fsm.ts';
 import type { TlsMaterial } from '../../src/wire/tls/configurator.ts';
@@ -37,6 +38,7 @@ import { createAgentTls } from './agent-tls.ts';
 import type { Foundation } from './foundation.ts';
 import { agentTree, namesIn } from './tree.ts';
 import { INITIAL_VIEWS } from './views.ts';
+import { tunnelTrust } from './way-parts.ts';
 
 export interface StartRequest {
   readonly plan: AgentPlan;
@@ -62,6 +64,8 @@ export interface RunningAgent {
   readonly inspector: Inspector | undefined;
   /** The context of the HTTP API; it exists without a listener too. */
   readonly context: HttpContext;
+  /** For a gateway in the same process. */
+  readonly tunnelTrust: TunnelTrust;
   /**
    * Resolves with the reason when the tree has ended; rejects with a failure that the supervisors
    * could not contain.
@@ -117,7 +121,16 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
     ...(inspector === undefined ? {} : { inspect: inspector.inspect }),
   });
   const ended = root.ended.finally(() => inspector?.close()).then(() => ending);
-  return { plan, nodeId: base.nodeId, bus: base.bus, root, inspector, context, ended };
+  return {
+    plan,
+    nodeId: base.nodeId,
+    bus: base.bus,
+    root,
+    inspector,
+    context,
+    ended,
+    tunnelTrust: tunnelTrust(base),
+  };
 }
 
 async function openInspector({

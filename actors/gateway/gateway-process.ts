@@ -8,6 +8,8 @@ import type { Address } from '../../src/federation/gateway/instances.ts';
 import {
   blockedRegistration,
   type Registration,
+  reachedAt,
+  withTunnels,
 } from '../../src/federation/gateway/registration.ts';
 import type { GatewaySnapshot } from '../../src/federation/gateway/snapshot.ts';
 import { watchGateway } from '../../src/mesh/watch/gateway-watch.ts';
@@ -19,6 +21,7 @@ import { createProxyWatchActor } from '../mesh/proxy-watch.ts';
 import { createSupervisorActor, type Root, startRoot } from '../supervisor.ts';
 import { createGatewayActor } from './gateway.ts';
 import { createGatewayRegistrationActor } from './gateway-registration.ts';
+import type { TunnelSettings, Ways } from './ways.ts';
 
 /** Time beyond the drain limit in which the gateway can close its connections. */
 const SHUTDOWN_SLACK_MS = 2_000;
@@ -36,6 +39,8 @@ export interface GatewayProcessDeps {
   readonly exposesServers: boolean;
   /** Absent: the gateway is registered by other means. */
   readonly registration?: Registration;
+  /** Absent: the gateway has no certificate, and so no tunnels. */
+  readonly tunnels?: TunnelSettings | undefined;
   readonly drainMs: number;
   /** How many cores may carry bytes; one when absent. */
   readonly cores?: number;
@@ -46,11 +51,13 @@ export interface GatewayProcessDeps {
 
 export interface GatewayProcess extends Root {
   readonly counters: () => GatewayCounters;
+  readonly ways: () => Pick<Ways, 'reports' | 'tunnels' | 'limits'> | undefined;
 }
 
 /** Starts the gateway. `ended` rejects when it cannot listen, after a few attempts. */
 export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
-  const { world, log, agent, registration } = deps;
+  const { world, log, agent, tunnels } = deps;
+  const registration = deps.registration && withTunnels(deps.registration, tunnels);
   const bus = deps.bus ?? createBus({ clock: world.clock, log });
   const gateway = createGatewayActor({
     world,
@@ -62,6 +69,7 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
     mesh: agent.mesh,
     cores: deps.cores ?? 1,
     trouble: () => agent.trouble(),
+    tunnels,
   });
   const post = bus.postFor('proxy-watch');
   const watch = createProxyWatchActor<GatewaySnapshot>({
@@ -97,6 +105,7 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
                 agent,
                 registration,
                 blocked: blockedRegistration(registration),
+                reachedAt: (relay) => reachedAt(registration, relay),
                 log: log.child('gateway-registration'),
               }),
               { restart: 'transient', shutdownMs: DEREGISTER_LIMIT_MS },
@@ -116,5 +125,5 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
     bus,
     ...(deps.inspect ? { inspect: deps.inspect } : {}),
   });
-  return { ...root, counters: gateway.counters };
+  return { ...root, counters: gateway.counters, ways: gateway.ways };
 }

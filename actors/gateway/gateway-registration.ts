@@ -6,6 +6,7 @@ import {
   gatewayRegistrationMachine,
 } from '../../machines/gateway/gateway-registration.ts';
 import { textOf } from '../../src/base/errors/text.ts';
+import type { Address } from '../../src/federation/gateway/instances.ts';
 import { UnexpectedStatusError } from '../../src/wire/http/client.ts';
 import type { Log } from '../../src/world/log/log.ts';
 
@@ -26,6 +27,8 @@ export interface GatewayRegistrationDeps<Registration extends Registered> {
   readonly registration: Registration;
   /** Registered instead while the gateway cannot start to listen. */
   readonly blocked?: Registration;
+  /** Registered instead while the gateway is reached through a relay. */
+  readonly reachedAt?: (relay: Address) => Registration;
 }
 
 export function createGatewayRegistrationActor<Registration extends Registered>(
@@ -47,9 +50,9 @@ export function createGatewayRegistrationActor<Registration extends Registered>(
           );
         blocked = blocked?.then((written) => written || write()) ?? write();
       },
-      register: ({ self }) => {
+      register: ({ self, context: { relay } }) => {
         // The registration of a blocked gateway must not overtake this one.
-        const write = () => agent.register(registration);
+        const write = () => agent.register((relay && deps.reachedAt?.(relay)) ?? registration);
         (blocked?.then(write) ?? write()).then(
           () => tell(self, { type: 'registration.written' }),
           (error: unknown) => tell(self, { type: 'registration.failed', error: textOf(error) }),

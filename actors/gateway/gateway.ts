@@ -7,14 +7,18 @@ import { toError } from '../../src/base/errors/text.ts';
 import type { GatewayCounters } from '../../src/federation/gateway/counters.ts';
 import type { Address } from '../../src/federation/gateway/instances.ts';
 import type { MeshClient } from '../../src/federation/gateway/mesh-reads.ts';
-import { GatewayProxy, isLoopback } from '../../src/federation/gateway/proxy.ts';
+import { isLoopback } from '../../src/federation/gateway/onward.ts';
+import { GatewayProxy } from '../../src/federation/gateway/proxy.ts';
 import { buildRoutes, knownNames } from '../../src/federation/gateway/routes.ts';
 import { ServiceRoutes } from '../../src/federation/gateway/service-routes.ts';
+import type { GatewaySnapshot } from '../../src/federation/gateway/snapshot.ts';
+import { layoutOf } from '../../src/federation/ways/layout.ts';
 import type { GatewayTrouble } from '../../src/wire/wanfed/inquiry.ts';
 import { addressTest } from '../../src/world/filtered-network.ts';
 import type { JoinCores } from '../../src/world/join-types.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { Listener, Network, World } from '../../src/world/world.ts';
+import { type TunnelSettings, Ways } from './ways.ts';
 
 export interface GatewayDeps {
   readonly world: Pick<World, 'network' | 'clock'>;
@@ -30,6 +34,8 @@ export interface GatewayDeps {
   readonly cores: number;
   /** Why the agent cannot be read now. */
   readonly trouble: () => GatewayTrouble;
+  /** Absent: the gateway has no certificate, and dials the published addresses as an Envoy does. */
+  readonly tunnels?: TunnelSettings | undefined;
 }
 
 /** Maximum number of names in one log line. */
@@ -42,17 +48,48 @@ const NAMES_SHOWN_MAX = 20;
 export function createGatewayActor(deps: GatewayDeps): {
   readonly logic: typeof gatewayMachine;
   readonly counters: () => GatewayCounters;
+  readonly ways: () => Ways | undefined;
 } {
   const { world, log } = deps;
   const services = new ServiceRoutes(deps.mesh, world.clock);
   const cores = loggedCores(deps);
-  let proxy = createProxy(deps, services, cores);
+  let proxy = createProxy(deps, services, cores, undefined);
+  let ways: Ways | undefined;
+  let latest: GatewaySnapshot | undefined;
+  const followWays = (self: AnyActorRef, snapshot: GatewaySnapshot, tunnels: TunnelSettings) => {
+    const isSame =
+      snapshot.federationGateways === latest?.federationGateways && snapshot.shape === latest.shape;
+    latest = snapshot;
+    if (ways !== undefined && isSame) return;
+    const layout = layoutOf(snapshot, { own: deps.own, dialsOut: tunnels.dialsOut });
+    if (ways !== undefined) return ways.update(layout);
+    const made = new Ways(
+      {
+        ...tunnels,
+        parent: self,
+        log: log.child('ways'),
+        arrived: (stream, trail) => proxy.accept(stream, trail),
+        drop: (mustEnd) => proxy.drop(mustEnd),
+        moved: (address) =>
+          deps.post.send('gateway-registration', { type: 'relay.changed', address }),
+      },
+      layout,
+    );
+    const end = (): void => {
+      made.close();
+      ways = undefined;
+    };
+    self.subscribe({ complete: end, error: end });
+    ways = made;
+    proxy = createProxy(deps, services, cores, made);
+  };
   let listeners: readonly Listener[] = [];
   let shown = '';
   const logic = gatewayMachine.provide({
     actions: {
-      applyRoutes: (_, { snapshot }) => {
-        const routes = buildRoutes(snapshot, deps.own);
+      applyRoutes: ({ self }, { snapshot }) => {
+        if (deps.tunnels !== undefined) followWays(self, snapshot, deps.tunnels);
+        const routes = buildRoutes(snapshot, deps.own, ways === undefined ? 'none' : 'tunnels');
         proxy.update(routes, snapshot);
         services.update(snapshot);
         const names = knownNames(routes, NAMES_SHOWN_MAX);
@@ -90,12 +127,13 @@ export function createGatewayActor(deps: GatewayDeps): {
       closeListeners: () => {
         for (const listener of listeners) void listener.close();
         listeners = [];
+        ways?.leave();
       },
       drain: ({ self }, { timeoutMs }) => {
         const { active } = proxy.counters;
         if (active > 0) log.info('waits for open connections', { active, timeoutMs });
         void proxy.drain(timeoutMs).then(() => {
-          proxy = createProxy(deps, services, cores);
+          proxy = createProxy(deps, services, cores, undefined);
           tell(self, { type: 'drain.finished' });
         });
       },
@@ -104,7 +142,7 @@ export function createGatewayActor(deps: GatewayDeps): {
       },
     },
   });
-  return { logic, counters: () => proxy.counters };
+  return { logic, counters: () => proxy.counters, ways: () => ways };
 }
 
 function loggedCores({ cores: count, log }: GatewayDeps): JoinCores {
@@ -121,6 +159,7 @@ function createProxy(
   { world, log, own, trouble, proxySenders }: GatewayDeps,
   services: ServiceRoutes,
   cores: JoinCores,
+  ways: Ways | undefined,
 ): GatewayProxy {
   const loopback = own.find(({ host }) => isLoopback(host))?.host;
   return new GatewayProxy({
@@ -131,6 +170,7 @@ function createProxy(
     isProxySender: addressTest(proxySenders),
     services,
     cores,
+    ...(ways && { ways }),
     // The system uses this one by itself, and finds a port faster if it may also choose the address.
     ...(loopback === undefined || loopback === '127.0.0.1' ? {} : { loopback }),
   });

@@ -6,6 +6,7 @@
 
 import { setup } from 'xstate';
 import { doubledPauseMs } from '../../src/base/time.ts';
+import type { Address } from '../../src/federation/gateway/instances.ts';
 
 /** Pause between checks of the registration. */
 const LOOK_AGAIN_MS = 10_000;
@@ -18,6 +19,7 @@ const DEREGISTER_MAX_MS = 3_000;
 export type GatewayRegistrationEvent =
   | { readonly type: 'gateway.opened' }
   | { readonly type: 'gateway.blocked' }
+  | { readonly type: 'relay.changed'; readonly address: Address | undefined }
   | { readonly type: 'registration.written' }
   | { readonly type: 'registration.failed'; readonly error: string }
   | { readonly type: 'registration.found' }
@@ -29,6 +31,9 @@ export type GatewayRegistrationEvent =
 export interface GatewayRegistrationContext {
   /** Failures in a row. */
   readonly failures: number;
+  readonly relay: Address | undefined;
+  /** The relay has changed since the last request began. */
+  readonly isOutdated: boolean;
 }
 
 const s = setup({
@@ -45,6 +50,7 @@ const s = setup({
     reportFailure: (_, _params: { readonly error: string; readonly failures: number }) => {},
     reportLost: () => {},
   },
+  guards: { isOutdated: ({ context }) => context.isOutdated },
   delays: {
     lookAgain: LOOK_AGAIN_MS,
     retry: ({ context }) => doubledPauseMs(context.failures, RETRY_FIRST_MS, RETRY_MAX_MS),
@@ -70,7 +76,14 @@ const forgetFailures = s.assign(() => ({ failures: 0 }));
 
 export const gatewayRegistrationMachine = s.createMachine({
   id: 'gateway-registration',
-  context: { failures: 0 },
+  context: { failures: 0, relay: undefined, isOutdated: false },
+  on: {
+    'relay.changed': {
+      actions: s.assign(({ event }) =>
+        event.type === 'relay.changed' ? { relay: event.address, isOutdated: true } : {},
+      ),
+    },
+  },
   initial: 'waiting',
   states: {
     /** Waits until the gateway listens. */
@@ -87,7 +100,7 @@ export const gatewayRegistrationMachine = s.createMachine({
       },
     },
     registering: {
-      entry: 'register',
+      entry: [s.assign({ isOutdated: false }), 'register'],
       on: {
         'registration.written': {
           target: 'registered',
@@ -106,6 +119,7 @@ export const gatewayRegistrationMachine = s.createMachine({
       on: { shutdown: 'deregistering' },
     },
     registered: {
+      always: { guard: 'isOutdated', target: 'registering' },
       after: { lookAgain: 'looking' },
       on: {
         // The gateway was restarted, perhaps with other addresses.

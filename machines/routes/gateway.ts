@@ -3,6 +3,7 @@
  * watch, and both report their listeners to their registration.
  */
 
+import type { Address } from '../../src/federation/gateway/instances.ts';
 import type { GatewaySnapshot } from '../../src/federation/gateway/snapshot.ts';
 import type { Endpoint } from '../../src/world/world.ts';
 import type { RouteShape } from './shape.ts';
@@ -14,6 +15,8 @@ export interface GatewayMessages {
   'gateway.opened': { readonly endpoints: readonly Endpoint[] };
   /** The gateway does not listen, because its token may not read the servers. */
   'gateway.blocked': Record<never, never>;
+  /** The relay at which a gateway that only dials out can be reached; `undefined`: at none. */
+  'relay.changed': { readonly address: Address | undefined };
 }
 
 export const GATEWAY_ROUTES = [
@@ -34,6 +37,12 @@ export const GATEWAY_ROUTES = [
     type: 'gateway.blocked',
     to: 'gateway-registration',
     why: 'a gateway whose token lacks rights is registered as critical, so that servers can say why',
+  },
+  {
+    from: 'gateway',
+    type: 'relay.changed',
+    to: 'gateway-registration',
+    why: 'Consul and Envoy reach a gateway that only dials out at the address of its relay',
   },
   {
     from: 'connect-proxy',

@@ -131,7 +131,7 @@ export function readCertificate(pem: string): X509Certificate | undefined {
   }
 }
 
-function keyFits(certificate: X509Certificate, keyPem: string): boolean {
+export function keyFits(certificate: X509Certificate, keyPem: string): boolean {
   try {
     return certificate.checkPrivateKey(createPrivateKey(keyPem));
   } catch {

@@ -66,25 +66,30 @@ export const RedeemRequest = struct({
 export type RedeemRequest = TypeOf<typeof RedeemRequest>;
 
 /** What a host gets for its invitation. It contains no private key. */
-export const Grant = struct({
-  Primary: str,
-  PrimaryGateways: list(str),
-  /** Gossip addresses of the servers, for a new node. */
-  Servers: list(str),
-  GossipKey: str,
-  /** The CA certificates to trust. */
-  Authorities: list(str),
-  /** For a new node; a datacenter signs for itself. */
-  Certificate: str,
-  CertificateLifeMs: u64,
-  /** The CA of the host's datacenter, cross-signed by `Endorser`. */
-  Endorsement: str,
-  /** Consul servers trust it, and with it the datacenters that join after them. */
-  Endorser: str,
-  AgentToken: str,
-  GatewayToken: str,
-  ReplicationToken: str,
-});
+export const Grant = struct(
+  {
+    Primary: str,
+    PrimaryGateways: list(str),
+    /** Gossip addresses of the servers, for a new node. */
+    Servers: list(str),
+    GossipKey: str,
+    /** The CA certificates to trust. */
+    Authorities: list(str),
+    /** For a new node; a datacenter signs for itself. */
+    Certificate: str,
+    CertificateLifeMs: u64,
+    /** The CA of the host's datacenter, cross-signed by `Endorser`. */
+    Endorsement: str,
+    /** Consul servers trust it, and with it the datacenters that join after them. */
+    Endorser: str,
+    AgentToken: str,
+    GatewayToken: str,
+    ReplicationToken: str,
+    /** For a new server: its datacenter only dials out, so it runs such a gateway too. */
+    DialsOut: bool,
+  },
+  { omitEmpty: ['DialsOut'] },
+);
 export type Grant = TypeOf<typeof Grant>;
 
 export const RedeemReply = struct({

@@ -83,6 +83,10 @@ export interface ByteStream {
   resume(): void;
   /** Bytes accepted by `write` and not yet handed to the system. */
   readonly bufferedBytes: number;
+  /** From now on, a chunk is valid only during the call of `data`. Only for `Network.join`. */
+  lendChunks?(): void;
+  /** From now on, `write` keeps no reference to its chunk. */
+  copyWrites?(): void;
 }
 
 /** The result of a TLS handshake. */
@@ -152,6 +156,8 @@ export interface TlsClientOptions {
    * and identity, if the server is this program. A session ends before any certificate of either side.
    */
   readonly resumes?: true;
+  /** The reader needs each chunk only during the call of `data`, which is faster. */
+  readonly lends?: true;
 }
 
 export interface TlsServerOptions {
@@ -164,6 +170,8 @@ export interface TlsServerOptions {
   readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
   readonly ciphers?: string;
   readonly handshakeTimeoutMs: number;
+  /** As for a client. */
+  readonly lends?: true;
 }
 
 export interface ConnectOptions {
@@ -177,8 +185,8 @@ export interface ConnectOptions {
 }
 
 /**
- * The stream is meant for `Network.join`, which is then faster. It cannot carry TLS itself; with
- * `join-tls`, the other stream does.
+ * The stream is meant for `Network.join`, which is then faster. With `join-tls`, the other
+ * stream carries TLS.
  */
 export type StreamUse = 'join' | 'join-tls';
 

@@ -7,7 +7,7 @@ import { placeGateway } from '../../src/cli/federated/gateway-place.ts';
 import { loadNodePlan } from '../../src/cli/federated/plan.ts';
 import { untilGatewayListens, untilTokenIsKnown } from '../../src/cli/federated/readiness.ts';
 import { type Invitation, readInvitation } from '../../src/federation/joining/invitation.ts';
-import { ManagedNode, NodeFolder } from '../../src/federation/joining/node-folder.ts';
+import { hasGateway, ManagedNode, NodeFolder } from '../../src/federation/joining/node-folder.ts';
 import { nodeSettings } from '../../src/federation/joining/settings.ts';
 import { found, foundAgainIfEmpty, join } from '../../src/federation/joining/setup.ts';
 import { createMemoryLog } from '../../src/world/log/log.ts';
@@ -33,13 +33,20 @@ export class InvitedHost {
   readonly #simulation: Simulation;
   readonly #address: string;
   readonly #wanAddress: string;
+  readonly #dialsOut: boolean;
   #running: { readonly agent: RunningAgent; readonly gone: AbortController } | undefined;
 
-  constructor(simulation: Simulation, name: string, address: string, gateway: 'gateway' | 'none') {
+  constructor(
+    simulation: Simulation,
+    name: string,
+    address: string,
+    gateway: 'gateway' | 'dials out' | 'none',
+  ) {
     this.name = name;
     this.#simulation = simulation;
     this.#address = address;
-    this.#wanAddress = gateway === 'none' ? '' : `${address}:8443`;
+    this.#wanAddress = gateway === 'gateway' ? `${address}:8443` : '';
+    this.#dialsOut = gateway === 'dials out';
     this.host = simulation.host({ name, addresses: [{ address, segment: 'all' }] });
   }
 
@@ -88,10 +95,10 @@ export class InvitedHost {
     this.#running = { agent, gone };
     const waiting = { agent, record: managed.record, clock: world.clock, log, signal: gone.signal };
     await untilTokenIsKnown(waiting);
-    if (this.#wanAddress === '') return;
+    if (!hasGateway(managed.record)) return;
     const client = this.#client((await files.read('gatewayToken')).trim());
     const place = await placeGateway(world, plan, managed.record);
-    startOwnGateway({ world, log, place, client });
+    startOwnGateway({ world, log, place, client, trust: agent.tunnelTrust });
     await untilGatewayListens(waiting);
   }
 
@@ -138,6 +145,12 @@ export class InvitedHost {
   }
 
   #place(datacenter: string) {
-    return { datacenter, node: this.name, address: this.#address, wanAddress: this.#wanAddress };
+    return {
+      datacenter,
+      node: this.name,
+      address: this.#address,
+      wanAddress: this.#wanAddress,
+      ...(this.#dialsOut && { dialsOut: true }),
+    };
   }
 }

@@ -29,6 +29,7 @@ import {
 } from '../gateway-flags.ts';
 import { inspectAddress, inspectFlags } from '../inspect-flags.ts';
 import { PROXY_SENDERS_FLAG, proxySendersOf } from '../proxy-senders.ts';
+import { TUNNEL_FLAGS, tunnelsOf } from '../tunnel-flags.ts';
 
 const DEFAULT_DRAIN = '10s';
 const DEFAULT_CORES_MAX = 8;
@@ -48,6 +49,7 @@ export interface GatewaySurroundings {
 const FLAGS: readonly FlagSpec[] = [
   ...GATEWAY_FLAGS,
   PROXY_SENDERS_FLAG,
+  ...TUNNEL_FLAGS,
   {
     name: 'drain-time',
     kind: 'duration',
@@ -88,6 +90,7 @@ Run it beside an agent that you have configured yourself. "mobius start
       const drainMs = durationMs(flags, 'drain-time', DEFAULT_DRAIN);
       const cores = coresOf(flags, surroundings.hostCores ?? 1);
       const proxySenders = proxySendersOf(flags) ?? [];
+      const tunnels = await tunnelsOf(flags, world);
       const log = surroundings.openLog();
       const client = await openHttpClient(flags, terminal, world.disk);
       const agent = createAgentClient({ client, clock: world.clock, log });
@@ -108,6 +111,7 @@ Run it beside an agent that you have configured yourself. "mobius start
         drainMs,
         cores,
         proxySenders,
+        tunnels,
         bus,
         ...inspect,
         ...setup,

@@ -131,7 +131,10 @@ async function invite(
   });
   terminal.err(
     `Invitation ${invited.ID} for the ${kind} ${invited.Name} works once, until ${invited.ExpiresAt}. Keep it secret.\n` +
-      `On the new host: ${commandLine(start)}\n`,
+      `On the new host: ${commandLine(start)}\n` +
+      (kind === 'datacenter'
+        ? 'Without -wan-address it only dials out, and needs no open port.\n'
+        : ''),
   );
   return 0;
 }

@@ -10,7 +10,7 @@ import type { Disk } from '../../world/world.ts';
 import { CommandError } from '../command.ts';
 import { PROXY_SENDERS_FLAG } from '../proxy-senders.ts';
 
-const GATEWAY_PORT = 8443;
+export const GATEWAY_PORT = 8443;
 const LIFE_MIN_MS = 30 * SECOND_MS;
 const LIFE_MAX_MS = 3650 * DAY_MS;
 
@@ -19,6 +19,11 @@ export const FEDERATION_FLAGS: readonly FlagSpec[] = [
     name: 'wan-address',
     kind: 'string',
     help: 'HOST:PORT at which other datacenters reach this host. Runs a gateway, with TLS and ACLs.',
+  },
+  {
+    name: 'dial-out',
+    kind: 'bool',
+    help: 'Run a gateway that only dials out, in place of -wan-address. The default of a new datacenter without one.',
   },
   {
     name: 'gateway-address',

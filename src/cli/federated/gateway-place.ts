@@ -5,26 +5,27 @@ import { splitHostPort } from '../../base/text/host-port.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import type { AgentPlan } from '../../config/plan.ts';
 import type { Address } from '../../federation/gateway/instances.ts';
-import type { NodeRecord } from '../../federation/joining/node-folder.ts';
+import { hasGateway, type NodeRecord } from '../../federation/joining/node-folder.ts';
 import { isUnspecified } from '../../world/addresses.ts';
 import { codeOf } from '../../world/errors.ts';
 import { checkFreePort } from '../../world/free-port.ts';
 import type { Network, World } from '../../world/world.ts';
 import { CommandError } from '../command.ts';
+import { GATEWAY_PORT } from './flags.ts';
 
 /** A start does not wait longer for the addresses of its own public name. */
 const LOOKUP_MS = 3 * SECOND_MS;
 
 export type AddressOptions = Pick<
   NodeRecord,
-  'address' | 'wanAddress' | 'gatewayAddress' | 'proxyProtocolFrom'
+  'address' | 'wanAddress' | 'dialsOut' | 'gatewayAddress' | 'proxyProtocolFrom'
 >;
 
 export interface GatewayPlace {
   readonly listenAt: readonly Address[];
   /** Published for the local datacenter. */
   readonly lan: Address;
-  /** Published for the other datacenters. */
+  /** Published for the other datacenters; '' if the gateway only dials out. */
   readonly wanAddress: string;
   /** Where this host reaches `lan`. It differs if the advertised address is one of a NAT. */
   readonly local: Address;
@@ -36,13 +37,16 @@ export interface GatewayPlace {
 /** `-gateway-address` with the port that applies; its host is '' if it has none. */
 export function desiredListener({ wanAddress, gatewayAddress = '' }: AddressOptions): Address {
   if (/^:\d+$|^[^:]+:\d+$|\]:\d+$/.test(gatewayAddress)) return splitHostPort(gatewayAddress);
-  return { host: gatewayAddress, port: splitHostPort(wanAddress).port };
+  return {
+    host: gatewayAddress,
+    port: wanAddress === '' ? GATEWAY_PORT : splitHostPort(wanAddress).port,
+  };
 }
 
 /** Finds the most common mistakes before an invitation is spent, or a flag is remembered. */
 export async function checkAddresses(network: Network, options: AddressOptions): Promise<void> {
-  const { address, wanAddress } = options;
-  const { host, port } = wanAddress === '' ? { host: '', port: 0 } : desiredListener(options);
+  const { address } = options;
+  const { host, port } = hasGateway(options) ? desiredListener(options) : { host: '', port: 0 };
   if (address !== '') await checkListener(network, { host: address, port }, 'address');
   if (host !== '') await checkListener(network, { host, port }, 'gateway-address');
 }
@@ -78,7 +82,10 @@ export async function placeGateway(
   const isEverywhere = named.length === 0 || (desired !== '' && isUnspecified(desired));
   const hosts = isEverywhere ? [desired || '0.0.0.0'] : named;
   for (const host of hosts) await checkListener(network, { host, port }, 'gateway-address');
-  const more = desired === '' && !isEverywhere ? await ownAddressesOf(world, wanAddress) : [];
+  const more =
+    desired === '' && !isEverywhere && wanAddress !== ''
+      ? await ownAddressesOf(world, wanAddress)
+      : [];
   const failures: string[] = [];
   for (const address of more.filter((one) => !hosts.includes(one))) {
     await checkFreePort(network, { address, port }).then(

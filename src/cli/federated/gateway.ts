@@ -13,6 +13,7 @@ import {
 import { makeRegistration } from '../../federation/gateway/registration.ts';
 import { addressText } from '../../federation/gateway/routes.ts';
 import { GATEWAY_SERVICE } from '../../federation/joining/access.ts';
+import type { TunnelTrust } from '../../federation/ways/tunnel.ts';
 import { isUnspecified } from '../../world/addresses.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { World } from '../../world/world.ts';
@@ -27,9 +28,10 @@ export interface OwnGateway {
   readonly place: GatewayPlace;
   /** For the HTTP API of the server, with the token of the gateway. */
   readonly client: AgentClientOptions['client'];
+  readonly trust: TunnelTrust;
 }
 
-export function startOwnGateway({ world, log, place, client }: OwnGateway): GatewayProcess {
+export function startOwnGateway({ world, log, place, client, trust }: OwnGateway): GatewayProcess {
   const { listenAt, lan, local, wanAddress, proxySenders } = place;
   const listeners = listenAt.map(addressText);
   const address = addressText(lan);
@@ -52,7 +54,8 @@ export function startOwnGateway({ world, log, place, client }: OwnGateway): Gate
     // It ends only with its node. Other datacenters must keep its address for the next start.
     agent: { ...agent, deregister: async () => {} },
     listenAt,
-    own: [lan, ...specific, splitHostPort(wanAddress)],
+    own: [lan, ...specific, ...(wanAddress === '' ? [] : [splitHostPort(wanAddress)])],
+    tunnels: { world, trust, dialsOut: wanAddress === '' },
     proxySenders,
     exposesServers: true,
     registration: { ...registration, Check: { ...registration.Check, TCP: addressText(local) } },

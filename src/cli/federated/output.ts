@@ -29,7 +29,8 @@ function suggestions(
 function gatewayText({ gateway }: FederatedFacts): string | undefined {
   if (gateway === undefined) return undefined;
   const listeners = gateway.listenAt.map(({ host, port }) => joinHostPort(host, port));
-  return `${listeners.join(' and ')}, for other datacenters ${gateway.wanAddress}`;
+  const far = gateway.wanAddress && `for other datacenters ${gateway.wanAddress}`;
+  return `${listeners.join(' and ')}, ${far || 'only dials out to other datacenters'}`;
 }
 
 export function federatedWelcome(facts: FederatedFacts): string {

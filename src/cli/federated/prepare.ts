@@ -12,8 +12,9 @@ import {
   nameViolation,
   readInvitation,
 } from '../../federation/joining/invitation.ts';
-import { ManagedNode, NodeFolder } from '../../federation/joining/node-folder.ts';
+import { hasGateway, ManagedNode, NodeFolder } from '../../federation/joining/node-folder.ts';
 import { found, foundAgainIfEmpty, join, type Place } from '../../federation/joining/setup.ts';
+import { withProxy } from '../../federation/ways/far-dial.ts';
 import { codeOf } from '../../world/errors.ts';
 import type { World } from '../../world/world.ts';
 import type { StartSurroundings } from '../agent-process.ts';
@@ -22,7 +23,7 @@ import { PROXY_SENDERS_FLAG, proxySendersOf } from '../proxy-senders.ts';
 import { addressOf, certificateLifeOf, gatewayAddressOf, wanAddressOf } from './flags.ts';
 import { type AddressOptions, checkAddresses } from './gateway-place.ts';
 
-const GATEWAY_FLAGS = ['wan-address', 'gateway-address', PROXY_SENDERS_FLAG.name];
+const GATEWAY_FLAGS = ['wan-address', 'dial-out', 'gateway-address', PROXY_SENDERS_FLAG.name];
 
 export interface StartOrder {
   readonly flags: Flags;
@@ -97,17 +98,18 @@ async function newNode(
   const lifeMs = certificateLifeOf(flags) ?? CERTIFICATE_LIFE_MS;
   refuseForRole(invitation?.kind ?? 'server', flags);
   await checkedOptions(world, flags, place);
-  if (invitation === undefined) return found(world, files, place, lifeMs);
-  if (invitation.kind === 'datacenter' && place.wanAddress === '') {
-    throw new CommandError(
-      `A new datacenter needs -wan-address: the HOST:PORT at which ${invitation.host} reaches this host.`,
-    );
+  if (invitation === undefined && place.wanAddress === '') {
+    throw new CommandError('The first datacenter needs -wan-address: the others dial it.');
   }
-  return join(world, files, place, invitation).catch((error: unknown) => {
-    if (error instanceof JoinRefusal || codeOf(error) !== undefined) throw error;
-    const text = `Cannot join: ${textOf(error)}.\nCheck that this host reaches that address, then run the same command again.`;
-    throw new CommandError(text, { cause: error });
-  });
+  if (invitation === undefined) return found(world, files, place, lifeMs);
+  const isFar = invitation.kind === 'datacenter' && place.dialsOut;
+  return join(isFar ? withProxy(world) : world, files, place, invitation).catch(
+    (error: unknown) => {
+      if (error instanceof JoinRefusal || codeOf(error) !== undefined) throw error;
+      const text = `Cannot join: ${textOf(error)}.\nCheck that this host reaches that address, then run the same command again.`;
+      throw new CommandError(text, { cause: error });
+    },
+  );
 }
 
 function placeOf(flags: Flags, hostname: string, invitation: Invitation | undefined): Place {
@@ -131,19 +133,26 @@ function placeOf(flags: Flags, hostname: string, invitation: Invitation | undefi
     node: name('node'),
     address: addressOf(flags) ?? '',
     wanAddress: wanAddressOf(flags) ?? '',
+    ...(invitation?.kind === 'datacenter' && !flags.has('wan-address') && { dialsOut: true }),
   };
 }
 
 /** The addresses of the flags, or else those of the last start. Throws if they cannot be used. */
 async function checkedOptions({ network }: World, flags: Flags, before: AddressOptions) {
+  if (flags.bool('dial-out') && flags.has('wan-address')) {
+    throw new CommandError('A gateway with -dial-out has no -wan-address: leave one of them out.');
+  }
+  const wanAddress = flags.bool('dial-out') ? '' : (wanAddressOf(flags) ?? before.wanAddress);
+  const dialsOut = flags.has('dial-out') ? flags.bool('dial-out') : before.dialsOut;
   const options = {
     address: addressOf(flags) ?? before.address,
-    wanAddress: wanAddressOf(flags) ?? before.wanAddress,
+    wanAddress,
+    dialsOut: (wanAddress === '' && dialsOut) || undefined,
     gatewayAddress: gatewayAddressOf(flags) ?? before.gatewayAddress,
     proxyProtocolFrom: proxySendersOf(flags) ?? before.proxyProtocolFrom,
   };
-  const stray = GATEWAY_FLAGS.find((name) => flags.has(name));
-  if (options.wanAddress === '' && stray !== undefined) {
+  const stray = GATEWAY_FLAGS.find((name) => name !== 'dial-out' && flags.has(name));
+  if (!hasGateway(options) && stray !== undefined) {
     throw new CommandError(`-${stray} is for a gateway, and this node has none: add -wan-address.`);
   }
   await checkAddresses(network, options);

@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import { blank, commandLine, mobius } from '../../base/shell/command.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
-import { ManagedNode, NodeFolder } from '../../federation/joining/node-folder.ts';
+import { hasGateway, ManagedNode, NodeFolder } from '../../federation/joining/node-folder.ts';
 import { nodeSettings } from '../../federation/joining/settings.ts';
 import { isUnspecified } from '../../world/addresses.ts';
 import type { StartSurroundings } from '../agent-process.ts';
@@ -31,7 +31,7 @@ export async function printConfig(
     '',
     `  ${commandLine(agent, program)}`,
   ];
-  if (record.wanAddress !== '') lines.push(`  ${commandLine(gatewayCommand(node), program)}`);
+  if (hasGateway(record)) lines.push(`  ${commandLine(gatewayCommand(node), program)}`);
   lines.push(
     '',
     '"agent" does not invite, renew its certificate ("tls cert renew" does), or learn the CAs of new datacenters.',
@@ -49,7 +49,11 @@ function gatewayCommand({ record, files }: ManagedNode) {
     register: true,
     'expose-servers': true,
     address: joinHostPort(lan, port),
-    'wan-address': record.wanAddress,
+    'wan-address': record.wanAddress || false,
+    'dial-out': record.wanAddress === '',
+    'tunnel-ca-file': files.path('trusted'),
+    'tunnel-cert-file': files.path('certificate'),
+    'tunnel-key-file': files.path('key'),
     'bind-address': record.gatewayAddress
       ? hosts.map((one, at) => `start-${at}=${joinHostPort(one, port)}`)
       : [],

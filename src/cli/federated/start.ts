@@ -7,7 +7,7 @@ import { textOf } from '../../base/errors/text.ts';
 import type { Fragment } from '../../config/fragment.ts';
 import type { AgentPlan } from '../../config/plan.ts';
 import { type ReadAgain, readAgain } from '../../config/reload.ts';
-import type { ManagedNode } from '../../federation/joining/node-folder.ts';
+import { hasGateway, type ManagedNode } from '../../federation/joining/node-folder.ts';
 import { nodeSettings } from '../../federation/joining/settings.ts';
 import { HttpClient } from '../../wire/http/client.ts';
 import type { Log } from '../../world/log/log.ts';
@@ -124,7 +124,7 @@ async function run(
 }
 
 async function gatewayOf(world: World, plan: AgentPlan, { record }: ManagedNode) {
-  if (record.wanAddress === '') return undefined;
+  if (!hasGateway(record)) return undefined;
   if (plan.ports.http === null || plan.addresses.http[0]?.startsWith('unix:')) {
     throw new CommandError(
       'The gateway needs the HTTP API: keep ports.http, and an IP address first in addresses.http.',
@@ -163,7 +163,7 @@ async function accompany(
       const token = (await files.read('gatewayToken')).trim();
       if (over.signal.aborted) return undefined;
       client = new HttpClient({ url: apiOf(agent.plan), token, verify: true });
-      gateway = startOwnGateway({ world, log, place, client });
+      gateway = startOwnGateway({ world, log, place, client, trust: agent.tunnelTrust });
     }
     const steps = [known, gateway && untilGatewayListens(waiting)];
     void Promise.all(steps).then(() => over.signal.aborted || ready());

@@ -59,12 +59,13 @@ export interface AgentFacts {
   readonly datacenter: string;
   /** Without the trailing dot. */
   readonly domain: string;
+  readonly primary?: string;
 }
 
 const DEFAULT_DOMAIN = 'consul';
 
 const self = z.object({
-  Config: z.object({ Datacenter: z.string() }),
+  Config: z.object({ Datacenter: z.string(), PrimaryDatacenter: z.optional(z.string()) }),
   DebugConfig: z.nullish(z.object({ DNSDomain: z.optional(z.string()) })),
 });
 
@@ -74,6 +75,7 @@ export function parseSelf(body: unknown): AgentFacts {
   return {
     datacenter: Config.Datacenter.toLowerCase(),
     domain: (DebugConfig?.DNSDomain || DEFAULT_DOMAIN).replace(/\.$/, ''),
+    ...(Config.PrimaryDatacenter && { primary: Config.PrimaryDatacenter.toLowerCase() }),
   };
 }
 

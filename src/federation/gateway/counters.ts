@@ -24,6 +24,7 @@ export type RefusalReason =
   | 'no name'
   | 'unknown name'
   | 'unreachable'
+  | 'no way'
   | 'too many'
   | 'closing';
 
@@ -58,6 +59,7 @@ export function createCounters(): MutableCounters {
       'no name': 0,
       'unknown name': 0,
       unreachable: 0,
+      'no way': 0,
       'too many': 0,
       closing: 0,
     },

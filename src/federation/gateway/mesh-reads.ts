@@ -2,6 +2,7 @@
 
 import * as z from 'zod/mini';
 import { textOf } from '../../base/errors/text.ts';
+import { readShape, SHAPE_NAME } from '../../model/shape.ts';
 import type { AgentHttp, Outages } from '../../wire/http/agent-client.ts';
 import { api } from '../../wire/http/api.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
@@ -37,6 +38,7 @@ const resolvers = z.nullable(
       Name: z.string(),
       DefaultSubset: z.optional(z.string()),
       Subsets: z.nullish(z.record(z.string(), subset)),
+      Meta: z.nullish(z.record(z.string(), z.unknown())),
     }),
   ),
 );
@@ -88,7 +90,7 @@ export function createMeshClient(agent: AgentHttp): MeshClient {
 /** Only the subsets: the built-in gateway has its own timeouts and order of instances. */
 function parseResolvers(body: unknown): ReadonlyMap<string, Resolver> {
   return new Map(
-    (resolvers.parse(body) ?? []).map(({ Name, DefaultSubset = '', Subsets }) => {
+    (resolvers.parse(body) ?? []).map(({ Name, DefaultSubset = '', Subsets, Meta }) => {
       const subsets = Object.entries(Subsets ?? {}).map(
         ([name, { Filter = '', OnlyPassing = false }]) =>
           [name, { filter: Filter, onlyPassing: OnlyPassing }] as const,
@@ -98,6 +100,7 @@ function parseResolvers(body: unknown): ReadonlyMap<string, Resolver> {
         subsets: Object.fromEntries(subsets),
         connectTimeoutMs: 0,
         loadBalancer: { policy: '', choiceCount: 0 },
+        ...(Name === SHAPE_NAME && { shape: readShape(Meta ?? {}).shape }),
       };
       return [Name, resolver];
     }),

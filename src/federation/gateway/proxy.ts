@@ -4,8 +4,8 @@
  * cannot decrypt the traffic. It also answers inquiries about its routes.
  */
 
+import { TUNNEL_ALPN } from '../../wire/tunnel/messages.ts';
 import {
-  addressTag,
   encodeNote,
   type GatewayNote,
   type GatewayTrouble,
@@ -17,9 +17,9 @@ import type { JoinCores, Joined, JoinListener } from '../../world/join-types.ts'
 import type { Log } from '../../world/log/log.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../world/log/repeats.ts';
 import type { ByteStream, Clock, Network, TimerId } from '../../world/world.ts';
+import type { RelaySlot } from '../ways/relay-limits.ts';
 import { Candidates } from './candidates.ts';
 import { type ClientHello, ClientHelloReader } from './client-hello.ts';
-import { connectResultOf } from './connect-result.ts';
 import {
   createCounters,
   type GatewayCounters,
@@ -27,24 +27,26 @@ import {
   type RefusalReason,
 } from './counters.ts';
 import { type GatewayIdentity, noteFor, type Question } from './inquiries.ts';
-import type { Address } from './instances.ts';
 import { GATEWAY_LIMITS, type GatewayLimits } from './limits.ts';
+import {
+  connectOnward,
+  hopsOf,
+  type Passage,
+  type Trail,
+  tryOnward,
+  type WayFinder,
+  wayRefusalText,
+} from './onward.ts';
 import { readProxyHeader } from './proxy-header.ts';
 import { RouteOutages } from './route-outages.ts';
-import {
-  addressText,
-  findRoute,
-  knownNames,
-  NO_ROUTES,
-  type Route,
-  type RouteTable,
-} from './routes.ts';
+import { findRoute, knownNames, NO_ROUTES, type Route, type RouteTable } from './routes.ts';
 import type { ServiceRoutes } from './service-routes.ts';
 
 /** Maximum number of known names in the warning about an unknown one. */
 const NAMES_SHOWN_MAX = 12;
 
 const NO_BYTES = new Uint8Array(0);
+const NO_TRAIL: Trail = [];
 
 export interface GatewayProxyOptions {
   readonly network: Pick<Network, 'connectTcp' | 'join'>;
@@ -65,6 +67,8 @@ export interface GatewayProxyOptions {
   readonly trouble?: () => GatewayTrouble;
   /** Whether a sender may begin with a PROXY header; it need not. Absent: none may. */
   readonly isProxySender?: AddressTest;
+  /** Absent: the addresses of a route are dialed, and no tunnel is accepted. */
+  readonly ways?: WayFinder;
 }
 
 export class GatewayProxy {
@@ -110,8 +114,8 @@ export class GatewayProxy {
     this.#routes = routes;
   }
 
-  /** Handles an accepted connection. */
-  accept(stream: ByteStream): void {
+  /** Handles an accepted connection, or one that a tunnel has brought. */
+  accept(stream: ByteStream, trail = NO_TRAIL): void {
     this.#counters.accepted += 1;
     if (this.#drained !== undefined) {
       this.#turnAway(stream, 'closing');
@@ -123,7 +127,7 @@ export class GatewayProxy {
       this.#turnAway(stream, 'too many');
       return;
     }
-    const connection = new Connection(stream, this.#shared);
+    const connection = new Connection(stream, trail, this.#shared);
     this.#connections.add(connection);
     connection.start();
   }
@@ -146,6 +150,13 @@ export class GatewayProxy {
   /** Closes all connections immediately. */
   destroy(): void {
     for (const connection of [...this.#connections]) connection.destroy();
+  }
+
+  /** Closes some of the connections to other datacenters. */
+  drop(mustEnd: (passage: Passage) => boolean): void {
+    for (const connection of this.#connections) {
+      if (connection.passage !== undefined && mustEnd(connection.passage)) connection.destroy();
+    }
   }
 
   #routeFor(hello: ClientHello, caller: Caller): Route | RefusalReason {
@@ -209,7 +220,9 @@ interface ConnectionOptions extends GatewayProxyOptions {
 
 /** One accepted connection, from its first byte to its end. */
 class Connection implements JoinListener, Caller {
+  passage: Passage | undefined;
   readonly #near: ByteStream;
+  readonly #trail: Trail;
   readonly #options: ConnectionOptions;
   /** Dropped when the streams are joined: it takes more memory than all the rest. */
   #reader: ClientHelloReader | undefined = new ClientHelloReader();
@@ -221,9 +234,11 @@ class Connection implements JoinListener, Caller {
   #isUnlisted = false;
   #timer: TimerId | undefined;
   #joined: Joined | undefined;
+  #slot: RelaySlot | undefined;
   #over = false;
 
-  constructor(near: ByteStream, options: ConnectionOptions) {
+  constructor(near: ByteStream, trail: Trail, options: ConnectionOptions) {
+    this.#trail = trail;
     this.#near = near;
     this.#options = options;
   }
@@ -249,13 +264,16 @@ class Connection implements JoinListener, Caller {
 
   forward(bytes: number): void {
     this.#options.counters.bytesForward += bytes;
+    this.#slot?.count(bytes);
   }
 
   backward(bytes: number): void {
     this.#options.counters.bytesBackward += bytes;
+    this.#slot?.count(bytes);
   }
 
   closed(): void {
+    this.#slot?.release();
     this.#options.finished(this);
   }
 
@@ -307,6 +325,7 @@ class Connection implements JoinListener, Caller {
       this.#refuse('PROXY header');
       return;
     }
+    if (outcome.hello.alpn.includes(TUNNEL_ALPN) && this.#passToTunnels()) return;
     const name = outcome.hello.serverName ?? '';
     const toService = this.#options.services?.find(name);
     if (toService !== undefined) {
@@ -325,52 +344,47 @@ class Connection implements JoinListener, Caller {
     this.#refuse('unreachable');
   }
 
-  async #connect(route: Route): Promise<void> {
-    const { candidates, clock, outages, counters, limits } = this.#options;
-    const addresses = candidates.order(route, clock.monotonic()).slice(0, limits.attemptsMax);
-    const errors: string[] = [];
-    for (const [place, address] of addresses.entries()) {
-      const last = place === addresses.length - 1;
-      const timeoutMs = last ? limits.connectLastTimeoutMs : limits.connectFirstTimeoutMs;
-      const far = await this.#dial(address, timeoutMs);
-      if (this.#over) {
-        if (!(far instanceof Error)) discard(far);
-        return;
-      }
-      if (far instanceof Error) {
-        counters.connectFailures += 1;
-        candidates.failed(address, clock.monotonic());
-        errors.push(far.message);
-        continue;
-      }
-      candidates.succeeded(address);
-      outages.connected(route.name);
-      if (place > 0) counters.failovers += 1;
-      this.#join(far);
-      return;
-    }
-    const reason = errors.length === 0 ? 'no address is known' : errors.join('; ');
-    outages.failed(route.name, { reason, leads: route.leads });
-    this.#refuse('unreachable');
+  /** A tunnel is no connection of the proxy: it outlives them, and carries none of its own kind. */
+  #passToTunnels(): boolean {
+    const { ways } = this.#options;
+    if (ways === undefined || this.#reader === undefined || this.#trail.length > 0) return false;
+    this.#over = true;
+    this.#near.unshift(this.#reader.bytes);
+    ways.acceptTunnel(this.#near);
+    this.closed();
+    return true;
   }
 
-  /** Tries the addresses of the route at once, and passes the inquiry on to the next gateway. */
+  async #connect(route: Route): Promise<void> {
+    const { outages, ways } = this.#options;
+    const { name, leads, datacenter: to } = route;
+    const trail = this.#trail;
+    const hops = hopsOf(this.#options, route, trail, 'carry');
+    if (typeof hops === 'string') {
+      outages.failed(name, { reason: wayRefusalText(hops), leads });
+      this.#refuse('no way');
+      return;
+    }
+    if (to !== undefined) this.#slot = ways?.slotFor(trail);
+    const next = await connectOnward(this.#options, route, hops, () => this.#over);
+    if (next === undefined) this.#refuse('unreachable');
+    else if (this.#over) discard(next.far);
+    else {
+      if (to !== undefined) this.passage = { to, trail, hop: next.hop };
+      this.#join(next.far);
+    }
+  }
+
+  /** Tries the route, and passes the inquiry on to the next gateway. */
   async #answer({ route, note }: Answer): Promise<void> {
-    const { candidates, clock, limits } = this.#options;
-    const order = route === undefined ? [] : candidates.order(route, clock.monotonic());
-    const addresses = order.slice(0, limits.attemptsMax);
-    const ends = await Promise.all(
-      addresses.map((address) => this.#dial(address, limits.connectFirstTimeoutMs)),
-    );
-    const attempts = addresses.map((address, at) => ({
-      tag: addressTag(addressText(address)),
-      result: ends[at] instanceof Error ? connectResultOf(ends[at]) : ('connected' as const),
-    }));
-    const open = ends.filter((end): end is ByteStream => !(end instanceof Error));
+    const { clock, limits } = this.#options;
+    const { found = {}, open = [] } = route
+      ? await tryOnward(this.#options, route, this.#trail)
+      : {};
     const next = note.route === 'to-gateways' && !this.#over ? open.shift() : undefined;
     for (const stream of open) discard(stream);
     if (this.#over) return;
-    this.#near.write(encodeNote({ ...note, attempts }));
+    this.#near.write(encodeNote({ ...note, ...found }));
     if (next !== undefined) {
       this.#join(next);
       return;
@@ -385,26 +399,14 @@ class Connection implements JoinListener, Caller {
     this.#timer = clock.setTimeout(() => this.#close(), limits.helloTimeoutMs);
   }
 
-  async #dial(address: Address, timeoutMs: number): Promise<ByteStream | Error> {
-    try {
-      const { loopback, network } = this.#options;
-      const { host, port } = address;
-      const from = loopback !== undefined && isLoopback(host) ? { sourceAddress: loopback } : {};
-      // Node 20 makes a new hidden class each time that a literal begins with a spread and grows.
-      return await network.connectTcp({ host, port, timeoutMs, use: 'join', ...from });
-    } catch (error) {
-      if (error instanceof Error) return error;
-      return new Error(`dial ${addressText(address)}: ${String(error)}`);
-    }
-  }
-
   #join(far: ByteStream): void {
     const { counters, network, cores } = this.#options;
     counters.proxied += 1;
     this.#over = true;
     if (this.#reader) this.#near.unshift(this.#reader.bytes);
     this.#reader = undefined;
-    this.#joined = network.join(this.#near, far, this, cores);
+    const [near, slot] = [this.#near, this.#slot];
+    this.#joined = network.join(slot?.paced(near) ?? near, slot?.paced(far) ?? far, this, cores);
   }
 
   #refuse(reason: RefusalReason): void {
@@ -425,9 +427,4 @@ class Connection implements JoinListener, Caller {
     if (this.#timer !== undefined) this.#options.clock.clearTimeout(this.#timer);
     this.#timer = undefined;
   }
-}
-
-/** Loopback addresses of IPv4: 127.0.0.0/8 (RFC 1122, 3.2.1.3). */
-export function isLoopback(host: string): boolean {
-  return host.startsWith('127.');
 }

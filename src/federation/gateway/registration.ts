@@ -6,6 +6,7 @@
 import ipaddr from 'ipaddr.js';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { expandTemplate, type HostInterface } from '../../world/address-template.ts';
+import { DIALS_OUT_META, TUNNELS_META } from '../ways/marks.ts';
 import type { AgentService } from './answers.ts';
 import type { Address } from './instances.ts';
 
@@ -106,6 +107,24 @@ export function blockedRegistration(registration: Registration): Registration {
     ...registration,
     Meta: { ...registration.Meta, [BLOCKED_META]: '1' },
     Check: { ...registration.Check, Status: 'critical' },
+  };
+}
+
+/** Says that the gateway takes tunnels, if it does, and whether it only dials out. */
+export function withTunnels(
+  registration: Registration,
+  tunnels: { readonly dialsOut: boolean } | undefined,
+): Registration {
+  if (tunnels === undefined) return registration;
+  const marks = { [TUNNELS_META]: '1', ...(tunnels.dialsOut && { [DIALS_OUT_META]: '1' }) };
+  return { ...registration, Meta: { ...registration.Meta, ...marks } };
+}
+
+/** A gateway that only dials out publishes the address of a relay as its own. */
+export function reachedAt(registration: Registration, relay: Address): Registration {
+  return {
+    ...registration,
+    TaggedAddresses: { ...registration.TaggedAddresses, wan: json(relay) },
   };
 }
 

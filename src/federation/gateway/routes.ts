@@ -6,6 +6,7 @@
  */
 
 import { joinHostPort } from '../../base/text/host-port.ts';
+import { dialsOut } from '../ways/marks.ts';
 import {
   type Address,
   isHealthy,
@@ -21,6 +22,8 @@ export interface Route {
   /** Consul's name for the cluster: `server.dc2.consul`, `node1.server.dc1.consul`. */
   readonly name: string;
   readonly leads: 'to a server' | 'to all servers' | 'to another datacenter' | 'to a service';
+  /** Set if it leads to another datacenter. */
+  readonly datacenter?: string;
   /** Addresses without a critical check. */
   readonly healthy: readonly Address[];
   /** The share of each healthy address; equal ones when absent. */
@@ -38,16 +41,27 @@ export interface RouteTable {
 
 export const NO_ROUTES: RouteTable = { exact: new Map(), below: new Map() };
 
-/** Builds the table. `own` are the gateway's own addresses, which are omitted to avoid loops. */
-export function buildRoutes(snapshot: GatewaySnapshot, own: readonly Address[]): RouteTable {
+/**
+ * Builds the table. `own` are the gateway's own addresses, which are omitted to avoid loops. One
+ * with `tunnels` has no use for the address of a relay that another gateway has published.
+ */
+export function buildRoutes(
+  snapshot: GatewaySnapshot,
+  own: readonly Address[],
+  tunnels: 'tunnels' | 'none' = 'none',
+): RouteTable {
   const exact = new Map<string, Route>();
   const below = new Map<string, Route>();
   const ownKeys = new Set(own.map(addressText));
   const notOwn = (address: Address): boolean => !ownKeys.has(addressText(address));
+  const remote = (name: string, datacenter: string, all: readonly ServiceInstance[]): Route => {
+    const dialed = all.filter(({ Service }) => tunnels === 'none' || !dialsOut(Service));
+    return { ...route(name, 'to another datacenter', dialed, wanAddress, notOwn), datacenter };
+  };
   for (const dc of snapshot.trustDomain === '' ? [] : remoteDatacenters(snapshot)) {
     const name = meshName(dc, snapshot.trustDomain);
     const gateways = gatewaysOf(snapshot, dc);
-    below.set(name, route(name, 'to another datacenter', gateways, wanAddress, notOwn));
+    below.set(name, remote(name, dc, gateways));
   }
   if (!snapshot.exposesServers) return { exact, below };
 
@@ -63,7 +77,7 @@ export function buildRoutes(snapshot: GatewaySnapshot, own: readonly Address[]):
   for (const dc of remoteDatacenters(snapshot)) {
     const name = serverName(dc, snapshot.domain);
     const gateways = preferFederating(gatewaysOf(snapshot, dc));
-    const leading = route(name, 'to another datacenter', gateways, wanAddress, notOwn);
+    const leading = remote(name, dc, gateways);
     exact.set(name, leading);
     below.set(name, leading);
   }

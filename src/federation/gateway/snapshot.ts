@@ -3,6 +3,7 @@
  * configuration of other proxies is generated from it.
  */
 
+import type { Shape } from '../../model/shape.ts';
 import { newestIndex, type ServiceInstance } from './instances.ts';
 
 export type InstancesByDatacenter = ReadonlyMap<string, readonly ServiceInstance[]>;
@@ -17,6 +18,8 @@ export interface Resolver {
    * `ring_hash` and `maglev` have no effect: they depend on requests, which a gateway never sees.
    */
   readonly loadBalancer: { readonly policy: string; readonly choiceCount: number };
+  /** Only in the entry that holds the shape of the federation. */
+  readonly shape?: Shape;
 }
 
 export interface Subset {
@@ -50,6 +53,10 @@ export interface GatewaySnapshot extends ServiceParts {
   readonly datacenter: string;
   /** DNS domain without the trailing dot. */
   readonly domain: string;
+  /** As the agent was configured. */
+  readonly primary?: string;
+  /** Absent until it has been read, and for an Envoy. */
+  readonly shape?: Shape;
   /** Whether the gateway forwards traffic to servers (`consul-wan-federation`). */
   readonly exposesServers: boolean;
   /** Instances of the service `consul` in the local datacenter, healthy or not. */

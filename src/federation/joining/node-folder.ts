@@ -21,8 +21,9 @@ const NodeRecord = z.object({
   founding: z.boolean(),
   /** Empty: the private address of the host. */
   address: z.string(),
-  /** Empty: the node runs no gateway. */
+  /** Empty: the node runs no gateway, unless that only dials out. */
   wanAddress: z.string(),
+  dialsOut: z.optional(z.boolean()),
   /** Where it listens: `IP`, `IP:PORT` or `:PORT`. What is missing follows from the two above. */
   gatewayAddress: z.optional(z.string()),
   /** The networks that may send it a PROXY header. */
@@ -45,6 +46,10 @@ const NodeRecord = z.object({
   expulsions: z.optional(z.readonly(z.array(z.custom<Expulsion>()))),
 });
 export type NodeRecord = Readonly<z.infer<typeof NodeRecord>>;
+
+export function hasGateway(record: Pick<NodeRecord, 'wanAddress' | 'dialsOut'>): boolean {
+  return record.wanAddress !== '' || record.dialsOut === true;
+}
 
 export class NodeFolder {
   /** The data folder. */

@@ -15,7 +15,7 @@ const GOSSIP_KEY_BYTES = 32;
 type SetupWorld = Pick<World, 'network' | 'clock' | 'random'>;
 
 /** What the operator of the host decides. */
-export type Place = Pick<NodeRecord, 'datacenter' | 'node' | 'address' | 'wanAddress'>;
+export type Place = Pick<NodeRecord, 'datacenter' | 'node' | 'address' | 'wanAddress' | 'dialsOut'>;
 
 export async function found(
   world: SetupWorld,
@@ -36,6 +36,7 @@ export async function found(
     CertificateLifeMs: certificateLifeMs,
     Endorsement: '',
     Endorser: '',
+    DialsOut: false,
     AgentToken: randomUuid(random),
     GatewayToken: randomUuid(random),
     ReplicationToken: randomUuid(random),
@@ -120,6 +121,7 @@ async function complete(
   return ManagedNode.create(files, {
     ...own,
     founding: authority !== undefined,
+    ...(grant.DialsOut && own.wanAddress === '' && { dialsOut: true }),
     api: '',
     primary: grant.Primary,
     primaryGateways: grant.PrimaryGateways,

@@ -10,6 +10,7 @@ import {
   type InstancesByDatacenter,
   NO_SERVICES,
 } from '../../federation/gateway/snapshot.ts';
+import { DEFAULT_SHAPE, SHAPE_NAME } from '../../model/shape.ts';
 import {
   type Follow,
   GatheredReads,
@@ -122,6 +123,7 @@ class GatewayWatch {
   #followMesh(reads: MeshReads): void {
     this.reads.begin('mesh resolvers', reads.resolvers, (resolvers) => {
       this.#known.resolvers = resolvers;
+      this.#known.shape = resolvers.get(SHAPE_NAME)?.shape ?? DEFAULT_SHAPE;
       this.reads.begin('mesh roots', reads.trustDomain, (trustDomain) => {
         this.#known.trustDomain = trustDomain;
       });

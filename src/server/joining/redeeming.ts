@@ -192,6 +192,7 @@ async function nodeGrant(
     ...ofClient,
     Authorities: [await files.read('trusted')],
     Endorsement: record.endorsement,
+    DialsOut: record.dialsOut === true,
     PrimaryGateways: primaryGateways(host),
     GatewayToken: (await files.read('gatewayToken')).trim(),
     ReplicationToken: host.replicationToken(),

@@ -25,8 +25,9 @@ export function createJoin(workers: WorkerSettings | undefined): Network['join']
 
 /** Lets `from` use its buffer again, if `to` can do without it after a write. */
 function lendChunks(from: ByteStream, to: ByteStream): void {
-  if (from instanceof NodeStream && to instanceof DirectStream) from.lendChunks();
-  if (!(from instanceof DirectStream)) return;
-  if (to instanceof NodeStream) to.copyWrites();
-  if (to instanceof NodeStream || to instanceof DirectStream) from.lendChunks();
+  if (to instanceof DirectStream) from.lendChunks?.();
+  else if (!(from instanceof NodeStream) && from.lendChunks && to.copyWrites) {
+    to.copyWrites();
+    from.lendChunks();
+  }
 }

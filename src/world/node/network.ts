@@ -55,6 +55,11 @@ export function createNodeNetwork(workers?: WorkerSettings): Network {
     checked[use] ??= directProblem(use);
     return checked[use];
   };
+  const lending = async (handshake: () => Promise<ByteStream>): Promise<ByteStream> => {
+    const [secure, slowBecause] = await Promise.all([handshake(), whyPlain('join-tls')]);
+    if (slowBecause === undefined) secure.lendChunks?.();
+    return secure;
+  };
   return {
     listenTcp: async (at, accepted, use) => {
       if (use === undefined) return listenTcp(at, accepted, 'socket');
@@ -73,8 +78,14 @@ export function createNodeNetwork(workers?: WorkerSettings): Network {
     sendUnixDatagrams: async (...given) =>
       (await import('./unix-datagrams.ts')).sendUnixDatagrams(...given),
     bindUdp,
-    tlsClient: (stream, options) => tlsClient(contexts, stream, options),
-    tlsServer: (stream, options) => tlsServer(contexts, stream, options),
+    tlsClient: (stream, options) =>
+      options.lends
+        ? lending(() => tlsClient(contexts, stream, options))
+        : tlsClient(contexts, stream, options),
+    tlsServer: (stream, options) =>
+      options.lends
+        ? lending(() => tlsServer(contexts, stream, options))
+        : tlsServer(contexts, stream, options),
     http2Client,
     http2Server,
     askUdp,

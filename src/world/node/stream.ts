@@ -6,16 +6,15 @@ import { endpointText, systemErrorFrom } from '../errors.ts';
 import type { ByteStream, Endpoint, StreamListener, TlsFacts } from '../world.ts';
 import { borrowCopy, giveBack } from './direct/buffers.ts';
 import { GatheredReads } from './direct/gathered-reads.ts';
+import { DirectStream } from './direct/stream.ts';
 
 /** Converts the error of a socket into the error that the listener receives. */
 export type ErrorReader = (error: Error) => Error;
 
 /** Detaches and returns the socket of a stream, for TLS or HTTP/2. No received bytes are lost. */
 export function takeSocket(stream: ByteStream): Socket {
-  if (!(stream instanceof NodeStream)) {
-    throw new TypeError(
-      'a TLS handshake of the node world needs a stream of it that is not for `join`',
-    );
+  if (!(stream instanceof NodeStream || stream instanceof DirectStream)) {
+    throw new TypeError('a TLS handshake of the node world needs a stream of it');
   }
   return stream.release();
 }

@@ -72,8 +72,12 @@ describe('gateway-registration', () => {
         ...events,
         { type: 'registration.failed', error: 'x' },
         { type: 'registration.unknown', error: 'x' },
+        { type: 'relay.changed', address: { host: 'hub', port: 443 } },
       ),
-      key: (context: GatewayRegistrationContext) => Math.min(context.failures, 3),
+      key: (context: GatewayRegistrationContext) => [
+        Math.min(context.failures, 3),
+        context.isOutdated,
+      ],
       invariant: ({ effects, path, event }) => {
         if (effects.some(({ type }) => type === 'register')) {
           expect([...path, event.type]).toContain('gateway.opened');

@@ -4,6 +4,7 @@
  */
 
 import { writeSync } from 'node:fs';
+import { Socket } from 'node:net';
 import { unmapped } from '../../addresses.ts';
 import { codeOf, endpointText, systemErrorFrom } from '../../errors.ts';
 import type { ByteStream, Endpoint, StreamListener } from '../../world.ts';
@@ -72,6 +73,18 @@ export class DirectStream implements ByteStream {
     this.#listener = undefined;
     this.#setReading(false);
     return this.#handle;
+  }
+
+  /** Makes a socket of the handle, with the bytes that are held. The listener is not called again. */
+  release(): Socket {
+    const handle = this.#life === 'open' ? this.surrender() : undefined;
+    const options = { handle, allowHalfOpen: true, manualStart: true, pauseOnCreate: true };
+    const socket = new Socket(options).on('error', () => {});
+    for (const chunk of (this.#held ?? []).reverse()) socket.unshift(chunk);
+    if (handle === undefined) socket.destroy();
+    this.#held = undefined;
+    this.#life = 'reported';
+    return socket;
   }
 
   listen(listener: StreamListener): void {

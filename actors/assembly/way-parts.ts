@@ -1,0 +1,31 @@
+/** What an agent has to do with the tunnels and relays of its gateways. */
+
+import { removalRefusal } from '../../src/federation/charter/refusal.ts';
+import type { GatewayChoices } from '../../src/federation/gateway-choices.ts';
+import { withSpareProxy } from '../../src/federation/ways/far-dial.ts';
+import type { TunnelTrust } from '../../src/federation/ways/tunnel.ts';
+import type { TlsFacts } from '../../src/world/world.ts';
+import type { Foundation } from './foundation.ts';
+
+/** The certificate of the agent, and the members as its server port knows them. */
+export function tunnelTrust({ plan: { datacenter }, tls, fsm }: Foundation): TunnelTrust {
+  const isServerOf = (peer: TlsFacts, name: string): boolean => tls.isServerOf(peer, name);
+  return {
+    material: async () => {
+      const { caPem, identity } = tls.configured();
+      if (identity === undefined) throw new Error('the agent has no certificate');
+      return { caPem, identity };
+    },
+    refusal: (peer) =>
+      fsm && removalRefusal({ datacenter, isServerOf, stored: () => fsm.store.view() }, peer),
+  };
+}
+
+/** A secondary behind an HTTP proxy must reach the primary before its gateway knows where that is. */
+export function withFarDials(base: Foundation, choices: () => GatewayChoices): Foundation {
+  const isFar = (address: string): boolean => {
+    const { datacenter, primaryDatacenter, primary, fallback } = choices();
+    return datacenter !== primaryDatacenter && [...primary, ...fallback].includes(address);
+  };
+  return { ...base, clusterWorld: withSpareProxy(base.clusterWorld, isFar) };
+}

@@ -1,0 +1,103 @@
+/**
+ * The way from a gateway to one other datacenter. The direct one is preferred, and left as soon as
+ * it fails. It is taken again when it has worked for a while, and that while doubles with each
+ * loss: a link that comes and goes must not take the connections with it each time.
+ */
+
+import { setup } from 'xstate';
+import { doubledPauseMs, MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
+import type { WayFacts } from '../../src/federation/ways/legs.ts';
+import type { WayReport } from '../../src/wire/tunnel/messages.ts';
+
+const TRIAL_FIRST_MS = 5 * SECOND_MS;
+const TRIAL_MAX_MS = 5 * MINUTE_MS;
+/** After this long without a loss, the earlier ones are forgotten. */
+const PROVEN_MS = 10 * MINUTE_MS;
+
+export interface WayInput {
+  readonly to: string;
+  readonly facts: WayFacts;
+}
+
+export type WayEvent = { readonly type: 'legs.changed'; readonly facts: WayFacts };
+
+type WayContext = WayInput & { readonly losses: number };
+
+const s = setup({
+  types: { context: {} as WayContext, events: {} as WayEvent, input: {} as WayInput },
+  actions: { report: (_, _params: { readonly way: WayReport }) => {} },
+  guards: {
+    isApart: ({ context }) => context.facts.isApart,
+    isAllowed: ({ context }) => !context.facts.isApart,
+    hasDirect: ({ context }) => context.facts.direct !== null,
+    lacksDirect: ({ context }) => context.facts.direct === null,
+    hasRelay: ({ context }) => context.facts.relays !== null,
+    lacksRelay: ({ context }) => context.facts.relays === null,
+  },
+  delays: {
+    trial: ({ context: { losses } }) =>
+      losses === 0 ? 0 : doubledPauseMs(losses, TRIAL_FIRST_MS, TRIAL_MAX_MS),
+    proven: PROVEN_MS,
+  },
+});
+
+type Standing = 'direct' | 'relayed' | 'none' | 'apart';
+
+function reportOf({ to, facts }: WayContext, standing: Standing): WayReport {
+  const { direct, relays, problem, problemAt } = facts;
+  const kind = standing === 'direct' ? (direct ?? 'none') : standing;
+  return { to, kind, relays: (kind === 'relayed' && relays) || [], problem, problemAt };
+}
+
+const note = s.assign(({ event }) => ({ facts: event.facts }));
+
+/** Of several reports in one step, the last counts. */
+const reporting = (standing: Standing) => {
+  const report = {
+    type: 'report',
+    params: ({ context }: { readonly context: WayContext }) => ({
+      way: reportOf(context, standing),
+    }),
+  } as const;
+  return { entry: report, on: { 'legs.changed': { actions: [note, report] } } };
+};
+
+export const wayMachine = s.createMachine({
+  id: 'way',
+  options: { maxIterations: 1000 },
+  context: ({ input }) => ({ ...input, losses: 0 }),
+  initial: 'none',
+  states: {
+    none: {
+      ...reporting('none'),
+      always: [
+        { guard: 'isApart', target: 'apart' },
+        { guard: 'hasDirect', target: 'direct' },
+        { guard: 'hasRelay', target: 'relayed' },
+      ],
+    },
+    /** Dialed, or through a tunnel between the two. */
+    direct: {
+      ...reporting('direct'),
+      always: {
+        guard: 'lacksDirect',
+        target: 'none',
+        actions: s.assign(({ context }) => ({ losses: context.losses + 1 })),
+      },
+      after: { proven: { actions: s.assign({ losses: 0 }) } },
+    },
+    relayed: {
+      ...reporting('relayed'),
+      always: { guard: 'lacksRelay', target: 'none' },
+      initial: 'only',
+      states: {
+        only: { always: { guard: 'hasDirect', target: 'returning' } },
+        returning: {
+          always: { guard: 'lacksDirect', target: 'only' },
+          after: { trial: '#way.direct' },
+        },
+      },
+    },
+    apart: { ...reporting('apart'), always: { guard: 'isAllowed', target: 'none' } },
+  },
+});

@@ -1,0 +1,177 @@
+/** The next step of a connection: to an address of its route, or into a tunnel. */
+
+import { toError } from '../../base/errors/text.ts';
+import { addressTag, type GatewayNote, type WayWord } from '../../wire/wanfed/inquiry.ts';
+import { discard } from '../../world/join.ts';
+import type { ByteStream, Clock, Network } from '../../world/world.ts';
+import type { RelaySlot } from '../ways/relay-limits.ts';
+import type { Candidates } from './candidates.ts';
+import { connectResultOf } from './connect-result.ts';
+import type { MutableCounters } from './counters.ts';
+import type { Address } from './instances.ts';
+import type { GatewayLimits } from './limits.ts';
+import type { RouteOutages } from './route-outages.ts';
+import { addressText, type Route } from './routes.ts';
+
+/** The gateways that a connection has passed; empty unless it has come through a tunnel. */
+export type Trail = readonly string[];
+
+export interface TunnelHop {
+  readonly way: 'tunnel' | 'relayed';
+  /** Its identity, for `Passage`. */
+  readonly via: object;
+  open(): ByteStream | Error;
+}
+
+export type Hop = Address | TunnelHop;
+export type WayRefusal = Exclude<WayWord, TunnelHop['way']>;
+
+/** How a connection goes to another datacenter. */
+export interface Passage {
+  readonly to: string;
+  readonly trail: Trail;
+  readonly hop: Hop;
+}
+
+/** The tunnels and relays of a gateway. */
+export interface WayFinder {
+  /** Dials other datacenters. */
+  readonly network: Pick<Network, 'connectTcp'>;
+  /** `addresses` are those of the route, best first. */
+  hopsTo(
+    to: string,
+    trail: Trail,
+    addresses: readonly Address[],
+    use: 'carry' | 'ask',
+  ): readonly Hop[] | WayRefusal;
+  /** `undefined` unless the connection is from another datacenter. */
+  slotFor(trail: Trail): RelaySlot | undefined;
+  dialFailed(to: string, address: Address, error: Error): void;
+  /** `stream` has its ClientHello unread. */
+  acceptTunnel(stream: ByteStream): void;
+}
+
+export interface OnwardOptions {
+  readonly network: Pick<Network, 'connectTcp'>;
+  readonly clock: Clock;
+  readonly limits: GatewayLimits;
+  readonly counters: MutableCounters;
+  readonly candidates: Candidates;
+  readonly outages: RouteOutages;
+  readonly loopback?: string;
+  readonly ways?: WayFinder;
+}
+
+const WAY_REFUSALS: Readonly<Record<WayRefusal, string>> = {
+  none: 'no tunnel or relay leads there',
+  apart: 'the shape of the federation keeps the two datacenters apart',
+  'no-relay': 'the shape of the federation does not let this datacenter relay that',
+  'relay-full': 'the calling datacenter has reached its limit of relayed connections',
+};
+
+/** What to try, best first, or why there is no way. */
+export function hopsOf(
+  { candidates, clock, limits, ways }: OnwardOptions,
+  route: Route,
+  trail: Trail,
+  use: 'carry' | 'ask',
+): readonly Hop[] | WayRefusal {
+  const addresses = candidates.order(route, clock.monotonic());
+  const { datacenter: to } = route;
+  const hops =
+    to === undefined || ways === undefined ? addresses : ways.hopsTo(to, trail, addresses, use);
+  if (typeof hops === 'string' || hops.length <= limits.attemptsMax) return hops;
+  // The last may be the relay that stands in for all addresses.
+  const last = hops.at(-1) as Hop;
+  if (!('open' in last)) return hops.slice(0, limits.attemptsMax);
+  return [...hops.slice(0, limits.attemptsMax - 1), last];
+}
+
+export function wayRefusalText(refusal: WayRefusal): string {
+  return WAY_REFUSALS[refusal];
+}
+
+/** Resolves to `undefined` if no hop connects, or if the connection has ended meanwhile. */
+export async function connectOnward(
+  options: OnwardOptions,
+  route: Route,
+  hops: readonly Hop[],
+  isOver: () => boolean,
+): Promise<{ readonly far: ByteStream; readonly hop: Hop } | undefined> {
+  const { candidates, clock, outages, counters, limits, ways } = options;
+  const errors: string[] = [];
+  for (const [place, hop] of hops.entries()) {
+    const last = place === hops.length - 1;
+    const timeoutMs = last ? limits.connectLastTimeoutMs : limits.connectFirstTimeoutMs;
+    const far = 'open' in hop ? hop.open() : await dial(options, route, hop, timeoutMs);
+    if (isOver()) {
+      if (!(far instanceof Error)) discard(far);
+      return undefined;
+    }
+    if (far instanceof Error) {
+      counters.connectFailures += 1;
+      errors.push(far.message);
+      if ('open' in hop) continue;
+      candidates.failed(hop, clock.monotonic());
+      if (route.datacenter !== undefined) ways?.dialFailed(route.datacenter, hop, far);
+      continue;
+    }
+    if (!('open' in hop)) candidates.succeeded(hop);
+    outages.connected(route.name);
+    if (place > 0) counters.failovers += 1;
+    return { far, hop };
+  }
+  const reason = errors.length === 0 ? 'no address is known' : errors.join('; ');
+  outages.failed(route.name, { reason, leads: route.leads });
+  return undefined;
+}
+
+/** For an inquiry: tries all addresses at once, or the first tunnel. `open` is best first. */
+export async function tryOnward(
+  options: OnwardOptions,
+  route: Route,
+  trail: Trail,
+): Promise<{ readonly found: Pick<GatewayNote, 'attempts' | 'way'>; readonly open: ByteStream[] }> {
+  const hops = hopsOf(options, route, trail, 'ask');
+  if (typeof hops === 'string') return { found: { attempts: [], way: hops }, open: [] };
+  const [first] = hops;
+  if (first !== undefined && 'open' in first) {
+    const far = first.open();
+    if (far instanceof Error) return { found: { attempts: [], way: 'none' }, open: [] };
+    return { found: { attempts: [{ tag: 0, result: 'connected' }], way: first.way }, open: [far] };
+  }
+  const addresses = hops.filter((hop): hop is Address => !('open' in hop));
+  const ends = await Promise.all(
+    addresses.map((one) => dial(options, route, one, options.limits.connectFirstTimeoutMs)),
+  );
+  const attempts = addresses.map((address, at) => ({
+    tag: addressTag(addressText(address)),
+    result: ends[at] instanceof Error ? connectResultOf(ends[at]) : ('connected' as const),
+  }));
+  return {
+    found: { attempts },
+    open: ends.filter((end): end is ByteStream => !(end instanceof Error)),
+  };
+}
+
+async function dial(
+  options: OnwardOptions,
+  route: Route,
+  { host, port }: Address,
+  timeoutMs: number,
+): Promise<ByteStream | Error> {
+  try {
+    const { loopback, ways } = options;
+    const { network } = route.datacenter !== undefined && ways !== undefined ? ways : options;
+    const from = loopback !== undefined && isLoopback(host) ? { sourceAddress: loopback } : {};
+    // Node 20 makes a new hidden class each time that a literal begins with a spread and grows.
+    return await network.connectTcp({ host, port, timeoutMs, use: 'join', ...from });
+  } catch (error) {
+    return toError(error);
+  }
+}
+
+/** Loopback addresses of IPv4: 127.0.0.0/8 (RFC 1122, 3.2.1.3). */
+export function isLoopback(host: string): boolean {
+  return host.startsWith('127.');
+}

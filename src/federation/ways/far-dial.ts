@@ -1,0 +1,78 @@
+/** Dials another datacenter through the HTTP proxy that `HTTPS_PROXY` and `NO_PROXY` select. */
+
+import { textOf } from '../../base/errors/text.ts';
+import { joinHostPort } from '../../base/text/host-port.ts';
+import { proxyFor } from '../../wire/http/proxy-choice.ts';
+import { openRoute } from '../../wire/http/route.ts';
+import { discard } from '../../world/join.ts';
+import { pause } from '../../world/pause.ts';
+import type { ByteStream, ConnectOptions, TimerId, World } from '../../world/world.ts';
+
+/** The head start of a direct dial. */
+const DIRECT_FIRST_MS = 300;
+
+type FarWorld = Pick<World, 'network' | 'clock' | 'disk' | 'proxies'>;
+
+/** Each TCP connection of the result takes the proxy. */
+export function withProxy<Given extends FarWorld>(world: Given): Given {
+  if (!world.proxies?.https) return world;
+  return { ...world, network: { ...world.network, connectTcp: (to) => dialByProxy(world, to) } };
+}
+
+/**
+ * For servers, which dial the primary themselves until their gateway can. The variable may be meant
+ * for their checks, so the proxy is only the second choice.
+ */
+export function withSpareProxy(world: World, isFar: (address: string) => boolean): World {
+  if (!world.proxies?.https) return world;
+  const { network, clock } = world;
+  const connectTcp = (to: ConnectOptions): Promise<ByteStream> => {
+    const direct = network.connectTcp(to);
+    if (!isFar(joinHostPort(to.host, to.port))) return direct;
+    let winner: ByteStream | undefined;
+    const take = (stream: ByteStream): ByteStream => {
+      winner ??= stream;
+      if (winner !== stream) discard(stream);
+      return winner;
+    };
+    const first = direct.then(take);
+    const second = Promise.race([first.catch(() => {}), pause(clock, DIRECT_FIRST_MS)]).then(
+      () =>
+        winner ?? (proxyOf(world, to) === undefined ? first : dialByProxy(world, to).then(take)),
+    );
+    return Promise.any([first, second]).catch(({ errors: [error, other] }: AggregateError) => {
+      if (error !== other) error.message += `; ${textOf(other)}`;
+      throw error;
+    });
+  };
+  return { ...world, network: { ...network, connectTcp } };
+}
+
+function urlOf({ host, port }: ConnectOptions): URL {
+  return new URL(`https://${joinHostPort(host, port)}`);
+}
+
+function proxyOf({ proxies }: FarWorld, to: ConnectOptions): URL | undefined {
+  return proxyFor(urlOf(to), proxies);
+}
+
+async function dialByProxy(world: FarWorld, to: ConnectOptions): Promise<ByteStream> {
+  const { network, clock } = world;
+  const { timeoutMs } = to;
+  let timer: TimerId | undefined;
+  try {
+    const { stream } = await openRoute(world, urlOf(to), {
+      timeoutMs,
+      dial: async (host, port) => {
+        const opened = await network.connectTcp({ host, port, timeoutMs });
+        const late = (): void => opened.destroy(new Error(`no answer in ${timeoutMs} ms`));
+        timer = clock.setTimeout(late, timeoutMs);
+        return opened;
+      },
+      secure: async (plain) => plain,
+    });
+    return stream;
+  } finally {
+    if (timer !== undefined) clock.clearTimeout(timer);
+  }
+}

@@ -1,0 +1,117 @@
+/** What a gateway knows of its federation before it dials: who accepts connections, and who may relay. */
+
+import { DEFAULT_SHAPE, isDeclaredRelay, mayConnect, type Shape } from '../../model/shape.ts';
+import {
+  type Address,
+  lanAddress,
+  type ServiceInstance,
+  wanAddress,
+} from '../gateway/instances.ts';
+import { addressText } from '../gateway/routes.ts';
+import type { GatewaySnapshot } from '../gateway/snapshot.ts';
+import { dialsOut, takesTunnels } from './marks.ts';
+
+/** An address at which gateways of a datacenter accept connections. */
+export interface Entrance {
+  readonly datacenter: string;
+  readonly address: Address;
+  /** `host:port`. */
+  readonly text: string;
+  /** False for an Envoy, an earlier version, and a gateway without a certificate. */
+  readonly takesTunnels: boolean;
+}
+
+export interface Site {
+  /** Whether one of its gateways only dials out. */
+  readonly dialsOut: boolean;
+  readonly entrances: readonly Entrance[];
+}
+
+export interface Layout {
+  readonly datacenter: string;
+  readonly domain: string;
+  /** As the agent was configured; '' if it is unknown. */
+  readonly primary: string;
+  readonly shape: Shape;
+  /** All datacenters that have a gateway. */
+  readonly sites: ReadonlyMap<string, Site>;
+  /** The other gateways of the local datacenter. */
+  readonly siblings: readonly Entrance[];
+  /** False while all dial all, as in Consul. No tunnel is opened then. */
+  readonly hasWays: boolean;
+}
+
+/** Until the shape has been read, nobody relays. */
+const UNREAD_SHAPE: Shape = { ...DEFAULT_SHAPE, relays: [] };
+
+export interface OwnPlace {
+  readonly own: readonly Address[];
+  readonly dialsOut: boolean;
+}
+
+export function layoutOf(snapshot: GatewaySnapshot, place: OwnPlace): Layout {
+  const { datacenter, domain, primary = '', shape = UNREAD_SHAPE, federationGateways } = snapshot;
+  const sites = new Map<string, Site>();
+  for (const [name, gateways] of federationGateways) {
+    const accepting = gateways.filter((one) => !dialsOut(one.Service));
+    const entrances = entrancesOf(name, accepting, wanAddress);
+    if (gateways.length > 0)
+      sites.set(name, { dialsOut: accepting.length < gateways.length, entrances });
+  }
+  if (place.dialsOut) {
+    sites.set(datacenter, { dialsOut: true, entrances: sites.get(datacenter)?.entrances ?? [] });
+  }
+  const own = new Set(place.own.map(addressText));
+  const siblings = entrancesOf(datacenter, federationGateways.get(datacenter) ?? [], lanAddress);
+  return {
+    datacenter,
+    domain,
+    primary,
+    shape,
+    sites,
+    siblings: siblings.filter((one) => one.takesTunnels && !own.has(one.text)),
+    hasWays: hasRules(shape) || [...sites.values()].some((site) => site.dialsOut),
+  };
+}
+
+function hasRules({ relays = [], through, apart }: Shape): boolean {
+  return relays.length + through.length + apart.length > 0;
+}
+
+function entrancesOf(
+  datacenter: string,
+  gateways: readonly ServiceInstance[],
+  addressOf: (gateway: ServiceInstance) => Address,
+): readonly Entrance[] {
+  const found = new Map<string, Entrance>();
+  for (const gateway of gateways) {
+    const address = addressOf(gateway);
+    const text = addressText(address);
+    // Behind a load balancer, any of them may get the connection.
+    const all = takesTunnels(gateway.Service) && found.get(text)?.takesTunnels !== false;
+    if (address.host !== '' && address.port > 0) {
+      found.set(text, { datacenter, address, text, takesTunnels: all });
+    }
+  }
+  return [...found.values()];
+}
+
+/** The entrances that the gateway keeps a tunnel to, or watches. */
+export function entrancesToDial(layout: Layout): readonly Entrance[] {
+  const { datacenter, shape, sites, siblings, hasWays } = layout;
+  if (!hasWays) return [];
+  const remote = [...sites].flatMap(([name, { entrances }]) =>
+    name !== datacenter && mayConnect(shape, datacenter, name) ? entrances : [],
+  );
+  return [...remote, ...siblings];
+}
+
+export function isRelay({ shape, sites }: Layout, name: string): boolean {
+  if (shape.relays !== undefined) return isDeclaredRelay(shape, name);
+  return (sites.get(name)?.entrances.length ?? 0) > 0;
+}
+
+/** Whether relays carry the traffic of this pair. */
+export function mayBeRelayed({ shape, sites }: Layout, from: string, to: string): boolean {
+  return shape.relays !== undefined || [from, to].some((name) => sites.get(name)?.dialsOut);
+}

@@ -1,0 +1,146 @@
+/**
+ * The first steps by which a gateway can reach a datacenter. Gateways find them as routers do in
+ * BGP: each offers its best path to its neighbours, and none takes a path that it is a part of.
+ */
+
+import { areApart, mayConnect } from '../../model/shape.ts';
+import { datacenterOf, TRAIL_MAX, type WayReport } from '../../wire/tunnel/messages.ts';
+import { type Entrance, isRelay, type Layout, mayBeRelayed } from './layout.ts';
+import type { Tunnel } from './tunnel.ts';
+
+/** The gateway at the other end of a tunnel. */
+export interface Neighbour {
+  readonly tunnel: Tunnel;
+  /** By datacenter: the gateways before it, the neighbour first. */
+  readonly offers: Map<string, readonly string[]>;
+  /** It stops, and takes no new connections. */
+  isLeaving: boolean;
+  /** Whether it has got the offers of this gateway. */
+  isOffered: boolean;
+}
+
+/** What the last dial of an entrance has shown. */
+export interface Reach {
+  readonly entrance: Entrance;
+  readonly isUp: boolean;
+  /** It is down without a word, so its open connections hang. */
+  readonly isSilent: boolean;
+  /** '' while it is up, and before the first dial has ended. */
+  readonly error: string;
+}
+
+export interface Leg {
+  /** A neighbour, or the `host:port` of an entrance, which is dialed for each connection. */
+  readonly via: Neighbour | string;
+  /** The gateways between this one and the datacenter. */
+  readonly path: readonly string[];
+  /** The other datacenters among them. */
+  readonly relays: readonly string[];
+  readonly isSilent: boolean;
+}
+
+export interface Surroundings {
+  readonly layout: Layout;
+  /** The ID of this gateway. */
+  readonly id: string;
+  /** Whether its own connections take a tunnel even where they could be dialed. */
+  readonly dialsOut: boolean;
+  reaches(datacenter: string): readonly Reach[];
+  neighboursIn(datacenter: string): Iterable<Neighbour>;
+  /** The neighbours that have made offers. */
+  readonly offering: Iterable<Neighbour>;
+}
+
+/** Best first: the fewest relays, then the fewest gateways. */
+export function legsTo(around: Surroundings, to: string): readonly Leg[] {
+  const { layout, id, dialsOut } = around;
+  const legs: Leg[] = [];
+  const add = (neighbour: Neighbour, path: readonly string[], relays: readonly string[]): void => {
+    const { isSilent } = neighbour.tunnel.session;
+    if (!neighbour.isLeaving) legs.push({ via: neighbour, path, relays, isSilent });
+  };
+  const leaving = [...around.neighboursIn(to)].filter(({ isLeaving }) => isLeaving);
+  for (const { entrance, isUp } of around.reaches(to)) {
+    const isClosing = leaving.some(({ tunnel }) => tunnel.entrance?.text === entrance.text);
+    if (!isUp || isClosing || (dialsOut && entrance.takesTunnels)) continue;
+    legs.push({ via: entrance.text, path: [], relays: [], isSilent: false });
+  }
+  for (const neighbour of around.neighboursIn(to)) add(neighbour, [], []);
+  for (const neighbour of around.offering) {
+    const path = neighbour.offers.get(to);
+    if (path === undefined || path.includes(id) || path.length >= TRAIL_MAX) continue;
+    const relays = [...new Set(path.map(datacenterOf))].filter((one) => one !== layout.datacenter);
+    if (relays.every((one) => one !== to && isRelay(layout, one))) add(neighbour, path, relays);
+  }
+  return legs.sort((a, b) => rankOf(a) - rankOf(b));
+}
+
+/** Legs of one rank take turns. A plain connection is faster than a tunnel. */
+export function rankOf({ via, path, relays }: Leg): number {
+  return (relays.length * TRAIL_MAX + path.length) * 2 + (typeof via === 'string' ? 0 : 1);
+}
+
+/** What the chart of a way decides by. */
+export interface WayFacts extends Pick<WayReport, 'problem' | 'problemAt'> {
+  readonly isApart: boolean;
+  /** The best leg without a relay. */
+  readonly direct: 'direct' | 'tunnel' | null;
+  /** The relays of the best leg that has some. */
+  readonly relays: readonly string[] | null;
+}
+
+const NO_PROBLEM = { problem: '', problemAt: '' };
+
+export function factsOf(around: Surroundings, to: string, legs: readonly Leg[]): WayFacts {
+  const { layout } = around;
+  const { datacenter: from, shape } = layout;
+  if (areApart(shape, from, to))
+    return { isApart: true, direct: null, relays: null, ...NO_PROBLEM };
+  const heard = legs.filter(({ isSilent }) => !isSilent);
+  const near = heard.find(({ relays }) => relays.length === 0);
+  const far = heard.find(({ relays }) => relays.length > 0 && mayBeRelayed(layout, from, to));
+  const direct = near === undefined ? null : typeof near.via === 'string' ? 'direct' : 'tunnel';
+  const relays = far?.relays ?? null;
+  const found =
+    direct !== null
+      ? undefined
+      : (directProblem(around, to) ?? (far ? undefined : relayProblem(around, to)));
+  return { isApart: false, direct, relays, ...(found ?? NO_PROBLEM) };
+}
+
+type Problem = Pick<WayReport, 'problem' | 'problemAt'>;
+
+/** Why two datacenters have no connection; `undefined` if they are not meant to have one. */
+function directProblem(around: Surroundings, to: string): Problem | undefined {
+  const { datacenter: from, shape, sites } = around.layout;
+  if (!mayConnect(shape, from, to)) return undefined;
+  const [first] = around.reaches(to);
+  if (first !== undefined) {
+    const { entrance, error } = first;
+    const what = error === '' ? 'is still connecting to' : 'cannot connect to';
+    const problem = `${from} ${what} ${to} at ${entrance.text}${error && `: ${error}`}.`;
+    return { problem: problem.slice(0, 1024), problemAt: to };
+  }
+  if (sites.get(from)?.entrances.length === 0) return undefined;
+  return { problem: `${to} only dials out, and has no tunnel to ${from}.`, problemAt: to };
+}
+
+function relayProblem(around: Surroundings, to: string): Problem {
+  const { layout } = around;
+  const { datacenter: from, sites } = layout;
+  const relays = [...sites.keys()].filter(
+    (name) => name !== from && name !== to && isRelay(layout, name),
+  );
+  if (relays.length === 0 || !mayBeRelayed(layout, from, to)) {
+    return { problem: `${from} and ${to} need a relay, and the shape has none.`, problemAt: from };
+  }
+  const reached = relays.filter((name) =>
+    [...around.neighboursIn(name)].some(({ tunnel }) => !tunnel.session.isSilent),
+  );
+  if (reached.length > 0) {
+    const names = reached.sort().slice(0, 5).join(' or ');
+    return { problem: `${from} reaches ${names}, but there the way to ${to} ends.`, problemAt: to };
+  }
+  const [first] = relays.sort().flatMap((name) => directProblem(around, name) ?? []);
+  return first ?? { problem: `${from} has no tunnel to a relay.`, problemAt: from };
+}

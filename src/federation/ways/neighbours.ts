@@ -1,0 +1,136 @@
+/** The tunnels of a gateway, and what it has told their other ends. */
+
+import type { TunnelMessage, WayReport } from '../../wire/tunnel/messages.ts';
+import type { Neighbour } from './legs.ts';
+import type { Tunnel } from './tunnel.ts';
+
+/** Offers beyond it are ignored. */
+const OFFERS_MAX = 10_000;
+/** Entries of one message. */
+const BATCH_MAX = 250;
+
+type Offers = Extract<TunnelMessage, { type: 'offers' }>;
+
+/** A table that others follow: they get all of it once, and then its changes. */
+class Published<Value> {
+  readonly values = new Map<string, Value>();
+  readonly #changed = new Set<string>();
+
+  /** Returns whether that is a change. */
+  set(key: string, value: Value | undefined): boolean {
+    if (JSON.stringify(this.values.get(key)) === JSON.stringify(value)) return false;
+    if (value === undefined) this.values.delete(key);
+    else this.values.set(key, value);
+    this.#changed.add(key);
+    return true;
+  }
+
+  takeChanged(): readonly string[] {
+    const keys = [...this.#changed];
+    this.#changed.clear();
+    return keys;
+  }
+
+  batches(keys: readonly string[]): { set: [string, Value][]; gone: string[] }[] {
+    return Array.from({ length: Math.ceil(keys.length / BATCH_MAX) }, (_, at) => {
+      const some = keys.slice(at * BATCH_MAX, (at + 1) * BATCH_MAX);
+      const kept = some.filter((key) => this.values.has(key));
+      return {
+        set: kept.map((key): [string, Value] => [key, this.values.get(key) as Value]),
+        gone: some.filter((key) => !this.values.has(key)),
+      };
+    });
+  }
+}
+
+export class Neighbours {
+  /** The best path of this gateway to each datacenter. */
+  readonly offers = new Published<readonly string[]>();
+  readonly ways = new Published<WayReport>();
+  readonly offering = new Set<Neighbour>();
+  readonly #all = new Map<Tunnel, Neighbour>();
+  /** Gateways only. */
+  readonly #byDatacenter = new Map<string, Set<Neighbour>>();
+
+  get tunnels(): readonly Tunnel[] {
+    return [...this.#all.keys()];
+  }
+
+  has(tunnel: Tunnel): boolean {
+    return this.#all.has(tunnel);
+  }
+
+  in(datacenter: string): Iterable<Neighbour> {
+    return this.#byDatacenter.get(datacenter) ?? [];
+  }
+
+  /** Adds or removes the tunnel. Returns the datacenters whose legs depend on it. */
+  note(tunnel: Tunnel): readonly string[] {
+    const { datacenter, peer, error } = tunnel;
+    const neighbour = this.#all.get(tunnel) ?? {
+      tunnel,
+      offers: new Map(),
+      isLeaving: false,
+      isOffered: false,
+    };
+    const others = this.#byDatacenter.get(datacenter) ?? new Set();
+    if (error === undefined) {
+      this.#all.set(tunnel, neighbour);
+      if (peer.role === 'gateway') this.#byDatacenter.set(datacenter, others.add(neighbour));
+    } else {
+      this.#all.delete(tunnel);
+      this.offering.delete(neighbour);
+      others.delete(neighbour);
+      if (others.size === 0) this.#byDatacenter.delete(datacenter);
+    }
+    return [datacenter, ...neighbour.offers.keys()];
+  }
+
+  /** Returns the datacenters whose legs have changed. */
+  hear(tunnel: Tunnel, message: TunnelMessage): readonly string[] {
+    const neighbour = this.#all.get(tunnel);
+    if (neighbour === undefined || tunnel.peer.role !== 'gateway') return [];
+    if (message.type === 'offers') return this.#take(neighbour, message);
+    if (message.type !== 'leaving') return [];
+    neighbour.isLeaving = true;
+    return this.note(tunnel);
+  }
+
+  #take(neighbour: Neighbour, { set, gone }: Offers): readonly string[] {
+    const { offers, tunnel } = neighbour;
+    for (const to of gone) offers.delete(to);
+    for (const [to, path] of set) {
+      if (path[0] === tunnel.peer.id && offers.size < OFFERS_MAX) offers.set(to, path);
+      else offers.delete(to);
+    }
+    if (offers.size > 0) this.offering.add(neighbour);
+    else this.offering.delete(neighbour);
+    return [...gone, ...set.map(([to]) => to)];
+  }
+
+  /** Sends what has changed: the offers to the gateways that `getOffers`, the ways to servers. */
+  tell(getsOffers: (tunnel: Tunnel) => boolean): void {
+    const { offers, ways } = this;
+    const ofOffers = (keys: readonly string[]): TunnelMessage[] =>
+      offers.batches(keys).map((batch) => ({ type: 'offers', ...batch }));
+    const ofWays = (keys: readonly string[]): TunnelMessage[] =>
+      ways
+        .batches(keys)
+        .map(({ set, gone }) => ({ type: 'ways', set: set.map(([, way]) => way), gone }));
+    const changedOffers = offers.takeChanged();
+    const news = { gateway: ofOffers(changedOffers), server: ofWays(ways.takeChanged()) };
+    for (const neighbour of this.#all.values()) {
+      const { tunnel, isOffered } = neighbour;
+      const { role } = tunnel.peer;
+      neighbour.isOffered = role === 'server' || getsOffers(tunnel);
+      let messages = isOffered ? news[role] : [];
+      if (neighbour.isOffered && !isOffered) {
+        messages =
+          role === 'server' ? ofWays([...ways.values.keys()]) : ofOffers([...offers.values.keys()]);
+      } else if (isOffered && !neighbour.isOffered) {
+        messages = [{ type: 'offers', set: [], gone: [...changedOffers, ...offers.values.keys()] }];
+      }
+      for (const message of messages) tunnel.session.send(message);
+    }
+  }
+}

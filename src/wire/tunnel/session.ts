@@ -1,0 +1,319 @@
+/**
+ * A tunnel: many streams and a few messages over one connection. It has the frames of yamux, with
+ * other rules: a stream opens with the gateways that it has passed, and needs no answer; stream 0
+ * carries messages; pings pace the data, and show within seconds that the path is cut. Invalid
+ * input ends the session, and affects nothing else.
+ */
+
+import { textOf } from '../../base/errors/text.ts';
+import { soon } from '../../world/microtask.ts';
+import type { ByteStream, Clock, Endpoint, TimerId } from '../../world/world.ts';
+import { encodeHeader, FLAG, FRAME, FrameParser, type YamuxHeader } from '../yamux/frames.ts';
+import { decodeMessage, decodeTrail, type TunnelMessage } from './messages.ts';
+import { append, flushOutput } from './output.ts';
+import { Pace } from './pace.ts';
+import { type StreamCarrier, TunnelStream } from './stream.ts';
+
+/** Silence is counted in ticks, so that a stall of this process is not taken for one of the peer. */
+const TICK_MS = 500;
+/** The dialing side pings each second, which also keeps proxies and NATs from closing the tunnel. */
+const PING_TICKS = { dialer: 2, acceptor: 3 } as const;
+const SILENT_TICKS = 5;
+const SILENT_ROUND_TRIPS = 4;
+const CLOSE_TICKS = 40;
+
+/** Room for the offers of several thousand datacenters. */
+const MESSAGE_BYTES_MAX = 1024 * 1024;
+const TRAIL_BYTES_MAX = 2048;
+/** A further stream is reset. */
+const TUNNEL_STREAMS_MAX = 20_000;
+/** A write up to this size goes ahead of transfers, while the budget is exceeded by less than the other. */
+const SMALL_BYTES = 8 * 1024;
+const OVERDRAFT_BYTES = 256 * 1024;
+/** Unread bytes from which windows shrink, and from which a stream that gets more is reset. */
+const CROWDED_BYTES = 32 * 1024 * 1024;
+const HELD_BYTES_MAX = 256 * 1024 * 1024;
+/** Twice the largest budget. More waits only for a peer that asks for answers and reads none. */
+const UNSENT_BYTES_MAX = 32 * 1024 * 1024;
+const ID_MAX = 0xffff_fff0;
+
+export interface TunnelListener {
+  message(message: TunnelMessage): void;
+  opened(stream: ByteStream, trail: readonly string[]): void;
+  /** `isSilent` has changed. */
+  silenceChanged(): void;
+  closed(error: Error): void;
+}
+
+export interface TunnelOptions {
+  /** It may lend its chunks. */
+  readonly connection: ByteStream;
+  readonly side: keyof typeof PING_TICKS;
+  readonly clock: Clock;
+  readonly listener: TunnelListener;
+}
+
+/** What the payload that arrives belongs to. */
+type Target = TunnelStream | { readonly id: number; readonly parts: Buffer[] } | undefined;
+
+export class TunnelSession implements StreamCarrier {
+  readonly local: Endpoint;
+  readonly remote: Endpoint;
+  readonly #options: TunnelOptions;
+  readonly #parser: FrameParser;
+  readonly #pace = new Pace();
+  readonly #streams = new Map<number, TunnelStream>();
+  readonly #waiting = new Set<TunnelStream>();
+  #target: Target;
+  #nextId: number;
+  #heldBytes = 0;
+  #quietTicks = 0;
+  #timer: TimerId;
+  #isSilent = false;
+  #isFlushDue = false;
+  #isOver = false;
+
+  constructor(options: TunnelOptions) {
+    const { connection, clock, side } = options;
+    this.#options = options;
+    this.local = connection.local;
+    this.remote = connection.remote;
+    this.#nextId = side === 'dialer' ? 1 : 2;
+    this.#parser = new FrameParser({
+      frame: (header) => this.#frame(header),
+      payload: (part, last) => this.#payload(part, last),
+    });
+    this.#timer = clock.setTimeout(() => this.#tick(), TICK_MS);
+    connection.copyWrites?.();
+    connection.listen({
+      data: (chunk) => this.#read(chunk),
+      end: () => this.close(new Error('the other side has closed the tunnel')),
+      closed: (error) => this.close(error ?? new Error('the tunnel was closed')),
+    });
+    this.#ping();
+  }
+
+  /** Nothing has arrived for some seconds. The session ends if that lasts. */
+  get isSilent(): boolean {
+    return this.#isSilent;
+  }
+
+  get streamCount(): number {
+    return this.#streams.size;
+  }
+
+  get isCrowded(): boolean {
+    return this.#heldBytes > CROWDED_BYTES;
+  }
+
+  /** Bytes may be written at once. If the peer refuses the stream, it is reset. */
+  open(trail: readonly string[]): ByteStream | Error {
+    if (this.#nextId > ID_MAX) this.close(new Error('the tunnel has used all its stream IDs'));
+    if (this.#isOver) return new Error('the tunnel was closed');
+    if (this.#streams.size >= TUNNEL_STREAMS_MAX) {
+      return new Error(`the tunnel carries ${TUNNEL_STREAMS_MAX} connections`);
+    }
+    const stream = new TunnelStream(this, this.#nextId);
+    this.#nextId += 2;
+    this.#streams.set(stream.id, stream);
+    this.#send(FRAME.data, FLAG.syn, stream.id, Buffer.from(trail.join(' '), 'latin1'));
+    return stream;
+  }
+
+  send(message: TunnelMessage): void {
+    this.#send(FRAME.data, FLAG.none, 0, Buffer.from(JSON.stringify(message)));
+  }
+
+  close(error: Error): void {
+    if (this.#isOver) return;
+    const { connection, clock, listener } = this.#options;
+    this.#isOver = true;
+    this.#parser.stop();
+    clock.clearTimeout(this.#timer);
+    for (const stream of [...this.#streams.values()]) stream.close(error);
+    flushOutput();
+    connection.destroy();
+    listener.closed(error);
+  }
+
+  // Called by the streams.
+
+  offer(stream: TunnelStream, bytes: Uint8Array): number {
+    const { room } = this.#pace;
+    const isSmall = bytes.length <= SMALL_BYTES && room > -OVERDRAFT_BYTES;
+    const size = isSmall ? bytes.length : this.#waiting.size > 0 ? 0 : Math.min(bytes.length, room);
+    for (let at = 0; at < size; ) {
+      const end = Math.min(at + this.#pace.slice, size);
+      this.#sendData(stream, bytes.subarray(at, end));
+      at = end;
+    }
+    return Math.max(size, 0);
+  }
+
+  wait(stream: TunnelStream): void {
+    this.#waiting.add(stream);
+    this.#flushSoon();
+  }
+
+  signal({ id }: TunnelStream, what: 'fin' | 'rst' | 'none', granted: number): void {
+    this.#send(FRAME.windowUpdate, FLAG[what], id, granted);
+  }
+
+  held(stream: TunnelStream, delta: number): void {
+    this.#heldBytes += delta;
+    if (delta < 0 || this.#heldBytes <= HELD_BYTES_MAX) return;
+    stream.destroy(new Error(`the readers of a tunnel leave ${HELD_BYTES_MAX} bytes unread`));
+  }
+
+  finished(stream: TunnelStream): void {
+    this.#streams.delete(stream.id);
+    this.#waiting.delete(stream);
+  }
+
+  // Frames in.
+
+  #read(chunk: Uint8Array): void {
+    this.#quietTicks = 0;
+    if (this.#isSilent) this.#setSilent(false);
+    this.#parser.feed(chunk);
+  }
+
+  #frame({ version, type, flags, streamId: id, length }: YamuxHeader): boolean {
+    this.#target = undefined;
+    if (version !== 0 || type > FRAME.ping)
+      this.#fail(`a frame of version ${version}, type ${type}`);
+    else if (type === FRAME.ping) this.#pinged(flags);
+    else if (type === FRAME.windowUpdate) this.#signalled(this.#streams.get(id), flags, length);
+    else if (id === 0 || flags & FLAG.syn) this.#expectText(id, length);
+    else {
+      // A stream that was reset here still gets what was on its way.
+      const stream = this.#streams.get(id);
+      if (stream?.accepts(length) === false) this.#fail(`more than stream ${id} has allowed`);
+      this.#target = stream;
+    }
+    return !this.#isOver;
+  }
+
+  #pinged(flags: number): void {
+    if (flags & FLAG.syn) this.#send(FRAME.ping, FLAG.ack, 0, 0);
+    else if (!this.#pace.answered(this.#options.clock.monotonic())) this.#fail('a stray answer');
+    else if (this.#waiting.size > 0) this.#flushSoon();
+  }
+
+  #signalled(stream: TunnelStream | undefined, flags: number, granted: number): void {
+    if (flags & FLAG.rst) stream?.close(new Error('connection reset'));
+    else if (flags & FLAG.fin) stream?.remoteEnded();
+    else stream?.granted(granted);
+  }
+
+  #expectText(id: number, length: number): void {
+    const isOwn = id % 2 === this.#nextId % 2;
+    if (length === 0 || length > (id === 0 ? MESSAGE_BYTES_MAX : TRAIL_BYTES_MAX)) {
+      this.#fail(`a text of ${length} bytes`);
+    } else if (id !== 0 && (isOwn || this.#streams.has(id))) this.#fail(`a second stream ${id}`);
+    else this.#target = { id, parts: [] };
+  }
+
+  #payload(part: Buffer, last: boolean): void {
+    const target = this.#target;
+    if (target === undefined || target instanceof TunnelStream) {
+      target?.receive(part);
+      return;
+    }
+    if (!last) target.parts.push(Buffer.from(part));
+    else if (target.id === 0) this.#takeMessage(Buffer.concat([...target.parts, part]));
+    else this.#takeStream(target.id, Buffer.concat([...target.parts, part]));
+  }
+
+  #takeMessage(text: Buffer): void {
+    const message = this.#decoded(decodeMessage, text);
+    if (message !== undefined) this.#options.listener.message(message);
+  }
+
+  #takeStream(id: number, text: Buffer): void {
+    const trail = this.#decoded(decodeTrail, text);
+    if (trail === undefined) return;
+    if (this.#streams.size >= TUNNEL_STREAMS_MAX) {
+      this.#send(FRAME.windowUpdate, FLAG.rst, id, 0);
+      return;
+    }
+    const stream = new TunnelStream(this, id);
+    this.#streams.set(id, stream);
+    this.#options.listener.opened(stream, trail);
+  }
+
+  #decoded<T>(decode: (text: Buffer) => T, text: Buffer): T | undefined {
+    try {
+      return decode(text);
+    } catch (error) {
+      this.#fail(`a malformed text (${textOf(error).replace(/\s+/g, ' ').slice(0, 200)})`);
+      return undefined;
+    }
+  }
+
+  #fail(what: string): void {
+    this.close(new Error(`the other side of the tunnel has sent ${what}`));
+  }
+
+  // Frames out.
+
+  #send(type: number, flags: number, id: number, content: Uint8Array | number): void {
+    if (this.#isOver) return;
+    const { connection } = this.#options;
+    const length = typeof content === 'number' ? content : content.length;
+    append(connection, encodeHeader(type, flags, id, length));
+    if (typeof content !== 'number') append(connection, content);
+    this.#flushSoon();
+  }
+
+  #sendData({ id }: TunnelStream, part: Uint8Array): void {
+    this.#send(FRAME.data, FLAG.none, id, part);
+    this.#pace.sent(part.length);
+    if (this.#pace.isMarkDue) this.#ping();
+  }
+
+  #ping(): void {
+    this.#pace.marked(this.#options.clock.monotonic());
+    this.#send(FRAME.ping, FLAG.syn, 0, 0);
+  }
+
+  #flushSoon(): void {
+    if (this.#isFlushDue) return;
+    this.#isFlushDue = true;
+    (this.#options.clock.afterMicrotasks ?? soon)(() => this.#flush());
+  }
+
+  /** A stream that has more after its turn is added again, behind the others. */
+  #flush(): void {
+    for (const stream of this.#waiting) {
+      const size = Math.min(this.#pace.room, this.#pace.slice);
+      if (size <= 0) break;
+      this.#waiting.delete(stream);
+      stream.takeTurn(size, (part) => this.#sendData(stream, part));
+    }
+    this.#isFlushDue = false;
+    flushOutput();
+    if (this.#options.connection.bufferedBytes > UNSENT_BYTES_MAX) {
+      this.close(new Error('the other side of the tunnel does not read'));
+    }
+  }
+
+  // Silence.
+
+  #tick(): void {
+    const { clock, side } = this.#options;
+    this.#quietTicks += 1;
+    this.#timer = clock.setTimeout(() => this.#tick(), TICK_MS);
+    const slowTicks = Math.floor((SILENT_ROUND_TRIPS * (this.#pace.roundTripMs ?? 0)) / TICK_MS);
+    if (this.#quietTicks >= CLOSE_TICKS) {
+      this.close(new Error(`no answer for ${(CLOSE_TICKS * TICK_MS) / 1000} s`));
+    } else if (this.#quietTicks >= SILENT_TICKS + slowTicks) {
+      if (!this.#isSilent) this.#setSilent(true);
+    } else if (this.#quietTicks >= PING_TICKS[side] && !this.#pace.isWaiting) this.#ping();
+  }
+
+  #setSilent(isSilent: boolean): void {
+    this.#isSilent = isSilent;
+    this.#options.listener.silenceChanged();
+  }
+}

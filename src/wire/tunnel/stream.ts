@@ -1,0 +1,225 @@
+/**
+ * One stream of a tunnel. Its window grows while its reader keeps up, so that it can fill a long
+ * path, and a reader that stalls stops only its own sender. Bytes are copied only if they must wait.
+ */
+
+import { soon } from '../../world/microtask.ts';
+import type { ByteStream, Endpoint, StreamListener } from '../../world/world.ts';
+import { pushJoined } from '../pieces.ts';
+
+const WINDOW_FIRST = 256 * 1024;
+const WINDOW_MAX = 8 * 1024 * 1024;
+
+/** The part of a session that its streams use. */
+export interface StreamCarrier {
+  readonly local: Endpoint;
+  readonly remote: Endpoint;
+  /** Whether its readers have left so much unread that windows must not grow. */
+  readonly isCrowded: boolean;
+  /** Sends as much as may leave at once, and returns that number. Keeps no reference to `bytes`. */
+  offer(stream: TunnelStream, bytes: Uint8Array): number;
+  /** The stream has bytes that wait for their turn. */
+  wait(stream: TunnelStream): void;
+  signal(stream: TunnelStream, what: 'fin' | 'rst' | 'none', granted: number): void;
+  held(stream: TunnelStream, delta: number): void;
+  finished(stream: TunnelStream): void;
+}
+
+type Half = 'open' | 'due' | 'ended';
+
+export class TunnelStream implements ByteStream {
+  readonly id: number;
+  readonly #carrier: StreamCarrier;
+  #listener: StreamListener | undefined;
+  #paused = true;
+  #lends = false;
+  #held: Uint8Array[] = [];
+  #heldBytes = 0;
+  #unsent: Uint8Array[] = [];
+  #unsentBytes = 0;
+  #mayReceive = WINDOW_FIRST;
+  #maySend = WINDOW_FIRST;
+  #window = WINDOW_FIRST;
+  #incoming: Half = 'open';
+  #outgoing: Half = 'open';
+  #life: 'open' | 'closed' | 'reported' = 'open';
+  #error: Error | undefined;
+
+  constructor(carrier: StreamCarrier, id: number) {
+    this.#carrier = carrier;
+    this.id = id;
+  }
+
+  get local(): Endpoint {
+    return this.#carrier.local;
+  }
+
+  get remote(): Endpoint {
+    return this.#carrier.remote;
+  }
+
+  get bufferedBytes(): number {
+    return this.#unsentBytes;
+  }
+
+  listen(listener: StreamListener): void {
+    this.#listener = listener;
+    this.#paused = true;
+    this.resume();
+  }
+
+  lendChunks(): void {
+    this.#lends = true;
+  }
+
+  /** It always does. */
+  copyWrites(): void {}
+
+  unshift(chunk: Uint8Array): void {
+    if (chunk.length === 0 || this.#life !== 'open') return;
+    this.#held.unshift(chunk);
+    this.#hold(chunk.length);
+    if (!this.#paused) soon(() => this.#deliver());
+  }
+
+  pause(): void {
+    this.#paused = true;
+  }
+
+  resume(): void {
+    if (!this.#paused) return;
+    this.#paused = false;
+    const isBehind = this.#heldBytes > 0 || this.#incoming === 'due' || this.#life === 'closed';
+    if (isBehind) soon(() => this.#deliver());
+    else this.#grant();
+  }
+
+  write(chunk: Uint8Array): boolean {
+    if (this.#outgoing !== 'open' || this.#life !== 'open') return false;
+    const allowed = this.#unsentBytes > 0 ? 0 : Math.min(chunk.length, this.#maySend);
+    const sent = allowed > 0 ? this.#carrier.offer(this, chunk.subarray(0, allowed)) : 0;
+    this.#maySend -= sent;
+    if (sent === chunk.length) return this.#unsentBytes === 0;
+    this.#unsent.push(new Uint8Array(chunk.subarray(sent)));
+    this.#unsentBytes += chunk.length - sent;
+    if (this.#maySend > 0) this.#carrier.wait(this);
+    return false;
+  }
+
+  end(): void {
+    if (this.#outgoing !== 'open' || this.#life !== 'open') return;
+    this.#outgoing = 'due';
+    if (this.#unsentBytes === 0) this.#sendEnd();
+  }
+
+  destroy(error?: Error): void {
+    if (this.#life === 'open') this.#carrier.signal(this, 'rst', 0);
+    this.close(error);
+  }
+
+  // Called by the session.
+
+  /** Its turn: passes at most `max` waiting bytes to `send`. */
+  takeTurn(max: number, send: (part: Uint8Array) => void): void {
+    const [first] = this.#unsent;
+    if (first === undefined) return;
+    const size = Math.min(first.length, max, this.#maySend);
+    if (size === first.length) this.#unsent.shift();
+    else this.#unsent[0] = first.subarray(size);
+    this.#maySend -= size;
+    this.#unsentBytes -= size;
+    send(first.subarray(0, size));
+    if (this.#unsentBytes > 0) {
+      if (this.#maySend > 0) this.#carrier.wait(this);
+    } else if (this.#outgoing === 'due') this.#sendEnd();
+    else this.#listener?.drain?.();
+  }
+
+  granted(bytes: number): void {
+    this.#maySend += bytes;
+    if (this.#unsentBytes > 0 && this.#maySend > 0) this.#carrier.wait(this);
+  }
+
+  /** Whether the peer may send this many more bytes. */
+  accepts(bytes: number): boolean {
+    return this.#incoming === 'open' && bytes <= this.#mayReceive;
+  }
+
+  /** `part` is valid only during the call. */
+  receive(part: Uint8Array): void {
+    if (this.#life !== 'open') return;
+    this.#mayReceive -= part.length;
+    if (this.#paused || this.#heldBytes > 0) {
+      pushJoined(this.#held, new Uint8Array(part));
+      this.#hold(part.length);
+      return;
+    }
+    this.#listener?.data(this.#lends ? part : new Uint8Array(part));
+    this.#grant();
+  }
+
+  remoteEnded(): void {
+    if (this.#incoming !== 'open') return;
+    this.#incoming = 'due';
+    if (this.#heldBytes === 0) this.#deliver();
+  }
+
+  /** Ends the stream without a word to the peer. */
+  close(error?: Error): void {
+    if (this.#life !== 'open') return;
+    this.#life = 'closed';
+    this.#error = error;
+    this.#held = [];
+    this.#hold(-this.#heldBytes);
+    this.#unsent = [];
+    this.#unsentBytes = 0;
+    this.#carrier.finished(this);
+    soon(() => this.#deliver());
+  }
+
+  #deliver(): void {
+    const listener = this.#listener;
+    if (listener === undefined) return;
+    if (this.#life === 'closed') {
+      this.#life = 'reported';
+      listener.closed?.(this.#error);
+    }
+    while (!this.#paused && this.#life === 'open' && this.#heldBytes > 0) {
+      const part = this.#held.shift() as Uint8Array;
+      this.#hold(-part.length);
+      this.#listener?.data(part);
+    }
+    if (this.#paused || this.#life !== 'open') return;
+    if (this.#incoming !== 'due') {
+      this.#grant();
+      return;
+    }
+    this.#incoming = 'ended';
+    this.#listener?.end?.();
+    if (this.#outgoing === 'ended') this.close();
+  }
+
+  /** Only a reader that has taken all gets more, when a quarter of its window is used. */
+  #grant(): void {
+    if (this.#paused || this.#incoming !== 'open' || this.#life !== 'open') return;
+    const used = this.#window - this.#mayReceive;
+    if (used < this.#window / 4) return;
+    this.#window = this.#carrier.isCrowded
+      ? Math.max(this.#window - used, WINDOW_FIRST)
+      : Math.min(this.#window + used, WINDOW_MAX);
+    const more = this.#window - this.#mayReceive;
+    this.#mayReceive = this.#window;
+    if (more > 0) this.#carrier.signal(this, 'none', more);
+  }
+
+  #sendEnd(): void {
+    this.#outgoing = 'ended';
+    this.#carrier.signal(this, 'fin', 0);
+    if (this.#incoming === 'ended') this.close();
+  }
+
+  #hold(delta: number): void {
+    this.#heldBytes += delta;
+    if (delta !== 0) this.#carrier.held(this, delta);
+  }
+}

@@ -1,0 +1,51 @@
+import { expect, test } from 'vitest';
+import { tunnelMachine } from '../../../machines/gateway/tunnel.ts';
+import { wayMachine } from '../../../machines/gateway/way.ts';
+import type { WayFacts } from '../../../src/federation/ways/legs.ts';
+import { modelTest } from '../../support/model-test.ts';
+
+test('a tunnel is dialed again whenever it is not up', () => {
+  const types = ['dial.succeeded', 'dial.failed', 'tunnel.silent', 'tunnel.heard', 'tunnel.closed'];
+  modelTest(tunnelMachine, {
+    inputs: [true, false].map((takesTunnels) => ({ takesTunnels, spread: 0 })),
+    events: types.map((type) => ({ type })),
+    key: ({ takesTunnels }) => takesTunnels,
+    invariant: ({ snapshot, event, before }) => {
+      const isLoss = event.type === 'tunnel.silent' || event.type === 'tunnel.closed';
+      if (isLoss && before.matches('up')) expect(snapshot.matches('down')).toBe(true);
+    },
+  });
+});
+
+const facts = (direct: WayFacts['direct'], relays: WayFacts['relays'], isApart = false) => ({
+  direct,
+  relays,
+  isApart,
+  problem: '',
+  problemAt: '',
+});
+
+test('a way is one that works, and a relay is left only after a trial', () => {
+  const all = [
+    facts(null, null),
+    facts('direct', null),
+    facts('tunnel', ['hub']),
+    facts(null, ['hub']),
+    facts(null, null, true),
+  ];
+  modelTest(wayMachine, {
+    inputs: all.map((first) => ({ to: 'plant', facts: first })),
+    events: all.map((next) => ({ type: 'legs.changed', facts: next })),
+    key: (context) => context.facts,
+    invariant: ({ snapshot, before, event }) => {
+      const { direct, relays, isApart } = snapshot.context.facts as WayFacts;
+      expect(snapshot.matches('apart')).toBe(isApart);
+      expect(snapshot.matches('none')).toBe(!isApart && direct === null && relays === null);
+      if (snapshot.matches('direct')) expect(direct).not.toBeNull();
+      if (snapshot.matches('relayed')) expect(relays).not.toBeNull();
+      if (before.matches('relayed') && relays !== null && event.type === 'legs.changed') {
+        expect(snapshot.matches('relayed')).toBe(true);
+      }
+    },
+  });
+});
