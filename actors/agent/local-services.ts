@@ -139,6 +139,7 @@ export function createLocalServicesFacade(
   bus: Bus,
   settings: CheckSettings,
   completed: (service: LocalService) => Promise<LocalService>,
+  publish: (view: LocalView) => void = () => {},
 ): LocalServices & { readonly viewer: ChildSpec } {
   const post = bus.postFor('http');
   const listeners = new Set<() => void>();
@@ -151,6 +152,7 @@ export function createLocalServicesFacade(
   const viewer = fromCallback<Message<'local-view.changed'>>(({ receive }) =>
     receive((message) => {
       view = message.view;
+      publish(view);
       const woken = [...listeners];
       listeners.clear();
       for (const changed of woken) changed();

@@ -16,10 +16,10 @@ import { type Foundation, replicationToken } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
 export function explainMethods(
-  { plan, role, clusterWorld: world, tls, views, tokens, managed }: Foundation,
+  { plan, role, clusterWorld: world, tls, views, tokens }: Foundation,
   { store, consensus }: ConsensusParts,
   { dialer, pool, router }: ServerRpcParts,
-  { copies, conflicts }: Pick<StatusSources, 'copies' | 'conflicts'>,
+  { copies, conflicts, server }: Pick<StatusSources, 'copies' | 'conflicts' | 'server'>,
 ): readonly ServedMethod[] {
   return federationExplainEndpoints({
     world,
@@ -35,7 +35,7 @@ export function explainMethods(
     },
     profile: () => ({
       Datacenter: plan.datacenter,
-      Node: plan.node.name,
+      ...server(),
       Primary: role.primaryDatacenter,
       Domain: plan.domain,
       ThroughGateways: plan.connect.meshGatewayWanFederation,
@@ -43,7 +43,6 @@ export function explainMethods(
       HasLeader: consensus.view().leader !== undefined,
       NowMs: world.clock.now(),
       Certificate: ownCertificate(tls.configured().identity?.certPem),
-      Renews: managed !== undefined,
       Servers: serverNames(views.lan, plan.datacenter),
       Gateways: serviceDumpByKind(store.view(), GATEWAY_KIND).result.map(gatewayFacts),
     }),

@@ -2,12 +2,13 @@
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { Dialed } from '../../src/federation/diagnosis/fault.ts';
+import { fitted } from '../../src/federation/diagnosis/start-remedies.ts';
 import { wanAddress } from '../../src/federation/gateway-addresses.ts';
 import { mergeSorted } from '../../src/federation/gateway-choices.ts';
 import type { FailoverPicker } from '../../src/federation/gateway-picker.ts';
 import { invalidity } from '../../src/federation/status/certificates.ts';
+import { type SetupSources, setupOf } from '../../src/federation/status/setups.ts';
 import { federationState } from '../../src/state/store/read/small-tables.ts';
-import type { Store } from '../../src/state/store/store.ts';
 import { createLinksActor } from '../federation/links.ts';
 import { child } from './child.ts';
 import type { Foundation } from './foundation.ts';
@@ -15,11 +16,12 @@ import type { ServerRpcParts } from './rpc-parts.ts';
 
 export function linksSpec(
   { plan, role, world, bus, log, metrics, views, own, tls, managed }: Foundation,
-  store: Store,
+  sources: SetupSources,
   rpc: ServerRpcParts,
   picker: FailoverPicker,
 ): ChildSpec {
   const { datacenter, primaryDatacenter } = plan;
+  const { store } = sources;
   const gateways = (to: string): Dialed => {
     const { local, fallback } = picker.choices;
     const published = federationState(store.view(), to).result?.MeshGateways ?? [];
@@ -41,6 +43,8 @@ export function linksSpec(
     refusal: () => views.nameRefusal,
     ownFault: () => invalidity(tls.configured(), owner, world.clock.now()),
     renews: owner.renews,
+    fitted: (fault, to) =>
+      fitted(fault, setupOf(sources, fault.datacenter), fault.datacenter === to ? datacenter : to),
     store,
     configuredPrimary: primaryDatacenter,
     ...(plan.connect.meshGatewayWanFederation && { gateways }),

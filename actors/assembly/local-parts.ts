@@ -47,8 +47,11 @@ export async function localParts(base: AgentBase, rpc: RpcCaller): Promise<Local
     clock: world.clock,
     datacenter: plan.datacenter,
   };
-  const services = createLocalServicesFacade(bus, settings, (service) =>
-    withFirstSettings(asking, service),
+  const services = createLocalServicesFacade(
+    bus,
+    settings,
+    (service) => withFirstSettings(asking, service),
+    base.own('local'),
   );
   const { definitions } = plan;
   const { fed, sidecarPorts, ...kept } = await store.load();

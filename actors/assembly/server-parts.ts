@@ -54,6 +54,7 @@ import { createPortCounts } from '../port/connections.ts';
 import { createBootstrapActor } from '../server/bootstrap.ts';
 import { changeLogSpec } from '../server/change-log.ts';
 import { createCoordinateBatcherActor } from '../server/coordinate-batcher.ts';
+import { precautionsSpec } from '../server/precautions.ts';
 import {
   addServerMetrics,
   publishedLinkCounts,
@@ -75,6 +76,7 @@ import { type PrimaryParts, primaryParts } from './primary-parts.ts';
 import { dialerOf, type RpcParts, type ServerRpcParts, serverRpcParts } from './rpc-parts.ts';
 import { statusSources } from './status-parts.ts';
 import { withFarDials } from './way-parts.ts';
+import { addServerWarnings } from './warning-parts.ts';
 
 export interface ServerParts {
   readonly rpc: ServerRpcParts & Pick<RpcParts, 'snapshots'>;
@@ -156,7 +158,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
     children: [
       ...(federated ? [locatorSpec(base, raft.store, picker)] : []),
       routerSpec(base, rpc),
-      ...(wan === undefined ? [] : [linksSpec(base, raft.store, rpc, picker)]),
+      ...(wan === undefined ? [] : [linksSpec(base, status, rpc, picker)]),
       ...writerSpecs(base, raft, rpc),
       ...federation.children,
       upkeepSpec(
@@ -164,6 +166,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
         status,
         addServerMetrics(base.metrics, status, () => base.views.autopilot),
       ),
+      precautionsSpec(base, status),
       changeLogSpec(
         base.log.child('change-log'),
         { ...status, members: (pool) => base.views[pool] },
@@ -213,7 +216,8 @@ function serveMethods(
     ...explainMethods(base, raft, rpc, deps.status),
     ...primary.methods,
   ]);
-  for (const method of [...serverEndpoints(deps), ...explaining]) {
+  const watched = addServerWarnings(base, deps.status);
+  for (const method of [...serverEndpoints(deps).map(watched), ...explaining]) {
     server.registry.add(timedMethod(primary.served(method), metrics, world.clock));
   }
   for (const method of insecureEndpoints(deps)) server.insecureRegistry.add(method);

@@ -10,6 +10,7 @@ import { isVoter } from '../../src/wire/raft/servers.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import type { Foundation } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
+import { gatewayTokenLost } from './warning-parts.ts';
 
 /** A LAN pool may have thousands of members, and is read every second. */
 const SERVERS = new WeakMap<MembersView, readonly ServerFacts[]>();
@@ -23,13 +24,15 @@ function serversIn(view: MembersView | undefined): readonly ServerFacts[] {
 }
 
 export function statusSources(
-  { plan, nodeId, role, world, clusterWorld, views, tls, managed, warnings }: Foundation,
+  base: Foundation,
   { store, consensus }: ConsensusParts,
   { router, pool }: ServerRpcParts,
   replication: Pick<StatusSources, 'copies' | 'conflicts'>,
 ): StatusSources {
+  const { plan, nodeId, role, world, clusterWorld, views, tls, managed, warnings } = base;
   const { datacenter } = plan;
   const node = plan.node.name;
+  const isTokenLost = gatewayTokenLost(base, { store, consensus });
   return {
     datacenter,
     get primaryDatacenter() {
@@ -37,6 +40,14 @@ export function statusSources(
     },
     node,
     renews: managed !== undefined,
+    server: () => ({
+      Node: node,
+      Renews: managed !== undefined,
+      DataDir: managed?.record.paths?.dataDir ?? '',
+      ConfigFiles: managed?.record.paths?.configFiles ?? [],
+      GatewayTokenLost: isTokenLost(),
+    }),
+    throughGateways: plan.connect.meshGatewayWanFederation,
     needsOnePrimary: plan.connect.meshGatewayWanFederation || plan.acls.enabled,
     clock: world.clock,
     store,

@@ -1,6 +1,7 @@
 /** What the actors of an agent publish for synchronous reads, by owner. */
 
 import type { AgentPlan } from '../../src/config/plan.ts';
+import { EMPTY_LOCAL_VIEW, type LocalView } from '../../src/agent/local/definitions.ts';
 import type { Fault } from '../../src/federation/diagnosis/fault.types.ts';
 import type { LinksView } from '../../src/federation/links/view.ts';
 import type { PrimaryConflict } from '../../src/federation/replication/conflict.ts';
@@ -20,6 +21,8 @@ export interface AgentViews {
   readonly reloadedMeta: Readonly<Record<string, string>> | undefined;
   /** `http-listener`: the settings of DNS as of the last reload, for questions over gRPC. */
   readonly reloadedDns: AgentPlan['dns'] | undefined;
+  /** `local-view`: the agent's own services and checks. */
+  readonly local: LocalView;
   /** `links`: the links to other datacenters. */
   readonly links: LinksView;
   /** `retry-join.wan`: why the primary has refused this datacenter's name. */
@@ -45,6 +48,7 @@ export const INITIAL_VIEWS: AgentViews = {
   wanKeys: [],
   reloadedMeta: undefined,
   reloadedDns: undefined,
+  local: EMPTY_LOCAL_VIEW,
   links: new Map(),
   nameRefusal: null,
   federationStatesSupported: false,

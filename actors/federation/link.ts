@@ -43,6 +43,8 @@ export interface LinkDeps {
   readonly ownFault: () => Fault | undefined;
   /** Whether this server renews its certificate by itself; remedies depend on it. */
   readonly renews: boolean;
+  /** Gives a fault on the way to `to` the remedy for how its datacenter was started. */
+  readonly fitted: (fault: Fault, to: string) => Fault;
   /** The gateways on the way to a datacenter; absent in a federation without gateways. */
   readonly gateways?: (to: string) => Dialed;
 }
@@ -120,10 +122,12 @@ class LinkBinding {
   }
 
   publish(report: Omit<Link, 'sinceMs'>): void {
-    const { links, publish, clock, post, log, metrics } = this.#deps;
-    const { datacenter, state, fault } = report;
+    const { links, publish, clock, post, log, metrics, fitted } = this.#deps;
+    const { datacenter, state } = report;
+    const fault = report.fault && fitted(report.fault, datacenter);
     const before = links().get(datacenter);
-    const link = { ...report, sinceMs: before?.state === state ? before.sinceMs : clock.now() };
+    const sinceMs = before?.state === state ? before.sinceMs : clock.now();
+    const link = { ...report, fault, sinceMs };
     publish(new Map(links()).set(datacenter, link));
     if (before?.state === state && before.fault?.cause === fault?.cause) return;
     post.send('rpc-router', { type: 'links.changed', links: links() });

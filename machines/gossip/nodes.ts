@@ -14,6 +14,7 @@ import {
 } from '../../src/wire/gossip/messages.ts';
 import { decodeTags, META_BYTES_MAX } from '../../src/wire/gossip/serf.ts';
 import { refusalOf } from './admission.ts';
+import { noteDuplicate, noteIfOwnId } from './duplicates.ts';
 import { memberGone, memberJoined, memberUpdated } from './serf-members.ts';
 import type { Node, Suspicion } from './state.ts';
 import type { Work } from './work.ts';
@@ -109,6 +110,7 @@ export function aliveNode(work: Work, alive: Alive, origin: 'bootstrap' | 'pool'
     const refusal = refusalOf(work.config.admission, [candidate]);
     if (refusal !== null) {
       ignoreAlive(work, alive.Node, refusal);
+      noteIfOwnId(work, candidate);
       return;
     }
   }
@@ -140,6 +142,10 @@ function ignoreAlive(work: Work, name: string, reason: string): void {
 }
 
 function addNode(work: Work, claim: Claim, origin: 'bootstrap' | 'pool'): void {
+  // The timer of the probes has rested while this node was alone.
+  if (work.nodes.size === 1 && work.values.probeAtMs < work.now) {
+    work.values.probeAtMs = work.now + work.config.timing.probeIntervalMs;
+  }
   const order = work.writableOrder();
   const at = work.randomInt(order.push(claim.name));
   order[order.length - 1] = order[at] as string;
@@ -164,6 +170,7 @@ function conflict(work: Work, known: Node, claim: Claim): void {
     'error',
     `Conflicting address for ${known.name}. Mine: ${mine} Theirs: ${theirs} Old state: ${known.state}`,
   );
+  noteDuplicate(work, { ...claim, tags: decodeTags(claim.meta) });
   if (known.name === work.config.name) work.values.conflicted = true;
 }
 

@@ -4,7 +4,7 @@
  * what it changes. Times are monotonic milliseconds, taken from the events.
  */
 
-import type { Coordinate, CoordinatesView, Member } from '../../src/model/member.ts';
+import type { Coordinate, CoordinatesView, Duplicate, Member } from '../../src/model/member.ts';
 import type { KeyRing } from '../../src/wire/gossip/keyring.ts';
 import type { Query } from '../../src/wire/gossip/serf.ts';
 import type { Reply } from '../messages.ts';
@@ -239,6 +239,7 @@ export interface PoolState {
   readonly logs: LogAllowance;
   /** Another member has claimed the name of this node. The pool must be asked about it. */
   readonly conflicted: boolean;
+  readonly duplicates: readonly Duplicate[];
   /** Datacenters whose members are ignored. */
   readonly excluded: readonly string[];
   /** Another member has the name of this node, and the pool did not decide for this node. */

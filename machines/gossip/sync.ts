@@ -17,6 +17,7 @@ import type { Endpoint } from '../../src/world/world.ts';
 import type { Reply } from '../messages.ts';
 import type { GossipPeer, JoinOutcome } from '../routes/gossip.ts';
 import { refusalOf } from './admission.ts';
+import { noteIfOwnId } from './duplicates.ts';
 import { answering, refusing } from './effects.ts';
 import { witnessed } from './lamport.ts';
 import { aliveNode, deadNode, detailsProblem, suspectNode } from './nodes.ts';
@@ -318,10 +319,13 @@ function admissionRefusal(work: Work, remote: PushPull, purpose: 'join' | 'sync'
   const candidates = remote.nodes.map((node) => ({
     name: node.Name,
     address: bytesToIp(node.Addr ?? NO_BYTES) ?? '',
+    port: node.Port,
     tags: decodeTags(node.Meta ?? NO_BYTES),
     left: node.State === NODE_STATE.left,
   }));
-  return refusalOf(work.config.admission, candidates);
+  const refusal = refusalOf(work.config.admission, candidates);
+  if (refusal !== null) for (const one of candidates) if (!one.left) noteIfOwnId(work, one);
+  return refusal;
 }
 
 function mergeSerf(work: Work, userState: Uint8Array, ignoreOld: boolean): void {

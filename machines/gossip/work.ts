@@ -51,6 +51,7 @@ export class Work {
   readonly config: PoolConfig;
   readonly now: number;
   readonly #next: Mutable<PoolState>;
+  readonly #duplicates: PoolState['duplicates'];
   #order: string[] = [];
   /** Everything that is not a table; set in place. */
   readonly values: Values;
@@ -78,6 +79,7 @@ export class Work {
     this.now = nowMs;
     this.#next = { ...state, nowMs };
     this.values = this.#next;
+    this.#duplicates = state.duplicates;
     this.nodes = new CopyOnWriteMap(state.nodes);
     this.suspicions = new CopyOnWriteMap(state.suspicions);
     this.relays = new CopyOnWriteMap(state.relays);
@@ -97,7 +99,8 @@ export class Work {
 
   /** Returns the next state. The working copy must not be used afterwards. */
   finish(): PoolState {
-    if (this.changes.length > 0) {
+    const { duplicates } = this.values;
+    if (this.changes.length > 0 || duplicates !== this.#duplicates) {
       this.values.viewVersion += 1;
       this.effects.view = {
         pool: this.config.pool,
@@ -105,6 +108,7 @@ export class Work {
         version: this.values.viewVersion,
         members: this.members.current,
         changes: this.changes,
+        ...(duplicates.length > 0 && { duplicates }),
       };
     }
     const next = this.#next;

@@ -10,6 +10,8 @@ import { HEALTH_CRITICAL } from '../model/health-check.ts';
 
 /** Service metadata key of gateways that forward traffic between servers; its value is `1`. */
 export const FEDERATION_META = 'consul-wan-federation';
+/** The same for the gateway in the process of `mobius start`. */
+export const STARTED_META = 'mobius-start';
 export const GATEWAY_KIND = 'mesh-gateway';
 
 /** Whether the gateway forwards traffic to servers: it is marked for that and not critical. */

@@ -32,6 +32,9 @@ export const GatewayFacts = struct({
   Critical: bool,
   /** It does not listen, because its token lacks rights. */
   Blocked: bool,
+  Node: str,
+  /** It runs in the process of a server of `mobius start`. */
+  Started: bool,
 });
 export type GatewayFacts = TypeOf<typeof GatewayFacts>;
 
@@ -51,6 +54,11 @@ export const ServerProfile = struct({
   Certificate: pointer(CertificateFacts),
   /** It renews its certificate by itself, as under `mobius start`. */
   Renews: bool,
+  /** The flags with which `mobius start` runs it, as absolute paths; empty under `agent`. */
+  DataDir: str,
+  ConfigFiles: list(str),
+  /** A gateway is registered at it with a token that no longer exists. */
+  GatewayTokenLost: bool,
   /** The servers in its LAN pool. */
   Servers: list(ServerName),
   Gateways: list(GatewayFacts),

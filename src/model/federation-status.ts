@@ -3,8 +3,18 @@
  * RFC 3339 texts; `Health` is `passing`, `warning` or `critical`, as in checks.
  */
 
-import { bool, f64, list, pointer, str, struct, type TypeOf, u64 } from '../wire/msgpack/schema.ts';
-import { QueryMeta } from './blocks.ts';
+import {
+  bool,
+  bytes,
+  f64,
+  list,
+  pointer,
+  str,
+  struct,
+  type TypeOf,
+  u64,
+} from '../wire/msgpack/schema.ts';
+import { QueryMeta, QueryOptions, WriteRequest } from './blocks.ts';
 import { optional, record } from './record.ts';
 import { REMEDY_FIELDS } from './remedy.ts';
 
@@ -121,6 +131,21 @@ export const ServerReportReply = struct({ Status: ServerReport, ...QueryMeta.fie
 export const DatacenterStatusReply = struct({ Status: DatacenterStatus, ...QueryMeta.fields });
 export const FederationStatusReply = struct({ Status: FederationStatus, ...QueryMeta.fields });
 export type StatusReply<Status> = QueryMeta & { readonly Status: Status };
+
+/** `Names` is a digest of the datacenters that the caller knows; see `status/brief.ts`. */
+export const BriefRequest = struct({ Datacenter: str, Names: str, ...QueryOptions.fields });
+export type BriefRequest = TypeOf<typeof BriefRequest>;
+export const BriefReply = struct({ Status: bytes, ...QueryMeta.fields });
+export type BriefReply = TypeOf<typeof BriefReply>;
+
+/** The datacenter `Name` has a gateway at `Address`. */
+export const AddressRequest = struct({
+  Datacenter: str,
+  Name: str,
+  Address: str,
+  ...WriteRequest.fields,
+});
+export type AddressRequest = TypeOf<typeof AddressRequest>;
 
 /** The servers with these node IDs and names call themselves `Datacenter`. */
 export const NameClaim = struct({ Datacenter: str, IDs: list(str), Nodes: list(str) });

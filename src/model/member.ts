@@ -37,6 +37,13 @@ export interface MemberChange {
 
 export type PoolKind = 'lan' | 'wan';
 
+/** A server that the pool has refused, because a member has its name or its node ID. */
+export interface Duplicate extends Pick<Member, 'name' | 'address' | 'port'> {
+  readonly id: string;
+  /** On the monotonic clock. */
+  readonly seenMs: number;
+}
+
 export interface MembersView {
   readonly pool: PoolKind;
   /** Name of the local node in the pool. */
@@ -47,6 +54,8 @@ export interface MembersView {
   readonly members: ReadonlyMap<string, Member>;
   /** Changes since the previous view, in order. */
   readonly changes: readonly MemberChange[];
+  /** The latest few; absent if there has been none. */
+  readonly duplicates?: readonly Duplicate[];
 }
 
 /** A serf user event, delivered at most once. */

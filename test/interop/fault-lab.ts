@@ -41,6 +41,20 @@ export const HAS_NAMESPACES =
   spawnSync('unshare', ['-n', '-m', 'sh', '-c', 'nft list tables && ip link && nsenter -V'])
     .status === 0;
 
+/** A process that does nothing holds the namespaces; all others `enter` them. */
+export async function openNamespaces(hostsFile: string) {
+  writeFileSync(hostsFile, '');
+  const script =
+    'ip link set lo up && mount --bind "$0" /etc/hosts && echo ready && exec sleep 3600';
+  const holder = startCommand('unshare', ['-n', '-m', 'sh', '-c', script, hostsFile]);
+  await until('the namespaces', 10_000, () => holder.lines.includes('ready'));
+  const pid = holder.child.pid;
+  if (readlinkSync(`/proc/${pid}/ns/net`) === readlinkSync('/proc/self/ns/net')) {
+    throw new Error('unshare has made no network namespace');
+  }
+  return { holder, enter: ['nsenter', `--target=${pid}`, '--net', '--mount'] };
+}
+
 export interface Peers {
   /** The Envoy that runs as each gateway. */
   readonly envoy?: string;
@@ -62,7 +76,11 @@ export class ProcessLab extends Lab {
   }
 
   override async build(): Promise<void> {
-    if (HAS_NAMESPACES) await this.#openNamespaces();
+    if (HAS_NAMESPACES) {
+      const { holder, enter } = await openNamespaces(this.#path('hosts'));
+      this.#programs.set('namespaces', holder);
+      this.#enter = enter;
+    }
     await super.build().catch((cause: unknown) => {
       const ends = [...this.#programs].map(([name, { lines }]) => [name, ...lines.slice(-8)]);
       throw new Error(`${cause}\n${ends.flat().join('\n')}`, { cause });
@@ -256,21 +274,6 @@ export class ProcessLab extends Lab {
     const [command = '', ...args] = [...this.#enter, 'nft', '-f', this.#path('rules')];
     if (this.#enter.length === 0) throw new Error('the firewall is set only in its own namespace');
     execFileSync(command, args);
-  }
-
-  /** A process that does nothing holds the namespaces; all others enter them. */
-  async #openNamespaces(): Promise<void> {
-    this.name('', null);
-    const script =
-      'ip link set lo up && mount --bind "$0" /etc/hosts && echo ready && exec sleep 3600';
-    const holder = startCommand('unshare', ['-n', '-m', 'sh', '-c', script, this.#path('hosts')]);
-    this.#programs.set('namespaces', holder);
-    await until('the namespaces', 10_000, () => holder.lines.includes('ready'));
-    const pid = holder.child.pid;
-    if (readlinkSync(`/proc/${pid}/ns/net`) === readlinkSync('/proc/self/ns/net')) {
-      throw new Error('unshare has made no network namespace');
-    }
-    this.#enter = ['nsenter', `--target=${pid}`, '--net', '--mount'];
   }
 
   async #runQuoted(order: Order, folder?: string): Promise<string> {

@@ -2,6 +2,7 @@
 
 import type { World } from '../../world/world.ts';
 import type { Command } from '../command.ts';
+import { federationAddressCommand } from './federation-address.ts';
 import { federationChangeCommands } from './federation-change.ts';
 import { federationExplainCommand } from './federation-explain.ts';
 import { invitationCommands } from './federation-invite.ts';
@@ -11,6 +12,7 @@ export function federationCommands(world: World): readonly Command[] {
   return [
     federationStatusCommand(world),
     federationExplainCommand(world.disk),
+    federationAddressCommand(world),
     ...invitationCommands(world),
     ...federationChangeCommands(world),
   ];

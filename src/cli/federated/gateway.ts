@@ -12,6 +12,7 @@ import {
 } from '../../federation/gateway/agent-client.ts';
 import { makeRegistration } from '../../federation/gateway/registration.ts';
 import { addressText } from '../../federation/gateway/routes.ts';
+import { STARTED_META } from '../../federation/gateway-addresses.ts';
 import { GATEWAY_SERVICE } from '../../federation/joining/access.ts';
 import type { TunnelTrust } from '../../federation/ways/tunnel.ts';
 import { isUnspecified } from '../../world/addresses.ts';
@@ -58,7 +59,11 @@ export function startOwnGateway({ world, log, place, client, trust }: OwnGateway
     tunnels: { world, trust, dialsOut: wanAddress === '' },
     proxySenders,
     exposesServers: true,
-    registration: { ...registration, Check: { ...registration.Check, TCP: addressText(local) } },
+    registration: {
+      ...registration,
+      Meta: { ...registration.Meta, [STARTED_META]: '1' },
+      Check: { ...registration.Check, TCP: addressText(local) },
+    },
     drainMs: DRAIN_MS,
   });
 }

@@ -90,8 +90,10 @@ async function newNode(
   const { folder } = files;
   if ((await world.disk.exists(`${folder}/raft`)) || (await world.disk.exists(`${folder}/serf`))) {
     throw new CommandError(
-      `${folder} holds the data of a node without a federation, and is left as it is. Name an empty ` +
-        'directory with -data-dir; "kv export" and "kv import" move keys there.',
+      `${folder} holds a node that was set up by hand, or by "start" without -wan-address, and is left ` +
+        'as it is. "start" cannot take it over: it needs a certificate authority, a gossip key and tokens ' +
+        'that it has made itself.\nRun that node as before; a federation of "agent" grows by hand too. For ' +
+        'a new federation, name an empty directory with -data-dir; "kv export" and "kv import" move keys there.',
     );
   }
   const place = placeOf(flags, hostname, invitation);

@@ -72,7 +72,8 @@ async function run(
   const { plan } = loaded;
   const gateway = await gatewayOf(world, plan, node);
   const around = { ...surroundings, world: gateway ? withLocalDials(world, plan, gateway) : world };
-  await node.change({ api: apiOf(plan) });
+  const paths = { dataDir: resolve(folder), configFiles: sources.paths.map((at) => resolve(at)) };
+  await node.change({ api: apiOf(plan), paths });
   const log = openLogOf(surroundings, plan);
   for (const error of gateway?.failures ?? []) {
     log.warn('the gateway cannot listen on -wan-address', { error });

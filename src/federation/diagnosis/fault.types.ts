@@ -32,6 +32,8 @@ export interface Fault {
   /** Whole sentences. */
   readonly cause: string;
   readonly remedy: Remedy;
+  /** `host:port` that the remedy is about, if it differs by how a datacenter was started. */
+  readonly address?: string;
 }
 
 /** A connection from one datacenter to another, and what the caller knows of its path. */

@@ -1,6 +1,12 @@
 /** Faults between a server and the server that it dials: addresses, TCP and gateways. */
 
-import { blank, mobius, programCommand, runAt } from '../../base/shell/command.ts';
+import {
+  blank,
+  mobius,
+  programCommand,
+  runAt,
+  type ShellCommand,
+} from '../../base/shell/command.ts';
 import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import { quotedInSentence } from '../../base/shell/words.ts';
 import { splitHostPort } from '../../base/text/host-port.ts';
@@ -29,6 +35,10 @@ export function startGatewayRemedy(datacenter: string): Remedy {
   return advice`Start a gateway in ${datacenter}: ${runAt({ datacenter }, start)}.`;
 }
 
+export function setAddressCommand({ from, to }: Pick<Dialed, 'from' | 'to'>): ShellCommand {
+  return runAt({ datacenter: from }, mobius('federation set-address', {}, to, blank('HOST:PORT')));
+}
+
 export function noGatewayFault({ from, to }: Dialed): Fault {
   return {
     id: 'gateway.none',
@@ -48,6 +58,7 @@ export function connectFault(result: ConnectResult, dialed: Dialed): Fault {
     id: 'gateway.down',
     hop: 'tcp',
     datacenter: from,
+    address: via,
     cause: `The gateway of ${from} at ${via} ${PREDICATES[result]}, so ${to} cannot be reached.`,
     remedy: advice`Start that gateway. If it runs, allow TCP from the servers of ${from} to ${via}.`,
   };
@@ -72,7 +83,7 @@ function wanFault(result: ConnectResult, who: string, address: string, dialed: D
     hop: 'tcp',
     datacenter: to,
     cause: `${cause[0]?.toUpperCase()}${cause.slice(1)}`,
-    remedy,
+    remedy: advice`${remedy} If ${to} has a new address, run ${setAddressCommand(dialed)} in ${from}.`,
   });
   if (result === 'unresolved') return unresolvedFault(who, address, from);
   if (result === 'refused') {
@@ -183,7 +194,7 @@ function routeFault(note: GatewayNote, dialed: Dialed): Fault {
   if (note.place === 'other' || (note.place === 'source' && direct)) {
     const address = direct ? via : remote.join(' or ') || `The address that ${from} has for ${to}`;
     const owner = note.place === 'source' ? from : name || 'another datacenter';
-    return fault(
+    const found = fault(
       'route.other-datacenter',
       direct ? from : to,
       `${address} is a gateway of ${owner}, not of ${to}.`,
@@ -191,6 +202,7 @@ function routeFault(note: GatewayNote, dialed: Dialed): Fault {
         ? advice`In ${from}, ${name ? `set primary_datacenter = "${name}"` : 'correct primary_datacenter'} or correct primary_gateways, and restart the servers.`
         : advice`Restart the gateway of ${to} with its own -wan-address.`,
     );
+    return direct ? { ...found, address } : found;
   }
   if (note.place === 'target' && labels.length > 0) {
     const domain = labels.join('.');

@@ -238,6 +238,7 @@ function refined(fault: Fault, probe: PathProbe, survey: Survey): Fault {
   if (fallback !== undefined && isWanDead && fault.id !== 'name.unresolved') {
     return {
       id: 'address.wrong-wan',
+      address: fallback.Via,
       hop: 'address',
       datacenter: to,
       cause: `${to} publishes ${published}, which does not answer. ${from} uses ${fallback.Via} from primary_gateways instead.`,

@@ -8,11 +8,11 @@ import { HEALTH_CRITICAL } from '../../model/health-check.ts';
 import type { MembersView } from '../../model/member.ts';
 import { summaryOf } from '../../world/certificate-summary.ts';
 import { BLOCKED_META } from '../gateway/registration.ts';
-import { FEDERATION_META, lanAddress, wanAddress } from '../gateway-addresses.ts';
+import { FEDERATION_META, lanAddress, STARTED_META, wanAddress } from '../gateway-addresses.ts';
 import { certificateFacts } from './probe.ts';
 
 export function gatewayFacts(entry: CheckServiceNode): GatewayFacts {
-  const { Service, Checks } = entry;
+  const { Node, Service, Checks } = entry;
   const [Lan, Wan] = [lanAddress(entry), wanAddress(entry)];
   const Critical = (Checks ?? []).some(({ Status }) => Status === HEALTH_CRITICAL);
   return {
@@ -22,6 +22,8 @@ export function gatewayFacts(entry: CheckServiceNode): GatewayFacts {
     ExposesServers: Service?.Meta?.[FEDERATION_META] === '1',
     Critical,
     Blocked: Critical && Service?.Meta?.[BLOCKED_META] === '1',
+    Node: Node?.Node ?? '',
+    Started: Service?.Meta?.[STARTED_META] === '1',
   };
 }
 

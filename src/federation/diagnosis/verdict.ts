@@ -23,6 +23,7 @@ import {
 import type { Fault } from './fault.types.ts';
 import { type Failure, type Finding, failed, ok, RANKS, skipped } from './findings.ts';
 import { isAnswered, pathFindings } from './path-findings.ts';
+import { fitted, type Setup } from './start-remedies.ts';
 
 /** What one datacenter observes toward the other, or why that is not known. */
 export type Side =
@@ -76,8 +77,22 @@ export function verdictOf(observations: Observations): Explanation {
   if (first === undefined) return Explanation.of({ from, to, healthy: true, hops });
   const other = both.find((direction) => direction !== first.direction);
   const cause = [first.fault.cause, ...circumstances(first, first.direction, other)].join(' ');
-  const { Remedy: remedy, RemedyParts: remedyParts } = sentRemedy(first.fault.remedy);
-  return { from, to, healthy: false, ...first.fault, cause, remedy, remedyParts, hops };
+  const { id, hop, datacenter } = first.fault;
+  const peer = [first.direction.from, first.direction.to].find((name) => name !== datacenter);
+  const fitting = fitted(first.fault, setupIn(all, datacenter), peer).remedy;
+  const { Remedy: remedy, RemedyParts: remedyParts } = sentRemedy(fitting);
+  return { from, to, healthy: false, id, hop, datacenter, cause, remedy, remedyParts, hops };
+}
+
+/** As a server of that datacenter describes it, or else as its federation state does. */
+function setupIn(directions: readonly Direction[], datacenter: string): Setup {
+  const surveys = directions.flatMap(({ survey }) => survey ?? []);
+  const peers = surveys.flatMap(({ Probes }) => Probes.flatMap(({ Peer }) => Peer ?? []));
+  const server = [...surveys.map(({ Self }) => Self), ...peers].find(
+    ({ Datacenter }) => Datacenter === datacenter,
+  );
+  const gateways = server?.Gateways ?? surveys.find(({ To }) => To === datacenter)?.Gateways ?? [];
+  return { datacenter, primary: surveys[0]?.Self.Primary ?? '', gateways, server };
 }
 
 function isFailure(finding: Finding): finding is Failure {

@@ -30,6 +30,8 @@ const NodeRecord = z.object({
   proxyProtocolFrom: z.optional(z.readonly(z.array(z.string()))),
   /** The URL of the HTTP API at the last start. */
   api: z.string(),
+  /** The absolute paths of the last start, for remedies that repeat its command. */
+  paths: z.optional(z.object({ dataDir: z.string(), configFiles: z.array(z.string()) })),
   /** These two are as at the join. Later moves of the primary are in raft. */
   primary: z.string(),
   primaryGateways: z.readonly(z.array(z.string())),

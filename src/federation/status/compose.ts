@@ -19,6 +19,7 @@ import { finding, sentence, severity, worstFirst } from './findings.ts';
 import { gatewayStatuses } from './gateways.ts';
 import type { Gathered } from './gather.ts';
 import { linkFinding, type StatusSources } from './server-report.ts';
+import { withFittingRemedy } from './setups.ts';
 
 export function datacenterStatus(
   sources: StatusSources,
@@ -179,7 +180,7 @@ function noReport({ datacenter: from }: StatusSources, to: string, error: string
 
 function seenFromHere(sources: StatusSources, Name: string, Report: string): DatacenterStatus {
   const gateways = federationState(sources.store.view(), Name).result?.MeshGateways ?? [];
-  const Gateways = gatewayStatuses(Name, gateways);
+  const Gateways = gatewayStatuses(Name, gateways).map((one) => withFittingRemedy(sources, one));
   const servers = sources.servers('wan').filter(({ datacenter }) => datacenter === Name);
   const Findings = worstFirst(Gateways);
   return DatacenterStatus.of({

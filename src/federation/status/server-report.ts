@@ -17,7 +17,6 @@ import type { Obstacle } from '../../state/consensus.ts';
 import { OBSTACLES } from '../../state/obstacles.ts';
 import { serviceDumpByKind } from '../../state/store/read/health.ts';
 import { caRoots } from '../../state/store/read/small-tables.ts';
-import type { StoreSource } from '../../state/store/store.ts';
 import type { TlsMaterial } from '../../wire/tls/configurator.ts';
 import type { Clock } from '../../world/world.ts';
 import { GATEWAY_KIND } from '../gateway-addresses.ts';
@@ -28,6 +27,7 @@ import type { CopyStatus as Copy } from '../replication/copies.ts';
 import { certificateStatus, configuredLifetimes, meshLifetimes } from './certificates.ts';
 import { finding, optionalTime, PASSING, sentence } from './findings.ts';
 import { type GatewayDials, gatewayStatuses } from './gateways.ts';
+import { type SetupSources, withFittingRemedy } from './setups.ts';
 import type { Warning, Warnings } from './warnings.ts';
 
 /** The first round of a new leader is no fault for this long. */
@@ -35,16 +35,14 @@ const STARTING_MS = 10 * SECOND_MS;
 const LAG_CRITICAL_MS = MINUTE_MS;
 
 /** The views of a server that the status is read from. */
-export interface StatusSources {
-  readonly datacenter: string;
-  readonly primaryDatacenter: string;
+export interface StatusSources extends SetupSources {
   readonly node: string;
   /** Whether this server renews its certificate. */
   readonly renews?: boolean;
   /** Without gateways and ACLs, datacenters that are each their own primary work, but share nothing. */
   readonly needsOnePrimary: boolean;
   readonly clock: Clock;
-  readonly store: StoreSource;
+  readonly throughGateways: boolean;
   readonly dials: GatewayDials;
   readonly warnings: Pick<Warnings, 'of'>;
   leading(): boolean;
@@ -80,7 +78,9 @@ export function serverReport(sources: StatusSources): ServerReport {
     Links: linkStatuses(sources),
     Copies: copyStatuses(sources),
     Certificates: [...ownCertificates(sources), ...(Leading ? meshCertificates(sources) : [])],
-    Findings: [...(Leading ? disagreements(sources) : []), ...voteFindings(sources)],
+    Findings: [...(Leading ? disagreements(sources) : []), ...voteFindings(sources)].map((one) =>
+      withFittingRemedy(sources, one),
+    ),
     Warnings: sources.warnings
       .of(Leading ? 'leader' : 'follower')
       .map((warning) => warningFinding(sources.datacenter, warning)),
@@ -98,7 +98,9 @@ export function localGateways({ store }: StatusSources): readonly CheckServiceNo
 
 function ownGateways(sources: StatusSources): readonly GatewayStatus[] {
   const refusals = sources.leading() ? sources.dials.refusals : undefined;
-  return gatewayStatuses(sources.datacenter, localGateways(sources), refusals);
+  return gatewayStatuses(sources.datacenter, localGateways(sources), refusals).map((gateway) =>
+    withFittingRemedy(sources, gateway),
+  );
 }
 
 export function ownCertificates(sources: StatusSources): readonly CertificateStatus[] {

@@ -5,6 +5,9 @@
 
 import { DCSpecificRequest, EmptyReply } from '../../model/blocks.ts';
 import {
+  AddressRequest,
+  BriefReply,
+  BriefRequest,
   CertificateStatus,
   type DatacenterStatus,
   DatacenterStatusReply,
@@ -16,7 +19,7 @@ import {
   ServerReportReply,
   type StatusReply,
 } from '../../model/federation-status.ts';
-import { list } from '../../wire/msgpack/schema.ts';
+import { list, str, struct } from '../../wire/msgpack/schema.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
 
@@ -40,6 +43,16 @@ export const OPERATOR_DATACENTER_STATUS: StatusMethod<DatacenterStatus> = {
   routing: { to: 'datacenter' },
 };
 
+/** The same in a tenth of the bytes, for large federations. */
+export const OPERATOR_BRIEF_STATUS: RpcMethod<BriefRequest, BriefReply> = {
+  name: 'Operator.BriefStatus',
+  request: BriefRequest,
+  reply: BriefReply,
+  feature: 'status',
+  needs: { rights: () => [['operator:read']] },
+  routing: { to: 'datacenter' },
+};
+
 export const OPERATOR_FEDERATION_STATUS: StatusMethod<FederationStatus> = {
   name: 'Operator.FederationStatus',
   request: DCSpecificRequest,
@@ -55,6 +68,15 @@ export const OPERATOR_OWN_STATUS: StatusMethod<FederationStatus> = {
   name: 'Operator.OwnStatus',
   needs: NOTHING,
   routing: { to: 'here' },
+};
+
+/** `Refusal` says why nothing was stored; it is empty otherwise. */
+export const OPERATOR_SET_ADDRESS: RpcMethod<AddressRequest, { readonly Refusal: string }> = {
+  name: 'Operator.FederationSetAddress',
+  request: AddressRequest,
+  reply: struct({ Refusal: str }),
+  needs: { rights: () => [['operator:write']] },
+  routing: { to: 'leader', access: 'write' },
 };
 
 /** For the checks that the leader keeps. It has no token, and any TLS handshake shows as much. */

@@ -15,6 +15,7 @@ import type { Needs, ReadDeps } from './deps.ts';
 import { discoveryChainEndpoints } from './discovery-chain.ts';
 import { federationStateEndpoints } from './federation-state.ts';
 import { federationStatusEndpoints } from './federation-status.ts';
+import { gatewayAddressEndpoints } from './gateway-address.ts';
 import { healthEndpoints } from './health.ts';
 import { intentionEndpoints } from './intention.ts';
 import { coordinateEndpoints, internalEndpoints } from './internal.ts';
@@ -46,6 +47,7 @@ const GROUPS = [
   invitationEndpoints,
   federationStateEndpoints,
   federationStatusEndpoints,
+  gatewayAddressEndpoints,
   changeLogEndpoints,
   internalEndpoints,
   meshServiceEndpoints,

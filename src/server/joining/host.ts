@@ -33,7 +33,9 @@ export function hostOf(deps: JoinDeps): Host {
   if (inviting === undefined) {
     throw new RpcError(
       `invitations need servers that were set up by "mobius start -wan-address" or by an ` +
-        `invitation, and this one of ${datacenter} was set up by hand`,
+        `invitation, and this one of ${datacenter} was set up by hand: it has no certificate ` +
+        'authority with which to sign for a new host. Give that host a certificate from your own ' +
+        '("mobius tls cert create"), the gossip key and tokens, and run "mobius agent" there',
     );
   }
   const authority = storedAuthority(deps.store.view(), 'agent-ca');

@@ -104,6 +104,7 @@ describe('the tree of an agent', () => {
           primary-announcer
           charter-watch
           upkeep
+          precautions
           change-log
           leader-duties
           alpn-listener

@@ -1,0 +1,61 @@
+/** `federation set-address`: tells this datacenter where another one has moved to. */
+
+import { inSentence, mobius } from '../../base/shell/command.ts';
+import { SECOND_MS } from '../../base/time.ts';
+import { pause } from '../../world/pause.ts';
+import type { Clock, World } from '../../world/world.ts';
+import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
+import { type Command, CommandError, UsageError } from '../command.ts';
+import type { ShownStatus } from '../federation-status-text.ts';
+
+const WAIT_SECONDS = 60;
+
+export function federationAddressCommand({ disk, clock }: Pick<World, 'disk' | 'clock'>): Command {
+  return {
+    path: ['federation', 'set-address'],
+    synopsis: 'Tells this datacenter the new address of another one, if both have moved',
+    explanation: `
+Datacenters learn new addresses from each other, unless both move while they
+are apart. Run this in the secondary, with the primary and its new
+-wan-address. It waits up to a minute for an answer from there. No restart is
+needed, and the other side learns the new address of this one by itself.
+
+The token needs operator = "write".`,
+    examples: ['east east.example.com:8443'],
+    parameters: 'DATACENTER HOST:PORT',
+    flags: AGENT_FLAGS,
+    run: (flags, terminal) => {
+      const [given, address, more] = flags.rest;
+      if (given === undefined || address === undefined || more !== undefined) {
+        throw new UsageError('This command takes a datacenter, and the address of its gateway.');
+      }
+      const name = given.toLowerCase();
+      return withAgentApi(disk, async (api) => {
+        await attempt('Error setting the address', () =>
+          api.send('PUT /v1/operator/federation/address', { name, address }),
+        );
+        const from = await attempt('Error reading the status', () => untilUp(api, clock, name));
+        if (!from.reaches) {
+          const explain = inSentence(mobius('federation explain', {}, from.name, name));
+          throw new CommandError(
+            `The address is stored, but ${name} has not answered within ${WAIT_SECONDS} s. Run ${explain}.`,
+          );
+        }
+        terminal.out(`${from.name} reaches ${name} again.\n`);
+        return 0;
+      })(flags, terminal);
+    },
+  };
+}
+
+async function untilUp(api: AgentApi, clock: Clock, to: string) {
+  const endMs = clock.monotonic() + WAIT_SECONDS * SECOND_MS;
+  for (;;) {
+    const body = await api.send('GET /v1/federation/status');
+    const { Datacenter: name, Datacenters } = JSON.parse(body.toString('utf8')) as ShownStatus;
+    const link = Datacenters.find(({ Name }) => Name === name)?.Links.find(({ To }) => To === to);
+    const reaches = link?.State === 'up' || link?.State === 'degraded';
+    if (reaches || clock.monotonic() > endMs) return { name, reaches };
+    await pause(clock, SECOND_MS);
+  }
+}

@@ -1,0 +1,142 @@
+/**
+ * The remedies for datacenters that run under `mobius start`. It has the gateway in the process of a
+ * server, manages tokens, keys and certificates, and refuses the settings that other remedies name.
+ */
+
+import { blank, type CommandFlags, mobius, runAt } from '../../base/shell/command.ts';
+import { advice, type Remedy } from '../../base/shell/remedy.ts';
+import type { GatewayFacts, ServerProfile } from '../../model/federation-explain.ts';
+import {
+  DISCOVERY_POLICY,
+  gatewayPolicy,
+  type PolicyContent,
+  REPLICATION_POLICY,
+} from '../joining/access.ts';
+import type { Fault } from './fault.types.ts';
+import { setAddressCommand, troubleFault } from './path-faults.ts';
+
+export type ServerSetup = Pick<
+  ServerProfile,
+  'Node' | 'Renews' | 'DataDir' | 'ConfigFiles' | 'GatewayTokenLost'
+>;
+
+/** What is known of the datacenter in which a remedy is applied. */
+export interface Setup {
+  readonly datacenter: string;
+  readonly primary: string;
+  readonly gateways: readonly GatewayFacts[];
+  /** The server that has described it; absent if it is only seen from outside. */
+  readonly server?: ServerSetup | undefined;
+}
+
+/** `peer`: the other end of the link, if the fault is one of a link. */
+type Case = Pick<Fault, 'id' | 'address'> & { readonly peer?: string | undefined };
+
+export const HOST_PORT = blank('HOST:PORT');
+
+/** The fault with the remedy that fits how its datacenter was started. */
+export function fitted(fault: Fault, setup: Setup, peer?: string): Fault {
+  return { ...fault, remedy: fittingRemedy({ ...fault, peer }, setup) ?? fault.remedy };
+}
+
+/** `undefined`: the remedy for hosts that were set up by hand fits. */
+export function fittingRemedy(fault: Case, whole: Setup): Remedy | undefined {
+  const meant = whole.gateways.filter(({ Lan }) => Lan === fault.address);
+  const setup = meant.length > 0 ? { ...whole, gateways: meant } : whole;
+  const { datacenter, gateways, server } = setup;
+  const hasOwnGateway = gateways.some(({ Started }) => Started);
+  // Gateways of other kinds may run beside the servers of `start`.
+  const isStarted =
+    fault.id.startsWith('gateway.') && gateways.length > 0
+      ? hasOwnGateway
+      : (server?.Renews ?? hasOwnGateway);
+  const isHere = gateways.every(({ Node }) => Node === server?.Node);
+  const lacksToken = fault.id === 'gateway.down' && isHere && server?.GatewayTokenLost;
+  if (isStarted) return startRemedy(lacksToken ? { id: 'gateway.token-unknown' } : fault, setup);
+  return lacksToken ? troubleFault('token-unknown', datacenter)?.remedy : undefined;
+}
+
+function startRemedy({ id, address, peer }: Case, setup: Setup): Remedy | undefined {
+  const { datacenter, primary, gateways } = setup;
+  const holder = gateways.find(({ Started }) => Started)?.Node;
+  const published = (wan: CommandFlags[string]) => restart(setup, holder, { 'wan-address': wan });
+  const invite = (name: string) => mobius('federation invite', {}, blank(name));
+  switch (id) {
+    case 'gateway.none':
+      return advice`Give a server of ${datacenter} a gateway. ${restart(setup, setup.server?.Node, { 'wan-address': HOST_PORT })}`;
+    case 'gateway.down':
+      return downRemedy(setup, holder);
+    case 'gateway.agent-away':
+      return restart(setup, holder, {});
+    case 'gateway.proxy-header':
+      return advice`${restart(setup, holder, { 'proxy-protocol-from': blank('ADDRESS') })} Its log names the address. Or turn the PROXY protocol off in the load balancer.`;
+    case 'gateway.token-rules':
+      return advice`Restore its two policies. ${restored(DISCOVERY_POLICY, primary)} ${restored(gatewayPolicy(datacenter), primary)}`;
+    case 'token.rules':
+      return advice`Restore its policy. ${restored(REPLICATION_POLICY, primary)}`;
+    case 'gateway.token-unknown':
+    case 'token.unknown':
+    case 'token.unset':
+    case 'token.agent':
+    case 'token.gateway':
+      return byItself('a new token', datacenter);
+    case 'gossip.other-key':
+      return byItself('the present key', datacenter);
+    case 'address.wrong-wan':
+      return published(address);
+    case 'address.no-wan':
+    case 'tls.not-a-gateway':
+      return published(HOST_PORT);
+    case 'tcp.unreachable':
+      return advice`Add a route, or publish an address that the others can reach. ${published(HOST_PORT)}${movedRemedy(datacenter, peer)}`;
+    case 'route.other-datacenter':
+      if (address === undefined || peer === undefined) return published(HOST_PORT);
+      return advice`If a -config-file of ${datacenter} sets primary_datacenter or primary_gateways, take that out, and restart its servers.${movedRemedy(peer, datacenter)}`;
+    case 'agreement.primary':
+    case 'agreement.two-primaries':
+      return advice`Take primary_datacenter out of every -config-file, and restart those servers. Only ${mobius('federation promote', {}, blank('NAME'))} moves the primary.`;
+    case 'datacenter.name-taken':
+      return advice`Stop the new group. To make it a datacenter of its own, run ${invite('NAME')}, and start it with that invitation and an empty -data-dir.`;
+    default:
+      return undefined;
+  }
+}
+
+function downRemedy(setup: Setup, holder: string | undefined): Remedy {
+  const { server, gateways } = setup;
+  const start = advice`Start ${holder ?? 'its server'} again: the gateway runs in its process. If it runs, read its log.`;
+  if (server === undefined || gateways.some(({ Node }) => Node === server.Node)) return start;
+  return advice`${start} If that host is lost, give another server a gateway. ${restart(setup, server.Node, { 'wan-address': HOST_PORT })}`;
+}
+
+/** A node remembers its addresses, but not its directory and files. Only the node itself knows those. */
+export function restart(
+  { datacenter, server }: Pick<Setup, 'datacenter' | 'server'>,
+  node: string | undefined,
+  flags: CommandFlags,
+): Remedy {
+  const own = server?.Node === node && server?.DataDir ? server : undefined;
+  const start = mobius('start', {
+    'data-dir': own?.DataDir,
+    'config-file': own?.ConfigFiles,
+    ...flags,
+  });
+  const command = runAt({ datacenter, ...(node && { node }) }, start);
+  const rest = own ? '' : ', with its -data-dir and -config-file if it has any';
+  return advice`Stop ${node ?? `that server of ${datacenter}`}, and run ${command} there${rest}.`;
+}
+
+function movedRemedy(moved: string, caller: string | undefined): Remedy {
+  if (caller === undefined) return [];
+  return advice` If ${moved} has a new address, run ${setAddressCommand({ from: caller, to: moved })} in ${caller}.`;
+}
+
+function restored({ Name, Rules }: PolicyContent, primary: string): Remedy {
+  const rules = Rules.trim().replace(/\s+/g, ' ');
+  const update = mobius('acl policy update', { name: Name, rules: blank('@FILE') });
+  return advice`Run ${runAt({ datacenter: primary }, update)} with this in FILE: ${rules}.`;
+}
+
+function byItself(what: string, datacenter: string): Remedy {
+  return advice`Wait a minute: nodes of ${mobius('start')} fetch ${what} by themselves. If this stays, the log of the leader of ${datacenter} says why.`;
+}

@@ -1,0 +1,62 @@
+/** Warns of a data directory that is nearly full, or takes no writes. */
+
+import { programCommand, runAt } from '../../base/shell/command.ts';
+import { advice } from '../../base/shell/remedy.ts';
+import { codeOf } from '../../world/errors.ts';
+import type { Disk, DiskSpace } from '../../world/world.ts';
+import type { Warning } from './warnings.ts';
+
+const MIB = 2 ** 20;
+/** A disk is low if it is below both limits: a tenth of a large disk is plenty. */
+const FREE_SHARE_MIN = 0.1;
+const FREE_BYTES_MIN = 1024 * MIB;
+const FREE_FILES_MIN = 1_000;
+
+/** More than the room that is left in the last block of a full disk. */
+const TRIAL_BYTES = 64 * 1024;
+const TRIAL_FILE = 'write-test';
+
+export interface DataDirectory {
+  readonly datacenter: string;
+  readonly node: string;
+  readonly path: string;
+}
+
+/** File systems that do not tell their size or their number of files report 0. */
+export function lowDisk(directory: DataDirectory, space: DiskSpace): readonly Warning[] {
+  const { totalBytes, freeBytes, files, filesFree } = space;
+  const lacksBytes = freeBytes < Math.min(FREE_BYTES_MIN, FREE_SHARE_MIN * totalBytes);
+  const lacksFiles = filesFree < Math.min(FREE_FILES_MIN, FREE_SHARE_MIN * files);
+  if (!lacksBytes && !lacksFiles) return [];
+  const { datacenter, node, path } = directory;
+  const df = runAt({ datacenter, node }, programCommand('df', lacksBytes ? '-h' : '-i', path));
+  const what = lacksBytes ? 'is nearly full' : 'has nearly no inodes left';
+  return [
+    {
+      kind: 'disk.low',
+      cause: `The disk of ${node} in ${datacenter} ${what}.`,
+      remedy: advice`Free space on it, or enlarge it; ${df} there shows what is left. Delete nothing in raft/.`,
+    },
+  ];
+}
+
+/** Raft finds out only when it has something to write, and forgets it with the next small write. */
+export async function unwritableDisk(
+  disk: Pick<Disk, 'writeFileAtomic' | 'remove'>,
+  { datacenter, node, path }: DataDirectory,
+): Promise<readonly Warning[]> {
+  const file = `${path}/${TRIAL_FILE}`;
+  try {
+    await disk.writeFileAtomic(file, new Uint8Array(TRIAL_BYTES));
+    await disk.remove(file);
+    return [];
+  } catch (error) {
+    return [
+      {
+        kind: 'disk.unwritable',
+        cause: `${node} in ${datacenter} cannot write to ${path}: ${codeOf(error) ?? 'unknown error'}.`,
+        remedy: advice`Free space there, or repair the disk or its permissions. The server recovers without a restart.`,
+      },
+    ];
+  }
+}

@@ -1,0 +1,77 @@
+/**
+ * `Operator.FederationSetAddress`. Datacenters tell each other their addresses, which fails if both
+ * have moved. The given one is added to the local copy of the other's federation state, by which
+ * servers and gateways dial. The next state that the other publishes replaces it.
+ */
+
+import { splitHostPort } from '../../base/text/host-port.ts';
+import { isDiscovery, readGatewayAddress } from '../../federation/gateway-address.ts';
+import { FEDERATION_META, GATEWAY_KIND } from '../../federation/gateway-addresses.ts';
+import { CheckServiceNode } from '../../model/catalog.ts';
+import { FederationState, FederationStateRequest } from '../../model/federation-state.ts';
+import { Node } from '../../model/node.ts';
+import { NodeService } from '../../model/service.ts';
+import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
+import { OPERATOR_SET_ADDRESS } from '../../rpc/methods/federation-status.ts';
+import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { federationState } from '../../state/store/read/small-tables.ts';
+import type { Needs, WriteDeps } from './deps.ts';
+
+const GIVEN = 'given-address';
+
+export function gatewayAddressEndpoints(
+  deps: WriteDeps & Needs<'status'>,
+): readonly ServedMethod[] {
+  const { status, datacenter, store, raftApply } = deps;
+  if (status === undefined) return [];
+  return [
+    serve(OPERATOR_SET_ADDRESS, async ({ Name, Address }) => {
+      const read = readGatewayAddress(Address);
+      const link = status.links().get(Name);
+      if (!read.ok || isDiscovery(Address))
+        throw new RpcError(`${JSON.stringify(Address)} is not HOST:PORT`);
+      if (!status.throughGateways) {
+        return { Refusal: `${datacenter} federates without gateways: use "join -wan"` };
+      }
+      if (Name === datacenter) {
+        return { Refusal: `${Name} is this datacenter, whose gateways publish their -wan-address` };
+      }
+      if (link === undefined) return { Refusal: `${datacenter} knows no datacenter ${Name}` };
+      if (link.state === 'up') return { Refusal: `${datacenter} reaches ${Name} already` };
+      const known = federationState(store.view(), Name).result;
+      const others = (known?.MeshGateways ?? []).filter(({ Service }) => Service?.ID !== GIVEN);
+      const State = FederationState.of({
+        // Any state that the primary sends counts as newer than this one.
+        PrimaryModifyIndex: 1,
+        ...known,
+        Datacenter: Name,
+        MeshGateways: [gatewayAt(Name, read.address, others[0]), ...others],
+      });
+      const request = FederationStateRequest.of({ Datacenter: datacenter, Op: 'upsert', State });
+      await raftApply(COMMAND_TYPES.FederationState, FederationStateRequest, request);
+      return { Refusal: '' };
+    }),
+  ];
+}
+
+/** It has the names of a known gateway, so that tokens which may see that one see it too. */
+function gatewayAt(
+  Datacenter: string,
+  address: string,
+  model: CheckServiceNode | undefined,
+): CheckServiceNode {
+  const { host: Address, port: Port } = splitHostPort(address);
+  return CheckServiceNode.of({
+    Node: Node.of({ Node: model?.Node?.Node ?? GIVEN, Datacenter, Address }),
+    Service: NodeService.of({
+      Kind: GATEWAY_KIND,
+      ID: GIVEN,
+      Service: model?.Service?.Service ?? GATEWAY_KIND,
+      Address,
+      Port,
+      Meta: { ...model?.Service?.Meta, [FEDERATION_META]: '1' },
+      TaggedAddresses: { wan: { Address, Port } },
+      Weights: { Passing: 1, Warning: 1 },
+    }),
+  });
+}
