@@ -75,8 +75,8 @@ import { wanParts } from './pools.ts';
 import { type PrimaryParts, primaryParts } from './primary-parts.ts';
 import { dialerOf, type RpcParts, type ServerRpcParts, serverRpcParts } from './rpc-parts.ts';
 import { statusSources } from './status-parts.ts';
-import { withFarDials } from './way-parts.ts';
 import { addServerWarnings } from './warning-parts.ts';
+import { withFarDials } from './way-parts.ts';
 
 export interface ServerParts {
   readonly rpc: ServerRpcParts & Pick<RpcParts, 'snapshots'>;

@@ -1,7 +1,7 @@
 /** What the actors of an agent publish for synchronous reads, by owner. */
 
-import type { AgentPlan } from '../../src/config/plan.ts';
 import { EMPTY_LOCAL_VIEW, type LocalView } from '../../src/agent/local/definitions.ts';
+import type { AgentPlan } from '../../src/config/plan.ts';
 import type { Fault } from '../../src/federation/diagnosis/fault.types.ts';
 import type { LinksView } from '../../src/federation/links/view.ts';
 import type { PrimaryConflict } from '../../src/federation/replication/conflict.ts';

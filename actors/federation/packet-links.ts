@@ -19,6 +19,7 @@ import {
 } from '../../src/federation/wanfed-dial.ts';
 import type { GatewayStream } from '../../src/rpc/gateway-dial.ts';
 import { encodePacketFrame } from '../../src/wire/wanfed/packets.ts';
+import { untilNextBeat } from '../../src/world/pause.ts';
 import type { ByteStream, Clock, TimerId } from '../../src/world/world.ts';
 
 /** Maximum number of destinations; packets to further ones are refused. */
@@ -216,11 +217,14 @@ export class PacketLinks {
 
   #arm(): void {
     if (this.#timer !== undefined || this.#closed) return;
-    this.#timer = this.#options.clock.setTimeout(() => {
-      this.#timer = undefined;
-      const nowMs = this.#options.clock.monotonic();
-      for (const link of [...this.#links.values()]) link.send({ type: 'ticked', nowMs });
-      if (this.#links.size > 0) this.#arm();
-    }, TICK_MS);
+    this.#timer = this.#options.clock.setTimeout(
+      () => {
+        this.#timer = undefined;
+        const nowMs = this.#options.clock.monotonic();
+        for (const link of [...this.#links.values()]) link.send({ type: 'ticked', nowMs });
+        if (this.#links.size > 0) this.#arm();
+      },
+      untilNextBeat(this.#options.clock, TICK_MS),
+    );
   }
 }

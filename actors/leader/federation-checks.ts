@@ -21,7 +21,7 @@ import { ConsensusError } from '../../src/state/consensus.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import type { Log } from '../../src/world/log/log.ts';
-import { pause } from '../../src/world/pause.ts';
+import { pauseUnless, untilNextBeat } from '../../src/world/pause.ts';
 import { child } from '../assembly/child.ts';
 
 /** A refusal on the local network comes at once, and is then part of the same look. */
@@ -40,8 +40,9 @@ export function federationChecksDuty(deps: FederationChecksDeps): ChildSpec {
   const logChanges = changeLog(log, sources);
   const look = async (signal: AbortSignal): Promise<void> => {
     const gateways = sources.links().size === 0 ? [] : localGateways(sources);
-    const dialed = sources.dials.dial(gateways.map(lanAddress));
-    if (gateways.length > 0) await Promise.race([dialed, pause(sources.clock, DIAL_WAIT_MS)]);
+    const dialed = new AbortController();
+    void sources.dials.dial(gateways.map(lanAddress)).finally(() => dialed.abort());
+    if (gateways.length > 0) await pauseUnless(dialed.signal, sources.clock, DIAL_WAIT_MS);
     const report = serverReport(sources);
     if (signal.aborted || !report.Leading) return;
     logChanges(report);
@@ -56,6 +57,7 @@ export function federationChecksDuty(deps: FederationChecksDeps): ChildSpec {
   };
   const logic = federationChecksMachine.provide({
     actors: { update: fromPromise(({ signal }) => look(signal)) },
+    delays: { interval: () => untilNextBeat(sources.clock, SECOND_MS) },
     actions: {
       announceFailure: (_, { error }) => {
         // Raft logs its own troubles, and the next leader writes the checks.

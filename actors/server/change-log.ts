@@ -8,6 +8,7 @@ import { Comparison } from '../../src/federation/changes/compare.ts';
 import type { ChangeLog } from '../../src/federation/changes/log.ts';
 import { type ChangeSources, subjectsOf } from '../../src/federation/changes/subjects.ts';
 import type { Log } from '../../src/world/log/log.ts';
+import { untilNextBeat } from '../../src/world/pause.ts';
 import { atOnceOrInTurns } from '../../src/world/turns.ts';
 import { child } from '../assembly/child.ts';
 
@@ -20,6 +21,7 @@ export function changeLogSpec(log: Log, sources: ChangeSources, changes: ChangeL
     actors: {
       run: fromPromise(async ({ signal }) => atOnceOrInTurns(compareAll(), sources.clock, signal)),
     },
+    delays: { interval: () => untilNextBeat(sources.clock, SECOND_MS) },
     actions: {
       announceFailure: (_, { error }) => log.error('failed to note the changes', { error }),
     },

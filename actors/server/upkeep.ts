@@ -8,6 +8,7 @@ import { type StatusSources, serverReport } from '../../src/federation/status/se
 import type { CertificateStatus } from '../../src/model/federation-status.ts';
 import { HEALTH_CRITICAL } from '../../src/model/health-check.ts';
 import type { Log } from '../../src/world/log/log.ts';
+import { untilNextBeat } from '../../src/world/pause.ts';
 import { child } from '../assembly/child.ts';
 
 const LOOK_EVERY_MS = 5 * SECOND_MS;
@@ -25,6 +26,7 @@ export function upkeepSpec(log: Log, sources: StatusSources, sample: () => void)
   };
   const logic = periodicDutyMachine.provide({
     actors: { run: fromPromise(look) },
+    delays: { interval: () => untilNextBeat(sources.clock, LOOK_EVERY_MS) },
     actions: {
       announceFailure: (_, { error }) => log.error('failed to read the status', { error }),
     },

@@ -140,9 +140,12 @@ export function dueMs(work: Work): number {
   const at = (time: number): void => {
     if (time < due) due = time;
   };
-  if (values.probe === null) at(values.probeAtMs);
-  else at(values.probe.phase === 'direct' ? values.probe.directUntilMs : values.probe.deadlineMs);
-  if (hasBroadcasts(work)) {
+  // A node that is alone has nobody to probe, and its broadcasts stay queued for ever.
+  const hasPeers = work.nodes.size > 1;
+  if (values.probe !== null) {
+    at(values.probe.phase === 'direct' ? values.probe.directUntilMs : values.probe.deadlineMs);
+  } else if (hasPeers) at(values.probeAtMs);
+  if (hasPeers && hasBroadcasts(work)) {
     const { gossipIntervalMs } = work.config.timing;
     values.gossipAtMs = nextTime(values.gossipAtMs, gossipIntervalMs, work.now);
     at(values.gossipAtMs);

@@ -36,7 +36,7 @@ export const federationChecksMachine = s.createMachine({
         },
       },
     },
-    waiting: { always: { guard: 'isDue', target: 'pausing' }, after: { interval: 'pausing' } },
+    waiting: { always: { guard: 'isDue', target: 'pausing' }, after: { interval: 'updating' } },
     pausing: { after: { pause: 'updating' } },
   },
 });

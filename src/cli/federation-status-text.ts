@@ -29,6 +29,8 @@ const COLOURS: Readonly<Record<string, Colour>> = { warning: 'yellow', critical:
 
 /** Of each kind. In a large federation, many datacenters have the same one. */
 const WARNINGS_SHOWN = 3;
+/** From this many links of a datacenter on, those that are up share one line. */
+const LINKS_SUMMED_FROM = 16;
 
 export function statusText(status: ShownStatus, terminal: Terminal): string {
   const nowMs = Date.parse(status.Time);
@@ -91,16 +93,24 @@ function rowsOf(one: Datacenter, nowMs: number): readonly Row[] {
       const state = Health === 'passing' ? 'up' : 'down';
       return ['gateway', `${state}, ${WANAddress}, ${ID} on ${Node}`, Health];
     }),
-    ...one.Links.map((link) => linkRow(link, nowMs)),
+    ...linkRows(one.Links, nowMs),
     ...copyRows(one.Copies),
     ...certificateRows(one.Certificates, nowMs),
   ];
 }
 
+function linkRows(links: Datacenter['Links'], nowMs: number): readonly Row[] {
+  const up = links.length < LINKS_SUMMED_FROM ? [] : links.filter(({ State }) => State === 'up');
+  const rows = links.filter((link) => !up.includes(link)).map((link) => linkRow(link, nowMs));
+  if (up.length === 0) return rows;
+  const slowestMs = Math.max(...up.map(({ RoundTripMs }) => RoundTripMs ?? 0));
+  return [['links', `${up.length} up, the slowest ${slowestMs.toFixed(0)} ms`], ...rows];
+}
+
 function linkRow(link: Datacenter['Links'][number], nowMs: number): Row {
   const { To, State, Since, RoundTripMs: ms, Via, Health } = link;
   const since = State !== 'up' && Since ? ` for ${span(nowMs - Date.parse(Since))}` : '';
-  const way = ms === null ? '' : `, ${ms.toFixed(ms < 10 ? 1 : 0)} ms by ${Via}`;
+  const way = ms === null ? '' : `, ${ms.toFixed(ms < 10 ? 1 : 0)} ms${Via ? ` by ${Via}` : ''}`;
   return [`to ${To}`, `${State}${since}${way}`, Health];
 }
 

@@ -14,7 +14,7 @@ const STAR = /^export \* from '([^']+)'/gm;
 
 /** Files that a tool finds by their place or their name. */
 const ENTRY =
-  /\.test\.ts$|vitest\.config\.ts$|^test\/bench\/[^/]+\.ts$|\/(page|app)\/main\.tsx?$|\.d\.ts$/;
+  /\.(test|drill)\.ts$|vitest\.config\.ts$|^test\/bench\/[^/]+\.ts$|\/(page|app)\/main\.tsx?$|\.d\.ts$/;
 
 const wordsOf = (text: string): readonly string[] => text.match(/\w+/g) ?? [];
 

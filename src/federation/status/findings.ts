@@ -28,7 +28,8 @@ export function severity({ Health }: Pick<Finding, 'Health'>): number {
 /** The parts that do not pass, the worst first, and each cause once. The order is kept otherwise. */
 export function worstFirst(parts: readonly Finding[]): readonly Finding[] {
   const byCause = new Map<string, Finding>();
-  for (const { Health, Since, Fault } of [...parts].sort((a, b) => severity(b) - severity(a))) {
+  const faulty = parts.filter(({ Fault }) => Fault !== null);
+  for (const { Health, Since, Fault } of faulty.sort((a, b) => severity(b) - severity(a))) {
     if (Fault === null) continue;
     // Both sides of a disagreement report it, each with its own name first.
     const key = Fault.Hop === 'agreement' ? Fault.Cause.split(/\W/).sort().join() : Fault.Cause;

@@ -1,6 +1,6 @@
 /**
  * A blocking read of something that is made of the reports of several peers. Peers are asked only
- * while a client asks, so that an idle federation sends nothing for it.
+ * while a client asks, so that an idle federation sends nothing for it, and once for all clients.
  *
  * No log orders the changes of all datacenters. So the index has a digest of the content in its low
  * bits, and above them a number that grows. Any server can tell from it whether a client has the
@@ -10,15 +10,19 @@
 import { createHash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { textOf } from '../../base/errors/text.ts';
+import { Memo } from '../../base/memoize.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import { pauseUnless } from '../../world/pause.ts';
 import type { Clock } from '../../world/world.ts';
 
 /** With the seconds since 1970 above it, an index stays below 2^53 until 2106. */
 const DIGESTS = 2 ** 21;
-/** How often the views of this server are read during a wait. */
-const LOOK_MS = 250;
 const RETRY_MS = SECOND_MS;
+/** With more peers, a change is answered without asking them all again. */
+export const FEW_PEERS = 16;
+/** For this long after an answer they are still followed: its client will ask again. */
+const LINGER_MS = SECOND_MS;
+const BATCH_MS = 20;
 
 /** Measurements and wordings. They change all the time, and do not end a wait. */
 const PASSING_FIELDS: ReadonlySet<string> = new Set([
@@ -50,6 +54,8 @@ export interface Gathering<Part, Whole> {
   readonly clock: Clock;
   /** How long a peer may take for its present report. */
   readonly limitMs: number;
+  /** How often the views of this server are read during a wait. A part that changes is read at once. */
+  readonly lookMs: number;
   peers(): readonly string[];
   /** Waits for another report than that of `index`; with 0 it does not wait. */
   ask(peer: string, index: number, signal: AbortSignal): Promise<Indexed<Part>>;
@@ -63,35 +69,117 @@ export interface Wait {
   readonly signal: AbortSignal;
 }
 
-type Parts<Part> = Map<string, GatheredPart<Part>>;
-
-/** Never rejects because of a peer: its error is one of the parts. */
-export async function gather<Part, Whole>(
-  gathering: Gathering<Part, Whole>,
-  wait: Wait,
-): Promise<Indexed<Whole>> {
-  const parts: Parts<Part> = new Map();
-  const present = (): Indexed<Whole> => {
-    const status = gathering.compose(parts);
-    return { status, index: indexOf(status, wait.index, gathering.clock.now()) };
-  };
-  await refresh(gathering, parts, wait.signal);
-  const first = present();
-  if (first.index !== wait.index) return first;
-  await follow(gathering, parts, wait, () => present().index !== wait.index);
-  wait.signal.throwIfAborted();
-  // A change in one place has consequences in others, and the measurements are old by now.
-  await refresh(gathering, parts, wait.signal);
-  return present();
+interface Present<Whole> {
+  readonly status: Whole;
+  readonly digest: number;
 }
 
-function indexOf(status: unknown, known: number, nowMs: number): number {
-  const text = JSON.stringify(status, (key, value) => (PASSING_FIELDS.has(key) ? 0 : value));
-  const digest = createHash('sha256').update(text).digest().readUInt32BE() % DIGESTS;
+/** One gathering, and all requests that use it now. */
+interface Round<Part, Whole> {
+  readonly gathering: Gathering<Part, Whole>;
+  readonly parts: Map<string, GatheredPart<Part>>;
+  /** By peer: the questions for a present report that are under way. */
+  readonly asking: Map<string, Promise<void>>;
+  /** By peer: ends the present wait for its next report, so that a new one begins. */
+  readonly following: Map<string, AbortController>;
+  /** Each is called with the digest after every look. */
+  readonly waiters: Set<(digest: number) => void>;
+  readonly over: AbortController;
+  /** Ends the pause before the next look; absent until a request waits. */
+  nap: AbortController | undefined;
+  present: Present<Whole> | undefined;
+  requests: number;
+}
+
+/**
+ * Returns the function that answers a request. Requests with the same `key` share their work. It
+ * never rejects because of a peer: the error of one is among the parts.
+ */
+export function sharedGathering<Part, Whole>(
+  gatheringFor: (key: string) => Gathering<Part, Whole>,
+): (key: string, wait: Wait) => Promise<Indexed<Whole>> {
+  const rounds = new Map<string, Round<Part, Whole>>();
+  return async (key, wait) => {
+    const round = rounds.get(key) ?? newRound(gatheringFor(key));
+    const leave = (): void => {
+      round.requests -= 1;
+      if (round.requests > 0) return;
+      rounds.delete(key);
+      round.over.abort();
+    };
+    rounds.set(key, round);
+    round.requests += 1;
+    try {
+      return await answer(round, wait);
+    } finally {
+      const isKept = round.nap !== undefined && isLarge(round) && !wait.signal.aborted;
+      if (isKept) round.gathering.clock.setTimeout(leave, LINGER_MS);
+      else leave();
+    }
+  };
+}
+
+function newRound<Part, Whole>(gathering: Gathering<Part, Whole>): Round<Part, Whole> {
+  const over = new AbortController();
+  const following = new Map<string, AbortController>();
+  setMaxListeners(0, over.signal);
+  over.signal.addEventListener('abort', () => {
+    for (const turn of following.values()) turn.abort();
+  });
+  return {
+    ...{ gathering, over, following, parts: new Map(), asking: new Map() },
+    ...{ waiters: new Set(), nap: undefined, present: undefined, requests: 0 },
+  };
+}
+
+function isLarge({ gathering }: Round<unknown, unknown>): boolean {
+  return gathering.peers().length > FEW_PEERS;
+}
+
+async function answer<Part, Whole>(round: Round<Part, Whole>, wait: Wait): Promise<Indexed<Whole>> {
+  const indexed = (): Indexed<Whole> => {
+    const { status, digest } = presentOf(round);
+    return { status, index: indexOf(digest, wait.index, round.gathering.clock.now()) };
+  };
+  const isFollowed = wait.index > 0 && round.nap !== undefined && isLarge(round);
+  if (!isFollowed) await refresh(round);
+  const first = indexed();
+  if (first.index !== wait.index) return first;
+  await untilChanged(round, wait);
+  wait.signal.throwIfAborted();
+  // A change in one place has consequences in others, and the measurements are old by now.
+  if (!isLarge(round)) await refresh(round);
+  return indexed();
+}
+
+function presentOf<Part, Whole>(round: Round<Part, Whole>): Present<Whole> {
+  if (round.present !== undefined) return round.present;
+  const { gathering, parts } = round;
+  const peers = new Set(gathering.peers());
+  for (const peer of parts.keys()) if (!peers.has(peer)) parts.delete(peer);
+  const status = gathering.compose(parts);
+  // The reports of a large federation have megabytes, and nearly all are those of the last look.
+  const reports = new Set([...parts.values()].map((part) => 'status' in part && part.status));
+  round.present = { status, digest: digestOf(status, reports) };
+  return round.present;
+}
+
+const REPORT_DIGESTS = new Memo<object, number>();
+
+function digestOf(status: unknown, reports: ReadonlySet<unknown> = new Set()): number {
+  const text = JSON.stringify(status, (key, value) => {
+    if (PASSING_FIELDS.has(key)) return 0;
+    if (typeof value !== 'object' || !reports.has(value)) return value;
+    return REPORT_DIGESTS.from(value, '', () => digestOf(value));
+  });
+  return createHash('sha256').update(text).digest().readUInt32BE() % DIGESTS;
+}
+
+function indexOf(digest: number, known: number, nowMs: number): number {
   if (known > 0 && known % DIGESTS === digest) return known;
   const next = Math.max(Math.floor(nowMs / SECOND_MS), Math.floor(known / DIGESTS) + 1);
   const index = next * DIGESTS + digest;
-  return Number.isSafeInteger(index) ? index : indexOf(status, 0, nowMs);
+  return Number.isSafeInteger(index) ? index : indexOf(digest, 0, nowMs);
 }
 
 /** An aborter that also aborts with `signal`, and after `ms`. It must be aborted in the end. */
@@ -107,53 +195,95 @@ function limited(clock: Clock, signal: AbortSignal, ms: number): AbortController
   return limit;
 }
 
-async function refresh<Part>(
-  { clock, limitMs, peers, ask }: Gathering<Part, unknown>,
-  parts: Parts<Part>,
-  signal: AbortSignal,
-): Promise<void> {
-  const refreshOne = async (peer: string): Promise<void> => {
-    const limit = limited(clock, signal, limitMs);
-    // A dial does not end with the signal.
-    const late = new Promise<{ error: string }>((resolve) => {
-      const error = `no answer within ${limitMs / SECOND_MS} s`;
-      limit.signal.addEventListener('abort', () => resolve({ error }));
-    });
-    const asked = ask(peer, 0, limit.signal).catch((error) => ({ error: textOf(error) }));
-    parts.set(peer, await Promise.race([late, asked]));
-    limit.abort();
-  };
-  setMaxListeners(0, signal);
-  await Promise.all(peers().map(refreshOne));
+async function refresh<Part>(round: Round<Part, unknown>): Promise<void> {
+  const { gathering, asking } = round;
+  round.present = undefined;
+  const asked = gathering.peers().map((peer) => {
+    const one = asking.get(peer) ?? refreshOne(round, peer).finally(() => asking.delete(peer));
+    asking.set(peer, one);
+    return one;
+  });
+  await Promise.all(asked);
 }
 
-/** Keeps the parts current until `changed` is true, or the wait is over. */
-async function follow<Part>(
-  { clock, peers, ask }: Gathering<Part, unknown>,
-  parts: Parts<Part>,
-  wait: Wait,
-  changed: () => boolean,
-): Promise<void> {
-  const over = limited(clock, wait.signal, wait.ms);
-  const { signal } = over;
-  const followOne = async (peer: string): Promise<void> => {
-    while (!signal.aborted) {
-      const known = parts.get(peer) ?? { error: '' };
-      if ('error' in known) {
-        await pauseUnless(signal, clock, RETRY_MS);
-        if (signal.aborted) return;
-      }
-      const asked = ask(peer, 'index' in known ? known.index : 0, signal);
-      const part = await asked.catch((error) => ({ error: textOf(error) }));
-      if (signal.aborted) return;
-      parts.set(peer, part);
-      if (changed()) over.abort();
-    }
+async function refreshOne<Part>(round: Round<Part, unknown>, peer: string): Promise<void> {
+  const { clock, limitMs, ask } = round.gathering;
+  const limit = limited(clock, round.over.signal, limitMs);
+  // A dial does not end with the signal.
+  const late = new Promise<{ error: string }>((resolve) => {
+    const error = `no answer within ${limitMs / SECOND_MS} s`;
+    limit.signal.addEventListener('abort', () => resolve({ error }));
+  });
+  const asked = ask(peer, 0, limit.signal).catch((error) => ({ error: textOf(error) }));
+  const part = await Promise.race([late, asked]);
+  limit.abort();
+  // Otherwise the peer would not tell of a return to the report that it is followed from.
+  if (take(round, peer, part)) round.following.get(peer)?.abort();
+}
+
+/** Returns whether the part has another content than the one before. */
+function take<Part>(round: Round<Part, unknown>, peer: string, part: GatheredPart<Part>): boolean {
+  const contentOf = (one: GatheredPart<Part> = { error: '' }) =>
+    'error' in one ? one.error : one.index % DIGESTS;
+  const differs = contentOf(part) !== contentOf(round.parts.get(peer));
+  round.parts.set(peer, part);
+  round.present = undefined;
+  if (differs) round.nap?.abort();
+  return differs;
+}
+
+function untilChanged<Part>(round: Round<Part, unknown>, wait: Wait): Promise<void> {
+  const over = limited(round.gathering.clock, wait.signal, wait.ms);
+  const waiter = (digest: number): void => {
+    if (digest !== wait.index % DIGESTS) over.abort();
   };
-  setMaxListeners(0, signal);
-  for (const peer of peers()) void followOne(peer);
-  while (!signal.aborted) {
-    await pauseUnless(signal, clock, LOOK_MS);
-    if (changed()) over.abort();
+  round.waiters.add(waiter);
+  return new Promise((resolve, reject) => {
+    over.signal.addEventListener('abort', () => {
+      round.waiters.delete(waiter);
+      resolve();
+    });
+    if (round.nap !== undefined) return;
+    keepLooking(round).catch((error: unknown) => {
+      round.nap = undefined;
+      reject(error);
+      over.abort();
+    });
+  });
+}
+
+/** Keeps the parts current, and shows each state to all who wait, until the round is over. */
+async function keepLooking<Part>(round: Round<Part, unknown>): Promise<void> {
+  const { gathering, following, over } = round;
+  while (!over.signal.aborted) {
+    const nap = limited(gathering.clock, over.signal, gathering.lookMs);
+    round.nap = nap;
+    for (const peer of gathering.peers()) if (!following.has(peer)) void follow(round, peer);
+    await new Promise((resolve) => nap.signal.addEventListener('abort', resolve));
+    // One fault changes the reports of all datacenters.
+    if (isLarge(round)) await pauseUnless(over.signal, gathering.clock, BATCH_MS);
+    if (over.signal.aborted) return;
+    round.present = undefined;
+    const { digest } = presentOf(round);
+    for (const waiter of [...round.waiters]) waiter(digest);
   }
+}
+
+async function follow<Part>(round: Round<Part, unknown>, peer: string): Promise<void> {
+  const { gathering, following, parts, over } = round;
+  while (!over.signal.aborted && gathering.peers().includes(peer)) {
+    const turn = new AbortController();
+    const { signal } = turn;
+    following.set(peer, turn);
+    const known = parts.get(peer);
+    if (known !== undefined && 'error' in known)
+      await pauseUnless(signal, gathering.clock, RETRY_MS);
+    if (signal.aborted) continue;
+    const index = known !== undefined && 'index' in known ? known.index : 0;
+    const part = await gathering
+      .ask(peer, index, signal)
+      .catch((error) => ({ error: textOf(error) }));
+    if (!signal.aborted) take(round, peer, part);
+  }
+  following.delete(peer);
 }

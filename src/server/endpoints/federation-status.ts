@@ -1,16 +1,19 @@
 /** The methods of `src/rpc/methods/federation-status.ts` on a server. */
 
 import { PERMISSION_DENIED } from '../../acl/errors.ts';
-import { NS_PER_MS } from '../../base/time.ts';
+import { textOf } from '../../base/errors/text.ts';
+import { MINUTE_MS, NS_PER_MS, SECOND_MS } from '../../base/time.ts';
 import { sameNameFault, timeText } from '../../federation/links/faults.ts';
+import { namesDigest, packed, unpacked } from '../../federation/status/brief.ts';
 import { datacenterStatus, federationStatus } from '../../federation/status/compose.ts';
 import { withSafeRemedies } from '../../federation/status/earlier-reports.ts';
 import { faultStatus } from '../../federation/status/findings.ts';
 import {
+  FEW_PEERS,
   type GatheredPart,
   type Gathering,
-  gather,
   type Indexed,
+  sharedGathering,
 } from '../../federation/status/gather.ts';
 import {
   namesOf,
@@ -19,16 +22,16 @@ import {
   serverReport,
 } from '../../federation/status/server-report.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
-import type {
-  DatacenterStatus,
-  FederationStatus,
-  ServerReport,
-  StatusReply,
+import {
+  BriefRequest,
+  type DatacenterStatus,
+  type FederationStatus,
+  type ServerReport,
+  type StatusReply,
 } from '../../model/federation-status.ts';
-import { NO_LEADER } from '../../rpc/errors.ts';
-import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
+import { isUnknownMethod, NO_LEADER } from '../../rpc/errors.ts';
+import { RpcError, type RpcOrigin, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/federation-status.ts';
-import { NOTHING } from '../../rpc/needs.ts';
 import { queryTimeMs } from '../../state/store/blocking-query.ts';
 import type { Needs, ReadDeps } from './deps.ts';
 import { queryMeta } from './read.ts';
@@ -36,7 +39,15 @@ import { queryMeta } from './read.ts';
 const SERVER_LIMIT_MS = 1_000;
 /** Only a datacenter whose link has not noticed its silence yet takes this long. */
 const DATACENTER_LIMIT_MS = 2_500;
+/** The report of a server is made of views, which wake nobody. The others follow from such reports. */
+const SERVER_LOOK_MS = 250;
+const LOOK_MS = SECOND_MS;
+/** While a client waits, the measurements of a large federation are at most this old. */
+const BRIEF_WAIT_MS = MINUTE_MS;
+/** Such a server logs an error for each request of a brief report. */
+const EARLIER_MS = 30 * MINUTE_MS;
 
+type Waiting = Pick<DCSpecificRequest, 'Token' | 'MinQueryIndex' | 'MaxQueryTime'>;
 type Asking<Part, Whole> = (token: string) => Omit<Gathering<Part, Whole>, 'clock'>;
 
 type FederationStatusDeps = ReadDeps & Needs<'status' | 'rpc'>;
@@ -44,25 +55,32 @@ type FederationStatusDeps = ReadDeps & Needs<'status' | 'rpc'>;
 export function federationStatusEndpoints(deps: FederationStatusDeps): readonly ServedMethod[] {
   const { status: sources } = deps;
   if (sources === undefined) return [];
-  const gathered = <Part, Whole>(served: method.StatusMethod<Whole>, how: Asking<Part, Whole>) =>
-    serve(served, async ({ Token, MinQueryIndex, MaxQueryTime }, { signal, remote }) => {
-      if (served.needs === NOTHING && remote !== null) throw new RpcError(PERMISSION_DENIED);
+  const gathered = <Part, Whole>(how: Asking<Part, Whole>) => {
+    const gather = sharedGathering((token) => ({ ...how(token), clock: deps.clock }));
+    return async ({ Token, MinQueryIndex, MaxQueryTime }: Waiting, { signal }: RpcOrigin) => {
       const ms = queryTimeMs(MaxQueryTime / NS_PER_MS, deps);
-      const gathering = { ...how(Token), clock: deps.clock };
-      const { status, index } = await gather(gathering, { index: MinQueryIndex, ms, signal });
+      const { status, index } = await gather(Token, { index: MinQueryIndex, ms, signal });
       return { Status: status, ...queryMeta(deps, index) };
-    });
+    };
+  };
+  const ofServer = gathered(askingNobody(() => serverReport(sources)));
+  const ofOwn = gathered(askingNobody(() => ownStatus(sources)));
+  const ofDatacenter = gathered(askingServers(deps, sources));
   return [
-    gathered(
-      method.OPERATOR_SERVER_REPORT,
-      askingNobody(() => serverReport(sources)),
+    // No peer is asked, so that all tokens can share the work.
+    serve(method.OPERATOR_SERVER_REPORT, (asked, origin) =>
+      ofServer({ ...asked, Token: '' }, origin),
     ),
-    gathered(
-      method.OPERATOR_OWN_STATUS,
-      askingNobody(() => ownStatus(sources)),
-    ),
-    gathered(method.OPERATOR_DATACENTER_STATUS, askingServers(deps, sources)),
-    gathered(method.OPERATOR_FEDERATION_STATUS, askingDatacenters(deps, sources)),
+    serve(method.OPERATOR_OWN_STATUS, (asked, origin) => {
+      if (origin.remote !== null) throw new RpcError(PERMISSION_DENIED);
+      return ofOwn(asked, origin);
+    }),
+    serve(method.OPERATOR_DATACENTER_STATUS, ofDatacenter),
+    serve(method.OPERATOR_BRIEF_STATUS, async (asked, origin) => {
+      const reply = await ofDatacenter(asked, origin);
+      return { ...reply, Status: packed(reply.Status, asked.Names) };
+    }),
+    serve(method.OPERATOR_FEDERATION_STATUS, gathered(askingDatacenters(deps, sources))),
     serve(method.STATUS_CERTIFICATES, () => ownCertificates(sources)),
     serve(method.STATUS_CLAIM_NAME, ({ IDs, Nodes }) => {
       // A server that has no leader may not know the others yet.
@@ -84,7 +102,7 @@ function indexed<Status>({ Status, Index }: StatusReply<Status>): Indexed<Status
 
 function askingNobody<Whole>(compose: () => Whole): Asking<never, Whole> {
   const ask = (peer: string) => Promise.reject(new Error(`${peer} is no peer`));
-  return () => ({ limitMs: 0, peers: () => [], ask, compose });
+  return () => ({ limitMs: 0, lookMs: SERVER_LOOK_MS, peers: () => [], ask, compose });
 }
 
 function ownStatus(sources: StatusSources): FederationStatus {
@@ -104,6 +122,7 @@ function askingServers(
   const alive = () => namesOf(sources.servers('lan').filter(({ status }) => status === 'alive'));
   return (token) => ({
     limitMs: SERVER_LIMIT_MS,
+    lookMs: LOOK_MS,
     peers: () => [...new Set([sources.node, ...alive()])],
     ask: async (node, index, signal) => {
       const asked = method.OPERATOR_SERVER_REPORT;
@@ -122,14 +141,33 @@ function askingDatacenters(
 ) {
   const last = new Map<string, DatacenterStatus>();
   const peers = (): readonly string[] => [datacenter, ...sources.links().keys()];
+  /** By datacenter: until when it counts as one of a release without brief reports. */
+  const earlier = new Map<string, number>();
+  const reportOf = async (request: DCSpecificRequest, signal: AbortSignal) => {
+    const names = peers();
+    const mayKnow = clock.monotonic() >= (earlier.get(request.Datacenter) ?? 0);
+    if (names.length > FEW_PEERS && request.Datacenter !== datacenter && mayKnow) {
+      const more = { Names: namesDigest(names), MaxQueryTime: BRIEF_WAIT_MS * NS_PER_MS };
+      const { Datacenter, Token, MinQueryIndex, AllowStale } = request;
+      const brief = BriefRequest.of({ Datacenter, Token, MinQueryIndex, AllowStale, ...more });
+      try {
+        const reply = await rpc.call(method.OPERATOR_BRIEF_STATUS, brief, signal);
+        return { ...reply, Status: unpacked(reply.Status ?? new Uint8Array(0), names) };
+      } catch (error) {
+        if (!isUnknownMethod(textOf(error))) throw error;
+        earlier.set(Datacenter, clock.monotonic() + EARLIER_MS);
+      }
+    }
+    return rpc.call(method.OPERATOR_DATACENTER_STATUS, request, signal);
+  };
   const asking: Asking<DatacenterStatus, FederationStatus> = (token) => {
     for (const name of last.keys()) if (!sources.links().has(name)) last.delete(name);
     return {
       limitMs: DATACENTER_LIMIT_MS,
+      lookMs: LOOK_MS,
       peers,
       ask: async (name, index, signal) => {
-        const asked = method.OPERATOR_DATACENTER_STATUS;
-        const reply = await rpc.call(asked, requestOf(name, token, index), signal);
+        const reply = await reportOf(requestOf(name, token, index), signal);
         // By this server's clock, so that the age of an old report is right.
         const status = {
           ...withSafeRemedies(reply.Status),
