@@ -20,6 +20,7 @@ const LONG = FILES.filter(
       'test/api/inspector/inspector.test.ts',
       'test/compliance/node-world.test.ts',
       'test/federation/gateway/proxy.test.ts',
+      'test/federation/members.test.ts',
       'test/federation/moves.test.ts',
       'test/federation/primary.test.ts',
       'test/machines/gossip/pools.test.ts',

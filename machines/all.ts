@@ -31,6 +31,7 @@ import { poolMachine } from './gossip/pool.ts';
 import { autopilotMachine } from './leader/autopilot.ts';
 import { configBootstrapMachine } from './leader/config-bootstrap.ts';
 import { connectCaMachine } from './leader/connect-ca.ts';
+import { expulsionMachine } from './leader/expulsion.ts';
 import { federationAntiEntropyMachine } from './leader/federation-anti-entropy.ts';
 import { federationChangeMachine } from './leader/federation-change.ts';
 import { federationChecksMachine } from './leader/federation-checks.ts';
@@ -101,6 +102,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   primaryAnnouncerMachine,
   charterWatchMachine,
   federationChangeMachine,
+  expulsionMachine,
   primaryJoinMachine,
   federationAntiEntropyMachine,
   federationPrunerMachine,

@@ -53,6 +53,7 @@ export const STANDING_FACTS: ReadonlySet<string> = new Set([
   'leadership.lost',
   'links.changed',
   'local-view.changed',
+  'members.bar',
   'members.exclude',
   'primary-path.changed',
   'raft.changed',

@@ -18,6 +18,7 @@ import { createAgentActor } from '../agent/coordinator.ts';
 import { handOver } from '../agent/hand-over.ts';
 import { jobRunner } from '../agent/job-runner.ts';
 import { leavePools } from '../agent/leave.ts';
+import { membershipSpec } from '../agent/membership.ts';
 import { type ReloadDeps, reloadSpec } from '../agent/reload.ts';
 import { serverCertificateSpecs } from '../server/server-certificate.ts';
 import { child } from './child.ts';
@@ -95,6 +96,9 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
       ...local.children,
       ...coordinateParts(base, caller),
       ...managedParts(base, server?.store),
+      ...(base.managed
+        ? [membershipSpec(base, base.managed, rpc.router.forwarder, server?.store)]
+        : []),
     ],
     listeners: [...listeners, ...(server ? serverCertificateSpecs(base, server) : [])],
     joiners: joinParts(base, server),

@@ -19,6 +19,7 @@ import type { Metrics } from '../../src/world/metrics/metrics.ts';
 import type { World } from '../../src/world/world.ts';
 import type { ReadWith } from '../agent/auto-config.ts';
 import type { Bus } from '../bus.ts';
+import type { PeerCheck } from './peer-checks.ts';
 import type { AgentViews } from './views.ts';
 
 export interface Foundation {
@@ -38,6 +39,8 @@ export interface Foundation {
   readonly bus: Bus;
   readonly nodeId: string;
   readonly tls: TlsConfigurator;
+  /** Refuses expelled nodes. `clusterWorld` and the server port apply it. */
+  readonly refusalOfPeer: PeerCheck;
   readonly views: AgentViews;
   readonly own: Own<AgentViews>;
   /** The state machine with the store; client agents have none. */

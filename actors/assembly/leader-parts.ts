@@ -2,6 +2,7 @@
 
 import { TOMBSTONE_TIMES } from '../../machines/leader/tombstone-gc.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { isExpelled } from '../../src/federation/members/expelling.ts';
 import { CONSUL_SERVICE, DeregisterRequest, RegisterRequest } from '../../src/model/catalog.ts';
 import {
   type CatalogLookup,
@@ -53,6 +54,7 @@ export function storeDuties(base: Foundation, raft: ConsensusParts): readonly Ch
     consensus,
     catalogNodes: () => Array.from(listNodes(store.view()).result, ({ Node }) => Node),
     lookup: catalogLookup(store),
+    isExpelled: (id) => isExpelled(store.view(), id),
     register: async (request) => {
       await raftApply(COMMAND_TYPES.Register, RegisterRequest, request);
     },

@@ -20,9 +20,9 @@ import { allUnderstand } from '../../src/federation/support.ts';
 import type { PrimaryStamp } from '../../src/model/primary-stamp.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';
 import type { LocalSnapshots } from '../../src/rpc/snapshots.ts';
+import { restoreHooks } from '../../src/server/members/restoring.ts';
 import { fenced, fencedApply } from '../../src/server/primary/fence.ts';
 import { LineageKeeper } from '../../src/server/primary/lineage.ts';
-import { keepingCharter, restorePrimary } from '../../src/server/primary/restore.ts';
 import { stamping } from '../../src/server/primary/stamping.ts';
 import { Succession } from '../../src/server/primary/succession.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
@@ -47,7 +47,7 @@ export interface PrimaryParts {
   readonly raftApply: RaftApply;
   /** A stamp with the whole history. */
   readonly stamp: () => Promise<PrimaryStamp | null>;
-  readonly snapshots: Pick<LocalSnapshots, 'restoring'>;
+  readonly snapshots: Pick<LocalSnapshots, 'restoring' | 'planning'>;
   /** For all calls whose answers a secondary copies in that epoch, and for writing them. */
   readonly copying: (epoch: PrimaryEpoch) => { checked: CheckedCalls; raftApply: RaftApply };
   /** Disagreements about the primary, as this server knows them. */
@@ -93,13 +93,7 @@ export function primaryParts(
     served: (method) => fenced(stamping(method, stamps), common),
     raftApply: fencedApply(common),
     stamp: () => lineage.settle().then(() => lineage.stamp(() => true)),
-    snapshots: {
-      restoring: (shared, replace) => {
-        const replaceAll = () => keepingCharter(common, replace);
-        if (!role.isPrimary) return replaceAll();
-        return restorePrimary({ ...common, lineage }, shared, replaceAll);
-      },
-    },
+    snapshots: restoreHooks({ ...common, lineage }),
     copying: (epoch) => copying(plan, common, rpc, epoch, succession.copyingIn(epoch)),
     conflicts: () => conflictsOf(base, common),
     methods: charter.methods,

@@ -36,6 +36,7 @@ import { createSupervisorActor, type Root, startRoot } from '../supervisor.ts';
 import { agentParts, fetchRules } from './agent-parts.ts';
 import { createAgentTls } from './agent-tls.ts';
 import type { Foundation } from './foundation.ts';
+import { checkedNetwork, peerCheck } from './peer-checks.ts';
 import { agentTree, namesIn } from './tree.ts';
 import { INITIAL_VIEWS } from './views.ts';
 import { tunnelTrust } from './way-parts.ts';
@@ -176,18 +177,21 @@ async function layFoundation({
   if (sent !== undefined) useCertificate(tls, sent);
   const { views, own } = createViews(INITIAL_VIEWS);
   const tokens = await ownTokens(plan, world.disk, log, bus.postFor('agent'));
+  const refusalOfPeer = peerCheck(plan, tls, managed, fsm?.store);
+  const network = checkedNetwork(boundNetwork(world.network, plan.addresses.bind), refusalOfPeer);
   const fetches = new FetchLimit(world.clock, fetchRules(plan));
   return {
     plan,
     role: new Role(plan, fsm?.store),
     world,
-    clusterWorld: { ...world, network: boundNetwork(world.network, plan.addresses.bind) },
+    clusterWorld: { ...world, network },
     log,
     ...(readWith && { readWith }),
     managed,
     bus,
     nodeId,
     tls,
+    refusalOfPeer,
     views,
     own,
     fsm,

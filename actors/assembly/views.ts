@@ -35,6 +35,8 @@ export interface AgentViews {
   readonly autopilot: AutopilotState | null;
   /** `federation-change`: what the running promotion or removal waits for. */
   readonly changeWaitsFor: string;
+  /** `expulsion`: the same for an expulsion. */
+  readonly expulsionWaitsFor: string;
   /** `foreign-authorities`: the conflicts that no gossip tag shows. */
   readonly foreignConflicts: readonly PrimaryConflict[];
 }
@@ -55,5 +57,6 @@ export const INITIAL_VIEWS: AgentViews = {
   readyForConsistentReads: false,
   autopilot: null,
   changeWaitsFor: '',
+  expulsionWaitsFor: '',
   foreignConflicts: [],
 };

@@ -34,6 +34,8 @@ export interface MemberReconcilerDeps {
   /** Names of all nodes in the catalog. */
   readonly catalogNodes: () => readonly string[];
   readonly lookup: CatalogLookup;
+  /** By node ID. Gossip drops such a member only a moment after it has lost its seat. */
+  readonly isExpelled?: (id: string) => boolean;
   readonly register: (request: RegisterRequest) => Promise<void>;
   readonly deregister: (request: DeregisterRequest) => Promise<void>;
 }
@@ -60,6 +62,7 @@ async function runPass(
   for (const member of pass.view.members.values()) {
     if (turns.over) await turns.next();
     if (signal.aborted) return;
+    if (deps.isExpelled?.(member.tags['id'] ?? '')) continue;
     await reconcileRaft(deps, member, pool);
     await write(deps, catalogDifference(member, deps.lookup, deps));
   }

@@ -30,6 +30,7 @@ export function createAlpnListenerActor(deps: AlpnListenerDeps): typeof alpnList
           clock: world.clock,
           parent: self,
         });
+        const unwatch = options.expelled?.watch(() => connections.closeExpelled());
         void world.network
           .listenTcp(at, (stream) => connections.accept(stream))
           .then((bound) => {
@@ -41,6 +42,7 @@ export function createAlpnListenerActor(deps: AlpnListenerDeps): typeof alpnList
           .catch((error: Error) => sendBack({ type: 'port.failed', error }));
         return () => {
           stopped = true;
+          unwatch?.();
           connections.close();
           void listener?.close();
         };

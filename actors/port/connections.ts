@@ -24,6 +24,7 @@ import type {
   ByteStream,
   Clock,
   Network,
+  PeerCertificate,
   TimerId,
   TlsServerOptions,
 } from '../../src/world/world.ts';
@@ -81,6 +82,12 @@ export interface PortConnectionsOptions {
   readonly rpc: RpcService;
   /** Why the peer with this certificate is not served; `undefined` if it is. */
   readonly refusalOf?: (peer: ByteStream['tls']) => string | undefined;
+  /** Peers that get no connection, and lose those that they have. */
+  readonly expelled?: {
+    readonly refusalOf: (peer: PeerCertificate | undefined) => string | undefined;
+    /** Calls `changed` after each expulsion, until the returned function is called. */
+    readonly watch: (changed: () => void) => () => void;
+  };
   /** Serves gRPC on a connection. Resolves when the connection has closed. */
   readonly serveGrpc: (stream: ByteStream) => Promise<void>;
   /** Serves a connection on which a client saves or restores one snapshot. */
@@ -175,6 +182,15 @@ export class PortConnections {
     for (const stream of [...this.#open]) stream.destroy();
   }
 
+  closeExpelled(): void {
+    for (const stream of [...this.#open]) {
+      const refusal = this.#options.expelled?.refusalOf(stream.tls?.peer);
+      if (refusal === undefined) continue;
+      this.#logRefusal(stream.remote, refusal);
+      stream.destroy();
+    }
+  }
+
   #rules(): PortRules {
     const { tls, gossip, perClientMax } = this.#options;
     const timeoutMs = HANDSHAKE_TIMEOUT_MS;
@@ -257,9 +273,12 @@ export class PortConnections {
 
   #handOver(id: number, connection: Unsorted, protocol: PortProtocol | null): void {
     if (protocol === null) throw new Error(`connection ${id} handed over without a protocol`);
-    const { counts, refusalOf } = this.#options;
-    // Calls are refused one by one, so that the caller gets the reason.
-    const refusal = protocol.startsWith('rpc-') ? undefined : refusalOf?.(connection.stream.tls);
+    const { counts, refusalOf, expelled } = this.#options;
+    const { tls } = connection.stream;
+    // The calls of a removed datacenter are refused one by one, so that it gets the reason.
+    const refusal =
+      expelled?.refusalOf(tls?.peer) ??
+      (protocol.startsWith('rpc-') ? undefined : refusalOf?.(tls));
     if (refusal !== undefined) {
       this.#refuse(id, connection, refusal);
       return;

@@ -4,6 +4,7 @@
  */
 
 import { serverOfMember } from '../../src/model/consul-tags.ts';
+import type { Barred } from '../routes/gossip.ts';
 
 export type Admission =
   | { readonly kind: 'anyone' }
@@ -33,6 +34,19 @@ export function refusalOf(rule: Admission, candidates: readonly Candidate[]): st
     case 'consul-wan':
       return wanRefusal(candidates);
   }
+}
+
+export function strangerRefusal(
+  rule: Admission,
+  admitted: Barred['admitted'],
+  { name, tags }: Candidate,
+): string | null {
+  if (admitted === null) return null;
+  const isWan = rule.kind === 'consul-wan';
+  if (isWan && tags['dc'] !== admitted.datacenter) return null;
+  const node = isWan ? name.slice(0, -`.${admitted.datacenter}`.length) : name;
+  if (admitted.names.includes(node.toLowerCase())) return null;
+  return `Member '${name}' was not invited, and an expelled node still knows the gossip key`;
 }
 
 function wanRefusal(candidates: readonly Candidate[]): string | null {

@@ -1,14 +1,24 @@
-/** Keeps the members of removed datacenters out of the pool, whether they are alive or not. */
+/** Keeps removed datacenters and expelled nodes out of the pool, whether they are alive or not. */
 
+import type { Barred } from '../routes/gossip.ts';
 import { deadNode } from './nodes.ts';
 import { broadcastLeave, eraseMember } from './serf-members.ts';
 import type { Work } from './work.ts';
 
-/** The broadcasts are for servers of Consul, which know no removal. */
 export function exclude(work: Work, datacenters: readonly string[]): void {
   work.values.excluded = datacenters;
+  drop(work, 'dc', datacenters);
+}
+
+export function bar(work: Work, { ids, admitted }: Barred): void {
+  work.values.barred = { ids, admitted };
+  drop(work, 'id', ids);
+}
+
+/** The broadcasts are for agents of Consul, which know no removal. */
+function drop(work: Work, tag: string, values: readonly string[]): void {
   for (const { name, tags } of [...work.members.current.values()]) {
-    if (name === work.config.name || !datacenters.includes(tags['dc'] ?? '')) continue;
+    if (name === work.config.name || !values.includes(tags[tag] ?? '')) continue;
     const Incarnation = work.nodes.get(name)?.incarnation ?? 0;
     deadNode(work, { Incarnation, Node: name, From: name }, 0);
     broadcastLeave(work, name, true, 0);

@@ -13,7 +13,7 @@ import {
   type Suspect,
 } from '../../src/wire/gossip/messages.ts';
 import { decodeTags, META_BYTES_MAX } from '../../src/wire/gossip/serf.ts';
-import { refusalOf } from './admission.ts';
+import { refusalOf, strangerRefusal } from './admission.ts';
 import { noteDuplicate, noteIfOwnId } from './duplicates.ts';
 import { memberGone, memberJoined, memberUpdated } from './serf-members.ts';
 import type { Node, Suspicion } from './state.ts';
@@ -107,7 +107,12 @@ export function aliveNode(work: Work, alive: Alive, origin: 'bootstrap' | 'pool'
   if (origin === 'pool') {
     const candidate = { ...claim, tags: decodeTags(claim.meta), left: false };
     if (work.values.excluded.includes(candidate.tags['dc'] ?? '')) return;
-    const refusal = refusalOf(work.config.admission, [candidate]);
+    const { ids, admitted } = work.values.barred;
+    if (claim.name !== self && ids.includes(candidate.tags['id'] ?? '')) return;
+    const isNew = !work.members.current.has(claim.name);
+    const refusal =
+      refusalOf(work.config.admission, [candidate]) ??
+      (isNew ? strangerRefusal(work.config.admission, admitted, candidate) : null);
     if (refusal !== null) {
       ignoreAlive(work, alive.Node, refusal);
       noteIfOwnId(work, candidate);

@@ -268,6 +268,7 @@ export const poolMachine = s.createMachine({
         'members.join': { actions: handle },
         'members.force-leave': { actions: handle },
         'members.exclude': { actions: handle },
+        'members.bar': { actions: handle },
         'user-event.fire': { actions: handle },
         'query.start': { actions: handle },
         'query.respond': { actions: handle },

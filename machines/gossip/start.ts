@@ -71,6 +71,7 @@ export function initialState(input: PoolInput): PoolState {
     eventQueue: [],
     missing: [],
     excluded: [],
+    barred: { ids: [], admitted: null },
     reapAtMs: nowMs + config.serf.reapIntervalMs,
     reconnectAtMs: nowMs + config.serf.reconnectIntervalMs,
     savedClock: 0n,

@@ -8,7 +8,13 @@ import type { Coordinate, CoordinatesView, Duplicate, Member } from '../../src/m
 import type { KeyRing } from '../../src/wire/gossip/keyring.ts';
 import type { Query } from '../../src/wire/gossip/serf.ts';
 import type { Reply } from '../messages.ts';
-import type { GossipPeer, JoinOutcome, KeyOperation, KeyOutcome } from '../routes/gossip.ts';
+import type {
+  Barred,
+  GossipPeer,
+  JoinOutcome,
+  KeyOperation,
+  KeyOutcome,
+} from '../routes/gossip.ts';
 import type { BroadcastQueue } from './broadcasts.ts';
 import type { PoolConfig } from './config.ts';
 import type { QueryOutcome } from './serf-requests.ts';
@@ -242,6 +248,7 @@ export interface PoolState {
   readonly duplicates: readonly Duplicate[];
   /** Datacenters whose members are ignored. */
   readonly excluded: readonly string[];
+  readonly barred: Barred;
   /** Another member has the name of this node, and the pool did not decide for this node. */
   readonly ousted: boolean;
 }

@@ -10,7 +10,7 @@ import type { Endpoint } from '../../src/world/world.ts';
 import type { Message } from '../messages.ts';
 import type { GossipPeer, IncomingPacket } from '../routes/gossip.ts';
 import { answering, type Effects, refusing } from './effects.ts';
-import { exclude } from './exclusion.ts';
+import { bar, exclude } from './exclusion.ts';
 import { aliveNode, broadcastAlive, deadNode, suspectNode } from './nodes.ts';
 import {
   ackReceived,
@@ -62,7 +62,7 @@ export type PoolEvent =
   | { readonly type: 'pool.leave' }
   | { readonly type: 'pool.depart' }
   | { readonly type: 'tick' }
-  | Message<'packets.received' | 'packets.failed' | 'members.exclude'>
+  | Message<'packets.received' | 'packets.failed' | 'members.exclude' | 'members.bar'>
   | PoolCommand
   | {
       readonly type: 'addresses.resolved';
@@ -132,6 +132,9 @@ function handle(work: Work, event: PoolEvent): void {
       return;
     case 'members.exclude':
       exclude(work, event.datacenters);
+      return;
+    case 'members.bar':
+      bar(work, event);
       return;
     case 'pool.start':
       startPool(work, event.input.snapshot);

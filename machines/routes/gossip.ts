@@ -68,6 +68,14 @@ export interface PoolFigures {
   readonly coordinateResets: number;
 }
 
+/** The nodes that are kept out of a pool from now on. */
+export interface Barred {
+  /** Node IDs. Members that have one are dropped. */
+  readonly ids: readonly string[];
+  /** Of that datacenter, only nodes with these names, in lower case, become members. */
+  readonly admitted: { readonly datacenter: string; readonly names: readonly string[] } | null;
+}
+
 export interface GossipMessages {
   /** Send datagrams; failures come back as `packets.failed`. */
   'packets.send': { readonly packets: readonly OutgoingPacket[] };
@@ -104,6 +112,7 @@ export interface GossipMessages {
   'members.leave': { readonly reply: Reply<null> };
   /** All datacenters whose members are dropped and kept out from now on. */
   'members.exclude': { readonly datacenters: readonly string[] };
+  'members.bar': Barred;
   /** Change a failed member to left; `prune` also removes it from the member list. */
   'members.force-leave': {
     readonly name: string;
@@ -143,10 +152,14 @@ const WHY = {
   events: 'user events of the pool',
   coordinates: 'how far away members and datacenters are',
   own: "the node's own coordinate, to be sent to the servers",
+  barred: 'expelled nodes stay out of the pool',
   rate: 'the larger the pool, the less often a node sends its coordinate',
 } as const;
 
 export const GOSSIP_ROUTES = [
+  { from: 'membership', type: 'members.bar', to: 'gossip.lan', why: WHY.barred },
+  { from: 'membership', type: 'members.bar', to: 'gossip.wan', why: WHY.barred },
+
   { from: 'gossip.lan', type: 'packets.send', to: 'socket-transport.lan', why: WHY.send },
   { from: 'gossip.lan', type: 'stream.open', to: 'socket-transport.lan', why: WHY.open },
   { from: 'socket-transport.lan', type: 'packets.received', to: 'gossip.lan', why: WHY.received },

@@ -105,7 +105,7 @@ export interface AgentApi {
     signal?: AbortSignal,
   ): Promise<void>;
   /** Like `put`, but streams the body with backpressure. */
-  upload(path: string, body: AsyncIterable<Uint8Array>): Promise<void>;
+  upload(path: string, body: AsyncIterable<Uint8Array>): Promise<Buffer>;
 }
 
 export interface ApiRequest extends HttpRequest {
@@ -253,7 +253,7 @@ function apiOf(client: HttpClient, connection: Connection, flags: Flags, seen: S
       ),
     upload: async (path, body) => {
       const request = { method: 'PUT', path: withQuery(path, common) } as const;
-      await told(request, (asked) => client.upload(asked, body));
+      return (await told(request, (asked) => client.upload(asked, body))).body;
     },
   };
 }

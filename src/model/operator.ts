@@ -145,6 +145,8 @@ export const SnapshotRequest = struct({
 export type SnapshotRequest = TypeOf<typeof SnapshotRequest>;
 export const SNAPSHOT_SAVE = 0;
 export const SNAPSHOT_RESTORE = 1;
+/** Not Consul's: the answer is the JSON of what a restore would change. */
+export const SNAPSHOT_PLAN = 100;
 
 /** A non-empty `Error` means that the request failed and no data follows. */
 export const SnapshotResponse = struct({ Error: str, ...QueryMeta.fields });

@@ -6,17 +6,21 @@
 import { joinHostPort } from '../base/text/host-port.ts';
 import { NS_PER_MS } from '../base/time.ts';
 import { DCSpecificRequest } from '../model/blocks.ts';
+import { jsonOf } from '../model/json/record-output.ts';
 import {
+  SNAPSHOT_PLAN,
   SNAPSHOT_RESTORE,
   SNAPSHOT_SAVE,
   type SnapshotRequest,
   SnapshotResponse,
 } from '../model/operator.ts';
+import { RestorePlan } from '../model/restore-plan.ts';
 import type { Consensus, StoredSnapshot } from '../state/consensus.ts';
 import { type ArchiveMeta, checkRestorable } from '../state/fsm/archive/meta.ts';
 import { packArchive } from '../state/fsm/archive/pack.ts';
 import { readArchive } from '../state/fsm/archive/read.ts';
-import { checkState } from '../state/fsm/restore.ts';
+import { checkState, restoreState } from '../state/fsm/restore.ts';
+import { rewriteState, type StateEdit } from '../state/fsm/rewrite.ts';
 import type { StoreReader } from '../state/store/view.ts';
 import { encodePeers } from '../wire/raft/configuration.ts';
 import { paced } from '../world/turns.ts';
@@ -29,7 +33,7 @@ import { RpcError } from './method.ts';
 import { STATUS_LEADER } from './methods/status.ts';
 import { denied } from './needs.ts';
 import { type RouterView, type RpcServerEntry, remoteServers } from './router-view.ts';
-import type { SnapshotSpool } from './snapshot-spool.ts';
+import type { SnapshotSpool, SpooledState } from './snapshot-spool.ts';
 import { readToEnd } from './stream-bytes.ts';
 
 const SUFFRAGE_NUMBERS = { voter: 0, nonvoter: 1, staging: 2 } as const;
@@ -60,10 +64,16 @@ export interface LocalSnapshots {
    */
   readonly acls?: Pick<Guard, 'resolve'>;
   /**
-   * Carries out a restore in a primary datacenter. `shared` has the snapshot's records that
-   * datacenters share. Absent: the whole state is replaced.
+   * Carries out a restore. `shared` has the snapshot's records that datacenters share, and `caller`
+   * is the secret of the request's token. Absent: the whole state is replaced.
    */
-  readonly restoring?: (shared: StoreReader, replaceAll: () => Promise<void>) => Promise<void>;
+  readonly restoring?: (
+    shared: StoreReader,
+    replaceAll: (edit?: StateEdit) => Promise<void>,
+    caller: string,
+  ) => Promise<void>;
+  /** Says what a restore would change. Absent: that is not served. */
+  readonly planning?: (snapshot: StoreReader, caller: string) => Promise<RestorePlan>;
 }
 
 export interface SnapshotDeps {
@@ -141,7 +151,7 @@ async function forward(
   request: SnapshotRequest,
   archive: AsyncIterable<Uint8Array>,
 ): Promise<SnapshotReply> {
-  const handedIn = request.Op === SNAPSHOT_RESTORE ? archive : undefined;
+  const handedIn = [SNAPSHOT_RESTORE, SNAPSHOT_PLAN].includes(request.Op) ? archive : undefined;
   const answer = await exchangeSnapshot(dialer, server, request, handedIn);
   if (answer.response.Error === '') {
     return { response: answer.response, archive: readToEnd(answer.archive) };
@@ -161,8 +171,10 @@ async function answerHere(
       return save(local, clock);
     case SNAPSHOT_RESTORE:
       if (request.AllowStale) throw new RpcError('stale not allowed for restore');
-      await restore(local, clock, archive);
+      await restore(local, clock, archive, request.Token);
       return { response: responseAt(local, 0), archive: NO_ARCHIVE };
+    case SNAPSHOT_PLAN:
+      return plan(local, clock, archive, request.Token);
     default:
       throw new RpcError(`unrecognized snapshot op ${JSON.stringify(request.Op)}`);
   }
@@ -218,17 +230,51 @@ async function restore(
   { consensus, spool, restoring }: LocalSnapshots,
   clock: Clock,
   archive: AsyncIterable<Uint8Array>,
+  caller: string,
 ): Promise<void> {
   const state = await spool.create();
   try {
     const meta = await readArchive(archive, (piece) => state.append(piece));
     checkRestorable(meta, state.size);
     const shared = await checkState(paced(state.chunks(), clock));
-    const replaceAll = async (): Promise<void> => {
-      await consensus.restore({ index: meta.Index, size: state.size, chunks: state.chunks() });
+    const replaceBy = async (by: SpooledState): Promise<void> => {
+      await consensus.restore({ index: meta.Index, size: by.size, chunks: by.chunks() });
       await consensus.barrier();
     };
-    await (restoring === undefined ? replaceAll() : restoring(shared, replaceAll));
+    const replaceAll = async (edit?: StateEdit): Promise<void> => {
+      if (edit === undefined) return replaceBy(state);
+      const edited = await spool.create();
+      try {
+        const pieces = rewriteState(paced(state.chunks(), clock), edit);
+        for await (const piece of pieces) await edited.append(piece);
+        await replaceBy(edited);
+      } finally {
+        await edited.discard();
+      }
+    };
+    await (restoring === undefined ? replaceAll() : restoring(shared, replaceAll, caller));
+  } finally {
+    await state.discard();
+  }
+}
+
+async function plan(
+  local: LocalSnapshots,
+  clock: Clock,
+  archive: AsyncIterable<Uint8Array>,
+  caller: string,
+): Promise<SnapshotReply> {
+  if (local.planning === undefined) throw new RpcError('this server cannot plan a restore');
+  const state = await local.spool.create();
+  try {
+    checkRestorable(await readArchive(archive, (piece) => state.append(piece)), state.size);
+    const { store, lastIndex } = await restoreState(paced(state.chunks(), clock));
+    store.publish(lastIndex);
+    const text = jsonOf(RestorePlan).text(await local.planning(store.view(), caller));
+    const answer = (async function* () {
+      yield Buffer.from(text);
+    })();
+    return { response: responseAt(local, 0), archive: answer };
   } finally {
     await state.discard();
   }

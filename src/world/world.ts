@@ -120,6 +120,8 @@ export interface PeerCertificate extends Partial<CertificateSummary> {
   readonly serialNumber?: string;
   /** SHA-256 of the DER, lower-case hex. */
   readonly fingerprint: string;
+  /** The certificate itself; absent for those that only the simulation knows. */
+  readonly der?: Uint8Array;
   /** The fingerprint of the root of its chain; absent when it is unknown. */
   readonly rootFingerprint?: string;
   /** Extended key usages as dotted OIDs. */

@@ -60,7 +60,9 @@ function command(scene: Scene, at: Name, line: string, { answers, token }: Typed
     name: words.at(-1) ?? '',
   };
   const verbs = { promote, admit, remove: () => remove(session, scene.simulation.random) };
-  const done = verbs[session.verb](session).catch((error) => print(`FAILS: ${error.message}`));
+  const done = verbs[session.verb as keyof typeof verbs](session).catch((error) =>
+    print(`FAILS: ${error.message}`),
+  );
   return scene.simulation.settle(done).then(() => text);
 }
 

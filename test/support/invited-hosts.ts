@@ -41,17 +41,28 @@ export class InvitedHost {
     name: string,
     address: string,
     gateway: 'gateway' | 'dials out' | 'none',
+    /** For a second host with the name of a node. */
+    hostName = name,
   ) {
     this.name = name;
     this.#simulation = simulation;
     this.#address = address;
     this.#wanAddress = gateway === 'gateway' ? `${address}:8443` : '';
     this.#dialsOut = gateway === 'dials out';
-    this.host = simulation.host({ name, addresses: [{ address, segment: 'all' }] });
+    this.host = simulation.host({ name: hostName, addresses: [{ address, segment: 'all' }] });
   }
 
   get files(): NodeFolder {
     return new NodeFolder(this.host.world.disk, '/data');
+  }
+
+  /** Absent while the host is off. */
+  get agent(): RunningAgent | undefined {
+    return this.#running?.agent;
+  }
+
+  get address(): string {
+    return this.#address;
   }
 
   /** Starts the first server of a federation. Resolves with the management token. */
@@ -108,10 +119,13 @@ export class InvitedHost {
     this.host.crash();
   }
 
-  async ask(token: string, method: Verb, path: string, body = '') {
-    const answer = await this.#simulation.settle(
-      this.#client(token).request({ method, path, body }),
-    );
+  ask(token: string, method: Verb, path: string, body: string | Buffer = '') {
+    return this.#simulation.settle(this.request(token, method, path, body));
+  }
+
+  /** The caller runs the simulation. */
+  async request(token: string, method: Verb, path: string, body: string | Buffer = '') {
+    const answer = await this.#client(token).request({ method, path, body });
     return { status: answer.status, text: answer.body.toString('utf8') };
   }
 

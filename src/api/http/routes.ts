@@ -35,6 +35,7 @@ import { KEYRING_ROUTES } from './handlers/keyring.ts';
 import { KV_ROUTES } from './handlers/kv.ts';
 import { KV_SEARCH_ROUTES } from './handlers/kv-search.ts';
 import { LACKING_ROUTES } from './handlers/lacking.ts';
+import { MEMBERSHIP_ROUTES } from './handlers/membership.ts';
 import { ONE_TIME_CODE_ROUTES } from './handlers/one-time-code.ts';
 import { openApiRoutes } from './handlers/openapi.ts';
 import { OPERATOR_ROUTES } from './handlers/operator.ts';
@@ -81,6 +82,7 @@ export const API_ROUTES: readonly ApiRoute[] = [
   ...FEDERATION_STATUS_ROUTES,
   ...CHANGE_LOG_ROUTES,
   ...FEDERATION_CHANGE_ROUTES,
+  ...MEMBERSHIP_ROUTES,
   ...watchRoutes(() => HTTP_ROUTE_TABLE),
   ...allDatacentersRoutes(() => HTTP_ROUTE_TABLE),
   ...INVITATION_ROUTES,

@@ -6,6 +6,7 @@ import { federationAddressCommand } from './federation-address.ts';
 import { federationChangeCommands } from './federation-change.ts';
 import { federationExplainCommand } from './federation-explain.ts';
 import { invitationCommands } from './federation-invite.ts';
+import { memberCommands } from './federation-members.ts';
 import { federationStatusCommand } from './federation-status.ts';
 
 export function federationCommands(world: World): readonly Command[] {
@@ -14,6 +15,7 @@ export function federationCommands(world: World): readonly Command[] {
     federationExplainCommand(world.disk),
     federationAddressCommand(world),
     ...invitationCommands(world),
+    ...memberCommands(world),
     ...federationChangeCommands(world),
   ];
 }

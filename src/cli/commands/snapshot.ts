@@ -1,11 +1,13 @@
 /** `snapshot save` and `snapshot restore`. */
 
 import { dirname, extname } from 'node:path';
+import type { RestorePlan } from '../../model/restore-plan.ts';
 import { readArchive } from '../../state/fsm/archive/read.ts';
 import { FileAppender } from '../../world/file-pieces.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, DATACENTER_FLAGS, usingAgent } from '../agent-api.ts';
 import type { Command, Terminal } from '../command.ts';
+import { restorePlanText } from '../restore-plan-text.ts';
 import { byteSize, fileArgument, reading } from '../snapshot-file.ts';
 import { snapshotDecodeCommand } from './snapshot-decode.ts';
 import { snapshotInspectCommand } from './snapshot-inspect.ts';
@@ -130,15 +132,24 @@ function restoreCommand(disk: Disk): Command {
 Replaces the state of the datacenter on all its servers. After a restore in
 the primary, the secondaries go back to its config entries and ACLs too.
 
-Tokens that were created after the snapshot are lost, also those of hosts and
-datacenters that were invited since.`,
-    examples: ['backup.snap'],
+Under "mobius start", the present members keep their certificates and tokens,
+expelled nodes stay out, and replaced secrets stay invalid. Other tokens that
+were created after the snapshot are lost.`,
+    examples: ['-plan backup.snap', 'backup.snap'],
     parameters: 'FILE',
-    flags: COMMON,
+    flags: [{ name: 'plan', kind: 'bool', help: 'Only print what would change.' }, ...COMMON],
     async run(flags, terminal) {
       const file = fileArgument(flags);
       return reading(disk, file, async (pieces) => {
         return usingAgent({ flags, terminal, disk }, async (api) => {
+          if (flags.bool('plan')) {
+            const read = observed(pieces, createByteStatus(terminal, 'Comparing'));
+            const plan = await attempt('Error planning the restore', () =>
+              api.upload('/v1/snapshot/plan', read),
+            );
+            terminal.out(restorePlanText(JSON.parse(plan.toString('utf8')) as RestorePlan));
+            return 0;
+          }
           const sent = createByteStatus(terminal, 'Restoring');
           await attempt('Error restoring snapshot', () =>
             api.upload('/v1/snapshot', observed(pieces, sent)),

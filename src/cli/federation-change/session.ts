@@ -1,4 +1,4 @@
-/** What `federation promote`, `remove` and `admit` share: the plan, the question, the progress. */
+/** What `federation promote`, `remove`, `admit` and `expel` share: the plan, the question, the progress. */
 
 import { textOf } from '../../base/errors/text.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
@@ -28,6 +28,9 @@ const PHASES: Readonly<Record<string, (name: string) => string>> = {
   spreading: () => 'Waiting for all datacenters to follow',
   trusting: () => 'Publishing the new CA root',
   revoking: () => 'Finishing',
+  unseating: (name) => `Recording the expulsion of ${name}`,
+  clearing: () => 'Deleting its entries and tokens',
+  sealing: () => 'Refusing the certificates that it could sign',
 };
 
 export interface Session {
@@ -35,21 +38,29 @@ export interface Session {
   readonly clock: Clock;
   readonly flags: Pick<Flags, 'bool'>;
   readonly terminal: Terminal;
-  readonly verb: 'promote' | 'remove' | 'admit';
+  readonly verb: 'promote' | 'remove' | 'admit' | 'expel';
   readonly name: string;
 }
 
 /** Throws if the change is refused. */
 export async function request(session: Session, query: Query): Promise<ChangePlan> {
-  const { api, terminal, verb, name } = session;
+  const plan = await askFor<ChangePlan>(session, query);
+  if (plan.Refusals.length > 0) session.terminal.out(planText(plan, session.name));
+  return unlessRefused(plan);
+}
+
+export function unlessRefused<Plan extends Pick<ChangePlan, 'Refusals'>>(plan: Plan): Plan {
+  if (plan.Refusals.length === 0) return plan;
+  throw new CommandError(section('Nothing was changed:', plan.Refusals).trimEnd());
+}
+
+export async function askFor<Plan>(session: Session, query: Query): Promise<Plan> {
+  const { api, verb, name } = session;
   const asked = { path: `${PATH}/${verb}`, query: { ...query, name }, timeoutMs: ANSWER_LIMIT_MS };
   const { status, body } = await api.ask({ method: 'PUT', ...asked });
   const text = body.toString('utf8');
   if (status !== 200 && status !== REFUSED) throw new CommandError(failure(session, status, text));
-  const plan = JSON.parse(text) as ChangePlan;
-  if (plan.Refusals.length === 0) return plan;
-  terminal.out(planText(plan, name));
-  throw new CommandError(section('Nothing was changed:', plan.Refusals).trimEnd());
+  return JSON.parse(text) as Plan;
 }
 
 function failure({ verb, name, flags }: Session, status: number, text: string): string {
@@ -57,7 +68,11 @@ function failure({ verb, name, flags }: Session, status: number, text: string): 
   const isForced = verb === 'promote' && flags.bool('force');
   const asked = isForced ? name : 'the primary';
   if (status === 403) return `${error}\nThe token needs operator:write and acl:write.`;
-  if (status === 404 || isUnknownMethod(text)) {
+  const isOlder = status === 404 || isUnknownMethod(text);
+  if (verb === 'expel') {
+    return isOlder ? `${error}\nThis agent or the leader is Consul, or an earlier release.` : error;
+  }
+  if (isOlder) {
     return `${error}\nThis agent or ${asked} is Consul, or an earlier release. docs/operate/move-the-primary.md has the steps by hand.`;
   }
   if (isForced) return `${error}\nCheck the name, or run the command in ${name} itself.`;
@@ -82,7 +97,7 @@ export async function agrees(terminal: Terminal, question: string): Promise<bool
 /** Prints each phase. Resolves when the change is done, and throws if it has failed. */
 export async function follow(
   session: Session,
-  { RunsIn }: ChangePlan,
+  { RunsIn }: Pick<ChangePlan, 'RunsIn'>,
   begun: ChangeProgress,
 ): Promise<ChangeProgress> {
   const { api, clock, terminal, name } = session;
@@ -99,7 +114,9 @@ export async function follow(
     terminal.status?.(waiting);
     await pause(clock, POLL_MS);
     try {
-      const body = await api.get(`${PATH}/progress`, { dc: RunsIn });
+      const body = await api.get(`${PATH}/${session.verb === 'expel' ? 'expel' : 'progress'}`, {
+        dc: RunsIn,
+      });
       progress = JSON.parse(body.toString('utf8')) as ChangeProgress;
       waiting = progress.Waiting;
     } catch (error) {

@@ -84,6 +84,6 @@ export async function admit(session: Session): Promise<void> {
     );
 }
 
-function underWay({ Phase, Waiting }: ChangeProgress): string {
+export function underWay({ Phase, Waiting }: ChangeProgress): string {
   return `This change is under way, in the phase ${Phase}.${Waiting && ` ${Waiting}`}\n`;
 }

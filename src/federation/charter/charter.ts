@@ -7,7 +7,7 @@ import type { Charter, Move } from '../../model/charter.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { recordIn, type WriteCommand, writeRecord } from '../replication/identity.ts';
 
-const CHARTER_ROW = 'federation-charter';
+export const CHARTER_ROW = 'federation-charter';
 
 export interface StoredCharter {
   readonly charter: Charter;

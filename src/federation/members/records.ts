@@ -62,6 +62,13 @@ export function expulsionsIn(reader: StoreReader): readonly Expulsion[] {
   return recordsIn(reader, EXPELLED_PREFIX);
 }
 
+/** Changes with the expulsions, and with the row of that node. */
+export function membershipIndex(reader: StoreReader, node: string): number {
+  const own = reader.first(systemMetadataTable, NODE_PREFIX + node.toLowerCase()) ?? [];
+  const rows = reader.scan(systemMetadataTable, EXPELLED_PREFIX).concat(own);
+  return Math.max(1, ...rows.map(({ ModifyIndex }) => ModifyIndex));
+}
+
 export function writeExpulsion(raftApply: WriteCommand, expulsion: Expulsion): Promise<void> {
   return writeRecord(raftApply, EXPELLED_PREFIX + expulsion.ID, expulsion);
 }

@@ -119,7 +119,7 @@ export async function revoke(deps: JoinDeps, id: string): Promise<InvitationStat
     const remedy =
       record.kind === 'datacenter'
         ? `${inSentence(mobius('federation remove', {}, record.name))} removes the datacenter`
-        : `delete its token, and run ${inSentence(mobius('force-leave', {}, record.name))}`;
+        : `${inSentence(mobius('federation expel', {}, record.name))} removes the node`;
     throw new RpcError(`${CONFLICTS.used} ${record.used.node}: ${remedy}`);
   }
   const revoked = { ...record, revoked: 'by an operator' };

@@ -1,5 +1,6 @@
 /** Who may have a new certificate. A token alone is not enough: an expelled host may know others. */
 
+import { expelledText } from '../../federation/members/check.ts';
 import { digestOf, expulsionsIn, keyOf, memberIn } from '../../federation/members/records.ts';
 import { nodeByName } from '../../state/store/index.ts';
 import type { StoreReader } from '../../state/store/view.ts';
@@ -14,7 +15,7 @@ export function renewalRefusal(
   const key = digestOf(spki);
   const expulsions = expulsionsIn(reader).filter(({ Datacenter }) => Datacenter === datacenter);
   const expelled = expulsions.find(({ Key }) => Key === key);
-  if (expelled !== undefined) return `${expelled.Node} was expelled from ${datacenter}`;
+  if (expelled !== undefined) return expelledText(expelled);
   const member = memberIn(reader, node);
   if (member !== undefined) {
     return keyOf(member) === key ? undefined : `the member ${node} has another key`;

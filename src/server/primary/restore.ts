@@ -7,6 +7,7 @@
 import { changeIn, writeChange } from '../../federation/charter/change.ts';
 import { charterIn, storedCharter, writeCharter } from '../../federation/charter/charter.ts';
 import { isNewer, isSameMove } from '../../federation/charter/order.ts';
+import type { RestoredTables } from '../../federation/members/restoring.ts';
 import {
   type AclKind,
   aclDifference,
@@ -46,21 +47,21 @@ export interface PrimaryRestoreDeps extends AuthorityDeps {
 
 /**
  * Carries out an operator's restore in a primary. `shared` has the snapshot's records that
- * datacenters share; `replaceAll` replaces the whole state. A restore that was cut off can be
- * repeated.
+ * datacenters share; `replaceAll` replaces the whole state; `kept` has its ACL objects with those of
+ * the present members. A restore that was cut off can be repeated.
  */
 export async function restorePrimary(
   deps: PrimaryRestoreDeps,
   shared: StoreReader,
   replaceAll: () => Promise<void>,
+  kept: () => RestoredTables | undefined,
 ): Promise<void> {
-  await deps.barrier();
   await deps.lineage.restoring(async () => {
     if (!hasJoined(shared, deps.datacenter)) {
       await replaceAll();
       return 0;
     }
-    await takeCopies(deps, shared);
+    await takeCopies(deps, shared, kept());
     return (followedIn(shared)?.generation ?? 0) + 1;
   });
 }
@@ -85,16 +86,29 @@ export async function keepingCharter(
   });
 }
 
-async function takeCopies(deps: PrimaryRestoreDeps, shared: StoreReader): Promise<void> {
+async function takeCopies(
+  deps: PrimaryRestoreDeps,
+  shared: StoreReader,
+  kept: RestoredTables | undefined,
+): Promise<void> {
   const { store, log } = deps;
   const entries = configEntries(shared).result;
   const steps = configReplicationSteps(entries, configEntries(store.view()).result, 0);
   if (entries.some(({ Kind }) => Kind === SERVICE_INTENTIONS)) await closeOlderIntentions(deps);
   await reachConfigEntries(deps, { remote: entries, lastIndex: 0, steps });
-  const policies = await takeAcls(deps, shared, REPLICATED_POLICIES);
+  // A kind that the secondary did not copy stays as it is.
+  const policies = REPLICATED_POLICIES.local(shared).length;
+  if (policies > 0) {
+    await takeAcls(deps, REPLICATED_POLICIES, kept?.policies ?? REPLICATED_POLICIES.local(shared));
+  }
   // A secondary without ACLs has no roles either, which does not mean that there are none.
-  const roles = policies > 0 ? await takeAcls(deps, shared, REPLICATED_ROLES, 'even if none') : 0;
-  const tokens = await takeAcls(deps, shared, REPLICATED_TOKENS);
+  const roles = REPLICATED_ROLES.local(shared).length;
+  if (policies > 0) await takeAcls(deps, REPLICATED_ROLES, REPLICATED_ROLES.local(shared));
+  const tokens = REPLICATED_TOKENS.local(shared).length;
+  if (tokens > 0) {
+    const global = kept?.tokens.filter(({ Local }) => !Local);
+    await takeAcls(deps, REPLICATED_TOKENS, global ?? REPLICATED_TOKENS.local(shared));
+  }
   await takeGateways(deps, shared);
   const root = await restoreTrustDomain(deps, shared);
   log.warn(
@@ -105,20 +119,15 @@ async function takeCopies(deps: PrimaryRestoreDeps, shared: StoreReader): Promis
 
 type Version = { readonly ModifyIndex: number; readonly Hash: Uint8Array | null };
 
-/** Resolves with the number of objects. A kind that the secondary did not copy stays as it is. */
 async function takeAcls<Listed extends Version, Row extends Listed>(
   { store, raftApply }: PrimaryRestoreDeps,
-  shared: StoreReader,
   kind: AclKind<Listed, Row>,
-  when: 'if any' | 'even if none' = 'if any',
-): Promise<number> {
-  const rows = kind.local(shared);
-  if (rows.length === 0 && when === 'if any') return 0;
+  rows: readonly Row[],
+): Promise<void> {
   const local = kind.local(store.view());
   const { gone, changed } = aclDifference(kind, rows, local, 0);
   const writes = replicationWrites(kind, { gone, changed: changed as readonly Row[], local });
   for (const { type, codec, request } of writes) await raftApply(type, codec, request);
-  return rows.length;
 }
 
 /** States that the primary has are newer than those of the snapshot. */

@@ -155,9 +155,12 @@ export interface Operations {
   'GET /v1/operator/autopilot/state': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Readonly<{ Healthy: boolean; FailureTolerance: number; OptimisticFailureTolerance: number; Servers: Readonly<Record<string, Readonly<{ ID: string; Name: string; Address: string; NodeStatus: string; Version: string; LastContact: string; LastTerm: number; LastIndex: number; Healthy: boolean; StableSince: string; ReadReplica: boolean; Status: string; Meta: Readonly<Record<string, string>> | null; NodeType: string; Obstacle?: string }>>> | null; Leader: string; Voters: readonly (string)[] | null }> };
   'PUT /v1/operator/federation/address': { values: { dc?: Text; name?: Text; address?: Text }; body: null; reply: null };
   'PUT /v1/operator/federation/admit': { values: { dc?: Text; name?: Text; plan?: Flag }; body: null; reply: Schemas['ChangePlan'] };
+  'PUT /v1/operator/federation/expel': { values: { dc?: Text; name?: Text; plan?: Flag; force?: Flag }; body: null; reply: Schemas['ExpelPlan'] };
+  'GET /v1/operator/federation/expel': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Schemas['ChangeProgress'] };
   'GET /v1/operator/federation/invitations': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: readonly (Readonly<{ ID: string; Kind: string; Name: string; State: string; ExpiresAt: string; UsedBy: string; MadeBy: string; EndsWith: readonly (string)[] }>)[] };
   'PUT /v1/operator/federation/invitations': { values: { dc?: Text; kind?: Text; name?: Text; ttl?: Text }; body: null; reply: Readonly<{ ID: string; Kind: string; Name: string; State: string; ExpiresAt: string; UsedBy: string; MadeBy: string; EndsWith: readonly (string)[]; Invitation: string; Servers: readonly (string)[] }> };
   'DELETE /v1/operator/federation/invitations': { values: { dc?: Text; id?: Text }; body: null; reply: Readonly<{ ID: string; Kind: string; Name: string; State: string; ExpiresAt: string; UsedBy: string; MadeBy: string; EndsWith: readonly (string)[] }> };
+  'GET /v1/operator/federation/members': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: readonly (Schemas['RecordedNode'])[] };
   'GET /v1/operator/federation/progress': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Schemas['ChangeProgress'] };
   'PUT /v1/operator/federation/promote': { values: { dc?: Text; name?: Text; plan?: Flag; force?: Flag }; body: null; reply: Schemas['ChangePlan'] };
   'PUT /v1/operator/federation/remove': { values: { dc?: Text; name?: Text; plan?: Flag; 'delete-tokens'?: Flag }; body: null; reply: Schemas['ChangePlan'] };
@@ -191,6 +194,7 @@ export interface Operations {
   'PUT /v1/session/renew/{id}': { values: { id: string; dc?: Text }; body: null; reply: readonly (Schemas['Session'])[] };
   'GET /v1/snapshot': { values: { dc?: Text; stale?: Flag }; body: null; reply: null };
   'PUT /v1/snapshot': { values: { dc?: Text }; body: null; reply: null };
+  'PUT /v1/snapshot/plan': { values: { dc?: Text }; body: null; reply: Schemas['RestorePlan'] };
   'GET /v1/status/leader': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: string };
   'GET /v1/status/peers': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: readonly (string)[] };
   'PUT /v1/txn': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: readonly (Schemas['TxnOpInput'] | null)[]; reply: Schemas['TxnResponseStored'] | Schemas['TxnReadResponseStored'] };
@@ -280,6 +284,7 @@ export interface Schemas {
   EnvoyExtensionOfAgent: Readonly<{ Name: string; Required: boolean; Arguments: Readonly<Record<string, unknown>> | null; ConsulVersion: string; EnvoyVersion: string }>;
   EnvoyExtensionStored: Readonly<{ Name: string; Required: boolean; Arguments: Readonly<Record<string, unknown>> | null; ConsulVersion: string; EnvoyVersion: string }>;
   ExchangeInput: Readonly<{ Code?: string | null }>;
+  ExpelPlan: Readonly<{ RunsIn: string; Role: string; Refusals: readonly (string)[] | null; Steps: readonly (string)[] | null; Warnings: readonly (string)[] | null; Secrets: readonly (string)[] | null; Progress: Schemas['ChangeProgress'] | null }>;
   ExposeConfig: Readonly<{ Checks?: boolean; Paths?: readonly (Schemas['ExposePath'])[] | null }>;
   ExposeConfigInput: Readonly<{ Checks?: boolean | null; Paths?: readonly (Schemas['ExposePathInput'] | null)[] | null }>;
   ExposeConfigOfAgent: Readonly<{ Checks?: boolean; Paths?: readonly (Schemas['ExposePathOfAgent'])[] | null }>;
@@ -350,8 +355,11 @@ export interface Schemas {
   QueryTemplateOptionsInput: Readonly<{ Type?: string | null; Regexp?: string | null; RemoveEmptyTags?: boolean | null }>;
   RaftConfigurationResponse: Readonly<{ Servers: readonly (Schemas['RaftServer'])[] | null; Index: number }>;
   RaftServer: Readonly<{ ID: string; Node: string; Address: string; Leader: boolean; ProtocolVersion: string; Voter: boolean }>;
+  RecordedNode: Readonly<{ Node: string; Role: string; State: string; Key: string; Since: string }>;
   RegisterRequestInput: Readonly<{ Datacenter?: string | null; ID?: string | null; Node?: string | null; Address?: string | null; TaggedAddresses?: Readonly<Record<string, string | null>> | null; NodeMeta?: Readonly<Record<string, string | null>> | null; Service?: Schemas['NodeServiceInput'] | null; Check?: Schemas['HealthCheckInput'] | null; Checks?: readonly (Schemas['HealthCheckInput'] | null)[] | null; Locality?: Schemas['LocalityInput'] | null; SkipNodeUpdate?: boolean | null; Token?: string | null; CreateIndex?: number | null; ModifyIndex?: number | null; WriteRequest?: Schemas['WriteRequestInput'] | null }>;
   RemedyPart: Readonly<{ Text: string; Program: string; Args: readonly (string)[] | null; Blanks: readonly (number)[] | null; Datacenter: string; Node: string }>;
+  RestoreChange: Readonly<{ Kind: string; Returning: number; Changed: number; Lost: number; LostNames: readonly (string)[] | null; ReturningNames: readonly (string)[] | null }>;
+  RestorePlan: Readonly<{ Datacenter: string; Changes: readonly (Schemas['RestoreChange'])[] | null; Kept: readonly (string)[] | null; Warnings: readonly (string)[] | null }>;
   RingHashConfig: Readonly<{ MinimumRingSize?: number; MaximumRingSize?: number }>;
   ServerStatus: Readonly<{ Node: string; Status: string }>;
   ServiceAddress: Readonly<{ Address: string; Port: number }>;

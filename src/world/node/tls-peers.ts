@@ -40,6 +40,7 @@ export function readPeer(
     uris: namesOf(leaf, 'URI:'),
     serialNumber: leaf.serialNumber,
     fingerprint,
+    der: leaf.raw,
     rootFingerprint: hexOf(chain.at(-1) ?? leaf),
     extendedKeyUsage: leaf.ext_key_usage ?? [],
   };

@@ -15,6 +15,7 @@ export interface Certificate {
   readonly dnsNames: readonly string[];
   readonly uris: readonly string[];
   readonly fingerprint: string;
+  readonly der?: Uint8Array;
   readonly extendedKeyUsage: readonly string[];
   readonly validFromMs: number;
   readonly validToMs: number;
@@ -58,6 +59,7 @@ function readX509(text: string): Certificate {
     ...summaryOf(x509),
     uris: names.filter((name) => name.startsWith('URI:')).map((name) => name.slice(4)),
     fingerprint: x509.fingerprint256.replaceAll(':', '').toLowerCase(),
+    der: x509.raw,
     extendedKeyUsage: x509.keyUsage ?? [],
     isSignedBy: (authority) => {
       const remembered = signers.get(authority);

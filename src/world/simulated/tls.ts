@@ -207,11 +207,18 @@ function rootOf(
 function factsOf(chain: readonly Certificate[], caPem: readonly string[]): PeerCertificate {
   const [leaf] = chain;
   if (!leaf) throw new Error('a verified chain has a certificate');
-  const { commonName, dnsNames, uris, fingerprint, extendedKeyUsage } = leaf;
+  const { commonName, dnsNames, uris, fingerprint, extendedKeyUsage, der } = leaf;
   const { issuer, validFromMs, validToMs } = leaf;
   const summary = { dnsNames, issuer, validFromMs, validToMs };
   const root = rootOf(chain, caPem);
-  const facts = { ...summary, commonName, uris, fingerprint, extendedKeyUsage };
+  const facts = {
+    ...summary,
+    commonName,
+    uris,
+    fingerprint,
+    extendedKeyUsage,
+    ...(der && { der }),
+  };
   return root === undefined ? facts : { ...facts, rootFingerprint: root.fingerprint };
 }
 

@@ -164,13 +164,14 @@ const OPERATOR: readonly Write[] = [
   ['PUT /v1/operator/federation/invitations?name=north'],
   ['PUT /v1/operator/federation/invitations?name=app&kind=client'],
   ['DELETE /v1/operator/federation/invitations?id=5f1c09a27be4'],
-  ...['promote?', 'promote?force&', 'remove?', 'admit?'].map(
+  ...['promote?', 'promote?force&', 'remove?', 'admit?', 'expel?'].map(
     (verb): Write => [`PUT /v1/operator/federation/${verb}name=dc1`, {}],
   ),
   ...['POST', 'PUT', 'DELETE'].map(
     (verb): Write => [`${verb} /v1/operator/keyring`, { Key: GOSSIP_KEY }],
   ),
   ['PUT /v1/snapshot', 'x'],
+  ['PUT /v1/snapshot/plan', 'x'],
 ];
 
 const ACL_OBJECTS = [

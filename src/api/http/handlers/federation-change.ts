@@ -11,7 +11,7 @@ import { written } from '../options.ts';
 import { DC, flag, text } from '../parameters.ts';
 import { ask } from '../plain-operations.ts';
 
-const CONFLICT = 409;
+export const CONFLICT = 409;
 
 const planJson = jsonOf(ChangePlan);
 const progressJson = jsonOf(ChangeProgress);
@@ -62,7 +62,7 @@ export const FEDERATION_CHANGE_ROUTES = routesOf({
   }),
 });
 
-function isSet({ query }: HttpRequest, name: string): boolean {
+export function isSet({ query }: HttpRequest, name: string): boolean {
   if (!query.has(name)) return false;
   const value = query.get(name) === '' || parseGoBool(query.get(name));
   if (value === null) throw prefixedBadRequest(`?${name} must be true or false`);

@@ -1,9 +1,16 @@
 /** `/v1/snapshot`: saves the state of a datacenter as an archive, and restores it. */
 
-import { SNAPSHOT_RESTORE, SNAPSHOT_SAVE, SnapshotRequest } from '../../../model/operator.ts';
+import { jsonOf } from '../../../model/json/record-output.ts';
+import {
+  SNAPSHOT_PLAN,
+  SNAPSHOT_RESTORE,
+  SNAPSHOT_SAVE,
+  SnapshotRequest,
+} from '../../../model/operator.ts';
+import { RestorePlan } from '../../../model/restore-plan.ts';
 import { NO_ARCHIVE } from '../../../rpc/snapshots.ts';
 import type { HttpContext } from '../context.ts';
-import { emptyAnswer, type HttpAnswer, type HttpRequest } from '../message.ts';
+import { emptyAnswer, type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
 import { routesOf } from '../operation.ts';
 import { metaHeaders, written } from '../options.ts';
 import { ASK, DC } from '../parameters.ts';
@@ -21,7 +28,23 @@ export const SNAPSHOT_ROUTES = routesOf({
     body: 'application/octet-stream',
     handler: snapshot,
   },
+  // Not a parameter of the restore, which Consul and earlier releases would ignore.
+  'PUT /v1/snapshot/plan': {
+    says: 'Shows what a restore of the archive would change.',
+    parameters: DC,
+    body: 'application/octet-stream',
+    reply: jsonOf(RestorePlan),
+    handler: plan,
+  },
 });
+
+async function plan(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
+  const request = SnapshotRequest.of({ ...written(http, context), Op: SNAPSHOT_PLAN });
+  const { archive } = await context.snapshots.exchange(request, http.chunks());
+  const pieces: Uint8Array[] = [];
+  for await (const piece of archive) pieces.push(piece);
+  return jsonAnswer(Buffer.concat(pieces).toString('utf8'));
+}
 
 async function snapshot(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const request = SnapshotRequest.of({

@@ -1,0 +1,67 @@
+/** The methods and duties that keep the membership record. */
+
+import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { charterIn } from '../../src/federation/charter/charter.ts';
+import { invitedDatacenters } from '../../src/federation/members/holders.ts';
+import { foreignDatacenters } from '../../src/federation/replication/announcement.ts';
+import { serverOfMember } from '../../src/model/consul-tags.ts';
+import type { ServedMethod } from '../../src/rpc/method.ts';
+import { STATUS_PING } from '../../src/rpc/methods/status.ts';
+import type { WriteDeps } from '../../src/server/endpoints/deps.ts';
+import { membershipEndpoints } from '../../src/server/endpoints/membership.ts';
+import type { MembersDeps } from '../../src/server/members/deps.ts';
+import { expulsionDuty } from '../leader/expulsion.ts';
+import { memberUpkeepDuty } from '../leader/member-upkeep.ts';
+import type { ConsensusParts } from './consensus-parts.ts';
+import { type Foundation, replicationToken } from './foundation.ts';
+import type { ServerRpcParts } from './rpc-parts.ts';
+
+export interface MembersParts {
+  readonly methods: readonly ServedMethod[];
+  /** New ones for each leadership. */
+  readonly duties: () => readonly ChildSpec[];
+}
+
+export function membersParts(
+  base: Foundation,
+  { store, consensus }: ConsensusParts,
+  { router, pool }: ServerRpcParts,
+  endpoints: WriteDeps,
+): MembersParts {
+  const { plan, world, views, managed } = base;
+  const { datacenter } = plan;
+  const deps: MembersDeps = {
+    datacenter,
+    nodeId: base.nodeId,
+    role: base.role,
+    store,
+    raftApply: endpoints.raftApply,
+    consensus,
+    rpc: router.forwarder,
+    clock: world.clock,
+    random: world.random,
+    log: base.log.child('membership'),
+    lan: () => views.lan?.members ?? new Map(),
+    gossipKeys: () => views.lanKeys,
+    foreign: () => foreignDatacenters(views.wan).filter((name) => name !== datacenter),
+    others: () => {
+      const view = store.view();
+      const without = [datacenter, ...charterIn(view).Removed];
+      const routed = router.view().datacenters.map(({ name }) => name);
+      const all = new Set([...routed, ...invitedDatacenters(view)]);
+      return [...all].filter((name) => !without.includes(name)).sort();
+    },
+    token: () => replicationToken(base),
+    ping: (member, signal) => {
+      const address = { address: member.address, port: serverOfMember(member)?.port ?? 0 };
+      return pool.call({ node: member.name, datacenter, address }, STATUS_PING, {}, { signal });
+    },
+    refusalOf: (der) => base.refusalOfPeer({ der }),
+  };
+  const expulsion = expulsionDuty(deps, base.own('expulsionWaitsFor'));
+  const kept = () => managed?.record.expulsions ?? [];
+  return {
+    methods: membershipEndpoints(deps, endpoints, () => views.expulsionWaitsFor),
+    duties: () => (managed === undefined ? [] : [expulsion, memberUpkeepDuty(deps, kept)]),
+  };
+}

@@ -1,0 +1,53 @@
+/** Keeps expelled nodes out of the TLS connections between agents, whoever has dialed. */
+
+import { X509Certificate } from 'node:crypto';
+import type { AgentPlan } from '../../src/config/plan.ts';
+import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
+import { certificateRefusal } from '../../src/federation/members/check.ts';
+import {
+  expulsionsIn,
+  memberWithKey,
+  mergedExpulsions,
+} from '../../src/federation/members/records.ts';
+import { caRoots } from '../../src/state/store/index.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
+import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
+import { TlsError } from '../../src/world/errors.ts';
+import type { Network, PeerCertificate } from '../../src/world/world.ts';
+
+/** Why the peer with this verified certificate is refused; `undefined` if it is not. */
+export type PeerCheck = (peer: Pick<PeerCertificate, 'der'> | undefined) => string | undefined;
+
+export function peerCheck(
+  plan: AgentPlan,
+  tls: TlsConfigurator,
+  managed: ManagedNode | undefined,
+  store: StoreSource | undefined,
+): PeerCheck {
+  const signsForAgents = plan.autoEncrypt.allowTls || plan.autoConfig.authorization.enabled;
+  return (peer) => {
+    const view = store?.view();
+    const stored = view === undefined ? [] : expulsionsIn(view);
+    const expulsions = mergedExpulsions(managed?.record.expulsions ?? [], stored);
+    if (peer?.der === undefined || expulsions.length === 0) return undefined;
+    const roots = view && signsForAgents ? caRoots(view).result : [];
+    return certificateRefusal(new X509Certificate(peer.der), {
+      expulsions,
+      trusted: tls.configuredCaPem(),
+      ofMesh: roots.flatMap((root) => [root.RootCert, ...(root.IntermediateCerts ?? [])]),
+      isClient: (spki) => view !== undefined && memberWithKey(view, spki)?.role === 'client',
+    });
+  };
+}
+
+/** A leader that dials an expelled server would send it the whole log. */
+export function checkedNetwork(network: Network, check: PeerCheck): Network {
+  const tlsClient: Network['tlsClient'] = async (stream, options) => {
+    const secure = await network.tlsClient(stream, options);
+    const refusal = check(secure.tls?.peer);
+    if (refusal === undefined) return secure;
+    secure.destroy();
+    throw new TlsError('untrusted', `tls: ${refusal}`);
+  };
+  return { ...network, tlsClient };
+}

@@ -1,0 +1,52 @@
+/** `/v1/operator/federation/{expel,members}` */
+
+import { ChangeProgress } from '../../../model/federation-change.ts';
+import { list } from '../../../model/json/output.ts';
+import { jsonOf } from '../../../model/json/record-output.ts';
+import { ExpelPlan, ExpelRequest, RecordedNode } from '../../../model/membership.ts';
+import * as method from '../../../rpc/methods/membership.ts';
+import type { HttpContext } from '../context.ts';
+import { type HttpAnswer, type HttpRequest, jsonAnswer, prefixedBadRequest } from '../message.ts';
+import { routesOf } from '../operation.ts';
+import { written } from '../options.ts';
+import { DC, flag, text } from '../parameters.ts';
+import { ask } from '../plain-operations.ts';
+import { CONFLICT, isSet } from './federation-change.ts';
+
+const planJson = jsonOf(ExpelPlan);
+
+export const MEMBERSHIP_ROUTES = routesOf({
+  'GET /v1/operator/federation/members': ask({
+    says: 'Lists the members of a datacenter, and the nodes that it has expelled.',
+    rpc: method.MEMBERSHIP_LIST,
+    reply: list(jsonOf(RecordedNode)),
+  }),
+  'PUT /v1/operator/federation/expel': {
+    says: 'Expels a server or a client agent.',
+    parameters: {
+      ...DC,
+      name: text('The node that is meant.'),
+      plan: flag('Only show the plan.'),
+      force: flag('Also if nodes whose keys are not recorded are shut out.'),
+    },
+    reply: planJson,
+    statuses: { [CONFLICT]: 'The plan has `Refusals`.' },
+    rpc: method.MEMBERSHIP_EXPEL,
+    handler: expel,
+  },
+  'GET /v1/operator/federation/expel': ask({
+    says: 'Shows how far the latest expulsion has come.',
+    rpc: method.MEMBERSHIP_PROGRESS,
+    reply: jsonOf(ChangeProgress),
+  }),
+});
+
+async function expel(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
+  const Node = http.query.get('name');
+  if (Node === '') throw prefixedBadRequest('Must specify ?name with the node');
+  const wanted = { Node, Plan: isSet(http, 'plan'), Force: isSet(http, 'force') };
+  const request = ExpelRequest.of({ ...written(http, context), ...wanted });
+  const plan = await context.rpc.call(method.MEMBERSHIP_EXPEL, request, http.signal);
+  const answer = jsonAnswer(planJson.text(plan));
+  return plan.Refusals.length > 0 ? { ...answer, status: CONFLICT } : answer;
+}

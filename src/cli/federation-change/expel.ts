@@ -1,0 +1,51 @@
+/** What `federation expel` asks, does and prints. */
+
+import type { ExpelPlan } from '../../model/membership.ts';
+import type { Query } from '../agent-api.ts';
+import { CommandError } from '../command.ts';
+import { section } from './plan-text.ts';
+import { askFor, confirm, follow, type Session, unlessRefused } from './session.ts';
+import { underWay } from './verbs.ts';
+
+export async function expel(session: Session): Promise<ExpelPlan> {
+  const { flags, terminal, name } = session;
+  const query = { force: flags.bool('force') };
+  const request = (asked: Query) => askFor<ExpelPlan>(session, asked).then(unlessRefused);
+  let plan = await request({ ...query, plan: true });
+  const secrets = section(`The host of ${name} still knows:`, plan.Secrets);
+  if (plan.Progress === null && plan.Steps.length === 0) {
+    terminal.out(`${name} is expelled already.\n${secrets && `\n${secrets}`}`);
+    return plan;
+  }
+  if (plan.Progress === null) {
+    terminal.out(section('Steps:', plan.Steps) + section('Warnings:', plan.Warnings) + secrets);
+    if (flags.bool('plan')) return plan;
+    await refuseOwnAgent(session, plan.RunsIn);
+    await confirm(session, `Expel ${name} from ${plan.RunsIn}? This cannot be undone.`);
+    plan = await request(query);
+  } else if (flags.bool('plan')) {
+    terminal.out(underWay(plan.Progress));
+    return plan;
+  }
+  const Unanswered = plan.Progress ? (await follow(session, plan, plan.Progress)).Unanswered : [];
+  terminal.out(`${name} is expelled.\n`);
+  for (const other of Unanswered) {
+    terminal.out(
+      `${other} has not confirmed it. It refuses ${name} as soon as it can be reached, and runs this release.\n`,
+    );
+  }
+  return plan;
+}
+
+/** That agent could not report how it has ended. */
+async function refuseOwnAgent({ api, name }: Session, datacenter: string): Promise<void> {
+  const { status, body } = await api.ask({ method: 'GET', path: '/v1/agent/self' });
+  if (status !== 200) return;
+  const { Config } = JSON.parse(body.toString('utf8')) as {
+    readonly Config: { readonly NodeName: string; readonly Datacenter: string };
+  };
+  if (Config.NodeName !== name || Config.Datacenter !== datacenter) return;
+  throw new CommandError(
+    `Nothing was changed: this command talks to ${name} itself. Run it on another host.`,
+  );
+}

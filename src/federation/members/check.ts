@@ -1,0 +1,83 @@
+/** Whether a certificate that TLS has verified belongs to a node that may take part. */
+
+import { X509Certificate } from 'node:crypto';
+import type { Expulsion } from '../../model/membership.ts';
+import { DOMAIN } from '../joining/authority.ts';
+import { hasPass } from './passes.ts';
+import { digestOf } from './records.ts';
+
+const CERTIFICATE_BLOCK = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+const ROLE_NAME = new RegExp(`^DNS:(server|client)\\.([a-z0-9-]+)\\.${DOMAIN}$`);
+
+export interface CheckFacts {
+  readonly expulsions: readonly Expulsion[];
+  /** The PEM texts that TLS trusts. */
+  readonly trusted: readonly string[];
+  /** Those of the mesh, if it signs for client agents. */
+  readonly ofMesh: readonly string[];
+  /** Whether the record has a client agent with this key. */
+  readonly isClient: (spki: Buffer) => boolean;
+}
+
+interface Authority {
+  readonly certificate: X509Certificate;
+  readonly key: string;
+}
+
+export function spkiIn(certificate: X509Certificate): Buffer {
+  return certificate.publicKey.export({ type: 'spki', format: 'der' });
+}
+
+export function isSignedBy(certificate: X509Certificate, authority: X509Certificate): boolean {
+  return certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
+}
+
+export function expelledText({ Node, Datacenter }: Expulsion): string {
+  return `${Node} was expelled from ${Datacenter}`;
+}
+
+/** `undefined` if the certificate counts. */
+export function certificateRefusal(
+  certificate: X509Certificate,
+  facts: CheckFacts,
+): string | undefined {
+  const spki = spkiIn(certificate);
+  const key = digestOf(spki);
+  const expelled = facts.expulsions.find(({ Key }) => Key === key);
+  if (expelled !== undefined) return expelledText(expelled);
+  const places = (certificate.subjectAltName?.split(', ') ?? []).flatMap((name) => {
+    const [, role, datacenter] = ROLE_NAME.exec(name) ?? [];
+    return role === undefined ? [] : { role, datacenter };
+  });
+  const isServer = certificate.subjectAltName?.toLowerCase().includes('dns:server.') ?? false;
+  const trusted = authoritiesIn(facts.trusted);
+  const issuer = [...trusted, ...(isServer ? [] : authoritiesIn(facts.ofMesh))].find((one) =>
+    isSignedBy(certificate, one.certificate),
+  );
+  const broken = facts.expulsions.find(({ Seal, Datacenter }) => {
+    if (Seal === null) return false;
+    const isExposed = ({ key }: Authority): boolean => Seal.Authorities.includes(key);
+    // The holder of a key can put an intermediate of its own in between, and choose the chain that
+    // it shows. But no chain lets it sign the name of another datacenter.
+    const mayBeForged =
+      issuer === undefined
+        ? trusted.some(isExposed) && places.every(({ datacenter }) => datacenter === Datacenter)
+        : isExposed(issuer);
+    if (!mayBeForged || Seal.Servers.includes(key)) return false;
+    return !hasPass(certificate, spki, Seal) && (isServer || !facts.isClient(spki));
+  });
+  return broken && `the certificate is not that of a member, and ${expelledText(broken)}`;
+}
+
+const PARSED = new WeakMap<readonly string[], readonly Authority[]>();
+
+function authoritiesIn(pems: readonly string[]): readonly Authority[] {
+  const known =
+    PARSED.get(pems) ??
+    (pems.join('\n').match(CERTIFICATE_BLOCK) ?? []).map((block) => {
+      const certificate = new X509Certificate(block);
+      return { certificate, key: digestOf(spkiIn(certificate)) };
+    });
+  PARSED.set(pems, known);
+  return known;
+}

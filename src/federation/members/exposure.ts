@@ -1,0 +1,42 @@
+/** The secrets that expelled nodes know, and that are still in use. */
+
+import { X509Certificate } from 'node:crypto';
+import type { Expulsion } from '../../model/membership.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { recordIn } from '../replication/identity.ts';
+import { spkiIn } from './check.ts';
+import { digestOf, expulsionsIn, recordsIn } from './records.ts';
+
+/** Digests of the keys of all authorities whose private keys are in the store. */
+export function authorityKeysIn(reader: StoreReader): readonly string[] {
+  const rows = ['agent-ca', 'members-secret-', 'upkeep-secret-'].flatMap((prefix) =>
+    recordsIn(reader, prefix),
+  );
+  return [...new Set(rows.flatMap(keysOf))];
+}
+
+function keysOf(value: unknown): readonly string[] {
+  if (typeof value !== 'object' || value === null) return [];
+  if (!('certPem' in value && 'keyPem' in value)) return Object.values(value).flatMap(keysOf);
+  return [digestOf(spkiIn(new X509Certificate(String(value.certPem))))];
+}
+
+export function knowsGossipKey({ GossipKeys }: Expulsion, ring: readonly Uint8Array[]): boolean {
+  return ring.some((key) => GossipKeys.includes(digestOf(key)));
+}
+
+/** The expulsions from `datacenter` that no rotation has completed yet. */
+export function exposures(
+  reader: StoreReader,
+  datacenter: string,
+  gossipKeys: readonly Uint8Array[],
+): readonly Expulsion[] {
+  const own = expulsionsIn(reader).filter(({ Datacenter }) => Datacenter === datacenter);
+  if (own.length === 0) return own;
+  const [authority = ''] = keysOf(recordIn(reader, 'agent-ca'));
+  return own.filter(
+    (one) =>
+      knowsGossipKey(one, gossipKeys) ||
+      (one.Role === 'server' && one.Seal?.Authorities.includes(authority)),
+  );
+}

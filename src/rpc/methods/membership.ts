@@ -1,0 +1,65 @@
+/** `Membership.…`: who belongs to a datacenter, and who is expelled. */
+
+import { DCSpecificRequest, EmptyReply } from '../../model/blocks.ts';
+import { ChangeProgress } from '../../model/federation-change.ts';
+import {
+  Enrolment,
+  ExpelPlan,
+  ExpelRequest,
+  Expulsion,
+  ExpulsionExchange,
+  Membership,
+  MembershipRequest,
+  RecordedNode,
+} from '../../model/membership.ts';
+import { list } from '../../wire/msgpack/schema.ts';
+import type { RpcMethod } from '../method.ts';
+import { type Needs, NOTHING } from '../needs.ts';
+
+const EXPELS: Needs<unknown, never> = { rights: () => [['operator:write'], ['acl:write']] };
+
+/** For client agents, whose token may have been lost. The reply has no secrets. */
+export const MEMBERSHIP_READ: RpcMethod<MembershipRequest, Membership> = {
+  name: 'Membership.Read',
+  request: MembershipRequest,
+  reply: Membership,
+  needs: NOTHING,
+};
+
+/** The certificate in the request is the proof. */
+export const MEMBERSHIP_ENROL: RpcMethod<Enrolment, EmptyReply> = {
+  name: 'Membership.Enrol',
+  request: Enrolment,
+  reply: EmptyReply,
+  needs: NOTHING,
+};
+
+/** Between leaders, with their replication tokens. Both then have the expulsions of both. */
+export const MEMBERSHIP_EXCHANGE: RpcMethod<ExpulsionExchange, readonly Expulsion[]> = {
+  name: 'Membership.Exchange',
+  request: ExpulsionExchange,
+  reply: list(Expulsion),
+  needs: EXPELS,
+};
+
+export const MEMBERSHIP_EXPEL: RpcMethod<ExpelRequest, ExpelPlan> = {
+  name: 'Membership.Expel',
+  request: ExpelRequest,
+  reply: ExpelPlan,
+  needs: EXPELS,
+};
+
+export const MEMBERSHIP_PROGRESS: RpcMethod<DCSpecificRequest, ChangeProgress> = {
+  name: 'Membership.Progress',
+  request: DCSpecificRequest,
+  reply: ChangeProgress,
+  needs: { rights: () => [['operator:read']] },
+  routing: { to: 'leader', staleness: 'refused' },
+};
+
+export const MEMBERSHIP_LIST: RpcMethod<DCSpecificRequest, readonly RecordedNode[]> = {
+  name: 'Membership.List',
+  request: DCSpecificRequest,
+  reply: list(RecordedNode),
+  needs: { rights: () => [['operator:read']] },
+};

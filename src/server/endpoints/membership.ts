@@ -1,0 +1,133 @@
+/** `Membership.…` on a server. */
+
+import { inSentence, mobius } from '../../base/shell/command.ts';
+import {
+  type Expelling,
+  expellingIn,
+  runningExpelling,
+  writeExpelling,
+} from '../../federation/members/expelling.ts';
+import {
+  expulsionsIn,
+  keyOf,
+  memberIn,
+  membershipIndex,
+  membersIn,
+} from '../../federation/members/records.ts';
+import { serverOfMember } from '../../model/consul-tags.ts';
+import { ChangeProgress } from '../../model/federation-change.ts';
+import { ExpelPlan, type ExpelRequest, RecordedNode } from '../../model/membership.ts';
+import { type ServedMethod, serve } from '../../rpc/method.ts';
+import * as method from '../../rpc/methods/membership.ts';
+import type { MembersDeps } from '../members/deps.ts';
+import { enrol } from '../members/enrolling.ts';
+import { planExpulsion, unrecordedMembers } from '../members/expel-plan.ts';
+import { takeExpulsions } from '../members/spreading.ts';
+import { inMembersTurn } from '../members/turn.ts';
+import type { ReadDeps } from './deps.ts';
+import { answerRead, readable } from './read.ts';
+
+/** `waiting`: what the running expulsion waits for; only the leader's memory has it. */
+export function membershipEndpoints(
+  deps: MembersDeps,
+  reading: ReadDeps,
+  waiting: () => string,
+): readonly ServedMethod[] {
+  const { store } = deps;
+  const current = () => readable(reading, { AllowStale: false, RequireConsistent: true });
+  const inTurn = <T>(change: () => Promise<T>): Promise<T> =>
+    inMembersTurn(store, () => current().then(change));
+  return [
+    serve(method.MEMBERSHIP_READ, (request, origin) =>
+      answerRead(reading, request, origin, (reader) => {
+        const member = memberIn(reader, request.Node);
+        const result = { Key: member ? keyOf(member) : '', Expulsions: expulsionsIn(reader) };
+        return { index: membershipIndex(reader, request.Node), result };
+      }),
+    ),
+    serve(method.MEMBERSHIP_ENROL, (request) =>
+      inTurn(() => enrol(deps, request)).then(() => ({})),
+    ),
+    serve(method.MEMBERSHIP_EXCHANGE, async ({ Expulsions }) => {
+      await current();
+      return takeExpulsions(deps, Expulsions);
+    }),
+    serve(method.MEMBERSHIP_EXPEL, async (request) => {
+      const plan = await inTurn(() =>
+        expel(deps, { ...request, Node: request.Node.toLowerCase() }, waiting),
+      );
+      return ExpelPlan.of({ RunsIn: deps.datacenter, ...plan });
+    }),
+    serve(method.MEMBERSHIP_PROGRESS, async () => {
+      await current();
+      const latest = expellingIn(store.view());
+      return latest === null ? ChangeProgress.zero() : progressOf(latest, waiting());
+    }),
+    serve(method.MEMBERSHIP_LIST, async (request) => {
+      await readable(reading, request);
+      return recordedNodes(deps);
+    }),
+  ];
+}
+
+async function expel(
+  deps: MembersDeps,
+  request: ExpelRequest,
+  waiting: () => string,
+): Promise<Partial<ExpelPlan>> {
+  const running = runningExpelling(deps.store.view());
+  if (running !== undefined) {
+    const { Node, Role } = running.expulsion;
+    if (Node === request.Node) return { Role, Progress: progressOf(running, waiting()) };
+    const command = inSentence(mobius('federation expel', { datacenter: deps.datacenter }, Node));
+    return { Refusals: [`${command} is under way. Run it again to wait for its end.`] };
+  }
+  const { expulsion, ...plan } = await planExpulsion(deps, request);
+  if (request.Plan || expulsion === undefined || plan.Refusals?.length) return plan;
+  const begun: Expelling = { expulsion, phase: 'unseating' };
+  await writeExpelling(deps.raftApply, begun);
+  deps.log.info('an operator has begun to expel a node', { node: request.Node });
+  return { ...plan, Progress: progressOf(begun, '') };
+}
+
+function progressOf({ expulsion, phase, error, unanswered }: Expelling, waiting: string) {
+  return ChangeProgress.of({
+    ID: expulsion.ID,
+    Name: expulsion.Node,
+    Phase: phase,
+    Waiting: waiting,
+    Error: error ?? '',
+    Unanswered: unanswered ?? [],
+  });
+}
+
+function recordedNodes(deps: MembersDeps): readonly RecordedNode[] {
+  const view = deps.store.view();
+  const time = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
+  return [
+    ...membersIn(view).map((node) => ({
+      Node: node.name,
+      Role: node.role,
+      State: 'member',
+      Key: keyOf(node),
+      Since: time(node.sinceMs),
+    })),
+    ...unrecordedMembers(deps, view).map((member) =>
+      RecordedNode.of({
+        Node: member.name,
+        Role: serverOfMember(member) === null ? 'client' : 'server',
+        State: 'unrecorded',
+      }),
+    ),
+    ...expulsionsIn(view)
+      .filter(({ Datacenter }) => Datacenter === deps.datacenter)
+      .sort((a, b) => a.AtMs - b.AtMs)
+      .map(({ Node, Role, Key, AtMs }) => ({
+        Node,
+        Role,
+        State: 'expelled',
+        Key,
+        Since: time(AtMs),
+      })),
+  ];
+}

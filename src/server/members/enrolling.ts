@@ -1,0 +1,53 @@
+/**
+ * Records a node that has a certificate but no row: the first server of a datacenter, a node of an
+ * earlier release, or one that was invited after the snapshot from which its datacenter was rebuilt.
+ */
+
+import { X509Certificate } from 'node:crypto';
+import { tokenDescription } from '../../federation/joining/access.ts';
+import { DOMAIN } from '../../federation/joining/authority.ts';
+import { isSignedBy, spkiIn } from '../../federation/members/check.ts';
+import { runningExpelling } from '../../federation/members/expelling.ts';
+import { memberIn, memberWithKey, writeMember } from '../../federation/members/records.ts';
+import type { Enrolment } from '../../model/membership.ts';
+import { RpcError } from '../../rpc/method.ts';
+import { tokenBySecret } from '../../state/store/read/acl.ts';
+import { readRequest } from '../../wire/tls/pki/request.ts';
+import { storedAuthority } from '../joining/records.ts';
+import type { MembersDeps } from './deps.ts';
+
+export async function enrol(deps: MembersDeps, request: Enrolment): Promise<void> {
+  const { store, datacenter } = deps;
+  const { Node: name } = request;
+  const view = store.view();
+  const certificate = new X509Certificate(request.Certificate);
+  const key = spkiIn(certificate);
+  const spki = key.toString('base64');
+  const before = memberIn(view, name);
+  if (before?.spki === spki) return;
+  const refused = (why: string) => new RpcError(`${name} cannot be recorded as a member: ${why}`);
+  const authority = storedAuthority(view, 'agent-ca');
+  if (authority === undefined) throw refused(`${datacenter} has not stored its CA yet`);
+  if (!isSignedBy(certificate, new X509Certificate(authority.certPem))) {
+    throw refused(`its certificate is not from the present CA of ${datacenter}`);
+  }
+  if (!readRequest(request.CSR).spki.equals(key)) throw refused('it lacks its own key');
+  // Until the seal is made, the expelled server could still sign for a new name.
+  if (runningExpelling(view) !== undefined) throw refused('a node is being expelled');
+  const refusal = deps.refusalOf(certificate.raw);
+  if (refusal !== undefined) throw refused(refusal);
+  const holder = memberWithKey(view, key);
+  if (holder !== undefined) throw refused(`it has the key of ${holder.name}`);
+  const names = certificate.subjectAltName?.split(', ') ?? [];
+  const role = names.includes(`DNS:server.${datacenter}.${DOMAIN}`) ? 'server' : 'client';
+  const isNamed = names.includes(`DNS:${name}.${role}.${datacenter}.${DOMAIN}`);
+  const token = tokenBySecret(view, request.AgentToken).result;
+  const hasToken =
+    token?.Description === tokenDescription(datacenter, `agent ${name}`) ||
+    token?.NodeIdentities?.some((one) => one.NodeName === name && one.Datacenter === datacenter);
+  // Earlier releases name only servers in certificates, and record no invitation's key.
+  if (!hasToken && before !== undefined) throw refused('another host has that name');
+  if (!isNamed && !(hasToken && role === 'client')) throw refused('it has not proved its name');
+  await writeMember(deps.raftApply, { name, role, spki, sinceMs: Math.floor(deps.clock.now()) });
+  deps.log.info('node recorded as a member', { node: name, role });
+}

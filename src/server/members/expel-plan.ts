@@ -1,0 +1,197 @@
+/** What `federation expel` would do, or why it cannot. */
+
+import { inSentence, mobius } from '../../base/shell/command.ts';
+import { GATEWAY_KIND } from '../../federation/gateway-addresses.ts';
+import { needsSeal } from '../../federation/members/expelling.ts';
+import { exposures } from '../../federation/members/exposure.ts';
+import { holderOf } from '../../federation/members/holders.ts';
+import { digestOf, expulsionsIn, keyOf, memberIn } from '../../federation/members/records.ts';
+import { serverOfMember } from '../../model/consul-tags.ts';
+import type { Member } from '../../model/member.ts';
+import type { ExpelPlan, ExpelRequest, Expulsion } from '../../model/membership.ts';
+import { nodeByName } from '../../state/store/index.ts';
+import { policies, tokenByAccessor } from '../../state/store/read/acl.ts';
+import { serviceDumpByKind } from '../../state/store/read/health.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { allTokens } from '../joining/access-writes.ts';
+import {
+  type InvitationRecord,
+  statusOf,
+  storedAuthority,
+  storedInvitations,
+} from '../joining/records.ts';
+import { isMadeFor, isTokenOfNode } from './clearing.ts';
+import type { MembersDeps } from './deps.ts';
+import { majorityRefusal, votersWithout } from './majority.ts';
+
+const ID_BYTES = 8;
+const NAMED_MAX = 10;
+
+export interface ExpelProposal extends Partial<ExpelPlan> {
+  /** Absent if there is nothing to do. */
+  readonly expulsion?: Expulsion;
+}
+
+export async function planExpulsion(
+  deps: MembersDeps,
+  { Node: name, Force }: ExpelRequest,
+): Promise<ExpelProposal> {
+  const { datacenter } = deps;
+  const view = deps.store.view();
+  if (storedAuthority(view, 'agent-ca') === undefined) {
+    const page = 'docs/operate/by-hand/recover.md';
+    return { Refusals: [`${datacenter} was set up by hand. ${page} says how to take a host out.`] };
+  }
+  const expulsion = expulsionOf(deps, view, name);
+  if (expulsion === undefined) return withoutNode(deps, view, name);
+  const remaining = await votersWithout(deps, expulsion.NodeID);
+  const shutOut = needsSeal(expulsion) ? unrecorded(deps, view).filter((one) => one !== name) : [];
+  const shutOutText = `The keys of ${some(shutOut)} are not recorded, so they would be refused too.`;
+  return {
+    expulsion,
+    Role: expulsion.Role,
+    Refusals: [
+      majorityRefusal(name, remaining) ?? [],
+      shutOut.length === 0 || Force
+        ? []
+        : `${shutOutText} A node of "mobius start" is recorded when it runs this release: upgrade or start them first, or add -force.`,
+    ].flat(),
+    Steps: stepsOf(deps, view, expulsion),
+    Warnings: [
+      ...(shutOut.length === 0 ? [] : [shutOutText]),
+      ...(remaining === undefined || remaining.voters - remaining.silent.length > 2
+        ? []
+        : [`${datacenter} can then lose no further server.`]),
+      ...warningsOf(deps, view, expulsion),
+    ],
+    Secrets: secretsOf(expulsion),
+  };
+}
+
+function expulsionOf(deps: MembersDeps, view: StoreReader, name: string): Expulsion | undefined {
+  const member = memberIn(view, name);
+  const inGossip = [...deps.lan().values()].find((one) => one.name.toLowerCase() === name);
+  const place = { Datacenter: deps.datacenter, Node: name };
+  const ended = expulsionsIn(view);
+  const Tokens = allTokens(view)
+    .filter((token) => isTokenOfNode(place, token))
+    .map(({ AccessorID }) => AccessorID)
+    .filter((id) => !ended.some((one) => one.Tokens.includes(id)));
+  const isThere =
+    inGossip !== undefined && !ended.some((one) => one.NodeID === inGossip.tags['id']);
+  if (member === undefined && !isThere && Tokens.length === 0) return undefined;
+  // A host that nothing but its token tells of may have been a server.
+  const isClient = inGossip !== undefined && serverOfMember(inGossip) === null;
+  return {
+    ...place,
+    ID: Buffer.from(deps.random.bytes(ID_BYTES)).toString('hex'),
+    Role: member?.role ?? (isClient ? 'client' : 'server'),
+    NodeID: inGossip?.tags['id'] ?? nodeByName(view, name)?.ID ?? '',
+    Key: member === undefined ? '' : keyOf(member),
+    AtMs: Math.floor(deps.clock.now()),
+    GossipKeys: deps.gossipKeys().map(digestOf),
+    Tokens,
+    Policies: policies(view)
+      .result.filter((policy) => isMadeFor(place, policy))
+      .map(({ ID }) => ID),
+    Seal: null,
+  };
+}
+
+function withoutNode(deps: MembersDeps, view: StoreReader, name: string): ExpelProposal {
+  const { datacenter } = deps;
+  const isIt = ({ Node, Datacenter }: Expulsion) => Node === name && Datacenter === datacenter;
+  const before = expulsionsIn(view).find(isIt);
+  if (before === undefined) {
+    const list = inSentence(mobius('federation members', { datacenter }));
+    const text = `${datacenter} has no node named ${JSON.stringify(name)}. ${list} lists its nodes; for a node of another datacenter, add -datacenter.`;
+    return { Refusals: [text] };
+  }
+  const exposed = exposures(view, datacenter, deps.gossipKeys()).filter(isIt);
+  const worst = exposed.find(({ Role }) => Role === 'server') ?? exposed[0];
+  return { Role: (worst ?? before).Role, Secrets: worst === undefined ? [] : secretsOf(worst) };
+}
+
+export function unrecordedMembers(deps: MembersDeps, view: StoreReader): readonly Member[] {
+  return [...deps.lan().values()].filter(
+    ({ name, status }) => status !== 'left' && memberIn(view, name) === undefined,
+  );
+}
+
+function unrecorded(deps: MembersDeps, view: StoreReader): readonly string[] {
+  return unrecordedMembers(deps, view).map(({ name }) => name.toLowerCase());
+}
+
+/** Those for its name, and those that a token of its host has made. */
+export function invitationsOf(view: StoreReader, expulsion: Expulsion, nowMs: number) {
+  const isOfHost = ({ maker }: InvitationRecord): boolean => {
+    const token = maker && tokenByAccessor(view, maker.accessorId).result;
+    if (!token) return false;
+    return isTokenOfNode(expulsion, token) || (expulsion.Role === 'server' && !!holderOf(token));
+  };
+  return storedInvitations(view).filter(
+    (one) =>
+      one.revoked === undefined &&
+      nowMs < one.expiresAtMs &&
+      ((one.kind !== 'datacenter' && one.name === expulsion.Node) || (!one.used && isOfHost(one))),
+  );
+}
+
+function stepsOf(deps: MembersDeps, view: StoreReader, expulsion: Expulsion): readonly string[] {
+  const { Node, NodeID, Role, Tokens } = expulsion;
+  const nowMs = deps.clock.now();
+  const open = invitationsOf(view, expulsion, nowMs).filter(({ used }) => used === undefined);
+  return [
+    ...(NodeID === deps.nodeId ? [`${Node} hands the leadership to another server.`] : []),
+    `${Node} is taken out of ${Role === 'server' ? 'raft, ' : ''}gossip and the catalog, and its connections are closed.`,
+    ...(Tokens.length === 0 ? [] : [`Its tokens are deleted: ${some(Tokens)}.`]),
+    ...(open.length === 0 ? [] : [`Invitations are revoked: ${some(open.map(({ id }) => id))}.`]),
+    needsSeal(expulsion)
+      ? "All datacenters refuse its key for good, and every certificate that is not a member's."
+      : 'All datacenters refuse its key for good.',
+  ];
+}
+
+function warningsOf(deps: MembersDeps, view: StoreReader, expulsion: Expulsion): readonly string[] {
+  const { Node, Role } = expulsion;
+  if (Role !== 'server') return [];
+  const hosts = serviceDumpByKind(view, GATEWAY_KIND).result.map((one) => one.Node?.Node);
+  const nowMs = deps.clock.now();
+  const ending = invitationsOf(view, expulsion, nowMs).map(({ id }) => id);
+  const staying = storedInvitations(view)
+    .filter((one) => statusOf(one, nowMs).State === 'open' && !ending.includes(one.id))
+    .map(({ id, name }) => `${id} for ${name}`);
+  return [
+    ...(hosts.length > 0 && hosts.every((host) => host === Node)
+      ? [
+          `${Node} has the only gateway, so ${deps.datacenter} is cut off from the other datacenters. Restart another server with -wan-address first.`,
+        ]
+      : []),
+    ...(staying.length === 0
+      ? []
+      : [
+          `These invitations stay open; revoke those that you have not made yourself: ${some(staying)}.`,
+        ]),
+    ...deps
+      .foreign()
+      .map((name) => `${name} has servers of Consul, which know no expulsion and still accept it.`),
+  ];
+}
+
+function secretsOf({ Role, Datacenter }: Expulsion): readonly string[] {
+  const gossip = 'The gossip key, with which it can read and disturb gossip.';
+  if (Role !== 'server')
+    return [gossip, 'The tokens and certificates of the services that it ran.'];
+  return [
+    gossip,
+    `All global tokens, management tokens too, and the local ones of ${Datacenter}.`,
+    `The key of the certificate authority of the agents of ${Datacenter}.`,
+    'A key with which it can sign for any service of the mesh.',
+    `All data that ${Datacenter} had until now.`,
+  ];
+}
+
+function some(names: readonly string[]): string {
+  const more = names.length > NAMED_MAX ? `, and ${names.length - NAMED_MAX} more` : '';
+  return names.slice(0, NAMED_MAX).join(', ') + more;
+}

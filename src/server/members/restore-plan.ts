@@ -1,0 +1,183 @@
+/** Compares a snapshot with the store, as `snapshot restore -plan` shows it. */
+
+import { charterIn } from '../../federation/charter/charter.ts';
+import { invitedDatacenters } from '../../federation/members/holders.ts';
+import { expulsionsIn, membersIn, newExpulsions } from '../../federation/members/records.ts';
+import type { RestoredTables } from '../../federation/members/restoring.ts';
+import { REPLICATED_TOKENS } from '../../federation/replication/acl.ts';
+import type { ACLToken } from '../../model/acl.ts';
+import { RestoreChange, type RestorePlan } from '../../model/restore-plan.ts';
+import type { Table } from '../../state/store/table.ts';
+import * as tables from '../../state/store/tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import type { Steps } from '../../world/turns.ts';
+
+const NAMED_MAX = 5;
+
+export interface Comparison {
+  readonly datacenter: string;
+  readonly present: StoreReader;
+  readonly snapshot: StoreReader;
+  /** Absent in a datacenter that was set up by hand. */
+  readonly kept: RestoredTables | undefined;
+  /** `copies`: a primary takes only what a secondary had replicated. */
+  readonly scope: 'all' | 'copies';
+  readonly primary: string;
+}
+
+interface Side<Row> {
+  readonly rows: Iterable<Row>;
+  readonly find: (row: Row) => Row | undefined;
+}
+
+export function* restorePlan(given: Comparison): Steps<RestorePlan> {
+  const { datacenter, scope, primary } = given;
+  const changes = [...(scope === 'all' ? yield* ownChanges(given) : []), ...(yield* shared(given))];
+  return {
+    Datacenter: datacenter,
+    Changes: changes.filter(({ Returning, Changed, Lost }) => Returning + Changed + Lost > 0),
+    Kept: keptLines(given),
+    Warnings: [
+      ...(scope === 'copies'
+        ? ['The snapshot is of a secondary, so only what that had replicated is restored.']
+        : []),
+      datacenter === primary
+        ? 'Secondary datacenters go back to these config entries and ACLs too.'
+        : `Config entries, policies, roles and global tokens are then replicated from ${primary} again.`,
+    ],
+  };
+}
+
+function* ownChanges(given: Comparison): Steps<readonly RestoreChange[]> {
+  const { kvsTable, nodesTable, servicesTable, sessionsTable, preparedQueriesTable } = tables;
+  return [
+    yield* ofTable(given, 'keys', kvsTable, (row) => [row.Key, row.ModifyIndex]),
+    yield* ofTable(given, 'nodes', nodesTable, (row) => [row.Node, row.ModifyIndex]),
+    yield* ofTable(given, 'services', servicesTable, ({ node, service }) => [
+      `${service.ID} on ${node}`,
+      service.ModifyIndex,
+    ]),
+    yield* ofTable(given, 'sessions', sessionsTable, (row) => [row.Name || row.Node, 0]),
+    yield* ofTable(given, 'prepared queries', preparedQueriesTable, (row) => [
+      row.Name || row.ID,
+      row.ModifyIndex,
+    ]),
+    yield* ofTable(given, 'auth methods', tables.aclAuthMethodsTable, (row) => [
+      row.Name,
+      row.ModifyIndex,
+    ]),
+    yield* ofTable(given, 'binding rules', tables.aclBindingRulesTable, (row) => [
+      row.ID,
+      row.ModifyIndex,
+    ]),
+  ];
+}
+
+function* shared(given: Comparison): Steps<readonly RestoreChange[]> {
+  const { present, snapshot, kept, scope } = given;
+  const { aclTokensTable, aclPoliciesTable } = tables;
+  const hex = ({ Hash }: Pick<ACLToken, 'Hash'>) => Buffer.from(Hash ?? []).toString('hex');
+  const inScope = (rows: readonly ACLToken[]) =>
+    listSide(aclTokensTable, scope === 'all' ? rows : rows.filter(({ Local }) => !Local));
+  return [
+    yield* ofTable(given, 'config entries', tables.configEntriesTable, (row) => [
+      `${row.Kind} ${row.Name}`,
+      row.ModifyIndex,
+    ]),
+    yield* ofTable(given, 'roots of the mesh', tables.caRootsTable, (row) => [
+      row.ID,
+      String(row.Active),
+    ]),
+    yield* compared(
+      'policies',
+      tableSide(present, aclPoliciesTable),
+      listSide(aclPoliciesTable, kept?.policies ?? snapshot.scan(aclPoliciesTable, '')),
+      (row) => [row.Name, hex(row)],
+    ),
+    yield* ofTable(given, 'roles', tables.aclRolesTable, (row) => [row.Name, hex(row)]),
+    yield* compared(
+      'tokens',
+      inScope(present.scan(aclTokensTable, '')),
+      inScope(kept?.tokens ?? snapshot.scan(aclTokensTable, '')),
+      (row) => [REPLICATED_TOKENS.title(row), hex(row)],
+    ),
+  ];
+}
+
+/** The name of a row, and what tells two versions of it apart. */
+type Describe<Row> = (row: Row) => readonly [name: string, version: string | number];
+
+function ofTable<Row>(given: Comparison, kind: string, table: Table<Row>, describe: Describe<Row>) {
+  return compared(
+    kind,
+    tableSide(given.present, table),
+    tableSide(given.snapshot, table),
+    describe,
+  );
+}
+
+function tableSide<Row>(reader: StoreReader, table: Table<Row>): Side<Row> {
+  return { rows: reader.rows(table), find: (row) => reader.first(table, table.key(row)) };
+}
+
+function listSide<Row>(table: Table<Row>, rows: readonly Row[]): Side<Row> {
+  const byKey = new Map(rows.map((row) => [table.key(row), row]));
+  return { rows, find: (row) => byKey.get(table.key(row)) };
+}
+
+function* compared<Row>(
+  Kind: string,
+  now: Side<Row>,
+  then: Side<Row>,
+  describe: Describe<Row>,
+): Steps<RestoreChange> {
+  const counts = { Returning: 0, Changed: 0, Lost: 0 };
+  const names = { LostNames: [] as string[], ReturningNames: [] as string[] };
+  const note = (what: 'Lost' | 'Returning', row: Row): void => {
+    counts[what] += 1;
+    if (counts[what] <= NAMED_MAX) names[`${what}Names`].push(describe(row)[0]);
+  };
+  for (const row of now.rows) {
+    const before = then.find(row);
+    if (before === undefined) note('Lost', row);
+    else if (describe(before)[1] !== describe(row)[1]) counts.Changed += 1;
+    yield;
+  }
+  for (const row of then.rows) {
+    if (now.find(row) === undefined) note('Returning', row);
+    yield;
+  }
+  return RestoreChange.of({ Kind, ...counts, ...names });
+}
+
+function keptLines({ present, snapshot, kept }: Comparison): readonly string[] {
+  if (kept === undefined) return [];
+  const since = (names: (reader: StoreReader) => readonly string[]): readonly string[] => {
+    const before = new Set(names(snapshot));
+    return names(present).filter((name) => !before.has(name));
+  };
+  const secrets = new Set(kept.tokens.map(({ SecretID }) => SecretID));
+  const ended = snapshot
+    .scan(tables.aclTokensTable, '')
+    .filter(({ SecretID }) => !secrets.has(SecretID));
+  const lists = {
+    'Datacenters that are not in the snapshot stay members': since(invitedDatacenters).filter(
+      (name) => !charterIn(present).Removed.includes(name),
+    ),
+    'Nodes that are not in the snapshot stay members': since((reader) =>
+      membersIn(reader).map(({ name }) => name),
+    ),
+    'Nodes that were expelled since stay out': newExpulsions(
+      expulsionsIn(snapshot),
+      expulsionsIn(present),
+    ).map(({ Node }) => Node),
+    'Tokens that were replaced or ended stay invalid': ended.map(REPLICATED_TOKENS.title),
+  };
+  return [
+    'The members keep their certificates and tokens.',
+    ...Object.entries(lists).flatMap(([text, names]) => {
+      const more = names.length > NAMED_MAX ? `, and ${names.length - NAMED_MAX} more` : '';
+      return names.length === 0 ? [] : `${text}: ${names.slice(0, NAMED_MAX).join(', ')}${more}.`;
+    }),
+  ];
+}

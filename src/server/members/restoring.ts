@@ -1,0 +1,60 @@
+/** An operator's restore on the leader, and its plan. */
+
+import type { Role } from '../../federation/charter/role.ts';
+import { type RestoredTables, restoredTables } from '../../federation/members/restoring.ts';
+import type { LocalSnapshots } from '../../rpc/snapshots.ts';
+import { hasJoined } from '../../state/fsm/primary-join.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { inTurns } from '../../world/turns.ts';
+import type { Clock } from '../../world/world.ts';
+import { storedAuthority } from '../joining/records.ts';
+import { keepingCharter, type PrimaryRestoreDeps, restorePrimary } from '../primary/restore.ts';
+import { restorePlan } from './restore-plan.ts';
+import { inMembersTurn } from './turn.ts';
+
+export interface RestoreDeps extends PrimaryRestoreDeps {
+  readonly role: Role;
+  readonly clock: Clock;
+}
+
+export function restoreHooks(deps: RestoreDeps): Pick<LocalSnapshots, 'restoring' | 'planning'> {
+  const { store, role, datacenter } = deps;
+  const kept = (snapshot: StoreReader, caller: string): RestoredTables | undefined => {
+    const present = store.view();
+    if (storedAuthority(present, 'agent-ca') === undefined) return undefined;
+    return restoredTables({ datacenter, present, snapshot, caller });
+  };
+  return {
+    // The members are part of the state that raft gets, so no crash can leave the snapshot's.
+    restoring: (shared, replace, caller) =>
+      inMembersTurn(store, async () => {
+        await deps.barrier();
+        const tables = () => kept(shared, caller);
+        const replaceAll = () => keepingCharter(deps, () => replace(editOf(tables())));
+        await (role.isPrimary ? restorePrimary(deps, shared, replaceAll, tables) : replaceAll());
+      }),
+    planning: async (snapshot, caller) => {
+      await deps.barrier();
+      const steps = restorePlan({
+        datacenter,
+        present: store.view(),
+        snapshot,
+        kept: kept(snapshot, caller),
+        scope: role.isPrimary && hasJoined(snapshot, datacenter) ? 'copies' : 'all',
+        primary: role.primaryDatacenter,
+      });
+      return inTurns(steps, deps.clock);
+    },
+  };
+}
+
+function editOf(tables: RestoredTables | undefined) {
+  return (
+    tables && {
+      metadata: () => tables.metadata,
+      policies: () => tables.policies,
+      tokens: () => tables.tokens,
+      federationStates: () => tables.federationStates,
+    }
+  );
+}

@@ -1,0 +1,39 @@
+/** Gives all datacenters the same expulsions. The set only grows, so any of them may pass it on. */
+
+import { SECOND_MS } from '../../base/time.ts';
+import { expulsionsIn, newExpulsions, writeExpulsion } from '../../federation/members/records.ts';
+import type { Expulsion } from '../../model/membership.ts';
+import { MEMBERSHIP_EXCHANGE } from '../../rpc/methods/membership.ts';
+import { type MembersDeps, within } from './deps.ts';
+import { inMembersTurn } from './turn.ts';
+
+const ANSWER_LIMIT_MS = 4 * SECOND_MS;
+
+/** Resolves with all that this datacenter then has. */
+export async function takeExpulsions(
+  deps: MembersDeps,
+  offered: readonly Expulsion[],
+): Promise<readonly Expulsion[]> {
+  const { store, raftApply, log } = deps;
+  const missing = () => newExpulsions(expulsionsIn(store.view()), offered);
+  if (missing().length > 0) {
+    await inMembersTurn(store, async () => {
+      await deps.consensus.barrier();
+      for (const expulsion of missing()) {
+        await writeExpulsion(raftApply, expulsion);
+        const { Node: node, Datacenter: datacenter } = expulsion;
+        log.info('learned of an expulsion', { node, datacenter });
+      }
+    });
+  }
+  return expulsionsIn(store.view());
+}
+
+/** Resolves when `Datacenter` has stored what this one had, and this one what it has. */
+export async function exchangeWith(deps: MembersDeps, Datacenter: string): Promise<void> {
+  const request = { Datacenter, Expulsions: expulsionsIn(deps.store.view()), Token: deps.token() };
+  const theirs = await within(deps.clock, ANSWER_LIMIT_MS, (signal) =>
+    deps.rpc.call(MEMBERSHIP_EXCHANGE, request, signal),
+  );
+  await takeExpulsions(deps, theirs);
+}

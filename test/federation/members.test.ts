@@ -1,0 +1,202 @@
+/** Goal: an expelled node stays out, and a restore leaves the members as they are. */
+
+import { describe, expect, test } from 'vitest';
+import { SECOND_MS } from '../../src/base/time.ts';
+import { restorePlanText } from '../../src/cli/restore-plan-text.ts';
+import { ManagedNode } from '../../src/federation/joining/node-folder.ts';
+import type { ChangeProgress } from '../../src/model/federation-change.ts';
+import type { InvitedHost } from '../support/invited-hosts.ts';
+import { FEDERATION, MemberScene } from '../support/member-scene.ts';
+import { useRepeatableSignatures, useSynchronousZlib } from '../support/repeatable.ts';
+
+useRepeatableSignatures();
+useSynchronousZlib();
+
+const LONG = { timeout: 600_000 };
+
+const statusWith = async (token: string, at: InvitedHost) =>
+  (await at.ask(token, 'GET', '/v1/acl/token/self')).status;
+
+const names = async (scene: MemberScene, at: InvitedHost, path: string) =>
+  (await scene.json<{ Name?: string; Node?: string }[]>(at, 'GET', path))
+    .map(({ Name, Node }) => Name ?? Node)
+    .sort();
+
+describe('federation expel', () => {
+  test('keeps the leader out, under any name, also where it was missed', LONG, async () => {
+    const scene = new MemberScene(1);
+    const first = await scene.found('east-1', 'east');
+    const second = await scene.add(first, 'server', 'east-2');
+    const west = await scene.add(first, 'datacenter', 'west-1');
+    await scene.untilVoters(first, ['east-1', 'east-2']);
+    await scene.untilRecorded(first, ['east-1', 'east-2']);
+    await west.until(scene.token, '/v1/federation/status', (text) => JSON.parse(text).Healthy);
+    const own = await scene.identity(first);
+    const forged = [
+      await scene.forged(first),
+      await scene.forged(first, { role: 'client' }),
+      await scene.forged(first, { node: 'east-2' }),
+      await scene.forged(first, { isIndirect: true }),
+    ];
+    for (const identity of [own, ...forged]) {
+      expect(await scene.accepting(identity, [second, west])).toEqual(['east-2', 'west-1']);
+    }
+    const token = await scene.agentToken(first);
+
+    west.crash();
+    await scene.expel(second, 'east-1');
+    const { Unanswered } = await scene.json<ChangeProgress>(second, 'GET', `${FEDERATION}/expel`);
+    expect(Unanswered).toEqual(['west']);
+    expect(await statusWith(token, second)).toBe(403);
+    await scene.json(second, 'PUT', '/v1/kv/later', 'secret');
+
+    await west.start();
+    await west.until(scene.token, '/v1/agent/members?wan', (text) => !text.includes('east-1'));
+    const impostor = await scene.impostor(first, 'east-9');
+    await scene.switchOn(impostor, 20);
+    for (const identity of [own, ...forged]) {
+      expect(await scene.accepting(identity, [second, west])).toEqual([]);
+    }
+    await scene.untilVoters(second, ['east-2']);
+    expect(await names(scene, second, '/v1/agent/members')).toEqual(['east-2']);
+    expect(await names(scene, second, '/v1/catalog/nodes')).toEqual(['east-2']);
+    expect((await first.ask(scene.token, 'GET', '/v1/kv/later?stale')).status).not.toBe(200);
+    first.crash();
+    impostor.crash();
+
+    // `west` hears nothing of the new server, and has only its directory when that calls.
+    west.crash();
+    const again = await scene.add(second, 'server', 'east-1', 'east-1b');
+    await scene.untilVoters(second, ['east-1', 'east-2']);
+    scene.simulation.network.partition('west-1', ['east-1b', 'east-2']);
+    await scene.switchOn(west, 1);
+    expect(await scene.accepting(await scene.identity(again), [west])).toEqual(['west-1']);
+    expect(await scene.accepting(await scene.forged(first), [west])).toEqual([]);
+  });
+
+  test('ends a client agent with its token and invitation', LONG, async () => {
+    const scene = new MemberScene(2);
+    const east = await scene.found('east-1', 'east');
+    const app = await scene.add(east, 'client', 'app-1');
+    const other = await scene.add(east, 'client', 'app-2');
+    await scene.untilListed(other, '/v1/agent/members', 'Name', ['app-1', 'app-2', 'east-1']);
+    const token = await scene.agentToken(app);
+    app.crash();
+    await east.until(scene.token, '/v1/health/state/critical', (text) => text.includes('app-1'));
+    const open = await east.invite(scene.token, 'name=app-1&kind=client');
+
+    const plan = await scene.plan(east, 'APP-1');
+    expect(plan).toMatchObject({ Role: 'client', Refusals: [], Progress: null });
+    expect(plan.Steps.join(' ')).toContain(`Invitations are revoked: ${open.id}`);
+    expect(await statusWith(token, east)).toBe(200);
+    await scene.expel(other, 'app-1');
+    await scene.switchOn(app, 20);
+
+    expect(await statusWith(token, east)).toBe(403);
+    expect(await scene.accepting(await scene.identity(app), [east])).toEqual([]);
+    expect(await scene.accepting(await scene.identity(other), [east])).toEqual(['east-1']);
+    for (const at of [east, other]) {
+      expect(await names(scene, at, '/v1/agent/members')).toEqual(['app-2', 'east-1']);
+    }
+    expect(await names(scene, east, '/v1/catalog/nodes')).toEqual(['app-2', 'east-1']);
+    await expect(scene.simulation.settle(app.redeem(open))).rejects.toThrow(/expelled|expulsion/);
+    expect(await scene.plan(east, 'app-1')).toMatchObject({ Steps: [], Refusals: [] });
+  });
+
+  test('refuses to break the majority, and names an unknown node', LONG, async () => {
+    const scene = new MemberScene(3);
+    const east = await scene.found('east-1', 'east');
+    const refusal = async (name: string) => (await scene.plan(east, name)).Refusals.join(' ');
+    expect(await refusal('east-1')).toContain('east-1 is the only server that votes');
+    expect(await refusal('nobody')).toContain('east has no node named "nobody"');
+    await scene.add(east, 'server', 'east-2');
+    const third = await scene.add(east, 'server', 'east-3');
+    await scene.untilVoters(east, ['east-1', 'east-2', 'east-3']);
+    third.crash();
+    expect(await refusal('east-2')).toContain('there is no answer from east-3');
+    await scene.expel(east, 'east-3');
+    await scene.untilVoters(east, ['east-1', 'east-2']);
+  });
+});
+
+describe('snapshot restore', () => {
+  test('keeps later members, and revives no expelled node', LONG, async () => {
+    const scene = new MemberScene(4);
+    const east = await scene.found('east-1', 'east');
+    const gone = await scene.add(east, 'client', 'app-1');
+    await scene.untilListed(east, '/v1/catalog/nodes', 'Node', ['app-1', 'east-1']);
+    await scene.json(east, 'PUT', '/v1/kv/early', '1');
+    const snapshot = await scene.save(east);
+    const west = await scene.add(east, 'datacenter', 'west-1');
+    const app = await scene.add(east, 'client', 'app-2');
+    await scene.expel(east, 'app-1');
+    await scene.json(east, 'PUT', '/v1/kv/late', '2');
+
+    const { text } = await east.ask(scene.token, 'PUT', '/v1/snapshot/plan', snapshot);
+    const printed = restorePlanText(JSON.parse(text));
+    expect(printed).toContain('  - keys: late\n');
+    expect(printed).toContain('Datacenters that are not in the snapshot stay members: west.');
+    expect(printed).toContain('Nodes that were expelled since stay out: app-1.');
+    expect(printed).not.toContain('  - tokens:');
+    expect(await scene.json(east, 'GET', '/v1/kv/?keys')).toEqual(['early', 'late']);
+
+    await scene.restore(east, snapshot);
+    expect(await scene.json(east, 'GET', '/v1/kv/?keys')).toEqual(['early']);
+    expect(await statusWith(await scene.agentToken(app), east)).toBe(200);
+    expect(await statusWith(await scene.agentToken(gone), east)).toBe(403);
+    await scene.untilListed(east, '/v1/catalog/nodes', 'Node', ['app-2', 'east-1']);
+    expect(await scene.accepting(await scene.identity(gone), [east, west])).toEqual([]);
+
+    for (const host of [east, west]) host.crash();
+    for (const host of [east, west]) await host.start();
+    const entry = JSON.stringify({ Kind: 'service-defaults', Name: 'after' });
+    await scene.json(east, 'PUT', '/v1/config', entry);
+    await west.until(scene.token, '/v1/config/service-defaults/after');
+    await west.until(scene.token, '/v1/federation/status', (now) => JSON.parse(now).Healthy);
+  });
+
+  test('keeps a management token that has replaced the first one', LONG, async () => {
+    const scene = new MemberScene(5);
+    const east = await scene.found('east-1', 'east');
+    const snapshot = await scene.save(east);
+    const first = scene.token;
+    const { AccessorID } = await scene.json<{ AccessorID: string }>(
+      east,
+      'GET',
+      '/v1/acl/token/self',
+    );
+    const body = JSON.stringify({ Policies: [{ Name: 'global-management' }] });
+    scene.token = (
+      await scene.json<{ SecretID: string }>(east, 'PUT', '/v1/acl/token', body)
+    ).SecretID;
+    await east.ask(scene.token, 'DELETE', `/v1/acl/token/${AccessorID}`);
+    // The first process of a federation has its first token in its settings.
+    east.crash();
+    await east.start();
+    await scene.restore(east, snapshot);
+    expect([await statusWith(first, east), await statusWith(scene.token, east)]).toEqual([
+      403, 200,
+    ]);
+  });
+
+  test('gives a store that was founded again the members of its snapshot', LONG, async () => {
+    const scene = new MemberScene(6);
+    const east = await scene.found('east-1', 'east');
+    const west = await scene.add(east, 'datacenter', 'west-1');
+    await east.until(scene.token, '/v1/catalog/nodes?dc=west');
+    const snapshot = await scene.save(east);
+    east.crash();
+    for (const path of ['/data/raft', '/data/node-id']) {
+      await scene.simulation.settle(east.host.world.disk.remove(path));
+    }
+    await east.start();
+    await scene.restore(east, snapshot);
+    await scene.simulation.run(5 * SECOND_MS);
+    const { record } = (await scene.simulation.settle(ManagedNode.open(west.files))) ?? {};
+    expect((await east.ask(record?.replicationToken ?? '', 'GET', '/v1/acl/policies')).status).toBe(
+      200,
+    );
+    await scene.untilListed(east, '/v1/catalog/nodes', 'ID', [east.agent?.nodeId ?? '']);
+    await west.until(scene.token, '/v1/federation/status', (now) => JSON.parse(now).Healthy);
+  });
+});
