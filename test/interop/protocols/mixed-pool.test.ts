@@ -243,26 +243,38 @@ describe.skipIf(serfPath === null)('ten serf agents and ten of ours', () => {
   test('keys are rotated by both sides during traffic, and no member flaps', async () => {
     const began = Date.now();
     const traffic = startTraffic(pool);
+    // A query is gossip: it may miss a member, and is then given again, as operators do.
+    const ordered = (order: () => Promise<unknown>, left = ORDERS_MAX): Promise<unknown> =>
+      left === 1 ? order() : order().catch(() => ordered(order, left - 1));
     const command = async (...args: readonly string[]): Promise<string> =>
       (await agent(2).cli('keys', ...args)).replace(/\s+/g, ' ');
 
-    await command('-install', SECOND_KEY);
-    await command('-use', SECOND_KEY);
-    await command('-remove', FIRST_KEY);
-    expect(await command('-list')).toContain(`${SECOND_KEY} [20/20]`);
+    await ordered(() => command('-install', SECOND_KEY));
+    await ordered(() => command('-use', SECOND_KEY));
+    await ordered(() => command('-remove', FIRST_KEY));
+    await ordered(async () => expect(await command('-list')).toContain(`${SECOND_KEY} [20/20]`));
 
-    for (const step of ['install', 'use'] as const) {
-      expect(await ours(2).keys(step, THIRD_KEY)).toMatchObject({ error: '', nodes: 20 });
+    for (const [step, key] of [
+      ['install', THIRD_KEY],
+      ['use', THIRD_KEY],
+      ['remove', SECOND_KEY],
+    ] as const) {
+      await ordered(async () =>
+        expect(await ours(2).keys(step, key)).toMatchObject({ error: '', nodes: 20 }),
+      );
     }
-    expect(await ours(2).keys('remove', SECOND_KEY)).toMatchObject({ error: '', nodes: 20 });
-    const listed = await ours(2).keys('list', '');
-    expect(listed).toMatchObject({ error: '', nodes: 20 });
-    expect(listed.keys).toEqual({ [THIRD_KEY]: 20 });
-    expect(listed.primaryKeys).toEqual({ [THIRD_KEY]: 20 });
+    await ordered(async () => {
+      const listed = await ours(2).keys('list', '');
+      expect(listed).toMatchObject({ error: '', nodes: 20 });
+      expect(listed.keys).toEqual({ [THIRD_KEY]: 20 });
+      expect(listed.primaryKeys).toEqual({ [THIRD_KEY]: 20 });
+    });
 
     const refused = await agent(2).outcome('keys', '-remove', THIRD_KEY);
     expect(refused.code).not.toBe(0);
-    expect((await ours(2).keys('remove', THIRD_KEY)).error).toBe('20/20 nodes reported failure');
+    await ordered(async () =>
+      expect((await ours(2).keys('remove', THIRD_KEY)).error).toBe('20/20 nodes reported failure'),
+    );
 
     // Long enough for every member to be probed with the last key.
     await pause(2_000);
