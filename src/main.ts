@@ -121,6 +121,7 @@ const LOADERS: readonly CommandLoader['load'][] = [
     return [lockCommand({ world, startChild, onInterrupt: onSignals })];
   },
   async () => [(await import('./cli/commands/watch.ts')).watchCommand(world, onSignals)],
+  async () => (await import('./cli/commands/backup.ts')).backupCommands(world),
   async () => (await import('./cli/commands/snapshot.ts')).snapshotCommands(world.disk),
   async () => (await import('./cli/commands/acl/index.ts')).aclCommands(world.disk),
   async () => (await import('./cli/commands/acl/login.ts')).loginCommands(world.disk),

@@ -1,6 +1,7 @@
 /** The parts that only a node has that `start` has set up for a federation. */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { keepSetup } from '../../src/server/backups/setup.ts';
 import type { InvitingFacts } from '../../src/server/endpoints/deps.ts';
 import { serveJoin } from '../../src/server/joining/conversation.ts';
 import { writeFounding } from '../../src/server/joining/founding.ts';
@@ -33,10 +34,10 @@ export function invitingFacts({ managed, views, tokens }: Foundation): InvitingF
 
 /** The first leader has its tokens before it answers anything, its own registration included. */
 export function withFounding(deps: JoinDeps, barrier: () => Promise<void>): () => Promise<void> {
-  const node = deps.inviting?.node;
-  return node === undefined
-    ? barrier
-    : leaderBarrier({ barrier }, () => writeFounding(deps, node)).barrier;
+  const { inviting } = deps;
+  if (inviting === undefined) return barrier;
+  const write = () => writeFounding(deps, inviting.node).then(() => keepSetup(deps, inviting));
+  return leaderBarrier({ barrier }, write).barrier;
 }
 
 export function joinService(deps: JoinDeps): ((stream: ByteStream) => Promise<void>) | undefined {

@@ -24,7 +24,7 @@ export async function lanParts(
   listeners: readonly LanListener[],
 ): Promise<PoolParts> {
   const { plan, bus, log } = base;
-  const config = lanPoolConfig(plan, base.nodeId);
+  const config = withReplaced(base, lanPoolConfig(plan, base.nodeId));
   const at = { address: plan.addresses.serfLan, port: plan.ports.serfLan };
   const transport = await openTransport(base, 'LAN', at, plan.gossip.allowedLan);
   const files = filesOf(base, 'local');
@@ -65,7 +65,7 @@ export async function wanParts(
   listeners: readonly WanListener[],
 ): Promise<PoolParts> {
   const { plan, bus, log } = base;
-  const config = wanPoolConfig(plan, base.nodeId, port);
+  const config = withReplaced(base, wanPoolConfig(plan, base.nodeId, port));
   const at = { address: plan.addresses.serfWan, port };
   const transport = await openTransport(base, 'WAN', at, plan.gossip.allowedWan);
   const files = filesOf(base, 'remote');
@@ -99,6 +99,11 @@ export async function wanParts(
       { input },
     ),
   };
+}
+
+function withReplaced({ managed }: Foundation, config: PoolConfig): PoolConfig {
+  const replaces = managed?.record.replaces?.join();
+  return replaces ? { ...config, tags: { ...config.tags, replaces } } : config;
 }
 
 async function openTransport(

@@ -64,6 +64,7 @@ import {
 } from '../server/server-metrics.ts';
 import { upkeepSpec } from '../server/upkeep.ts';
 import { autopilotDuty } from './autopilot-parts.ts';
+import { backupParts } from './backup-parts.ts';
 import { child } from './child.ts';
 import { type ConsensusParts, consensusParts } from './consensus-parts.ts';
 import { endpointDeps, type PortDeps } from './endpoint-deps.ts';
@@ -146,6 +147,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
   const members = membersParts(base, raft, rpc, deps);
   serveMethods(base, raft, rpc, { ...deps, changes, status }, primary);
   for (const method of guardedAll(deps, members.methods)) rpc.server.registry.add(method);
+  const backupDuties = backupParts(base, raft, rpc, { ...deps, status });
   const federated = base.plan.connect.meshGatewayWanFederation;
   const wanPort = base.plan.ports.serfWan;
   const wan = wanPort === null ? undefined : await wanParts(base, wanPort, WAN_LISTENERS);
@@ -181,6 +183,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
         ...storeDuties(base, raft),
         ...tokenDuties(base, raft),
         autopilot,
+        ...backupDuties,
         ...federation.duties(),
         ...members.duties(),
         ...(federated && base.role.isPrimary ? [pusherSpec(base, raft.store, rpc, primary)] : []),

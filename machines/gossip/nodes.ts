@@ -15,7 +15,14 @@ import {
 import { decodeTags, META_BYTES_MAX } from '../../src/wire/gossip/serf.ts';
 import { refusalOf, strangerRefusal } from './admission.ts';
 import { noteDuplicate, noteIfOwnId } from './duplicates.ts';
-import { memberGone, memberJoined, memberUpdated } from './serf-members.ts';
+import { lostMembers, replaces } from './replacement.ts';
+import {
+  broadcastLeave,
+  eraseMember,
+  memberGone,
+  memberJoined,
+  memberUpdated,
+} from './serf-members.ts';
 import type { Node, Suspicion } from './state.ts';
 import type { Work } from './work.ts';
 
@@ -104,8 +111,9 @@ export function aliveNode(work: Work, alive: Alive, origin: 'bootstrap' | 'pool'
     ignoreAlive(work, alive.Node, claim);
     return;
   }
+  const tags = decodeTags(claim.meta);
   if (origin === 'pool') {
-    const candidate = { ...claim, tags: decodeTags(claim.meta), left: false };
+    const candidate = { ...claim, tags, left: false };
     if (work.values.excluded.includes(candidate.tags['dc'] ?? '')) return;
     const { ids, admitted } = work.values.barred;
     if (claim.name !== self && ids.includes(candidate.tags['id'] ?? '')) return;
@@ -123,14 +131,24 @@ export function aliveNode(work: Work, alive: Alive, origin: 'bootstrap' | 'pool'
   if (known === undefined) {
     if (work.nodes.size >= NODES_MAX) ignoreAlive(work, claim.name, 'the table is full');
     else addNode(work, claim, origin);
-    return;
+  } else {
+    const moved = known.address !== claim.address || known.port !== claim.port;
+    if (moved && replaces(decodeTags(known.meta), tags)) return;
+    const isSuccessor = moved && known.name !== self && replaces(tags, decodeTags(known.meta));
+    if (moved && !isSuccessor && !mayMove(work, known)) {
+      conflict(work, known, claim);
+      return;
+    }
+    takeClaim(work, known, claim, moved ? 'reclaim' : origin);
   }
-  const moved = known.address !== claim.address || known.port !== claim.port;
-  if (moved && !mayMove(work, known)) {
-    conflict(work, known, claim);
-    return;
-  }
-  takeClaim(work, known, claim, moved ? 'reclaim' : origin);
+  for (const lost of lostMembers(work, claim.name, tags, known === undefined)) drop(work, lost);
+}
+
+/** The intent is for members that do not know the tag of a restored server. */
+function drop(work: Work, { name, incarnation }: Node): void {
+  deadNode(work, { Incarnation: incarnation, Node: name, From: name }, 0);
+  if (work.values.tags['role'] === 'consul') broadcastLeave(work, name, true, 0);
+  eraseMember(work, name);
 }
 
 /** Whether an alive message has nothing new, like most of them. It is then dropped unchecked. */

@@ -72,6 +72,7 @@ export function initialState(input: PoolInput): PoolState {
     missing: [],
     excluded: [],
     barred: { ids: [], admitted: null },
+    replaced: [],
     reapAtMs: nowMs + config.serf.reapIntervalMs,
     reconnectAtMs: nowMs + config.serf.reconnectIntervalMs,
     savedClock: 0n,

@@ -249,6 +249,8 @@ export interface PoolState {
   /** Datacenters whose members are ignored. */
   readonly excluded: readonly string[];
   readonly barred: Barred;
+  /** Short IDs of the servers that a restored one has replaced. */
+  readonly replaced: readonly string[];
   /** Another member has the name of this node, and the pool did not decide for this node. */
   readonly ousted: boolean;
 }

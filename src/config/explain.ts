@@ -17,7 +17,7 @@ export interface ExplainedSetting {
 }
 
 const VALUE_LENGTH_MAX = 40;
-const SECRET = /^encrypt$|token|secret|ca_config/;
+const SECRET = /^encrypt$|token|secret|ca_config|^backup\.recipients$/;
 
 /** Sorted alphabetically. */
 export function explainSettings(given: readonly NamedFragment[]): readonly ExplainedSetting[] {

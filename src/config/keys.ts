@@ -5,6 +5,7 @@
  */
 
 import { ACL_KEYS } from './keys/acl.ts';
+import { BACKUP_KEYS } from './keys/backup.ts';
 import { DEFINITION_KEYS } from './keys/definitions.ts';
 import type { KeyDescription, KeyTable } from './keys/description.ts';
 import { DNS_KEYS } from './keys/dns.ts';
@@ -25,6 +26,7 @@ export const KEY_GROUPS = {
   'Addresses and ports': NETWORK_KEYS,
   'Gossip and joining': GOSSIP_KEYS,
   Raft: RAFT_KEYS,
+  Backups: BACKUP_KEYS,
   TLS: TLS_KEYS,
   'HTTP API and limits': HTTP_KEYS,
   'Services and checks': DEFINITION_KEYS,

@@ -7,6 +7,7 @@ import { readGatewayAddress } from '../federation/gateway-address.ts';
 import { authorityViolation } from '../model/ca/provider-config.ts';
 import { addressOf } from '../model/ca/vault-config.ts';
 import { autoConfigRules } from './auto-config-rules.ts';
+import { backupRules } from './backup-rules.ts';
 import { type ConfigIssue, ruleIssue, warning } from './issues.ts';
 import { KEYS, type SettingKey } from './keys.ts';
 import { checkPage } from './page-rules.ts';
@@ -57,6 +58,7 @@ export function checkRules(plan: AgentPlan, settings: Settings): readonly Config
     (plan, settings) => checkPage(settings, plan.devMode),
     autoConfigRules,
     ownRules,
+    backupRules,
     rowRules(OTHER_KEYS),
     warnings,
   ];

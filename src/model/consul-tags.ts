@@ -80,6 +80,16 @@ export function serverTags(facts: ServerTagFacts, pool: 'lan' | 'wan'): Tags {
   return tags;
 }
 
+/** Tags have little room, so they name a node by the beginning of its ID. */
+export function shortId(nodeId: string): string {
+  return nodeId.slice(0, 8);
+}
+
+/** The short IDs of the lost servers, on one that was restored from a backup. */
+export function replacedIds(tags: Tags): readonly string[] {
+  return tags['replaces']?.match(/[0-9a-f]{8}/g) ?? [];
+}
+
 export interface ClientTagFacts extends AgentTagFacts {
   readonly segment: string;
   /** Go duration after which a failed client is removed; null: the pool's default. */

@@ -196,11 +196,11 @@ function responseAt({ consensus }: LocalSnapshots, index: number): SnapshotRespo
 async function save(local: LocalSnapshots, clock: Clock): Promise<SnapshotReply> {
   const response = responseAt(local, 0);
   const snapshot = await local.consensus.snapshot();
-  const unixSeconds = Math.trunc(clock.now() / 1e3);
-  return {
-    response: { ...response, Index: snapshot.index },
-    archive: packArchive(metaOf(snapshot), snapshot.chunks(), unixSeconds),
-  };
+  return { response: { ...response, Index: snapshot.index }, archive: archiveOf(snapshot, clock) };
+}
+
+export function archiveOf(snapshot: StoredSnapshot, clock: Clock): AsyncIterable<Uint8Array> {
+  return packArchive(metaOf(snapshot), snapshot.chunks(), Math.trunc(clock.now() / 1e3));
 }
 
 function metaOf(snapshot: StoredSnapshot): ArchiveMeta {

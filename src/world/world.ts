@@ -467,4 +467,6 @@ export interface World {
   readonly proxies?: ProxyVariables;
   /** The environment variables whose names begin with `VAULT_`. */
   readonly vaultVariables?: Readonly<Record<string, string | undefined>>;
+  /** Those that begin with `AWS_`. */
+  readonly awsVariables?: Readonly<Record<string, string | undefined>>;
 }

@@ -30,6 +30,8 @@ export class InvitedHost {
   readonly name: string;
   readonly host: SimulatedHost;
   readonly log = createMemoryLog();
+  /** For the next start. */
+  readonly settings = new Map<string, unknown>(QUIET_GOSSIP);
   readonly #simulation: Simulation;
   readonly #address: string;
   readonly #wanAddress: string;
@@ -96,7 +98,7 @@ export class InvitedHost {
     const managed = await ManagedNode.open(files);
     if (managed === undefined) throw new Error(`${this.name} has not joined`);
     await foundAgainIfEmpty(world, managed);
-    const sources = { paths: [], defaults: QUIET_GOSSIP, flags: new Map() };
+    const sources = { paths: [], defaults: this.settings, flags: new Map() };
     const loaded = await loadNodePlan(await nodeSettings(managed), sources, world);
     if (!loaded.ok) throw new Error(loaded.text);
     const { plan } = loaded;

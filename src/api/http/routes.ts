@@ -11,6 +11,7 @@ import { AGENT_CHECK_ROUTES } from './handlers/agent-checks.ts';
 import { AGENT_HEALTH_ROUTES } from './handlers/agent-health.ts';
 import { AGENT_INSIGHT_ROUTES } from './handlers/agent-insight.ts';
 import { AGENT_SERVICE_ROUTES } from './handlers/agent-services.ts';
+import { BACKUP_ROUTES } from './handlers/backups.ts';
 import { CATALOG_ROUTES } from './handlers/catalog.ts';
 import { CATALOG_SUM_ROUTES } from './handlers/catalog-sums.ts';
 import { CHANGE_LOG_ROUTES } from './handlers/change-log.ts';
@@ -55,6 +56,7 @@ export const API_ROUTES: readonly ApiRoute[] = [
   ...STATUS_ROUTES,
   ...OPERATOR_ROUTES,
   ...PRIMARY_JOIN_ROUTES,
+  ...BACKUP_ROUTES,
   ...AGENT_ROUTES,
   ...AGENT_SERVICE_ROUTES,
   ...AGENT_CHECK_ROUTES,

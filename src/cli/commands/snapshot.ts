@@ -34,8 +34,7 @@ function saveCommand(disk: Disk): Command {
 A snapshot has the whole state of one datacenter, with all tokens and the keys
 of its certificate authorities. Keep it secret. The token needs acl = "write".
 
-To rebuild a node of "mobius start" on a new host, you also need its data
-directory, without raft and serf.`,
+"mobius start -restore=FILE" makes a lost datacenter of "start" again from it.`,
     examples: ['backup.snap'],
     parameters: 'FILE',
     flags: [

@@ -21,9 +21,11 @@ import { openLogOf, runAgent, type StartSurroundings } from '../agent-process.ts
 import { type Command, CommandError } from '../command.ts';
 import { DEFAULT_DATA_DIR } from '../connection.ts';
 import { FEDERATION_FLAGS, isFederated } from '../federated/flags.ts';
+import { restoreIfAsked } from '../federated/restore.ts';
 import { startFederated } from '../federated/start.ts';
 import { otherFolder, readyFields, refusalText, welcome } from '../first-steps.ts';
 import { inspectAddress, inspectFlags } from '../inspect-flags.ts';
+import { DEFAULT_KEY_FILE } from '../recovery-key.ts';
 
 const DEFAULT_ADDRESS = '127.0.0.1';
 /** Interval at which it checks for a leader, and the number of checks before it logs a warning. */
@@ -44,6 +46,18 @@ const FLAGS: readonly FlagSpec[] = [
     fallback: DEFAULT_DATA_DIR,
   },
   ...FEDERATION_FLAGS,
+  {
+    name: 'restore',
+    kind: 'string',
+    help: 'Backup of a lost datacenter: a file, or the newest in a directory, s3://BUCKET/PREFIX or DATACENTER@HOST:PORT.',
+  },
+  {
+    name: 'recovery-key',
+    kind: 'string',
+    help: 'With -restore: file of the key of an encrypted backup.',
+    fallback: DEFAULT_KEY_FILE,
+  },
+  { name: 'force', kind: 'bool', help: 'With -restore: go on if no other datacenter answers.' },
   { name: 'log-json', kind: 'bool', help: 'Write JSON lines on a terminal too.' },
   {
     name: 'log-level',
@@ -71,6 +85,9 @@ in its data directory. Other datacenters must reach that one TCP port.
 With -join, the host joins as what its invitation names: a new datacenter, a
 server or a client agent. "mobius federation invite" prints an invitation.
 
+With -restore, the host takes the place of all servers of a lost datacenter,
+under any name and address. It refuses if one of them still answers.
+
 It runs until Ctrl-C. The node remembers its names and addresses, so "mobius
 start" with the same data directory starts it again.`,
     examples: [
@@ -78,11 +95,13 @@ start" with the same data directory starts it again.`,
       '-datacenter=east -address=10.1.0.11 -wan-address=east.example.com:8443',
       '-join=@west.invitation -address=10.2.0.11 -wan-address=west.example.com:8443',
       '-join=@app-1.invitation -address=10.1.0.20 -data-dir=/var/lib/mobius',
+      '-restore=east@east.example.com:8443 -address=10.2.0.12 -wan-address=west-2.example.com:8443',
     ],
     parameters: '',
     flags: FLAGS,
     async run(flags, terminal) {
       const folder = flags.string('data-dir') ?? DEFAULT_DATA_DIR;
+      await restoreIfAsked(surroundings, { flags, terminal, folder });
       if (await isFederated(flags, world.disk, folder)) {
         return startFederated(surroundings, { flags, terminal, folder, logging: logFlags(flags) });
       }
@@ -128,6 +147,7 @@ function requestOf(flags: Flags, output: StartSurroundings['output']): LoadReque
     ['bind_addr', address],
     ['client_addr', address],
     ['ui_config.enabled', true],
+    ['backup.enabled', true],
     ['data_dir', flags.string('data-dir') ?? DEFAULT_DATA_DIR],
     ['log_level', output === 'terminal' ? 'warn' : 'info'],
     ...logFlags(flags),

@@ -71,7 +71,8 @@ export async function isFederated(flags: Flags, disk: Disk, folder: string): Pro
   // The agent reports a folder that cannot be used.
   if (await new NodeFolder(disk, folder).has('record').catch(() => false)) return true;
   const stray = FEDERATION_FLAGS.find(({ name }) => flags.has(name));
-  if (stray === undefined) return false;
+  // A restore has checked them, and -datacenter may have chosen its backup.
+  if (stray === undefined || flags.has('restore')) return false;
   throw new CommandError(
     `-${stray.name} is for a node of a federation, and ${folder} holds none. Add -wan-address to ` +
       'begin a federation, or -join to join one.',

@@ -46,7 +46,10 @@ export async function prepareNode(
   const existed = await disk.exists(folder);
   const giveBack = await surroundings.lockFolder(folder);
   try {
-    const invitation = await invitationOf(surroundings.world, order);
+    // A restore has used it, and standard input can be read only once.
+    const invitation = flags.has('restore')
+      ? undefined
+      : await invitationOf(surroundings.world, order);
     const kept = await ManagedNode.open(files);
     const node = kept ?? (await newNode(surroundings, flags, files, invitation));
     if (kept !== undefined) refuseOtherNode(kept, flags, invitation);
@@ -62,7 +65,7 @@ export async function prepareNode(
   }
 }
 
-async function invitationOf(
+export async function invitationOf(
   { disk }: World,
   { flags, terminal }: StartOrder,
 ): Promise<Invitation | undefined> {
@@ -114,7 +117,7 @@ async function newNode(
   );
 }
 
-function placeOf(flags: Flags, hostname: string, invitation: Invitation | undefined): Place {
+export function placeOf(flags: Flags, hostname: string, invitation: Invitation | undefined): Place {
   const isNode = invitation !== undefined && invitation.kind !== 'datacenter';
   const bound = {
     datacenter: isNode ? invitation.host : invitation?.name,
@@ -140,7 +143,7 @@ function placeOf(flags: Flags, hostname: string, invitation: Invitation | undefi
 }
 
 /** The addresses of the flags, or else those of the last start. Throws if they cannot be used. */
-async function checkedOptions({ network }: World, flags: Flags, before: AddressOptions) {
+export async function checkedOptions({ network }: World, flags: Flags, before: AddressOptions) {
   if (flags.bool('dial-out') && flags.has('wan-address')) {
     throw new CommandError('A gateway with -dial-out has no -wan-address: leave one of them out.');
   }

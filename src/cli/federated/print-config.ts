@@ -3,6 +3,7 @@
 import { resolve } from 'node:path';
 import { blank, commandLine, mobius } from '../../base/shell/command.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
+import { withBackups } from '../../federation/backups/settings.ts';
 import { hasGateway, ManagedNode, NodeFolder } from '../../federation/joining/node-folder.ts';
 import { nodeSettings } from '../../federation/joining/settings.ts';
 import { isUnspecified } from '../../world/addresses.ts';
@@ -24,7 +25,7 @@ export async function printConfig(
     );
   }
   const { record } = node;
-  terminal.out(`${JSON.stringify(await nodeSettings(node), null, 2)}\n`);
+  terminal.out(`${JSON.stringify(withBackups(await nodeSettings(node)), null, 2)}\n`);
   const agent = mobius('agent', { 'config-file': [blank('FILE'), ...flags.list('config-file')] });
   const lines = [
     'This contains secrets. Save it as FILE, ending in .json, and run in place of "start":',

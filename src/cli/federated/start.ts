@@ -7,6 +7,7 @@ import { textOf } from '../../base/errors/text.ts';
 import type { Fragment } from '../../config/fragment.ts';
 import type { AgentPlan } from '../../config/plan.ts';
 import { type ReadAgain, readAgain } from '../../config/reload.ts';
+import { withBackups } from '../../federation/backups/settings.ts';
 import { hasGateway, type ManagedNode } from '../../federation/joining/node-folder.ts';
 import { nodeSettings } from '../../federation/joining/settings.ts';
 import { HttpClient } from '../../wire/http/client.ts';
@@ -60,7 +61,7 @@ async function run(
   const { world, output, program } = surroundings;
   const { flags, terminal, folder } = order;
   const { node } = prepared;
-  const settings = await nodeSettings(node);
+  const settings = withBackups(await nodeSettings(node));
   const sources = {
     paths: flags.list('config-file'),
     defaults: new Map<string, unknown>([['log_level', output === 'terminal' ? 'warn' : 'info']]),

@@ -3,6 +3,7 @@
  * then one question and one answer. Gateways forward it by its server name, like all others.
  */
 
+import { ShelfReply, TicketRequest } from '../../model/backup.ts';
 import { RedeemReply, RedeemRequest } from '../../model/invitation.ts';
 import type { Codec } from '../../wire/msgpack/codec.ts';
 import {
@@ -20,7 +21,11 @@ export const JOIN_ALPN = 'mobius/join';
 const LENGTH_BYTES = 4;
 
 /** Without `Redeem`, it asks only for the CA certificate. */
-export const JoinQuestion = struct({ Redeem: pointer(RedeemRequest) });
+export const JoinQuestion = struct({
+  Redeem: pointer(RedeemRequest),
+  /** From a host that restores another datacenter. */
+  Backups: pointer(TicketRequest),
+});
 export type JoinQuestion = TypeOf<typeof JoinQuestion>;
 
 export const JoinAnswer = struct({
@@ -28,6 +33,7 @@ export const JoinAnswer = struct({
   /** The server's clock, with `Authority`. 0: an earlier version, which does not send it. */
   NowMs: i64,
   ...RedeemReply.fields,
+  Shelf: pointer(ShelfReply),
   /** Why the server cannot decide now. */
   Failure: str,
 });

@@ -44,6 +44,8 @@ const NodeRecord = z.object({
   endorsement: z.string(),
   agentToken: z.string(),
   replicationToken: z.string(),
+  /** After `start -restore`: the short IDs of the lost servers. */
+  replaces: z.optional(z.readonly(z.array(z.string()))),
   /** They count from the first moment of a start, when the store is not current yet. */
   expulsions: z.optional(z.readonly(z.array(z.custom<Expulsion>()))),
 });

@@ -113,7 +113,7 @@ interface Target {
   readonly caPem: readonly string[];
 }
 
-async function ask(world: JoinWorld, target: Target, question: JoinQuestion) {
+export async function ask(world: JoinWorld, target: Target, question: Partial<JoinQuestion>) {
   const { network, clock } = world;
   const plain = await network.connectTcp({
     ...splitHostPort(target.address),
@@ -131,7 +131,7 @@ async function ask(world: JoinWorld, target: Target, question: JoinQuestion) {
     throw await explained(world, target, error);
   });
   try {
-    sendMessage(stream, JoinQuestion, question);
+    sendMessage(stream, JoinQuestion, JoinQuestion.of(question));
     const limits = { clock, bytesMax: ANSWER_BYTES_MAX, timeoutMs: ANSWER_MS };
     return await receiveMessage(stream, JoinAnswer, limits);
   } finally {

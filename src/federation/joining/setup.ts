@@ -17,6 +17,10 @@ type SetupWorld = Pick<World, 'network' | 'clock' | 'random'>;
 /** What the operator of the host decides. */
 export type Place = Pick<NodeRecord, 'datacenter' | 'node' | 'address' | 'wanAddress' | 'dialsOut'>;
 
+export function newGossipKey(random: World['random']): string {
+  return Buffer.from(random.bytes(GOSSIP_KEY_BYTES)).toString('base64');
+}
+
 export async function found(
   world: SetupWorld,
   files: NodeFolder,
@@ -30,7 +34,7 @@ export async function found(
     Primary: place.datacenter,
     PrimaryGateways: [],
     Servers: [],
-    GossipKey: Buffer.from(random.bytes(GOSSIP_KEY_BYTES)).toString('base64'),
+    GossipKey: newGossipKey(random),
     Authorities: [authority.certPem],
     Certificate: '',
     CertificateLifeMs: certificateLifeMs,

@@ -16,8 +16,10 @@ import { randomUuid } from '../../model/uuid.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { policyByName, tokens } from '../../state/store/read/acl.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import type { TokenDeps } from '../endpoints/acl/tokens.ts';
 import { newToken, storedToken } from '../endpoints/acl/tokens.ts';
+import type { Needs } from '../endpoints/deps.ts';
+
+type TokenDeps = Needs<'datacenter' | 'store' | 'raftApply' | 'clock' | 'random'>;
 
 export type Tokens = Pick<Grant, 'AgentToken' | 'GatewayToken' | 'ReplicationToken'>;
 

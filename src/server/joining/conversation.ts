@@ -1,6 +1,6 @@
 /**
- * Serves a connection of a host without a certificate. It can fetch the CA certificate or redeem an
- * invitation, and nothing else. The port limits the number of such connections, and a refusal is
+ * Serves a connection of a host without a certificate. It can fetch the CA certificate, redeem an
+ * invitation or read backups with a ticket, and nothing else. The port limits the number of such connections, and a refusal is
  * delayed, which together limits the rate of tries.
  */
 
@@ -12,6 +12,7 @@ import {
   receiveMessage,
   sendMessage,
 } from '../../federation/joining/channel.ts';
+import { BACKUP_BY_TICKET } from '../../rpc/methods/backup.ts';
 import { INVITATION_REDEEM } from '../../rpc/methods/invitation.ts';
 import { pause } from '../../world/pause.ts';
 import type { ByteStream } from '../../world/world.ts';
@@ -46,8 +47,12 @@ export async function serveJoin(deps: JoinDeps, stream: ByteStream): Promise<voi
   }
 }
 
-async function answerTo(deps: JoinDeps, { Redeem }: JoinQuestion): Promise<Partial<JoinAnswer>> {
+async function answerTo(
+  deps: JoinDeps,
+  { Redeem, Backups }: JoinQuestion,
+): Promise<Partial<JoinAnswer>> {
   try {
+    if (Backups !== null) return { Shelf: await deps.rpc.call(BACKUP_BY_TICKET, Backups) };
     if (Redeem === null) {
       return { Authority: hostOf(deps).authority.certPem, NowMs: Math.floor(deps.clock.now()) };
     }

@@ -37,8 +37,8 @@ export interface LineageDeps {
   readonly datacenter: string;
   readonly store: StoreSource;
   readonly raftApply: WriteCommand;
-  readonly consensus: Pick<Consensus, 'view' | 'lastIndexUpTo'>;
-  readonly clock: Clock;
+  readonly consensus: Pick<Consensus, 'lastIndexUpTo'> & { view(): { readonly term: number } };
+  readonly clock: Pick<Clock, 'now'>;
   readonly random: Random;
   readonly log: Log;
   /** Whether all servers can store system metadata; those of Consul 1.8 would crash. */

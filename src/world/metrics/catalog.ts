@@ -174,6 +174,11 @@ const PROCESS: readonly MetricEntry[] = [
   ['version', 'gauge', 'version pre_release', 'Always 1; the version of Consul that is spoken'],
 ];
 
+const BACKUPS: readonly MetricEntry[] = [
+  ['backup.age_seconds', 'gauge', 'store', 'Age of the newest backup that was read back from it'],
+  ['backup.failing', 'gauge', 'store', '1 if the last backup to it has failed, else 0'],
+];
+
 /** By heading in the manual. */
 export const METRICS: Readonly<Record<string, readonly MetricEntry[]>> = {
   Federation: FEDERATION,
@@ -181,6 +186,7 @@ export const METRICS: Readonly<Record<string, readonly MetricEntry[]>> = {
   'The built-in gateway': GATEWAY,
   'The server port': SERVER_PORT,
   'Raft and the store': CONSENSUS,
+  Backups: BACKUPS,
   Requests: REQUESTS,
   'The process': PROCESS,
 };

@@ -19,12 +19,17 @@ export function createNodeWorld(workers?: WorkerSettings): World {
       https: variable('HTTPS_PROXY'),
       except: variable('NO_PROXY'),
     },
-    vaultVariables: Object.fromEntries(
-      Object.keys(process.env)
-        .filter((name) => name.startsWith('VAULT_'))
-        .map((name) => [name, process.env[name]]),
-    ),
+    vaultVariables: variablesWith('VAULT_'),
+    awsVariables: variablesWith('AWS_'),
   };
+}
+
+function variablesWith(prefix: string): Readonly<Record<string, string | undefined>> {
+  return Object.fromEntries(
+    Object.keys(process.env)
+      .filter((name) => name.startsWith(prefix))
+      .map((name) => [name, process.env[name]]),
+  );
 }
 
 function variable(name: string): string {

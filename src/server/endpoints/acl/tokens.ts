@@ -197,7 +197,7 @@ export async function loginToken(deps: TokenDeps, given: ACLToken): Promise<ACLT
 
 /** Writes a token and returns it as stored. */
 export async function storedToken(
-  deps: TokenDeps,
+  deps: Needs<'store' | 'raftApply'>,
   token: ACLToken,
   rules: { readonly AllowMissingLinks?: boolean; readonly ProhibitUnprivileged?: boolean } = {},
 ): Promise<ACLToken> {
@@ -208,7 +208,11 @@ export async function storedToken(
 }
 
 /** Adds the IDs and times of a new token. */
-export function newToken(deps: TokenDeps, view: StoreReader, given: ACLToken): ACLToken {
+export function newToken(
+  deps: Needs<'clock' | 'random'>,
+  view: StoreReader,
+  given: ACLToken,
+): ACLToken {
   const isTaken = (id: string): boolean =>
     tokenByAccessor(view, id).result !== null || tokenBySecret(view, id).result !== null;
   const checked = (name: 'AccessorID' | 'SecretID'): string => {

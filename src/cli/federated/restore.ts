@@ -1,0 +1,196 @@
+/** `start -restore`: makes the data directory of a server from a backup. The usual start follows. */
+
+import { restoreDirectory, restoreMarks } from '../../../actors/assembly/restored-directory.ts';
+import { textOf } from '../../base/errors/text.ts';
+import { printable } from '../../base/text/printable.ts';
+import type { Flags } from '../../config/flag-syntax.ts';
+import { withBackups } from '../../federation/backups/settings.ts';
+import { JoinRefusal } from '../../federation/joining/invitation.ts';
+import { hasGateway, ManagedNode, NodeFolder } from '../../federation/joining/node-folder.ts';
+import { timeText } from '../../federation/links/faults.ts';
+import { RestoreRefusal } from '../../federation/restoring/refusal.ts';
+import { type FoundBackup, findBackup } from '../../federation/restoring/sources.ts';
+import { withProxy } from '../../federation/ways/far-dial.ts';
+import { datacenterIn, type RestoreOrder } from '../../server/restoring/datacenter.ts';
+import { type Draft, openDraft } from '../../server/restoring/draft.ts';
+import { lostServers } from '../../server/restoring/servers.ts';
+import { ByteSource } from '../../state/fsm/archive/byte-source.ts';
+import { policies } from '../../state/store/read/acl.ts';
+import { decrypted, isAgeFile } from '../../wire/age.ts';
+import type { Disk, World } from '../../world/world.ts';
+import type { StartSurroundings } from '../agent-process.ts';
+import { CommandError } from '../command.ts';
+import { DEFAULT_KEY_FILE, readRecoveryKeys } from '../recovery-key.ts';
+import { FEDERATION_FLAGS } from './flags.ts';
+import { loadNodePlan } from './plan.ts';
+import { checkedOptions, invitationOf, placeOf, type StartOrder } from './prepare.ts';
+
+const HEAD_BYTES = 32;
+const PLAIN_DATACENTER = 'dc1';
+
+/** Without `-restore`, it only refuses a directory whose restore was interrupted. */
+export async function restoreIfAsked(surroundings: StartSurroundings, order: StartOrder) {
+  const { disk } = surroundings.world;
+  const { flags, folder } = order;
+  const source = flags.string('restore');
+  if (source === undefined) return refuseWithoutSource(disk, order);
+  if (source === '' || flags.bool('print-config')) {
+    throw new CommandError('-restore needs a backup, and cannot be used with -print-config.');
+  }
+  const existed = await disk.exists(folder);
+  const giveBack = await surroundings.lockFolder(folder);
+  try {
+    if (await needsRestore(disk, folder, source)) await restore(surroundings, order, source);
+    else tell(surroundings, order, `${folder} was restored before, and goes on with its data`);
+  } catch (error) {
+    if (error instanceof CommandError) throw error;
+    const isRefusal = error instanceof RestoreRefusal || error instanceof JoinRefusal;
+    const next = isRefusal ? '' : ' Remove that cause, and run the same command again.';
+    throw new CommandError(`Cannot restore: ${textOf(error)}.${next}`, { cause: error });
+  } finally {
+    await giveBack();
+    if (!existed && (await disk.list(folder)).length === 0) await disk.remove(folder);
+  }
+}
+
+async function refuseWithoutSource(disk: Disk, { flags, folder }: StartOrder): Promise<void> {
+  const stray = ['recovery-key', 'force'].find((name) => flags.has(name));
+  if (stray !== undefined) throw new CommandError(`-${stray} requires -restore.`);
+  // The agent reports a directory that cannot be used.
+  if (!(await disk.exists(restoreMarks(folder).begun).catch(() => false))) return;
+  throw new CommandError(`The restore into ${folder} was interrupted: repeat it with -restore.`);
+}
+
+async function needsRestore(disk: Disk, folder: string, source: string): Promise<boolean> {
+  const { begun, done } = restoreMarks(folder);
+  if (await disk.exists(begun)) return true;
+  const hasData = await disk.exists(`${folder}/raft`);
+  const isClient = (await ManagedNode.open(new NodeFolder(disk, folder)))?.record.role === 'client';
+  if (!hasData && !isClient) return true;
+  if ((await disk.exists(done)) && source === Buffer.from(await disk.readFile(done)).toString()) {
+    return false;
+  }
+  throw new RestoreRefusal(
+    `${folder} holds the data of a node, and is left as it is. Name an empty directory with -data-dir`,
+  );
+}
+
+function tell({ output, world }: StartSurroundings, { terminal, flags }: StartOrder, text: string) {
+  const line = { level: 'info', time: new Date(world.clock.now()).toISOString(), msg: text };
+  const isJson = flags.has('log-json') ? flags.bool('log-json') : output === 'pipe';
+  terminal.out(isJson ? `${JSON.stringify(line)}\n` : `${printable(text)}.\n`);
+}
+
+async function restore(surroundings: StartSurroundings, order: StartOrder, source: string) {
+  const { flags, folder } = order;
+  const world = flags.has('wan-address') ? surroundings.world : withProxy(surroundings.world);
+  const keys = () => readRecoveryKeys(world.disk, flags.string('recovery-key') ?? DEFAULT_KEY_FILE);
+  const found = await findBackup(/^s3:/i.test(source) ? surroundings.world : world, source, {
+    datacenter: flags.string('datacenter')?.toLowerCase(),
+    s3: () => s3SettingsOf(world, order),
+    recipients: async () => (await keys()).recipients,
+  });
+  const draft = await draftOf(world, found, folder, async () => (await keys()).identities);
+  const datacenter = datacenterIn(draft.store.view());
+  const federation = datacenter && (await federationOrder(surroundings, order, datacenter));
+  if (!federation) refuseUnlessPlain(draft, flags);
+  const address = flags.string('address') ?? '';
+  await restoreDirectory(world, draft, {
+    folder,
+    source,
+    address,
+    ...(federation && { federation }),
+  });
+  const time = draft.madeAtMs === undefined ? '' : `, as it was at ${timeText(draft.madeAtMs)}`;
+  tell(surroundings, order, `Restored ${datacenter ?? PLAIN_DATACENTER} from ${found.name}${time}`);
+}
+
+async function s3SettingsOf(world: World, { flags, folder }: StartOrder) {
+  const settings = withBackups({
+    server: true,
+    node_name: 'restored',
+    data_dir: folder,
+    bind_addr: '127.0.0.1',
+  });
+  const sources = { paths: flags.list('config-file'), defaults: new Map(), flags: new Map() };
+  const loaded = await loadNodePlan(settings, sources, world);
+  if (!loaded.ok) throw new CommandError(loaded.text);
+  return loaded.plan.backup.s3;
+}
+
+async function draftOf(
+  world: World,
+  found: FoundBackup,
+  folder: string,
+  identities: () => Promise<readonly string[]>,
+): Promise<Draft> {
+  const bytes = new ByteSource(found.chunks());
+  try {
+    const head = await bytes.exactly(HEAD_BYTES);
+    const whole = (async function* () {
+      yield head;
+      yield* bytes.rest();
+    })();
+    const archive = isAgeFile(head) ? decrypted(whole, await identities()) : whole;
+    return await openDraft(world, archive, `${folder}/restore.tmp`);
+  } catch (cause) {
+    if (cause instanceof CommandError) throw cause;
+    const reason = textOf(cause).replace(/^failed to decompress snapshot: (?=it )/, '');
+    const earlier = found.earlier === undefined ? '' : `. The backup before it is ${found.earlier}`;
+    throw new RestoreRefusal(printable(`${found.name} cannot be read: ${reason}${earlier}`), {
+      cause,
+    });
+  } finally {
+    await bytes.close();
+  }
+}
+
+async function federationOrder(
+  { world, hostname }: StartSurroundings,
+  order: StartOrder,
+  datacenter: string,
+): Promise<RestoreOrder> {
+  const { flags, folder } = order;
+  const invitation = await invitationOf(world, order);
+  const named = flags.string('datacenter')?.toLowerCase() ?? datacenter;
+  if (named !== datacenter)
+    throw new RestoreRefusal(`the backup is of ${datacenter}, not of ${named}`);
+  if (invitation && (invitation.kind !== 'datacenter' || invitation.name !== datacenter)) {
+    throw new RestoreRefusal(
+      `the backup is of the datacenter ${datacenter}, and the invitation is for the ${invitation.kind} ${invitation.name}`,
+    );
+  }
+  // A directory without raft, such as a copy of "federation", supplies what the flags leave out.
+  const kept = (await ManagedNode.open(new NodeFolder(world.disk, folder)))?.record;
+  if (kept !== undefined && kept.datacenter !== datacenter) {
+    throw new RestoreRefusal(
+      `${folder} holds a node of ${kept.datacenter}. Name an empty directory with -data-dir`,
+    );
+  }
+  const given = placeOf(flags, kept?.node ?? hostname, invitation);
+  const options = await checkedOptions(world, flags, kept ?? given);
+  if (!hasGateway(options)) {
+    throw new RestoreRefusal(
+      `${datacenter} needs -wan-address: the HOST:PORT at which other datacenters reach this host, or -dial-out`,
+    );
+  }
+  const place = { ...given, ...options, datacenter };
+  return { place, invitation, silence: flags.bool('force') ? 'force' : 'refuse' };
+}
+
+/** Without a federation, `start` runs `dc1` without ACLs. */
+function refuseUnlessPlain(draft: Draft, flags: Flags): void {
+  const stray = FEDERATION_FLAGS.find(({ name }) => name !== 'datacenter' && flags.has(name));
+  const fits =
+    policies(draft.store.view()).result.length === 0 &&
+    lostServers(draft).every(({ Datacenter }) => ['', PLAIN_DATACENTER].includes(Datacenter));
+  if (!fits) {
+    throw new RestoreRefusal(
+      'the snapshot is of a datacenter that was set up by hand. Start its servers with "mobius agent" and their settings, and run "mobius snapshot restore"',
+    );
+  }
+  if (stray === undefined) return;
+  throw new RestoreRefusal(
+    `the snapshot is of a server without a federation: leave out -${stray.name}`,
+  );
+}

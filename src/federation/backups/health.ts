@@ -1,0 +1,72 @@
+/** The warnings and metrics of backups. They follow from raft, so every server has them. */
+
+import { mobius, runAt } from '../../base/shell/command.ts';
+import { advice } from '../../base/shell/remedy.ts';
+import { MINUTE_MS, SECOND_MS } from '../../base/time.ts';
+import type { StoreStatus } from '../../model/backup.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import type { GaugeValue } from '../../world/metrics/metrics.ts';
+import { timeText } from '../links/faults.ts';
+import type { Warning } from '../status/warnings.ts';
+import { factsOf } from './names.ts';
+import { ordersIn, resultIn } from './records.ts';
+import { type BackupSettings, keeperOf, LOCAL, storeNames } from './settings.ts';
+
+/** Time for an election and for a big backup. */
+const GRACE_MS = 5 * MINUTE_MS;
+
+export interface BackupWatch {
+  readonly datacenter: string;
+  readonly settings: BackupSettings;
+  /** When this server was started. */
+  readonly sinceMs: number;
+}
+
+/** One for each store that these settings and the orders name. */
+export function storeStatuses(reader: StoreReader, settings: BackupSettings): StoreStatus[] {
+  const tried = resultIn(reader)?.stores ?? [];
+  return storeNames(settings, ordersIn(reader)).map(
+    (Store) => tried.find((one) => one.Store === Store) ?? { Store, Name: '', Error: '' },
+  );
+}
+
+export function backupWarnings(watch: BackupWatch, reader: StoreReader, nowMs: number): Warning[] {
+  const { datacenter, settings, sinceMs } = watch;
+  const now = runAt({ datacenter }, mobius('backup now', { datacenter }));
+  return storeStatuses(reader, settings).flatMap(({ Store, Name, Error: error }): Warning[] => {
+    const place = placeOf(Store, settings);
+    const atMs = factsOf(Name)?.atMs;
+    const newest = atMs === undefined ? 'There is none' : `The newest is of ${timeText(atMs)}`;
+    if (error !== '') {
+      const cause = `Backups of ${datacenter} ${place} fail: ${error}. ${newest}.`;
+      return [
+        { kind: 'backup.failing', cause, remedy: advice`Remove that cause, and run ${now}.` },
+      ];
+    }
+    const dueMs = Math.max(sinceMs + MINUTE_MS, (atMs ?? sinceMs) + GRACE_MS);
+    if (nowMs < dueMs + (atMs === undefined ? 0 : settings.intervalMs)) return [];
+    return [
+      {
+        kind: atMs === undefined ? 'backup.missing' : 'backup.old',
+        cause: `${datacenter} has no recent backup ${place}. ${newest}.`,
+        remedy: advice`Run ${now}. The leader makes them, so all servers need the same settings under backup.`,
+      },
+    ];
+  });
+}
+
+function placeOf(store: string, { directory, s3 }: BackupSettings): string {
+  if (store === LOCAL) return 'in the data directory';
+  return `in ${keeperOf(store) ?? (store === 's3' ? s3.url : directory)}`;
+}
+
+export function backupGauges(watch: BackupWatch, reader: StoreReader, nowMs: number): GaugeValue[] {
+  return storeStatuses(reader, watch.settings).flatMap(({ Store: store, Name, Error: error }) => {
+    // Without any, the age grows from the start of this server, so that one alert covers both.
+    const ageMs = nowMs - (factsOf(Name)?.atMs ?? watch.sinceMs);
+    return [
+      { name: 'backup.age_seconds', labels: { store }, value: Math.floor(ageMs / SECOND_MS) },
+      { name: 'backup.failing', labels: { store }, value: Number(error !== '') },
+    ];
+  });
+}

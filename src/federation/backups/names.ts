@@ -1,0 +1,41 @@
+/** The name of a backup says all that is known without a key: `west-20270105T093000Z-4711.snap.age`. */
+
+const NAME = /^([a-z0-9_-]{1,128})-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\dZ)-(\d{1,16})\.snap(\.age)?$/;
+
+export const ENCRYPTED_ENDING = '.age';
+
+export interface BackupFacts {
+  readonly datacenter: string;
+  /** Unix time; the name has whole seconds. */
+  readonly atMs: number;
+  /** The raft index of its state. */
+  readonly index: number;
+}
+
+export function backupName({ datacenter, atMs, index }: BackupFacts): string {
+  const time = new Date(atMs).toISOString().replace(/[-:]|\.\d+/g, '');
+  return `${datacenter}-${time}-${index}.snap`;
+}
+
+/** `undefined` for any other name. Such files are never listed, read or removed. */
+export function factsOf(name: string): BackupFacts | undefined {
+  const [, datacenter, year, month, dayAndHour, minute, second, index] = NAME.exec(name) ?? [];
+  const atMs = Date.parse(`${year}-${month}-${dayAndHour}:${minute}:${second}`);
+  if (datacenter === undefined || Number.isNaN(atMs)) return undefined;
+  return { datacenter, atMs, index: Number(index) };
+}
+
+/** The backups among `files`, of one datacenter if it is given. */
+export function newestFirst<File extends { readonly Name: string }>(
+  files: readonly File[],
+  datacenter?: string,
+): (File & BackupFacts)[] {
+  return files
+    .flatMap((file) => {
+      const facts = factsOf(file.Name);
+      return facts && (datacenter ?? facts.datacenter) === facts.datacenter
+        ? { ...file, ...facts }
+        : [];
+    })
+    .sort((a, b) => b.atMs - a.atMs || b.index - a.index);
+}

@@ -1,0 +1,44 @@
+/** The settings of backups, and the stores that follow from them and from the orders. */
+
+import type { BackupOrders } from './records.ts';
+import type { S3Settings } from './s3.ts';
+
+export interface BackupSettings {
+  readonly enabled: boolean;
+  readonly intervalMs: number;
+  readonly ageMaxMs: number;
+  /** Empty: none. */
+  readonly directory: string;
+  readonly recipients: readonly string[];
+  readonly keeperMebibytesMax: number;
+  readonly s3: S3Settings;
+}
+
+/** A server of `start` makes backups, and keeps those of other datacenters. */
+export function withBackups(settings: Readonly<Record<string, unknown>>): typeof settings {
+  const backup = { enabled: true, keeper_max_mb: 2048 };
+  return settings['server'] === true ? { ...settings, backup } : settings;
+}
+
+/** In the data directory of the leader. The other stores get copies of it. */
+export const LOCAL = 'local';
+/** What a server keeps for other datacenters. */
+export const KEPT = 'kept';
+const KEEPER_PREFIX = 'datacenter:';
+
+export function storeNames({ directory, s3 }: BackupSettings, { keepers }: BackupOrders): string[] {
+  return [
+    LOCAL,
+    ...(directory === '' ? [] : ['directory']),
+    ...(s3.url === '' ? [] : ['s3']),
+    ...keepers.map((keeper) => KEEPER_PREFIX + keeper),
+  ];
+}
+
+export function keeperOf(store: string): string | undefined {
+  return store.startsWith(KEEPER_PREFIX) ? store.slice(KEEPER_PREFIX.length) : undefined;
+}
+
+export function recipientsOf(settings: BackupSettings, orders: BackupOrders): readonly string[] {
+  return [...new Set([...settings.recipients, ...orders.recipients])];
+}

@@ -1,0 +1,89 @@
+/** Requests and responses about automatic backups. Not part of Consul. */
+
+import { bool, bytes, list, str, struct, type TypeOf, u64 } from '../wire/msgpack/schema.ts';
+import { WriteRequest } from './blocks.ts';
+
+/** Begins the error of an order that the caller must change. */
+export const REFUSED_ORDER = 'cannot order a backup';
+
+/** Asks for a backup, after changing the keys or keepers if it names any. */
+export const BackupOrder = struct({
+  Datacenter: str,
+  /** Replace the public recovery keys. */
+  Recipients: list(str),
+  AddKeeper: str,
+  RemoveKeeper: str,
+  ...WriteRequest.fields,
+});
+export type BackupOrder = TypeOf<typeof BackupOrder>;
+
+export const StoreStatus = struct({
+  /** `local`, `directory`, `s3`, or `datacenter:NAME`. */
+  Store: str,
+  /** The newest backup that was read back from it; empty if there is none. */
+  Name: str,
+  /** Why the last try has failed. */
+  Error: str,
+});
+export type StoreStatus = TypeOf<typeof StoreStatus>;
+
+export const BackupStatus = struct({
+  Datacenter: str,
+  Enabled: bool,
+  RecoveryKeys: u64,
+  /** The number of the last order, and of the last one for which a backup was tried. */
+  Ordered: u64,
+  Served: u64,
+  Stores: list(StoreStatus),
+  /** For each keeper, the value of `start -restore`. */
+  RestoreFrom: list(str),
+});
+export type BackupStatus = TypeOf<typeof BackupStatus>;
+
+export const StoredBackup = struct({
+  Name: str,
+  Bytes: u64,
+  /** The server that has it; empty in S3. */
+  Node: str,
+});
+export type StoredBackup = TypeOf<typeof StoredBackup>;
+
+export const StoreContent = struct({ Store: str, Error: str, Backups: list(StoredBackup) });
+export type StoreContent = TypeOf<typeof StoreContent>;
+
+export const BackupQuery = struct({
+  Datacenter: str,
+  Token: str,
+  AllowStale: bool,
+  /** The datacenter of the agent that was asked. */
+  From: str,
+  /** Set between servers: only the disks of the one that is called. */
+  Here: bool,
+  /** These select a piece of a backup. */
+  Store: str,
+  Backup: StoredBackup,
+  Offset: u64,
+});
+export type BackupQuery = TypeOf<typeof BackupQuery>;
+
+/** What a datacenter asks of a server that keeps its backups. */
+export const ShelfRequest = struct({
+  /** `list`, `read`, `write` or `remove`. */
+  Op: str,
+  Owner: str,
+  Name: str,
+  Offset: u64,
+  /** For `write`: the size of the whole backup, and one piece. */
+  Bytes: u64,
+  Data: bytes,
+  /** For `write`: hashes of the tickets with which a host without a certificate may read it. */
+  Tickets: list(str),
+});
+export type ShelfRequest = TypeOf<typeof ShelfRequest>;
+
+export const ShelfReply = struct({ Backups: list(StoredBackup), Data: bytes });
+export type ShelfReply = TypeOf<typeof ShelfReply>;
+
+/** From a host without a certificate. Without `Backup.Name`, it lists what the ticket is for. */
+export const TicketRequest = struct({ Ticket: str, Backup: StoredBackup, Offset: u64, Here: bool });
+export type TicketRequest = TypeOf<typeof TicketRequest>;

@@ -1,0 +1,69 @@
+/** `Backup.…`: the backups that a datacenter makes by itself, and those that it keeps for others. */
+
+import {
+  BackupOrder,
+  BackupQuery,
+  BackupStatus,
+  ShelfReply,
+  ShelfRequest,
+  StoreContent,
+  TicketRequest,
+} from '../../model/backup.ts';
+import { DCSpecificRequest } from '../../model/blocks.ts';
+import { bytes, list } from '../../wire/msgpack/schema.ts';
+import type { RpcMethod } from '../method.ts';
+import { NOTHING } from '../needs.ts';
+
+export const BACKUP_STATUS: RpcMethod<DCSpecificRequest, BackupStatus> = {
+  name: 'Backup.Status',
+  request: DCSpecificRequest,
+  reply: BackupStatus,
+  needs: { rights: () => [['operator:read']] },
+};
+
+/** The holder of a recovery key can read all tokens. */
+export const BACKUP_ORDER: RpcMethod<BackupOrder, BackupStatus> = {
+  name: 'Backup.Order',
+  request: BackupOrder,
+  reply: BackupStatus,
+  needs: { rights: () => [['operator:write'], ['acl:write']] },
+};
+
+/** Any server answers this and the next: backups are needed most when there is no leader. */
+export const BACKUP_LIST: RpcMethod<BackupQuery, readonly StoreContent[]> = {
+  name: 'Backup.List',
+  request: BackupQuery,
+  reply: list(StoreContent),
+  feature: 'status',
+  needs: { rights: () => [['operator:read']] },
+  routing: { to: 'datacenter' },
+};
+
+export const BACKUP_READ: RpcMethod<BackupQuery, Uint8Array | null> = {
+  name: 'Backup.Read',
+  request: BackupQuery,
+  reply: bytes,
+  feature: 'status',
+  needs: { rights: () => [['acl:write']] },
+  routing: { to: 'datacenter' },
+};
+
+/** The caller's certificate must be that of a server of the owner. */
+export const BACKUP_SHELF: RpcMethod<ShelfRequest, ShelfReply> = {
+  name: 'Backup.Shelf',
+  request: ShelfRequest,
+  reply: ShelfReply,
+  feature: 'status',
+  needs: NOTHING,
+  routing: { to: 'here' },
+};
+
+/** From the server that a bare host has reached to the others. The ticket is the proof. */
+export const BACKUP_BY_TICKET: RpcMethod<TicketRequest, ShelfReply> = {
+  name: 'Backup.ByTicket',
+  request: TicketRequest,
+  reply: ShelfReply,
+  feature: 'status',
+  needs: NOTHING,
+  routing: { to: 'here', access: 'read' },
+};

@@ -1,0 +1,24 @@
+/** Keeps in raft what `start -restore` needs beside the data, so that every snapshot has it. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { joinHostPort } from '../../base/text/host-port.ts';
+import { setupIn, writeSetup } from '../../federation/backups/records.ts';
+import type { InvitingFacts, Needs } from '../endpoints/deps.ts';
+
+/** One that is alive is enough: it knows the others. */
+const CLIENTS_MAX = 32;
+
+export type SetupDeps = Needs<'store' | 'raftApply' | 'lanMembers'>;
+
+export async function keepSetup(deps: SetupDeps, inviting: InvitingFacts): Promise<void> {
+  const { certificateLifeMs, endorsement, primary, primaryGateways } = inviting.node.record;
+  const clients = [...(deps.lanMembers?.() ?? [])]
+    .filter(({ tags, status }) => tags['role'] === 'node' && status === 'alive')
+    .map(({ name, address, port }) => [name, joinHostPort(address, port)] as const)
+    .sort()
+    .slice(0, CLIENTS_MAX);
+  const gossipKey = inviting.gossipKey();
+  const setup = { gossipKey, certificateLifeMs, endorsement, primary, primaryGateways, clients };
+  if (!isDeepStrictEqual(setup, setupIn(deps.store.view())))
+    await writeSetup(deps.raftApply, setup);
+}

@@ -1,0 +1,65 @@
+/** The stores of one server. Their paths and addresses come from its own settings alone. */
+
+import { BackupDirectory } from '../../federation/backups/directory.ts';
+import { type KeeperAccess, keeperStore } from '../../federation/backups/keeper.ts';
+import { ordersIn } from '../../federation/backups/records.ts';
+import { s3Store } from '../../federation/backups/s3.ts';
+import {
+  type BackupSettings,
+  keeperOf,
+  LOCAL,
+  recipientsOf,
+  storeNames,
+} from '../../federation/backups/settings.ts';
+import { Shelf } from '../../federation/backups/shelf.ts';
+import type { BackupStore } from '../../federation/backups/store.ts';
+import type { StoreSource } from '../../state/store/store.ts';
+import type { World } from '../../world/world.ts';
+import type { RaftApply } from '../endpoints/deps.ts';
+
+export interface BackupDeps extends KeeperAccess {
+  readonly settings: BackupSettings;
+  readonly world: World;
+  readonly node: string;
+  /** Absent in dev mode, which has no backups. */
+  readonly dataDir: string | undefined;
+  readonly store: StoreSource;
+  readonly raftApply: RaftApply;
+  /** Whether all servers can store system metadata; those of Consul 1.8 would crash. */
+  readonly mayRecord: () => boolean;
+}
+
+export const NEEDS_LATER_SERVERS = 'backups need Consul 1.9 or later, or mobius, on all servers';
+
+function backupsPath({ dataDir, node }: BackupDeps): string {
+  if (dataDir === undefined) throw new Error(`${node} has no data directory`);
+  return `${dataDir}/backups`;
+}
+
+export function localDirectory(deps: BackupDeps): BackupDirectory {
+  return new BackupDirectory(deps.world.disk, backupsPath(deps), deps.node);
+}
+
+/** Holds the encrypted form of the newest backup, while that is copied. */
+export function outgoingDirectory(deps: BackupDeps): BackupDirectory {
+  return new BackupDirectory(deps.world.disk, `${backupsPath(deps)}/outgoing`);
+}
+
+export function shelfOf(deps: BackupDeps): Shelf {
+  const { world, node, settings } = deps;
+  const path = `${backupsPath(deps)}/kept`;
+  return new Shelf({ disk: world.disk, path, node, mebibytesMax: settings.keeperMebibytesMax });
+}
+
+export function storeNamed(deps: BackupDeps, name: string): BackupStore {
+  const { settings, world, node } = deps;
+  const orders = ordersIn(deps.store.view());
+  if (!storeNames(settings, orders).includes(name)) {
+    throw new Error(`${deps.datacenter} has no store ${JSON.stringify(name)}`);
+  }
+  const keeper = keeperOf(name);
+  if (keeper !== undefined) return keeperStore(deps, keeper, recipientsOf(settings, orders));
+  if (name === LOCAL) return localDirectory(deps);
+  if (name === 's3') return s3Store(world, settings.s3);
+  return new BackupDirectory(world.disk, settings.directory, node);
+}

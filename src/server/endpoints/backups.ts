@@ -1,0 +1,190 @@
+/** `Backup.…` on a server. */
+
+import { textOf } from '../../base/errors/text.ts';
+import { storeStatuses } from '../../federation/backups/health.ts';
+import { ENCRYPTED_ENDING, factsOf, newestFirst } from '../../federation/backups/names.ts';
+import { ordersIn, resultIn, writeOrders } from '../../federation/backups/records.ts';
+import {
+  KEPT,
+  keeperOf,
+  LOCAL,
+  recipientsOf,
+  storeNames,
+} from '../../federation/backups/settings.ts';
+import type { BackupSource } from '../../federation/backups/store.ts';
+import { carriesServers, wanAddress } from '../../federation/gateway-addresses.ts';
+import {
+  type BackupOrder,
+  type BackupQuery,
+  type BackupStatus,
+  REFUSED_ORDER,
+  ShelfReply,
+  type StoreContent,
+  type TicketRequest,
+} from '../../model/backup.ts';
+import { RpcError, type RpcOrigin, type ServedMethod, serve } from '../../rpc/method.ts';
+import * as method from '../../rpc/methods/backup.ts';
+import type { RpcServerEntry } from '../../rpc/router-view.ts';
+import { federationState } from '../../state/store/read/small-tables.ts';
+import { recipientViolation } from '../../wire/age.ts';
+import type { TlsFacts } from '../../world/world.ts';
+import { type BackupDeps, NEEDS_LATER_SERVERS, shelfOf, storeNamed } from '../backups/stores.ts';
+
+const RECIPIENTS_MAX = 16;
+/** These are on the disks of single servers. */
+const OF_EACH_SERVER = [LOCAL, 'directory', KEPT];
+
+export interface BackupEndpointDeps extends BackupDeps {
+  /** Whether the certificate of a connection belongs to a server of that datacenter. */
+  readonly isServerOf: (tls: TlsFacts, datacenter: string) => boolean;
+  /** Resolves when this server leads and its store is current. */
+  readonly barrier: () => Promise<void>;
+}
+
+export function backupEndpoints(deps: BackupEndpointDeps): readonly ServedMethod[] {
+  let turn: Promise<unknown> = Promise.resolve();
+  return [
+    serve(method.BACKUP_STATUS, () => statusOf(deps)),
+    serve(method.BACKUP_ORDER, (order) => {
+      const done = turn.then(() => takeOrder(deps, order));
+      turn = done.catch(() => {});
+      return done;
+    }),
+    serve(method.BACKUP_LIST, (query) => listAll(deps, query)),
+    serve(method.BACKUP_READ, (query, origin) => readPiece(deps, query, origin)),
+    serve(method.BACKUP_SHELF, (request, { tls }) => {
+      if (tls && deps.isServerOf(tls, request.Owner)) return shelfOf(deps).serve(request);
+      throw new RpcError('backups are kept only for a server whose certificate has its datacenter');
+    }),
+    serve(method.BACKUP_BY_TICKET, (request) => byTicket(deps, request)),
+  ];
+}
+
+function statusOf({ store, settings, datacenter }: BackupDeps): BackupStatus {
+  const view = store.view();
+  const [orders, result] = [ordersIn(view), resultIn(view)];
+  return {
+    Datacenter: datacenter,
+    Enabled: settings.enabled,
+    RecoveryKeys: recipientsOf(settings, orders).length,
+    Ordered: orders.ordered,
+    Served: result?.served ?? 0,
+    Stores: settings.enabled ? storeStatuses(view, settings) : [],
+    RestoreFrom: orders.keepers.flatMap((keeper) =>
+      (federationState(view, keeper).result?.MeshGateways ?? [])
+        .filter(carriesServers)
+        .map((gateway) => `${keeper}@${wanAddress(gateway)}`),
+    ),
+  };
+}
+
+async function takeOrder(deps: BackupEndpointDeps, order: BackupOrder): Promise<BackupStatus> {
+  await deps.barrier();
+  const [add, remove] = [order.AddKeeper.toLowerCase(), order.RemoveKeeper.toLowerCase()];
+  const refusal = await refusalOf(deps, { ...order, AddKeeper: add, RemoveKeeper: remove });
+  if (refusal !== undefined) throw new RpcError(`${REFUSED_ORDER}: ${refusal}`);
+  const view = deps.store.view();
+  const before = ordersIn(view);
+  await writeOrders(deps.raftApply, {
+    recipients: order.Recipients.length > 0 ? order.Recipients : before.recipients,
+    keepers: [...new Set([...before.keepers, add])].filter((name) => name && name !== remove),
+    ordered: Math.max(before.ordered, resultIn(view)?.served ?? 0) + 1,
+  });
+  return statusOf(deps);
+}
+
+async function refusalOf(deps: BackupDeps, { Recipients, AddKeeper, RemoveKeeper }: BackupOrder) {
+  const { settings, datacenter, node } = deps;
+  const orders = ordersIn(deps.store.view());
+  if (!settings.enabled) return `the leader ${node} makes none: set backup.enabled on all servers`;
+  if (!deps.mayRecord()) return NEEDS_LATER_SERVERS;
+  if (Recipients.length > RECIPIENTS_MAX) return `at most ${RECIPIENTS_MAX} keys can be given`;
+  for (const recipient of Recipients) {
+    const violation = await recipientViolation(recipient);
+    if (violation !== undefined) return violation;
+  }
+  if (RemoveKeeper !== '' && !orders.keepers.includes(RemoveKeeper)) {
+    return `${JSON.stringify(RemoveKeeper)} keeps no backups of ${datacenter}`;
+  }
+  if (AddKeeper === '') return undefined;
+  const known = deps.router().datacenters.map(({ name }) => name);
+  const others = known.filter((name) => name !== datacenter);
+  if (!others.includes(AddKeeper)) {
+    return `${JSON.stringify(AddKeeper)} is not another datacenter; ${datacenter} knows ${others.join(', ') || 'none'}`;
+  }
+  const hasKey = Recipients.length + recipientsOf(settings, orders).length > 0;
+  return hasKey ? undefined : 'what leaves the datacenter is encrypted: give a recovery key';
+}
+
+function otherServers({ router, datacenter, node }: BackupDeps): readonly RpcServerEntry[] {
+  const own = router().datacenters.find(({ name }) => name === datacenter);
+  return (own?.servers ?? []).filter((server) => server.node !== node);
+}
+
+function serverNamed(deps: BackupDeps, node: string): RpcServerEntry {
+  const server = otherServers(deps).find((one) => one.node === node);
+  if (server !== undefined) return server;
+  throw new RpcError(`${deps.datacenter} has no running server ${JSON.stringify(node)}`);
+}
+
+function sourceNamed(deps: BackupDeps, name: string): BackupSource {
+  return name === KEPT ? shelfOf(deps) : storeNamed(deps, name);
+}
+
+async function listAll(deps: BackupDeps, query: BackupQuery): Promise<readonly StoreContent[]> {
+  if (deps.dataDir === undefined) return [];
+  const names = [...storeNames(deps.settings, ordersIn(deps.store.view())), KEPT];
+  const own = names
+    .filter((name) => !query.Here || OF_EACH_SERVER.includes(name))
+    .map(async (Store): Promise<StoreContent> => {
+      try {
+        return { Store, Error: '', Backups: newestFirst(await sourceNamed(deps, Store).list()) };
+      } catch (error) {
+        return { Store, Error: `${deps.node}: ${textOf(error)}`, Backups: [] };
+      }
+    });
+  const others = (query.Here ? [] : otherServers(deps)).map((server) =>
+    deps.pool
+      .call(server, method.BACKUP_LIST, { ...query, Here: true })
+      .catch((error) => [{ Store: LOCAL, Error: `${server.node}: ${textOf(error)}`, Backups: [] }]),
+  );
+  return (await Promise.all([...own, ...others])).flat();
+}
+
+async function readPiece(deps: BackupEndpointDeps, query: BackupQuery, { tls }: RpcOrigin) {
+  const { Store, Backup, Offset, From, Here } = query;
+  const { datacenter } = deps;
+  if (factsOf(Backup.Name) === undefined) throw new RpcError('that is not the name of a backup');
+  const isForeign = ({ name }: { readonly name: string }): boolean =>
+    name !== datacenter && (name === From || (tls !== undefined && deps.isServerOf(tls, name)));
+  if (!Backup.Name.endsWith(ENCRYPTED_ENDING) && deps.router().datacenters.some(isForeign)) {
+    throw new RpcError(
+      `Permission denied: ${Backup.Name} is not encrypted, so only agents of ${datacenter} get it`,
+    );
+  }
+  const isElsewhere = keeperOf(Store) === undefined && Store !== 's3' && Backup.Node !== deps.node;
+  if (Here || !isElsewhere) return sourceNamed(deps, Store).piece(Backup, Offset);
+  const server = serverNamed(deps, Backup.Node);
+  return deps.pool.call(server, method.BACKUP_READ, { ...query, Here: true });
+}
+
+async function byTicket(deps: BackupDeps, request: TicketRequest): Promise<ShelfReply> {
+  const { Ticket, Backup, Offset, Here } = request;
+  const shelf = shelfOf(deps);
+  const ask = (server: RpcServerEntry) =>
+    deps.pool.call(server, method.BACKUP_BY_TICKET, { ...request, Here: true });
+  if (Backup.Name === '') {
+    const others = (Here ? [] : otherServers(deps)).map((server) =>
+      ask(server).then(
+        ({ Backups }) => Backups,
+        () => [],
+      ),
+    );
+    return ShelfReply.of({ Backups: (await Promise.all([shelf.list(Ticket), ...others])).flat() });
+  }
+  if (!Here && Backup.Node !== deps.node) return ask(serverNamed(deps, Backup.Node));
+  if (!(await shelf.admits(factsOf(Backup.Name)?.datacenter ?? '', Ticket))) {
+    throw new RpcError('the recovery key is not that of this backup');
+  }
+  return ShelfReply.of({ Data: await shelf.piece(Backup, Offset) });
+}

@@ -1,0 +1,116 @@
+/** Brings into the state of a backup who belongs to the federation now, and with which secrets. */
+
+import { charterIn, storedCharter, writeCharter } from '../../federation/charter/charter.ts';
+import { isNewer, isSameMove } from '../../federation/charter/order.ts';
+import { datacenterOfToken } from '../../federation/joining/access.ts';
+import {
+  expulsionsIn,
+  newExpulsions,
+  retireSecrets,
+  writeExpulsion,
+} from '../../federation/members/records.ts';
+import {
+  type AclKind,
+  REPLICATED_POLICIES,
+  REPLICATED_TOKENS,
+} from '../../federation/replication/acl.ts';
+import { replicationWrites } from '../../federation/replication/acl-writes.ts';
+import { hasAllRights, isManagedToken } from '../../federation/restoring/access.ts';
+import type { ACLPolicy, ACLToken } from '../../model/acl.ts';
+import { FederationStateRequest } from '../../model/federation-state.ts';
+import type { PresentFederation } from '../../model/restore.ts';
+import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { policies, policyById, roleById } from '../../state/store/read/acl.ts';
+import { allTokens } from '../joining/access-writes.ts';
+import type { Draft } from './draft.ts';
+
+/** `answers` begin with the newest. */
+export async function takePresent(
+  draft: Draft,
+  datacenter: string,
+  answers: readonly PresentFederation[],
+): Promise<void> {
+  const { store, raftApply } = draft;
+  for (const { Expulsions } of answers) {
+    for (const expulsion of newExpulsions(expulsionsIn(store.view()), Expulsions)) {
+      await writeExpulsion(raftApply, expulsion);
+    }
+  }
+  const [newest] = answers;
+  if (newest === undefined || !isAhead(draft, datacenter, newest)) return;
+  await takeCharter(draft, newest);
+  // Servers that were set up by hand send none.
+  const access = answers.find((one) => one.Tokens.length > 0 && isAhead(draft, datacenter, one));
+  if (access !== undefined) await takeAccess(draft, access);
+  for (const state of newest.States.filter((one) => one.Datacenter !== datacenter)) {
+    const State = { ...state, PrimaryModifyIndex: 0 };
+    const request = FederationStateRequest.of({ Op: 'upsert', State });
+    await raftApply(COMMAND_TYPES.FederationState, FederationStateRequest, request);
+  }
+}
+
+/** A secondary that was cut off may know less than the backup of its primary. */
+function isAhead({ store, meta }: Draft, datacenter: string, present: PresentFederation): boolean {
+  const charter = charterIn(store.view());
+  if (isNewer(charter, present.Charter)) return false;
+  return (
+    present.Primary !== datacenter ||
+    isNewer(present.Charter, charter) ||
+    present.Index > meta.Index
+  );
+}
+
+/** After a move, the first leader takes up its new role. */
+async function takeCharter({ store, raftApply }: Draft, present: PresentFederation) {
+  const { Charter: charter, ClusterID: clusterId } = present;
+  const stored = storedCharter(store.view());
+  if (!isNewer(charter, stored.charter)) return;
+  const hasMoved = !isSameMove(charter.Moves.at(-1), stored.charter.Moves.at(-1));
+  const arrival = { clusterId, crossSigned: [] };
+  await writeCharter(raftApply, hasMoved ? { charter, arrival } : { ...stored, charter });
+}
+
+async function takeAccess(draft: Draft, { Policies, Tokens, Charter }: PresentFederation) {
+  const { store, raftApply } = draft;
+  const isReplaced = ({ ID, Name }: ACLPolicy): boolean =>
+    Policies.some((one) => one.Name === Name && one.ID !== ID);
+  const oldPolicies = policies(store.view()).result.filter(isReplaced);
+  await write(draft, REPLICATED_POLICIES, oldPolicies, Policies);
+
+  const view = store.view();
+  const [accessors, holders] = [
+    new Set(Tokens.map(({ AccessorID }) => AccessorID)),
+    new Set(Tokens.map(({ Description }) => Description)),
+  ];
+  const expelled = new Set(expulsionsIn(view).flatMap((one) => one.Tokens));
+  const hasEnded = (token: ACLToken): boolean =>
+    hasAllRights(token) ||
+    holders.has(token.Description) ||
+    expelled.has(token.AccessorID) ||
+    Charter.Removed.includes(datacenterOfToken(token) ?? '');
+  const gone = allTokens(view).filter(
+    (token) => isManagedToken(token) && !accessors.has(token.AccessorID) && hasEnded(token),
+  );
+  const linked = Tokens.map((token) => ({
+    ...token,
+    Policies: token.Policies?.filter(({ ID }) => policyById(view, ID).result !== null) ?? null,
+    Roles: token.Roles?.filter(({ ID }) => roleById(view, ID).result !== null) ?? null,
+  }));
+  await write(draft, REPLICATED_TOKENS, gone, linked);
+  await retireSecrets(
+    raftApply,
+    gone.map(({ SecretID }) => SecretID),
+  );
+}
+
+type Version = { readonly ModifyIndex: number; readonly Hash: Uint8Array | null };
+
+async function write<Listed extends Version, Row extends Listed>(
+  { store, raftApply }: Draft,
+  kind: AclKind<Listed, Row>,
+  gone: readonly Row[],
+  changed: readonly Row[],
+): Promise<void> {
+  const writes = replicationWrites(kind, { gone, changed, local: kind.local(store.view()) });
+  for (const { type, codec, request } of writes) await raftApply(type, codec, request);
+}

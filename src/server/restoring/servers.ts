@@ -1,0 +1,30 @@
+/** The servers that a backup lists, and how they leave its state. */
+
+import { RestoreRefusal } from '../../federation/restoring/refusal.ts';
+import { CONSUL_SERVICE, DeregisterRequest, type Node } from '../../model/catalog.ts';
+import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { listNodes, nodeByName } from '../../state/store/index.ts';
+import { serviceOn } from '../../state/store/read/on-node.ts';
+import type { Draft } from './draft.ts';
+
+export function lostServers({ store, meta }: Draft): readonly Node[] {
+  const view = store.view();
+  const ids = meta.Configuration.Servers.map(({ ID }) => ID);
+  return [...listNodes(view).result].filter(
+    ({ Node: name, ID }) => ids.includes(ID) || serviceOn(view, name, CONSUL_SERVICE) !== undefined,
+  );
+}
+
+export function refuseTakenName(draft: Draft, name: string): void {
+  const holder = nodeByName(draft.store.view(), name);
+  if (holder === undefined || lostServers(draft).some((lost) => lost.Node === holder.Node)) return;
+  throw new RestoreRefusal(`the backup has a node ${name} that is no server: choose another -node`);
+}
+
+/** With their services, checks and sessions. */
+export async function deregisterServers(draft: Draft): Promise<void> {
+  for (const { Node: name, Datacenter } of lostServers(draft)) {
+    const request = DeregisterRequest.of({ Datacenter, Node: name });
+    await draft.raftApply(COMMAND_TYPES.Deregister, DeregisterRequest, request);
+  }
+}

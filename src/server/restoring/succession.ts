@@ -1,0 +1,161 @@
+/** Makes the state of a backup that of a datacenter with one new server. */
+
+import { GLOBAL_MANAGEMENT_ID } from '../../acl/builtin.ts';
+import { expires } from '../../acl/expiry.ts';
+import { ordersIn, writeOrders } from '../../federation/backups/records.ts';
+import { changeIn, writeChange } from '../../federation/charter/change.ts';
+import { charterIn, generationOf } from '../../federation/charter/charter.ts';
+import { type TokenUse, tokenDescription } from '../../federation/joining/access.ts';
+import {
+  deleteMember,
+  digestOf,
+  expulsionsIn,
+  keepToken,
+  keyOf,
+  type MemberNode,
+  membersIn,
+  writeExpulsion,
+  writeMember,
+} from '../../federation/members/records.ts';
+import { writeRecord } from '../../federation/replication/identity.ts';
+import { hasAllRights } from '../../federation/restoring/access.ts';
+import { RestoreRefusal } from '../../federation/restoring/refusal.ts';
+import { ACLToken, ACLTokenBatchDeleteRequest } from '../../model/acl.ts';
+import { FederationStateRequest } from '../../model/federation-state.ts';
+import { Expulsion } from '../../model/membership.ts';
+import type { PresentFederation } from '../../model/restore.ts';
+import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { federationState, systemMetadataEntries } from '../../state/store/read/small-tables.ts';
+import { silentLog } from '../../world/log/log.ts';
+import { newToken, storedToken } from '../endpoints/acl/tokens.ts';
+import { allTokens } from '../joining/access-writes.ts';
+import { LineageKeeper } from '../primary/lineage.ts';
+import type { Draft } from './draft.ts';
+import { deregisterServers, lostServers } from './servers.ts';
+
+/** The description of the token that `start` makes for a new federation. */
+const FIRST_TOKEN = 'Master Token';
+
+export async function forgetRows({ store, raftApply }: Draft, names: RegExp): Promise<void> {
+  for (const { Key } of systemMetadataEntries(store.view()).result) {
+    if (names.test(Key)) await writeRecord(raftApply, Key, null);
+  }
+}
+
+/** Invitations may have been used since, and a change that was under way has ended somehow. */
+export async function forgetUnfinished(draft: Draft): Promise<void> {
+  const { store, raftApply } = draft;
+  const orders = ordersIn(store.view());
+  await forgetRows(draft, /^(upkeep|invitation)-/);
+  if (orders.ordered > 0) await writeOrders(raftApply, { ...orders, ordered: 0 });
+  if (changeIn(store.view()) !== null) await writeChange(raftApply, null);
+}
+
+/** The lost servers are refused from now on, also if their hosts return. Their names are free. */
+export async function replaceServers(
+  draft: Draft,
+  datacenter: string,
+  lostIds: readonly string[],
+  successor: MemberNode,
+): Promise<void> {
+  const { store, raftApply, clock } = draft;
+  const nodes = lostServers(draft);
+  const members = membersIn(store.view()).filter(({ role }) => role === 'server');
+  const idOf = (name: string): string => nodes.find(({ Node }) => Node === name)?.ID ?? '';
+  const lost = [
+    ...members.map((one) => ({ Node: one.name, NodeID: idOf(one.name), Key: keyOf(one) })),
+    ...lostIds
+      .filter((id) => !members.some(({ name }) => idOf(name) === id))
+      .map((NodeID) => ({
+        Node: nodes.find(({ ID }) => ID === NodeID)?.Node ?? '',
+        NodeID,
+        Key: '',
+      })),
+  ];
+  for (const one of lost) {
+    const own = { ID: digestOf(one.Key + one.NodeID).slice(0, 16), AtMs: Math.floor(clock.now()) };
+    // By these the primary deletes the global token of the first server.
+    const Tokens = allTokens(store.view())
+      .filter(
+        ({ Description }) => Description === tokenDescription(datacenter, `agent ${one.Node}`),
+      )
+      .map(({ AccessorID }) => AccessorID);
+    const expulsion = Expulsion.of({
+      ...one,
+      ...own,
+      Tokens,
+      Datacenter: datacenter,
+      Role: 'server',
+    });
+    await writeExpulsion(raftApply, expulsion);
+  }
+  const expelled = new Set(expulsionsIn(store.view()).map(({ Key }) => Key));
+  const gone = membersIn(store.view()).filter((one) => expelled.has(keyOf(one)));
+  for (const { name } of gone) await deleteMember(raftApply, name);
+  await writeMember(raftApply, successor);
+  const names = [...nodes.map(({ Node }) => Node), ...gone.map(({ name }) => name), successor.name];
+  const descriptions = names.map((name) => tokenDescription(datacenter, `agent ${name}`));
+  await deleteTokens(draft, ({ Description }) => descriptions.includes(Description));
+  await deregisterServers(draft);
+  const state = federationState(store.view(), datacenter).result;
+  if (state === null) return;
+  const State = { ...state, MeshGateways: null };
+  const request = FederationStateRequest.of({ Op: 'upsert', State });
+  await raftApply(COMMAND_TYPES.FederationState, FederationStateRequest, request);
+}
+
+export async function deleteTokens(draft: Draft, isMeant: (token: ACLToken) => boolean) {
+  const TokenIDs = allTokens(draft.store.view())
+    .filter(isMeant)
+    .map(({ AccessorID }) => AccessorID);
+  if (TokenIDs.length === 0) return;
+  await draft.raftApply(COMMAND_TYPES.ACLTokenDelete, ACLTokenBatchDeleteRequest, { TokenIDs });
+}
+
+function newestToken({ store }: Draft, isMeant: (token: ACLToken) => boolean) {
+  const all = allTokens(store.view()).filter(isMeant);
+  return all.sort((a, b) => b.CreateTime.unixSeconds - a.CreateTime.unixSeconds)[0];
+}
+
+export function secretFor(draft: Draft, datacenter: string, use: TokenUse): string {
+  const description = tokenDescription(datacenter, use);
+  const token = newestToken(draft, ({ Description }) => Description === description);
+  if (token !== undefined) return token.SecretID;
+  throw new RestoreRefusal(`the backup has no ${use} token of ${datacenter}: take another one`);
+}
+
+/** The token of `management.token`, or a new one. A secondary can make only a local one. */
+export async function operatorSecret(draft: Draft, role: 'primary' | 'secondary'): Promise<string> {
+  const isFirst = (token: ACLToken): boolean =>
+    token.Description === FIRST_TOKEN && hasAllRights(token) && !expires(token);
+  const known = newestToken(draft, isFirst);
+  if (known !== undefined) return known.SecretID;
+  const wanted = ACLToken.of({
+    Description: FIRST_TOKEN,
+    Policies: [{ ID: GLOBAL_MANAGEMENT_ID, Name: '' }],
+    Local: role === 'secondary',
+  });
+  const token = await storedToken(draft, newToken(draft, draft.store.view(), wanted));
+  await keepToken(draft.raftApply, token.AccessorID);
+  return token.SecretID;
+}
+
+/** Tells the secondaries that an operator has chosen this state, so that they follow it. */
+export function beginLineage(
+  draft: Draft,
+  datacenter: string,
+  answers: readonly PresentFederation[],
+): Promise<void> {
+  const { store, clock, term, meta } = draft;
+  // They compare this time with one of the lost primary's clock.
+  const atMs = Math.max(clock.now(), ...answers.map(({ AtMs }) => AtMs + 1));
+  const lineage = new LineageKeeper({
+    ...draft,
+    datacenter,
+    clock: { now: () => atMs },
+    consensus: { view: () => ({ term }), lastIndexUpTo: () => meta.Index },
+    log: silentLog,
+    mayRecord: () => true,
+  });
+  return lineage.restoring(async () => generationOf(charterIn(store.view())));
+}

@@ -1,0 +1,175 @@
+/**
+ * Goal: a datacenter that has lost all its servers returns from the backups that it made by itself.
+ * The seed chooses the primary or a secondary, the name and address of the new server, the time
+ * since the loss, and the moments at which the restore is cut off by a crash.
+ */
+
+import { expect, test } from 'vitest';
+import { restoreDirectory } from '../../actors/assembly/restored-directory.ts';
+import { DAY_MS, SECOND_MS } from '../../src/base/time.ts';
+import { BackupDirectory } from '../../src/federation/backups/directory.ts';
+import { newestFirst } from '../../src/federation/backups/names.ts';
+import { openDraft } from '../../src/server/restoring/draft.ts';
+import { createSimulation, type Simulation } from '../../src/world/simulated/simulation.ts';
+import { InvitedHost } from '../support/invited-hosts.ts';
+import { useRepeatableSignatures, useSynchronousZlib } from '../support/repeatable.ts';
+import { seeds } from '../support/seeds.ts';
+
+useRepeatableSignatures();
+useSynchronousZlib();
+
+/** Far below the times after which gossip and the catalog forget a node by themselves. */
+const RETURN_MS = 90 * SECOND_MS;
+
+interface Successor {
+  readonly on: InvitedHost;
+  readonly datacenter: string;
+  readonly node: string;
+  readonly address: string;
+}
+
+async function restore({ on, datacenter, node, address }: Successor, archive: Uint8Array) {
+  const { world } = on.host;
+  const chunks = (async function* () {
+    yield archive;
+  })();
+  const place = { datacenter, node, address, wanAddress: `${address}:8443` };
+  const federation = { place, invitation: undefined, silence: 'refuse' } as const;
+  const draft = await openDraft(world, chunks, '/data/restore.tmp');
+  await restoreDirectory(world, draft, { folder: '/data', source: 'backup', address, federation });
+}
+
+/** The newest that any of the servers has, and its time. */
+async function newestBackup(servers: readonly InvitedHost[]) {
+  const all = [];
+  for (const { host } of servers) {
+    const { disk } = host.world;
+    for (const one of await new BackupDirectory(disk, '/data/backups').list()) {
+      all.push({ ...one, archive: await disk.readFile(`/data/backups/${one.Name}`) });
+    }
+  }
+  return newestFirst(all)[0];
+}
+
+function hostsOf(simulation: Simulation) {
+  return (name: string, address: string, gateway: 'gateway' | 'none' = 'gateway') => {
+    const host = new InvitedHost(simulation, name, address, gateway);
+    host.settings.set('backup.enabled', true);
+    return host;
+  };
+}
+
+const names = (text: string): string[] =>
+  JSON.parse(text)
+    .map(
+      (row: Record<string, string>) =>
+        `${row['Node'] ?? row['Name']} ${row['Address'] ?? row['Addr']}`,
+    )
+    .sort();
+
+test.each(seeds([1, 2]))('seed %i', { timeout: 300_000 }, async (seed) => {
+  const simulation = createSimulation({ seed });
+  const either = <T>(...choices: readonly T[]): T =>
+    choices[Math.floor(simulation.random.float() * choices.length)] as T;
+  const host = hostsOf(simulation);
+  const [east, west] = [host('east-1', '10.1.0.11'), host('west-1', '10.2.0.11')];
+  const token = await east.found('east', DAY_MS);
+  await west.join(await east.invite(token, 'name=west'));
+  await east.until(token, '/v1/catalog/nodes?dc=west');
+  const write = async (at: InvitedHost, path: string, body: string) =>
+    expect(await at.ask(token, 'PUT', path, body)).toMatchObject({ status: 200 });
+  const entry = (Name: string) => JSON.stringify({ Kind: 'service-defaults', Name });
+
+  const [lost, first, other, net] =
+    seed % 2 === 1 ? ['east', east, west, '10.1.0'] : ['west', west, east, '10.2.0'];
+  const [second, app] = [host(`${lost}-2`, `${net}.12`, 'none'), host('app', `${net}.20`, 'none')];
+  const servers = either([first], [first, second]);
+  if (servers.length > 1)
+    await second.join(await first.invite(token, `kind=server&name=${lost}-2`));
+  await app.join(await first.invite(token, 'kind=client&name=app'));
+  await write(app, '/v1/agent/service/register', '{"Name": "web"}');
+  await write(app, '/v1/kv/kept', 'in the backup');
+  await write(east, '/v1/config', entry('before'));
+  await other.until(token, '/v1/config/service-defaults/before');
+
+  // Nobody orders it: a change of the members is followed by a backup.
+  const changedAtMs = first.host.world.clock.now();
+  await simulation.run(75 * SECOND_MS);
+  const backup = await simulation.settle(newestBackup(servers));
+  if (backup === undefined || backup.atMs < changedAtMs - 15 * SECOND_MS) {
+    throw new Error('no backup has followed the new members');
+  }
+  const { archive } = backup;
+
+  const north = host('north-1', '10.3.0.11');
+  await north.join(await east.invite(token, 'name=north'));
+  await write(east, '/v1/config', entry('after'));
+  for (const at of [west, north]) await at.until(token, '/v1/config/service-defaults/after');
+  await west.until(token, '/v1/catalog/nodes?dc=north');
+  await write(first, '/v1/kv/late', 'not in the backup');
+  const indexOf = async (at: InvitedHost, key: string): Promise<number> =>
+    JSON.parse((await at.ask(token, 'GET', `/v1/kv/${key}`)).text)[0].ModifyIndex;
+  const lateIndex = await indexOf(first, 'late');
+
+  // Only the other datacenters can tell this host that the datacenter is alive.
+  const bare = host('bare', `${net}.99`);
+  const fresh = {
+    on: bare,
+    datacenter: lost,
+    node: either('new', first.name),
+    address: `${net}.99`,
+  };
+  for (const server of servers) simulation.network.partition(bare.name, server.name);
+  await expect(simulation.settle(restore(fresh, archive))).rejects.toThrow(`${lost} is not lost`);
+
+  for (const server of servers) server.crash();
+  simulation.network.isolate(bare.name);
+  await expect(simulation.settle(restore(fresh, archive))).rejects.toThrow('no other datacenter');
+  simulation.network.heal();
+  await simulation.run(either(0, 8, 70) * SECOND_MS);
+
+  const successor = either(fresh, fresh, { ...fresh, on: first, address: `${net}.11` });
+  const { on: restored, node, address } = successor;
+  await simulation.settle(restored.host.world.disk.remove('/data'));
+  const beganMs = simulation.nowMs;
+  await simulation.settle(restore(successor, archive));
+  const tookMs = simulation.nowMs - beganMs;
+  await simulation.settle(restored.host.world.disk.remove('/data'));
+  for (let crashes = either(0, 1, 3); crashes > 0; crashes -= 1) {
+    restore(successor, archive).catch(() => {});
+    await simulation.run(Math.max(0, tookMs - simulation.random.float() * either(tookMs, 100)));
+    restored.crash();
+  }
+  await simulation.settle(restore(successor, archive));
+  const startedMs = simulation.nowMs;
+  await restored.start();
+
+  expect((await simulation.settle(restored.files.read('managementToken'))).trim()).toBe(token);
+  await app.until(token, '/v1/kv/kept?raw', (text) => text === 'in the backup');
+  const hasOnly = (expected: readonly string[]) => (text: string) =>
+    names(text).join() === expected.toSorted().join();
+  const nodes = hasOnly([`app ${net}.20`, `${node} ${address}`]);
+  await app.until(token, '/v1/agent/members', nodes);
+  for (const at of [other, north]) {
+    await at.until(token, `/v1/catalog/nodes?dc=${lost}`, nodes);
+    await at.until(token, '/v1/agent/members?wan=1', (text) => {
+      const own = names(text).filter((name) => name.includes(`.${lost} `));
+      return own.join() === `${node}.${lost} ${address}`;
+    });
+  }
+  await app.until(token, '/v1/catalog/nodes?dc=north');
+  await north.until(token, `/v1/catalog/service/web?dc=${lost}`, hasOnly([`app ${net}.20`]));
+  expect(simulation.nowMs - startedMs).toBeLessThan(RETURN_MS);
+
+  await write(app, '/v1/kv/late', 'written again');
+  expect(await indexOf(restored, 'late')).toBeGreaterThan(lateIndex);
+  await write(restored, '/v1/config', entry('restored'));
+  const entries = ['before', 'restored', ...(lost === 'west' ? ['after'] : [])].sort().join();
+  for (const at of [restored, other, north]) {
+    await at.until(token, '/v1/config/service-defaults', (text) => {
+      const found = JSON.parse(text).map(({ Name }: { readonly Name: string }) => Name);
+      return found.sort().join() === entries;
+    });
+    await at.until(token, '/v1/federation/status', (text) => JSON.parse(text).Healthy);
+  }
+});
