@@ -45,6 +45,7 @@ import { replicatorMachine } from './leader/replicator.ts';
 import { tombstoneGcMachine } from './leader/tombstone-gc.ts';
 import { vaultTokenMachine } from './leader/vault-token.ts';
 import { connectProxyMachine } from './mesh/connect-proxy.ts';
+import { ownSidecarsMachine } from './mesh/own-sidecars.ts';
 import { proxyStreamMachine } from './mesh/proxy-stream.ts';
 import { proxyStreamsMachine } from './mesh/proxy-streams.ts';
 import { proxyWatchMachine } from './mesh/proxy-watch.ts';
@@ -86,6 +87,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   alpnListenerMachine,
   connectionMachine,
   connectProxyMachine,
+  ownSidecarsMachine,
   proxyStreamsMachine,
   proxyStreamMachine,
   rpcRouterMachine,

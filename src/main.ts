@@ -86,6 +86,7 @@ const LOADERS: readonly CommandLoader['load'][] = [
     return [validateCommand(world, hostname(), process.env['CONSUL_INTRO_TOKEN'])];
   },
   async () => (await import('./cli/commands/federation.ts')).federationCommands(world),
+  async () => (await import('./cli/commands/expose.ts')).exposeCommands(world.disk),
   async () => (await import('./cli/commands/catalog.ts')).catalogCommands(world.disk),
   async () => (await import('./cli/commands/services.ts')).serviceCommands(world, hostname()),
   async () => {

@@ -75,7 +75,7 @@ export function dnsContext(base: Foundation, http: HttpContext): DnsContext {
     cache: http.cache,
     acls: http.acls,
     own: http.agent.own,
-    token: () => base.tokens.forDns(),
+    token: () => base.tokens.forDns(base.views.dnsToken),
     world: base.world,
     metrics: base.metrics,
     log: base.log.child('dns'),

@@ -88,6 +88,7 @@ export function createLocalServicesActor(given: LocalServicesDeps) {
         deps.remember(context);
         deps.post.send('local-view', { type: 'local-view.changed', view });
         deps.post.send('checks', { type: 'local-view.changed', view });
+        deps.post.send('own-sidecars', { type: 'local-view.changed', view });
       },
       commit: (_, { view, reply }) => answerAfter(store.save(view), reply),
       keep: (_, { view }) => {

@@ -63,6 +63,12 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
     snapshots: rpc.snapshots,
     agent: createAgentFacts({ ...control, base, rpc: caller, events, self }),
     local: local.services,
+    sidecars: {
+      world,
+      bindAddress: plan.addresses.bind,
+      ports: plan.ports.sidecar,
+      states: () => base.views.sidecars,
+    },
     cache: new AgentCache(world.clock, base.fetches),
     clock: world.clock,
     random: world.random,

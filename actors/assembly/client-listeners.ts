@@ -7,13 +7,16 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { dnsSettings } from '../../src/api/dns/settings.ts';
 import type { HttpContext } from '../../src/api/http/context.ts';
 import { askOwnApi } from '../../src/api/http/own-api.ts';
+import { HTTP_ROUTE_TABLE } from '../../src/api/http/routes.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { EndpointDeps } from '../../src/server/endpoints/index.ts';
 import { dnsContext, dnsListener } from '../agent/dns-listener.ts';
+import { dnsTokenSpecs } from '../agent/dns-token.ts';
 import { openHttpListener } from '../agent/http-listener.ts';
 import { listenersSpec } from '../agent/listeners.ts';
 import { metricsSenderSpecs } from '../agent/metrics-sender.ts';
 import { watchesSpec } from '../agent/watches.ts';
+import { ownSidecarsSpec } from '../mesh/own-sidecars.ts';
 import type { Foundation } from './foundation.ts';
 
 /** Rejects when an address or port cannot be bound. `endpoints` is given on servers only. */
@@ -23,10 +26,12 @@ export async function agentListeners(
   endpoints: EndpointDeps | undefined,
 ): Promise<readonly ChildSpec[]> {
   const { plan, world, log, metrics } = base;
+  const api = { table: HTTP_ROUTE_TABLE, context };
   const watches = watchesSpec(
     {
       world,
-      ask: (target, token, signal) => askOwnApi(context, target, token, signal),
+      ask: (target, token, signal) =>
+        askOwnApi(api, { method: 'GET', path: target }, token, signal),
       log: log.child('watch'),
     },
     plan.definitions.watches,
@@ -36,6 +41,8 @@ export async function agentListeners(
     await httpListener(base, context),
     ...(await dnsListener(base, context, endpoints?.store)),
     ...(await proxyListener(base, context, endpoints)),
+    ...dnsTokenSpecs(base, context),
+    ownSidecarsSpec(base, api),
     watches,
     ...metricsSenderSpecs({
       targets: plan.telemetry.targets,

@@ -5,6 +5,7 @@ import type { AgentPlan } from '../../src/config/plan.ts';
 import type { Fault } from '../../src/federation/diagnosis/fault.types.ts';
 import type { LinksView } from '../../src/federation/links/view.ts';
 import type { PrimaryConflict } from '../../src/federation/replication/conflict.ts';
+import type { SidecarState } from '../../src/mesh/own/registrations.ts';
 import type { CoordinatesView, MembersView } from '../../src/model/member.ts';
 import type { AutopilotState } from '../../src/model/operator.ts';
 
@@ -23,6 +24,10 @@ export interface AgentViews {
   readonly reloadedDns: AgentPlan['dns'] | undefined;
   /** `local-view`: the agent's own services and checks. */
   readonly local: LocalView;
+  /** `own-sidecars`: by the IDs of their registrations. */
+  readonly sidecars: ReadonlyMap<string, SidecarState>;
+  /** `dns-token`: empty until the servers have sent one. */
+  readonly dnsToken: string;
   /** `links`: the links to other datacenters. */
   readonly links: LinksView;
   /** `retry-join.wan`: why the primary has refused this datacenter's name. */
@@ -51,6 +56,8 @@ export const INITIAL_VIEWS: AgentViews = {
   reloadedMeta: undefined,
   reloadedDns: undefined,
   local: EMPTY_LOCAL_VIEW,
+  sidecars: new Map(),
+  dnsToken: '',
   links: new Map(),
   nameRefusal: null,
   federationStatesSupported: false,

@@ -3,6 +3,7 @@
 import { type AnyActorRef, type AnyEventObject, fromCallback } from 'xstate';
 import { type ConnectProxyEvent, connectProxyMachine } from '../../machines/mesh/connect-proxy.ts';
 import type { Post } from '../../machines/routes.ts';
+import { reportTraffic } from '../../src/federation/gateway/traffic.ts';
 import type { ProxyAgentClient } from '../../src/mesh/proxy/agent-client.ts';
 import type { OpenListener } from '../../src/mesh/proxy/listeners.ts';
 import { envoyEntries } from '../../src/mesh/proxy/needs-envoy.ts';
@@ -54,6 +55,12 @@ export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectP
           sendBack({ type: 'identity.read', identity }),
         ),
       ),
+      traffic: fromCallback<AnyEventObject, ProxySettings>(({ input: { service, listeners } }) => {
+        const report = { Service: service, ID: `${listeners[0]?.at.port ?? 0}` };
+        return reportTraffic(world.clock, proxy.traffic, (Calls) =>
+          agent.send('PUT /v1/internal/traffic', {}, { ...report, Calls }),
+        );
+      }),
     },
     actions: {
       useIdentity: (_, { identity }) => {

@@ -46,6 +46,8 @@ const s = setup({
     settings: fromCallback(() => {}),
     /** Reports certificate and roots for a service at once and after each change. */
     identity: fromCallback<AnyEventObject, { readonly service: string }>(() => {}),
+    /** Reports the counts of its calls to the agent. */
+    traffic: fromCallback<AnyEventObject, ProxySettings>(() => {}),
   },
   actions: {
     useIdentity: (_, _params: IdentityRead) => {},
@@ -95,10 +97,10 @@ export const connectProxyMachine = s.createMachine({
       states: {
         unconfigured: { on: { 'settings.read': { target: 'configured', actions: keepSettings } } },
         configured: {
-          invoke: {
-            src: 'identity',
-            input: ({ context }) => ({ service: context.settings.service }),
-          },
+          invoke: [
+            { src: 'identity', input: ({ context }) => ({ service: context.settings.service }) },
+            { src: 'traffic', input: ({ context }) => context.settings },
+          ],
           exit: 'close',
           initial: 'unidentified',
           on: {

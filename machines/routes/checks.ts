@@ -33,4 +33,22 @@ export const CHECKS_ROUTES = [
     to: 'local-services',
     why: 'a service whose check stays critical is deregistered',
   },
+  {
+    from: 'local-services',
+    type: 'local-view.changed',
+    to: 'own-sidecars',
+    why: 'the sidecars of expose and reach to run, and their tokens',
+  },
+  {
+    from: 'own-sidecars',
+    type: 'local-proxy.listens',
+    to: 'checks',
+    why: 'the checks of the sidecar run now instead of at their next interval',
+  },
+  {
+    from: 'own-sidecars',
+    type: 'local-service.register',
+    to: 'local-services',
+    why: 'a sidecar has a new token in place of a deleted one',
+  },
 ] as const satisfies readonly RouteShape[];

@@ -76,9 +76,9 @@ export class AgentTokens {
     return this.secret('agent') || this.secret('default');
   }
 
-  /** The token for queries of DNS clients. */
-  forDns(): string {
-    return this.secret('dns') || this.secret('default');
+  /** The token for queries of DNS clients. `fetched`: the one that the servers have made for this. */
+  forDns(fetched = ''): string {
+    return this.secret('dns') || fetched || this.secret('default');
   }
 
   /** The token for services and checks that were registered without one. */

@@ -17,8 +17,11 @@ export interface Invocation {
   readonly flags: Flags;
   readonly terminal: Terminal;
   readonly disk: Disk;
-  /** `named`: never the token of the data directory. `none`: no token at all. */
-  readonly token?: 'named' | 'none';
+  /**
+   * `named`: never the token of the data directory. `none`: no token at all. `host`: on a node
+   * without a management token, the one with which the node itself works.
+   */
+  readonly token?: 'named' | 'none' | 'host';
 }
 
 export interface Connection {
@@ -69,6 +72,14 @@ export async function connectionOf(invocation: Invocation): Promise<Connection> 
   }
   const agent = `Used the agent of ${directory}, at ${url},`;
   if (token) return { url, token, origin: `${agent} with the token that you have named.` };
+  if (
+    token === undefined &&
+    invocation.token === 'host' &&
+    node.token === '' &&
+    node.ownToken !== ''
+  ) {
+    return { url, token: node.ownToken, origin: `${agent} with the token of that node.` };
+  }
   if (token !== undefined || invocation.token === 'named' || node.token === '') {
     return { url, token: '', origin: `${agent} without a token.` };
   }
@@ -80,15 +91,19 @@ interface StartedNode {
   readonly tokenFile: string;
   /** '' on an invited node. */
   readonly token: string;
+  /** Whoever reads the directory has it anyway. That of a server can create every other token. */
+  readonly ownToken: string;
 }
 
 async function nodeIn(disk: Disk, directory: string): Promise<StartedNode | undefined> {
   const read = async (path: string) => ((await disk.exists(path)) ? readText(disk, path) : '');
   const record = await read(`${directory}/${NODE_FILES.record[0]}`);
-  const api: unknown = record && JSON.parse(record).api;
+  const fields: Readonly<Record<string, unknown>> = record ? JSON.parse(record) : {};
+  const { api, replicationToken, agentToken } = fields;
   if (typeof api !== 'string' || api === '') return undefined;
   const tokenFile = `${directory}/${NODE_FILES.managementToken[0]}`;
-  return { api, tokenFile, token: (await read(tokenFile))?.trim() ?? '' };
+  const ownToken = String(replicationToken || agentToken || '');
+  return { api, tokenFile, ownToken, token: (await read(tokenFile))?.trim() ?? '' };
 }
 
 /**

@@ -74,7 +74,10 @@ function pathTo(target: DiscoveryTarget, known: Known, own: string): FailoverPat
   if (hops === undefined) return undefined;
   // The health of a gateway does not reflect that of the service behind it.
   const serves = instances.some((one) => weightOf(one, onlyPassing) > 0);
+  return serves ? gatewayPath(hops) : { hops, onlyPassing: false, usable: 'none' };
+}
+
+export function gatewayPath(hops: readonly ServiceInstance[]): FailoverPath {
   // The checks of a working gateway are critical for a while after its agent has started.
-  const usable = hops.some(isHealthy) ? 'healthy' : 'all';
-  return { hops, onlyPassing: false, usable: serves ? usable : 'none' };
+  return { hops, onlyPassing: false, usable: hops.some(isHealthy) ? 'healthy' : 'all' };
 }

@@ -116,6 +116,8 @@ export interface LocalService {
   readonly token: string;
   /** The latest central settings from the servers, for a proxy; see `effectiveService`. */
   readonly central?: CentralSettings;
+  /** Set by `expose` and `reach`. No other registration can make the agent open a port. */
+  readonly runBy?: 'agent';
 }
 
 /** A service to register, with its checks and its sidecar proxy. */

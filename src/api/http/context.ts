@@ -1,11 +1,13 @@
 /** What handlers can use. */
 
+import type { PortRange } from '../../agent/local/definitions.ts';
+import type { SidecarState } from '../../mesh/own/registrations.ts';
 import type { IntentionPolicy } from '../../model/intention-default.ts';
 import type { RpcCaller } from '../../rpc/method.ts';
 import type { SnapshotCaller } from '../../rpc/snapshots.ts';
 import type { QueryTimes } from '../../state/store/blocking-query.ts';
 import type { Metrics } from '../../world/metrics/metrics.ts';
-import type { Clock, Random } from '../../world/world.ts';
+import type { Clock, Random, World } from '../../world/world.ts';
 import type { HttpAcls } from './acls.ts';
 import type { AgentCache } from './agent-cache.ts';
 import type { AgentFacts } from './agent-facts.ts';
@@ -22,11 +24,21 @@ export interface ReadSettings {
   readonly remoteAddresses: 'wan' | 'lan';
 }
 
+/** About the sidecars that the agent runs itself. */
+export interface OwnSidecars {
+  readonly world: Pick<World, 'network' | 'clock' | 'random'>;
+  readonly bindAddress: string;
+  readonly ports: PortRange | null;
+  states(): ReadonlyMap<string, SidecarState>;
+}
+
 export interface HttpContext {
   readonly rpc: RpcCaller;
   readonly snapshots: SnapshotCaller;
   readonly agent: AgentFacts;
   readonly local: LocalServices;
+  /** Absent while a request is only simulated. */
+  readonly sidecars?: OwnSidecars | undefined;
   /** Absent: ACLs are disabled, and every request is allowed. */
   readonly acls?: HttpAcls;
   /** `default_intention_policy`, if it is set. */

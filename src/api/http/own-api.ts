@@ -1,36 +1,49 @@
 /** Calls this agent's own API without a socket, so that no listener is needed. */
 
+import {
+  type HttpClient,
+  type HttpRequest,
+  UnexpectedStatusError,
+} from '../../wire/http/client.ts';
 import type { HttpContext } from './context.ts';
-import { HTTP_ROUTE_TABLE } from './routes.ts';
+import type { RouteTable } from './router.ts';
 import { serveRequest } from './serve.ts';
 
 export interface OwnAnswer {
   readonly status: number;
   /** Names in lower case. */
   readonly headers: Readonly<Record<string, string>>;
-  readonly body: Uint8Array;
+  readonly body: Buffer;
 }
 
-/** Sends a GET. Rejects when the response cannot be completed. */
+export interface OwnApi {
+  readonly table: RouteTable<HttpContext>;
+  readonly context: HttpContext;
+}
+
+/** Rejects when the response cannot be completed. */
 export async function askOwnApi(
-  context: HttpContext,
-  target: string,
+  { table, context }: OwnApi,
+  { method, path, body: content = '' }: HttpRequest,
   token: string,
   signal: AbortSignal,
 ): Promise<OwnAnswer> {
+  const body = Buffer.from(content);
   const answer = await serveRequest(
     {
-      method: 'GET',
-      target,
+      method,
+      target: path,
       headers: token === '' ? {} : { 'x-consul-token': token },
       remoteAddress: '',
       signal,
       closing: signal,
-      contentLength: 0,
-      body: async () => Buffer.alloc(0),
-      chunks: async function* () {},
+      contentLength: body.length,
+      body: async () => body,
+      chunks: async function* () {
+        yield body;
+      },
     },
-    HTTP_ROUTE_TABLE,
+    table,
     context,
     { aclDefaultPolicy: 'allow' },
   );
@@ -44,5 +57,36 @@ export async function askOwnApi(
     status: answer.status,
     headers: Object.fromEntries(headers) as Record<string, string>,
     body: Buffer.concat(chunks),
+  };
+}
+
+/** For code that is written as a client of an agent. */
+export function ownApiClient(api: OwnApi, token: string): Pick<HttpClient, 'expectOk'> {
+  const { clock } = api.context;
+  return {
+    expectOk: (request) =>
+      new Promise((resolve, reject) => {
+        const { signal, timeoutMs } = request;
+        const over = new AbortController();
+        const end = (why: string) => (): void => {
+          reject(new Error(why));
+          over.abort();
+        };
+        const cancel = end('the request was cancelled');
+        if (signal?.aborted) return cancel();
+        signal?.addEventListener('abort', cancel, { once: true });
+        const late = end(`no answer in ${timeoutMs} ms`);
+        const timer = timeoutMs === undefined ? undefined : clock.setTimeout(late, timeoutMs);
+        askOwnApi(api, request, token, over.signal)
+          .then((answer) => {
+            if (answer.status >= 200 && answer.status <= 299) return resolve(answer);
+            throw new UnexpectedStatusError(answer.status, answer.body.toString('utf8'));
+          })
+          .catch(reject)
+          .finally(() => {
+            if (timer !== undefined) clock.clearTimeout(timer);
+            signal?.removeEventListener('abort', cancel);
+          });
+      }),
   };
 }

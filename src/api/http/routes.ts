@@ -28,6 +28,7 @@ import { FEDERATION_EXPLAIN_ROUTES } from './handlers/federation-explain.ts';
 import { FEDERATION_STATE_ROUTES } from './handlers/federation-states.ts';
 import { FEDERATION_STATUS_ROUTES } from './handlers/federation-status.ts';
 import { HEALTH_ROUTES } from './handlers/health.ts';
+import { HOST_PERMIT_ROUTES } from './handlers/host-permits.ts';
 import { INTENTION_ROUTES } from './handlers/intentions.ts';
 import { INTERNAL_UI_ROUTES } from './handlers/internal-ui.ts';
 import { INTERNAL_UI_SERVICE_ROUTES } from './handlers/internal-ui-services.ts';
@@ -40,12 +41,14 @@ import { MEMBERSHIP_ROUTES } from './handlers/membership.ts';
 import { ONE_TIME_CODE_ROUTES } from './handlers/one-time-code.ts';
 import { openApiRoutes } from './handlers/openapi.ts';
 import { OPERATOR_ROUTES } from './handlers/operator.ts';
+import { ownSidecarRoutes } from './handlers/own-sidecars.ts';
 import { PEERING_ROUTES } from './handlers/peering.ts';
 import { PREPARED_QUERY_ROUTES } from './handlers/prepared-query.ts';
 import { PRIMARY_JOIN_ROUTES } from './handlers/primary-join.ts';
 import { SESSION_ROUTES } from './handlers/session.ts';
 import { SNAPSHOT_ROUTES } from './handlers/snapshot.ts';
 import { STATUS_ROUTES } from './handlers/status.ts';
+import { TRAFFIC_ROUTES } from './handlers/traffic.ts';
 import { TXN_ROUTES } from './handlers/txn.ts';
 import { VIRTUAL_IP_ROUTES } from './handlers/virtual-ip.ts';
 import type { ApiRoute } from './operation.ts';
@@ -99,6 +102,9 @@ export const API_ROUTES: readonly ApiRoute[] = [
   ...VIRTUAL_IP_ROUTES,
   ...INTENTION_ROUTES,
   ...DISCOVERY_CHAIN_ROUTES,
+  ...ownSidecarRoutes(() => HTTP_ROUTE_TABLE),
+  ...HOST_PERMIT_ROUTES,
+  ...TRAFFIC_ROUTES,
   ...openApiRoutes(() => API_ROUTES),
   ...LACKING_ROUTES,
 ];

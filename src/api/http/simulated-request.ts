@@ -132,6 +132,7 @@ function staged(context: HttpContext, judge: Judge, may: Authorizer, judged: Jud
   return {
     ...context,
     rpc,
+    sidecars: undefined,
     // A cache of its own: the agent's cache would keep the empty responses.
     cache: new AgentCache(context.clock),
     acls: {

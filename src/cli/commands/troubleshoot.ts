@@ -1,6 +1,7 @@
 /**
- * `troubleshoot`: finds out why a service does not reach another one. `ports` tries the ports of a
- * server; `upstreams` and `proxy` read the administration interface of a sidecar's Envoy.
+ * `troubleshoot`: finds out why a service does not reach another one. `call` tries a call,
+ * `ports` the ports of a server;
+ * `upstreams` and `proxy` read the administration interface of a sidecar's Envoy.
  */
 
 import { textOf } from '../../base/errors/text.ts';
@@ -25,6 +26,7 @@ import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, DATACENTER_FLAGS } from '../agent-api.ts';
 import { columns } from '../columns.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
+import { troubleshootCallCommand } from './troubleshoot-call.ts';
 import { troubleshootPortsCommand } from './troubleshoot-ports.ts';
 
 const DEFAULT_ADMIN = 'localhost:19000';
@@ -45,7 +47,12 @@ const ENVOY_FLAGS: readonly FlagSpec[] = [
 ];
 
 export function troubleshootCommands(world: World): readonly Command[] {
-  return [troubleshootPortsCommand(world), upstreamsCommand(), proxyCommand(world)];
+  return [
+    troubleshootCallCommand(world.disk),
+    troubleshootPortsCommand(world),
+    upstreamsCommand(),
+    proxyCommand(world),
+  ];
 }
 
 type ReadEnvoy = (path: string) => Promise<unknown>;

@@ -48,6 +48,11 @@ export const FEDERATION_FLAGS: readonly FlagSpec[] = [
     help: 'Name of the node in a federation; by default that of the host.',
   },
   {
+    name: 'dns',
+    kind: 'bool',
+    help: 'Let DNS on this host answer for all services and nodes. Give it at each start.',
+  },
+  {
     name: 'config-file',
     kind: 'list',
     help: 'File with more settings for a node of a federation. May be repeated.',

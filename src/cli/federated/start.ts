@@ -65,7 +65,7 @@ async function run(
   const sources = {
     paths: flags.list('config-file'),
     defaults: new Map<string, unknown>([['log_level', output === 'terminal' ? 'warn' : 'info']]),
-    flags: order.logging,
+    flags: withDns(order.logging, flags),
   };
   const load = () => loadNodePlan(settings, sources, world);
   const loaded = await load();
@@ -123,6 +123,12 @@ async function run(
   }).finally(quiet.end);
   const failure = await beside;
   if (failure !== undefined) throw failure;
+}
+
+function withDns(settings: Fragment, flags: Order['flags']): Fragment {
+  return flags.has('dns')
+    ? new Map(settings).set('acl.fetch_dns_token', flags.bool('dns'))
+    : settings;
 }
 
 async function gatewayOf(world: World, plan: AgentPlan, { record }: ManagedNode) {

@@ -67,6 +67,14 @@ export const ACL_KEYS = {
     ),
     { plan: 'acls.tokenReplication', debug: 'ACLTokenReplication' },
   ),
+  'acl.fetch_dns_token': bool(
+    false,
+    atStart(
+      'actors/agent/dns-token.ts',
+      'under `start`: DNS answers with a token that reads all services and nodes (`start -dns`)',
+    ),
+    { plan: 'acls.fetchesDnsToken' },
+  ),
   'acl.enable_token_persistence': bool(
     false,
     atStart(

@@ -5,6 +5,7 @@
  */
 
 import type { ACLPolicy, ACLToken } from '../../model/acl.ts';
+import { hostUseOf } from '../../model/host-access.ts';
 import { policies } from '../../state/store/read/acl.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { charterIn } from '../charter/charter.ts';
@@ -81,7 +82,8 @@ export function tokenDescription(datacenter: string, use: TokenUse): string {
 export function datacenterOfToken({
   Description,
 }: Pick<ACLToken, 'Description'>): string | undefined {
-  return /^Datacenter (\S+): (?:gateway|replication|agent \S+)$/.exec(Description)?.[1];
+  const managed = /^Datacenter (\S+): (?:gateway|replication|agent \S+)$/.exec(Description);
+  return managed?.[1] ?? hostUseOf(Description)?.Datacenter;
 }
 
 export function isTokenOf(datacenter: string, token: Pick<ACLToken, 'Description'>): boolean {

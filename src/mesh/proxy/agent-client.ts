@@ -107,6 +107,19 @@ export class ProxyAgentClient extends AgentHttp {
     };
   }
 
+  /** Reads it once. */
+  async identity(service: string): Promise<ProxyIdentity> {
+    const leaf = leafAnswer.parse(
+      await this.send('GET /v1/agent/connect/ca/leaf/{service}', { service }),
+    );
+    const { Roots } = rootsAnswer.parse(await this.send('GET /v1/agent/connect/ca/roots', {}));
+    return {
+      leaf: { certPem: leaf.CertPEM, keyPem: leaf.PrivateKeyPEM },
+      rootsPem: Roots.map(({ RootCert }) => RootCert),
+      datacenter: readIdentity(leaf.ServiceURI)?.datacenter ?? '',
+    };
+  }
+
   /** Whether the owner of a certificate may connect to `service`. */
   async authorize(service: string, uri: string, serialNumber: string): Promise<Decision> {
     const question = { Target: service, ClientCertURI: uri, ClientCertSerial: serialNumber };

@@ -5,6 +5,8 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
+import { countRefusal, type Tally, type TrafficCounts } from '../../federation/gateway/traffic.ts';
+import { readIdentity } from '../../model/ca/identity.ts';
 import { TlsError } from '../../world/errors.ts';
 import { discard } from '../../world/join.ts';
 import type { Joined } from '../../world/join-types.ts';
@@ -24,6 +26,7 @@ export interface ConnectionsOptions {
   readonly log: Log;
   readonly agent: Pick<ProxyAgentClient, 'authorize'>;
   readonly dialer: Pick<UpstreamDialer, 'dial'>;
+  readonly traffic: TrafficCounts;
 }
 
 /** The two streams of one proxied connection: that of the client, and that to the service. */
@@ -56,7 +59,7 @@ export class ProxyConnections {
         listener.kind === 'inbound'
           ? await this.#inbound(stream, service, identity, listener)
           : await this.#outbound(stream, identity, listener);
-      if (era === this.#era) this.#join(pair);
+      if (era === this.#era) this.#join(pair, listener);
       else for (const one of pair) discard(one);
     } catch (error) {
       // TCP checks connect and disconnect at intervals.
@@ -79,10 +82,29 @@ export class ProxyConnections {
     for (const one of [...this.#open]) one.destroy();
   }
 
-  #join([near, far]: Pair): void {
-    const closed = (): void => void this.#open.delete(joined);
-    const joined = this.#options.world.network.join(near, far, { ...UNCOUNTED, closed });
+  #join([near, far]: Pair, { kind }: ListenerSettings): void {
+    const tally = kind === 'inbound' ? this.#tally('service', near) : this.#tally('caller', far);
+    tally.Connections += 1;
+    tally.Open += 1;
+    const joined = this.#options.world.network.join(near, far, {
+      forward: (bytes) => {
+        tally.BytesSent += bytes;
+      },
+      backward: (bytes) => {
+        tally.BytesReceived += bytes;
+      },
+      closed: () => {
+        tally.Open -= 1;
+        this.#open.delete(joined);
+      },
+    });
     this.#open.add(joined);
+  }
+
+  /** By the certificate of the other proxy. */
+  #tally(seenBy: 'caller' | 'service', { tls }: ByteStream): Tally {
+    const other = readIdentity(tls?.peer?.uris?.[0] ?? '');
+    return this.#options.traffic.of(seenBy, other?.name ?? '', other?.datacenter ?? '');
   }
 
   async #inbound(
@@ -111,6 +133,7 @@ export class ProxyConnections {
         await world.network.connectTcp({ ...to, timeoutMs: connectTimeoutMs, use: 'join-tls' }),
       ];
     } catch (error) {
+      countRefusal(this.#tally('service', near), textOf(error).replace(/^\S+ is denied/, 'denied'));
       discard(near);
       throw error;
     }
@@ -124,6 +147,8 @@ export class ProxyConnections {
     try {
       return [near, await this.#options.dialer.dial(upstream, identity)];
     } catch (error) {
+      const datacenter = upstream.datacenter || (upstream.nearest ? '' : identity.datacenter);
+      countRefusal(this.#options.traffic.of('caller', upstream.name, datacenter), textOf(error));
       discard(near);
       throw error;
     }
@@ -137,8 +162,6 @@ export interface Acceptance {
   readonly identity: ProxyIdentity;
   readonly listener: ListenerSettings;
 }
-
-const UNCOUNTED = { forward: () => {}, backward: () => {} } as const;
 
 /** `0a:1b`, as Consul writes serial numbers. */
 function colonHex(hex: string): string {

@@ -16,6 +16,7 @@ import {
   type FailoverPath,
   failoverPaths,
   gatewayDatacenter,
+  gatewayPath,
   usableHops,
 } from '../failover-paths.ts';
 import type { QueryUpstream, ServiceUpstream, UpstreamState } from '../xds/sidecar/state.ts';
@@ -36,6 +37,9 @@ export interface Destination {
   /** Of a resolver that a config entry defines. */
   readonly connectTimeoutMs?: number;
   readonly isLocal: boolean;
+  readonly throughGateways?: boolean;
+  /** The link to its datacenter is down: the hops are the last known ones. */
+  readonly isCutOff?: boolean;
   /** Why there is no hop. */
   readonly lack: string;
 }
@@ -72,6 +76,8 @@ function chainDestinations(
       serverName: target.SNI,
       ...(!resolver.Default && { connectTimeoutMs: resolver.ConnectTimeout / NS_PER_MS }),
       isLocal: target.Datacenter === own,
+      ...(gatewayDatacenter(target, own) !== undefined && { throughGateways: true }),
+      ...(upstream.cutOff?.has(target.ID) && { isCutOff: true }),
       lack: lackOf(target, way, own),
     };
   });
@@ -104,7 +110,13 @@ function lackOf(target: DiscoveryTarget, way: FailoverPath | undefined, own: str
   return `no mesh gateway of ${through} is known: start one, and let the token read it and its node`;
 }
 
-function queryDestination({ instances }: QueryUpstream, own: string): Destination {
+function queryDestination({ instances, remote }: QueryUpstream, own: string): Destination {
+  if (remote?.gateways !== undefined) {
+    const { Datacenter: datacenter, Service: service, SNI: serverName } = remote.target;
+    const gateways = usableHops(gatewayPath(remote.gateways));
+    const hops = gateways.map((one) => ({ ...placeOf(one, own), datacenter, service }));
+    return { hops, serverName, isLocal: false, lack: `no mesh gateway leads to ${datacenter}` };
+  }
   const hops = instances
     .filter((one) => weightOf(one, false) > 0)
     .map((one) => ({

@@ -12,6 +12,7 @@ import { discard } from '../../world/join.ts';
 import type { ByteStream, World } from '../../world/world.ts';
 import type { ProxyIdentity } from './agent-client.ts';
 import type { Destination, Hop } from './destinations.ts';
+import { NearestUpstream } from './nearest.ts';
 import type { UpstreamSettings } from './settings.ts';
 import { ProxyUpstream } from './upstream.ts';
 
@@ -37,6 +38,7 @@ export class UpstreamDialer {
   readonly #options: DialerOptions;
   readonly #candidates = new Candidates();
   readonly #upstreams = new WeakMap<UpstreamSettings, ProxyUpstream>();
+  readonly #nearest = new WeakMap<UpstreamSettings, NearestUpstream>();
 
   constructor(options: DialerOptions) {
     this.#options = options;
@@ -52,7 +54,33 @@ export class UpstreamDialer {
     return upstream;
   }
 
-  async dial(settings: UpstreamSettings, identity: ProxyIdentity): Promise<ByteStream> {
+  dial(settings: UpstreamSettings, identity: ProxyIdentity): Promise<ByteStream> {
+    return settings.nearest
+      ? this.#dialNearest(settings, identity)
+      : this.#dialIn(settings, identity);
+  }
+
+  async #dialNearest(settings: UpstreamSettings, identity: ProxyIdentity): Promise<ByteStream> {
+    const { agent, world } = this.#options;
+    const upstream = (place: UpstreamSettings) => this.upstream(place, identity);
+    const deps = { agent, clock: world.clock, own: identity.datacenter, upstream };
+    const nearest = this.#nearest.get(settings) ?? new NearestUpstream(deps, settings);
+    this.#nearest.set(settings, nearest);
+    const failures: string[] = [];
+    for await (const place of nearest.candidates(world.random.float())) {
+      try {
+        const far = await this.#dialIn(place, identity);
+        nearest.succeeded(place);
+        return far;
+      } catch (error) {
+        failures.push(`${place.datacenter}: ${textOf(error)}`);
+      }
+    }
+    const none = ['no datacenter has a healthy instance that can be reached', ...nearest.problems];
+    throw new Error((failures.length > 0 ? failures : none).join('; '));
+  }
+
+  async #dialIn(settings: UpstreamSettings, identity: ProxyIdentity): Promise<ByteStream> {
     const upstream = this.upstream(settings, identity);
     const share = this.#options.world.random.float();
     const dial: Dial = { settings, identity, tried: new Set(), problems: [] };

@@ -1,5 +1,6 @@
 /** A built-in sidecar proxy: its listeners, their connections, and the identity that they use. */
 
+import { TrafficCounts } from '../../federation/gateway/traffic.ts';
 import type { ProxyIdentity } from './agent-client.ts';
 import { type ConnectionsOptions, ProxyConnections } from './connections.ts';
 import { type DialerOptions, UpstreamDialer } from './dialer.ts';
@@ -7,15 +8,20 @@ import { type OpenedListeners, ProxyListeners } from './listeners.ts';
 import type { ProxySettings } from './settings.ts';
 
 export class ConnectProxy {
+  readonly traffic = new TrafficCounts();
   readonly #connections: ProxyConnections;
   readonly #dialer: UpstreamDialer;
   readonly #listeners: ProxyListeners;
   #identity: ProxyIdentity | undefined;
   #service = '';
 
-  constructor(options: Omit<ConnectionsOptions, 'dialer'> & DialerOptions) {
+  constructor(options: Omit<ConnectionsOptions, 'dialer' | 'traffic'> & DialerOptions) {
     this.#dialer = new UpstreamDialer(options);
-    this.#connections = new ProxyConnections({ ...options, dialer: this.#dialer });
+    this.#connections = new ProxyConnections({
+      ...options,
+      dialer: this.#dialer,
+      traffic: this.traffic,
+    });
     this.#listeners = new ProxyListeners(options.world.network, (stream, listener) => {
       const identity = this.#identity;
       if (identity === undefined) stream.destroy();
@@ -35,7 +41,11 @@ export class ConnectProxy {
     const identity = this.#identity;
     // Upstreams are read at once, so that they can be reached even if the agent stops.
     for (const { settings } of opened.open) {
-      if (identity && settings.kind === 'upstream') this.#dialer.upstream(settings, identity);
+      if (identity === undefined || settings.kind !== 'upstream') continue;
+      if (!settings.nearest) this.#dialer.upstream(settings, identity);
+      // The catalog has no upstreams of `reach`: they are shown by their counts, also before a call.
+      if (settings.nearest !== undefined)
+        this.traffic.of('caller', settings.name, settings.datacenter);
     }
     return opened;
   }

@@ -34,6 +34,8 @@ export interface UpstreamSettings {
   readonly name: string;
   /** '' = the agent's own. */
   readonly datacenter: string;
+  /** In place of `datacenter`: the nearest one that has a healthy instance. */
+  readonly nearest?: boolean;
   /** These replace the settings of the discovery chain. */
   readonly gatewayMode?: string;
   readonly protocol?: string;

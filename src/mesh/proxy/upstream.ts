@@ -57,6 +57,11 @@ export class ProxyUpstream {
     if (known[0]?.isLocal && known[0].hops.length > 0) return known;
     // The second call waits for the targets that a new chain has added.
     await Promise.all([farRead, far.refresh()]);
+    // The answer of a query in another datacenter adds a chain, and that adds its targets.
+    if (this.#watch.states()[0]?.kind === 'prepared query') {
+      await near.refresh();
+      await far.refresh();
+    }
     return this.#destinations(share);
   }
 

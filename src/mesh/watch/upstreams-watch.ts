@@ -4,7 +4,7 @@
  */
 
 import { NS_PER_MS } from '../../base/time.ts';
-import type { ServiceInstance } from '../../federation/gateway/instances.ts';
+import { type ServiceInstance, weightOf } from '../../federation/gateway/instances.ts';
 import type { Upstream } from '../../model/catalog.ts';
 import type {
   CompiledDiscoveryChain,
@@ -80,11 +80,19 @@ export class UpstreamsWatch {
   /** Replaces the watched upstreams. */
   follow(upstreams: readonly Upstream[]): void {
     this.#upstreams = upstreams;
-    const ids = new Set(upstreams.map(upstreamId));
+    this.#followChains();
+    for (const upstream of this.#upstreams) {
+      if (isQuery(upstream.DestinationType)) this.#followQuery(upstream);
+    }
+  }
+
+  #followChains(): void {
+    const chains = this.#upstreams.flatMap((upstream) => {
+      const called = isQuery(upstream.DestinationType) ? this.#remoteAnswer(upstream) : upstream;
+      return called ? { id: upstreamId(upstream), request: this.#chainRequest(called) } : [];
+    });
+    const ids = new Set(chains.map(({ id }) => id));
     for (const id of this.#chains.keys()) if (!ids.has(id)) this.#chains.delete(id);
-    const chains = this.#upstreams
-      .filter(({ DestinationType }) => !isQuery(DestinationType))
-      .map((upstream) => ({ id: upstreamId(upstream), request: this.#chainRequest(upstream) }));
     const keyOf = ({ id, request }: (typeof chains)[number]) => `${id} ${JSON.stringify(request)}`;
     this.#reads.keepOnly('chain', chains.map(keyOf));
     for (const chain of chains) {
@@ -95,9 +103,30 @@ export class UpstreamsWatch {
       });
     }
     this.#followTargets();
-    for (const upstream of this.#upstreams) {
-      if (isQuery(upstream.DestinationType)) this.#followQuery(upstream);
-    }
+  }
+
+  /** The service that a query has found in another datacenter. Its chain names the gateways. */
+  #remoteAnswer(query: Upstream): Upstream | undefined {
+    const [found, other] = this.#queries.get(upstreamId(query))?.services ?? [];
+    if (!found || other || found.datacenter === this.#source.datacenter) return undefined;
+    return { ...query, DestinationName: found.name, Datacenter: found.datacenter };
+  }
+
+  #remoteOf(query: Upstream, found: Instances): Pick<QueryUpstream, 'remote'> {
+    const called = this.#remoteAnswer(query);
+    const target = Object.values(this.#chains.get(upstreamId(query))?.Targets ?? {}).find(
+      (one) => one.Service === called?.DestinationName && one.Datacenter === called.Datacenter,
+    );
+    const through = target && gatewayDatacenter(target, this.#source.datacenter);
+    if (target === undefined || through === undefined) return {};
+    const keys = new Set(found.map(instanceKey));
+    const takesAll = this.#instances
+      .get(instancesKey(target))
+      ?.instances?.every(
+        (one) => keys.has(instanceKey(one)) || weightOf(one, target.Subset.OnlyPassing) === 0,
+      );
+    const gateways = takesAll ? this.#gateways.get(through) : undefined;
+    return { remote: { target, ...(gateways && { gateways }) } };
   }
 
   /** Omits the upstreams whose chain has not arrived. */
@@ -153,6 +182,7 @@ export class UpstreamsWatch {
     const follow = this.#source.query(upstream.DestinationName, upstream.Datacenter || datacenter);
     this.#reads.begin(`query ${id}`, follow, (instances) => {
       this.#queries.set(id, queryAnswer(instances, datacenter));
+      this.#followChains();
     });
   }
 
@@ -174,6 +204,7 @@ export class UpstreamsWatch {
         query: upstream.DestinationName,
         datacenter,
         ...query,
+        ...this.#remoteOf(upstream, query.instances),
       };
     }
     const chain = this.#chains.get(id);
@@ -204,6 +235,10 @@ function instancesKey({ Service, Datacenter, Subset }: DiscoveryTarget): string 
   return JSON.stringify([Service, Datacenter, Subset.Filter]);
 }
 
+function instanceKey({ Node, Service }: ServiceInstance): string {
+  return `${Node.Node}/${Service.ID}`;
+}
+
 function queryAnswer(instances: Instances, own: string): Query {
   const services = new Map<string, Query['services'][number]>();
   for (const { Node, Service } of instances) {
@@ -213,7 +248,6 @@ function queryAnswer(instances: Instances, own: string): Query {
   }
   const sorted = [...services.entries()].sort(([a], [b]) => (a < b ? -1 : 1));
   // Servers shuffle each answer; in that order, the same endpoints would be sent again and again.
-  const keyOf = ({ Node, Service }: ServiceInstance): string => `${Node.Node}/${Service.ID}`;
-  const ordered = instances.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
+  const ordered = instances.toSorted((a, b) => (instanceKey(a) < instanceKey(b) ? -1 : 1));
   return { instances: ordered, services: sorted.map(([, service]) => service) };
 }

@@ -1,13 +1,14 @@
 /** `DiscoveryChain.Get` on a server. */
 
+import type { CompiledDiscoveryChain } from '../../model/discovery-chain.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import { DISCOVERY_CHAIN_GET } from '../../rpc/methods/discovery-chain.ts';
 import { discoveryChain } from '../../state/store/index.ts';
 import { requireConnect } from './connect-ca.ts';
-import type { Needs, ReadDeps } from './deps.ts';
+import type { InvitingFacts, Needs, ReadDeps } from './deps.ts';
 import { answerRead } from './read.ts';
 
-type ChainDeps = ReadDeps & Needs<'connect'>;
+type ChainDeps = ReadDeps & Needs<'connect'> & { readonly inviting?: InvitingFacts | undefined };
 
 export function discoveryChainEndpoints(deps: ChainDeps): readonly ServedMethod[] {
   return [
@@ -16,8 +17,18 @@ export function discoveryChainEndpoints(deps: ChainDeps): readonly ServedMethod[
       if (request.Name === '') throw new RpcError('Must provide service name');
       return answerRead(deps, request, origin, (reader) => {
         const { index, result } = discoveryChain(reader, request, deps.datacenter);
-        return { index, result: { Chain: result } };
+        const Chain = deps.inviting ? throughGateways(result, deps.datacenter) : result;
+        return { index, result: { Chain } };
       });
     }),
   ];
+}
+
+/** Under `start`, gateways are the only way between datacenters, so the default mode is `local`. */
+function throughGateways(chain: CompiledDiscoveryChain, own: string): CompiledDiscoveryChain {
+  const targets = Object.entries(chain.Targets ?? {}).map(([id, target]) => {
+    const isOpen = target.MeshGateway.Mode === '' && !target.External && target.Datacenter !== own;
+    return [id, isOpen ? { ...target, MeshGateway: { Mode: 'local' } } : target] as const;
+  });
+  return { ...chain, Targets: Object.fromEntries(targets) };
 }

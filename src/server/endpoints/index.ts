@@ -17,6 +17,7 @@ import { federationStateEndpoints } from './federation-state.ts';
 import { federationStatusEndpoints } from './federation-status.ts';
 import { gatewayAddressEndpoints } from './gateway-address.ts';
 import { healthEndpoints } from './health.ts';
+import { hostAccessEndpoints } from './host-access.ts';
 import { intentionEndpoints } from './intention.ts';
 import { coordinateEndpoints, internalEndpoints } from './internal.ts';
 import { invitationEndpoints } from './invitations.ts';
@@ -29,6 +30,7 @@ import { primaryJoinEndpoints } from './primary-join.ts';
 import { untilReadable } from './read.ts';
 import { sessionEndpoints } from './session.ts';
 import { statusEndpoints } from './status.ts';
+import { trafficEndpoints } from './traffic.ts';
 import { txnEndpoints } from './txn.ts';
 import { virtualAddressEndpoints } from './virtual-addresses.ts';
 
@@ -58,6 +60,8 @@ const GROUPS = [
   connectCaEndpoints,
   intentionEndpoints,
   discoveryChainEndpoints,
+  hostAccessEndpoints,
+  trafficEndpoints,
 ] as const;
 
 /** The needs of all groups together: for the code that builds a server, not for endpoints. */

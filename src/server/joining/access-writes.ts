@@ -84,7 +84,7 @@ async function writeToken(
   return (known ?? (await storedToken(deps, newToken(deps, view, wanted)))).SecretID;
 }
 
-async function writePolicy(deps: TokenDeps, content: PolicyContent): Promise<ACLPolicy> {
+export async function writePolicy(deps: TokenDeps, content: PolicyContent): Promise<ACLPolicy> {
   const ID = policyByName(deps.store.view(), content.Name).result?.ID ?? randomUuid(deps.random);
   const policy = ACLPolicy.of({ ...content, ID });
   const Policies = [{ ...policy, Hash: policyHash(policy) }];

@@ -62,6 +62,8 @@ export interface Operations {
   'POST /v1/agent/connect/authorize': { values: Record<string, never>; body: Schemas['ConnectAuthorizeRequestInput']; reply: Readonly<{ Authorized: boolean; Reason: string }> };
   'GET /v1/agent/connect/ca/leaf/{service}': { values: { service: string; index?: Whole; wait?: Text; cached?: Flag }; body: null; reply: Schemas['IssuedCert'] };
   'GET /v1/agent/connect/ca/roots': { values: { dc?: Text; index?: Whole; wait?: Text; cached?: Flag }; body: null; reply: Readonly<{ ActiveRootID: string; TrustDomain: string; Roots: readonly (Schemas['CARoot'])[] }> };
+  'PUT /v1/agent/expose/{service}': { values: { service: string }; body: Schemas['ExposureInput']; reply: Schemas['MadeSidecar'] };
+  'DELETE /v1/agent/expose/{service}': { values: { service: string }; body: null; reply: Readonly<{ Permit: string }> };
   'PUT /v1/agent/force-leave/{node}': { values: { node: string; prune?: Flag; wan?: Flag }; body: null; reply: null };
   'GET /v1/agent/health/service/id/{id}': { values: { id: string; format?: Text }; body: null; reply: Readonly<{ AggregatedStatus: string; Service: Schemas['AgentServiceOfAgent'] | null; Checks: readonly (Readonly<{ Node: string; CheckID: string; Name: string; Status: string; Notes: string; Output: string; ServiceID: string; ServiceName: string; ServiceTags: readonly (string)[] | null; Type: unknown; Interval?: string; Timeout?: string; ExposedPort?: number; Definition: unknown; CreateIndex: number; ModifyIndex: number }>)[] | null }> };
   'GET /v1/agent/health/service/name/{service}': { values: { service: string; format?: Text }; body: null; reply: readonly (Readonly<{ AggregatedStatus: string; Service: Schemas['AgentServiceOfAgent'] | null; Checks: readonly (Readonly<{ Node: string; CheckID: string; Name: string; Status: string; Notes: string; Output: string; ServiceID: string; ServiceName: string; ServiceTags: readonly (string)[] | null; Type: unknown; Interval?: string; Timeout?: string; ExposedPort?: number; Definition: unknown; CreateIndex: number; ModifyIndex: number }>)[] | null }>)[] };
@@ -73,6 +75,8 @@ export interface Operations {
   'GET /v1/agent/metrics': { values: { format?: Text }; body: null; reply: unknown };
   'GET /v1/agent/metrics/stream': { values: Record<string, never>; body: null; reply: null };
   'GET /v1/agent/monitor': { values: { loglevel?: Text; logjson?: Flag }; body: null; reply: null };
+  'PUT /v1/agent/reach/{port}': { values: { port: string }; body: Schemas['ReachInput']; reply: Schemas['MadeSidecar'] };
+  'DELETE /v1/agent/reach/{port}': { values: { port: string }; body: null; reply: Readonly<{ Permit: string }> };
   'PUT /v1/agent/reload': { values: Record<string, never>; body: null; reply: null };
   'GET /v1/agent/self': { values: Record<string, never>; body: null; reply: Readonly<{ Config: Readonly<{ Datacenter: string; NodeName: string; NodeID: string; Revision: string; Server: boolean; Version: string }>; DebugConfig: Readonly<Record<string, unknown>>; Coord: Readonly<{ Vec: readonly (number)[]; Error: number; Adjustment: number; Height: number }> | null; Member: Readonly<{ Name: string; Addr: string; Port: number; Tags: Readonly<Record<string, string>> | null; Status: number; ProtocolMin: number; ProtocolMax: number; ProtocolCur: number; DelegateMin: number; DelegateMax: number; DelegateCur: number }>; Stats: Readonly<Record<string, Readonly<Record<string, string>>>>; Meta: Readonly<Record<string, string>>; xDS?: unknown }> };
   'PUT /v1/agent/service/deregister/{id}': { values: { id: string }; body: null; reply: null };
@@ -80,7 +84,9 @@ export interface Operations {
   'PUT /v1/agent/service/register': { values: { 'replace-existing-checks'?: Flag }; body: Schemas['ServiceDefinitionInput2']; reply: null };
   'GET /v1/agent/service/{id}': { values: { id: string; hash?: Text; wait?: Text }; body: null; reply: Schemas['AgentServiceOfAgent'] };
   'GET /v1/agent/services': { values: { filter?: Text }; body: null; reply: Readonly<Record<string, Schemas['AgentServiceOfAgent']>> };
+  'GET /v1/agent/sidecars': { values: Record<string, never>; body: null; reply: readonly (Schemas['OwnSidecar'])[] };
   'PUT /v1/agent/token/{kind}': { values: { kind: string }; body: Schemas['AgentTokenInput']; reply: null };
+  'GET /v1/agent/troubleshoot/{service}': { values: { service: string; as?: Text; in?: Text }; body: null; reply: readonly (Schemas['CallHop'])[] };
   'GET /v1/agent/version': { values: Record<string, never>; body: null; reply: unknown };
   'GET /v1/catalog/connect/{service}': { values: { service: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; cached?: Flag; filter?: Text; 'node-meta'?: Text; near?: Text; tag?: Text; 'merge-central-config'?: Flag }; body: null; reply: readonly (Schemas['ServiceNode'])[] };
   'GET /v1/catalog/datacenters': { values: { cached?: Flag }; body: null; reply: readonly (string)[] };
@@ -136,6 +142,7 @@ export interface Operations {
   'GET /v1/internal/federation-states': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: readonly (Schemas['FederationStateStored'])[] };
   'GET /v1/internal/federation-states/mesh-gateways': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: Readonly<Record<string, readonly (Schemas['CheckServiceNodeStored'])[]>> };
   'PUT /v1/internal/service-virtual-ip': { values: Record<string, never>; body: Schemas['AssignServiceManualVIPsRequestInput']; reply: Readonly<{ Found: boolean; UnassignedFrom: readonly (Readonly<{ ServiceName: Readonly<{ Name: string }>; Peer: string }>)[] | null }> };
+  'PUT /v1/internal/traffic': { values: { dc?: Text }; body: Schemas['TrafficReportInput']; reply: null };
   'GET /v1/internal/ui/catalog-overview': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: Readonly<{ Nodes: readonly (Readonly<{ Name?: string; Total: number; Passing: number; Warning: number; Critical: number }>)[] | null; Services: readonly (Readonly<{ Name?: string; Total: number; Passing: number; Warning: number; Critical: number }>)[] | null; Checks: readonly (Readonly<{ Name?: string; Total: number; Passing: number; Warning: number; Critical: number }>)[] | null }> };
   'GET /v1/internal/ui/exported-services': { values: { peer?: Text }; body: null; reply: readonly (unknown)[] };
   'GET /v1/internal/ui/gateway-intentions/{gateway}': { values: { gateway: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: readonly (Schemas['Intention'])[] };
@@ -143,6 +150,7 @@ export interface Operations {
   'GET /v1/internal/ui/node/{node}': { values: { node: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: Schemas['NodeInfoStored'] };
   'GET /v1/internal/ui/nodes': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; filter?: Text }; body: null; reply: readonly (Schemas['NodeInfoStored'])[] };
   'GET /v1/internal/ui/service-topology/{service}': { values: { service: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; kind?: Text }; body: null; reply: Readonly<{ Protocol: string; TransparentProxy?: boolean; Upstreams: readonly (Readonly<{ Kind?: string; Name: string; Datacenter: string; Tags: readonly (string)[] | null; Nodes: readonly (string)[] | null; ExternalSources: readonly (string)[] | null; InstanceCount: number; ChecksPassing: number; ChecksWarning: number; ChecksCritical: number; GatewayConfig: Readonly<{ AssociatedServiceCount?: number; Addresses?: readonly (string)[] }>; ConnectNative?: boolean; Source: string; Intention: Readonly<{ DefaultAllow: boolean; Allowed: boolean; HasPermissions: boolean; ExternalSource: string; HasExact: boolean }> }>)[]; Downstreams: readonly (Readonly<{ Kind?: string; Name: string; Datacenter: string; Tags: readonly (string)[] | null; Nodes: readonly (string)[] | null; ExternalSources: readonly (string)[] | null; InstanceCount: number; ChecksPassing: number; ChecksWarning: number; ChecksCritical: number; GatewayConfig: Readonly<{ AssociatedServiceCount?: number; Addresses?: readonly (string)[] }>; ConnectNative?: boolean; Source: string; Intention: Readonly<{ DefaultAllow: boolean; Allowed: boolean; HasPermissions: boolean; ExternalSource: string; HasExact: boolean }> }>)[]; FilteredByACLs: boolean }> };
+  'GET /v1/internal/ui/service-traffic/{service}': { values: { service: string; dc?: Text }; body: null; reply: readonly (Schemas['Calls'])[] };
   'GET /v1/internal/ui/services': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; filter?: Text }; body: null; reply: readonly (Readonly<{ Kind?: string; Name: string; Datacenter: string; Tags: readonly (string)[] | null; Nodes: readonly (string)[] | null; ExternalSources: readonly (string)[] | null; InstanceCount: number; ChecksPassing: number; ChecksWarning: number; ChecksCritical: number; GatewayConfig: Readonly<{ AssociatedServiceCount?: number; Addresses?: readonly (string)[] }>; ConnectNative?: boolean; ConnectedWithProxy: boolean; ConnectedWithGateway: boolean }>)[] | null };
   'GET /v1/kv-search': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; prefix?: Text; contains?: Text; after?: Text; separator?: Text; limit?: Whole }; body: null; reply: Readonly<{ Keys: readonly (string)[]; Next: string | null }> };
   'GET /v1/kv/{key}': { values: { key: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; keys?: Flag; raw?: Flag; recurse?: Flag; separator?: Text; seperator?: Text; exact?: Flag }; body: null; reply: readonly (Schemas['DirEntry'])[] | readonly (string)[] };
@@ -172,6 +180,8 @@ export interface Operations {
   'POST /v1/operator/keyring': { values: { 'relay-factor'?: Whole; 'local-only'?: Text }; body: Schemas['KeyringArgsInput']; reply: null };
   'PUT /v1/operator/keyring': { values: { 'relay-factor'?: Whole; 'local-only'?: Text }; body: Schemas['KeyringArgsInput']; reply: null };
   'DELETE /v1/operator/keyring': { values: { 'relay-factor'?: Whole; 'local-only'?: Text }; body: Schemas['KeyringArgsInput']; reply: null };
+  'PUT /v1/operator/permits': { values: { dc?: Text; node?: Text; service?: Text; allow?: Text }; body: null; reply: Readonly<{ Policy: string }> };
+  'DELETE /v1/operator/permits': { values: { dc?: Text; node?: Text; service?: Text }; body: null; reply: boolean };
   'GET /v1/operator/primary-join': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Readonly<{ Primary: string; Joined: boolean; Losses: readonly (Readonly<{ Kind: string; Name: string }>)[]; ClusterID: string; Generation: number; CopiedIndex: number; Cause: string; Remedy: string }> };
   'PUT /v1/operator/primary-join': { values: { dc?: Text; primary?: Text }; body: null; reply: null };
   'GET /v1/operator/raft/configuration': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Schemas['RaftConfigurationResponse'] };
@@ -248,6 +258,9 @@ export interface Schemas {
   CAConfiguration: Readonly<{ Provider: string; Config: Readonly<Record<string, unknown>> | null; State: Readonly<Record<string, string>> | null; ForceWithoutCrossSigning: boolean; CreateIndex: number; ModifyIndex: number }>;
   CAConfigurationInput: Readonly<{ Provider?: string | null; Config?: Readonly<Record<string, unknown>> | null; State?: Readonly<Record<string, string | null>> | null; ForceWithoutCrossSigning?: boolean | null; CreateIndex?: number | null; ModifyIndex?: number | null }>;
   CARoot: Readonly<{ ID: string; Name: string; SerialNumber: number; SigningKeyID: string; ExternalTrustDomain: string; NotBefore: string; NotAfter: string; RootCert: string; IntermediateCerts: readonly (string)[] | null; Active: boolean; RotatedOutAt?: string; PrivateKeyType: string; PrivateKeyBits: number; CreateIndex: number; ModifyIndex: number }>;
+  CallHop: Readonly<{ Hop: string; OK: boolean; Text: string; Remedy: string; RemedyParts: readonly (Schemas['RemedyPart'])[] | null }>;
+  Calls: Readonly<{ SeenBy: string; Source: string; SourceDatacenter: string; Destination: string; DestinationDatacenter: string; Connections: number; Open: number; Refused: number; BytesSent: number; BytesReceived: number; Reason: string }>;
+  CallsInput: Readonly<{ SeenBy?: string | null; Source?: string | null; SourceDatacenter?: string | null; Destination?: string | null; DestinationDatacenter?: string | null; Connections?: number | null; Open?: number | null; Refused?: number | null; BytesSent?: number | null; BytesReceived?: number | null; Reason?: string | null }>;
   CertificateStatus: Readonly<{ Kind: string; Node: string; Subject: string; NotBefore: string; NotAfter: string; Health: string; Since?: string; Fault?: Schemas['FaultStatus'] | null }>;
   Change: Readonly<{ ID: number; Time: string; Datacenter: string; Kind: string; Name: string; Health: string; Text: string; Node?: string; Service?: string }>;
   ChangePlan: Readonly<{ Primary: string; RunsIn: string; Refusals: readonly (string)[] | null; Steps: readonly (string)[] | null; Warnings: readonly (string)[] | null; Positions: readonly (Schemas['CopyPosition'])[] | null; Secrets: readonly (string)[] | null; Tokens: readonly (Schemas['MadeToken'])[] | null; Invitations: readonly (Schemas['OpenInvitation'])[] | null; ConsulSteps: readonly (string)[] | null; Progress: Schemas['ChangeProgress'] | null }>;
@@ -297,6 +310,7 @@ export interface Schemas {
   ExposePathInput: Readonly<{ ListenerPort?: number | null; Path?: string | null; LocalPathPort?: number | null; Protocol?: string | null; ParsedFromCheck?: boolean | null }>;
   ExposePathOfAgent: Readonly<{ ListenerPort?: number; Path?: string; LocalPathPort?: number; Protocol?: string; ParsedFromCheck: boolean }>;
   ExposePathStored: Readonly<{ ListenerPort?: number; Path?: string; LocalPathPort?: number; Protocol?: string; ParsedFromCheck?: boolean }>;
+  ExposureInput: Readonly<{ Port?: number | null; Allow?: readonly (string | null)[] | null }>;
   FaultStatus: Readonly<{ ID: string; Hop: string; Datacenter: string; Cause: string; Remedy: string; RemedyParts: readonly (Schemas['RemedyPart'])[] | null }>;
   FederationStateResponseStored: Readonly<{ State: Schemas['FederationStateStored'] | null; Index: number; LastContact: number; KnownLeader: boolean; ConsistencyLevel: string; NotModified: boolean }>;
   FederationStateStored: Readonly<{ Datacenter: string; MeshGateways?: readonly (Schemas['CheckServiceNodeStored'])[] | null; UpdatedAt: string; PrimaryModifyIndex: number; CreateIndex: number; ModifyIndex: number }>;
@@ -330,6 +344,7 @@ export interface Schemas {
   LocalityInput: Readonly<{ Region?: string | null; Zone?: string | null }>;
   LocalityOfAgent: Readonly<{ Region: string; Zone: string }>;
   LocalityStored: Readonly<{ Region?: string; Zone?: string }>;
+  MadeSidecar: Readonly<{ Sidecar: Schemas['OwnSidecar']; Policy: string; AccessorID: string; Callers: readonly (string)[] | null; Denied: boolean }>;
   MadeToken: Readonly<{ AccessorID: string; Description: string }>;
   MeshGatewayConfig: Readonly<{ Mode?: string }>;
   MeshGatewayConfigInput: Readonly<{ Mode?: string | null }>;
@@ -344,6 +359,7 @@ export interface Schemas {
   NodeStored: Readonly<{ ID: string; Node: string; Address: string; Datacenter: string; TaggedAddresses: Readonly<Record<string, string>> | null; Meta: Readonly<Record<string, string>> | null; Locality?: Schemas['LocalityStored'] | null; CreateIndex: number; ModifyIndex: number }>;
   NodeTxnOpInput: Readonly<{ Verb?: string | null; Node?: Schemas['NodeInput'] | null }>;
   OpenInvitation: Readonly<{ Datacenter: string; ID: string; Kind: string; Name: string; ExpiresAt: string; MadeBy: string; Ends: boolean }>;
+  OwnSidecar: Readonly<{ Kind: string; ID: string; As: string; Service: string; Datacenter: string; Port: number; SidecarPort: number; State: string }>;
   PreparedQuery: Readonly<{ ID: string; Name: string; Session: string; Token: string; Template: Schemas['QueryTemplateOptions']; Service: Schemas['ServiceQuery']; DNS: Schemas['QueryDNSOptions']; CreateIndex: number; ModifyIndex: number }>;
   PreparedQueryExecuteResponseStored: Readonly<{ Service: string; Nodes: readonly (Schemas['CheckServiceNodeStored'])[]; DNS: Schemas['QueryDNSOptionsStored']; Datacenter: string; Failovers: number; Index: number; LastContact: number; KnownLeader: boolean; ConsistencyLevel: string; NotModified: boolean }>;
   PreparedQueryExplainResponse: Readonly<{ Query: Schemas['PreparedQuery']; Index: number; LastContact: number; KnownLeader: boolean; ConsistencyLevel: string; NotModified: boolean }>;
@@ -360,6 +376,7 @@ export interface Schemas {
   RaftConfigurationResponse: Readonly<{ Servers: readonly (Schemas['RaftServer'])[] | null; Index: number }>;
   RaftServer: Readonly<{ ID: string; Node: string; Address: string; Leader: boolean; ProtocolVersion: string; Voter: boolean }>;
   RecordedNode: Readonly<{ Node: string; Role: string; State: string; Key: string; Since: string }>;
+  ReachInput: Readonly<{ As?: string | null; Service?: string | null; Datacenter?: string | null }>;
   RegisterRequestInput: Readonly<{ Datacenter?: string | null; ID?: string | null; Node?: string | null; Address?: string | null; TaggedAddresses?: Readonly<Record<string, string | null>> | null; NodeMeta?: Readonly<Record<string, string | null>> | null; Service?: Schemas['NodeServiceInput'] | null; Check?: Schemas['HealthCheckInput'] | null; Checks?: readonly (Schemas['HealthCheckInput'] | null)[] | null; Locality?: Schemas['LocalityInput'] | null; SkipNodeUpdate?: boolean | null; Token?: string | null; CreateIndex?: number | null; ModifyIndex?: number | null; WriteRequest?: Schemas['WriteRequestInput'] | null }>;
   RemedyPart: Readonly<{ Text: string; Program: string; Args: readonly (string)[] | null; Blanks: readonly (number)[] | null; Datacenter: string; Node: string }>;
   RestoreChange: Readonly<{ Kind: string; Returning: number; Changed: number; Lost: number; LostNames: readonly (string)[] | null; ReturningNames: readonly (string)[] | null }>;
@@ -399,6 +416,7 @@ export interface Schemas {
   ServiceTxnOpInput: Readonly<{ Verb?: string | null; Node?: string | null; Service?: Schemas['AgentServiceInput'] | null }>;
   Session: Readonly<{ ID: string; Name: string; Node: string; LockDelay: number; Behavior: string; TTL: string; NodeChecks: readonly (string)[] | null; ServiceChecks: readonly (Schemas['ServiceCheck'])[] | null; Checks?: readonly (string)[] | null; CreateIndex: number; ModifyIndex: number }>;
   SessionInput: Readonly<{ ID?: string | null; Name?: string | null; Node?: unknown; LockDelay?: unknown; Behavior?: string | null; TTL?: string | null; NodeChecks?: unknown; ServiceChecks?: readonly (Schemas['ServiceCheckInput'] | null)[] | null; Checks?: unknown; CreateIndex?: number | null; ModifyIndex?: number | null; Datacenter?: string | null }>;
+  TrafficReportInput: Readonly<{ Service?: string | null; ID?: string | null; Calls?: readonly (Schemas['CallsInput'] | null)[] | null }>;
   TransparentProxyConfig: Readonly<{ OutboundListenerPort?: number; DialedDirectly?: boolean }>;
   TransparentProxyConfigInput: Readonly<{ OutboundListenerPort?: number | null; DialedDirectly?: boolean | null }>;
   TransparentProxyConfigOfAgent: Readonly<{ OutboundListenerPort?: number; DialedDirectly?: boolean }>;

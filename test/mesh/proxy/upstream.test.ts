@@ -61,6 +61,26 @@ describe('a prepared query', () => {
     expect(paths).toEqual(['/v1/query/near%20db/execute?connect=true&stale&dc=dc1']);
   });
 
+  it('goes through the gateways to another datacenter, unless it selects among its instances', async () => {
+    const of = (ID: string) =>
+      instance('dc2', '10.2.0.1', { ID, Proxy: { DestinationServiceName: 'api' } });
+    const answers: Record<string, unknown> = {
+      query: { Nodes: [of('a')] },
+      'discovery-chain': chainOver(['dc2'], { MeshGateway: { Mode: 'local' } }),
+      'health/connect': [of('a')],
+      'service/mesh-gateway': [instance('dc1', '10.1.0.9', { Kind: 'mesh-gateway', Port: 8443 })],
+      'federation-states': {},
+    };
+    const { upstream, hosts } = upstreamOf('near.query:81', answers);
+    expect(await upstream.destinations(0)).toMatchObject([
+      { serverName: 'dc2', hops: [{ host: '10.1.0.9', datacenter: 'dc2', service: 'api' }] },
+    ]);
+    answers['health/connect'] = [of('a'), of('without the tag')];
+    expect(await hosts()).toEqual(['10.2.0.1']);
+    answers['query'] = { Nodes: [proxy] };
+    expect(await hosts()).toEqual(['10.0.0.1']);
+  });
+
   it('keeps its instances while the agent does not answer, but not when it refuses', async () => {
     const answers: Record<string, unknown> = { query: { Nodes: [proxy] } };
     const { upstream, hosts } = upstreamOf('near.query:81', answers);

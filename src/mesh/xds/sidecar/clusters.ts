@@ -167,7 +167,7 @@ function queryCluster(state: CallerState, upstream: QueryUpstream): Clusters[num
   const uris = upstream.services.map((service) =>
     identityUri({ kind: 'service', host: trustDomain, ...service }),
   );
-  const transportSocket = upstreamTls(state, name, uris);
+  const transportSocket = upstreamTls(state, upstream.remote?.target.SNI ?? name, uris);
   if (options.clusterJson !== '') {
     return { ...readUserResource(CLUSTER_TYPE, options.clusterJson), transportSocket };
   }

@@ -3,7 +3,7 @@
 import { Memo } from '../../../base/memoize.ts';
 import { addressFrom, type ServiceInstance } from '../../../federation/gateway/instances.ts';
 import { ipFamily } from '../../../model/ip.ts';
-import { type FailoverPath, failoverPaths, gatewayDatacenter } from '../../failover-paths.ts';
+import { type FailoverPath, failoverPaths, gatewayDatacenter, gatewayPath } from '../../failover-paths.ts';
 import { CLUSTER_TYPE, type ClusterLoadAssignment, type LbEndpoint } from '../envoy.ts';
 import { assignment, weighed } from '../load-assignment.ts';
 import { queryName } from '../names.ts';
@@ -76,6 +76,8 @@ function queryEndpoints(
     clusterJson === ''
       ? queryName(upstream.query, upstream.datacenter, trustDomain)
       : readUserResource(CLUSTER_TYPE, clusterJson).name;
+  const gateways = upstream.remote?.gateways;
+  if (gateways) return [assignment(name, wayEndpoints(gatewayPath(gateways), datacenter, 'gateways'))];
   return [assignment(name, endpointsOf(upstream.instances, datacenter, false, 'instances'))];
 }
 

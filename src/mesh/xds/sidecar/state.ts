@@ -3,7 +3,7 @@
 import type { ServiceInstance } from '../../../federation/gateway/instances.ts';
 import type { AccessLogs } from '../../../model/access-logs.ts';
 import type { MeshEntry } from '../../../model/config-entry-mesh.ts';
-import type { CompiledDiscoveryChain } from '../../../model/discovery-chain.ts';
+import type { CompiledDiscoveryChain, DiscoveryTarget } from '../../../model/discovery-chain.ts';
 import type { Intention } from '../../../model/intention.ts';
 import type { OpaqueSettings } from '../settings.ts';
 import type { MeshCertificate } from './tls.ts';
@@ -84,6 +84,12 @@ export interface QueryUpstream extends Upstream {
   readonly datacenter: string;
   /** Instances that accept mesh traffic. */
   readonly instances: readonly ServiceInstance[];
+  /** Set if they are in another datacenter, and the mode of their service is a gateway. */
+  readonly remote?: {
+    readonly target: DiscoveryTarget;
+    /** Absent if the query selects among the healthy instances, which a gateway cannot do. */
+    readonly gateways?: readonly ServiceInstance[];
+  };
   /** The services behind these instances, without duplicates. */
   readonly services: readonly { readonly datacenter: string; readonly name: string }[];
 }

@@ -1,0 +1,64 @@
+/**
+ * The pool of the sidecars that an agent runs itself, for `expose` and `reach`. Each has a
+ * `connect-proxy` machine. While there are any, their tokens are checked at intervals: an idle
+ * sidecar would not notice that its token was deleted, and its checks could not be written.
+ */
+
+import { fromCallback, fromPromise, setup } from 'xstate';
+import type { LocalView } from '../../src/agent/local/definitions.ts';
+import type { Message } from '../messages.ts';
+
+const TOKEN_CHECK_MS = 10_000;
+
+type Changed = Message<'local-view.changed'>;
+
+const s = setup({
+  types: { events: {} as Changed },
+  actors: {
+    /** Runs as long as the machine; its cleanup stops all sidecars. */
+    upkeep: fromCallback(() => {}),
+    /** Replaces the tokens that no longer exist. Never rejects. */
+    checkTokens: fromPromise(async () => {}),
+  },
+  actions: {
+    /** Runs exactly the sidecars of the view. Unchanged ones keep their connections. */
+    reconcile: (_, _params: { readonly view: LocalView }) => {},
+  },
+  guards: {
+    hasSidecars: ({ event }) => {
+      for (const { runBy } of event.view.services.values()) if (runBy === 'agent') return true;
+      return false;
+    },
+  },
+  delays: { tokenCheck: TOKEN_CHECK_MS },
+});
+
+const reconcile = {
+  type: 'reconcile',
+  params: ({ event }: { readonly event: Changed }) => ({ view: event.view }),
+} as const;
+
+export const ownSidecarsMachine = s.createMachine({
+  id: 'own-sidecars',
+  options: { maxIterations: 1000 },
+  invoke: { src: 'upkeep' },
+  initial: 'none',
+  states: {
+    none: {
+      on: { 'local-view.changed': { guard: 'hasSidecars', target: 'running', actions: reconcile } },
+    },
+    running: {
+      on: {
+        'local-view.changed': [
+          { guard: 'hasSidecars', actions: reconcile },
+          { target: 'none', actions: reconcile },
+        ],
+      },
+      initial: 'waiting',
+      states: {
+        waiting: { tags: 'routine', after: { tokenCheck: 'checking' } },
+        checking: { tags: 'routine', invoke: { src: 'checkTokens', onDone: 'waiting' } },
+      },
+    },
+  },
+});

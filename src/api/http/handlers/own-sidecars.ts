@@ -1,0 +1,316 @@
+/** `/v1/agent/expose`, `/v1/agent/reach`: the sidecars that the agent runs itself. */
+
+import { createHash, timingSafeEqual } from 'node:crypto';
+import { textOf } from '../../../base/errors/text.ts';
+import { inSentence, mobius } from '../../../base/shell/command.ts';
+import {
+  intentionsTo,
+  type SidecarCaller,
+  sidecarAccess,
+  useOf,
+  within,
+} from '../../../mesh/own/access.ts';
+import {
+  exposedRegistration,
+  type RegisteredSidecar,
+  reachId,
+  reachRegistration,
+  registeredSidecars,
+} from '../../../mesh/own/registrations.ts';
+import { UPSTREAM_HOST } from '../../../mesh/proxy/settings.ts';
+import { walkCall } from '../../../mesh/troubleshoot/call.ts';
+import { DCSpecificRequest } from '../../../model/blocks.ts';
+import {
+  callersViolation,
+  type HostToken,
+  ownNameViolation,
+  PermitRequest,
+  serviceNameViolation,
+} from '../../../model/host-access.ts';
+import { intentionsDefault } from '../../../model/intention-default.ts';
+import { list, object, str } from '../../../model/json/output.ts';
+import { inputOf } from '../../../model/json/record-input.ts';
+import { jsonOf } from '../../../model/json/record-output.ts';
+import { CallHop, Exposure, MadeSidecar, OwnSidecar, Reach } from '../../../model/own-sidecar.ts';
+import { CATALOG_LIST_DATACENTERS } from '../../../rpc/methods/catalog.ts';
+import { HOST_REVOKE } from '../../../rpc/methods/host-access.ts';
+import { checkFreePort } from '../../../world/free-port.ts';
+import type { HttpContext, OwnSidecars } from '../context.ts';
+import type { AllRoutes } from '../inner-read.ts';
+import { badRequest, HttpError, type HttpRequest, jsonAnswer } from '../message.ts';
+import { routesOf } from '../operation.ts';
+import { tokenOf } from '../options.ts';
+import { ownApiClient } from '../own-api.ts';
+import { text } from '../parameters.ts';
+import { decodedBody } from './body.ts';
+import { withStatus } from './host-permits.ts';
+
+/** The answer waits this long for the sidecar, so that the next command can use it. */
+const LISTEN_MS = 10_000;
+const CHECKS_MS = 1_000;
+const PORT_MAX = 65_535;
+
+const sidecarsJson = list(jsonOf(OwnSidecar));
+const madeJson = jsonOf(MadeSidecar);
+const hopsJson = list(jsonOf(CallHop));
+const removedJson = object<{ readonly Permit: string }>({ Permit: str });
+const [exposureInput, reachInput] = [inputOf(Exposure), inputOf(Reach)];
+
+export function ownSidecarRoutes(all: AllRoutes) {
+  return routesOf(
+    {
+      'GET /v1/agent/sidecars': {
+        says: 'Lists the ports that the agent exposes, and the services that it reaches.',
+        reply: sidecarsJson,
+        async handler(http, context) {
+          await callerOf(http, context);
+          const found = registeredSidecars(context.local.view());
+          return jsonAnswer(sidecarsJson.text(found.map((one) => shown(context, one))));
+        },
+      },
+      'PUT /v1/agent/expose/{service}': {
+        says: 'Makes a port of this host a service of the mesh.',
+        body: exposureInput,
+        reply: madeJson,
+        handler: expose,
+      },
+      'DELETE /v1/agent/expose/{service}': {
+        says: 'Removes an exposed service with its sidecar.',
+        reply: removedJson,
+        handler: (http, context, name) =>
+          remove(http, context, ({ Kind, As }) => Kind === 'expose' && As === name),
+      },
+      'PUT /v1/agent/reach/{port}': {
+        says: 'Makes a port of 127.0.0.1 lead to a service.',
+        body: reachInput,
+        reply: madeJson,
+        handler: reach,
+      },
+      'DELETE /v1/agent/reach/{port}': {
+        says: 'Closes a port that leads to a service.',
+        reply: removedJson,
+        handler: (http, context, port) =>
+          remove(http, context, ({ ID }) => ID === reachId(Number(port))),
+      },
+      'GET /v1/agent/troubleshoot/{service}': {
+        says: 'Tries a call of a service, and lists its hops up to the one that fails.',
+        parameters: {
+          as: text('The calling service.'),
+          in: text('The datacenter of the called one; the nearest unless given.'),
+        },
+        reply: hopsJson,
+        handler: (http, context, name) => troubleshoot(all, http, context, name),
+      },
+    },
+    { rights: { says: 'acl:write, agent:write on this node, or the token of the agent' } },
+  );
+}
+
+/** A right for a service is not enough: these routes open ports of the host, and connect to them. */
+async function callerOf(http: HttpRequest, { acls, agent }: HttpContext): Promise<SidecarCaller> {
+  const token = tokenOf(http, agent);
+  if (acls === undefined) return { token };
+  const may = await acls.resolve(token);
+  const digest = (secret: string) => createHash('sha256').update(secret).digest();
+  const isAgent =
+    token !== '' && timingSafeEqual(digest(token), digest(acls.tokens.secret('agent')));
+  if (isAgent || may.allows('acl:write') || may.allows('agent:write', agent.own.node)) {
+    return { token, may, isAgent };
+  }
+  throw new HttpError(
+    403,
+    `Permission denied: this needs agent:write on ${agent.own.node}, or acl:write. ` +
+      'On a host of "start", run the command without a token, as a user who can read the data directory.',
+  );
+}
+
+/** For a sidecar that runs: whoever could have started it. */
+function requireControl({ may, isAgent }: SidecarCaller, { As }: OwnSidecar): void {
+  if (isAgent || may === undefined || may.allows('acl:write') || may.allows('service:write', As))
+    return;
+  throw new HttpError(403, `Permission denied: this needs service:write on ${As}`);
+}
+
+function hostOf({ sidecars }: HttpContext): OwnSidecars {
+  if (sidecars === undefined) throw new HttpError(501, 'this request cannot be simulated');
+  return sidecars;
+}
+
+function refuse(...violations: readonly (string | undefined)[]): void {
+  const found = violations.find((one) => one !== undefined);
+  if (found !== undefined) throw badRequest(found);
+}
+
+function portViolation(port: number): string | undefined {
+  const isPort = Number.isInteger(port) && port >= 1 && port <= PORT_MAX;
+  return isPort ? undefined : `the port must be a number from 1 to ${PORT_MAX}`;
+}
+
+function shown(context: HttpContext, { token: _, ...one }: RegisteredSidecar): OwnSidecar {
+  const state = context.sidecars?.states().get(one.ID) ?? 'no certificate';
+  const check = context.local.view().checks.get(`service:${one.Service}`)?.check;
+  const isEmpty = state === 'listening' && one.Kind === 'expose' && check?.Status === 'critical';
+  return { ...one, State: isEmpty ? 'nothing at the port' : state };
+}
+
+function find({ local }: HttpContext, is: (one: OwnSidecar) => boolean) {
+  return registeredSidecars(local.view()).find(is);
+}
+
+/** A registration that was made in another way is never replaced. */
+function requireUnused({ local }: HttpContext, ...ids: readonly string[]): void {
+  const id = ids.find((one) => local.view().services.has(one));
+  if (id === undefined) return;
+  const remove = inSentence(mobius('services deregister', { id }));
+  throw new HttpError(409, `This agent has a service ${id} already. First run ${remove}.`);
+}
+
+async function expose(http: HttpRequest, context: HttpContext, Service: string) {
+  const caller = await callerOf(http, context);
+  const { Port, Allow } = await decodedBody(http, exposureInput);
+  refuse(ownNameViolation(Service), portViolation(Port), callersViolation(Allow ?? []));
+  const host = hostOf(context);
+  const is = ({ Kind, As }: OwnSidecar) => Kind === 'expose' && As === Service;
+  const known = find(context, is);
+  if (known === undefined) requireUnused(context, Service, `${Service}-sidecar-proxy`);
+  const access = await sidecarAccess(context, caller, Service, Allow ?? []).catch(withStatus);
+  await inTurn(host, async () => {
+    const port = find(context, is)?.SidecarPort ?? (await freeSidecarPort(context, host, Port));
+    const at = { address: host.bindAddress, port };
+    const registration = exposedRegistration({ Service, Port }, at, access.SecretID);
+    await context.local.registerService(registration, 'replace');
+  });
+  const intentions = await intentionsTo(context, access.SecretID, Service);
+  const deciding = intentions.filter(
+    (one, at) => intentions.findIndex(({ SourceName }) => SourceName === one.SourceName) === at,
+  );
+  const isOpen =
+    intentionsDefault(context) === 'allow' &&
+    !deciding.some(({ SourceName }) => SourceName === '*');
+  const allowed = deciding.filter(({ Action }) => Action === 'allow').map((one) => one.SourceName);
+  return answer(context, is, access, { Callers: isOpen ? ['*'] : allowed });
+}
+
+const TURNS = new WeakMap<OwnSidecars, Promise<unknown>>();
+
+/** Two requests at once must not choose the same port. */
+function inTurn(host: OwnSidecars, work: () => Promise<void>): Promise<void> {
+  const done = (TURNS.get(host) ?? Promise.resolve()).then(work);
+  TURNS.set(
+    host,
+    done.catch(() => {}),
+  );
+  return done;
+}
+
+/** Its check would pass for another program at the port. */
+async function freeSidecarPort({ local }: HttpContext, host: OwnSidecars, exposed: number) {
+  const used = new Set(Array.from(local.view().services.values(), ({ service }) => service.Port));
+  const { min, max } = host.ports ?? { min: 1, max: 0 };
+  for (let port = min; port <= max; port += 1) {
+    if (used.has(port) || port === exposed) continue;
+    if ((await portProblem(host, host.bindAddress, port)) === undefined) return port;
+  }
+  const keys = 'ports.sidecar_min_port and ports.sidecar_max_port';
+  throw new HttpError(409, `No port is free for the sidecar. Widen the range of ${keys}.`);
+}
+
+function portProblem({ world }: OwnSidecars, address: string, port: number) {
+  return checkFreePort(world.network, { address, port }).then(() => undefined, textOf);
+}
+
+async function reach(http: HttpRequest, context: HttpContext, digits: string) {
+  const caller = await callerOf(http, context);
+  const Port = /^\d+$/.test(digits) ? Number(digits) : 0;
+  const { As, Service, Datacenter: named } = await decodedBody(http, reachInput);
+  refuse(portViolation(Port), ownNameViolation(As), serviceNameViolation(Service));
+  const host = hostOf(context);
+  const wanted = { As, Service, Datacenter: await knownDatacenter(context, named), Port };
+  const is = ({ ID }: OwnSidecar) => ID === reachId(Port);
+  const known = find(context, is);
+  if (known === undefined) {
+    requireUnused(context, reachId(Port));
+    const problem = await portProblem(host, UPSTREAM_HOST, Port);
+    if (problem !== undefined) throw new HttpError(409, `${problem}. Choose another port.`);
+  } else if (known.As !== As || known.Service !== Service) {
+    const remove = inSentence(mobius('reach', { remove: true }, digits));
+    const use = `Port ${Port} leads to ${known.Service}, as ${known.As}`;
+    throw new HttpError(409, `${use}. Choose another port, or first run ${remove}.`);
+  }
+  const access = await sidecarAccess(context, caller, As, []).catch(withStatus);
+  await context.local.registerService(reachRegistration(wanted, access.SecretID), 'replace');
+  // A token of the caller need not read them.
+  const intentions = await intentionsTo(context, access.SecretID, Service).catch(() => undefined);
+  const deciding = intentions?.find(({ SourceName }) => [As, '*'].includes(SourceName));
+  const Denied =
+    intentions !== undefined && (deciding?.Action ?? intentionsDefault(context)) !== 'allow';
+  return answer(context, is, access, { Denied });
+}
+
+async function knownDatacenter({ rpc }: HttpContext, named: string): Promise<string> {
+  if (named === '') return '';
+  const known = (await rpc.call(CATALOG_LIST_DATACENTERS, DCSpecificRequest.zero())) ?? [];
+  if (known.includes(named.toLowerCase())) return named.toLowerCase();
+  throw badRequest(`there is no datacenter ${named}; known are ${known.join(', ')}`);
+}
+
+async function answer(
+  context: HttpContext,
+  is: (one: OwnSidecar) => boolean,
+  { Policy, AccessorID }: HostToken,
+  more: Partial<MadeSidecar>,
+) {
+  const now = (): OwnSidecar => {
+    const found = find(context, is);
+    if (found === undefined) throw new HttpError(409, 'another request has removed it meanwhile');
+    return shown(context, found);
+  };
+  await within(context.clock, LISTEN_MS, () => now().State !== 'no certificate');
+  await within(context.clock, CHECKS_MS, () => now().State === 'listening');
+  return jsonAnswer(madeJson.text(MadeSidecar.of({ Sidecar: now(), Policy, AccessorID, ...more })));
+}
+
+/** `Permit`: `deleted`, `kept`, or empty if there is none or another sidecar uses it. */
+async function remove(http: HttpRequest, context: HttpContext, is: (one: OwnSidecar) => boolean) {
+  const caller = await callerOf(http, context);
+  const found = find(context, is);
+  if (found === undefined) throw new HttpError(404, 'This host has no such sidecar.');
+  requireControl(caller, found);
+  await context.local.deregisterService(found.Kind === 'expose' ? found.Service : found.ID);
+  await context.local.deregisterService(found.ID);
+  const said = (Permit: string) => jsonAnswer(removedJson.text({ Permit }));
+  const isUsed = find(context, ({ As }) => As === found.As) !== undefined;
+  if (caller.may === undefined || isUsed || found.token === caller.token) return said('');
+  if (!caller.may.allows('acl:write')) return said('kept');
+  const request = PermitRequest.of({ Use: useOf(context, found.As), Token: caller.token });
+  return context.rpc.call(HOST_REVOKE, request).then(
+    (existed) => said(existed ? 'deleted' : ''),
+    // The port is closed although the primary does not answer.
+    () => said('kept'),
+  );
+}
+
+async function troubleshoot(
+  all: AllRoutes,
+  http: HttpRequest,
+  context: HttpContext,
+  Service: string,
+) {
+  const caller = await callerOf(http, context);
+  const As = http.query.get('as');
+  refuse(serviceNameViolation(As), serviceNameViolation(Service));
+  const { world } = hostOf(context);
+  const Datacenter = await knownDatacenter(context, http.query.get('in'));
+  const own = registeredSidecars(context.local.view()).filter((one) => one.As === As);
+  const ports = own.filter(
+    (one) => one.Kind === 'reach' && one.Service === Service && one.Datacenter === Datacenter,
+  );
+  const sidecar = ports[0] ?? own[0];
+  if (sidecar !== undefined) requireControl(caller, sidecar);
+  const client = ownApiClient({ table: all(), context }, sidecar?.token ?? caller.token);
+  const hops = await walkCall(
+    { world, client, ...context.agent.own, byDefault: intentionsDefault(context) },
+    { As, Service, Datacenter, ports: ports.map((one) => shown(context, one)) },
+  );
+  return jsonAnswer(hopsJson.text(hops));
+}

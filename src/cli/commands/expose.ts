@@ -1,0 +1,257 @@
+/** `expose`, `reach` and `permit`: a service across the federation, with sidecars that the agent runs. */
+
+import { printable } from '../../base/text/printable.ts';
+import { blank, inSentence, mobius } from '../../base/shell/command.ts';
+import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
+import { hostUseOf } from '../../model/host-access.ts';
+import type { ReplyOf } from '../../wire/http/api.ts';
+import type { Disk } from '../../world/world.ts';
+import { AGENT_FLAGS, type AgentApi } from '../agent-api.ts';
+import { columns } from '../columns.ts';
+import { type Command, CommandError, UsageError } from '../command.ts';
+import { asHost, calledName, sidecarsOf, targetText } from '../own-sidecars.ts';
+
+type Made = ReplyOf<'PUT /v1/agent/expose/{service}'>;
+type Rows = readonly (readonly [label: string, text: string])[];
+
+const ALLOW: FlagSpec = {
+  name: 'allow',
+  kind: 'list',
+  help: 'Services that may call it, with commas between them; * is all. Earlier ones stay allowed.',
+};
+
+export function exposeCommands(disk: Disk): readonly Command[] {
+  return [
+    {
+      path: ['expose'],
+      synopsis: 'Makes a port of this host a service that others can reach',
+      group: 'Services',
+      explanation: `
+Registers what listens at 127.0.0.1:PORT as the service NAME, with a check, a
+sidecar that the agent runs, a token, and an intention for each caller. It
+returns at once, and lasts through restarts. Without arguments, lists them.
+
+It needs no token beside the data directory of "start". On a client agent,
+the name must have been given to the host by "mobius permit".`,
+      examples: ['-allow=till stock 5432', '', '-remove stock'],
+      parameters: '[NAME [PORT]]',
+      argumentKind: 'several',
+      flags: [ALLOW, removeFlag('Stop exposing NAME. Its intentions stay.'), ...AGENT_FLAGS],
+      run: asHost(disk, (api, flags) => {
+        const mode = modeOf(flags, 'allow', ['NAME'], ['NAME', 'PORT']);
+        if (mode === 'list') return listExposed(api);
+        return mode === 'add' ? expose(api, flags) : unexpose(api, flags.rest[0] ?? '');
+      }),
+    },
+    {
+      path: ['reach'],
+      synopsis: 'Makes a port of this host lead to a service, in any datacenter',
+      group: 'Services',
+      explanation: `
+Connections to 127.0.0.1:PORT go to the service NAME, as calls of the service
+that -as names. Every program on this host can use the port. Without a
+datacenter, each connection goes to the nearest one with a healthy instance.
+It returns at once, and lasts through restarts. Without arguments, lists them.
+
+It needs no token beside the data directory of "start". On a client agent,
+the name in -as must have been given to the host by "mobius permit".`,
+      examples: ['-as=till stock 15432', '-as=till stock.plant 15432', '', '-remove 15432'],
+      parameters: '[NAME[.DATACENTER]] [PORT]',
+      argumentKind: 'several',
+      flags: [
+        { name: 'as', kind: 'string', help: 'Name of the caller, by which intentions decide.' },
+        removeFlag('Close PORT, or all ports that lead to NAME.'),
+        ...AGENT_FLAGS,
+      ],
+      run: asHost(disk, (api, flags) => {
+        const mode = modeOf(flags, 'as', ['PORT'], ['NAME', 'PORT']);
+        if (mode === 'list') return listReached(api);
+        return mode === 'add' ? reach(api, flags) : unreach(api, flags.rest[0] ?? '');
+      }),
+    },
+    {
+      path: ['permit'],
+      synopsis: 'Lets a client agent expose a service, and call as that service',
+      group: 'Services',
+      explanation: `
+Run it on a server, or with acl:write. The host NODE can then use the name
+NAME with "expose" and "reach -as", and fetches the token for it by itself.
+It cannot decide who calls NAME: give that here. Without arguments, lists them.`,
+      examples: ['-allow=till app-1 stock', '-datacenter=shop app-2 till', '-remove app-1 stock'],
+      parameters: '[NODE NAME]',
+      argumentKind: 'several',
+      flags: [
+        ALLOW,
+        { name: 'datacenter', kind: 'string', help: 'Of NODE; by default that of the agent.' },
+        removeFlag('Take the name from the host, and delete its token.'),
+        ...AGENT_FLAGS,
+      ],
+      run: asHost(disk, permit),
+    },
+  ];
+}
+
+function removeFlag(help: string): FlagSpec {
+  return { name: 'remove', kind: 'bool', help };
+}
+
+/** `adding`: the flag that has an effect only when something is added. */
+function modeOf(
+  flags: Flags,
+  adding: string,
+  toRemove: readonly string[],
+  toAdd: readonly string[],
+) {
+  const removes = flags.bool('remove');
+  if (removes && flags.has(adding))
+    throw new UsageError(`-${adding} cannot be given with -remove.`);
+  if (!removes && flags.rest.length === 0 && !flags.has(adding)) return 'list';
+  const wanted = removes ? toRemove : toAdd;
+  if (flags.rest.length !== wanted.length) throw new UsageError(`Give ${wanted.join(' and ')}.`);
+  return removes ? 'remove' : 'add';
+}
+
+function portOf(text: string): number {
+  if (/^\d{1,5}$/.test(text) && Number(text) >= 1 && Number(text) <= 65_535) return Number(text);
+  throw new CommandError(`PORT must be a number from 1 to 65535, got ${JSON.stringify(text)}.`);
+}
+
+function callersOf(flags: Flags): readonly string[] {
+  return flags.list('allow').flatMap((text) => text.split(',').map((name) => name.trim()));
+}
+
+function report(headline: string, rows: Rows, notes: readonly (string | false)[]): string {
+  const table = columns(rows.map(([label, text]) => [`  ${label}`, text]));
+  return [headline, table, ...notes.flatMap((note) => note || [])].join('\n');
+}
+
+function tokenRows({ AccessorID, Policy }: Made): Rows {
+  return AccessorID === '' ? [] : [['Token', `${AccessorID}, with the policy ${Policy}`]];
+}
+
+function stateNote({ Sidecar: { State, Port } }: Made): string | false {
+  if (State === 'nothing at the port') {
+    return `Nothing listens at 127.0.0.1:${Port} yet. The service gets calls as soon as it does.`;
+  }
+  return (
+    State !== 'listening' &&
+    `The sidecar does not listen yet (${State}). The agent keeps trying, and logs why.`
+  );
+}
+
+async function expose(api: AgentApi, flags: Flags): Promise<string> {
+  const [service = '', digits = ''] = flags.rest;
+  const body = JSON.stringify({ Port: portOf(digits), Allow: callersOf(flags) });
+  const made = await api.read('PUT /v1/agent/expose/{service}', { service }, body);
+  const { Port, SidecarPort, ID } = made.Sidecar;
+  const callers = (made.Callers ?? []).map((name) => (name === '*' ? 'every service' : name));
+  return report(
+    `127.0.0.1:${Port} is now the service ${service}.`,
+    [
+      ['Service', `${service}, with a check of the port`],
+      ['Sidecar', `${ID}, which the agent runs at port ${SidecarPort}`],
+      ...tokenRows(made),
+      ['Callers', callers.join(', ') || 'none yet: name them with -allow'],
+    ],
+    [stateNote(made)],
+  );
+}
+
+async function reach(api: AgentApi, flags: Flags): Promise<string> {
+  const As = flags.string('as') ?? '';
+  if (As === '') throw new UsageError('Name the caller with -as: intentions decide by that name.');
+  const [name = '', digits = ''] = flags.rest;
+  const body = JSON.stringify({ As, ...calledName(name) });
+  const made = await api.read('PUT /v1/agent/reach/{port}', { port: `${portOf(digits)}` }, body);
+  const { Port, ID, Service, Datacenter } = made.Sidecar;
+  const where = Datacenter || 'the nearest datacenter with a healthy instance';
+  const allow = inSentence(mobius('expose', { allow: As }, Service, blank('PORT')));
+  return report(
+    `127.0.0.1:${Port} now leads to ${Service} in ${where}.`,
+    [['Sidecar', `${ID}, which the agent runs as ${As}`], ...tokenRows(made)],
+    [
+      stateNote(made),
+      made.Denied && `No intention lets ${As} call ${Service} yet. On its host, run ${allow}.`,
+    ],
+  );
+}
+
+async function listExposed(api: AgentApi): Promise<string> {
+  const rows = (await sidecarsOf(api, 'expose')).map((one) => [
+    ...[one.Service, `${one.Port}`, `${one.SidecarPort}`, one.State],
+  ]);
+  if (rows.length === 0) return 'This host exposes nothing.';
+  return columns([['Service', 'Port', 'Sidecar port', 'State'], ...rows]);
+}
+
+async function listReached(api: AgentApi): Promise<string> {
+  const rows = (await sidecarsOf(api, 'reach')).map((one) => [
+    ...[`${one.Port}`, one.Service, one.Datacenter || '(nearest)', one.As, one.State],
+  ]);
+  if (rows.length === 0) return 'This host reaches nothing.';
+  return columns([['Port', 'Service', 'Datacenter', 'As', 'State'], ...rows]);
+}
+
+function permitNote(state: string, name: string): string {
+  if (state === 'deleted') return ` The token and the permit for ${name} are deleted.`;
+  return state === 'kept' ? ` The host keeps its permit for ${name}: see "mobius permit".` : '';
+}
+
+async function unexpose(api: AgentApi, service: string): Promise<string> {
+  if (!(await sidecarsOf(api, 'expose')).some(({ Service }) => Service === service)) {
+    throw new CommandError(`This host does not expose ${printable(service)}.`);
+  }
+  const { Permit } = await api.read('DELETE /v1/agent/expose/{service}', { service });
+  return `Removed ${service}, its check and its sidecar.${permitNote(Permit, service)} Its intentions stay, since they apply to all its instances.`;
+}
+
+async function unreach(api: AgentApi, which: string): Promise<string> {
+  const found = (await sidecarsOf(api, 'reach')).filter((one) =>
+    [`${one.Port}`, one.Service, targetText(one)].includes(which),
+  );
+  if (found.length === 0) {
+    throw new CommandError(`This host reaches nothing by the port or name ${printable(which)}.`);
+  }
+  const lines: string[] = [];
+  for (const one of found) {
+    const { Permit } = await api.read('DELETE /v1/agent/reach/{port}', { port: `${one.Port}` });
+    const closed = `Closed 127.0.0.1:${one.Port}, which led to ${targetText(one)}.`;
+    lines.push(closed + permitNote(Permit, one.As));
+  }
+  return lines.join('\n');
+}
+
+async function permit(api: AgentApi, flags: Flags): Promise<string> {
+  const mode = modeOf(flags, 'allow', ['NODE', 'NAME'], ['NODE', 'NAME']);
+  if (mode === 'list') return listPermits(api, flags.string('datacenter'));
+  const [node = '', service = ''] = flags.rest;
+  if (mode === 'remove') {
+    if (await api.read('DELETE /v1/operator/permits', { node, service })) {
+      return `${node} may no longer use the name ${service}, and its token is deleted. A certificate that it has lasts until it expires.`;
+    }
+    throw new CommandError(`${node} has no permit for ${service} in this datacenter.`);
+  }
+  const callers = callersOf(flags);
+  const { Policy } = await api.read('PUT /v1/operator/permits', {
+    ...{ node, service },
+    allow: callers.join(','),
+  });
+  const intentions = callers.map((name) => ['Intention', `${name} => ${service}`] as const);
+  return report(
+    `${node} may now expose ${service}, and call as ${service}.`,
+    [['Policy', Policy], ...intentions],
+    [],
+  );
+}
+
+async function listPermits(api: AgentApi, only: string | undefined): Promise<string> {
+  const rows = ((await api.read('GET /v1/acl/policies')) ?? [])
+    .flatMap(({ Description, Name }) => {
+      const use = hostUseOf(Description);
+      const isListed = use?.Service && (only === undefined || use.Datacenter === only);
+      return isListed ? [[use.Datacenter, use.Node, use.Service, Name]] : [];
+    })
+    .sort((a, b) => (a.join(' ') < b.join(' ') ? -1 : 1));
+  if (rows.length === 0) return 'No host has a permit.';
+  return columns([['Datacenter', 'Node', 'Service', 'Policy'], ...rows]);
+}

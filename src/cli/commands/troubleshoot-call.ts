@@ -1,0 +1,66 @@
+/** `troubleshoot call`: the agent tries a call, and this prints its hops. */
+
+import { printable } from '../../base/text/printable.ts';
+import type { Flags } from '../../config/flag-syntax.ts';
+import type { Disk } from '../../world/world.ts';
+import { AGENT_FLAGS, type AgentApi } from '../agent-api.ts';
+import { columns } from '../columns.ts';
+import { type Command, CommandError, UsageError } from '../command.ts';
+import { asHost, calledName, sidecarsOf, targetText } from '../own-sidecars.ts';
+
+const CALL_FAILS = 2;
+
+export function troubleshootCallCommand(disk: Disk): Command {
+  return {
+    path: ['troubleshoot', 'call'],
+    synopsis: 'Names the hop at which a call of a service fails, with a remedy',
+    explanation: `
+Run it on the host of the caller. It checks the certificate, the catalog, the
+intention and the gateway, and opens one connection to the service.
+
+Without an argument, it tries all ports of "reach". For another caller, give
+-as and a token with agent:write and that service's identity. The exit code
+is 2 if a call fails.`,
+    examples: ['', 'stock', '15432', '-as=web api.west'],
+    parameters: '[NAME[.DATACENTER] | PORT]',
+    flags: [
+      { name: 'as', kind: 'string', help: 'Name of the caller; by default that of `reach`.' },
+      ...AGENT_FLAGS,
+    ],
+    run: asHost(disk, async (api, flags, terminal) => {
+      let code = 0;
+      for (const call of await callsOf(api, flags)) {
+        const asked = { service: call.Service, as: call.As, in: call.Datacenter };
+        const hops = (await api.read('GET /v1/agent/troubleshoot/{service}', asked)) ?? [];
+        const failed = hops.find(({ OK }) => !OK);
+        const verdict = failed ? `fails at the ${failed.Hop}` : 'works';
+        terminal.out(`The call from ${call.As} to ${targetText(call)} ${verdict}.\n`);
+        const rows = hops.map(({ OK, Hop, Text }) => [OK ? '  ok' : '  FAILS', Hop, Text]);
+        terminal.out(`${columns(rows)}\n`);
+        if (failed === undefined) continue;
+        terminal.out(`Remedy: ${printable(failed.Remedy)}\n`);
+        code = CALL_FAILS;
+      }
+      return code;
+    }),
+  };
+}
+
+async function callsOf(api: AgentApi, flags: Flags) {
+  const [which, ...more] = flags.rest;
+  if (more.length > 0) throw new UsageError('Give one name or port.');
+  const As = flags.string('as');
+  const reached = await sidecarsOf(api, 'reach');
+  const found = reached.filter(
+    (one) =>
+      (As ?? one.As) === one.As &&
+      [undefined, `${one.Port}`, one.Service, targetText(one)].includes(which),
+  );
+  if (found.length > 0) return found;
+  const called = calledName(which ?? '');
+  const caller = As ?? reached.find(({ Service }) => Service === called.Service)?.As;
+  if (which !== undefined && caller !== undefined) return [{ As: caller, ...called }];
+  throw new CommandError(
+    'No port of "reach" makes such a call. Name the service, and its caller with -as.',
+  );
+}

@@ -1,0 +1,189 @@
+/**
+ * The token and the intentions of a sidecar that the agent runs. Three kinds of callers may start one:
+ *
+ * | Caller | Token of the sidecar | Intentions |
+ * | --- | --- | --- |
+ * | `acl:write` | that of a permit, which is made | are written |
+ * | the agent's own token | that of a permit that exists | must exist |
+ * | `agent:write` and `service:write` | the caller's | need the right to write them |
+ */
+
+import type { Authorizer } from '../../acl/authorizer.ts';
+import { isRefusal } from '../../acl/errors.ts';
+import { sidecarId } from '../../agent/local/sidecar.ts';
+import { textOf } from '../../base/errors/text.ts';
+import { inSentence, mobius } from '../../base/shell/command.ts';
+import { ACLTokenGetRequest } from '../../model/acl-rpc.ts';
+import {
+  HostToken,
+  type HostUse,
+  NO_PERMIT,
+  otherIntentionText,
+  PermitRequest,
+} from '../../model/host-access.ts';
+import { Intention, IntentionQueryRequest, IntentionRequest } from '../../model/intention.ts';
+import { NO_PATH_TO_DATACENTER } from '../../rpc/errors.ts';
+import { type RpcCaller, RpcError } from '../../rpc/method.ts';
+import { ACL_TOKEN_READ } from '../../rpc/methods/acl.ts';
+import { HOST_PERMIT, HOST_TOKEN } from '../../rpc/methods/host-access.ts';
+import { INTENTION_APPLY, INTENTION_MATCH } from '../../rpc/methods/intention.ts';
+import { isLinkDown } from '../../rpc/router-view.ts';
+import { pause } from '../../world/pause.ts';
+import type { Clock } from '../../world/world.ts';
+
+/** For a link that is just coming up, and for what the primary has written to be replicated. */
+const PATIENCE_MS = 10_000;
+const INTENTION_PATIENCE_MS = 2_000;
+const LOOK_MS = 50;
+
+export interface Host {
+  readonly rpc: RpcCaller;
+  readonly clock: Clock;
+  readonly agent: { readonly own: { readonly node: string; readonly datacenter: string } };
+}
+
+export interface SidecarCaller {
+  readonly token: string;
+  /** Absent without ACLs. */
+  readonly may?: Authorizer;
+  /** Whether it is the agent's own token. */
+  readonly isAgent?: boolean;
+}
+
+export function useOf({ agent: { own } }: Host, Service: string): HostUse {
+  return { Datacenter: own.datacenter, Node: own.node, Service };
+}
+
+/** Looks until `holds` is true, at most for `limitMs`. Resolves with its last result. */
+export async function within(
+  clock: Clock,
+  limitMs: number,
+  holds: () => boolean | Promise<boolean>,
+): Promise<boolean> {
+  const untilMs = clock.monotonic() + limitMs;
+  while (!(await holds())) {
+    if (clock.monotonic() >= untilMs) return false;
+    await pause(clock, LOOK_MS);
+  }
+  return true;
+}
+
+/** `Token`: the agent's own. `service` is empty for DNS. */
+export async function fetchHostToken(host: Host, service: string, Token: string) {
+  const request = { Use: useOf(host, service), Token, AllowStale: true };
+  const made = await host.rpc.call(HOST_TOKEN, request);
+  await untilReplicated(host, made);
+  return made;
+}
+
+/** A client agent would remember for a while that the token is unknown. */
+async function untilReplicated({ rpc, clock, agent }: Host, { SecretID }: HostToken) {
+  const which = { TokenID: SecretID, TokenIDType: 'secret', Token: SecretID };
+  const request = ACLTokenGetRequest.of({ ...which, Datacenter: agent.own.datacenter });
+  await within(clock, PATIENCE_MS, () =>
+    rpc.call(ACL_TOKEN_READ, request).then(
+      ({ Token }) => Token !== null,
+      // The sidecar logs what is wrong if it lasts.
+      () => false,
+    ),
+  );
+}
+
+/** Rejects with a refusal that names the command which gives the missing right. */
+export async function sidecarAccess(
+  host: Host,
+  { token, may, isAgent }: SidecarCaller,
+  service: string,
+  callers: readonly string[],
+): Promise<HostToken> {
+  const Use = useOf(host, service);
+  if (may?.allows('acl:write')) {
+    const request = PermitRequest.of({ Use, Allow: callers, Token: token });
+    const made = await onceLinked(host.clock, () => host.rpc.call(HOST_PERMIT, request));
+    await untilReplicated(host, made);
+    await within(host.clock, INTENTION_PATIENCE_MS, () => allAllowed(host, made, service, callers));
+    return made;
+  }
+  const lacked = [service, sidecarId(service)].find((name) => !may?.allows('service:write', name));
+  const isOwner = may === undefined || lacked === undefined;
+  if (!isOwner && !isAgent)
+    throw new RpcError(`Permission denied: this needs service:write on ${lacked}`);
+  const needsPermit = (lack: string, cause: unknown): RpcError => {
+    const permit = mobius(
+      'permit',
+      { datacenter: Use.Datacenter, allow: callers },
+      Use.Node,
+      service,
+    );
+    const remedy = `Run ${inSentence(permit)} on a server, and then this command again.`;
+    return new RpcError(`Permission denied: ${Use.Node} may not ${lack}. ${remedy}`, { cause });
+  };
+  const made = isOwner
+    ? HostToken.of({ SecretID: token })
+    : await onceLinked(host.clock, () => fetchHostToken(host, service, token)).catch((error) => {
+        throw textOf(error).includes(NO_PERMIT)
+          ? needsPermit(`use the name ${service}`, error)
+          : error;
+      });
+  await allow(host, token, service, callers).catch(async (error: unknown) => {
+    if (!isRefusal(textOf(error))) throw error;
+    // They may have been written a moment ago.
+    const exist = () => allAllowed(host, made, service, callers);
+    if (await within(host.clock, INTENTION_PATIENCE_MS, exist)) return;
+    throw isOwner ? error : needsPermit(`decide who calls ${service}`, error);
+  });
+  return made;
+}
+
+async function onceLinked<T>(clock: Clock, call: () => Promise<T>): Promise<T> {
+  const untilMs = clock.monotonic() + PATIENCE_MS;
+  for (;;) {
+    try {
+      return await call();
+    } catch (cause) {
+      const text = textOf(cause);
+      if (!isLinkDown(text) && !text.includes(NO_PATH_TO_DATACENTER)) throw cause;
+      if (clock.monotonic() >= untilMs) {
+        const why =
+          'Tokens and intentions are written in the primary datacenter, which does not answer';
+        throw new RpcError(`${why}: ${text}`, { cause });
+      }
+    }
+    await pause(clock, 10 * LOOK_MS);
+  }
+}
+
+/** Those that apply to calls of the service, the one with the highest precedence first. */
+export async function intentionsTo(
+  { rpc, agent }: Host,
+  Token: string,
+  Name: string,
+): Promise<readonly Intention[]> {
+  const Match = { Type: 'destination', Entries: [{ Namespace: 'default', Name }] };
+  const request = IntentionQueryRequest.of({ Datacenter: agent.own.datacenter, Token, Match });
+  return (await rpc.call(INTENTION_MATCH, request)).Matches?.[0] ?? [];
+}
+
+function exact(all: readonly Intention[], source: string, destination: string) {
+  return all.find((one) => one.SourceName === source && one.DestinationName === destination);
+}
+
+async function allAllowed(host: Host, by: HostToken, service: string, callers: readonly string[]) {
+  const all = callers.length === 0 ? [] : await intentionsTo(host, by.SecretID, service);
+  return callers.every((source) => exact(all, source, service)?.Action === 'allow');
+}
+
+/** An intention that says something else is never replaced. */
+async function allow(host: Host, Token: string, service: string, callers: readonly string[]) {
+  const all = callers.length === 0 ? [] : await intentionsTo(host, Token, service);
+  for (const SourceName of callers) {
+    const known = exact(all, SourceName, service);
+    if (known?.Action === 'allow') continue;
+    if (known !== undefined) throw new RpcError(otherIntentionText(SourceName, service));
+    const names = { SourceName, DestinationName: service };
+    const allowing = Intention.of({ ...names, SourceType: 'consul', Action: 'allow' });
+    const { datacenter: Datacenter } = host.agent.own;
+    const request = IntentionRequest.of({ Datacenter, Op: 'upsert', Intention: allowing, Token });
+    await host.rpc.call(INTENTION_APPLY, request);
+  }
+}

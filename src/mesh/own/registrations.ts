@@ -1,0 +1,135 @@
+/**
+ * The registrations of `expose` and `reach`, and the sidecars that the agent runs for them.
+ *
+ * An exposed port is a service with a check and a sidecar. A reached one is a service of no kind, with
+ * its upstream in `Meta`: registered as a proxy, it would get the calls to the name that it calls as.
+ */
+
+import { serviceRegistrationInput } from '../../agent/local/bodies.ts';
+import type { LocalService, LocalView, Registration } from '../../agent/local/definitions.ts';
+import { registrationOf } from '../../agent/local/registration.ts';
+import { sidecarId } from '../../agent/local/sidecar.ts';
+import { joinHostPort } from '../../base/text/host-port.ts';
+import { decodeJson } from '../../model/json/input.ts';
+import { OwnSidecar } from '../../model/own-sidecar.ts';
+import { isAnyAddress } from '../../model/service-rules.ts';
+import type { Endpoint } from '../../world/world.ts';
+import { type ProxySettings, UPSTREAM_HOST, type UpstreamSettings } from '../proxy/settings.ts';
+
+/** Callers go to another instance this soon after the service has stopped. */
+const CHECK_INTERVAL = '3s';
+/** Lower than usual: after it, the call goes to the next datacenter. */
+const REACH_TIMEOUT_MS = 5_000;
+
+const META = { as: 'reach-as', service: 'reach-service', datacenter: 'reach-datacenter' } as const;
+
+export type SidecarState = 'listening' | 'no certificate' | 'port in use';
+
+type Reached = Pick<OwnSidecar, 'As' | 'Service' | 'Datacenter' | 'Port'>;
+
+export function reachId(port: number): string {
+  return `reach-${port}`;
+}
+
+function registration(body: object, token: string): Registration {
+  return registrationOf(
+    decodeJson(serviceRegistrationInput, JSON.stringify(body)),
+    token,
+    'client',
+  );
+}
+
+/** `at`: where the sidecar listens. */
+export function exposedRegistration(
+  { Service, Port }: Pick<OwnSidecar, 'Service' | 'Port'>,
+  at: Endpoint,
+  token: string,
+): Registration {
+  const tcp = (Name: string, host: string, port: number, Interval: string) => ({
+    ...{ Name, Interval },
+    TCP: joinHostPort(isAnyAddress(host) ? UPSTREAM_HOST : host, port),
+  });
+  const SidecarService = {
+    Port: at.port,
+    Proxy: { Config: { bind_address: at.address } },
+    Checks: [
+      tcp('Connect Sidecar Listening', at.address, at.port, '10s'),
+      { Name: `Connect Sidecar Aliasing ${Service}`, AliasService: Service },
+    ],
+  };
+  const Check = tcp(`Port ${Port} accepts connections`, UPSTREAM_HOST, Port, CHECK_INTERVAL);
+  const body = { ID: Service, Name: Service, Port, Check, Connect: { SidecarService } };
+  const { sidecar, ...made } = registration(body, token);
+  return { ...made, sidecar: sidecar && { ...sidecar, service: runByAgent(sidecar.service) } };
+}
+
+export function reachRegistration(
+  { As, Service, Datacenter, Port }: Reached,
+  token: string,
+): Registration {
+  const Meta = { [META.as]: As, [META.service]: Service, [META.datacenter]: Datacenter };
+  const body = { ID: reachId(Port), Name: sidecarId(As), Address: UPSTREAM_HOST, Port, Meta };
+  const made = registration(body, token);
+  return { ...made, service: runByAgent(made.service) };
+}
+
+function runByAgent(service: LocalService): LocalService {
+  return { ...service, runBy: 'agent' };
+}
+
+export interface RegisteredSidecar extends OwnSidecar {
+  readonly token: string;
+}
+
+/** Without their `State`. */
+export function registeredSidecars({ services }: LocalView): readonly RegisteredSidecar[] {
+  const found: RegisteredSidecar[] = [];
+  for (const local of services.values()) {
+    if (local.runBy === 'agent') found.push({ ...described(local), token: local.token });
+  }
+  return found;
+}
+
+function described({ service: { Kind, ID, Port, Meta, Proxy: proxy } }: LocalService): OwnSidecar {
+  if (Kind === 'connect-proxy') {
+    const { DestinationServiceName: As, LocalServicePort } = proxy;
+    const ports = { Port: LocalServicePort, SidecarPort: Port };
+    return OwnSidecar.of({ Kind: 'expose', ID, As, Service: As, ...ports });
+  }
+  const [As = '', Service = '', Datacenter = ''] = Object.values(META).map((key) => Meta?.[key]);
+  return OwnSidecar.of({ Kind: 'reach', ID, As, Service, Datacenter, Port });
+}
+
+export function reachSettings({
+  As,
+  Service,
+  Datacenter,
+  Port,
+}: Reached): ProxySettings & { readonly listeners: readonly [UpstreamSettings] } {
+  const upstream = {
+    kind: 'upstream',
+    at: { host: UPSTREAM_HOST, port: Port },
+    by: 'service',
+    name: Service,
+    datacenter: Datacenter,
+    nearest: Datacenter === '',
+    connectTimeoutMs: REACH_TIMEOUT_MS,
+  } as const;
+  return { service: As, listeners: [upstream], omitted: [] };
+}
+
+/** The present registration of a sidecar with another token; `undefined` if it is gone. */
+export function withToken(view: LocalView, id: string, token: string): Registration | undefined {
+  const part = (local: LocalService) => ({
+    service: { ...local, token },
+    checks: [...view.checks.values()]
+      .map(({ definition }) => ({ ...definition, token }))
+      .filter(({ serviceId, run }) => serviceId === local.service.ID && run.kind !== 'proxy'),
+  });
+  const own = view.services.get(id);
+  if (own?.runBy !== 'agent') return undefined;
+  const parent = view.services.get(own.service.Proxy.DestinationServiceID);
+  return parent?.token === own.token
+    ? { ...part(parent), sidecar: part(own) }
+    : { ...part(own), sidecar: null };
+}

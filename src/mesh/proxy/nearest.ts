@@ -1,0 +1,92 @@
+/** An upstream in whichever datacenter is nearest and has a healthy instance. */
+
+import * as z from 'zod/mini';
+import type { AgentHttp } from '../../wire/http/agent-client.ts';
+import { api } from '../../wire/http/api.ts';
+import { RecentReads } from '../../wire/http/recent-reads.ts';
+import type { Clock } from '../../world/world.ts';
+import type { Destination } from './destinations.ts';
+import type { UpstreamSettings } from './settings.ts';
+import type { ProxyUpstream } from './upstream.ts';
+
+/**
+ * For so long, a datacenter that had no instance or failed a call is asked only if no other serves.
+ * Else a busy proxy would read every nearer datacenter once a second.
+ */
+const PASSED_OVER_MS = 10_000;
+
+export interface NearestDeps {
+  readonly agent: Pick<AgentHttp, 'lookUp'>;
+  readonly clock: Clock;
+  /** The datacenter of the proxy. */
+  readonly own: string;
+  readonly upstream: (settings: UpstreamSettings) => ProxyUpstream;
+}
+
+export class NearestUpstream {
+  readonly #deps: NearestDeps;
+  readonly #reads: RecentReads;
+  readonly #passedOverAtMs = new WeakMap<UpstreamSettings, number>();
+  /** The settings for each datacenter, nearest first. */
+  #places: readonly UpstreamSettings[] = [];
+
+  constructor(deps: NearestDeps, settings: UpstreamSettings) {
+    this.#deps = deps;
+    const order = (names: readonly string[]): void => {
+      const known = new Map(this.#places.map((place) => [place.datacenter, place]));
+      this.#places = Array.from(
+        new Set([deps.own, ...names]),
+        (datacenter) => known.get(datacenter) ?? { ...settings, datacenter, nearest: false },
+      );
+    };
+    order([]);
+    this.#reads = new RecentReads(deps.clock);
+    this.#reads.follow({
+      // Servers sort the list by round trip.
+      ask: async () =>
+        z.array(z.string()).parse(await deps.agent.lookUp(api('GET /v1/catalog/datacenters'))),
+      answered: order,
+      // The last order stays. The reads of instances fail for the same cause, and name it.
+      failed: () => {},
+    });
+  }
+
+  /** For the text of a failure. */
+  get problems(): readonly string[] {
+    return [...new Set(this.#places.flatMap((place) => this.#deps.upstream(place).problems))];
+  }
+
+  /** The datacenters to try for one connection. Asking for the next says that the last has failed. */
+  async *candidates(share: number): AsyncGenerator<UpstreamSettings> {
+    const { clock, own, upstream } = this.#deps;
+    await this.#reads.refresh();
+    const untried = new Set(this.#places);
+    const promising = this.#places.filter(
+      (place) =>
+        clock.monotonic() - (this.#passedOverAtMs.get(place) ?? -Infinity) >= PASSED_OVER_MS,
+    );
+    const recent = (place: UpstreamSettings) => upstream(place).destinations(share);
+    let rest: readonly Promise<readonly Destination[]>[] | undefined;
+    for (const [at, place] of promising.entries()) {
+      const found = await (rest?.[at] ?? recent(place));
+      const serves = found.some(({ hops, isCutOff }) => hops.length > 0 && !isCutOff);
+      if (serves && untried.delete(place)) yield place;
+      // Reading the local datacenter is cheap, and its instances take the calls as soon as they can.
+      if (!serves && place.datacenter === own) continue;
+      this.#passedOverAtMs.set(place, clock.monotonic());
+      rest ??= promising.map(recent);
+    }
+    const latest = Array.from(untried, async (place) => {
+      await recent(place);
+      return { place, found: await upstream(place).latestDestinations(share) };
+    });
+    for (const answer of latest) {
+      const { place, found } = await answer;
+      if (found.some(({ hops }) => hops.length > 0)) yield place;
+    }
+  }
+
+  succeeded(place: UpstreamSettings): void {
+    this.#passedOverAtMs.delete(place);
+  }
+}

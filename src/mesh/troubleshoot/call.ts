@@ -1,0 +1,325 @@
+/**
+ * Walks a call as the built-in sidecar makes it, and stops at the first hop that fails. The last step
+ * opens a real connection to the service, and sends nothing.
+ */
+
+import * as z from 'zod/mini';
+import { textOf } from '../../base/errors/text.ts';
+import { blank, mobius } from '../../base/shell/command.ts';
+import { advice, type Remedy, sentRemedy } from '../../base/shell/remedy.ts';
+import { parseInstances } from '../../federation/gateway/answers.ts';
+import { lanAddress, type ServiceInstance, weightOf } from '../../federation/gateway/instances.ts';
+import { addressText } from '../../federation/gateway/routes.ts';
+import { readIdentity } from '../../model/ca/identity.ts';
+import type { CallHop, OwnSidecar } from '../../model/own-sidecar.ts';
+import { api } from '../../wire/http/api.ts';
+import type { HttpClient } from '../../wire/http/client.ts';
+import { discard } from '../../world/join.ts';
+import { silentLog } from '../../world/log/log.ts';
+import type { ByteStream, World } from '../../world/world.ts';
+import { reachSettings } from '../own/registrations.ts';
+import { isRefusal, ProxyAgentClient, type ProxyIdentity } from '../proxy/agent-client.ts';
+import type { Destination } from '../proxy/destinations.ts';
+import { UpstreamDialer } from '../proxy/dialer.ts';
+import type { UpstreamSettings } from '../proxy/settings.ts';
+
+const CONNECT_MS = 3_000;
+/** A sidecar closes the connection within a round trip if it cannot pass it on. */
+const CLOSE_MS = 700;
+
+export interface CallDeps {
+  readonly world: Pick<World, 'network' | 'clock' | 'random'>;
+  /** With the token of the caller. */
+  readonly client: Pick<HttpClient, 'expectOk'>;
+  readonly node: string;
+  readonly datacenter: string;
+  /** Applies if no intention matches. */
+  readonly byDefault: 'allow' | 'deny';
+}
+
+export interface Call extends Pick<OwnSidecar, 'As' | 'Service' | 'Datacenter'> {
+  /** The ports of this host that make this call. */
+  readonly ports: readonly OwnSidecar[];
+}
+
+type HopName =
+  | 'certificate'
+  | 'port'
+  | 'link'
+  | 'catalog'
+  | 'gateway'
+  | 'sidecar'
+  | 'intention'
+  | 'service';
+
+class FailedHop extends Error {
+  readonly hop: CallHop;
+
+  constructor(Hop: HopName, Text: string, remedy: Remedy) {
+    super(Text);
+    this.hop = { Hop, OK: false, Text, ...sentRemedy(remedy) };
+  }
+}
+
+interface Walk extends CallDeps, Call {
+  readonly agent: ProxyAgentClient;
+  passed(hop: HopName, text: string): void;
+}
+
+export async function walkCall(deps: CallDeps, call: Call): Promise<readonly CallHop[]> {
+  const hops: CallHop[] = [];
+  const walk: Walk = {
+    ...deps,
+    ...call,
+    agent: new ProxyAgentClient({ client: deps.client, clock: deps.world.clock, log: silentLog }),
+    passed: (Hop, Text) => void hops.push({ Hop, OK: true, Text, ...sentRemedy([]) }),
+  };
+  try {
+    const identity = await certificate(walk);
+    for (const port of call.ports) listener(walk, port);
+    const dialer = new UpstreamDialer({ ...walk, needsEnvoy: () => {} });
+    const target = await nearestTarget(walk, dialer, identity);
+    await intention(walk, target.service);
+    await gateway(walk, target);
+    await service(walk, target, await sidecar(walk, target, dialer, identity));
+  } catch (error) {
+    if (!(error instanceof FailedHop)) throw error;
+    hops.push(error.hop);
+  }
+  return hops;
+}
+
+async function certificate(walk: Walk): Promise<ProxyIdentity> {
+  const { As, Service, node, datacenter } = walk;
+  try {
+    const identity = await walk.agent.identity(As);
+    walk.passed('certificate', `${node} has the certificate of ${As}`);
+    return identity;
+  } catch (error) {
+    const text = `${node} gets no certificate for ${As}: ${textOf(error)}`;
+    const permit = mobius('permit', { datacenter }, node, As);
+    const reach = mobius('reach', { as: As }, Service, blank('PORT'));
+    throw new FailedHop(
+      'certificate',
+      text,
+      isRefusal(error)
+        ? advice`Run ${permit} on a server and ${reach} here, or name a token of ${As}.`
+        : advice`The servers of ${datacenter} do not sign. Run ${mobius('federation status')} on one.`,
+    );
+  }
+}
+
+function listener(walk: Walk, { Port, State }: OwnSidecar): void {
+  if (State === 'listening') return walk.passed('port', `127.0.0.1:${Port} listens`);
+  const remedy =
+    State === 'port in use'
+      ? advice`Stop the program that has the port; the agent then takes it within seconds.`
+      : advice`Try again in a moment. If it lasts, the log of the agent has the cause.`;
+  throw new FailedHop('port', `127.0.0.1:${Port} does not listen: ${State}`, remedy);
+}
+
+interface Target {
+  readonly settings: UpstreamSettings;
+  readonly destination: Destination;
+  /** After redirects and failover. */
+  readonly service: string;
+  readonly datacenter: string;
+  readonly instances: readonly ServiceInstance[];
+}
+
+/** If no datacenter serves, the failure is that of the nearest one which has an instance. */
+async function nearestTarget(walk: Walk, dialer: UpstreamDialer, identity: ProxyIdentity) {
+  const { Service, Datacenter, As, agent } = walk;
+  const names =
+    Datacenter === ''
+      ? z.array(z.string()).parse(await agent.lookUp(api('GET /v1/catalog/datacenters')))
+      : [Datacenter];
+  const failures: FailedHop[] = [];
+  for (const found of names.map((name) => targetIn(walk, name, dialer, identity))) {
+    const target = await found;
+    if (target instanceof FailedHop) failures.push(target);
+    else if (target !== undefined) {
+      const healthy = `${target.instances.length} healthy in ${target.datacenter}`;
+      const skipped = failures.map(({ message }) => `; passed over: ${message}`).join('');
+      walk.passed('catalog', `${target.service} has ${healthy}${skipped}`);
+      return target;
+    }
+  }
+  const expose = mobius('expose', { allow: As }, Service, blank('PORT'));
+  throw (
+    failures.find(({ hop }) => hop.Hop !== 'link') ??
+    failures[0] ??
+    new FailedHop(
+      'catalog',
+      `${Service} has no instance with a sidecar in ${names.join(', ')}`,
+      advice`Check the name, or run ${expose} on the host of the service.`,
+    )
+  );
+}
+
+/** `undefined` if the datacenter has no instance. Never rejects. */
+async function targetIn(
+  walk: Walk,
+  datacenter: string,
+  dialer: UpstreamDialer,
+  identity: ProxyIdentity,
+): Promise<Target | FailedHop | undefined> {
+  const call = { As: walk.As, Service: walk.Service, Datacenter: datacenter, Port: 0 };
+  const [settings] = reachSettings(call).listeners;
+  const upstream = dialer.upstream(settings, identity);
+  const destinations = await upstream.latestDestinations(0);
+  const destination = destinations.find(({ hops, isCutOff }) => hops.length > 0 && !isCutOff);
+  const { service = walk.Service, datacenter: dc = datacenter } = destination?.hops[0] ?? {};
+  try {
+    const body = await walk.agent.lookUp(api('GET /v1/health/connect/{service}', { service, dc }));
+    const all = parseInstances(body);
+    const instances = all.filter((one) => weightOf(one, false) > 0);
+    if (destination !== undefined)
+      return { settings, destination, service, datacenter: dc, instances };
+    if (all.length === 0) return undefined;
+    if (instances.length === 0) return unhealthy(service, dc, body);
+    const text = [...destinations.map(({ lack }) => lack), ...upstream.problems].join('; ');
+    return text.includes('no mesh gateway')
+      ? new FailedHop('gateway', text, explained(walk, dc))
+      : new FailedHop(
+          'catalog',
+          `the resolver of ${service} leads to no healthy instance: ${text}`,
+          advice`See ${mobius('config read', { kind: 'service-resolver', name: service })}.`,
+        );
+  } catch (error) {
+    return new FailedHop('link', `${dc} does not answer: ${textOf(error)}`, explained(walk, dc));
+  }
+}
+
+function explained({ datacenter }: Walk, to: string): Remedy {
+  const command =
+    to === datacenter
+      ? mobius('federation status')
+      : mobius('federation explain', {}, datacenter, to);
+  return advice`Run ${command} on a server of ${datacenter}: it names the cause.`;
+}
+
+const checkedInstances = z.array(
+  z.object({
+    Node: z.object({ Node: z.string() }),
+    Service: z.object({ Proxy: z.nullish(z.object({ LocalServicePort: z.optional(z.number()) })) }),
+    Checks: z.array(
+      z.object({
+        ...{ Name: z.string(), Status: z.string(), Output: z.string() },
+        ...{ ServiceID: z.string(), Type: z.optional(z.string()) },
+      }),
+    ),
+  }),
+);
+
+/** By the first instance. A failed node explains its other checks. */
+function unhealthy(service: string, datacenter: string, body: unknown): FailedHop {
+  const [one] = checkedInstances.parse(body);
+  const failing = one?.Checks.filter(({ Status }) => Status !== 'passing') ?? [];
+  const check = failing.find(({ ServiceID }) => ServiceID === '') ?? failing[0];
+  const node = one?.Node.Node ?? '';
+  const text = `${service} on ${node} in ${datacenter} fails "${check?.Name}": ${check?.Output.trim()}`;
+  if (check?.ServiceID === '') {
+    return new FailedHop('sidecar', text, advice`Start the agent of ${node}, or mend that check.`);
+  }
+  if (check?.Type !== 'alias') {
+    return new FailedHop(
+      'sidecar',
+      text,
+      advice`Start the sidecar; the log of ${node} says why it is not listening.`,
+    );
+  }
+  const port = `${one?.Service.Proxy?.LocalServicePort ?? 0}`;
+  return new FailedHop('service', text, startService(service, node, `port ${port}`));
+}
+
+function startService(service: string, node: string, port: string): Remedy {
+  return advice`Start ${service} on ${node}. It must accept connections at ${port} of 127.0.0.1.`;
+}
+
+const intentionRow = z.object({
+  SourceName: z.string(),
+  DestinationName: z.string(),
+  Action: z.optional(z.string()),
+});
+
+async function intention(walk: Walk, name: string): Promise<void> {
+  const { As, agent, byDefault } = walk;
+  const body = await agent.lookUp(
+    api('GET /v1/connect/intentions/match', { by: 'destination', name }),
+  );
+  const matches = z.record(z.string(), z.nullable(z.array(intentionRow))).parse(body)[name];
+  const found = matches?.find(({ SourceName }) => [As, '*'].includes(SourceName));
+  const by = found
+    ? `the intention ${found.SourceName} => ${found.DestinationName}`
+    : 'the default';
+  const action = found ? found.Action : byDefault;
+  if (action === 'allow') return walk.passed('intention', `${As} may call ${name}, by ${by}`);
+  if (!action) return walk.passed('intention', `${by} decides each request, which needs an Envoy`);
+  const replace = found?.SourceName === As && found.DestinationName === name;
+  const create = mobius('intention create', { replace }, As, name);
+  const expose = mobius('expose', { allow: As }, name, blank('PORT'));
+  const other = replace ? [] : advice`, or ${expose} on the host of ${name}`;
+  const remedy = advice`If it should, run ${create} with the management token${other}.`;
+  throw new FailedHop('intention', `${As} may not call ${name}, by ${by}`, remedy);
+}
+
+async function gateway(walk: Walk, { destination, datacenter }: Target): Promise<void> {
+  if (!destination.throughGateways) return;
+  const problems: string[] = [];
+  for (const { host, port } of destination.hops) {
+    try {
+      discard(await walk.world.network.connectTcp({ host, port, timeoutMs: CONNECT_MS }));
+      return walk.passed('gateway', `${addressText({ host, port })} leads to ${datacenter}`);
+    } catch (error) {
+      problems.push(textOf(error));
+    }
+  }
+  const remedy = advice`Start that gateway, or let ${walk.node} reach its port.`;
+  throw new FailedHop('gateway', `no gateway takes the call: ${problems.join('; ')}`, remedy);
+}
+
+async function sidecar(
+  walk: Walk,
+  { settings, destination, service, datacenter, instances }: Target,
+  dialer: UpstreamDialer,
+  identity: ProxyIdentity,
+): Promise<ByteStream> {
+  try {
+    const far = await dialer.dial(settings, identity);
+    const peer = readIdentity(far.tls?.peer?.uris?.[0] ?? '');
+    walk.passed('sidecar', `that of ${peer?.name} in ${peer?.datacenter} has proved its name`);
+    return far;
+  } catch (error) {
+    const text = `no sidecar of ${service} in ${datacenter} answers: ${textOf(error)}`;
+    const places = instances.map((one) => addressText(lanAddress(one))).join(', ');
+    // The catalog of that datacenter was just read through the same gateways.
+    const from = destination.throughGateways ? `the gateways of ${datacenter}` : walk.node;
+    const mode =
+      destination.throughGateways || destination.isLocal
+        ? ''
+        : ' Or go through gateways: set MeshGateway { Mode = "local" } in proxy-defaults.';
+    throw new FailedHop('sidecar', text, advice`Let ${from} reach ${places}.${mode}`);
+  }
+}
+
+async function service(walk: Walk, target: Target, far: ByteStream): Promise<void> {
+  const { clock } = walk.world;
+  const takesIt = await new Promise<boolean>((resolve) => {
+    clock.setTimeout(() => resolve(true), CLOSE_MS);
+    far.listen({
+      data: () => resolve(true),
+      end: () => resolve(false),
+      closed: () => resolve(false),
+    });
+  });
+  far.destroy();
+  if (takesIt) return walk.passed('service', `${target.service} keeps the connection`);
+  const nodes = target.instances.map(({ Node }) => Node.Node).join(', ');
+  const text = `the sidecar of ${target.service} has closed the connection at once`;
+  const more = advice` If it does, the log of that sidecar says why it "refused a connection".`;
+  throw new FailedHop('service', text, [
+    ...startService(target.service, nodes, 'its port'),
+    ...more,
+  ]);
+}

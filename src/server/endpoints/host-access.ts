@@ -1,0 +1,146 @@
+/**
+ * `HostAccess.…` on a server. Only `acl:write` makes a permit. With its own token a host gets the
+ * tokens of the permits that it has, and one for DNS, which only reads; it writes no intention.
+ */
+
+import { createHash } from 'node:crypto';
+import { ACL_DISABLED, PERMISSION_DENIED } from '../../acl/errors.ts';
+import { DISCOVERY_POLICY, type PolicyContent } from '../../federation/joining/access.ts';
+import {
+  ACLPolicyBatchDeleteRequest,
+  ACLToken,
+  ACLTokenBatchDeleteRequest,
+} from '../../model/acl.ts';
+import {
+  callersViolation,
+  type HostToken,
+  type HostTokenRequest,
+  type HostUse,
+  hostUseDescription,
+  NO_PERMIT,
+  otherIntentionText,
+  ownNameViolation,
+  PermitRequest,
+} from '../../model/host-access.ts';
+import { Intention, IntentionRequest } from '../../model/intention.ts';
+import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
+import { HOST_PERMIT, HOST_REVOKE, HOST_TOKEN } from '../../rpc/methods/host-access.ts';
+import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { exactIntention } from '../../state/store/index.ts';
+import { policyByName, tokens } from '../../state/store/read/acl.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { writePolicy } from '../joining/access-writes.ts';
+import type { JoinDeps } from '../joining/host.ts';
+import { newToken, storedToken } from './acl/tokens.ts';
+import { applyIntention } from './intention-write.ts';
+import { readable } from './read.ts';
+
+export function hostAccessEndpoints(deps: JoinDeps): readonly ServedMethod[] {
+  let turn: Promise<unknown> = Promise.resolve();
+  /** One at a time: a permit has one token, and none is made for a permit that is being revoked. */
+  const inTurn = <T>(change: () => Promise<T>): Promise<T> => {
+    if (deps.acls === null) throw new RpcError(ACL_DISABLED);
+    const done = turn
+      .then(() => readable(deps, { AllowStale: false, RequireConsistent: true }))
+      .then(change);
+    turn = done.catch(() => {});
+    return done;
+  };
+  return [
+    serve(HOST_PERMIT, (request) => inTurn(() => permit(deps, request))),
+    serve(HOST_REVOKE, ({ Use }) => inTurn(() => revoke(deps, Use))),
+    serve(HOST_TOKEN, (request) => ownToken(deps, request)),
+  ];
+}
+
+/** Names of nodes may have characters that those of policies may not. */
+function policyName(use: HostUse): string {
+  const hash = createHash('sha256').update(hostUseDescription(use)).digest('hex').slice(0, 20);
+  return `host-${use.Service || 'dns'}-${hash}`;
+}
+
+function policyOf(use: HostUse): PolicyContent {
+  const named = { Name: policyName(use), Description: hostUseDescription(use) };
+  if (use.Service === '') {
+    return { ...named, Rules: 'query_prefix "" { policy = "read" }\n', Datacenters: null };
+  }
+  const rule = (name: string): string => `service "${name}" { policy = "write" }\n`;
+  const Rules = rule(use.Service) + rule(`${use.Service}-sidecar-proxy`);
+  return { ...named, Rules, Datacenters: [use.Datacenter] };
+}
+
+function stored(reader: StoreReader, use: HostUse) {
+  const policy = policyByName(reader, policyName(use)).result;
+  if (policy === null) return { policy, own: [] };
+  const filter = { local: false, global: true, policy: policy.ID, role: '', method: '' };
+  const own = tokens(reader, filter).result.filter(
+    ({ Description }) => Description === hostUseDescription(use),
+  );
+  return { policy, own };
+}
+
+function shown(use: HostUse, { AccessorID, SecretID }: ACLToken): HostToken {
+  return { Policy: policyName(use), AccessorID, SecretID };
+}
+
+function noPermit({ Datacenter, Node, Service }: HostUse): RpcError {
+  return new RpcError(`${PERMISSION_DENIED}: ${Node} in ${Datacenter} ${NO_PERMIT} ${Service}`);
+}
+
+async function permit(deps: JoinDeps, { Use, Allow, Renews }: PermitRequest): Promise<HostToken> {
+  const violation =
+    Use.Service === '' && Allow.length === 0
+      ? undefined
+      : (ownNameViolation(Use.Service) ?? callersViolation(Allow));
+  if (violation !== undefined) throw new RpcError(violation);
+  const { policy, own } = stored(deps.store.view(), Use);
+  if (policy === null && Renews) throw noPermit(Use);
+  for (const SourceName of missingCallers(deps.store.view(), Use.Service, Allow)) {
+    const names = { SourceName, DestinationName: Use.Service };
+    const allowing = Intention.of({ ...names, SourceType: 'consul', Action: 'allow' });
+    await applyIntention(deps, IntentionRequest.of({ Op: 'upsert', Intention: allowing }));
+  }
+  if (own[0] !== undefined) return shown(Use, own[0]);
+  const links = [
+    policy ?? (await writePolicy(deps, policyOf(Use))),
+    policyByName(deps.store.view(), DISCOVERY_POLICY.Name).result ??
+      (await writePolicy(deps, DISCOVERY_POLICY)),
+  ];
+  const Policies = links.map(({ ID }) => ({ ID, Name: '' }));
+  const wanted = ACLToken.of({ Description: hostUseDescription(Use), Policies });
+  return shown(Use, await storedToken(deps, newToken(deps, deps.store.view(), wanted)));
+}
+
+/** Throws if one of them has an intention that says something else: that is never replaced. */
+function missingCallers(reader: StoreReader, destination: string, callers: readonly string[]) {
+  return [...new Set(callers)].filter((source) => {
+    const known = exactIntention(reader, { source, destination }).result;
+    if (known === null || known.Action === 'allow') return known === null;
+    throw new RpcError(otherIntentionText(source, destination));
+  });
+}
+
+async function revoke(deps: JoinDeps, use: HostUse): Promise<boolean> {
+  const { policy, own } = stored(deps.store.view(), use);
+  if (policy === null) return false;
+  const TokenIDs = own.map(({ AccessorID }) => AccessorID);
+  await deps.raftApply(COMMAND_TYPES.ACLTokenDelete, ACLTokenBatchDeleteRequest, { TokenIDs });
+  const PolicyIDs = [policy.ID];
+  await deps.raftApply(COMMAND_TYPES.ACLPolicyDelete, ACLPolicyBatchDeleteRequest, { PolicyIDs });
+  return true;
+}
+
+async function ownToken(deps: JoinDeps, request: HostTokenRequest): Promise<HostToken> {
+  if (deps.acls === null) throw new RpcError(ACL_DISABLED);
+  const Use = { ...request.Use, Datacenter: deps.datacenter };
+  const isOfNode = (await deps.acls.tokenOf(request.Token))?.NodeIdentities?.some(
+    ({ NodeName, Datacenter }) => NodeName === Use.Node && Datacenter === Use.Datacenter,
+  );
+  if (!isOfNode) throw new RpcError(`${PERMISSION_DENIED}: this is not the token of ${Use.Node}`);
+  const [known] = stored(deps.store.view(), Use).own;
+  if (known !== undefined) return shown(Use, known);
+  // Only servers of `start` act for their hosts.
+  const Token = deps.inviting?.replicationToken();
+  if (Token === undefined) throw noPermit(Use);
+  return deps.rpc.call(HOST_PERMIT, PermitRequest.of({ Use, Renews: Use.Service !== '', Token }));
+}

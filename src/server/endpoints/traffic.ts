@@ -1,0 +1,103 @@
+/**
+ * `Traffic.…` on the leader. Reports have totals and are repeated, so nothing is stored: a new leader
+ * has them all within half a minute.
+ */
+
+import { SECOND_MS } from '../../base/time.ts';
+import { type Calls, REPORTED_CALLS_MAX, type TrafficReport } from '../../model/traffic.ts';
+import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
+import { TRAFFIC_OF_SERVICE, TRAFFIC_REPORT } from '../../rpc/methods/traffic.ts';
+import { servicesTable } from '../../state/store/tables.ts';
+import type { ReadDeps } from './deps.ts';
+
+/** Three times the longest pause between two reports of a proxy. */
+const KEPT_MS = 90 * SECOND_MS;
+/** Beyond this, the reports that are oldest are forgotten. */
+const ROWS_MAX = 50_000;
+const TEXT_MAX = 300;
+
+interface Kept {
+  readonly atMs: number;
+  readonly calls: readonly Calls[];
+}
+
+export function trafficEndpoints(deps: ReadDeps): readonly ServedMethod[] {
+  /** The oldest first. */
+  const reports = new Map<string, Kept>();
+  let rows = 0;
+  const forget = (key: string): void => {
+    rows -= reports.get(key)?.calls.length ?? 0;
+    reports.delete(key);
+  };
+  const expire = (): void => {
+    for (const [key, { atMs }] of reports) {
+      if (rows <= ROWS_MAX && deps.clock.monotonic() - atMs < KEPT_MS) return;
+      forget(key);
+    }
+  };
+  return [
+    serve(TRAFFIC_REPORT, ({ Node, Report }) => {
+      const calls = checked(deps, Node, Report);
+      const key = JSON.stringify([Node, Report.Service, Report.ID]);
+      forget(key);
+      if (calls.length > 0) reports.set(key, { atMs: deps.clock.monotonic(), calls });
+      rows += calls.length;
+      expire();
+      return true;
+    }),
+    serve(TRAFFIC_OF_SERVICE, ({ Service }) => {
+      expire();
+      return sums(reports.values(), Service);
+    }),
+  ];
+}
+
+/** A sidecar reports only its own end of a call, and a gateway must be registered as one. */
+function checked(deps: ReadDeps, node: string, report: TrafficReport): readonly Calls[] {
+  const { Service, ID, Calls: calls } = report;
+  const texts = [node, Service, ID, ...calls.flatMap((one) => Object.values(one))];
+  if (calls.length > REPORTED_CALLS_MAX || texts.some((text) => `${text}`.length > TEXT_MAX)) {
+    throw new RpcError(`a report has at most ${REPORTED_CALLS_MAX} rows, with short texts`);
+  }
+  const isGateway =
+    calls.some(({ SeenBy }) => SeenBy === 'gateway') &&
+    deps.store
+      .view()
+      .lookup(servicesTable.by.kind, 'mesh-gateway')
+      .some(({ service }) => service.Service === Service);
+  return calls.flatMap((one) => {
+    const here = deps.datacenter;
+    if (one.SeenBy === 'caller') return { ...one, Source: Service, SourceDatacenter: here };
+    if (one.SeenBy === 'service')
+      return { ...one, Destination: Service, DestinationDatacenter: here };
+    return one.SeenBy === 'gateway' && isGateway
+      ? { ...one, Source: '', SourceDatacenter: '' }
+      : [];
+  });
+}
+
+function sums(reports: Iterable<Kept>, service: string): readonly Calls[] {
+  const all = new Map<string, Calls>();
+  for (const { calls } of reports) {
+    for (const one of calls) {
+      if (one.Source !== service && one.Destination !== service) continue;
+      const { SeenBy, Source, SourceDatacenter, Destination, DestinationDatacenter } = one;
+      const key = [SeenBy, Source, SourceDatacenter, Destination, DestinationDatacenter].join('\n');
+      const known = all.get(key);
+      all.set(key, known === undefined ? one : added(known, one));
+    }
+  }
+  return [...all].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, one]) => one);
+}
+
+function added(older: Calls, newer: Calls): Calls {
+  return {
+    ...newer,
+    Connections: older.Connections + newer.Connections,
+    Open: older.Open + newer.Open,
+    Refused: older.Refused + newer.Refused,
+    BytesSent: older.BytesSent + newer.BytesSent,
+    BytesReceived: older.BytesReceived + newer.BytesReceived,
+    Reason: newer.Reason || older.Reason,
+  };
+}
