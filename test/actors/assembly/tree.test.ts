@@ -120,6 +120,7 @@ describe('the tree of an agent', () => {
           coordinate-sender
         supervisor.listeners  one-for-one, 5
           http-listener
+          own-sidecars
           watches
         supervisor.joiners  one-for-one, 5
           retry-join.lan
@@ -149,6 +150,7 @@ describe('the tree of an agent', () => {
           coordinate-sender
         supervisor.listeners  one-for-one, 5
           http-listener
+          own-sidecars
           watches
         supervisor.joiners  one-for-one, 5
           retry-join.lan

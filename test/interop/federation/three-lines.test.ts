@@ -70,7 +70,7 @@ test.skipIf(!HAS_NAMESPACES)(
     const [east, west] = [await behindNat('east', routers[0]), await behindNat('west', routers[1])];
     const readme = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8');
     const lines = [...readme.matchAll(/^(?:east|west)\$ +mobius (?:start )?(.*?)(?: +#.*)?$/gm)];
-    const [first = '', invite = '', second = ''] = lines.map(([, line]) => line);
+    const [first = '', invite = '', second = '', expose = '', reach = ''] = lines.map(([, line]) => line);
 
     const beganMs = Date.now();
     await east.start(first);
@@ -87,6 +87,16 @@ test.skipIf(!HAS_NAMESPACES)(
       await until(`a read of ${other}`, READY_MS, reads);
     }
     figure(`from the first line until both read each other: ${Date.now() - beganMs} ms`);
+
+    const serve = 'http.createServer((_, reply) => reply.end("hello")).listen(9090, "127.0.0.1")';
+    west.launch([process.execPath, '-e', serve]);
+    await west.output(expose);
+    await east.output(reach);
+    await until('the call of the README', READY_MS, async () => {
+      const { lines, ended } = east.launch(['curl', '-s', '-w', '\\n', '127.0.0.1:9191']);
+      await ended;
+      return lines.includes('hello');
+    });
 
     for (const host of [east, west]) {
       expect((await host.run('kv put -token= greeting hello')).stderr).toContain('403');

@@ -3,7 +3,12 @@
 import { Memo } from '../../../base/memoize.ts';
 import { addressFrom, type ServiceInstance } from '../../../federation/gateway/instances.ts';
 import { ipFamily } from '../../../model/ip.ts';
-import { type FailoverPath, failoverPaths, gatewayDatacenter, gatewayPath } from '../../failover-paths.ts';
+import {
+  type FailoverPath,
+  failoverPaths,
+  gatewayDatacenter,
+  gatewayPath,
+} from '../../failover-paths.ts';
 import { CLUSTER_TYPE, type ClusterLoadAssignment, type LbEndpoint } from '../envoy.ts';
 import { assignment, weighed } from '../load-assignment.ts';
 import { queryName } from '../names.ts';
@@ -77,7 +82,8 @@ function queryEndpoints(
       ? queryName(upstream.query, upstream.datacenter, trustDomain)
       : readUserResource(CLUSTER_TYPE, clusterJson).name;
   const gateways = upstream.remote?.gateways;
-  if (gateways) return [assignment(name, wayEndpoints(gatewayPath(gateways), datacenter, 'gateways'))];
+  if (gateways)
+    return [assignment(name, wayEndpoints(gatewayPath(gateways), datacenter, 'gateways'))];
   return [assignment(name, endpointsOf(upstream.instances, datacenter, false, 'instances'))];
 }
 

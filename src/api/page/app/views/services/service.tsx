@@ -15,6 +15,7 @@ import { Facts, Page, Section } from '../../parts/page.tsx';
 import { Empty, Gaps, NoRows } from '../../parts/states.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
 import { href, hrefWith, parameter, place, setParameters } from '../../shell/address.ts';
+import { CallTable, useCalls } from './calls.tsx';
 import { Routing } from './routing.tsx';
 import { Topology } from './topology.tsx';
 
@@ -66,6 +67,7 @@ export function View() {
     api('GET /v1/health/connect/{service}', { service: name }) as Target<readonly Instance[]>,
     only,
   );
+  const calls = useCalls(name);
   const rows = parts
     .flatMap(({ dc, value = [], error }, at) => {
       const sidecars = new Map(
@@ -153,7 +155,9 @@ export function View() {
         health={rows.length > 0 ? health : 'unknown'}
         dcs={dcs}
         proxies={proxies}
+        calls={calls}
       />
+      <CallTable calls={calls} />
       <Routing name={name} dc={only || settings.datacenter} />
       {chosen && <InstanceDialog row={chosen} />}
     </Page>

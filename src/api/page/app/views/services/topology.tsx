@@ -14,9 +14,11 @@ import { byText } from '../../data/words.ts';
 import { type Health, Status } from '../../parts/marks.tsx';
 import { Section } from '../../parts/page.tsx';
 import { href } from '../../shell/address.ts';
+import { type Calls, callsText } from './calls.tsx';
 
 /** The height of a neighbour with the gap below it, as in the styles. */
 const STEP_PX = 60;
+const COUNTED_STEP_PX = 78;
 /** Each upstream costs a watch. */
 const SHOWN_MAX = 30;
 
@@ -41,6 +43,7 @@ interface Neighbour {
   readonly dc: string;
   /** Absent if no list of its datacenter has it. */
   readonly summary?: ServiceSummary;
+  readonly calls?: Calls;
 }
 
 interface TopologyProps {
@@ -50,6 +53,7 @@ interface TopologyProps {
   /** The datacenters in which the service has instances. */
   readonly dcs: readonly string[];
   readonly proxies: readonly Part<readonly Instance[]>[];
+  readonly calls: readonly Calls[];
 }
 
 /** The intentions that name a service at one end, the one with the highest precedence first. */
@@ -77,12 +81,27 @@ function decisionOf(
     : { health: 'critical', text: `denied ${by}` };
 }
 
+function added(a: Calls, b: Calls): Calls {
+  return {
+    ...a,
+    Connections: a.Connections + b.Connections,
+    Refused: a.Refused + b.Refused,
+    BytesSent: a.BytesSent + b.BytesSent,
+    BytesReceived: a.BytesReceived + b.BytesReceived,
+  };
+}
+
 function distinct(all: readonly Neighbour[]): readonly Neighbour[] {
-  const byName = new Map(all.map((one) => [`${one.name} ${one.dc}`, one]));
+  const byName = new Map<string, Neighbour>();
+  for (const one of all) {
+    const known = byName.get(`${one.name} ${one.dc}`);
+    const calls = known?.calls && one.calls && { calls: added(known.calls, one.calls) };
+    byName.set(`${one.name} ${one.dc}`, { ...known, ...one, ...calls });
+  }
   return [...byName].sort(([a], [b]) => byText(a, b)).map(([, one]) => one);
 }
 
-export function Topology({ name, kind, health, dcs, proxies }: TopologyProps) {
+export function Topology({ name, kind, health, dcs, proxies, calls }: TopologyProps) {
   const isGateway = kind === 'ingress-gateway' || kind === 'terminating-gateway';
   const parts = useEverywhere<Neighbours>(
     kind === ''
@@ -109,11 +128,20 @@ export function Topology({ name, kind, health, dcs, proxies }: TopologyProps) {
     .filter(({ dc }) => proxies.some((part) => part.dc === dc))
     .flatMap(({ dc, value }) => listed(dc, value?.Upstreams))
     .filter((one) => !declared.some(({ name, from }) => name === one.name && from === one.dc));
-  const callers = distinct(parts.flatMap(({ dc, value }) => listed(dc, value?.Downstreams)));
+  // Callers that are not registered, and those of `reach`, are known only by their counts.
+  const callers = distinct([
+    ...parts.flatMap(({ dc, value }) => listed(dc, value?.Downstreams)),
+    ...calls
+      .filter(({ Source, Destination }) => Source !== '' && Destination === name)
+      .map((one) => ({ name: one.Source, dc: one.SourceDatacenter, calls: one })),
+  ]);
   const upstreams = distinct([
     ...declared,
     ...routed,
     ...linked.flatMap(({ dc, value }) => listed(dc, value)),
+    ...calls
+      .filter(({ Source }) => Source === name)
+      .map((one) => ({ name: one.Destination, dc: one.DestinationDatacenter, calls: one })),
   ]);
   if (callers.length + upstreams.length === 0) return null;
   const left = callers
@@ -126,19 +154,20 @@ export function Topology({ name, kind, health, dcs, proxies }: TopologyProps) {
   }));
   const hidden = callers.length + upstreams.length - left.length - right.length;
   const rows = Math.max(left.length, right.length);
+  const stepPx = calls.length > 0 ? COUNTED_STEP_PX : STEP_PX;
   return (
     <Section
       title="Callers and upstreams"
       note={hidden > 0 ? `${hidden} more are not drawn` : undefined}
     >
-      <div class="topology">
+      <div class={calls.length > 0 ? 'topology counted' : 'topology'}>
         <Side label="Callers" none="No callers" edges={left} />
-        <Curves edges={left} rows={rows} side="in" />
+        <Curves edges={left} rows={rows} stepPx={stepPx} side="in" />
         <div class="neighbour self">
           <Status health={health}>{name}</Status>
           <small class="muted cut">{dcs.join(', ') || 'no instances'}</small>
         </div>
-        <Curves edges={right} rows={rows} side="out" />
+        <Curves edges={right} rows={rows} stepPx={stepPx} side="out" />
         <Side label="Upstreams" none="No upstreams" edges={right} />
       </div>
     </Section>
@@ -167,6 +196,7 @@ function Side({
             <small class={`cut ${decision.health === 'passing' ? 'muted' : decision.health}`}>
               {decision.text}
             </small>
+            {one.calls && <small class="cut muted">{callsText(one.calls)}</small>}
           </Card>
         </li>
       ))}
@@ -182,14 +212,14 @@ function Card({
   readonly children: ComponentChildren;
 }) {
   const path = api('GET /v1/health/service/{service}', { service: name, dc });
-  const { value, error } = useLive(summary ? undefined : (path as Target<readonly Instance[]>));
+  const { value, error } = useLive(summary || dc === '' ? undefined : (path as Target<readonly Instance[]>));
   const read =
     value?.length && !error ? healthOfChecks(value.flatMap(({ Checks }) => Checks)) : 'unknown';
   return (
     <a class="neighbour" href={href(['services', name])}>
       <span class="neighbour-name">
         <Status health={summary ? healthOfSummary(summary) : read}>{name}</Status>
-        <small class="muted">{dc}</small>
+        <small class="muted">{dc || 'nearest'}</small>
       </span>
       {children}
     </a>
@@ -199,18 +229,20 @@ function Card({
 function Curves({
   edges,
   rows,
+  stepPx,
   side,
 }: {
   readonly edges: Edges;
   readonly rows: number;
+  readonly stepPx: number;
   readonly side: 'in' | 'out';
 }) {
-  const height = rows * STEP_PX;
+  const height = rows * stepPx;
   const middle = height / 2;
   return (
     <svg class="curves" width="72" height={height} aria-hidden="true">
       {edges.map(({ one, decision }, at) => {
-        const y = middle + (at - (edges.length - 1) / 2) * STEP_PX;
+        const y = middle + (at - (edges.length - 1) / 2) * stepPx;
         const [from, to] = side === 'in' ? [y, middle] : [middle, y];
         return (
           <g key={`${one.name} ${one.dc}`} class={`curve-${decision.health}`}>
