@@ -12,6 +12,7 @@ import {
   withTunnels,
 } from '../../src/federation/gateway/registration.ts';
 import type { GatewaySnapshot } from '../../src/federation/gateway/snapshot.ts';
+import { reportTraffic } from '../../src/federation/gateway/traffic.ts';
 import { watchGateway } from '../../src/mesh/watch/gateway-watch.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { World } from '../../src/world/world.ts';
@@ -125,5 +126,10 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
     bus,
     ...(deps.inspect ? { inspect: deps.inspect } : {}),
   });
+  const reporter = { Service: registration?.Name ?? 'mesh-gateway', ID: registration?.ID ?? '' };
+  const stopReports = reportTraffic(world.clock, gateway.traffic, (Calls) =>
+    agent.report({ ...reporter, Calls }),
+  );
+  root.ended.then(stopReports, stopReports);
   return { ...root, counters: gateway.counters, ways: gateway.ways };
 }

@@ -12,6 +12,7 @@ import { GatewayProxy } from '../../src/federation/gateway/proxy.ts';
 import { buildRoutes, knownNames } from '../../src/federation/gateway/routes.ts';
 import { ServiceRoutes } from '../../src/federation/gateway/service-routes.ts';
 import type { GatewaySnapshot } from '../../src/federation/gateway/snapshot.ts';
+import type { TrafficCounts } from '../../src/federation/gateway/traffic.ts';
 import { layoutOf } from '../../src/federation/ways/layout.ts';
 import type { GatewayTrouble } from '../../src/wire/wanfed/inquiry.ts';
 import { addressTest } from '../../src/world/filtered-network.ts';
@@ -48,6 +49,7 @@ const NAMES_SHOWN_MAX = 20;
 export function createGatewayActor(deps: GatewayDeps): {
   readonly logic: typeof gatewayMachine;
   readonly counters: () => GatewayCounters;
+  readonly traffic: Pick<TrafficCounts, 'all'>;
   readonly ways: () => Ways | undefined;
 } {
   const { world, log } = deps;
@@ -142,7 +144,7 @@ export function createGatewayActor(deps: GatewayDeps): {
       },
     },
   });
-  return { logic, counters: () => proxy.counters, ways: () => ways };
+  return { logic, traffic: services.traffic, counters: () => proxy.counters, ways: () => ways };
 }
 
 function loggedCores({ cores: count, log }: GatewayDeps): JoinCores {

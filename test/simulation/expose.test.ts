@@ -133,7 +133,10 @@ test.each(seeds([1]))('calls between servers, seed %i', { timeout: 300_000 }, as
   expect(await shop.call(15433)).toBe('');
   await shop.failsAt('intention', 'stock?as=guest');
   await hub.at.until(token, '/v1/internal/ui/service-traffic/stock?dc=plant', (text) => {
-    const seen = (JSON.parse(text) as Calls[]).filter(({ SeenBy }) => SeenBy === 'service');
+    const all = JSON.parse(text) as Calls[];
+    const seen = all.filter(({ SeenBy }) => SeenBy === 'service');
+    const passed = all.find(({ SeenBy }) => SeenBy === 'gateway')?.Connections ?? 0;
+    if (passed < 3) return false;
     const [guest, till] = ['guest', 'till'].map((name) =>
       seen.find(({ Source }) => Source === name),
     );

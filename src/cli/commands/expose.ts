@@ -1,7 +1,7 @@
 /** `expose`, `reach` and `permit`: a service across the federation, with sidecars that the agent runs. */
 
-import { printable } from '../../base/text/printable.ts';
 import { blank, inSentence, mobius } from '../../base/shell/command.ts';
+import { printable } from '../../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { hostUseOf } from '../../model/host-access.ts';
 import type { ReplyOf } from '../../wire/http/api.ts';
@@ -25,7 +25,7 @@ export function exposeCommands(disk: Disk): readonly Command[] {
     {
       path: ['expose'],
       synopsis: 'Makes a port of this host a service that others can reach',
-      group: 'Services',
+      group: 'Start',
       explanation: `
 Registers what listens at 127.0.0.1:PORT as the service NAME, with a check, a
 sidecar that the agent runs, a token, and an intention for each caller. It
@@ -46,7 +46,7 @@ the name must have been given to the host by "mobius permit".`,
     {
       path: ['reach'],
       synopsis: 'Makes a port of this host lead to a service, in any datacenter',
-      group: 'Services',
+      group: 'Start',
       explanation: `
 Connections to 127.0.0.1:PORT go to the service NAME, as calls of the service
 that -as names. Every program on this host can use the port. Without a
@@ -72,17 +72,22 @@ the name in -as must have been given to the host by "mobius permit".`,
     {
       path: ['permit'],
       synopsis: 'Lets a client agent expose a service, and call as that service',
-      group: 'Services',
+      group: 'Security',
       explanation: `
 Run it on a server, or with acl:write. The host NODE can then use the name
 NAME with "expose" and "reach -as", and fetches the token for it by itself.
-It cannot decide who calls NAME: give that here. Without arguments, lists them.`,
+It cannot decide who calls NAME: give that here with -allow. Without
+arguments, lists the permits.`,
       examples: ['-allow=till app-1 stock', '-datacenter=shop app-2 till', '-remove app-1 stock'],
       parameters: '[NODE NAME]',
       argumentKind: 'several',
       flags: [
         ALLOW,
-        { name: 'datacenter', kind: 'string', help: 'Of NODE; by default that of the agent.' },
+        {
+          name: 'datacenter',
+          kind: 'string',
+          help: 'Datacenter of NODE; by default that of the agent.',
+        },
         removeFlag('Take the name from the host, and delete its token.'),
         ...AGENT_FLAGS,
       ],

@@ -1,5 +1,6 @@
 /** The gateway's client for the HTTP API of its local agent. */
 
+import type { TrafficReport } from '../../model/traffic.ts';
 import { AgentHttp } from '../../wire/http/agent-client.ts';
 import { api } from '../../wire/http/api.ts';
 import { type HttpClient, UnexpectedStatusError } from '../../wire/http/client.ts';
@@ -35,6 +36,7 @@ export interface AgentClient {
   /** Whether the agent has this service. Rejects if the agent cannot be reached. */
   knows(id: string): Promise<boolean>;
   deregister(id: string): Promise<void>;
+  report(traffic: TrafficReport): Promise<unknown>;
   service(id: string): Promise<AgentService>;
   /** The mesh gateways registered with this agent. */
   gateways(): Promise<readonly AgentService[]>;
@@ -114,6 +116,7 @@ export function createAgentClient(options: AgentClientOptions): AgentClient {
           throw error;
         },
       ),
+    report: (traffic) => agent.send('PUT /v1/internal/traffic', {}, traffic),
     deregister: (id) => agent.deregister(id),
     service: async (id) => parseAgentService(await service(id)),
     gateways: async () =>

@@ -41,6 +41,7 @@ import { readProxyHeader } from './proxy-header.ts';
 import { RouteOutages } from './route-outages.ts';
 import { findRoute, knownNames, NO_ROUTES, type Route, type RouteTable } from './routes.ts';
 import type { ServiceRoutes } from './service-routes.ts';
+import { countConnection, countRefusal, type Tally } from './traffic.ts';
 
 /** Maximum number of known names in the warning about an unknown one. */
 const NAMES_SHOWN_MAX = 12;
@@ -62,7 +63,7 @@ export interface GatewayProxyOptions {
    */
   readonly loopback?: string;
   /** Absent: only the routes of `update` are known. */
-  readonly services?: Pick<ServiceRoutes, 'find'>;
+  readonly services?: Pick<ServiceRoutes, 'find' | 'tally'>;
   /** Why the routes cannot be kept up to date. */
   readonly trouble?: () => GatewayTrouble;
   /** Whether a sender may begin with a PROXY header; it need not. Absent: none may. */
@@ -235,6 +236,8 @@ class Connection implements JoinListener, Caller {
   #timer: TimerId | undefined;
   #joined: Joined | undefined;
   #slot: RelaySlot | undefined;
+  /** Of a connection to a local service, once it is joined. */
+  #tally: Tally | undefined;
   #over = false;
 
   constructor(near: ByteStream, trail: Trail, options: ConnectionOptions) {
@@ -264,16 +267,19 @@ class Connection implements JoinListener, Caller {
 
   forward(bytes: number): void {
     this.#options.counters.bytesForward += bytes;
+    if (this.#tally) this.#tally.BytesSent += bytes;
     this.#slot?.count(bytes);
   }
 
   backward(bytes: number): void {
     this.#options.counters.bytesBackward += bytes;
+    if (this.#tally) this.#tally.BytesReceived += bytes;
     this.#slot?.count(bytes);
   }
 
   closed(): void {
     this.#slot?.release();
+    if (this.#tally) this.#tally.Open -= 1;
     this.#options.finished(this);
   }
 
@@ -339,7 +345,9 @@ class Connection implements JoinListener, Caller {
 
   async #connectService(name: string, route: Route | string): Promise<void> {
     if (this.#over) return;
-    if (typeof route !== 'string') return this.#connect(route);
+    const tally = this.#options.services?.tally(name, route);
+    if (typeof route !== 'string') return this.#connect(route, tally);
+    if (tally) countRefusal(tally, route);
     this.#options.complain('connection to a service refused', name, { name, reason: route });
     this.#refuse('unreachable');
   }
@@ -355,7 +363,7 @@ class Connection implements JoinListener, Caller {
     return true;
   }
 
-  async #connect(route: Route): Promise<void> {
+  async #connect(route: Route, tally?: Tally): Promise<void> {
     const { outages, ways } = this.#options;
     const { name, leads, datacenter: to } = route;
     const trail = this.#trail;
@@ -367,10 +375,13 @@ class Connection implements JoinListener, Caller {
     }
     if (to !== undefined) this.#slot = ways?.slotFor(trail);
     const next = await connectOnward(this.#options, route, hops, () => this.#over);
+    if (tally && !next && !this.#over) countRefusal(tally, 'no sidecar accepts the connection');
     if (next === undefined) this.#refuse('unreachable');
     else if (this.#over) discard(next.far);
     else {
       if (to !== undefined) this.passage = { to, trail, hop: next.hop };
+      this.#tally = tally;
+      if (tally) countConnection(tally);
       this.#join(next.far);
     }
   }

@@ -12,6 +12,7 @@ import { lanAddress, type ServiceInstance, weightOf } from './instances.ts';
 import type { MeshClient } from './mesh-reads.ts';
 import { meshName, type Route } from './routes.ts';
 import type { GatewaySnapshot, Resolver, Subset } from './snapshot.ts';
+import { type Tally, TrafficCounts } from './traffic.ts';
 
 /** Beyond this number of names, the one that was used longest ago is forgotten. */
 const REMEMBERED_MAX = 20_000;
@@ -34,6 +35,7 @@ interface Remembered {
 }
 
 export class ServiceRoutes {
+  readonly traffic = new TrafficCounts();
   readonly #agent: Pick<MeshClient, 'instances' | 'mayRead' | 'problem'>;
   readonly #clock: Clock;
   readonly #remembered = new Map<string, Remembered>();
@@ -67,6 +69,13 @@ export class ServiceRoutes {
     if (!serverName.endsWith(this.#suffix)) return undefined;
     const labels = serverName.slice(0, -this.#suffix.length);
     return labels === '' ? undefined : this.#lookUp(serverName, this.#targetOf(labels));
+  }
+
+  /** For a name that `find` has taken. None for a service that does not exist: any client can name one. */
+  tally(serverName: string, found: Route | string): Tally | undefined {
+    const { service } = this.#targetOf(serverName.slice(0, -this.#suffix.length));
+    const exists = typeof found !== 'string' || this.#listed.has(service);
+    return exists ? this.traffic.of('gateway', service, this.#datacenter) : undefined;
   }
 
   /** The name of a service may contain dots, that of a subset may not. */

@@ -50,6 +50,11 @@ function emptyTally(SeenBy: Place, service: string, datacenter: string): Tally {
   };
 }
 
+export function countConnection(tally: Tally): void {
+  tally.Connections += 1;
+  tally.Open += 1;
+}
+
 export function countRefusal(tally: Tally, reason: string): void {
   tally.Refused += 1;
   tally.Reason = reason.slice(0, TEXT_MAX);

@@ -5,7 +5,12 @@
  */
 
 import { textOf } from '../../base/errors/text.ts';
-import { countRefusal, type Tally, type TrafficCounts } from '../../federation/gateway/traffic.ts';
+import {
+  countConnection,
+  countRefusal,
+  type Tally,
+  type TrafficCounts,
+} from '../../federation/gateway/traffic.ts';
 import { readIdentity } from '../../model/ca/identity.ts';
 import { TlsError } from '../../world/errors.ts';
 import { discard } from '../../world/join.ts';
@@ -84,8 +89,7 @@ export class ProxyConnections {
 
   #join([near, far]: Pair, { kind }: ListenerSettings): void {
     const tally = kind === 'inbound' ? this.#tally('service', near) : this.#tally('caller', far);
-    tally.Connections += 1;
-    tally.Open += 1;
+    countConnection(tally);
     const joined = this.#options.world.network.join(near, far, {
       forward: (bytes) => {
         tally.BytesSent += bytes;

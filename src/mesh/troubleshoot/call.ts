@@ -110,7 +110,10 @@ async function certificate(walk: Walk): Promise<ProxyIdentity> {
 }
 
 function listener(walk: Walk, { Port, State }: OwnSidecar): void {
-  if (State === 'listening') return walk.passed('port', `127.0.0.1:${Port} listens`);
+  if (State === 'listening') {
+    walk.passed('port', `127.0.0.1:${Port} listens`);
+    return;
+  }
   const remedy =
     State === 'port in use'
       ? advice`Stop the program that has the port; the agent then takes it within seconds.`

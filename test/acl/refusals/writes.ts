@@ -151,6 +151,9 @@ const MESH: readonly Write[] = [
   ['PUT /v1/connect/intentions/exact?source=web&destination=db', { Action: 'allow' }],
   ['DELETE /v1/connect/intentions/exact?source=a&destination=db'],
   ['PUT /v1/connect/ca/configuration', { Provider: 'consul', Config: {} }],
+  ['PUT /v1/internal/traffic', { Service: 'db' }],
+  ['PUT /v1/operator/permits?node=own&service=web'],
+  ['DELETE /v1/operator/permits?node=own&service=web'],
   ['PUT /v1/internal/service-virtual-ip', { Service: 'db', ManualVIPs: ['10.9.9.9'] }],
 ];
 
@@ -216,6 +219,11 @@ const AGENT: readonly Write[] = [
     ),
   ),
   ['PUT /v1/agent/service/deregister/db'],
+  // The right for a service does not open ports of the host.
+  ['PUT /v1/agent/expose/web', { Port: 22 }],
+  ['DELETE /v1/agent/expose/web'],
+  ['PUT /v1/agent/reach/7000', { As: 'web', Service: 'db' }],
+  ['DELETE /v1/agent/reach/7000'],
   ['PUT /v1/agent/service/maintenance/db?enable=true'],
   ['PUT /v1/agent/maintenance?enable=true'],
   ['PUT /v1/agent/token/default', { Token: 'x' }],

@@ -28,6 +28,7 @@ const PORT = 8300;
 
 /** An agent with fixed responses, unless a test changes them. */
 class KnownAgent implements AgentClient {
+  readonly report = async () => {};
   readonly #serverWatchers = new Set<(servers: readonly ServiceInstance[]) => void>();
   readonly #dc: string;
   readonly #gateways: InstancesByDatacenter;

@@ -70,7 +70,9 @@ test.skipIf(!HAS_NAMESPACES)(
     const [east, west] = [await behindNat('east', routers[0]), await behindNat('west', routers[1])];
     const readme = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8');
     const lines = [...readme.matchAll(/^(?:east|west)\$ +mobius (?:start )?(.*?)(?: +#.*)?$/gm)];
-    const [first = '', invite = '', second = '', expose = '', reach = ''] = lines.map(([, line]) => line);
+    const [first = '', invite = '', second = '', expose = '', reach = ''] = lines.map(
+      ([, line]) => line,
+    );
 
     const beganMs = Date.now();
     await east.start(first);

@@ -35,7 +35,9 @@ export function useCalls(service: string): readonly Calls[] {
   const isOutdated = (one: Calls): boolean =>
     one.DestinationDatacenter === '' &&
     one.Refused === 0 &&
-    all.some((other) => other !== one && keyOf({ ...other, DestinationDatacenter: '' }) === keyOf(one));
+    all.some(
+      (other) => other !== one && keyOf({ ...other, DestinationDatacenter: '' }) === keyOf(one),
+    );
   return all.filter((one) => !isOutdated(one)).sort((a, b) => byText(keyOf(a), keyOf(b)));
 }
 

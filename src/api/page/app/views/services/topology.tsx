@@ -212,7 +212,9 @@ function Card({
   readonly children: ComponentChildren;
 }) {
   const path = api('GET /v1/health/service/{service}', { service: name, dc });
-  const { value, error } = useLive(summary || dc === '' ? undefined : (path as Target<readonly Instance[]>));
+  const { value, error } = useLive(
+    summary || dc === '' ? undefined : (path as Target<readonly Instance[]>),
+  );
   const read =
     value?.length && !error ? healthOfChecks(value.flatMap(({ Checks }) => Checks)) : 'unknown';
   return (
