@@ -130,8 +130,8 @@ test.each(seeds([1]))('calls between servers, seed %i', { timeout: 300_000 }, as
 
   const stranger = await shop.make('/v1/agent/reach/15433', { As: 'guest', Service: 'stock' });
   expect(stranger.Denied).toBe(true);
-  expect(await shop.call(15433)).toBe('');
   await shop.failsAt('intention', 'stock?as=guest');
+  expect(await shop.call(15433)).toBe('');
   await hub.at.until(token, '/v1/internal/ui/service-traffic/stock?dc=plant', (text) => {
     const all = JSON.parse(text) as Calls[];
     const seen = all.filter(({ SeenBy }) => SeenBy === 'service');

@@ -79,7 +79,7 @@ const COLUMNS: readonly Column<Calls>[] = [
     title: 'From',
     cell: (one) =>
       one.SeenBy === 'gateway' ? (
-        <End name="all, at the gateways" dc={one.DestinationDatacenter} />
+        <End name="gateways" dc={one.DestinationDatacenter} />
       ) : (
         <End name={one.Source} dc={one.SourceDatacenter} />
       ),
