@@ -25,7 +25,7 @@ export function exposeCommands(disk: Disk): readonly Command[] {
     {
       path: ['expose'],
       synopsis: 'Makes a port of this host a service that others can reach',
-      group: 'Start',
+      group: 'Federation',
       explanation: `
 Registers what listens at 127.0.0.1:PORT as the service NAME, with a check, a
 sidecar that the agent runs, a token, and an intention for each caller. It
@@ -46,7 +46,7 @@ the name must have been given to the host by "mobius permit".`,
     {
       path: ['reach'],
       synopsis: 'Makes a port of this host lead to a service, in any datacenter',
-      group: 'Start',
+      group: 'Federation',
       explanation: `
 Connections to 127.0.0.1:PORT go to the service NAME, as calls of the service
 that -as names. Every program on this host can use the port. Without a
