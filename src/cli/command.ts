@@ -25,7 +25,15 @@ export interface Terminal {
 }
 
 /** The headings of `--help`, in their order. */
-export const GROUPS = ['Start', 'Federation', 'Services', 'Data', 'Security', 'Operate'] as const;
+export const GROUPS = [
+  'Start',
+  'Federation',
+  'Calls',
+  'Services',
+  'Data',
+  'Security',
+  'Operate',
+] as const;
 
 export interface Command {
   /** The words of the command: `['kv', 'get']`. */

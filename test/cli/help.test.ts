@@ -48,7 +48,15 @@ it('--help fits 24 lines of 80 columns, and has every first word under a subject
   const groups = lines.flatMap((line) => /^ {2}([A-Z]\w+) +(.*)/.exec(line)?.slice(1) ?? []);
   const subjects = groups.filter((_, at) => at % 2 === 0);
   const words = groups.filter((_, at) => at % 2 === 1).flatMap((text) => text.split(', '));
-  expect(subjects).toEqual(['Start', 'Federation', 'Services', 'Data', 'Security', 'Operate']);
+  expect(subjects).toEqual([
+    'Start',
+    'Federation',
+    'Calls',
+    'Services',
+    'Data',
+    'Security',
+    'Operate',
+  ]);
   expect(new Set(words)).toEqual(new Set(helps.map(({ command }) => command.split(' ')[0])));
 });
 

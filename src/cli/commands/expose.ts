@@ -25,7 +25,7 @@ export function exposeCommands(disk: Disk): readonly Command[] {
     {
       path: ['expose'],
       synopsis: 'Makes a port of this host a service that others can reach',
-      group: 'Federation',
+      group: 'Calls',
       explanation: `
 Registers what listens at 127.0.0.1:PORT as the service NAME, with a check, a
 sidecar that the agent runs, a token, and an intention for each caller. It
@@ -46,7 +46,7 @@ the name must have been given to the host by "mobius permit".`,
     {
       path: ['reach'],
       synopsis: 'Makes a port of this host lead to a service, in any datacenter',
-      group: 'Federation',
+      group: 'Calls',
       explanation: `
 Connections to 127.0.0.1:PORT go to the service NAME, as calls of the service
 that -as names. Every program on this host can use the port. Without a
@@ -72,7 +72,7 @@ the name in -as must have been given to the host by "mobius permit".`,
     {
       path: ['permit'],
       synopsis: 'Lets a client agent expose a service, and call as that service',
-      group: 'Security',
+      group: 'Calls',
       explanation: `
 Run it on a server, or with acl:write. The host NODE can then use the name
 NAME with "expose" and "reach -as", and fetches the token for it by itself.

@@ -375,8 +375,8 @@ export interface Schemas {
   QueryTemplateOptionsInput: Readonly<{ Type?: string | null; Regexp?: string | null; RemoveEmptyTags?: boolean | null }>;
   RaftConfigurationResponse: Readonly<{ Servers: readonly (Schemas['RaftServer'])[] | null; Index: number }>;
   RaftServer: Readonly<{ ID: string; Node: string; Address: string; Leader: boolean; ProtocolVersion: string; Voter: boolean }>;
-  RecordedNode: Readonly<{ Node: string; Role: string; State: string; Key: string; Since: string }>;
   ReachInput: Readonly<{ As?: string | null; Service?: string | null; Datacenter?: string | null }>;
+  RecordedNode: Readonly<{ Node: string; Role: string; State: string; Key: string; Since: string }>;
   RegisterRequestInput: Readonly<{ Datacenter?: string | null; ID?: string | null; Node?: string | null; Address?: string | null; TaggedAddresses?: Readonly<Record<string, string | null>> | null; NodeMeta?: Readonly<Record<string, string | null>> | null; Service?: Schemas['NodeServiceInput'] | null; Check?: Schemas['HealthCheckInput'] | null; Checks?: readonly (Schemas['HealthCheckInput'] | null)[] | null; Locality?: Schemas['LocalityInput'] | null; SkipNodeUpdate?: boolean | null; Token?: string | null; CreateIndex?: number | null; ModifyIndex?: number | null; WriteRequest?: Schemas['WriteRequestInput'] | null }>;
   RemedyPart: Readonly<{ Text: string; Program: string; Args: readonly (string)[] | null; Blanks: readonly (number)[] | null; Datacenter: string; Node: string }>;
   RestoreChange: Readonly<{ Kind: string; Returning: number; Changed: number; Lost: number; LostNames: readonly (string)[] | null; ReturningNames: readonly (string)[] | null }>;
