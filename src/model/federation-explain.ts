@@ -35,6 +35,7 @@ export const GatewayFacts = struct({
   Node: str,
   /** It runs in the process of a server of `mobius start`. */
   Started: bool,
+  DialsOut: bool,
 });
 export type GatewayFacts = TypeOf<typeof GatewayFacts>;
 

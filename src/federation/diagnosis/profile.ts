@@ -9,6 +9,7 @@ import type { MembersView } from '../../model/member.ts';
 import { summaryOf } from '../../world/certificate-summary.ts';
 import { BLOCKED_META } from '../gateway/registration.ts';
 import { FEDERATION_META, lanAddress, STARTED_META, wanAddress } from '../gateway-addresses.ts';
+import { dialsOut } from '../ways/marks.ts';
 import { certificateFacts } from './probe.ts';
 
 export function gatewayFacts(entry: CheckServiceNode): GatewayFacts {
@@ -24,6 +25,7 @@ export function gatewayFacts(entry: CheckServiceNode): GatewayFacts {
     Blocked: Critical && Service?.Meta?.[BLOCKED_META] === '1',
     Node: Node?.Node ?? '',
     Started: Service?.Meta?.[STARTED_META] === '1',
+    DialsOut: dialsOut(Service),
   };
 }
 

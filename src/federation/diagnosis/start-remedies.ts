@@ -32,7 +32,7 @@ export interface Setup {
 /** `peer`: the other end of the link, if the fault is one of a link. */
 type Case = Pick<Fault, 'id' | 'address'> & { readonly peer?: string | undefined };
 
-export const HOST_PORT = blank('HOST:PORT');
+const HOST_PORT = blank('HOST:PORT');
 
 /** The fault with the remedy that fits how its datacenter was started. */
 export function fitted(fault: Fault, setup: Setup, peer?: string): Fault {
@@ -63,7 +63,7 @@ function startRemedy({ id, address, peer }: Case, setup: Setup): Remedy | undefi
   const invite = (name: string) => mobius('federation invite', {}, blank(name));
   switch (id) {
     case 'gateway.none':
-      return advice`Give a server of ${datacenter} a gateway. ${restart(setup, setup.server?.Node, { 'wan-address': HOST_PORT })}`;
+      return advice`Give a server of ${datacenter} a gateway. ${addGateway(setup)}`;
     case 'gateway.down':
       return downRemedy(setup, holder);
     case 'gateway.agent-away':
@@ -82,6 +82,14 @@ function startRemedy({ id, address, peer }: Case, setup: Setup): Remedy | undefi
       return byItself('a new token', datacenter);
     case 'gossip.other-key':
       return byItself('the present key', datacenter);
+    case 'gossip.not-joined':
+      return advice`Wait a minute: servers join again, and fetch the gossip key, by themselves. If this stays, the logs of the servers of ${datacenter} say why.`;
+    case 'tls.expired':
+    case 'tls.not-yet-valid':
+      return advice`Correct the clock that is wrong. Servers of ${mobius('start')} sign a new certificate by themselves; if that fails, their log says why.`;
+    case 'proxy.closes':
+    case 'proxy.silent':
+      return advice`Check that a load balancer or NAT at that address forwards to the gateway. If it does, the gateway hangs. ${restart(setup, holder, {})}`;
     case 'address.wrong-wan':
       return published(address);
     case 'address.no-wan':
@@ -106,11 +114,22 @@ function downRemedy(setup: Setup, holder: string | undefined): Remedy {
   const { server, gateways } = setup;
   const start = advice`Start ${holder ?? 'its server'} again: the gateway runs in its process. If it runs, read its log.`;
   if (server === undefined || gateways.some(({ Node }) => Node === server.Node)) return start;
-  return advice`${start} If that host is lost, give another server a gateway. ${restart(setup, server.Node, { 'wan-address': HOST_PORT })}`;
+  return advice`${start} If that host is lost, give another server a gateway. ${addGateway(setup)}`;
+}
+
+/** On the server that has described the datacenter, and of the kind that the datacenter has. */
+export function addGateway(setup: Setup): Remedy {
+  const { gateways, server } = setup;
+  const dialsOut = gateways.length > 0 && gateways.every(({ DialsOut }) => DialsOut);
+  return restart(
+    setup,
+    server?.Node,
+    dialsOut ? { 'dial-out': true } : { 'wan-address': HOST_PORT },
+  );
 }
 
 /** A node remembers its addresses, but not its directory and files. Only the node itself knows those. */
-export function restart(
+function restart(
   { datacenter, server }: Pick<Setup, 'datacenter' | 'server'>,
   node: string | undefined,
   flags: CommandFlags,

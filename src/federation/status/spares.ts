@@ -4,7 +4,7 @@ import { blank, mobius, runAt } from '../../base/shell/command.ts';
 import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import type { AutopilotState } from '../../model/operator.ts';
 import { startGatewayRemedy } from '../diagnosis/path-faults.ts';
-import { HOST_PORT, restart, type Setup } from '../diagnosis/start-remedies.ts';
+import { addGateway, type Setup } from '../diagnosis/start-remedies.ts';
 import type { Warning } from './warnings.ts';
 
 export interface Spares {
@@ -43,7 +43,7 @@ function serverWarning({ setup, isFederated, autopilot }: Spares): readonly Warn
       ? `${datacenter} has one server, and stops if it fails.`
       : `${datacenter} has two servers, and stops if either fails.`,
     server?.Renews
-      ? advice`Grow it to three, two of them with -wan-address: ${invite} invites one.`
+      ? advice`Grow it to three, two of them with a gateway: ${invite} invites one.`
       : advice`Grow it to three: start more servers with retry_join.`,
   );
 }
@@ -61,8 +61,7 @@ function gatewayWarning({ setup, isFederated, autopilot, alive }: Spares): reado
   const free = server.Renews ? alive.filter((node) => !hosts(exposing).includes(node)) : [];
   // Each server that could run the gateway speaks for itself, because it knows its own command.
   if (free.includes(server.Node)) {
-    const start = restart(setup, server.Node, { 'wan-address': HOST_PORT });
-    return [{ kind, cause, remedy: advice`Give a second server a gateway. ${start}` }];
+    return [{ kind, cause, remedy: advice`Give a second server a gateway. ${addGateway(setup)}` }];
   }
   if (autopilot === null || free.length > 0) return [];
   const down = hosts(exposing).filter((node) => node !== only);

@@ -139,6 +139,23 @@ table(
       await lab.must('west', '/v1/agent/leave', { method: 'PUT', server: CLIENT });
     });
 
+    test('and status warn of a deleted token of a gateway, also after its restart', async () => {
+      const warning =
+        /\nWarning: The token of the gateway on west-1 .*\n {2}Restart it with -token/;
+      await lab.deleteToken('west');
+      await statusSays(lab, 'east', 0, warning);
+      await lab.restartGateways('west');
+      await statusSays(
+        lab,
+        'west',
+        2,
+        /^The only gateway of west.*\n.*\n {2}Restart it with -token/,
+      );
+      await lab.createToken('west');
+      await lab.restartGateways('west');
+      await lab.healed();
+    });
+
     test('and status name a certificate that ends while its server runs', async () => {
       await lab.reload('west', { certificate: 'ends soon' });
       await statusSays(lab, 'east', 2, /^The .*certificate of west-1 .*expired at/);

@@ -1,0 +1,69 @@
+/** Remedies follow how the datacenter that must act was started, whoever asks. */
+
+import { expect, it } from 'vitest';
+import { remedyText } from '../../../src/base/shell/remedy.ts';
+import { fittingRemedy, type Setup } from '../../../src/federation/diagnosis/start-remedies.ts';
+import { spareWarnings } from '../../../src/federation/status/spares.ts';
+import { GatewayFacts, ServerProfile } from '../../../src/model/federation-explain.ts';
+import { AutopilotState } from '../../../src/model/operator.ts';
+
+const gateway = (Node: string, more: Partial<GatewayFacts> = {}) =>
+  GatewayFacts.of({ Node, Lan: `${Node}:8443`, ExposesServers: true, Started: true, ...more });
+const started = (Node: string) =>
+  ServerProfile.of({ Node, Renews: true, DataDir: '/my data', ConfigFiles: ['/a.hcl', '/b.hcl'] });
+
+function setup(gateways: readonly GatewayFacts[], server?: ServerProfile): Setup {
+  return { datacenter: 'west', primary: 'east', gateways, server };
+}
+
+function text(id: string, known: Setup, address = 'w1:8443'): string | undefined {
+  const remedy = fittingRemedy({ id, address, peer: 'east' }, known);
+  return remedy && remedyText(remedy);
+}
+
+it('a server prints its own command whole, and says what that of another may lack', () => {
+  expect(text('address.wrong-wan', setup([gateway('w1')], started('w1')), 'w.example:443')).toBe(
+    `Stop w1, and run "mobius start -data-dir='/my data' -config-file=/a.hcl -config-file=/b.hcl -wan-address=w.example:443" there.`,
+  );
+  expect(text('address.no-wan', setup([gateway('w1')]))).toBe(
+    'Stop w1, and run "mobius start -wan-address=HOST:PORT" there, with its -data-dir and -config-file if it has any.',
+  );
+});
+
+it('a gateway that was started by hand beside servers of start keeps its remedy', () => {
+  const both = setup([gateway('w1'), gateway('app', { Started: false })], started('w2'));
+  expect(text('gateway.down', both, 'app:8443')).toBeUndefined();
+  expect(text('gateway.down', both)).toMatch(
+    /^Start w1 again.* Stop w2, .* -wan-address=HOST:PORT"/,
+  );
+});
+
+it.each([
+  'gateway.none',
+  'gateway.token-unknown',
+  'gossip.other-key',
+  'token.unknown',
+  'tls.expired',
+])('the remedy for %s names nothing that start refuses, and only under start', (id) => {
+  expect(text(id, setup([], started('w1')))).toMatch(
+    /^(?!.*(connect gateway|-token|encrypt|tls cert))/,
+  );
+  expect(text(id, setup([], ServerProfile.of({ Node: 'w1' })))).toBeUndefined();
+});
+
+it.each([
+  ['one gateway', [gateway('w1')], /Stop w2, .* -wan-address=HOST:PORT"/],
+  ['one that dials out', [gateway('w1', { DialsOut: true })], /Stop w2, .* -dial-out"/],
+  ['two on one node', [gateway('w1'), gateway('w1')], /Stop w2/],
+  ['one of two down', [gateway('w1'), gateway('w2', { Critical: true })], /gateway on w2/],
+  ['two', [gateway('w1'), gateway('w2')], undefined],
+])('two servers with %s', (_, gateways, remedy) => {
+  const found = spareWarnings({
+    setup: setup(gateways, started('w2')),
+    isFederated: true,
+    autopilot: AutopilotState.of({ FailureTolerance: 1 }),
+    alive: ['w1', 'w2'],
+  });
+  const expected = remedy === undefined ? [] : [expect.stringMatching(remedy)];
+  expect(found.map((one) => remedyText(one.remedy))).toEqual(expected);
+});
