@@ -44,9 +44,7 @@ export function addServerMetrics(
     return [
       ...linkGauges(sources),
       ...(report.Leading ? leaderGauges(report) : []),
-      ...[...byKind(report.Warnings)].flatMap(([kind, { length }]) =>
-        gauge('federation.warnings', length, { kind }),
-      ),
+      ...warningGauges(report),
       ...certificateGauges(report.Certificates, sources.clock.now()),
       ...gauge('autopilot.healthy', state()?.Healthy ?? null),
       ...gauge('autopilot.failure_tolerance', state()?.FailureTolerance ?? null),
@@ -93,6 +91,12 @@ function leaderGauges({ Copies, Gateways, Findings }: ServerReport): readonly Ga
     gauge('federation.gateway.up', Fault === null, { gateway: ID, node: Node }),
   );
   return [...copies, ...gateways, ...gauge('federation.conflicts', Findings.length)];
+}
+
+/** One series is always there, so that a scrape without warnings differs from one without the metric. */
+function warningGauges({ Warnings }: ServerReport): readonly GaugeValue[] {
+  const kinds = new Map([['spare.server', []], ...byKind(Warnings)]);
+  return [...kinds].flatMap(([kind, { length }]) => gauge('federation.warnings', length, { kind }));
 }
 
 function certificateGauges(all: readonly CertificateStatus[], nowMs: number): GaugeValue[] {

@@ -44,7 +44,7 @@ export function datacenterStatus(
     Findings: [
       ...(Leader === '' ? [noLeader(sources.datacenter)] : []),
       ...reports.flatMap(({ Findings }) => Findings),
-      ...Servers.flatMap((server) => serverFindings(sources.datacenter, server, parts)),
+      ...Servers.flatMap((server) => serverFindings(sources, server, parts)),
     ],
     Warnings: worstFirst(reports.flatMap(({ Warnings }) => Warnings)),
   };
@@ -82,7 +82,7 @@ function noLeader(datacenter: string): Finding {
 }
 
 function serverFindings(
-  datacenter: string,
+  { datacenter, renews }: StatusSources,
   { Node, Status }: ServerStatus,
   parts: Gathered<ServerReport>,
 ): readonly Finding[] {
@@ -90,13 +90,17 @@ function serverFindings(
   const error = part !== undefined && 'error' in part ? part.error : undefined;
   if (Status !== 'failed' && (error === undefined || isUnknownMethod(error))) return [];
   const what = Status === 'failed' ? 'has failed' : `does not report: ${error}`;
+  // A server of `start` that has only left would come back with its certificate.
+  const remove = renews
+    ? mobius('federation expel', {}, Node)
+    : mobius('force-leave', { prune: true }, Node);
   return [
     finding('warning', {
       id: 'server.lost',
       hop: 'leader',
       datacenter,
       cause: sentence(`The server ${Node} of ${datacenter} ${what}`),
-      remedy: advice`Start it again, or remove it with ${runAt({ datacenter }, mobius('force-leave', { prune: true }, Node))} in ${datacenter}.`,
+      remedy: advice`Start it again, or remove it with ${runAt({ datacenter }, remove)} in ${datacenter}.`,
     }),
   ];
 }

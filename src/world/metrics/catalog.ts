@@ -41,7 +41,7 @@ const FEDERATION: readonly MetricEntry[] = [
     '1 if the local gateway accepts connections; on the leader',
   ],
   ['federation.conflicts', 'gauge', '', 'Disagreements about the primary or a name; on the leader'],
-  ['federation.warnings', 'gauge', 'kind', 'Warnings of this server in the status; absent if none'],
+  ['federation.warnings', 'gauge', 'kind', 'Warnings of this server in the status'],
   ['federation.packet_links.open', 'gauge', '', 'Connections that carry gossip through gateways'],
   ['federation.packet_links.dials', 'counter', '', 'Dials of such connections'],
   ['federation.packet_links.dials_failed', 'counter', '', 'Dials that failed'],

@@ -39,6 +39,12 @@ federation('two single servers', (lab) => {
     expect(await refusal('east 127.9.9.9:0')).toContain('must be HOST:PORT');
   });
 
+  test('do not take over a node that was set up by hand, and say why', async () => {
+    const line = `mkdir -p data/raft && mobius start -data-dir=data ${lab.place('west-2')}`;
+    const { code, text } = await lab.run('west-2', line);
+    expect([code, text]).toEqual([1, expect.stringMatching(/set up by hand.*cannot take it over/)]);
+  });
+
   test('find each other after both have moved while they were off', async () => {
     await Promise.all([lab.kill('east-1'), lab.kill('west-1')]);
     await Promise.all(
@@ -69,6 +75,9 @@ federation('three servers with one gateway', (lab) => {
     const host = /Stop (east-\d),/.exec(fault.Remedy)?.[1] ?? '';
     await lab.follow(fault, { 'HOST:PORT': lab.wanAddress(host) });
     await lab.healed(host);
+    expect((await lab.shown(host, 'server.lost')).Remedy).toContain(
+      '"mobius federation expel east-1"',
+    );
   });
 });
 
