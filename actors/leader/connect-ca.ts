@@ -24,6 +24,7 @@ import { comingRoot } from '../../src/server/ca/handover.ts';
 import { foundAuthority, maintainAuthority } from '../../src/server/ca/primary.ts';
 import { adoptRoots } from '../../src/server/ca/secondary.ts';
 import { lacksIntermediate } from '../../src/server/ca/vault/primary.ts';
+import { onClockSetBack } from '../../src/world/clock-steps.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { child } from '../assembly/child.ts';
 import { followStore } from '../federation/store-watch.ts';
@@ -64,6 +65,7 @@ function createConnectCaActor(deps: ConnectCaDeps): typeof connectCaMachine {
     actors: {
       ...(!isPrimary && { published: publishedCopy(copies, 'CA roots') }),
       rootMoved: fromPromise(({ signal }) => whenRootMoved(deps, signal)),
+      clockSetBack: fromPromise(({ signal }) => whenClockSetBack(deps, signal)),
       found: fromPromise((): Promise<Tending> => foundAuthority(deps, deps.settings)),
       tend: fromPromise(() => maintainAuthority(deps)),
       fetch: fromPromise(
@@ -118,6 +120,14 @@ function whenRootMoved({ store }: ConnectCaDeps, signal: AbortSignal): Promise<v
   signal.addEventListener('abort', () => stop());
   return new Promise<void>((resolve) => {
     stop = followStore(store, lacksIntermediate, (lacks) => lacks && resolve());
+  }).finally(() => stop());
+}
+
+function whenClockSetBack({ clock }: ConnectCaDeps, signal: AbortSignal): Promise<void> {
+  let stop = (): void => {};
+  signal.addEventListener('abort', () => stop());
+  return new Promise<void>((resolve) => {
+    stop = onClockSetBack(clock, resolve);
   }).finally(() => stop());
 }
 

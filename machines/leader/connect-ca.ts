@@ -49,6 +49,8 @@ const s = setup({
     found: fromPromise<Tending>(async () => 'tended'),
     /** Resolves when a root in Vault has become active without an intermediate. */
     rootMoved: fromPromise<void>(() => new Promise(() => {})),
+    /** Resolves when the clock was set back: the intermediate may then not be valid yet. */
+    clockSetBack: fromPromise<void>(() => new Promise(() => {})),
     /** Replaces and removes roots that are due. */
     tend: fromPromise<Tending>(async () => 'tended'),
     /** Long poll of the primary's roots for a change after `minIndex`. */
@@ -139,15 +141,18 @@ export const connectCaMachine = s.createMachine({
       },
     },
     fetching: {
-      invoke: {
-        src: 'fetch',
-        input: ({ context }) => ({ minIndex: context.lastIndex }),
-        onDone: {
-          target: 'adopting',
-          actions: s.assign(({ event }) => ({ fetched: outputOf<IndexedCARoots>(event) })),
+      invoke: [
+        {
+          src: 'fetch',
+          input: ({ context }) => ({ minIndex: context.lastIndex }),
+          onDone: {
+            target: 'adopting',
+            actions: s.assign(({ event }) => ({ fetched: outputOf<IndexedCARoots>(event) })),
+          },
+          onError: { target: 'backingOff', actions: noteFailure },
         },
-        onError: { target: 'backingOff', actions: noteFailure },
-      },
+        { src: 'clockSetBack', onDone: { target: 'pacing', actions: s.assign({ lastIndex: 0 }) } },
+      ],
     },
     adopting: {
       invoke: {

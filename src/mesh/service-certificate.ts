@@ -16,7 +16,8 @@ import { sequence } from '../wire/tls/pki/der.ts';
 import { createKey } from '../wire/tls/pki/keys.ts';
 import { dnsName } from '../wire/tls/pki/name-constraints.ts';
 import { createRequest } from '../wire/tls/pki/request.ts';
-import { attribute, extension, OID, uriName } from '../wire/tls/pki/x509.ts';
+import { attribute, extension, OID, periodOf, uriName } from '../wire/tls/pki/x509.ts';
+import { onClockSetBack } from '../world/clock-steps.ts';
 import type { Clock, Random, TimerId } from '../world/world.ts';
 import type { SharedReads } from './watch/shared-reads.ts';
 
@@ -77,6 +78,7 @@ export function whenDue(
       clock.clearTimeout(old);
       forgetChange();
       unfollow();
+      unwatchClock();
       signal.removeEventListener('abort', end);
       if (signal.aborted) reject(signal.reason);
       else resolve();
@@ -87,6 +89,9 @@ export function whenDue(
       replaced = undefined;
     };
     const old = clock.setTimeout(end, renewInMs(CertPEM, clock.now(), random));
+    const unwatchClock = onClockSetBack(clock, () => {
+      if (periodOf(CertPEM).fromMs > clock.now()) end();
+    });
     const unfollow = reads.follow(CONNECT_CA_ROOTS, followedRead(datacenter), (roots) => {
       // The first answer may be older than the certificate.
       if (!isSuperseded(CertPEM, roots)) forgetChange();

@@ -21,7 +21,12 @@ import {
   stateInUse,
   write,
 } from './authority.ts';
-import { createIntermediateRequest, isPastHalf, rootRecord } from './certificates.ts';
+import {
+  createIntermediateRequest,
+  isNotYetValid,
+  isPastHalf,
+  rootRecord,
+} from './certificates.ts';
 import { crossSignedBy } from './cross-signing.ts';
 import { makeRoot, settleState, signForSecondary } from './primary.ts';
 import { rotatedOut } from './roots.ts';
@@ -40,7 +45,10 @@ export function prepareRoot(deps: AuthorityDeps): Promise<void> {
     const config = caConfiguration(view).result;
     if (config === null || activeRoot(caRoots(view).result) === undefined) return;
     const earlier = comingRoot(view);
-    if (!isVault(config) && earlier !== '' && !isPastHalf(earlier, deps.clock.now())) return;
+    const isUnfit = [isPastHalf, isNotYetValid].some(
+      (is) => earlier === '' || is(earlier, deps.clock.now()),
+    );
+    if (!isVault(config) && !isUnfit) return;
     const { certPem: RootCert, keyPem: PrivateKey } = isVault(config)
       ? { certPem: await new VaultPki(deps, config).root(), keyPem: '' }
       : await makeRoot(deps, config);

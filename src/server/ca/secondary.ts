@@ -15,6 +15,7 @@ import type {
 import { caConfiguration, caRoots } from '../../state/store/read/small-tables.ts';
 import { isZeroTime } from '../../wire/msgpack/time.ts';
 import { createKeyOf } from '../../wire/tls/pki/keys.ts';
+import { periodOf } from '../../wire/tls/pki/x509.ts';
 import {
   type AuthorityDeps,
   type AuthoritySettings,
@@ -31,6 +32,7 @@ import {
   checkIntermediate,
   createIntermediateRequest,
   isFreshIntermediate,
+  isNotYetValid,
   isPastHalf,
   signingKeyId,
 } from './certificates.ts';
@@ -121,9 +123,12 @@ async function keepIntermediate(deps: SecondaryDeps, place: Place): Promise<void
   const { IntermediateCert, RootCert } = place.state;
   const usable = IntermediateCert !== '' && samePem(RootCert, place.active.RootCert);
   const inVault = isVault(place.config);
-  if (!inVault && usable && !isPastHalf(IntermediateCert, deps.clock.now())) return;
+  const isFresh = !inVault && usable && !isPastHalf(IntermediateCert, deps.clock.now());
+  if (isFresh && !isNotYetValid(IntermediateCert, deps.clock.now())) return;
   try {
-    await (inVault ? intermediateInVault(deps, place, 'keep') : newIntermediate(deps, place));
+    await (inVault
+      ? intermediateInVault(deps, place, 'keep')
+      : newIntermediate(deps, place, isFresh ? 'if it begins earlier' : 'always'));
   } catch (cause) {
     const text = `failed to get an intermediate certificate signed: ${textOf(cause)}`;
     throw new Error(text, { cause });
@@ -147,12 +152,20 @@ async function intermediateInVault(
   await write(deps, { Op: 'set-provider-state', ProviderState });
 }
 
-async function newIntermediate(deps: SecondaryDeps, place: Place): Promise<void> {
+async function newIntermediate(
+  deps: SecondaryDeps,
+  place: Place,
+  stored: 'always' | 'if it begins earlier' = 'always',
+): Promise<void> {
   const { state, active, clusterId, config } = place;
   if (isVault(config)) return intermediateInVault(deps, place, 'replace');
   const key = await createKeyOf(readProviderConfig(config.Config).keyKind, deps.random);
   const IntermediateCert = await deps.sign(createIntermediateRequest(clusterId, key, deps.random));
   checkIntermediate(IntermediateCert, key.pem, active.RootCert);
+  // If it is this clock that is behind, the present one will at least become valid sooner.
+  const beginning = (certPem: string): number => periodOf(certPem).fromMs;
+  if (stored !== 'always' && beginning(IntermediateCert) >= beginning(state.IntermediateCert))
+    return;
   const { RootCert } = active;
   const ProviderState = { ...state, PrivateKey: key.pem, RootCert, IntermediateCert };
   await write(deps, { Op: 'set-provider-state', ProviderState });

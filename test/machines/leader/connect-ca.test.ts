@@ -27,7 +27,8 @@ it('reaches every state and transition', () => {
       if (value === 'adopting') return [done('adopting'), failed('adopting')];
       if (value === 'backingOff') return RETRY_EVENTS;
       if (value !== 'fetching') return [];
-      return [done('fetching', IndexedCARoots.of({ Index: 7 })), failed('fetching')];
+      const setBack = { type: 'xstate.done.actor.1.connect-ca.fetching' };
+      return [done('fetching', IndexedCARoots.of({ Index: 7 })), failed('fetching'), setBack];
     },
   });
 });
