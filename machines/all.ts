@@ -11,6 +11,7 @@ import { coordinateSenderMachine } from './agent/coordinate-sender.ts';
 import { listenersMachine } from './agent/listeners.ts';
 import { localServicesMachine } from './agent/local-services.ts';
 import { reloadMachine } from './agent/reload.ts';
+import { secretsKeeperMachine } from './agent/secrets-keeper.ts';
 import { demoMachine } from './demo/demo.ts';
 import { charterWatchMachine } from './federation/charter-watch.ts';
 import { federationSupportMachine } from './federation/federation-support.ts';
@@ -42,6 +43,8 @@ import { memberReconcilerMachine } from './leader/member-reconciler.ts';
 import { periodicDutyMachine } from './leader/periodic-duty.ts';
 import { primaryJoinMachine } from './leader/primary-join.ts';
 import { replicatorMachine } from './leader/replicator.ts';
+import { rotationMachine } from './leader/rotation.ts';
+import { secretsUpkeepMachine } from './leader/secrets-upkeep.ts';
 import { tombstoneGcMachine } from './leader/tombstone-gc.ts';
 import { vaultTokenMachine } from './leader/vault-token.ts';
 import { connectProxyMachine } from './mesh/connect-proxy.ts';
@@ -80,6 +83,9 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   serverCertificateMachine,
   configBootstrapMachine,
   certificateRenewalMachine,
+  secretsKeeperMachine,
+  secretsUpkeepMachine,
+  rotationMachine,
   federationChecksMachine,
   periodicDutyMachine,
   tombstoneGcMachine,

@@ -8,6 +8,7 @@ import type { Authorizer } from '../../src/acl/authorizer.ts';
 import { writeInitialAcls } from '../../src/acl/initial.ts';
 import { accessorIn, StoreTokens } from '../../src/acl/store-tokens.ts';
 import type { HttpAcls } from '../../src/api/http/acls.ts';
+import { factsIn } from '../../src/federation/secrets/facts.ts';
 import type { Guard } from '../../src/rpc/guard.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { withNewTokens } from '../../src/rpc/tokens/new-tokens.ts';
@@ -194,7 +195,7 @@ export function agentAcls(
 
 /** The barrier for a new leader. In the primary datacenter it also writes the first ACL objects. */
 export function barrierOf(
-  { plan, role, world }: Foundation,
+  { plan, role, world, managed }: Foundation,
   {
     consensus,
     store,
@@ -203,9 +204,12 @@ export function barrierOf(
 ): LeaderBarrier {
   if (!plan.acls.enabled) return consensus;
   // In the file of a secondary the setting had no effect, and a promotion must not give it one.
-  const initialManagement = role.configured === plan.datacenter ? plan.acls.initialManagement : '';
+  const configured = role.configured === plan.datacenter ? plan.acls.initialManagement : '';
   const { clock, random } = world;
   return leaderBarrier(consensus, async () => {
+    // The settings of `start` last as long as its process, also when a rotation has ended the token.
+    const isReplaced = managed !== undefined && factsIn(store.view()).management !== undefined;
+    const initialManagement = isReplaced ? '' : configured;
     if (role.isPrimary)
       await writeInitialAcls({ store, raftApply, clock, random, initialManagement });
   });

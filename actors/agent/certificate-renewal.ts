@@ -38,7 +38,7 @@ export function certificateRenewalSpec(base: Foundation, node: ManagedNode): Chi
     log.info('agent certificate renewed');
   };
   const logic = certificateRenewalMachine.provide({
-    actors: { renew: fromPromise(renew) },
+    actors: { renew: fromPromise(() => node.inTurn(renew)) },
     guards: { isDue: () => dueInMs() === 0 },
     delays: { look: () => Math.min(dueInMs(), LOOK_MOST_MS) },
     actions: {
@@ -54,10 +54,10 @@ export function certificateRenewalSpec(base: Foundation, node: ManagedNode): Chi
 
 async function signOwn(
   { world }: Foundation,
-  { files, record }: ManagedNode,
+  { files, record, secrets }: ManagedNode,
   keyPem: string,
 ): Promise<string> {
-  const authority = await files.authority();
+  const authority = secrets.authority ?? (await files.authority());
   if (authority === undefined)
     throw new Error('this server has not got the CA from its leader yet');
   const passes = passesOf(await files.read('certificate'));

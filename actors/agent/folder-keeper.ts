@@ -11,6 +11,8 @@ import { textOf } from '../../src/base/errors/text.ts';
 import { charterIn } from '../../src/federation/charter/charter.ts';
 import { trustedAuthorities } from '../../src/federation/joining/access.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
+import { factsIn, merged } from '../../src/federation/secrets/facts.ts';
+import { type Authority, presentTrust, succeeds } from '../../src/federation/secrets/succession.ts';
 import { serverAddresses } from '../../src/server/joining/host.ts';
 import { storedAuthority } from '../../src/server/joining/records.ts';
 import { blockingQuery } from '../../src/state/store/blocking-query.ts';
@@ -49,7 +51,8 @@ export function folderKeeperSpec(
     await keeper.keepServers();
     await keeper.keepGossipKey();
     // Until then the store has only the last snapshot, which may be older than the files.
-    if (store !== undefined && base.raft()?.leader) await keeper.keepAuthorities(store.view());
+    if (store !== undefined && base.raft()?.leader)
+      await node.inTurn(() => keeper.keepAuthorities(store.view()));
     lastFailure = '';
   };
   const logic = periodicDutyMachine.provide({
@@ -91,7 +94,8 @@ class FolderKeeper {
     if (members === undefined || members === this.#seen.members) return;
     const others = [...members.values()].filter(({ name }) => name !== this.#node.record.node);
     const servers = serverAddresses(others, 'gossip');
-    if (servers.length > 0) await this.#node.change({ servers });
+    const serverPorts = serverAddresses(others, 'server');
+    if (servers.length > 0) await this.#node.change({ servers, serverPorts });
     this.#seen.members = members;
   }
 
@@ -106,22 +110,30 @@ class FolderKeeper {
     if (own === undefined) return;
     if (own.certPem !== this.#seen.authority) {
       const kept = await this.#node.files.authority();
+      // `secrets-keeper` takes a successor, and the leader stores again one that a restore has lost.
+      const isOurs = (certPem: string): boolean =>
+        certPem === own.certPem ||
+        succeeds(own, certPem) ||
+        succeeds(this.#node.secrets.authority, own.certPem);
       if (kept === undefined) await this.#node.files.keepAuthority(own);
-      else if (kept.certPem !== own.certPem) throw new Error(OTHER_AUTHORITY);
+      else if (!isOurs(kept.certPem)) throw new Error(OTHER_AUTHORITY);
       await this.#node.change({ founding: false });
       this.#seen.authority = own.certPem;
     }
-    await this.#keepTrust(view, own.certPem);
+    await this.#keepTrust(view, own);
   }
 
-  async #keepTrust(view: StoreView, ownPem: string): Promise<void> {
+  async #keepTrust(view: StoreView, own: Authority): Promise<void> {
     const { tls, plan } = this.#base;
     const version = `${view.restores} ${policies(view).index} ${charterIn(view).Removed.join()}`;
     if (version === this.#seen.policies && tls.configured() === this.#seen.material) return;
     const trusted = trustedAuthorities(view, plan.datacenter);
-    const text = [...trusted.values()].join('');
+    const facts = merged(this.#node.secrets.facts, factsIn(view));
+    const text = presentTrust(facts, [...trusted.values()].join(''));
+    const listed = trusted.get(plan.datacenter);
+    const hasOwn = listed !== undefined && (listed === own.certPem || succeeds(own, listed));
     // A new secondary has not copied the policies yet, and keeps the CAs of its invitation.
-    if (trusted.get(plan.datacenter) === ownPem && text !== tls.configured().caPem[0]) {
+    if (hasOwn && text !== tls.configured().caPem[0]) {
       await this.#node.files.write('trusted', text);
       // The others are those of `ca_path`.
       tls.update({ ...tls.configured(), caPem: [text, ...tls.configured().caPem.slice(1)] });

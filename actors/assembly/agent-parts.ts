@@ -20,6 +20,7 @@ import { jobRunner } from '../agent/job-runner.ts';
 import { leavePools } from '../agent/leave.ts';
 import { membershipSpec } from '../agent/membership.ts';
 import { type ReloadDeps, reloadSpec } from '../agent/reload.ts';
+import { secretsKeeperSpec } from '../agent/secrets-keeper.ts';
 import { serverCertificateSpecs } from '../server/server-certificate.ts';
 import { child } from './child.ts';
 import { agentListeners } from './client-listeners.ts';
@@ -105,6 +106,7 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
       ...(base.managed
         ? [membershipSpec(base, base.managed, rpc.router.forwarder, server?.store)]
         : []),
+      ...(base.managed ? [secretsKeeperSpec(base, base.managed, rpc.router.forwarder)] : []),
     ],
     listeners: [...listeners, ...(server ? serverCertificateSpecs(base, server) : [])],
     joiners: joinParts(base, server),

@@ -4,6 +4,7 @@ import type { PoolConfig } from '../../machines/gossip/config.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { wanPoolLog } from '../../src/federation/links/quiet-log.ts';
+import { ROTATION_FEATURE } from '../../src/rpc/methods/secrets.ts';
 import { createLanGossipActor, type LanListener } from '../gossip/lan.ts';
 import { loadPoolInput, type PoolFiles } from '../gossip/pool.ts';
 import { createSocketTransportActor, openSocketTransport } from '../gossip/socket-transport.ts';
@@ -24,7 +25,7 @@ export async function lanParts(
   listeners: readonly LanListener[],
 ): Promise<PoolParts> {
   const { plan, bus, log } = base;
-  const config = withReplaced(base, lanPoolConfig(plan, base.nodeId));
+  const config = withStartTags(base, lanPoolConfig(plan, base.nodeId));
   const at = { address: plan.addresses.serfLan, port: plan.ports.serfLan };
   const transport = await openTransport(base, 'LAN', at, plan.gossip.allowedLan);
   const files = filesOf(base, 'local');
@@ -65,7 +66,7 @@ export async function wanParts(
   listeners: readonly WanListener[],
 ): Promise<PoolParts> {
   const { plan, bus, log } = base;
-  const config = withReplaced(base, wanPoolConfig(plan, base.nodeId, port));
+  const config = withStartTags(base, wanPoolConfig(plan, base.nodeId, port));
   const at = { address: plan.addresses.serfWan, port };
   const transport = await openTransport(base, 'WAN', at, plan.gossip.allowedWan);
   const files = filesOf(base, 'remote');
@@ -101,9 +102,11 @@ export async function wanParts(
   };
 }
 
-function withReplaced({ managed }: Foundation, config: PoolConfig): PoolConfig {
-  const replaces = managed?.record.replaces?.join();
-  return replaces ? { ...config, tags: { ...config.tags, replaces } } : config;
+function withStartTags({ managed }: Foundation, config: PoolConfig): PoolConfig {
+  if (managed === undefined) return config;
+  const replaces = managed.record.replaces?.join();
+  const tags = { ...config.tags, [`ft_${ROTATION_FEATURE}`]: '1', ...(replaces && { replaces }) };
+  return { ...config, tags };
 }
 
 async function openTransport(
@@ -127,7 +130,7 @@ async function openTransport(
   }
 }
 
-function filesOf({ plan }: Foundation, name: 'local' | 'remote'): PoolFiles {
+export function filesOf({ plan }: Foundation, name: 'local' | 'remote'): PoolFiles {
   if (plan.dataDir === undefined) return { snapshot: null, keyRing: null };
   return {
     snapshot: `${plan.dataDir}/serf/${name}.snapshot`,

@@ -18,6 +18,7 @@ import {
 import type { Copies } from '../../src/federation/replication/copies.ts';
 import { allUnderstand } from '../../src/federation/support.ts';
 import type { PrimaryStamp } from '../../src/model/primary-stamp.ts';
+import { callerAcrossTokens } from '../../src/rpc/caller-with-token.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';
 import type { LocalSnapshots } from '../../src/rpc/snapshots.ts';
 import { restoreHooks } from '../../src/server/members/restoring.ts';
@@ -32,7 +33,7 @@ import { caWorld } from './ca-world.ts';
 import { charterParts } from './charter-parts.ts';
 import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
-import type { Foundation } from './foundation.ts';
+import { type Foundation, replicationToken } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
 /** Serf tag of servers that store system metadata (since Consul 1.9). */
@@ -94,7 +95,7 @@ export function primaryParts(
     raftApply: fencedApply(common),
     stamp: () => lineage.settle().then(() => lineage.stamp(() => true)),
     snapshots: restoreHooks({ ...common, lineage }),
-    copying: (epoch) => copying(plan, common, rpc, epoch, succession.copyingIn(epoch)),
+    copying: (epoch) => copying(base, common, rpc, epoch, succession.copyingIn(epoch)),
     conflicts: () => conflictsOf(base, common),
     methods: charter.methods,
     duties: () => [
@@ -128,7 +129,7 @@ function commonDeps(
 type Common = ReturnType<typeof commonDeps>;
 
 function copying(
-  { connect }: Foundation['plan'],
+  base: Foundation,
   { rpc, store, clock }: Common,
   { router }: ServerRpcParts,
   { primaryDatacenter }: PrimaryEpoch,
@@ -136,9 +137,10 @@ function copying(
 ) {
   const server = (): string | undefined =>
     router.view().datacenters.find(({ name }) => name === primaryDatacenter)?.servers[0]?.node;
+  const { connect } = base.plan;
   const meshIsOptional = connect.enabled && !connect.required;
   const checked = new CheckedCalls({
-    rpc,
+    rpc: callerAcrossTokens(rpc, () => replicationToken(base)),
     store,
     raftApply,
     clock,

@@ -24,16 +24,14 @@ import { faultOf } from '../../src/rpc/errors.ts';
 import type { Guard } from '../../src/rpc/guard.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';
 import { STATUS_PEERS } from '../../src/rpc/methods/status.ts';
-import { serveSnapshot } from '../../src/rpc/server/snapshot-conversation.ts';
 import { timedMethod } from '../../src/rpc/server/times.ts';
-import { createSnapshots, type SnapshotCaller } from '../../src/rpc/snapshots.ts';
+import { createSnapshots } from '../../src/rpc/snapshots.ts';
 import { insecureEndpoints } from '../../src/server/endpoints/auto-encrypt.ts';
 import { federationPushEndpoint } from '../../src/server/endpoints/federation-push.ts';
 import { guardedAll, serverEndpoints } from '../../src/server/endpoints/index.ts';
 import { readable } from '../../src/server/endpoints/read.ts';
 import { RemoteCalls } from '../../src/server/grpc/remote-calls.ts';
 import { serverPortGrpc } from '../../src/server/grpc/services.ts';
-import { refusalLog } from '../../src/server/port/refusal-log.ts';
 import type { Consensus } from '../../src/state/consensus.ts';
 import type { Fsm } from '../../src/state/fsm/fsm.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
@@ -41,7 +39,7 @@ import type { Store } from '../../src/state/store/store.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';
 import type { GrpcServer } from '../../src/wire/grpc/server.ts';
 import { checkFreePort } from '../../src/world/free-port.ts';
-import type { ByteStream, Endpoint, TlsFacts } from '../../src/world/world.ts';
+import type { Endpoint, TlsFacts } from '../../src/world/world.ts';
 import { restoredGuard, serverAcls, storedAcls, tokenDuties } from '../agent/acls.ts';
 import { addRaftMetrics } from '../agent/agent-metrics.ts';
 import { createGatewayLocatorActor } from '../federation/gateway-locator.ts';
@@ -78,6 +76,8 @@ import { membersParts } from './members-parts.ts';
 import { wanParts } from './pools.ts';
 import { type PrimaryParts, primaryParts } from './primary-parts.ts';
 import { dialerOf, type RpcParts, type ServerRpcParts, serverRpcParts } from './rpc-parts.ts';
+import { secretsParts } from './secrets-parts.ts';
+import { snapshotServer } from './snapshot-server.ts';
 import { statusSources } from './status-parts.ts';
 import { addServerWarnings } from './warning-parts.ts';
 import { withFarDials } from './way-parts.ts';
@@ -148,6 +148,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
   serveMethods(base, raft, rpc, { ...deps, changes, status }, primary);
   for (const method of guardedAll(deps, members.methods)) rpc.server.registry.add(method);
   const backupDuties = backupParts(base, raft, rpc, { ...deps, status });
+  const secretsDuties = secretsParts(base, rpc, { ...deps, barrier: primary.barrier });
   const federated = base.plan.connect.meshGatewayWanFederation;
   const wanPort = base.plan.ports.serfWan;
   const wan = wanPort === null ? undefined : await wanParts(base, wanPort, WAN_LISTENERS);
@@ -184,6 +185,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
         ...tokenDuties(base, raft),
         autopilot,
         ...backupDuties,
+        ...secretsDuties(),
         ...federation.duties(),
         ...members.duties(),
         ...(federated && base.role.isPrimary ? [pusherSpec(base, raft.store, rpc, primary)] : []),
@@ -193,7 +195,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
           sources: status,
         }),
       ]),
-      portSpec(base, { ...rpc, snapshots }, deps, refusalOf),
+      portSpec(base, { ...rpc, snapshots, spool: raft.spool }, deps, refusalOf),
     ],
     wan: [
       ...(wan === undefined ? [] : [wan.transport]),
@@ -393,7 +395,7 @@ const noGrpc = (): Promise<void> =>
 
 function portSpec(
   base: Foundation,
-  rpc: ServerParts['rpc'],
+  rpc: ServerParts['rpc'] & Pick<ConsensusParts, 'spool'>,
   deps: PortDeps,
   refusalOf: PeerRefusal,
 ): ChildSpec {
@@ -416,7 +418,7 @@ function portSpec(
         watch: (changed) => followStore(deps.store, expulsionsIn, changed),
       },
       serveGrpc: plan.limits.streaming ? (stream) => grpc.serve(stream) : noGrpc,
-      serveSnapshot: snapshotServer(base, rpc.snapshots),
+      serveSnapshot: snapshotServer(base, rpc),
       serveJoin: joinService(deps),
       gossip: plan.connect.meshGatewayWanFederation ? 'taken' : 'refused',
       reconfigure: (read) => {
@@ -427,17 +429,6 @@ function portSpec(
       counts: publishedPortCounts(base.metrics, createPortCounts()),
     }),
   );
-}
-
-function snapshotServer({ log, world }: Foundation, snapshots: SnapshotCaller) {
-  const broken = refusalLog(
-    log.child('snapshot'),
-    world.clock,
-    'a snapshot connection was broken off',
-  );
-  return (stream: ByteStream): void => {
-    serveSnapshot(stream, snapshots).catch((error) => broken(stream.remote, textOf(error)));
-  };
 }
 
 /** The actors that bootstrap the raft cluster and write coordinates in batches. */

@@ -42,6 +42,8 @@ export interface AgentViews {
   readonly changeWaitsFor: string;
   /** `expulsion`: the same for an expulsion. */
   readonly expulsionWaitsFor: string;
+  /** `rotation`: what the running rotation of secrets waits for. */
+  readonly rotationWaitsFor: string;
   /** `foreign-authorities`: the conflicts that no gossip tag shows. */
   readonly foreignConflicts: readonly PrimaryConflict[];
 }
@@ -65,5 +67,6 @@ export const INITIAL_VIEWS: AgentViews = {
   autopilot: null,
   changeWaitsFor: '',
   expulsionWaitsFor: '',
+  rotationWaitsFor: '',
   foreignConflicts: [],
 };

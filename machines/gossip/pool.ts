@@ -217,6 +217,7 @@ const refuseCommands = (text: string) => ({
   'query.start': { actions: refuseWhile(text) },
   'tags.set': { actions: refuseWhile(text) },
   'keys.change': { actions: refuseWhile(text) },
+  'keys.set': { actions: refuseWhile(text) },
 });
 
 const tableTraffic = {
@@ -274,6 +275,7 @@ export const poolMachine = s.createMachine({
         'query.respond': { actions: handle },
         'tags.set': { actions: handle },
         'keys.change': { actions: handle },
+        'keys.set': { actions: handle },
         'members.leave': { target: 'leaving', actions: beginLeave },
       },
       states: {

@@ -52,7 +52,12 @@ import {
 import { advance, dueMs } from './upkeep.ts';
 import { type QueueName, Work } from './work.ts';
 
-type Command = 'members.join' | 'members.force-leave' | 'user-event.fire' | 'keys.change';
+type Command =
+  | 'members.join'
+  | 'members.force-leave'
+  | 'user-event.fire'
+  | 'keys.change'
+  | 'keys.set';
 
 export type PoolCommand = Message<Command> | SerfRequest;
 
@@ -181,6 +186,11 @@ function command(work: Work, event: PoolCommand): void {
       return;
     case 'keys.change':
       changeKeys(work, event);
+      return;
+    case 'keys.set':
+      work.values.keyRing = { keys: event.keys };
+      work.effects.keyRing = work.values.keyRing;
+      replies.push(answering(event.reply, null));
       return;
     default:
       event satisfies never;

@@ -135,6 +135,8 @@ export interface GossipMessages {
     readonly without?: readonly string[];
     readonly reply: Reply<KeyOutcome>;
   };
+  /** Replaces the key ring of this member alone. The first key is the one to send with. */
+  'keys.set': { readonly keys: readonly Uint8Array[]; readonly reply: Reply<null> };
   /** Replaces all tags of this member. */
   'tags.set': { readonly tags: Readonly<Record<string, string>>; readonly reply: Reply<null> };
   'figures.read': { readonly reply: Reply<PoolFigures> };
@@ -149,6 +151,7 @@ const WHY = {
   refused: 'the stream could not be opened',
   accepted: 'a peer wants to exchange tables',
   members: 'which servers each datacenter has',
+  keys: 'the gossip keys that the leader has sent',
   events: 'user events of the pool',
   coordinates: 'how far away members and datacenters are',
   own: "the node's own coordinate, to be sent to the servers",
@@ -248,6 +251,9 @@ export const GOSSIP_ROUTES = [
   { from: 'agent', type: 'user-event.fire', to: 'gossip.lan', why: '`event`' },
   { from: 'agent', type: 'keys.change', to: 'gossip.lan', why: 'keyring operations' },
   { from: 'agent', type: 'keys.change', to: 'gossip.wan', why: 'keyring operations' },
+  { from: 'secrets-keeper', type: 'keys.set', to: 'gossip.lan', why: WHY.keys },
+  { from: 'secrets-keeper', type: 'keys.set', to: 'gossip.wan', why: WHY.keys },
+  { from: 'secrets-keeper', type: 'members.join', to: 'gossip.lan', why: 'after a missed key' },
   { from: 'agent', type: 'figures.read', to: 'gossip.lan', why: '`info`' },
   { from: 'agent', type: 'figures.read', to: 'gossip.wan', why: '`info`' },
 ] as const satisfies readonly RouteShape[];

@@ -113,6 +113,15 @@ export class AgentTokens {
     this.#set(name, secret);
   }
 
+  /** Sets a token that the caller stores itself. One that was set through the API is forgotten. */
+  async replace(name: AgentTokenName, secret: string): Promise<void> {
+    if (this.#kept.has(name)) {
+      await this.#keep?.(new Map([...this.#kept].filter(([kept]) => kept !== name)));
+      this.#kept.delete(name);
+    }
+    this.#set(name, secret);
+  }
+
   #set(name: AgentTokenName, secret: string): void {
     if (this.secret(name) === secret) return;
     this.#secrets.set(name, secret);

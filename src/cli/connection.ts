@@ -29,6 +29,8 @@ export interface Connection {
   readonly url: string;
   /** '' if there is none. */
   readonly token: string;
+  /** Set if the token is that of the data directory. */
+  readonly tokenFile?: string;
   /** A sentence on what was taken from the data directory. Absent if there is no node. */
   readonly origin?: string;
 }
@@ -83,7 +85,12 @@ export async function connectionOf(invocation: Invocation): Promise<Connection> 
   if (token !== undefined || invocation.token === 'named' || node.token === '') {
     return { url, token: '', origin: `${agent} without a token.` };
   }
-  return { url, token: node.token, origin: `${agent} with the token in ${node.tokenFile}.` };
+  return {
+    url,
+    token: node.token,
+    tokenFile: node.tokenFile,
+    origin: `${agent} with the token in ${node.tokenFile}.`,
+  };
 }
 
 interface StartedNode {

@@ -4,6 +4,7 @@ import { setMaxListeners } from 'node:events';
 import { type RunningAgent, startAgent } from '../../actors/assembly/start.ts';
 import { startOwnGateway } from '../../src/cli/federated/gateway.ts';
 import { placeGateway } from '../../src/cli/federated/gateway-place.ts';
+import { followingToken } from '../../src/cli/federated/gateway-token.ts';
 import { loadNodePlan } from '../../src/cli/federated/plan.ts';
 import { untilGatewayListens, untilTokenIsKnown } from '../../src/cli/federated/readiness.ts';
 import { type Invitation, readInvitation } from '../../src/federation/joining/invitation.ts';
@@ -24,7 +25,7 @@ const QUIET_GOSSIP = new Map([
   ['gossip_wan.gossip_interval', '2s'],
 ]);
 
-type Verb = 'GET' | 'PUT' | 'DELETE';
+type Verb = 'GET' | 'PUT' | 'POST' | 'DELETE';
 
 export class InvitedHost {
   readonly name: string;
@@ -109,7 +110,7 @@ export class InvitedHost {
     const waiting = { agent, record: managed.record, clock: world.clock, log, signal: gone.signal };
     await untilTokenIsKnown(waiting);
     if (!hasGateway(managed.record)) return;
-    const client = this.#client((await files.read('gatewayToken')).trim());
+    const client = followingToken(this.#client(''), () => files.read('gatewayToken'));
     const place = await placeGateway(world, plan, managed.record);
     startOwnGateway({ world, log, place, client, trust: agent.tunnelTrust });
     await untilGatewayListens(waiting);

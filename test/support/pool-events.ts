@@ -78,6 +78,7 @@ export function eventsOf(snapshot: AnyMachineSnapshot): readonly PoolMachineEven
     { type: 'query.start', name: 'q', payload: none, ...query, reply },
     { type: 'query.respond', key: 'none', payload: none, reply },
     { type: 'tags.set', tags: { role: 'x' }, reply },
+    { type: 'keys.set', keys: [], reply },
     { type: 'keys.change', operation: 'list', key: none, relayFactor: 0, reply },
     { type: 'figures.read', reply },
     { type: 'members.leave', reply },

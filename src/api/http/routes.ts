@@ -25,6 +25,7 @@ import { EVENT_ROUTES } from './handlers/event.ts';
 import { allDatacentersRoutes } from './handlers/federation-all.ts';
 import { FEDERATION_CHANGE_ROUTES } from './handlers/federation-change.ts';
 import { FEDERATION_EXPLAIN_ROUTES } from './handlers/federation-explain.ts';
+import { FEDERATION_ROTATE_ROUTES } from './handlers/federation-rotate.ts';
 import { FEDERATION_STATE_ROUTES } from './handlers/federation-states.ts';
 import { FEDERATION_STATUS_ROUTES } from './handlers/federation-status.ts';
 import { HEALTH_ROUTES } from './handlers/health.ts';
@@ -88,6 +89,7 @@ export const API_ROUTES: readonly ApiRoute[] = [
   ...CHANGE_LOG_ROUTES,
   ...FEDERATION_CHANGE_ROUTES,
   ...MEMBERSHIP_ROUTES,
+  ...FEDERATION_ROTATE_ROUTES,
   ...watchRoutes(() => HTTP_ROUTE_TABLE),
   ...allDatacentersRoutes(() => HTTP_ROUTE_TABLE),
   ...INVITATION_ROUTES,

@@ -7,8 +7,8 @@ import { type Command, UsageError } from '../command.ts';
 import type { Session } from '../federation-change/session.ts';
 import { admit, promote, remove } from '../federation-change/verbs.ts';
 
-const PLAN: FlagSpec = { name: 'plan', kind: 'bool', help: 'Only print what would change.' };
-const YES: FlagSpec = { name: 'yes', kind: 'bool', help: 'Do not ask.' };
+export const PLAN: FlagSpec = { name: 'plan', kind: 'bool', help: 'Only print what would change.' };
+export const YES: FlagSpec = { name: 'yes', kind: 'bool', help: 'Do not ask.' };
 
 export function federationChangeCommands(world: World): readonly Command[] {
   const command = (

@@ -7,6 +7,7 @@ import { federationChangeCommands } from './federation-change.ts';
 import { federationExplainCommand } from './federation-explain.ts';
 import { invitationCommands } from './federation-invite.ts';
 import { memberCommands } from './federation-members.ts';
+import { federationRotateCommand } from './federation-rotate.ts';
 import { federationStatusCommand } from './federation-status.ts';
 
 export function federationCommands(world: World): readonly Command[] {
@@ -17,5 +18,6 @@ export function federationCommands(world: World): readonly Command[] {
     ...invitationCommands(world),
     ...memberCommands(world),
     ...federationChangeCommands(world),
+    federationRotateCommand(world),
   ];
 }

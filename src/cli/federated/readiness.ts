@@ -28,13 +28,15 @@ export interface Waiting {
 /** That takes a leader, and in a new secondary an answer of the primary. */
 export function untilTokenIsKnown(waiting: Waiting): Promise<void> {
   const { agent, record, signal } = waiting;
-  const request = ACLTokenGetRequest.of({
-    Datacenter: record.datacenter,
-    TokenID: record.agentToken,
-    TokenIDType: 'secret',
-  });
+  // A node that has missed a rotation gets another token meanwhile.
+  const request = () =>
+    ACLTokenGetRequest.of({
+      Datacenter: record.datacenter,
+      TokenID: agent.context.acls?.tokens.own() || record.agentToken,
+      TokenIDType: 'secret',
+    });
   const isKnown = () =>
-    agent.context.rpc.call(ACL_TOKEN_READ, request, signal).then(
+    agent.context.rpc.call(ACL_TOKEN_READ, request(), signal).then(
       ({ Token }) => Token !== null,
       () => false,
     );

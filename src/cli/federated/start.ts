@@ -25,6 +25,7 @@ import { apiOf, refusalText } from '../first-steps.ts';
 import { inspectAddress } from '../inspect-flags.ts';
 import { startOwnGateway } from './gateway.ts';
 import { type GatewayPlace, placeGateway, withLocalDials } from './gateway-place.ts';
+import { followingToken } from './gateway-token.ts';
 import { federatedFields, federatedWelcome } from './output.ts';
 import { loadNodePlan, planRefusal } from './plan.ts';
 import { type Prepared, prepareNode, type StartOrder } from './prepare.ts';
@@ -168,10 +169,10 @@ async function accompany(
     if (place !== undefined) {
       // Later starts need no leader for the gateway, and other datacenters must not wait for one.
       if (record.founding || data === 'new') await known;
-      const token = (await files.read('gatewayToken')).trim();
       if (over.signal.aborted) return undefined;
-      client = new HttpClient({ url: apiOf(agent.plan), token, verify: true });
-      gateway = startOwnGateway({ world, log, place, client, trust: agent.tunnelTrust });
+      client = new HttpClient({ url: apiOf(agent.plan), verify: true });
+      const withToken = followingToken(client, () => files.read('gatewayToken'));
+      gateway = startOwnGateway({ world, log, place, client: withToken, trust: agent.tunnelTrust });
     }
     const steps = [known, gateway && untilGatewayListens(waiting)];
     void Promise.all(steps).then(() => over.signal.aborted || ready());

@@ -80,7 +80,10 @@ function failure({ verb, name, flags }: Session, status: number, text: string): 
 }
 
 /** Throws unless the operator agrees. */
-export async function confirm({ flags, terminal }: Session, question: string): Promise<void> {
+export async function confirm(
+  { flags, terminal }: Pick<Session, 'flags' | 'terminal'>,
+  question: string,
+): Promise<void> {
   if (flags.bool('yes')) return;
   if (terminal.ask === undefined) {
     throw new CommandError(

@@ -13,9 +13,15 @@ import {
   signAgain,
   signCertificate,
 } from '../../wire/tls/pki/certificate.ts';
-import { sequence } from '../../wire/tls/pki/der.ts';
+import { encodeDer, sequence } from '../../wire/tls/pki/der.ts';
+import { readExtension } from '../../wire/tls/pki/extensions.ts';
 import { parseSigningKey } from '../../wire/tls/pki/keys.ts';
-import { LOOPBACK_RANGES, readPermittedDomains } from '../../wire/tls/pki/name-constraints.ts';
+import {
+  LOOPBACK_RANGES,
+  NAME_CONSTRAINTS_OID,
+  permittedDomains,
+  readPermittedDomains,
+} from '../../wire/tls/pki/name-constraints.ts';
 import { validityOf } from '../../wire/tls/pki/renewal.ts';
 import { createRequest } from '../../wire/tls/pki/request.ts';
 
@@ -39,9 +45,11 @@ function domainsOf(datacenter: string): readonly string[] {
   return [`server.${datacenter}.${DOMAIN}`, `client.${datacenter}.${DOMAIN}`, 'localhost'];
 }
 
-export function createAuthority(datacenter: string, making: Making): Issued {
+/** Successors have a `number`: verifiers find the issuer of a certificate by its name. */
+export function createAuthority(datacenter: string, making: Making, number = 1): Issued {
   const names = { permittedDomains: domainsOf(datacenter), permittedRanges: LOOPBACK_RANGES };
-  return createRoot(`Agents of ${datacenter}`.slice(0, 64), names, making);
+  const suffix = number === 1 ? '' : ` ${number}`;
+  return createRoot(`Agents of ${datacenter}`.slice(0, 64 - suffix.length) + suffix, names, making);
 }
 
 /** A CA that cross-signs those of new datacenters, for Consul servers, whose trust is a file. */
@@ -83,6 +91,14 @@ export function isAuthorityOf(datacenter: string, pem: string): boolean {
   }
 }
 
+/** The same, and it can sign no address but loopback. Those of the first release can. */
+export function isConfinedTo(datacenter: string, pem: string): boolean {
+  if (!isAuthorityOf(datacenter, pem)) return false;
+  const stated = readExtension(new X509Certificate(pem).raw, NAME_CONSTRAINTS_OID);
+  const wanted = permittedDomains(domainsOf(datacenter), LOOPBACK_RANGES);
+  return stated !== undefined && Buffer.from(encodeDer(stated)).equals(encodeDer(wanted));
+}
+
 export function pinOf(certPem: string): string {
   return createHash('sha256').update(new X509Certificate(certPem).raw).digest('hex');
 }
@@ -96,7 +112,13 @@ export function proofOf(keyPem: string): string {
   return createRequest(sequence(), parseSigningKey(keyPem), []);
 }
 
-export function signAgent(subject: Subject, lifeMs: number, ca: Issued, making: Making): string {
+/** The certificate is followed by those that lead from `ca` to its predecessors. */
+export function signAgent(
+  subject: Subject,
+  lifeMs: number,
+  ca: Issued & { readonly chainPem?: string | undefined },
+  making: Making,
+): string {
   const commonName = `${subject.role}.${subject.datacenter}.${DOMAIN}`;
   const content = {
     commonName,
@@ -108,7 +130,7 @@ export function signAgent(subject: Subject, lifeMs: number, ca: Issued, making: 
     notAfterMs: making.nowMs + lifeMs,
     ownerSpki: subject.spki,
   } as const;
-  return signCertificate(content, ca, making.random);
+  return signCertificate(content, ca, making.random) + (ca.chainPem ?? '');
 }
 
 /**

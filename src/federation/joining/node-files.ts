@@ -10,6 +10,8 @@ export const NODE_FILES = {
   key: ['federation/agent-key.pem', SECRET_MODE],
   authority: ['federation/ca.pem', PUBLIC_MODE],
   authorityKey: ['federation/ca-key.pem', SECRET_MODE],
+  authorityChain: ['federation/ca-chain.pem', PUBLIC_MODE],
+  secrets: ['federation/secrets.json', SECRET_MODE],
   gatewayToken: ['federation/gateway.token', SECRET_MODE],
   managementToken: ['management.token', SECRET_MODE],
 } as const;

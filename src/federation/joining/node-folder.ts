@@ -7,8 +7,9 @@ import { dirname } from 'node:path';
 import * as z from 'zod/mini';
 import { textOf } from '../../base/errors/text.ts';
 import type { Expulsion } from '../../model/membership.ts';
-import type { Issued } from '../../wire/tls/pki/certificate.ts';
 import type { Disk } from '../../world/world.ts';
+import { KeptSecrets, NO_SECRETS } from '../secrets/delivery.ts';
+import type { Authority } from '../secrets/succession.ts';
 import { NODE_FILES, type NodeFile } from './node-files.ts';
 
 const NodeRecord = z.object({
@@ -39,6 +40,8 @@ const NodeRecord = z.object({
   gossipKey: z.string(),
   /** Gossip addresses of the other servers, as last seen. */
   servers: z.readonly(z.array(z.string())),
+  /** Their server ports. A node that has missed a new gossip key asks there. */
+  serverPorts: z.optional(z.readonly(z.array(z.string()))),
   certificateLifeMs: z.number(),
   /** Sent after the certificate of a server. */
   endorsement: z.string(),
@@ -83,12 +86,15 @@ export class NodeFolder {
   }
 
   /** The CA of the datacenter with its key; client agents have none. */
-  async authority(): Promise<Issued | undefined> {
+  async authority(): Promise<Authority | undefined> {
     if (!(await this.has('authority'))) return undefined;
-    return { certPem: await this.read('authority'), keyPem: await this.read('authorityKey') };
+    const [certPem, keyPem] = [await this.read('authority'), await this.read('authorityKey')];
+    if (!(await this.has('authorityChain'))) return { certPem, keyPem };
+    return { certPem, keyPem, chainPem: await this.read('authorityChain') };
   }
 
-  async keepAuthority({ certPem, keyPem }: Issued): Promise<void> {
+  async keepAuthority({ certPem, keyPem, chainPem }: Authority): Promise<void> {
+    if (chainPem !== undefined) await this.write('authorityChain', chainPem);
     await this.write('authorityKey', keyPem);
     await this.write('authority', certPem);
   }
@@ -113,21 +119,28 @@ export class NodeFolder {
 export class ManagedNode {
   readonly files: NodeFolder;
   #record: NodeRecord;
+  #secrets: KeptSecrets;
+  #lastTurn: Promise<unknown> = Promise.resolve();
   #lastChange: Promise<unknown> = Promise.resolve();
 
-  private constructor(files: NodeFolder, record: NodeRecord) {
+  private constructor(files: NodeFolder, record: NodeRecord, secrets = NO_SECRETS) {
     this.files = files;
+    this.#secrets = secrets;
     this.#record = record;
   }
 
   /** Resolves to `undefined` if the folder has no record. */
   static async open(files: NodeFolder): Promise<ManagedNode | undefined> {
     if (!(await files.has('record'))) return undefined;
-    try {
-      return new ManagedNode(files, NodeRecord.parse(JSON.parse(await files.read('record'))));
-    } catch (cause) {
-      throw new Error(`${files.path('record')} cannot be read: ${textOf(cause)}`, { cause });
-    }
+    const read = async <Content>(file: NodeFile, schema: z.ZodMiniType<Content>) => {
+      try {
+        return schema.parse(JSON.parse(await files.read(file)));
+      } catch (cause) {
+        throw new Error(`${files.path(file)} cannot be read: ${textOf(cause)}`, { cause });
+      }
+    };
+    const secrets = (await files.has('secrets')) ? await read('secrets', KeptSecrets) : undefined;
+    return new ManagedNode(files, await read('record', NodeRecord), secrets);
   }
 
   static async create(files: NodeFolder, record: NodeRecord): Promise<ManagedNode> {
@@ -137,6 +150,25 @@ export class ManagedNode {
 
   get record(): NodeRecord {
     return this.#record;
+  }
+
+  get secrets(): KeptSecrets {
+    return this.#secrets;
+  }
+
+  /** Writes only if something differs. Call it within `inTurn`. */
+  async keepSecrets(changes: Partial<KeptSecrets>): Promise<void> {
+    const secrets = KeptSecrets.parse({ ...this.#secrets, ...changes });
+    if (recordText(secrets) === recordText(this.#secrets)) return;
+    await this.files.write('secrets', recordText(secrets));
+    this.#secrets = secrets;
+  }
+
+  /** For changes of secrets, certificates and trust: each must read what the last has written. */
+  inTurn<T>(change: () => Promise<T>): Promise<T> {
+    const done = this.#lastTurn.then(change);
+    this.#lastTurn = done.catch(() => {});
+    return done;
   }
 
   /** Writes only if something differs, and after the changes that were asked for before. */
@@ -154,6 +186,6 @@ export class ManagedNode {
   }
 }
 
-function recordText(record: NodeRecord): string {
+function recordText(record: NodeRecord | KeptSecrets): string {
   return `${JSON.stringify(record, null, 2)}\n`;
 }

@@ -192,6 +192,15 @@ export function maintainAuthority(deps: AuthorityDeps): Promise<'rotated' | Vaul
   });
 }
 
+/** Makes a new root with the stored settings, unless the root `id` has been replaced meanwhile. */
+export function replaceRoot(deps: AuthorityDeps, id: string): Promise<void> {
+  return inTurn(deps.store, async () => {
+    const config = caConfiguration(deps.store.view()).result;
+    const active = activeRoot(caRoots(deps.store.view()).result);
+    if (config !== null && active?.ID === id) await rotate(deps, config, config);
+  });
+}
+
 /** Roots of operators and of Vault are not replaced automatically. */
 function isRotationDue(config: CAConfiguration, { RootCert }: CARoot, nowMs: number): boolean {
   const { privateKey, rotationMs } = readProviderConfig(config.Config);

@@ -1,16 +1,20 @@
 /**
  * `Internal.KeyringOperation` on a server: first the WAN pool, then the LAN pool, then the LAN
  * pools of all remote datacenters through one server each. If a pool fails, its response contains
- * the error. If a datacenter cannot be reached, a change fails, and a list names it.
+ * the error. A list names a datacenter that cannot be reached. A change is then refused before it
+ * begins, unless that datacenter will fetch the keys by itself.
  */
 
 import { ACL_NOT_FOUND, PERMISSION_DENIED } from '../../acl/errors.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { decodeGoBase64 } from '../../base/go/base64.ts';
+import { inSentence, mobius } from '../../base/shell/command.ts';
+import { factsIn, factsOf, runningRotation } from '../../federation/secrets/facts.ts';
 import { KeyringRequest, KeyringResponse } from '../../model/event.ts';
+import { NO_REMOTE_SERVER } from '../../rpc/errors.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import { INTERNAL_KEYRING_OPERATION, KEYRING_OPERATION_THERE } from '../../rpc/methods/internal.ts';
-import type { KeyChange, KeyOrder, Needs, ReadDeps } from './deps.ts';
+import type { InvitingFacts, KeyChange, KeyOrder, Needs, ReadDeps } from './deps.ts';
 import { queryMeta } from './read.ts';
 
 const OPERATIONS: readonly string[] = [
@@ -22,6 +26,8 @@ const OPERATIONS: readonly string[] = [
 const RELAY_FACTOR_MAX = 5;
 
 export interface KeyringDeps extends ReadDeps, Needs<'status' | 'rpc' | 'datacenters'> {
+  readonly inviting?: InvitingFacts | undefined;
+  readonly isCutOff?: (datacenter: string) => boolean;
   /** Key operations on the gossip pools; `wan` is `null` on servers without a WAN pool. */
   readonly keys: { readonly lan: KeyChange; readonly wan: KeyChange | null };
 }
@@ -34,16 +40,12 @@ export function keyringEndpoints(deps: KeyringDeps): readonly ServedMethod[] {
       if (request.LocalOnly || request.Forwarded || wan === null) {
         return { Responses: [await askPool(deps, 'lan', lan, request)], ...queryMeta(deps, 0) };
       }
+      const others = deps.datacenters().filter((name) => name !== deps.datacenter);
+      if (request.Operation !== 'list') refuseUnsafe(deps, others);
       const own = [
-        await askPool(
-          deps,
-          'wan',
-          request.Operation === 'list' ? withoutCut(deps, wan) : wan,
-          request,
-        ),
+        await askPool(deps, 'wan', withoutCut(deps, wan), request),
         await askPool(deps, 'lan', lan, request),
       ];
-      const others = deps.datacenters().filter((name) => name !== deps.datacenter);
       const answers = await Promise.all(
         others.map((name) => askDatacenter(deps, name, request, origin.signal)),
       );
@@ -53,20 +55,39 @@ export function keyringEndpoints(deps: KeyringDeps): readonly ServedMethod[] {
   ];
 }
 
+/** Whether the leader here records a change, and the servers of `datacenter` fetch it. */
+function catchesUp({ store, inviting }: KeyringDeps, datacenter: string): boolean {
+  return inviting !== undefined && factsOf(factsIn(store.view()), datacenter) !== undefined;
+}
+
+function refuseUnsafe(deps: KeyringDeps, others: readonly string[]): void {
+  if (runningRotation(factsIn(deps.store.view()))?.parts.includes('gossip-key')) {
+    throw new RpcError('nothing was changed: a rotation is replacing the gossip key');
+  }
+  const lost = others.find((name) => deps.isCutOff?.(name) && !catchesUp(deps, name));
+  if (lost === undefined) return;
+  const remove = inSentence(mobius('federation remove', {}, lost));
+  throw new RpcError(
+    `nothing was changed: ${NO_REMOTE_SERVER} (datacenter ${lost}), and it would miss the change. Wait for it, or run ${remove}`,
+  );
+}
+
 async function askDatacenter(
-  { rpc }: KeyringDeps,
+  deps: KeyringDeps,
   Datacenter: string,
   request: KeyringRequest,
   signal: AbortSignal,
 ): Promise<readonly KeyringResponse[]> {
   try {
     const there = KeyringRequest.of({ ...request, Datacenter, Forwarded: true });
-    return (await rpc.call(KEYRING_OPERATION_THERE, there, signal)).Responses ?? [];
+    return (await deps.rpc.call(KEYRING_OPERATION_THERE, there, signal)).Responses ?? [];
   } catch (cause) {
     const text = textOf(cause);
     const refused = text.includes(PERMISSION_DENIED) || text.includes(ACL_NOT_FOUND);
-    if (refused || request.Operation !== 'list') {
-      throw new RpcError(refused ? text : `${text} (datacenter ${Datacenter})`, { cause });
+    if (request.Operation === 'list' ? refused : refused || !catchesUp(deps, Datacenter)) {
+      const made = `. The change was made in ${deps.datacenter} and in all that answered: repeat it`;
+      const whole = `${text} (datacenter ${Datacenter})${made}`;
+      throw new RpcError(request.Operation === 'list' ? text : whole, { cause });
     }
     // Not as `Error`, for which all clients drop the whole list.
     return [KeyringResponse.of({ Datacenter, Messages: { [Datacenter]: `not listed: ${text}` } })];

@@ -9,6 +9,8 @@ import {
   type TokenUse,
   tokenDescription,
 } from '../../federation/joining/access.ts';
+import { factsIn } from '../../federation/secrets/facts.ts';
+import { ManagedTokens, markedAccessor } from '../../federation/secrets/managed-tokens.ts';
 import { ACLPolicy, ACLPolicyBatchSetRequest, ACLToken } from '../../model/acl.ts';
 import { policyHash } from '../../model/acl-hash.ts';
 import type { Grant } from '../../model/invitation.ts';
@@ -37,32 +39,37 @@ export async function writeDatacenterAccess(
   deps: TokenDeps,
   { datacenter, node, authorityPem, secrets }: NewDatacenter,
 ): Promise<Tokens> {
+  const write = async (use: TokenUse, SecretID = '') =>
+    writeToken(deps, datacenter, use, { ...(await usualRights(deps, datacenter, use)), SecretID });
+  const AgentToken = await write(`agent ${node}`, secrets?.AgentToken);
+  const GatewayToken = await write('gateway', secrets?.GatewayToken);
+  const ReplicationToken = await write('replication', secrets?.ReplicationToken);
+  await writePolicy(deps, authorityPolicy(datacenter, authorityPem));
+  return { AgentToken, GatewayToken, ReplicationToken };
+}
+
+/** A local token, so that a secondary can add nodes while the primary is away. */
+export async function writeNodeToken(deps: TokenDeps, node: string): Promise<string> {
+  const rights = await usualRights(deps, deps.datacenter, `agent ${node}`);
+  return writeToken(deps, deps.datacenter, `agent ${node}`, { ...rights, Local: true });
+}
+
+/** Writes the policies that are missing. */
+export async function usualRights(
+  deps: TokenDeps,
+  datacenter: string,
+  use: TokenUse,
+): Promise<Partial<ACLToken>> {
   const link = async (content: PolicyContent) => {
     // An operator may have adapted the rules.
     const { ID } =
       policyByName(deps.store.view(), content.Name).result ?? (await writePolicy(deps, content));
     return { ID, Name: '' };
   };
-  const AgentToken = await writeToken(deps, datacenter, `agent ${node}`, {
-    NodeIdentities: [{ NodeName: node, Datacenter: datacenter }],
-    SecretID: secrets?.AgentToken ?? '',
-  });
-  const GatewayToken = await writeToken(deps, datacenter, 'gateway', {
-    Policies: [await link(gatewayPolicy(datacenter)), await link(DISCOVERY_POLICY)],
-    SecretID: secrets?.GatewayToken ?? '',
-  });
-  const ReplicationToken = await writeToken(deps, datacenter, 'replication', {
-    Policies: [await link(REPLICATION_POLICY)],
-    SecretID: secrets?.ReplicationToken ?? '',
-  });
-  await writePolicy(deps, authorityPolicy(datacenter, authorityPem));
-  return { AgentToken, GatewayToken, ReplicationToken };
-}
-
-/** A local token, so that a secondary can add nodes while the primary is away. */
-export function writeNodeToken(deps: TokenDeps, node: string): Promise<string> {
-  const NodeIdentities = [{ NodeName: node, Datacenter: deps.datacenter }];
-  return writeToken(deps, deps.datacenter, `agent ${node}`, { NodeIdentities, Local: true });
+  if (use === 'replication') return { Policies: [await link(REPLICATION_POLICY)] };
+  if (use === 'gateway')
+    return { Policies: [await link(gatewayPolicy(datacenter)), await link(DISCOVERY_POLICY)] };
+  return { NodeIdentities: [{ NodeName: use.slice('agent '.length), Datacenter: datacenter }] };
 }
 
 export function allTokens(reader: StoreReader): readonly ACLToken[] {
@@ -76,12 +83,20 @@ async function writeToken(
   use: TokenUse,
   content: Partial<ACLToken>,
 ): Promise<string> {
+  const Description = tokenDescription(datacenter, use);
+  const known = new ManagedTokens(deps.store.view()).marked(Description);
+  if (known?.Local === (content.Local ?? false)) return known.SecretID;
+  return (await createManagedToken(deps, { ...content, Description })).SecretID;
+}
+
+/** Its accessor ID shows that it is from after the last rotation. */
+export function createManagedToken(
+  deps: TokenDeps,
+  content: Partial<ACLToken> & Pick<ACLToken, 'Description'>,
+): Promise<ACLToken> {
   const view = deps.store.view();
-  const wanted = ACLToken.of({ ...content, Description: tokenDescription(datacenter, use) });
-  const known = allTokens(view).find(
-    ({ Description, Local }) => Description === wanted.Description && Local === wanted.Local,
-  );
-  return (known ?? (await storedToken(deps, newToken(deps, view, wanted)))).SecretID;
+  const AccessorID = markedAccessor(factsIn(view), content.Description, deps.random);
+  return storedToken(deps, newToken(deps, view, ACLToken.of({ ...content, AccessorID })));
 }
 
 export async function writePolicy(deps: TokenDeps, content: PolicyContent): Promise<ACLPolicy> {

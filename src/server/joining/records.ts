@@ -3,12 +3,12 @@
  * which no route shows, and which is not replicated to other datacenters.
  */
 
+import type { Authority } from '../../federation/secrets/succession.ts';
 import type { InvitationKind, InvitationStatus } from '../../model/invitation.ts';
 import { SystemMetadataEntry, SystemMetadataRequest } from '../../model/system-metadata.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { systemMetadata, systemMetadataEntries } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import type { Issued } from '../../wire/tls/pki/certificate.ts';
 import type { RaftApply } from '../endpoints/deps.ts';
 
 const INVITATION_PREFIX = 'invitation-';
@@ -42,11 +42,15 @@ export interface InvitationRecord {
 /** `agent-ca` signs for the agents of this datacenter, `agent-ca-endorser` for new datacenters. */
 export type AuthorityRow = 'agent-ca' | 'agent-ca-endorser';
 
-export function storedAuthority(reader: StoreReader, row: AuthorityRow): Issued | undefined {
-  return read<Issued>(reader, row);
+export function storedAuthority(reader: StoreReader, row: AuthorityRow): Authority | undefined {
+  return read<Authority>(reader, row);
 }
 
-export function storeAuthority(raftApply: RaftApply, row: AuthorityRow, ca: Issued): Promise<void> {
+export function storeAuthority(
+  raftApply: RaftApply,
+  row: AuthorityRow,
+  ca: Authority,
+): Promise<void> {
   return write(raftApply, 'upsert', row, ca);
 }
 

@@ -176,6 +176,8 @@ export interface Operations {
   'GET /v1/operator/federation/progress': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Schemas['ChangeProgress'] };
   'PUT /v1/operator/federation/promote': { values: { dc?: Text; name?: Text; plan?: Flag; force?: Flag }; body: null; reply: Schemas['ChangePlan'] };
   'PUT /v1/operator/federation/remove': { values: { dc?: Text; name?: Text; plan?: Flag; 'delete-tokens'?: Flag }; body: null; reply: Schemas['ChangePlan'] };
+  'PUT /v1/operator/federation/rotate': { values: { dc?: Text; parts?: Text; datacenters?: Text; plan?: Flag }; body: null; reply: Schemas['RotationPlan'] };
+  'GET /v1/operator/federation/rotation': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Schemas['RotationProgress'] };
   'GET /v1/operator/keyring': { values: { 'relay-factor'?: Whole; 'local-only'?: Text }; body: null; reply: readonly (Readonly<{ WAN: boolean; Datacenter: string; Segment: string; Messages?: Readonly<Record<string, string>> | null; Keys: Readonly<Record<string, number>> | null; PrimaryKeys: Readonly<Record<string, number>> | null; NumNodes: number; Error?: string }>)[] };
   'POST /v1/operator/keyring': { values: { 'relay-factor'?: Whole; 'local-only'?: Text }; body: Schemas['KeyringArgsInput']; reply: null };
   'PUT /v1/operator/keyring': { values: { 'relay-factor'?: Whole; 'local-only'?: Text }; body: Schemas['KeyringArgsInput']; reply: null };
@@ -382,6 +384,8 @@ export interface Schemas {
   RestoreChange: Readonly<{ Kind: string; Returning: number; Changed: number; Lost: number; LostNames: readonly (string)[] | null; ReturningNames: readonly (string)[] | null }>;
   RestorePlan: Readonly<{ Datacenter: string; Changes: readonly (Schemas['RestoreChange'])[] | null; Kept: readonly (string)[] | null; Warnings: readonly (string)[] | null }>;
   RingHashConfig: Readonly<{ MinimumRingSize?: number; MaximumRingSize?: number }>;
+  RotationPlan: Readonly<{ Refusals: readonly (string)[] | null; Steps: readonly (string)[] | null; Warnings: readonly (string)[] | null; NotReplaced: readonly (string)[] | null; Progress: Schemas['RotationProgress'] | null; ManagementToken: string }>;
+  RotationProgress: Readonly<{ ID: string; Phase: string; Parts: readonly (string)[] | null; Datacenters: readonly (string)[] | null; Waiting: string; Absent: readonly (string)[] | null; NotReplaced: readonly (string)[] | null }>;
   ServerStatus: Readonly<{ Node: string; Status: string }>;
   ServiceAddress: Readonly<{ Address: string; Port: number }>;
   ServiceAddressInput: Readonly<{ Address?: string | null; Port?: number | null }>;

@@ -29,6 +29,8 @@ export interface HttpRequest {
   /** Path with query, beginning with `/v1/`. */
   readonly path: string;
   readonly body?: Uint8Array | string;
+  /** In place of the client's. */
+  readonly token?: string;
   readonly signal?: AbortSignal;
   /** The request fails when the peer sends nothing for this long; no timeout when omitted. */
   readonly timeoutMs?: number;
@@ -169,7 +171,8 @@ export class HttpClient {
 
   #headers(request: HttpRequest, chunked: boolean): http.OutgoingHttpHeaders {
     const headers: http.OutgoingHttpHeaders = {};
-    const { token, auth } = this.#address;
+    const { auth } = this.#address;
+    const token = request.token ?? this.#address.token;
     if (token) headers['X-Consul-Token'] = token;
     if (auth) headers['Authorization'] = `Basic ${Buffer.from(auth).toString('base64')}`;
     if (chunked) return headers;

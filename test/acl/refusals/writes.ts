@@ -171,6 +171,7 @@ const OPERATOR: readonly Write[] = [
   ...['promote?', 'promote?force&', 'remove?', 'admit?', 'expel?'].map(
     (verb): Write => [`PUT /v1/operator/federation/${verb}name=dc1`, {}],
   ),
+  ['PUT /v1/operator/federation/rotate', {}],
   ...['POST', 'PUT', 'DELETE'].map(
     (verb): Write => [`${verb} /v1/operator/keyring`, { Key: GOSSIP_KEY }],
   ),
@@ -263,6 +264,7 @@ export const OPEN: Readonly<Record<string, string>> = {
   'ACL.Logout': 'the same',
   'AutoConfig.InitialConfiguration': 'the JWT is the proof',
   'AutoEncrypt.Sign': 'has the check of ConnectCA.Sign, on the port for agents without certificate',
+  'Secrets.Exchange': 'the certificate of a server is the proof',
   'Backup.Shelf': 'the certificate of a server of the owner is the proof',
   'Invitation.Redeem': 'the secret of the invitation is the proof',
   'Invitation.RenewCertificate': 'needs node:write, on the port for agents without certificate',

@@ -65,6 +65,20 @@ test('calls only the LAN pool when it was forwarded, is local, or there is no WA
   expect(forwarded).toEqual([]);
 });
 
+test('changes nothing while a datacenter that would miss the change is down', async () => {
+  const { ask, orders, forwarded } = serverOf({ isCutOff: (name) => name === 'dc3' });
+  for (const Operation of ['install', 'use', 'remove'])
+    await expect(ask({ Operation, Key: 'a2V5' })).rejects.toThrow(/^nothing was changed: .*dc3/);
+  expect([orders, forwarded]).toEqual([[], []]);
+});
+
+test('says that the change was made if a datacenter fails meanwhile', async () => {
+  const { ask } = serverOf({ rpc: { call: () => Promise.reject(new Error('EOF')) } });
+  await expect(ask({ Operation: 'use', Key: 'a2V5' })).rejects.toThrow(
+    'EOF (datacenter dc2). The change was made in dc1',
+  );
+});
+
 test('reports a pool that fails, and rejects an unknown operation', async () => {
   const lan = async (): Promise<never> => {
     throw new Error('the pool is being left');

@@ -34,7 +34,7 @@ export function createSimulatedClient(
     const { signal, end } = limited(at.gone, asked, clock);
     try {
       const answer = await Promise.race([
-        answerOf(at.context, { ...asked, token }, signal),
+        answerOf(at.context, { token, ...asked }, signal),
         failed(signal),
       ]);
       await trip(clock);

@@ -6,7 +6,7 @@ import type { Transaction } from '../transaction.ts';
 import { refuse } from './errors.ts';
 
 /** The index row with the last serial number of the built-in provider. */
-const SERIAL_ROW = 'connect-ca-builtin-serial';
+export const SERIAL_ROW = 'connect-ca-builtin-serial';
 
 /** Replaces all roots if `index` is that of the table; returns false otherwise. */
 export function setRootsCas(tx: Transaction, index: number, roots: readonly CARoot[]): boolean {

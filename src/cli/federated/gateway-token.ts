@@ -1,0 +1,54 @@
+/** Lets the gateway of `start` follow its token file, which changes in a rotation. */
+
+import type { AgentClientOptions } from '../../federation/gateway/agent-client.ts';
+import {
+  type HttpAnswer,
+  type HttpRequest,
+  UnexpectedStatusError,
+} from '../../wire/http/client.ts';
+
+type Client = AgentClientOptions['client'];
+
+const FORBIDDEN = 403;
+const REGISTER = '/v1/agent/service/register';
+
+/**
+ * A refused request is repeated at once if the file has another token. The agent writes the
+ * gateway's entry in the catalog with the token of its registration, so that is repeated too.
+ */
+export function followingToken(client: Client, readToken: () => Promise<string>): Client {
+  const read = async (): Promise<string> => (await readToken()).trim();
+  let present: string | undefined;
+  let registered: HttpRequest | undefined;
+  const request = async (asked: HttpRequest): Promise<HttpAnswer> => {
+    present ??= await read();
+    let token = present;
+    let answer = await client.request({ ...asked, token });
+    if (answer.status === FORBIDDEN) {
+      present = await read();
+      if (present === token) return answer;
+      token = present;
+      await registerAgain(token);
+      answer = await client.request({ ...asked, token });
+    }
+    if (asked.path.startsWith(REGISTER) && answer.status === 200) registered = { ...asked, token };
+    // After a registration that has failed.
+    else if (answer.status === 200 && token === present) await registerAgain(token);
+    return answer;
+  };
+  const registerAgain = async (token: string): Promise<void> => {
+    const before = registered;
+    if (before === undefined || before.token === token) return;
+    registered = { ...before, token };
+    const answer = await client.request(registered).catch(() => undefined);
+    if (answer?.status !== 200) registered = before;
+  };
+  return {
+    request,
+    expectOk: async (asked) => {
+      const answer = await request(asked);
+      if (answer.status >= 200 && answer.status <= 299) return answer;
+      throw new UnexpectedStatusError(answer.status, answer.body.toString('utf8'));
+    },
+  };
+}

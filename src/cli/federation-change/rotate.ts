@@ -1,0 +1,152 @@
+/** What `federation rotate` asks, does and prints. */
+
+import { textOf } from '../../base/errors/text.ts';
+import { printable } from '../../base/text/printable.ts';
+import type { Part } from '../../federation/secrets/facts.ts';
+import type { RotationPlan, RotationProgress } from '../../model/rotation.ts';
+import { isUnknownMethod } from '../../rpc/errors.ts';
+import { targetOf } from '../../wire/http/api.ts';
+import { UnexpectedStatusError } from '../../wire/http/client.ts';
+import { pause } from '../../world/pause.ts';
+import type { Disk } from '../../world/world.ts';
+import type { AgentApi } from '../agent-api.ts';
+import { CommandError } from '../command.ts';
+import { section } from './plan-text.ts';
+import { confirm, type Session } from './session.ts';
+
+const [FORBIDDEN, REFUSED] = [403, 409];
+const POLL_MS = 100;
+const ANSWER_LIMIT_MS = 60_000;
+/** Above the limit of the longest phase. The rotation goes on without the command. */
+const PHASE_LIMIT_MS = 180_000;
+
+const PHASES: Readonly<Record<string, string>> = {
+  introducing: 'Giving all nodes the new secrets',
+  switching: 'Switching to the new gossip key',
+  retiring: 'Ending the old secrets',
+  renewing: 'Replacing the root of the mesh',
+  distrusting: 'Waiting about 40 s for services to renew their certificates',
+};
+
+export interface RotateSession extends Pick<Session, 'clock' | 'flags' | 'terminal'> {
+  readonly api: Pick<AgentApi, 'ask' | 'connection'>;
+  readonly disk: Pick<Disk, 'readFile'>;
+}
+
+export interface RotateOrder {
+  /** Empty: all. */
+  readonly parts: readonly Part[];
+  readonly datacenters: readonly string[];
+}
+
+/** Prints the plan, and asks unless the flags have `yes`. With `plan` it only prints. */
+export async function rotate(session: RotateSession, order: RotateOrder): Promise<void> {
+  const { flags, terminal } = session;
+  const plan = await request(session, order, 'plan');
+  if (plan.Progress === null) terminal.out(planText(plan));
+  else terminal.out(underWay(plan.Progress));
+  if (flags.bool('plan')) return;
+  if (plan.Progress === null) await confirm(session, 'Replace these secrets?');
+  const { Progress, ManagementToken } = await request(session, order, 'begin');
+  if (Progress === null) throw new CommandError('The servers have begun no rotation.');
+  // At once, since the token in use may end while this command is interrupted.
+  const { tokenFile } = session.api.connection;
+  if (ManagementToken !== '' && tokenFile === undefined)
+    terminal.out(`The new management token: ${ManagementToken}\n`);
+  const { Absent, NotReplaced } = await follow(session, Progress, ManagementToken);
+  terminal.out('The secrets are replaced. Make a new backup.\n');
+  if (ManagementToken !== '' && tokenFile !== undefined) {
+    const kept = await session.disk.readFile(tokenFile).catch(() => []);
+    const isKept = Buffer.from(kept).toString('utf8').trim() === ManagementToken;
+    terminal.out(
+      isKept
+        ? `${tokenFile} has the new management token.\n`
+        : `The new management token: ${ManagementToken}\n`,
+    );
+  }
+  const away = 'These were away. Until they return, their old certificate authorities stay trusted';
+  const datacenters = Absent.filter((name) => Progress.Datacenters.includes(name));
+  const owed = Progress.Parts.includes('agent-ca') && datacenters.length > 0;
+  const left = [...NotReplaced, ...(owed ? [`${away}: ${datacenters.join(', ')}.`] : [])];
+  const rest =
+    section('These fetch their secrets when they return:', Absent) + section('Not replaced:', left);
+  if (rest !== '') terminal.out(`\n${rest.trimEnd()}\n`);
+}
+
+function planText({ Steps, Warnings, NotReplaced }: RotationPlan): string {
+  return (
+    section('Steps:', Steps) +
+    section('Warnings:', Warnings) +
+    section('Not replaced:', NotReplaced)
+  );
+}
+
+function underWay({ Phase, Waiting }: RotationProgress): string {
+  return (
+    `A rotation is under way, in the phase ${printable(`${Phase}${Waiting && `: ${Waiting}`}`)}.\n` +
+    'A host that was expelled since it began may know its secrets: then rotate once more.\n'
+  );
+}
+
+/** Throws if the rotation is refused. */
+async function request(
+  { api }: RotateSession,
+  { parts, datacenters }: RotateOrder,
+  what: 'plan' | 'begin',
+): Promise<RotationPlan> {
+  const path = targetOf('PUT /v1/operator/federation/rotate', {
+    ...(parts.length > 0 && { parts: parts.join() }),
+    ...(datacenters.length > 0 && { datacenters: datacenters.join() }),
+    plan: what === 'plan',
+  });
+  const { status, body } = await api.ask({ method: 'PUT', path, timeoutMs: ANSWER_LIMIT_MS });
+  const text = body.toString('utf8');
+  if (status !== 200 && status !== REFUSED) throw new CommandError(failure(status, text));
+  const plan = JSON.parse(text) as RotationPlan;
+  if (plan.Refusals.length === 0) return plan;
+  throw new CommandError(section('Nothing was changed:', plan.Refusals).trimEnd());
+}
+
+function failure(status: number, text: string): string {
+  const error = `Error: cannot rotate: ${new UnexpectedStatusError(status, text).message}`;
+  if (status === FORBIDDEN)
+    return `${error}\nThe token needs operator:write, acl:write and keyring:write.`;
+  if (status === 404 || isUnknownMethod(text))
+    return `${error}\nThis agent or a server on the way to the primary is Consul, or an earlier release.`;
+  return `${error}\nA rotation needs the primary. "mobius federation status" shows whether it answers.`;
+}
+
+/** Prints each phase. `successor` is the token to go on with when the one in use has ended. */
+async function follow(
+  { api, clock, terminal }: RotateSession,
+  begun: RotationProgress,
+  successor: string,
+): Promise<RotationProgress> {
+  const path = targetOf('GET /v1/operator/federation/rotation', {});
+  let [progress, shown, waiting, sinceMs] = [begun, '', '', 0];
+  let token: { readonly token?: string } = {};
+  for (;;) {
+    if (progress.ID !== begun.ID) throw new CommandError('Another rotation has replaced this one.');
+    if (progress.Phase === 'done') return progress;
+    if (progress.Phase !== shown) {
+      [shown, sinceMs] = [progress.Phase, clock.monotonic()];
+      terminal.out(`==> ${PHASES[shown] ?? printable(shown)}\n`);
+    }
+    if (clock.monotonic() - sinceMs > PHASE_LIMIT_MS) {
+      const next = 'The rotation goes on in the primary. Run the command again to wait for it.';
+      throw new CommandError(`Not finished: ${waiting}\n${next}`);
+    }
+    terminal.status?.(waiting);
+    await pause(clock, POLL_MS);
+    try {
+      const { status, body } = await api.ask({ method: 'GET', path, ...token });
+      if (status === FORBIDDEN && successor !== '') token = { token: successor };
+      if (status !== 200) throw new UnexpectedStatusError(status, body.toString('utf8'));
+      progress = JSON.parse(body.toString('utf8')) as RotationProgress;
+      waiting = printable(progress.Waiting);
+    } catch (error) {
+      // Its leader may be changing; the next one goes on.
+      waiting = printable(textOf(error));
+    }
+  }
+}

@@ -1,0 +1,76 @@
+/**
+ * How a certificate authority of agents is replaced. The old one signs the new one, and nodes send
+ * that certificate with their own. So a peer needs to trust only one of the two at a time, and a
+ * host that was off can still verify the servers that it asks for the news.
+ */
+
+import { X509Certificate } from 'node:crypto';
+import * as z from 'zod/mini';
+import type { Making } from '../../wire/tls/pki/certificate.ts';
+import {
+  createAuthority,
+  endorse,
+  isAuthorityOf,
+  isConfinedTo,
+  pinOf,
+} from '../joining/authority.ts';
+import type { Facts } from './facts.ts';
+
+/** A host that has missed more rotations needs a new invitation. Each adds 600 bytes to a handshake. */
+export const CHAIN_MAX = 16;
+
+const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----\n?/g;
+
+/** The first authority of a datacenter has only its certificate and its key. */
+export const Authority = z.object({
+  certPem: z.string(),
+  keyPem: z.string(),
+  /** Leads from this authority to the former ones. */
+  chainPem: z.optional(z.string()),
+  /** Their pins, the oldest first. */
+  former: z.optional(z.readonly(z.array(z.string()))),
+  /** ID of the rotation that it was made for. */
+  madeFor: z.optional(z.string()),
+});
+export type Authority = z.infer<typeof Authority>;
+
+export function successorOf(
+  old: Authority,
+  { datacenter, rotation }: { readonly datacenter: string; readonly rotation: string },
+  making: Making,
+): Authority {
+  const former = [...(old.former ?? []), pinOf(old.certPem)];
+  const made = createAuthority(datacenter, making, former.length + 1);
+  const chain = [endorse(made.certPem, old, making), ...certificatesIn(old.chainPem ?? '')];
+  return { ...made, chainPem: chain.slice(0, CHAIN_MAX).join(''), former, madeFor: rotation };
+}
+
+/** Whether `authority` has replaced the one with this certificate, at once or through others. */
+export function succeeds(authority: Pick<Authority, 'former'> | undefined, certPem: string) {
+  return authority?.former?.includes(pinOf(certPem)) ?? false;
+}
+
+/** The certificate to trust in place of `certPem`: that of its last successor, or itself. */
+export function presentAuthority(facts: Facts, certPem: string): string {
+  const pin = pinOf(certPem);
+  for (const [name, { authority }] of facts.datacenters) {
+    if (!authority?.former.includes(pin)) continue;
+    // No datacenter may replace the authority of another, or give its own more names.
+    if (isAuthorityOf(name, certPem) && isConfinedTo(name, authority.certPem))
+      return authority.certPem;
+  }
+  return certPem;
+}
+
+/** The same for the text of a file with several certificates. */
+export function presentTrust(facts: Facts, trustedPem: string): string {
+  return trustedPem.replace(CERTIFICATE, (certPem) => presentAuthority(facts, certPem));
+}
+
+export function isIssuedBy(certPem: string, authorityPem: string): boolean {
+  return new X509Certificate(certPem).verify(new X509Certificate(authorityPem).publicKey);
+}
+
+function certificatesIn(text: string): readonly string[] {
+  return text.match(CERTIFICATE) ?? [];
+}

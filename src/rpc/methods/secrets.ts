@@ -1,0 +1,60 @@
+/** `Secrets.…`: how nodes and datacenters get the present secrets, and how these are replaced. */
+
+import { DCSpecificRequest } from '../../model/blocks.ts';
+import {
+  ExchangeReply,
+  ExchangeRequest,
+  FetchReply,
+  FetchRequest,
+  RotateRequest,
+  RotationPlan,
+  RotationProgress,
+} from '../../model/rotation.ts';
+import type { RpcMethod } from '../method.ts';
+import { NOTHING } from '../needs.ts';
+
+/** Nodes that have these methods say so in gossip, with the tag `ft_rot`. */
+export const ROTATION_FEATURE = 'rot';
+
+/** It needs no token, which may be the very thing that the node lacks: only it can read the reply. */
+export const SECRETS_FETCH: RpcMethod<FetchRequest, FetchReply> = {
+  name: 'Secrets.Fetch',
+  request: FetchRequest,
+  reply: FetchReply,
+  needs: NOTHING,
+  routing: { to: 'leader', access: 'read', staleness: 'refused' },
+  feature: ROTATION_FEATURE,
+};
+
+/** The same on connections of type byte 7, for a node whose certificate may no longer be trusted. */
+export const SECRETS_RECOVER: RpcMethod<FetchRequest, FetchReply> = {
+  ...SECRETS_FETCH,
+  name: 'Secrets.Recover',
+  routing: { to: 'here' },
+};
+
+/** Between datacenters. The caller's certificate is the proof, so no server may forward it unseen. */
+export const SECRETS_EXCHANGE: RpcMethod<ExchangeRequest, ExchangeReply> = {
+  name: 'Secrets.Exchange',
+  request: ExchangeRequest,
+  reply: ExchangeReply,
+  needs: NOTHING,
+  routing: { to: 'here' },
+};
+
+export const SECRETS_ROTATE: RpcMethod<RotateRequest, RotationPlan> = {
+  name: 'Secrets.Rotate',
+  request: RotateRequest,
+  reply: RotationPlan,
+  needs: { rights: () => [['operator:write'], ['acl:write'], ['keyring:write']] },
+  routing: { to: 'primary', access: 'write' },
+};
+
+export const SECRETS_PROGRESS: RpcMethod<DCSpecificRequest, RotationProgress> = {
+  name: 'Secrets.Progress',
+  request: DCSpecificRequest,
+  reply: RotationProgress,
+  // It names tokens.
+  needs: { rights: () => [['operator:read'], ['acl:read']] },
+  routing: { to: 'primary', access: 'read', staleness: 'refused' },
+};

@@ -1,0 +1,165 @@
+/** Gives the members of this datacenter their present secrets, each encrypted to its key. */
+
+import { NS_PER_MS } from '../../base/time.ts';
+import { type TokenUse, tokenDescription } from '../../federation/joining/access.ts';
+import { signAgent } from '../../federation/joining/authority.ts';
+import { passesFor } from '../../federation/members/passes.ts';
+import { encryptFor } from '../../federation/members/proof.ts';
+import {
+  digestOf,
+  keyOf,
+  type MemberNode,
+  memberIn,
+  membersIn,
+} from '../../federation/members/records.ts';
+import { recordIn, writeRecord } from '../../federation/replication/identity.ts';
+import type { Delivery } from '../../federation/secrets/delivery.ts';
+import { factsIn, factsOf } from '../../federation/secrets/facts.ts';
+import { MANAGEMENT_DESCRIPTION, ManagedTokens } from '../../federation/secrets/managed-tokens.ts';
+import { FetchReply, FetchRequest } from '../../model/rotation.ts';
+import { RpcError } from '../../rpc/method.ts';
+import { SECRETS_FETCH } from '../../rpc/methods/secrets.ts';
+import { blockingQuery } from '../../state/store/blocking-query.ts';
+import { tokenBySecret } from '../../state/store/read/acl.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { readable } from '../endpoints/read.ts';
+import { storedAuthority } from '../joining/records.ts';
+import type { SecretsDeps } from './keeping.ts';
+
+/** A digest of the present managed tokens. Nodes wait on it, and not on every write of a token. */
+const TOKENS_ROW = 'upkeep-tokens';
+/** In a secondary: its replication token, from the primary itself. Replication needs that first. */
+const REPLICATION_ROW = 'upkeep-secret-replication';
+
+const TOKENS_BY_ROW = new WeakMap<object, ManagedTokens>();
+
+export async function publishTokens(deps: SecretsDeps, tokens: ManagedTokens): Promise<void> {
+  const digest = digestOf(tokens.accessors().join());
+  const row = recordIn(deps.store.view(), TOKENS_ROW) as { readonly digest: string } | null;
+  if (row?.digest !== digest) await writeRecord(deps.raftApply, TOKENS_ROW, { digest });
+}
+
+/** `undefined` until the leader has looked at the tokens, as after a restore. */
+export function publishedTokens(view: StoreReader): ManagedTokens | undefined {
+  const row = recordIn(view, TOKENS_ROW) as object | null;
+  if (row === null) return undefined;
+  if (!TOKENS_BY_ROW.has(row)) TOKENS_BY_ROW.set(row, new ManagedTokens(view.unwatched));
+  return TOKENS_BY_ROW.get(row);
+}
+
+/** '' forgets it. */
+export async function keepReplicationToken(deps: SecretsDeps, secret: string): Promise<void> {
+  if (secret === (fetchedReplicationToken(deps.store.view()) ?? '')) return;
+  await writeRecord(deps.raftApply, REPLICATION_ROW, secret === '' ? null : { secret });
+}
+
+/** In a secondary: the successor of its replication token, if replication has brought that first. */
+export function replicatedSuccessor(deps: SecretsDeps, tokens: ManagedTokens): string | undefined {
+  const view = deps.store.view();
+  const fetched = fetchedReplicationToken(view);
+  const present = tokens.present(tokenDescription(deps.datacenter, 'replication'))?.SecretID;
+  // One that the store lacks is newer than the store.
+  const isOlder = fetched === undefined || tokenBySecret(view, fetched).result !== null;
+  return !deps.role.isPrimary && isOlder && present !== fetched ? present : undefined;
+}
+
+function fetchedReplicationToken(view: StoreReader): string | undefined {
+  return (recordIn(view, REPLICATION_ROW) as { readonly secret: string } | null)?.secret;
+}
+
+/** What `member` should have now, but for a certificate. */
+export function deliveryFor(deps: SecretsDeps, view: StoreReader, member: MemberNode): Delivery {
+  const { datacenter, role } = deps;
+  const [facts, tokens] = [factsIn(view), publishedTokens(view)];
+  const secret = (use: TokenUse) => tokens?.present(tokenDescription(datacenter, use))?.SecretID;
+  const stored = storedAuthority(view, 'agent-ca');
+  const authority = stored?.former === undefined ? undefined : stored;
+  const agent = secret(`agent ${member.name}`);
+  const content: Omit<Delivery, 'stamp'> =
+    member.role === 'client'
+      ? {
+          facts: {
+            gossip: facts.gossip,
+            datacenters: [[datacenter, { authority: factsOf(facts, datacenter)?.authority }]],
+          },
+          servers: [],
+          tokens: { agent },
+          signed: authority && { authorityPem: authority.certPem, certPem: '' },
+        }
+      : {
+          facts,
+          authority,
+          servers: membersIn(view).flatMap(({ role, name, spki }) =>
+            role === 'server' ? { name, spki } : [],
+          ),
+          tokens: {
+            agent,
+            gateway: secret('gateway'),
+            replication: role.isPrimary ? secret('replication') : fetchedReplicationToken(view),
+            management: facts.management && tokens?.marked(MANAGEMENT_DESCRIPTION)?.SecretID,
+          },
+        };
+  return { ...content, stamp: digestOf(JSON.stringify([member.spki, content])) };
+}
+
+/** On the leader. Waits while the node has the present delivery. */
+export async function answerFetch(
+  deps: SecretsDeps,
+  { Node, Have, MinQueryIndex, MaxQueryTime }: FetchRequest,
+  signal: AbortSignal,
+): Promise<FetchReply> {
+  await readable(deps, { AllowStale: false, RequireConsistent: false });
+  const options = { minQueryIndex: 1, maxQueryTimeMs: Number(MaxQueryTime) / NS_PER_MS, signal };
+  const { result } = await blockingQuery(deps, options, (view) => {
+    const member = memberIn(view, Node);
+    if (member === undefined) throw noMember(deps, Node);
+    const delivery = deliveryFor(deps, view, member);
+    const hasIt = delivery.stamp === Have;
+    if (hasIt) deps.confirmed.set(Node, Have);
+    const waits = hasIt && MinQueryIndex > 0;
+    return { index: waits ? 1 : 2, result: hasIt ? undefined : { member, delivery } };
+  });
+  if (result === undefined) return FetchReply.zero();
+  return encrypted(deps, result.member, withCertificate(deps, result.member, result.delivery));
+}
+
+function withCertificate(deps: SecretsDeps, member: MemberNode, delivery: Delivery): Delivery {
+  const { datacenter, random, clock, node } = deps;
+  const view = deps.store.view();
+  const authority = storedAuthority(view, 'agent-ca');
+  if (delivery.signed === undefined || authority === undefined) return delivery;
+  const spki = Buffer.from(member.spki, 'base64');
+  const subject = { ...member, datacenter, node: member.name, spki, passes: passesFor(view, spki) };
+  const making = { random, nowMs: clock.now() };
+  const certPem = signAgent(subject, node.record.certificateLifeMs, authority, making);
+  return { ...delivery, signed: { authorityPem: authority.certPem, certPem } };
+}
+
+/**
+ * On any server. Without a leader it helps only servers, from its own file: they may be what the
+ * election lacks, and its store may be that of an old snapshot.
+ */
+export async function answerRecovery(
+  deps: SecretsDeps,
+  { Node }: FetchRequest,
+  signal: AbortSignal,
+): Promise<FetchReply> {
+  const { leading, leader } = deps.router();
+  if (leading || leader !== null) {
+    return deps.rpc.call(SECRETS_FETCH, FetchRequest.of({ Node }), signal);
+  }
+  const { secrets, record } = deps.node;
+  const server = secrets.servers.find(({ name }) => name === Node);
+  if (server === undefined || record.expulsions?.some(({ Key }) => Key === keyOf(server))) {
+    throw new RpcError(`${deps.datacenter} has no leader`);
+  }
+  return encrypted(deps, server, { ...secrets, tokens: {}, stamp: '' });
+}
+
+function encrypted({ random }: SecretsDeps, { spki }: { spki: string }, delivery: Delivery) {
+  return { Encrypted: encryptFor(spki, Buffer.from(JSON.stringify(delivery)), random) };
+}
+
+function noMember({ datacenter }: SecretsDeps, node: string): RpcError {
+  return new RpcError(`${datacenter} has no member named ${JSON.stringify(node.slice(0, 64))}`);
+}

@@ -1,0 +1,101 @@
+/**
+ * Leaders of datacenters merge their facts. They dial by name through the gateways, which needs no
+ * gossip: a datacenter that has missed a new gossip key still has a certificate that is trusted.
+ */
+
+import { charterIn } from '../../federation/charter/charter.ts';
+import { anyServerEntry } from '../../federation/join-addresses.ts';
+import { tokenDescription } from '../../federation/joining/access.ts';
+import { Facts, factsDigest, factsIn } from '../../federation/secrets/facts.ts';
+import type { Member } from '../../model/member.ts';
+import { type ExchangeReply, ExchangeRequest } from '../../model/rotation.ts';
+import { NO_LEADER } from '../../rpc/errors.ts';
+import { RpcError, type RpcOrigin } from '../../rpc/method.ts';
+import { SECRETS_EXCHANGE } from '../../rpc/methods/secrets.ts';
+import { denied } from '../../rpc/needs.ts';
+import { readable } from '../endpoints/read.ts';
+import { keepReplicationToken, publishedTokens } from './delivering.ts';
+import { aliveIn, learn, type SecretsDeps, takesPart, writesGlobally } from './keeping.ts';
+import { readinessOf } from './readiness.ts';
+
+export async function answerExchange(
+  deps: SecretsDeps,
+  request: ExchangeRequest,
+  { tls, signal, hops = 0 }: RpcOrigin,
+): Promise<ExchangeReply> {
+  const { From } = request;
+  const isPassedOn = tls !== undefined && deps.isServerOf(tls, deps.datacenter);
+  if (tls === undefined || !(isPassedOn || deps.isServerOf(tls, From))) throw denied();
+  const { leading, leader } = deps.router();
+  if (!leading) {
+    if (leader === null || isPassedOn) throw new RpcError(NO_LEADER);
+    return deps.pool.call(leader, SECRETS_EXCHANGE, request, { signal, hops: hops + 1 });
+  }
+  await readable(deps, { AllowStale: false, RequireConsistent: false });
+  if (charterIn(deps.store.view()).Removed.includes(From)) throw denied();
+  await take(deps, request.Facts);
+  const view = deps.store.view();
+  const facts = factsIn(view);
+  const Digest = factsDigest(facts);
+  const tokens = writesGlobally(deps) ? publishedTokens(view) : undefined;
+  return {
+    Digest,
+    Facts: Digest === request.Digest ? '' : JSON.stringify(facts),
+    ReplicationToken: tokens?.present(tokenDescription(From, 'replication'))?.SecretID ?? '',
+    Readiness: request.Survey ? readinessOf(deps) : null,
+  };
+}
+
+/** Afterwards both sides have all facts, unless one has learned more meanwhile. */
+export async function exchangeWith(
+  deps: SecretsDeps,
+  datacenter: string,
+  wanted: 'facts' | 'readiness',
+  signal: AbortSignal,
+): Promise<ExchangeReply> {
+  const known = () => factsIn(deps.store.view());
+  const ask = async (Facts: string): Promise<ExchangeReply> => {
+    const own = { From: deps.datacenter, Digest: factsDigest(known()), Facts };
+    const request = ExchangeRequest.of({ ...own, Survey: wanted === 'readiness' });
+    const server = anyServerEntry(datacenter);
+    const reply = await deps.pool.call(server, SECRETS_EXCHANGE, request, { signal });
+    await take(deps, reply.Facts);
+    if (reply.ReplicationToken !== '' && datacenter === deps.role.primaryDatacenter) {
+      await keepReplicationToken(deps, reply.ReplicationToken);
+    }
+    return reply;
+  };
+  const reply = await ask('');
+  return reply.Digest === factsDigest(known()) ? reply : ask(JSON.stringify(known()));
+}
+
+async function take(deps: SecretsDeps, json: string): Promise<void> {
+  if (json !== '') await learn(deps, () => Facts.parse(JSON.parse(json)));
+}
+
+/**
+ * A secondary asks its primary. Who has lost the primary, or is the primary, also asks those that
+ * gossip does not show: they may have another key, and another primary. Failures are those of links.
+ */
+export async function keepInTouch(deps: SecretsDeps, signal: AbortSignal): Promise<void> {
+  const { role, store } = deps;
+  const tryWith = (name: string): Promise<boolean> =>
+    exchangeWith(deps, name, 'facts', signal).then(
+      () => true,
+      () => false,
+    );
+  const primary = role.primaryDatacenter;
+  const asksPrimary = !role.isPrimary && serversOf(deps, primary).every(takesPart);
+  if (asksPrimary && (await tryWith(primary))) return;
+  const { Removed } = charterIn(store.view());
+  const unseen = factsIn(store.view())
+    .datacenters.map(([name]) => name)
+    .filter((name) => ![deps.datacenter, primary, ...Removed].includes(name))
+    .filter((name) => serversOf(deps, name).length === 0);
+  await Promise.all(unseen.map(tryWith));
+}
+
+/** Those that are alive in gossip. */
+export function serversOf({ views }: SecretsDeps, datacenter: string): readonly Member[] {
+  return aliveIn(views.wan).filter(({ tags }) => tags['dc'] === datacenter);
+}

@@ -1,0 +1,85 @@
+/**
+ * A snapshot for another datacenter lacks the keys with which this one proves who it is. The first
+ * server that the caller reaches removes them, since the leader cannot tell who has asked.
+ */
+
+import { DOMAIN } from '../../federation/joining/authority.ts';
+import { isSecretRow } from '../../federation/members/records.ts';
+import { SNAPSHOT_SAVE } from '../../model/operator.ts';
+import type { SnapshotSpool } from '../../rpc/snapshot-spool.ts';
+import type { SnapshotCaller } from '../../rpc/snapshots.ts';
+import { packArchive } from '../../state/fsm/archive/pack.ts';
+import { readArchive } from '../../state/fsm/archive/read.ts';
+import { rewriteState } from '../../state/fsm/rewrite.ts';
+import { paced } from '../../world/turns.ts';
+import type { Clock, TlsFacts } from '../../world/world.ts';
+
+export interface ForeignSnapshotDeps {
+  readonly datacenter: string;
+  readonly spool: SnapshotSpool;
+  readonly clock: Clock;
+}
+
+/** `snapshots` as the peer with this certificate gets them. */
+export function snapshotsFor(
+  deps: ForeignSnapshotDeps,
+  snapshots: SnapshotCaller,
+  peer: TlsFacts | undefined,
+): SnapshotCaller {
+  const { datacenter } = deps;
+  const ownNames = ['server', 'client'].map((role) => `${role}.${datacenter}.${DOMAIN}`);
+  if (peer?.peer?.dnsNames.some((name) => ownNames.includes(name))) return snapshots;
+  return {
+    ...snapshots,
+    async exchange(request, ...more) {
+      const reply = await snapshots.exchange(request, ...more);
+      if (request.Op !== SNAPSHOT_SAVE) return reply;
+      return { ...reply, archive: await withoutKeys(deps, reply.archive) };
+    },
+  };
+}
+
+async function withoutKeys(
+  { spool, clock }: ForeignSnapshotDeps,
+  archive: AsyncIterable<Uint8Array>,
+): Promise<AsyncIterable<Uint8Array>> {
+  const state = await spool.create().catch(async (error: unknown) => {
+    await archive[Symbol.asyncIterator]().return?.();
+    throw error;
+  });
+  try {
+    const meta = await readArchive(archive, (piece) => state.append(piece));
+    const rewritten = () =>
+      rewriteState(paced(state.chunks(), clock), {
+        metadata: (rows) => rows.filter(({ Key }) => !isSecretRow(Key)),
+      });
+    // An archive begins with the size.
+    let Size = 0;
+    for await (const piece of rewritten()) Size += piece.length;
+    const packed = packArchive({ ...meta, Size }, rewritten(), Math.trunc(clock.now() / 1e3));
+    return discarding(packed[Symbol.asyncIterator](), () => state.discard());
+  } catch (error) {
+    await state.discard();
+    throw error;
+  }
+}
+
+/** Not a generator, whose `finally` does not run if it is ended before its first piece. */
+function discarding(
+  pieces: AsyncIterator<Uint8Array>,
+  discard: () => Promise<void>,
+): AsyncIterable<Uint8Array> {
+  const end = async (): Promise<IteratorResult<Uint8Array>> => {
+    await pieces.return?.();
+    await discard();
+    return { done: true, value: undefined };
+  };
+  const next = async (): Promise<IteratorResult<Uint8Array>> => {
+    const piece = await pieces.next().catch(async (error: unknown) => {
+      await discard();
+      throw error;
+    });
+    return piece.done ? end() : piece;
+  };
+  return { [Symbol.asyncIterator]: () => ({ next, return: end }) };
+}

@@ -1,0 +1,56 @@
+/** The part of a rotation that concerns the certificate authority of the mesh. */
+
+import { factsIn } from '../../federation/secrets/facts.ts';
+import { isVault, readProviderConfig } from '../../model/ca/provider-config.ts';
+import type { CARoot } from '../../model/connect-ca.ts';
+import { caConfiguration, caRoots } from '../../state/store/read/small-tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { activeRoot, lacksRootKey, samePem, stateInUse, write } from '../ca/authority.ts';
+import { replaceRoot } from '../ca/primary.ts';
+import { inTurn } from '../ca/serialized-changes.ts';
+import { type SecretsDeps, writesGlobally } from './keeping.ts';
+
+/** Why the primary cannot make a new root by itself; `undefined` if it can. */
+export function meshObstacle({ store }: SecretsDeps): string | undefined {
+  const config = caConfiguration(store.view()).result;
+  if (config === null) return 'there is none';
+  if (isVault(config)) return 'Vault has it';
+  const isGiven = readProviderConfig(config.Config).privateKey !== '';
+  return isGiven || lacksRootKey(store) ? 'its key is one of yours' : undefined;
+}
+
+/** Whether this datacenter still signs below a replaced root. */
+export function signsUnderReplacedRoot(deps: SecretsDeps): boolean {
+  const view = deps.store.view();
+  const replaced = factsIn(view).mesh?.replaced ?? [];
+  return caRoots(view).result.some((root) => replaced.includes(root.ID) && isInUse(deps, root));
+}
+
+export function distrustedRoots(view: StoreReader): readonly CARoot[] {
+  const distrusted = factsIn(view).mesh?.distrusted ?? [];
+  return caRoots(view).result.filter(({ ID }) => distrusted.includes(ID));
+}
+
+export async function keepMeshRoots(deps: SecretsDeps): Promise<void> {
+  const { store } = deps;
+  const replaced = factsIn(store.view()).mesh?.replaced;
+  if (replaced === undefined) return;
+  const active = activeRoot(caRoots(store.view()).result)?.ID ?? '';
+  if (replaced.includes(active) && writesGlobally(deps) && meshObstacle(deps) === undefined) {
+    await replaceRoot(deps, active);
+    deps.log.info('the mesh has a new root certificate');
+  }
+  await inTurn(store, async () => {
+    const dropped = distrustedRoots(store.view()).filter((root) => !isInUse(deps, root));
+    if (dropped.length === 0) return;
+    const { index, result } = caRoots(store.view());
+    const Roots = result.filter(({ ID }) => dropped.every((root) => root.ID !== ID));
+    await write(deps, { Op: 'set-roots', Index: index, Roots });
+  });
+}
+
+function isInUse({ store, role }: SecretsDeps, root: CARoot): boolean {
+  const config = caConfiguration(store.view()).result;
+  const state = config && stateInUse(store, config, role.isPrimary);
+  return root.Active || samePem(state?.RootCert ?? '', root.RootCert);
+}

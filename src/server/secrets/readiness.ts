@@ -1,0 +1,91 @@
+/** How far this datacenter has carried out the facts that it has, as its leader sees it. */
+
+import { ANONYMOUS_ACCESSOR } from '../../acl/builtin.ts';
+import { tokenDescription } from '../../federation/joining/access.ts';
+import { memberIn, membersIn } from '../../federation/members/records.ts';
+import { factsIn } from '../../federation/secrets/facts.ts';
+import {
+  isManaged,
+  MANAGEMENT_DESCRIPTION,
+  ManagedTokens,
+} from '../../federation/secrets/managed-tokens.ts';
+import type { ACLToken } from '../../model/acl.ts';
+import { hostUseOf } from '../../model/host-access.ts';
+import type { Readiness } from '../../model/rotation.ts';
+import { SERIAL_ROW } from '../../state/store/write/connect-ca.ts';
+import { allTokens } from '../joining/access-writes.ts';
+import { publishedTokens, replicatedSuccessor } from './delivering.ts';
+import { aliveIn, type SecretsDeps, takesPart } from './keeping.ts';
+import { distrustedRoots, signsUnderReplacedRoot } from './mesh-roots.ts';
+import { dueTokens } from './token-upkeep.ts';
+import { openOrder, pendingNodes, untrustedAuthority } from './upkeep.ts';
+
+/** Names in each list of a report. */
+const LISTED_MAX = 20;
+
+export function readinessOf(deps: SecretsDeps): Readiness {
+  const view = deps.store.view();
+  const alive = aliveIn(deps.views.lan);
+  const running = new Set(alive.map(({ name }) => name));
+  const tokens = allTokens(view);
+  const agent = tokenDescription(deps.datacenter, 'agent ');
+  const holders = tokens
+    .filter(({ Description }) => Description.startsWith(agent))
+    .map(({ Description }) => Description.slice(agent.length));
+  return {
+    Waiting: outstanding(deps) ?? '',
+    Pending: listed(pendingNodes(deps)),
+    Absent: listed(membersIn(view).flatMap(({ name }) => (running.has(name) ? [] : name))),
+    Others: listed(
+      alive.flatMap((one) => (takesPart(one) && memberIn(view, one.name) ? [] : one.name)),
+    ),
+    Unknown: listed(holders.filter((name) => !running.has(name) && !memberIn(view, name))),
+    OwnTokens: listed(
+      tokens
+        .filter((token) => (token.Local || deps.role.isPrimary) && isOperators(token))
+        .map(({ AccessorID, Description }) => `${AccessorID} ${Description.slice(0, 80)}`.trim()),
+    ),
+    Signed: String(view.indexRow(SERIAL_ROW) ?? 0),
+  };
+}
+
+/** The datacenter of a token that needs no successor from a rotation: it is only deleted. */
+export function datacenterOfDerived({ Description }: ACLToken): string | undefined {
+  // A host fetches the tokens of its services again. A former primary has a token of its own.
+  const ofMove = /^Replication token of the former primary (\S+)$/.exec(Description)?.[1];
+  return hostUseOf(Description)?.Datacenter ?? ofMove;
+}
+
+function isOperators(token: ACLToken): boolean {
+  const isOurs = isManaged(token) || datacenterOfDerived(token) !== undefined;
+  return !isOurs && token.AccessorID !== ANONYMOUS_ACCESSOR;
+}
+
+function outstanding(deps: SecretsDeps): string | undefined {
+  const view = deps.store.view();
+  const tokens = new ManagedTokens(view);
+  const global = [
+    tokenDescription(deps.datacenter, 'gateway'),
+    tokenDescription(deps.datacenter, 'replication'),
+    ...(factsIn(view).management ? [MANAGEMENT_DESCRIPTION] : []),
+  ];
+  const lacksTokens =
+    dueTokens(deps, tokens).length > 0 ||
+    replicatedSuccessor(deps, tokens) !== undefined ||
+    global.some((description) => tokens.present(description) !== tokens.marked(description)) ||
+    publishedTokens(view)?.accessors().join() !== tokens.accessors().join();
+  if (lacksTokens) return 'it has not got all new tokens yet';
+  if (openOrder(deps) !== undefined) return 'it has no new certificate authority yet';
+  const [pending] = pendingNodes(deps);
+  if (pending !== undefined) return `${pending} has not confirmed its secrets`;
+  if (untrustedAuthority(deps) !== undefined) return 'it still trusts its old authority';
+  if (tokens.replaced().length > 0) return 'it still has old tokens';
+  if (signsUnderReplacedRoot(deps)) return 'it still signs below the old root of the mesh';
+  return distrustedRoots(view).length > 0 ? 'it still trusts the old root of the mesh' : undefined;
+}
+
+function listed(names: readonly string[]): string[] {
+  const all = [...new Set(names)].sort();
+  const more = all.length - LISTED_MAX;
+  return more > 0 ? [...all.slice(0, LISTED_MAX), `${more} more`] : all;
+}

@@ -1,0 +1,228 @@
+/**
+ * The phases of a rotation, in the primary. Each changes the shared facts, and ends when all
+ * datacenters that can be reached have carried them out.
+ */
+
+import { SECOND_MS } from '../../base/time.ts';
+import { charterIn, generationOf } from '../../federation/charter/charter.ts';
+import { trustedAuthorities } from '../../federation/joining/access.ts';
+import { pinOf } from '../../federation/joining/authority.ts';
+import { writeRecord } from '../../federation/replication/identity.ts';
+import {
+  after,
+  type Facts,
+  factsIn,
+  factsOf,
+  type Phase,
+  type Rotation,
+  runningRotation,
+} from '../../federation/secrets/facts.ts';
+import {
+  createMark,
+  MANAGEMENT_DESCRIPTION,
+  ManagedTokens,
+} from '../../federation/secrets/managed-tokens.ts';
+import { KeyringRequest } from '../../model/event.ts';
+import { randomUuid } from '../../model/uuid.ts';
+import { RpcError } from '../../rpc/method.ts';
+import { KEYRING_OPERATION_THERE } from '../../rpc/methods/internal.ts';
+import { tokenByAccessor } from '../../state/store/read/acl.ts';
+import { caRoots } from '../../state/store/read/small-tables.ts';
+import { pause } from '../../world/pause.ts';
+import { allTokens } from '../joining/access-writes.ts';
+import { learn, ownRing, type SecretsDeps, writesGlobally } from './keeping.ts';
+import { datacenterOfDerived } from './readiness.ts';
+import type { Proposal } from './rotation-plan.ts';
+import { absentIn, awaited, type Standing, survey } from './survey.ts';
+import { deleteTokens } from './token-upkeep.ts';
+
+const GOSSIP_KEY_BYTES = 32;
+/** If no datacenter signs a certificate for this long, none has services that wait for one. */
+const QUIET_MS = 3 * SECOND_MS;
+
+export interface Attempt {
+  readonly phase: Exclude<Phase, 'done'>;
+  /** Whether the time of the phase is over. It then ends without those that have not confirmed it. */
+  readonly last: boolean;
+  readonly signal: AbortSignal;
+}
+
+/** `by` is the accessor ID of the operator's token. */
+export async function beginRotation(
+  deps: SecretsDeps,
+  { parts, datacenters, replacesManagement, NotReplaced: left }: Proposal,
+  standings: readonly Standing[],
+  by: string,
+): Promise<void> {
+  const { random, store } = deps;
+  const id = randomUuid(random);
+  const key = Buffer.from(random.bytes(GOSSIP_KEY_BYTES)).toString('base64');
+  const gossipKey = parts.includes('gossip-key') ? key : '';
+  const tokens = { mark: createMark(random), alone: false };
+  const trusted = trustedAuthorities(store.view(), deps.datacenter);
+  const generation = generationOf(charterIn(store.view()));
+  await learn(deps, (known) => {
+    if (runningRotation(known)) throw new RpcError('another rotation has just begun: try again');
+    const keys = [...new Set([...ownRing(deps), ...(known.gossip?.keys ?? []), gossipKey])];
+    const ofDatacenter = (name: string) => {
+      const [before, certPem] = [factsOf(known, name), trusted.get(name)];
+      const order =
+        certPem === undefined ? undefined : after(before?.order, { id, pin: pinOf(certPem) });
+      return {
+        tokens: parts.includes('tokens') ? after(before?.tokens, tokens) : undefined,
+        order: parts.includes('agent-ca') ? order : undefined,
+      };
+    };
+    const rotation = { id, parts, datacenters, generation, by, gossipKey, left, absent: [] };
+    return {
+      rotation: after(known.rotation, { ...rotation, phase: 'introducing' as const }),
+      gossip: gossipKey === '' ? undefined : after(known.gossip, { keys }),
+      management: replacesManagement ? after(known.management, tokens) : undefined,
+      datacenters: datacenters.map((name) => [name, ofDatacenter(name)] as const),
+    };
+  });
+  // Only datacenters of Consul trust it. The next invitation makes another.
+  const endsEndorser =
+    parts.includes('agent-ca') && standings.every(({ kind }) => kind !== 'other');
+  if (endsEndorser) await writeRecord(deps.raftApply, 'agent-ca-endorser', null);
+  deps.log.info('an operator has begun a rotation of secrets', { parts, datacenters });
+}
+
+/** Rejects with what the phase waits for. */
+export async function runRotationStep(deps: SecretsDeps, attempt: Attempt): Promise<void> {
+  const { phase, last, signal } = attempt;
+  const rotation = factsIn(deps.store.view()).rotation;
+  if (rotation?.phase !== phase) return;
+  if (!writesGlobally(deps)) throw new Error('the primary has moved');
+  const standings = await survey(deps, signal);
+  const waiting = awaited(standings);
+  if (waiting !== undefined && !last) throw new Error(waiting);
+  const left = await changeKeysOfOthers(deps, rotation, standings, attempt);
+  if (phase === 'retiring' && rotation.parts.includes('tokens'))
+    await deleteDerived(deps, rotation);
+  if (phase === 'distrusting') left.push(...(await distrustOldRoots(deps, standings, attempt)));
+  const next = phaseAfter(rotation);
+  signal.throwIfAborted();
+  await learn(deps, (known) => {
+    if (known.rotation?.id !== rotation.id || known.rotation.phase !== phase) return {};
+    const outcome = { phase: next, absent: absentIn(standings), left: [...rotation.left, ...left] };
+    return {
+      ...factsOfPhase(deps, known, rotation, next),
+      rotation: after(known.rotation, { ...rotation, ...outcome }),
+    };
+  });
+  if (next === 'done') deps.log.info('the rotation of secrets is complete');
+}
+
+function phaseAfter({ phase, parts, gossipKey }: Rotation): Phase {
+  if (phase === 'introducing') return gossipKey === '' ? 'retiring' : 'switching';
+  if (phase === 'switching') return 'retiring';
+  // Only now, since an old token could still get a certificate below the new root.
+  if (phase === 'retiring') return parts.includes('mesh-ca') ? 'renewing' : 'done';
+  return phase === 'renewing' ? 'distrusting' : 'done';
+}
+
+function factsOfPhase(
+  { store }: SecretsDeps,
+  known: Facts,
+  { gossipKey }: Rotation,
+  phase: Phase,
+): Partial<Facts> {
+  const { gossip, management, mesh } = known;
+  if (phase === 'switching') {
+    return { gossip: after(gossip, { keys: [...new Set([gossipKey, ...(gossip?.keys ?? [])])] }) };
+  }
+  if (phase === 'renewing') {
+    const roots = caRoots(store.view()).result.map(({ ID }) => ID);
+    const replaced = [...new Set([...(mesh?.replaced ?? []), ...roots])];
+    return { mesh: after(mesh, { replaced, distrusted: mesh?.distrusted ?? [] }) };
+  }
+  if (phase !== 'retiring') return {};
+  const alone = (fact: typeof management) =>
+    fact === undefined || fact.alone ? undefined : after(fact, { ...fact, alone: true });
+  return {
+    gossip: gossipKey === '' ? undefined : after(gossip, { keys: [gossipKey] }),
+    management: alone(management),
+    datacenters: known.datacenters.map(([name, { tokens }]) => [name, { tokens: alone(tokens) }]),
+  };
+}
+
+/** After the old agent tokens are gone, with which these could be fetched again. */
+function deleteDerived(deps: SecretsDeps, { datacenters }: Rotation): Promise<void> {
+  const derived = allTokens(deps.store.view()).filter((token) =>
+    datacenters.includes(datacenterOfDerived(token) ?? ''),
+  );
+  return deleteTokens(deps, derived);
+}
+
+/** Nodes that take no part get the gossip key by queries of gossip. Resolves with what has failed. */
+async function changeKeysOfOthers(
+  deps: SecretsDeps,
+  { gossipKey, by }: Rotation,
+  standings: readonly Standing[],
+  { phase, last, signal }: Attempt,
+): Promise<string[]> {
+  const names = standings.flatMap((one) =>
+    one.kind === 'other' || (one.kind === 'answers' && one.readiness.Others.length > 0)
+      ? one.name
+      : [],
+  );
+  const Operation = { introducing: 'install', switching: 'use', retiring: 'remove' }[
+    phase as string
+  ];
+  if (gossipKey === '' || names.length === 0 || Operation === undefined) return [];
+  const view = deps.store.view();
+  const token =
+    tokenByAccessor(view, by).result ?? new ManagedTokens(view).present(MANAGEMENT_DESCRIPTION);
+  const inPool = async (name: string | null, operation: string, Key: string) => {
+    if (name === null) {
+      const order = { key: Buffer.from(Key, 'base64'), relayFactor: 0 };
+      const told = await deps.keys.wan?.({ ...order, operation: operation as 'list' });
+      return { keys: Object.keys(told?.keys ?? {}), error: told?.error ?? '' };
+    }
+    const fields = { Datacenter: name, Forwarded: true, Token: token?.SecretID ?? '' };
+    const request = KeyringRequest.of({ ...fields, Operation: operation, Key });
+    const [told] = (await deps.rpc.call(KEYRING_OPERATION_THERE, request, signal)).Responses ?? [];
+    return { keys: Object.keys(told?.Keys ?? {}), error: told?.Error ?? '' };
+  };
+  const change = async (name: string | null): Promise<void> => {
+    const old = async () =>
+      (await inPool(name, 'list', '')).keys.filter((key) => key !== gossipKey);
+    for (const key of Operation === 'remove' ? await old() : [gossipKey]) {
+      const { error } = await inPool(name, Operation, key);
+      if (error !== '') throw new Error(error);
+    }
+  };
+  const pools = [null, ...names];
+  const outcomes = await Promise.allSettled(pools.map(change));
+  const failed = pools.filter((_, at) => outcomes[at]?.status === 'rejected');
+  if (failed.length === 0) return [];
+  const where = failed.map((name) => name ?? 'the WAN pool').join(', ');
+  if (!last) throw new Error(`not all nodes of ${where} have confirmed the gossip key`);
+  return [
+    `The gossip key on some nodes of ${where}, which did not confirm "keyring -${Operation}". If they cannot fetch it, give them the key that "keyring -list" shows.`,
+  ];
+}
+
+/** A service with a certificate below a dropped root is refused, so in doubt the root stays. */
+async function distrustOldRoots(
+  deps: SecretsDeps,
+  standings: readonly Standing[],
+  { last, signal }: Attempt,
+): Promise<readonly string[]> {
+  const mesh = factsIn(deps.store.view()).mesh;
+  if (mesh === undefined || mesh.replaced.every((id) => mesh.distrusted.includes(id))) return [];
+  const stays = (why: string) => [
+    `The trust in the old root of the mesh, because ${why}. It ends after twice the lifetime of a service certificate, or with the next rotation.`,
+  ];
+  const unsure = standings.find((one) => one.kind !== 'answers' || one.readiness.Waiting !== '');
+  if (unsure !== undefined) return stays(`${unsure.name} has not confirmed the new one`);
+  if (last) return stays('services still ask for certificates');
+  await pause(deps.clock, QUIET_MS);
+  const signed = (all: readonly Standing[]): string =>
+    all.map((one) => (one.kind === 'answers' ? one.readiness.Signed : '-')).join();
+  if (signed(standings) !== signed(await survey(deps, signal)))
+    throw new Error('services still renew their certificates');
+  await learn(deps, () => ({ mesh: after(mesh, { ...mesh, distrusted: mesh.replaced }) }));
+  throw new Error('the datacenters drop the old root');
+}

@@ -1,0 +1,80 @@
+/** The primary asks all datacenters how far they are, and gives them its facts in doing so. */
+
+import { textOf } from '../../base/errors/text.ts';
+import { charterIn } from '../../federation/charter/charter.ts';
+import { trustedAuthorities } from '../../federation/joining/access.ts';
+import { factsDigest, factsIn, factsOf } from '../../federation/secrets/facts.ts';
+import type { Readiness } from '../../model/rotation.ts';
+import { exchangeWith, serversOf } from './exchange.ts';
+import { aliveIn, type SecretsDeps, takesPart } from './keeping.ts';
+import { readinessOf } from './readiness.ts';
+
+export type Standing = { readonly name: string } & (
+  | { readonly kind: 'answers'; readonly readiness: Readiness }
+  /** It seems to run, and has not answered. */
+  | { readonly kind: 'silent'; readonly error: string }
+  /** It takes part in rotations, and cannot be reached. */
+  | { readonly kind: 'absent' }
+  /** It has servers of Consul, of an earlier release, or that were set up by hand. */
+  | { readonly kind: 'other'; readonly isReachable: boolean }
+);
+
+/** By name. The primary looks at itself last, with what the others have told it. */
+export async function survey(deps: SecretsDeps, signal: AbortSignal): Promise<readonly Standing[]> {
+  const { datacenter, store } = deps;
+  const { Removed } = charterIn(store.view());
+  const names = new Set([
+    ...trustedAuthorities(store.view(), datacenter).keys(),
+    ...aliveIn(deps.views.wan).flatMap(({ tags }) => tags['dc'] ?? []),
+  ]);
+  const others = [...names].filter((name) => name !== datacenter && !Removed.includes(name));
+  const asked = await Promise.all(others.map((name) => ask(deps, name, signal)));
+  const digest = factsDigest(factsIn(store.view()));
+  const standings = asked.map(([standing, theirs]): Standing => {
+    if (standing.kind !== 'answers' || theirs === digest) return standing;
+    const Waiting = 'it has not heard of the last step yet';
+    return { ...standing, readiness: { ...standing.readiness, Waiting } };
+  });
+  const own: Standing = { name: datacenter, kind: 'answers', readiness: readinessOf(deps) };
+  return [own, ...standings].sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+async function ask(
+  deps: SecretsDeps,
+  name: string,
+  signal: AbortSignal,
+): Promise<readonly [Standing, digest?: string]> {
+  const servers = serversOf(deps, name);
+  const isReachable = servers.length > 0 && deps.views.links.get(name)?.state !== 'down';
+  const isKnown = servers.length > 0 || factsOf(factsIn(deps.store.view()), name) !== undefined;
+  if (!isKnown || !servers.every(takesPart)) return [{ name, kind: 'other', isReachable }];
+  if (!isReachable) return [{ name, kind: 'absent' }];
+  try {
+    const { Readiness: readiness, Digest } = await exchangeWith(deps, name, 'readiness', signal);
+    if (readiness === null) throw new Error('its answer has no report');
+    return [{ name, kind: 'answers', readiness }, Digest];
+  } catch (error) {
+    return [{ name, kind: 'silent', error: textOf(error) }];
+  }
+}
+
+/** The datacenters and nodes that have not confirmed all. */
+export function absentIn(standings: readonly Standing[]): readonly string[] {
+  return standings.flatMap((standing) => {
+    if (standing.kind === 'other') return [];
+    if (standing.kind !== 'answers') return [standing.name];
+    const { Absent, Pending, Waiting } = standing.readiness;
+    const nodes = [...Absent, ...Pending].map((node) => `${node} of ${standing.name}`);
+    return Waiting !== '' && Pending.length === 0 ? [standing.name] : nodes;
+  });
+}
+
+/** What the first datacenter that is not ready still works on. */
+export function awaited(standings: readonly Standing[]): string | undefined {
+  for (const standing of standings) {
+    if (standing.kind === 'silent') return `${standing.name} does not answer: ${standing.error}`;
+    if (standing.kind === 'answers' && standing.readiness.Waiting !== '')
+      return `${standing.name}: ${standing.readiness.Waiting}`;
+  }
+  return undefined;
+}

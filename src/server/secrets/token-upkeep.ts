@@ -1,0 +1,95 @@
+/** Creates the managed tokens that are missing or due, and deletes the replaced ones. */
+
+import { charterIn } from '../../federation/charter/charter.ts';
+import { authorityPolicy, tokenDescription } from '../../federation/joining/access.ts';
+import { keepToken, membersIn, retireSecrets } from '../../federation/members/records.ts';
+import { factsIn } from '../../federation/secrets/facts.ts';
+import { MANAGEMENT_DESCRIPTION, ManagedTokens } from '../../federation/secrets/managed-tokens.ts';
+import { type ACLToken, ACLTokenBatchDeleteRequest } from '../../model/acl.ts';
+import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { policyByName } from '../../state/store/read/acl.ts';
+import { createManagedToken, usualRights } from '../joining/access-writes.ts';
+import { inMembersTurn } from '../members/turn.ts';
+import { publishTokens } from './delivering.ts';
+import { type SecretsDeps, writesGlobally } from './keeping.ts';
+
+/** In one command of raft. */
+const DELETIONS_MAX = 1000;
+
+interface Wanted {
+  readonly description: string;
+  readonly rights: () => Promise<Partial<ACLToken>>;
+  readonly Local: boolean;
+}
+
+/** The tokens that this datacenter has to create. */
+export function dueTokens(deps: SecretsDeps, tokens: ManagedTokens): readonly Wanted[] {
+  const { datacenter, store } = deps;
+  const view = store.view();
+  const wanted = (owner: string, use: Parameters<typeof usualRights>[2]): Wanted => ({
+    description: tokenDescription(owner, use),
+    rights: () => usualRights(deps, owner, use),
+    Local: use.startsWith('agent '),
+  });
+  // The token of its first server is a global one, which a new secondary has not replicated yet.
+  const hasReplicated = tokens.present(tokenDescription(datacenter, 'replication')) !== undefined;
+  const nodes = deps.role.isPrimary || hasReplicated ? membersIn(view) : [];
+  const { Removed } = charterIn(view);
+  const datacenters = (writesGlobally(deps) ? factsIn(view).datacenters : [])
+    .map(([name]) => name)
+    .filter((name) => !Removed.includes(name))
+    .filter((name) => policyByName(view, authorityPolicy(name, '').Name).result !== null);
+  // A management token that an operator has deleted stays deleted.
+  const manages = writesGlobally(deps) && tokens.present(MANAGEMENT_DESCRIPTION) !== undefined;
+  return [
+    ...datacenters.flatMap((name) => [wanted(name, 'gateway'), wanted(name, 'replication')]),
+    ...nodes.map(({ name }) => wanted(datacenter, `agent ${name}`)),
+    ...(manages
+      ? [{ description: MANAGEMENT_DESCRIPTION, rights: async () => ({}), Local: false }]
+      : []),
+  ].filter(({ description }) => tokens.marked(description) === undefined);
+}
+
+/** Resolves with the tokens as they are afterwards. */
+export async function createDueTokens(deps: SecretsDeps): Promise<ManagedTokens> {
+  let tokens = new ManagedTokens(deps.store.view());
+  if (dueTokens(deps, tokens).length > 0) {
+    // An invitation or an expulsion may be between its writes.
+    await inMembersTurn(deps.store, async () => {
+      const before = new ManagedTokens(deps.store.view());
+      for (const due of dueTokens(deps, before)) await create(deps, due, before);
+    });
+    tokens = new ManagedTokens(deps.store.view());
+  }
+  await publishTokens(deps, tokens);
+  return tokens;
+}
+
+/** A successor has the rights of its predecessor, which an operator may have adapted. */
+async function create(deps: SecretsDeps, due: Wanted, tokens: ManagedTokens): Promise<void> {
+  const { description: Description, Local } = due;
+  const old = tokens.present(Description);
+  const rights = old === undefined ? await due.rights() : old;
+  const content = { ...rights, Description, Local, SecretID: '', ExpirationTime: null };
+  const { AccessorID } = await createManagedToken(deps, content);
+  if (Description === MANAGEMENT_DESCRIPTION) await keepToken(deps.raftApply, AccessorID);
+  if (old === undefined) deps.log.warn('a deleted token was replaced', { token: Description });
+}
+
+/** The replaced tokens that this datacenter may delete. */
+export function deletableTokens(deps: SecretsDeps, tokens: ManagedTokens): readonly ACLToken[] {
+  return tokens.replaced().filter(({ Local }) => Local || writesGlobally(deps));
+}
+
+export async function deleteTokens(deps: SecretsDeps, tokens: readonly ACLToken[]): Promise<void> {
+  const { raftApply } = deps;
+  for (let at = 0; at < tokens.length; at += DELETIONS_MAX) {
+    const some = tokens.slice(at, at + DELETIONS_MAX);
+    await retireSecrets(
+      raftApply,
+      some.map(({ SecretID }) => SecretID),
+    );
+    const TokenIDs = some.map(({ AccessorID }) => AccessorID);
+    await raftApply(COMMAND_TYPES.ACLTokenDelete, ACLTokenBatchDeleteRequest, { TokenIDs });
+  }
+}

@@ -1,0 +1,32 @@
+/** Goal: datacenters end with the same facts in whichever order they hear of them. */
+
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { type Facts, merged, NO_FACTS } from '../../../src/federation/secrets/facts.ts';
+
+const version = fc.integer({ min: 1, max: 3 });
+const word = fc.constantFrom('a', 'b');
+const maybe = <T>(some: fc.Arbitrary<T>) => fc.option(some, { nil: undefined });
+const tokens = maybe(fc.record({ alone: fc.boolean(), mark: word, version }));
+const name = fc.constantFrom('east', 'west', 'constructor', '__proto__');
+const facts: fc.Arbitrary<Facts> = fc.record({
+  gossip: maybe(fc.record({ keys: fc.array(word, { maxLength: 2 }), version })),
+  management: tokens,
+  datacenters: fc.array(fc.tuple(name, fc.record({ tokens })), { maxLength: 3 }),
+});
+
+const all = (offers: readonly Facts[]): Facts => offers.reduce(merged, NO_FACTS);
+
+test('order and repetition do not matter, also after a trip through JSON', () => {
+  const property = fc.property(facts, facts, facts, (a, b, c) => {
+    const sent = JSON.parse(JSON.stringify(all([c, b])));
+    expect(JSON.stringify(all([sent, a, b, sent]))).toBe(JSON.stringify(all([a, b, c])));
+  });
+  fc.assert(property, { seed: 1, numRuns: 200 });
+});
+
+test('no fact goes back, and one of another shape is refused', () => {
+  const known = all([{ gossip: { version: 2, keys: ['new'] }, datacenters: [] }]);
+  expect(merged(known, { gossip: { version: 1, keys: ['old'] } }).gossip?.keys).toEqual(['new']);
+  expect(() => merged(known, JSON.parse('{"gossip":{"version":3}}'))).toThrow();
+});
