@@ -30,7 +30,7 @@ const read = (path: string): Source => ({ path, text: readFileSync(path, 'utf8')
 function pagesIn(...folders: readonly string[]): readonly Source[] {
   return folders.flatMap((folder) =>
     readdirSync(folder, { recursive: true, encoding: 'utf8' })
-      .filter((name) => name.endsWith('.md') && !name.includes('node_modules'))
+      .filter((name) => name.endsWith('.md') && !/node_modules|\.peers/.test(name))
       .map((name) => read(posix.join(folder, name))),
   );
 }
