@@ -12,47 +12,39 @@ import { sameValue } from '../../src/base/same-value.ts';
 import { doubledPauseMs, SECOND_MS } from '../../src/base/time.ts';
 import { proofOf, spkiOf } from '../../src/federation/joining/authority.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
-import { expelledText } from '../../src/federation/members/check.ts';
 import { knowsGossipKey } from '../../src/federation/members/exposure.ts';
 import {
   digestOf,
   expulsionsIn,
-  keyOf,
-  memberIn,
-  membershipIndex,
   membersIn,
   mergedExpulsions,
 } from '../../src/federation/members/records.ts';
-import { type Membership, MembershipRequest } from '../../src/model/membership.ts';
 import { isUnknownMethod } from '../../src/rpc/errors.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
-import { MEMBERSHIP_ENROL, MEMBERSHIP_READ } from '../../src/rpc/methods/membership.ts';
-import { blockingQuery } from '../../src/state/store/blocking-query.ts';
+import { MEMBERSHIP_ENROL } from '../../src/rpc/methods/membership.ts';
 import { listNodes } from '../../src/state/store/index.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
-import type { StoreReader } from '../../src/state/store/view.ts';
 import { pauseUnless } from '../../src/world/pause.ts';
 import { child } from '../assembly/child.ts';
 import type { AgentBase } from '../assembly/foundation.ts';
+import type { RpcParts } from '../assembly/rpc-parts.ts';
+import { clientRead, storeRead } from './membership-reads.ts';
 
-/** Longest wait of a server for a change. The gossip key and the catalog are read again after it. */
-const LOOK_MS = 2 * SECOND_MS;
 const PAUSE_MS = 20;
 const RETRY_FIRST_MS = 100;
 const RETRY_MOST_MS = 5 * SECOND_MS;
 /** A start needs a few seconds to find its leader, which is not worth a warning. */
 const QUIET_FAILURES = 10;
 
-type Found = Pick<Membership, 'Key' | 'Expulsions' | 'Index'>;
-
 export function membershipSpec(
   base: AgentBase,
   node: ManagedNode,
-  rpc: RpcCaller,
+  rpc: Pick<RpcParts, 'pool' | 'router'>,
   store: StoreSource | undefined,
 ): ChildSpec {
   const log = base.log.child('membership');
   const post = base.bus.postFor('membership');
+  const read = store === undefined ? clientRead(base, rpc) : storeRead(base, store);
   const seen = { index: 0, failures: 0, barred: { ids: [], admitted: null } as Barred };
   const tellGossip = (): void => {
     const barred = barredNow(base, node, store);
@@ -63,14 +55,12 @@ export function membershipSpec(
   };
   const look = async (signal: AbortSignal): Promise<void> => {
     tellGossip();
-    const found = await (store === undefined
-      ? askServers(node, rpc, seen.index, signal)
-      : readStore(base, store, seen.index, signal));
+    const found = await read(seen.index, signal);
     const before = node.record.expulsions ?? [];
     const expulsions = mergedExpulsions(before, found.Expulsions);
     if (expulsions !== before) await node.change({ expulsions });
     tellGossip();
-    if (found.Key !== ownKey(base)) await enrol(base, node, rpc, signal);
+    if (found.Key !== ownKey(base)) await enrol(base, node, rpc.router.forwarder, signal);
     seen.index = found.Index;
     seen.failures = 0;
   };
@@ -86,28 +76,6 @@ export function membershipSpec(
     });
   const logic = periodicDutyMachine.provide({ actors: { run: fromPromise(run) } });
   return child('membership', logic, { input: { intervalMs: PAUSE_MS } });
-}
-
-function askServers(node: ManagedNode, rpc: RpcCaller, MinQueryIndex: number, signal: AbortSignal) {
-  const { datacenter: Datacenter, node: Node } = node.record;
-  const request = MembershipRequest.of({ Datacenter, Node, MinQueryIndex, AllowStale: true });
-  return rpc.call(MEMBERSHIP_READ, request, signal);
-}
-
-async function readStore(
-  { world, plan }: AgentBase,
-  store: StoreSource,
-  minQueryIndex: number,
-  signal: AbortSignal,
-): Promise<Found> {
-  const read = (reader: StoreReader) => {
-    const member = memberIn(reader, plan.node.name);
-    const result = { Key: member ? keyOf(member) : '', Expulsions: expulsionsIn(reader) };
-    return { index: membershipIndex(reader, plan.node.name), result };
-  };
-  const options = { minQueryIndex, maxQueryTimeMs: LOOK_MS, signal };
-  const { index, result } = await blockingQuery({ ...world, store }, options, read);
-  return { ...result, Index: index };
 }
 
 const OWN_KEYS = new WeakMap<object, string>();
@@ -126,8 +94,6 @@ async function enrol(
   rpc: RpcCaller,
   signal: AbortSignal,
 ) {
-  const expelled = record.expulsions?.find(({ Key }) => Key === ownKey(base));
-  if (expelled !== undefined) throw new Error(expelledText(expelled));
   const { certPem = '', keyPem = '' } = base.tls.configured().identity ?? {};
   const request = {
     Datacenter: record.datacenter,

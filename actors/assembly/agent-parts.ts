@@ -19,6 +19,7 @@ import { handOver } from '../agent/hand-over.ts';
 import { jobRunner } from '../agent/job-runner.ts';
 import { leavePools } from '../agent/leave.ts';
 import { membershipSpec } from '../agent/membership.ts';
+import { ownExpulsionSpec } from '../agent/own-expulsion.ts';
 import { type ReloadDeps, reloadSpec } from '../agent/reload.ts';
 import { secretsKeeperSpec } from '../agent/secrets-keeper.ts';
 import { serverCertificateSpecs } from '../server/server-certificate.ts';
@@ -104,7 +105,10 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
       ...coordinateParts(base, caller),
       ...managedParts(base, server?.store),
       ...(base.managed
-        ? [membershipSpec(base, base.managed, rpc.router.forwarder, server?.store)]
+        ? [
+            membershipSpec(base, base.managed, rpc, server?.store),
+            ownExpulsionSpec(base, base.managed, () => rpc.router.view()),
+          ]
         : []),
       ...(base.managed ? [secretsKeeperSpec(base, base.managed, rpc.router.forwarder)] : []),
     ],

@@ -1,14 +1,17 @@
 /** The methods and duties that keep the membership record. */
 
+import { followStore } from '../federation/store-watch.ts';
+import { expulsionsIn } from '../../src/federation/members/records.ts';
+import { guardedAll } from '../../src/server/endpoints/index.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { charterIn } from '../../src/federation/charter/charter.ts';
 import { invitedDatacenters } from '../../src/federation/members/holders.ts';
 import { foreignDatacenters } from '../../src/federation/replication/announcement.ts';
 import { serverOfMember } from '../../src/model/consul-tags.ts';
-import type { ServedMethod } from '../../src/rpc/method.ts';
 import { STATUS_PING } from '../../src/rpc/methods/status.ts';
-import type { WriteDeps } from '../../src/server/endpoints/deps.ts';
-import { membershipEndpoints } from '../../src/server/endpoints/membership.ts';
+import type { Needs, WriteDeps } from '../../src/server/endpoints/deps.ts';
+import { membershipEndpoints, verdictEndpoint } from '../../src/server/endpoints/membership.ts';
 import type { MembersDeps } from '../../src/server/members/deps.ts';
 import { expulsionDuty } from '../leader/expulsion.ts';
 import { memberUpkeepDuty } from '../leader/member-upkeep.ts';
@@ -16,18 +19,13 @@ import type { ConsensusParts } from './consensus-parts.ts';
 import { type Foundation, replicationToken } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
-export interface MembersParts {
-  readonly methods: readonly ServedMethod[];
-  /** New ones for each leadership. */
-  readonly duties: () => readonly ChildSpec[];
-}
-
+/** Serves the methods, and returns what makes the duties for each leadership. */
 export function membersParts(
   base: Foundation,
   { store, consensus }: ConsensusParts,
-  { router, pool }: ServerRpcParts,
-  endpoints: WriteDeps,
-): MembersParts {
+  { router, pool, server }: ServerRpcParts,
+  endpoints: WriteDeps & Needs<'acls'>,
+): () => readonly ChildSpec[] {
   const { plan, world, views, managed } = base;
   const { datacenter } = plan;
   const deps: MembersDeps = {
@@ -60,8 +58,14 @@ export function membersParts(
   };
   const expulsion = expulsionDuty(deps, base.own('expulsionWaitsFor'));
   const kept = () => managed?.record.expulsions ?? [];
-  return {
-    methods: membershipEndpoints(deps, endpoints, () => views.expulsionWaitsFor),
-    duties: () => (managed === undefined ? [] : [expulsion, memberUpkeepDuty(deps, kept)]),
-  };
+  const methods = membershipEndpoints(deps, endpoints, () => views.expulsionWaitsFor);
+  for (const method of guardedAll(endpoints, methods)) server.registry.add(method);
+  server.insecureRegistry.add(verdictEndpoint(deps));
+  return () => (managed === undefined ? [] : [expulsion, memberUpkeepDuty(deps, kept)]);
+}
+
+/** For the server port. */
+export function expelledPeers({ refusalOfPeer }: Foundation, store: StoreSource) {
+  const watch = (changed: () => void) => followStore(store, expulsionsIn, changed);
+  return { refusalOf: refusalOfPeer, watch };
 }

@@ -15,7 +15,6 @@ import { withCurrentPrimary } from '../../src/federation/charter/role.ts';
 import type { Fault } from '../../src/federation/diagnosis/fault.ts';
 import { gatewayReasons } from '../../src/federation/diagnosis/reasons.ts';
 import { createGatewayPicker, type FailoverPicker } from '../../src/federation/gateway-picker.ts';
-import { expulsionsIn } from '../../src/federation/members/records.ts';
 import { claimName } from '../../src/federation/name-claim.ts';
 import { Copies } from '../../src/federation/replication/copies.ts';
 import type { StatusSources } from '../../src/federation/status/server-report.ts';
@@ -44,7 +43,6 @@ import { restoredGuard, serverAcls, storedAcls, tokenDuties } from '../agent/acl
 import { addRaftMetrics } from '../agent/agent-metrics.ts';
 import { createGatewayLocatorActor } from '../federation/gateway-locator.ts';
 import { createLinkCounts } from '../federation/packet-links.ts';
-import { followStore } from '../federation/store-watch.ts';
 import { createWanfedTransportActor } from '../federation/wanfed-transport.ts';
 import type { LanListener } from '../gossip/lan.ts';
 import { federationChecksDuty } from '../leader/federation-checks.ts';
@@ -72,7 +70,7 @@ import { type Foundation, worldAccepting } from './foundation.ts';
 import { leaderSpec, storeDuties } from './leader-parts.ts';
 import { linksSpec } from './link-parts.ts';
 import { joinService, withFounding } from './managed-parts.ts';
-import { membersParts } from './members-parts.ts';
+import { expelledPeers, membersParts } from './members-parts.ts';
 import { wanParts } from './pools.ts';
 import { type PrimaryParts, primaryParts } from './primary-parts.ts';
 import { dialerOf, type RpcParts, type ServerRpcParts, serverRpcParts } from './rpc-parts.ts';
@@ -144,9 +142,8 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
     replication: federation.replication,
   });
   const changes = new ChangeLog(base.world.clock);
-  const members = membersParts(base, raft, rpc, deps);
+  const memberDuties = membersParts(base, raft, rpc, deps);
   serveMethods(base, raft, rpc, { ...deps, changes, status }, primary);
-  for (const method of guardedAll(deps, members.methods)) rpc.server.registry.add(method);
   const backupDuties = backupParts(base, raft, rpc, { ...deps, status });
   const secretsDuties = secretsParts(base, rpc, { ...deps, barrier: primary.barrier });
   const federated = base.plan.connect.meshGatewayWanFederation;
@@ -187,7 +184,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
         ...backupDuties,
         ...secretsDuties(),
         ...federation.duties(),
-        ...members.duties(),
+        ...memberDuties(),
         ...(federated && base.role.isPrimary ? [pusherSpec(base, raft.store, rpc, primary)] : []),
         federationChecksDuty({
           ...raft,
@@ -413,10 +410,7 @@ function portSpec(
       tls,
       rpc: rpc.server,
       refusalOf,
-      expelled: {
-        refusalOf: base.refusalOfPeer,
-        watch: (changed) => followStore(deps.store, expulsionsIn, changed),
-      },
+      expelled: expelledPeers(base, deps.store),
       serveGrpc: plan.limits.streaming ? (stream) => grpc.serve(stream) : noGrpc,
       serveSnapshot: snapshotServer(base, rpc),
       serveJoin: joinService(deps),

@@ -26,10 +26,12 @@ describe('federation expel', () => {
   test('keeps the leader out, under any name, also where it was missed', LONG, async () => {
     const scene = new MemberScene(1);
     const first = await scene.found('east-1', 'east');
+    // It waits at the server that is expelled.
+    const app = await scene.add(first, 'client', 'app-1');
     const second = await scene.add(first, 'server', 'east-2');
     const west = await scene.add(first, 'datacenter', 'west-1');
     await scene.untilVoters(first, ['east-1', 'east-2']);
-    await scene.untilRecorded(first, ['east-1', 'east-2']);
+    await scene.untilRecorded(first, ['app-1', 'east-1', 'east-2']);
     await west.until(scene.token, '/v1/federation/status', (text) => JSON.parse(text).Healthy);
     const own = await scene.identity(first);
     const forged = [
@@ -43,8 +45,13 @@ describe('federation expel', () => {
     }
     const token = await scene.agentToken(first);
 
+    const open = await first.invite(scene.token, 'name=north');
+
     west.crash();
     await scene.expel(second, 'east-1');
+    expect(await names(scene, app, '/v1/agent/members')).toEqual(['app-1', 'east-2']);
+    const invitations = await scene.json(app, 'GET', `${FEDERATION}/invitations`);
+    expect(invitations).toContainEqual(expect.objectContaining({ ID: open.id, State: 'revoked' }));
     const { Unanswered } = await scene.json<ChangeProgress>(second, 'GET', `${FEDERATION}/expel`);
     expect(Unanswered).toEqual(['west']);
     expect(await statusWith(token, second)).toBe(403);
@@ -58,9 +65,10 @@ describe('federation expel', () => {
       expect(await scene.accepting(identity, [second, west])).toEqual([]);
     }
     await scene.untilVoters(second, ['east-2']);
-    expect(await names(scene, second, '/v1/agent/members')).toEqual(['east-2']);
-    expect(await names(scene, second, '/v1/catalog/nodes')).toEqual(['east-2']);
+    expect(await names(scene, second, '/v1/agent/members')).toEqual(['app-1', 'east-2']);
+    expect(await names(scene, second, '/v1/catalog/nodes')).toEqual(['app-1', 'east-2']);
     expect((await first.ask(scene.token, 'GET', '/v1/kv/later?stale')).status).not.toBe(200);
+    expect(first.log.lines.map(({ text }) => text)).toContain('east-1 was expelled from east');
     first.crash();
     impostor.crash();
 

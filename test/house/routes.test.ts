@@ -15,6 +15,7 @@ const MACHINE_OF: Readonly<Record<string, string>> = {
   'acl-policy-replicator': 'replicator',
   'acl-role-replicator': 'replicator',
   'acl-token-replicator': 'replicator',
+  membership: 'periodic-duty',
   'gossip.lan': 'gossip-pool',
   'gossip.wan': 'gossip-pool',
   'retry-join.lan': 'retry-join',

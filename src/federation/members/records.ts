@@ -69,6 +69,13 @@ export function membershipIndex(reader: StoreReader, node: string): number {
   return Math.max(1, ...rows.map(({ ModifyIndex }) => ModifyIndex));
 }
 
+/** What a node needs to know of the record. */
+export function membershipOf(reader: StoreReader, node: string) {
+  const member = memberIn(reader, node);
+  const result = { Key: member ? keyOf(member) : '', Expulsions: expulsionsIn(reader) };
+  return { index: membershipIndex(reader, node), result };
+}
+
 export function writeExpulsion(raftApply: WriteCommand, expulsion: Expulsion): Promise<void> {
   return writeRecord(raftApply, EXPELLED_PREFIX + expulsion.ID, expulsion);
 }

@@ -12,7 +12,7 @@ import {
   MembershipRequest,
   RecordedNode,
 } from '../../model/membership.ts';
-import { list } from '../../wire/msgpack/schema.ts';
+import { list, str, struct } from '../../wire/msgpack/schema.ts';
 import type { RpcMethod } from '../method.ts';
 import { type Needs, NOTHING } from '../needs.ts';
 
@@ -32,6 +32,18 @@ export const MEMBERSHIP_ENROL: RpcMethod<Enrolment, EmptyReply> = {
   request: Enrolment,
   reply: EmptyReply,
   needs: NOTHING,
+};
+
+/**
+ * Tells a node that it was expelled; empty if it was not. On connections of type byte 7, since that is
+ * all that an expelled node can open.
+ */
+export const MEMBERSHIP_VERDICT: RpcMethod<{ readonly Certificate: string }, string> = {
+  name: 'Membership.Verdict',
+  request: struct({ Certificate: str }),
+  reply: str,
+  needs: NOTHING,
+  routing: { to: 'here' },
 };
 
 /** Between leaders, with their replication tokens. Both then have the expulsions of both. */

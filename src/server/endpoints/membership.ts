@@ -1,6 +1,8 @@
 /** `Membership.…` on a server. */
 
+import { X509Certificate } from 'node:crypto';
 import { inSentence, mobius } from '../../base/shell/command.ts';
+import { expelledText, spkiIn } from '../../federation/members/check.ts';
 import {
   type Expelling,
   expellingIn,
@@ -8,10 +10,10 @@ import {
   writeExpelling,
 } from '../../federation/members/expelling.ts';
 import {
+  digestOf,
   expulsionsIn,
   keyOf,
-  memberIn,
-  membershipIndex,
+  membershipOf,
   membersIn,
 } from '../../federation/members/records.ts';
 import { serverOfMember } from '../../model/consul-tags.ts';
@@ -39,11 +41,7 @@ export function membershipEndpoints(
     inMembersTurn(store, () => current().then(change));
   return [
     serve(method.MEMBERSHIP_READ, (request, origin) =>
-      answerRead(reading, request, origin, (reader) => {
-        const member = memberIn(reader, request.Node);
-        const result = { Key: member ? keyOf(member) : '', Expulsions: expulsionsIn(reader) };
-        return { index: membershipIndex(reader, request.Node), result };
-      }),
+      answerRead(reading, request, origin, (reader) => membershipOf(reader, request.Node)),
     ),
     serve(method.MEMBERSHIP_ENROL, (request) =>
       inTurn(() => enrol(deps, request)).then(() => ({})),
@@ -68,6 +66,15 @@ export function membershipEndpoints(
       return recordedNodes(deps);
     }),
   ];
+}
+
+/** Anybody may ask, so the answer names a node only to the holder of its certificate. */
+export function verdictEndpoint({ store }: MembersDeps): ServedMethod {
+  return serve(method.MEMBERSHIP_VERDICT, ({ Certificate }) => {
+    const key = digestOf(spkiIn(new X509Certificate(Certificate)));
+    const expelled = expulsionsIn(store.view()).find(({ Key }) => Key === key);
+    return expelled === undefined ? '' : expelledText(expelled);
+  });
 }
 
 async function expel(

@@ -18,6 +18,8 @@ import type { Expulsion } from '../../model/membership.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { nodeByName } from '../../state/store/index.ts';
 import { policyById, tokenByAccessor } from '../../state/store/read/acl.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { type InvitationRecord, storedInvitations, storeInvitation } from '../joining/records.ts';
 import type { MembersDeps } from './deps.ts';
 
 type Place = Pick<Expulsion, 'Datacenter' | 'Node'>;
@@ -40,6 +42,31 @@ export function isTokenOfNode({ Datacenter, Node }: Place, token: ACLToken): boo
 export function isMadeFor({ Datacenter, Node }: Place, object: { readonly Description: string }) {
   const holder = holderOf(object);
   return holder?.datacenter === Datacenter && holder.node === Node;
+}
+
+/**
+ * Those for its name, and those that it may have made. A server knows all tokens, so that is each one
+ * that its datacenter has stored or asked for.
+ */
+export function invitationsOf(view: StoreReader, expulsion: Expulsion, nowMs: number) {
+  const { Datacenter, Node, Role, Tokens } = expulsion;
+  const isMadeBy = ({ maker }: InvitationRecord): boolean =>
+    Role === 'server'
+      ? (maker?.datacenters.includes(Datacenter) ?? true)
+      : Tokens.includes(maker?.accessorId ?? '');
+  const isFor = ({ kind, name, maker }: InvitationRecord): boolean =>
+    kind !== 'datacenter' && name === Node && (maker?.datacenters.includes(Datacenter) ?? true);
+  return storedInvitations(view)
+    .filter((one) => one.revoked === undefined && nowMs < one.expiresAtMs)
+    .filter((one) => isFor(one) || (one.used === undefined && isMadeBy(one)));
+}
+
+/** Only once for each expulsion: later invitations are not that node's. */
+export async function revokeInvitationsOf(deps: MembersDeps, expulsion: Expulsion): Promise<void> {
+  const revoked = `with the expulsion of ${expulsion.Node}`;
+  for (const one of invitationsOf(deps.store.view(), expulsion, deps.clock.now())) {
+    await storeInvitation(deps.raftApply, { ...one, revoked });
+  }
 }
 
 /** In the turn of the members. */

@@ -4,23 +4,17 @@ import { inSentence, mobius } from '../../base/shell/command.ts';
 import { GATEWAY_KIND } from '../../federation/gateway-addresses.ts';
 import { needsSeal } from '../../federation/members/expelling.ts';
 import { exposures } from '../../federation/members/exposure.ts';
-import { holderOf } from '../../federation/members/holders.ts';
 import { digestOf, expulsionsIn, keyOf, memberIn } from '../../federation/members/records.ts';
 import { serverOfMember } from '../../model/consul-tags.ts';
 import type { Member } from '../../model/member.ts';
 import type { ExpelPlan, ExpelRequest, Expulsion } from '../../model/membership.ts';
 import { nodeByName } from '../../state/store/index.ts';
-import { policies, tokenByAccessor } from '../../state/store/read/acl.ts';
+import { policies } from '../../state/store/read/acl.ts';
 import { serviceDumpByKind } from '../../state/store/read/health.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { allTokens } from '../joining/access-writes.ts';
-import {
-  type InvitationRecord,
-  statusOf,
-  storedAuthority,
-  storedInvitations,
-} from '../joining/records.ts';
-import { isMadeFor, isTokenOfNode } from './clearing.ts';
+import { storedAuthority } from '../joining/records.ts';
+import { invitationsOf, isMadeFor, isTokenOfNode } from './clearing.ts';
 import type { MembersDeps } from './deps.ts';
 import { majorityRefusal, votersWithout } from './majority.ts';
 
@@ -122,21 +116,6 @@ function unrecorded(deps: MembersDeps, view: StoreReader): readonly string[] {
   return unrecordedMembers(deps, view).map(({ name }) => name.toLowerCase());
 }
 
-/** Those for its name, and those that a token of its host has made. */
-export function invitationsOf(view: StoreReader, expulsion: Expulsion, nowMs: number) {
-  const isOfHost = ({ maker }: InvitationRecord): boolean => {
-    const token = maker && tokenByAccessor(view, maker.accessorId).result;
-    if (!token) return false;
-    return isTokenOfNode(expulsion, token) || (expulsion.Role === 'server' && !!holderOf(token));
-  };
-  return storedInvitations(view).filter(
-    (one) =>
-      one.revoked === undefined &&
-      nowMs < one.expiresAtMs &&
-      ((one.kind !== 'datacenter' && one.name === expulsion.Node) || (!one.used && isOfHost(one))),
-  );
-}
-
 function stepsOf(deps: MembersDeps, view: StoreReader, expulsion: Expulsion): readonly string[] {
   const { Node, NodeID, Role, Tokens } = expulsion;
   const nowMs = deps.clock.now();
@@ -156,22 +135,12 @@ function warningsOf(deps: MembersDeps, view: StoreReader, expulsion: Expulsion):
   const { Node, Role } = expulsion;
   if (Role !== 'server') return [];
   const hosts = serviceDumpByKind(view, GATEWAY_KIND).result.map((one) => one.Node?.Node);
-  const nowMs = deps.clock.now();
-  const ending = invitationsOf(view, expulsion, nowMs).map(({ id }) => id);
-  const staying = storedInvitations(view)
-    .filter((one) => statusOf(one, nowMs).State === 'open' && !ending.includes(one.id))
-    .map(({ id, name }) => `${id} for ${name}`);
   return [
     ...(hosts.length > 0 && hosts.every((host) => host === Node)
       ? [
           `${Node} has the only gateway, so ${deps.datacenter} is cut off from the other datacenters. Restart another server with -wan-address first.`,
         ]
       : []),
-    ...(staying.length === 0
-      ? []
-      : [
-          `These invitations stay open; revoke those that you have not made yourself: ${some(staying)}.`,
-        ]),
     ...deps
       .foreign()
       .map((name) => `${name} has servers of Consul, which know no expulsion and still accept it.`),

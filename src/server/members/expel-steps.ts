@@ -19,10 +19,8 @@ import {
 import type { Expulsion } from '../../model/membership.ts';
 import { isUnknownMethod } from '../../rpc/errors.ts';
 import { nodeByName } from '../../state/store/index.ts';
-import { storeInvitation } from '../joining/records.ts';
-import { clearExpelled, deregister } from './clearing.ts';
+import { clearExpelled, deregister, revokeInvitationsOf } from './clearing.ts';
 import type { MembersDeps } from './deps.ts';
-import { invitationsOf } from './expel-plan.ts';
 import { majorityRefusal, votersWithout } from './majority.ts';
 import { exchangeWith } from './spreading.ts';
 import { inMembersTurn } from './turn.ts';
@@ -80,13 +78,8 @@ const unseating: Step = async (deps, expulsion, last) => {
 };
 
 const clearing: Step = async (deps, expulsion) => {
-  const { store, raftApply } = deps;
-  for (const one of invitationsOf(store.view(), expulsion, deps.clock.now())) {
-    await storeInvitation(raftApply, {
-      ...one,
-      revoked: `with the expulsion of ${expulsion.Node}`,
-    });
-  }
+  const { store } = deps;
+  await revokeInvitationsOf(deps, expulsion);
   await clearExpelled(deps);
   if (nodeByName(store.view(), expulsion.Node)?.ID === '') await deregister(deps, expulsion.Node);
   return { phase: needsSeal(expulsion) ? 'sealing' : 'spreading' };

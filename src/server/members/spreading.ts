@@ -4,6 +4,7 @@ import { SECOND_MS } from '../../base/time.ts';
 import { expulsionsIn, newExpulsions, writeExpulsion } from '../../federation/members/records.ts';
 import type { Expulsion } from '../../model/membership.ts';
 import { MEMBERSHIP_EXCHANGE } from '../../rpc/methods/membership.ts';
+import { revokeInvitationsOf } from './clearing.ts';
 import { type MembersDeps, within } from './deps.ts';
 import { inMembersTurn } from './turn.ts';
 
@@ -20,6 +21,8 @@ export async function takeExpulsions(
     await inMembersTurn(store, async () => {
       await deps.consensus.barrier();
       for (const expulsion of missing()) {
+        // It has the seal if it could invite through this datacenter.
+        if (expulsion.Seal !== null) await revokeInvitationsOf(deps, expulsion);
         await writeExpulsion(raftApply, expulsion);
         const { Node: node, Datacenter: datacenter } = expulsion;
         log.info('learned of an expulsion', { node, datacenter });

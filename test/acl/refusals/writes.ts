@@ -9,6 +9,7 @@ import {
 } from '../../../src/rpc/methods/connect-ca.ts';
 import { FEDERATION_STATE_APPLY } from '../../../src/rpc/methods/federation-state.ts';
 import { INTERNAL_EVENT_FIRE } from '../../../src/rpc/methods/internal.ts';
+import { MEMBERSHIP_EXCHANGE } from '../../../src/rpc/methods/membership.ts';
 import type { AclCluster } from '../../support/acl-cluster.ts';
 
 /** May read everything, and write what is called `web`, `own` or `N1`. */
@@ -250,6 +251,7 @@ export function callsOnly(csr: string): readonly Call[] {
     [CONNECT_CA_SIGN, CASignRequest.of({ CSR: csr })],
     [CONNECT_CA_SIGN_INTERMEDIATE, CASignRequest.of({ CSR: csr })],
     [FEDERATION_STATE_APPLY, FederationStateRequest.of({ Op: 'delete' })],
+    [MEMBERSHIP_EXCHANGE, MEMBERSHIP_EXCHANGE.request.zero()],
     [INTERNAL_EVENT_FIRE, { ...INTERNAL_EVENT_FIRE.request.zero(), Name: 'other' }],
   ] as readonly unknown[] as readonly Call[];
 }
@@ -266,6 +268,8 @@ export const OPEN: Readonly<Record<string, string>> = {
   'AutoEncrypt.Sign': 'has the check of ConnectCA.Sign, on the port for agents without certificate',
   'Secrets.Exchange': 'the certificate of a server is the proof',
   'Backup.Shelf': 'the certificate of a server of the owner is the proof',
+  'Membership.Enrol': 'the certificate in the request is the proof',
+  'Membership.Verdict': 'writes nothing',
   'Invitation.Redeem': 'the secret of the invitation is the proof',
   'Invitation.RenewCertificate': 'needs node:write, on the port for agents without certificate',
   'FederationState.Push': 'the certificate of a server of the primary is the proof',
