@@ -52,6 +52,8 @@ import { ownSidecarsMachine } from './mesh/own-sidecars.ts';
 import { proxyStreamMachine } from './mesh/proxy-stream.ts';
 import { proxyStreamsMachine } from './mesh/proxy-streams.ts';
 import { proxyWatchMachine } from './mesh/proxy-watch.ts';
+import { peeringMachine } from './peering/peering.ts';
+import { peeringsMachine } from './peering/peerings.ts';
 import { alpnListenerMachine } from './port/alpn-listener.ts';
 import { connectionMachine } from './port/connection.ts';
 import { raftMachine } from './raft/raft.ts';
@@ -102,6 +104,8 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   packetLinkMachine,
   linksMachine,
   linkMachine,
+  peeringsMachine,
+  peeringMachine,
   retryJoinMachine,
   floodJoinerMachine,
   federationSupportMachine,

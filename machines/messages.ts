@@ -14,6 +14,7 @@ import type { FederationMessages } from './routes/federation.ts';
 import type { GatewayMessages } from './routes/gateway.ts';
 import type { GossipMessages } from './routes/gossip.ts';
 import type { HttpMessages } from './routes/http.ts';
+import type { PeeringMessages } from './routes/peering.ts';
 import type { RaftMessages } from './routes/raft.ts';
 import type { ReloadMessages } from './routes/reload.ts';
 import type { ReplicationMessages } from './routes/replication.ts';
@@ -28,6 +29,7 @@ export interface Messages
     GatewayMessages,
     GossipMessages,
     HttpMessages,
+    PeeringMessages,
     RaftMessages,
     ReloadMessages,
     ReplicationMessages,

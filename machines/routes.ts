@@ -11,6 +11,7 @@ import { FEDERATION_ROUTES } from './routes/federation.ts';
 import { GATEWAY_ROUTES } from './routes/gateway.ts';
 import { GOSSIP_ROUTES } from './routes/gossip.ts';
 import { HTTP_ROUTES } from './routes/http.ts';
+import { PEERING_ROUTES } from './routes/peering.ts';
 import { RAFT_ROUTES } from './routes/raft.ts';
 import { RELOAD_ROUTES } from './routes/reload.ts';
 import { REPLICATION_ROUTES } from './routes/replication.ts';
@@ -29,6 +30,7 @@ export const ROUTES = [
   ...RPC_ROUTES,
   ...FEDERATION_ROUTES,
   ...REPLICATION_ROUTES,
+  ...PEERING_ROUTES,
   ...GATEWAY_ROUTES,
   ...HTTP_ROUTES,
   ...CHECKS_ROUTES,

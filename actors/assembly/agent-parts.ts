@@ -78,7 +78,7 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
     ...agentAcls(base, caller, server?.acls),
     ...apiSettings(plan),
   };
-  const listeners = await agentListeners(base, context, server?.endpoints);
+  const listeners = await agentListeners(base, context, server?.endpoints, server?.peers);
   const coordinator = createAgentActor({
     base,
     events,

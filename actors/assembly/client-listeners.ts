@@ -10,6 +10,7 @@ import { askOwnApi } from '../../src/api/http/own-api.ts';
 import { HTTP_ROUTE_TABLE } from '../../src/api/http/routes.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { EndpointDeps } from '../../src/server/endpoints/index.ts';
+import type { PeerPort } from '../../src/server/peering/accept.ts';
 import { dnsContext, dnsListener } from '../agent/dns-listener.ts';
 import { dnsTokenSpecs } from '../agent/dns-token.ts';
 import { openHttpListener } from '../agent/http-listener.ts';
@@ -24,6 +25,7 @@ export async function agentListeners(
   base: Foundation,
   context: HttpContext,
   endpoints: EndpointDeps | undefined,
+  peers: PeerPort | undefined,
 ): Promise<readonly ChildSpec[]> {
   const { plan, world, log, metrics } = base;
   const api = { table: HTTP_ROUTE_TABLE, context };
@@ -40,7 +42,7 @@ export async function agentListeners(
   return [
     await httpListener(base, context),
     ...(await dnsListener(base, context, endpoints?.store)),
-    ...(await proxyListener(base, context, endpoints)),
+    ...(await proxyListener(base, context, endpoints, peers)),
     ...dnsTokenSpecs(base, context),
     ownSidecarsSpec(base, api),
     watches,
@@ -81,6 +83,7 @@ async function proxyListener(
   base: Foundation,
   context: HttpContext,
   endpoints: EndpointDeps | undefined,
+  peers: PeerPort | undefined,
 ): Promise<readonly ChildSpec[]> {
   const { plan, tls, tokens, world, log, fetches, views } = base;
   const { acls, rpc, local } = context;
@@ -95,7 +98,7 @@ async function proxyListener(
     secure:
       grpcTls === null
         ? null
-        : { addresses: plan.addresses.grpcTls, port: grpcTls, tls, clientCertificate },
+        : { addresses: plan.addresses.grpcTls, port: grpcTls, tls, clientCertificate, peers },
     datacenter: plan.datacenter,
     domain: plan.domain.replace(/\.$/, ''),
     altDomain: plan.altDomain,

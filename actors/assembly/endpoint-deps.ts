@@ -61,6 +61,9 @@ export function endpointDeps(sources: EndpointSources): PortDeps {
     autoEncrypt: base.plan.autoEncrypt.allowTls ? base.tls : null,
     autoConfig: autoConfigFacts(base),
     inviting: invitingFacts(base),
+    peering: base.plan.connect.peering
+      ? { network: base.world.network, view: () => base.views.peerings }
+      : undefined,
     status: sources.status,
     store: sources.store,
     rpc: sources.rpc,

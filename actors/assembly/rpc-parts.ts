@@ -88,12 +88,17 @@ function requestLimit(base: Foundation, leading: () => boolean): RequestLimit {
 }
 
 function poolOf({ plan: { datacenter }, world, views }: Foundation, dialer: Dialer): RpcPool {
-  const lacks = ({ node, datacenter: dc }: RpcServerEntry, feature: string): boolean => {
-    const member =
-      dc === datacenter ? views.lan?.members.get(node) : views.wan?.members.get(`${node}.${dc}`);
-    return member !== undefined && member.tags[`ft_${feature}`] !== '1';
+  const tagsOf = ({ node, datacenter: dc }: RpcServerEntry) =>
+    (dc === datacenter ? views.lan?.members.get(node) : views.wan?.members.get(`${node}.${dc}`))
+      ?.tags;
+  const lacks = (server: RpcServerEntry, feature: string): boolean => {
+    const tags = tagsOf(server);
+    return tags !== undefined && tags[`ft_${feature}`] !== '1';
   };
-  return new RpcPool({ dialer, clock: world.clock, datacenter, lacks });
+  const predatesPeers = (server: RpcServerEntry): boolean =>
+    /^(0|1\.(\d|1[0-2]))\./.test(tagsOf(server)?.['build'] ?? '');
+  const { clock, network } = world;
+  return new RpcPool({ dialer, clock, network, datacenter, lacks, predatesPeers });
 }
 
 export function dialerOf(base: Foundation, picker: FailoverPicker | undefined): Dialer {

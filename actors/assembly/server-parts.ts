@@ -5,10 +5,8 @@
  */
 
 import { receiversOf } from '../../machines/routes.ts';
-import type { BootstrapInput } from '../../machines/server/bootstrap.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
-import { joinHostPort, splitHostPort } from '../../src/base/text/host-port.ts';
 import { ChangeLog } from '../../src/federation/changes/log.ts';
 import { removalRefusal } from '../../src/federation/charter/refusal.ts';
 import { withCurrentPrimary } from '../../src/federation/charter/role.ts';
@@ -18,11 +16,9 @@ import { createGatewayPicker, type FailoverPicker } from '../../src/federation/g
 import { claimName } from '../../src/federation/name-claim.ts';
 import { Copies } from '../../src/federation/replication/copies.ts';
 import type { StatusSources } from '../../src/federation/status/server-report.ts';
-import { DCSpecificRequest } from '../../src/model/blocks.ts';
 import { faultOf } from '../../src/rpc/errors.ts';
 import type { Guard } from '../../src/rpc/guard.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';
-import { STATUS_PEERS } from '../../src/rpc/methods/status.ts';
 import { timedMethod } from '../../src/rpc/server/times.ts';
 import { createSnapshots } from '../../src/rpc/snapshots.ts';
 import { insecureEndpoints } from '../../src/server/endpoints/auto-encrypt.ts';
@@ -49,9 +45,7 @@ import { federationChecksDuty } from '../leader/federation-checks.ts';
 import { createFederationPusherActor } from '../leader/federation-pusher.ts';
 import { createAlpnListenerActor } from '../port/alpn-listener.ts';
 import { createPortCounts } from '../port/connections.ts';
-import { createBootstrapActor } from '../server/bootstrap.ts';
 import { changeLogSpec } from '../server/change-log.ts';
-import { createCoordinateBatcherActor } from '../server/coordinate-batcher.ts';
 import { precautionsSpec } from '../server/precautions.ts';
 import {
   addServerMetrics,
@@ -71,6 +65,7 @@ import { leaderSpec, storeDuties } from './leader-parts.ts';
 import { linksSpec } from './link-parts.ts';
 import { joinService, withFounding } from './managed-parts.ts';
 import { expelledPeers, membersParts } from './members-parts.ts';
+import { type PeeringParts, peeringParts } from './peering-parts.ts';
 import { wanParts } from './pools.ts';
 import { type PrimaryParts, primaryParts } from './primary-parts.ts';
 import { dialerOf, type RpcParts, type ServerRpcParts, serverRpcParts } from './rpc-parts.ts';
@@ -79,6 +74,7 @@ import { snapshotServer } from './snapshot-server.ts';
 import { statusSources } from './status-parts.ts';
 import { addServerWarnings } from './warning-parts.ts';
 import { withFarDials } from './way-parts.ts';
+import { writerSpecs } from './writer-specs.ts';
 
 export interface ServerParts {
   readonly rpc: ServerRpcParts & Pick<RpcParts, 'snapshots'>;
@@ -89,6 +85,7 @@ export interface ServerParts {
   /** Resolves tokens for routes that the agent answers itself; absent without ACLs. */
   readonly acls: Pick<Guard, 'resolve'> | undefined;
   readonly picker: FailoverPicker;
+  readonly peers: PeeringParts['port'];
   /** Resolves with the objection of other servers that have the name of this datacenter. */
   readonly claimName: () => Promise<Fault | null>;
   /** Actors of the server that receive the members of the LAN pool. */
@@ -146,6 +143,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
   serveMethods(base, raft, rpc, { ...deps, changes, status }, primary);
   const backupDuties = backupParts(base, raft, rpc, { ...deps, status });
   const secretsDuties = secretsParts(base, rpc, { ...deps, barrier: primary.barrier });
+  const peering = peeringParts(base, raft, deps);
   const federated = base.plan.connect.meshGatewayWanFederation;
   const wanPort = base.plan.ports.serfWan;
   const wan = wanPort === null ? undefined : await wanParts(base, wanPort, WAN_LISTENERS);
@@ -157,6 +155,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
     endpoints: deps,
     acls: acls === null ? undefined : restoredGuard(deps, acls),
     picker,
+    peers: peering.port,
     claimName: () => claimName(status, rpc.pool),
     lanListeners: LAN_LISTENERS,
     state: raft.children,
@@ -185,6 +184,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
         ...secretsDuties(),
         ...federation.duties(),
         ...memberDuties(),
+        ...peering.duties,
         ...(federated && base.role.isPrimary ? [pusherSpec(base, raft.store, rpc, primary)] : []),
         federationChecksDuty({
           ...raft,
@@ -192,7 +192,12 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
           sources: status,
         }),
       ]),
-      portSpec(base, { ...rpc, snapshots, spool: raft.spool }, deps, refusalOf),
+      portSpec(
+        base,
+        { ...rpc, snapshots, spool: raft.spool },
+        { ...deps, peers: peering.port },
+        refusalOf,
+      ),
     ],
     wan: [
       ...(wan === undefined ? [] : [wan.transport]),
@@ -393,7 +398,7 @@ const noGrpc = (): Promise<void> =>
 function portSpec(
   base: Foundation,
   rpc: ServerParts['rpc'] & Pick<ConsensusParts, 'spool'>,
-  deps: PortDeps,
+  deps: PortDeps & Pick<ServerParts, 'peers'>,
   refusalOf: PeerRefusal,
 ): ChildSpec {
   const grpc = grpcServer(base, rpc, deps);
@@ -413,6 +418,7 @@ function portSpec(
       expelled: expelledPeers(base, deps.store),
       serveGrpc: plan.limits.streaming ? (stream) => grpc.serve(stream) : noGrpc,
       serveSnapshot: snapshotServer(base, rpc),
+      peers: deps.peers,
       serveJoin: joinService(deps),
       gossip: plan.connect.meshGatewayWanFederation ? 'taken' : 'refused',
       reconfigure: (read) => {
@@ -423,57 +429,4 @@ function portSpec(
       counts: publishedPortCounts(base.metrics, createPortCounts()),
     }),
   );
-}
-
-/** The actors that bootstrap the raft cluster and write coordinates in batches. */
-function writerSpecs(
-  base: Foundation,
-  raft: ConsensusParts,
-  { pool }: ServerRpcParts,
-): readonly ChildSpec[] {
-  const { plan, log, nodeId } = base;
-  const bootstrap = createBootstrapActor({
-    log: log.child('raft-bootstrap'),
-    consensus: raft.consensus,
-    selfId: nodeId,
-    peersOf: async ({ node, address }) => {
-      const { host, port } = splitHostPort(address);
-      return pool.call(
-        {
-          node,
-          datacenter: plan.datacenter,
-          address: { address: host, port },
-        },
-        STATUS_PEERS,
-        DCSpecificRequest.of({ Datacenter: plan.datacenter }),
-      );
-    },
-  });
-  const batcher = createCoordinateBatcherActor({
-    log: log.child('coordinate-batcher'),
-    raftApply: raft.raftApply,
-  });
-  return [
-    child('raft-bootstrap', bootstrap, { input: bootstrapInput(base) }),
-    child('coordinate-batcher', batcher),
-  ];
-}
-
-/** The input of the raft bootstrap. */
-function bootstrapInput(base: Foundation): BootstrapInput {
-  const { plan, nodeId } = base;
-  const expect = plan.bootstrap.kind === 'expect' ? plan.bootstrap.servers : 0;
-  return {
-    alone: plan.bootstrap.kind === 'single',
-    expect,
-    datacenter: plan.datacenter,
-    self: {
-      id: nodeId,
-      node: plan.node.name,
-      address: joinHostPort(plan.addresses.advertiseLan, plan.ports.server),
-      expect,
-      bootstrap: plan.bootstrap.kind === 'single',
-      voter: true,
-    },
-  };
 }

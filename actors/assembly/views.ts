@@ -1,6 +1,7 @@
 /** What the actors of an agent publish for synchronous reads, by owner. */
 
 import { EMPTY_LOCAL_VIEW, type LocalView } from '../../src/agent/local/definitions.ts';
+import type { Concealed } from '../../src/base/concealed.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { Fault } from '../../src/federation/diagnosis/fault.types.ts';
 import type { LinksView } from '../../src/federation/links/view.ts';
@@ -8,6 +9,8 @@ import type { PrimaryConflict } from '../../src/federation/replication/conflict.
 import type { SidecarState } from '../../src/mesh/own/registrations.ts';
 import type { CoordinatesView, MembersView } from '../../src/model/member.ts';
 import type { AutopilotState } from '../../src/model/operator.ts';
+import type { PeeringsView } from '../../src/server/peering/view.ts';
+import type { TlsIdentity } from '../../src/world/world.ts';
 
 export interface AgentViews {
   /** `agent`: the members and coordinates that the pools have sent it. */
@@ -44,6 +47,10 @@ export interface AgentViews {
   readonly expulsionWaitsFor: string;
   /** `rotation`: what the running rotation of secrets waits for. */
   readonly rotationWaitsFor: string;
+  /** `peerings`: the streams with peers; empty on a follower. */
+  readonly peerings: PeeringsView;
+  /** `server-certificate`: from the CA of the mesh, for peers. */
+  readonly serverIdentity: Concealed<TlsIdentity> | undefined;
   /** `foreign-authorities`: the conflicts that no gossip tag shows. */
   readonly foreignConflicts: readonly PrimaryConflict[];
 }
@@ -68,5 +75,7 @@ export const INITIAL_VIEWS: AgentViews = {
   changeWaitsFor: '',
   expulsionWaitsFor: '',
   rotationWaitsFor: '',
+  peerings: new Map(),
+  serverIdentity: undefined,
   foreignConflicts: [],
 };

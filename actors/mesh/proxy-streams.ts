@@ -26,6 +26,7 @@ export interface SecurePlaces {
   readonly port: number;
   readonly tls: TlsConfigurator;
   readonly clientCertificate: TlsServerOptions['clientCertificate'];
+  readonly peers?: XdsListenOptions['peers'];
 }
 
 export interface ProxyStreamsDeps extends ServedProxiesDeps {
@@ -141,14 +142,17 @@ async function openAll(
   return listeners;
 }
 
-type Place = Pick<XdsListenOptions, 'at' | 'tls'>;
+type Place = Pick<XdsListenOptions, 'at' | 'tls' | 'peers'>;
 
 function placesOf({ addresses, port, secure }: ProxyStreamsDeps, issued: Issued): readonly Place[] {
   const plain = port === null ? [] : addresses.map((address) => ({ at: { address, port } }));
   if (secure === null) return plain;
   const tls = () => secure.tls.incomingGrpc(secure.clientCertificate, HANDSHAKE_MS_MAX, issued());
   const at = (address: string) => ({ address, port: secure.port });
-  return [...plain, ...secure.addresses.map((address) => ({ at: at(address), tls }))];
+  return [
+    ...plain,
+    ...secure.addresses.map((address) => ({ at: at(address), tls, peers: secure.peers })),
+  ];
 }
 
 function closeAll(listeners: readonly XdsListener[]): void {

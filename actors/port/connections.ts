@@ -14,7 +14,8 @@ import type {
 import type { Post } from '../../machines/routes.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { JOIN_ALPN } from '../../src/federation/joining/channel.ts';
-import { offeredProtocols } from '../../src/server/port/hello.ts';
+import type { PeerPort } from '../../src/server/peering/accept.ts';
+import { helloOf } from '../../src/server/port/hello.ts';
 import { receivePackets } from '../../src/server/port/packet-link.ts';
 import { refusalLog } from '../../src/server/port/refusal-log.ts';
 import { WatchedStream } from '../../src/server/port/watched-stream.ts';
@@ -65,6 +66,7 @@ export function createPortCounts(): PortCounts {
       'rpc-multi': 0,
       'rpc-insecure': 0,
       join: 0,
+      peering: 0,
       snapshot: 0,
       grpc: 0,
       'gossip-packet': 0,
@@ -94,6 +96,8 @@ export interface PortConnectionsOptions {
   readonly serveSnapshot: (stream: ByteStream) => void;
   /** Serves an invited host, which has no certificate yet. Absent: such hosts are refused. */
   readonly serveJoin?: ((stream: ByteStream) => Promise<void>) | undefined;
+  /** Serves other clusters, which are known by their server name. Absent: they are refused. */
+  readonly peers?: PeerPort | undefined;
   readonly gossip: 'taken' | 'refused';
   readonly perClientMax?: () => number;
   readonly handshakeTimeoutMs?: number;
@@ -195,7 +199,7 @@ export class PortConnections {
     const { tls, gossip, perClientMax } = this.#options;
     const timeoutMs = HANDSHAKE_TIMEOUT_MS;
     return {
-      nativeTls: tls.mutualTlsCapable(),
+      nativeTls: tls.mutualTlsCapable() || this.#options.peers?.isOpen() === true,
       typeByteTls: tls.incomingRpc(timeoutMs) !== undefined,
       refusesPlaintext: tls.refusesPlaintext(),
       takesGossip: gossip === 'taken',
@@ -236,9 +240,16 @@ export class PortConnections {
     const timeoutMs = this.#options.handshakeTimeoutMs ?? HANDSHAKE_TIMEOUT_MS;
     giveBack(connection, mode === 'native' ? 0 : 1);
     const left = (): void => connection.send({ type: 'peer.left' });
-    const mayJoin = mode === 'native' && this.#options.serveJoin !== undefined;
-    const joins = mayJoin && (await offeredProtocols(connection.stream, left)).includes(JOIN_ALPN);
+    const { serveJoin, peers } = this.#options;
+    const looks = mode === 'native' && (serveJoin !== undefined || peers?.isOpen());
+    const hello = looks ? await helloOf(connection.stream, left) : undefined;
     if (!this.#unsorted.has(id)) return;
+    if (hello !== undefined && peers?.takes(hello.serverName)) {
+      const fromSameClient = this.#countOf(addressKey(connection.stream));
+      connection.send({ type: 'peering.asked', fromSameClient });
+      return;
+    }
+    const joins = serveJoin !== undefined && hello?.alpn.includes(JOIN_ALPN);
     const options = joins ? joinOptions(tls, timeoutMs) : tlsOptions(tls, mode, timeoutMs);
     if (options === undefined) {
       connection.send({ type: 'tls.failed', text: 'there is no certificate any more' });
@@ -297,11 +308,12 @@ export class PortConnections {
     this.#open.add(stream);
     counts.openNow = this.#open.size;
     counts.handedOver[protocol] += 1;
-    if (protocol === 'grpc') this.#serveGrpc(connection.stream, stream);
+    if (protocol === 'grpc' || protocol === 'peering')
+      this.#serveGrpc(protocol, connection.stream, stream);
     else this.#dispatch(stream, protocol);
   }
 
-  #dispatch(stream: ByteStream, protocol: Exclude<PortProtocol, 'grpc'>): void {
+  #dispatch(stream: ByteStream, protocol: Exclude<PortProtocol, 'grpc' | 'peering'>): void {
     const { rpc, post } = this.#options;
     switch (protocol) {
       case 'rpc-single':
@@ -336,10 +348,10 @@ export class PortConnections {
   }
 
   /** HTTP/2 takes over the socket and the stream reports no close, so the end is reported here. */
-  #serveGrpc(stream: ByteStream, watched: WatchedStream): void {
-    this.#options
-      .serveGrpc(stream)
-      .catch((error) => this.#logRefusal(stream.remote, textOf(error)))
+  #serveGrpc(protocol: 'grpc' | 'peering', stream: ByteStream, watched: WatchedStream): void {
+    const { peers, serveGrpc } = this.#options;
+    (protocol === 'grpc' ? serveGrpc(stream) : peers?.serve(stream))
+      ?.catch((error) => this.#logRefusal(stream.remote, textOf(error)))
       .finally(() => watched.destroy());
   }
 

@@ -1,4 +1,4 @@
-/** Binds the certificate of a server's gRPC port to the CA in the server's own store. */
+/** Binds the certificate that a server shows to proxies and peers to the CA in the server's own store. */
 
 import { fromCallback, fromPromise } from 'xstate';
 import {
@@ -8,8 +8,10 @@ import {
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { Concealed } from '../../src/base/concealed.ts';
 import { renewalInMs } from '../../src/federation/joining/authority.ts';
+import { dials } from '../../src/model/peering.ts';
 import { type AuthorityDeps, activeRoot } from '../../src/server/ca/authority.ts';
 import { signServerCertificate } from '../../src/server/ca/server-certificate.ts';
+import { peerings } from '../../src/state/store/read/peering.ts';
 import { caRoots } from '../../src/state/store/read/small-tables.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';
 import { caWorld } from '../assembly/ca-world.ts';
@@ -20,14 +22,18 @@ import { followStore } from '../federation/store-watch.ts';
 /** A secondary has the roots a moment before its intermediate, which is not worth a warning. */
 const QUIET_FAILURES = 2;
 
-/** None unless the server has `ports.grpc_tls` without a certificate for it. */
+/** It signs for `ports.grpc_tls` without a certificate, and from the first token for a peer on. */
 export function serverCertificateSpecs(
   base: Foundation,
   { store, raftApply }: Pick<AuthorityDeps, 'store' | 'raftApply'>,
 ): readonly ChildSpec[] {
   const { plan, role } = base;
   const hasOwn = (plan.tls.grpc.certFile ?? plan.tls.certFile) !== undefined;
-  if (plan.ports.grpcTls === null || hasOwn || !plan.connect.enabled) return [];
+  const isForPort = plan.ports.grpcTls !== null && !hasOwn;
+  if (!plan.connect.enabled || !(isForPort || plan.connect.peering)) return [];
+  const publish = base.own('serverIdentity');
+  const isWanted = (reader: StoreReader): boolean =>
+    isForPort || peerings(reader).result.some((one) => !dials(one));
   const { clock, random } = base.world;
   const deps = {
     store,
@@ -41,7 +47,8 @@ export function serverCertificateSpecs(
   const post = base.bus.postFor('server-certificate');
   const signer = fromCallback(({ sendBack }) => {
     let last = '';
-    return followStore(store, signerIn, (present) => {
+    const read = (reader: StoreReader) => (isWanted(reader) ? signerIn(reader) : last);
+    return followStore(store, read, (present) => {
       if (present === last) return;
       last = present;
       sendBack({ type: 'signer.changed' } satisfies ServerCertificateEvent);
@@ -55,8 +62,11 @@ export function serverCertificateSpecs(
     guards: { isDue: ({ context }) => renewalInMs(context.certPem, clock.now()) === 0 },
     actions: {
       publish: (_, { identity }) => {
-        post.send('proxy-streams', { type: 'server-certificate.issued', identity });
-        log.info('the gRPC port has a new certificate from the CA of the mesh');
+        publish(identity);
+        if (isForPort) post.send('proxy-streams', { type: 'server-certificate.issued', identity });
+        log.info(
+          `${isForPort ? 'the gRPC port' : 'this server'} has a new certificate from the CA of the mesh`,
+        );
       },
       announceFailure: (_, { error, failures }) =>
         log[failures > QUIET_FAILURES ? 'warn' : 'debug'](

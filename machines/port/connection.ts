@@ -125,6 +125,7 @@ type Judge = 'first byte' | 'inner byte' | 'alpn' | 'insecure';
 
 /** Guards and actions use the same verdict, so that they cannot differ. */
 function verdict(judge: Judge, context: ConnectionContext, event: ConnectionEvent): Verdict {
+  if (event.type === 'peering.asked') return handOver('peering', context.rules, event);
   if (event.type === 'tls.established') {
     return judge === 'insecure'
       ? judgeInsecure(event, context.rules)
@@ -175,6 +176,11 @@ const idOf = ({ context }: { readonly context: ConnectionContext }) => ({ id: co
 const says = (judge: Judge, verdict: Verdict['do']) =>
   ({ type: 'says', params: { judge, verdict } }) as const;
 
+const byHello = [
+  { guard: says('alpn', 'hand over'), target: '#connection.handedOver', actions: judged('alpn') },
+  { target: '#connection.refused', actions: judged('alpn') },
+] as const;
+
 export const connectionMachine = s.createMachine({
   id: 'connection',
   options: { maxIterations: 1000 },
@@ -212,14 +218,8 @@ export const connectionMachine = s.createMachine({
             params: ({ context }) => ({ id: context.id, mode: 'native' as const }),
           },
           on: {
-            'tls.established': [
-              {
-                guard: says('alpn', 'hand over'),
-                target: '#connection.handedOver',
-                actions: judged('alpn'),
-              },
-              { target: '#connection.refused', actions: judged('alpn') },
-            ],
+            'tls.established': byHello,
+            'peering.asked': byHello,
           },
         },
         byTypeByte: {

@@ -7,6 +7,7 @@ export type PortProtocol =
   | 'rpc-multi'
   | 'rpc-insecure'
   | 'join'
+  | 'peering'
   | 'snapshot'
   | 'grpc'
   | 'gossip-packet'
@@ -59,6 +60,8 @@ export type ConnectionEvent =
       readonly fromSameClient: number;
       readonly raftRefusal?: string;
     }
+  /** The ClientHello has the name that other clusters use. The handshake is still to be done. */
+  | { readonly type: 'peering.asked'; readonly fromSameClient: number }
   | { readonly type: 'tls.failed'; readonly text: string }
   | { readonly type: 'deadline.passed' }
   | { readonly type: 'peer.left' };

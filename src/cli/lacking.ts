@@ -12,9 +12,7 @@ const COMMANDS: Readonly<Record<string, string>> = {
   'operator area': 'mobius has no network areas',
   'operator utilization': 'mobius needs no licence; "operator usage instances" counts services',
   partition: 'mobius has no admin partitions',
-  peering: 'mobius has no cluster peering; "federation invite" connects datacenters',
   resource: 'mobius has no resources of the second catalog, which Consul has given up',
-  'services export': 'mobius has no cluster peering; in a federation all services are visible',
   'snapshot agent': 'run "snapshot save" at intervals',
 };
 

@@ -21,7 +21,7 @@ import {
 } from './blocks.ts';
 import { HealthCheck } from './health-check.ts';
 import { Node } from './node.ts';
-import { PeerName } from './peer-name.ts';
+import { peerName } from './peer-name.ts';
 import { field, optional, record } from './record.ts';
 import { NodeService, ServiceNode } from './service.ts';
 
@@ -51,7 +51,7 @@ export const RegisterRequest = record('RegisterRequest', {
   SkipNodeUpdate: bool,
   ...WriteRequest.fields,
   ...RaftIndex.fields,
-  PeerName,
+  PeerName: peerName(),
 });
 export type RegisterRequest = TypeOf<typeof RegisterRequest>;
 
@@ -62,7 +62,7 @@ export const DeregisterRequest = record('DeregisterRequest', {
   ServiceID: str,
   CheckID: str,
   ...WriteRequest.fields,
-  PeerName,
+  PeerName: peerName(),
 });
 export type DeregisterRequest = TypeOf<typeof DeregisterRequest>;
 
@@ -159,6 +159,7 @@ export const NodeInfo = record('NodeInfo', {
   ID: str,
   Node: str,
   Address: str,
+  PeerName: peerName(),
   TaggedAddresses: map(str),
   Meta: map(str),
   Services: field(sequence(NodeService), { neverNull: 'always' }),

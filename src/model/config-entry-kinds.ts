@@ -3,7 +3,7 @@
 import type { Codec } from '../wire/msgpack/codec.ts';
 import { type MsgpackAny, MsgpackReader } from '../wire/msgpack/reader.ts';
 import { decode, encode } from '../wire/msgpack/schema.ts';
-import { type ConfigEntryRow, configEntryRow, MESH } from './config-entry.ts';
+import { type ConfigEntryRow, configEntryRow, EXPORTED_SERVICES, MESH } from './config-entry.ts';
 import { ProxyDefaultsEntry, ServiceDefaultsEntry } from './config-entry-defaults.ts';
 import { proxyDefaultsViolation, serviceDefaultsViolation } from './config-entry-defaults-rules.ts';
 import { FOREIGN_KINDS } from './config-entry-foreign.ts';
@@ -17,6 +17,7 @@ import {
   ServiceSplitterEntry,
 } from './config-entry-routing.ts';
 import { normalizedSplitter, splitterViolation } from './config-entry-splitter-rules.ts';
+import { ExportedServicesEntry, exportsViolation } from './exported-services.ts';
 import { IngressGatewayEntry, TerminatingGatewayEntry } from './gateway-entries.ts';
 import {
   ingressViolation,
@@ -98,6 +99,7 @@ const KINDS: ReadonlyMap<string, EntryKind> = new Map([
     }),
     ({ Name, Sources }) => sourcesViolation(Name, Sources ?? [], 'without IDs'),
   ),
+  kind(EXPORTED_SERVICES, ExportedServicesEntry, unchanged, exportsViolation),
   kind(MESH, MeshEntry, (entry) => ({ ...entry, Name: MESH }), meshViolation),
 ]);
 

@@ -12,7 +12,7 @@ export function whyNoKind(kind: string): string {
     return `; mobius has no API gateways: use ingress-gateway, or, ${THROUGH_CONSUL}`;
   }
   if (kind === 'jwt-provider') return `; the proxies of mobius check no JWTs: ${THROUGH_CONSUL}`;
-  return /^(exported-services|sameness-group)$/.test(kind) ? `; ${NO_PEERING}` : '';
+  return kind === 'sameness-group' ? '; sameness groups are a consul enterprise feature' : '';
 }
 
 /** By the last part of a path, in lower case and without `_`. */
@@ -35,13 +35,12 @@ export function invalidKey(path: string): string {
 
 /** Why mobius does not write an entry with these fields itself, one text for each setting. */
 export function lackedSettings(entry: Readonly<Record<string, MsgpackAny>>): readonly string[] {
-  const { Mode, Destination = null, EnvoyExtensions = null, Peering = null } = entry;
+  const { Mode, Destination = null, EnvoyExtensions = null } = entry;
   const transparent = `mobius has no transparent proxies: list the upstreams, or, ${THROUGH_CONSUL}`;
   return [
     Mode === 'transparent' && `Mode cannot be "transparent", ${transparent}`,
     isMap(Destination) && `Destination cannot be set, ${transparent}`,
     !saysNothing(EnvoyExtensions) &&
       `EnvoyExtensions cannot be set, mobius has no extensions of Envoy: ${THROUGH_CONSUL}`,
-    !saysNothing(Peering) && `Peering.PeerThroughMeshGateways cannot be set, ${NO_PEERING}`,
   ].filter((text) => text !== false);
 }

@@ -29,17 +29,29 @@ export const CONFIG_ENTRY_KINDS = [
 /** The kind, and the name of its only entry. */
 export const MESH = 'mesh';
 
-/** Kinds of cluster peering. Agents of Consul request them. */
-const PEERING_KINDS: ReadonlySet<string> = new Set(['exported-services', 'sameness-group']);
+/** The only kind that is not replicated: each datacenter has its own peers. */
+export const EXPORTED_SERVICES = 'exported-services';
+
+/** Agents of Consul request it, although only its paid edition has such entries. */
+const SAMENESS_GROUP = 'sameness-group';
 
 /** Whether entries of the kind may exist: servers of later versions in the cluster write them. */
 export function isReadableKind(kind: string): boolean {
-  return isConfigEntryKind(kind) || FOREIGN_KINDS.has(kind) || PEERING_KINDS.has(kind);
+  return isConfigEntryKind(kind) || FOREIGN_KINDS.has(kind) || kind === SAMENESS_GROUP;
 }
 
 /** Whether entries of the kind have an effect here. */
 export function isConfigEntryKind(kind: string): boolean {
-  return kind === MESH || (CONFIG_ENTRY_KINDS as readonly string[]).includes(kind);
+  return (
+    kind === MESH ||
+    kind === EXPORTED_SERVICES ||
+    (CONFIG_ENTRY_KINDS as readonly string[]).includes(kind)
+  );
+}
+
+/** Whether all datacenters of a federation have the entry of the primary. */
+export function isShared({ Kind }: { readonly Kind: string }): boolean {
+  return Kind !== EXPORTED_SERVICES;
 }
 
 /** An entry as it is stored. */

@@ -61,6 +61,8 @@ export function serverTags(facts: ServerTagFacts, pool: 'lan' | 'wan'): Tags {
   };
   // Knows the `mesh` entry and the newer header rules.
   if (pool === 'lan') tags['ft_mesh'] = '1';
+  // Keeps imports, and answers the methods of cluster peering.
+  if (pool === 'lan') tags['ft_peer'] = '1';
   // As the leader, it lets followers answer reads.
   if (pool === 'lan') tags['ft_read'] = '1';
   // Answers the methods of `federation status` and `federation explain`.

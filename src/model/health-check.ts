@@ -12,7 +12,7 @@ import {
   u64,
 } from '../wire/msgpack/schema.ts';
 import { RaftIndex } from './blocks.ts';
-import { PeerName } from './peer-name.ts';
+import { peerName } from './peer-name.ts';
 import { field, optional, record } from './record.ts';
 
 /** The definition of a check. In JSON, `TTL` is a number, unlike the other durations. */
@@ -71,7 +71,7 @@ export const HealthCheck = record(
     /** The port of the proxy through which the check runs. */
     ExposedPort: field(i64, { protobuf: 14, since: '1.10' }),
     Definition: field(HealthCheckDefinition, { protobuf: 10, filter: false }),
-    PeerName,
+    PeerName: peerName(17),
     ...RaftIndex.fields,
   },
   // The blank message is for namespaces.
@@ -82,6 +82,10 @@ export type HealthCheck = TypeOf<typeof HealthCheck>;
 export const HEALTH_PASSING = 'passing';
 export const HEALTH_WARNING = 'warning';
 export const HEALTH_CRITICAL = 'critical';
+/** A leader of Consul stores maintenance at a peer as a status of its own. */
+export function isOutOfService(status: string): boolean {
+  return status === HEALTH_CRITICAL || status === 'maintenance';
+}
 /** Matches any status in queries by state. */
 export const HEALTH_ANY = 'any';
 /** The `Type` of checks whose status follows a session. */

@@ -2,7 +2,7 @@
 
 import { map, pointer, str, type TypeOf } from '../wire/msgpack/schema.ts';
 import { RaftIndex } from './blocks.ts';
-import { PeerName } from './peer-name.ts';
+import { peerName } from './peer-name.ts';
 import { field, record } from './record.ts';
 import { Locality } from './service-parts.ts';
 
@@ -16,7 +16,7 @@ export const Node = record(
     TaggedAddresses: field(map(str), { protobuf: 5 }),
     Meta: field(map(str), { protobuf: 6 }),
     Locality: field(pointer(Locality), { protobuf: 10, since: '1.16', filter: false }),
-    PeerName,
+    PeerName: peerName(9),
     ...RaftIndex.fields,
   },
   { protobuf: { indexes: 7 } },

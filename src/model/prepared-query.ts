@@ -38,7 +38,7 @@ export const ServiceQuery = record('ServiceQuery', {
   NodeMeta: map(str),
   ServiceMeta: map(str),
   Connect: bool,
-  /** Only Consul writes such a query. It finds nothing here. */
+  /** Asks for the imports of this peer, in place of local instances. */
   Peer: field(str, { since: '1.14' }),
 });
 export type ServiceQuery = TypeOf<typeof ServiceQuery>;
@@ -95,7 +95,9 @@ export const PreparedQueryExecuteResponse = record('PreparedQueryExecuteResponse
   Service: str,
   Nodes: field(slice(CheckServiceNode), { neverNull: 'always' }),
   DNS: QueryDNSOptions,
+  /** Empty if the instances are those of a peer. */
   Datacenter: str,
+  PeerName: field(str, { since: '1.14' }),
   Failovers: i64,
   ...QueryMeta.fields,
 });

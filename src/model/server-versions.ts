@@ -1,7 +1,7 @@
 /** Which servers of a datacenter are too old for a config entry or another write. */
 
 import { decode } from '../wire/msgpack/schema.ts';
-import { type ConfigEntryRow, MESH } from './config-entry.ts';
+import { type ConfigEntryRow, EXPORTED_SERVICES, MESH } from './config-entry.ts';
 import { DefaultsEntry } from './config-entry-defaults.ts';
 import { FOREIGN_KINDS } from './config-entry-foreign.ts';
 import { ServiceResolverEntry } from './config-entry-routing.ts';
@@ -15,6 +15,8 @@ export interface MeshFeature {
   readonly since: number;
   /** Set if servers of mobius that announce Consul 1.9 lack it, even with the tag `ft_mesh`. */
   readonly byVersionOnly?: true;
+  /** Servers of mobius have it only with the tag `ft_<tag>`, whatever version they announce. */
+  readonly tag?: string;
 }
 
 /** Servers of Consul 1.9 crash at a log entry of this kind. */
@@ -58,9 +60,13 @@ export const ASSIGNED_ADDRESSES: MeshFeature = {
   byVersionOnly: true,
 };
 
+/** Earlier releases of mobius drop imports, and take their removal for that of local nodes. */
+export const PEERING: MeshFeature = { name: 'cluster peering', since: 14, tag: 'peer' };
+
 /** Set for the kinds that came after Consul 1.8. */
 export function featureOfKind(kind: string): MeshFeature | undefined {
   if (kind === 'service-intentions') return INTENTION_ENTRIES;
+  if (kind === EXPORTED_SERVICES) return PEERING;
   const since = kind === MESH ? MESH_SINCE : FOREIGN_KINDS.get(kind)?.since;
   return since === undefined ? undefined : { name: `the config entry "${kind}"`, since };
 }
@@ -93,6 +99,9 @@ export function olderServersViolation(
   const older = [...members].flatMap((member) => {
     const server = serverOfMember(member);
     if (server === null || server.status === 'left') return [];
+    if (feature.tag !== undefined && server.features['mesh'] === 1) {
+      return server.features[feature.tag] === 1 ? [] : [server.name];
+    }
     if (server.features['mesh'] === 1 && !feature.byVersionOnly) return [];
     const [major = 0, minor = 0] = server.version.split('.').map(Number);
     return major > 1 || minor >= feature.since ? [] : [server.name];

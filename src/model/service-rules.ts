@@ -13,7 +13,8 @@ const EXPOSED_PROTOCOLS = ['', 'http', 'http2'];
 
 /** All errors of an instance, in Consul's words; empty for a valid one. */
 export function serviceViolations(service: NodeService): readonly string[] {
-  return [...portsViolations(service), ...kindViolations(service)];
+  const imported = service.Connect.PeerMeta ? ['PeerMeta cannot be set: only imports have it'] : [];
+  return [...portsViolations(service), ...kindViolations(service), ...imported];
 }
 
 function portsViolations({ Kind, Port, Ports, Connect }: NodeService): string[] {

@@ -8,7 +8,7 @@ import { AccessLogs } from './access-logs.ts';
 import { RaftIndex } from './blocks.ts';
 import type { Node } from './node.ts';
 import { opaqueMap } from './opaque.ts';
-import { PeerName } from './peer-name.ts';
+import { peerName } from './peer-name.ts';
 import { field, optional, record, unlessEmpty, without } from './record.ts';
 import { ServiceDefinition } from './service-definition.ts';
 import {
@@ -68,12 +68,22 @@ export const ConnectProxyConfig = record(
 );
 export type ConnectProxyConfig = TypeOf<typeof ConnectProxyConfig>;
 
+/** How the mesh reaches a service of a peer. Only imported proxies have it. */
+export const PeerMeta = record('PeeringServiceMeta', {
+  SNI: optional(slice(str), { protobuf: 1 }),
+  /** The identities that may answer. */
+  SpiffeID: optional(slice(str), { protobuf: 2 }),
+  Protocol: optional(str, { protobuf: 3 }),
+});
+export type PeerMeta = TypeOf<typeof PeerMeta>;
+
 /** `SidecarService` is only used by agents: it is nil in catalog data. */
 const ServiceConnect = record(
   'ServiceConnect',
   {
     Native: optional(bool, { protobuf: 1 }),
     SidecarService: field(pointer(ServiceDefinition), { internal: true }),
+    PeerMeta: field(pointer(PeerMeta), { protobuf: 4, since: '1.13', filter: false }),
   },
   { unknownKeys: 'refuse values' },
 );
@@ -106,7 +116,7 @@ export const NodeService = record(
     Proxy: field(ConnectProxyConfig, { protobuf: 11 }),
     Connect: field(ServiceConnect, { protobuf: 12 }),
     LocallyRegisteredAsSidecar: field(bool, { protobuf: 13, internal: true }),
-    PeerName,
+    PeerName: peerName(18),
     ...RaftIndex.fields,
   },
   // The blank message is for namespaces.
@@ -179,6 +189,7 @@ export const ServiceNode = record('ServiceNode', {
   ServiceKind: str,
   ServiceWeights: field(Weights, { jsonBefore: 'ServiceMeta' }),
   ServiceMeta: field(map(str), { neverNull: true }),
+  PeerName: peerName(),
   ...RaftIndex.fields,
 });
 export type ServiceNode = TypeOf<typeof ServiceNode>;
@@ -216,6 +227,7 @@ export const serviceNode = new Function(
     NodeMeta: node.Meta,
     ${mergedFields.join()},
     ServiceWeights: service.Weights ?? defaultWeights,
+    PeerName: service.PeerName,
     CreateIndex: service.CreateIndex,
     ModifyIndex: service.ModifyIndex,
   })`,

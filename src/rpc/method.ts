@@ -7,6 +7,7 @@
 import { NS_PER_MS } from '../base/time.ts';
 import type { QueryOptions } from '../model/blocks.ts';
 import type { Codec } from '../wire/msgpack/codec.ts';
+import type { Message } from '../wire/protobuf-message.ts';
 import type { Endpoint, TlsFacts } from '../world/world.ts';
 import type { Needs } from './needs.ts';
 
@@ -23,6 +24,16 @@ export interface RpcMethod<Request, Reply> {
   readonly routing?: RpcRouting<Request>;
   /** Only servers with the tag `ft_<feature>` have it. Consul logs an error for each call of it. */
   readonly feature?: string;
+  /** The form in which Consul has it. Servers without `feature` are called that way. */
+  readonly grpc?: GrpcForm;
+}
+
+/** The fields of the messages have the names of those in request and reply. */
+export interface GrpcForm {
+  /** `/package.Service/Method`. */
+  readonly path: string;
+  readonly request: Message<object>;
+  readonly reply: Message<object>;
 }
 
 /**
@@ -39,6 +50,8 @@ export interface RpcRouting<Request> {
   readonly to: 'leader' | 'datacenter' | 'here' | 'primary';
   /** Datacenter of the request; empty means the local one. Default: its field `Datacenter`. */
   readonly datacenter?: (request: Request) => string;
+  /** For `primary`: whether this request is for the leader of its own datacenter all the same. */
+  readonly staysLocal?: (request: Request) => boolean;
   /** Reads may be retried when the stream broke, writes only when there was no leader. */
   readonly access?: 'read' | 'write';
   /** Set for reads that only the leader can answer, even if the request allows a stale answer. */
@@ -191,7 +204,7 @@ export function routeOf<Request>(method: RpcMethod<Request, unknown>, request: R
   const named = typeof fields.Datacenter === 'string' ? fields.Datacenter : '';
   const blocking = Number(fields.MinQueryIndex ?? 0) > 0;
   const route: RpcRoute = {
-    to: routing?.to ?? 'leader',
+    to: routing?.staysLocal?.(request) ? 'leader' : (routing?.to ?? 'leader'),
     datacenter: routing?.datacenter?.(request) ?? named,
     access: routing?.access ?? (fields.AllowStale === undefined ? 'write' : 'read'),
     allowStale: fields.AllowStale === true && routing?.staleness === undefined,

@@ -41,7 +41,7 @@ export interface Message<T> {
   of(given: Partial<T>): T;
   encode(value: T): Buffer;
   /** Throws `MalformedError`. */
-  decode(bytes: Uint8Array): T;
+  decode(bytes: Uint8Array, fieldsMax?: number): T;
   toJson(value: T): Readonly<Record<string, unknown>>;
   /** Throws `MalformedError`. */
   fromJson(json: unknown): T;
@@ -69,8 +69,8 @@ export function message<F extends Fields>(fields: F): Message<ValueOf<F>> {
         const ordered = valuesOf(whole).sort((a, b) => a.number - b.number);
         for (const { number, type, value } of ordered) type.write(writer, number, value);
       }, null),
-    decode(encoded) {
-      const read = decodeMessage(encoded);
+    decode(encoded, fieldsMax) {
+      const read = decodeMessage(encoded, fieldsMax);
       return made(({ number, type }) => {
         const values = read.filter((field) => field.number === number).map(({ value }) => value);
         return values.length === 0 ? type.zero : type.fromWire(values);
@@ -170,6 +170,12 @@ export const int32: FieldType<number> = {
   fromJson: (json) => Number(uint64.fromJson(json)),
 };
 
+/** An index of the log, which JavaScript holds exactly. */
+export const index: FieldType<number> = {
+  ...int32,
+  fromWire: (values) => Number(numberOf(values.at(-1))),
+};
+
 /** Seconds and nanoseconds since the Unix epoch. `null`: not set. */
 export const timestamp: FieldType<GoTime | null> = {
   zero: null,
@@ -219,6 +225,23 @@ export function repeated<T>(inner: Message<T>): FieldType<readonly T[]> {
     fromWire: (values) => values.map((value) => inner.decode(bytesOf(value))),
     toJson: (values) => (values.length === 0 ? undefined : values.map(inner.toJson)),
     fromJson: (json) => listOf(json).map(inner.fromJson),
+  };
+}
+
+/** A map with text keys; `null`: it has no pairs. */
+export function mapOf<T>(type: FieldType<T>): FieldType<Readonly<Record<string, T>> | null> {
+  const pairs = repeated(message({ key: [1, text], value: [2, type] }));
+  type Pairs = readonly { readonly key: string; readonly value: T }[];
+  const listed = (map: Readonly<Record<string, T>> | null) =>
+    Object.entries(map ?? {}).map(([key, value]) => ({ key, value })) as never;
+  const mapped = (found: unknown) =>
+    Object.fromEntries((found as Pairs).map(({ key, value }) => [key, value]));
+  return {
+    zero: null,
+    write: (writer, number, map) => pairs.write(writer, number, listed(map)),
+    fromWire: (values) => mapped(pairs.fromWire(values)),
+    toJson: (map) => pairs.toJson(listed(map)),
+    fromJson: (json) => mapped(pairs.fromJson(json)),
   };
 }
 

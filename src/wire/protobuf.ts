@@ -18,8 +18,8 @@ export interface Field {
 
 export type Message = readonly Field[];
 
-/** Throws `MalformedError` for bytes that are not a message. */
-export function decodeMessage(bytes: Uint8Array): Message {
+/** Throws `MalformedError` for bytes that are not a message, or have too many fields. */
+export function decodeMessage(bytes: Uint8Array, fieldsMax = Infinity): Message {
   const fields: Field[] = [];
   let offset = 0;
   const take = (length: number): Uint8Array => {
@@ -46,6 +46,9 @@ export function decodeMessage(bytes: Uint8Array): Message {
     throw new MalformedError(`a protobuf field of wire type ${wire}`);
   };
   while (offset < bytes.length) {
+    if (fields.length >= fieldsMax) {
+      throw new MalformedError(`a protobuf message of more than ${fieldsMax} fields`);
+    }
     const tag = varint();
     const wire = Number(tag & 7n);
     fields.push({ number: Number(tag >> WIRE_BITS), wire, value: fieldValue(wire) });

@@ -268,13 +268,17 @@ export interface Http2Answer {
 export interface Http2Listener {
   headers(headers: Http2Headers): void;
   data(chunk: Uint8Array): void;
+  /** More of a streamed body can be sent, after `write` has returned false. */
+  drain?(): void;
   /** Called once, at the end of the response: with its trailers, or with the error. */
   ended(trailers: Http2Headers, error?: Error): void;
 }
 
 export interface Http2Call {
-  /** Sends more of a streamed body. */
-  write(chunk: Uint8Array): void;
+  /** Sends more of a streamed body. Returns false when the peer reads too slowly. */
+  write(chunk: Uint8Array): boolean;
+  /** Ends a streamed body. */
+  end(): void;
   pause(): void;
   resume(): void;
   cancel(): void;

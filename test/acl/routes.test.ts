@@ -152,7 +152,6 @@ test('only these writes succeed without rights, because they change nothing', as
   }
   expect(done.sort()).toMatchInlineSnapshot(`
     [
-      "DELETE /v1/peering/",
       "POST /v1/acl/one-time-code",
       "POST /v1/config-dry-run",
     ]

@@ -18,7 +18,6 @@ const COMMANDS = [['login'], ['connect', 'envoy']].map(
 );
 
 it.each([
-  ['peering generate-token -name a', 1, 'mobius has no cluster peering'],
   ['connect envoy pipe-bootstrap', 1, '"connect envoy pipe-bootstrap" is not supported'],
   ['login -aws-region x', 1, 'The flag -aws-region is not supported: mobius has no auth method'],
   ['login -namespace shop', 1, '-namespace can only be "default": mobius has no namespaces'],

@@ -33,7 +33,13 @@ const WITHOUT_CHART: ReadonlySet<string> = new Set([
 ]);
 
 /** Plain code that sends on behalf of callers. It receives nothing. */
-const SENDERS: ReadonlySet<string> = new Set(['process', 'consensus', 'gateway-picker', 'http']);
+const SENDERS: ReadonlySet<string> = new Set([
+  'process',
+  'consensus',
+  'gateway-picker',
+  'http',
+  'peer-port',
+]);
 
 const eventsByMachine: ReadonlyMap<string, readonly string[]> = new Map(
   ALL_MACHINES.map((machine) => [machine.id, machine.events]),

@@ -62,10 +62,6 @@ it('the mesh entry is written, copied and deleted', async () => {
 });
 
 it.each([
-  [
-    { Peering: { PeerThroughMeshGateways: true } },
-    'PeerThroughMeshGateways cannot be set, mobius has no cluster peering',
-  ],
   [{ TLS: { Incoming: { TLSMinVersion: '1.3' } } }, 'TLS.Incoming.TLSMinVersion cannot be "1.3"'],
   [
     { HTTP: { Incoming: { RequestNormalization: { HeadersWithUnderscoresAction: 'drop' } } } },

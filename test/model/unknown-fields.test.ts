@@ -67,14 +67,14 @@ const logged = (field: string) =>
 it('refuses an RPC with such a field, by its name', async () => {
   const token = later(ACLToken.zero(), { Audiences: [{ Name: 'shop' }] });
   const write = ACLTokenSetRequest.of({ Create: true, ACLToken: token });
-  const read = later(ServiceSpecificRequest.of({ ServiceName: 'web' }), { PeerName: 'other' });
+  const read = later(ServiceSpecificRequest.of({ ServiceName: 'web' }), { Region: 'other' });
   for (let time = 0; time < 3; time += 1) {
     await expect(call(ACL_TOKEN_SET, write)).rejects.toThrow(
       'does not support the field ACLToken.Audiences',
     );
-    await expect(call(HEALTH_SERVICE_NODES, read)).rejects.toThrow('the field PeerName');
+    await expect(call(HEALTH_SERVICE_NODES, read)).rejects.toThrow('the field Region');
   }
-  expect([logged('ACLToken.Audiences'), logged('PeerName')]).toEqual([1, 1]);
+  expect([logged('ACLToken.Audiences'), logged('Region')]).toEqual([1, 1]);
   const imported = RegisterRequest.of({ Node: 'n', Address: '10.9.0.1', PeerName: 'other' });
   await expect(call(CATALOG_REGISTER, imported)).rejects.toThrow('PeerName');
 });
@@ -153,7 +153,7 @@ it.each<[string, unknown, string]>([
     { Node: 'n', Check: { Definition: { TCPUseQUIC: true } } },
     'TCPUseQUIC',
   ],
-  ['GET /v1/health/service/web?peer=other', undefined, 'peer'],
+  ['GET /v1/kv/web?peer=other', undefined, 'peer'],
   ['DELETE /v1/kv/?recurse&partition=other', undefined, 'partition'],
 ])('refuses it over HTTP: %s', async (line, body, field) => {
   const { status, text } = await cluster.ask('client', line, { token: ROOT, body });

@@ -152,10 +152,8 @@ export const FINDINGS: Readonly<Record<string, Finding>> = {
     PREMISES,
     'has no namespaces, partitions or audit log',
   ]),
-  peering: none(
-    'data of peers is not filtered by ACLs',
-    'mobius stores what a Consul in its raft group imports, but serves none of it',
-    [PREMISES, 'reads the imports of peers only'],
-    [PREMISES, 'answers no request for the data of a peer'],
-  ),
+  peering: safe('data of peers is not filtered by ACLs', [
+    'server/peering/discovery.test.ts',
+    'shows imports only to tokens',
+  ]),
 };

@@ -6,7 +6,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CONFIG_KEYS } from '../../src/config/keys.ts';
-import { codeOf, importsOf, sourcesIn } from '../house/sources.ts';
+import { codeOf, sourcesIn } from '../house/sources.ts';
 import { type AclAgent, ROOT, startAclAgent } from '../support/acl-agent.ts';
 
 const FOLDERS = ['src', 'actors', 'machines'];
@@ -56,19 +56,6 @@ it('opens files and sockets for requests or stored settings only where they are 
   ]);
 });
 
-it('reads the imports of peers only to apply the log and to write snapshots', () => {
-  const table = /\bimported\w+Table\b/;
-  const users = SOURCES.filter(
-    (one) =>
-      table.test(codeOf(one)) ||
-      importsOf(one).some(({ target }) => target.endsWith('/peer-catalog.ts')),
-  ).map(({ path }) => path);
-  expect(matching(/store\/tables\.ts$/, table)).toHaveLength(1);
-  expect(
-    users.filter((path) => !/^src\/state\/(fsm\/|store\/(write\/|tables|peer-catalog))/.test(path)),
-  ).toEqual([]);
-});
-
 describe('a server', () => {
   let agent: AclAgent;
   const ask = async (method: string, path: string, body?: unknown) => {
@@ -79,12 +66,6 @@ describe('a server', () => {
     agent = await startAclAgent();
   });
   afterAll(() => agent.stop());
-
-  it('answers no request for the data of a peer', async () => {
-    for (const path of ['internal/ui/nodes', 'internal/ui/services', 'health/service/web']) {
-      expect(await ask('GET', `${path}?peer=other`)).toMatch(/^400 .*no cluster peering/);
-    }
-  });
 
   it('has no namespaces, partitions or audit log', async () => {
     for (const path of ['catalog/services', 'kv/a', 'acl/tokens']) {

@@ -34,17 +34,15 @@ export interface GrpcFixture {
 }
 
 export function grpcFixture(more: Partial<GrpcDeps> = {}, admit?: AdmitCall): GrpcFixture {
-  const { clock, random, network } = createNodeWorld();
+  const { clock, network } = createNodeWorld();
   const harness = new StoreHarness();
   const deps: GrpcDeps = {
     datacenter: 'dc1',
     store: harness.store,
     clock,
-    random,
     acls: null,
     rpc: { call: () => Promise.reject(new Error('no other server')) },
     restored: async () => {},
-    consensus: { view: () => ({ leading: true }) as ReturnType<GrpcDeps['consensus']['view']> },
     remote: { forward: () => Promise.reject(new Error('no other datacenter')) },
     ...more,
   };

@@ -51,7 +51,7 @@ export function describedService(described: SidecarDescription): NodeService {
     Service: Name,
     Weights: Weights ?? DEFAULT_WEIGHTS,
     Proxy: proxy === null ? ConnectProxyConfig.zero() : proxyOf(proxy),
-    Connect: { Native: Connect?.Native ?? false, SidecarService: null },
+    Connect: { Native: Connect?.Native ?? false, SidecarService: null, PeerMeta: null },
   });
 }
 

@@ -17,7 +17,7 @@ export interface Viewpoint {
 /** An IP address or a name; `''` when there is none. */
 export function nodeAddress(node: Node, view: Viewpoint): string {
   const tagged = node.TaggedAddresses ?? {};
-  return preferred(node.Address, (tag) => tagged[tag], node.Datacenter, view);
+  return preferred(node.Address, (tag) => tagged[tag], node.PeerName ? '' : node.Datacenter, view);
 }
 
 /** The same for an instance; `''` when the instance uses the address of its node. */

@@ -3,6 +3,7 @@
 import { NS_PER_MS } from '../../base/time.ts';
 import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
 import type { CheckServiceNode, Node, ServiceNode } from '../../model/catalog.ts';
+import { isOutOfService } from '../../model/health-check.ts';
 import type { PreparedQueryExecuteResponse } from '../../model/prepared-query.ts';
 import type { RpcMethod } from '../../rpc/method.ts';
 import {
@@ -66,14 +67,15 @@ export class CatalogReads {
       TagFilter: asked.tag !== '',
       Connect: asked.instances === 'connect',
       Ingress: asked.instances === 'ingress',
+      PeerName: asked.peer ?? '',
     };
     const { Nodes } = await this.#read(HEALTH_SERVICE_NODES, request, 'kept fresh');
     return [...(Nodes ?? [])].filter((entry) => isUsable(entry, this.#settings.onlyPassing));
   }
 
   /** `null` when there is no such node. */
-  async node(name: string, datacenter: string): Promise<Node | null> {
-    const request = { ...this.#options(), Datacenter: datacenter, Node: name };
+  async node(name: string, datacenter: string, PeerName = ''): Promise<Node | null> {
+    const request = { ...this.#options(), Datacenter: datacenter, Node: name, PeerName };
     const { NodeServices } = await this.#read(CATALOG_NODE_SERVICES, request, 'kept fresh');
     return NodeServices?.Node ?? null;
   }
@@ -100,9 +102,9 @@ export class CatalogReads {
   }
 
   /** `''` when the service has none. */
-  virtualAddress(ServiceName: string): Promise<string> {
+  virtualAddress(ServiceName: string, PeerName = ''): Promise<string> {
     const { datacenter: Datacenter } = this.#settings;
-    const request = { ...this.#options(), ...ANY_SERVICE, Datacenter, ServiceName };
+    const request = { ...this.#options(), ...ANY_SERVICE, Datacenter, ServiceName, PeerName };
     return this.#context.rpc.call(CATALOG_VIRTUAL_IP, request, this.#ended.signal);
   }
 
@@ -197,6 +199,6 @@ export class CatalogReads {
 /** No check may be critical; with `only_passing` every check must pass. */
 function isUsable({ Checks }: CheckServiceNode, onlyPassing: boolean): boolean {
   return (Checks ?? []).every(
-    ({ Status }) => Status !== 'critical' && (!onlyPassing || Status === 'passing'),
+    ({ Status }) => !isOutOfService(Status) && (!onlyPassing || Status === 'passing'),
   );
 }

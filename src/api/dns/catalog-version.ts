@@ -7,14 +7,18 @@ import {
   aclTokensTable,
   checksTable,
   configEntriesTable,
+  importedChecksTable,
+  importedNodesTable,
+  importedServicesTable,
   nodesTable,
   servicesTable,
 } from '../../state/store/tables.ts';
 
 /** The tables behind all answers. Config entries link ingress gateways to their services. */
 const CATALOG = [nodesTable, servicesTable, checksTable, configEntriesTable];
+const IMPORTS = [importedNodesTable, importedServicesTable, importedChecksTable];
 const RIGHTS = [aclTokensTable, aclPoliciesTable, aclRolesTable];
-const SLOTS = [...CATALOG, ...RIGHTS].map(({ slot }) => slot);
+const SLOTS = [...CATALOG, ...IMPORTS, ...RIGHTS].map(({ slot }) => slot);
 
 /**
  * Returns a different number after each change, also of the token with which DNS reads. Cheap: an

@@ -34,7 +34,7 @@ export interface InstanceQuestion {
   readonly type: number;
   /** The name in the question, as text. */
   readonly name: string;
-  /** Datacenter of the instances. */
+  /** Datacenter of the instances; empty for those of a peer. */
   readonly datacenter: string;
   /** The name of the port; absent: the default one. */
   readonly port?: string | undefined;
@@ -128,7 +128,8 @@ function serviceChoice(
   resolved: Resolved,
 ): Choice | null {
   const { ttl, datacenter, settings } = asked;
-  const nodeName = nameOf(`${node.Node}.node.${datacenter}.${settings.domain}`);
+  const where = node.PeerName ? `${node.PeerName}.peer` : datacenter;
+  const nodeName = nameOf(`${node.Node}.node.${where}.${settings.domain}`);
   const target = targetOf(place, nodeName, asked);
   if (target === null) return null;
   const owner: RecordOwner = { ttl, name: target };
@@ -149,7 +150,8 @@ function targetOf(place: Place, nodeName: DnsName | null, asked: InstanceQuestio
   if (place.kind === 'name') return nameOf(place.name);
   if (place.kind === 'node') return nodeName;
   const hex = Buffer.from(place.address).toString('hex');
-  return nameOf(`${hex}.addr.${asked.datacenter}.${asked.settings.domain}`);
+  const where = asked.datacenter && `${asked.datacenter}.`;
+  return nameOf(`${hex}.addr.${where}${asked.settings.domain}`);
 }
 
 const MAINTENANCE = /^(_node_maintenance$|_service_maintenance:)/;

@@ -90,7 +90,8 @@ async function serviceAnswer(
       : all.filter(({ Service }) => Service !== null && namedPort(Service, port) !== undefined);
   if (entries.length === 0) return NO_SUCH_NAME;
   const ttl = deps.settings.serviceTtl(asked.service);
-  const choices = await choicesOf(deps, question, entries, { datacenter, port, ttl });
+  const where = asked.peer === undefined ? datacenter : '';
+  const choices = await choicesOf(deps, question, entries, { datacenter: where, port, ttl });
   return { kind: 'service', choices: new Draw(choices, 'random'), scope: 'everybody' };
 }
 
@@ -98,10 +99,10 @@ async function serviceAnswer(
 async function virtualAnswer(
   { reads, settings }: PreparationDeps,
   { type }: PlainQuestion,
-  { service, cluster }: Extract<QuestionName, { kind: 'virtual' }>,
+  { service, cluster, peer }: Extract<QuestionName, { kind: 'virtual' }>,
 ): Promise<Prepared> {
   const isWanted = cluster === 'own' && (type === TYPE.A || type === TYPE.ANY);
-  const address = isWanted ? addressBytes(await reads.virtualAddress(service)) : null;
+  const address = isWanted ? addressBytes(await reads.virtualAddress(service, peer)) : null;
   if (address === null) return fixedAnswer(RCODE.ok, { authority: 'named' });
   return fixedAnswer(RCODE.ok, { answers: [addressRecord({ ttl: settings.nodeTtl }, address)] });
 }
@@ -165,7 +166,7 @@ async function nodeAnswer(
   asked: Extract<QuestionName, { kind: 'node' }>,
 ): Promise<Prepared> {
   if (!NODE_TYPES.has(type)) return fixedAnswer(RCODE.ok);
-  const node = await reads.node(asked.node, asked.datacenter);
+  const node = await reads.node(asked.node, asked.datacenter, asked.peer);
   if (node === null) return NO_SUCH_NAME;
   const owner = { ttl: settings.nodeTtl };
   const addresses =

@@ -4,10 +4,20 @@ import { TYPE } from '../../wire/dns/constants.ts';
 
 export type QuestionName =
   | ServiceQuestion
-  | { readonly kind: 'node'; readonly node: string; readonly datacenter: string }
+  | {
+      readonly kind: 'node';
+      readonly node: string;
+      readonly datacenter: string;
+      readonly peer?: string;
+    }
   | { readonly kind: 'query'; readonly query: string; readonly datacenter: string }
-  /** `cluster`: `other` for a peer or a remote datacenter, whose addresses mean nothing here. */
-  | { readonly kind: 'virtual'; readonly service: string; readonly cluster: 'own' | 'other' }
+  /** `cluster`: `other` for a remote datacenter, whose addresses mean nothing here. */
+  | {
+      readonly kind: 'virtual';
+      readonly service: string;
+      readonly cluster: 'own' | 'other';
+      readonly peer?: string;
+    }
   /** The name contains the address. */
   | { readonly kind: 'address'; readonly address: Uint8Array }
   | { readonly kind: 'no such name' };
@@ -18,6 +28,8 @@ export interface ServiceQuestion {
   /** `''` = any. */
   readonly tag: string;
   readonly datacenter: string;
+  /** Set for an imported service. */
+  readonly peer?: string;
   /** The name of one of the instances' `Ports`; absent: the default port. */
   readonly port?: string | undefined;
   /** The instances of the service, those that accept mesh connections, or its ingress gateways. */
@@ -70,14 +82,17 @@ export function parseQuestionName(
   const { dc: datacenter = ownDatacenter, port } = place;
   if (kind === 'virtual') {
     // A single label after this kind is the name of a peer.
-    const isOwn = after.length !== 1 && place.peer === undefined && datacenter === ownDatacenter;
-    return { kind, service: last, cluster: isOwn ? 'own' : 'other' };
+    const peer = after.length === 1 ? datacenter : place.peer;
+    const isOwn = after.length === 1 || datacenter === ownDatacenter;
+    return { kind, service: last, cluster: isOwn ? 'own' : 'other', ...(peer && { peer }) };
   }
-  if (place.peer !== undefined) return NO_SUCH_NAME;
+  const imported = place.peer === undefined ? undefined : { peer: place.peer };
+  if (imported && place.dc !== undefined) return NO_SUCH_NAME;
   if (kind === 'service')
-    return { ...serviceOf(before), kind, datacenter, port, instances: 'plain' };
+    return { ...serviceOf(before), kind, datacenter, port, instances: 'plain', ...imported };
   if (port !== undefined) return NO_SUCH_NAME;
-  if (kind === 'node') return { kind, node: before.join('.'), datacenter };
+  if (kind === 'node') return { kind, node: before.join('.'), datacenter, ...imported };
+  if (imported) return NO_SUCH_NAME;
   if (kind === 'query') return { kind, query: queryOf(before), datacenter };
   return { kind: 'service', service: last, tag: '', datacenter, instances: kind };
 }

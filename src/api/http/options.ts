@@ -166,6 +166,11 @@ export function wholeDatacenter(request: HttpRequest, { agent }: { readonly agen
   return { NodeMetaFilters: null, Source: querySource(request, agent.own) };
 }
 
+/** Only for operations with the parameter `peer`: all others refuse it. */
+export function peerField({ query }: HttpRequest) {
+  return { PeerName: query.get('peer') };
+}
+
 /** A request without filters; these routes ignore `index` and `wait`. */
 export function plainRequest(
   request: HttpRequest,

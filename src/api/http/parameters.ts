@@ -11,8 +11,8 @@ import type { Route } from './router.ts';
 
 const IGNORED_HEADER = 'X-Mobius-Ignored-Parameters';
 
-/** `scopes.ts` refuses the last three if they name anything but this cluster. */
-export const EVERYWHERE = ['token', 'pretty', 'peer', 'partition', 'sameness-group'];
+/** `scopes.ts` refuses the last two if they name anything but this cluster. */
+export const EVERYWHERE = ['token', 'pretty', 'partition', 'sameness-group'];
 /** The client chooses the names, so the header has limits. */
 const SHOWN = { namesMax: 8, lengthMax: 64 };
 const NOTHING: readonly string[] = [];
@@ -51,6 +51,7 @@ export const READ = {
 export const CACHED = { cached: flag('The cache of the agent may answer.') };
 export const LIST_FILTER = { filter: text('Only the items for which this expression is true.') };
 export const NEAR = { near: text('Sort by the round trip from this node, or from `_agent`.') };
+export const PEER = { peer: text('Read what is imported from this peer.') };
 export const CAS = {
   cas: whole('Write only if `ModifyIndex` is still this; 0: only if there is none.'),
 };
@@ -69,9 +70,10 @@ export function ignoredParameters(
     if (taken.has(name)) continue;
     const value = query.get(name);
     // These ask for what happens without them.
-    if (value === '' && (name === 'filter' || name === 'ns' || name === 'dc')) continue;
+    if (value === '' && ['filter', 'ns', 'dc', 'peer'].includes(name)) continue;
     if (name === 'dc' && value === ownDatacenter) continue;
     if (name === 'filter') throw refusal(name, `${method} ${path} has no filter`);
+    if (name === 'peer') throw refusal(name, `${method} ${path} has no data of peers`);
     if (name === 'cas' && method !== 'GET')
       throw refusal(name, `${method} ${path} compares no index`);
     if (name === 'ns' && value !== 'default' && path.startsWith('/v1/acl/')) refuseNamespace(http);

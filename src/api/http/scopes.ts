@@ -1,6 +1,6 @@
 /**
- * Parameters with which later versions of Consul direct a request to other data: a peer, a sameness
- * group or a partition. Ignoring one would read or write the data of this cluster.
+ * Parameters with which later versions of Consul direct a request to other data: a sameness group
+ * or a partition. Ignoring one would read or write the data of this cluster.
  */
 
 import { type HttpRequest, prefixedBadRequest } from './message.ts';
@@ -8,27 +8,18 @@ import { NO_QUERY, type Query } from './query.ts';
 
 /** Each with the values that stand for the data of this cluster. */
 const PARAMETERS: readonly (readonly [name: string, own: readonly string[], lacks: string])[] = [
-  ['peer', [''], 'cluster peering'],
   ['sameness-group', [''], 'sameness groups'],
   ['partition', ['', 'default'], 'admin partitions'],
 ];
 
-/** Its `peer` names the peer that is asked about. */
-const PEER_ROUTE = '/v1/internal/ui/exported-services';
-
 /** Throws an HttpError (400). Namespaces are refused by the routes, with Consul's texts. */
-export function refuseOtherScopes(
-  query: Query,
-  headers: HttpRequest['headers'],
-  route: string,
-): void {
+export function refuseOtherScopes(query: Query, headers: HttpRequest['headers']): void {
   const partition = headers['x-consul-partition'];
   if (partition !== undefined && partition !== '' && partition !== 'default') {
     throw refusal('X-Consul-Partition', 'admin partitions');
   }
   if (query === NO_QUERY) return;
   for (const [name, own, lacks] of PARAMETERS) {
-    if (name === 'peer' && route === PEER_ROUTE) continue;
     if (query.has(name) && !own.includes(query.get(name))) throw refusal(name, lacks);
   }
 }

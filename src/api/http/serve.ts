@@ -201,7 +201,7 @@ function answerApi<Context>(
   if (isWrite && guards !== undefined && !guards.mayWrite(raw.remoteAddress)) {
     return refused(raw, 'Access is restricted', options);
   }
-  refuseOtherScopes(query, raw.headers, route.path);
+  refuseOtherScopes(query, raw.headers);
   const request = new PathRequest(raw, path, query, guards);
   const ignored = ignoredParameters(route, request, options.datacenter);
   if (ignored.length === 0) return handled(route, request, context);

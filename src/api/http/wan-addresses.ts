@@ -25,6 +25,8 @@ export function reachable<T, Items extends Iterable<T> | null>(
 
 /** Whether addresses of the requested datacenter must be translated. */
 export function isAbroad({ query }: HttpRequest, context: HttpContext): boolean {
+  // The network of a peer is another one, whatever its datacenter is called.
+  if (query.get('peer') !== '') return context.reads?.remoteAddresses === 'wan';
   return isRemote(query.get('dc') || context.agent.own.datacenter, context);
 }
 

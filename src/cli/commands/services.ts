@@ -14,6 +14,7 @@ import {
 } from '../agent-api.ts';
 import { type Command, CommandError, type Terminal } from '../command.ts';
 import { warnIfHidden } from '../hidden-lists.ts';
+import { peerServiceCommands } from './services-peers.ts';
 
 type FileWorld = Pick<World, 'disk' | 'network' | 'clock'>;
 
@@ -54,42 +55,9 @@ export function serviceCommands(world: FileWorld, hostname: string): readonly Co
         return withAgentApi(world.disk, (api) => deregister(api, ids, terminal))(given, terminal);
       },
     },
-    peerListCommand(world, 'exported'),
-    peerListCommand(world, 'imported'),
+    ...peerServiceCommands(world.disk),
     maintCommand(world),
   ];
-}
-
-function peerListCommand(world: FileWorld, way: 'exported' | 'imported'): Command {
-  return {
-    path: ['services', `${way}-services`],
-    examples: [''],
-    synopsis: `Lists the services ${way} by cluster peering, which only Consul has`,
-    parameters: '',
-    flags: [
-      ...AGENT_FLAGS,
-      ...DATACENTER_FLAGS,
-      { name: 'filter', kind: 'string', help: 'Filter over the services.' },
-      {
-        name: 'format',
-        kind: 'string',
-        help: 'Output format: pretty or json.',
-        fallback: 'pretty',
-      },
-    ],
-    run: withAgentApi(world.disk, async (api, flags, terminal) => {
-      const format = flags.string('format') ?? 'pretty';
-      if (format !== 'pretty' && format !== 'json')
-        throw new CommandError(`Unknown format: ${format}`);
-      const body = await attempt(`Error reading ${way} services`, () =>
-        api.send(`GET /v1/${way}-services`, { filter: flags.string('filter') }),
-      );
-      const found = JSON.parse(body.toString('utf8')) as readonly { readonly Service: string }[];
-      const names = found.map(({ Service }) => Service).join('\n') || `No ${way} services found`;
-      terminal.out(`${format === 'json' ? JSON.stringify(found, null, 4) : names}\n`);
-      return 0;
-    }),
-  };
 }
 
 const REGISTER_FLAGS: readonly FlagSpec[] = [

@@ -72,7 +72,11 @@ export const MESH_KEYS = {
     'connect.enable_serverless_plugin': bool(false, lacks('mobius has no such plugin')),
   }),
   ...since('1.13', {
-    'peering.enabled': bool(false, lacks('mobius federates, and has no cluster peering')),
+    'peering.enabled': bool(
+      true,
+      atStart('actors/assembly/peering-parts.ts', '`false` makes a server refuse cluster peerings'),
+      { plan: 'connect.peering', debug: 'PeeringEnabled' },
+    ),
     'peering.test_allow_peer_registrations': bool(false, lacks('it is for tests of Consul')),
   }),
   ...since('1.18', {

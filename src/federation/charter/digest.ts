@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { ANONYMOUS_ACCESSOR, GLOBAL_MANAGEMENT, RESERVED_PREFIX } from '../../acl/builtin.ts';
-import { configEntryFields } from '../../model/config-entry.ts';
+import { configEntryFields, isShared } from '../../model/config-entry.ts';
 import { caRoots, configEntries } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { REPLICATED_POLICIES, REPLICATED_ROLES, REPLICATED_TOKENS } from '../replication/acl.ts';
@@ -12,9 +12,11 @@ const DIGEST_DIGITS = 32;
 /** Config entries, policies, roles, global tokens and the active root; not their indexes. */
 export function sharedDigest(reader: StoreReader): string {
   const hex = (hash: Uint8Array | null): string => Buffer.from(hash ?? []).toString('hex');
-  const entries = configEntries(reader).result.map((entry) =>
-    JSON.stringify(configEntryFields({ ...entry, CreateIndex: 0, ModifyIndex: 0 }), canonical),
-  );
+  const entries = configEntries(reader)
+    .result.filter(isShared)
+    .map((entry) =>
+      JSON.stringify(configEntryFields({ ...entry, CreateIndex: 0, ModifyIndex: 0 }), canonical),
+    );
   const rules = [...REPLICATED_POLICIES.local(reader), ...REPLICATED_ROLES.local(reader)]
     .filter(({ ID }) => isCopied(ID))
     .map(({ ID, Hash }) => `${ID} ${hex(Hash)}`);

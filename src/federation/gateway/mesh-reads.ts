@@ -8,6 +8,7 @@ import { api } from '../../wire/http/api.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import { connectPath, parseInstances } from './answers.ts';
 import type { ServiceInstance } from './instances.ts';
+import { type PeerTargets, parsePeerRoutes } from './peer-routes.ts';
 import type { Resolver } from './snapshot.ts';
 
 type Watch<Content> = (changed: (content: Content) => void) => () => void;
@@ -16,6 +17,7 @@ export interface MeshClient {
   readonly trustDomain: Watch<string>;
   readonly resolvers: Watch<ReadonlyMap<string, Resolver>>;
   readonly serviceNames: Watch<readonly string[]>;
+  readonly peers?: Watch<PeerTargets>;
   /** Why one of these watches fails now; '' if none does. */
   problem(): string;
   /** The instances that accept mesh traffic: proxies, native services, terminating gateways. */
@@ -28,6 +30,9 @@ export interface MeshClient {
 const WAIT_S = 60;
 /** The list is long, changes often, and only tells services from mistyped names. */
 const NAMES_PAUSE_MS = 5_000;
+
+/** Well below the time that a server gives its gateways to learn of a new peer. */
+const PEERS_PAUSE_MS = 250;
 
 const roots = z.object({ TrustDomain: z.string() });
 const names = z.nullable(z.record(z.string(), z.unknown()));
@@ -68,6 +73,14 @@ export function createMeshClient(agent: AgentHttp): MeshClient {
       (body) => Object.keys(names.parse(body) ?? {}),
       NAMES_PAUSE_MS,
     ),
+    // An agent of Consul has no such route, which is no problem for anything else.
+    peers: (changed) =>
+      agent.watch(
+        api('GET /v1/internal/peering/routes', { stale: true }),
+        { failed: () => {}, read: () => {} },
+        (body) => changed(parsePeerRoutes(body)),
+        { waitS: WAIT_S, pauseMs: PEERS_PAUSE_MS },
+      ),
     problem: () => [...problems.values()].join('; '),
     instances: async (service, filter) =>
       parseInstances(await agent.lookUp(connectPath(service, filter))),

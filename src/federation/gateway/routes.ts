@@ -63,6 +63,15 @@ export function buildRoutes(
     const gateways = gatewaysOf(snapshot, dc);
     below.set(name, remote(name, dc, gateways));
   }
+  for (const [name, target] of snapshot.peerTargets ?? []) {
+    if (!('addresses' in target)) continue;
+    exact.set(name, {
+      name,
+      leads: target.leads,
+      healthy: target.addresses.filter(notOwn),
+      unhealthy: [],
+    });
+  }
   if (!snapshot.exposesServers) return { exact, below };
 
   const servers = [...snapshot.servers].sort((a, b) => (a.Node.Node < b.Node.Node ? -1 : 1));

@@ -45,6 +45,7 @@ export class ServiceRoutes {
   #suffix = '';
   #listed: ReadonlySet<string> = new Set();
   #resolvers: ReadonlyMap<string, Resolver> = new Map();
+  #peers: GatewaySnapshot['peerTargets'];
 
   constructor(agent: Pick<MeshClient, 'instances' | 'mayRead' | 'problem'>, clock: Clock) {
     this.#agent = agent;
@@ -52,7 +53,14 @@ export class ServiceRoutes {
   }
 
   /** Server names arrive in lower case. */
-  update({ datacenter, trustDomain, resolvers, serviceNames = [] }: GatewaySnapshot): void {
+  update({
+    datacenter,
+    trustDomain,
+    resolvers,
+    serviceNames = [],
+    peerTargets,
+  }: GatewaySnapshot): void {
+    this.#peers = peerTargets;
     this.#datacenter = datacenter;
     this.#suffix = trustDomain === '' ? '' : `.default.${meshName(datacenter, trustDomain)}`;
     this.#listed = new Set(serviceNames.map((name) => name.toLowerCase()));
@@ -61,6 +69,12 @@ export class ServiceRoutes {
 
   /** The route, or why there is none. `undefined` if this is not the name of a local service. */
   find(serverName: string): Promise<Route | string> | undefined {
+    const exported = this.#peers?.get(serverName);
+    if (exported && 'refusal' in exported) return Promise.resolve(exported.refusal);
+    return this.#findLocal(exported && 'local' in exported ? exported.local : serverName);
+  }
+
+  #findLocal(serverName: string): Promise<Route | string> | undefined {
     if (this.#suffix === '') {
       if (!serverName.includes(`.default.${this.#datacenter}.internal.`)) return undefined;
       const problem = this.#agent.problem() || 'the mesh has no certificate authority yet';

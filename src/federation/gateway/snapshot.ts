@@ -5,6 +5,7 @@
 
 import type { Shape } from '../../model/shape.ts';
 import { newestIndex, type ServiceInstance } from './instances.ts';
+import type { PeerTargets } from './peer-routes.ts';
 
 export type InstancesByDatacenter = ReadonlyMap<string, readonly ServiceInstance[]>;
 
@@ -35,6 +36,8 @@ interface ServiceParts {
   readonly services: ReadonlyMap<string, readonly ServiceInstance[]>;
   /** In place of `services`, for a gateway that reads instances when a connection needs them. */
   readonly serviceNames?: readonly string[];
+  /** For the built-in gateway. */
+  readonly peerTargets?: PeerTargets;
   readonly resolvers: ReadonlyMap<string, Resolver>;
   /** The `Config` of `proxy-defaults`. */
   readonly proxyDefaults: Readonly<Record<string, unknown>>;

@@ -5,6 +5,7 @@ import {
   ConfigEntryRequest,
   type ConfigEntryRow,
   configEntryFields,
+  isShared,
 } from '../../model/config-entry.ts';
 import { featureOfKind } from '../../model/server-versions.ts';
 import { writeInAnyOrder } from '../../state/fsm/any-order.ts';
@@ -57,8 +58,8 @@ export function configDifference(
   lastIndex: number,
 ): Difference<ConfigEntryRow, ConfigEntryRow> {
   return difference({
-    remote,
-    local,
+    remote: remote.filter(isShared),
+    local: local.filter(isShared),
     remoteKey: configEntryKey,
     localKey: configEntryKey,
     differs: (entry, own) =>

@@ -4,7 +4,7 @@
  * be confused with a datacenter that has entries of its own and still waits for that consent.
  */
 
-import type { ConfigEntryRow } from '../../model/config-entry.ts';
+import { type ConfigEntryRow, isShared } from '../../model/config-entry.ts';
 import { joinedPrimary } from '../../state/fsm/primary-join.ts';
 import { SERVICE_INTENTIONS } from '../../state/store/read/intentions.ts';
 import {
@@ -30,8 +30,9 @@ export function secondarySince(reader: StoreReader, primary: string): number | u
 /** Whether the store shows that a replicator wrote its config entries. */
 export function hasCopiedEntries(reader: StoreReader, sinceIndex: number): boolean {
   const { index, result } = configEntries(reader);
-  // Clients' writes go to the primary, so later ones are those of a replicator.
-  if (index > sinceIndex) return true;
+  // Clients' writes of shared entries go to the primary, so later ones are those of a replicator.
+  const isOwn = result.some((entry) => !isShared(entry) && entry.ModifyIndex === index);
+  if (index > sinceIndex && !isOwn) return true;
   // Every version that asks for consent records the format before it writes an intention.
   const hasIntentions = result.some(({ Kind }) => Kind === SERVICE_INTENTIONS);
   return hasIntentions && !intentionsAreConfigEntries(reader);

@@ -34,6 +34,7 @@ export interface MeshReads {
   readonly trustDomain: Follow<string>;
   readonly resolvers: Follow<GatewaySnapshot['resolvers']>;
   readonly serviceNames: Follow<readonly string[]>;
+  readonly peers?: Follow<NonNullable<GatewaySnapshot['peerTargets']>>;
 }
 
 /** Those of an Envoy, which needs all instances before the first connection. */
@@ -101,6 +102,7 @@ class GatewayWatch {
 
   /** Remote datacenters may be reachable only through this gateway, so it must not wait for them. */
   #waitsFor(key: string): Waiting {
+    if (key === 'peerTargets') return 'never';
     if (key.startsWith('mesh ')) return this.#known.exposesServers ? 'never' : 'a while';
     const [, datacenter] = /^gateways (.*)/.exec(key) ?? [];
     if (datacenter === undefined) return 'always';
@@ -131,6 +133,7 @@ class GatewayWatch {
     this.reads.begin('mesh services', reads.serviceNames, (names) => {
       this.#known.serviceNames = names;
     });
+    if (reads.peers !== undefined) this.#follow('peerTargets', reads.peers);
   }
 
   #followStates(reads: GatewayReads): void {

@@ -65,7 +65,9 @@ function reasonOf(path: string): string {
   if (/^\/hashicorp\.consul\.(acl|dataplane|dns|serverdiscovery)\./.test(path)) {
     return ': this is a client agent, and consul-dataplane needs the address of a server';
   }
-  return path.includes('.peerstream.') ? ': mobius has no cluster peering' : '';
+  return path.includes('.peerstream.')
+    ? ': peers connect with TLS, to the addresses in their token'
+    : '';
 }
 
 /** The fields that are read, of both kinds of requests. */

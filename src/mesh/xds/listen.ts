@@ -4,6 +4,8 @@
  * connection.
  */
 
+import type { PeerPort } from '../../server/peering/accept.ts';
+import { helloOf } from '../../server/port/hello.ts';
 import type { GrpcLimits } from '../../wire/grpc/budget.ts';
 import { type AnswerCall, GrpcServer } from '../../wire/grpc/server.ts';
 import type { ByteStream, Clock, Endpoint, Network, TlsServerOptions } from '../../world/world.ts';
@@ -34,12 +36,32 @@ export interface XdsListenOptions {
   readonly isServer?: boolean;
   /** The current settings for a new connection, which is closed without any. Absent: no TLS. */
   readonly tls?: () => TlsServerOptions | undefined;
+  /** Takes those connections with TLS that come from other clusters. */
+  readonly peers?: PeerPort | undefined;
   readonly network: Pick<Network, 'listenTcp' | 'tlsServer' | 'http2Server'>;
   readonly clock: Clock;
   /** Called for each connection. Resolves to the function that answers its calls. */
   readonly answering: () => Promise<AnswerCall>;
   /** Called with the reason when a connection could not be used. */
   readonly failed: (from: Endpoint, error: unknown) => void;
+}
+
+const HELLO_MS = 10_000;
+
+/** The port for peers, if the client asks for it by name. Rejects if it leaves first. */
+function serverFor(
+  { tls, peers, clock }: XdsListenOptions,
+  connection: ByteStream,
+): Promise<PeerPort | undefined> {
+  if (tls === undefined || !peers?.isOpen()) return Promise.resolve(undefined);
+  return new Promise((resolve, reject) => {
+    const left = (): void => reject(new Error('the client has sent no ClientHello'));
+    const timer = clock.setTimeout(left, HELLO_MS);
+    void helloOf(connection, left).then(({ serverName }) => {
+      clock.clearTimeout(timer);
+      resolve(peers.takes(serverName) ? peers : undefined);
+    });
+  });
 }
 
 /** Rejects if the address cannot be used. */
@@ -63,8 +85,8 @@ export async function listenXds(options: XdsListenOptions): Promise<XdsListener>
   const open = new Set<ByteStream>();
   const listener = await network.listenTcp(at, (connection) => {
     open.add(connection);
-    server
-      .serve(connection)
+    serverFor(options, connection)
+      .then((peers) => (peers ?? server).serve(connection))
       .catch((error) => failed(connection.remote, error))
       .finally(() => {
         open.delete(connection);

@@ -40,6 +40,11 @@ export function identityUri({ kind, host, datacenter, name }: MeshIdentity): str
     : `spiffe://${host}/agent/client/dc/${dc}/id/${id}`;
 }
 
+/** All mesh gateways of a datacenter have this identity. Only calls from peers show it. */
+export function gatewayUri(host: string, datacenter: string): string {
+  return `spiffe://${host}/gateway/mesh/dc/${encodeURIComponent(datacenter)}`;
+}
+
 const COMMON_NAME_MAX = 64;
 const CLUSTER_CHARACTERS = 8;
 

@@ -4,7 +4,7 @@ import { joinedErrors } from '../../base/errors/joined.ts';
 import { JsonDecodeError, type JsonValue, VALUES_MAX } from '../../base/json/parse.ts';
 import { parseHcl } from '../../base/text/hcl.ts';
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
-import { MESH } from '../config-entry.ts';
+import { EXPORTED_SERVICES, MESH } from '../config-entry.ts';
 import { ProxyDefaultsEntry, ServiceDefaultsEntry } from '../config-entry-defaults.ts';
 import { invalidKey, lackedSettings, whyNoKind } from '../config-entry-lacks.ts';
 import { MeshEntry } from '../config-entry-mesh.ts';
@@ -13,6 +13,7 @@ import {
   ServiceRouterEntry,
   ServiceSplitterEntry,
 } from '../config-entry-routing.ts';
+import { ExportedServicesEntry } from '../exported-services.ts';
 import { IngressGatewayEntry, TerminatingGatewayEntry } from '../gateway-entries.ts';
 import * as input from './input.ts';
 import { serviceIntentionsInput } from './intention.ts';
@@ -40,6 +41,7 @@ const INPUTS: ReadonlyMap<string, input.JsonInput<DecodedEntry>> = new Map<
   ['ingress-gateway', inputOf(IngressGatewayEntry)],
   ['terminating-gateway', inputOf(TerminatingGatewayEntry)],
   ['service-intentions', serviceIntentionsInput],
+  [EXPORTED_SERVICES, inputOf(ExportedServicesEntry)],
   [MESH, input.into(inputOf(MeshEntry), (entry) => ({ ...entry, Name: MESH }))],
 ]);
 

@@ -17,11 +17,24 @@ export function withoutTargets(failover: Failover): Failover {
  * duplicates. `nearest` contains all known remote datacenters, nearest first; other names are
  * ignored.
  */
-export function failoverDatacenters(
+function failoverDatacenters(
   { NearestN, Datacenters }: Pick<Failover, 'NearestN' | 'Datacenters'>,
   nearest: readonly string[],
 ): readonly string[] {
   const known = new Set(nearest);
   const named = (Datacenters ?? []).filter((name) => known.has(name));
   return [...new Set([...nearest.slice(0, Math.max(NearestN, 0)), ...named])];
+}
+
+export type FailoverTarget = NonNullable<Failover['Targets']>[number];
+
+/** The same with the peers among the targets, in the order of the query. */
+export function failoverTargets(
+  failover: Failover,
+  nearest: readonly string[],
+): readonly FailoverTarget[] {
+  const left = new Set(failoverDatacenters(withoutTargets(failover), nearest));
+  if (!failover.Targets?.length)
+    return Array.from(left, (Datacenter) => ({ Peer: '', Datacenter }));
+  return failover.Targets.filter(({ Peer, Datacenter }) => Peer !== '' || left.delete(Datacenter));
 }

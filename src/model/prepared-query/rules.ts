@@ -21,8 +21,8 @@ export function queryViolation(query: PreparedQuery): string | null {
   if (Targets?.length && (NearestN !== 0 || Datacenters?.length)) {
     return 'Targets cannot be populated with NearestN or Datacenters';
   }
-  if (Service.Peer !== '' || Targets?.some(({ Peer }) => Peer !== '')) {
-    return 'Peer: mobius has no cluster peering, name a Datacenter';
+  if (Targets?.some(({ Peer, Datacenter }) => Peer !== '' && Datacenter !== '')) {
+    return 'a failover target has either a Peer or a Datacenter';
   }
   return nodeMetaViolation(Service.NodeMeta) ?? ttlViolation(DNS.TTL);
 }

@@ -4,11 +4,12 @@
  */
 
 import { textOf, toError } from '../../base/errors/text.ts';
+import type { OfPeer } from '../../model/peer-name.ts';
 import { encode } from '../../wire/msgpack/schema.ts';
 import { encodeRequest } from '../../wire/rpc/headers.ts';
 import { YamuxSession } from '../../wire/yamux/session.ts';
 import { endpointText } from '../../world/errors.ts';
-import type { Clock, TimerId } from '../../world/world.ts';
+import type { Clock, Network, TimerId } from '../../world/world.ts';
 import type { Dialer } from '../dialer.ts';
 import {
   FAILED_TO_GET_CONN,
@@ -22,6 +23,7 @@ import { withHops } from '../hops.ts';
 import { RpcError, type RpcMethod, routeOf } from '../method.ts';
 import type { RpcServerEntry } from '../router-view.ts';
 import { CallStream, decodedAnswer, type RpcAnswer } from './call-stream.ts';
+import { callInGrpc } from './grpc-form.ts';
 
 /** A session without calls is closed after this (server agents; Consul). */
 const IDLE_SESSION_MS = 120_000;
@@ -46,6 +48,10 @@ export interface PoolOptions {
   readonly datacenter?: string;
   /** Whether gossip shows that the server does not have this feature. */
   readonly lacks?: (server: RpcServerEntry, feature: string) => boolean;
+  /** For methods that Consul has only in gRPC. */
+  readonly network?: Pick<Network, 'http2Client'>;
+  /** Whether the server is older than cluster peering: it would ignore the name of a peer. */
+  readonly predatesPeers?: (server: RpcServerEntry) => boolean;
   readonly clientTimeoutMs?: number;
   readonly holdTimeoutMs?: number;
 }
@@ -126,7 +132,10 @@ export class RpcPool {
     options: CallOptions = {},
   ): Promise<Reply> {
     if (server.node === '') throw new RpcError('pool: ConnPool.RPC requires a node name');
-    if (this.lacks(server, method)) throw new RpcError(unknownMethodText(method.name));
+    if (this.lacks(server, method)) return this.#callInGrpc(server, method, request, options);
+    if ((request as OfPeer<unknown> | null)?.PeerName && this.#options.predatesPeers?.(server)) {
+      throw new RpcError(`the server ${server.node} is too old to know the data of peers`);
+    }
     const timeoutMs = this.#timeoutOf(method, request);
     const pooled = this.#idleAt(server) ?? (await this.#acquire(server));
     if (options.control?.cancelled) {
@@ -154,6 +163,38 @@ export class RpcPool {
       return await decodedAnswer(method.reply, answer, this.#options.clock);
     } catch (error) {
       throw new RpcError(`${MAKING_CALL}codec.decoder: ${textOf(error)}`, { cause: error });
+    }
+  }
+
+  /** Such calls are rare, so each has a connection of its own. */
+  async #callInGrpc<Request, Reply>(
+    server: RpcServerEntry,
+    method: RpcMethod<Request, Reply>,
+    request: Request,
+    { signal }: CallOptions,
+  ): Promise<Reply> {
+    const { dialer, clock, network, predatesPeers } = this.#options;
+    if (method.grpc === undefined || network === undefined || predatesPeers?.(server)) {
+      throw new RpcError(unknownMethodText(method.name));
+    }
+    const client = await dialer
+      .dial({ ...server, kind: 'grpc' })
+      .then((stream) => network.http2Client(stream))
+      .catch((cause: unknown) => {
+        throw new RpcError(`${GETTING_CLIENT}${textOf(cause)}`, { cause });
+      });
+    const close = (): void => client.close();
+    const timer = clock.setTimeout(close, this.#timeoutOf(method, request));
+    signal?.addEventListener('abort', close);
+    try {
+      signal?.throwIfAborted();
+      return (await callInGrpc(client, method.grpc, request as object)) as Reply;
+    } catch (cause) {
+      throw new RpcError(`${MAKING_CALL}${textOf(cause)}`, { cause });
+    } finally {
+      clock.clearTimeout(timer);
+      signal?.removeEventListener('abort', close);
+      close();
     }
   }
 

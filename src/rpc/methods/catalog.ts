@@ -19,9 +19,11 @@ import {
   RegisterRequest,
   ServiceSpecificRequest,
 } from '../../model/catalog.ts';
+import type { OfPeer } from '../../model/peer-name.ts';
 import { list, str } from '../../wire/msgpack/schema.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING, rowsOf } from '../needs.ts';
+import { alsoOfPeers, importRights } from '../peer-reads.ts';
 import { mayDeregister, mayRegister } from '../permits/registration.ts';
 import {
   seesBehindGateway,
@@ -54,14 +56,14 @@ export const CATALOG_LIST_DATACENTERS: RpcMethod<DatacentersRequest, readonly st
   routing: { to: 'here' },
 };
 
-export const CATALOG_LIST_NODES: RpcMethod<DCSpecificRequest, IndexedNodes> = {
+export const CATALOG_LIST_NODES = alsoOfPeers<DCSpecificRequest, IndexedNodes>({
   name: 'Catalog.ListNodes',
   request: DCSpecificRequest,
   reply: IndexedNodes,
   needs: { shown: rowsOf('Nodes', seesNode) },
-};
+});
 
-export const CATALOG_LIST_SERVICES: RpcMethod<DCSpecificRequest, IndexedServices> = {
+export const CATALOG_LIST_SERVICES = alsoOfPeers<DCSpecificRequest, IndexedServices>({
   name: 'Catalog.ListServices',
   request: DCSpecificRequest,
   reply: IndexedServices,
@@ -75,16 +77,16 @@ export const CATALOG_LIST_SERVICES: RpcMethod<DCSpecificRequest, IndexedServices
       return { ...reply, Services };
     },
   },
-};
+});
 
-export const CATALOG_SERVICE_LIST: RpcMethod<DCSpecificRequest, IndexedServiceList> = {
+export const CATALOG_SERVICE_LIST = alsoOfPeers<DCSpecificRequest, IndexedServiceList>({
   name: 'Catalog.ServiceList',
   request: DCSpecificRequest,
   reply: IndexedServiceList,
   needs: { shown: rowsOf('Services', (may, { Name }) => seesService(may, Name)) },
-};
+});
 
-export const CATALOG_SERVICE_NODES: RpcMethod<ServiceSpecificRequest, IndexedServiceNodes> = {
+export const CATALOG_SERVICE_NODES = alsoOfPeers<ServiceSpecificRequest, IndexedServiceNodes>({
   name: 'Catalog.ServiceNodes',
   request: ServiceSpecificRequest,
   reply: IndexedServiceNodes,
@@ -95,34 +97,39 @@ export const CATALOG_SERVICE_NODES: RpcMethod<ServiceSpecificRequest, IndexedSer
         (!Connect || seesService(may, ServiceName)) && seesOnNode(may, row),
     ),
   },
-};
+});
 
 /** The reply is empty if the service has no virtual address. */
-export const CATALOG_VIRTUAL_IP: RpcMethod<ServiceSpecificRequest, string> = {
+export const CATALOG_VIRTUAL_IP = alsoOfPeers<ServiceSpecificRequest, string>({
   name: 'Catalog.VirtualIPForService',
   request: ServiceSpecificRequest,
   reply: str,
-  needs: { rights: ({ ServiceName }) => [['service:read', ServiceName]] },
-};
+  needs: {
+    permits: ({ ServiceName, PeerName }: OfPeer<ServiceSpecificRequest>, may) =>
+      (PeerName ? importRights(may) : may).allows('service:read', ServiceName),
+  },
+});
 
-export const CATALOG_NODE_SERVICES: RpcMethod<NodeSpecificRequest, IndexedNodeServices> = {
+export const CATALOG_NODE_SERVICES = alsoOfPeers<NodeSpecificRequest, IndexedNodeServices>({
   name: 'Catalog.NodeServices',
   request: NodeSpecificRequest,
   reply: IndexedNodeServices,
   needs: {
     shown: (reply, may) => ({ ...reply, NodeServices: shownByIds(reply.NodeServices, may) }),
   },
-};
+});
 
-export const CATALOG_NODE_SERVICE_LIST: RpcMethod<NodeServiceListRequest, IndexedNodeServiceList> =
-  {
-    name: 'Catalog.NodeServiceList',
-    request: NodeServiceListRequest,
-    reply: IndexedNodeServiceList,
-    needs: {
-      shown: (reply, may) => ({ ...reply, NodeServices: shownList(reply.NodeServices, may) }),
-    },
-  };
+export const CATALOG_NODE_SERVICE_LIST = alsoOfPeers<
+  NodeServiceListRequest,
+  IndexedNodeServiceList
+>({
+  name: 'Catalog.NodeServiceList',
+  request: NodeServiceListRequest,
+  reply: IndexedNodeServiceList,
+  needs: {
+    shown: (reply, may) => ({ ...reply, NodeServices: shownList(reply.NodeServices, may) }),
+  },
+});
 
 export const CATALOG_GATEWAY_SERVICES: RpcMethod<ServiceSpecificRequest, IndexedGatewayServices> = {
   name: 'Catalog.GatewayServices',

@@ -1,6 +1,6 @@
 /** `ConfigEntry.*`: settings of services that are the same in all datacenters. */
 
-import { ConfigEntryRequest } from '../../model/config-entry.ts';
+import { ConfigEntryRequest, isShared } from '../../model/config-entry.ts';
 import {
   ConfigEntryDeleteResponse,
   ConfigEntryDryRunResponse,
@@ -16,13 +16,15 @@ import { bool } from '../../wire/msgpack/schema.ts';
 import type { RpcMethod } from '../method.ts';
 import { entryReadRights, entryWriteRights, mayReadEntry } from '../permits/config-entry.ts';
 
+const staysLocal = (request: ConfigEntryRequest): boolean => !isShared(request);
+
 /** Returns false only for a check-and-set that did not match. */
 export const CONFIG_ENTRY_APPLY: RpcMethod<ConfigEntryRequest, boolean> = {
   name: 'ConfigEntry.Apply',
   request: ConfigEntryRequest,
   reply: bool,
   needs: { rights: ({ Entry }) => entryWriteRights(Entry) },
-  routing: { to: 'primary', access: 'write' },
+  routing: { to: 'primary', access: 'write', staysLocal },
 };
 
 export const CONFIG_ENTRY_DELETE: RpcMethod<ConfigEntryRequest, ConfigEntryDeleteResponse> = {
@@ -30,7 +32,7 @@ export const CONFIG_ENTRY_DELETE: RpcMethod<ConfigEntryRequest, ConfigEntryDelet
   request: ConfigEntryRequest,
   reply: ConfigEntryDeleteResponse,
   needs: { rights: ({ Entry }) => entryWriteRights(Entry) },
-  routing: { to: 'primary', access: 'write' },
+  routing: { to: 'primary', access: 'write', staysLocal },
 };
 
 /** Whether `Apply` or `Delete` would take the request. Not part of Consul. */
@@ -41,7 +43,7 @@ export const CONFIG_ENTRY_DRY_RUN: RpcMethod<ConfigEntryRequest, ConfigEntryDryR
   needs: {
     rights: ({ Entry }) => [...entryWriteRights(Entry), ...entryReadRights(Entry.Kind, Entry.Name)],
   },
-  routing: { to: 'primary', access: 'read' },
+  routing: { to: 'primary', access: 'read', staysLocal },
 };
 
 export const CONFIG_ENTRY_GET: RpcMethod<ConfigEntryQuery, ConfigEntryResponse> = {

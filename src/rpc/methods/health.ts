@@ -7,32 +7,32 @@ import {
   IndexedHealthChecks,
   ServiceSpecificRequest,
 } from '../../model/catalog.ts';
-import type { RpcMethod } from '../method.ts';
 import { rowsOf } from '../needs.ts';
+import { alsoOfPeers } from '../peer-reads.ts';
 import { seesInstance, seesOnNode, seesService } from '../visible.ts';
 
-export const HEALTH_CHECKS_IN_STATE: RpcMethod<ChecksInStateRequest, IndexedHealthChecks> = {
+export const HEALTH_CHECKS_IN_STATE = alsoOfPeers<ChecksInStateRequest, IndexedHealthChecks>({
   name: 'Health.ChecksInState',
   request: ChecksInStateRequest,
   reply: IndexedHealthChecks,
   needs: { shown: rowsOf('HealthChecks', seesOnNode) },
-};
+});
 
-export const HEALTH_NODE_CHECKS: RpcMethod<NodeSpecificRequest, IndexedHealthChecks> = {
+export const HEALTH_NODE_CHECKS = alsoOfPeers<NodeSpecificRequest, IndexedHealthChecks>({
   name: 'Health.NodeChecks',
   request: NodeSpecificRequest,
   reply: IndexedHealthChecks,
   needs: { shown: rowsOf('HealthChecks', seesOnNode) },
-};
+});
 
-export const HEALTH_SERVICE_CHECKS: RpcMethod<ServiceSpecificRequest, IndexedHealthChecks> = {
+export const HEALTH_SERVICE_CHECKS = alsoOfPeers<ServiceSpecificRequest, IndexedHealthChecks>({
   name: 'Health.ServiceChecks',
   request: ServiceSpecificRequest,
   reply: IndexedHealthChecks,
   needs: { shown: rowsOf('HealthChecks', seesOnNode) },
-};
+});
 
-export const HEALTH_SERVICE_NODES: RpcMethod<ServiceSpecificRequest, IndexedCheckServiceNodes> = {
+export const HEALTH_SERVICE_NODES = alsoOfPeers<ServiceSpecificRequest, IndexedCheckServiceNodes>({
   name: 'Health.ServiceNodes',
   request: ServiceSpecificRequest,
   reply: IndexedCheckServiceNodes,
@@ -42,4 +42,4 @@ export const HEALTH_SERVICE_NODES: RpcMethod<ServiceSpecificRequest, IndexedChec
       return (!linked || seesService(may, ServiceName)) && seesInstance(may, row);
     }),
   },
-};
+});

@@ -26,6 +26,7 @@ import { IndexedServiceDump, IndexedServiceTopology } from '../../model/topology
 import { ManualAddressesRequest, ManualAddressesResponse } from '../../model/virtual-ip.ts';
 import type { RpcMethod } from '../method.ts';
 import { rowsOf, shownRows } from '../needs.ts';
+import { alsoOfPeers } from '../peer-reads.ts';
 import {
   seesBehindGateway,
   seesInstance,
@@ -36,21 +37,21 @@ import {
   shownTopology,
 } from '../visible.ts';
 
-export const INTERNAL_NODE_INFO: RpcMethod<NodeSpecificRequest, IndexedNodeDump> = {
+export const INTERNAL_NODE_INFO = alsoOfPeers<NodeSpecificRequest, IndexedNodeDump>({
   name: 'Internal.NodeInfo',
   request: NodeSpecificRequest,
   reply: IndexedNodeDump,
   needs: { shown: (reply, may) => shownDump(reply, may) },
-};
+});
 
-export const INTERNAL_NODE_DUMP: RpcMethod<DCSpecificRequest, IndexedNodeDump> = {
+export const INTERNAL_NODE_DUMP = alsoOfPeers<DCSpecificRequest, IndexedNodeDump>({
   name: 'Internal.NodeDump',
   request: DCSpecificRequest,
   reply: IndexedNodeDump,
   needs: { shown: (reply, may, { Filter }) => shownDump(reply, may, Filter) },
-};
+});
 
-export const INTERNAL_SERVICE_DUMP: RpcMethod<ServiceDumpRequest, IndexedNodesWithGateways> = {
+export const INTERNAL_SERVICE_DUMP = alsoOfPeers<ServiceDumpRequest, IndexedNodesWithGateways>({
   name: 'Internal.ServiceDump',
   request: ServiceDumpRequest,
   reply: IndexedNodesWithGateways,
@@ -61,7 +62,7 @@ export const INTERNAL_SERVICE_DUMP: RpcMethod<ServiceDumpRequest, IndexedNodesWi
       return { ...reply, Nodes: nodes, Gateways: links };
     },
   },
-};
+});
 
 export const INTERNAL_SERVICE_TOPOLOGY: RpcMethod<ServiceSpecificRequest, IndexedServiceTopology> =
   {
@@ -216,7 +217,6 @@ export const INTERNAL_SERVICE_GATEWAYS: RpcMethod<
   },
 };
 
-/** The list is always empty, so nothing is hidden from any token. */
 export const INTERNAL_EXPORTED_SERVICES_FOR_PEER: RpcMethod<
   PeerServicesRequest,
   IndexedServiceList
@@ -224,5 +224,7 @@ export const INTERNAL_EXPORTED_SERVICES_FOR_PEER: RpcMethod<
   name: 'Internal.ExportedServicesForPeer',
   request: PeerServicesRequest,
   reply: IndexedServiceList,
-  needs: { shown: (reply) => reply },
+  needs: {
+    shown: rowsOf('Services', (may, one) => may.allows('mesh:write') || seesServiceName(may, one)),
+  },
 };

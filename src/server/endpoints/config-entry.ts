@@ -1,4 +1,4 @@
-/** `ConfigEntry.*` on a server. Writes run in the primary datacenter only. */
+/** `ConfigEntry.*` on a server. Writes run in the primary datacenter, except those of exports. */
 
 import {
   CONFIG_ENTRY_KINDS,

@@ -25,6 +25,7 @@ import { keyringEndpoints } from './keyring.ts';
 import { kvsEndpoints } from './kvs.ts';
 import { meshServiceEndpoints } from './mesh-services.ts';
 import { operatorEndpoints } from './operator.ts';
+import { peeringEndpoints } from './peering.ts';
 import { preparedQueryEndpoints } from './prepared-query.ts';
 import { primaryJoinEndpoints } from './primary-join.ts';
 import { untilReadable } from './read.ts';
@@ -62,6 +63,7 @@ const GROUPS = [
   discoveryChainEndpoints,
   hostAccessEndpoints,
   trafficEndpoints,
+  peeringEndpoints,
 ] as const;
 
 /** The needs of all groups together: for the code that builds a server, not for endpoints. */

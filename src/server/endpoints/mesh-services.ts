@@ -8,6 +8,8 @@ import {
   intentionUpstreams,
   peeredUpstreams,
 } from '../../state/store/index.ts';
+import { exportedNames, meshExports } from '../../state/store/read/exports.ts';
+import { peerings } from '../../state/store/read/peering.ts';
 import { requireConnect } from './connect-ca.ts';
 import type { Needs, ReadDeps } from './deps.ts';
 import { answerRead } from './read.ts';
@@ -42,20 +44,27 @@ export function meshServiceEndpoints(deps: MeshServiceDeps): readonly ServedMeth
       });
     }),
 
-    // No services are exported to other clusters, because peering is not supported.
     serve(method.INTERNAL_EXPORTED_PEERED_SERVICES, async (request, origin) =>
-      answerRead(deps, request, origin, (reader) => ({
-        index: reader.indexRow('peering') ?? 0,
-        result: { Services: {} },
-      })),
+      answerRead(deps, request, origin, (reader) => {
+        const { index, result } = meshExports(reader);
+        const named = Array.from(result, ([peer, names]) => [peer, asServices(names)] as const);
+        return { index, result: { Services: Object.fromEntries(named) } };
+      }),
     ),
 
-    serve(method.INTERNAL_EXPORTED_SERVICES_FOR_PEER, async (request, origin) => {
-      if (request.PeerName === '') throw new RpcError('must provide PeerName');
-      return answerRead(deps, request, origin, (reader) => ({
-        index: reader.indexRow('peering') ?? 0,
-        result: { Services: [] },
-      }));
+    serve(method.INTERNAL_EXPORTED_SERVICES_FOR_PEER, async ({ PeerName, ...options }, origin) => {
+      if (PeerName === '') throw new RpcError('must provide PeerName');
+      return answerRead(deps, options, origin, (reader) => {
+        const all = peerings(reader);
+        const exists = all.result.some(({ Name }) => Name === PeerName);
+        const { index, result } = exportedNames(reader, PeerName);
+        const Services = asServices(exists ? result : []);
+        return { index: Math.max(index, all.index), result: { Services } };
+      });
     }),
   ];
+}
+
+function asServices(names: readonly string[]) {
+  return names.map((Name) => ({ Name }));
 }

@@ -3,7 +3,7 @@
 import { textOf } from '../../base/errors/text.ts';
 import type { QuerySource } from '../../model/blocks.ts';
 import type { CheckServiceNode } from '../../model/catalog.ts';
-import { failoverDatacenters, withoutTargets } from '../../model/prepared-query/failover.ts';
+import { failoverTargets, withoutTargets } from '../../model/prepared-query/failover.ts';
 import {
   type PreparedQuery,
   PreparedQueryExecuteRemoteRequest,
@@ -12,8 +12,10 @@ import {
 } from '../../model/prepared-query.ts';
 import type { RpcOrigin } from '../../rpc/method.ts';
 import { PREPARED_QUERY_EXECUTE_REMOTE } from '../../rpc/methods/prepared-query.ts';
+import { importRights } from '../../rpc/peer-reads.ts';
 import { seesInstance } from '../../rpc/visible.ts';
 import { listNodes } from '../../state/store/index.ts';
+import { catalogReader } from '../../state/store/peer-catalog.ts';
 import { queryInstances } from '../../state/store/read/query-instances.ts';
 import { inTurns } from '../../world/turns.ts';
 import type { Needs, ReadDeps } from './deps.ts';
@@ -51,10 +53,10 @@ async function visibleInstances(
   query: PreparedQuery,
   { Connect, Token }: Options,
 ): Promise<readonly CheckServiceNode[]> {
-  // Local instances of the same name are not those of the peer.
-  if (query.Service.Peer !== '') return [];
-  const found = queryInstances(store.view(), query.Service, Connect);
-  const may = acls === null ? null : await acls.resolve(query.Token || Token);
+  const { Peer } = query.Service;
+  const found = queryInstances(catalogReader(store.view(), Peer), query.Service, Connect);
+  const own = acls === null ? null : await acls.resolve(query.Token || Token);
+  const may = own !== null && Peer !== '' ? importRights(own) : own;
   const visible = may === null ? found : found.filter((one) => seesInstance(may, one));
   return inTurns(visible.collect(), clock);
 }
@@ -66,11 +68,12 @@ export async function executeWithFailover(
   request: PreparedQueryExecuteRequest,
   origin: RpcOrigin,
 ): Promise<PreparedQueryExecuteResponse> {
-  const view = deps.store.view();
+  const view = catalogReader(deps.store.view(), query.Service.Peer);
   const found = shuffled(deps, await visibleInstances(deps, query, request));
   const source = sortSource(deps, query, request);
   const near = await inTurns(sortNear(view, source, deps.datacenter, found, nodeOf), deps.clock);
-  const own = source.Datacenter === deps.datacenter ? ownFirst(near, source.Node) : near;
+  const isHere = source.Datacenter === deps.datacenter && query.Service.Peer === '';
+  const own = isHere ? ownFirst(near, source.Node) : near;
   const here = answered(deps, query, limited(own, request.Limit));
   return own.length > 0 ? here : failedOver(deps, query, request, here, origin);
 }
@@ -85,7 +88,8 @@ function answered(
     // In Go an empty list of checks is nil.
     Nodes: nodes.map((one) => (one.Checks?.length === 0 ? { ...one, Checks: null } : one)),
     DNS: query.DNS,
-    Datacenter: deps.datacenter,
+    Datacenter: query.Service.Peer === '' ? deps.datacenter : '',
+    PeerName: query.Service.Peer,
     Failovers: 0,
     ...queryMeta(deps, 0),
   };
@@ -143,7 +147,7 @@ function ownFirst(near: readonly CheckServiceNode[], node: string): readonly Che
   return order;
 }
 
-/** Queries one datacenter after the other until one has instances. */
+/** Queries one datacenter or peer after the other until one has instances. */
 async function failedOver(
   deps: ExecuteDeps,
   query: PreparedQuery,
@@ -158,13 +162,19 @@ async function failedOver(
   let reply = here;
   let failovers = 0;
   const Failover = withoutTargets(query.Service.Failover);
-  for (const datacenter of failoverDatacenters(Failover, others)) {
+  for (const { Peer, Datacenter: datacenter } of failoverTargets(query.Service.Failover, others)) {
     failovers += 1;
+    const Service = { ...query.Service, Failover, Peer };
+    if (Peer !== '') {
+      reply = await executeHere(deps, { ...query, Service }, request);
+      if ((reply.Nodes ?? []).length > 0) break;
+      continue;
+    }
     const remote = PreparedQueryExecuteRemoteRequest.of({
       ...request,
       Datacenter: datacenter,
       // Older servers refuse `Targets`.
-      Query: { ...query, Service: { ...query.Service, Failover } },
+      Query: { ...query, Service },
     });
     try {
       reply = await deps.rpc.call(PREPARED_QUERY_EXECUTE_REMOTE, remote, origin.signal);

@@ -4,6 +4,7 @@
 
 import { NS_PER_MS } from '../../base/time.ts';
 import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
+import type { OfPeer } from '../../model/peer-name.ts';
 import { type KeptRead, keptAnswers } from '../../rpc/kept-answers.ts';
 import { RpcError, type RpcOrigin } from '../../rpc/method.ts';
 import {
@@ -13,6 +14,7 @@ import {
   query,
   type StoreQuery,
 } from '../../state/store/blocking-query.ts';
+import { catalogReader } from '../../state/store/peer-catalog.ts';
 import { after } from '../../world/maybe-promise.ts';
 import { pause } from '../../world/pause.ts';
 import { atOnceOrInTurns, type Steps } from '../../world/turns.ts';
@@ -49,17 +51,30 @@ export function questionOf(...parts: readonly unknown[]): string {
  */
 export function answerRead<T extends object>(
   deps: ReadDeps,
-  options: QueryOptions,
+  options: OfPeer<QueryOptions>,
   origin: RpcOrigin,
   read: Read<T>,
   keeping?: Keeping<T>,
 ): (T & QueryMeta) | Promise<T & QueryMeta> {
+  if (options.PeerName) return answerImports(deps, options, origin, read, keeping);
   const unready = untilReadable(deps, options);
   if (unready !== null || options.MinQueryIndex > 0) {
     return answerLater(unready, deps, options, origin, read, keeping);
   }
   const { index, result } = currentAnswer(deps, origin, read, keeping);
   return after(result, (found) => withMeta(deps, found, index));
+}
+
+/** The same read of a store that has nothing but the imports of the peer. */
+function answerImports<T extends object>(
+  deps: ReadDeps,
+  { PeerName = '', ...options }: OfPeer<QueryOptions>,
+  origin: RpcOrigin,
+  read: Read<T>,
+  keeping: Keeping<T> | undefined,
+): (T & QueryMeta) | Promise<T & QueryMeta> {
+  const kept = keeping && { ...keeping, question: questionOf('peer', PeerName, keeping.question) };
+  return answerRead(deps, options, origin, (reader) => read(catalogReader(reader, PeerName)), kept);
 }
 
 async function answerLater<T extends object>(

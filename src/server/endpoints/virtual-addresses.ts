@@ -19,6 +19,7 @@ import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import { CATALOG_VIRTUAL_IP } from '../../rpc/methods/catalog.ts';
 import { INTERNAL_ASSIGN_MANUAL_SERVICE_VIPS } from '../../rpc/methods/internal.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { catalogReader } from '../../state/store/peer-catalog.ts';
 import {
   entryWithAddress,
   instancesWithAddress,
@@ -37,14 +38,15 @@ export function virtualAddressEndpoints(deps: AddressDeps): readonly ServedMetho
   return [
     serve(CATALOG_VIRTUAL_IP, async (request, origin) => {
       await readable(deps, request);
-      if (isOwed(deps, request.ServiceName)) {
+      const { ServiceName, PeerName = '' } = request;
+      if (isOwed(deps, ServiceName, PeerName)) {
         if (!deps.consensus.view().leading) {
           const ofLeader = { ...request, AllowStale: false };
           return deps.rpc.call(CATALOG_VIRTUAL_IP, ofLeader, origin.signal, origin.hops);
         }
-        await assignNow(deps, request.ServiceName);
+        await assignNow(deps, ServiceName, PeerName);
       }
-      const row = virtualRow(deps.store.view(), request.ServiceName);
+      const row = virtualRow(deps.store.view(), ServiceName, PeerName);
       return row === undefined ? '' : virtualAddress(row.IP);
     }),
 
@@ -64,9 +66,9 @@ export function virtualAddressEndpoints(deps: AddressDeps): readonly ServedMetho
 }
 
 /** Whether a service of the mesh has no address yet, and all servers can assign one. */
-function isOwed(deps: AddressDeps, service: string): boolean {
-  const view = deps.store.view();
-  if (!deps.connect.enabled || virtualRow(view, service) !== undefined) return false;
+function isOwed(deps: AddressDeps, service: string, peer = ''): boolean {
+  if (!deps.connect.enabled || virtualRow(deps.store.view(), service, peer)) return false;
+  const view = catalogReader(deps.store.view(), peer);
   const isInMesh =
     entryWithAddress(view, service) !== undefined || instancesWithAddress(view, service).length > 0;
   return isInMesh && olderServersViolation(deps.lanMembers?.() ?? [], ASSIGNED_ADDRESSES) === null;
@@ -76,8 +78,9 @@ function isOwed(deps: AddressDeps, service: string): boolean {
  * Addresses are assigned only by writes. So the rows of the service are written again as they are,
  * by check-and-set: one that has changed meanwhile got its address with that change.
  */
-async function assignNow(deps: AddressDeps, service: string): Promise<void> {
+async function assignNow(deps: AddressDeps, service: string, peer = ''): Promise<void> {
   const { store, raftApply, datacenter: Datacenter } = deps;
+  const catalog = () => catalogReader(store.view(), peer);
   for (const Key of [VIRTUAL_ADDRESSES, VIRTUAL_ADDRESSES_OF_GATEWAYS]) {
     if (isAssigning(store.view(), Key)) continue;
     const Entry = SystemMetadataEntry.of({ Key, Value: 'true' });
@@ -85,14 +88,14 @@ async function assignNow(deps: AddressDeps, service: string): Promise<void> {
     await raftApply(COMMAND_TYPES.SystemMetadata, SystemMetadataRequest, request);
   }
   // A proxy needs the address on one instance of its upstream only.
-  const instances = instancesWithAddress(store.view(), service).slice(0, TXN_OPS_MAX);
+  const instances = instancesWithAddress(catalog(), service).slice(0, TXN_OPS_MAX);
   const Ops = instances.map(({ node, service: Service }) =>
     TxnOp.of({ Service: { Verb: 'cas', Node: node, Service } }),
   );
   if (Ops.length > 0) {
     await raftApply(COMMAND_TYPES.Txn, TxnRequest, TxnRequest.of({ Datacenter, Ops }));
   }
-  const Entry = entryWithAddress(store.view(), service);
+  const Entry = entryWithAddress(catalog(), service);
   if (Entry === undefined || virtualRow(store.view(), service) !== undefined) return;
   const request = { Kind: Entry.Kind, Datacenter, Op: 'upsert-cas', Token: '', Entry };
   await raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, request);

@@ -6,6 +6,7 @@
 import { toError } from '../../base/errors/text.ts';
 import { type CheckServiceNode, Node } from '../../model/catalog.ts';
 import { serviceInstances } from '../../state/store/index.ts';
+import { catalogReader } from '../../state/store/peer-catalog.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import { SEPARATOR } from '../../state/store/table.ts';
 import { WatchingReader } from '../../state/store/view.ts';
@@ -23,6 +24,8 @@ export interface FeedDeps {
 export interface HealthSubject {
   readonly service: string;
   readonly connect: boolean;
+  /** Set for an imported service. */
+  readonly peer?: string;
 }
 
 /** The changes of one commit, or of a few that were read together. */
@@ -107,7 +110,8 @@ export class HealthFeed {
     this.#stale = false;
     const watches = new WatchSet();
     const view = store.view();
-    const { index, result } = serviceInstances(new WatchingReader(view, watches), this.#subject);
+    const reader = catalogReader(new WatchingReader(view, watches), this.#subject.peer ?? '');
+    const { index, result } = serviceInstances(reader, this.#subject);
     this.#unwatch = store.watch(watches, (reason) => this.#touched(reason));
     const { instances, updates } = await inTurns(this.#compared(result), clock);
     if (this.#closed) return;
@@ -176,5 +180,9 @@ function isSame(one: CheckServiceNode, other: CheckServiceNode): boolean {
 
 /** What Consul sends about a removed instance: of its node only the name. */
 function remainsOf({ Node: node, Service }: CheckServiceNode): CheckServiceNode {
-  return { Node: Node.of({ Node: node?.Node ?? '' }), Service, Checks: null };
+  return {
+    Node: Node.of({ Node: node?.Node ?? '', PeerName: node?.PeerName ?? '' }),
+    Service,
+    Checks: null,
+  };
 }

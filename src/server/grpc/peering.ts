@@ -1,86 +1,86 @@
-/**
- * `PeeringService` of a datacenter without peers. Client agents since Consul 1.13 request the roots
- * of peers for each proxy, and do not configure a mesh gateway until they get a response.
- */
+/** The gRPC services of cluster peering. Each call is passed to its RPC method. */
 
-import { parseGoDurationMs } from '../../base/go/duration.ts';
-import { queryTimeMs } from '../../state/store/blocking-query.ts';
+import { textOf } from '../../base/errors/text.ts';
+import { QueryMeta, type QueryOptions } from '../../model/blocks.ts';
+import { PEER_UNREACHED, TOKEN_SPENT } from '../../model/peering.ts';
+import { metaHeaders, optionsIn } from '../../rpc/client/grpc-form.ts';
+import type { GrpcForm, RpcCaller, RpcMethod } from '../../rpc/method.ts';
+import * as method from '../../rpc/methods/peering.ts';
 import { framed } from '../../wire/grpc/frames.ts';
-import type { GrpcCall, GrpcHandler } from '../../wire/grpc/services.ts';
-import { GrpcError } from '../../wire/grpc/status.ts';
-import { encodeProtobuf } from '../../wire/protobuf-writer.ts';
-import type { ConsensusFacts, Needs } from '../endpoints/deps.ts';
+import type { GrpcHandler, GrpcServices } from '../../wire/grpc/services.ts';
+import { type GrpcCode, GrpcError } from '../../wire/grpc/status.ts';
 
-/** The index of a list that has always been empty. */
-const INDEX = 1;
-/** Consul's error text, which clients show to the user. */
-const DISABLED = 'peering must be enabled to use this endpoint';
+/** No request has more, and any client can send one. */
+const FIELDS_MAX = 1_024;
 
-const EMPTY = framed();
-const EMPTY_AT_INDEX = framed(encodeProtobuf((writer) => writer.integer(1, INDEX), null));
+/** Consul's agents and dialers decide by the code. */
+const CODES: readonly (readonly [text: string, GrpcCode])[] = [
+  [TOKEN_SPENT, 'PermissionDenied'],
+  [method.WRONG_ESTABLISHMENT_SECRET, 'PermissionDenied'],
+  [PEER_UNREACHED, 'Unavailable'],
+];
 
-export interface PeeringDeps extends Needs<'clock' | 'random' | 'queryTimes'> {
-  readonly consensus: Pick<ConsensusFacts, 'view'>;
-}
-
-export function peeringService(deps: PeeringDeps): Readonly<Record<string, GrpcHandler>> {
-  const refused: GrpcHandler = () => Promise.reject(new GrpcError('FailedPrecondition', DISABLED));
-  const answered = (message: Uint8Array): GrpcHandler => unchanging(deps, message);
+export function peeringServices(rpc: RpcCaller): GrpcServices {
   return {
-    TrustBundleListByService: answered(EMPTY_AT_INDEX),
-    TrustBundleRead: answered(EMPTY_AT_INDEX),
-    PeeringList: answered(EMPTY),
-    PeeringRead: answered(EMPTY),
-    GenerateToken: refused,
-    Establish: refused,
-    PeeringDelete: refused,
-    PeeringWrite: refused,
+    [method.PEERING_SERVICE]: Object.fromEntries([
+      passed(rpc, method.PEERING_TOKEN),
+      passed(rpc, method.PEERING_ESTABLISH),
+      passed(rpc, method.PEERING_DELETE),
+      passed(rpc, method.PEERING_READ),
+      passed(rpc, method.PEERING_LIST),
+      passed(rpc, method.PEERING_TRUST_BUNDLE),
+      passed(rpc, method.PEERING_TRUST_BUNDLES),
+    ]),
+    'hashicorp.consul.internal.configentry.ConfigEntryService': {
+      GetResolvedExportedServices: whileEmpty(rpc, method.PEERING_EXPORTS, 'exported'),
+      GetImportedServices: whileEmpty(rpc, method.PEERING_IMPORTS, 'imported'),
+    },
+    ...exchangeService(rpc),
   };
 }
 
-/** `ConfigEntryService`: without peers, no service is exported or imported. */
-export function configEntryService(deps: PeeringDeps): Readonly<Record<string, GrpcHandler>> {
-  const none = unchanging(deps, EMPTY);
-  return { GetResolvedExportedServices: none, GetImportedServices: none };
+/** Peers call it, and followers of Consul forward it to the server port. */
+export function exchangeService(rpc: RpcCaller): GrpcServices {
+  const handlers = Object.fromEntries([passed(rpc, method.PEERING_EXCHANGE_SECRET)]);
+  return { [method.PEER_STREAM_SERVICE]: handlers };
 }
 
-function unchanging(deps: PeeringDeps, message: Uint8Array): GrpcHandler {
+/** The messages of these lists are not in the open source of Consul; an empty one has no bytes. */
+function whileEmpty<Reply extends QueryMeta & { readonly Services: readonly unknown[] }>(
+  rpc: RpcCaller,
+  list: RpcMethod<QueryOptions, Reply>,
+  way: 'exported' | 'imported',
+): GrpcHandler {
   return async (call) => {
-    await newsIsOver(deps, call);
-    call.begin(readHeaders(deps));
-    call.send(message);
+    const reply = await rpc.call(list, optionsIn(call.headers), call.signal);
+    if (reply.Services.length > 0) {
+      throw new GrpcError('Unimplemented', `ask an agent of mobius for /v1/${way}-services`);
+    }
+    call.begin(metaHeaders(reply));
+    call.send(framed());
     call.end('OK');
   };
 }
 
-/**
- * Blocks a query that already has the current index: the list never changes, so the query waits for
- * its full time or until the caller cancels it.
- */
-function newsIsOver(deps: PeeringDeps, { headers, signal }: GrpcCall): Promise<void> {
-  const { clock } = deps;
-  if (Number(headers['min-query-index'] ?? 0) < INDEX) return Promise.resolve();
-  const desiredMs = parseGoDurationMs(headers['max-query-time'] ?? '') ?? 0;
-  return new Promise((resolve) => {
-    const timer = clock.setTimeout(() => resolve(), queryTimeMs(desiredMs, deps));
-    const left = (): void => {
-      clock.clearTimeout(timer);
-      resolve();
-    };
-    signal.addEventListener('abort', left, { once: true });
-  });
-}
-
-/** Headers that Consul sends with the result of a read. */
-function readHeaders({ consensus }: PeeringDeps): Readonly<Record<string, string>> {
-  const { leading, leaderAddress } = consensus.view();
-  return {
-    index: String(INDEX),
-    lastcontact: '0s',
-    knownleader: String(leading || leaderAddress !== null),
-    consistencylevel: '',
-    notmodified: 'false',
-    backend: 'blocking-query',
-    resultsfilteredbyacls: 'false',
+function passed<Request, Reply>(
+  rpc: RpcCaller,
+  described: RpcMethod<Request, Reply>,
+): readonly [string, GrpcHandler] {
+  const form = described.grpc as GrpcForm;
+  const handler: GrpcHandler = async (call) => {
+    const given = { ...optionsIn(call.headers), ...form.request.decode(call.request, FIELDS_MAX) };
+    const known = Object.entries(described.request.zero() as object);
+    const fields = known.map(([name, zero]) => [name, given[name as keyof typeof given] ?? zero]);
+    const reply = await rpc
+      .call(described, Object.fromEntries(fields) as Request, call.signal)
+      .catch((cause: unknown) => {
+        const text = textOf(cause);
+        const [known = text, code = 'Unknown'] = CODES.find(([one]) => text.includes(one)) ?? [];
+        throw new GrpcError(code, text.slice(text.indexOf(known)), { cause });
+      });
+    call.begin(metaHeaders(QueryMeta.of(reply as Partial<QueryMeta>)));
+    call.send(framed(form.reply.encode(reply as object)));
+    call.end('OK');
   };
+  return [form.path.replace(/.*\//, ''), handler];
 }

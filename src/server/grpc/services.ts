@@ -12,12 +12,12 @@ import {
 import type { Network } from '../../world/world.ts';
 import { aclService } from './acl.ts';
 import { operatorService } from './operator.ts';
-import { configEntryService, type PeeringDeps, peeringService } from './peering.ts';
+import { peeringServices } from './peering.ts';
 import type { RemoteCalls } from './remote-calls.ts';
 import { type SubscriptionDeps, Subscriptions } from './subscribe.ts';
 import { askedDatacenter, decodedRequest, subscribeRequest } from './subscribe-request.ts';
 
-export interface GrpcDeps extends SubscriptionDeps, PeeringDeps {
+export interface GrpcDeps extends SubscriptionDeps {
   readonly datacenter: string;
   readonly rpc: RpcCaller;
   /** Forwards calls to other datacenters. */
@@ -60,8 +60,7 @@ function grpcServices(deps: GrpcDeps): GrpcServices {
   return {
     ...aclService(deps),
     'subscribe.StateChangeSubscription': { Subscribe: subscribe },
-    'hashicorp.consul.internal.peering.PeeringService': peeringService(deps),
-    'hashicorp.consul.internal.configentry.ConfigEntryService': configEntryService(deps),
+    ...peeringServices(deps.rpc),
     'hashicorp.consul.internal.operator.OperatorService': operatorService(deps),
   };
 }

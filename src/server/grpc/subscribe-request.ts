@@ -59,12 +59,8 @@ export function subscribeRequest(message: Message): SubscribeRequest {
   if (!known) {
     throw new GrpcError('InvalidArgument', `cannot construct subject for topic ${name}`);
   }
-  if (peer !== '') {
-    // A local service may have the same name, but it is a different service.
-    throw new GrpcError('FailedPrecondition', 'services of peers are not known here');
-  }
   return {
-    subject: { service, connect: topic === SERVICE_HEALTH_CONNECT },
+    subject: { service, connect: topic === SERVICE_HEALTH_CONNECT, ...(peer !== '' && { peer }) },
     token: textOf(message, 3),
     index: numberOf(message, 4),
   };

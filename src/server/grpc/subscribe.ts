@@ -5,6 +5,7 @@
 
 import type { Authorizer } from '../../acl/authorizer.ts';
 import type { Guard } from '../../rpc/guard.ts';
+import { importRights } from '../../rpc/peer-reads.ts';
 import { maxIndex } from '../../state/store/index-rows.ts';
 import { nameKey } from '../../state/store/table.ts';
 import { aclPoliciesTable, aclRolesTable, aclTokensTable } from '../../state/store/tables.ts';
@@ -67,7 +68,7 @@ export class Subscriptions {
     call.signal.addEventListener('abort', left, { once: true });
     await shared.feed.current();
     if (call.signal.aborted) return;
-    const subscriber = new Subscriber(call, may);
+    const subscriber = new Subscriber(call, may && subject.peer ? importRights(may) : may);
     if (shared.feed.closed) {
       // The store was replaced meanwhile.
       call.begin();
@@ -162,6 +163,6 @@ function resetAll({ subscribers }: TokenUse): void {
   for (const subscriber of [...subscribers]) subscriber.reset();
 }
 
-function keyOf({ service, connect }: HealthSubject): string {
-  return `${connect ? 'connect' : 'health'} ${nameKey(service)}`;
+function keyOf({ service, connect, peer = '' }: HealthSubject): string {
+  return JSON.stringify([connect, nameKey(peer), nameKey(service)]);
 }

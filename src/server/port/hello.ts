@@ -1,13 +1,15 @@
 /** Reads the ClientHello of a connection before its handshake, whose options depend on it. */
 
-import { ClientHelloReader } from '../../federation/gateway/client-hello.ts';
+import { type ClientHello, ClientHelloReader } from '../../federation/gateway/client-hello.ts';
 import type { ByteStream } from '../../world/world.ts';
 
+const NO_HELLO: ClientHello = { serverName: null, alpn: [] };
+
 /**
- * The ALPN protocols that the client offers. The stream stays paused, with all its bytes unread.
- * `left` is called if the client closes first; the promise is then never settled.
+ * The server name and the protocols that the client asks for. The stream stays paused, with all its
+ * bytes unread. `left` is called if the client closes first; the promise is then never settled.
  */
-export function offeredProtocols(stream: ByteStream, left: () => void): Promise<readonly string[]> {
+export function helloOf(stream: ByteStream, left: () => void): Promise<ClientHello> {
   const reader = new ClientHelloReader();
   return new Promise((resolve) => {
     const data = (chunk: Uint8Array): void => {
@@ -15,7 +17,7 @@ export function offeredProtocols(stream: ByteStream, left: () => void): Promise<
       if (outcome.state === 'incomplete') return;
       stream.pause();
       stream.unshift(reader.bytes);
-      resolve(outcome.state === 'complete' ? outcome.hello.alpn : []);
+      resolve(outcome.state === 'complete' ? outcome.hello : NO_HELLO);
     };
     stream.listen({ data, end: left, closed: left });
   });

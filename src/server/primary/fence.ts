@@ -9,6 +9,7 @@ import { departureIn } from '../../federation/charter/change.ts';
 import { storedCharter } from '../../federation/charter/charter.ts';
 import type { Role } from '../../federation/charter/role.ts';
 import type { ACLToken } from '../../model/acl.ts';
+import { type ConfigEntryRequest, isShared } from '../../model/config-entry.ts';
 import { type RpcCaller, RpcError, type RpcOrigin, type ServedMethod } from '../../rpc/method.ts';
 import { COMMAND_TYPES, type CommandType } from '../../state/fsm/command-types.ts';
 import { whenRecorded } from '../../state/fsm/primary-join.ts';
@@ -31,7 +32,6 @@ const GLOBAL_COMMANDS: ReadonlySet<CommandType> = new Set([
   COMMAND_TYPES.ACLPolicyDelete,
   COMMAND_TYPES.ACLRoleSet,
   COMMAND_TYPES.ACLRoleDelete,
-  COMMAND_TYPES.ConfigEntry,
   COMMAND_TYPES.Intention,
 ]);
 
@@ -111,6 +111,7 @@ async function whenOpen(deps: FenceDeps, signal: AbortSignal): Promise<void> {
 }
 
 function mayBeLocal(method: string, request: unknown): boolean {
+  if (method.startsWith('ConfigEntry.')) return !isShared(request as ConfigEntryRequest);
   const { ACLToken: token } = request as { readonly ACLToken?: ACLToken };
   return method === 'ACL.Login' || method === 'ACL.Logout' || token?.Local === true;
 }
@@ -120,6 +121,7 @@ function isGlobal(store: StoreSource, type: CommandType, request: unknown): bool
     readonly Tokens?: readonly ACLToken[] | null;
     readonly TokenIDs?: readonly string[] | null;
   };
+  if (type === COMMAND_TYPES.ConfigEntry) return isShared(request as ConfigEntryRequest);
   if (type === COMMAND_TYPES.ACLTokenSet) return (Tokens ?? []).some(({ Local }) => !Local);
   if (type !== COMMAND_TYPES.ACLTokenDelete) return GLOBAL_COMMANDS.has(type);
   return (TokenIDs ?? []).some((id) => tokenByAccessor(store.view(), id).result?.Local === false);

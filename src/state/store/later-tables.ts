@@ -1,6 +1,6 @@
 /**
  * Tables of features that Consul has had since 1.11: virtual addresses, peerings, resources. mobius
- * offers only the first. It keeps the other rows because any server may be the one whose snapshot
+ * has no resources. It keeps those rows because any server may be the one whose snapshot
  * the other servers of the cluster install.
  */
 

@@ -50,6 +50,15 @@ const FEDERATION: readonly MetricEntry[] = [
   ['federation.packet_links.packets_failed', 'counter', '', 'Packets that could not be sent'],
   ['leader.replication.<kind>.status', 'gauge', '', "Consul's name of federation.copy.current"],
   ['leader.replication.<kind>.index', 'gauge', '', "Consul's name of federation.copy.index"],
+  [
+    'peering.healthy',
+    'gauge',
+    'peer_name peer_id',
+    '1 if the stream is open and leaves nothing out; on the leader',
+  ],
+  ['peering.exported_services', 'gauge', 'peer_name peer_id', 'Services that the peer gets'],
+  ['peering.imported_services', 'gauge', 'peer_name peer_id', 'Services that the peer offers'],
+  ['state.peerings', 'gauge', 'datacenter', 'Cluster peerings that neither side has deleted'],
   ['rpc.cross-dc', 'counter', 'datacenter', 'Calls sent to another datacenter'],
 ];
 

@@ -78,6 +78,9 @@ class Client implements Http2Client {
       trailers = textsOf(received);
     });
     call.on('data', (chunk: Buffer) => listener.data(plainBytes(chunk)));
+    call.on('drain', () => listener.drain?.());
+    // A response can end before a streamed request, which would then keep the call open.
+    if (body === 'streamed') call.once('end', () => call.close());
     call.once('error', (error) => {
       failure = error;
     });
@@ -85,7 +88,8 @@ class Client implements Http2Client {
     // Node has ended a GET already.
     if (body !== 'streamed' && call.writable) call.end(body);
     return {
-      write: (chunk) => void (call.writable && call.write(chunk)),
+      write: (chunk) => call.writable && call.write(chunk),
+      end: () => void (call.writable && call.end()),
       pause: () => void call.pause(),
       resume: () => void call.resume(),
       cancel: () => call.close(CANCEL),

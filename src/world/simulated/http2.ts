@@ -30,6 +30,7 @@ export function http2Client(clock: Clock, stream: ByteStream): Http2Client {
         end: (received) => {
           trailers = received;
         },
+        drain: () => listener.drain?.(),
         closed: (error) => listener.ended(trailers, error),
       });
       if (body !== 'streamed') {
@@ -37,7 +38,8 @@ export function http2Client(clock: Clock, stream: ByteStream): Http2Client {
         channel.send({ kind: 'end', headers: {} });
       }
       return {
-        write: (bytes) => void channel.send({ kind: 'data', bytes }),
+        write: (bytes) => channel.send({ kind: 'data', bytes }),
+        end: () => void channel.send({ kind: 'end', headers: {} }),
         pause: () => channel.pause(),
         resume: () => channel.resume(),
         cancel: () => channel.reset('CANCEL'),

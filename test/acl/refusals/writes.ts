@@ -159,6 +159,9 @@ const MESH: readonly Write[] = [
 ];
 
 const OPERATOR: readonly Write[] = [
+  ['POST /v1/peering/token', { PeerName: 'other' }],
+  ['POST /v1/peering/establish', { PeerName: 'other', PeeringToken: 'x' }],
+  ['DELETE /v1/peering/other'],
   ['POST /v1/operator/raft/transfer-leader'],
   [`DELETE /v1/operator/raft/peer?id=${SOME_ID}`],
   ['DELETE /v1/operator/raft/peer?address=10.0.0.2:8300'],
@@ -283,7 +286,5 @@ export const OPEN: Readonly<Record<string, string>> = {
   'POST /v1/agent/connect/authorize': 'a read',
   'POST /v1/discovery-chain/': 'a read',
   'POST /debug/pprof/': 'a read',
-  'POST /v1/peering/token': 'there is no peering',
-  'POST /v1/peering/establish': 'there is no peering',
-  'DELETE /v1/peering/': 'there is no peering',
+  'Peering.ExchangeSecret': 'the secret of the token is the proof',
 };

@@ -15,7 +15,16 @@ const SETTINGS = `
 /** The certificate of a new connection, which must lead to the active root alone. */
 async function served(simulation: Simulation, { world, ask }: MeshAgent, host = '10.0.0.1') {
   const handshakes = vi.spyOn(world.network, 'tlsServer');
-  await simulation.settle(world.network.connectTcp({ host, port: 8503, timeoutMs: 1_000 }));
+  const plain = await simulation.settle(
+    world.network.connectTcp({ host, port: 8503, timeoutMs: 1_000 }),
+  );
+  const hello = {
+    caPem: [],
+    verify: 'none',
+    minVersion: 'TLSv1.2',
+    handshakeTimeoutMs: 1_000,
+  } as const;
+  world.network.tlsClient(plain, hello).catch(() => {});
   await simulation.run(100);
   const certPem = handshakes.mock.lastCall?.[1].identity.certPem ?? '';
   handshakes.mockRestore();

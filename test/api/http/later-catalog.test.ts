@@ -129,7 +129,6 @@ describe('the targets of a prepared query', () => {
   });
 
   it.each([
-    [{ Targets: [{ Peer: 'other' }] }, 'no cluster peering'],
     [{ Targets: [{ Datacenter: 'dc2' }], NearestN: 1 }, 'cannot be populated with NearestN'],
   ])('are refused as %j', async (failover, text) => {
     expect(await refusal('POST /v1/query', query(failover))).toContain(text);

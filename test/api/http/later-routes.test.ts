@@ -61,11 +61,7 @@ it('counts what is in the catalog', async () => {
 });
 
 it.each([
-  ['GET', 'peerings', 200, []],
-  ['GET', 'peering/x', 404, 'Peering not found for "x"'],
-  ['DELETE', 'peering/x', 200, ''],
   ['PUT', 'peering/x', 405, 'method PUT not allowed'],
-  ['POST', 'peering/token', 500, expect.stringContaining('peering must be enabled')],
   ['GET', 'internal/ui/exported-services', 500, 'must provide PeerName'],
   ['GET', 'internal/ui/exported-services?peer=x', 200, []],
   ['GET', 'agent/version', 200, expect.objectContaining({ HumanVersion: '2.0.0' })],

@@ -58,6 +58,7 @@ describe('a connection to the server port', () => {
         ...[0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 0x16].map((value) => byte(value)),
         alpn('consul/raft'),
         alpn(null),
+        ...[0, 100].map((fromSameClient) => ({ type: 'peering.asked', fromSameClient })),
         alpn(null, 100),
         { type: 'tls.failed', text: 'x' } as ConnectionEvent,
         { type: 'deadline.passed' },

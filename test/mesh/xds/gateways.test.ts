@@ -242,7 +242,6 @@ it.each([
   ['agent/service/register', { Kind: 'api-gateway', Name: 'a' }, 'mobius has no API gateways'],
   ['config', { Kind: 'api-gateway', Name: 'a' }, 'mobius has no API gateways'],
   ['config', { Kind: 'http-route', Name: 'a' }, 'mobius has no API gateways'],
-  ['config', { Kind: 'exported-services', Name: 'default' }, 'mobius has no cluster peering'],
   ['agent/service/register', sidecar({ Mode: 'transparent' }), 'Mode'],
   [
     'agent/service/register',

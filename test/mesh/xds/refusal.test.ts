@@ -41,7 +41,7 @@ it('encodes only the characters of a refusal that gRPC does not permit', async (
 
 it.each([
   ['dataplane.DataplaneService/GetSupportedDataplaneFeatures', 'needs the address of a server'],
-  ['internal.peerstream.PeerStreamService/StreamResources', 'has no cluster peering'],
+  ['internal.peerstream.PeerStreamService/StreamResources', 'peers connect with TLS'],
 ])('names the missing part for %s', async (method, text) => {
   expect((await answerTo(`/hashicorp.consul.${method}`))['grpc-message']).toContain(text);
 });

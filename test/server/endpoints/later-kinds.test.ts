@@ -51,12 +51,9 @@ test('the response without an entry has an index to wait on', async () => {
   expect(providers.Index).toBeGreaterThan(0);
 });
 
-test('an unknown kind is rejected, and those of peering cannot be written', async () => {
+test('an unknown kind is rejected', async () => {
   await expect(server.rpc.call(CONFIG_ENTRY_GET, query('moon'))).rejects.toThrow(
     'invalid config entry kind: moon',
-  );
-  await expect(write({ Kind: 'exported-services', Name: 'default' })).rejects.toThrow(
-    'invalid config entry kind: exported-services; mobius has no cluster peering',
   );
   await expect(write({ Kind: 'bound-api-gateway', Name: 'edge' })).rejects.toThrow(
     'invalid config entry kind',

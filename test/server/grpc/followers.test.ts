@@ -6,7 +6,7 @@
 import { expect, it } from 'vitest';
 import { ConnectProxyConfig, NodeService } from '../../../src/model/catalog.ts';
 import { ConfigEntryRequest, configEntryRow } from '../../../src/model/config-entry.ts';
-import { type GrpcDeps, serverPortGrpc } from '../../../src/server/grpc/services.ts';
+import { serverPortGrpc } from '../../../src/server/grpc/services.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
 import { any, encode } from '../../../src/wire/msgpack/schema.ts';
 import { decodeMessage, messageOf, numberOf, textOf } from '../../../src/wire/protobuf.ts';
@@ -89,7 +89,7 @@ it.each(seeds([1]))(
   'after each change, a subscriber has what a newcomer gets (seed %i)',
   async (seed) => {
     const simulation = createSimulation({ seed });
-    const { clock, random, network } = simulation.host({
+    const { clock, network } = simulation.host({
       name: 'one',
       addresses: ['10.0.0.1'],
     }).world;
@@ -97,10 +97,9 @@ it.each(seeds([1]))(
     /** Subscribes to both topics at a new server, which shares no feed with the others. */
     const subscribe = async () => {
       const server = serverPortGrpc(network, {
-        ...{ datacenter: 'dc1', store: harness.store, clock, random, acls: null },
+        ...{ datacenter: 'dc1', store: harness.store, clock, acls: null },
         restored: async () => {},
         rpc: { call: () => Promise.reject(new Error('no other server')) },
-        consensus: { view: () => ({ leading: true }) as ReturnType<GrpcDeps['consensus']['view']> },
         remote: { forward: () => Promise.reject(new Error('no other datacenter')) },
       });
       const at = { address: '10.0.0.1', port: 0 };

@@ -227,18 +227,3 @@ it('reports that the server takes no more requests', async () => {
   });
   client.close();
 });
-
-it('supports no peerings, but answers requests of newer clients for them', async () => {
-  const client = await grpcFixture().connect();
-  const path = '/hashicorp.consul.internal.peering.PeeringService/';
-  const list = callOf(client, `${path}TrustBundleListByService`, new Uint8Array());
-  expect(await list.ended()).toEqual({ code: 'OK', text: '' });
-  expect(list.messages.map((message) => message.toString('hex'))).toEqual(['0801']);
-  expect(list.headers()).toMatchObject({ index: '1' });
-  const wait = { 'min-query-index': '1', 'max-query-time': '20ms' };
-  const waited = callOf(client, `${path}TrustBundleListByService`, new Uint8Array(), wait);
-  expect((await waited.ended()).code).toBe('OK');
-  const write = callOf(client, `${path}GenerateToken`, new Uint8Array());
-  expect((await write.ended()).code).toBe('FailedPrecondition');
-  client.close();
-});

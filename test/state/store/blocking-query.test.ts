@@ -100,7 +100,7 @@ const CASES: readonly [string, StoreQuery<unknown>, sleeps: Change, wakes: Chang
       s.service('n2', {
         Service: 'web',
         ID: 'w2',
-        Connect: { Native: true, SidecarService: null },
+        Connect: { Native: true, SidecarService: null, PeerMeta: null },
       }),
   ],
   [

@@ -25,7 +25,11 @@ beforeEach(() => {
 });
 
 const native = (Service: string) =>
-  store.service('n', { Service, Port: 1, Connect: { Native: true, SidecarService: null } });
+  store.service('n', {
+    Service,
+    Port: 1,
+    Connect: { Native: true, SidecarService: null, PeerMeta: null },
+  });
 const remove = (ServiceID: string) => store.deregister({ Node: 'n', ServiceID });
 
 function entry(Op: string, Kind: string, Name: string, ...linked: readonly string[]): void {

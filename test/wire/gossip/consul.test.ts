@@ -50,7 +50,10 @@ const facts = {
 test.each(['lan', 'wan'] as const)('our %s tags are those of a Consul server', (pool) => {
   const recorded = decodeTags(Buffer.from(vector(`tags-consul-server-${pool}`).hex, 'hex'));
   // Consul ignores features that it does not know.
-  const own = { ft_status: '1', ...(pool === 'lan' && { ft_mesh: '1', ft_read: '1' }) };
+  const own = {
+    ft_status: '1',
+    ...(pool === 'lan' && { ft_mesh: '1', ft_peer: '1', ft_read: '1' }),
+  };
   expect(serverTags(facts, pool)).toEqual({ ...recorded, ...own });
 });
 

@@ -25,12 +25,13 @@ import { routesOf } from '../operation.ts';
 import {
   datacenterOf,
   nodeMetaFilters,
+  peerField,
   querySource,
   readOptions,
   refuseNamespace,
   requestToken,
 } from '../options.ts';
-import { CACHED, flag, LIST_FILTER, NEAR, texts } from '../parameters.ts';
+import { CACHED, flag, LIST_FILTER, NEAR, PEER, texts } from '../parameters.ts';
 import { type Asked, call, given, read, TRUE } from '../plain-operations.ts';
 import { cacheHeaders, withDefaultToken } from '../read.ts';
 import { isAbroad, reachable, wanNode, wanService, wanServiceNode } from '../wan-addresses.ts';
@@ -51,7 +52,8 @@ const nodeServiceListJson = object<NodeServiceList>({
 const MERGE = 'merge-central-config';
 const CATALOG_READ = { failedMeta: 'sent', consistency: 'sent' } as const;
 
-export const BY_NODE = { ...LIST_FILTER, 'node-meta': texts('Only nodes with this `key:value`.') };
+export const OF_NODE = { ...LIST_FILTER, ...PEER };
+export const BY_NODE = { ...OF_NODE, 'node-meta': texts('Only nodes with this `key:value`.') };
 const MERGED = { [MERGE]: flag('Add the defaults from config entries.') };
 export const INSTANCES = {
   ...BY_NODE,
@@ -117,9 +119,9 @@ export const CATALOG_ROUTES = [
       'GET /v1/catalog/node/{node}': read({
         ...CATALOG_READ,
         says: 'Shows a node with its services by ID; `null` if there is none.',
-        parameters: LIST_FILTER,
+        parameters: OF_NODE,
         rpc: method.CATALOG_NODE_SERVICES,
-        fields: ({ name }) => ({ Node: given(name, 'node name') }),
+        fields: ({ name, http }) => ({ Node: given(name, 'node name'), ...peerField(http) }),
         reply: nodeServicesJson,
         shows: ({ NodeServices: found }, http, context) => {
           if (found === null || !isAbroad(http, context)) return found;
@@ -136,11 +138,12 @@ export const CATALOG_ROUTES = [
       'GET /v1/catalog/node-services/{node}': read({
         ...CATALOG_READ,
         says: 'Shows a node with the list of its services.',
-        parameters: { ...LIST_FILTER, ...MERGED },
+        parameters: { ...OF_NODE, ...MERGED },
         rpc: method.CATALOG_NODE_SERVICE_LIST,
         fields: ({ name, http }) => ({
           Node: given(name, 'node name'),
           MergeCentralConfig: http.query.has(MERGE),
+          ...peerField(http),
         }),
         reply: nodeServiceListJson,
         shows: ({ NodeServices: found }, http, context) => ({
@@ -200,7 +203,11 @@ function completedBody<Body extends { Datacenter: string; Token: string }>({
 }
 
 export function nodeFields({ http, context }: Asked) {
-  return { NodeMetaFilters: nodeMetaFilters(http), Source: querySource(http, context.agent.own) };
+  return {
+    NodeMetaFilters: nodeMetaFilters(http),
+    Source: querySource(http, context.agent.own),
+    ...peerField(http),
+  };
 }
 
 function instances(kind: 'plain' | 'connect', says: string) {
@@ -239,5 +246,6 @@ export function serviceFields(
     Ingress: kind === 'ingress',
     HealthFilterType: 0,
     MergeCentralConfig: http.query.has(MERGE),
+    PeerName: http.query.get('peer'),
   };
 }

@@ -18,12 +18,12 @@ import { healthCheckJson, serviceEntryJson } from '../json/objects.ts';
 import { longAnswer } from '../long-list.ts';
 import { HttpError, type HttpRequest } from '../message.ts';
 import { type Operation, routesOf } from '../operation.ts';
-import { refuseNamespace } from '../options.ts';
-import { CACHED, flag, LIST_FILTER, NEAR, READ } from '../parameters.ts';
+import { peerField, refuseNamespace } from '../options.ts';
+import { CACHED, flag, NEAR, READ } from '../parameters.ts';
 import { given, read } from '../plain-operations.ts';
 import { answerRead, type Read } from '../read.ts';
 import { reachable, wanInstance } from '../wan-addresses.ts';
-import { BY_NODE, INSTANCES, nodeFields, serviceFields } from './catalog.ts';
+import { BY_NODE, INSTANCES, nodeFields, OF_NODE, serviceFields } from './catalog.ts';
 
 type Entries = Sequence<CheckServiceNode>;
 
@@ -39,9 +39,9 @@ export const HEALTH_ROUTES = routesOf(
     'GET /v1/health/node/{node}': read({
       ...CHECKS_READ,
       says: 'Lists the checks of a node.',
-      parameters: LIST_FILTER,
+      parameters: OF_NODE,
       rpc: method.HEALTH_NODE_CHECKS,
-      fields: ({ name }) => ({ Node: given(name, 'node name') }),
+      fields: ({ name, http }) => ({ Node: given(name, 'node name'), ...peerField(http) }),
       shows: (reply) => reply.HealthChecks,
     }),
     'GET /v1/health/checks/{service}': read({

@@ -21,8 +21,14 @@ import {
 import { longAnswer } from '../long-list.ts';
 import { badRequest, type HttpAnswer, type HttpRequest } from '../message.ts';
 import { routesOf } from '../operation.ts';
-import { datacenterOf, querySource, type ReadOptions, refuseNamespace } from '../options.ts';
-import { LIST_FILTER, READ, text } from '../parameters.ts';
+import {
+  datacenterOf,
+  peerField,
+  querySource,
+  type ReadOptions,
+  refuseNamespace,
+} from '../options.ts';
+import { LIST_FILTER, PEER, READ, text } from '../parameters.ts';
 import { read } from '../plain-operations.ts';
 import { answerRead } from '../read.ts';
 import { isShownInTopology, type Summaries, summarize } from '../ui-summary.ts';
@@ -38,7 +44,7 @@ export const INTERNAL_UI_SERVICE_ROUTES = routesOf(
   {
     'GET /v1/internal/ui/services': {
       says: 'Lists the services with the sums of their instances and checks.',
-      parameters: { ...READ, ...LIST_FILTER },
+      parameters: { ...READ, ...LIST_FILTER, ...PEER },
       rpc: method.INTERNAL_SERVICE_DUMP,
       reply: listedJson,
       handler: services,
@@ -87,11 +93,15 @@ async function services(http: HttpRequest, context: HttpContext): Promise<HttpAn
       ServiceKind: '',
       UseServiceKind: false,
       NodesOnly: false,
+      ...peerField(http),
       Source: querySource(http, context.agent.own),
     }),
     answer: async ({ Nodes, Gateways }, headers, clock) => {
       const summaries = await inTurns(summarize(Nodes ?? []), clock, http.signal);
-      const listed = summaries.names.length === 0 ? null : listedOf(summaries, Gateways ?? []);
+      const listed =
+        summaries.names.length === 0
+          ? null
+          : listedOf(summaries, Gateways ?? [], http.query.get('peer'));
       return longAnswer(listedJson, listed, headers, clock);
     },
   });
@@ -101,6 +111,7 @@ async function services(http: HttpRequest, context: HttpContext): Promise<HttpAn
 function* listedOf(
   summaries: Summaries,
   links: Iterable<GatewayService>,
+  PeerName: string,
 ): IterableIterator<ListedService> {
   const behind = new Map<string, number>();
   const withGateway = new Set<string>();
@@ -127,6 +138,7 @@ function* listedOf(
         Addresses: GatewayConfig.Addresses,
       },
       ConnectNative: summary.ConnectNative,
+      PeerName,
       ConnectedWithProxy: summaries.proxied.has(Name),
       ConnectedWithGateway: InstanceCount > 0 && withGateway.has(Name),
     };

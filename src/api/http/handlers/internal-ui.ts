@@ -7,8 +7,8 @@ import type { HttpContext } from '../context.ts';
 import { nodeInfoJson } from '../json/objects.ts';
 import { HttpError, type HttpRequest } from '../message.ts';
 import { routesOf } from '../operation.ts';
-import { refuseNamespace, wholeDatacenter } from '../options.ts';
-import { LIST_FILTER } from '../parameters.ts';
+import { peerField, refuseNamespace, wholeDatacenter } from '../options.ts';
+import { LIST_FILTER, PEER } from '../parameters.ts';
 import { read } from '../plain-operations.ts';
 import { everywhere } from '../rights.ts';
 
@@ -22,9 +22,9 @@ export const INTERNAL_UI_ROUTES = [
       'GET /v1/internal/ui/nodes': read({
         ...UI_READ,
         says: 'Lists the nodes with their services and checks.',
-        parameters: LIST_FILTER,
+        parameters: { ...LIST_FILTER, ...PEER },
         rpc: INTERNAL_NODE_DUMP,
-        fields: ({ http, context }) => wholeDatacenter(http, context),
+        fields: ({ http, context }) => ({ ...wholeDatacenter(http, context), ...peerField(http) }),
         reply: nodesJson,
         shows: ({ Dump }, http, context) => withVersions(Dump ?? [], http, context),
       }),
@@ -32,8 +32,9 @@ export const INTERNAL_UI_ROUTES = [
         ...UI_READ,
         says: 'Shows a node with its services and checks.',
         unnamed: 'Missing node name',
+        parameters: PEER,
         rpc: INTERNAL_NODE_INFO,
-        fields: ({ name }) => ({ Node: name }),
+        fields: ({ name, http }) => ({ Node: name, ...peerField(http) }),
         reply: nodeInfoJson,
         shows: ({ Dump }, http, context) => [...withVersions(Dump ?? [], http, context)][0],
       }),
@@ -62,7 +63,9 @@ function* withVersions(
   const builds = new Map(members.map(({ name, tags }) => [name, tags['build']]));
   for (const node of nodes) {
     const version = builds.get(isLocal ? node.Node : `${node.Node}.${datacenter}`)?.split(':')[0];
-    yield version ? { ...node, Meta: { 'consul-version': version, ...node.Meta } } : node;
+    yield version && !node.PeerName
+      ? { ...node, Meta: { 'consul-version': version, ...node.Meta } }
+      : node;
   }
 }
 

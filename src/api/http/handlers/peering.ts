@@ -1,11 +1,24 @@
-/**
- * `/v1/peering…` (since Consul 1.13): this cluster has no peers. Clients that first list the peers
- * get an empty list; only requests for a new peering are refused.
- */
+/** `/v1/peering…`: the peerings of this datacenter, and what they export and import. */
 
-import { any, list } from '../../../model/json/output.ts';
+import { textOf } from '../../../base/errors/text.ts';
+import { QueryMeta, type QueryOptions } from '../../../model/blocks.ts';
+import { filterFields } from '../../../model/filter/fields.ts';
+import { compileFilter } from '../../../model/filter/filter.ts';
+import * as input from '../../../model/json/input.ts';
+import { anyObject, list, object, str } from '../../../model/json/output.ts';
+import { jsonOf } from '../../../model/json/record-output.ts';
+import { ImportedService, PeerRoute, ResolvedExport } from '../../../model/peer-services.ts';
+import { PEER_UNREACHED, TOKEN_SPENT } from '../../../model/peering.ts';
+import type { RecordCodec } from '../../../model/record.ts';
+import { isUnknownMethod } from '../../../rpc/errors.ts';
+import type { RpcMethod } from '../../../rpc/method.ts';
+import { INTERNAL_EXPORTED_SERVICES_FOR_PEER } from '../../../rpc/methods/internal.ts';
+import * as method from '../../../rpc/methods/peering.ts';
 import type { HttpContext } from '../context.ts';
+import { peeringJson, trustBundleJson } from '../json/peering.ts';
+import { serviceSummaryJson } from '../json/ui-summary.ts';
 import {
+  badRequest,
   emptyAnswer,
   type HttpAnswer,
   HttpError,
@@ -13,73 +26,251 @@ import {
   jsonAnswer,
 } from '../message.ts';
 import { type Operation, routesOf } from '../operation.ts';
-import { LIST_FILTER, text } from '../parameters.ts';
-
-/** The headers of a list that was never written. */
-const EMPTY_META = {
-  'X-Consul-Index': '1',
-  'X-Consul-Knownleader': 'true',
-  'X-Consul-Lastcontact': '0',
-};
+import { datacenterOf, metaHeaders, peerField, querySource, tokenOf } from '../options.ts';
+import { LIST_FILTER, READ, text } from '../parameters.ts';
+import { read } from '../plain-operations.ts';
+import { type Answerer, answerRead, shown } from '../read.ts';
+import { Summaries } from '../ui-summary.ts';
+import { decodedBody } from './body.ts';
 
 const UNNAMED = 'Must specify a name to fetch.';
-const NEW_PEERING: Operation = {
-  says: 'Fails as in a Consul whose peering is disabled.',
-  handler: create,
-};
 
-export const PEERING_ROUTES = routesOf({
-  'GET /v1/peerings': { says: 'Lists the peers: there are none.', reply: list(any), handler: none },
-  'GET /v1/exported-services': {
-    says: 'Lists the services for peers: there are none.',
-    parameters: LIST_FILTER,
-    reply: list(any),
-    handler: none,
-  },
-  'GET /v1/imported-services': {
-    says: 'Lists the services of peers: there are none.',
-    parameters: LIST_FILTER,
-    reply: list(any),
-    handler: none,
-  },
-  'POST /v1/peering/token': NEW_PEERING,
-  'POST /v1/peering/establish': NEW_PEERING,
-  'GET /v1/peering/{name}': {
-    says: 'Answers 404, because there are no peers.',
-    unnamed: UNNAMED,
-    handler: one,
-  },
-  'DELETE /v1/peering/{name}': {
-    says: 'Does nothing, because there are no peers.',
-    unnamed: UNNAMED,
-    handler: one,
-  },
-  'GET /v1/internal/ui/exported-services': {
-    says: 'Lists the services for one peer: there are none.',
-    parameters: { peer: text('The name of the peer.') },
-    reply: list(any),
-    handler: exported,
-  },
-});
+/** A peering belongs to the datacenter of the agent. */
+const { dc: _, ...LOCAL_READ } = READ;
 
-function none(): HttpAnswer {
-  return jsonAnswer('[]', EMPTY_META);
-}
+const COMMON = { PeerName: input.str, Partition: input.str, Meta: input.map(input.str) };
+const tokenInput = input.object(
+  { ...COMMON, ServerExternalAddresses: input.list(input.str) },
+  { name: 'PeeringGenerateTokenRequest', unknown: 'refuse' },
+);
+const establishInput = input.object(
+  { ...COMMON, PeeringToken: input.str },
+  { name: 'PeeringEstablishRequest', unknown: 'refuse' },
+);
 
-/** The services that a peer may use (since Consul 1.14). */
-async function exported({ query }: HttpRequest): Promise<HttpAnswer> {
-  if (query.get('peer') === '') throw new Error('must provide PeerName');
-  return jsonAnswer('[]', EMPTY_META);
-}
+const tokenJson = object<{ readonly PeeringToken: string }>({ PeeringToken: str });
+const peeringsJson = list(peeringJson);
+const bundlesJson = list(trustBundleJson);
+const routesJson = list(jsonOf(PeerRoute));
+const exportsJson = list(jsonOf(ResolvedExport));
+const importsJson = list(jsonOf(ImportedService));
 
-async function one(http: HttpRequest, _context: HttpContext, name: string): Promise<HttpAnswer> {
-  if (http.method === 'DELETE') return emptyAnswer();
-  throw new HttpError(404, `Peering not found for ${JSON.stringify(name)}`);
-}
+export const PEERING_ROUTES = routesOf(
+  {
+    'POST /v1/peering/token': {
+      says: 'Makes the token with which another cluster establishes a peering.',
+      rpc: method.PEERING_TOKEN,
+      body: tokenInput,
+      reply: tokenJson,
+      handler: generateToken,
+    },
+    'POST /v1/peering/establish': {
+      says: 'Establishes a peering with the token of another cluster.',
+      rpc: method.PEERING_ESTABLISH,
+      body: establishInput,
+      reply: anyObject,
+      handler: establish,
+    },
+    'GET /v1/peerings': {
+      says: 'Lists the peerings.',
+      parameters: LOCAL_READ,
+      rpc: method.PEERING_LIST,
+      reply: peeringsJson,
+      handler: (http, context) =>
+        orEmpty('[]', () =>
+          localRead(
+            http,
+            context,
+            method.PEERING_LIST,
+            {},
+            shown(peeringsJson, ({ Peerings }) => Peerings),
+          ),
+        ),
+    },
+    'GET /v1/peering/{name}': {
+      says: 'Shows a peering, and why it fails if it does.',
+      parameters: LOCAL_READ,
+      unnamed: UNNAMED,
+      rpc: method.PEERING_READ,
+      reply: peeringJson,
+      handler: (http, context, Name) =>
+        localRead(http, context, method.PEERING_READ, { Name }, ({ Peering }, headers) => {
+          if (Peering !== null) return jsonAnswer(peeringJson.text(Peering), headers);
+          throw new HttpError(404, `Peering not found for ${JSON.stringify(Name)}`, headers);
+        }),
+    },
+    'DELETE /v1/peering/{name}': {
+      says: 'Ends a peering, and removes its imports on both sides.',
+      unnamed: UNNAMED,
+      rpc: method.PEERING_DELETE,
+      async handler(http, { rpc, agent }, Name) {
+        await rpc.call(method.PEERING_DELETE, { Name, Token: tokenOf(http, agent) }, http.signal);
+        return emptyAnswer();
+      },
+    },
+    'GET /v1/exported-services': {
+      says: 'Lists the exported services with their peers.',
+      reply: exportsJson,
+      ...serviceList(method.PEERING_EXPORTS, ResolvedExport, (all) => exportsJson.text(all)),
+    },
+    'GET /v1/imported-services': {
+      says: 'Lists the imported services with their peers.',
+      reply: importsJson,
+      ...serviceList(method.PEERING_IMPORTS, ImportedService, (all) => importsJson.text(all)),
+    },
+    'GET /v1/internal/peering/routes': {
+      says: 'Lists what the built-in gateway carries for peers.',
+      parameters: LOCAL_READ,
+      rpc: method.PEERING_ROUTES,
+      reply: routesJson,
+      handler: (http, context) =>
+        orEmpty('[]', () =>
+          localRead(
+            http,
+            context,
+            method.PEERING_ROUTES,
+            {},
+            shown(routesJson, ({ Routes }) => Routes),
+          ),
+        ),
+    },
+    'GET /v1/internal/peering/roots': {
+      says: 'Lists the roots of peers, for the built-in sidecar.',
+      parameters: {
+        ...LOCAL_READ,
+        service: text('Only those of the peers that may call this service.'),
+      },
+      rpc: method.PEERING_TRUST_BUNDLES,
+      reply: bundlesJson,
+      handler: (http, context) => {
+        const ServiceName = http.query.get('service');
+        const fields = { ServiceName, Kind: ServiceName === '' ? 'mesh-gateway' : '' };
+        const answer = shown(bundlesJson, (reply: Bundles) => reply.Bundles);
+        return orEmpty('[]', () =>
+          localRead(http, context, method.PEERING_TRUST_BUNDLES, fields, answer),
+        );
+      },
+    },
+  },
+  { check: refuseOtherDatacenter },
+).concat(
+  routesOf({
+    'GET /v1/internal/ui/exported-services': read({
+      says: 'Lists the services for one peer.',
+      parameters: { peer: text('The name of the peer.') },
+      rpc: INTERNAL_EXPORTED_SERVICES_FOR_PEER,
+      fields: ({ http, context }) => ({
+        ...{ ServiceKind: '', UseServiceKind: false, NodesOnly: false },
+        Source: querySource(http, context.agent.own),
+        ...peerField(http),
+      }),
+      reply: list(serviceSummaryJson),
+      shows: ({ Services }, http, { agent }) => {
+        const summaries = new Summaries();
+        summaries.names = (Services ?? []).map(({ Name }) => Name);
+        for (const name of summaries.names) summaries.add(name);
+        return Array.from(summaries, (one) => ({ ...one, Datacenter: datacenterOf(http, agent) }));
+      },
+    }),
+  }),
+);
 
-/** The error of a Consul server whose peering is disabled. */
-async function create(): Promise<never> {
-  throw new Error(
-    'rpc error: code = FailedPrecondition desc = peering must be enabled to use this endpoint',
+type Bundles = ReturnType<typeof method.PEERING_TRUST_BUNDLES.reply.zero>;
+
+/** Consul ignores `dc`, and so changes the peerings of another datacenter than the one that is meant. */
+function refuseOtherDatacenter(http: HttpRequest, { agent }: HttpContext): void {
+  const asked = datacenterOf(http, agent);
+  if (asked === agent.own.datacenter) return;
+  throw badRequest(
+    `Each datacenter has its own peerings: ask an agent of ${JSON.stringify(asked)}.`,
   );
+}
+
+function localRead<Fields extends object, Reply extends QueryMeta>(
+  http: HttpRequest,
+  context: HttpContext,
+  rpc: RpcMethod<QueryOptions & Fields, Reply>,
+  fields: Fields,
+  answer: Answerer<NoInfer<Reply>>,
+): HttpAnswer | Promise<HttpAnswer> {
+  return answerRead(http, context, {
+    method: rpc,
+    request: ({ options }) => ({ ...options, Filter: '', ...fields }),
+    answer,
+  });
+}
+
+/** For lists that are empty where the servers are too old to have peers. */
+async function orEmpty(
+  empty: string,
+  answer: () => HttpAnswer | Promise<HttpAnswer>,
+): Promise<HttpAnswer> {
+  try {
+    return await answer();
+  } catch (error) {
+    if (!isUnknownMethod(textOf(error))) throw error;
+    return jsonAnswer(empty, metaHeaders(QueryMeta.of({ KnownLeader: true })));
+  }
+}
+
+function serviceList<Row>(
+  rpc: RpcMethod<QueryOptions, QueryMeta & { readonly Services: readonly Row[] }>,
+  row: RecordCodec<Row>,
+  json: (rows: readonly Row[]) => string,
+): Pick<Operation, 'parameters' | 'rpc' | 'handler'> {
+  return {
+    parameters: { ...LOCAL_READ, ...LIST_FILTER },
+    rpc,
+    handler(http, context) {
+      const passes = compileFilter<Row>(http.query.get('filter'), filterFields(row));
+      return localRead(http, context, rpc, {}, ({ Services }, headers) =>
+        jsonAnswer(json(Services.filter(passes)), headers),
+      );
+    },
+  };
+}
+
+function requireNoPartition(partition: string): void {
+  if (partition === '' || partition === 'default') return;
+  throw badRequest('Partition can only be "default": mobius has no admin partitions');
+}
+
+async function generateToken(http: HttpRequest, { rpc, agent }: HttpContext): Promise<HttpAnswer> {
+  const { PeerName, Partition, Meta, ServerExternalAddresses } = await decodedBody(
+    http,
+    tokenInput,
+  );
+  requireNoPartition(Partition);
+  if (PeerName === '') {
+    throw badRequest('PeerName is required in the payload when generating a new peering token.');
+  }
+  const request = {
+    PeerName,
+    Meta,
+    ServerExternalAddresses: ServerExternalAddresses ?? [],
+    Token: tokenOf(http, agent),
+  };
+  return jsonAnswer(tokenJson.text(await rpc.call(method.PEERING_TOKEN, request, http.signal)));
+}
+
+async function establish(http: HttpRequest, { rpc, agent }: HttpContext): Promise<HttpAnswer> {
+  const { Partition, ...fields } = await decodedBody(http, establishInput);
+  requireNoPartition(Partition);
+  const missing = (['PeerName', 'PeeringToken'] as const).find((name) => fields[name] === '');
+  if (missing)
+    throw badRequest(`${missing} is required in the payload when establishing a peering.`);
+  try {
+    await rpc.call(
+      method.PEERING_ESTABLISH,
+      { ...fields, Token: tokenOf(http, agent) },
+      http.signal,
+    );
+    return jsonAnswer('{}');
+  } catch (error) {
+    const why = textOf(error);
+    if (why.includes(TOKEN_SPENT)) throw new HttpError(403, why.slice(why.indexOf(TOKEN_SPENT)));
+    if (why.includes(PEER_UNREACHED))
+      throw new HttpError(503, why.slice(why.indexOf(PEER_UNREACHED)));
+    throw error;
+  }
 }

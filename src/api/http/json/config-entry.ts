@@ -9,6 +9,7 @@ import {
   ServiceRouterEntry,
   ServiceSplitterEntry,
 } from '../../../model/config-entry-routing.ts';
+import { ExportedServicesEntry } from '../../../model/exported-services.ts';
 import { IngressGatewayEntry, TerminatingGatewayEntry } from '../../../model/gateway-entries.ts';
 import { ServiceIntentions } from '../../../model/intention.ts';
 import { any, type JsonOutput } from '../../../model/json/output.ts';
@@ -35,6 +36,7 @@ const KINDS: ReadonlyMap<string, RowText> = new Map([
   ['ingress-gateway', shown(IngressGatewayEntry)],
   ['terminating-gateway', shown(TerminatingGatewayEntry)],
   ['service-intentions', shown(ServiceIntentions)],
+  ['exported-services', shown(ExportedServicesEntry)],
   ['mesh', shown(MeshEntry)],
 ]);
 

@@ -28,12 +28,14 @@ const summaryFields = {
 export const serviceSummaryJson = object<ServiceSummary>(summaryFields);
 
 export interface ListedService extends ServiceSummary {
+  readonly PeerName: string;
   readonly ConnectedWithProxy: boolean;
   readonly ConnectedWithGateway: boolean;
 }
 
 export const listedServiceJson = object<ListedService>({
   ...summaryFields,
+  PeerName: omit(str),
   ConnectedWithProxy: bool,
   ConnectedWithGateway: bool,
 });

@@ -152,6 +152,7 @@ function infoOf(reader: StoreReader, name: string): NodeInfo {
     ID: node?.ID ?? '',
     Node: node?.Node ?? name,
     Address: node?.Address ?? '',
+    PeerName: node?.PeerName ?? '',
     TaggedAddresses: node?.TaggedAddresses ?? null,
     Meta: node?.Meta ?? null,
     Services: reader.scan(servicesTable, onNode(name)).map((row) => row.service),

@@ -1,7 +1,7 @@
 /** Selects the instances that a prepared query returns. */
 
 import type { CheckServiceNode } from '../../../model/catalog.ts';
-import { HEALTH_CRITICAL, HEALTH_PASSING } from '../../../model/health-check.ts';
+import { HEALTH_PASSING, isOutOfService } from '../../../model/health-check.ts';
 import type { ServiceQuery } from '../../../model/prepared-query.ts';
 import { hasMeta, type Selection, serviceInstances } from '../index.ts';
 import type { StoreReader } from '../view.ts';
@@ -32,7 +32,7 @@ function isHealthy(
 ): boolean {
   return (Checks ?? []).every(({ CheckID, Status }) => {
     if (IgnoreCheckIDs?.includes(CheckID)) return true;
-    return OnlyPassing ? Status === HEALTH_PASSING : Status !== HEALTH_CRITICAL;
+    return OnlyPassing ? Status === HEALTH_PASSING : !isOutOfService(Status);
   });
 }
 

@@ -9,6 +9,7 @@ import { isHttpLike, protocolOf } from '../../../model/discovery-chain/protocol.
 import type { IngressGatewayEntry } from '../../../model/gateway-entries.ts';
 import type { ServiceIntentions } from '../../../model/intention.ts';
 import { chainEntries, ingressGatewayOf, serviceIntentionsOf } from '../read/chain-entries.ts';
+import { CHAIN_KINDS } from '../read/exports.ts';
 import { INGRESS_GATEWAY } from '../read/gateways.ts';
 import { SERVICE_INTENTIONS } from '../read/intentions.ts';
 import { configEntries, configEntry } from '../read/small-tables.ts';
@@ -18,8 +19,6 @@ import type { Transaction } from '../transaction.ts';
 import { quoted, refuse } from './errors.ts';
 
 const EVERY_SERVICE = '*';
-/** Kinds of config entries that a service's chain can start with. */
-const CHAIN_KINDS = ['service-router', 'service-splitter', 'service-resolver'];
 /** These values do not affect whether a chain is valid. */
 const ANYWHERE = {
   datacenter: 'dc1',

@@ -12,7 +12,7 @@ import { refuse } from './errors.ts';
 const REQUEST = { PeerID: 1, Generate: 2, Exchange: 3, Promote: 4, Establish: 5 } as const;
 
 /** The secret that establishes the peering, and the active and pending secret of its stream. */
-interface Secrets {
+export interface Secrets {
   readonly establishment: string;
   readonly active: string;
   readonly pending: string;
@@ -53,7 +53,7 @@ function changed(before: Secrets, change: number, given: Message): Secrets {
   }
 }
 
-function secretsOf(row: Message | undefined): Secrets {
+export function secretsOf(row: Message | undefined): Secrets {
   const stream = messageOf(row ?? [], SECRETS.Stream) ?? [];
   return {
     establishment: textOf(messageOf(row ?? [], SECRETS.Establishment) ?? [], 1),

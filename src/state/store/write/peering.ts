@@ -1,7 +1,4 @@
-/**
- * Writes of cluster peerings, their roots and secrets, as in Consul 1.13 and later. mobius does not
- * offer peering: it keeps the state for the other servers of its cluster.
- */
+/** Writes of cluster peerings, their roots and secrets, as in Consul 1.13 and later. */
 
 import {
   type Message,

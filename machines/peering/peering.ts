@@ -1,0 +1,291 @@
+/**
+ * One peering, on the leader. The side that has spent the token dials, and the other waits for it.
+ * A stream counts only while the heartbeats of the peer arrive. A peering that either side has
+ * deleted loses its imports.
+ */
+
+import { fromCallback, fromPromise, setup } from 'xstate';
+import type { Concealed } from '../../src/base/concealed.ts';
+import { doubledPauseMs, SECOND_MS } from '../../src/base/time.ts';
+import {
+  absentFault,
+  NOT_LEADER,
+  type PeerFault,
+  silentFault,
+  unfinishedFault,
+} from '../../src/server/peering/faults.ts';
+import type { PeerLink } from '../../src/server/peering/link.ts';
+import type { PeeringReport, StreamFacts } from '../../src/server/peering/view.ts';
+import { outputOf } from '../invoked.ts';
+
+/** As in Consul, which gives up after two minutes without one. */
+const HEARTBEAT_MS = 15 * SECOND_MS;
+const SILENCE_MS = 4 * HEARTBEAT_MS;
+/** The first pauses are short: each dial tries the next address, and only the leader accepts. */
+const PAUSE = { firstMs: 50, mostMs: 8 * SECOND_MS };
+/** A stream that has lasted this long has worked, and the pauses begin again. */
+const STEADY_MS = 10 * SECOND_MS;
+/** The peer needs some dials to find a new leader. */
+const GRACE_MS = 30 * SECOND_MS;
+/** Failures in a row before they count: a round of the servers of the peer takes some. */
+const FAILURES_MIN = 6;
+const CLEAR_AGAIN_MS = 5 * SECOND_MS;
+
+export interface PeeringRow {
+  readonly id: string;
+  readonly name: string;
+  readonly dials: boolean;
+  /** `offered`: there is no secret for a stream yet. */
+  readonly stage: 'offered' | 'ready' | 'deleted' | 'terminated';
+  /** On the side that dials, it changes with each token that is spent. */
+  readonly generation: string;
+}
+
+export interface OpenStream {
+  readonly link: Concealed<PeerLink>;
+  readonly address: string;
+  readonly isFirst: boolean;
+}
+
+export interface PeeringContext {
+  readonly row: PeeringRow;
+  readonly stream: OpenStream | null;
+  readonly facts: StreamFacts;
+  readonly fault: PeerFault | null;
+  readonly failures: number;
+}
+
+export type PeeringEvent =
+  | { readonly type: 'row.changed'; readonly row: PeeringRow }
+  | { readonly type: 'stream.accepted'; readonly stream: OpenStream }
+  | { readonly type: 'stream.progressed'; readonly facts: StreamFacts }
+  | { readonly type: 'stream.ended'; readonly fault: PeerFault }
+  | { readonly type: 'heartbeat.received' }
+  | { readonly type: 'peer.terminated' };
+
+/** `worked`: the address of the last stream, which is tried first. */
+export interface DialInput extends Pick<PeeringContext, 'row' | 'failures'> {
+  readonly worked: string;
+}
+
+export type DialOutcome = OpenStream | PeerFault;
+
+const NO_FACTS: StreamFacts = {
+  imported: [],
+  exported: [],
+  lastHeartbeatMs: null,
+  lastReceiveMs: null,
+  lastSendMs: null,
+  problem: null,
+};
+
+const pauseMs = ({ failures }: PeeringContext): number =>
+  doubledPauseMs(failures, PAUSE.firstMs, PAUSE.mostMs);
+
+/** That a follower has answered says less than any other failure of the same round. */
+function withFailure(context: PeeringContext, fault: PeerFault): Partial<PeeringContext> {
+  const known =
+    fault.id === NOT_LEADER && context.fault?.id !== 'peering.broken' ? context.fault : null;
+  return { fault: known ?? fault, failures: context.failures + 1 };
+}
+
+type Phase = 'connected' | 'pausing' | 'unconnected';
+
+function reportOf(context: PeeringContext, phase: Phase): PeeringReport {
+  const { row, stream, facts, fault, failures } = context;
+  const isDoubt = fault?.id === NOT_LEADER && failures < FAILURES_MIN;
+  return {
+    name: row.name,
+    isConnected: phase === 'connected',
+    address: stream?.address ?? '',
+    facts,
+    fault: phase === 'connected' || isDoubt ? null : fault,
+    retryInMs: phase === 'pausing' ? pauseMs(context) : null,
+  };
+}
+
+const isEnded = ({ stage }: PeeringRow): boolean => stage === 'deleted' || stage === 'terminated';
+
+const s = setup({
+  types: { context: {} as PeeringContext, events: {} as PeeringEvent, input: {} as PeeringRow },
+  actors: {
+    dial: fromPromise<DialOutcome, DialInput>(() => new Promise(() => {})),
+    /** Takes `beat`. When it is stopped, it closes the stream. */
+    session: fromCallback<{ readonly type: 'beat' }, PeeringContext>(() => {}),
+    /** Records that the peer has deleted the peering. */
+    terminate: fromPromise<void, PeeringRow>(() => new Promise(() => {})),
+    /** Removes imports and roots, and the row if the peering was deleted here. */
+    clear: fromPromise<void, PeeringRow>(() => new Promise(() => {})),
+  },
+  actions: {
+    publish: (_, _params: { readonly report: PeeringReport }) => {},
+    refuse: (_, _params: { readonly stream: OpenStream }) => {},
+  },
+  guards: {
+    hasEnded: ({ context }) => isEnded(context.row),
+    mayDial: ({ context }) => context.row.dials && context.row.stage === 'ready',
+    isExpected: ({ context }) => context.row.stage === 'ready',
+    isOpen: ({ event }) => 'link' in outputOf<DialOutcome>(event),
+    keepsStream: ({ context, event }) =>
+      event.type === 'row.changed' &&
+      !isEnded(event.row) &&
+      event.row.generation === context.row.generation,
+  },
+  delays: {
+    beat: HEARTBEAT_MS,
+    silence: SILENCE_MS,
+    steady: STEADY_MS,
+    grace: GRACE_MS,
+    pause: ({ context }) => pauseMs(context),
+    again: CLEAR_AGAIN_MS,
+  },
+});
+
+type With = { readonly context: PeeringContext };
+
+const publish = (phase: Phase) =>
+  ({
+    type: 'publish',
+    params: ({ context }: With) => ({ report: reportOf(context, phase) }),
+  }) as const;
+const note = s.assign(({ context, event }) => {
+  if (event.type === 'row.changed') return { row: event.row };
+  if (event.type === 'stream.accepted') return { stream: event.stream };
+  if (event.type === 'stream.progressed') return { facts: event.facts };
+  return event.type === 'stream.ended' ? withFailure(context, event.fault) : {};
+});
+const noteDial = s.assign(({ context, event }) => {
+  const outcome = outputOf<DialOutcome>(event);
+  return 'link' in outcome ? { stream: outcome } : withFailure(context, outcome);
+});
+const noteSilence = s.assign(({ context }) =>
+  withFailure(context, silentFault(context.row.name, context.stream?.address ?? '')),
+);
+const noteUnfinished = s.assign(({ context, event }) => ({
+  fault: unfinishedFault(context.row.name, (event as { readonly error?: unknown }).error),
+}));
+const forgetFailures = s.assign({ failures: 0, fault: null });
+const rowOf = ({ context }: With): PeeringRow => context.row;
+
+export const peeringMachine = s.createMachine({
+  id: 'peering',
+  options: { maxIterations: 1000 },
+  context: ({ input }) => ({ row: input, stream: null, facts: NO_FACTS, fault: null, failures: 0 }),
+  on: {
+    'row.changed': { target: '.deciding', actions: [note, forgetFailures] },
+    'stream.accepted': {
+      actions: { type: 'refuse', params: ({ event }) => ({ stream: event.stream }) },
+    },
+  },
+  initial: 'deciding',
+  states: {
+    deciding: {
+      always: [
+        { guard: 'hasEnded', target: 'clearing' },
+        { guard: 'mayDial', target: 'dialing' },
+        { target: 'awaiting' },
+      ],
+    },
+    awaiting: {
+      entry: publish('unconnected'),
+      on: { 'stream.accepted': { target: 'streaming', actions: note } },
+      after: {
+        grace: {
+          guard: 'isExpected',
+          actions: [
+            s.assign({ fault: ({ context }) => absentFault(context.row.name) }),
+            publish('unconnected'),
+          ],
+        },
+      },
+    },
+    dialing: {
+      entry: publish('unconnected'),
+      invoke: {
+        id: 'dial',
+        src: 'dial',
+        input: ({ context: { row, failures, stream } }) => ({
+          row,
+          failures,
+          worked: stream?.address ?? '',
+        }),
+        onDone: [
+          { guard: 'isOpen', target: 'streaming', actions: noteDial },
+          { target: 'pausing', actions: noteDial },
+        ],
+      },
+    },
+    pausing: { entry: publish('pausing'), after: { pause: 'dialing' } },
+    streaming: {
+      type: 'parallel',
+      entry: [
+        s.assign({ facts: ({ context }) => ({ ...context.facts, problem: null }) }),
+        publish('connected'),
+      ],
+      invoke: { id: 'session', src: 'session', input: ({ context }) => context },
+      after: { steady: { actions: forgetFailures } },
+      on: {
+        'row.changed': { guard: 'keepsStream', actions: note },
+        // A peer with the secret knows best that its earlier stream is dead.
+        'stream.accepted': { target: 'streaming', reenter: true, actions: note },
+        'stream.progressed': { actions: [note, publish('connected')] },
+        'stream.ended': { target: 'broken', actions: note },
+        'peer.terminated': 'terminating',
+      },
+      states: {
+        beating: {
+          initial: 'resting',
+          states: {
+            resting: {
+              tags: 'routine',
+              after: {
+                beat: {
+                  target: 'resting',
+                  reenter: true,
+                  actions: s.sendTo('session', { type: 'beat' }),
+                },
+              },
+            },
+          },
+        },
+        hearing: {
+          initial: 'heard',
+          states: {
+            heard: {
+              tags: 'routine',
+              on: { 'heartbeat.received': { target: 'heard', reenter: true } },
+              after: { silence: { target: '#peering.broken', actions: noteSilence } },
+            },
+          },
+        },
+      },
+    },
+    broken: { always: [{ guard: 'mayDial', target: 'pausing' }, { target: 'awaiting' }] },
+    terminating: {
+      entry: [forgetFailures, publish('unconnected')],
+      // The changed row leads on.
+      invoke: {
+        id: 'terminate',
+        src: 'terminate',
+        input: rowOf,
+        onError: { target: 'unfinished', actions: noteUnfinished },
+      },
+    },
+    clearing: {
+      entry: [s.assign({ facts: NO_FACTS }), publish('unconnected')],
+      invoke: {
+        id: 'clear',
+        src: 'clear',
+        input: rowOf,
+        onDone: { target: 'ended', actions: forgetFailures },
+        onError: { target: 'unfinished', actions: noteUnfinished },
+      },
+    },
+    unfinished: {
+      entry: publish('unconnected'),
+      after: { again: [{ guard: 'hasEnded', target: 'clearing' }, { target: 'terminating' }] },
+    },
+    /** A new token revives a peering that the peer has deleted. */
+    ended: { entry: publish('unconnected') },
+  },
+});

@@ -1,0 +1,18 @@
+/** Messages of cluster peering. */
+
+import type { AcceptedStream } from '../../src/server/peering/accept.ts';
+import type { RouteShape } from './shape.ts';
+
+export interface PeeringMessages {
+  /** A peer has opened its stream with the right secret. */
+  'peer-stream.accepted': AcceptedStream;
+}
+
+export const PEERING_ROUTES = [
+  {
+    from: 'peer-port',
+    type: 'peer-stream.accepted',
+    to: 'peerings',
+    why: 'the chart of the peering takes the stream, in place of an earlier one',
+  },
+] as const satisfies readonly RouteShape[];

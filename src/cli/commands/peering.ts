@@ -1,0 +1,248 @@
+/** The commands that begin with `peering`, with Consul's texts. */
+
+import ipaddr from 'ipaddr.js';
+import { textOfFile } from '../../base/text/file.ts';
+import { splitHostPort } from '../../base/text/host-port.ts';
+import { printable } from '../../base/text/printable.ts';
+import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
+import { decodePeeringToken } from '../../model/peering-token.ts';
+import type { ReplyOf } from '../../wire/http/api.ts';
+import { UnexpectedStatusError } from '../../wire/http/client.ts';
+import type { Disk } from '../../world/world.ts';
+import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
+import { columns } from '../columns.ts';
+import { type Command, CommandError, type Terminal } from '../command.ts';
+
+type Peering = ReplyOf<'GET /v1/peering/{name}'>;
+
+const NOT_FOUND = 404;
+
+const NAME: FlagSpec = {
+  name: 'name',
+  kind: 'string',
+  help: 'The name that this cluster has for the peer.',
+};
+const META: FlagSpec = {
+  name: 'meta',
+  kind: 'list',
+  help: 'Metadata as `key=value`; may be repeated.',
+};
+const FORMAT: FlagSpec = {
+  name: 'format',
+  kind: 'string',
+  help: 'Output format: pretty or json.',
+  fallback: 'pretty',
+};
+
+export function peeringCommands(disk: Disk): readonly Command[] {
+  const command = (
+    name: string,
+    about: Pick<Command, 'synopsis' | 'examples' | 'group'>,
+    flags: readonly FlagSpec[],
+    work: (api: AgentApi, flags: Flags, terminal: Terminal) => Promise<string>,
+  ): Command => ({
+    path: ['peering', name],
+    ...about,
+    parameters: '',
+    flags: [...flags, ...AGENT_FLAGS],
+    run: withAgentApi(disk, async (api, given, terminal) => {
+      terminal.out(`${await work(api, given, terminal)}\n`);
+      return 0;
+    }),
+  });
+  const addresses: FlagSpec = {
+    name: 'server-external-addresses',
+    kind: 'list',
+    help: 'HOST:PORT at which the peer reaches the servers here, if not at their own; with commas.',
+  };
+  const token: FlagSpec = {
+    name: 'peering-token',
+    kind: 'string',
+    help: 'The token of the other cluster; `-` reads it from standard input.',
+  };
+  return [
+    command(
+      'generate-token',
+      {
+        synopsis: 'Makes the token with which another cluster becomes a peer',
+        group: 'Federation',
+        examples: ['-name=partner'],
+      },
+      [NAME, addresses, META, FORMAT],
+      generateToken,
+    ),
+    command(
+      'establish',
+      {
+        synopsis: 'Becomes the peer of the cluster that has made a token',
+        examples: ['-name=shop -peering-token=-'],
+      },
+      [NAME, token, META],
+      establish,
+    ),
+    command(
+      'list',
+      { synopsis: 'Lists the peerings, and why they fail', examples: [''] },
+      [FORMAT],
+      list,
+    ),
+    command(
+      'read',
+      { synopsis: 'Shows a peering', examples: ['-name=shop'] },
+      [NAME, FORMAT],
+      read,
+    ),
+    command(
+      'delete',
+      {
+        synopsis: 'Ends a peering, and removes its imports on both sides',
+        examples: ['-name=shop'],
+      },
+      [NAME],
+      remove,
+    ),
+  ];
+}
+
+function required(flags: Flags, name: string): string {
+  const value = flags.string(name) ?? '';
+  if (value === '') throw new CommandError(`Missing the required -${name} flag`);
+  return value;
+}
+
+function wantsJson(flags: Flags): boolean {
+  const format = flags.string('format') ?? 'pretty';
+  if (format === 'pretty' || format === 'json') return format === 'json';
+  throw new CommandError('Invalid format, valid formats are {pretty|json}');
+}
+
+function metaOf(flags: Flags): Readonly<Record<string, string>> {
+  return Object.fromEntries(
+    flags.list('meta').map((pair) => {
+      const at = pair.indexOf('=');
+      if (at < 0) throw new CommandError(`Missing "=" value in argument: ${pair}`);
+      return [pair.slice(0, at), pair.slice(at + 1)];
+    }),
+  );
+}
+
+async function generateToken(api: AgentApi, flags: Flags, terminal: Terminal): Promise<string> {
+  const PeerName = required(flags, 'name');
+  const asJson = wantsJson(flags);
+  const ServerExternalAddresses = flags
+    .list('server-external-addresses')
+    .flatMap((given) => given.split(','))
+    .map((address) => address.trim());
+  const body = JSON.stringify({ PeerName, Meta: metaOf(flags), ServerExternalAddresses });
+  const made = await attempt(`Error generating peering token for ${PeerName}`, () =>
+    api.read('POST /v1/peering/token', {}, body),
+  );
+  const { ServerAddresses } = decodePeeringToken(made.PeeringToken);
+  if (ServerExternalAddresses.length === 0 && ServerAddresses.every(isPrivate)) {
+    terminal.err(
+      `The token has only private addresses (${ServerAddresses.join(', ')}). If the peer cannot reach them, use -server-external-addresses.\n`,
+    );
+  }
+  return asJson ? JSON.stringify(made) : made.PeeringToken;
+}
+
+function isPrivate(address: string): boolean {
+  const { host } = splitHostPort(address);
+  return ipaddr.isValid(host) && ipaddr.process(host).range() !== 'unicast';
+}
+
+async function establish(api: AgentApi, flags: Flags, terminal: Terminal): Promise<string> {
+  const PeerName = required(flags, 'name');
+  const given = required(flags, 'peering-token');
+  const read = given === '-' ? textOfFile(await terminal.readInput()) : undefined;
+  const PeeringToken = read?.ok ? read.text.trim() : given;
+  const body = JSON.stringify({ PeerName, PeeringToken, Meta: metaOf(flags) });
+  await attempt(`Error establishing peering for ${PeerName}`, () =>
+    api.send('POST /v1/peering/establish', {}, body),
+  );
+  return `Successfully established peering connection with ${PeerName}`;
+}
+
+async function remove(api: AgentApi, flags: Flags): Promise<string> {
+  const name = required(flags, 'name');
+  await attempt(`Error deleting peering for ${name}`, () =>
+    api.send('DELETE /v1/peering/{name}', { name }),
+  );
+  return `Successfully submitted peering connection, ${name}, for deletion`;
+}
+
+const pairsOf = ({ Meta }: Peering): readonly string[] =>
+  Object.entries(Meta ?? {}).map(([key, value]) => `${key}=${value}`);
+
+const count = (names: readonly string[] | null): string => String(names?.length ?? 0);
+
+function faultLines({ StreamStatus: { Fault } }: Peering): readonly string[] {
+  if (!Fault) return [];
+  const next = Fault.NextAttempt ? [`Next:   a dial at ${Fault.NextAttempt}`] : [];
+  return ['', `Cause:  ${Fault.Cause}`, `Remedy: ${Fault.Remedy}`, ...next].map(printable);
+}
+
+async function list(api: AgentApi, flags: Flags): Promise<string> {
+  const asJson = wantsJson(flags);
+  const all = await attempt('Error listing peerings', () => api.read('GET /v1/peerings'));
+  if (asJson) return JSON.stringify(all);
+  if (all.length === 0) return 'There are no peering connections.';
+  const rows = all.map((one) => {
+    const { ImportedServices, ExportedServices } = one.StreamStatus;
+    return [
+      one.Name,
+      one.State,
+      count(ImportedServices),
+      count(ExportedServices),
+      pairsOf(one).join(','),
+    ];
+  });
+  const table = columns([['Name', 'State', 'Imported Svcs', 'Exported Svcs', 'Meta'], ...rows]);
+  return [table, ...all.flatMap(faultLines)].join('\n');
+}
+
+async function read(api: AgentApi, flags: Flags): Promise<string> {
+  const name = required(flags, 'name');
+  const asJson = wantsJson(flags);
+  const found = await attempt('Error reading peering', () =>
+    api.read('GET /v1/peering/{name}', { name }).catch((error: unknown) => {
+      if (error instanceof UnexpectedStatusError && error.status === NOT_FOUND) return null;
+      throw error;
+    }),
+  );
+  if (found === null) throw new CommandError(`No peering with name ${name} found.`);
+  return asJson ? JSON.stringify(found) : described(found);
+}
+
+function described(peering: Peering): string {
+  const { StreamStatus: status, DeletedAt } = peering;
+  const indented = (title: string, lines: readonly string[]) =>
+    lines.length === 0 ? [] : [title, ...lines.map((line) => `    ${line}`)];
+  const time = (text: string | null | undefined): string =>
+    text?.replace('T', ' ').replace('Z', ' +0000 UTC') ?? '<nil>';
+  const lines = [
+    `Name:         ${peering.Name}`,
+    `ID:           ${peering.ID}`,
+    ...(DeletedAt ? [`DeletedAt:    ${time(DeletedAt)}`] : []),
+    `State:        ${peering.State}`,
+    ...indented('Meta:', pairsOf(peering)),
+    '',
+    `Peer ID:               ${peering.PeerID ?? ''}`,
+    `Peer Server Name:      ${peering.PeerServerName ?? ''}`,
+    `Peer CA Pems:          ${peering.PeerCAPems?.length ?? 0}`,
+    ...indented(
+      'Peer Server Addresses:',
+      peering.ManualServerAddresses ?? peering.PeerServerAddresses ?? [],
+    ),
+    `Imported Services: ${count(status.ImportedServices)}`,
+    `Exported Services: ${count(status.ExportedServices)}`,
+    '',
+    `Last Heartbeat:    ${time(status.LastHeartbeat)}`,
+    `Last Send:         ${time(status.LastSend)}`,
+    `Last Receive:      ${time(status.LastReceive)}`,
+    '',
+    `Create Index: ${peering.CreateIndex}`,
+    `Modify Index: ${peering.ModifyIndex}`,
+  ];
+  return [...lines.map(printable), ...faultLines(peering), ''].join('\n');
+}

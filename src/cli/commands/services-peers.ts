@@ -1,0 +1,129 @@
+/** `services export`, and the lists of exported and imported services. */
+
+import type { Flags } from '../../config/flag-syntax.ts';
+import { UnexpectedStatusError } from '../../wire/http/client.ts';
+import type { Disk } from '../../world/world.ts';
+import {
+  AGENT_FLAGS,
+  type AgentApi,
+  attempt,
+  DATACENTER_FLAGS,
+  withAgentApi,
+} from '../agent-api.ts';
+import { columns } from '../columns.ts';
+import { type Command, CommandError, type Terminal } from '../command.ts';
+
+const ENTRY = { kind: 'exported-services', name: 'default' } as const;
+const NOT_FOUND = 404;
+/** Others may change the entry between its read and its write. */
+const ATTEMPTS_MAX = 10;
+
+interface Entry {
+  readonly Services?: readonly {
+    readonly Name: string;
+    readonly Consumers?: readonly { readonly Peer?: string }[];
+  }[];
+  readonly ModifyIndex?: number;
+}
+
+export function peerServiceCommands(disk: Disk): readonly Command[] {
+  return [
+    {
+      path: ['services', 'export'],
+      synopsis: 'Lets peers find and call a service',
+      examples: ['-name=db -consumer-peers=partner'],
+      parameters: '',
+      flags: [
+        { name: 'name', kind: 'string', help: 'Name of the service; `*` for all.' },
+        { name: 'consumer-peers', kind: 'string', help: 'Names of the peers, with commas.' },
+        ...AGENT_FLAGS,
+        ...DATACENTER_FLAGS,
+      ],
+      run: withAgentApi(disk, exportService),
+    },
+    listCommand(disk, 'exported'),
+    listCommand(disk, 'imported'),
+  ];
+}
+
+async function exportService(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
+  const [name = '', given = ''] = [flags.string('name'), flags.string('consumer-peers')];
+  if (name === '') throw new CommandError('Missing the required -name flag');
+  if (given === '') throw new CommandError('Missing the required -consumer-peers flag');
+  const peers = given.split(',').map((peer) => peer.trim());
+  for (let left = ATTEMPTS_MAX; left > 0; left--) {
+    const entry = await attempt('Error reading config entry exported-services/default', () =>
+      storedEntry(api),
+    );
+    const body = JSON.stringify({
+      ...withExport(entry, name, peers),
+      Kind: ENTRY.kind,
+      Name: ENTRY.name,
+    });
+    const isWritten = await attempt('Error writing config entry', () =>
+      api.read('PUT /v1/config', { cas: entry.ModifyIndex ?? 0 }, body),
+    );
+    if (!isWritten) continue;
+    terminal.out(
+      `Successfully exported service ${JSON.stringify(name)} to cluster peers ${JSON.stringify(given)}\n`,
+    );
+    return 0;
+  }
+  throw new CommandError('Config entry was changed during update. Please try again');
+}
+
+async function storedEntry(api: AgentApi): Promise<Entry> {
+  try {
+    return (await api.read('GET /v1/config/{kind}/{name}', ENTRY)) as Entry;
+  } catch (error) {
+    if (error instanceof UnexpectedStatusError && error.status === NOT_FOUND) return {};
+    throw error;
+  }
+}
+
+function withExport(entry: Entry, Name: string, peers: readonly string[]): Entry {
+  const services = entry.Services ?? [];
+  const known = services.find((one) => one.Name === Name);
+  const before = (known?.Consumers ?? []).map(({ Peer = '' }) => Peer);
+  const row = { Name, Consumers: [...new Set([...before, ...peers])].map((Peer) => ({ Peer })) };
+  return {
+    ...entry,
+    Services: known ? services.map((one) => (one === known ? row : one)) : [...services, row],
+  };
+}
+
+function listCommand(disk: Disk, way: 'exported' | 'imported'): Command {
+  return {
+    path: ['services', `${way}-services`],
+    examples: [''],
+    synopsis: `Lists the services that are ${way === 'exported' ? 'exported to' : 'imported from'} peers`,
+    parameters: '',
+    flags: [
+      ...AGENT_FLAGS,
+      ...DATACENTER_FLAGS,
+      { name: 'filter', kind: 'string', help: 'Filter over the services.' },
+      {
+        name: 'format',
+        kind: 'string',
+        help: 'Output format: pretty or json.',
+        fallback: 'pretty',
+      },
+    ],
+    run: withAgentApi(disk, async (api, flags, terminal) => {
+      const format = flags.string('format') ?? 'pretty';
+      if (format !== 'pretty' && format !== 'json')
+        throw new CommandError(`Unknown format: ${format}`);
+      const found = await attempt(`Error reading ${way} services`, () =>
+        api.read(`GET /v1/${way}-services`, { filter: flags.string('filter') }),
+      );
+      const rows = found.map((one) => [
+        one.Service,
+        'Consumers' in one ? (one.Consumers.Peers ?? []).join(', ') : one.SourcePeer,
+      ]);
+      const head = ['Service', way === 'exported' ? 'Consumer Peers' : 'Source Peer'];
+      const table = rows.length === 0 ? `No ${way} services found` : columns([head, ...rows]);
+      terminal.out(`${format === 'json' ? JSON.stringify(found, null, 4) : table}\n`);
+      return 0;
+    }),
+  };
+}

@@ -1,0 +1,51 @@
+/** Routes for other clusters. The servers work them out (`server/peering/gateway-routes.ts`). */
+
+import * as z from 'zod/mini';
+import { splitHostPort } from '../../base/text/host-port.ts';
+import type { Address } from './instances.ts';
+
+/** `local`: the name of a service of this datacenter, whose route is taken. */
+export type PeerTarget =
+  | {
+      readonly leads: 'to all servers' | 'to another datacenter';
+      readonly addresses: readonly Address[];
+    }
+  | { readonly local: string }
+  | { readonly refusal: string };
+
+/** By server name, in lower case. */
+export type PeerTargets = ReadonlyMap<string, PeerTarget>;
+
+const texts = z.optional(z.array(z.string()));
+const routes = z.array(
+  z.object({
+    Names: z.array(z.string()),
+    Servers: texts,
+    Remote: texts,
+    Local: z.optional(z.string()),
+    Refusal: z.optional(z.string()),
+  }),
+);
+
+export function parsePeerRoutes(body: unknown): PeerTargets {
+  const targets = new Map<string, PeerTarget>();
+  for (const { Names, Servers, Remote, Local, Refusal } of routes.parse(body)) {
+    const addresses = (Servers ?? Remote ?? []).flatMap(addressOf);
+    const leads = Servers === undefined ? 'to another datacenter' : 'to all servers';
+    const known = Local ? { local: Local.toLowerCase() } : ({ leads, addresses } as const);
+    const target = Refusal ? { refusal: Refusal } : known;
+    for (const name of Names.map((one) => one.toLowerCase())) {
+      if (!targets.has(name)) targets.set(name, target);
+    }
+  }
+  return targets;
+}
+
+function addressOf(text: string): readonly Address[] {
+  try {
+    return [splitHostPort(text)];
+  } catch {
+    // One wrong address of a peer must not cost the routes of all.
+    return [];
+  }
+}

@@ -1,0 +1,127 @@
+/** The instances that a peer gets: without what only this cluster needs, and with one check each. */
+
+import { GATEWAY_KIND } from '../../federation/gateway-addresses.ts';
+import { gatewayUri, identityUri } from '../../model/ca/identity.ts';
+import {
+  type CheckServiceNode,
+  CONSUL_SERVICE,
+  type Node,
+  NodeService,
+  type PeerMeta,
+} from '../../model/catalog.ts';
+import { isHttpLike } from '../../model/discovery-chain/protocol.ts';
+import { DiscoveryChainRequest } from '../../model/discovery-chain.ts';
+import {
+  HEALTH_CRITICAL,
+  HEALTH_PASSING,
+  HEALTH_WARNING,
+  HealthCheck,
+} from '../../model/health-check.ts';
+import { exportedName, PROXY_SUFFIX } from '../../model/peering.ts';
+import { VIRTUAL_TAG } from '../../model/virtual-ip.ts';
+import { discoveryChain } from '../../state/store/read/discovery-chain.ts';
+import { exportedChainViolation, isInMesh } from '../../state/store/read/exports.ts';
+import { serviceDumpByKind, serviceInstances } from '../../state/store/read/health.ts';
+import { trustDomainIn } from '../../state/store/read/peering.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+
+const NO_INDEX = { CreateIndex: 0, ModifyIndex: 0 } as const;
+
+export function* exportedInstances(
+  reader: StoreReader,
+  service: string,
+): Iterable<CheckServiceNode> {
+  for (const { Node, Service, Checks } of serviceInstances(reader, { service }).result) {
+    if (Node === null || Service?.Kind !== '') continue;
+    const { Proxy: proxy, Connect } = NodeService.zero();
+    const TaggedAddresses = withoutVirtual(Service.TaggedAddresses);
+    yield exported(Node, { ...Service, Proxy: proxy, Connect, TaggedAddresses }, Checks);
+  }
+}
+
+/**
+ * For a service in the mesh, one proxy for each gateway of this datacenter. Throws if its chain
+ * cannot be served to a peer.
+ */
+export function exportedProxies(
+  reader: StoreReader,
+  service: string,
+  peer: string,
+  datacenter: string,
+): readonly CheckServiceNode[] {
+  if (trustDomainIn(reader) === '' || !isInMesh(reader, service)) return [];
+  const zero = NodeService.zero();
+  const Connect = { ...zero.Connect, PeerMeta: metaOf(reader, service, peer, datacenter) };
+  return serviceDumpByKind(reader, GATEWAY_KIND).result.flatMap(({ Node, Service, Checks }, at) => {
+    if (Node === null || Service === null) return [];
+    const { Address, TaggedAddresses, Port, SocketPath, Weights } = Service;
+    const proxy = NodeService.of({
+      Kind: 'connect-proxy',
+      ID: `${service}${PROXY_SUFFIX}-instance-${at}`,
+      Service: `${service}${PROXY_SUFFIX}`,
+      ...{ Address, TaggedAddresses, Port, SocketPath, Weights, Connect },
+      Proxy: {
+        ...zero.Proxy,
+        DestinationServiceName: service,
+        DestinationServiceID: `${service}-instance-${at}`,
+      },
+    });
+    return [exported(Node, proxy, Checks)];
+  });
+}
+
+function metaOf(reader: StoreReader, service: string, peer: string, datacenter: string): PeerMeta {
+  const violation = exportedChainViolation(reader, service);
+  if (violation !== null) throw new Error(violation);
+  const host = trustDomainIn(reader);
+  const request = DiscoveryChainRequest.of({ Name: service });
+  const { Protocol, Targets } = discoveryChain(reader, request, datacenter).result;
+  const targets = Object.values(Targets ?? {}).filter(
+    ({ Datacenter }) => Datacenter === datacenter,
+  );
+  const others = targets.map(({ Service }) => Service).sort();
+  if (others.includes(CONSUL_SERVICE)) throw new Error('its chain leads to the servers');
+  const uriOf = (name: string): string => identityUri({ kind: 'service', host, datacenter, name });
+  // For HTTP the gateway answers. For TCP it is the sidecar of any target.
+  const answering = [
+    gatewayUri(host, datacenter),
+    ...(isHttpLike(Protocol) ? [] : others.map(uriOf)),
+  ];
+  const SpiffeID = [...new Set([uriOf(service), ...answering])];
+  return { SNI: [exportedName(service, peer, host)], SpiffeID, Protocol };
+}
+
+function exported(
+  node: Node,
+  service: NodeService,
+  checks: readonly HealthCheck[] | null,
+): CheckServiceNode {
+  const overall = HealthCheck.of({
+    Node: node.Node,
+    CheckID: `${service.ID}:overall-check`,
+    Name: 'overall-check',
+    Status: worstOf(checks ?? []),
+    ServiceID: service.ID,
+    ServiceName: service.Service,
+  });
+  return {
+    Node: { ...node, ...NO_INDEX },
+    Service: { ...service, ...NO_INDEX },
+    Checks: checks?.length ? [overall] : null,
+  };
+}
+
+/** Maintenance is a critical check. Consul sends it as a status that its own DNS hands out. */
+export function worstOf(checks: readonly Pick<HealthCheck, 'Status'>[]): string {
+  const others = checks.map(({ Status }) => Status).filter((status) => status !== HEALTH_PASSING);
+  if (others.length === 0) return HEALTH_PASSING;
+  return others.every((status) => status === HEALTH_WARNING) ? HEALTH_WARNING : HEALTH_CRITICAL;
+}
+
+/** Each cluster has virtual addresses of its own. */
+export function withoutVirtual(
+  tagged: NodeService['TaggedAddresses'],
+): NodeService['TaggedAddresses'] {
+  const others = Object.entries(tagged ?? {}).filter(([tag]) => !tag.startsWith(VIRTUAL_TAG));
+  return others.length === 0 ? null : Object.fromEntries(others);
+}

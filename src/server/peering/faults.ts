@@ -1,0 +1,109 @@
+/** What is wrong with a peering, and what to do about it. */
+
+import { textOf } from '../../base/errors/text.ts';
+import { blank, mobius } from '../../base/shell/command.ts';
+import { advice, type Remedy } from '../../base/shell/remedy.ts';
+import { printable } from '../../base/text/printable.ts';
+import { GrpcError } from '../../wire/grpc/status.ts';
+import { TlsError } from '../../world/errors.ts';
+
+export interface PeerFault {
+  /** Stable, for programs: `peering.unreachable`. */
+  readonly id: `peering.${string}`;
+  readonly cause: string;
+  readonly remedy: Remedy;
+}
+
+/** A server of the peer that is not its leader has answered. Another one will. */
+export const NOT_LEADER = 'peering.follower';
+
+const QUOTED_MAX = 300;
+
+/** A text that the peer has chosen. */
+export function quoted(text: string): string {
+  return printable(text.length > QUOTED_MAX ? `${text.slice(0, QUOTED_MAX)}…` : text);
+}
+
+function newToken(name: string): Remedy {
+  const generate = mobius('peering generate-token', { name: blank('NAME') });
+  const establish = mobius('peering establish', { name, 'peering-token': blank('TOKEN') });
+  return advice`Have the peer run ${generate}, then run ${establish} here.`;
+}
+
+/** For the error of a dial, or the one that has ended a stream. */
+export function faultOfStream(name: string, address: string, error: unknown): PeerFault {
+  const text = quoted(textOf(error));
+  const at = `The peer ${name} at ${address}`;
+  if (error instanceof TlsError && /untrusted|name-mismatch|expired/.test(error.failure)) {
+    const cause = `${at} has a certificate that is not trusted (${text}).`;
+    return {
+      id: 'peering.certificate',
+      cause,
+      remedy: advice`Check the clocks, and that the address leads to the peer. If it has replaced its certificate authority: ${newToken(name)}`,
+    };
+  }
+  if (!(error instanceof GrpcError)) {
+    return {
+      id: 'peering.unreachable',
+      cause: `${at} cannot be reached (${text}).`,
+      remedy: advice`Check that its servers or gateways run, and that no firewall blocks that address. If they have moved: ${newToken(name)}`,
+    };
+  }
+  if (error.code === 'FailedPrecondition') {
+    const remedy = advice`If this lasts, the peer has no leader: ask its operators.`;
+    return { id: NOT_LEADER, cause: `${at} does not lead its datacenter.`, remedy };
+  }
+  if (error.code === 'PermissionDenied' || /unknown PeerID|re-established/.test(text)) {
+    return {
+      id: 'peering.refused',
+      cause: `${at} no longer accepts this peering (${text}).`,
+      remedy: advice`${newToken(name)} To end it, run ${mobius('peering delete', { name })}.`,
+    };
+  }
+  return {
+    id: 'peering.broken',
+    cause: `The stream with the peer ${name} at ${address} has ended (${text}).`,
+    remedy: advice`It is opened again by itself. If that fails, look at the peering on the side that dials.`,
+  };
+}
+
+/** Only a peer that has connected before is missed. */
+export function absentFault(name: string): PeerFault {
+  return {
+    id: 'peering.absent',
+    cause: `The peer ${name} does not connect, so its services are as it last sent them.`,
+    remedy: advice`Have its operators run ${mobius('peering list')}, which shows why. To end the peering, run ${mobius('peering delete', { name })}.`,
+  };
+}
+
+export function silentFault(name: string, address: string): PeerFault {
+  return {
+    id: 'peering.silent',
+    cause: `The peer ${name} at ${address} has stopped sending heartbeats.`,
+    remedy: advice`The stream is opened again by itself. If this repeats, check the network and the load of the leaders.`,
+  };
+}
+
+export function refusedImportFault(name: string, resource: string, why: string): PeerFault {
+  return {
+    id: 'peering.import-refused',
+    cause: `What the peer ${name} sends for ${quoted(resource)} is refused: ${quoted(why)}.`,
+    remedy: advice`Ask its operators to correct that, or to export less. All else is imported.`,
+  };
+}
+
+export function failedExportFault(name: string, resource: string, why: string): PeerFault {
+  return {
+    id: 'peering.export-failed',
+    cause: `The peer ${name} does not get ${quoted(resource)}: ${quoted(why)}.`,
+    remedy: advice`Correct that, or take the service out of the entry that ${mobius('config read', { kind: 'exported-services', name: 'default' })} shows.`,
+  };
+}
+
+export function unfinishedFault(name: string, error: unknown): PeerFault {
+  return {
+    id: 'peering.not-removed',
+    cause: `The imports of the ended peering ${name} cannot be removed (${textOf(error)}).`,
+    remedy: advice`It is tried again by itself. Check that the servers can write.`,
+  };
+}

@@ -1,0 +1,117 @@
+/** What the built-in gateway carries for peers: their streams, and calls of services over TCP. */
+
+import { textOf } from '../../base/errors/text.ts';
+import { wanAddress } from '../../federation/gateway-addresses.ts';
+import { CONSUL_SERVICE } from '../../model/catalog.ts';
+import { isHttpLike } from '../../model/discovery-chain/protocol.ts';
+import { DiscoveryChainRequest } from '../../model/discovery-chain.ts';
+import { PeerRoute } from '../../model/peer-services.ts';
+import {
+  dialedAddresses,
+  exportedName,
+  isLive,
+  isNameOfPeer,
+  type Peering,
+  peeringServerName,
+  type TrustBundle,
+} from '../../model/peering.ts';
+import type { Indexed } from '../../state/store/blocking-query.ts';
+import { kindRowName, maxIndex, serviceRowName } from '../../state/store/index-rows.ts';
+import { catalogReader } from '../../state/store/peer-catalog.ts';
+import { discoveryChain } from '../../state/store/read/discovery-chain.ts';
+import { exportedChainViolation, meshExports } from '../../state/store/read/exports.ts';
+import { instancesOfKind } from '../../state/store/read/health.ts';
+import {
+  peerings,
+  peersThroughGateways,
+  trustBundles,
+  trustDomainIn,
+} from '../../state/store/read/peering.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import type { Steps } from '../../world/turns.ts';
+import { serverAddresses } from './addresses.ts';
+
+const PROXY = 'connect-proxy';
+
+/** Of two routes with the same name the earlier counts, so that a peer cannot take over a local one. */
+export function gatewayRoutes(
+  reader: StoreReader,
+  datacenter: string,
+): Indexed<Steps<readonly PeerRoute[]>> {
+  const all = peerings(reader).result.filter(isLive);
+  const exports = meshExports(reader);
+  const bundles = trustBundles(reader);
+  const index = Math.max(
+    exports.index,
+    bundles.index,
+    all.length === 0 ? 0 : maxIndex(reader, serviceRowName(CONSUL_SERVICE)),
+    ...all.map(({ Name }) => maxIndex(catalogReader(reader, Name), kindRowName(PROXY))),
+  );
+  const quiet = reader.unwatched;
+  function* routes(): Steps<readonly PeerRoute[]> {
+    const found = [...streamRoutes(quiet, all, datacenter)];
+    for (const [peer, names] of exports.result) {
+      for (const name of names) {
+        found.push(exportRoute(quiet, name, peer, datacenter));
+        yield;
+      }
+    }
+    for (const bundle of bundles.result) found.push(...(yield* importRoutes(quiet, bundle)));
+    return found;
+  }
+  return { index, result: routes() };
+}
+
+function* streamRoutes(reader: StoreReader, all: readonly Peering[], datacenter: string) {
+  if (all.length === 0 || !peersThroughGateways(reader)) return;
+  const Names = [peeringServerName(datacenter, trustDomainIn(reader))];
+  yield PeerRoute.of({ Names, Servers: serverAddresses(reader, 'lan') });
+  for (const peering of all) {
+    if (!/^server\.[^.]+\.peering\./.test(peering.PeerServerName)) continue;
+    yield PeerRoute.of({ Names: [peering.PeerServerName], Remote: dialedAddresses(peering) });
+  }
+}
+
+function exportRoute(
+  reader: StoreReader,
+  Name: string,
+  peer: string,
+  datacenter: string,
+): PeerRoute {
+  const Names = [exportedName(Name, peer, trustDomainIn(reader))];
+  const refused = (Refusal: string) => PeerRoute.of({ Names, Refusal });
+  try {
+    const violation = exportedChainViolation(reader, Name);
+    if (violation !== null) return refused(violation);
+    const chain = discoveryChain(reader, DiscoveryChainRequest.of({ Name }), datacenter).result;
+    if (isHttpLike(chain.Protocol)) {
+      return refused(
+        `${Name} has the protocol ${chain.Protocol}, and the built-in gateway serves peers only with tcp: use an Envoy as gateway`,
+      );
+    }
+    const target = chain.Targets?.[chain.Nodes?.[chain.StartNode]?.Resolver?.Target ?? ''];
+    return PeerRoute.of({ Names, Local: target?.Name ?? '' });
+  } catch (error) {
+    return refused(textOf(error));
+  }
+}
+
+/** The services of a peer all have the same gateways, so they share few routes. */
+function* importRoutes(reader: StoreReader, bundle: TrustBundle): Steps<readonly PeerRoute[]> {
+  const byName = new Map<string, Set<string>>();
+  for (const one of instancesOfKind(catalogReader(reader, bundle.PeerName), PROXY).result) {
+    for (const name of one.Service?.Connect.PeerMeta?.SNI ?? []) {
+      if (isNameOfPeer(name, bundle))
+        byName.set(name, (byName.get(name) ?? new Set<string>()).add(wanAddress(one)));
+    }
+    yield;
+  }
+  const routes = new Map<string, { Names: string[]; Remote: string[] }>();
+  for (const [name, addresses] of byName) {
+    const Remote = [...addresses].filter(Boolean).sort();
+    const route = routes.get(Remote.join()) ?? { Names: [], Remote };
+    routes.set(Remote.join(), route);
+    route.Names.push(name);
+  }
+  return [...routes.values()].map(PeerRoute.of);
+}

@@ -1,0 +1,201 @@
+/**
+ * Makes the imports of a peer equal to what it has sent. Only differences are written, with the
+ * commands that Consul uses, and many at a time, so that they share the writes to disk.
+ */
+
+import { sameValue } from '../../base/same-value.ts';
+import { DeregisterRequest, type Node, RegisterRequest } from '../../model/catalog.ts';
+import type { HealthCheck } from '../../model/health-check.ts';
+import { PROXY_SUFFIX } from '../../model/peering.ts';
+import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { onNode } from '../../state/store/index-rows.ts';
+import { catalogReader } from '../../state/store/peer-catalog.ts';
+import { nodeById, nodeByName } from '../../state/store/read/catalog.ts';
+import { checksOf } from '../../state/store/read/health.ts';
+import { serviceOn } from '../../state/store/read/on-node.ts';
+import { nameKey } from '../../state/store/table.ts';
+import { nodesTable, type ServiceRow, servicesTable } from '../../state/store/tables.ts';
+import { StoreError } from '../../state/store/transaction.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { serviceKey } from '../../state/store/write/keys.ts';
+import { Turns } from '../../world/turns.ts';
+import type { Needs } from '../endpoints/deps.ts';
+import { withoutVirtual } from './exported.ts';
+import type { Instance } from './messages.ts';
+
+/** Commands in the log at a time. Writes of clients wait behind no more than these. */
+const WRITES_MAX = 256;
+const NO_INDEX = { CreateIndex: 0, ModifyIndex: 0 } as const;
+
+export interface ImportTarget extends Needs<'store' | 'raftApply' | 'clock' | 'datacenter'> {
+  readonly peer: string;
+  /** Nothing more is written once it is aborted. */
+  readonly signal: AbortSignal;
+}
+
+type Removal = Partial<DeregisterRequest> & { readonly Node: string };
+
+function importsOf({ store, peer }: ImportTarget): StoreReader {
+  return catalogReader(store.view(), peer);
+}
+
+/** `write` returns nothing for an item that needs no command. */
+async function writeEach<Item>(
+  { clock, signal }: ImportTarget,
+  items: Iterable<Item>,
+  write: (item: Item) => Promise<unknown> | undefined,
+): Promise<void> {
+  const turns = new Turns(clock);
+  let open: Promise<unknown>[] = [];
+  for (const item of items) {
+    signal.throwIfAborted();
+    const writing = write(item);
+    // Its failure is thrown below, perhaps some turns later.
+    writing?.catch(() => {});
+    if (writing !== undefined && open.push(writing) >= WRITES_MAX) {
+      await Promise.all(open);
+      open = [];
+    }
+    if (turns.over) await turns.next();
+  }
+  await Promise.all(open);
+}
+
+function remove(target: ImportTarget, removals: Iterable<Removal>): Promise<void> {
+  const { raftApply, datacenter: Datacenter, peer: PeerName } = target;
+  return writeEach(target, removals, (one) =>
+    raftApply(
+      COMMAND_TYPES.Deregister,
+      DeregisterRequest,
+      DeregisterRequest.of({ ...one, Datacenter, PeerName }),
+    ),
+  );
+}
+
+/** Also removes the nodes that are left empty. */
+async function removeInstances(target: ImportTarget, rows: readonly ServiceRow[]): Promise<void> {
+  await remove(
+    target,
+    rows.map(({ node, service }) => ({ Node: node, ServiceID: service.ID })),
+  );
+  await removeEmptyNodes(target, new Set(rows.map(({ node }) => node)));
+}
+
+function removeEmptyNodes(target: ImportTarget, nodes: Iterable<string>): Promise<void> {
+  const imports = importsOf(target);
+  const empty = [...nodes].filter((node) => !imports.hasUnder(servicesTable, onNode(node)));
+  return remove(
+    target,
+    empty.map((Node) => ({ Node })),
+  );
+}
+
+/** Resolves with the reasons why the store has refused instances, by the names of their services. */
+export async function importServices(
+  target: ImportTarget,
+  services: ReadonlyMap<string, readonly Instance[]>,
+): Promise<ReadonlyMap<string, string>> {
+  const refused = new Map<string, string>();
+  const all = [...services.values()].flat();
+  // New instances come first, so that a service whose instances are replaced is never empty.
+  const withoutId = await register(target, all, refused);
+  const imports = importsOf(target);
+  const kept = new Set(all.map(({ Node, Service }) => serviceKey(Node.Node, Service.ID)));
+  const rows = [...services.keys()].flatMap((name) =>
+    imports.lookup(servicesTable.by.name, nameKey(name)),
+  );
+  await removeInstances(
+    target,
+    rows.filter(({ node, service }) => !kept.has(serviceKey(node, service.ID))),
+  );
+  await remove(target, formerChecks(importsOf(target), all));
+  await register(target, withoutId, refused);
+  return refused;
+}
+
+function* formerChecks(imports: StoreReader, instances: readonly Instance[]): Iterable<Removal> {
+  for (const { Node, Service, Checks } of instances) {
+    for (const { CheckID } of checksOf(imports, Node.Node, Service.ID)) {
+      const isSent = Checks.some((check) => nameKey(check.CheckID) === nameKey(CheckID));
+      if (!isSent) yield { Node: Node.Node, CheckID };
+    }
+  }
+}
+
+/**
+ * The store takes a known ID under another name for a renaming, and removes all services of the old
+ * node. Such a node is first written without its ID; resolves with its instances.
+ */
+async function register(
+  target: ImportTarget,
+  instances: readonly Instance[],
+  refused: Map<string, string>,
+): Promise<readonly Instance[]> {
+  const imports = importsOf(target);
+  const holders = new Map<string, string>();
+  const written = new Set<string>();
+  const withoutId: Instance[] = [];
+  await writeEach(target, instances, (instance) => {
+    const { Node: node, Service, Checks } = instance;
+    const name = nameKey(node.Node);
+    // An earlier command of this batch may have changed the node.
+    if (!written.has(name) && isStored(imports, instance)) return undefined;
+    written.add(name);
+    const holder =
+      holders.get(nameKey(node.ID)) ?? nameKey(nodeById(imports, node.ID)?.Node ?? name);
+    if (holder !== name && node.ID !== '') withoutId.push(instance);
+    holders.set(nameKey(node.ID), holder);
+    const { Meta: NodeMeta, ...fields } = node;
+    const request = RegisterRequest.of({
+      ...fields,
+      ID: holder === name ? node.ID : '',
+      NodeMeta,
+      Service,
+      Checks,
+    });
+    return target
+      .raftApply(COMMAND_TYPES.Register, RegisterRequest, request)
+      .catch((error: unknown) => {
+        if (!(error instanceof StoreError)) throw error;
+        refused.set(nameKey(Service.Service), error.message);
+      });
+  });
+  return withoutId;
+}
+
+function isStored(imports: StoreReader, { Node: node, Service, Checks }: Instance): boolean {
+  const service = serviceOn(imports, node.Node, Service.ID);
+  if (service === undefined) return false;
+  const plain = (row: Node | undefined) => ({ ...row, ...NO_INDEX, Node: '' });
+  const said = ({ CheckID, Name, Status }: HealthCheck) => [CheckID, Name, Status].join('\n');
+  const stored = new Set(checksOf(imports, node.Node, Service.ID).map(said));
+  const TaggedAddresses = withoutVirtual(service.TaggedAddresses);
+  return (
+    Checks.every((check) => stored.has(said(check))) &&
+    sameValue({ ...service, ...NO_INDEX, TaggedAddresses }, Service) &&
+    sameValue(plain(nodeByName(imports, node.Node)), plain(node))
+  );
+}
+
+/** The keys of the names that a list of services allows. */
+export function listedKeys(names: readonly string[]): ReadonlySet<string> {
+  return new Set(names.flatMap((name) => [nameKey(name), nameKey(name + PROXY_SUFFIX)]));
+}
+
+/** Also removes empty nodes, which a former leader may have left. */
+export async function removeUnlisted(
+  target: ImportTarget,
+  listed: ReadonlySet<string>,
+): Promise<void> {
+  const turns = new Turns(target.clock);
+  const gone: Removal[] = [];
+  for (const { node, service } of importsOf(target).rows(servicesTable)) {
+    if (!listed.has(nameKey(service.Service))) gone.push({ Node: node, ServiceID: service.ID });
+    if (turns.over) await turns.next();
+  }
+  await remove(target, gone);
+  await removeEmptyNodes(
+    target,
+    Array.from(importsOf(target).rows(nodesTable), ({ Node }) => Node),
+  );
+}

@@ -1,0 +1,149 @@
+/** Reads the resources of a peer, and refuses what it has no right to say. */
+
+import { isHttpLike } from '../../model/discovery-chain/protocol.ts';
+import { type Peering, PROXY_SUFFIX, TrustBundle } from '../../model/peering.ts';
+import {
+  ADDRESSES_MAX,
+  addressesViolation,
+  fingerprintOf,
+  ROOTS_MAX,
+  rootsViolation,
+} from '../../model/peering-token.ts';
+import { uuidViolation } from '../../model/uuid.ts';
+import { trustBundles, trustDomainIn } from '../../state/store/read/peering.ts';
+import { caRoots } from '../../state/store/read/small-tables.ts';
+import { nameKey } from '../../state/store/table.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { keptService } from '../../state/store/write/service.ts';
+import { decodeMessage } from '../../wire/protobuf.ts';
+import type { Steps } from '../../world/turns.ts';
+import { withoutVirtual, worstOf } from './exported.ts';
+import { LIMITS } from './limits.ts';
+import { type Instance, Names, readInstance } from './messages.ts';
+
+const PORT_MAX = 65_535;
+const CHECKS_MAX = 64;
+const IDENTITIES_MAX = 256;
+/** A proxy would reject a longer server name, and with it all that it is sent. */
+const SERVER_NAME = /^(?=.{1,255}$)[!-)+-~]+\.external\.[\w.-]+$/;
+
+/** The instances of one service, as they are stored. Throws for any that is not valid. */
+export function* readService(
+  peer: string,
+  name: string,
+  content: Uint8Array,
+): Steps<readonly Instance[]> {
+  requireName('service', name);
+  const instances: Instance[] = [];
+  for (const { number, value } of decodeMessage(content, LIMITS.instances)) {
+    if (number !== 1 || typeof value === 'bigint') continue;
+    instances.push(checked(name, readInstance(value, peer)));
+    yield;
+  }
+  return instances;
+}
+
+function checked(name: string, { Node: node, Service: service, Checks }: Instance): Instance {
+  requireName('node', node.Node);
+  requireName('instance', service.ID);
+  for (const { CheckID } of Checks) requireName('check', CheckID);
+  if (nameKey(service.Service) !== nameKey(name))
+    throw new Error('it has an instance of another service');
+  if (Checks.length > CHECKS_MAX) throw new Error(`an instance has more than ${CHECKS_MAX} checks`);
+  const places = [
+    service,
+    ...Object.values(service.TaggedAddresses ?? {}),
+    ...(service.Ports ?? []),
+  ];
+  if (places.some(({ Port }) => Port < 0 || Port > PORT_MAX))
+    throw new Error('a port is out of range');
+  requireKind(service);
+  return {
+    Node: uuidViolation(node.ID) === null ? node : { ...node, ID: '' },
+    Service: keptService({ ...service, TaggedAddresses: withoutVirtual(service.TaggedAddresses) }),
+    Checks: Checks.map((check) => ({ ...check, Status: worstOf([check]) })),
+  };
+}
+
+/** Keys of the store are joined by a control character. */
+function requireName(what: string, name: string): void {
+  if (name === '' || name.length > LIMITS.nameLength || /\p{Cc}/u.test(name)) {
+    throw new Error(`the name of a ${what} is empty, too long, or has a control character`);
+  }
+}
+
+/** A peer has no gateways here, and its proxies lead only to the service of their name. */
+function requireKind({
+  Kind,
+  Service,
+  Proxy: proxy,
+  Connect: { PeerMeta },
+}: Instance['Service']): void {
+  const { DestinationServiceName: destination } = proxy;
+  if (Kind === '' && PeerMeta === null && destination === '') return;
+  if (Kind !== 'connect-proxy' || destination === '' || Service !== destination + PROXY_SUFFIX) {
+    throw new Error('an instance is neither an ordinary one nor the proxy of its service');
+  }
+  const [names, identities] = [PeerMeta?.SNI ?? [], PeerMeta?.SpiffeID ?? []];
+  const { Protocol = '' } = PeerMeta ?? {};
+  const isValid =
+    names.length > 0 &&
+    names.every((one) => SERVER_NAME.test(one)) &&
+    identities.length > 0 &&
+    identities.length <= IDENTITIES_MAX &&
+    identities.every((one) => /^spiffe:\/\/[!-~]{1,2000}$/.test(one)) &&
+    (Protocol === '' || Protocol === 'tcp' || isHttpLike(Protocol));
+  if (!isValid) throw new Error('a proxy has no valid server name, identity or protocol');
+}
+
+export function readList(content: Uint8Array): readonly string[] {
+  const { Names: names } = Names.decode(content, LIMITS.services);
+  for (const name of names) requireName('service', name);
+  return names;
+}
+
+export function readAddresses(content: Uint8Array): readonly string[] {
+  const { Names: addresses } = Names.decode(content, ADDRESSES_MAX + 1);
+  const violation = addresses.length === 0 ? 'there is no address' : addressesViolation(addresses);
+  if (violation !== null) throw new Error(violation);
+  return addresses;
+}
+
+export function readBundle(PeerName: string, content: Uint8Array): TrustBundle {
+  const { TrustDomain, RootPEMs } = TrustBundle.decode(content, 2 * ROOTS_MAX);
+  if (!/^(?=.{1,253}$)[a-z0-9-]+(\.[a-z0-9-]+)*$/.test(TrustDomain)) {
+    throw new Error('its trust domain is no name in lower case');
+  }
+  const violation = RootPEMs.length === 0 ? 'there is no root' : rootsViolation(RootPEMs);
+  if (violation !== null) throw new Error(violation);
+  return TrustBundle.of({ PeerName, TrustDomain, RootPEMs });
+}
+
+/**
+ * A peer names its trust domain itself. Datacenters of one federation share theirs, so a domain that
+ * is taken is not refused; but only its first holder can add a root to it. Roots are public, so that
+ * having some of them proves nothing.
+ */
+export function bundleViolation(
+  reader: StoreReader,
+  { Name, PeerServerName }: Peering,
+  { TrustDomain: domain, RootPEMs }: TrustBundle,
+  stream: 'first after a token' | 'later',
+): string | null {
+  const all = trustBundles(reader).result;
+  const before = all.find(({ PeerName }) => PeerName === Name);
+  const isNamed = stream !== 'later' || PeerServerName.endsWith(`.peering.${domain}`);
+  if (before !== undefined && before.TrustDomain !== domain && !isNamed) {
+    return `its trust domain has changed to ${domain}, which takes a new token`;
+  }
+  const [holder] = all
+    .filter(({ TrustDomain }) => TrustDomain === domain)
+    .sort((a, b) => a.CreateIndex - b.CreateIndex);
+  const isOwn = domain === trustDomainIn(reader);
+  if (!isOwn && (holder === undefined || holder.PeerName === Name)) return null;
+  const roots = isOwn ? caRoots(reader).result.map(({ RootCert }) => RootCert) : holder?.RootPEMs;
+  const known = new Set((roots ?? []).map(fingerprintOf));
+  if (RootPEMs.every((pem) => known.has(fingerprintOf(pem)))) return null;
+  const owner = isOwn ? 'this cluster' : `the peer ${holder?.PeerName}`;
+  return `it claims the trust domain of ${owner} with other roots`;
+}

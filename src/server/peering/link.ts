@@ -1,0 +1,189 @@
+/** The open stream to a peer, which is the same for the side that has dialed and for the other. */
+
+import { toError } from '../../base/errors/text.ts';
+import { MessageReader } from '../../wire/grpc/frames.ts';
+import type { GrpcStream } from '../../wire/grpc/server.ts';
+import { GrpcError } from '../../wire/grpc/status.ts';
+import { failureOf } from '../../wire/grpc/unary.ts';
+import { endpointText } from '../../world/errors.ts';
+import type { Clock, Http2Client, Http2Headers } from '../../world/world.ts';
+import { LIMITS } from './limits.ts';
+
+/** Time in which the peer can read the last messages. */
+const LINGER_MS = 2_000;
+/** What is sent to a peer that does not read, until the stream is ended. */
+const UNREAD_BYTES_MAX = 2 * LIMITS.messageBytes;
+
+export interface LinkListener {
+  message(bytes: Uint8Array): void;
+  drained(): void;
+  /** Called once, unless this side has closed the link. */
+  ended(error: Error): void;
+}
+
+interface Carrier {
+  write(frame: Uint8Array): boolean;
+  /** Ends after what was written. */
+  finish(): void;
+  abort(error: GrpcError): void;
+}
+
+export class PeerLink {
+  /** The other end. */
+  readonly address: string;
+  readonly #carrier: Carrier;
+  #listener: LinkListener | undefined;
+  #early: Uint8Array[] = [];
+  #earlyBytes = 0;
+  #endedBy: Error | undefined;
+  #isClosed = false;
+  /** Bytes written since the buffer has been full; 0 while it is not. */
+  #unreadBytes = 0;
+
+  constructor(address: string, carrier: Carrier) {
+    this.address = address;
+    this.#carrier = carrier;
+  }
+
+  get isWritable(): boolean {
+    return this.#unreadBytes === 0 && !this.#isClosed;
+  }
+
+  /** First passes on what has arrived until now. */
+  listen(listener: LinkListener): void {
+    this.#listener = listener;
+    const [early, endedBy] = [this.#early, this.#endedBy];
+    this.#early = [];
+    for (const bytes of early) if (this.#listener === listener) listener.message(bytes);
+    if (endedBy !== undefined) this.#listener?.ended(endedBy);
+  }
+
+  send(frame: Uint8Array): void {
+    if (this.#isClosed) return;
+    if (!this.#carrier.write(frame)) this.#unreadBytes += frame.length;
+    if (this.#unreadBytes > UNREAD_BYTES_MAX) this.fail(exhausted('the peer does not read'));
+  }
+
+  /** Ends the stream without an error, after what was sent. */
+  close(): void {
+    this.#listener = undefined;
+    if (!this.#isClosed) this.#carrier.finish();
+    this.#isClosed = true;
+  }
+
+  /** Ends the stream at once. The listener is not called. */
+  destroy(error = new GrpcError('Unavailable', 'the stream was given up')): void {
+    this.#listener = undefined;
+    this.fail(error);
+  }
+
+  /** Ends the stream at once, and tells the listener. */
+  fail(error: GrpcError): void {
+    if (this.#isClosed) return;
+    this.ended(error);
+    this.#carrier.abort(error);
+  }
+
+  // What the carrier reports.
+
+  received(bytes: Uint8Array): void {
+    if (this.#isClosed) return;
+    if (this.#listener !== undefined) {
+      this.#listener.message(bytes);
+      return;
+    }
+    this.#early.push(bytes);
+    this.#earlyBytes += bytes.length + EARLY_BYTES_EACH;
+    if (this.#earlyBytes > UNREAD_BYTES_MAX)
+      this.fail(exhausted('too much came before the answer'));
+  }
+
+  drained(): void {
+    this.#unreadBytes = 0;
+    this.#listener?.drained();
+  }
+
+  ended(error: Error): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#endedBy = error;
+    this.#listener?.ended(error);
+  }
+}
+
+/** The object of a message, without its bytes. */
+const EARLY_BYTES_EACH = 128;
+
+export function exhausted(why: string): GrpcError {
+  return new GrpcError('ResourceExhausted', why);
+}
+
+const CLOSED = 'the peer has closed it';
+
+export function acceptedLink(call: GrpcStream, clock: Clock): PeerLink {
+  const link = new PeerLink(endpointText(call.remote), {
+    write: (frame) => call.send(frame),
+    // A dialer of Consul may miss the last message if the status follows at once.
+    finish: () => void clock.setTimeout(() => call.end('OK'), LINGER_MS),
+    abort: ({ code, message }) => call.end(code, message),
+  });
+  call.received = (bytes) => link.received(bytes);
+  call.drained = () => link.drained();
+  call.requestsEnded = () => call.end('OK');
+  call.signal.addEventListener('abort', () => link.ended(new GrpcError('Unavailable', CLOSED)));
+  return link;
+}
+
+export interface DialedLink {
+  readonly link: PeerLink;
+  /** Resolves with the first message of the peer, which shows that it has accepted the stream. */
+  readonly accepted: Promise<void>;
+}
+
+/** The link closes the connection when it ends. */
+export function dialedLink(
+  client: Http2Client,
+  headers: Http2Headers,
+  address: string,
+  clock: Clock,
+): DialedLink {
+  const reader = new MessageReader(LIMITS.messageBytes);
+  let head: Http2Headers = {};
+  let settle = { resolve: (): void => {}, reject: (_: Error): void => {} };
+  const accepted = new Promise<void>((resolve, reject) => {
+    settle = { resolve, reject };
+  });
+  const call = client.open(headers, 'streamed', {
+    headers: (received) => {
+      head = received;
+    },
+    data: (chunk) => {
+      let messages: readonly Uint8Array[] = [];
+      try {
+        messages = reader.feed(chunk);
+      } catch (error) {
+        settle.reject(toError(error));
+        link.fail(exhausted(toError(error).message));
+      }
+      for (const bytes of messages) link.received(bytes);
+      if (messages.length > 0) settle.resolve();
+    },
+    drain: () => link.drained(),
+    ended: (trailers, cause) => {
+      const error =
+        failureOf({ ...head, ...trailers }, cause) ?? new GrpcError('Unavailable', CLOSED);
+      settle.reject(error);
+      link.ended(error);
+      client.close();
+    },
+  });
+  const link: PeerLink = new PeerLink(address, {
+    write: (frame) => call.write(frame),
+    finish: () => {
+      call.end();
+      clock.setTimeout(() => client.close(), LINGER_MS);
+    },
+    abort: () => client.close(),
+  });
+  return { link, accepted };
+}

@@ -1,0 +1,179 @@
+/** Begins a peering: one side makes a token, and the other spends it. All reject with an `RpcError`. */
+
+import { inSentence, mobius } from '../../base/shell/command.ts';
+import { nodeMetaViolation } from '../../model/metadata.ts';
+import {
+  dials,
+  isLive,
+  PEERING_STATE,
+  Peering,
+  peeringServerName,
+  peerNameViolation,
+  RemoteInfo,
+} from '../../model/peering.ts';
+import {
+  addressesViolation,
+  decodePeeringToken,
+  encodePeeringToken,
+  type PeeringToken,
+} from '../../model/peering-token.ts';
+import { randomUuid } from '../../model/uuid.ts';
+import { RpcError } from '../../rpc/method.ts';
+import {
+  type EstablishRequest,
+  type ExchangeRequest,
+  type TokenRequest,
+  WRONG_ESTABLISHMENT_SECRET,
+} from '../../rpc/methods/peering.ts';
+import {
+  peeringById,
+  peeringByName,
+  peeringSecrets,
+  peersThroughGateways,
+  trustDomainIn,
+} from '../../state/store/read/peering.ts';
+import { caRoots } from '../../state/store/read/small-tables.ts';
+import { StoreError } from '../../state/store/transaction.ts';
+import { pause } from '../../world/pause.ts';
+import type { WriteDeps } from '../endpoints/deps.ts';
+import { isSecret } from './accept.ts';
+import { addressesToDial, localGateways, ownAddresses } from './addresses.ts';
+import { type DialDeps, exchangeSecret } from './dial.ts';
+import { markDeleted, writePeering, writeSecrets } from './writes.ts';
+
+/** How long a call waits for what a new datacenter lacks, or for a deletion to end. */
+const WAIT_MS = 5_000;
+const LOOK_MS = 50;
+/** Local gateways learn of a new peer within this time; until then they would be passed by. */
+const GATEWAYS_LEARN_MS = 1_000;
+
+async function briefly({ clock }: WriteDeps, holds: () => boolean): Promise<void> {
+  const giveUpAt = clock.monotonic() + WAIT_MS;
+  while (!holds() && clock.monotonic() < giveUpAt) await pause(clock, LOOK_MS);
+}
+
+function requireValid({ PeerName, Meta }: Pick<TokenRequest, 'PeerName' | 'Meta'>): void {
+  const meta = nodeMetaViolation(Meta);
+  const violation = peerNameViolation(PeerName) ?? (meta && `meta tags failed validation: ${meta}`);
+  if (violation !== null) throw new RpcError(violation);
+}
+
+/** The peering of this name, if there is one and it can have this role. */
+async function existing(deps: WriteDeps, name: string, role: 'accepts' | 'dials') {
+  const find = () => peeringByName(deps.store.view(), name);
+  await briefly(deps, () => !find()?.DeletedAt);
+  const found = find();
+  const refusal = `cannot create peering with name: ${JSON.stringify(name)}; there is`;
+  if (found?.DeletedAt) throw new RpcError(`${refusal} one that is still being deleted: try again`);
+  if (found === undefined || dials(found) === (role === 'dials')) return found;
+  throw new RpcError(
+    role === 'dials'
+      ? `${refusal} an existing peering expecting to be dialed`
+      : `${refusal} already an established peering`,
+  );
+}
+
+/** Another token for the same name voids the earlier one, and leaves an open stream as it is. */
+export async function generateToken(deps: WriteDeps, request: TokenRequest): Promise<string> {
+  const { store, random, datacenter } = deps;
+  const { PeerName: Name, Meta, ServerExternalAddresses: manual } = request;
+  requireValid(request);
+  const wrong = addressesViolation(manual);
+  if (wrong !== null) throw new RpcError(wrong);
+  await briefly(deps, () => offerViolation(deps, manual) === null);
+  const violation = offerViolation(deps, manual);
+  if (violation !== null) throw new RpcError(violation);
+  const before = await existing(deps, Name, 'accepts');
+  const peering = before ?? Peering.of({ ID: randomUuid(random), Name, Meta });
+  const EstablishmentSecret = randomUuid(random);
+  await writePeering(deps, { ...peering, State: PEERING_STATE.PENDING }, [
+    'token',
+    EstablishmentSecret,
+  ]);
+  const view = store.view();
+  return encodePeeringToken({
+    CA: caRoots(view).result.map(({ RootCert }) => `${RootCert.trimEnd()}\n`),
+    ManualServerAddresses: manual,
+    ServerAddresses: ownAddresses(view),
+    ServerName: peeringServerName(datacenter, trustDomainIn(view)),
+    PeerID: peering.ID,
+    EstablishmentSecret,
+    Remote: RemoteInfo.of({ Partition: 'default', Datacenter: datacenter }),
+  });
+}
+
+function offerViolation({ store }: WriteDeps, manual: readonly string[]): string | null {
+  const view = store.view();
+  if (caRoots(view).result.length === 0)
+    return 'the mesh has no certificate authority yet: try again';
+  if (manual.length > 0 || ownAddresses(view).length > 0) return null;
+  if (!peersThroughGateways(view)) return 'the catalog lists no server yet: try again';
+  const start = inSentence(mobius('connect gateway', { register: true }));
+  return `servers are configured to PeerThroughMeshGateways, but no mesh gateway instances are registered: run ${start}`;
+}
+
+export async function spendToken(deps: WriteDeps, request: ExchangeRequest): Promise<string> {
+  const { PeerID: id, EstablishmentSecret: given } = request;
+  const view = deps.store.view();
+  const peering = peeringById(view, id);
+  if (!peering || !isLive(peering) || !isSecret(given, peeringSecrets(view, id).establishment)) {
+    throw new RpcError(WRONG_ESTABLISHMENT_SECRET);
+  }
+  const pending = randomUuid(deps.random);
+  await writeSecrets(deps, id, ['exchange', given, pending]).catch((cause: unknown) => {
+    // Another caller has spent it meanwhile.
+    throw cause instanceof StoreError ? new RpcError(WRONG_ESTABLISHMENT_SECRET, { cause }) : cause;
+  });
+  return pending;
+}
+
+/** If it fails, the peering is as it was before. */
+export async function establish(
+  deps: WriteDeps & DialDeps,
+  request: EstablishRequest,
+): Promise<void> {
+  const { store, random, clock, datacenter } = deps;
+  requireValid(request);
+  const token = decodePeeringToken(request.PeeringToken);
+  if (token.ServerName === peeringServerName(datacenter, trustDomainIn(store.view()))) {
+    throw new RpcError(
+      `cannot create a peering within the same cluster ${JSON.stringify(token.ServerName)}: ` +
+        'use the token at the other cluster',
+    );
+  }
+  const before = await existing(deps, request.PeerName, 'dials');
+  const peering = dialing(before?.ID ?? randomUuid(random), request, token);
+  // The gateways have a route only for a peering that is stored.
+  const isAnnounced = localGateways(store.view()).length > 0;
+  if (isAnnounced) {
+    await writePeering(deps, peering);
+    await pause(clock, GATEWAYS_LEARN_MS);
+  }
+  const addresses = addressesToDial(store.view(), peering);
+  const secret = await exchangeSecret(deps, peering, addresses, token.EstablishmentSecret).catch(
+    async (error: unknown) => {
+      if (isAnnounced) await (before ? writePeering(deps, before) : markDeleted(deps, peering));
+      throw error;
+    },
+  );
+  await writePeering(deps, { ...peering, State: PEERING_STATE.ESTABLISHING }, [
+    'establish',
+    secret,
+  ]);
+}
+
+function dialing(
+  ID: string,
+  { PeerName: Name, Meta }: EstablishRequest,
+  token: PeeringToken,
+): Peering {
+  return Peering.of({
+    ...{ ID, Name, Meta },
+    PeerID: token.PeerID,
+    PeerCAPems: token.CA,
+    PeerServerName: token.ServerName,
+    PeerServerAddresses: token.ServerAddresses,
+    ManualServerAddresses: token.ManualServerAddresses,
+    Remote: token.Remote,
+  });
+}

@@ -1,0 +1,199 @@
+/** One stream with a peer, from its first message to its end. Both sides export and import. */
+
+import { textOf } from '../../base/errors/text.ts';
+import { peeringById } from '../../state/store/read/peering.ts';
+import { WatchSet } from '../../state/store/watch.ts';
+import { GRPC_CODES, GrpcError } from '../../wire/grpc/status.ts';
+import { soon } from '../../world/microtask.ts';
+import type { Needs } from '../endpoints/deps.ts';
+import { Exporter } from './exporter.ts';
+import { failedExportFault, quoted, refusedImportFault } from './faults.ts';
+import { Importer } from './importer.ts';
+import { LIMITS } from './limits.ts';
+import type { PeerLink } from './link.ts';
+import { frameOf, RESOURCE, Request, type Response, readStreamMessage } from './messages.ts';
+import type { StreamFacts } from './view.ts';
+
+/** Heartbeats in which the peer has acknowledged nothing, although responses wait for that. */
+const STALLED_BEATS_MAX = 8;
+const KNOWN_TYPES: readonly string[] = Object.values(RESOURCE);
+
+export interface SessionDeps extends Needs<'store' | 'raftApply' | 'clock' | 'datacenter'> {
+  readonly barrier: () => Promise<void>;
+}
+
+export interface SessionStart {
+  readonly id: string;
+  readonly name: string;
+  readonly link: PeerLink;
+  /** Whether this side has accepted the stream as the first after a token. */
+  readonly isFirst: boolean;
+}
+
+export interface SessionListener {
+  heartbeat(): void;
+  progressed(facts: StreamFacts): void;
+  /** The peer has deleted the peering. */
+  terminated(): void;
+  ended(error: Error): void;
+}
+
+export class Session {
+  readonly #deps: SessionDeps;
+  readonly #start: SessionStart;
+  readonly #listener: SessionListener;
+  /** The ID that the peer has for the peering; empty on the side that accepts. */
+  readonly #peerId: string;
+  readonly #exporter: Exporter;
+  readonly #importer: Importer;
+  readonly #stopped = new AbortController();
+  readonly #unwatch: () => void;
+  #lastHeartbeatMs: number | null = null;
+  #lastReceiveMs: number | null = null;
+  #stall = { answers: -1, beats: 0 };
+  #isTerminated = false;
+
+  constructor(deps: SessionDeps, start: SessionStart, listener: SessionListener) {
+    const { id, name: peer, link, isFirst } = start;
+    this.#deps = deps;
+    this.#start = start;
+    this.#listener = listener;
+    this.#peerId = peeringById(deps.store.view(), id)?.PeerID ?? '';
+    const { store, raftApply, clock, datacenter, barrier } = deps;
+    const common = {
+      ...{ store, clock, datacenter, peer },
+      progressed: () => this.#report(),
+      failed: (error: unknown) => this.#fail(error),
+    };
+    this.#exporter = new Exporter({ ...common, link });
+    this.#importer = new Importer({
+      ...{ ...common, raftApply, barrier },
+      signal: this.#stopped.signal,
+      stream: isFirst ? 'first after a token' : 'later',
+      answer: (response, refusal) => this.#answer(response, refusal),
+    });
+    // Only a restore wakes this. It has replaced the imports, and a new stream brings them again.
+    this.#unwatch = store.watch(new WatchSet(), () =>
+      soon(() => this.#fail(new GrpcError('Aborted', 'a snapshot was restored'))),
+    );
+  }
+
+  start(): void {
+    const { link } = this.#start;
+    const PeerID = this.#peerId;
+    for (const ResourceURL of KNOWN_TYPES) {
+      if (ResourceURL === RESOURCE.addresses && PeerID === '') continue;
+      link.send(frameOf({ request: Request.of({ PeerID, ResourceURL }) }));
+    }
+    link.listen({
+      message: (bytes) => {
+        try {
+          this.#read(bytes);
+        } catch (error) {
+          this.#fail(error);
+        }
+      },
+      drained: () => this.#exporter.resume(),
+      ended: (error) => this.#listener.ended(error),
+    });
+  }
+
+  /** Sends a heartbeat. Those of the peer do not show that it still stores what it gets. */
+  beat(): void {
+    this.#start.link.send(frameOf({ heartbeat: {} }));
+    this.#importer.tryRootsAgain();
+    const answers = this.#exporter.answersSoFar ?? -1;
+    const beats = answers >= 0 && answers === this.#stall.answers ? this.#stall.beats + 1 : 0;
+    this.#stall = { answers, beats };
+    if (beats < STALLED_BEATS_MAX) return;
+    this.#fail(new GrpcError('DeadlineExceeded', 'the peer acknowledges nothing that it is sent'));
+  }
+
+  /** Tells the peer if the peering was deleted here. */
+  stop(): void {
+    const { link, id } = this.#start;
+    this.#stopped.abort();
+    this.#unwatch();
+    this.#exporter.stop();
+    const isDeleted = Boolean(peeringById(this.#deps.store.view(), id)?.DeletedAt);
+    if (isDeleted) link.send(frameOf({ terminated: {} }));
+    if (isDeleted || this.#isTerminated) link.close();
+    else link.destroy();
+  }
+
+  #read(bytes: Uint8Array): void {
+    const { request, response, terminated, heartbeat, open } = readStreamMessage(bytes);
+    this.#lastReceiveMs = this.#deps.clock.now();
+    const url = (request ?? response)?.ResourceURL;
+    if (open !== null) throw invalid('the stream is open already');
+    if (request?.ResponseNonce) this.#exporter.answered(request);
+    else if (url !== undefined && !KNOWN_TYPES.includes(url)) {
+      throw invalid(`a message about the unknown resource URL: ${quoted(url)}`);
+    } else if (request !== null) this.#subscribe(request);
+    else if (response !== null) this.#take(response);
+    else if (terminated !== null) {
+      this.#isTerminated = true;
+      this.#listener.terminated();
+    } else if (heartbeat !== null) {
+      this.#lastHeartbeatMs = this.#lastReceiveMs;
+      this.#listener.heartbeat();
+      this.#report();
+    }
+  }
+
+  /** Only the side that accepts tells its addresses. */
+  #subscribe({ ResourceURL }: Request): void {
+    if (ResourceURL !== RESOURCE.addresses || this.#peerId === '')
+      this.#exporter.subscribe(ResourceURL);
+  }
+
+  #take(response: Response): void {
+    const { Nonce, ResourceID, Resource } = response;
+    if (
+      Math.max(Nonce.length, ResourceID.length, Resource?.TypeURL.length ?? 0) > LIMITS.nameLength
+    ) {
+      throw invalid(`a name of more than ${LIMITS.nameLength} characters`);
+    }
+    // A copy, because a part of a buffer would keep the messages around it in memory.
+    const Value = Resource?.Value ? Uint8Array.from(Resource.Value) : null;
+    this.#importer.take({ ...response, Resource: Resource && { ...Resource, Value } });
+  }
+
+  #answer({ Nonce: ResponseNonce, ResourceURL }: Response, refusal: string | undefined): void {
+    if (ResponseNonce === '') return;
+    const Code = GRPC_CODES.indexOf('InvalidArgument');
+    const error = refusal === undefined ? null : { Code, Message: quoted(refusal) };
+    this.#start.link.send(
+      frameOf({ request: Request.of({ ResponseNonce, ResourceURL, Error: error }) }),
+    );
+  }
+
+  #fail(cause: unknown): void {
+    if (this.#stopped.signal.aborted) return;
+    const error =
+      cause instanceof GrpcError ? cause : new GrpcError('Internal', textOf(cause), { cause });
+    this.#start.link.fail(error);
+  }
+
+  #report(): void {
+    if (this.#stopped.signal.aborted) return;
+    const { name } = this.#start;
+    const [refused] = this.#importer.problems;
+    const [unsent] = this.#exporter.problems;
+    this.#listener.progressed({
+      imported: this.#importer.names,
+      exported: this.#exporter.names,
+      lastHeartbeatMs: this.#lastHeartbeatMs,
+      lastReceiveMs: this.#lastReceiveMs,
+      lastSendMs: this.#exporter.lastSendMs,
+      problem:
+        (refused && refusedImportFault(name, ...refused)) ??
+        (unsent && failedExportFault(name, ...unsent)) ??
+        null,
+    });
+  }
+}
+
+function invalid(why: string): GrpcError {
+  return new GrpcError('InvalidArgument', why);
+}

@@ -1,0 +1,150 @@
+/** Goal: mobius peers with the Consul of `CONSUL_BIN_NEW` in either role, and shares a raft group with it. */
+
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import {
+  ask,
+  exchange,
+  exportTo,
+  LIMIT_MS,
+  peer,
+  peerServer,
+  shows,
+  started,
+  unpeer,
+} from '../peer-lab.ts';
+import { newerConsulPeer, pathOr } from '../peers/find.ts';
+import { figure, temporaryFolder, until } from '../program.ts';
+import type { HttpServer } from '../raft-server.ts';
+
+const consul = pathOr('peering with Consul', newerConsulPeer()) ?? '';
+const MANY = 5_000;
+const EACH_TXN = 50;
+
+const PAIRS = [
+  { accepts: 'Consul', dials: 'mobius', group: 81 },
+  { accepts: 'mobius', dials: 'Consul', group: 82 },
+  { accepts: 'mobius', dials: 'mobius', group: 83 },
+];
+
+async function registerMany(server: HttpServer): Promise<void> {
+  for (let first = 0; first < MANY; first += EACH_TXN) {
+    const Node = `many-${first}`;
+    const services = Array.from({ length: EACH_TXN }, (_, at) => `s${first + at}`);
+    await ask(server, 'PUT', 'txn', [
+      { Node: { Verb: 'set', Node: { Node, Address: '127.0.0.9' } } },
+      ...services.map((ID) => ({ Service: { Verb: 'set', Node, Service: { ID, Service: ID } } })),
+    ]);
+  }
+}
+
+describe.skipIf(!consul).each(PAIRS)(
+  '$accepts accepts, $dials dials',
+  ({ accepts, dials, group }) => {
+    const folder = temporaryFolder();
+    const serverOf = (kind: string, number: number, datacenter: string) =>
+      peerServer(folder.path, kind === 'Consul' ? consul : '', [group, number], {
+        bootstrap: true,
+        datacenter,
+      });
+    const [east, west] = [serverOf(accepts, 1, 'east'), serverOf(dials, 2, 'west')];
+
+    beforeAll(() => started(east, west));
+    afterAll(async () => {
+      await Promise.all([east.kill(), west.kill()]);
+      folder.remove();
+    });
+
+    test('each imports from the other, also after a restart of either', async () => {
+      await peer(east, west);
+      await exchange(east, west, 10);
+      for (const [at, server] of [east, west].entries()) {
+        await server.kill();
+        await started(server);
+        await exchange(east, west, 20 + 2 * at);
+      }
+    });
+
+    test('either side ends the peering', async () => {
+      await unpeer(west, 'to-a', east, 'to-b');
+      await peer(east, west);
+      await exchange(east, west, 30);
+      await unpeer(east, 'to-b', west, 'to-a');
+    });
+
+    test(`${MANY} services cross each way at once`, async () => {
+      await Promise.all([east, west].map(registerMany));
+      await Promise.all([exportTo(east, 'to-b', ['*']), exportTo(west, 'to-a', ['*'])]);
+      const began = performance.now();
+      await peer(east, west);
+      for (const [server, name] of [
+        [east, 'to-b'],
+        [west, 'to-a'],
+      ] as const) {
+        await until(`all imports from ${name}`, 10 * LIMIT_MS, async () => {
+          await new Promise((resolve) => setTimeout(resolve, 500));
+          return (
+            Object.keys(await ask(server, 'GET', `catalog/services?peer=${name}`)).length > MANY
+          );
+        });
+      }
+      figure(
+        `${accepts} and ${dials}: ${MANY} each way in ${Math.round(performance.now() - began)} ms`,
+      );
+    });
+  },
+);
+
+describe.skipIf(!consul).each(['accepts', 'dials'])('a raft group of both that %s', (role) => {
+  const folder = temporaryFolder();
+  const group = role === 'accepts' ? 84 : 85;
+  const far = peerServer(folder.path, consul, [group, 9], { bootstrap: true, datacenter: 'far' });
+  const first = peerServer(folder.path, consul, [group, 1], { bootstrap: true });
+  const joining = { retry_join: [first.name.host], autopilot: { server_stabilization_time: '1s' } };
+  const ours = [2, 3].map((number) => peerServer(folder.path, '', [group, number], joining));
+  const [second] = ours as [HttpServer];
+  const sides = (near: HttpServer) =>
+    role === 'accepts' ? ([near, far] as const) : ([far, near] as const);
+
+  async function lead(server: HttpServer): Promise<void> {
+    await until(`${server.name.node} leads`, LIMIT_MS, async () => {
+      if ((await server.leader()) === server.name.id) return true;
+      const leader = server === first ? second : first;
+      await ask(leader, 'POST', `operator/raft/transfer-leader?id=${server.name.id}`).catch(
+        () => {},
+      );
+      return false;
+    });
+  }
+
+  beforeAll(async () => {
+    await started(far, first);
+    await started(...ours);
+    await shows(first, 'operator/raft/configuration', /("Voter":true.*){3}/s);
+  }, 2 * LIMIT_MS);
+  afterEach(() => expect([far, first, ...ours].flatMap((one) => one.fallen ?? [])).toEqual([]));
+  afterAll(async () => {
+    await Promise.all([far, first, ...ours].map((server) => server.kill()));
+    folder.remove();
+  });
+
+  test('keeps a peering that Consul has made, under either leader and through either server', async () => {
+    await peer(...sides(second));
+    await exchange(...sides(second), 10);
+    await lead(second);
+    await exchange(...sides(first), 20);
+    await lead(first);
+    await exchange(...sides(second), 30);
+  });
+
+  test('keeps a peering that mobius has made, and ends it', async () => {
+    const [name, theirs] = role === 'accepts' ? ['to-b', 'to-a'] : ['to-a', 'to-b'];
+    await lead(second);
+    await exchange(...sides(first), 40);
+    await unpeer(first, name, far, theirs);
+    await peer(...sides(first));
+    await exchange(...sides(first), 50);
+    await lead(first);
+    await exchange(...sides(second), 60);
+    await unpeer(second, name, far, theirs);
+  });
+});
