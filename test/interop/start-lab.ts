@@ -24,7 +24,8 @@ const DATACENTERS = ['east', 'west'];
 const QUICK = {
   retry_interval: '1s',
   retry_interval_wan: '2s',
-  autopilot: { server_stabilization_time: '1s' },
+  // A dead server stays in the status, however long a test takes to look.
+  autopilot: { server_stabilization_time: '1s', cleanup_dead_servers: false },
 };
 
 /** Hosts are called `east-1`, `west-2`… Each has its data in `data`, and `more.json` as -config-file. */
