@@ -23,6 +23,7 @@ import { packetLinkMachine } from './federation/packet-link.ts';
 import { primaryAnnouncerMachine } from './federation/primary-announcer.ts';
 import { retryJoinMachine } from './federation/retry-join.ts';
 import { wanfedTransportMachine } from './federation/wanfed-transport.ts';
+import { wayWatchMachine } from './federation/way-watch.ts';
 import { fsmMachine } from './fsm.ts';
 import { gatewayMachine } from './gateway/gateway.ts';
 import { gatewayRegistrationMachine } from './gateway/gateway-registration.ts';
@@ -101,6 +102,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   rpcRouterMachine,
   gatewayLocatorMachine,
   wanfedTransportMachine,
+  wayWatchMachine,
   packetLinkMachine,
   linksMachine,
   linkMachine,

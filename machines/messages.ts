@@ -56,11 +56,13 @@ export const STANDING_FACTS: ReadonlySet<string> = new Set([
   'links.changed',
   'local-view.changed',
   'members.bar',
+  'members.apart',
   'members.exclude',
   'primary-path.changed',
   'raft.changed',
   'server-certificate.issued',
   'wan-members.changed',
+  'ways.changed',
 ] satisfies readonly MessageType[]);
 
 /** A message as an event: its payload with its type. Distributes over a union of types. */

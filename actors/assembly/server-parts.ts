@@ -4,6 +4,7 @@
  * `children`.
  */
 
+import { apartRefusal } from '../../src/federation/ways/stored.ts';
 import { receiversOf } from '../../machines/routes.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
@@ -73,7 +74,7 @@ import { secretsParts } from './secrets-parts.ts';
 import { snapshotServer } from './snapshot-server.ts';
 import { statusSources } from './status-parts.ts';
 import { addServerWarnings } from './warning-parts.ts';
-import { withFarDials } from './way-parts.ts';
+import { wayWatchSpec, withFarDials } from './way-parts.ts';
 import { writerSpecs } from './writer-specs.ts';
 
 export interface ServerParts {
@@ -163,6 +164,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
       ...(federated ? [locatorSpec(base, raft.store, picker)] : []),
       routerSpec(base, rpc),
       ...(wan === undefined ? [] : [linksSpec(base, status, rpc, picker)]),
+      ...(federated && wan !== undefined ? [wayWatchSpec(base, raft.store)] : []),
       ...writerSpecs(base, raft, rpc),
       ...federation.children,
       upkeepSpec(
@@ -212,7 +214,7 @@ type PeerRefusal = (peer: TlsFacts | undefined) => string | undefined;
 function removedPeers({ plan, tls }: Foundation, stored: () => StoreReader): PeerRefusal {
   const isServerOf = (peer: TlsFacts, name: string): boolean => tls.isServerOf(peer, name);
   const deps = { datacenter: plan.datacenter, stored, isServerOf };
-  return (peer) => removalRefusal(deps, peer);
+  return (peer) => removalRefusal(deps, peer) ?? apartRefusal(deps, peer);
 }
 
 /** Adds the methods that this server answers. */
@@ -283,6 +285,7 @@ function gatewayPicker(base: Foundation, stored: () => StoreReader): FailoverPic
       world: base.clusterWorld,
       choices: () => picker.choices,
       stored,
+      ways: () => base.views.ways,
     }),
     failed: (address, error, datacenter) => {
       if (datacenter !== undefined) post.send('links', { type: 'link.doubted', datacenter });

@@ -62,6 +62,7 @@ export function statusSources(
       return isNew && !isVoter(configuration, nodeId) ? undefined : obstacle;
     },
     links: () => views.links,
+    ways: () => views.ways,
     ...replication,
     tls: () => tls.configured(),
     servers: (name) => serversIn(views[name]).filter(({ status }) => status !== 'left'),

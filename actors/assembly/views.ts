@@ -2,6 +2,7 @@
 
 import { EMPTY_LOCAL_VIEW, type LocalView } from '../../src/agent/local/definitions.ts';
 import type { Concealed } from '../../src/base/concealed.ts';
+import { NO_WAYS, type WaysView } from '../../src/federation/ways/view.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { Fault } from '../../src/federation/diagnosis/fault.types.ts';
 import type { LinksView } from '../../src/federation/links/view.ts';
@@ -33,6 +34,8 @@ export interface AgentViews {
   readonly dnsToken: string;
   /** `links`: the links to other datacenters. */
   readonly links: LinksView;
+  /** `way-watch`: how the local gateways reach them. */
+  readonly ways: WaysView;
   /** `retry-join.wan`: why the primary has refused this datacenter's name. */
   readonly nameRefusal: Fault | null;
   /** `federation-support`: never becomes false again. */
@@ -68,6 +71,7 @@ export const INITIAL_VIEWS: AgentViews = {
   sidecars: new Map(),
   dnsToken: '',
   links: new Map(),
+  ways: NO_WAYS,
   nameRefusal: null,
   federationStatesSupported: false,
   readyForConsistentReads: false,

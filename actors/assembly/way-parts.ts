@@ -1,5 +1,10 @@
 /** What an agent has to do with the tunnels and relays of its gateways. */
 
+import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { detourWarnings } from '../../src/federation/ways/view.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
+import { createWayWatchActor } from '../federation/way-watch.ts';
+import { child } from './child.ts';
 import { removalRefusal } from '../../src/federation/charter/refusal.ts';
 import type { GatewayChoices } from '../../src/federation/gateway-choices.ts';
 import { withSpareProxy } from '../../src/federation/ways/far-dial.ts';
@@ -8,7 +13,12 @@ import type { TlsFacts } from '../../src/world/world.ts';
 import type { Foundation } from './foundation.ts';
 
 /** The certificate of the agent, and the members as its server port knows them. */
-export function tunnelTrust({ plan: { datacenter }, tls, fsm }: Foundation): TunnelTrust {
+export function tunnelTrust({
+  plan: { datacenter },
+  tls,
+  fsm,
+  refusalOfPeer,
+}: Foundation): TunnelTrust {
   const isServerOf = (peer: TlsFacts, name: string): boolean => tls.isServerOf(peer, name);
   return {
     material: async () => {
@@ -17,7 +27,8 @@ export function tunnelTrust({ plan: { datacenter }, tls, fsm }: Foundation): Tun
       return { caPem, identity };
     },
     refusal: (peer) =>
-      fsm && removalRefusal({ datacenter, isServerOf, stored: () => fsm.store.view() }, peer),
+      refusalOfPeer(peer.peer) ??
+      (fsm && removalRefusal({ datacenter, isServerOf, stored: () => fsm.store.view() }, peer)),
   };
 }
 
@@ -28,4 +39,21 @@ export function withFarDials(base: Foundation, choices: () => GatewayChoices): F
     return datacenter !== primaryDatacenter && [...primary, ...fallback].includes(address);
   };
   return { ...base, clusterWorld: withSpareProxy(base.clusterWorld, isFar) };
+}
+
+export function wayWatchSpec(base: Foundation, store: StoreSource): ChildSpec {
+  const { plan, clusterWorld, bus, log, views, warnings } = base;
+  const { datacenter } = plan;
+  warnings.derive('ways', () => detourWarnings(datacenter, views.ways), 'leader');
+  const logic = createWayWatchActor({
+    world: clusterWorld,
+    post: bus.postFor('way-watch'),
+    log: log.child('way-watch'),
+    store,
+    trust: tunnelTrust(base),
+    datacenter,
+    domain: plan.domain.replace(/\.$/, ''),
+    publish: base.own('ways'),
+  });
+  return child('way-watch', logic);
 }

@@ -73,7 +73,7 @@ export function createLinkActor(deps: LinkDeps) {
   };
   const logic = linkMachine.provide({
     actions: {
-      publish: (args, { link }) => bound(args).publish(link),
+      publish: (_, { link }) => publishLink(deps, link),
       ping: (args) => bound(args).ping(),
       lookForBytes: (args) => bound(args).lookForBytes(),
       probe: (args, { turn, overlap }) => {
@@ -93,7 +93,37 @@ export function createLinkActor(deps: LinkDeps) {
     deps.publish(new Map([...deps.links()].filter(([name]) => name !== datacenter)));
     deps.post.send('rpc-router', { type: 'links.changed', links: deps.links() });
   };
-  return { logic, forget };
+  const publishPassive = (reports: readonly Omit<Link, 'sinceMs'>[]): void => {
+    for (const report of reports) {
+      const { state, fault } = deps.links().get(report.datacenter) ?? {};
+      if (state === report.state && fault?.cause === report.fault?.cause) continue;
+      publishLink(deps, report);
+      if (state !== 'down' || report.state === 'down') continue;
+      const { datacenter } = report;
+      for (const to of RECOVERY_RECEIVERS)
+        deps.post.send(to, { type: 'datacenter.recovered', datacenter });
+    }
+  };
+  return { logic, forget, publishPassive };
+}
+
+function publishLink(deps: LinkDeps, report: Omit<Link, 'sinceMs'>): void {
+  const { links, publish, clock, post, log, metrics, fitted } = deps;
+  const { datacenter, state } = report;
+  const fault = report.fault && fitted(report.fault, datacenter);
+  const before = links().get(datacenter);
+  const link = {
+    ...report,
+    fault,
+    sinceMs: before?.state === state ? before.sinceMs : clock.now(),
+  };
+  publish(new Map(links()).set(datacenter, link));
+  if (before?.state === state && before.fault?.cause === fault?.cause) return;
+  post.send('rpc-router', { type: 'links.changed', links: links() });
+  if (before?.state === state) return;
+  post.send('federation-checks', { type: 'link.switched', datacenter });
+  if (state === 'down') metrics.count('federation.link.failures', { datacenter });
+  logChange(log, before, link);
 }
 
 class LinkBinding {
@@ -119,22 +149,6 @@ class LinkBinding {
       },
       lost: () => this.#tell({ type: 'connection.lost' }),
     });
-  }
-
-  publish(report: Omit<Link, 'sinceMs'>): void {
-    const { links, publish, clock, post, log, metrics, fitted } = this.#deps;
-    const { datacenter, state } = report;
-    const fault = report.fault && fitted(report.fault, datacenter);
-    const before = links().get(datacenter);
-    const sinceMs = before?.state === state ? before.sinceMs : clock.now();
-    const link = { ...report, fault, sinceMs };
-    publish(new Map(links()).set(datacenter, link));
-    if (before?.state === state && before.fault?.cause === fault?.cause) return;
-    post.send('rpc-router', { type: 'links.changed', links: links() });
-    if (before?.state === state) return;
-    post.send('federation-checks', { type: 'link.switched', datacenter });
-    if (state === 'down') metrics.count('federation.link.failures', { datacenter });
-    logChange(log, before, link);
   }
 
   ping(): void {
@@ -245,7 +259,7 @@ function logChange(log: Log, before: Link | undefined, link: Link): void {
   };
   if (state === 'down') log.error('the link to a datacenter is down', why);
   else if (state === 'degraded') log.warn('the link to a datacenter is degraded', why);
-  else if (state === 'unknown') return;
+  else if (state === 'unknown' || state === 'apart') return;
   else if (before === undefined || before.state === 'unknown') {
     log.info('the link to a datacenter is up', { datacenter, via });
   } else {

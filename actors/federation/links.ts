@@ -8,9 +8,12 @@ import { createStoreWatch } from './store-watch.ts';
 export function createLinksActor(
   deps: LinkDeps & { readonly store: StoreSource; readonly configuredPrimary?: string },
 ) {
-  const { logic, forget } = createLinkActor(deps);
+  const { logic, forget, publishPassive } = createLinkActor(deps);
   return linksMachine.provide({
     actors: { link: logic, storeWatch: createStoreWatch(deps.store, deps.configuredPrimary) },
-    actions: { forget: (_, { datacenter }) => forget(datacenter) },
+    actions: {
+      forget: (_, { datacenter }) => forget(datacenter),
+      publish: (_, { links }) => publishPassive(links),
+    },
   });
 }

@@ -135,6 +135,7 @@ export function createGatewayActor(deps: GatewayDeps): {
         const { active } = proxy.counters;
         if (active > 0) log.info('waits for open connections', { active, timeoutMs });
         void proxy.drain(timeoutMs).then(() => {
+          ways?.close();
           proxy = createProxy(deps, services, cores, undefined);
           tell(self, { type: 'drain.finished' });
         });

@@ -89,7 +89,7 @@ export class KeptTunnel implements Reach {
 
   /** Dials no more. Returns the open tunnel, if there is one. */
   stop(): Tunnel | undefined {
-    this.#actor.stop();
+    this.#tell({ type: 'shutdown' });
     return this.#tunnel;
   }
 

@@ -64,7 +64,7 @@ export class Way {
   }
 
   stop(): void {
-    this.#actor.stop();
+    this.#actor.send({ type: 'shutdown' });
   }
 
   #take(report: WayReport): void {

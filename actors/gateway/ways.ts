@@ -144,8 +144,13 @@ export class Ways implements WayFinder, Surroundings {
   }
 
   update(layout: Layout): void {
-    const before = this.#kept;
     this.#layout = layout;
+    // Not within the action of the parent, in which XState allows no new actors.
+    soon(() => this.#followLayout());
+  }
+
+  #followLayout(): void {
+    const [before, layout] = [this.#kept, this.#layout];
     this.#kept = new Map();
     for (const entrance of this.#life === 'open' ? entrancesToDial(layout) : []) {
       const { datacenter, text, takesTunnels } = entrance;
@@ -169,6 +174,7 @@ export class Ways implements WayFinder, Surroundings {
   }
 
   close(): void {
+    if (this.#life === 'closed') return;
     this.leave();
     this.#life = 'closed';
     for (const tunnel of this.tunnels) tunnel.close('the gateway stops');

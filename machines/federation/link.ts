@@ -71,7 +71,9 @@ function withFailure(context: LinkContext, fault: Fault): Partial<LinkContext> {
   return stays ? { dissent: context.dissent + 1 } : { fault, dissent: 0 };
 }
 
-function reportOf(context: LinkContext, state: LinkState): Omit<Link, 'sinceMs'> {
+type Measured = Exclude<LinkState, 'apart'>;
+
+function reportOf(context: LinkContext, state: Measured): Omit<Link, 'sinceMs'> {
   const { to, answer, fault } = context;
   const faults = {
     unknown: fault,
@@ -137,7 +139,7 @@ const s = setup({
 
 type With = { readonly context: LinkContext };
 
-const publish = (state: LinkState) =>
+const publish = (state: Measured) =>
   ({
     type: 'publish',
     params: ({ context }: With) => ({ link: reportOf(context, state) }),
@@ -176,7 +178,7 @@ const probing = {
 } as const;
 
 /** Publishes the news that the other regions of `reachable` note. */
-const republish = (state: LinkState) =>
+const republish = (state: Measured) =>
   ({
     answered: { actions: publish(state) },
     'gossip.changed': { actions: [note, publish(state)] },

@@ -4,6 +4,9 @@
  * federation state that this server has not seen since its start.
  */
 
+import { passiveDatacenters, passiveLink } from '../../src/federation/links/passive.ts';
+import type { Link } from '../../src/federation/links/view.ts';
+import { NO_WAYS, type WaysView } from '../../src/federation/ways/view.ts';
 import { fromCallback, setup } from 'xstate';
 import { sameValue } from '../../src/base/same-value.ts';
 import { serverOfMember } from '../../src/model/consul-tags.ts';
@@ -26,11 +29,14 @@ interface LinksContext extends LinksInput {
   readonly recorded: readonly string[];
   /** Datacenters that were in the pool. The state of a removed one stays for an hour. */
   readonly seen: ReadonlySet<string>;
+  readonly ways: WaysView;
   readonly links: ByDatacenter;
+  /** Those among them that have no actor. */
+  readonly passive: ReadonlySet<string>;
 }
 
 export type LinksEvent =
-  | Message<'gateways.changed' | 'link.doubted' | 'wan-members.changed'>
+  | Message<'gateways.changed' | 'link.doubted' | 'wan-members.changed' | 'ways.changed'>
   | FederationStatesChanged;
 
 const NOT_IN_POOL: GossipFacts = { servers: 0, lost: [] };
@@ -52,6 +58,7 @@ function withNews(context: LinksContext, event: LinksEvent): LinksContext {
     const names = [...event.view.members.values()].map(({ tags }) => tags['dc'] ?? '');
     return { ...context, pool: poolOf(event.view), seen: new Set([...context.seen, ...names]) };
   }
+  if (event.type === 'ways.changed') return { ...context, ways: event.ways };
   if (event.type !== 'federation-states.changed') return context;
   const withGateways = event.records.filter(({ MeshGateways }) => MeshGateways?.length);
   const recorded = withGateways.map(({ Datacenter }) => Datacenter.toLowerCase());
@@ -74,25 +81,50 @@ const idOf = (datacenter: string): string => `link.${datacenter}`;
 const s = setup({
   types: { context: {} as LinksContext, events: {} as LinksEvent, input: {} as LinksInput },
   actors: { link: linkMachine, storeWatch: fromCallback(() => {}) },
-  actions: { forget: (_, _params: { readonly datacenter: string }) => {} },
+  actions: {
+    forget: (_, _params: { readonly datacenter: string }) => {},
+    publish: (_, _params: { readonly links: readonly Omit<Link, 'sinceMs'>[] }) => {},
+  },
 });
 
+function hasActor({ links, passive }: LinksContext, datacenter: string): boolean {
+  return links.has(datacenter) && !passive.has(datacenter);
+}
+
 const note = s.assign(({ context, event }) => withNews(context, event));
-const remember = s.assign(({ context }) => ({ links: wanted(context) }));
+const remember = s.assign(({ context }) => ({
+  links: wanted(context),
+  passive: passiveDatacenters(context.ways),
+}));
 const startAndStop = s.enqueueActions(({ context, enqueue }) => {
+  const { datacenter: from, ways } = context;
   const links = wanted(context);
+  const passive = passiveDatacenters(ways);
   for (const datacenter of context.links.keys()) {
-    if (links.has(datacenter)) continue;
-    enqueue.stopChild(idOf(datacenter));
+    const had = hasActor(context, datacenter);
+    if (links.has(datacenter) && had !== passive.has(datacenter)) continue;
+    if (had) enqueue.stopChild(idOf(datacenter));
     enqueue({ type: 'forget', params: { datacenter } });
   }
+  const told: Omit<Link, 'sinceMs'>[] = [];
   for (const [to, gossip] of links) {
-    const known = context.links.get(to);
-    if (known === undefined) {
-      enqueue.spawnChild('link', { id: idOf(to), input: { from: context.datacenter, to, gossip } });
-    } else if (!sameValue(known, gossip)) {
+    if (passive.has(to)) told.push(passiveLink({ from, to }, ways, gossip));
+    else if (!hasActor(context, to)) {
+      enqueue.spawnChild('link', { id: idOf(to), input: { from, to, gossip } });
+    } else if (!sameValue(context.links.get(to), gossip)) {
       enqueue.sendTo(idOf(to), { type: 'gossip.changed', gossip });
     }
+  }
+  if (told.length > 0) enqueue({ type: 'publish', params: { links: told } });
+});
+
+/** Calls would stay on their connection through a relay after the direct way has returned. */
+const tryNewWays = s.enqueueActions(({ context, event, enqueue }) => {
+  if (event.type !== 'ways.changed') return;
+  for (const [to, { kind }] of event.ways.reports) {
+    const before = context.ways.reports.get(to)?.kind ?? kind;
+    if (before === kind || !hasActor(context, to)) continue;
+    enqueue.sendTo(idOf(to), { type: before === 'none' ? 'gateways.changed' : 'connection.lost' });
   }
 });
 
@@ -106,22 +138,25 @@ export const linksMachine = s.createMachine({
     pool: new Map(),
     recorded: [],
     seen: new Set(),
+    ways: NO_WAYS,
     links: new Map(),
+    passive: new Set(),
   }),
   invoke: { src: 'storeWatch' },
   on: {
     'wan-members.changed': { actions: adjust },
     'federation-states.changed': { actions: adjust },
+    'ways.changed': { actions: [tryNewWays, ...adjust] },
     'gateways.changed': {
       actions: s.enqueueActions(({ context, enqueue }) => {
         for (const to of context.links.keys()) {
-          enqueue.sendTo(idOf(to), { type: 'gateways.changed' });
+          if (hasActor(context, to)) enqueue.sendTo(idOf(to), { type: 'gateways.changed' });
         }
       }),
     },
     'link.doubted': {
       actions: s.enqueueActions(({ context, event, enqueue }) => {
-        if (event.type !== 'link.doubted' || !context.links.has(event.datacenter)) return;
+        if (event.type !== 'link.doubted' || !hasActor(context, event.datacenter)) return;
         enqueue.sendTo(idOf(event.datacenter), { type: 'link.doubted' });
       }),
     },

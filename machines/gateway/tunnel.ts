@@ -17,7 +17,8 @@ export type TunnelEvent =
   | { readonly type: 'dial.failed' }
   | { readonly type: 'tunnel.silent' }
   | { readonly type: 'tunnel.heard' }
-  | { readonly type: 'tunnel.closed' };
+  | { readonly type: 'tunnel.closed' }
+  | { readonly type: 'shutdown' };
 
 export interface TunnelInput {
   readonly takesTunnels: boolean;
@@ -53,7 +54,9 @@ export const tunnelMachine = s.createMachine({
   options: { maxIterations: 1000 },
   context: ({ input }) => ({ ...input, failures: 0 }),
   initial: 'down',
+  on: { shutdown: '.ended' },
   states: {
+    ended: { type: 'final' },
     down: {
       on: { 'dial.succeeded': 'up', 'tunnel.heard': 'up' },
       initial: 'dialing',

@@ -19,7 +19,9 @@ export interface WayInput {
   readonly facts: WayFacts;
 }
 
-export type WayEvent = { readonly type: 'legs.changed'; readonly facts: WayFacts };
+export type WayEvent =
+  | { readonly type: 'legs.changed'; readonly facts: WayFacts }
+  | { readonly type: 'shutdown' };
 
 type WayContext = WayInput & { readonly losses: number };
 
@@ -49,7 +51,7 @@ function reportOf({ to, facts }: WayContext, standing: Standing): WayReport {
   return { to, kind, relays: (kind === 'relayed' && relays) || [], problem, problemAt };
 }
 
-const note = s.assign(({ event }) => ({ facts: event.facts }));
+const note = s.assign(({ event }) => (event.type === 'legs.changed' ? { facts: event.facts } : {}));
 
 /** Of several reports in one step, the last counts. */
 const reporting = (standing: Standing) => {
@@ -67,7 +69,9 @@ export const wayMachine = s.createMachine({
   options: { maxIterations: 1000 },
   context: ({ input }) => ({ ...input, losses: 0 }),
   initial: 'none',
+  on: { shutdown: '.ended' },
   states: {
+    ended: { type: 'final' },
     none: {
       ...reporting('none'),
       always: [

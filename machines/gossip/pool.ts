@@ -270,6 +270,7 @@ export const poolMachine = s.createMachine({
         'members.force-leave': { actions: handle },
         'members.exclude': { actions: handle },
         'members.bar': { actions: handle },
+        'members.apart': { actions: handle },
         'user-event.fire': { actions: handle },
         'query.start': { actions: handle },
         'query.respond': { actions: handle },

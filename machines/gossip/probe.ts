@@ -23,7 +23,7 @@ import type { GossipPeer } from '../routes/gossip.ts';
 import { datacenterOfName } from './config.ts';
 import { adjustHealth, suspectNode } from './nodes.ts';
 import { peerOf, sendMessage, sendToNode } from './outbox.ts';
-import { randomNodes } from './random-nodes.ts';
+import { isApart, randomNodes } from './random-nodes.ts';
 import { memberAnswered } from './serf-members.ts';
 import type { Node, Probe } from './state.ts';
 import { isValidCoordinate, observe } from './vivaldi.ts';
@@ -56,7 +56,7 @@ function nextTarget(work: Work): Node | null {
     if (name === undefined) return null;
     work.values.orderAt += 1;
     const node = work.nodes.get(name);
-    if (node === undefined || name === work.config.name) continue;
+    if (node === undefined || name === work.config.name || isApart(work, name)) continue;
     if (node.state === 'alive' || node.state === 'suspect') return node;
   }
   return null;
@@ -197,7 +197,7 @@ function failProbe(work: Work, probe: Probe): void {
   const missingNacks = Math.max(0, probe.nacksExpected - probe.nacks);
   adjustHealth(work, probe.nacksExpected > 0 ? missingNacks : 1);
   const node = work.nodes.get(probe.target);
-  if (node === undefined) return;
+  if (node === undefined || isApart(work, node.name)) return;
   work.log('info', `Suspect ${node.name} has failed, no acks received`);
   suspectNode(work, { Incarnation: node.incarnation, Node: node.name, From: work.config.name });
 }

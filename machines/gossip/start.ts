@@ -73,6 +73,7 @@ export function initialState(input: PoolInput): PoolState {
     excluded: [],
     barred: { ids: [], admitted: null },
     replaced: [],
+    apart: [],
     reapAtMs: nowMs + config.serf.reapIntervalMs,
     reconnectAtMs: nowMs + config.serf.reconnectIntervalMs,
     savedClock: 0n,

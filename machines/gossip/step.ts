@@ -67,7 +67,9 @@ export type PoolEvent =
   | { readonly type: 'pool.leave' }
   | { readonly type: 'pool.depart' }
   | { readonly type: 'tick' }
-  | Message<'packets.received' | 'packets.failed' | 'members.exclude' | 'members.bar'>
+  | Message<
+      'packets.received' | 'packets.failed' | 'members.exclude' | 'members.bar' | 'members.apart'
+    >
   | PoolCommand
   | {
       readonly type: 'addresses.resolved';
@@ -140,6 +142,9 @@ function handle(work: Work, event: PoolEvent): void {
       return;
     case 'members.bar':
       bar(work, event);
+      return;
+    case 'members.apart':
+      work.values.apart = event.datacenters;
       return;
     case 'pool.start':
       startPool(work, event.input.snapshot);

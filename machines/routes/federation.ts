@@ -3,6 +3,7 @@
  * datacenter, and whether the path through the local ones works.
  */
 
+import type { WaysView } from '../../src/federation/ways/view.ts';
 import type { GatewayChoices } from '../../src/federation/gateway-choices.ts';
 import type { LinksView } from '../../src/federation/links/view.ts';
 import type { RouteShape } from './shape.ts';
@@ -27,6 +28,8 @@ export interface FederationMessages {
   'link.answered': { readonly datacenter: string; readonly node: string };
   /** A call or a dial to a remote datacenter has failed. */
   'link.doubted': { readonly datacenter: string };
+  /** The ways of the local gateways, and what the shape says about them. */
+  'ways.changed': { readonly ways: WaysView };
   /** A gateway could not be dialed. */
   'gateway.unreachable': { readonly address: string; readonly error: string };
   /** A fetch of the primary's federation states succeeded. */
@@ -248,6 +251,18 @@ export const FEDERATION_ROUTES = [
     type: 'members.exclude',
     to: 'gossip.wan',
     why: 'removed datacenters stay out of the pool',
+  },
+  {
+    from: 'way-watch',
+    type: 'ways.changed',
+    to: 'links',
+    why: 'a link tries a new way at once, and none pings a datacenter that is meant to be apart',
+  },
+  {
+    from: 'way-watch',
+    type: 'members.apart',
+    to: 'gossip.wan',
+    why: 'gossip does not suspect a datacenter that is meant to be apart',
   },
   { from: 'retry-join.lan', type: 'retry-join.exhausted', to: 'agent', why: WHY.exhausted },
   { from: 'retry-join.wan', type: 'retry-join.exhausted', to: 'agent', why: WHY.exhausted },

@@ -113,6 +113,8 @@ export interface GossipMessages {
   /** All datacenters whose members are dropped and kept out from now on. */
   'members.exclude': { readonly datacenters: readonly string[] };
   'members.bar': Barred;
+  /** All datacenters whose members get no packets from this one. Others vouch for them. */
+  'members.apart': { readonly datacenters: readonly string[] };
   /** Change a failed member to left; `prune` also removes it from the member list. */
   'members.force-leave': {
     readonly name: string;

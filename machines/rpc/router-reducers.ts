@@ -255,6 +255,7 @@ export function shuffleLocal(context: RouterContext): RouterContext {
 function causesOf(links: LinksView): ReadonlyMap<string, string> {
   const causes = new Map<string, string>();
   for (const { datacenter, state, fault, sinceMs } of links.values()) {
+    if (state === 'apart') causes.set(datacenter, `${fault?.cause}`);
     if (state === 'down')
       causes.set(datacenter, `${fault?.cause} Down since ${timeText(sinceMs)}.`);
   }

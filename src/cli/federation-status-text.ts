@@ -9,7 +9,17 @@ import { type Colour, tinted } from './colours.ts';
 import { columns } from './columns.ts';
 import type { Terminal } from './command.ts';
 
-type Omitted = 'Since' | 'Fault' | 'Via' | 'Server' | 'LastSuccess' | 'ReportedAt' | 'Warnings';
+type Omitted =
+  | 'Since'
+  | 'Fault'
+  | 'Via'
+  | 'Server'
+  | 'LastSuccess'
+  | 'ReportedAt'
+  | 'Way'
+  | 'Relays'
+  | 'DialsOut'
+  | 'Warnings';
 
 /** JSON leaves out empty fields, and an earlier release has no warnings. */
 type InJson<T> = T extends readonly (infer Item)[]
@@ -68,6 +78,7 @@ function findingText({ Health, Since, Fault }: Finding, nowMs: number, terminal:
 function titleOf(one: Datacenter, status: ShownStatus, nowMs: number): string {
   const name = `${printable(one.Name)}${one.Name === status.Primary ? ' (primary)' : ''}`;
   if (one.Report === 'current') return name;
+  if (one.Report === 'apart') return `${name}: apart from ${status.Datacenter}, as seen from there`;
   if (one.Report === 'unsupported') {
     return `${name}: Consul or an older mobius, as seen from ${status.Datacenter}`;
   }
@@ -89,9 +100,13 @@ function rowsOf(one: Datacenter, nowMs: number): readonly Row[] {
   const noLeader = one.Leader === '' && one.Report === 'current' ? '; no leader' : '';
   return [
     ['servers', `${servers.join(', ') || 'none known'}${noLeader}`],
-    ...one.Gateways.map(({ ID, Node, WANAddress, Health }): Row => {
+    ...one.Gateways.map(({ ID, Node, WANAddress, DialsOut, Health }): Row => {
       const state = Health === 'passing' ? 'up' : 'down';
-      return ['gateway', `${state}, ${WANAddress}, ${ID} on ${Node}`, Health];
+      return [
+        'gateway',
+        `${state}, ${DialsOut ? 'dials out' : WANAddress}, ${ID} on ${Node}`,
+        Health,
+      ];
     }),
     ...linkRows(one.Links, nowMs),
     ...copyRows(one.Copies),
@@ -101,17 +116,33 @@ function rowsOf(one: Datacenter, nowMs: number): readonly Row[] {
 
 function linkRows(links: Datacenter['Links'], nowMs: number): readonly Row[] {
   const up = links.length < LINKS_SUMMED_FROM ? [] : links.filter(({ State }) => State === 'up');
-  const rows = links.filter((link) => !up.includes(link)).map((link) => linkRow(link, nowMs));
-  if (up.length === 0) return rows;
-  const slowestMs = Math.max(...up.map(({ RoundTripMs }) => RoundTripMs ?? 0));
-  return [['links', `${up.length} up, the slowest ${slowestMs.toFixed(0)} ms`], ...rows];
+  const apart =
+    links.length < LINKS_SUMMED_FROM ? [] : links.filter(({ State }) => State === 'apart');
+  const rows = links
+    .filter((link) => !up.includes(link) && !apart.includes(link))
+    .map((link) => linkRow(link, nowMs));
+  if (up.length + apart.length === 0) return rows;
+  const slowestMs = Math.max(0, ...up.map(({ RoundTripMs }) => RoundTripMs ?? 0));
+  const relayed = up.filter(({ Way }) => Way === 'relayed').length;
+  const sums = [
+    `${up.length} up`,
+    ...(relayed > 0 ? [`${relayed} of them through a relay`] : []),
+    `the slowest ${slowestMs.toFixed(0)} ms`,
+    ...(apart.length > 0 ? [`${apart.length} apart`] : []),
+  ];
+  return [['links', sums.join(', ')], ...rows];
 }
 
 function linkRow(link: Datacenter['Links'][number], nowMs: number): Row {
-  const { To, State, Since, RoundTripMs: ms, Via, Health } = link;
-  const since = State !== 'up' && Since ? ` for ${span(nowMs - Date.parse(Since))}` : '';
-  const way = ms === null ? '' : `, ${ms.toFixed(ms < 10 ? 1 : 0)} ms${Via ? ` by ${Via}` : ''}`;
-  return [`to ${To}`, `${State}${since}${way}`, Health];
+  const { To, State, Since, RoundTripMs: ms, Via, Way, Relays = [], Health } = link;
+  const since = Health !== 'passing' && Since ? ` for ${span(nowMs - Date.parse(Since))}` : '';
+  const through = Way === 'tunnel' ? 'a tunnel' : Way === 'relayed' ? Relays.join(' and ') : '';
+  const time = ms === null ? [] : [`${ms.toFixed(ms < 10 ? 1 : 0)} ms`];
+  const way = [
+    ...time,
+    ...(through ? [`through ${through}`] : Via ? time.map(() => `by ${Via}`) : []),
+  ].join(' ');
+  return [`to ${To}`, `${State}${since}${way && `, ${way}`}`, Health];
 }
 
 function copyRows(copies: Datacenter['Copies']): readonly Row[] {

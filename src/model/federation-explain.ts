@@ -101,6 +101,9 @@ export const CopyFacts = struct({
 export type CopyFacts = TypeOf<typeof CopyFacts>;
 
 /** All that one server observes toward the datacenter `To`. */
+/** A way as its gateways report it. */
+const Way = struct({ kind: str, relays: list(str), problem: str, problemAt: str });
+
 export const Survey = struct({
   Self: ServerProfile,
   To: str,
@@ -126,6 +129,8 @@ export const Survey = struct({
   CallBack: str,
   /** Since when the server's calls to `To` fail; 0 if they do not. */
   DownSinceMs: f64,
+  /** `null` in a federation without tunnels. */
+  Way: pointer(Way),
 });
 export type Survey = TypeOf<typeof Survey>;
 

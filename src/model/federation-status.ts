@@ -42,6 +42,9 @@ export const LinkStatus = record('LinkStatus', {
   /** The server that has answered, and the address that was dialed for it. */
   Server: optional(str),
   Via: optional(str),
+  /** `direct`, `tunnel`, `relayed`, `none` or `apart`; empty in a federation without tunnels. */
+  Way: optional(str),
+  Relays: optional(list(str)),
   RoundTripMs: pointer(f64),
   LastSuccess: optional(str),
   ...JUDGED,
@@ -62,7 +65,9 @@ export const GatewayStatus = record('GatewayStatus', {
   ID: str,
   Node: str,
   Address: str,
+  /** Of its relay if it only dials out. */
   WANAddress: str,
+  DialsOut: optional(bool),
   ...JUDGED,
 });
 export type GatewayStatus = TypeOf<typeof GatewayStatus>;
@@ -99,7 +104,8 @@ export type ServerReport = TypeOf<typeof ServerReport>;
 
 /**
  * `Report`: `current`; `old` if the datacenter does not answer and this is its last report;
- * `missing` if there is none; `unsupported` if its servers make none. In the last two cases, servers
+ * `missing` if there is none; `unsupported` if its servers make none; `apart` if the shape
+ * forbids asking. In the last three cases, servers
  * and gateways are those that gossip and federation states name.
  */
 export const DatacenterStatus = record('DatacenterStatus', {

@@ -141,3 +141,14 @@ export function shapeMeta(shape: Shape): Readonly<Record<string, string>> {
     `a shape has room for about ${KEYS_MAX * VALUE_CHARACTERS_MAX} characters: name several datacenters at once, as in shop-*`,
   );
 }
+
+/** The store finds an entry by its name in any case. */
+export function isShapeEntry({
+  Kind,
+  Name,
+}: {
+  readonly Kind: string;
+  readonly Name: string;
+}): boolean {
+  return Kind === SHAPE_KIND && Name.toLowerCase() === SHAPE_NAME;
+}

@@ -10,11 +10,13 @@ import { PORT_TARGETS } from './targets/port.ts';
 import { RAFT_TARGETS } from './targets/raft.ts';
 import { RPC_TARGETS } from './targets/rpc.ts';
 import { STATE_TARGETS } from './targets/state.ts';
+import { TUNNEL_TARGET } from './targets/tunnel.ts';
 
 export const TARGETS: readonly Target[] = [
   ...GOSSIP_TARGETS,
   ...RPC_TARGETS,
   ...PORT_TARGETS,
+  TUNNEL_TARGET,
   ...RAFT_TARGETS,
   ...STATE_TARGETS,
   ...HTTP_TARGETS,

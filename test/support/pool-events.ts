@@ -74,6 +74,7 @@ export function eventsOf(snapshot: AnyMachineSnapshot): readonly PoolMachineEven
     { type: 'members.force-leave', name: 'b', prune: false, reply },
     { type: 'members.exclude', datacenters: ['removed'] },
     { type: 'members.bar', ids: ['expelled'], admitted: null },
+    { type: 'members.apart', datacenters: ['far'] },
     { type: 'user-event.fire', name: 'e', payload: none, coalesce: false, reply },
     { type: 'query.start', name: 'q', payload: none, ...query, reply },
     { type: 'query.respond', key: 'none', payload: none, reply },

@@ -117,7 +117,8 @@ Run it beside an agent that you have configured yourself. "mobius start
         ...setup,
       });
       surroundings.watch(() => void gateway.shutdown());
-      const scrapes = scrapesAt && (await listenForScrapes(world, scrapesAt, gateway.counters));
+      const scrapes =
+        scrapesAt && (await listenForScrapes(world, scrapesAt, gateway.counters, gateway.ways));
       try {
         await gateway.ended;
       } catch (error) {

@@ -1,5 +1,6 @@
 /** The commands that begin with `federation`. */
 
+import { federationShapeCommand } from './federation-shape.ts';
 import type { World } from '../../world/world.ts';
 import type { Command } from '../command.ts';
 import { federationAddressCommand } from './federation-address.ts';
@@ -15,6 +16,7 @@ export function federationCommands(world: World): readonly Command[] {
     federationStatusCommand(world),
     federationExplainCommand(world.disk),
     federationAddressCommand(world),
+    federationShapeCommand(world.disk),
     ...invitationCommands(world),
     ...memberCommands(world),
     ...federationChangeCommands(world),

@@ -1,5 +1,6 @@
 /** `start` for a node of a federation: sets it up once, then runs the agent and its gateway. */
 
+import { wayGauges } from '../../federation/ways/metrics.ts';
 import { resolve } from 'node:path';
 import type { RunningAgent } from '../../../actors/assembly/start.ts';
 import type { GatewayProcess } from '../../../actors/gateway/gateway-process.ts';
@@ -173,6 +174,7 @@ async function accompany(
       client = new HttpClient({ url: apiOf(agent.plan), verify: true });
       const withToken = followingToken(client, () => files.read('gatewayToken'));
       gateway = startOwnGateway({ world, log, place, client: withToken, trust: agent.tunnelTrust });
+      agent.context.metrics.gauges(() => wayGauges(gateway?.ways()));
     }
     const steps = [known, gateway && untilGatewayListens(waiting)];
     void Promise.all(steps).then(() => over.signal.aborted || ready());

@@ -1,3 +1,4 @@
+import type { WayReport } from '../../wire/tunnel/messages.ts';
 import type { Remedy } from '../../base/shell/remedy.ts';
 
 /** The steps of the way from one datacenter to another, in their order. */
@@ -46,6 +47,8 @@ export interface Dialed {
   readonly local: readonly string[];
   /** WAN addresses of the gateways of `to`; empty if they are not known. */
   readonly remote: readonly string[];
+  /** What the gateways of `from` report, if they have tunnels. */
+  readonly way?: WayReport | undefined;
   /** Whether the caller was set up by `mobius start`, which makes and renews certificates. */
   readonly renews?: boolean;
 }

@@ -7,6 +7,7 @@ import {
   runAt,
   type ShellCommand,
 } from '../../base/shell/command.ts';
+import { wayFault } from '../ways/view.ts';
 import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import { quotedInSentence } from '../../base/shell/words.ts';
 import { splitHostPort } from '../../base/text/host-port.ts';
@@ -173,11 +174,35 @@ export function addressesOf(tag: number, known: readonly string[]): readonly str
 export function traceFault(trace: Trace, failure: string, dialed: Dialed): Fault {
   const last = trace.notes.at(-1);
   if (last === undefined) return foreignFault(trace, failure, dialed);
+  const ofWay = last.way && wayFault(last.way, dialed, dialed.way);
+  if (ofWay) return ofWay;
+  const isRelayed = trace.notes.some(({ way }) => way === 'relayed');
+  if (last.way !== undefined || (isRelayed && last.place === 'other')) {
+    return beyondTunnelFault(last, dialed);
+  }
   if (last.place === 'other' || last.route === 'unknown') return routeFault(last, dialed);
   if (!last.attempts.some(({ result }) => result === 'connected'))
     return attemptFault(last, dialed);
   if (last.route === 'to-gateways') return foreignFault(trace, failure, dialed);
   return serverFault(failure, dialed);
+}
+
+/** The inquiry has entered a tunnel, and has not come to a gateway of its datacenter. */
+function beyondTunnelFault(note: GatewayNote, { from, to, way }: Dialed): Fault {
+  const relay = way?.relays.join(' and ') || 'The relay';
+  const [attempt] = note.attempts;
+  const predicate = attempt === undefined ? 'is not known there' : PREDICATES[attempt.result];
+  const status = runAt({ datacenter: to }, mobius('federation status'));
+  return {
+    id: note.way === undefined ? 'way.beyond-relay' : 'way.silent',
+    hop: 'route',
+    datacenter: to,
+    cause:
+      note.way === undefined
+        ? `${relay} passes nothing on from ${from}: the gateway of ${to} ${attempt?.result === 'connected' ? 'gives no answer' : predicate}.`
+        : `A tunnel on the way from ${from} to ${to} is open, but nothing comes back through it.`,
+    remedy: advice`Check that a gateway of ${to} runs, and run ${status} there.`,
+  };
 }
 
 function routeFault(note: GatewayNote, dialed: Dialed): Fault {

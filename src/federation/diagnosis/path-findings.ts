@@ -1,5 +1,6 @@
 /** Judges the connections of one survey: addresses, TCP, gateways, TLS, calls, large packets. */
 
+import { reportOfSurvey } from '../ways/view.ts';
 import { isIP } from 'node:net';
 import { sameValue } from '../../base/same-value.ts';
 import { mobius, runAt } from '../../base/shell/command.ts';
@@ -104,7 +105,7 @@ function wayFindings(probe: PathProbe, survey: Survey): readonly Finding[] {
   ];
 }
 
-function dialedOf(probe: PathProbe, { Self, To, Gateways }: Survey): Dialed {
+function dialedOf(probe: PathProbe, { Self, To, Gateways, Way }: Survey): Dialed {
   return {
     from: Self.Datacenter,
     to: To,
@@ -112,6 +113,7 @@ function dialedOf(probe: PathProbe, { Self, To, Gateways }: Survey): Dialed {
     local: probe.Source === 'catalog' ? [probe.Via] : [],
     remote: Gateways.map(({ Wan }) => Wan),
     renews: Self.Renews,
+    way: reportOfSurvey(To, Way),
   };
 }
 
@@ -132,7 +134,17 @@ function gatewayFindings(probe: PathProbe, survey: Survey): readonly Finding[] {
   return notes.flatMap((said, at) => {
     const connected = said.attempts.filter(({ result }) => result === 'connected');
     if (connected.length === 0) return [];
-    const datacenter = said.place === 'source' ? dialed.from : dialed.to;
+    const relays = dialed.way?.relays.join(' and ') || 'a relay';
+    const datacenter = { source: dialed.from, target: dialed.to, other: relays }[said.place];
+    if (said.way !== undefined) {
+      const how =
+        said.way === 'tunnel' ? 'a tunnel' : said.place === 'source' ? relays : 'another relay';
+      const detour = at === 0 && dialed.way?.problem ? [note('route', dialed.way.problem)] : [];
+      return [
+        ...detour,
+        ok('route', `the gateway of ${datacenter} reaches ${dialed.to} through ${how}`),
+      ];
+    }
     const trouble = troubleFault(said.trouble, datacenter);
     const addresses = connected.flatMap(({ tag }) => addressesOf(tag, dialed.remote)).sort();
     const reached =

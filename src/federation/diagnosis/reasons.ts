@@ -1,5 +1,6 @@
 /** Adds the reason of the gateways to each handshake through them that gets no answer. */
 
+import type { WaysView } from '../ways/view.ts';
 import type { HandshakeWatch } from '../../rpc/gateway-dial.ts';
 import { federationState } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
@@ -13,14 +14,15 @@ export interface ReasonDeps {
   readonly world: Pick<World, 'clock' | 'network'>;
   readonly choices: () => GatewayChoices;
   readonly stored: () => StoreReader;
+  readonly ways?: () => WaysView;
 }
 
-export function gatewayReasons({ world, choices, stored }: ReasonDeps): HandshakeWatch {
+export function gatewayReasons({ world, choices, stored, ways }: ReasonDeps): HandshakeWatch {
   return ({ via, datacenter: to, serverName }, handshake) => {
     const { datacenter: from, local } = choices();
     return traced(world, { from, via, serverName }, handshake, (error) => {
       const remote = (federationState(stored(), to).result?.MeshGateways ?? []).map(wanAddress);
-      return faultOfDial(error, { from, to, local, remote }).cause;
+      return faultOfDial(error, { from, to, local, remote, way: ways?.().reports.get(to) }).cause;
     });
   };
 }

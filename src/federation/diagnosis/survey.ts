@@ -1,5 +1,6 @@
 /** Walks from this server to another datacenter on every way that it knows, all at once. */
 
+import type { WaysView } from '../ways/view.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
@@ -37,6 +38,7 @@ export interface SurveyDeps extends WalkDeps {
   readonly primaryGateways: readonly string[];
   profile(): ServerProfile;
   wan(): MembersView | undefined;
+  ways?(): WaysView;
   gossip(): GossipKeys;
   token(): TokenSettings;
   /** Unix time since which calls to the datacenter fail; 0 if they do not. */
@@ -61,6 +63,7 @@ export function knownAbout(deps: SurveyDeps, To: string): Survey {
     Gateways: (state?.MeshGateways ?? []).map(gatewayFacts),
     Members: serverNames(deps.wan(), To),
     DownSinceMs: deps.downSinceMs(To),
+    Way: deps.ways?.().reports.get(To) ?? null,
   });
 }
 
@@ -80,7 +83,10 @@ export function waysTo(deps: SurveyDeps, known: Survey) {
   const isNamed = to === Self.Primary || !known.Datacenters.includes(to);
   const configured = isNamed ? deps.primaryGateways : [];
   const own = Self.Gateways.map(({ Lan }) => Lan);
-  const published = known.Gateways.filter(({ ExposesServers }) => ExposesServers)
+  // Through a tunnel or a relay, their addresses are not meant to answer.
+  const isDialed = known.Way === null || known.Way.kind === 'direct';
+  const published = (isDialed ? known.Gateways : [])
+    .filter(({ ExposesServers }) => ExposesServers)
     .map(({ Wan }) => Wan)
     .filter((address) => !own.includes(address) && !configured.includes(address));
   return {

@@ -1,5 +1,6 @@
 /** Derives one cause and one remedy from what both datacenters have observed. Pure. */
 
+import { wayFault } from '../ways/view.ts';
 import { advice, sentRemedy } from '../../base/shell/remedy.ts';
 import {
   Explanation,
@@ -58,6 +59,13 @@ export function verdictOf(observations: Observations): Explanation {
       ? { ...direction, findings: [...direction.findings, failed('refusal', refusal)] }
       : direction,
   );
+  const isApart = [forward, backward].some((side) => surveyOf(side)?.Way?.kind === 'apart');
+  const apart = isApart ? wayFault('apart', observations, undefined) : undefined;
+  if (apart !== undefined) {
+    const { Remedy: remedy, RemedyParts: remedyParts } = sentRemedy(apart.remedy);
+    const hops = [{ from, to, hop: apart.hop, status: 'note', text: apart.cause }];
+    return { from, to, healthy: false, ...apart, remedy, remedyParts, hops };
+  }
   const isBlind = both.every(({ survey }) => survey === undefined);
   const all = isBlind ? [...both, blindDirection(from, to, approach)] : both;
   const hops = all.flatMap((direction): readonly HopLine[] =>

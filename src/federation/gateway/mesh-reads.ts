@@ -113,7 +113,7 @@ function parseResolvers(body: unknown): ReadonlyMap<string, Resolver> {
         subsets: Object.fromEntries(subsets),
         connectTimeoutMs: 0,
         loadBalancer: { policy: '', choiceCount: 0 },
-        ...(Name === SHAPE_NAME && { shape: readShape(Meta ?? {}).shape }),
+        ...(Name.toLowerCase() === SHAPE_NAME && { shape: readShape(Meta ?? {}).shape }),
       };
       return [Name, resolver];
     }),

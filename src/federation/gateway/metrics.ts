@@ -1,5 +1,6 @@
 /** Serves the counters of the built-in gateway to Prometheus. A gateway has no other HTTP API. */
 
+import { type WayFigures, wayGauges } from '../ways/metrics.ts';
 import { Metrics } from '../../world/metrics/metrics.ts';
 import { PROMETHEUS_TYPE, prometheusText } from '../../world/metrics/prometheus.ts';
 import type { ByteStream, Clock, Endpoint, Listener, World } from '../../world/world.ts';
@@ -14,10 +15,14 @@ export function listenForScrapes(
   { network, clock }: Pick<World, 'network' | 'clock'>,
   at: Endpoint,
   counters: () => GatewayCounters,
+  ways: () => WayFigures | undefined = () => undefined,
 ): Promise<Listener> {
   let metrics: Metrics | undefined;
   const text = (): string => {
-    metrics ??= gatewayMetrics(clock, counters);
+    if (metrics === undefined) {
+      metrics = gatewayMetrics(clock, counters);
+      metrics.gauges(() => wayGauges(ways()));
+    }
     return prometheusText(metrics.totals());
   };
   let open = 0;

@@ -14,7 +14,7 @@ const SETTLING_MS = 30 * SECOND_MS;
  */
 export function wanPoolLog(log: Log, view: () => LinksView, clock: Clock): Log {
   const isUnsettled = ({ state, sinceMs }: Link): boolean =>
-    state !== 'up' || clock.now() - sinceMs < SETTLING_MS;
+    (state !== 'up' && state !== 'apart') || clock.now() - sinceMs < SETTLING_MS;
   const isConsequence = (text: string, fields: LogFields = {}): boolean => {
     const links = view();
     if (text.startsWith('Refuting a ')) return [...links.values()].some(isUnsettled);

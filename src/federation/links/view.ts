@@ -10,8 +10,9 @@ import type { Fault } from '../diagnosis/fault.types.ts';
  * - `up`: it answers
  * - `degraded`: it answers, but gossip has lost some of its servers, or new connections fail
  * - `down`: it does not answer; calls fail at once
+ * - `apart`: the shape of the federation forbids calls
  */
-export type LinkState = 'unknown' | 'up' | 'degraded' | 'down';
+export type LinkState = 'unknown' | 'up' | 'degraded' | 'down' | 'apart';
 
 /** One direction: from this server to `datacenter`. Times are Unix milliseconds. */
 export interface Link {

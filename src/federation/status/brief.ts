@@ -58,7 +58,8 @@ export function unpacked(sent: Uint8Array, names: readonly string[]): Datacenter
   return { ...Status, Links: [...Status.Links, ...up].sort((a, b) => (a.To < b.To ? -1 : 1)) };
 }
 
-function stepOf({ State, Fault, RoundTripMs }: LinkStatus): number {
+function stepOf({ State, Fault, RoundTripMs, Way }: LinkStatus): number {
+  if (Way === 'tunnel' || Way === 'relayed') return 0;
   if (State !== 'up' || Fault !== null || RoundTripMs === null) return 0;
   const steps = Math.log(RoundTripMs / ROUND_TRIP_MIN_MS) / Math.log(ROUND_TRIP_STEP);
   return Math.min(STEPS, Math.max(1, 1 + Math.round(steps)));

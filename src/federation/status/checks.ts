@@ -66,7 +66,9 @@ function leaderChecks(report: ServerReport): readonly Wanted[] {
   const check = (id: string, name: string, part: Finding, well: string): Wanted =>
     checkOf(Node, `federation:${id}`, name, part, well);
   return [
-    ...Links.map((one) => check(`link:${one.To}`, `Link to ${one.To}`, one, `${one.To} answers.`)),
+    ...Links.filter(({ State }) => State !== 'apart').map((one) =>
+      check(`link:${one.To}`, `Link to ${one.To}`, one, `${one.To} answers.`),
+    ),
     ...Copies.map((one) =>
       check(
         `copy:${copyName(one.Kind)}`,

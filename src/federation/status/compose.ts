@@ -145,7 +145,12 @@ function isInvalid({ Fault }: Finding): boolean {
 function allWell(datacenters: readonly DatacenterStatus[]): string {
   const count = datacenters.length;
   if (count === 1) return '1 datacenter, not federated with any other.';
-  const silent = datacenters.filter(({ Report }) => Report !== 'current').map(({ Name }) => Name);
+  const silent = datacenters
+    .filter(({ Report }) => Report !== 'current' && Report !== 'apart')
+    .map(({ Name }) => Name);
+  const hasApart = datacenters.some(({ Links }) => Links.some(({ State }) => State === 'apart'));
+  if (silent.length === 0 && hasApart)
+    return `${count} datacenters, connected as their shape says.`;
   if (silent.length === 0) return `${count} datacenters, all reach each other.`;
   return `${count} datacenters, all can be reached. The links from ${silent.join(', ')} are not reported.`;
 }
@@ -158,6 +163,7 @@ function knownStatus(
 ): DatacenterStatus {
   const part = parts.get(name) ?? { error: 'it was not asked yet' };
   const link = sources.links().get(name);
+  if (link?.state === 'apart') return seenFromHere(sources, name, 'apart');
   const down = link?.state === 'down';
   if (!down && 'status' in part) return part.status;
   const error = 'error' in part ? part.error : '';

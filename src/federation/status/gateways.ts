@@ -1,5 +1,6 @@
 /** The mesh gateways of a datacenter: their checks, and whether they accept connections. */
 
+import { dialsOut } from '../ways/marks.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { mobius, runAt } from '../../base/shell/command.ts';
 import { advice, type Remedy } from '../../base/shell/remedy.ts';
@@ -87,7 +88,13 @@ export function gatewayStatuses(
   const health = gateways.some((one) => troubleOf(one) === undefined) ? 'warning' : 'critical';
   return gateways.map((gateway) => {
     const [ID, Node] = [gateway.Service?.ID ?? '', gateway.Node?.Node ?? ''];
-    const place = { ID, Node, Address: lanAddress(gateway), WANAddress: wanAddress(gateway) };
+    const place = {
+      ID,
+      Node,
+      Address: lanAddress(gateway),
+      WANAddress: wanAddress(gateway),
+      DialsOut: dialsOut(gateway.Service),
+    };
     const trouble = troubleOf(gateway);
     if (trouble === undefined) return { ...place, ...PASSING };
     const which = gateways.length === 1 ? 'only gateway' : 'gateway';

@@ -1,5 +1,6 @@
 /** What one server knows of its federation. Status, checks and metrics are all made of this. */
 
+import type { WaysView } from '../ways/view.ts';
 import { advice } from '../../base/shell/remedy.ts';
 import { MINUTE_MS, SECOND_MS } from '../../base/time.ts';
 import type { CheckServiceNode } from '../../model/catalog.ts';
@@ -51,6 +52,7 @@ export interface StatusSources extends SetupSources {
   /** Why this server cannot use its vote; `undefined` if it can, or has none. */
   obstacle(): Obstacle | undefined;
   links(): LinksView;
+  ways?(): WaysView;
   copies(): readonly Copy[];
   conflicts(): readonly PrimaryConflict[];
   tls(): TlsMaterial;
@@ -118,6 +120,7 @@ function meshCertificates(sources: StatusSources): readonly CertificateStatus[] 
 
 function linkStatuses(sources: StatusSources): readonly LinkStatus[] {
   const links = [...sources.links().values()];
+  const ways = sources.ways?.().reports;
   return links
     .sort((a, b) => (a.datacenter < b.datacenter ? -1 : 1))
     .map((link) => ({
@@ -126,6 +129,8 @@ function linkStatuses(sources: StatusSources): readonly LinkStatus[] {
       Node: sources.node,
       Server: link.server,
       Via: link.via,
+      Way: ways?.get(link.datacenter)?.kind ?? '',
+      Relays: ways?.get(link.datacenter)?.relays ?? [],
       RoundTripMs: link.roundTripMs === null ? null : Math.round(link.roundTripMs * 100) / 100,
       LastSuccess: optionalTime(link.lastSuccessMs),
       ...linkFinding(sources.datacenter, link),
@@ -134,7 +139,7 @@ function linkStatuses(sources: StatusSources): readonly LinkStatus[] {
 
 export function linkFinding(from: string, link: Link): Finding {
   const { datacenter: to, state, fault, sinceMs } = link;
-  if (state === 'up') return { ...PASSING, Since: optionalTime(sinceMs) };
+  if (state === 'up' || state === 'apart') return { ...PASSING, Since: optionalTime(sinceMs) };
   const connecting = {
     id: 'link.connecting',
     hop: 'call',

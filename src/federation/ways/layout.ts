@@ -49,7 +49,12 @@ export interface OwnPlace {
   readonly dialsOut: boolean;
 }
 
-export function layoutOf(snapshot: GatewaySnapshot, place: OwnPlace): Layout {
+type Known = Pick<
+  GatewaySnapshot,
+  'datacenter' | 'domain' | 'primary' | 'shape' | 'federationGateways'
+>;
+
+export function layoutOf(snapshot: Known, place: OwnPlace): Layout {
   const { datacenter, domain, primary = '', shape = UNREAD_SHAPE, federationGateways } = snapshot;
   const sites = new Map<string, Site>();
   for (const [name, gateways] of federationGateways) {

@@ -10,7 +10,7 @@ import {
   type InstancesByDatacenter,
   NO_SERVICES,
 } from '../../federation/gateway/snapshot.ts';
-import { DEFAULT_SHAPE, SHAPE_NAME } from '../../model/shape.ts';
+import { DEFAULT_SHAPE } from '../../model/shape.ts';
 import {
   type Follow,
   GatheredReads,
@@ -125,7 +125,8 @@ class GatewayWatch {
   #followMesh(reads: MeshReads): void {
     this.reads.begin('mesh resolvers', reads.resolvers, (resolvers) => {
       this.#known.resolvers = resolvers;
-      this.#known.shape = resolvers.get(SHAPE_NAME)?.shape ?? DEFAULT_SHAPE;
+      this.#known.shape =
+        [...resolvers.values()].find(({ shape }) => shape)?.shape ?? DEFAULT_SHAPE;
       this.reads.begin('mesh roots', reads.trustDomain, (trustDomain) => {
         this.#known.trustDomain = trustDomain;
       });

@@ -1,5 +1,6 @@
 /** The rights that are required to read and write config entries, by kind. */
 
+import { isShapeEntry } from '../../model/shape.ts';
 import type { Authorizer } from '../../acl/authorizer.ts';
 import type { ConfigEntryRow } from '../../model/config-entry.ts';
 import { linkedServices } from '../../model/discovery-chain/links.ts';
@@ -44,6 +45,7 @@ export function mayReadEntry(may: Authorizer, { Kind, Name }: ConfigEntryRow): b
 }
 
 export function entryWriteRights(entry: ConfigEntryRow): readonly Demand[] {
+  if (isShapeEntry(entry)) return [['operator:write']];
   const { Kind, Name } = entry;
   if (Kind === 'service-intentions') return [['intention:write', Name]];
   if (Kind === 'service-defaults') return [['service:write', Name]];

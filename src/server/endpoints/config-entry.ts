@@ -1,5 +1,7 @@
 /** `ConfigEntry.*` on a server. Writes run in the primary datacenter, except those of exports. */
 
+import { shapeViolation } from '../../federation/ways/stored.ts';
+import { isShapeEntry } from '../../model/shape.ts';
 import {
   CONFIG_ENTRY_KINDS,
   ConfigEntryRequest,
@@ -127,6 +129,8 @@ async function upsertCommand(deps: ConfigEntryDeps, request: ConfigEntryRequest)
   const Entry = preparedEntry(request.Entry);
   requireFeature(deps, featureOfEntry(Entry));
   requireJwtProviders(deps, Entry);
+  const violation = isShapeEntry(Entry) ? shapeViolation(Entry, deps.datacenter) : undefined;
+  if (violation !== undefined) throw new RpcError(`Bad request: invalid shape: ${violation}`);
   if (request.Kind === SERVICE_INTENTIONS) await intentionsMayChange(deps);
   return { ...request, Op: request.Op === 'upsert-cas' ? 'upsert-cas' : 'upsert', Entry };
 }

@@ -1,5 +1,6 @@
 /** What a promotion would do, and why it cannot be done. Nothing is written here. */
 
+import { promotionRefusals } from '../../federation/ways/stored.ts';
 import { type Change, departureIn } from '../../federation/charter/change.ts';
 import { charterIn, generationOf } from '../../federation/charter/charter.ts';
 import { isNewer } from '../../federation/charter/order.ts';
@@ -46,7 +47,11 @@ export async function planMove(deps: PlanDeps, to: string, signal: AbortSignal):
   const move = moveTo(deps, target, { Forced: false, Behind: [] });
   return {
     change: { name: to, phase: 'preparing', move },
-    Refusals: [...targetRefusals(deps, target), ...authorityRefusals(deps)],
+    Refusals: [
+      ...targetRefusals(deps, target),
+      ...authorityRefusals(deps),
+      ...promotionRefusals(deps.store.view(), to),
+    ],
     Steps: [
       ...(deps.mesh ? [`${to} makes a new CA root, and ${from} cross-signs it.`] : []),
       `${from} holds global writes until ${to} has replicated all of them.`,
@@ -91,6 +96,10 @@ export async function planTakeover(deps: PlanDeps, signal: AbortSignal): Promise
     Warnings: [
       `Writes that ${to} has not replicated from ${lost} are lost. Tokens that were deleted there since are valid again, and changes of policies and intentions are undone: make them again in ${to}.`,
       ...aheadWarnings(Positions, to),
+      // Without a primary the shape cannot be changed, so this must not be in the way.
+      ...promotionRefusals(store.view(), to).map((text) =>
+        text.replace(/ first\.$/, ' afterwards.'),
+      ),
       `If ${lost} still runs, it takes global writes until it reaches another datacenter. It then steps down, and asks before it gives them up.`,
       ...(deps.mesh && !role.isPrimary
         ? [`A datacenter refuses certificates under the new root until it has reached ${to}.`]

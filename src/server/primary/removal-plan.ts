@@ -1,5 +1,6 @@
 /** What a removal would do, and what the datacenter still holds afterwards. Nothing is written here. */
 
+import { removalRefusals } from '../../federation/ways/stored.ts';
 import { GLOBAL_MANAGEMENT } from '../../acl/builtin.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { gatewayPolicy, isTokenOf } from '../../federation/joining/access.ts';
@@ -39,6 +40,8 @@ export async function planRemoval(
     const cause = `${role.datacenter} has servers of Consul or of an earlier release, which know no removal.`;
     return { Refusals: [`${cause} ${remedy}`] };
   }
+  const Refusals = removalRefusals(store.view(), name);
+  if (Refusals.length > 0) return { Refusals };
   const found = await survey(deps, {}, signal);
   const view = store.view();
   const own = tokensOf(view, name, found);

@@ -321,7 +321,7 @@ export interface Schemas {
   FederationStatus: Readonly<{ Healthy: boolean; Summary: string; Datacenter: string; Time: string; Primary: string; Findings: readonly (Schemas['Finding'])[] | null; Warnings: readonly (Schemas['Finding'])[] | null; Datacenters: readonly (Schemas['DatacenterStatus'])[] | null }>;
   Finding: Readonly<{ Health: string; Since?: string; Fault?: Schemas['FaultStatus'] | null }>;
   GatewayService: Readonly<{ Gateway: Schemas['ServiceName']; Service: Schemas['ServiceName']; GatewayKind: string; Port?: number; Protocol?: string; Hosts?: readonly (string)[] | null; CAFile?: string; CertFile?: string; KeyFile?: string; SNI?: string; FromWildcard?: boolean; CreateIndex: number; ModifyIndex: number }>;
-  GatewayStatus: Readonly<{ ID: string; Node: string; Address: string; WANAddress: string; Health: string; Since?: string; Fault?: Schemas['FaultStatus'] | null }>;
+  GatewayStatus: Readonly<{ ID: string; Node: string; Address: string; WANAddress: string; DialsOut?: boolean; Health: string; Since?: string; Fault?: Schemas['FaultStatus'] | null }>;
   HTTPHeaderModifiers: Readonly<{ Add?: Readonly<Record<string, string>> | null; Set?: Readonly<Record<string, string>> | null; Remove?: readonly (string)[] | null }>;
   HashPolicy: Readonly<{ Field?: string; FieldValue?: string; CookieConfig?: Schemas['CookieConfig'] | null; SourceIP?: boolean; Terminal?: boolean }>;
   HealthCheck: Readonly<{ Node: string; CheckID: string; Name: string; Status: string; Notes: string; Output: string; ServiceID: string; ServiceName: string; ServiceTags: readonly (string)[]; Type: string; Interval?: string; Timeout?: string; ExposedPort?: number; Definition: Schemas['HealthCheckDefinition']; PeerName?: string; CreateIndex: number; ModifyIndex: number }>;
@@ -343,7 +343,7 @@ export interface Schemas {
   KVTxnOpInput: Readonly<{ Verb?: string | null; Key?: string | null; Value?: string | null; Flags?: number | null; Index?: number | null; Session?: string | null }>;
   KeyringArgsInput: Readonly<{ Key?: string | null; Token?: string | null; RelayFactor?: number | null; LocalOnly?: boolean | null }>;
   LeastRequestConfig: Readonly<{ ChoiceCount?: number }>;
-  LinkStatus: Readonly<{ To: string; State: string; Node: string; Server?: string; Via?: string; RoundTripMs: number | null; LastSuccess?: string; Health: string; Since?: string; Fault?: Schemas['FaultStatus'] | null }>;
+  LinkStatus: Readonly<{ To: string; State: string; Node: string; Server?: string; Via?: string; Way?: string; Relays?: readonly (string)[] | null; RoundTripMs: number | null; LastSuccess?: string; Health: string; Since?: string; Fault?: Schemas['FaultStatus'] | null }>;
   LoadBalancer: Readonly<{ Policy?: string; RingHashConfig?: Schemas['RingHashConfig'] | null; LeastRequestConfig?: Schemas['LeastRequestConfig'] | null; HashPolicies?: readonly (Schemas['HashPolicy'])[] | null }>;
   Locality: Readonly<{ Region?: string; Zone?: string }>;
   LocalityInput: Readonly<{ Region?: string | null; Zone?: string | null }>;

@@ -5,7 +5,7 @@ import * as z from 'zod/mini';
 export const TUNNEL_ALPN = 'mobius/tunnel';
 
 /** Gateways on one way, the first included. It bounds the search after a loss. */
-export const TRAIL_MAX = 8;
+export const TRAIL_MAX = 16;
 
 const NAME = z.string().check(z.regex(/^[a-z0-9_-]{1,128}$/));
 /** `<datacenter>/<random>`: one run of one gateway. */

@@ -24,7 +24,7 @@ const CLOSE_TICKS = 40;
 
 /** Room for the offers of several thousand datacenters. */
 const MESSAGE_BYTES_MAX = 1024 * 1024;
-const TRAIL_BYTES_MAX = 2048;
+const TRAIL_BYTES_MAX = 4096;
 /** A further stream is reset. */
 const TUNNEL_STREAMS_MAX = 20_000;
 /** A write up to this size goes ahead of transfers, while the budget is exceeded by less than the other. */

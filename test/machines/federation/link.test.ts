@@ -161,14 +161,48 @@ describe('the links of a server', () => {
     const records = names.map((Datacenter) => ({ Datacenter, MeshGateways: [{}] }));
     return { type: 'federation-states.changed', records, ownGateways: [] } as never;
   };
+  const spokeNames = (count: number) => Array.from({ length: count }, (_, at) => `s${at}`);
+  const spokes = (count: number) => {
+    const indirect = spokeNames(count);
+    const report = (to: string) => ({ to, kind: to === 's0' ? 'none' : 'relayed', relays: [] });
+    const reports = new Map(indirect.map((to) => [to, report(to)]));
+    return { type: 'ways.changed', ways: { reports, indirect, apart: [] } } as never;
+  };
   const input = { datacenter: 'west', primaryDatacenter: 'east' };
 
   it('reach all states and transitions', () => {
     const doubt = { type: 'link.doubted', datacenter: 'south' };
     modelTest(linksMachine, {
       inputs: [input],
-      events: [pool({ west: 'alive' }), recorded(), { type: 'gateways.changed' }, doubt],
+      events: [pool({ west: 'alive' }), recorded(), { type: 'gateways.changed' }, doubt, spokes(1)],
     });
+  });
+
+  it('ping a few spokes, and follow the way to many', () => {
+    const published = new Map<string, string>();
+    const logic = linksMachine.provide({
+      actors: { storeWatch: fromCallback(() => {}) },
+      actions: {
+        publish: (_, { links }) => {
+          for (const { datacenter, state } of links) published.set(datacenter, state);
+        },
+      },
+    });
+    const actor = createActor(logic, { clock: new ManualClock(), input }).start();
+    const pinged = () =>
+      Object.keys(actor.getSnapshot().children).filter((id) => /^link\./.test(id));
+    const alive = (count: number) => spokeNames(count).map((name) => [name, 'alive'] as const);
+    actor.send(pool(Object.fromEntries(alive(8))));
+    actor.send(spokes(8));
+    expect([pinged().length, published.size]).toEqual([9, 0]);
+    actor.send(pool({ ...Object.fromEntries(alive(50)), s2: 'failed' }));
+    actor.send(spokes(50));
+    expect(pinged()).toEqual(['link.east']);
+    expect(['s0', 's1', 's2'].map((name) => published.get(name))).toEqual([
+      'down',
+      'up',
+      'degraded',
+    ]);
   });
 
   it('lead to the primary, the pool, and recorded datacenters that were not removed', () => {

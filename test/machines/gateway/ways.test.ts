@@ -8,7 +8,7 @@ test('a tunnel is dialed again whenever it is not up', () => {
   const types = ['dial.succeeded', 'dial.failed', 'tunnel.silent', 'tunnel.heard', 'tunnel.closed'];
   modelTest(tunnelMachine, {
     inputs: [true, false].map((takesTunnels) => ({ takesTunnels, spread: 0 })),
-    events: types.map((type) => ({ type })),
+    events: [...types, 'shutdown'].map((type) => ({ type })),
     key: ({ takesTunnels }) => takesTunnels,
     invariant: ({ snapshot, event, before }) => {
       const isLoss = event.type === 'tunnel.silent' || event.type === 'tunnel.closed';
@@ -35,9 +35,10 @@ test('a way is one that works, and a relay is left only after a trial', () => {
   ];
   modelTest(wayMachine, {
     inputs: all.map((first) => ({ to: 'plant', facts: first })),
-    events: all.map((next) => ({ type: 'legs.changed', facts: next })),
+    events: [...all.map((next) => ({ type: 'legs.changed', facts: next })), { type: 'shutdown' }],
     key: (context) => context.facts,
     invariant: ({ snapshot, before, event }) => {
+      if (event.type === 'shutdown') return;
       const { direct, relays, isApart } = snapshot.context.facts as WayFacts;
       expect(snapshot.matches('apart')).toBe(isApart);
       expect(snapshot.matches('none')).toBe(!isApart && direct === null && relays === null);

@@ -1,0 +1,214 @@
+/** `federation shape`: shows and changes who relays, and which pairs talk how. */
+
+import * as z from 'zod/mini';
+import { textOf } from '../../base/errors/text.ts';
+import { printable } from '../../base/text/printable.ts';
+import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
+import {
+  DEFAULT_SHAPE,
+  type Pair,
+  patternViolation,
+  readShape,
+  SHAPE_KIND,
+  SHAPE_NAME,
+  type Shape,
+  shapeMeta,
+} from '../../model/shape.ts';
+import type { Disk } from '../../world/world.ts';
+import { AGENT_FLAGS, type AgentApi, attempt, unlessMissing, withAgentApi } from '../agent-api.ts';
+import { columns } from '../columns.ts';
+import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+
+const UNITS: Readonly<Record<string, number>> = { '': 1, k: 1e3, m: 1e6, g: 1e9 };
+/** A secondary has a write of the primary only after a moment. */
+const TRIES_MAX = 3;
+
+const FLAGS: readonly FlagSpec[] = [
+  {
+    name: 'relays',
+    kind: 'string',
+    help: 'The datacenters that relay for all pairs, with commas between them; `none`, or `default`.',
+  },
+  { name: 'through', kind: 'list', help: 'A:B talk only through a relay. May be repeated.' },
+  { name: 'apart', kind: 'list', help: 'A:B must not talk at all. May be repeated.' },
+  { name: 'direct', kind: 'list', help: 'Takes back -through or -apart for A:B. May be repeated.' },
+  {
+    name: 'relay-connections',
+    kind: 'int',
+    help: `Connections that one gateway relays for one datacenter; at first ${DEFAULT_SHAPE.connectionsMax}.`,
+  },
+  {
+    name: 'relay-rate',
+    kind: 'string',
+    help: 'Bytes a second that one gateway relays for one datacenter, such as 10MB; 0, as at first, is no limit.',
+  },
+  { name: 'reset', kind: 'bool', help: 'Forget the present shape before the other flags apply.' },
+];
+
+const Entry = z.object({
+  Meta: z.nullish(z.record(z.string(), z.string())),
+  ModifyIndex: z.number(),
+});
+
+export function federationShapeCommand(disk: Disk): Command {
+  return {
+    path: ['federation', 'shape'],
+    synopsis:
+      'Shows and changes who relays, and which datacenters talk through a relay or not at all',
+    explanation: `
+Without flags it shows the shape. At first, datacenters that accept
+connections relay for those that only dial out, and for no others.
+
+A name may end in *. In a pair, * stands for no datacenter of -relays.
+A change needs a token with operator:write.`,
+    examples: [
+      '',
+      '-relays=hub',
+      "-relays=hub -through='*:*'",
+      "-apart='shop-*:shop-*' -relay-rate=10MB",
+    ],
+    parameters: '',
+    flags: [...FLAGS, ...AGENT_FLAGS],
+    run: (flags, terminal) => {
+      if (flags.rest.length > 0) throw new UsageError('This command takes no arguments.');
+      return withAgentApi(disk, run)(flags, terminal);
+    },
+  };
+}
+
+async function run(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
+  if (!FLAGS.some(({ name }) => flags.has(name))) {
+    const { shape, violations } = readShape((await storedEntry(api, undefined))?.Meta ?? {});
+    for (const one of violations)
+      terminal.err(`Warning: nobody relays, since ${printable(one)}.\n`);
+    terminal.out(shapeText(shape));
+    return 0;
+  }
+  const shape = await attempt('Error changing the shape', () => change(api, flags));
+  const known = await api.read('GET /v1/catalog/datacenters');
+  const named = new Set([...(shape.relays ?? []), ...shape.through.flat(), ...shape.apart.flat()]);
+  for (const name of [...named].filter((one) => !one.endsWith('*') && !known.includes(one))) {
+    terminal.err(`Warning: the federation has no datacenter ${name} yet.\n`);
+  }
+  terminal.out(shapeText(shape));
+  return 0;
+}
+
+async function storedEntry(api: AgentApi, dc: string | undefined) {
+  const body = await attempt('Error reading the shape', () =>
+    unlessMissing(() =>
+      api.send('GET /v1/config/{kind}/{name}', { kind: SHAPE_KIND, name: SHAPE_NAME, dc }),
+    ),
+  );
+  return body && Entry.parse(JSON.parse(body.toString('utf8')));
+}
+
+/** Indexes differ between datacenters, so the entry is read where it is written. */
+async function change(api: AgentApi, flags: Flags): Promise<Shape> {
+  const status = await api.send('GET /v1/federation/status');
+  const { Primary } = z.object({ Primary: z.string() }).parse(JSON.parse(status.toString('utf8')));
+  for (let tries = 1; tries <= TRIES_MAX; tries += 1) {
+    const stored = await storedEntry(api, Primary);
+    const shape = changed(
+      flags.bool('reset') ? DEFAULT_SHAPE : readShape(stored?.Meta ?? {}).shape,
+      flags,
+    );
+    const entry = JSON.stringify({ Kind: SHAPE_KIND, Name: SHAPE_NAME, Meta: metaOf(shape) });
+    const answer = await api.send('PUT /v1/config', { cas: stored?.ModifyIndex ?? 0 }, entry);
+    if (answer.toString('utf8').includes('true')) return shape;
+  }
+  throw new CommandError('others change it at the same time: try again');
+}
+
+function metaOf(shape: Shape) {
+  try {
+    return shapeMeta(shape);
+  } catch (cause) {
+    throw new CommandError(textOf(cause), { cause });
+  }
+}
+
+function changed(before: Shape, flags: Flags): Shape {
+  const [through, apart, direct] = [
+    pairsOf(flags, 'through'),
+    pairsOf(flags, 'apart'),
+    pairsOf(flags, 'direct'),
+  ];
+  const given = [...through, ...apart, ...direct].map(keyOf);
+  const twice = given.find((key, at) => given.indexOf(key) !== at);
+  if (twice !== undefined) throw new UsageError(`The pair ${twice} is given twice.`);
+  const stored = [...before.through, ...before.apart].map(keyOf);
+  const unknown = direct.map(keyOf).find((key) => !stored.includes(key));
+  if (unknown !== undefined) {
+    throw new CommandError(
+      `it has no pair ${unknown}${stored.length > 0 ? `, but ${stored.join(', ')}` : ''}`,
+    );
+  }
+  const kept = (pairs: readonly Pair[]) => pairs.filter((pair) => !given.includes(keyOf(pair)));
+  const connectionsMax = flags.int('relay-connections') ?? before.connectionsMax;
+  if (connectionsMax < 1) throw new UsageError('-relay-connections must be at least 1.');
+  return {
+    relays: flags.has('relays') ? relaysOf(flags.string('relays') ?? '') : before.relays,
+    through: [...kept(before.through), ...through],
+    apart: [...kept(before.apart), ...apart],
+    connectionsMax,
+    bytesPerSecond: flags.has('relay-rate')
+      ? rateOf(flags.string('relay-rate') ?? '')
+      : before.bytesPerSecond,
+  };
+}
+
+function keyOf(pair: Pair): string {
+  return pair.toSorted().join(':');
+}
+
+function patternOf(flag: string, text: string): string {
+  const pattern = text.trim().toLowerCase();
+  const violation = patternViolation(pattern);
+  if (violation === undefined) return pattern;
+  throw new UsageError(`-${flag}: ${violation}.`);
+}
+
+function relaysOf(text: string): readonly string[] | undefined {
+  const names = [...new Set(text.split(',').map((one) => patternOf('relays', one)))];
+  if (names.join() === 'default') return undefined;
+  return names.join() === 'none' ? [] : names;
+}
+
+function pairsOf(flags: Flags, flag: string): readonly Pair[] {
+  return flags.list(flag).map((text) => {
+    const ends = text.split(':');
+    const [one, other] = ends.length === 2 ? ends.map((end) => patternOf(flag, end)) : [];
+    if (one !== undefined && other !== undefined && (one !== other || one.endsWith('*')))
+      return [one, other];
+    throw new UsageError(
+      `-${flag} takes two datacenters, such as shop:plant, got ${JSON.stringify(text)}.`,
+    );
+  });
+}
+
+/** The B is a capital, so that nobody takes it for bits. */
+function rateOf(text: string): number {
+  const [, digits, unit = ''] = /^(\d{1,9}(?:\.\d+)?) ?(?:([kKMG]?)B(?:\/s)?)?$/.exec(text) ?? [];
+  const rate = Math.round(Number(digits) * (UNITS[unit.toLowerCase()] ?? 1));
+  if (rate === 0 ? Number(digits) === 0 : rate >= 10_000 && rate < 1e15) return rate;
+  throw new UsageError(
+    `-relay-rate must be 0, or bytes a second from 10kB on, such as 10MB, got ${JSON.stringify(text)}.`,
+  );
+}
+
+function shapeText({ relays, through, apart, connectionsMax, bytesPerSecond }: Shape): string {
+  const pairs = (all: readonly Pair[]): string =>
+    all.map((pair) => pair.join(':')).join(' ') || 'none';
+  const usual = 'those that accept connections, for those that only dial out';
+  const rate = bytesPerSecond === 0 ? '' : ` and ${bytesPerSecond / 1e6} MB/s`;
+  return `${columns([
+    ['Relays', relays === undefined ? usual : relays.join(' ') || 'none'],
+    ['Through a relay', pairs(through)],
+    ['Apart', pairs(apart)],
+    [
+      'Limit',
+      `${connectionsMax} connections${rate} for each datacenter, at each gateway of a relay`,
+    ],
+  ])}\n`;
+}

@@ -1,0 +1,30 @@
+/** The metrics of a gateway's tunnels, and of what it relays. */
+
+import type { GaugeValue } from '../../world/metrics/metrics.ts';
+import type { RelayLimits } from './relay-limits.ts';
+import type { Tunnel } from './tunnel.ts';
+
+export interface WayFigures {
+  readonly tunnels: readonly Tunnel[];
+  readonly limits: Pick<RelayLimits, 'accounts'>;
+}
+
+export function wayGauges(ways: WayFigures | undefined): readonly GaugeValue[] {
+  const tunnels = new Map<string, number>();
+  for (const { datacenter, peer, session } of ways?.tunnels ?? []) {
+    if (peer.role === 'gateway' && !session.isSilent)
+      tunnels.set(datacenter, (tunnels.get(datacenter) ?? 0) + 1);
+  }
+  const gauge = (name: string, datacenter: string, value: number) => ({
+    name,
+    labels: { datacenter },
+    value,
+  });
+  return [
+    ...[...tunnels].map(([datacenter, count]) => gauge('gateway.tunnels', datacenter, count)),
+    ...[...(ways?.limits.accounts ?? [])].flatMap(([datacenter, { open, bytes }]) => [
+      gauge('gateway.relayed.connections', datacenter, open),
+      gauge('gateway.relayed.bytes', datacenter, bytes),
+    ]),
+  ];
+}

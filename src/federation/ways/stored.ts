@@ -1,0 +1,110 @@
+/** The shape and the layout as a server has them in its store, and the changes that they forbid. */
+
+import { blank, inSentence, mobius } from '../../base/shell/command.ts';
+import type { CheckServiceNode } from '../../model/catalog.ts';
+import { type ConfigEntryRow, configEntryFields } from '../../model/config-entry.ts';
+import {
+  areApart,
+  DEFAULT_SHAPE,
+  isInPair,
+  type ReadShape,
+  readShape,
+  SHAPE_KIND,
+  SHAPE_NAME,
+  type Shape,
+} from '../../model/shape.ts';
+import { configEntry, federationStates } from '../../state/store/read/small-tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import type { TlsFacts } from '../../world/world.ts';
+import type { RefusalDeps } from '../charter/refusal.ts';
+import type { ServiceInstance } from '../gateway/instances.ts';
+import { isRelay, type Layout, layoutOf } from './layout.ts';
+import { apartText } from './view.ts';
+
+const READ = new WeakMap<ConfigEntryRow, ReadShape>();
+
+function shapeOfRow(row: ConfigEntryRow): ReadShape {
+  const read = READ.get(row) ?? readShape({ ...(configEntryFields(row)['Meta'] as object) });
+  READ.set(row, read);
+  return read;
+}
+
+function shapeIn(reader: StoreReader): Shape {
+  const row = configEntry(reader, SHAPE_KIND, SHAPE_NAME).result;
+  return row === null ? DEFAULT_SHAPE : shapeOfRow(row).shape;
+}
+
+/** `ownGateways`, from the catalog, are newer than the federation state of the local datacenter. */
+export function layoutIn(
+  reader: StoreReader,
+  names: Pick<Layout, 'datacenter' | 'domain'>,
+  ownGateways?: readonly CheckServiceNode[],
+): Layout {
+  const instances = (all: readonly CheckServiceNode[] | null): readonly ServiceInstance[] =>
+    (all ?? []).flatMap(({ Node, Service }) => (Node && Service ? [{ Node, Service }] : []));
+  const federationGateways = new Map(
+    federationStates(reader).result.map(({ Datacenter, MeshGateways }) => [
+      Datacenter.toLowerCase(),
+      instances(MeshGateways),
+    ]),
+  );
+  if (ownGateways !== undefined) federationGateways.set(names.datacenter, instances(ownGateways));
+  return layoutOf(
+    { ...names, federationGateways, shape: shapeIn(reader) },
+    { own: [], dialsOut: false },
+  );
+}
+
+/** Why the primary does not store this entry as the shape. */
+export function shapeViolation(row: ConfigEntryRow, primary: string): string | undefined {
+  const { shape, violations } = shapeOfRow(row);
+  if (violations.length > 0) return violations.join('; ');
+  const pair = shape.apart.find((ends) => ends.some((end) => isInPair(shape, end, primary)));
+  if (pair !== undefined) {
+    return `${pair.join(':')} would keep the primary ${primary} apart from a datacenter that replicates it`;
+  }
+  if (shape.through.length === 0 || (shape.relays ?? []).length > 0) return undefined;
+  return 'a pair goes through a relay only if the shape names one';
+}
+
+/** `undefined` unless the peer is a server of a datacenter that the shape keeps apart from this one. */
+export function apartRefusal(deps: RefusalDeps, tls: TlsFacts | undefined): string | undefined {
+  const shape = tls && shapeIn(deps.stored());
+  if (tls === undefined || !shape?.apart.length) return undefined;
+  const other = (tls.peer?.dnsNames ?? [])
+    .flatMap((name) => /^server\.([^.]+)\./.exec(name.toLowerCase())?.[1] ?? [])
+    .find((name) => areApart(shape, deps.datacenter, name) && deps.isServerOf(tls, name));
+  if (other === undefined || deps.isServerOf(tls, deps.datacenter)) return undefined;
+  return apartText(other, deps.datacenter);
+}
+
+export function promotionRefusals(reader: StoreReader, datacenter: string): readonly string[] {
+  const { shape, sites } = layoutIn(reader, { datacenter, domain: '' });
+  const site = sites.get(datacenter);
+  const pair = shape.apart.find((ends) => ends.some((end) => isInPair(shape, end, datacenter)));
+  const reunite = mobius('federation shape', { direct: [pair?.join(':') ?? ''] });
+  return [
+    ...(site?.dialsOut && site.entrances.length === 0
+      ? [
+          `${datacenter} only dials out, and new datacenters must be able to dial the primary. Give one of its gateways a -wan-address first.`,
+        ]
+      : []),
+    ...(pair === undefined
+      ? []
+      : [
+          `The shape keeps ${pair.join(' and ')} apart, and all datacenters must replicate the primary. Run ${inSentence(reunite)} first.`,
+        ]),
+  ];
+}
+
+export function removalRefusals(reader: StoreReader, datacenter: string): readonly string[] {
+  const layout = layoutIn(reader, { datacenter, domain: '' });
+  const others = [...layout.sites].filter(([name]) => name !== datacenter);
+  const isLast = isRelay(layout, datacenter) && !others.some(([name]) => isRelay(layout, name));
+  const spokes = others.filter(([, { entrances }]) => entrances.length === 0);
+  if (!isLast || (spokes.length < 2 && layout.shape.through.length === 0)) return [];
+  const name = mobius('federation shape', { relays: blank('NAME') });
+  return [
+    `${datacenter} is the only relay, and others reach each other through it. Name another with ${inSentence(name)} first.`,
+  ];
+}

@@ -1,0 +1,112 @@
+/** The ways of the local datacenter, as a server hears them from its gateways, and their faults. */
+
+import { mobius, runAt } from '../../base/shell/command.ts';
+import { advice, type Remedy } from '../../base/shell/remedy.ts';
+import type { WayReport } from '../../wire/tunnel/messages.ts';
+import type { WayWord } from '../../wire/wanfed/inquiry.ts';
+import type { Fault } from '../diagnosis/fault.types.ts';
+import type { Warning } from '../status/warnings.ts';
+
+export interface WaysView {
+  /** By datacenter: the best way that a local gateway has. Empty while all dial all. */
+  readonly reports: ReadonlyMap<string, WayReport>;
+  readonly apart: readonly string[];
+  /** Those that are meant to be reached through a relay. */
+  readonly indirect: readonly string[];
+}
+
+export const NO_WAYS: WaysView = { reports: new Map(), apart: [], indirect: [] };
+
+const ORDER: readonly WayReport['kind'][] = ['apart', 'direct', 'tunnel', 'relayed', 'none'];
+
+export function bestReports(
+  ofGateways: Iterable<ReadonlyMap<string, WayReport>>,
+): ReadonlyMap<string, WayReport> {
+  const best = new Map<string, WayReport>();
+  for (const reports of ofGateways) {
+    for (const [to, report] of reports) {
+      const known = best.get(to);
+      if (!known || ORDER.indexOf(report.kind) < ORDER.indexOf(known.kind)) best.set(to, report);
+    }
+  }
+  return best;
+}
+
+interface Ends {
+  readonly from: string;
+  readonly to: string;
+}
+
+export function apartText(from: string, to: string): string {
+  return `The shape of the federation keeps ${from} and ${to} apart`;
+}
+
+function wayRemedy({ from, to }: Ends, at: string): Remedy {
+  if (at === from) return advice`Name one with ${mobius('federation shape', { relays: 'NAME' })}.`;
+  const status = runAt({ datacenter: at }, mobius('federation status'));
+  const look = at === to ? advice` ${status} there shows what it cannot connect to.` : advice``;
+  return advice`Check that a gateway of ${at} runs, and that firewalls and HTTP proxies let it through.${look}`;
+}
+
+/** The fault behind the word of a gateway. `report` is that of `from`, and has the names. */
+export function wayFault(
+  word: WayWord,
+  ends: Ends,
+  report: WayReport | undefined,
+): Fault | undefined {
+  const { from, to } = ends;
+  const fault = (datacenter: string, cause: string, remedy: Remedy): Fault => ({
+    id: `way.${word}`,
+    hop: 'route',
+    datacenter,
+    cause,
+    remedy,
+  });
+  const [relay] = report?.relays ?? [];
+  switch (word) {
+    case 'tunnel':
+    case 'relayed':
+      return undefined;
+    case 'apart': {
+      const reunite = mobius('federation shape', { direct: [`${from}:${to}`] });
+      return fault(from, `${apartText(from, to)}.`, advice`If they should talk, run ${reunite}.`);
+    }
+    case 'no-relay':
+      return fault(
+        relay ?? from,
+        `${relay ?? 'The relay'} does not relay from ${from} to ${to}: it has another shape of the federation.`,
+        advice`Wait until both have replicated it. ${mobius('federation status')} shows which one is behind.`,
+      );
+    case 'relay-full':
+      return fault(
+        from,
+        `${from} has reached its limit of connections through ${relay ?? 'the relay'}.`,
+        advice`Raise it with ${mobius('federation shape', { 'relay-connections': 'NUMBER' })}.`,
+      );
+    default: {
+      const { problem = '', problemAt = '' } = report?.kind === 'none' ? report : {};
+      const cause = problem || `No tunnel or relay leads from ${from} to ${to}.`;
+      return fault(problemAt || to, cause, wayRemedy(ends, problemAt || to));
+    }
+  }
+}
+
+/** One for each datacenter that is reached through a relay because the direct way has failed. */
+export function detourWarnings(from: string, { reports }: WaysView): readonly Warning[] {
+  return [...reports.values()]
+    .filter(({ kind, problem }) => kind === 'relayed' && problem !== '')
+    .map(({ to, relays, problem }) => ({
+      kind: 'way.detour',
+      cause: `${from} reaches ${to} only through ${relays.join(' and ')}. ${problem}`,
+      remedy: advice`Mend the direct way. If there is to be none, run ${mobius('federation shape', { relays: relays.join(), through: [`${from}:${to}`] })}.`,
+    }));
+}
+
+/** A way that another server has sent. One of a later version counts as none that is known. */
+export function reportOfSurvey(
+  to: string,
+  way: (Omit<WayReport, 'to' | 'kind'> & { readonly kind: string }) | null,
+): WayReport | undefined {
+  const kind = ORDER.find((known) => known === way?.kind);
+  return way && kind ? { ...way, to, kind } : undefined;
+}

@@ -1,0 +1,161 @@
+/** Goal: whole datacenters in the shapes that tunnels and relays allow, as their operators see them. */
+
+import { expect, test } from 'vitest';
+import { DAY_MS, MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
+import type { Explanation } from '../../src/model/federation-explain.ts';
+import type { FederationStatus } from '../../src/model/federation-status.ts';
+import { createSimulation } from '../../src/world/simulated/simulation.ts';
+import { InvitedHost } from '../support/invited-hosts.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
+
+useRepeatableSignatures();
+
+const LIMIT = { timeout: 300_000 };
+
+async function federation(kind: 'gateway' | 'dials out') {
+  const simulation = createSimulation({ seed: 1 });
+  const hub = new InvitedHost(simulation, 'hub-1', '10.1.0.11', 'gateway');
+  const shop = new InvitedHost(simulation, 'shop-1', '10.2.0.11', kind);
+  const plant = new InvitedHost(simulation, 'plant-1', '10.3.0.11', kind);
+  if (kind === 'dials out') simulation.network.partition('shop-1', 'plant-1');
+  const token = await hub.found('hub', DAY_MS);
+  await shop.join(await hub.invite(token, 'name=shop'));
+  await plant.join(await hub.invite(token, 'name=plant'));
+  await shop.until(token, '/v1/catalog/nodes?dc=plant');
+  const joinedMs = simulation.nowMs;
+  await hub.until(token, '/v1/federation/status', (text) => text.includes('"Healthy":true'));
+  const read = async <T>(at: InvitedHost, path: string): Promise<T> =>
+    JSON.parse((await at.ask(token, 'GET', path)).text);
+  const status = (at: InvitedHost) => read<FederationStatus>(at, '/v1/federation/status');
+  return {
+    ...{ simulation, hub, shop, plant, token, joinedMs, status },
+    declare: (Meta: object, as = token) =>
+      hub.ask(
+        as,
+        'PUT',
+        '/v1/config',
+        JSON.stringify({ Kind: 'service-resolver', Name: 'federation-shape', Meta }),
+      ),
+    explain: (at: InvitedHost) =>
+      read<Explanation>(at, '/v1/federation/explain?from=shop&to=plant'),
+    link: async (from: string, to: string) =>
+      (await status(hub)).Datacenters.find(({ Name }) => Name === from)?.Links.find(
+        ({ To }) => To === to,
+      ),
+    suspicions: () =>
+      [hub, shop, plant].flatMap(({ log }) =>
+        log.lines.filter(({ text }) => /^(Suspect|Marking) /.test(text)),
+      ),
+  };
+}
+
+test(
+  'spokes call each other through their hub, and each command names the way',
+  LIMIT,
+  async () => {
+    const { simulation, hub, shop, plant, token, joinedMs, status, explain, link } =
+      await federation('dials out');
+    expect(joinedMs).toBeLessThan(3 * SECOND_MS);
+    expect(await link('shop', 'plant')).toMatchObject({
+      State: 'up',
+      Way: 'relayed',
+      Relays: ['hub'],
+    });
+    expect(await link('hub', 'plant')).toMatchObject({ State: 'up', Way: 'tunnel' });
+    const { healthy, hops } = await explain(hub);
+    expect(
+      hops.filter(({ hop, from }) => hop === 'route' && from === 'shop').map(({ text }) => text),
+    ).toEqual([
+      'the gateway of shop reaches plant through hub',
+      'the gateway of hub reaches plant through a tunnel',
+      'the gateway of plant reaches 1 of 1 servers',
+    ]);
+    expect(healthy).toBe(true);
+    const { text: metrics } = await shop.ask(token, 'GET', '/v1/agent/metrics');
+    expect(metrics).toMatch(/federation\.link\.way"[^}]*"relay":"hub"/);
+    const promotion = await hub.ask(token, 'PUT', '/v1/operator/federation/promote?name=shop&plan');
+    expect(promotion.text).toContain('shop only dials out');
+
+    plant.crash();
+    await simulation.run(15 * SECOND_MS);
+    const cause = 'shop reaches hub, but there the way to plant ends.';
+    expect((await link('shop', 'plant'))?.Fault).toMatchObject({
+      ID: 'way.none',
+      Datacenter: 'plant',
+      Cause: cause,
+    });
+    expect((await status(hub)).Summary).toBe('plant only dials out, and has no tunnel to hub.');
+    expect((await explain(shop)).cause).toContain(cause);
+    expect((await shop.ask(token, 'GET', '/v1/catalog/nodes?dc=plant')).text).toContain(cause);
+    await plant.start();
+    await hub.until(token, '/v1/federation/status', (text) => text.includes('"Healthy":true'));
+  },
+);
+
+test(
+  'a pair that is meant to be apart is not red, and gossip does not suspect it',
+  LIMIT,
+  async () => {
+    const { simulation, hub, shop, token, status, declare, explain, link, suspicions } =
+      await federation('dials out');
+    expect((await declare({ apart: 'hub:shop' })).text).toContain(
+      'would keep the primary hub apart',
+    );
+    expect((await declare({ relay: 'hub' })).text).toContain('"relay" is no part of a shape');
+    const made = await hub.ask(
+      token,
+      'PUT',
+      '/v1/acl/token',
+      '{"ServiceIdentities":[{"ServiceName":"federation-shape"}]}',
+    );
+    expect((await declare({ apart: 'shop:plant' }, JSON.parse(made.text).SecretID)).status).toBe(
+      403,
+    );
+    expect((await declare({ apart: 'shop:plant' })).status).toBe(200);
+    await simulation.run(2 * MINUTE_MS);
+
+    for (const at of [hub, shop]) {
+      expect(await status(at)).toMatchObject({
+        Healthy: true,
+        Summary: '3 datacenters, connected as their shape says.',
+      });
+    }
+    expect(await link('plant', 'shop')).toMatchObject({ State: 'apart', Health: 'passing' });
+    const apart = 'The shape of the federation keeps shop and plant apart.';
+    expect((await shop.ask(token, 'GET', '/v1/catalog/nodes?dc=plant')).text).toContain(apart);
+    expect(await explain(hub)).toMatchObject({ id: 'way.apart', cause: apart });
+    expect(suspicions()).toEqual([]);
+
+    await declare({});
+    await shop.until(token, '/v1/catalog/nodes?dc=plant');
+  },
+);
+
+test(
+  'a cut link costs under 5 s and no server, and is taken again when it returns',
+  LIMIT,
+  async () => {
+    const { simulation, hub, shop, token, status, declare, link, suspicions } =
+      await federation('gateway');
+    await declare({ relays: 'hub', through: 'x:y' });
+    await simulation.run(5 * SECOND_MS);
+    simulation.network.partition('shop-1', 'plant-1');
+    await simulation.run(4.5 * SECOND_MS);
+    const beganMs = simulation.nowMs;
+    expect((await shop.ask(token, 'GET', '/v1/catalog/nodes?dc=plant')).status).toBe(200);
+    expect(simulation.nowMs - beganMs).toBeLessThan(500);
+    await simulation.run(MINUTE_MS);
+    const { Healthy, Warnings } = await status(hub);
+    expect(Healthy).toBe(true);
+    expect(Warnings.map(({ Fault }) => Fault?.Cause)).toContainEqual(
+      expect.stringContaining(
+        'shop reaches plant only through hub. shop cannot connect to plant at 10.3.0.11:8443',
+      ),
+    );
+    expect(suspicions()).toEqual([]);
+
+    simulation.network.heal();
+    await simulation.run(15 * SECOND_MS);
+    expect(await link('shop', 'plant')).toMatchObject({ State: 'up', Way: 'direct' });
+  },
+);
