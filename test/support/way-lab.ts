@@ -163,7 +163,6 @@ export class WayLab {
       wanAddress: dialsOut ? '' : `${wan}:${PORT}`,
       bindAddresses: [],
       exposesServers: true,
-      report: () => Promise.resolve(),
       deregisterAfter: '6h',
     };
     gateway.process = startGatewayProcess({
@@ -275,6 +274,7 @@ export class WayLab {
       trouble: () => 'none',
       register: async (registration) => store(registration),
       knows: async () => true,
+      report: () => Promise.resolve(),
       deregister: async () => store(undefined),
       service: never,
       gateways: never,
