@@ -8,6 +8,8 @@ import {
   type CatalogLookup,
   SERF_CHECK_ID,
 } from '../../src/server/reconcile/catalog-difference.ts';
+import { reclaimOwnEntry } from '../../src/server/reconcile/own-entry.ts';
+import { NEW_LEADER_EVENT } from '../../src/wire/gossip/consul-event.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import { checksOf, listNodes, nodeByName, sessions } from '../../src/state/store/index.ts';
 import { serviceOn } from '../../src/state/store/read/on-node.ts';
@@ -20,6 +22,8 @@ import { createTombstoneGcActor } from '../leader/tombstone-gc.ts';
 import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import type { Foundation } from './foundation.ts';
+
+const FIRE_TIMEOUT_MS = 5000;
 
 /** `duties` run only while this server leads. They start in this order. */
 export function leaderSpec(
@@ -72,6 +76,19 @@ export function storeDuties(base: Foundation, raft: ConsensusParts): readonly Ch
     child('member-reconciler', reconciler),
     child('tombstone-gc', tombstoneGc, { input: TOMBSTONE_TIMES }),
   ];
+}
+
+/** After a restore. Agents compare their services with the catalog when a leader is announced. */
+export function ownEntryKeeper(base: Foundation, { store, raftApply }: ConsensusParts) {
+  const { plan, bus, views } = base;
+  const deps = { datacenter: plan.datacenter, raftApply, lookup: catalogLookup(store) };
+  return async (): Promise<void> => {
+    const own = views.lan?.members.get(plan.node.name);
+    if (own === undefined || !(await reclaimOwnEntry(deps, own))) return;
+    const event = { name: NEW_LEADER_EVENT, payload: Buffer.from(own.name), coalesce: false };
+    const limit = { timeoutMs: FIRE_TIMEOUT_MS };
+    await bus.postFor('agent').ask('gossip.lan', { type: 'user-event.fire', ...event }, limit);
+  };
 }
 
 function catalogLookup(store: Store): CatalogLookup {

@@ -34,6 +34,7 @@ import { charterParts } from './charter-parts.ts';
 import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import { type Foundation, replicationToken } from './foundation.ts';
+import { ownEntryKeeper } from './leader-parts.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
 /** Serf tag of servers that store system metadata (since Consul 1.9). */
@@ -48,7 +49,7 @@ export interface PrimaryParts {
   readonly raftApply: RaftApply;
   /** A stamp with the whole history. */
   readonly stamp: () => Promise<PrimaryStamp | null>;
-  readonly snapshots: Pick<LocalSnapshots, 'restoring' | 'planning'>;
+  readonly snapshots: Pick<LocalSnapshots, 'restoring' | 'planning' | 'restored'>;
   /** For all calls whose answers a secondary copies in that epoch, and for writing them. */
   readonly copying: (epoch: PrimaryEpoch) => { checked: CheckedCalls; raftApply: RaftApply };
   /** Disagreements about the primary, as this server knows them. */
@@ -94,7 +95,7 @@ export function primaryParts(
     served: (method) => fenced(stamping(method, stamps), common),
     raftApply: fencedApply(common),
     stamp: () => lineage.settle().then(() => lineage.stamp(() => true)),
-    snapshots: restoreHooks({ ...common, lineage }),
+    snapshots: { ...restoreHooks({ ...common, lineage }), restored: ownEntryKeeper(base, raft) },
     copying: (epoch) => copying(base, common, rpc, epoch, succession.copyingIn(epoch)),
     conflicts: () => conflictsOf(base, common),
     methods: charter.methods,

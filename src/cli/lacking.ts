@@ -13,7 +13,7 @@ const COMMANDS: Readonly<Record<string, string>> = {
   'operator utilization': 'mobius needs no licence; "operator usage instances" counts services',
   partition: 'mobius has no admin partitions',
   resource: 'mobius has no resources of the second catalog, which Consul has given up',
-  'snapshot agent': 'run "snapshot save" at intervals',
+  'snapshot agent': 'servers make backups by themselves: set backup.enabled',
 };
 
 /** By the words of the command, and the beginning of the flag. */

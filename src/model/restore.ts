@@ -23,6 +23,8 @@ export const PresentFederation = struct({
   Index: u64,
   AtMs: u64,
   GossipKey: str,
+  /** What rotations have replaced, as JSON. */
+  Facts: str,
   Charter,
   Expulsions: list(Expulsion),
   /** Only those by which datacenters and operators have access. */

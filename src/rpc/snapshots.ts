@@ -74,6 +74,8 @@ export interface LocalSnapshots {
   ) => Promise<void>;
   /** Says what a restore would change. Absent: that is not served. */
   readonly planning?: (snapshot: StoreReader, caller: string) => Promise<RestorePlan>;
+  /** Called when a restore is complete. */
+  readonly restored?: () => Promise<void>;
 }
 
 export interface SnapshotDeps {
@@ -172,6 +174,7 @@ async function answerHere(
     case SNAPSHOT_RESTORE:
       if (request.AllowStale) throw new RpcError('stale not allowed for restore');
       await restore(local, clock, archive, request.Token);
+      await local.restored?.();
       return { response: responseAt(local, 0), archive: NO_ARCHIVE };
     case SNAPSHOT_PLAN:
       return plan(local, clock, archive, request.Token);

@@ -9,6 +9,7 @@ import { restoreDirectory } from '../../actors/assembly/restored-directory.ts';
 import { DAY_MS, SECOND_MS } from '../../src/base/time.ts';
 import { BackupDirectory } from '../../src/federation/backups/directory.ts';
 import { newestFirst } from '../../src/federation/backups/names.ts';
+import type { Invitation } from '../../src/federation/joining/invitation.ts';
 import { openDraft } from '../../src/server/restoring/draft.ts';
 import { createSimulation, type Simulation } from '../../src/world/simulated/simulation.ts';
 import { InvitedHost } from '../support/invited-hosts.ts';
@@ -26,15 +27,17 @@ interface Successor {
   readonly datacenter: string;
   readonly node: string;
   readonly address: string;
+  readonly invitation?: Invitation;
 }
 
-async function restore({ on, datacenter, node, address }: Successor, archive: Uint8Array) {
+async function restore(successor: Successor, archive: Uint8Array) {
+  const { on, datacenter, node, address, invitation } = successor;
   const { world } = on.host;
   const chunks = (async function* () {
     yield archive;
   })();
   const place = { datacenter, node, address, wanAddress: `${address}:8443` };
-  const federation = { place, invitation: undefined, silence: 'refuse' } as const;
+  const federation = { place, invitation, silence: 'refuse' } as const;
   const draft = await openDraft(world, chunks, '/data/restore.tmp');
   await restoreDirectory(world, draft, { folder: '/data', source: 'backup', address, federation });
 }
@@ -161,6 +164,15 @@ test.each(seeds([1, 2]))('seed %i', { timeout: 300_000 }, async (seed) => {
   await north.until(token, `/v1/catalog/service/web?dc=${lost}`, hasOnly([`app ${net}.20`]));
   expect(simulation.nowMs - startedMs).toBeLessThan(RETURN_MS);
 
+  // The hosts of the lost servers return, with their disks.
+  for (const server of servers) if (server !== restored) server.begin().catch(() => {});
+  await simulation.run(either(5, 40) * SECOND_MS);
+  for (const at of [app, other, north]) {
+    const { text } = await at.ask(token, 'GET', `/v1/kv/late?dc=${lost}`);
+    expect(text, `${at.name} reads from a lost server`).not.toContain('"Value"');
+  }
+  await app.until(token, '/v1/agent/members', nodes);
+
   await write(app, '/v1/kv/late', 'written again');
   expect(await indexOf(restored, 'late')).toBeGreaterThan(lateIndex);
   await write(restored, '/v1/config', entry('restored'));
@@ -173,3 +185,54 @@ test.each(seeds([1, 2]))('seed %i', { timeout: 300_000 }, async (seed) => {
     await at.until(token, '/v1/federation/status', (text) => JSON.parse(text).Healthy);
   }
 });
+
+/** Two datacenters, and a backup of `lost` that has the key `kept`. */
+async function pairWithBackup(lost: 'east' | 'west') {
+  const simulation = createSimulation({ seed: 1 });
+  const host = hostsOf(simulation);
+  const [east, west] = [host('east-1', '10.1.0.11'), host('west-1', '10.2.0.11')];
+  const token = await east.found('east', DAY_MS);
+  await west.join(await east.invite(token, 'name=west'));
+  await east.until(token, '/v1/catalog/nodes?dc=west');
+  const [first, other] = lost === 'east' ? [east, west] : [west, east];
+  await first.ask(token, 'PUT', '/v1/kv/kept', 'in the backup');
+  await simulation.run(15 * SECOND_MS);
+  const archive = (await simulation.settle(newestBackup([first])))?.archive ?? Buffer.of();
+  const change = async (what: string): Promise<void> => {
+    const path = '/v1/operator/federation';
+    const { status, text } = await other.ask(token, 'PUT', `${path}/${what}`);
+    expect(status, text).toBe(200);
+    await other.until(token, `${path}/progress`, (now) => JSON.parse(now).Phase === 'done');
+  };
+  const bare = host('bare', '10.9.0.1');
+  const successor = { on: bare, datacenter: lost, node: 'new', address: '10.9.0.1' };
+  const expectWhole = async (): Promise<void> => {
+    await bare.start();
+    await other.until(token, `/v1/kv/kept?raw&dc=${lost}`, (text) => text === 'in the backup');
+    await other.ask(token, 'PUT', '/v1/config', '{"Kind": "service-defaults", "Name": "later"}');
+    await bare.until(token, '/v1/config/service-defaults/later');
+    await bare.until(token, '/v1/federation/status', (text) => JSON.parse(text).Healthy);
+  };
+  return { simulation, token, first, other, archive, change, successor, expectWhole };
+}
+
+test('a primary that was replaced meanwhile returns as a secondary', async () => {
+  const { simulation, first, archive, change, successor, expectWhole } = await pairWithBackup('east');
+  first.crash();
+  await simulation.run(30 * SECOND_MS);
+  await change('promote?name=west&force');
+  await simulation.settle(restore(successor, archive));
+  await expectWhole();
+}, 120_000);
+
+test('a backup that the others no longer trust needs a new invitation', async () => {
+  const scene = await pairWithBackup('west');
+  const { simulation, token, other, archive, successor } = scene;
+  scene.first.crash();
+  await scene.change('remove?name=west&delete-tokens');
+  await simulation.run(SECOND_MS);
+  await expect(simulation.settle(restore(successor, archive))).rejects.toThrow('too old to be trusted');
+  const invitation = await other.invite(token, 'name=west');
+  await simulation.settle(restore({ ...successor, invitation }, archive));
+  await scene.expectWhole();
+}, 120_000);

@@ -26,6 +26,8 @@ import { loadNodePlan } from './plan.ts';
 import { checkedOptions, invitationOf, placeOf, type StartOrder } from './prepare.ts';
 
 const HEAD_BYTES = 32;
+/** The log is not open yet, but a line in a pipe must have its form. */
+const PINO_INFO = 30;
 const PLAIN_DATACENTER = 'dc1';
 
 /** Without `-restore`, it only refuses a directory whose restore was interrupted. */
@@ -76,7 +78,7 @@ async function needsRestore(disk: Disk, folder: string, source: string): Promise
 }
 
 function tell({ output, world }: StartSurroundings, { terminal, flags }: StartOrder, text: string) {
-  const line = { level: 'info', time: new Date(world.clock.now()).toISOString(), msg: text };
+  const line = { level: PINO_INFO, time: Math.floor(world.clock.now()), msg: text };
   const isJson = flags.has('log-json') ? flags.bool('log-json') : output === 'pipe';
   terminal.out(isJson ? `${JSON.stringify(line)}\n` : `${printable(text)}.\n`);
 }
@@ -91,7 +93,7 @@ async function restore(surroundings: StartSurroundings, order: StartOrder, sourc
     recipients: async () => (await keys()).recipients,
   });
   const draft = await draftOf(world, found, folder, async () => (await keys()).identities);
-  const datacenter = datacenterIn(draft.store.view());
+  const datacenter = datacenterIn(draft);
   const federation = datacenter && (await federationOrder(surroundings, order, datacenter));
   if (!federation) refuseUnlessPlain(draft, flags);
   const address = flags.string('address') ?? '';

@@ -109,13 +109,17 @@ function newestFirst(a: PresentFederation, b: PresentFederation): number {
 }
 
 function tooOld(lost: string, refusals: string): RestoreRefusal {
+  return needsInvitation(lost, `the backup is too old to be trusted (${refusals}). Take a newer one`);
+}
+
+export function needsInvitation(lost: string, causeAndOtherWay: string): RestoreRefusal {
   const [promote, remove, invite] = [
     mobius('federation promote', { force: true }, blank('NAME')),
     mobius('federation remove', {}, lost),
     mobius('federation invite', {}, lost),
   ].map(inSentence);
   return new RestoreRefusal(
-    `the backup is too old to be trusted (${refusals}). Take a newer one, or a new invitation: in ` +
+    `${causeAndOtherWay}, or a new invitation: in ` +
       `another datacenter run ${promote} if ${lost} was the primary, ${remove} and ${invite}. ` +
       'Then add -join=INVITATION to this command',
   );

@@ -5,6 +5,7 @@ import { charterIn } from '../../federation/charter/charter.ts';
 import { expulsionsIn } from '../../federation/members/records.ts';
 import { followedIn, knownPrimary } from '../../federation/replication/identity.ts';
 import { isManagedPolicy, isManagedToken } from '../../federation/restoring/access.ts';
+import { factsIn, NO_FACTS } from '../../federation/secrets/facts.ts';
 import type { StatusSources } from '../../federation/status/server-report.ts';
 import { PresentFederation } from '../../model/restore.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
@@ -70,6 +71,7 @@ function presentFederation(deps: RestoreDeps, lost: string): PresentFederation {
     Index: followed?.index ?? 0,
     AtMs: followed?.atMs ?? 0,
     GossipKey: inviting?.gossipKey() ?? '',
+    Facts: JSON.stringify(inviting ? factsIn(view) : NO_FACTS),
     Charter: charterIn(view),
     Expulsions: expulsionsIn(view),
     // Servers that were set up by hand may share a CA with datacenters that must not read tokens.

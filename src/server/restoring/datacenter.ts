@@ -15,14 +15,14 @@ import { join, newGossipKey, type Place } from '../../federation/joining/setup.t
 import { passesFor } from '../../federation/members/passes.ts';
 import { expulsionsIn } from '../../federation/members/records.ts';
 import { followedIn } from '../../federation/replication/identity.ts';
-import { askOthers, gatewaysOf, refuseIfRunning } from '../../federation/restoring/inquiry.ts';
-import { RestoreRefusal } from '../../federation/restoring/refusal.ts';
+import { askOthers, gatewaysOf, needsInvitation, refuseIfRunning } from '../../federation/restoring/inquiry.ts';
 import { shortId } from '../../model/consul-tags.ts';
 import type { PresentFederation } from '../../model/restore.ts';
 import { checksOf, listNodes } from '../../state/store/index.ts';
 import { federationState, federationStates } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import type { Issued } from '../../wire/tls/pki/certificate.ts';
+import { factsIn } from '../../federation/secrets/facts.ts';
+import { type Authority, presentTrust, succeeds } from '../../federation/secrets/succession.ts';
 import { createKey, parseSigningKey } from '../../wire/tls/pki/keys.ts';
 import { readPermittedDomains } from '../../wire/tls/pki/name-constraints.ts';
 import type { TlsIdentity, World } from '../../world/world.ts';
@@ -31,7 +31,7 @@ import { storeAuthority, storedAuthority } from '../joining/records.ts';
 import { SERF_CHECK_ID } from '../reconcile/catalog-difference.ts';
 import type { Draft } from './draft.ts';
 import { takePresent } from './present.ts';
-import { refuseTakenName } from './servers.ts';
+import { lostServers, refuseTakenName } from './servers.ts';
 import * as succession from './succession.ts';
 
 const GOSSIP_PORT = 8301;
@@ -48,7 +48,7 @@ export interface RestoreOrder {
 
 /** Who the new server is in the federation. */
 interface Standing {
-  readonly authority: Issued;
+  readonly authority: Authority;
   readonly identity: TlsIdentity;
   readonly caPem: readonly string[];
   readonly endorsement: string;
@@ -58,9 +58,13 @@ interface Standing {
 }
 
 /** The name of the backup's datacenter; `undefined` if `start` has not set it up for a federation. */
-export function datacenterIn(reader: StoreReader): string | undefined {
-  const certPem = storedAuthority(reader, 'agent-ca')?.certPem;
-  return certPem && readPermittedDomains(new X509Certificate(certPem).raw)?.[0]?.split('.')[1];
+export function datacenterIn(draft: Draft): string | undefined {
+  const view = draft.store.view();
+  const certPem = storedAuthority(view, 'agent-ca')?.certPem;
+  if (certPem) return readPermittedDomains(new X509Certificate(certPem).raw)?.[0]?.split('.')[1];
+  // A snapshot that another datacenter has saved lacks that row.
+  const names = lostServers(draft).map(({ Datacenter }) => Datacenter);
+  return names.find((name) => trustedAuthorities(view, name).has(name));
 }
 
 /** Edits the draft and fills `files`. Resolves with the gossip addresses of client agents, by name. */
@@ -75,15 +79,15 @@ export async function restoreDatacenter(
   const kept = await ManagedNode.open(files);
   refuseTakenName(draft, node);
   const view = store.view();
-  const own = ownStanding(draft, place, kept);
   const addresses = [
     ...meta.Configuration.Servers.map(({ Address }) => Address),
     ...gatewaysOf(federationState(view, datacenter).result),
   ];
-  const running = refuseIfRunning(world, datacenter, addresses, own.caPem);
-  const standing = invitation
-    ? await running.then(() => invited(world, files, place, invitation))
-    : own;
+  const caPem = [...trustedAuthorities(view, datacenter).values()];
+  const own = invitation ?? ownStanding(draft, place, kept);
+  const running = refuseIfRunning(world, datacenter, addresses, 'caPem' in own ? own.caPem : caPem);
+  const standing =
+    'caPem' in own ? own : await running.then(() => invited(world, files, place, own));
   const others = otherDatacenters(view, datacenter, standing);
   const asked = askOthers(world, { ...standing, lost: datacenter, others, silence });
   await Promise.allSettled([running, asked]);
@@ -122,9 +126,8 @@ function ownStanding(draft: Draft, place: Place, kept: ManagedNode | undefined):
   const view = store.view();
   const authority = storedAuthority(view, 'agent-ca');
   if (!authority?.keyPem) {
-    throw new RestoreRefusal(
-      `the snapshot was saved from another datacenter, and so lacks the key of ${place.datacenter}. Take one of its own backups`,
-    );
+    const lack = `the snapshot was saved from another datacenter, and lacks the key of ${place.datacenter}`;
+    throw needsInvitation(place.datacenter, `${lack}. Take one of its own backups`);
   }
   // Snapshots of earlier releases have no setup.
   const setup =
@@ -165,7 +168,7 @@ async function invited(
 }
 
 /** Nodes with certificates of the former authority need new invitations. */
-async function replaceAuthority(draft: Draft, datacenter: string, authority: Issued) {
+async function replaceAuthority(draft: Draft, datacenter: string, authority: Authority) {
   await succession.forgetRows(draft, /^(members-(secret-|node-)|agent-ca)/);
   await succession.deleteTokens(draft, (token) => datacenterOfToken(token) === datacenter);
   await storeAuthority(draft.raftApply, 'agent-ca', authority);
@@ -197,13 +200,18 @@ async function writeFiles(files: NodeFolder, draft: Draft, place: Place, facts: 
     succession.secretFor(draft, datacenter, 'replication'),
   ];
   const agentToken = await writeNodeToken({ ...draft, datacenter }, node);
-  await files.write('managementToken', `${await succession.operatorSecret(draft, role)}\n`);
+  const held = (await files.has('managementToken')) ? await files.read('managementToken') : '';
+  const operatorToken = await succession.operatorSecret({ ...draft, datacenter }, role, held.trim());
+  await files.write('managementToken', `${operatorToken}\n`);
   const view = draft.store.view();
-  const trusted = new Map(trustedAuthorities(view, datacenter)).set(datacenter, authority.certPem);
+  const trusted = new Map(trustedAuthorities(view, datacenter));
+  // During a rotation, nodes still have certificates of the former authority.
+  const listed = trusted.get(datacenter);
+  if (listed === undefined || !succeeds(authority, listed)) trusted.set(datacenter, authority.certPem);
   await files.keepAuthority(authority);
   await files.write('key', identity.keyPem);
   await files.write('certificate', identity.certPem);
-  await files.write('trusted', [...trusted.values()].join(''));
+  await files.write('trusted', presentTrust(factsIn(view), [...trusted.values()].join('')));
   await files.write('gatewayToken', `${gatewayToken}\n`);
   const gateways = gatewaysOf(federationState(view, primary).result);
   const presentKey = answers.find(({ GossipKey }) => GossipKey !== '')?.GossipKey;

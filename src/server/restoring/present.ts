@@ -16,6 +16,7 @@ import {
 } from '../../federation/replication/acl.ts';
 import { replicationWrites } from '../../federation/replication/acl-writes.ts';
 import { hasAllRights, isManagedToken } from '../../federation/restoring/access.ts';
+import { Facts, factsIn, merged, writeFacts } from '../../federation/secrets/facts.ts';
 import type { ACLPolicy, ACLToken } from '../../model/acl.ts';
 import { FederationStateRequest } from '../../model/federation-state.ts';
 import type { PresentFederation } from '../../model/restore.ts';
@@ -31,7 +32,9 @@ export async function takePresent(
   answers: readonly PresentFederation[],
 ): Promise<void> {
   const { store, raftApply } = draft;
-  for (const { Expulsions } of answers) {
+  for (const { Expulsions, Facts: json } of answers) {
+    // With the facts of the backup, the leader would take new secrets for replaced ones.
+    await writeFacts(raftApply, merged(factsIn(store.view()), Facts.parse(JSON.parse(json))));
     for (const expulsion of newExpulsions(expulsionsIn(store.view()), Expulsions)) {
       await writeExpulsion(raftApply, expulsion);
     }

@@ -20,21 +20,19 @@ import {
 import { writeRecord } from '../../federation/replication/identity.ts';
 import { hasAllRights } from '../../federation/restoring/access.ts';
 import { RestoreRefusal } from '../../federation/restoring/refusal.ts';
-import { ACLToken, ACLTokenBatchDeleteRequest } from '../../model/acl.ts';
+import { type ACLToken, ACLTokenBatchDeleteRequest } from '../../model/acl.ts';
 import { FederationStateRequest } from '../../model/federation-state.ts';
 import { Expulsion } from '../../model/membership.ts';
 import type { PresentFederation } from '../../model/restore.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { federationState, systemMetadataEntries } from '../../state/store/read/small-tables.ts';
 import { silentLog } from '../../world/log/log.ts';
-import { newToken, storedToken } from '../endpoints/acl/tokens.ts';
-import { allTokens } from '../joining/access-writes.ts';
+import { tokenBySecret } from '../../state/store/read/acl.ts';
+import { MANAGEMENT_DESCRIPTION, ManagedTokens } from '../../federation/secrets/managed-tokens.ts';
+import { allTokens, createManagedToken } from '../joining/access-writes.ts';
 import { LineageKeeper } from '../primary/lineage.ts';
 import type { Draft } from './draft.ts';
 import { deregisterServers, lostServers } from './servers.ts';
-
-/** The description of the token that `start` makes for a new federation. */
-const FIRST_TOKEN = 'Master Token';
 
 export async function forgetRows({ store, raftApply }: Draft, names: RegExp): Promise<void> {
   for (const { Key } of systemMetadataEntries(store.view()).result) {
@@ -112,31 +110,30 @@ export async function deleteTokens(draft: Draft, isMeant: (token: ACLToken) => b
   await draft.raftApply(COMMAND_TYPES.ACLTokenDelete, ACLTokenBatchDeleteRequest, { TokenIDs });
 }
 
-function newestToken({ store }: Draft, isMeant: (token: ACLToken) => boolean) {
-  const all = allTokens(store.view()).filter(isMeant);
-  return all.sort((a, b) => b.CreateTime.unixSeconds - a.CreateTime.unixSeconds)[0];
-}
-
-export function secretFor(draft: Draft, datacenter: string, use: TokenUse): string {
-  const description = tokenDescription(datacenter, use);
-  const token = newestToken(draft, ({ Description }) => Description === description);
+export function secretFor({ store }: Draft, datacenter: string, use: TokenUse): string {
+  const token = new ManagedTokens(store.view()).present(tokenDescription(datacenter, use));
   if (token !== undefined) return token.SecretID;
   throw new RestoreRefusal(`the backup has no ${use} token of ${datacenter}: take another one`);
 }
 
-/** The token of `management.token`, or a new one. A secondary can make only a local one. */
-export async function operatorSecret(draft: Draft, role: 'primary' | 'secondary'): Promise<string> {
-  const isFirst = (token: ACLToken): boolean =>
-    token.Description === FIRST_TOKEN && hasAllRights(token) && !expires(token);
-  const known = newestToken(draft, isFirst);
-  if (known !== undefined) return known.SecretID;
-  const wanted = ACLToken.of({
-    Description: FIRST_TOKEN,
+/** `held` if it still has all rights, else the federation's management token, else a new one. */
+export async function operatorSecret(
+  deps: Draft & { readonly datacenter: string },
+  role: 'primary' | 'secondary',
+  held: string,
+): Promise<string> {
+  const view = deps.store.view();
+  const known = [
+    held === '' ? null : tokenBySecret(view, held).result,
+    new ManagedTokens(view).present(MANAGEMENT_DESCRIPTION),
+  ].find((token) => token && hasAllRights(token) && !expires(token));
+  if (known) return known.SecretID;
+  const token = await createManagedToken(deps, {
+    Description: MANAGEMENT_DESCRIPTION,
     Policies: [{ ID: GLOBAL_MANAGEMENT_ID, Name: '' }],
     Local: role === 'secondary',
   });
-  const token = await storedToken(draft, newToken(draft, draft.store.view(), wanted));
-  await keepToken(draft.raftApply, token.AccessorID);
+  await keepToken(deps.raftApply, token.AccessorID);
   return token.SecretID;
 }
 

@@ -44,7 +44,7 @@ it('lists a backup only when it is whole, and takes no more than was announced',
   await serve(piece);
   await expect(serve({ ...piece, Offset: 4 })).rejects.toThrow('is missing');
   await expect(serve({ ...piece, Offset: 5 })).rejects.toThrow('not within the backup');
-  await expect(serve({ ...piece, Offset: 2, Bytes: 1e9 })).rejects.toThrow('ENOENT');
+  await expect(serve({ ...piece, Offset: 2, Bytes: 1e9 })).rejects.toThrow('no such file');
   expect(await names()).toEqual([]);
   for (const Offset of [2, 4]) await serve({ ...piece, Offset });
   const { Data } = await serve({ Op: 'read', Name: nameOf(1), Offset: 1 });

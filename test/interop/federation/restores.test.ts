@@ -1,6 +1,6 @@
 // Backups and `start -restore` as an operator uses them, with real processes on loopback.
 
-import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { killProgram, NETWORK, type Program } from '../program.ts';
@@ -111,6 +111,28 @@ test('the primary returns from a snapshot alone, under its name at a new address
   await killProgram(server);
   await newEast.start(command);
   expect(await newEast.output('kv get greeting')).toBe('later');
+});
+
+test('a copy of "federation" and "snapshot restore" make a whole node on a new host', async () => {
+  const [old, fresh, address] = [hosts.host('old'), hosts.host('fresh'), at('64.2')];
+  const server = await old.start(`-node=south-1 ${place(at('64.1'))}`);
+  await old.output('snapshot save ../fresh/south.snap');
+  await killProgram(server);
+  for (const name of ['mobius-data/federation', 'mobius-data/management.token']) {
+    cpSync(join(old.folder, name), join(fresh.folder, name), { recursive: true });
+  }
+  await fresh.start(place(address));
+  await fresh.output('snapshot restore south.snap');
+
+  const path = (name: string) => `catalog/service/${name}`;
+  token = fresh.managementToken();
+  await ask(address, 'agent/service/register', '{"Name": "db"}');
+  // Within the time of one comparison of an agent with the catalog, which would hide the fault.
+  const soon = { ...WAIT, timeout: 45_000 };
+  for (const name of ['consul', 'db', 'mesh-gateway']) {
+    await expect.poll(() => listed(address, path(name)), soon).toEqual([`south-1 ${address}`]);
+  }
+  expect(await ask(address, path('mesh-gateway'))).not.toContain(`"${at('64.1')}"`);
 });
 
 test('a server without a federation returns from its own backups', async () => {
