@@ -9,11 +9,11 @@ import {
   SERF_CHECK_ID,
 } from '../../src/server/reconcile/catalog-difference.ts';
 import { reclaimOwnEntry } from '../../src/server/reconcile/own-entry.ts';
-import { NEW_LEADER_EVENT } from '../../src/wire/gossip/consul-event.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import { checksOf, listNodes, nodeByName, sessions } from '../../src/state/store/index.ts';
 import { serviceOn } from '../../src/state/store/read/on-node.ts';
 import type { Store } from '../../src/state/store/store.ts';
+import { NEW_LEADER_EVENT } from '../../src/wire/gossip/consul-event.ts';
 import { barrierOf } from '../agent/acls.ts';
 import type { LeaderBarrier } from '../leader/initial-acls.ts';
 import { createLeaderDutiesActor } from '../leader/leader-duties.ts';

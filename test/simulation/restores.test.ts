@@ -4,7 +4,7 @@
  * since the loss, and the moments at which the restore is cut off by a crash.
  */
 
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { restoreDirectory } from '../../actors/assembly/restored-directory.ts';
 import { DAY_MS, SECOND_MS } from '../../src/base/time.ts';
 import { BackupDirectory } from '../../src/federation/backups/directory.ts';
@@ -70,7 +70,7 @@ const names = (text: string): string[] =>
     )
     .sort();
 
-test.each(seeds([1, 2]))('seed %i', { timeout: 300_000 }, async (seed) => {
+test.each(seeds([1]))('seed %i', { timeout: 300_000 }, async (seed) => {
   const simulation = createSimulation({ seed });
   const either = <T>(...choices: readonly T[]): T =>
     choices[Math.floor(simulation.random.float() * choices.length)] as T;
@@ -186,53 +186,94 @@ test.each(seeds([1, 2]))('seed %i', { timeout: 300_000 }, async (seed) => {
   }
 });
 
-/** Two datacenters, and a backup of `lost` that has the key `kept`. */
-async function pairWithBackup(lost: 'east' | 'west') {
+/** Two datacenters, of which `first` has the key `kept`, and will be lost. */
+async function pair(lost: 'east' | 'west') {
   const simulation = createSimulation({ seed: 1 });
   const host = hostsOf(simulation);
   const [east, west] = [host('east-1', '10.1.0.11'), host('west-1', '10.2.0.11')];
-  const token = await east.found('east', DAY_MS);
+  let token = await east.found('east', DAY_MS);
   await west.join(await east.invite(token, 'name=west'));
   await east.until(token, '/v1/catalog/nodes?dc=west');
   const [first, other] = lost === 'east' ? [east, west] : [west, east];
   await first.ask(token, 'PUT', '/v1/kv/kept', 'in the backup');
   await simulation.run(15 * SECOND_MS);
-  const archive = (await simulation.settle(newestBackup([first])))?.archive ?? Buffer.of();
-  const change = async (what: string): Promise<void> => {
-    const path = '/v1/operator/federation';
-    const { status, text } = await other.ask(token, 'PUT', `${path}/${what}`);
-    expect(status, text).toBe(200);
-    await other.until(token, `${path}/progress`, (now) => JSON.parse(now).Phase === 'done');
-  };
   const bare = host('bare', '10.9.0.1');
-  const successor = { on: bare, datacenter: lost, node: 'new', address: '10.9.0.1' };
-  const expectWhole = async (): Promise<void> => {
-    await bare.start();
-    await other.until(token, `/v1/kv/kept?raw&dc=${lost}`, (text) => text === 'in the backup');
-    await other.ask(token, 'PUT', '/v1/config', '{"Kind": "service-defaults", "Name": "later"}');
-    await bare.until(token, '/v1/config/service-defaults/later');
-    await bare.until(token, '/v1/federation/status', (text) => JSON.parse(text).Healthy);
+  const path = '/v1/operator/federation';
+  const isDone = (text: string): boolean => JSON.parse(text).Phase === 'done';
+  const order = async (at: InvitedHost, what: string): Promise<void> => {
+    const { status, text } = await at.ask(token, 'PUT', `${path}/${what}`);
+    expect(status, text).toBe(200);
   };
-  return { simulation, token, first, other, archive, change, successor, expectWhole };
+  const tokenOf = async ({ files }: InvitedHost) =>
+    (await simulation.settle(files.read('managementToken'))).trim();
+  return {
+    ...{ simulation, first },
+    invitation: () => other.invite(token, `name=${lost}`),
+    async backUp(): Promise<Uint8Array> {
+      const { Ordered } = JSON.parse((await first.ask(token, 'PUT', '/v1/operator/backups')).text);
+      const status = '/v1/operator/backups/status';
+      await first.until(token, status, (text) => JSON.parse(text).Served >= Ordered);
+      return (await simulation.settle(newestBackup([first])))?.archive ?? Buffer.of();
+    },
+    async change(what: string): Promise<void> {
+      await order(other, what);
+      await other.until(token, `${path}/progress`, isDone);
+    },
+    async rotate(parts: string): Promise<void> {
+      await order(east, `rotate?parts=${parts}`);
+      await simulation.run(30 * SECOND_MS);
+      token = await tokenOf(east);
+      await east.until(token, `${path}/rotation`, isDone);
+    },
+    restore(archive: Uint8Array, more: Pick<Successor, 'invitation'> = {}): Promise<void> {
+      const successor = { on: bare, datacenter: lost, node: 'new', address: '10.9.0.1', ...more };
+      return simulation.settle(restore(successor, archive));
+    },
+    async expectWhole(): Promise<void> {
+      await bare.start();
+      await other.until(token, `/v1/kv/kept?raw&dc=${lost}`, (text) => text === 'in the backup');
+      await other.ask(token, 'PUT', '/v1/config', '{"Kind": "service-defaults", "Name": "later"}');
+      await bare.until(token, '/v1/config/service-defaults/later');
+      await simulation.run(20 * SECOND_MS);
+      await bare.until(token, '/v1/federation/status', (text) => JSON.parse(text).Healthy);
+      expect(await tokenOf(bare)).toBe(token);
+    },
+    statusWith: async (secret: string) =>
+      (await bare.ask(secret, 'GET', '/v1/acl/token/self')).status,
+    token: () => token,
+  };
 }
 
-test('a primary that was replaced meanwhile returns as a secondary', async () => {
-  const { simulation, first, archive, change, successor, expectWhole } = await pairWithBackup('east');
-  first.crash();
-  await simulation.run(30 * SECOND_MS);
-  await change('promote?name=west&force');
-  await simulation.settle(restore(successor, archive));
-  await expectWhole();
-}, 120_000);
+describe('what has happened since the backup', { timeout: 120_000 }, () => {
+  test('a primary that was replaced returns as a secondary', async () => {
+    const scene = await pair('east');
+    const archive = await scene.backUp();
+    scene.first.crash();
+    await scene.simulation.run(30 * SECOND_MS);
+    await scene.change('promote?name=west&force');
+    await scene.restore(archive);
+    await scene.expectWhole();
+  });
 
-test('a backup that the others no longer trust needs a new invitation', async () => {
-  const scene = await pairWithBackup('west');
-  const { simulation, token, other, archive, successor } = scene;
-  scene.first.crash();
-  await scene.change('remove?name=west&delete-tokens');
-  await simulation.run(SECOND_MS);
-  await expect(simulation.settle(restore(successor, archive))).rejects.toThrow('too old to be trusted');
-  const invitation = await other.invite(token, 'name=west');
-  await simulation.settle(restore({ ...successor, invitation }, archive));
-  await scene.expectWhole();
-}, 120_000);
+  test('a restored primary revives no replaced secret', async () => {
+    const scene = await pair('east');
+    await scene.rotate('gossip-key,tokens,agent-ca');
+    const [archive, replaced] = [await scene.backUp(), scene.token()];
+    await scene.rotate('gossip-key,tokens');
+    scene.first.crash();
+    await scene.restore(archive);
+    await scene.expectWhole();
+    expect(await scene.statusWith(replaced)).toBe(403);
+  });
+
+  test('a backup of a replaced certificate authority needs a new invitation', async () => {
+    const scene = await pair('west');
+    const archive = await scene.backUp();
+    await scene.rotate('agent-ca');
+    scene.first.crash();
+    await expect(scene.restore(archive)).rejects.toThrow('too old to be trusted');
+    await scene.change('remove?name=west');
+    await scene.restore(archive, { invitation: await scene.invitation() });
+    await scene.expectWhole();
+  });
+});

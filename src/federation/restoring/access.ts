@@ -3,9 +3,10 @@
 import { GLOBAL_MANAGEMENT_ID } from '../../acl/builtin.ts';
 import type { ACLPolicy, ACLToken } from '../../model/acl.ts';
 import { datacenterOfToken } from '../joining/access.ts';
+import { holderOf } from '../members/holders.ts';
 
-export function isManagedPolicy({ Name }: ACLPolicy): boolean {
-  return /^(agent-ca|federation)-/.test(Name);
+export function isManagedPolicy(policy: ACLPolicy): boolean {
+  return /^(agent-ca|federation)-/.test(policy.Name) || holderOf(policy) !== undefined;
 }
 
 export function hasAllRights({ Policies }: ACLToken): boolean {

@@ -109,7 +109,10 @@ function newestFirst(a: PresentFederation, b: PresentFederation): number {
 }
 
 function tooOld(lost: string, refusals: string): RestoreRefusal {
-  return needsInvitation(lost, `the backup is too old to be trusted (${refusals}). Take a newer one`);
+  return needsInvitation(
+    lost,
+    `the backup is too old to be trusted (${refusals}). Take a newer one`,
+  );
 }
 
 export function needsInvitation(lost: string, causeAndOtherWay: string): RestoreRefusal {

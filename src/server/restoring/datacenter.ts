@@ -15,14 +15,19 @@ import { join, newGossipKey, type Place } from '../../federation/joining/setup.t
 import { passesFor } from '../../federation/members/passes.ts';
 import { expulsionsIn } from '../../federation/members/records.ts';
 import { followedIn } from '../../federation/replication/identity.ts';
-import { askOthers, gatewaysOf, needsInvitation, refuseIfRunning } from '../../federation/restoring/inquiry.ts';
+import {
+  askOthers,
+  gatewaysOf,
+  needsInvitation,
+  refuseIfRunning,
+} from '../../federation/restoring/inquiry.ts';
+import { factsIn } from '../../federation/secrets/facts.ts';
+import { type Authority, presentTrust, succeeds } from '../../federation/secrets/succession.ts';
 import { shortId } from '../../model/consul-tags.ts';
 import type { PresentFederation } from '../../model/restore.ts';
 import { checksOf, listNodes } from '../../state/store/index.ts';
 import { federationState, federationStates } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { factsIn } from '../../federation/secrets/facts.ts';
-import { type Authority, presentTrust, succeeds } from '../../federation/secrets/succession.ts';
 import { createKey, parseSigningKey } from '../../wire/tls/pki/keys.ts';
 import { readPermittedDomains } from '../../wire/tls/pki/name-constraints.ts';
 import type { TlsIdentity, World } from '../../world/world.ts';
@@ -201,13 +206,18 @@ async function writeFiles(files: NodeFolder, draft: Draft, place: Place, facts: 
   ];
   const agentToken = await writeNodeToken({ ...draft, datacenter }, node);
   const held = (await files.has('managementToken')) ? await files.read('managementToken') : '';
-  const operatorToken = await succession.operatorSecret({ ...draft, datacenter }, role, held.trim());
+  const operatorToken = await succession.operatorSecret(
+    { ...draft, datacenter },
+    role,
+    held.trim(),
+  );
   await files.write('managementToken', `${operatorToken}\n`);
   const view = draft.store.view();
   const trusted = new Map(trustedAuthorities(view, datacenter));
   // During a rotation, nodes still have certificates of the former authority.
   const listed = trusted.get(datacenter);
-  if (listed === undefined || !succeeds(authority, listed)) trusted.set(datacenter, authority.certPem);
+  if (listed === undefined || !succeeds(authority, listed))
+    trusted.set(datacenter, authority.certPem);
   await files.keepAuthority(authority);
   await files.write('key', identity.keyPem);
   await files.write('certificate', identity.certPem);

@@ -20,16 +20,17 @@ import {
 import { writeRecord } from '../../federation/replication/identity.ts';
 import { hasAllRights } from '../../federation/restoring/access.ts';
 import { RestoreRefusal } from '../../federation/restoring/refusal.ts';
+import { MANAGEMENT_DESCRIPTION, ManagedTokens } from '../../federation/secrets/managed-tokens.ts';
 import { type ACLToken, ACLTokenBatchDeleteRequest } from '../../model/acl.ts';
 import { FederationStateRequest } from '../../model/federation-state.ts';
 import { Expulsion } from '../../model/membership.ts';
 import type { PresentFederation } from '../../model/restore.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { tokenBySecret } from '../../state/store/read/acl.ts';
 import { federationState, systemMetadataEntries } from '../../state/store/read/small-tables.ts';
 import { silentLog } from '../../world/log/log.ts';
-import { tokenBySecret } from '../../state/store/read/acl.ts';
-import { MANAGEMENT_DESCRIPTION, ManagedTokens } from '../../federation/secrets/managed-tokens.ts';
 import { allTokens, createManagedToken } from '../joining/access-writes.ts';
+import { isMadeFor } from '../members/clearing.ts';
 import { LineageKeeper } from '../primary/lineage.ts';
 import type { Draft } from './draft.ts';
 import { deregisterServers, lostServers } from './servers.ts';
@@ -72,11 +73,9 @@ export async function replaceServers(
   ];
   for (const one of lost) {
     const own = { ID: digestOf(one.Key + one.NodeID).slice(0, 16), AtMs: Math.floor(clock.now()) };
-    // By these the primary deletes the global token of the first server.
+    // By these the primary deletes their global tokens.
     const Tokens = allTokens(store.view())
-      .filter(
-        ({ Description }) => Description === tokenDescription(datacenter, `agent ${one.Node}`),
-      )
+      .filter((token) => one.Node !== '' && isMadeFor({ ...one, Datacenter: datacenter }, token))
       .map(({ AccessorID }) => AccessorID);
     const expulsion = Expulsion.of({
       ...one,

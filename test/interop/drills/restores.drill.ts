@@ -9,7 +9,7 @@ import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { condaPeer, pathOr } from '../peers/find.ts';
-import { figure, killProgram, NETWORK, type Program, pause } from '../program.ts';
+import { figure, killProgram, NETWORK, type Program, pause, until } from '../program.ts';
 import { type Host, Hosts, READY_MS, untilReaches } from '../started-nodes.ts';
 
 const weed = pathOr('backups in S3', condaPeer('seaweedfs', 'weed')) ?? '';
@@ -47,7 +47,7 @@ describe.skipIf(!weed || !age)('three datacenters', () => {
   async function ask(from: Name, path: string, body?: string | Uint8Array): Promise<string> {
     const request = {
       headers: { 'X-Consul-Token': token },
-      signal: AbortSignal.timeout(10_000),
+      signal: AbortSignal.timeout(READY_MS),
       ...(body && { method: 'PUT', body }),
     };
     const answer = await fetch(`http://${at(from).address}:8500/v1/${path}`, request);
@@ -96,7 +96,7 @@ describe.skipIf(!weed || !age)('three datacenters', () => {
     const user = `${S3.access_key_id}:${S3.secret_access_key}`;
     const create = `-sf -X PUT --aws-sigv4 aws:amz:us-east-1:s3 -u ${user} -H x-amz-content-sha256:UNSIGNED-PAYLOAD ${S3.endpoint}/backups`;
     const created = async () => (await store.launch(['curl', ...create.split(' ')]).ended).code;
-    await expect.poll(created, { timeout: READY_MS, interval: 1000 }).toBe(0);
+    await until('the bucket', READY_MS, async () => (await pause(1000).then(created)) === 0);
   }
 
   beforeAll(async () => {
