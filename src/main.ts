@@ -104,11 +104,13 @@ const LOADERS: readonly CommandLoader['load'][] = [
     const { connectCaCommands } = await import('./cli/commands/connect-ca.ts');
     const { connectEnvoyCommand } = await import('./cli/commands/connect-envoy.ts');
     const { connectExposeCommand } = await import('./cli/commands/connect-expose.ts');
+    const { connectRedirectCommand } = await import('./cli/commands/connect-redirect.ts');
     const { connectProxyCommand } = await import('./cli/commands/connect-proxy.ts');
     return [
       ...connectCaCommands(world.disk),
       connectEnvoyCommand(world),
       connectExposeCommand(world.disk),
+      connectRedirectCommand(world),
       gateway,
       connectProxyCommand({ world, openLog, watch: onSignals }),
     ];

@@ -48,8 +48,8 @@ export async function withFirstSettings(
 }
 
 function settingsOf(answer: ServiceConfigResponse): CentralSettings {
-  const { ProxyConfig, UpstreamIDConfigs, MeshGateway, Expose } = answer;
-  return { ProxyConfig, UpstreamIDConfigs, MeshGateway, Expose };
+  const { ProxyConfig, UpstreamIDConfigs, MeshGateway, Expose, Mode, TransparentProxy } = answer;
+  return { ProxyConfig, UpstreamIDConfigs, MeshGateway, Expose, Mode, TransparentProxy };
 }
 
 interface Followed {

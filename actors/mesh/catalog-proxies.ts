@@ -4,6 +4,7 @@
  */
 
 import type { Authorizer } from '../../src/acl/authorizer.ts';
+import { unservedSettings } from '../../src/agent/local/unserved-settings.ts';
 import { rightsOf, type TokenResolver } from '../../src/mesh/dataplane/rights.ts';
 import { type CommonReads, FilteredReads } from '../../src/mesh/watch/filtered-reads.ts';
 import { sharedCertificates } from '../../src/mesh/watch/shared-certificates.ts';
@@ -115,8 +116,9 @@ export class CatalogProxies {
     const { store, acls } = this.#deps;
     const service = serviceOn(store.view(), node, id);
     const refusal = acls && (await refusalOf(acls, token, service && identityName(service)));
-    if (refusal || service === undefined || isServedKind(service.Kind)) return refusal ?? null;
-    return { code: 'Internal', text: `the service ${JSON.stringify(id)} is no proxy or gateway` };
+    if (refusal || service === undefined) return refusal ?? null;
+    const reason = whyUnserved(service);
+    return reason === '' ? null : { code: 'Internal', text: `${JSON.stringify(id)}: ${reason}` };
   }
 
   #start(asking: Asking): Followed {
@@ -174,7 +176,7 @@ export class CatalogProxies {
     const { stored, may } = followed;
     const isAllowed = stored !== undefined && may?.allows('service:write', identityName(stored));
     // A new object starts the reads again, which is also needed for new rights.
-    followed.served = isAllowed ? { ...stored } : undefined;
+    followed.served = isAllowed && whyUnserved(stored) === '' ? { ...stored } : undefined;
     this.#proxies.registrationChanged(followed.name);
     for (const doubted of [...followed.doubters]) doubted();
   }
@@ -191,6 +193,12 @@ export class CatalogProxies {
     followed.unwatchRights();
     followed.unwatchStore();
   }
+}
+
+/** The catalog takes settings that only Consul's agents can serve; '' if there is none. */
+function whyUnserved(service: NodeService): string {
+  const lacked = unservedSettings(service).join('; ');
+  return lacked || (isServedKind(service.Kind) ? '' : 'this service is no proxy or gateway');
 }
 
 function keyOf({ node, id, token }: Asking): string {

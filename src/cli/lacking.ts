@@ -6,7 +6,6 @@ import type { Command } from './command.ts';
 /** By their first words. */
 const COMMANDS: Readonly<Record<string, string>> = {
   'connect envoy pipe-bootstrap': '"connect envoy" passes the bootstrap to Envoy without it',
-  'connect redirect-traffic': 'mobius writes no firewall rules for transparent proxies',
   license: 'mobius needs no licence',
   namespace: 'mobius has no namespaces',
   'operator area': 'mobius has no network areas',

@@ -4,6 +4,7 @@ import { joinedErrors } from '../base/errors/joined.ts';
 import { accessLogsViolation } from './access-logs.ts';
 import type { ProxyDefaultsEntry, ServiceDefaultsEntry } from './config-entry-defaults.ts';
 import { failoverPolicyViolation, localityViolation } from './config-entry-paid.ts';
+import { isPlainIp } from './envoy/values.ts';
 import { balanceViolation, upstreamViolations } from './upstream-settings.ts';
 
 /** Envoy refuses a listener with a higher limit. */
@@ -49,5 +50,13 @@ function destinationViolation({
   }
   const { Addresses, Port } = Destination;
   if ((Addresses ?? []).length === 0) return 'Destination must contain at least one valid address';
+  const seen = new Set<string>();
+  for (const address of Addresses ?? []) {
+    if (seen.has(address)) return `Duplicate address '${address}' is not allowed`;
+    if (!isPlainIp(address) && !/^[\w-]+(\.[\w-]+)*\.?$/.test(address)) {
+      return `Destination address '${address}' is invalid: it must be an IP address or a host name, without wildcards`;
+    }
+    seen.add(address);
+  }
   return Port < 1 || Port > PORT_MAX ? `Invalid Port number ${Port}` : null;
 }

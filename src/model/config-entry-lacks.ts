@@ -1,7 +1,7 @@
 /** Names the part of Consul that a kind or setting belongs to, where mobius lacks that part. */
 
 import type { MsgpackAny } from '../wire/msgpack/reader.ts';
-import { isMap, saysNothing } from './later-fields.ts';
+import { saysNothing } from './later-fields.ts';
 
 const THROUGH_CONSUL = 'for proxies of Consul, write the entry through an agent of Consul';
 const NO_PEERING = 'mobius has no cluster peering';
@@ -35,11 +35,8 @@ export function invalidKey(path: string): string {
 
 /** Why mobius does not write an entry with these fields itself, one text for each setting. */
 export function lackedSettings(entry: Readonly<Record<string, MsgpackAny>>): readonly string[] {
-  const { Mode, Destination = null, EnvoyExtensions = null } = entry;
-  const transparent = `mobius has no transparent proxies: list the upstreams, or, ${THROUGH_CONSUL}`;
+  const { EnvoyExtensions = null } = entry;
   return [
-    Mode === 'transparent' && `Mode cannot be "transparent", ${transparent}`,
-    isMap(Destination) && `Destination cannot be set, ${transparent}`,
     !saysNothing(EnvoyExtensions) &&
       `EnvoyExtensions cannot be set, mobius has no extensions of Envoy: ${THROUGH_CONSUL}`,
   ].filter((text) => text !== false);

@@ -38,7 +38,7 @@ const MeshPeering = record('PeeringMeshConfig', { PeerThroughMeshGateways: bool 
 export const MeshEntry = record('MeshConfigEntry', {
   Kind: str,
   Name: field(str, { internal: true }),
-  /** Restricts transparent proxies, which only Consul's agents serve. Its clients always send it. */
+  /** Restricts transparent proxies. Consul's clients always send it. */
   TransparentProxy: record('TransparentProxyMeshConfig', { MeshDestinationsOnly: bool }),
   /** Whether defaults may be changed to `MutualTLSMode = "permissive"`. */
   AllowEnablingPermissiveMutualTLS: field(bool, { since: '1.16' }),

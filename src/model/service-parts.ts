@@ -60,6 +60,9 @@ export function defaultPort(port: number, ports: readonly ServicePort[] | null):
   return port || (ports?.find(({ Default }) => Default)?.Port ?? 0);
 }
 
+/** The default of `OutboundListenerPort`. */
+export const OUTBOUND_PORT = 15_001;
+
 export const TransparentProxyConfig = record('TransparentProxyConfig', {
   OutboundListenerPort: optional(i64, { protobuf: 1 }),
   DialedDirectly: optional(bool, { protobuf: 2 }),

@@ -1,18 +1,24 @@
 // Pods without Kubernetes: real servers with ACLs, whose catalog is written as the controller does it.
 
-import { writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { demoCaPaths } from '../../src/federation/demo/plan.ts';
+import { type Message, messageOf, textOf } from '../../src/wire/protobuf.ts';
+import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import {
+  BOOTSTRAP,
   bearerToken,
+  FEATURES,
+  fields,
+  LOGIN,
   loginWrites,
   POD_NODE,
   POD_PORT,
   podRegistrations,
+  unaryCall,
 } from '../support/dataplane-calls.ts';
 import { Line, PATIENT_MS, type Place } from './mesh-lab.ts';
-import { NETWORK, type Program, startCommand, temporaryFolder, until } from './program.ts';
+import { NETWORK, type Program, startCommand, until } from './program.ts';
 import { RunningFederation } from './running-federation.ts';
 
 const POD_ROOT = '5ec2e700-0000-4000-8000-0000000000d0';
@@ -39,7 +45,6 @@ export interface Planned {
 export class PodLab {
   readonly federation: RunningFederation;
   readonly #options: PodOptions;
-  readonly #folder = temporaryFolder();
   readonly #programs = new Map<string, Program>();
   readonly #apps: Server[] = [];
   #hosts = 50;
@@ -67,8 +72,7 @@ export class PodLab {
           acl: { enabled: true, default_policy: 'deny', enable_token_replication: true, tokens },
           server_allowed_cidrs: undefined,
           serf_wan_allowed_cidrs: undefined,
-          // Consul's and the drills' servers get too little time on a busy machine.
-          performance: { raft_multiplier: 3 },
+          ...(servers.length > 1 && { performance: { raft_multiplier: 3 } }),
           ...(isConsul(id) && { disable_update_check: true }),
         };
       },
@@ -164,11 +168,23 @@ export class PodLab {
     return program;
   }
 
-  /** Starts an Envoy alone, with the bootstrap that a dataplane would write. */
-  envoy({ dc, id }: Planned, bootstrap: object): void {
-    const file = join(this.#folder.path, `dc${dc}-${id}.json`);
-    writeFileSync(file, JSON.stringify(bootstrap));
-    const flags = ['-c', file, '--disable-hot-restart', '--concurrency', '1', '-l', 'warn'];
+  /** Makes the calls of a dataplane in their order, and starts an Envoy with the token. */
+  async envoy({ dc, service, id, address }: Planned): Promise<void> {
+    const { address: server } = this.federation.server(dc);
+    const { network } = createNodeWorld();
+    const stream = await network.connectTcp({ host: server, port: 8502, timeoutMs: PATIENT_MS });
+    const client = await network.http2Client(stream);
+    const call = async (method: string, request: Message, secret = ''): Promise<Message> => {
+      const { code, text, reply } = await unaryCall(client, method, request, secret);
+      return code === 'OK' ? reply : this.fail(`${method}: ${code} ${text}`);
+    };
+    const login = await call(LOGIN, fields({ 1: 'pods', 2: bearerToken(service, Date.now()) }));
+    const token = textOf(messageOf(login, 1) ?? [], 2);
+    await call(FEATURES, [], token);
+    const cluster = textOf(await call(BOOTSTRAP, fields({ 2: POD_NODE, 3: id }), token), 2);
+    client.close();
+    const ca = demoCaPaths(this.federation.plan.settings.folder).certFile;
+    const flags = envoyFlags({ id, address, server, cluster, token, ca });
     this.#programs.set(`dc${dc} ${id}`, startCommand(this.#options.envoy, flags));
   }
 
@@ -212,6 +228,52 @@ export class PodLab {
     await Promise.all(Array.from(this.#programs.values(), ({ ended }) => ended));
     await this.federation.stop();
     for (const app of this.#apps) app.close();
-    this.#folder.remove();
   }
+}
+
+/** For an Envoy that asks a server as the proxy of a pod. With `ca` it uses TLS. */
+export function envoyFlags(
+  given: Readonly<Record<'id' | 'address' | 'server', string>> &
+    Partial<Record<'cluster' | 'token' | 'ca', string>>,
+): readonly string[] {
+  const { id, address, server, cluster = id, token = '', ca } = given;
+  const at = (host: string, port_value: number) => ({
+    socket_address: { address: host, port_value },
+  });
+  const TYPES = 'type.googleapis.com/envoy.extensions';
+  const options = 'upstreams.http.v3.HttpProtocolOptions';
+  const tls = {
+    '@type': `${TYPES}.transport_sockets.tls.v3.UpstreamTlsContext`,
+    common_tls_context: { validation_context: { trusted_ca: { filename: ca } } },
+  };
+  const lb_endpoints = [{ endpoint: { address: at(server, ca ? 8503 : 8502) } }];
+  const servers = {
+    name: 'servers',
+    load_assignment: { cluster_name: 'servers', endpoints: [{ lb_endpoints }] },
+    typed_extension_protocol_options: {
+      [`envoy.extensions.${options}`]: {
+        '@type': `${TYPES}.${options}`,
+        explicit_http_config: { http2_protocol_options: {} },
+      },
+    },
+    ...(ca && { transport_socket: { name: 'tls', typed_config: tls } }),
+  };
+  const byAds = { ads: {}, resource_api_version: 'V3' };
+  const initial_metadata = [{ key: 'x-consul-token', value: token }];
+  const bootstrap = {
+    admin: { address: at(address, 19_000) },
+    node: { cluster, id, metadata: { node_name: POD_NODE } },
+    static_resources: { clusters: [servers] },
+    dynamic_resources: {
+      lds_config: byAds,
+      cds_config: byAds,
+      ads_config: {
+        api_type: 'DELTA_GRPC',
+        transport_api_version: 'V3',
+        grpc_services: [{ envoy_grpc: { cluster_name: 'servers' }, initial_metadata }],
+      },
+    },
+  };
+  const own = ['--disable-hot-restart', '--concurrency', '1', '-l', 'warn'];
+  return ['--config-yaml', JSON.stringify(bootstrap), ...own];
 }

@@ -60,9 +60,9 @@ it("entries come back as written, with the empty blocks that Terraform's provide
 });
 
 it.each([
-  ['defaults', { Mode: 'transparent' }, 'mobius has no transparent proxies'],
   ['defaults', { Mode: 'Direct' }, 'Invalid Mode "Direct"'],
-  ['defaults', { Destination: { Addresses: ['a.example'], Port: 1 } }, 'Destination cannot be set'],
+  ['defaults', { Destination: { Addresses: ['*.example'], Port: 1 } }, 'without wildcards'],
+  ['defaults', { Destination: { Addresses: ['a', 'a'], Port: 1 } }, 'Duplicate address'],
   ['defaults', { EnvoyExtensions: [{ Name: 'builtin/lua' }] }, 'EnvoyExtensions cannot be set'],
   ['defaults', { MaxRequestHeadersKB: 8193 }, 'MaxRequestHeadersKB must be at most 8192'],
   ['defaults', { RateLimits: { InstanceLevel: { RequestsPerSecond: 1 } } }, 'enterprise feature'],

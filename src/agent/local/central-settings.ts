@@ -3,7 +3,7 @@
  * precedence, setting by setting; missing and empty settings are taken from the config entries.
  */
 
-import { type NodeService, PROXY_KINDS, type Upstream } from '../../model/catalog.ts';
+import { type NodeService, PROXY_KINDS, Upstream } from '../../model/catalog.ts';
 import { ServiceConfigRequest } from '../../model/config-entry-rpc.ts';
 import type { OpaqueMap } from '../../model/opaque.ts';
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
@@ -60,8 +60,31 @@ export function withCentralSettings(service: NodeService, central: CentralSettin
         Paths: Paths?.length ? Paths : central.Expose.Paths,
       },
       Upstreams: upstreams ?? null,
+      ...(service.Kind === 'connect-proxy' && modeOf(proxy, central)),
     },
   };
+}
+
+function modeOf(proxy: NodeService['Proxy'], central: CentralSettings) {
+  const [own, all] = [proxy.TransparentProxy, central.TransparentProxy];
+  const OutboundListenerPort = own?.OutboundListenerPort || (all?.OutboundListenerPort ?? 0);
+  const DialedDirectly = own?.DialedDirectly || (all?.DialedDirectly ?? false);
+  const isSet = OutboundListenerPort !== 0 || DialedDirectly;
+  return {
+    Mode: proxy.Mode || (central.Mode ?? ''),
+    TransparentProxy: isSet ? { OutboundListenerPort, DialedDirectly } : own,
+  };
+}
+
+/** An upstream of a transparent proxy that its registration does not list. */
+export function upstreamByIntention(
+  DestinationName: string,
+  central: OpaqueMap | null | undefined,
+  proxyMode: string,
+): Upstream {
+  const { [MESH_GATEWAY]: gateway, ...Config } = central ?? {};
+  const MeshGateway = { Mode: gatewayMode(gateway) || proxyMode };
+  return { ...Upstream.zero(), DestinationName, Config, MeshGateway };
 }
 
 function withUpstreamSettings(

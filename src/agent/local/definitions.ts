@@ -95,7 +95,8 @@ export interface CheckDefinition {
 export type CentralSettings = Pick<
   ServiceConfigResponse,
   'ProxyConfig' | 'UpstreamIDConfigs' | 'MeshGateway' | 'Expose'
->;
+> &
+  Partial<Pick<ServiceConfigResponse, 'Mode' | 'TransparentProxy'>>;
 
 export interface ExposedCheck {
   /** The service to which the check belongs. */

@@ -4,22 +4,23 @@
  */
 
 import type { NodeService, Upstream } from '../../model/catalog.ts';
+import { about, portViolation } from '../../model/envoy/values.ts';
 
 const NO_API_GATEWAYS = 'mobius has no API gateways: use the kind ingress-gateway';
-const NO_TRANSPARENT = 'mobius has no transparent proxies: list the upstreams, each with a port';
 
 export function unservedSettings({ Kind, Port, SocketPath, Proxy: proxy }: NodeService): string[] {
   if (Kind === 'api-gateway') return [NO_API_GATEWAYS];
   const { Mode, TransparentProxy, EnvoyExtensions, AccessLogs, Upstreams } = proxy;
+  const outboundPort = TransparentProxy?.OutboundListenerPort ?? 0;
+  const badPort = about('Proxy.TransparentProxy.OutboundListenerPort', portViolation(outboundPort));
   return [
     Kind === 'connect-proxy' &&
       Port === 0 &&
       SocketPath !== '' &&
       'SocketPath: a proxy accepts connections of the mesh only on a port',
-    Mode === 'transparent' && `Proxy.Mode: ${NO_TRANSPARENT}`,
     !['', 'direct', 'transparent'].includes(Mode) &&
-      `Proxy.Mode: ${JSON.stringify(Mode)} is not a mode: use "direct"`,
-    hasValues(TransparentProxy) && `Proxy.TransparentProxy: ${NO_TRANSPARENT}`,
+      `Proxy.Mode: ${JSON.stringify(Mode)} is not a mode: use "direct" or "transparent"`,
+    badPort !== null && badPort,
     hasValues(EnvoyExtensions) && 'Proxy.EnvoyExtensions: mobius has no extensions of Envoy',
     hasValues(AccessLogs) && 'Proxy.AccessLogs: set them in the config entry proxy-defaults',
     ...(Upstreams ?? []).flatMap((upstream, at) =>
@@ -35,7 +36,7 @@ function unservedInUpstream(upstream: Upstream): readonly (string | false)[] {
     !['', 'default'].includes(DestinationPartition) &&
       'DestinationPartition: the only partition is "default"',
     DestinationPort !== '' && 'DestinationPort: services in the mesh have only one port',
-    CentrallyConfigured && `CentrallyConfigured: ${NO_TRANSPARENT}`,
+    CentrallyConfigured && 'CentrallyConfigured: write UpstreamConfig of service-defaults instead',
   ];
 }
 

@@ -19,7 +19,16 @@ export interface ServiceInstance {
     readonly Meta?: Readonly<Record<string, string>> | null | undefined;
     readonly TaggedAddresses?: Readonly<Record<string, TaggedAddress>> | null | undefined;
     readonly Weights?: { readonly Passing: number; readonly Warning: number } | null | undefined;
-    readonly Proxy?: { readonly DestinationServiceName?: string | undefined } | null | undefined;
+    readonly Proxy?:
+      | {
+          readonly DestinationServiceName?: string | undefined;
+          readonly TransparentProxy?:
+            | { readonly DialedDirectly?: boolean | undefined }
+            | null
+            | undefined;
+        }
+      | null
+      | undefined;
     readonly ModifyIndex?: number | undefined;
   };
   readonly Checks?: readonly InstanceCheck[] | null | undefined;

@@ -1,4 +1,4 @@
-/** Settings in the defaults of a service that only the proxies of Consul's agents follow. */
+/** Settings in the defaults of a service that have no effect on its proxy. */
 
 import type { ServiceConfigResponse } from '../../model/config-entry-rpc.ts';
 import { Settings } from '../xds/settings.ts';
@@ -11,8 +11,9 @@ export function foreignSettings({
   EnvoyExtensions,
 }: Defaults): readonly string[] {
   return [
-    ...(Mode === 'transparent' ? ['Mode=transparent'] : []),
-    ...(MutualTLSMode === 'permissive' ? ['MutualTLSMode=permissive'] : []),
+    ...(MutualTLSMode === 'permissive' && Mode !== 'transparent'
+      ? ['MutualTLSMode=permissive, which needs Mode=transparent']
+      : []),
     ...(EnvoyExtensions ?? []).map(({ Name }) => `EnvoyExtensions: ${Name}`),
   ];
 }

@@ -21,6 +21,8 @@ import {
 import type { Codec } from '../../wire/msgpack/codec.ts';
 import { decode } from '../../wire/msgpack/schema.ts';
 import type { GatewayProxy } from '../xds/gateway/options.ts';
+import { readSidecarOptions } from '../xds/sidecar/options.ts';
+import type { OutsideAddresses } from '../xds/sidecar/state.ts';
 import type { Follow } from './gathered-reads.ts';
 import { localRead, query, type WatchDeps } from './watch.ts';
 
@@ -71,13 +73,28 @@ export function linksOf(deps: WatchDeps, gateway: NodeService): Follow<readonly 
 }
 
 /** A part of what `proxy-defaults` and `service-defaults` say about a service. */
-export function defaultsOf<Part>(
+function defaultsOf<Part>(
   deps: WatchDeps,
   Name: string,
   partOf: (answer: ServiceConfigResponse) => Part,
 ): Follow<Part> {
   const request = { ...ServiceConfigRequest.zero(), ...localRead(deps), Name };
   return query(deps, CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG, request, partOf);
+}
+
+export interface ServiceTraits {
+  readonly protocol: string;
+  /** Set if the service stands for addresses outside the mesh. */
+  readonly outside: OutsideAddresses | undefined;
+}
+
+export function traitsOf(deps: WatchDeps, name: string): Follow<ServiceTraits> {
+  return defaultsOf(deps, name, ({ ProxyConfig, Destination }) => ({
+    protocol: readSidecarOptions(ProxyConfig ?? {}).protocol,
+    outside: Destination?.Addresses?.length
+      ? { addresses: Destination.Addresses, port: Destination.Port }
+      : undefined,
+  }));
 }
 
 export interface GatewaySettings {

@@ -20,10 +20,12 @@ import {
   sidecarResources,
 } from '../xds/sidecar/resources.ts';
 import type { ExposedPath, SidecarState } from '../xds/sidecar/state.ts';
+import { claimsText } from '../xds/transparent/addresses.ts';
 import { foreignSettings, needsAuthorizer } from './foreign-settings.ts';
 import { GatheredReads, type Watch, type WatchListener } from './gathered-reads.ts';
 import { certificateOf, intentionsTo, meshCertificate, NO_ROOTS, rootsOf } from './identity.ts';
 import { meshEntry } from './mesh-entry.ts';
+import { TransparentWatch } from './transparent-watch.ts';
 import { upstreamReads } from './upstream-reads.ts';
 import { changesOnlyEndpoints, UpstreamsWatch, waitsForUpstreams } from './upstreams-watch.ts';
 import type { MakeResources, ProxyWatch, WatchDeps } from './watch.ts';
@@ -39,12 +41,13 @@ class SidecarWatch {
   readonly #listener: WatchListener<MakeResources>;
   readonly #reads: GatheredReads;
   readonly #upstreams: UpstreamsWatch;
+  readonly #transparent: TransparentWatch;
 
   /**
    * The resources that do not depend on instances and gateways. Any other answer replaces the
    * holder, so that a configuration which is still due from an older state does not fill it.
    */
-  #lasting: { resources?: LastingResources } = {};
+  #lasting: { resources?: LastingResources; claims?: string } = {};
   #roots = NO_ROOTS;
   #certificate: IssuedCert | undefined;
   #intentions: readonly Intention[] = [];
@@ -54,6 +57,7 @@ class SidecarWatch {
   /** The settings that the last warning named. */
   #foreign = '';
   #deniesAll = false;
+  #isPermissive = false;
   #accessLogs: AccessLogs | null = null;
 
   constructor(sidecar: NodeService, deps: WatchDeps, listener: WatchListener<MakeResources>) {
@@ -69,6 +73,7 @@ class SidecarWatch {
       complete: () => this.#publish(),
     });
     this.#upstreams = new UpstreamsWatch(upstreamReads(deps), this.#reads);
+    this.#transparent = new TransparentWatch(deps, this.#reads, () => this.#followUpstreams());
   }
 
   start(): Watch {
@@ -121,9 +126,15 @@ class SidecarWatch {
     this.#follow('defaults', CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG, request, (answer) => {
       this.#merged = withCentralSettings(this.#sidecar, answer).Proxy;
       this.#accessLogs = answer.AccessLogs;
-      this.#noteForeign(answer);
-      this.#upstreams.follow(this.#merged.Upstreams ?? []);
+      this.#isPermissive = answer.MutualTLSMode === 'permissive';
+      this.#noteForeign({ ...answer, Mode: this.#merged.Mode });
+      this.#transparent.follow(this.#sidecar.Proxy, this.#merged);
+      this.#followUpstreams();
     });
+  }
+
+  #followUpstreams(): void {
+    this.#upstreams.follow([...(this.#merged?.Upstreams ?? []), ...this.#transparent.upstreams()]);
   }
 
   #noteForeign(defaults: ServiceConfigResponse): void {
@@ -146,7 +157,11 @@ class SidecarWatch {
     }
     const lasting = this.#lasting;
     this.#listener.complete(() => {
-      lasting.resources ??= lastingResources(state);
+      const claims = claimsText(state);
+      if (lasting.resources === undefined || lasting.claims !== claims) {
+        lasting.resources = lastingResources(state);
+        lasting.claims = claims;
+      }
       return sidecarResources(state, lasting.resources);
     });
   }
@@ -156,6 +171,8 @@ class SidecarWatch {
     const { Address, Port } = this.#sidecar;
     const proxy = this.#merged;
     if (this.#certificate === undefined || proxy === undefined) return undefined;
+    const transparent = this.#transparent.state();
+    const isPermissive = this.#isPermissive && !this.#deniesAll;
     return {
       datacenter,
       trustDomain: this.#roots.trustDomain,
@@ -177,6 +194,7 @@ class SidecarWatch {
       intentionsDefault: this.#deniesAll ? 'deny' : intentionsDefault,
       mesh: this.#mesh,
       upstreams: this.#upstreams.states(),
+      transparent: transparent && { ...transparent, isPermissive },
     };
   }
 }

@@ -14,14 +14,20 @@ import type { Intention } from '../../model/intention.ts';
 import { CONFIG_ENTRY_LIST } from '../../rpc/methods/config-entry.ts';
 import { HEALTH_SERVICE_NODES } from '../../rpc/methods/health.ts';
 import { decode } from '../../wire/msgpack/schema.ts';
-import { readSidecarOptions } from '../xds/sidecar/options.ts';
 import type { LastingResources } from '../xds/sidecar/resources.ts';
 import {
   lastingTerminatingResources,
   terminatingResources,
 } from '../xds/terminating-gateway/resources.ts';
 import type { ExternalService, TerminatingState } from '../xds/terminating-gateway/state.ts';
-import { defaultsOf, entryOf, type GatewaySettings, linksOf, settingsOf } from './gateway-entry.ts';
+import {
+  entryOf,
+  type GatewaySettings,
+  linksOf,
+  type ServiceTraits,
+  settingsOf,
+  traitsOf,
+} from './gateway-entry.ts';
 import { type Follow, GatheredReads, type Watch, type WatchListener } from './gathered-reads.ts';
 import { certificateOf, intentionsTo, meshCertificate, NO_ROOTS, rootsOf } from './identity.ts';
 import { meshEntry } from './mesh-entry.ts';
@@ -41,7 +47,7 @@ export const watchTerminatingGateway: ProxyWatch = (gateway, deps, listener) =>
 interface Answers {
   certificate?: IssuedCert;
   intentions?: readonly Intention[];
-  protocol?: string;
+  traits?: ServiceTraits;
   instances?: readonly ServiceInstance[];
 }
 
@@ -108,9 +114,7 @@ class TerminatingWatch {
     const deps = this.#deps;
     this.#followEach('certificate', (name) => certificateOf(deps, name));
     this.#followEach('intentions', (name) => intentionsTo(deps, name, this.#gateway.ID));
-    this.#followEach('protocol', (name) =>
-      defaultsOf(deps, name, ({ ProxyConfig }) => readSidecarOptions(ProxyConfig ?? {}).protocol),
-    );
+    this.#followEach('traits', (name) => traitsOf(deps, name));
     this.#followEach('instances', (ServiceName) => {
       const request = { ...ServiceSpecificRequest.zero(), ...localRead(deps), ServiceName };
       return query(deps, HEALTH_SERVICE_NODES, request, ({ Nodes }) => instancesIn(Nodes));
@@ -156,12 +160,13 @@ class TerminatingWatch {
 
   #service(name: string): ExternalService | undefined {
     const link = this.#links.get(name) ?? this.#links.get('*');
-    const { certificate, intentions, protocol, instances } = this.#answers.get(name) ?? {};
-    if (!(link && certificate && intentions && protocol && instances?.length)) return undefined;
+    const { certificate, intentions, traits, instances } = this.#answers.get(name) ?? {};
+    if (!(link && certificate && intentions && traits && instances)) return undefined;
+    if (instances.length === 0 && traits.outside === undefined) return undefined;
     return {
       name,
       link,
-      protocol,
+      ...traits,
       intentions,
       instances,
       certificate: meshCertificate(certificate, this.#roots),

@@ -51,12 +51,12 @@ type Query = Pick<QueryUpstream, 'instances' | 'services'>;
 
 /** An upstream that is unreachable or has an invalid chain must not delay the others. */
 export function waitsForUpstreams(key: string): Waiting {
-  return /^(chain|instances|gateways|query) /.test(key) ? 'a while' : 'always';
+  return /^(chain|instances|gateways|query|tagged|exits|outside) /.test(key) ? 'a while' : 'always';
 }
 
 /** Whether the answer under this key leaves clusters, listeners and routes as they are. */
 export function changesOnlyEndpoints(key: string): boolean {
-  return /^(instances|gateways) /.test(key);
+  return /^(instances|gateways|tagged|exits) /.test(key);
 }
 
 export class UpstreamsWatch {
@@ -98,8 +98,12 @@ export class UpstreamsWatch {
     for (const chain of chains) {
       const key = `chain ${keyOf(chain)}`;
       this.#reads.begin(key, this.#source.chain(chain.request), (compiled) => {
-        if (compiled !== null) this.#chains.set(chain.id, compiled);
-        this.#followTargets();
+        if (compiled === null) return;
+        const isFirst = !this.#chains.has(chain.id);
+        this.#chains.set(chain.id, compiled);
+        // A transparent proxy may have hundreds of chains, and a new one ends no read.
+        if (isFirst) this.#beginTargets(Object.values(compiled.Targets ?? {}));
+        else this.#followTargets();
       });
     }
     this.#followTargets();
@@ -153,23 +157,24 @@ export class UpstreamsWatch {
     const targets = [...this.#chains.values()].flatMap(({ Targets }) =>
       Object.values(Targets ?? {}),
     );
-    const instances = new Map(targets.map((target) => [instancesKey(target), target]));
-    for (const gone of this.#reads.keepOnly('instances', instances.keys())) {
+    for (const gone of this.#reads.keepOnly('instances', targets.map(instancesKey))) {
       this.#instances.delete(gone);
     }
-    for (const [key, target] of instances) {
+    const datacenters = targets.flatMap((target) => gatewayDatacenter(target, datacenter) ?? []);
+    for (const gone of this.#reads.keepOnly('gateways', datacenters)) this.#gateways.delete(gone);
+    this.#beginTargets(targets);
+  }
+
+  #beginTargets(targets: readonly DiscoveryTarget[]): void {
+    for (const target of targets) {
+      const key = instancesKey(target);
       this.#reads.begin(`instances ${key}`, this.#source.instancesOf(target), (found) => {
         this.#instances.set(key, found);
       });
     }
-    this.#followGateways(
-      new Set(targets.flatMap((target) => gatewayDatacenter(target, datacenter) ?? [])),
-    );
-  }
-
-  #followGateways(datacenters: ReadonlySet<string>): void {
-    for (const gone of this.#reads.keepOnly('gateways', datacenters)) this.#gateways.delete(gone);
-    for (const name of datacenters) {
+    for (const target of targets) {
+      const name = gatewayDatacenter(target, this.#source.datacenter);
+      if (name === undefined) continue;
       this.#reads.begin(`gateways ${name}`, this.#source.gatewaysOf(name), (gateways) => {
         this.#gateways.set(name, gateways);
       });

@@ -26,10 +26,17 @@ export function withAccessLogs(listener: Listener, logs: AccessLogs | null): Lis
     LOGGING.test(filter.typedConfig['@type'])
       ? { ...filter, typedConfig: { ...filter.typedConfig, accessLog: taken } }
       : filter;
-  const filterChains = listener.filterChains.map(
-    (chain): FilterChain => ({ ...chain, filters: chain.filters.map(logged) }),
-  );
-  return { ...listener, filterChains, ...(!logs.DisableListenerLogs && { accessLog: untaken }) };
+  const withLogs = (chain: FilterChain): FilterChain => ({
+    ...chain,
+    filters: chain.filters.map(logged),
+  });
+  const { filterChains, defaultFilterChain } = listener;
+  return {
+    ...listener,
+    filterChains: filterChains.map(withLogs),
+    ...(defaultFilterChain && { defaultFilterChain: withLogs(defaultFilterChain) }),
+    ...(!logs.DisableListenerLogs && { accessLog: untaken }),
+  };
 }
 
 /** An invalid format is replaced by the default one. */

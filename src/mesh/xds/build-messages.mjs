@@ -54,6 +54,12 @@ const MESSAGES = {
   'envoy/extensions/filters/http/router/v3/router.proto': [
     'envoy.extensions.filters.http.router.v3.Router',
   ],
+  'envoy/extensions/filters/listener/http_inspector/v3/http_inspector.proto': [
+    'envoy.extensions.filters.listener.http_inspector.v3.HttpInspector',
+  ],
+  'envoy/extensions/filters/listener/original_dst/v3/original_dst.proto': [
+    'envoy.extensions.filters.listener.original_dst.v3.OriginalDst',
+  ],
   'envoy/extensions/filters/listener/tls_inspector/v3/tls_inspector.proto': [
     'envoy.extensions.filters.listener.tls_inspector.v3.TlsInspector',
   ],

@@ -60,7 +60,7 @@ export interface TcpKeepalive {
 
 export interface Cluster {
   readonly name: string;
-  readonly type?: 'EDS' | 'LOGICAL_DNS' | 'STRICT_DNS' | 'STATIC';
+  readonly type?: 'EDS' | 'LOGICAL_DNS' | 'STRICT_DNS' | 'STATIC' | 'ORIGINAL_DST';
   /** Instead of `type`, for a kind of cluster that is an extension. */
   readonly clusterType?: Extension;
   readonly altStatName?: string;
@@ -113,12 +113,17 @@ export interface Extension {
   readonly typedConfig: TypedConfig;
 }
 
+interface AddressRange {
+  readonly addressPrefix: string;
+  readonly prefixLen: OptionalNumber;
+}
+
 export interface FilterChainMatch {
+  readonly destinationPort?: OptionalNumber;
+  /** Of the address that the client has dialed. */
+  readonly prefixRanges?: readonly AddressRange[];
   readonly serverNames?: readonly string[];
-  readonly sourcePrefixRanges?: readonly {
-    readonly addressPrefix: string;
-    readonly prefixLen: { readonly value: number };
-  }[];
+  readonly sourcePrefixRanges?: readonly AddressRange[];
 }
 
 export interface FilterChain {
@@ -131,6 +136,8 @@ export interface Listener {
   readonly name: string;
   readonly address: SocketAddress | PipeAddress;
   readonly filterChains: readonly FilterChain[];
+  /** Takes the connections that no other chain matches. */
+  readonly defaultFilterChain?: FilterChain;
   readonly listenerFilters?: readonly Extension[];
   readonly trafficDirection?: 'INBOUND' | 'OUTBOUND';
   readonly connectionBalanceConfig?: { readonly exactBalance: object };
@@ -222,6 +229,11 @@ export function socketAddress(address: string, portValue: number): SocketAddress
   return { socketAddress: { address, portValue } };
 }
 
+/** The range with only this IP address. */
+export function addressRange(address: string): AddressRange {
+  return { addressPrefix: address, prefixLen: { value: address.includes(':') ? 128 : 32 } };
+}
+
 /** 285 years. Envoy refuses a duration whose nanoseconds come near the end of 64 bits. */
 const DURATION_MS_MAX = 9e12;
 
@@ -263,4 +275,10 @@ export const SNI_CLUSTER = extension(
 export const TLS_INSPECTOR = extension(
   'envoy.filters.listener.tls_inspector',
   'envoy.extensions.filters.listener.tls_inspector.v3.TlsInspector',
+);
+
+/** Restores the address that the client had dialed before the host redirected its connection. */
+export const ORIGINAL_DESTINATION = extension(
+  'envoy.filters.listener.original_dst',
+  'envoy.extensions.filters.listener.original_dst.v3.OriginalDst',
 );

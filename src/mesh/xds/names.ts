@@ -38,3 +38,13 @@ export function queryName(query: string, datacenter: string, trustDomain: string
 export function statisticsName(service: string, datacenter: string): string {
   return `${service}.default.default.${datacenter}`;
 }
+
+/** One address of a service that stands for addresses outside the mesh. */
+export function destinationName(
+  service: string,
+  address: string,
+  datacenter: string,
+  trustDomain: string,
+): string {
+  return `destination.${serviceName(service, address.replace(/[.:]/g, '-'), datacenter, trustDomain)}`;
+}

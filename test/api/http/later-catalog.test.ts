@@ -62,8 +62,8 @@ const upstream = (more: object) => ({
 });
 
 it.each([
-  [{ Mode: 'transparent' }, 'Proxy.Mode'],
-  [{ TransparentProxy: { OutboundListenerPort: 15_001 } }, 'Proxy.TransparentProxy'],
+  [{ Mode: 'opaque' }, 'Proxy.Mode'],
+  [{ TransparentProxy: { OutboundListenerPort: 70_000 } }, 'Proxy.TransparentProxy'],
   [{ EnvoyExtensions: [{ Name: 'builtin/lua', Required: true }] }, 'Proxy.EnvoyExtensions'],
   [{ AccessLogs: { Enabled: true } }, 'Proxy.AccessLogs'],
   [upstream({ DestinationPeer: 'other' }), 'Upstreams[0].DestinationPeer'],

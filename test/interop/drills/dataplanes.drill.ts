@@ -2,6 +2,7 @@
 
 import { Resolver } from 'node:dns/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { POD_NODE } from '../../support/dataplane-calls.ts';
 import { PATIENT_MS } from '../mesh-lab.ts';
 import { dataplanePeer, envoyPeer, newerConsulPeer, pathOr } from '../peers/find.ts';
 import { DNS_PORT, type Planned, PodLab } from '../pod-lab.ts';
@@ -64,11 +65,11 @@ describe.skipIf(!envoy || !dataplane).each(SETUPS)('with a secondary of $name', 
     expect(lab.refusals()).toEqual([]);
   });
 
-  test.skipIf(secondary)('status finds the gateways, and no fault', async () => {
+  test.skipIf(secondary)('status has both gateways', async () => {
     const { federation } = lab;
     await federation.healthy(PATIENT_MS);
     const { text } = await federation.ask(federation.server(1), '/v1/federation/status');
-    figure(text.slice(0, 3000));
+    expect(text.match(new RegExp(`"Node":"${POD_NODE}"`, 'g'))).toHaveLength(2);
   });
 
   test.skipIf(count === 1)('a proxy moves when its server is killed', async () => {

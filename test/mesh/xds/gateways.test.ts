@@ -242,22 +242,10 @@ it.each([
   ['agent/service/register', { Kind: 'api-gateway', Name: 'a' }, 'mobius has no API gateways'],
   ['config', { Kind: 'api-gateway', Name: 'a' }, 'mobius has no API gateways'],
   ['config', { Kind: 'http-route', Name: 'a' }, 'mobius has no API gateways'],
-  ['agent/service/register', sidecar({ Mode: 'transparent' }), 'Mode'],
-  [
-    'agent/service/register',
-    sidecar({ TransparentProxy: { OutboundListenerPort: 15_001 } }),
-    'TransparentProxy',
-  ],
   [
     'agent/service/register',
     sidecar({ Upstreams: [{ DestinationName: 'a', DestinationPeer: 'p', LocalBindPort: 1 }] }),
     'DestinationPeer',
-  ],
-  ['config', { Kind: 'proxy-defaults', Name: 'global', Mode: 'transparent' }, 'Mode'],
-  [
-    'config',
-    { Kind: 'service-defaults', Name: 'a', Destination: { Addresses: ['a.example'], Port: 1 } },
-    'Destination',
   ],
 ])('refuses by name what mobius lacks: %s %j', async (path, body, name) => {
   const { status, text } = await agent.ask('PUT', path, body);

@@ -5,6 +5,7 @@
 
 import { withAccessLogs } from '../access-logs.ts';
 import {
+  addressRange,
   type Extension,
   LISTENER_TYPE,
   type Listener,
@@ -72,7 +73,7 @@ function upstreamListener(
   return withAccessLogs(listener, state.proxy.accessLogs);
 }
 
-function toService({ id, chain }: ServiceUpstream, http: HttpSettings): Extension {
+export function toService({ id, chain }: ServiceUpstream, http: HttpSettings): Extension {
   const { ServiceName, Datacenter, Protocol } = chain;
   const host = statisticsName(ServiceName, Datacenter);
   const statPrefix = `upstream.${host}`;
@@ -116,7 +117,7 @@ function exposedListener(
     filterChains: [
       {
         ...(callers && {
-          filterChainMatch: { sourcePrefixRanges: [...HOST, ...callers.map(only)] },
+          filterChainMatch: { sourcePrefixRanges: [...HOST, ...callers.map(addressRange)] },
         }),
         filters: [httpFilter({ protocol, statPrefix: name, routes })],
       },
@@ -130,7 +131,3 @@ const HOST = [
   { addressPrefix: '127.0.0.1', prefixLen: { value: 8 } },
   { addressPrefix: '::1', prefixLen: { value: 128 } },
 ];
-
-function only(address: string): (typeof HOST)[number] {
-  return { addressPrefix: address, prefixLen: { value: address.includes(':') ? 128 : 32 } };
-}

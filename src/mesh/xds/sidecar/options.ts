@@ -4,7 +4,7 @@ import { REQUEST_HEADERS_KB_MAX } from '../../../model/config-entry-defaults-rul
 import { type OpaqueSettings, Settings } from '../settings.ts';
 
 /** Default timeout for opening a connection. */
-const CONNECT_TIMEOUT_MS = 5000;
+export const CONNECT_TIMEOUT_MS = 5000;
 const DEFAULT_PROTOCOL = 'tcp';
 
 export interface SidecarOptions {

@@ -3,6 +3,7 @@
  * of the mesh and are allowed by the intentions.
  */
 
+import { portViolation } from '../../../model/envoy/values.ts';
 import { withAccessLogs } from '../access-logs.ts';
 import {
   type Extension,
@@ -10,6 +11,7 @@ import {
   type FilterChain,
   LISTENER_TYPE,
   type Listener,
+  ORIGINAL_DESTINATION,
   socketAddress,
   tcpProxy,
   type WrittenByUser,
@@ -40,6 +42,7 @@ export function publicListener(
   if (options.publicListenerJson !== '') return guardedUserListener(state, options);
   const address = options.bindAddress || state.proxy.address || ANY_ADDRESS;
   const port = options.bindPort || state.proxy.port;
+  const plain = plainChains(state, port);
   const listener: Listener = {
     name: `${NAME}:${address}:${port}`,
     address: socketAddress(address, port),
@@ -50,11 +53,23 @@ export function publicListener(
           : [connectionAccess(state), ...connectionLimit(options), tcpProxy(LOCAL_APP, NAME)],
         transportSocket: downstreamTls(state, options.protocol),
       },
+      ...plain,
     ],
+    ...(plain.length > 0 && { listenerFilters: [ORIGINAL_DESTINATION] }),
     trafficDirection: 'INBOUND',
     ...(options.balancesInbound && { connectionBalanceConfig: { exactBalance: {} } }),
   };
   return withAccessLogs(listener, state.proxy.accessLogs);
+}
+
+/** In permissive mode, connections to the service's own port pass without TLS and intentions. */
+function plainChains({ transparent, proxy }: SidecarState, publicPort: number): FilterChain[] {
+  const { localServicePort: value } = proxy;
+  // With equal ports, the chain would take the connections of the mesh too.
+  if (!transparent?.isPermissive || portViolation(value) !== null) return [];
+  if (value === 0 || value === publicPort) return [];
+  const filters = [tcpProxy(LOCAL_APP, `permissive_${NAME}`)];
+  return [{ filterChainMatch: { destinationPort: { value } }, filters }];
 }
 
 function connectionLimit({ maxInboundConnections }: SidecarOptions): readonly Extension[] {

@@ -3,6 +3,8 @@
 import { logOmissions } from '../access-logs.ts';
 import type { ProxyResources } from '../envoy.ts';
 import { withHostNames } from '../host-names.ts';
+import { exitEndpoints, exitsOf } from '../transparent/destinations.ts';
+import { outboundResources } from '../transparent/outbound.ts';
 import { sidecarClusters } from './clusters.ts';
 import { sidecarEndpoints } from './endpoints.ts';
 import { sidecarListeners } from './listeners.ts';
@@ -12,12 +14,16 @@ import { sidecarRoutes } from './routes.ts';
 import { servableUpstreams } from './servable.ts';
 import type { CallerState, SidecarState } from './state.ts';
 
-/** `lasting`: the previous result, if only instances and gateways have changed since. */
+/** `lasting`: the previous result, if only instances and gateways have changed since, and
+ * with them no address of a transparent proxy. */
 export function sidecarResources(
   state: SidecarState,
   lasting: LastingResources = lastingResources(state),
 ): ProxyResources {
-  return withUpstreamEndpoints(state, lasting);
+  const resources = withUpstreamEndpoints(state, lasting);
+  if (state.transparent === undefined) return resources;
+  const exits = exitsOf(state).kept.map(exitEndpoints);
+  return { ...resources, endpoints: [...resources.endpoints, ...exits] };
 }
 
 /** Mesh gateways behind a load balancer have a host name, of which every address is used. */
@@ -40,11 +46,13 @@ export function lastingResources(wanted: SidecarState): LastingResources {
   const { kept, omissions } = servableUpstreams(wanted);
   const state = { ...wanted, upstreams: kept };
   const options = readSidecarOptions(state.proxy.config);
+  const outbound = state.transparent && outboundResources(state, state.transparent, options);
   return {
-    clusters: sidecarClusters(state, options),
-    listeners: sidecarListeners(state, options),
-    routes: sidecarRoutes(state),
+    clusters: [...sidecarClusters(state, options), ...(outbound?.clusters ?? [])],
+    listeners: [...sidecarListeners(state, options), ...(outbound?.listeners ?? [])],
+    routes: [...sidecarRoutes(state), ...(outbound?.routes ?? [])],
     omissions: [
+      ...(outbound?.omissions ?? []),
       ...omissions,
       ...accessOmissions(state.intentions),
       ...logOmissions(state.proxy.accessLogs),

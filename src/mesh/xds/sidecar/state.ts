@@ -20,6 +20,32 @@ export interface SidecarState {
   /** Absent: the defaults apply. */
   readonly mesh?: MeshEntry | undefined;
   readonly upstreams: readonly UpstreamState[];
+  /** Absent: the service reaches its upstreams only by their ports. */
+  readonly transparent?: Transparency | undefined;
+}
+
+/** What a transparent proxy has besides upstreams without a port. */
+export interface Transparency {
+  readonly outboundPort: number;
+  /** Whether the service may also be called without the mesh. */
+  readonly isPermissive?: boolean;
+  /** By service: its instances in this datacenter, whose tagged addresses stand for it. */
+  readonly instances: ReadonlyMap<string, readonly ServiceInstance[]>;
+  /** Sorted by name. */
+  readonly outside: readonly OutsideService[];
+}
+
+/** `Destination` of `service-defaults`: host names or IP addresses. */
+export interface OutsideAddresses {
+  readonly addresses: readonly string[];
+  readonly port: number;
+}
+
+export interface OutsideService extends OutsideAddresses {
+  readonly name: string;
+  readonly protocol: string;
+  /** The terminating gateways that lead to it. */
+  readonly gateways: readonly ServiceInstance[];
 }
 
 /** What the clusters and endpoints of upstreams are made from; ingress gateways have it too. */

@@ -9,7 +9,7 @@ import { ipFamily } from '../../../model/ip.ts';
 import type { Cluster, ClusterLoadAssignment, Extension } from '../envoy.ts';
 import { byStream, keptAlive } from '../gateway/clusters.ts';
 import type { GatewayOptions } from '../gateway/options.ts';
-import { assignment, weighed } from '../load-assignment.ts';
+import { assignment, endpointAt, weighed } from '../load-assignment.ts';
 import { balancing } from '../sidecar/balancing.ts';
 import { http2Options } from '../sidecar/clusters.ts';
 import { clientTls } from '../sidecar/tls.ts';
@@ -44,7 +44,9 @@ function externalTls({ CAFile, CertFile, KeyFile, SNI }: LinkedService): Extensi
   });
 }
 
-export function externalEndpoints({ name, service, subset }: Destination): ClusterLoadAssignment {
+export function externalEndpoints(to: Destination): ClusterLoadAssignment {
+  const { name, service, subset, address } = to;
+  if (address !== undefined) return assignment(name, [endpointAt(address)]);
   const instances = subset?.Filter
     ? service.instances.filter(compileFilter(subset.Filter, CHECK_SERVICE_NODE_FIELDS))
     : service.instances;

@@ -74,13 +74,14 @@ function filtersOf(
   return [normalized(filter, mesh)];
 }
 
-export function terminatingRoutes({ name, service }: Destination): readonly RouteConfiguration[] {
+export function terminatingRoutes(to: Destination): readonly RouteConfiguration[] {
+  const { name, service, address } = to;
   if (!isHttp(service.protocol)) return [];
   const route = {
     cluster: name,
     hashPolicy: hashPolicies(service.resolver?.LoadBalancer ?? null),
     ...requestTimeout(service.resolver?.RequestTimeout ?? 0),
-    ...(!service.link.DisableAutoHostRewrite && { autoHostRewrite: { value: true } }),
+    ...(!service.link.DisableAutoHostRewrite && !address && { autoHostRewrite: { value: true } }),
   };
   const host = { name, domains: ['*'], routes: [{ match: { prefix: '/' }, route }] };
   return [{ name, virtualHosts: [host], validateClusters: { value: true } }];

@@ -1,6 +1,6 @@
 /** The input for the configuration of a terminating gateway, as one immutable value. */
 
-import type { ServiceInstance } from '../../../federation/gateway/instances.ts';
+import type { Address, ServiceInstance } from '../../../federation/gateway/instances.ts';
 import type { AccessLogs } from '../../../model/access-logs.ts';
 import type { MeshEntry } from '../../../model/config-entry-mesh.ts';
 import type { ResolverSubset, ServiceResolverEntry } from '../../../model/config-entry-routing.ts';
@@ -16,10 +16,10 @@ import {
 import type { LinkedService } from '../../../model/gateway-entries.ts';
 import type { Intention } from '../../../model/intention.ts';
 import type { GatewayProxy } from '../gateway/options.ts';
-import { serviceName } from '../names.ts';
+import { destinationName, serviceName } from '../names.ts';
 import { failureOf, type Sorted, servicePart, sortedOut } from '../omissions.ts';
 import { balancing, hashPolicies } from '../sidecar/balancing.ts';
-import type { IntentionsDefault } from '../sidecar/state.ts';
+import type { IntentionsDefault, OutsideAddresses } from '../sidecar/state.ts';
 import type { MeshCertificate } from '../sidecar/tls.ts';
 
 export interface TerminatingState {
@@ -29,7 +29,7 @@ export interface TerminatingState {
   readonly accessLogs: AccessLogs | null;
   readonly intentionsDefault: IntentionsDefault;
   readonly mesh: MeshEntry | undefined;
-  /** Those that have instances, and of which everything is known. */
+  /** Those that have instances or addresses, and of which everything is known. */
   readonly services: readonly ExternalService[];
 }
 
@@ -43,25 +43,39 @@ export interface ExternalService {
   readonly intentions: readonly Intention[];
   readonly resolver: ServiceResolverEntry | undefined;
   readonly instances: readonly ServiceInstance[];
+  readonly outside?: OutsideAddresses | undefined;
 }
 
-/** A service or one of its subsets: each has a cluster and a filter chain. */
+/** A service, or one of its subsets or addresses: each has a cluster and a filter chain. */
 export interface Destination {
   /** The server name (SNI) that callers send, and the name of the cluster. */
   readonly name: string;
   readonly service: ExternalService;
   readonly subset: ResolverSubset | undefined;
+  /** In place of the instances. */
+  readonly address?: Address;
 }
 
 /** Those that Envoy accepts, sorted by name. */
 export function destinationsOf(state: TerminatingState): Sorted<Destination> {
-  const all = state.services.flatMap((service) => {
+  const { datacenter, trustDomain } = state;
+  const all = state.services.flatMap((service): Destination[] => {
     const subsets = service.resolver?.Subsets ?? {};
-    return ['', ...Object.keys(subsets)].map((subset) => ({
-      name: serviceName(service.name, subset, state.datacenter, state.trustDomain),
-      service,
-      subset: subsets[subset || (service.resolver?.DefaultSubset ?? '')],
-    }));
+    const names = service.instances.length === 0 ? [] : ['', ...Object.keys(subsets)];
+    const { addresses = [], port = 0 } = service.outside ?? {};
+    return [
+      ...names.map((subset) => ({
+        name: serviceName(service.name, subset, datacenter, trustDomain),
+        service,
+        subset: subsets[subset || (service.resolver?.DefaultSubset ?? '')],
+      })),
+      ...addresses.map((host) => ({
+        name: destinationName(service.name, host, datacenter, trustDomain),
+        service,
+        subset: undefined,
+        address: { host, port },
+      })),
+    ];
   });
   const owners = new Map(all.toSorted((a, b) => claim(a) - claim(b)).map((one) => [one.name, one]));
   return sortedOut(

@@ -1,7 +1,7 @@
 /** Services behind ingress and terminating gateways, as configured in their config entries. */
 
 import { GatewayService } from '../../../model/catalog.ts';
-import type { ConfigEntryRow } from '../../../model/config-entry.ts';
+import { type ConfigEntryRow, configEntryFields } from '../../../model/config-entry.ts';
 import { IngressGatewayEntry, TerminatingGatewayEntry } from '../../../model/gateway-entries.ts';
 import { decode } from '../../../wire/msgpack/schema.ts';
 import type { Indexed } from '../blocking-query.ts';
@@ -10,7 +10,7 @@ import { nameKey } from '../table.ts';
 import { type ServiceRow, servicesTable } from '../tables.ts';
 import type { StoreReader } from '../view.ts';
 import { protocolOfService } from './discovery-chain.ts';
-import { configEntries } from './small-tables.ts';
+import { configEntries, configEntry } from './small-tables.ts';
 
 export const INGRESS_GATEWAY = 'ingress-gateway';
 export const TERMINATING_GATEWAY = 'terminating-gateway';
@@ -58,10 +58,12 @@ export function gatewaysBefore(
   const wild = links.some((link) => link.Service.Name === EVERY_SERVICE);
   // What `*` matches changes when the service is registered or removed.
   const known = wild && nameKey(OWN_SERVICE) !== before && isTypical(reader, before);
+  const isMatched = known || (wild && isOutside(reader, kind, service));
   const gateways = new Set(
     links
       .filter(
-        ({ Service: { Name } }) => nameKey(Name) === before || (known && Name === EVERY_SERVICE),
+        ({ Service: { Name } }) =>
+          nameKey(Name) === before || (isMatched && Name === EVERY_SERVICE),
       )
       .map((link) => nameKey(link.Gateway.Name)),
   );
@@ -80,6 +82,13 @@ export function gatewaysBefore(
 function isTypical(reader: StoreReader, service: string): boolean {
   const rows = reader.unwatched.lookup(servicesTable.by.name, service);
   return rows.some((row) => row.service.Kind === '');
+}
+
+/** A terminating gateway's `*` also matches the services that stand for addresses outside the mesh. */
+function isOutside(reader: StoreReader, kind: string, service: string): boolean {
+  if (kind !== TERMINATING_GATEWAY) return false;
+  const { result } = configEntry(reader.unwatched, 'service-defaults', service);
+  return result !== null && Boolean(configEntryFields(result)['Destination']);
 }
 
 function linksOf(row: ConfigEntryRow): readonly GatewayService[] {
@@ -120,7 +129,10 @@ function resolved(
       .filter((other) => other.Gateway.Name === link.Gateway.Name && other.Port === link.Port)
       .map(({ Service }) => Service.Name),
   );
-  return typicalServices(reader)
+  const outside = configEntries(reader.unwatched, 'service-defaults')
+    .result.map(({ Name }) => Name)
+    .filter((name) => isOutside(reader, link.GatewayKind, name));
+  return [...new Set([...typicalServices(reader), ...outside])]
     .filter((name) => name !== OWN_SERVICE && !named.has(name))
     .filter(
       (name) =>

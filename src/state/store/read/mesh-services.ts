@@ -1,7 +1,8 @@
 /** Services that transparent proxies may call without a registered upstream. */
 
+import { Memo } from '../../../base/memoize.ts';
 import type { ServiceName } from '../../../model/catalog.ts';
-import { configEntryFields } from '../../../model/config-entry.ts';
+import { type ConfigEntryRow, configEntryFields } from '../../../model/config-entry.ts';
 import { ANY_SERVICE } from '../../../model/intention-rules.ts';
 import type { PeeredServiceName } from '../../../model/virtual-ip.ts';
 import type { Indexed } from '../blocking-query.ts';
@@ -29,9 +30,13 @@ export function intentionUpstreams(
     .scan(serviceVirtualIpsTable, '')
     .filter((row) => row.Service.Peer === '')
     .map((row) => row.Service.ServiceName.Name);
-  const allowed = allowedFor(reader, source, otherwise, [...typical, ...virtual]);
+  // Their entries give destinations a virtual address too, but no gateway takes calls to it.
+  const destinations = destinationsIn(reader);
+  const outside = new Set(destinations.result);
+  const inMesh = virtual.filter((name) => !outside.has(name));
+  const allowed = allowedFor(reader, source, otherwise, [...typical, ...inMesh]);
   const own = maxIndex(reader, kindRowName(TYPICAL), serviceVirtualIpsTable.name);
-  return { index: Math.max(allowed.index, own), result: allowed.result };
+  return { index: Math.max(allowed.index, own, destinations.index), result: allowed.result };
 }
 
 /** The same for services that represent addresses outside of the mesh. */
@@ -40,11 +45,20 @@ export function intentionDestinations(
   source: string,
   otherwise: 'allow' | 'deny',
 ): Indexed<readonly ServiceName[]> {
-  const defaults = configEntries(reader, 'service-defaults');
-  const outside = defaults.result.filter((entry) => configEntryFields(entry)['Destination']);
-  const names = outside.map(({ Name }) => Name);
-  const { index, result } = allowedFor(reader, source, otherwise, names);
-  return { index: Math.max(index, defaults.index), result };
+  const outside = destinationsIn(reader);
+  const { index, result } = allowedFor(reader, source, otherwise, outside.result);
+  return { index: Math.max(index, outside.index), result };
+}
+
+/** By row, which is immutable: each transparent service asks after each change. */
+const IS_OUTSIDE = new Memo<ConfigEntryRow, boolean>();
+
+function destinationsIn(reader: StoreReader): Indexed<readonly string[]> {
+  const { index, result } = configEntries(reader, 'service-defaults');
+  const outside = result.filter((entry) =>
+    IS_OUTSIDE.from(entry, '', () => Boolean(configEntryFields(entry)['Destination'])),
+  );
+  return { index, result: outside.map(({ Name }) => Name) };
 }
 
 /** Intentions with permissions count as allowed: the called service's proxy checks each request. */

@@ -1,6 +1,7 @@
 /** Connections between services, from registered proxies and configured ingress gateways. */
 
 import type { CheckServiceNode, ServiceInfo } from '../../../model/catalog.ts';
+import { ServiceConfigRequest } from '../../../model/config-entry-rpc.ts';
 import { IngressGatewayEntry } from '../../../model/gateway-entries.ts';
 import type { Intention } from '../../../model/intention.ts';
 import { ANY_SERVICE } from '../../../model/intention-rules.ts';
@@ -20,6 +21,7 @@ import { protocolOfService } from './discovery-chain.ts';
 import { gatewayServices, INGRESS_GATEWAY } from './gateways.ts';
 import { checkServiceNodes, serviceInstances } from './health.ts';
 import { decidingIntention, matchingIntentions } from './intentions.ts';
+import { resolvedServiceConfig } from './service-config.ts';
 import { configEntry } from './small-tables.ts';
 
 const CONNECT_PROXY = 'connect-proxy';
@@ -47,8 +49,7 @@ export function serviceTopology(
     UpstreamDecisions: byName(upstreams, (other) => decisionOn(reader, name, other, otherwise)),
     DownstreamDecisions: byName(downstreams, (other) => decisionOn(reader, other, name, otherwise)),
     MetricsProtocol: isIngress ? ingressProtocol(reader, name) : protocolOfService(reader, name),
-    // Registrations of transparent proxies are refused.
-    TransparentProxy: false,
+    TransparentProxy: isTransparent(reader, name),
     UpstreamSources: byName(upstreams, () => BY_REGISTRATION),
     DownstreamSources: byName(downstreams, () => BY_REGISTRATION),
   };
@@ -56,6 +57,18 @@ export function serviceTopology(
     return { Upstreams: yield* up.result, Downstreams: yield* down.result, ...rest };
   }
   return { index: Math.max(links.index, up.index, down.index), result: topology() };
+}
+
+function isTransparent(reader: StoreReader, service: string): boolean {
+  const { Mode } = resolvedServiceConfig(reader, {
+    ...ServiceConfigRequest.zero(),
+    Name: service,
+  }).result;
+  const proxies = [...serviceInstances(reader, { service, connect: true }).result];
+  const modes = proxies.map(({ Service }) =>
+    Service?.Kind === CONNECT_PROXY ? Service.Proxy.Mode || Mode : '',
+  );
+  return modes.length > 0 && modes.every((mode) => mode === 'transparent');
 }
 
 /** Instances behind a gateway, each with its link. A link without instances is returned alone. */
