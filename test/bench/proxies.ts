@@ -2,12 +2,17 @@
  * Many proxies on one agent, and one endpoint that changes: how long until the last proxy has it,
  * and what that costs. `CONSUL_BIN_TODAY` is the path of a Consul to measure too. `npm
  * run bench -- proxies [--proxies=1000] [--changes=10]`
+ *
+ * With `--pods` the proxies have no agent, as on Kubernetes: they are in the catalog, ten for each
+ * service, and each has a token of its own. The Consul is then that of `CONSUL_BIN_NEW`.
  */
 
 import { execFileSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { killProgram, NETWORK, type Program, startCommand, until } from '../interop/program.ts';
+import { POD_NODE } from '../support/dataplane-calls.ts';
 import { cpuNs, residentMib } from './gossip/usage.ts';
 import { ManyProxies } from './proxies/many-proxies.ts';
 
@@ -18,6 +23,9 @@ const CHANGE_MS = 60_000;
 /** Pause between changes, until all traffic of the last one has ended. */
 const REST_MS = 1_000;
 const REGISTRATIONS_AT_ONCE = 20;
+const PODS_PER_SERVICE = 10;
+const MANAGEMENT = randomUUID();
+const ACLS = `acl { enabled = true, default_policy = "deny", tokens { initial_management = "${MANAGEMENT}" } }`;
 
 interface Figures {
   readonly name: string;
@@ -30,16 +38,22 @@ interface Figures {
 const { values } = parseArgs({
   options: {
     proxies: { type: 'string', default: '1000' },
+    pods: { type: 'boolean', default: false },
     changes: { type: 'string', default: '10' },
   },
 });
 const [proxies, changes] = [Number(values.proxies), Number(values.changes)];
 const ids = Array.from({ length: proxies }, (_, n) => `web-${n}-proxy`);
+const tokens = new Map(values.pods ? ids.map((id) => [id, randomUUID()]) : []);
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 async function put(host: string, path: string, body: object): Promise<void> {
-  const request = { method: 'PUT', body: JSON.stringify(body) };
+  const request = {
+    method: 'PUT',
+    body: JSON.stringify(body),
+    headers: { 'X-Consul-Token': MANAGEMENT },
+  };
   const answer = await fetch(`http://${host}:8500${path}`, request);
   if (!answer.ok) throw new Error(`${path}: ${answer.status} ${await answer.text()}`);
 }
@@ -60,13 +74,23 @@ async function registerProxies(host: string): Promise<void> {
     Name: 'web-proxy',
     Port: 20_000 + n,
     Proxy: {
-      DestinationServiceName: 'web',
+      DestinationServiceName: values.pods ? `web${Math.floor(n / PODS_PER_SERVICE)}` : 'web',
       Upstreams: [{ DestinationName: 'api', LocalBindPort: 9191 }],
     },
   }));
   const worker = async (): Promise<void> => {
     for (let next = left.pop(); next !== undefined; next = left.pop()) {
-      await put(host, '/v1/agent/service/register', next);
+      const SecretID = tokens.get(next.ID);
+      if (SecretID === undefined) {
+        await put(host, '/v1/agent/service/register', next);
+        continue;
+      }
+      const { Name: _, ...proxy } = next;
+      const ServiceName = proxy.Proxy.DestinationServiceName;
+      const Service = { ...proxy, Service: `${ServiceName}-sidecar-proxy` };
+      await put(host, '/v1/catalog/register', { Node: POD_NODE, Address: '10.0.0.8', Service });
+      const ServiceIdentities = [{ ServiceName }];
+      await put(host, '/v1/acl/token', { SecretID, Local: true, ServiceIdentities });
     }
   };
   await Promise.all(Array.from({ length: REGISTRATIONS_AT_ONCE }, worker));
@@ -82,7 +106,7 @@ async function measure(name: string, host: string, agent: Program): Promise<Figu
   await registerProxies(host);
   const crowd = new ManyProxies();
   const began = performance.now();
-  await crowd.connect(`${host}:8502`, ids, CONNECT_MS);
+  await crowd.connect(`${host}:8502`, ids, CONNECT_MS, tokens);
   const connectedMs = performance.now() - began;
   await pause(5 * REST_MS);
   const lastMs: number[] = [];
@@ -122,6 +146,7 @@ async function play(name: string, host: string, command: readonly string[]): Pro
     `-bind=${host}`,
     `-client=${host}`,
     '-log-level=err',
+    ...(values.pods ? [`-hcl=${ACLS}`] : []),
   ];
   const agent = startCommand(program, [...args, ...at], {
     ...process.env,
@@ -138,8 +163,10 @@ async function play(name: string, host: string, command: readonly string[]): Pro
 }
 
 execFileSync(process.execPath, ['src/build.mjs', '--if-needed'], { cwd: ROOT });
-process.stdout.write(`${proxies} proxies on one agent, ${changes} changes of one endpoint\n`);
+process.stdout.write(
+  `${proxies} ${values.pods ? 'pods' : 'proxies'} on one agent, ${changes} changes of one endpoint\n`,
+);
 await play('mobius', `${NETWORK}.7.1`, [process.execPath, `${ROOT}dist/main.js`]);
-const consul = process.env['CONSUL_BIN_TODAY'];
+const consul = process.env[values.pods ? 'CONSUL_BIN_NEW' : 'CONSUL_BIN_TODAY'];
 if (consul) await play('consul', `${NETWORK}.7.2`, [consul]);
 process.exit(0);

@@ -21,7 +21,7 @@ export function fields(values: Readonly<Record<number, string | number | Message
   );
 }
 
-export function callHeaders(method: string, token = '') {
+function callHeaders(method: string, token = '') {
   return {
     ':method': 'POST',
     ':path': `/hashicorp.consul.${method}`,

@@ -9,7 +9,8 @@ import type { World } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
 import { columns } from '../columns.ts';
 import { type Command, type Terminal, UsageError } from '../command.ts';
-import { consulOrderOf, writeConsulFiles } from '../federated/consul-files.ts';
+import { consulOrderOf, redeemFor, writeConsulFiles } from '../federated/consul-files.ts';
+import { writeKubernetesFiles } from '../federated/kubernetes-files.ts';
 
 const Status = z.object({
   ID: z.string(),
@@ -21,6 +22,9 @@ const Status = z.object({
   MadeBy: z.optional(z.string()),
 });
 const Invited = z.extend(Status, { Invitation: z.string(), Servers: z.array(z.string()) });
+
+/** The command redeems such an invitation itself. */
+const FOR_OTHERS = ['for-consul', 'for-kubernetes'];
 
 const COMMON_FLAGS: readonly FlagSpec[] = [
   { name: 'datacenter', kind: 'string', help: 'Datacenter to ask; by default that of the agent.' },
@@ -44,6 +48,7 @@ token: an invited datacenter or server can read every token.`,
         '-server east-2',
         '-client -datacenter=west app-1',
         '-for-consul=files -node=north-1 north',
+        '-for-kubernetes=files south',
       ],
       parameters: 'NAME',
       flags: [
@@ -63,6 +68,11 @@ token: an invited datacenter or server can read every token.`,
           name: 'for-consul',
           kind: 'string',
           help: 'NAME is a datacenter of Consul servers: write their files into this directory.',
+        },
+        {
+          name: 'for-kubernetes',
+          kind: 'string',
+          help: "NAME is a cluster with Consul's Helm chart: write its secret and values into this directory.",
         },
         {
           name: 'node',
@@ -94,8 +104,10 @@ token: an invited datacenter or server can read every token.`,
 
 function kindOf(flags: Flags): InvitationKind {
   const chosen = (['server', 'client'] as const).filter((kind) => flags.bool(kind));
-  if (chosen.length + Number(flags.has('for-consul')) > 1) {
-    throw new UsageError('Only one of -server, -client and -for-consul can be given.');
+  if (chosen.length + FOR_OTHERS.filter((name) => flags.has(name)).length > 1) {
+    throw new UsageError(
+      'Only one of -server, -client, -for-consul and -for-kubernetes can be given.',
+    );
   }
   if (flags.has('node') && !flags.has('for-consul'))
     throw new UsageError('-node requires -for-consul.');
@@ -111,16 +123,21 @@ async function invite(
   const [name] = flags.rest;
   if (name === undefined || flags.rest.length > 1) throw new UsageError('One name is needed.');
   const kind = kindOf(flags);
-  const consul = flags.has('for-consul') ? await consulOrderOf(flags, name, world.disk) : undefined;
+  const isForOthers = FOR_OTHERS.some((one) => flags.has(one));
+  const consul = isForOthers ? await consulOrderOf(flags, name, world.disk) : undefined;
   const body = await attempt(`Error inviting ${name}`, () =>
     api.send('PUT /v1/operator/federation/invitations', { kind, name, ttl: flags.string('ttl') }),
   );
   const invited = Invited.parse(JSON.parse(body.toString('utf8')));
   if (consul !== undefined) {
     const invitation = { ...readInvitation(invited.Invitation), addresses: invited.Servers };
-    terminal.out(
-      await attempt(`Error inviting ${name}`, () => writeConsulFiles(world, consul, invitation)),
-    );
+    const written = async (): Promise<string> => {
+      const server = await redeemFor(world, consul, invitation);
+      return consul.flag === 'for-consul'
+        ? writeConsulFiles(world.disk, consul.folder, server)
+        : writeKubernetesFiles(world.disk, api, consul.folder, server);
+    };
+    terminal.out(await attempt(`Error inviting ${name}`, written));
     return 0;
   }
   terminal.out(`${invited.Invitation}\n`);

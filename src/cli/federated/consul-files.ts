@@ -21,6 +21,7 @@ const CERTIFICATE_LIFE_MS = 365 * DAY_MS;
 const TRUSTED_FILE = 'trusted-cas.pem';
 
 export interface ConsulOrder {
+  readonly flag: 'for-consul' | 'for-kubernetes';
   readonly folder: string;
   readonly node: string;
 }
@@ -31,37 +32,52 @@ export async function consulOrderOf(
   datacenter: string,
   disk: Disk,
 ): Promise<ConsulOrder> {
-  const folder = flags.string('for-consul') ?? '';
+  const flag = flags.has('for-kubernetes') ? 'for-kubernetes' : 'for-consul';
+  const folder = flags.string(flag) ?? '';
   const node = (flags.string('node') ?? `${datacenter}-1`).toLowerCase();
   const violation = nameViolation('node', node);
   if (violation !== undefined)
     throw new CommandError(`Choose another name with -node: ${violation}.`);
   if (folder === '' || ((await disk.exists(folder)) && (await disk.list(folder)).length > 0)) {
     throw new CommandError(
-      `-for-consul needs a new or empty directory, got ${JSON.stringify(folder)}`,
+      `-${flag} needs a new or empty directory, got ${JSON.stringify(folder)}`,
     );
   }
-  return { folder, node };
+  return { flag, folder, node };
 }
 
-/** Resolves with the steps for the operator. */
-export async function writeConsulFiles(
+/** The folder is made first: if that fails, the invitation is not used up. */
+export async function redeemFor(
   world: World,
-  order: ConsulOrder,
+  { folder, node }: ConsulOrder,
   invitation: Invitation,
-): Promise<string> {
-  const { folder, node } = order;
+): Promise<ConsulServer> {
   const datacenter = invitation.name;
   await world.disk.makeDirectory(folder);
   const making = { random: world.random, nowMs: world.clock.now() };
   const authority = createAuthority(datacenter, making);
   const claim = { Node: node, CSR: proofOf(authority.keyPem), Authority: authority.certPem };
-  const grant = await redeem(world, invitation, claim);
-  for (const [name, text] of Object.entries(
-    filesOf({ datacenter, node, grant, authority }, making),
-  )) {
-    await world.disk.writeFileAtomic(`${folder}/${name}`, Buffer.from(text));
+  return { datacenter, node, authority, making, grant: await redeem(world, invitation, claim) };
+}
+
+export async function writeFiles(
+  disk: Disk,
+  folder: string,
+  files: Readonly<Record<string, string>>,
+): Promise<void> {
+  for (const [name, text] of Object.entries(files)) {
+    await disk.writeFileAtomic(`${folder}/${name}`, Buffer.from(text));
   }
+}
+
+/** Resolves with the steps for the operator. */
+export async function writeConsulFiles(
+  disk: Disk,
+  folder: string,
+  server: ConsulServer,
+): Promise<string> {
+  const { datacenter, node } = server;
+  await writeFiles(disk, folder, filesOf(server));
   return `Wrote the files of ${datacenter} into ${folder}. They contain keys and tokens. Move the folder to ${node}, and run there:
 
   consul agent -config-file=consul.json -data-dir=data -bind=IP -bootstrap-expect=1
@@ -72,22 +88,32 @@ The certificate is valid for a year. ${inSentence(mobius('tls cert renew', {}, `
 `;
 }
 
-interface ConsulServer {
+export interface ConsulServer {
+  readonly making: Making;
   readonly datacenter: string;
   readonly node: string;
   readonly grant: Grant;
   readonly authority: Issued;
 }
 
-function filesOf(
-  { datacenter, node, grant, authority }: ConsulServer,
-  making: Making,
-): Record<string, string> {
+export function serverCertificate(server: ConsulServer, node: string) {
+  const { datacenter, grant, authority, making } = server;
   const key = createKey(making.random);
-  const subject = { role: 'server', datacenter, node } as const;
-  const certPem = signAgent({ ...subject, spki: key.spki }, CERTIFICATE_LIFE_MS, authority, making);
+  const subject = { role: 'server', datacenter, node, spki: key.spki } as const;
+  return {
+    certPem: signAgent(subject, CERTIFICATE_LIFE_MS, authority, making) + grant.Endorsement,
+    keyPem: key.pem,
+    trustedPem: [...grant.Authorities, grant.Endorser].join(''),
+  };
+}
+
+function filesOf(server: ConsulServer): Record<string, string> {
+  const { datacenter, node, grant, authority } = server;
+  const { certPem, keyPem, trustedPem } = serverCertificate(server, node);
   const member = {
-    ...subject,
+    role: 'server' as const,
+    datacenter,
+    node,
     primary: grant.Primary,
     primaryGateways: grant.PrimaryGateways,
     gossipKey: grant.GossipKey,
@@ -98,9 +124,9 @@ function filesOf(
   const settings = memberSettings(member, files);
   return {
     'consul.json': `${JSON.stringify(settings, null, 2)}\n`,
-    [TRUSTED_FILE]: [...grant.Authorities, grant.Endorser].join(''),
-    [files.cert_file]: certPem + grant.Endorsement,
-    [files.key_file]: key.pem,
+    [TRUSTED_FILE]: trustedPem,
+    [files.cert_file]: certPem,
+    [files.key_file]: keyPem,
     // The names that `tls cert create` and `tls cert renew` look for.
     'consul-agent-ca.pem': authority.certPem,
     'consul-agent-ca-key.pem': authority.keyPem,

@@ -5,7 +5,12 @@ import { advice, type Remedy, receivedRemedy } from '../../base/shell/remedy.ts'
 import type { ServerName, ServerProfile, Survey } from '../../model/federation-explain.ts';
 import type { Fault } from './fault.types.ts';
 import { type Finding, failed, note, ok, skipped } from './findings.ts';
-import { startGatewayRemedy, troubleFault } from './path-faults.ts';
+import {
+  gatewayPodRemedy,
+  isKubernetesNode,
+  startGatewayRemedy,
+  troubleFault,
+} from './path-faults.ts';
 import { isAnswered } from './path-findings.ts';
 import { REPLICATION_RULES } from './token-probe.ts';
 
@@ -60,7 +65,9 @@ export function ownGatewayFindings(self: ServerProfile): readonly Finding[] {
   return fault(
     'gateway.critical',
     `Every gateway of ${datacenter} has a critical check, so its servers use none.`,
-    advice`Read the checks at /v1/health/state/critical in ${datacenter}, and end a maintenance with ${runAt({ datacenter }, mobius('maint', { disable: true }))} on that node; add -service=ID for that of a service.`,
+    exposing.every(({ Node }) => isKubernetesNode(Node))
+      ? gatewayPodRemedy(datacenter)
+      : advice`Read the checks at /v1/health/state/critical in ${datacenter}, and end a maintenance with ${runAt({ datacenter }, mobius('maint', { disable: true }))} on that node; add -service=ID for that of a service.`,
   );
 }
 

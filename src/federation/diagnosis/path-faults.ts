@@ -36,6 +36,17 @@ export function startGatewayRemedy(datacenter: string): Remedy {
   return advice`Start a gateway in ${datacenter}: ${runAt({ datacenter }, start)}.`;
 }
 
+/** The controller of Consul's Helm chart registers pods on such nodes, which have no agent. */
+export function isKubernetesNode(node: string): boolean {
+  return node.endsWith('-virtual');
+}
+
+export function gatewayPodRemedy(datacenter: string): Remedy {
+  const selected = ['--all-namespaces', '--selector=component=mesh-gateway'];
+  const pods = programCommand('kubectl', 'describe', 'pods', ...selected);
+  return advice`In the cluster of ${datacenter}, ${pods} says why its pod is not ready. The controller deregisters a pod that is gone.`;
+}
+
 export function setAddressCommand({ from, to }: Pick<Dialed, 'from' | 'to'>): ShellCommand {
   return runAt({ datacenter: from }, mobius('federation set-address', {}, to, blank('HOST:PORT')));
 }

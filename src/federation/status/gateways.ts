@@ -9,6 +9,7 @@ import type { CheckServiceNode } from '../../model/catalog.ts';
 import type { GatewayStatus } from '../../model/federation-status.ts';
 import { HEALTH_CRITICAL } from '../../model/health-check.ts';
 import type { World } from '../../world/world.ts';
+import { gatewayPodRemedy, isKubernetesNode } from '../diagnosis/path-faults.ts';
 import { lanAddress, wanAddress } from '../gateway-addresses.ts';
 import { finding, PASSING } from './findings.ts';
 
@@ -71,6 +72,7 @@ export function gatewayRemedy(
   datacenter: string,
   { ID, Node }: Pick<GatewayStatus, 'ID' | 'Node'>,
 ): Remedy {
+  if (isKubernetesNode(Node)) return gatewayPodRemedy(datacenter);
   const deregister = runAt({ datacenter, node: Node }, mobius('services deregister', { id: ID }));
   return advice`Start it again. If it is gone for good, run ${deregister} on ${Node}.`;
 }

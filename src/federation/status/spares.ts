@@ -3,7 +3,7 @@
 import { blank, mobius, runAt } from '../../base/shell/command.ts';
 import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import type { AutopilotState } from '../../model/operator.ts';
-import { startGatewayRemedy } from '../diagnosis/path-faults.ts';
+import { isKubernetesNode, startGatewayRemedy } from '../diagnosis/path-faults.ts';
 import { addGateway, type Setup } from '../diagnosis/start-remedies.ts';
 import type { Warning } from './warnings.ts';
 
@@ -65,6 +65,9 @@ function gatewayWarning({ setup, isFederated, autopilot, alive }: Spares): reado
   }
   if (autopilot === null || free.length > 0) return [];
   const down = hosts(exposing).filter((node) => node !== only);
+  if (isKubernetesNode(only) && down.length === 0) {
+    return [{ kind, cause, remedy: advice`Raise meshGateway.replicas of the Helm chart.` }];
+  }
   const remedy =
     down.length > 0
       ? advice`Bring back the gateway on ${down.join(' or ')}.`

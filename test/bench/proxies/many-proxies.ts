@@ -6,6 +6,7 @@
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { typeOf } from '../../../src/mesh/xds/codec.ts';
 import { CLUSTER_TYPE, ENDPOINT_TYPE, LISTENER_TYPE } from '../../../src/mesh/xds/envoy.ts';
+import { POD_NODE } from '../../support/dataplane-calls.ts';
 
 const METHOD = '/envoy.service.discovery.v3.AggregatedDiscoveryService/DeltaAggregatedResources';
 const REQUEST = typeOf('envoy.service.discovery.v3.DeltaDiscoveryRequest');
@@ -38,15 +39,20 @@ export class ManyProxies {
   #complete: (() => void) | undefined;
   readonly #failures = new Set<string>();
 
-  /** Resolves when all have endpoints. */
-  async connect(at: string, ids: readonly string[], limitMs: number): Promise<void> {
+  /** Resolves when all have endpoints. Proxies with a token are pods, which have no agent. */
+  async connect(
+    at: string,
+    ids: readonly string[],
+    limitMs: number,
+    tokens: ReadonlyMap<string, string> = new Map(),
+  ): Promise<void> {
     const all = this.next(ids.length, limitMs);
     for (const id of ids) {
       const client = connect(`http://${at}`).on('error', (error) =>
         this.#failures.add(error.message),
       );
       this.#clients.push(client);
-      this.#follow(id, client);
+      this.#follow(id, client, tokens.get(id));
     }
     await all;
   }
@@ -73,8 +79,8 @@ export class ManyProxies {
     for (const client of this.#clients) client.destroy();
   }
 
-  #follow(id: string, client: ClientHttp2Session): void {
-    const stream = client.request(HEADERS);
+  #follow(id: string, client: ClientHttp2Session, token: string | undefined): void {
+    const stream = client.request({ ...HEADERS, ...(token && { 'x-consul-token': token }) });
     const send = (request: object): void => {
       const message = REQUEST.encode(REQUEST.fromObject(request)).finish();
       const framed = Buffer.concat([Buffer.alloc(HEAD_BYTES), message]);
@@ -108,7 +114,8 @@ export class ManyProxies {
     };
     stream.on('response', noteStatus).on('trailers', noteStatus);
     stream.on('error', (error) => this.#failures.add(error.message));
-    send({ node: { id, cluster: 'web', ...ENVOY }, typeUrl: CLUSTER_TYPE });
+    const metadata = token ? { fields: { node_name: { stringValue: POD_NODE } } } : null;
+    send({ node: { id, cluster: 'web', metadata, ...ENVOY }, typeUrl: CLUSTER_TYPE });
   }
 
   #heard(id: string): void {
