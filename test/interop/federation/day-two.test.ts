@@ -66,18 +66,21 @@ federation('three servers with one gateway', (lab) => {
     await Promise.all([lab.add('east-2', 'server'), lab.add('east-3', 'server')]);
     const warning = await lab.shown('west-1', 'spare.gateway', /^east is cut off if east-1 fails/);
     expect(warning.Remedy).toMatch(
-      /"mobius start -data-dir=\S+east-2\S+ .*-wan-address=HOST:PORT"/,
+      /"mobius start -data-dir=\S+east-[23]\S+ .*-wan-address=HOST:PORT"/,
     );
+    await lab.eventually(async () => {
+      const health = await lab.ask('east-2', '/v1/operator/autopilot/health');
+      expect(health).toMatchObject({ FailureTolerance: 1 });
+    });
     await lab.gone('east-2', 'spare.server', /^east/);
     await lab.kill('east-1');
     const fault = await lab.shown('east-2', 'gateway.down', /^The only gateway of east/);
     await lab.shown('east-2', 'spare.server', /^east has a failure tolerance of 0: .* of east-1\./);
+    const lost = await lab.shown('east-2', 'server.lost', /has failed/);
+    expect(lost.Remedy).toContain('"mobius federation expel east-1"');
     const host = /Stop (east-\d),/.exec(fault.Remedy)?.[1] ?? '';
     await lab.follow(fault, { 'HOST:PORT': lab.wanAddress(host) });
     await lab.healed(host);
-    expect((await lab.shown(host, 'server.lost')).Remedy).toContain(
-      '"mobius federation expel east-1"',
-    );
   });
 });
 
