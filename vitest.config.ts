@@ -24,6 +24,8 @@ const LONG = FILES.filter(
       'test/federation/moves.test.ts',
       'test/federation/primary.test.ts',
       'test/machines/gossip/pools.test.ts',
+      'test/mesh/dataplane/balance.test.ts',
+      'test/mesh/dataplane/served.test.ts',
       'test/security/kept-texts.test.ts',
       'test/server/port/hostile-streams.test.ts',
       'test/world/folder-lock.test.ts',

@@ -40,7 +40,7 @@ export function openCall(client: Http2Client, method: string, request: Message, 
       headers: (headers) => {
         early = statusOf(headers);
       },
-      data: (chunk) => replies.push(...[...reader.feed(chunk)].map(decodeMessage)),
+      data: (chunk) => replies.push(...[...reader.feed(chunk)].map((one) => decodeMessage(one))),
       ended: (trailers) => resolve(early ?? statusOf(trailers)),
     });
   });
