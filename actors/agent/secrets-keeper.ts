@@ -153,13 +153,15 @@ class SecretsKeeper {
     await this.#node.keepSecrets({ ring: { version: gossip.version, keys: gossip.keys } });
   }
 
-  /** Whether `keyring` may have changed the ring since the fact was made. */
+  /** Whether the ring may be newer than the fact, as after a change by `keyring`. */
   #mayBeAhead(difference: string): boolean {
     const { facts, ring } = this.#node.secrets;
     const isOfRotation =
       facts.gossip?.seenBy === undefined && ring?.version !== facts.gossip?.version;
     const isUntouched = ring?.keys.join() === ownRing(this.#base).join();
-    if (isOfRotation || isUntouched) return false;
+    // After a restore on a new host, the fact may be that of the backup.
+    const isStranger = ring === undefined && !facts.gossip?.keys.includes(ownRing(this.#base)[0] ?? '');
+    if ((isOfRotation && !isStranger) || isUntouched) return false;
     const nowMs = this.#base.world.clock.monotonic();
     if (this.#ownRing?.difference !== difference) this.#ownRing = { difference, sinceMs: nowMs };
     return nowMs - this.#ownRing.sinceMs < OWN_RING_MS;
