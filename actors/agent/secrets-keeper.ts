@@ -160,7 +160,8 @@ class SecretsKeeper {
       facts.gossip?.seenBy === undefined && ring?.version !== facts.gossip?.version;
     const isUntouched = ring?.keys.join() === ownRing(this.#base).join();
     // After a restore on a new host, the fact may be that of the backup.
-    const isStranger = ring === undefined && !facts.gossip?.keys.includes(ownRing(this.#base)[0] ?? '');
+    const isStranger =
+      ring === undefined && !facts.gossip?.keys.includes(ownRing(this.#base)[0] ?? '');
     if ((isOfRotation && !isStranger) || isUntouched) return false;
     const nowMs = this.#base.world.clock.monotonic();
     if (this.#ownRing?.difference !== difference) this.#ownRing = { difference, sinceMs: nowMs };

@@ -77,6 +77,8 @@ export const Readiness = struct({
   Absent: list(str),
   /** Running nodes that take no part in rotations: of Consul, of earlier releases, set up by hand. */
   Others: list(str),
+  /** Whether some of these only wait to be recorded as members, as in their first seconds. */
+  Enrolling: bool,
   /** Nodes that do not run and have no key on record. */
   Unknown: list(str),
   /** Descriptions of some of the tokens that `start` does not manage; local ones in a secondary. */

@@ -11,7 +11,7 @@ import { answerExchange } from '../secrets/exchange.ts';
 import { type SecretsDeps, writesGlobally } from '../secrets/keeping.ts';
 import { propose } from '../secrets/rotation-plan.ts';
 import { beginRotation } from '../secrets/rotation-steps.ts';
-import { survey } from '../secrets/survey.ts';
+import { settledSurvey } from '../secrets/survey.ts';
 import { createDueTokens } from '../secrets/token-upkeep.ts';
 
 const BY_HAND =
@@ -56,7 +56,7 @@ async function rotate(
   await deps.barrier();
   const facts = () => factsIn(deps.store.view());
   // A primary that was away learns here of the rotations that it has missed.
-  const standings = await survey(deps, signal);
+  const standings = await settledSurvey(deps, signal);
   if (!writesGlobally(deps)) throw new RpcError('the primary has just moved: try again');
   const { parts, datacenters, replacesManagement, ...plan } = propose(deps, request, standings);
   const running = runningRotation(facts());

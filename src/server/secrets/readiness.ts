@@ -18,7 +18,7 @@ import { publishedTokens, replicatedSuccessor } from './delivering.ts';
 import { aliveIn, type SecretsDeps, takesPart } from './keeping.ts';
 import { distrustedRoots, signsUnderReplacedRoot } from './mesh-roots.ts';
 import { dueTokens } from './token-upkeep.ts';
-import { openOrder, pendingNodes, untrustedAuthority } from './upkeep.ts';
+import { openOrder, otherNodes, pendingNodes, untrustedAuthority } from './upkeep.ts';
 
 /** Names in each list of a report. */
 const LISTED_MAX = 20;
@@ -27,6 +27,7 @@ export function readinessOf(deps: SecretsDeps): Readiness {
   const view = deps.store.view();
   const alive = aliveIn(deps.views.lan);
   const running = new Set(alive.map(({ name }) => name));
+  const others = otherNodes(deps);
   const tokens = allTokens(view);
   const agent = tokenDescription(deps.datacenter, 'agent ');
   const holders = tokens
@@ -36,9 +37,8 @@ export function readinessOf(deps: SecretsDeps): Readiness {
     Waiting: outstanding(deps) ?? '',
     Pending: listed(pendingNodes(deps)),
     Absent: listed(membersIn(view).flatMap(({ name }) => (running.has(name) ? [] : name))),
-    Others: listed(
-      alive.flatMap((one) => (takesPart(one) && memberIn(view, one.name) ? [] : one.name)),
-    ),
+    Others: listed(others.map(({ name }) => name)),
+    Enrolling: others.some(takesPart),
     Unknown: listed(holders.filter((name) => !running.has(name) && !memberIn(view, name))),
     OwnTokens: listed(
       tokens

@@ -168,7 +168,9 @@ function warningsOf({ parts, datacenters }: Scope, standings: readonly Standing[
       ? ['Programs that you have started with a copy of a managed token need the new one.']
       : []),
     ...(parts.includes('gossip-key') && standings.some(({ kind }) => kind === 'other')
-      ? ['Some nodes get the gossip key by gossip, which a host with the old key can read if it reaches them.']
+      ? [
+          'Some nodes get the gossip key by gossip, which a host with the old key can read if it reaches them.',
+        ]
       : []),
     ...(endsInvitations
       ? ['Open invitations end with the certificate authority or the token that has made them.']

@@ -1,13 +1,18 @@
 /** The primary asks all datacenters how far they are, and gives them its facts in doing so. */
 
 import { textOf } from '../../base/errors/text.ts';
+import { SECOND_MS } from '../../base/time.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { trustedAuthorities } from '../../federation/joining/access.ts';
 import { factsDigest, factsIn, factsOf } from '../../federation/secrets/facts.ts';
 import type { Readiness } from '../../model/rotation.ts';
+import { pause } from '../../world/pause.ts';
 import { exchangeWith, serversOf } from './exchange.ts';
 import { aliveIn, type SecretsDeps, takesPart } from './keeping.ts';
 import { readinessOf } from './readiness.ts';
+
+/** Twice the longest pause of a node between two tries. */
+const ENROLMENT_MS = 10 * SECOND_MS;
 
 export type Standing = { readonly name: string } & (
   | { readonly kind: 'answers'; readonly readiness: Readiness }
@@ -37,6 +42,20 @@ export async function survey(deps: SecretsDeps, signal: AbortSignal): Promise<re
   });
   const own: Standing = { name: datacenter, kind: 'answers', readiness: readinessOf(deps) };
   return [own, ...standings].sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** The same, but it gives nodes that have just started the time to be recorded. */
+export async function settledSurvey(
+  deps: SecretsDeps,
+  signal: AbortSignal,
+): Promise<readonly Standing[]> {
+  const untilMs = deps.clock.monotonic() + ENROLMENT_MS;
+  for (;;) {
+    const standings = await survey(deps, signal);
+    const waits = standings.some((one) => one.kind === 'answers' && one.readiness.Enrolling);
+    if (!waits || deps.clock.monotonic() >= untilMs) return standings;
+    await pause(deps.clock, SECOND_MS / 2);
+  }
 }
 
 async function ask(

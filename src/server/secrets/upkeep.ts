@@ -15,6 +15,7 @@ import {
   succeeds,
   successorOf,
 } from '../../federation/secrets/succession.ts';
+import type { Member } from '../../model/member.ts';
 import { policyByName } from '../../state/store/read/acl.ts';
 import { pause } from '../../world/pause.ts';
 import { writePolicy } from '../joining/access-writes.ts';
@@ -64,6 +65,11 @@ export function pendingNodes(deps: SecretsDeps): readonly string[] {
     .map(({ name }) => name);
 }
 
+/** The running nodes that cannot fetch secrets, or not yet. */
+export function otherNodes({ store, views }: SecretsDeps): readonly Member[] {
+  return aliveIn(views.lan).filter((one) => !takesPart(one) || !memberIn(store.view(), one.name));
+}
+
 /** The ID of the rotation that waits for a new authority of this datacenter. */
 export function openOrder({ store, datacenter }: SecretsDeps): string | undefined {
   const order = factsOf(factsIn(store.view()), datacenter)?.order;
@@ -82,7 +88,8 @@ async function keepAuthority(deps: SecretsDeps): Promise<void> {
     await storeAuthority(raftApply, 'agent-ca', kept);
   }
   const rotation = openOrder(deps);
-  if (rotation === undefined) return;
+  // A node is recorded only with a certificate from the present authority.
+  if (rotation === undefined || otherNodes(deps).length > 0) return;
   await inMembersTurn(store, () => {
     const made = successorOf(stored(), { datacenter, rotation }, { random, nowMs: clock.now() });
     return storeAuthority(raftApply, 'agent-ca', made);

@@ -38,6 +38,12 @@ export class Scene {
     const scene = new Scene(seed);
     for (const name of names) await scene.add(name);
     await scene.untilWhole();
+    // A host that is off before it is on record, or its datacenter known, is not one that catches up.
+    await scene.eventually(async () => {
+      const first = scene.hosts[0] as InvitedHost;
+      const plan = await scene.json<RotationPlan>(first, 'PUT', `${PATH}/rotate?plan`);
+      expect(plan.Warnings.join()).not.toMatch(/away|by gossip/);
+    });
     return scene;
   }
 
