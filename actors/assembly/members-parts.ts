@@ -1,18 +1,19 @@
 /** The methods and duties that keep the membership record. */
 
-import { followStore } from '../federation/store-watch.ts';
-import { expulsionsIn } from '../../src/federation/members/records.ts';
-import { guardedAll } from '../../src/server/endpoints/index.ts';
-import type { StoreSource } from '../../src/state/store/store.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { charterIn } from '../../src/federation/charter/charter.ts';
+import { exposures, exposureWarning } from '../../src/federation/members/exposure.ts';
 import { invitedDatacenters } from '../../src/federation/members/holders.ts';
+import { expulsionsIn } from '../../src/federation/members/records.ts';
 import { foreignDatacenters } from '../../src/federation/replication/announcement.ts';
 import { serverOfMember } from '../../src/model/consul-tags.ts';
 import { STATUS_PING } from '../../src/rpc/methods/status.ts';
 import type { Needs, WriteDeps } from '../../src/server/endpoints/deps.ts';
+import { guardedAll } from '../../src/server/endpoints/index.ts';
 import { membershipEndpoints, verdictEndpoint } from '../../src/server/endpoints/membership.ts';
 import type { MembersDeps } from '../../src/server/members/deps.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
+import { followStore } from '../federation/store-watch.ts';
 import { expulsionDuty } from '../leader/expulsion.ts';
 import { memberUpkeepDuty } from '../leader/member-upkeep.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
@@ -58,6 +59,8 @@ export function membersParts(
   };
   const expulsion = expulsionDuty(deps, base.own('expulsionWaitsFor'));
   const kept = () => managed?.record.expulsions ?? [];
+  const exposed = () => exposures(store.view(), datacenter, views.lanKeys).map(exposureWarning);
+  base.warnings.derive('expulsions', exposed, 'leader');
   const methods = membershipEndpoints(deps, endpoints, () => views.expulsionWaitsFor);
   for (const method of guardedAll(endpoints, methods)) server.registry.add(method);
   server.insecureRegistry.add(verdictEndpoint(deps));

@@ -1,9 +1,10 @@
 /** Keeps expelled nodes out of the TLS connections between agents, whoever has dialed. */
 
 import { X509Certificate } from 'node:crypto';
+import { textOf } from '../../src/base/errors/text.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
-import { certificateRefusal } from '../../src/federation/members/check.ts';
+import { type CheckFacts, certificateRefusal } from '../../src/federation/members/check.ts';
 import {
   expulsionsIn,
   memberWithKey,
@@ -31,12 +32,17 @@ export function peerCheck(
     const expulsions = mergedExpulsions(managed?.record.expulsions ?? [], stored);
     if (peer?.der === undefined || expulsions.length === 0) return undefined;
     const roots = view && signsForAgents ? caRoots(view).result : [];
-    return certificateRefusal(new X509Certificate(peer.der), {
+    const facts: CheckFacts = {
       expulsions,
       trusted: tls.configuredCaPem(),
       ofMesh: roots.flatMap((root) => [root.RootCert, ...(root.IntermediateCerts ?? [])]),
       isClient: (spki) => view !== undefined && memberWithKey(view, spki)?.role === 'client',
-    });
+    };
+    try {
+      return certificateRefusal(new X509Certificate(peer.der), facts);
+    } catch (error) {
+      return `the certificate cannot be checked: ${textOf(error)}`;
+    }
   };
 }
 

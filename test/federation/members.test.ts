@@ -5,6 +5,7 @@ import { SECOND_MS } from '../../src/base/time.ts';
 import { restorePlanText } from '../../src/cli/restore-plan-text.ts';
 import { ManagedNode } from '../../src/federation/joining/node-folder.ts';
 import type { ChangeProgress } from '../../src/model/federation-change.ts';
+import type { RotationPlan } from '../../src/model/rotation.ts';
 import type { InvitedHost } from '../support/invited-hosts.ts';
 import { FEDERATION, MemberScene } from '../support/member-scene.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../support/repeatable.ts';
@@ -128,6 +129,47 @@ describe('federation expel', () => {
 });
 
 describe('snapshot restore', () => {
+  test(
+    'revives nothing that an expelled server knew and a rotation has replaced',
+    LONG,
+    async () => {
+      const scene = new MemberScene(7);
+      const east = await scene.found('east-1', 'east');
+      const second = await scene.add(east, 'server', 'east-2');
+      const west = await scene.add(east, 'datacenter', 'west-1');
+      await scene.untilRecorded(east, ['east-1', 'east-2']);
+      await scene.untilRecorded(west, ['west-1']);
+      await west.until(scene.token, '/v1/federation/status', (text) => JSON.parse(text).Healthy);
+      const snapshot = await scene.save(east);
+      const tokens = await scene.json<{ SecretID: string }[]>(east, 'GET', '/v1/acl/tokens');
+      const known = tokens.map(({ SecretID }) => SecretID).filter((one) => one !== 'anonymous');
+      await scene.expel(east, 'east-2');
+      const isWarned = (text: string) => text.includes('"expelled.secrets"');
+      await east.until(scene.token, '/v1/federation/status', isWarned);
+
+      const path = `${FEDERATION}/rotate?parts=gossip-key,tokens,agent-ca`;
+      const { ManagementToken } = await scene.json<RotationPlan>(east, 'PUT', path);
+      scene.token = ManagementToken;
+      await east.until(
+        scene.token,
+        `${FEDERATION}/rotation`,
+        (text) => JSON.parse(text).Phase === 'done',
+      );
+      await scene.restore(east, snapshot);
+      for (const token of known) expect(await statusWith(token, east)).toBe(403);
+      await east.until(
+        scene.token,
+        '/v1/federation/status',
+        (text) => JSON.parse(text).Healthy && !isWarned(text),
+      );
+      for (const token of known) expect(await statusWith(token, west)).toBe(403);
+      for (const identity of [await scene.identity(second), await scene.forged(second)]) {
+        expect(await scene.accepting(identity, [east, west])).toEqual([]);
+      }
+      expect(await scene.accepting(await scene.identity(east), [west])).toEqual(['west-1']);
+    },
+  );
+
   test('keeps later members, and revives no expelled node', LONG, async () => {
     const scene = new MemberScene(4);
     const east = await scene.found('east-1', 'east');

@@ -43,12 +43,14 @@ Prints its plan and asks. The node leaves raft, gossip and the catalog, and
 loses its tokens. All datacenters refuse it from then on, under any name. This
 cannot be undone, but an empty directory can be invited under the same name.
 
-The plan says which secrets the host still knows.`,
-      examples: ['-plan east-2', 'east-2', '-datacenter=west app-1'],
+The plan says which secrets the host still knows, and the command offers to
+replace them, as "mobius federation rotate" does.`,
+      examples: ['-plan east-2', 'east-2', '-yes -rotate -datacenter=west app-1'],
       parameters: 'NODE',
       flags: [
         { name: 'plan', kind: 'bool', help: 'Only print what would change.' },
         { name: 'yes', kind: 'bool', help: 'Do not ask.' },
+        { name: 'rotate', kind: 'bool', help: 'Then replace the secrets that its host knows.' },
         { name: 'force', kind: 'bool', help: 'Also if unrecorded nodes are shut out with it.' },
         ...COMMON_FLAGS,
       ],
@@ -56,7 +58,7 @@ The plan says which secrets the host still knows.`,
         const [name, ...more] = flags.rest.map((word) => word.toLowerCase());
         if (!name || more.length > 0) throw new UsageError('Name one node.');
         return withAgentApi(world.disk, async (api) => {
-          const session = { api, clock: world.clock, flags, terminal, name };
+          const session = { api, clock: world.clock, disk: world.disk, flags, terminal, name };
           await expel({ ...session, verb: 'expel' });
           return 0;
         })(flags, terminal);

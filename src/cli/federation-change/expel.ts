@@ -1,13 +1,34 @@
 /** What `federation expel` asks, does and prints. */
 
+import { commandLine } from '../../base/shell/command.ts';
+import { rotationAfter } from '../../federation/members/exposure.ts';
 import type { ExpelPlan } from '../../model/membership.ts';
 import type { Query } from '../agent-api.ts';
 import { CommandError } from '../command.ts';
 import { section } from './plan-text.ts';
-import { askFor, confirm, follow, type Session, unlessRefused } from './session.ts';
+import { type RotateSession, rotate } from './rotate.ts';
+import { agrees, askFor, confirm, follow, type Session, unlessRefused } from './session.ts';
 import { underWay } from './verbs.ts';
 
-export async function expel(session: Session): Promise<ExpelPlan> {
+export async function expel(session: Session & RotateSession): Promise<void> {
+  const { flags, terminal } = session;
+  const { Role, Secrets, Steps, Progress } = await takeOut(session);
+  const isExposed = Secrets.length + Steps.length > 0 || Progress !== null;
+  if (flags.bool('plan') || !isExposed) return;
+  const what = Role === 'server' ? 'the keys and tokens that it knows' : 'the gossip key';
+  if (
+    flags.bool('rotate') ||
+    (!flags.bool('yes') && (await agrees(terminal, `Replace ${what} now?`)))
+  ) {
+    terminal.out('\n');
+    const parts = Role === 'server' ? [] : (['gossip-key'] as const);
+    const agreed = { ...session, flags: { bool: (name: string) => name === 'yes' } };
+    return rotate(agreed, { parts, datacenters: [] });
+  }
+  terminal.out(`To replace ${what}: ${commandLine(rotationAfter(Role))}\n`);
+}
+
+async function takeOut(session: Session): Promise<ExpelPlan> {
   const { flags, terminal, name } = session;
   const query = { force: flags.bool('force') };
   const request = (asked: Query) => askFor<ExpelPlan>(session, asked).then(unlessRefused);

@@ -1,9 +1,12 @@
 /** The secrets that expelled nodes know, and that are still in use. */
 
 import { X509Certificate } from 'node:crypto';
+import { mobius, runAt, type ShellCommand } from '../../base/shell/command.ts';
+import { advice } from '../../base/shell/remedy.ts';
 import type { Expulsion } from '../../model/membership.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { recordIn } from '../replication/identity.ts';
+import type { Warning } from '../status/warnings.ts';
 import { spkiIn } from './check.ts';
 import { digestOf, expulsionsIn, recordsIn } from './records.ts';
 
@@ -39,4 +42,19 @@ export function exposures(
       knowsGossipKey(one, gossipKeys) ||
       (one.Role === 'server' && one.Seal?.Authorities.includes(authority)),
   );
+}
+
+/** The command that ends what a node of that role knows. */
+export function rotationAfter(role: string): ShellCommand {
+  return mobius('federation rotate', { 'gossip-key': role !== 'server' });
+}
+
+export function exposureWarning({ Node, Datacenter, Role, AtMs }: Expulsion): Warning {
+  const command = runAt({ datacenter: Datacenter }, rotationAfter(Role));
+  return {
+    kind: 'expelled.secrets',
+    cause: `${Node} was expelled from ${Datacenter}, and its host knows secrets that are still in use.`,
+    remedy: advice`Run ${command}.`,
+    sinceMs: AtMs,
+  };
 }

@@ -116,7 +116,7 @@ test.skipIf(!earlier)('three datacenters of an earlier mobius', async () => {
     expect(await answer.text(), path).toBe('1');
   }
   // A call that is under way in a server when that stops ends with an error.
-  expect(failures.length).toBeLessThanOrEqual(3);
+  expect.soft(failures.length).toBeLessThanOrEqual(3);
 
   await untilPrints('federation members', /^Node.*(\n\S+ +\S+ +member .*){4}\n$/);
   for (const name of ['west', 'north']) {
