@@ -56,12 +56,13 @@ export function usableHops({
 
 /** The datacenter whose mesh gateways lead to the target; `undefined` for a direct connection. */
 export function gatewayDatacenter(
-  { Datacenter, MeshGateway }: DiscoveryTarget,
+  { Datacenter, MeshGateway, Peer }: DiscoveryTarget,
   own: string,
 ): string | undefined {
   if (Datacenter === own) return undefined;
   if (MeshGateway.Mode === 'local') return own;
-  return MeshGateway.Mode === 'remote' ? Datacenter : undefined;
+  // The instances of a peer's service are its gateways.
+  return MeshGateway.Mode === 'remote' && Peer === '' ? Datacenter : undefined;
 }
 
 function pathTo(target: DiscoveryTarget, known: Known, own: string): FailoverPath | undefined {

@@ -32,13 +32,16 @@ export interface CertificateDeps {
   readonly token?: string;
 }
 
+/** In place of a service: the identity that all mesh gateways have. */
+export const MESH_GATEWAYS = null;
+
 /**
  * Creates a key and requests its certificate, which is also valid for the DNS names in `hosts`.
  * Rejects if the datacenter has no authority yet.
  */
 export async function signService(
   deps: CertificateDeps,
-  service: string,
+  service: string | typeof MESH_GATEWAYS,
   signal: AbortSignal,
   hosts: readonly string[] = [],
 ): Promise<IssuedCert> {
@@ -47,7 +50,12 @@ export async function signService(
     reads.latest(CONNECT_CA_ROOTS, followedRead(datacenter))?.TrustDomain ||
     (await rpc.call(CONNECT_CA_ROOTS, DCSpecificRequest.of({ Datacenter: datacenter }), signal))
       .TrustDomain;
-  const identity: MeshIdentity = { kind: 'service', host, datacenter, name: service };
+  const identity: MeshIdentity = {
+    kind: service === MESH_GATEWAYS ? 'gateway' : 'service',
+    host,
+    datacenter,
+    name: service ?? '',
+  };
   const key = createKey(random);
   const subject = sequence(attribute(OID.commonName, commonName(identity)));
   const names = extension(

@@ -116,7 +116,7 @@ export function keptEntry(row: ConfigEntryRow): ConfigEntryRow | string {
 }
 
 /**
- * Non-empty settings of a later version, by their paths: `Redirect.Peer`. They change the meaning
+ * Non-empty settings of a later version, by their paths: `Redirect.Partition`. They change the meaning
  * of an entry, so it must not be used as if they were not set.
  */
 export function laterSettings({ Kind, body }: ConfigEntryRow): readonly string[] {

@@ -4,7 +4,6 @@ import type { MsgpackAny } from '../wire/msgpack/reader.ts';
 import { saysNothing } from './later-fields.ts';
 
 const THROUGH_CONSUL = 'for proxies of Consul, write the entry through an agent of Consul';
-const NO_PEERING = 'mobius has no cluster peering';
 
 /** The rest of the sentence `invalid config entry kind: KIND`. */
 export function whyNoKind(kind: string): string {
@@ -21,7 +20,7 @@ const REASONS: ReadonlyMap<string, string> = new Map([
   ['samenessgroup', 'sameness groups are a consul enterprise feature'],
   ['ratelimits', 'rate limits of services are a consul enterprise feature'],
   ['regions', 'failover by region is a consul enterprise feature'],
-  ['peer', NO_PEERING],
+  ['peer', "set it in the upstream of the proxy's registration"],
   ['jwt', `the proxies of mobius check no JWTs: ${THROUGH_CONSUL}`],
 ]);
 

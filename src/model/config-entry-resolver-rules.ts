@@ -63,7 +63,10 @@ function redirectViolation(entry: ServiceResolverEntry): string | null {
   }
   const { Service, ServiceSubset, Namespace }: ResolverRedirect = entry.Redirect;
   if (Object.values(entry.Redirect).every((part) => part === '')) return 'Redirect is empty';
+  const beside = besidePeer(entry.Redirect);
+  if (beside !== undefined) return `Redirect.Peer cannot be set with Redirect.${beside}`;
   if (Service === '') {
+    if (entry.Redirect.Peer !== '') return 'Redirect.Peer defined without Redirect.Service';
     if (ServiceSubset !== '') return 'Redirect.ServiceSubset defined without Redirect.Service';
     return Namespace === '' ? null : 'Redirect.Namespace defined without Redirect.Service';
   }
@@ -108,11 +111,19 @@ function targetsViolation(entry: ServiceResolverEntry, failover: ResolverFailove
   const others = ['Datacenters', 'ServiceSubset', 'Service', 'Namespace'] as const;
   const other = others.find((name) => (failover[name]?.length ?? 0) > 0);
   if (other !== undefined) return `: Targets cannot be set with ${other}`;
-  for (const [at, { Service, ServiceSubset }] of (failover.Targets ?? []).entries()) {
+  for (const [at, target] of (failover.Targets ?? []).entries()) {
+    const { Service, ServiceSubset } = target;
+    const beside = besidePeer(target);
+    if (beside !== undefined) return `.Targets[${at}]: Peer cannot be set with ${beside}`;
     const own = Service === '' || Service === entry.Name;
     if (ServiceSubset === '' || !own || hasSubset(entry, ServiceSubset)) continue;
     const [subset, service] = [JSON.stringify(ServiceSubset), JSON.stringify(entry.Name)];
     return `.Targets[${at}]: ServiceSubset ${subset} is not a valid subset of ${service}`;
   }
   return null;
+}
+
+function besidePeer(place: Omit<ResolverRedirect, 'Namespace'>): string | undefined {
+  if (place.Peer === '') return undefined;
+  return (['ServiceSubset', 'Datacenter'] as const).find((name) => place[name] !== '');
 }

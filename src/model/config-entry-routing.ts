@@ -121,6 +121,7 @@ export const ResolverRedirect = record('ServiceResolverRedirect', {
   ServiceSubset: optional(str),
   Namespace: optional(str),
   Datacenter: optional(str),
+  Peer: field(str, { since: '1.14' }),
 });
 export type ResolverRedirect = TypeOf<typeof ResolverRedirect>;
 
@@ -128,6 +129,7 @@ const FailoverTarget = record('ServiceResolverFailoverTarget', {
   Service: optional(str),
   ServiceSubset: optional(str),
   Datacenter: optional(str),
+  Peer: field(str, { since: '1.14' }),
 });
 
 /** The free edition tries targets in their order, which is the mode `sequential`. */

@@ -88,6 +88,8 @@ export const DiscoveryTarget = record('DiscoveryTarget', {
   Namespace: str,
   Partition: field(str, { since: '1.11' }),
   Datacenter: str,
+  /** A target in a peer has no datacenter, and gets its names from the imports. */
+  Peer: field(str, { since: '1.14' }),
   MeshGateway: MeshGatewayConfig,
   Subset: ResolverSubset,
   TransparentProxy: MODE_FIELDS.TransparentProxy,

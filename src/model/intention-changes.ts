@@ -1,6 +1,6 @@
 /** Changes of single intentions. Each is a source in the config entry of its destination. */
 
-import { peerOf, ServiceIntentions, type SourceIntention } from './intention.ts';
+import { ServiceIntentions, type SourceIntention } from './intention.ts';
 import { normalizedSources, type SourceForm, sourcesViolation } from './intention-rules.ts';
 
 type Sources = readonly SourceIntention[];
@@ -46,7 +46,7 @@ export function removingName(name: string): SourceChange {
 
 /** A peer's service of the same name is another source. */
 function isLocal(source: SourceIntention, name: string): boolean {
-  return source.Name === name && peerOf(source) === '';
+  return source.Name === name && source.Peer === '';
 }
 
 /**

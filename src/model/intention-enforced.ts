@@ -10,9 +10,12 @@ import { laterPaths } from './later-fields.ts';
 
 const DENY_ALL: IntentionPermission = { Action: 'deny', HTTP: null };
 
-/** Those of a peer's services are left out: they do not mean the local service of that name. */
-export function enforcedIntentions(intentions: readonly Intention[]): readonly Intention[] {
-  return intentions.filter(({ SourcePeer }) => SourcePeer === '').map(enforced);
+/** Those whose sources are in `peer`, or in this mesh: the same name is another service in each. */
+export function enforcedIntentions(
+  intentions: readonly Intention[],
+  peer = '',
+): readonly Intention[] {
+  return intentions.filter(({ SourcePeer }) => SourcePeer.toLowerCase() === peer).map(enforced);
 }
 
 /** The unknown fields that make intentions deny: `web => api: Permissions[0].JWT`. */

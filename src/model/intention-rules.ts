@@ -2,12 +2,7 @@
 
 import { joinedErrors } from '../base/errors/joined.ts';
 import { headersViolation, methodsViolation } from './http-match-rules.ts';
-import {
-  type Intention,
-  type IntentionPermission,
-  peerOf,
-  type SourceIntention,
-} from './intention.ts';
+import type { Intention, IntentionPermission, SourceIntention } from './intention.ts';
 
 export const ANY_SERVICE = '*';
 const DESCRIPTION_BYTES_MAX = 512;
@@ -89,7 +84,7 @@ export function sourcesViolation(
   for (const [at, source] of sources.entries()) {
     const violation = sourceViolation(destination, source, form);
     if (violation !== null) return `Sources[${at}].${violation}`;
-    const key = `${peerOf(source)}/${source.Name}`;
+    const key = `${source.Peer}/${source.Name}`;
     if (names.has(key)) {
       return `Sources[${at}] defines ${JSON.stringify(source.Name)} more than once`;
     }
@@ -107,6 +102,7 @@ function sourceViolation(
   const rules = source.Permissions ?? [];
   if (Name === '') return 'Name is required';
   if (isPartial(Name)) return `Name: ${BAD_WILDCARD}`;
+  if (source.Peer.includes(ANY_SERVICE)) return "Peer: cannot use wildcard '*' in peer";
   if (Buffer.byteLength(Description) > DESCRIPTION_BYTES_MAX) {
     return `Description exceeds maximum length ${DESCRIPTION_BYTES_MAX}`;
   }

@@ -10,7 +10,6 @@ import {
   str,
   struct,
   type TypeOf,
-  tryDecode,
 } from '../wire/msgpack/schema.ts';
 import { sequence } from '../wire/msgpack/sequence.ts';
 import { time } from '../wire/msgpack/time.ts';
@@ -62,7 +61,7 @@ export const Intention = keepingLater(
       SourceName: str,
       DestinationNS: str,
       DestinationName: str,
-      /** Set only by Consul: the source is a service of this peer. */
+      /** The source is a service of this peer. */
       SourcePeer: field(str, { since: '1.13', filter: false }),
       SourceType: str,
       Action: optional(str),
@@ -94,6 +93,8 @@ export const SourceIntention = keepingLater(
     LegacyMeta: optional(map(str)),
     LegacyCreateTime: optional(pointer(time)),
     LegacyUpdateTime: optional(pointer(time)),
+    /** Empty for a service of this mesh. */
+    Peer: field(str, { since: '1.13' }),
   }),
 );
 export type SourceIntention = TypeOf<typeof SourceIntention>;
@@ -173,11 +174,3 @@ export type IndexedIntentionMatches = TypeOf<typeof IndexedIntentionMatches>;
 
 export const IntentionQueryCheckResponse = struct({ Allowed: bool });
 export type IntentionQueryCheckResponse = TypeOf<typeof IntentionQueryCheckResponse>;
-
-/** The peer that a source's service belongs to; '' for a service of this mesh. */
-export function peerOf({ later }: SourceIntention): string {
-  const peer = tryDecode(str, later?.['Peer'] ?? EMPTY_TEXT);
-  return peer.ok ? peer.value : '?';
-}
-
-const EMPTY_TEXT = Uint8Array.of(0xa0);

@@ -1,4 +1,4 @@
-/** Lists of the services that peers share, and the routes that the built-in gateway has for them. */
+/** Lists of the services that peers share, and the routes that gateways have for them. */
 
 import { list, str, type TypeOf } from '../wire/msgpack/schema.ts';
 import { optional, record } from './record.ts';
@@ -12,7 +12,7 @@ export type ResolvedExport = TypeOf<typeof ResolvedExport>;
 export const ImportedService = record('ImportedService', { Service: str, SourcePeer: str });
 export type ImportedService = TypeOf<typeof ImportedService>;
 
-/** Where connections with these server names go. One of the other fields is set. Not in Consul. */
+/** Where connections with these server names go. Not in Consul. */
 export const PeerRoute = record('PeerRoute', {
   Names: list(str),
   /** Servers of this datacenter, `host:port`. */
@@ -21,6 +21,9 @@ export const PeerRoute = record('PeerRoute', {
   Remote: optional(list(str)),
   /** The server name that an exported service has in this datacenter. */
   Local: optional(str),
+  /** An exported service whose requests an Envoy routes, and the peer that may send them. */
+  Service: optional(str),
+  Peer: optional(str),
   /** Why the built-in gateway cannot carry them. */
   Refusal: optional(str),
 });

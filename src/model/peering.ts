@@ -86,6 +86,8 @@ export const TrustBundle = message({
 });
 export type TrustBundle = MessageValue<typeof TrustBundle>;
 
+export type PeerRoots = Pick<TrustBundle, 'PeerName' | 'TrustDomain' | 'RootPEMs'>;
+
 /** Empty on the side that accepts. */
 export function dialedAddresses(peering: Peering): readonly string[] {
   const { ManualServerAddresses: manual, PeerServerAddresses: told } = peering;

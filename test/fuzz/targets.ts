@@ -6,6 +6,7 @@ import { DNS_TARGETS } from './targets/dns.ts';
 import { FILE_TARGETS } from './targets/files.ts';
 import { GOSSIP_TARGETS } from './targets/gossip.ts';
 import { HTTP_TARGETS } from './targets/http.ts';
+import { PEERING_TARGETS } from './targets/peering.ts';
 import { PORT_TARGETS } from './targets/port.ts';
 import { RAFT_TARGETS } from './targets/raft.ts';
 import { RPC_TARGETS } from './targets/rpc.ts';
@@ -17,6 +18,7 @@ export const TARGETS: readonly Target[] = [
   ...RPC_TARGETS,
   ...PORT_TARGETS,
   TUNNEL_TARGET,
+  ...PEERING_TARGETS,
   ...RAFT_TARGETS,
   ...STATE_TARGETS,
   ...HTTP_TARGETS,

@@ -1,6 +1,5 @@
 // Two clusters of real processes, each of mobius or of Consul, and the peering between them.
 
-import { expect } from 'vitest';
 import { until } from './program.ts';
 import {
   consulServer,
@@ -10,7 +9,8 @@ import {
   serverName,
 } from './raft-server.ts';
 
-export const LIMIT_MS = 30_000;
+/** A dialer of Consul can pause for 64 s after a change of the leader. */
+export const LIMIT_MS = 90_000;
 
 /** `consul` is the program, or empty for mobius. */
 export function peerServer(
@@ -91,7 +91,7 @@ export async function exchange(east: HttpServer, west: HttpServer, port: number)
     }
   }
   for (const { from, Port } of sides) {
-    expect(await ask(from, 'GET', 'catalog/service/db')).toMatchObject([{ ServicePort: Port }]);
+    await shows(from, 'catalog/service/db', new RegExp(`"ServicePort":${Port},`));
   }
 }
 
@@ -109,4 +109,17 @@ export async function unpeer(
   await shows(there, `health/service/db?peer=${ours}`, /^\[\]/);
   await ask(there, 'DELETE', `peering/${ours}`);
   await shows(there, 'peerings', /^\[\]/);
+}
+
+const EACH_TXN = 50;
+
+export async function registerMany(server: HttpServer, count: number): Promise<void> {
+  for (let first = 0; first < count; first += EACH_TXN) {
+    const Node = `many-${first}`;
+    const services = Array.from({ length: EACH_TXN }, (_, at) => `s${first + at}`);
+    await ask(server, 'PUT', 'txn', [
+      { Node: { Verb: 'set', Node: { Node, Address: '127.0.0.9' } } },
+      ...services.map((ID) => ({ Service: { Verb: 'set', Node, Service: { ID, Service: ID } } })),
+    ]);
+  }
 }

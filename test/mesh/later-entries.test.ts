@@ -66,7 +66,11 @@ it.each([
   ['defaults', { EnvoyExtensions: [{ Name: 'builtin/lua' }] }, 'EnvoyExtensions cannot be set'],
   ['defaults', { MaxRequestHeadersKB: 8193 }, 'MaxRequestHeadersKB must be at most 8192'],
   ['defaults', { RateLimits: { InstanceLevel: { RequestsPerSecond: 1 } } }, 'enterprise feature'],
-  ['resolver', { Failover: { '*': { Targets: [{ Peer: 'p' }] } } }, 'no cluster peering'],
+  [
+    'resolver',
+    { Failover: { '*': { Targets: [{ Peer: 'p', Datacenter: 'd' }] } } },
+    'Peer cannot be set with',
+  ],
   ['resolver', { PrioritizeByLocality: { Mode: 'failover' } }, 'requires Consul Enterprise'],
   [
     'resolver',

@@ -94,9 +94,9 @@ it("a write of Consul's agents with an unknown field is refused by its name", as
   };
   await expect(upsert({ JWT })).rejects.toThrow('intentions with JWT are not supported');
   await expect(upsert({ SourcePeer: 'east' })).rejects.toThrow('with SourcePeer');
-  const entry = intentionsTo('db', [source('web', { Peer: 'east' })]);
+  const entry = intentionsTo('db', [source('web', { Region: 'east' })]);
   await expect(simulation.settle(rpc.call(CONFIG_ENTRY_APPLY, entry))).rejects.toThrow(
-    'invalid config key "Sources[0].Peer"',
+    'invalid config key "Sources[0].Region"',
   );
 });
 

@@ -93,7 +93,9 @@ function withUpstreamSettings(
   proxyMode: string,
 ): Upstream {
   if (!isService(upstream)) return upstream;
-  const found = UpstreamIDConfigs?.find(({ Upstream: { ID } }) => ID === upstream.DestinationName);
+  // The defaults of the local service of that name do not describe the peer's.
+  const name = upstream.DestinationPeer === '' ? upstream.DestinationName : undefined;
+  const found = UpstreamIDConfigs?.find(({ Upstream: { ID } }) => ID === name);
   const { [MESH_GATEWAY]: gateway, ...central } = found?.Config ?? {};
   const Mode = upstream.MeshGateway.Mode || gatewayMode(gateway) || proxyMode;
   return {

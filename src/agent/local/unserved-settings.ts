@@ -32,7 +32,9 @@ export function unservedSettings({ Kind, Port, SocketPath, Proxy: proxy }: NodeS
 function unservedInUpstream(upstream: Upstream): readonly (string | false)[] {
   const { DestinationPeer, DestinationPartition, DestinationPort, CentrallyConfigured } = upstream;
   return [
-    DestinationPeer !== '' && 'DestinationPeer: mobius has no cluster peering: name a Datacenter',
+    DestinationPeer !== '' &&
+      (upstream.Datacenter !== '' || upstream.DestinationType === 'prepared_query') &&
+      'DestinationPeer: a service of a peer has no Datacenter, and is no prepared query',
     !['', 'default'].includes(DestinationPartition) &&
       'DestinationPartition: the only partition is "default"',
     DestinationPort !== '' && 'DestinationPort: services in the mesh have only one port',

@@ -11,6 +11,9 @@ const textMap = z.nullish(z.record(z.string(), z.string()));
 const taggedAddress = z.object({ Address: z.string(), Port: z.number() });
 const taggedAddresses = z.nullish(z.record(z.string(), taggedAddress));
 
+const texts = z.nullish(z.array(z.string()));
+const peerMeta = z.object({ SNI: texts, SpiffeID: texts, Protocol: z.optional(z.string()) });
+
 const instance = z.object({
   Node: z.object({
     Node: z.string(),
@@ -28,6 +31,7 @@ const instance = z.object({
     TaggedAddresses: taggedAddresses,
     Weights: z.nullish(z.object({ Passing: z.number(), Warning: z.number() })),
     Proxy: z.nullish(z.object({ DestinationServiceName: z.optional(z.string()) })),
+    Connect: z.nullish(z.object({ PeerMeta: z.nullish(peerMeta) })),
     ModifyIndex: z.optional(z.number()),
   }),
   Checks: z.nullish(z.array(z.object({ Status: z.string() }))),

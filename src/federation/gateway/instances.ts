@@ -29,9 +29,17 @@ export interface ServiceInstance {
         }
       | null
       | undefined;
+    readonly Connect?: { readonly PeerMeta?: ExporterMeta | null | undefined } | null | undefined;
     readonly ModifyIndex?: number | undefined;
   };
   readonly Checks?: readonly InstanceCheck[] | null | undefined;
+}
+
+/** How the exporter wants its service to be called. */
+export interface ExporterMeta {
+  readonly SNI?: readonly string[] | null | undefined;
+  readonly SpiffeID?: readonly string[] | null | undefined;
+  readonly Protocol?: string | undefined;
 }
 
 export interface InstanceCheck {

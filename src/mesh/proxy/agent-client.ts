@@ -1,8 +1,10 @@
 /** What a built-in proxy reads from its local agent, and its registration there. */
 
 import * as z from 'zod/mini';
+import { sameValue } from '../../base/same-value.ts';
 import { AgentOutages } from '../../federation/gateway/agent-outages.ts';
 import { readIdentity } from '../../model/ca/identity.ts';
+import type { PeerRoots } from '../../model/peering.ts';
 import { AgentHttp, type Outages } from '../../wire/http/agent-client.ts';
 import { api } from '../../wire/http/api.ts';
 import { type HttpClient, UnexpectedStatusError } from '../../wire/http/client.ts';
@@ -16,6 +18,8 @@ import { type ProxySettings, parseProxySettings } from './settings.ts';
 export interface ProxyIdentity {
   readonly leaf: TlsIdentity;
   readonly rootsPem: readonly string[];
+  /** Those that the service is exported to. */
+  readonly peers?: readonly PeerRoots[];
   /** That of the certificate. The token of a service may not ask the agent for it. */
   readonly datacenter: string;
 }
@@ -37,9 +41,13 @@ const leafAnswer = z.object({
   ServiceURI: z.string(),
 });
 const rootsAnswer = z.object({ Roots: z.array(z.object({ RootCert: z.string() })) });
+export const peerRootsAnswer = z.array(
+  z.object({ PeerName: z.string(), TrustDomain: z.string(), RootPEMs: z.array(z.string()) }),
+);
 const decisionAnswer = z.object({ Authorized: z.boolean(), Reason: z.string() });
 
 const TOO_MANY_REQUESTS = 429;
+const UNREPORTED: Outages = { read: () => {}, failed: () => {} };
 
 /** A refused request needs a change by the operator; other failures end by themselves. */
 export function isRefusal(error: unknown): error is UnexpectedStatusError {
@@ -83,10 +91,22 @@ export class ProxyAgentClient extends AgentHttp {
     let leaf: TlsIdentity | undefined;
     let datacenter = '';
     let rootsPem: readonly string[] | undefined;
+    let peers: readonly PeerRoots[] = [];
     const report = (): void => {
-      if (leaf !== undefined && rootsPem !== undefined) changed({ leaf, rootsPem, datacenter });
+      if (leaf !== undefined && rootsPem !== undefined)
+        changed({ leaf, rootsPem, datacenter, ...(peers.length > 0 && { peers }) });
     };
     const ends = [
+      // Agents of Consul lack this route, and the other reads report an outage.
+      this.watch(
+        api('GET /v1/internal/peering/roots', { service, stale: true }),
+        UNREPORTED,
+        (body) => {
+          const before = peers;
+          peers = peerRootsAnswer.parse(body);
+          if (!sameValue(before, peers)) report();
+        },
+      ),
       this.watch(api('GET /v1/agent/connect/ca/roots'), this.#outages, (body) => {
         rootsPem = rootsAnswer.parse(body).Roots.map(({ RootCert }) => RootCert);
         report();
@@ -121,9 +141,18 @@ export class ProxyAgentClient extends AgentHttp {
   }
 
   /** Whether the owner of a certificate may connect to `service`. */
-  async authorize(service: string, uri: string, serialNumber: string): Promise<Decision> {
+  async authorize(
+    service: string,
+    uri: string,
+    serialNumber: string,
+    peer = '',
+  ): Promise<Decision> {
     const question = { Target: service, ClientCertURI: uri, ClientCertSerial: serialNumber };
-    const body = await this.send('POST /v1/agent/connect/authorize', {}, question);
+    const body = await this.send(
+      'POST /v1/agent/connect/authorize',
+      { 'source-peer': peer },
+      question,
+    );
     return decisionAnswer.parse(body);
   }
 

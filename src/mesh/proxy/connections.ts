@@ -12,6 +12,7 @@ import {
   type TrafficCounts,
 } from '../../federation/gateway/traffic.ts';
 import { readIdentity } from '../../model/ca/identity.ts';
+import { fingerprintsOf } from '../../wire/tls/configurator.ts';
 import { TlsError } from '../../world/errors.ts';
 import { discard } from '../../world/join.ts';
 import type { Joined } from '../../world/join-types.ts';
@@ -114,12 +115,14 @@ export class ProxyConnections {
   async #inbound(
     stream: ByteStream,
     service: string,
-    { leaf, rootsPem }: ProxyIdentity,
+    identity: ProxyIdentity,
     { service: to, serviceSocket, connectTimeoutMs, handshakeTimeoutMs }: InboundSettings,
   ): Promise<Pair> {
     const { agent, world } = this.#options;
+    const { leaf, rootsPem, peers = [] } = identity;
     const near = await world.network.tlsServer(stream, {
-      caPem: rootsPem,
+      caPem:
+        peers.length === 0 ? rootsPem : [...rootsPem, ...peers.flatMap(({ RootPEMs }) => RootPEMs)],
       identity: leaf,
       clientCertificate: 'require',
       minVersion: MIN_VERSION,
@@ -129,7 +132,13 @@ export class ProxyConnections {
       const uri = near.tls?.peer?.uris?.[0];
       if (uri === undefined) throw new Error('the client certificate has no URI');
       const serial = colonHex(near.tls?.peer?.serialNumber ?? '');
-      const { Authorized: allowed, Reason: reason } = await agent.authorize(service, uri, serial);
+      const peer = callingPeer(identity, uri, near.tls?.peer?.rootFingerprint ?? '');
+      const { Authorized: allowed, Reason: reason } = await agent.authorize(
+        service,
+        uri,
+        serial,
+        peer,
+      );
       if (!allowed) throw new Error(`${uri} is denied: ${reason}`);
       if (serviceSocket) return [near, await world.network.connectUnix(serviceSocket)];
       return [
@@ -165,6 +174,17 @@ export interface Acceptance {
   readonly service: string;
   readonly identity: ProxyIdentity;
   readonly listener: ListenerSettings;
+}
+
+/** '' for a service of this mesh. Throws if a root speaks for another trust domain than its own. */
+function callingPeer({ rootsPem, peers = [] }: ProxyIdentity, uri: string, root: string): string {
+  if (peers.length === 0) return '';
+  const isAmong = (pems: readonly string[]) =>
+    pems.some((pem) => fingerprintsOf(pem).includes(root));
+  const peer = peers.find(({ TrustDomain }) => uri.startsWith(`spiffe://${TrustDomain}/`));
+  if (isAmong(rootsPem)) return '';
+  if (peer !== undefined && isAmong(peer.RootPEMs)) return peer.PeerName;
+  throw new Error(`${uri} is not signed by the roots of its trust domain`);
 }
 
 /** `0a:1b`, as Consul writes serial numbers. */

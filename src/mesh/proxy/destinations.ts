@@ -19,7 +19,12 @@ import {
   gatewayPath,
   usableHops,
 } from '../failover-paths.ts';
-import type { QueryUpstream, ServiceUpstream, UpstreamState } from '../xds/sidecar/state.ts';
+import type {
+  PeerTrust,
+  QueryUpstream,
+  ServiceUpstream,
+  UpstreamState,
+} from '../xds/sidecar/state.ts';
 
 /** An instance, or a gateway that leads to instances. */
 export interface Hop extends Address {
@@ -34,6 +39,8 @@ export interface Destination {
   readonly hops: readonly Hop[];
   /** Gateways route by it. */
   readonly serverName?: string;
+  /** In a peer, this replaces the roots and the identities of the hops. */
+  readonly trust?: PeerTrust | undefined;
   /** Of a resolver that a config entry defines. */
   readonly connectTimeoutMs?: number;
   readonly isLocal: boolean;
@@ -44,6 +51,7 @@ export interface Destination {
   readonly lack: string;
 }
 
+const NOBODY: PeerTrust = { rootsPem: [], uris: [] };
 const NO_INSTANCES = 'no healthy instances found';
 
 /** In the order of failover. `share` is a random number from 0 to 1, which selects among splits. */
@@ -74,6 +82,7 @@ function chainDestinations(
     return {
       hops: (way ? usableHops(way) : []).map((one) => ({ ...placeOf(one, own), ...identity })),
       serverName: target.SNI,
+      ...(target.Peer !== '' && { trust: upstream.peers?.get(target.ID) ?? NOBODY }),
       ...(!resolver.Default && { connectTimeoutMs: resolver.ConnectTimeout / NS_PER_MS }),
       isLocal: target.Datacenter === own,
       ...(gatewayDatacenter(target, own) !== undefined && { throughGateways: true }),
@@ -101,8 +110,11 @@ function lastNode(
 }
 
 function lackOf(target: DiscoveryTarget, way: FailoverPath | undefined, own: string): string {
-  if (way === undefined) return `${target.Datacenter} has not answered`;
   const through = gatewayDatacenter(target, own);
+  if (target.Peer !== '' && (through === undefined || way?.hops.length !== 0)) {
+    return `the peer ${target.Peer} does not export ${target.Service} from its mesh, or has no healthy mesh gateway`;
+  }
+  if (way === undefined) return `${target.Datacenter} has not answered`;
   if (through === undefined || way.hops.length > 0) {
     if (target.Datacenter === own) return NO_INSTANCES;
     return `${NO_INSTANCES} in ${target.Datacenter} (with ACLs, a local token sees none there)`;

@@ -92,7 +92,7 @@ export class UpstreamDialer {
     const lacks = latest.filter(({ hops }) => hops.length === 0).map(({ lack }) => lack);
     const failures = lacks.length < latest.length ? dial.problems : [];
     const problems = [...failures, ...lacks, ...upstream.problems];
-    throw new Error(problems.join('; ') || 'it is in a peer or partition, which is not supported');
+    throw new Error(problems.join('; ') || 'it is in a partition, which is not supported');
   }
 
   async #dialAny(
@@ -112,7 +112,7 @@ export class UpstreamDialer {
         dial.tried.add(key);
         try {
           const timeoutMs = Math.ceil(connectTimeoutMs / chosen.length);
-          const far = await this.#connect(hop, serverName, dial.identity, timeoutMs);
+          const far = await this.#connect(hop, destination, dial.identity, timeoutMs);
           this.#candidates.succeeded(hop);
           return far;
         } catch (error) {
@@ -127,7 +127,7 @@ export class UpstreamDialer {
   /** `timeoutMs` includes the TLS handshake. */
   async #connect(
     hop: Hop,
-    servername: string | undefined,
+    { serverName: servername, trust }: Destination,
     { leaf, rootsPem }: ProxyIdentity,
     timeoutMs: number,
   ): Promise<ByteStream> {
@@ -135,7 +135,7 @@ export class UpstreamDialer {
     const untilMs = clock.monotonic() + timeoutMs;
     const plain = await network.connectTcp({ host: hop.host, port: hop.port, timeoutMs });
     const far = await network.tlsClient(plain, {
-      caPem: rootsPem,
+      caPem: trust?.rootsPem ?? rootsPem,
       identity: leaf,
       ...(servername !== undefined && { servername }),
       verify: 'chain',
@@ -143,7 +143,8 @@ export class UpstreamDialer {
       minVersion: 'TLSv1.2',
       handshakeTimeoutMs: Math.max(1, Math.ceil(untilMs - clock.monotonic())),
     });
-    const problem = identityProblem(far.tls?.peer?.uris ?? [], hop);
+    const uris = far.tls?.peer?.uris ?? [];
+    const problem = trust ? exporterProblem(uris, trust.uris) : identityProblem(uris, hop);
     if (problem === undefined) return far;
     discard(far);
     throw new Error(problem);
@@ -163,4 +164,12 @@ export function identityProblem(
   const wanted = identityUri({ kind: 'service', host, datacenter, name: service });
   if (got.toLowerCase() === wanted.toLowerCase()) return undefined;
   return `peer certificate mismatch got ${got || 'no URI'}, want ${wanted}`;
+}
+
+function exporterProblem(
+  [got = 'no URI']: readonly string[],
+  wanted: readonly string[],
+): string | undefined {
+  if (wanted.includes(got)) return undefined;
+  return `peer certificate mismatch got ${got}, want ${wanted.join(' or ')}`;
 }

@@ -36,6 +36,7 @@ export interface UpstreamSettings {
   readonly datacenter: string;
   /** In place of `datacenter`: the nearest one that has a healthy instance. */
   readonly nearest?: boolean;
+  readonly peer?: string;
   /** These replace the settings of the discovery chain. */
   readonly gatewayMode?: string;
   readonly protocol?: string;
@@ -146,9 +147,8 @@ export function parseProxySettings(body: unknown): ProxySettings {
   };
 }
 
-/** A peer or partition must not lead to a local service of the same name. */
+/** A partition must not lead to a local service of the same name. */
 function reasonToOmit(one: Upstream): string | undefined {
-  if (one.DestinationPeer) return `is in the cluster ${one.DestinationPeer}, which needs an Envoy`;
   if (one.DestinationPartition && one.DestinationPartition !== 'default') {
     return `is in the partition ${one.DestinationPartition}, which needs an Envoy`;
   }
@@ -165,6 +165,7 @@ function settingsOf(one: Upstream): UpstreamSettings {
     by: one.DestinationType === 'prepared_query' ? 'prepared query' : 'service',
     name: one.DestinationName,
     datacenter: one.Datacenter ?? '',
+    ...(one.DestinationPeer && { peer: one.DestinationPeer }),
     ...(one.MeshGateway?.Mode && { gatewayMode: one.MeshGateway.Mode }),
     ...(typeof protocol === 'string' && { protocol }),
     connectTimeoutMs: milliseconds(one.Config, 'connect_timeout_ms') || UPSTREAM_CONNECT_TIMEOUT_MS,

@@ -13,6 +13,7 @@ import type { ServiceInstance } from '../../federation/gateway/instances.ts';
 import { CompiledDiscoveryChain, type DiscoveryTarget } from '../../model/discovery-chain.ts';
 import { readLoose } from '../../model/json/input.ts';
 import { inputOf } from '../../model/json/record-input.ts';
+import type { PeerRoots } from '../../model/peering.ts';
 import { isLinkDown } from '../../rpc/router-view.ts';
 import type { AgentHttp } from '../../wire/http/agent-client.ts';
 import { api } from '../../wire/http/api.ts';
@@ -20,14 +21,14 @@ import { RecentReads } from '../../wire/http/recent-reads.ts';
 import type { Clock } from '../../world/world.ts';
 import type { Follow } from '../watch/gathered-reads.ts';
 import type { ChainQuestion, TargetInstances, UpstreamReads } from '../watch/upstreams-watch.ts';
-import { isRefusal } from './agent-client.ts';
+import { isRefusal, peerRootsAnswer } from './agent-client.ts';
 
 type Instances = readonly ServiceInstance[];
 
 const USUAL_GATEWAY = 'mesh-gateway';
 
 const chainInput = inputOf(CompiledDiscoveryChain);
-const place = z.looseObject({ Peer: z.optional(z.string()), Partition: z.optional(z.string()) });
+const place = z.looseObject({ Partition: z.optional(z.string()) });
 const chainAnswer = z.object({ Chain: z.looseObject({ Targets: z.record(z.string(), place) }) });
 const queryAnswer = z.object({ Nodes: z.unknown() });
 
@@ -79,6 +80,21 @@ export class HttpUpstreamReads implements UpstreamReads {
         else if (isLinkDown(textOf(error))) changed({ instances, isCutOff: true });
       });
     };
+  }
+
+  importsOf(service: string, peer: string): Follow<Instances> {
+    const path = api('GET /v1/health/connect/{service}', { service, stale: true, peer });
+    const ask = async () => parseInstances(await this.#agent.lookUp(path));
+    return (changed) => this.#follow(this.datacenter, ask, changed);
+  }
+
+  rootsOf(peer: string): Follow<PeerRoots | null> {
+    const path = api('GET /v1/internal/peering/roots', { stale: true });
+    const ask = async () =>
+      peerRootsAnswer
+        .parse(await this.#agent.lookUp(path))
+        .find(({ PeerName }) => PeerName === peer.toLowerCase()) ?? null;
+    return (changed) => this.#follow(this.datacenter, ask, changed);
   }
 
   gatewaysOf(datacenter: string): Follow<Instances> {
@@ -147,11 +163,11 @@ export class HttpUpstreamReads implements UpstreamReads {
   }
 }
 
-/** Omits targets in peers and partitions: they must not lead to local services of the same name. */
+/** Omits targets in partitions: they must not lead to local services of the same name. */
 function parseChain(body: unknown): CompiledDiscoveryChain {
   const { Chain } = chainAnswer.parse(body);
   const reachable = Object.entries(Chain.Targets).filter(
-    ([, { Peer, Partition }]) => !Peer && (!Partition || Partition === 'default'),
+    ([, { Partition }]) => !Partition || Partition === 'default',
   );
   const text = JSON.stringify({ ...Chain, Targets: Object.fromEntries(reachable) });
   return readLoose(chainInput, parseJson(text), []);

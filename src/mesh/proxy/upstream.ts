@@ -84,6 +84,7 @@ function upstreamOf(settings: UpstreamSettings): Upstream {
   return Upstream.of({
     DestinationType: by === 'service' ? 'service' : 'prepared_query',
     DestinationName: name,
+    DestinationPeer: settings.peer ?? '',
     Datacenter: datacenter,
     MeshGateway: { Mode: gatewayMode },
     Config: { protocol, connect_timeout_ms: timeoutMs },

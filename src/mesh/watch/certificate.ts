@@ -4,7 +4,12 @@ import { doubledPauseMs } from '../../base/time.ts';
 import type { IssuedCert } from '../../model/connect-ca.ts';
 import type { Log } from '../../world/log/log.ts';
 import { pause } from '../../world/pause.ts';
-import { type CertificateDeps, signService, whenDue } from '../service-certificate.ts';
+import {
+  type CertificateDeps,
+  type MESH_GATEWAYS,
+  signService,
+  whenDue,
+} from '../service-certificate.ts';
 import type { Keep } from './shared-reads.ts';
 
 /** Pause after the first failure. It doubles with each further failure, up to the limit. */
@@ -13,7 +18,7 @@ const RETRY_MAX_MS = 10_000;
 
 export function keepCertificate(
   deps: CertificateDeps & { readonly log: Log },
-  service: string,
+  service: string | typeof MESH_GATEWAYS,
   hosts: readonly string[],
 ): Keep<IssuedCert> {
   return async (publish, signal) => {

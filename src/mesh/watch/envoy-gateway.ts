@@ -17,6 +17,7 @@ import { FEDERATION_STATE_LIST_MESH_GATEWAYS } from '../../rpc/methods/federatio
 import { HEALTH_SERVICE_NODES } from '../../rpc/methods/health.ts';
 import { meshGatewayResources } from '../xds/mesh-gateway/resources.ts';
 import { recordOf } from '../xds/settings.ts';
+import { gatewayPeers } from './gateway-peers.ts';
 import { type GatewayReads, type ServiceReads, watchGateway } from './gateway-watch.ts';
 import {
   instancesIn,
@@ -108,6 +109,7 @@ function serviceReads(deps: WatchDeps, gatewayService: string): ServiceReads {
         DATACENTERS_EVERY_MS,
         (names) => changed(names.filter((name) => name !== deps.datacenter)),
       ),
+    forPeers: gatewayPeers(deps),
     gatewaysOf: (datacenter) => meshGatewaysOf(deps, datacenter),
   };
 }

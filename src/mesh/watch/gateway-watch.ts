@@ -42,6 +42,7 @@ export interface ServiceReads extends MeshReads {
   readonly proxyDefaults: Follow<GatewaySnapshot['proxyDefaults']>;
   /** The instances that accept mesh traffic for a service. */
   readonly instancesOf: (service: string) => Follow<Instances>;
+  readonly forPeers?: Follow<NonNullable<GatewaySnapshot['peers']>>;
   readonly remoteDatacenters: Follow<readonly string[]>;
   /** The gateways of a remote datacenter, by a query to that datacenter. */
   readonly gatewaysOf: (datacenter: string) => Follow<Instances>;
@@ -103,7 +104,8 @@ class GatewayWatch {
   /** Remote datacenters may be reachable only through this gateway, so it must not wait for them. */
   #waitsFor(key: string): Waiting {
     if (key === 'peerTargets') return 'never';
-    if (key.startsWith('mesh ')) return this.#known.exposesServers ? 'never' : 'a while';
+    if (key === 'peers' || key.startsWith('mesh '))
+      return this.#known.exposesServers ? 'never' : 'a while';
     const [, datacenter] = /^gateways (.*)/.exec(key) ?? [];
     if (datacenter === undefined) return 'always';
     return this.#known.federationGateways.has(datacenter) ? 'never' : 'a while';
@@ -113,6 +115,7 @@ class GatewayWatch {
     this.#follow('trustDomain', reads.trustDomain);
     this.#follow('resolvers', reads.resolvers);
     this.#follow('proxyDefaults', reads.proxyDefaults);
+    if (reads.forPeers !== undefined) this.#follow('peers', reads.forPeers);
     this.reads.begin('services', reads.serviceNames, (names) =>
       this.#followEach('service', names, reads.instancesOf, this.#services),
     );

@@ -3,8 +3,10 @@
 import type { IssuedCert } from '../../model/connect-ca.ts';
 import { type Intention, IntentionQueryRequest } from '../../model/intention.ts';
 import { unknownConditions } from '../../model/intention-enforced.ts';
+import type { PeerRoots } from '../../model/peering.ts';
 import { CONNECT_CA_ROOTS } from '../../rpc/methods/connect-ca.ts';
 import { INTENTION_MATCH } from '../../rpc/methods/intention.ts';
+import { PEERING_TRUST_BUNDLES } from '../../rpc/methods/peering.ts';
 import type { MeshCertificate } from '../xds/sidecar/tls.ts';
 import { keepCertificate } from './certificate.ts';
 import type { Follow } from './gathered-reads.ts';
@@ -43,6 +45,25 @@ export function meshCertificate(issued: IssuedCert, roots: Roots): MeshCertifica
     chainPem: withNewline(issued.CertPEM),
     keyPem: withNewline(issued.PrivateKeyPEM),
     rootsPem: roots.pem,
+  };
+}
+
+/** The roots of the peers that a service is exported to; of all peers without a service. */
+export function peersOf(deps: WatchDeps, ServiceName = ''): Follow<readonly PeerRoots[]> {
+  const request = {
+    ...localRead(deps),
+    ServiceName,
+    Kind: ServiceName === '' ? 'mesh-gateway' : '',
+  };
+  return (changed) => {
+    let known = '';
+    // The index changes with every config entry.
+    return deps.reads.follow(PEERING_TRUST_BUNDLES, request, ({ Bundles }) => {
+      const text = JSON.stringify(Bundles);
+      if (text === known) return;
+      known = text;
+      changed(Bundles);
+    });
   };
 }
 

@@ -7,6 +7,7 @@
 import { textOf } from '../../base/errors/text.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
+import { isUnknownMethod } from '../../rpc/errors.ts';
 import { FetchLimit } from '../../rpc/fetch-limit.ts';
 import type { RpcCaller, RpcMethod } from '../../rpc/method.ts';
 import { isLinkDown } from '../../rpc/router-view.ts';
@@ -16,6 +17,7 @@ import { pause } from '../../world/pause.ts';
 import type { Clock } from '../../world/world.ts';
 
 const WAIT_MS = 600_000;
+const WITHOUT_PEERS_MS = 60_000;
 /**
  * Pause after the first failure. It doubles with each further failure, up to the limit. The limit
  * is low, because a recovered gateway is used only after the servers behind it have answered.
@@ -152,7 +154,9 @@ export class SharedReads {
         const wait = turn();
         if (wait !== undefined) await wait;
         const waiting = { MinQueryIndex: index, MaxQueryTime: WAIT_MS * NS_PER_MS };
-        const answer = await this.#rpc.call(method, { ...request, ...waiting }, signal);
+        const answer = await this.#rpc
+          .call(method, { ...request, ...waiting }, signal)
+          .catch((error) => this.#withoutPeers(method, index, error));
         logged = '';
         if (!signal.aborted && (index === 0 || answer.Index !== index)) {
           note({ answer, isCutOff: false });
@@ -168,6 +172,19 @@ export class SharedReads {
         this.#log.warn('proxies go on without an answer', { ...subjectOf(method, request), error });
       },
     });
+  }
+
+  /** Servers that are too old for peers, or have them disabled, have none. */
+  async #withoutPeers<Request, Reply>(
+    method: RpcMethod<Request, Reply>,
+    index: number,
+    error: unknown,
+  ): Promise<Reply> {
+    const lacksPeers =
+      isUnknownMethod(textOf(error)) || /peering must be enabled/.test(textOf(error));
+    if (!method.name.startsWith('Peering.') || !lacksPeers) throw error;
+    if (index > 0) await pause(this.#clock, WITHOUT_PEERS_MS);
+    return { ...method.reply.zero(), Index: 1 };
   }
 
   async #ask<Request, Reply>(

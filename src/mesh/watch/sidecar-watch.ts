@@ -11,6 +11,7 @@ import type { MeshEntry } from '../../model/config-entry-mesh.ts';
 import type { ServiceConfigResponse } from '../../model/config-entry-rpc.ts';
 import type { IssuedCert } from '../../model/connect-ca.ts';
 import type { Intention } from '../../model/intention.ts';
+import type { PeerRoots } from '../../model/peering.ts';
 import type { ExposePath } from '../../model/service-parts.ts';
 import type { RpcMethod } from '../../rpc/method.ts';
 import { CONFIG_ENTRY_RESOLVE_SERVICE_CONFIG } from '../../rpc/methods/config-entry.ts';
@@ -23,7 +24,14 @@ import type { ExposedPath, SidecarState } from '../xds/sidecar/state.ts';
 import { claimsText } from '../xds/transparent/addresses.ts';
 import { foreignSettings, needsAuthorizer } from './foreign-settings.ts';
 import { GatheredReads, type Watch, type WatchListener } from './gathered-reads.ts';
-import { certificateOf, intentionsTo, meshCertificate, NO_ROOTS, rootsOf } from './identity.ts';
+import {
+  certificateOf,
+  intentionsTo,
+  meshCertificate,
+  NO_ROOTS,
+  peersOf,
+  rootsOf,
+} from './identity.ts';
 import { meshEntry } from './mesh-entry.ts';
 import { TransparentWatch } from './transparent-watch.ts';
 import { upstreamReads } from './upstream-reads.ts';
@@ -51,6 +59,7 @@ class SidecarWatch {
   #roots = NO_ROOTS;
   #certificate: IssuedCert | undefined;
   #intentions: readonly Intention[] = [];
+  #peers: readonly PeerRoots[] = [];
   #mesh: MeshEntry | undefined;
   /** The registration merged with the central configuration; `undefined` until that has arrived. */
   #merged: NodeService['Proxy'] | undefined;
@@ -113,6 +122,9 @@ class SidecarWatch {
   }
 
   #followIntentions(): void {
+    this.#reads.begin('peers of the service', peersOf(this.#deps, this.#service), (peers) => {
+      this.#peers = peers;
+    });
     const follow = intentionsTo(this.#deps, this.#service, this.#sidecar.ID);
     this.#reads.begin('intentions', follow, (intentions) => {
       this.#intentions = intentions;
@@ -190,6 +202,7 @@ class SidecarWatch {
         ],
       },
       certificate: meshCertificate(this.#certificate, this.#roots),
+      peers: this.#peers,
       intentions: this.#deniesAll ? [] : this.#intentions,
       intentionsDefault: this.#deniesAll ? 'deny' : intentionsDefault,
       mesh: this.#mesh,

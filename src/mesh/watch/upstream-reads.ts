@@ -9,9 +9,10 @@ import { DiscoveryChainRequest } from '../../model/discovery-chain.ts';
 import { PreparedQueryExecuteRequest } from '../../model/prepared-query.ts';
 import { DISCOVERY_CHAIN_GET } from '../../rpc/methods/discovery-chain.ts';
 import { HEALTH_SERVICE_NODES } from '../../rpc/methods/health.ts';
+import { PEERING_TRUST_BUNDLE } from '../../rpc/methods/peering.ts';
 import { PREPARED_QUERY_EXECUTE } from '../../rpc/methods/prepared-query.ts';
 import type { UpstreamReads } from './upstreams-watch.ts';
-import { instancesIn, localRead, meshGatewaysOf, type WatchDeps } from './watch.ts';
+import { instancesIn, localRead, meshGatewaysOf, query, type WatchDeps } from './watch.ts';
 
 /** How often prepared queries are executed; they do not support blocking queries. */
 const QUERY_EVERY_MS = 5_000;
@@ -36,6 +37,17 @@ export function upstreamReads(deps: WatchDeps): UpstreamReads {
           changed({ instances, isCutOff });
         });
       },
+    importsOf: (ServiceName, PeerName) => {
+      const request = {
+        ...ServiceSpecificRequest.zero(),
+        ...read,
+        ServiceName,
+        PeerName,
+        Connect: true,
+      };
+      return query(deps, HEALTH_SERVICE_NODES, request, ({ Nodes }) => instancesIn(Nodes));
+    },
+    rootsOf: (Name) => query(deps, PEERING_TRUST_BUNDLE, { ...read, Name }, ({ Bundle }) => Bundle),
     gatewaysOf: (name) => meshGatewaysOf(deps, name),
     query: (QueryIDOrName, Datacenter) => (changed) => {
       const asked = { AllowStale: true, Datacenter, QueryIDOrName, Connect: true };

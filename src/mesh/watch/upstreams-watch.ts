@@ -15,6 +15,7 @@ import { gatewayDatacenter } from '../failover-paths.ts';
 import { Settings } from '../xds/settings.ts';
 import type { QueryUpstream, UpstreamState } from '../xds/sidecar/state.ts';
 import type { Follow, GatheredReads, Waiting } from './gathered-reads.ts';
+import { chainToPeer, type PeerReads, PeerTargetsWatch } from './peer-targets.ts';
 
 const PREPARED_QUERY = 'prepared_query';
 const NAMESPACE = 'default';
@@ -38,7 +39,7 @@ export interface TargetInstances {
   readonly isCutOff: boolean;
 }
 
-export interface UpstreamReads {
+export interface UpstreamReads extends PeerReads {
   /** The datacenter of the proxy. */
   readonly datacenter: string;
   readonly chain: (question: ChainQuestion) => Follow<CompiledDiscoveryChain | null>;
@@ -51,7 +52,8 @@ type Query = Pick<QueryUpstream, 'instances' | 'services'>;
 
 /** An upstream that is unreachable or has an invalid chain must not delay the others. */
 export function waitsForUpstreams(key: string): Waiting {
-  return /^(chain|instances|gateways|query|tagged|exits|outside) /.test(key) ? 'a while' : 'always';
+  const mayBeSlow = /^(chain|instances|gateways|query|tagged|exits|outside|imports|peers?) /;
+  return mayBeSlow.test(key) ? 'a while' : 'always';
 }
 
 /** Whether the answer under this key leaves clusters, listeners and routes as they are. */
@@ -62,6 +64,7 @@ export function changesOnlyEndpoints(key: string): boolean {
 export class UpstreamsWatch {
   readonly #source: UpstreamReads;
   readonly #reads: GatheredReads;
+  readonly #peers: PeerTargetsWatch;
   #upstreams: readonly Upstream[] = [];
   /** By the ID of the upstream. */
   readonly #chains = new Map<string, CompiledDiscoveryChain>();
@@ -75,6 +78,7 @@ export class UpstreamsWatch {
   constructor(source: UpstreamReads, reads: GatheredReads) {
     this.#source = source;
     this.#reads = reads;
+    this.#peers = new PeerTargetsWatch(source, reads);
   }
 
   /** Replaces the watched upstreams. */
@@ -88,11 +92,15 @@ export class UpstreamsWatch {
 
   #followChains(): void {
     const chains = this.#upstreams.flatMap((upstream) => {
+      if (upstream.DestinationPeer !== '') return [];
       const called = isQuery(upstream.DestinationType) ? this.#remoteAnswer(upstream) : upstream;
       return called ? { id: upstreamId(upstream), request: this.#chainRequest(called) } : [];
     });
     const ids = new Set(chains.map(({ id }) => id));
     for (const id of this.#chains.keys()) if (!ids.has(id)) this.#chains.delete(id);
+    for (const one of this.#upstreams) {
+      if (one.DestinationPeer !== '') this.#chains.set(upstreamId(one), chainToPeer(one));
+    }
     const keyOf = ({ id, request }: (typeof chains)[number]) => `${id} ${JSON.stringify(request)}`;
     this.#reads.keepOnly('chain', chains.map(keyOf));
     for (const chain of chains) {
@@ -157,6 +165,7 @@ export class UpstreamsWatch {
     const targets = [...this.#chains.values()].flatMap(({ Targets }) =>
       Object.values(Targets ?? {}),
     );
+    this.#peers.keepOnly(targets);
     for (const gone of this.#reads.keepOnly('instances', targets.map(instancesKey))) {
       this.#instances.delete(gone);
     }
@@ -166,7 +175,8 @@ export class UpstreamsWatch {
   }
 
   #beginTargets(targets: readonly DiscoveryTarget[]): void {
-    for (const target of targets) {
+    this.#peers.begin(targets.filter(({ Peer }) => Peer !== ''));
+    for (const target of targets.filter(({ Peer }) => Peer === '')) {
       const key = instancesKey(target);
       this.#reads.begin(`instances ${key}`, this.#source.instancesOf(target), (found) => {
         this.#instances.set(key, found);
@@ -222,7 +232,14 @@ export class UpstreamsWatch {
       if (known?.isCutOff) cutOff.add(targetId);
     }
     const gateways = new Map(this.#gateways);
-    return { ...common, kind: 'service', chain, instances, cutOff, gateways };
+    return this.#peers.completed({
+      ...common,
+      kind: 'service',
+      chain,
+      instances,
+      cutOff,
+      gateways,
+    });
   }
 }
 
@@ -231,7 +248,13 @@ function isQuery(destinationType: string): boolean {
 }
 
 /** The ID of an upstream in the names of Envoy's listeners and statistics. */
-function upstreamId({ DestinationType, DestinationName, Datacenter }: Upstream): string {
+function upstreamId({
+  DestinationType,
+  DestinationName,
+  DestinationPeer,
+  Datacenter,
+}: Upstream): string {
+  if (DestinationPeer !== '') return `${DestinationName}?peer=${DestinationPeer}`;
   const name = Datacenter === '' ? DestinationName : `${DestinationName}?dc=${Datacenter}`;
   return isQuery(DestinationType) ? `${PREPARED_QUERY}:${name}` : name;
 }

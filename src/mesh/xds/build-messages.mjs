@@ -82,6 +82,9 @@ const MESSAGES = {
     'envoy.extensions.transport_sockets.tls.v3.DownstreamTlsContext',
     'envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext',
   ],
+  'envoy/extensions/transport_sockets/tls/v3/tls_spiffe_validator_config.proto': [
+    'envoy.extensions.transport_sockets.tls.v3.SPIFFECertValidatorConfig',
+  ],
   'envoy/extensions/upstreams/http/v3/http_protocol_options.proto': [
     'envoy.extensions.upstreams.http.v3.HttpProtocolOptions',
   ],

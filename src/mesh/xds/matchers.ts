@@ -35,3 +35,8 @@ function headerTest(test: Omit<HeaderTest, 'Name' | 'Invert'>): object {
 export function methodMatcher(methods: readonly string[]): object {
   return { name: ':method', stringMatch: { safeRegex: regex(methods.join('|')) } };
 }
+
+/** Names of services may contain dots. */
+export function escaped(text: string): string {
+  return text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
+}

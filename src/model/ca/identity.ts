@@ -3,7 +3,8 @@
 import { claimedUris } from '../../wire/tls/pki/request.ts';
 
 export interface MeshIdentity {
-  readonly kind: 'service' | 'agent';
+  /** Only peers check the last two, which have no name. */
+  readonly kind: 'service' | 'agent' | 'gateway' | 'server';
   /** Trust domain, `<cluster id>.consul`. */
   readonly host: string;
   readonly datacenter: string;
@@ -13,6 +14,7 @@ export interface MeshIdentity {
 
 const SERVICE = /^spiffe:\/\/([^/]*)\/ns\/([^/]+)\/dc\/([^/]+)\/svc\/([^/]+)$/;
 const AGENT = /^spiffe:\/\/([^/]*)\/agent\/client\/dc\/([^/]+)\/id\/([^/]+)$/;
+const FOR_PEERS = /^spiffe:\/\/([^/]*)\/(agent\/server|gateway\/mesh)\/dc\/([\w-]+)$/;
 
 /** Parses a URI; `null` if it does not identify a service or an agent. */
 export function readIdentity(uri: string): MeshIdentity | null {
@@ -33,8 +35,18 @@ export function readIdentity(uri: string): MeshIdentity | null {
   return { kind, host, datacenter: plainDatacenter, name: plainName };
 }
 
+/** As `readIdentity`, with the identities of mesh gateways and of servers. */
+export function readAnyIdentity(uri: string): MeshIdentity | null {
+  const [, host, role, datacenter] = FOR_PEERS.exec(uri) ?? [];
+  if (host === undefined || datacenter === undefined) return readIdentity(uri);
+  const kind = role === 'gateway/mesh' ? 'gateway' : 'server';
+  return { kind, host, datacenter, name: '' };
+}
+
 export function identityUri({ kind, host, datacenter, name }: MeshIdentity): string {
   const [dc, id] = [encodeURIComponent(datacenter), encodeURIComponent(name)];
+  if (kind === 'gateway') return gatewayUri(host, datacenter);
+  if (kind === 'server') return `spiffe://${host}/agent/server/dc/${dc}`;
   return kind === 'service'
     ? `spiffe://${host}/ns/default/dc/${dc}/svc/${id}`
     : `spiffe://${host}/agent/client/dc/${dc}/id/${id}`;
@@ -52,7 +64,7 @@ const CLUSTER_CHARACTERS = 8;
 export function commonName({ kind, host, name }: MeshIdentity): string {
   const middle = kind === 'service' ? 'svc.default' : 'agnt';
   const ending = `.${middle}.${host.slice(0, CLUSTER_CHARACTERS)}.consul`;
-  const plain = name.toLowerCase().replace(/[^a-z0-9]/g, '');
+  const plain = (name || kind).toLowerCase().replace(/[^a-z0-9]/g, '');
   return plain.slice(0, COMMON_NAME_MAX - ending.length) + ending;
 }
 
@@ -72,7 +84,7 @@ function unescaped(text: string): string | null {
 export function requestedIdentity(requestPem: string): MeshIdentity | null {
   try {
     const [uri, ...more] = claimedUris(requestPem);
-    return uri === undefined || more.length > 0 ? null : readIdentity(uri);
+    return uri === undefined || more.length > 0 ? null : readAnyIdentity(uri);
   } catch {
     // `signLeaf` parses the request too, and reports the error.
     return null;

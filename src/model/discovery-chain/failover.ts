@@ -35,8 +35,13 @@ function ruleOf(
 /** The targets of the rule, or one for each of its datacenters, in its order. */
 function wantedTargets(target: TargetName, rule: ResolverFailover): readonly TargetName[] {
   if (rule.Targets !== null && rule.Targets.length > 0) {
-    return rule.Targets.map(({ Service: service, ServiceSubset: subset, Datacenter: datacenter }) =>
-      retargeted(target, { service, subset, datacenter }),
+    return rule.Targets.map(({ Service, ServiceSubset, Datacenter, Peer }) =>
+      retargeted(target, {
+        service: Service,
+        subset: ServiceSubset,
+        datacenter: Datacenter,
+        peer: Peer,
+      }),
     );
   }
   const { Service: service, ServiceSubset: subset, Namespace: namespace } = rule;

@@ -36,7 +36,10 @@ function namesOf({ Kind, Name, body }: ConfigEntryRow): readonly string[] {
     const resolver = tryDecode(ServiceResolverEntry, body);
     if (!resolver.ok) return [];
     const { Redirect, Failover } = resolver.value;
-    const rules = Object.values(Failover ?? {}).flatMap((rule) => [rule, ...(rule.Targets ?? [])]);
+    const rules = Object.values(Failover ?? {}).flatMap((rule) => [
+      rule,
+      ...(rule.Targets ?? []).filter(({ Peer }) => Peer === ''),
+    ]);
     return others([Redirect?.Service ?? '', ...rules.map(({ Service }) => Service)]);
   }
   if (Kind !== 'ingress-gateway') return [];

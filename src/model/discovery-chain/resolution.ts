@@ -23,7 +23,7 @@ export function resolve(draft: ChainDraft, wanted: TargetName): Resolution {
   const passed: string[] = [];
   for (let target = wanted; ; ) {
     const id = targetId(target);
-    requireSameProtocol(draft, target.service);
+    if (!target.peer) requireSameProtocol(draft, target.service);
     const resolver = draft.entries.resolver(target.service);
     const seen = passed.includes(id);
     passed.push(id);
@@ -56,10 +56,14 @@ function nextTarget(target: TargetName, resolver: ServiceResolverEntry | null): 
       subset: Redirect.ServiceSubset,
       namespace: Redirect.Namespace,
       datacenter: Redirect.Datacenter,
+      peer: Redirect.Peer,
     });
     if (targetId(redirected) !== targetId(target)) return redirected;
   }
-  return target.subset === '' ? retargeted(target, { subset: DefaultSubset }) : target;
+  // Consul applies the default subset to a peer's service too, which leads back to the local one.
+  return target.subset === '' && !target.peer
+    ? retargeted(target, { subset: DefaultSubset })
+    : target;
 }
 
 function requireSubset({ service, subset }: TargetName, resolver: ServiceResolverEntry | null) {

@@ -11,6 +11,8 @@ export interface TargetName {
   readonly subset: string;
   readonly namespace: string;
   readonly datacenter: string;
+  /** In place of the subset and the datacenter. */
+  readonly peer?: string;
 }
 
 /** The instances of a service in the datacenter that the chain is evaluated for. */
@@ -23,7 +25,8 @@ export function targetHere(
   return { service, subset, namespace: namespace || NAMESPACE, datacenter };
 }
 
-export function targetId({ service, subset, namespace, datacenter }: TargetName): string {
+export function targetId({ service, subset, namespace, datacenter, peer }: TargetName): string {
+  if (peer) return `${service}.${NAMESPACE}.${PARTITION}.external.${peer}`;
   const whole = `${service}.${namespace}.${datacenter}`;
   return subset === '' ? whole : `${subset}.${whole}`;
 }
@@ -31,6 +34,7 @@ export function targetId({ service, subset, namespace, datacenter }: TargetName)
 /** The target with some parts replaced. A subset is only kept if the service stays the same. */
 export function retargeted(target: TargetName, changes: Partial<TargetName>): TargetName {
   const service = changes.service || target.service;
+  if (changes.peer) return { ...target, service, subset: '', peer: changes.peer };
   const kept = service === target.service ? target.subset : '';
   return {
     service,
@@ -53,7 +57,8 @@ export function addTarget(
   const sni = draft.entries.serviceDefaults(target.service)?.ExternalSNI ?? '';
   const external = sni !== '';
   if (external) refuseForExternal(target.service, resolver);
-  const Name = `${wholeName}.internal.${trustDomain}`;
+  const { peer: Peer = '' } = target;
+  const Name = Peer ? '' : `${wholeName}.internal.${trustDomain}`;
   const found = DiscoveryTarget.of({
     ID,
     Service: target.service,
@@ -61,7 +66,8 @@ export function addTarget(
     Namespace: target.namespace,
     Partition: PARTITION,
     ConnectTimeout: connectTimeout,
-    Datacenter: target.datacenter,
+    Datacenter: Peer ? '' : target.datacenter,
+    Peer,
     MeshGateway: { Mode: external ? '' : gatewayMode(draft, target) },
     TransparentProxy: !external && isDialedDirectly(draft, target) ? DIALED_DIRECTLY : null,
     External: external,
@@ -89,9 +95,9 @@ function isDialedDirectly({ entries }: ChainDraft, { service }: TargetName): boo
  * Mesh gateways are only used for targets in other datacenters. Callers that send a partition check
  * that themselves, and get the mode of each target.
  */
-function gatewayMode(draft: ChainDraft, { service, datacenter }: TargetName): string {
+function gatewayMode(draft: ChainDraft, { service, datacenter, peer }: TargetName): string {
   const { entries, request, customizedBy } = draft;
-  if (datacenter === request.usedIn && !request.partition) return '';
+  if (datacenter === request.usedIn && !request.partition && !peer) return '';
   const configured =
     entries.serviceDefaults(service)?.MeshGateway.Mode ||
     (entries.proxyDefaults()?.MeshGateway.Mode ?? '');

@@ -5,10 +5,11 @@ import {
   commonName,
   identityUri,
   type MeshIdentity,
-  readIdentity,
+  readAnyIdentity,
 } from '../../model/ca/identity.ts';
 import { readProviderConfig } from '../../model/ca/provider-config.ts';
 import { IssuedCert } from '../../model/connect-ca.ts';
+import { peeringServerName } from '../../model/peering.ts';
 import { goTimeFromUnixMs } from '../../wire/msgpack/time.ts';
 import {
   contentOf,
@@ -46,9 +47,6 @@ export const IP_TAG = 7;
 /** Types of subject alternative names that are copied: DNS names and IP addresses. */
 const COPIED_TAGS = [DNS_NAME_TAG, IP_TAG];
 
-/** Consul's servers and mesh gateways use these only with peers, never in a federation. */
-const PEERING_IDENTITY = /^spiffe:\/\/[^/]*\/(agent\/server|gateway\/mesh)\/dc\//;
-
 /** What all leaves are good for. */
 const PURPOSES = [
   usage([
@@ -79,7 +77,7 @@ export async function signLeaf(deps: LeafDeps, requestPem: string): Promise<Issu
   const request = readRequest(requestPem);
   const material = signingMaterial(deps, deps.primary);
   const identity = ownIdentity(deps, request, material);
-  refuseServerNames(request, deps.domain ?? 'consul');
+  refuseServerNames(request, deps.domain ?? 'consul', identity);
   const numbered = await deps.numbers.next();
   const serial = serialBytes(numbered.serial);
   const period = periodFrom(deps.clock.now(), material);
@@ -117,7 +115,7 @@ export function issuedCert(
     Service: isService ? identity.name : '',
     ServiceURI: isService ? uri : '',
     Agent: isService ? '' : identity.name,
-    AgentURI: isService ? '' : uri,
+    AgentURI: identity.kind === 'agent' ? uri : '',
     ValidAfter: goTimeFromUnixMs(period.fromMs),
     ValidBefore: goTimeFromUnixMs(period.untilMs),
     CreateIndex: index,
@@ -138,13 +136,7 @@ export function ownIdentity(
   if (uri === undefined || more.length > 0) {
     throw new Error(`a certificate request must have exactly one URI but has ${uris.length}`);
   }
-  if (PEERING_IDENTITY.test(uri)) {
-    throw new Error(
-      `SPIFFE ID in CSR is for cluster peering, which mobius lacks: ${uri}. ` +
-        'Set peering.enabled = false on the servers of Consul',
-    );
-  }
-  const identity = readIdentity(uri);
+  const identity = readAnyIdentity(uri);
   if (identity === null) throw new Error('SPIFFE ID in CSR must be a service or agent ID');
   const namespace = /^spiffe:\/\/[^/]*\/ns\/([^/]+)\//.exec(uri)?.[1] ?? 'default';
   if (namespace !== 'default') {
@@ -172,7 +164,12 @@ const LOOKUP_KINDS = ['service', 'node', 'query', 'connect', 'ingress', 'virtual
 const GRPC_PORT_NAME = /^(server|[^.*]*\*[^.]*)\.[^.]+\.peering\.[0-9a-f-]{36}\.consul$/;
 
 /** Agents trust the mesh's CA, and know a server by `server.<datacenter>.<domain>` alone. */
-export function refuseServerNames({ names }: ReadRequest, domain: string): void {
+export function refuseServerNames(
+  { names }: ReadRequest,
+  domain: string,
+  owner?: MeshIdentity,
+): void {
+  const own = owner?.kind === 'server' && peeringServerName(owner.datacenter, owner.host);
   const ending = `.${domain.toLowerCase()}`;
   for (const one of names.filter((name) => isTagged(name, DNS_NAME_TAG))) {
     const name = contentOf(one).toString('latin1').toLowerCase().replace(/\.$/, '');
@@ -180,7 +177,7 @@ export function refuseServerNames({ names }: ReadRequest, domain: string): void 
     const [datacenter = '', role = ''] = labels.reverse();
     const isOfServer =
       (role === 'server' || role.includes('*')) && !LOOKUP_KINDS.includes(datacenter);
-    if (isOfServer || GRPC_PORT_NAME.test(name)) {
+    if (isOfServer || (GRPC_PORT_NAME.test(name) && name !== own)) {
       throw new Error(`the name ${name} in the CSR is reserved for servers: request another one`);
     }
   }

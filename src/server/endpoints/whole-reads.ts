@@ -13,6 +13,7 @@ import type { EndpointDeps } from './index.ts';
 import { intentionEndpoints } from './intention.ts';
 import { internalEndpoints } from './internal.ts';
 import { meshServiceEndpoints } from './mesh-services.ts';
+import { peeringEndpoints } from './peering.ts';
 
 export interface WholeReads extends RpcCaller {
   serves(method: MethodName): boolean;
@@ -27,6 +28,7 @@ const GROUPS = [
   intentionEndpoints,
   internalEndpoints,
   meshServiceEndpoints,
+  peeringEndpoints,
 ] as const;
 
 export function wholeReads(deps: EndpointDeps): WholeReads {

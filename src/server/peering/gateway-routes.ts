@@ -1,4 +1,4 @@
-/** What the built-in gateway carries for peers: their streams, and calls of services over TCP. */
+/** What mesh gateways carry for peers: their streams, and calls of services. */
 
 import { textOf } from '../../base/errors/text.ts';
 import { wanAddress } from '../../federation/gateway-addresses.ts';
@@ -85,9 +85,8 @@ function exportRoute(
     if (violation !== null) return refused(violation);
     const chain = discoveryChain(reader, DiscoveryChainRequest.of({ Name }), datacenter).result;
     if (isHttpLike(chain.Protocol)) {
-      return refused(
-        `${Name} has the protocol ${chain.Protocol}, and the built-in gateway serves peers only with tcp: use an Envoy as gateway`,
-      );
+      const Refusal = `${Name} has the protocol ${chain.Protocol}, and the built-in gateway serves peers only with tcp: use an Envoy as gateway`;
+      return PeerRoute.of({ Names, Service: Name, Peer: peer, Refusal });
     }
     const target = chain.Targets?.[chain.Nodes?.[chain.StartNode]?.Resolver?.Target ?? ''];
     return PeerRoute.of({ Names, Local: target?.Name ?? '' });

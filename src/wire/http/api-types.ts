@@ -59,7 +59,7 @@ export interface Operations {
   'PUT /v1/agent/check/update/{id}': { values: { id: string }; body: Schemas['CheckUpdateInput']; reply: null };
   'PUT /v1/agent/check/warn/{id}': { values: { id: string; note?: Text }; body: null; reply: null };
   'GET /v1/agent/checks': { values: { filter?: Text }; body: null; reply: Readonly<Record<string, Schemas['HealthCheck']>> };
-  'POST /v1/agent/connect/authorize': { values: Record<string, never>; body: Schemas['ConnectAuthorizeRequestInput']; reply: Readonly<{ Authorized: boolean; Reason: string }> };
+  'POST /v1/agent/connect/authorize': { values: { 'source-peer'?: Text }; body: Schemas['ConnectAuthorizeRequestInput']; reply: Readonly<{ Authorized: boolean; Reason: string }> };
   'GET /v1/agent/connect/ca/leaf/{service}': { values: { service: string; index?: Whole; wait?: Text; cached?: Flag }; body: null; reply: Schemas['IssuedCert'] };
   'GET /v1/agent/connect/ca/roots': { values: { dc?: Text; index?: Whole; wait?: Text; cached?: Flag }; body: null; reply: Readonly<{ ActiveRootID: string; TrustDomain: string; Roots: readonly (Schemas['CARoot'])[] }> };
   'PUT /v1/agent/expose/{service}': { values: { service: string }; body: Schemas['ExposureInput']; reply: Schemas['MadeSidecar'] };
@@ -299,7 +299,7 @@ export interface Schemas {
   DiscoveryResolver: Readonly<{ ConnectTimeout: string; Default?: boolean; RequestTimeout?: number; Target: string; Failover?: Schemas['DiscoveryFailover'] | null }>;
   DiscoveryRoute: Readonly<{ Definition?: Schemas['ServiceRoute'] | null; NextNode?: string }>;
   DiscoverySplit: Readonly<{ Definition?: Schemas['ServiceSplit'] | null; Weight?: number; NextNode?: string }>;
-  DiscoveryTarget: Readonly<{ ConnectTimeout?: string; ID: string; Service: string; ServiceSubset?: string; Namespace: string; Partition?: string; Datacenter: string; MeshGateway: Schemas['MeshGatewayConfig']; Subset: Schemas['ServiceResolverSubset']; TransparentProxy?: Schemas['TransparentProxyConfig']; External?: boolean; SNI: string; Name: string }>;
+  DiscoveryTarget: Readonly<{ ConnectTimeout?: string; ID: string; Service: string; ServiceSubset?: string; Namespace: string; Partition?: string; Datacenter: string; Peer?: string; MeshGateway: Schemas['MeshGatewayConfig']; Subset: Schemas['ServiceResolverSubset']; TransparentProxy?: Schemas['TransparentProxyConfig']; External?: boolean; SNI: string; Name: string }>;
   EnvoyExtension: Readonly<{ Name: string; Required: boolean; Arguments: Readonly<Record<string, unknown>> | null; ConsulVersion: string; EnvoyVersion: string }>;
   EnvoyExtensionInput: Readonly<{ Name?: string | null; Required?: boolean | null; Arguments?: Readonly<Record<string, unknown>> | null; ConsulVersion?: string | null; EnvoyVersion?: string | null }>;
   EnvoyExtensionOfAgent: Readonly<{ Name: string; Required: boolean; Arguments: Readonly<Record<string, unknown>> | null; ConsulVersion: string; EnvoyVersion: string }>;
@@ -365,7 +365,7 @@ export interface Schemas {
   NodeTxnOpInput: Readonly<{ Verb?: string | null; Node?: Schemas['NodeInput'] | null }>;
   OpenInvitation: Readonly<{ Datacenter: string; ID: string; Kind: string; Name: string; ExpiresAt: string; MadeBy: string; Ends: boolean }>;
   OwnSidecar: Readonly<{ Kind: string; ID: string; As: string; Service: string; Datacenter: string; Port: number; SidecarPort: number; State: string }>;
-  PeerRoute: Readonly<{ Names: readonly (string)[] | null; Servers?: readonly (string)[] | null; Remote?: readonly (string)[] | null; Local?: string; Refusal?: string }>;
+  PeerRoute: Readonly<{ Names: readonly (string)[] | null; Servers?: readonly (string)[] | null; Remote?: readonly (string)[] | null; Local?: string; Service?: string; Peer?: string; Refusal?: string }>;
   Peering: Readonly<{ ID: string; Name: string; DeletedAt?: string | null; Meta?: Readonly<Record<string, string>> | null; State: string; PeerID?: string; PeerCAPems?: readonly (string)[]; PeerServerName?: string; PeerServerAddresses?: readonly (string)[]; ManualServerAddresses?: readonly (string)[]; StreamStatus: Readonly<{ ImportedServices: readonly (string)[] | null; ExportedServices: readonly (string)[] | null; LastHeartbeat: string | null; LastReceive: string | null; LastSend: string | null; Address?: string; Fault?: Readonly<{ ID: string; Cause: string; Remedy: string; Since?: string | null; NextAttempt?: string | null }> | null }>; CreateIndex: number; ModifyIndex: number; Remote: Readonly<{ Partition: string; Datacenter: string; Locality?: Readonly<{ Region: string; Zone: string }> | null }> }>;
   PeeringEstablishRequestInput: Readonly<{ PeerName?: string | null; Partition?: string | null; Meta?: Readonly<Record<string, string | null>> | null; PeeringToken?: string | null }>;
   PeeringGenerateTokenRequestInput: Readonly<{ PeerName?: string | null; Partition?: string | null; Meta?: Readonly<Record<string, string | null>> | null; ServerExternalAddresses?: readonly (string | null)[] | null }>;

@@ -92,6 +92,9 @@ function chainOf(leaf: DetailedPeerCertificate): readonly NodeCertificate[] {
   const chain = [leaf];
   for (let last = leaf; chain.length < CHAIN_MAX; last = last.issuerCertificate) {
     if (last.issuerCertificate === undefined || last.issuerCertificate === last) break;
+    // Node links certificates by their names, which the other side can choose.
+    const { publicKey } = new X509Certificate(last.issuerCertificate.raw);
+    if (!new X509Certificate(last.raw).verify(publicKey)) break;
     chain.push(last.issuerCertificate);
   }
   return chain;

@@ -106,12 +106,12 @@ it('accepts routes, splits and resolvers in both spellings', async () => {
 });
 
 it('reports every unknown setting, unless it has its zero value', async () => {
-  const Redirect = { Service: 'web', Peer: 'partner', Partition: '' };
+  const Redirect = { Service: 'web', SamenessGroup: 'partner', Partition: '' };
   const resolver = { Kind: 'service-resolver', Name: 'web', Redirect, RequestTimeout: '0s' };
   const { status, text } = await put(resolver);
   expect(status).toBe(400);
   expect(text).toContain(
-    '1 error occurred:\n\t* invalid config key "Redirect.Peer", mobius has no cluster peering\n',
+    '1 error occurred:\n\t* invalid config key "Redirect.SamenessGroup", sameness groups are a consul enterprise feature\n',
   );
 });
 

@@ -66,7 +66,7 @@ it.each([
   [{ TransparentProxy: { OutboundListenerPort: 70_000 } }, 'Proxy.TransparentProxy'],
   [{ EnvoyExtensions: [{ Name: 'builtin/lua', Required: true }] }, 'Proxy.EnvoyExtensions'],
   [{ AccessLogs: { Enabled: true } }, 'Proxy.AccessLogs'],
-  [upstream({ DestinationPeer: 'other' }), 'Upstreams[0].DestinationPeer'],
+  [upstream({ DestinationPeer: 'other', Datacenter: 'dc2' }), 'Upstreams[0].DestinationPeer'],
   [upstream({ DestinationPartition: 'other' }), 'Upstreams[0].DestinationPartition'],
   [upstream({ DestinationPort: 'admin' }), 'Upstreams[0].DestinationPort'],
   [{ Upstreams: [{ DestinationName: '*', CentrallyConfigured: true }] }, 'CentrallyConfigured'],

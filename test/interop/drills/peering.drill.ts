@@ -8,6 +8,7 @@ import {
   LIMIT_MS,
   peer,
   peerServer,
+  registerMany,
   shows,
   started,
   unpeer,
@@ -18,24 +19,12 @@ import type { HttpServer } from '../raft-server.ts';
 
 const consul = pathOr('peering with Consul', newerConsulPeer()) ?? '';
 const MANY = 5_000;
-const EACH_TXN = 50;
 
 const PAIRS = [
   { accepts: 'Consul', dials: 'mobius', group: 81 },
   { accepts: 'mobius', dials: 'Consul', group: 82 },
   { accepts: 'mobius', dials: 'mobius', group: 83 },
 ];
-
-async function registerMany(server: HttpServer): Promise<void> {
-  for (let first = 0; first < MANY; first += EACH_TXN) {
-    const Node = `many-${first}`;
-    const services = Array.from({ length: EACH_TXN }, (_, at) => `s${first + at}`);
-    await ask(server, 'PUT', 'txn', [
-      { Node: { Verb: 'set', Node: { Node, Address: '127.0.0.9' } } },
-      ...services.map((ID) => ({ Service: { Verb: 'set', Node, Service: { ID, Service: ID } } })),
-    ]);
-  }
-}
 
 describe.skipIf(!consul).each(PAIRS)(
   '$accepts accepts, $dials dials',
@@ -72,7 +61,7 @@ describe.skipIf(!consul).each(PAIRS)(
     });
 
     test(`${MANY} services cross each way at once`, async () => {
-      await Promise.all([east, west].map(registerMany));
+      await Promise.all([east, west].map((server) => registerMany(server, MANY)));
       await Promise.all([exportTo(east, 'to-b', ['*']), exportTo(west, 'to-a', ['*'])]);
       const began = performance.now();
       await peer(east, west);

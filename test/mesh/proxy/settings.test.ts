@@ -23,7 +23,6 @@ const registered = {
         LocalBindAddress: '127.0.0.2',
         LocalBindPort: 9_292,
       },
-      { DestinationName: 'api', DestinationPeer: 'east', LocalBindPort: 9_393 },
       { DestinationName: 'api', DestinationPartition: 'team', LocalBindPort: 9_494 },
       { DestinationName: 'socket' },
     ],
@@ -46,7 +45,6 @@ describe('the settings of a proxy', () => {
       parseUpstreamFlag('near.query:127.0.0.2:9292', 'dc2'),
     ]);
     expect(omitted).toEqual([
-      'upstream api is in the cluster east, which needs an Envoy',
       'upstream api is in the partition team, which needs an Envoy',
       'upstream socket has no local_bind_port',
     ]);

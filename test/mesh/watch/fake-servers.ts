@@ -1,6 +1,7 @@
 /** Servers with responses set by the test, and blocking queries that wait for a change. */
 
 import type { RpcCaller, RpcMethod } from '../../../src/rpc/method.ts';
+import { PEERING_TRUST_BUNDLES } from '../../../src/rpc/methods/peering.ts';
 
 type AnswerOf = (request: never) => object | undefined;
 
@@ -10,6 +11,10 @@ export class FakeServers implements RpcCaller {
   readonly #answers = new Map<string, { answer: AnswerOf; index: number }>();
   #waiting: (() => void)[] = [];
   #index = 0;
+
+  constructor() {
+    this.set(PEERING_TRUST_BUNDLES, () => ({}));
+  }
 
   /** `undefined` never answers. */
   set<Request, Reply>(

@@ -244,7 +244,11 @@ it.each([
   ['config', { Kind: 'http-route', Name: 'a' }, 'mobius has no API gateways'],
   [
     'agent/service/register',
-    sidecar({ Upstreams: [{ DestinationName: 'a', DestinationPeer: 'p', LocalBindPort: 1 }] }),
+    sidecar({
+      Upstreams: [
+        { DestinationName: 'a', DestinationPeer: 'p', Datacenter: 'd', LocalBindPort: 1 },
+      ],
+    }),
     'DestinationPeer',
   ],
 ])('refuses by name what mobius lacks: %s %j', async (path, body, name) => {

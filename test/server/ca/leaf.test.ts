@@ -106,7 +106,7 @@ it('rejects identities of other clusters and datacenters', async () => {
   await refused(`spiffe://${host}`).toThrow('SPIFFE ID in CSR must be a service or agent ID');
   await refused(`spiffe://${host}/ns/default/dc/dc1/svc/%zz`).toThrow('must be a service or agent');
   for (const path of ['agent/server', 'gateway/mesh']) {
-    await refused(`spiffe://${host}/${path}/dc/dc1`).toThrow('is for cluster peering');
+    await refused(`spiffe://${host}/${path}/dc/dc2`).toThrow('from a different datacenter');
   }
   await expect(signLeaf(deps, 'nonsense')).rejects.toThrow('no PEM-encoded data found');
 });

@@ -126,10 +126,10 @@ describe('refuses', () => {
   });
 
   it('settings of later versions by their names, unless they have zero values', () => {
-    const Redirect = { Service: 'web', Peer: 'partner' };
+    const Redirect = { Service: 'web', SamenessGroup: 'partner' };
     const later = { RequestTimeout: 0, Failover: {}, Hash: 7, PrioritizeByLocality: null };
     expect(() => prepared('service-resolver', { ...later, Redirect })).toThrow(
-      '1 error occurred:\n\t* invalid config key "Redirect.Peer", mobius has no cluster peering\n\n',
+      '1 error occurred:\n\t* invalid config key "Redirect.SamenessGroup", sameness groups are a consul enterprise feature\n\n',
     );
     expect(prepared('service-resolver', later)).not.toHaveProperty('RequestTimeout');
   });

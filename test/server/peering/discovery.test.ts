@@ -106,6 +106,7 @@ it('keeps the imports while the peer is cut off, and says what is wrong', async 
   simulation.network.partition(east.names, west.names);
   await reaches(west, 'to-a', 'FAILING');
   expect((await peeringOf(west, 'to-a')).StreamStatus.Fault?.Remedy).toBeTruthy();
+  await shows(west, '/v1/federation/explain?to=to-a', /peering\.(silent|unreachable)/);
   await shows(west, '/v1/federation/status', /peering\.(silent|unreachable)/);
   expect(await west.json('GET', '/v1/health/service/db?peer=to-a&passing')).toHaveLength(1);
   await east.json('PUT', '/v1/config', exportsEntry('to-b', []));

@@ -17,6 +17,7 @@ import type { HttpContext } from '../context.ts';
 import { type HttpAnswer, type HttpRequest, jsonAnswer, prefixedBadRequest } from '../message.ts';
 import { routesOf } from '../operation.ts';
 import { tokenOf } from '../options.ts';
+import { text } from '../parameters.ts';
 import { prefixedBody } from './body.ts';
 
 const question = objectIn(
@@ -33,6 +34,7 @@ export const CONNECT_AUTHORIZE_ROUTES = routesOf({
   'POST /v1/agent/connect/authorize': {
     says: 'Decides whether the owner of a certificate may connect to a service.',
     rights: { says: 'service:write on the target', seen: authorizesOwnTarget },
+    parameters: { 'source-peer': text('The peer whose roots have signed the certificate.') },
     rpc: INTENTION_MATCH,
     body: question,
     reply: answerJson,
@@ -71,7 +73,7 @@ async function authorize(http: HttpRequest, context: HttpContext): Promise<HttpA
   });
   const { Matches } = await context.rpc.call(INTENTION_MATCH, request, http.signal);
   const matching = Matches?.[0]?.filter(({ SourceName }) => [source, ANY].includes(SourceName));
-  const [found] = enforcedIntentions(matching ?? []);
+  const [found] = enforcedIntentions(matching ?? [], http.query.get('source-peer'));
   return jsonAnswer(answerJson.text(decisionOf(found, context)), { 'X-Cache': 'MISS' });
 }
 

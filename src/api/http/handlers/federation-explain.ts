@@ -1,16 +1,15 @@
 /** `/v1/federation/explain`: walks the way between two datacenters now. */
 
 import { textOf } from '../../../base/errors/text.ts';
-import {
-  ExplainRequest,
-  type Explanation,
-  namesProblem,
-} from '../../../model/federation-explain.ts';
+import { QueryOptions } from '../../../model/blocks.ts';
+import { ExplainRequest, Explanation, namesProblem } from '../../../model/federation-explain.ts';
 import { anyObject } from '../../../model/json/output.ts';
+import { PEERING_STATE, type Peering } from '../../../model/peering.ts';
 import {
   FEDERATION_EXPLAIN,
   FEDERATION_EXPLAIN_OWN,
 } from '../../../rpc/methods/federation-explain.ts';
+import { PEERING_READ } from '../../../rpc/methods/peering.ts';
 import type { HttpContext } from '../context.ts';
 import {
   type HttpAnswer,
@@ -63,7 +62,35 @@ async function explain(http: HttpRequest, context: HttpContext): Promise<HttpAns
     const timer = clock.setTimeout(() => reject(new HttpError(504, TOO_LATE)), ANSWER_MS);
     answer.then(resolve, (error) => reject(worded(error))).finally(() => clock.clearTimeout(timer));
   });
-  return jsonAnswer(JSON.stringify(explanation));
+  const mayBePeer = explanation.id === 'datacenter.unknown' && From === agent.own.datacenter;
+  const read = { ...QueryOptions.zero(), Name: To, Token };
+  // Without the right to read peerings, the name stays unknown.
+  const found = mayBePeer
+    ? await rpc.call(PEERING_READ, read, http.signal).catch(() => null)
+    : null;
+  return jsonAnswer(
+    JSON.stringify(found?.Peering ? ofPeering(explanation, found.Peering) : explanation),
+  );
+}
+
+/** The stream carries both directions, and the leader knows why it fails. */
+function ofPeering({ from, to }: Explanation, peering: Peering): Explanation {
+  const { Fault, Address = '' } = peering.StreamStatus ?? {};
+  const healthy = peering.State === PEERING_STATE.ACTIVE && !Fault;
+  const status = healthy ? 'ok' : 'failed';
+  const text = healthy
+    ? `the stream with the peer at ${Address} is open`
+    : 'the peering does not work in full';
+  const hops = [{ from, to, hop: 'call', status, text }];
+  if (healthy) return Explanation.of({ from, to, healthy, hops });
+  return Explanation.of({
+    ...{ from, to, hops, hop: 'call', datacenter: from },
+    id: Fault?.ID ?? 'peering.inactive',
+    cause: Fault?.Cause ?? `The peering ${to} has not connected yet, or has ended.`,
+    remedy:
+      Fault?.Remedy ??
+      'Have one side generate a token, and the other establish the peering with it.',
+  });
 }
 
 function worded(error: unknown): unknown {

@@ -303,7 +303,9 @@ function namesOf({ query }: HttpRequest) {
 function nameIn(parameter: string, text: string) {
   // Taken for a namespace, it would make a write apply to the local service of that name.
   if (/^peer:.*\//.test(text)) {
-    throw prefixedBadRequest(`${parameter} ${JSON.stringify(text)}: mobius has no cluster peering`);
+    throw prefixedBadRequest(
+      `${parameter} ${JSON.stringify(text)}: the sources of peers are only in the config entry service-intentions`,
+    );
   }
   const [first = '', second, ...more] = text.replace(/^(default)?\/(?=.*\/)/i, '').split('/');
   if (more.length > 0) {

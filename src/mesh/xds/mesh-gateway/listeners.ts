@@ -20,11 +20,12 @@ import type { MeshGatewayState } from './state.ts';
 export function meshGatewayListeners(
   state: MeshGatewayState,
   options: GatewayOptions,
+  forPeers: readonly FilterChain[] = [],
 ): readonly Listener[] {
   return addressesToBind(state.proxy, options).map(([name, { Address, Port }]) => ({
     name: `${name}:${Address}:${Port}`,
     address: socketAddress(Address, Port),
-    filterChains: chains(state, name),
+    filterChains: [...forPeers, ...chains(state, name)],
     listenerFilters: [TLS_INSPECTOR],
   }));
 }

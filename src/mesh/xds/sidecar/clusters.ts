@@ -31,7 +31,7 @@ import type {
   SidecarState,
 } from './state.ts';
 import { isDefaultChain, type Resolved, resolvedClusters } from './targets.ts';
-import { upstreamTls } from './tls.ts';
+import { tlsToPeer, upstreamTls } from './tls.ts';
 
 type Clusters = ProxyResources['clusters'];
 
@@ -136,7 +136,7 @@ function clusterOfClusters({ cluster, connectTimeoutMs, members }: Resolved): Cl
 
 function memberClusters(
   { trustDomain, ...tls }: CallerState,
-  { chain }: ServiceUpstream,
+  { chain, peers }: ServiceUpstream,
   { node, connectTimeoutMs, members }: Resolved,
   options: UpstreamOptions,
 ): readonly Cluster[] {
@@ -152,10 +152,17 @@ function memberClusters(
       // Unhealthy instances are never used, even if there are no healthy ones.
       commonLbConfig: { healthyPanicThreshold: {} },
       circuitBreakers: circuitBreakers(options.limits),
-      outlierDetection: outlierDetection(options.passiveHealthCheck),
+      outlierDetection: {
+        // Imports have the health of the peer's gateways, so only failures show a dead service.
+        ...(target.Peer !== '' && { maxEjectionPercent: { value: 100 } }),
+        ...outlierDetection(options.passiveHealthCheck),
+      },
       ...balancing(node.LoadBalancer),
       ...http2Options(chain.Protocol),
-      transportSocket: upstreamTls(tls, SNI, [uri]),
+      transportSocket:
+        target.Peer === ''
+          ? upstreamTls(tls, SNI, [uri])
+          : tlsToPeer(tls, SNI, peers?.get(target.ID)),
     };
   });
 }

@@ -43,7 +43,8 @@ function serviceEndpoints(
     const ways = failoverPaths(targets, upstream, state.datacenter);
     return members.flatMap(({ cluster, target }, at) => {
       const [name, way] = [userName ?? cluster, ways[at]];
-      const isDirect = gatewayDatacenter(target, state.datacenter) === undefined;
+      const isDirect =
+        target.Peer === '' && gatewayDatacenter(target, state.datacenter) === undefined;
       if (way !== undefined)
         return [
           assignment(

@@ -28,6 +28,7 @@ import {
 } from './http.ts';
 import { normalized, normalizing } from './normalization.ts';
 import { isHttp, type SidecarOptions } from './options.ts';
+import { oneDomainOnly } from './peer-access.ts';
 import { connectionAccess, requestAccess } from './rbac.ts';
 import type { SidecarState } from './state.ts';
 import { downstreamTls } from './tls.ts';
@@ -49,8 +50,13 @@ export function publicListener(
     filterChains: [
       {
         filters: isHttp(options.protocol)
-          ? [...connectionLimit(options), toServiceByHttp(state, options)]
-          : [connectionAccess(state), ...connectionLimit(options), tcpProxy(LOCAL_APP, NAME)],
+          ? [...peerGuard(state), ...connectionLimit(options), toServiceByHttp(state, options)]
+          : [
+              ...peerGuard(state),
+              connectionAccess(state),
+              ...connectionLimit(options),
+              tcpProxy(LOCAL_APP, NAME),
+            ],
         transportSocket: downstreamTls(state, options.protocol),
       },
       ...plain,
@@ -70,6 +76,10 @@ function plainChains({ transparent, proxy }: SidecarState, publicPort: number): 
   if (value === 0 || value === publicPort) return [];
   const filters = [tcpProxy(LOCAL_APP, `permissive_${NAME}`)];
   return [{ filterChainMatch: { destinationPort: { value } }, filters }];
+}
+
+function peerGuard({ peers = [], trustDomain }: SidecarState): readonly Extension[] {
+  return oneDomainOnly(peers, [trustDomain, ...peers.map(({ TrustDomain }) => TrustDomain)]);
 }
 
 function connectionLimit({ maxInboundConnections }: SidecarOptions): readonly Extension[] {
@@ -121,9 +131,12 @@ function guardedUserListener(state: SidecarState, options: SidecarOptions): Writ
   const transportSocket = downstreamTls(state, options.protocol);
   const guarded = ({ filters = [], ...chain }: FilterChain): object => ({
     ...chain,
-    filters: byRequest
-      ? filters.map((filter) => (isHttpFilter(filter) ? guardedFilter(state, filter) : filter))
-      : [connectionAccess(state), ...filters],
+    filters: [
+      ...peerGuard(state),
+      ...(byRequest
+        ? filters.map((filter) => (isHttpFilter(filter) ? guardedFilter(state, filter) : filter))
+        : [connectionAccess(state), ...filters]),
+    ],
     transportSocket,
   });
   return {

@@ -12,14 +12,18 @@ import { aboutEach, shown, type Violation } from '../../../model/envoy/values.ts
 import type { Intention, IntentionPermission } from '../../../model/intention.ts';
 import { denyingFrom, enforcedIntentions } from '../../../model/intention-enforced.ts';
 import { ANY_SERVICE } from '../../../model/intention-rules.ts';
+import type { PeerRoots } from '../../../model/peering.ts';
 import { type Extension, extension, type Omission } from '../envoy.ts';
-import { headerMatcher, methodMatcher, regex } from '../matchers.ts';
+import { escaped, headerMatcher, methodMatcher, regex } from '../matchers.ts';
+import { ownGateway, peerIdentity } from './peer-access.ts';
 import type { IntentionsDefault } from './state.ts';
 
 export interface AccessRules {
   readonly intentions: readonly Intention[];
   readonly intentionsDefault: IntentionsDefault;
   readonly trustDomain: string;
+  /** The intentions of other peers are left out: their certificates are not accepted. */
+  readonly peers?: readonly PeerRoots[];
 }
 
 /**
@@ -69,12 +73,8 @@ function accessRules(rules: AccessRules, subject: 'connections' | 'requests'): o
   const { intentionsDefault } = rules;
   const policies: Record<string, Policy> = {};
   const sources: object[] = [];
-  const deciding = decidingIntentions(enforcedIntentions(rules.intentions)).map((one) =>
-    denyingFrom(one, (permission) => violationOf(permission) !== null),
-  );
   let listedIntentions = 0;
-  for (const intention of deciding) {
-    const principal = principalOf(intention, deciding, rules.trustDomain);
+  for (const { intention, principal } of callersOf(rules, subject)) {
     const permissions = intention.Permissions ?? [];
     if (permissions.length > 0 && subject === 'requests') {
       const listed = listedPermissions(permissions, intentionsDefault);
@@ -90,11 +90,46 @@ function accessRules(rules: AccessRules, subject: 'connections' | 'requests'): o
     }
     listedIntentions += 1;
   }
+  // Without the header, a peer's service that is denied could pass as the gateway.
+  if (subject === 'connections' && intentionsDefault === 'allow' && rules.peers?.length) {
+    sources.push(ownGateway(rules.trustDomain));
+  }
   if (sources.length > 0) {
     policies['consul-intentions-layer4'] = { permissions: [EVERYTHING], principals: sources };
   }
   const action = intentionsDefault === 'allow' ? 'DENY' : 'ALLOW';
   return { action, policies };
+}
+
+/** The deciding intentions of this mesh and of each peer. `*` covers only one of them. */
+function callersOf(
+  { intentions, trustDomain, peers = [] }: AccessRules,
+  subject: 'connections' | 'requests',
+) {
+  const gateway = subject === 'requests' ? ownGateway(trustDomain) : undefined;
+  const meshes = [
+    { peer: '', identify: (name: string) => identity(name, trustDomain) },
+    ...peers.map(({ PeerName, TrustDomain }) => ({
+      peer: PeerName,
+      identify: (name: string) =>
+        peerIdentity(
+          name === ANY_SERVICE
+            ? null
+            : escaped(encodeURIComponent(name).slice(0, NAME_IN_EXPRESSION_MAX)),
+          TrustDomain,
+          gateway,
+        ),
+    })),
+  ];
+  return meshes.flatMap(({ peer, identify }) => {
+    const deciding = decidingIntentions(enforcedIntentions(intentions, peer)).map((one) =>
+      denyingFrom(one, (permission) => violationOf(permission) !== null),
+    );
+    return deciding.map((intention) => ({
+      intention,
+      principal: principalOf(intention, deciding, identify),
+    }));
+  });
 }
 
 /**
@@ -115,12 +150,12 @@ function decidingIntentions(intentions: readonly Intention[]): readonly Intentio
 function principalOf(
   { SourceName }: Intention,
   deciding: readonly Intention[],
-  trustDomain: string,
+  identify: (name: string) => object,
 ): object {
-  const source = identity(SourceName, trustDomain);
+  const source = identify(SourceName);
   const named = deciding.filter((one) => one.SourceName !== ANY_SERVICE);
   if (SourceName !== ANY_SERVICE || named.length === 0) return source;
-  const others = named.map((one) => ({ notId: identity(one.SourceName, trustDomain) }));
+  const others = named.map((one) => ({ notId: identify(one.SourceName) }));
   return { andIds: { ids: [source, ...others] } };
 }
 
@@ -174,9 +209,4 @@ function pathTest(http: NonNullable<IntentionPermission['HTTP']>): object | unde
 function allOf(rules: readonly object[]): object {
   const [first = EVERYTHING] = rules;
   return rules.length > 1 ? { andRules: { rules } } : first;
-}
-
-/** Names of services may contain dots. */
-function escaped(text: string): string {
-  return text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
 }

@@ -5,6 +5,7 @@ import type { AccessLogs } from '../../../model/access-logs.ts';
 import type { MeshEntry } from '../../../model/config-entry-mesh.ts';
 import type { CompiledDiscoveryChain, DiscoveryTarget } from '../../../model/discovery-chain.ts';
 import type { Intention } from '../../../model/intention.ts';
+import type { PeerRoots } from '../../../model/peering.ts';
 import type { OpaqueSettings } from '../settings.ts';
 import type { MeshCertificate } from './tls.ts';
 
@@ -13,6 +14,8 @@ export interface SidecarState {
   readonly trustDomain: string;
   readonly proxy: SidecarProxy;
   readonly certificate: MeshCertificate;
+  /** Those that the service is exported to. */
+  readonly peers?: readonly PeerRoots[];
   /** All that match the service, in any order. */
   readonly intentions: readonly Intention[];
   /** Applies if no intention matches. */
@@ -100,8 +103,16 @@ export interface ServiceUpstream extends Upstream {
   readonly instances: ReadonlyMap<string, readonly ServiceInstance[]>;
   /** IDs of the targets in datacenters whose link is down. Their instances are the last known. */
   readonly cutOff?: ReadonlySet<string>;
+  /** By the IDs of the targets in peers. A target that is absent cannot be called. */
+  readonly peers?: ReadonlyMap<string, PeerTrust>;
   /** The mesh gateways that the chain needs, by datacenter. */
   readonly gateways: ReadonlyMap<string, readonly ServiceInstance[]>;
+}
+
+/** The certificate of a peer's service has one of these roots, and one of these identities. */
+export interface PeerTrust {
+  readonly rootsPem: readonly string[];
+  readonly uris: readonly string[];
 }
 
 export interface QueryUpstream extends Upstream {

@@ -4,8 +4,10 @@
  */
 
 import { CIPHER_SUITES, type MeshEntry, type MeshTls } from '../../../model/config-entry-mesh.ts';
+import type { PeerRoots } from '../../../model/peering.ts';
 import { type Extension, extension } from '../envoy.ts';
 import { isHttp, isHttp2 } from './options.ts';
+import type { PeerTrust } from './state.ts';
 
 export interface MeshCertificate {
   /** The certificate and its intermediates, as PEM. */
@@ -18,6 +20,11 @@ export interface MeshCertificate {
 interface TlsSource {
   readonly certificate: MeshCertificate;
   readonly mesh?: MeshEntry | undefined;
+}
+
+interface Called extends TlsSource {
+  readonly trustDomain?: string;
+  readonly peers?: readonly PeerRoots[];
 }
 
 /** An empty list of identities would let Envoy accept every certificate of the mesh. */
@@ -44,8 +51,55 @@ export function upstreamTls(
 }
 
 /** For connections from other services, which must present a certificate. */
-export function downstreamTls({ certificate, mesh }: TlsSource, protocol: string): Extension {
-  return serverTls(commonContext(certificate, mesh?.TLS?.Incoming, {}), protocol, 'required');
+export function downstreamTls(called: Called, protocol: string): Extension {
+  const { certificate, trustDomain = '', peers = [] } = called;
+  if (peers.length === 0) {
+    return serverTls(
+      commonContext(certificate, called.mesh?.TLS?.Incoming, {}),
+      protocol,
+      'required',
+    );
+  }
+  const own = { TrustDomain: trustDomain, RootPEMs: [certificate.rootsPem] };
+  return tlsFromDomains(called, [...peers, own], protocol);
+}
+
+/** Each root counts only for its own trust domain. Of two with the same name the later one is used. */
+export function tlsFromDomains(
+  { certificate, mesh }: TlsSource,
+  domains: readonly Omit<PeerRoots, 'PeerName'>[],
+  protocol: string,
+): Extension {
+  const roots = new Map(
+    domains.map(({ TrustDomain, RootPEMs }) => [TrustDomain, joined(RootPEMs)]),
+  );
+  const customValidatorConfig = extension(
+    'envoy.tls.cert_validator.spiffe',
+    `${MESSAGES}SPIFFECertValidatorConfig`,
+    {
+      trustDomains: Array.from(roots, ([name, inlineString]) => ({
+        name,
+        trustBundle: { inlineString },
+      })),
+    },
+  );
+  const context = commonContext(certificate, mesh?.TLS?.Incoming, {});
+  return serverTls(
+    { ...context, validationContext: { customValidatorConfig } },
+    protocol,
+    'required',
+  );
+}
+
+/** Trusts only the roots of that peer, and nobody while they are unknown. */
+export function tlsToPeer(source: TlsSource, sni: string, trust: PeerTrust | undefined): Extension {
+  if (trust === undefined) return upstreamTls(source, sni, []);
+  const certificate = { ...source.certificate, rootsPem: joined(trust.rootsPem) };
+  return upstreamTls({ ...source, certificate }, sni, trust.uris);
+}
+
+function joined(pems: readonly string[]): string {
+  return pems.map((pem) => `${pem.trimEnd()}\n`).join('');
 }
 
 export function clientTls(context: object): Extension {

@@ -42,7 +42,7 @@ export async function signLeafInVault(
   const identity = ownIdentity(deps, request, { config });
   // Vault copies the common name, which some clients take for a host name.
   const names = [...request.names, ...asHostNames(request.subject)];
-  refuseServerNames({ ...request, names }, deps.domain ?? 'consul');
+  refuseServerNames({ ...request, names }, deps.domain ?? 'consul', identity);
   const chain = await chainFromVault(deps, config, root, requestPem);
   return issuedCert(identity, {
     SerialNumber: hexPairs(Buffer.from(new X509Certificate(chain[0]).serialNumber, 'hex')),

@@ -21,9 +21,7 @@ import { configEntry } from './small-tables.ts';
 const routerOf = decodedOnce(ServiceRouterEntry);
 const splitterOf = decodedOnce(ServiceSplitterEntry);
 const laterOf = onceFor(laterSettings);
-const resolverOf = onceFor((row) =>
-  withoutPeers(decodedEntry(ServiceResolverEntry, row), laterOf(row)),
-);
+const resolverOf = decodedOnce(ServiceResolverEntry);
 const defaultsEntryOf = decodedOnce(DefaultsEntry);
 /** Entries that are checked against discovery chains. */
 export const ingressGatewayOf = decodedOnce(IngressGatewayEntry);
@@ -31,7 +29,7 @@ export const serviceIntentionsOf = decodedOnce(ServiceIntentions);
 
 /**
  * Entries for the chains that proxies use. A primary of a later version may have entries that lead
- * to a target which mobius does not support, such as a peer. They cause an error, because without
+ * to a target which mobius does not support, such as a partition. They cause an error, because without
  * that target traffic would go to the local service of the same name.
  */
 export function followedEntries(reader: StoreReader): ChainEntries {
@@ -50,17 +48,6 @@ export function followedEntries(reader: StoreReader): ChainEntries {
 
 /** Settings that determine where traffic goes. */
 const ELSEWHERE = /^(Redirect|Failover)\b/;
-
-/** A failover target in a peer is not the local service of that name, whose protocol may differ. */
-function withoutPeers(entry: ServiceResolverEntry, later: readonly string[]): ServiceResolverEntry {
-  if (later.length === 0 || entry.Failover === null) return entry;
-  const rules = Object.entries(entry.Failover).map(([subset, rule]) => {
-    const isLocal = (_: unknown, at: number) =>
-      !later.includes(`Failover.${subset}.Targets[${at}].Peer`);
-    return [subset, { ...rule, Targets: rule.Targets?.filter(isLocal) ?? null }] as const;
-  });
-  return { ...entry, Failover: Object.fromEntries(rules) };
-}
 
 export function chainEntries(reader: StoreReader): ChainEntries {
   const entry = <Entry>(kind: string, name: string, read: (row: ConfigEntryRow) => Entry) => {

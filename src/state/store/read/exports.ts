@@ -139,6 +139,7 @@ export function exportedChainViolation(reader: StoreReader, service: string): st
   for (const name of names) {
     const { Redirect, Failover } = chainEntries(reader).resolver(name) ?? {};
     if (Redirect?.Datacenter) return `${contains} cross-datacenter resolver redirect`;
+    if (Redirect?.Peer) return `${contains} cross-peer resolver redirect`;
     const leaves = Object.values(Failover ?? {}).some(
       ({ Datacenters, Targets }) => Datacenters?.length || Targets?.some((one) => one.Datacenter),
     );

@@ -7,7 +7,6 @@
 import type { ConfigEntryRow } from '../../../model/config-entry.ts';
 import {
   type Intention,
-  peerOf,
   ServiceIntentions,
   type SourceIntention,
 } from '../../../model/intention.ts';
@@ -137,7 +136,7 @@ function intentionsOf(row: ConfigEntryRow): readonly Intention[] {
 
 /** The unknown fields of an entry and of one source, named as Consul names them in an intention. */
 function laterOf(entry: ServiceIntentions, source: SourceIntention): { later?: LaterFields } {
-  const { Peer: _, SamenessGroup, ...others } = source.later ?? {};
+  const { SamenessGroup, ...others } = source.later ?? {};
   const later = {
     ...entry.later,
     ...others,
@@ -154,7 +153,7 @@ function intentionOf(entry: ServiceIntentions, source: SourceIntention): Intenti
     SourceName: source.Name,
     DestinationNS: NAMESPACE,
     DestinationName: entry.Name,
-    SourcePeer: peerOf(source),
+    SourcePeer: source.Peer,
     SourceType: source.Type,
     Action: source.Action,
     Permissions: source.Permissions,

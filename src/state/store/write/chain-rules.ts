@@ -20,7 +20,7 @@ import { quoted, refuse } from './errors.ts';
 
 const EVERY_SERVICE = '*';
 /** These values do not affect whether a chain is valid. */
-const ANYWHERE = {
+export const ANYWHERE = {
   datacenter: 'dc1',
   usedIn: 'dc1',
   trustDomain: 'consul',
@@ -62,7 +62,7 @@ function headOf(tx: Transaction, service: string): ChainHead {
   }
 }
 
-function affectedBy(tx: Transaction, kind: string, name: string): Affected {
+export function affectedBy(tx: Transaction, kind: string, name: string): Affected {
   if (kind === INGRESS_GATEWAY) {
     const row = configEntry(tx, kind, name).result;
     const gateways = row === null ? [] : [ingressGatewayOf(row)];

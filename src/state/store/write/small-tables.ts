@@ -19,6 +19,7 @@ import {
 import type { Transaction } from '../transaction.ts';
 import { refuseBrokenChains } from './chain-rules.ts';
 import { MISSING_KEY, quoted, refuse } from './errors.ts';
+import { exportCheck } from './export-rules.ts';
 import { refuseNewlyPermissive } from './permissive-tls.ts';
 import { assignForEntry, freeAfterEntry } from './virtual-assignment.ts';
 
@@ -70,12 +71,14 @@ export function setConfigEntry(tx: Transaction, entry: ConfigEntryRow): void {
   refuseNewlyPermissive(tx, entry, before);
   if (entry.Name === '') refuse(NAMELESS[entry.Kind] ?? 'serviceName is required');
   assignForEntry(tx, entry);
+  const checkExports = exportCheck(tx, entry.Kind, entry.Name);
   tx.put(configEntriesTable, {
     ...entry,
     CreateIndex: before?.CreateIndex ?? tx.index,
     ModifyIndex: tx.index,
   });
   refuseBrokenChains(tx, entry.Kind, entry.Name);
+  checkExports();
   tx.bump(configEntriesTable.name, ...configEntryRows(entry.Kind));
 }
 
@@ -108,8 +111,10 @@ export function setConfigEntryCas(tx: Transaction, entry: ConfigEntryRow): boole
 }
 
 export function deleteConfigEntry(tx: Transaction, entry: ConfigEntryRow): void {
+  const checkExports = exportCheck(tx, entry.Kind, entry.Name);
   if (!tx.remove(configEntriesTable, configEntriesTable.key(entry))) return;
   refuseBrokenChains(tx, entry.Kind, entry.Name);
+  checkExports();
   freeAfterEntry(tx, entry);
   tx.bump(configEntriesTable.name, ...configEntryRows(entry.Kind));
 }
