@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { figure } from '../program.ts';
 import { flawsOf, visit } from './browser.ts';
 import type { PageLab } from './lab.ts';
+import { fiftySpokes } from './spokes.ts';
 
 const ALL_WELL = '2 datacenters, all reach each other.';
 
@@ -20,6 +21,25 @@ export function federationTests(lab: PageLab): void {
     await page.getByRole('link', { name: /^dc1 to dc2: [\d.]+ ms$/ }).click();
     await page.getByRole('dialog').getByText('gossip', { exact: true }).first().waitFor();
     expect(await page.getByRole('dialog').getByLabel('critical').count()).toBe(0);
+  });
+
+  it('keeps fifty spokes readable, and shows the ways of one on a click', async () => {
+    const page = await lab.open('');
+    await page.route('**/v1/watch', (route) => {
+      const watches: { ID: string; Path: string }[] = route.request().postDataJSON().Watches;
+      const lines = watches
+        .filter(({ Path }) => Path.startsWith('/v1/federation/status'))
+        .map(({ ID }) => `${JSON.stringify({ ID, Index: 1, Value: fiftySpokes() })}\n`);
+      return route.fulfill({ body: `{}\n${lines.join('')}` });
+    });
+    await page.reload();
+    const spokes = page.getByRole('list', { name: 'Spokes' });
+    await spokes.getByRole('link', { name: 'hub to shop-7: down' }).waitFor();
+    expect(await spokes.getByRole('link', { name: /: 23 ms$/ }).count()).toBe(49);
+    expect((await spokes.boundingBox())?.height).toBeLessThan(700);
+    expect(await flawsOf(page, 'spokes')).toEqual([]);
+    await spokes.getByRole('link', { name: 'shop-2', exact: true }).click();
+    await page.getByRole('link', { name: 'shop-2 to shop-3: via hub' }).waitFor();
   });
 
   it('shows how to add a second datacenter, without ACLs', async () => {

@@ -61,7 +61,7 @@ function Standing({ one }: { readonly one: Datacenter }) {
       </>
     );
   }
-  if (!isCurrent) return <>no report</>;
+  if (!isCurrent) return <>{one.Report === 'apart' ? 'apart' : 'no report'}</>;
   if (value === undefined || error !== undefined) return null;
   const spare = value.FailureTolerance;
   return (
@@ -120,7 +120,10 @@ function Gateways({ one, ways }: Omit<BoxProps, 'status'>) {
   const health = Report === 'current' ? worst(all) : isRefusing ? 'critical' : 'unknown';
   const [first] = [...working, ...all];
   const title = all
-    .map((gateway) => `${gateway.WANAddress}: ${gateway.ID} on ${gateway.Node}`)
+    .map(
+      (gateway) =>
+        `${gateway.DialsOut ? 'dials out' : gateway.WANAddress}: ${gateway.ID} on ${gateway.Node}`,
+    )
     .join('\n');
   const count = working.length < all.length ? `${working.length} of ${all.length}` : all.length;
   return (
@@ -131,7 +134,7 @@ function Gateways({ one, ways }: Omit<BoxProps, 'status'>) {
       title={title}
     >
       {all.length > 1 && `${count}, `}
-      {first?.WANAddress ?? 'none'}
+      {first?.DialsOut ? 'dials out' : (first?.WANAddress ?? 'none')}
     </Line>
   );
 }

@@ -24,7 +24,7 @@ function useWidth() {
   return { ref, width };
 }
 
-function WayLink({ way }: { readonly way: Way }) {
+export function WayLink({ way }: { readonly way: Way }) {
   const { from, to, health, label } = way;
   return (
     <a
@@ -38,7 +38,7 @@ function WayLink({ way }: { readonly way: Way }) {
   );
 }
 
-interface MapProps {
+export interface MapProps {
   readonly status: Federation;
   readonly ways: readonly Way[];
 }
@@ -83,7 +83,10 @@ export function Drawing({ status, ways }: MapProps) {
               Math.abs(Math.sin((arrow.degrees * Math.PI) / 180)) < 0.1 ? 0.5 : 0.33,
             );
             return (
-              <div key={`${way.from} ${way.to}`} class={`way is-${way.health}`}>
+              <div
+                key={`${way.from} ${way.to}`}
+                class={`way is-${way.health}${way.link?.Way === 'relayed' ? ' is-relayed' : ''}`}
+              >
                 <Line way={way} arrow={arrow} hasGateways={hasGateways && !isDense} />
                 <span class="placed" style={{ left: `${x}px`, top: `${y}px` }}>
                   <WayLink way={way} />

@@ -25,6 +25,8 @@ export interface Link extends Finding {
   readonly Node: string;
   readonly Server?: string;
   readonly Via?: string;
+  readonly Way?: string;
+  readonly Relays?: readonly string[];
   readonly RoundTripMs: number | null;
   readonly LastSuccess?: string;
 }
@@ -34,6 +36,7 @@ export interface Gateway extends Finding {
   readonly Node: string;
   readonly Address: string;
   readonly WANAddress: string;
+  readonly DialsOut?: boolean;
 }
 
 export interface Copy extends Finding {
@@ -50,7 +53,7 @@ export interface Certificate extends Finding {
 
 export interface Datacenter {
   readonly Name: string;
-  readonly Report: 'current' | 'old' | 'missing' | 'unsupported';
+  readonly Report: 'current' | 'old' | 'missing' | 'unsupported' | 'apart';
   readonly ReportedAt?: string;
   readonly Leader: string;
   readonly Servers: readonly { readonly Node: string; readonly Status: string }[];
@@ -92,6 +95,8 @@ export interface Way {
 export function wayOf(from: Datacenter, to: Datacenter): Way {
   const link = from.Report === 'current' ? from.Links.find(({ To }) => To === to.Name) : undefined;
   const ends = { from: from.Name, to: to.Name, link };
+  if (link?.State === 'apart')
+    return { ...ends, health: 'unknown', label: 'apart', broken: undefined };
   // The leader notices a dead gateway before the link does.
   const exit = lastGatewayDown(from);
   const entry = lastGatewayDown(to);
@@ -103,8 +108,21 @@ export function wayOf(from: Datacenter, to: Datacenter): Way {
   if (link === undefined) return { ...ends, health: 'unknown', label: 'no report', broken };
   if (link.State === 'down') return { ...ends, health: 'critical', label: 'down', broken };
   if (link.State === 'unknown') return { ...ends, health: 'unknown', label: 'waiting', broken };
-  const label = link.State === 'up' ? roundTrip(link.RoundTripMs) : link.State;
+  const label = link.State === 'up' ? upLabel(link) : link.State;
   return { ...ends, health: link.Health, label, broken };
+}
+
+function upLabel({ RoundTripMs: ms, Relays = [] }: Link): string {
+  if (Relays.length === 0) return roundTrip(ms);
+  return `${ms === null ? '' : `${roundTrip(ms)} `}via ${Relays.join(', ')}`;
+}
+
+/** The primary and those that relay, if others need them; else none. */
+export function hubsOf({ Datacenters: all, Primary }: Federation): readonly Datacenter[] {
+  const relays = new Set(all.flatMap(({ Links }) => Links.flatMap(({ Relays = [] }) => Relays)));
+  const hasSpokes = all.some(({ Gateways }) => Gateways.some(({ DialsOut }) => DialsOut));
+  if (relays.size === 0 && !hasSpokes) return [];
+  return all.filter(({ Name }) => Name === Primary || relays.has(Name));
 }
 
 function lastGatewayDown({ Report, Gateways }: Datacenter): Gateway | undefined {
@@ -120,7 +138,7 @@ function stationOf({ ID, Hop, Datacenter }: Fault, from: string): Station {
   if (ID.startsWith('gateway.') || Hop === 'gateway' || ID === 'tcp.refused') {
     return isLocal ? 'exit' : 'entry';
   }
-  if (['resolve', 'tcp', 'large-packet'].includes(Hop)) return 'network';
+  if (['resolve', 'tcp', 'large-packet'].includes(Hop) || ID.startsWith('way.')) return 'network';
   if (Hop === 'address') return isLocal ? 'caller' : 'entry';
   return isLocal ? 'caller' : 'callee';
 }

@@ -15,25 +15,31 @@ import { Loaded } from '../../parts/states.tsx';
 import { hrefWith, parameter } from '../../shell/address.ts';
 import { Box } from './box.tsx';
 import { Hops } from './hops.tsx';
+import { Hubs } from './hubs.tsx';
 import { Drawing, Matrix } from './map.tsx';
 import { Remedy } from './remedy.tsx';
-import { type Federation, type Finding, type Way, wayFor, waysOf } from './status.ts';
+import { type Federation, type Finding, hubsOf, type Way, wayFor, waysOf } from './status.ts';
 
 /** From this many datacenters on, arrows cannot be told apart. */
 const MATRIX_FROM = 9;
+/** From this many on, spokes are drawn below their hubs. */
+const HUBS_FROM = 5;
 const CHANGES_SHOWN = 8;
 
 export function View() {
   const live = useLive(api('GET /v1/federation/status') as Target<Federation>);
   const count = live.value?.Datacenters.length ?? 0;
-  const form = parameter('form') || (count >= MATRIX_FROM ? 'matrix' : 'map');
+  const isStar = live.value !== undefined && count >= HUBS_FROM && hubsOf(live.value).length > 0;
+  const form = parameter('form') || (count >= MATRIX_FROM && !isStar ? 'matrix' : 'map');
   const tabs = [
     { title: 'Map', href: hrefWith({ form: 'map' }), current: form !== 'matrix' },
     { title: 'Matrix', href: hrefWith({ form: 'matrix' }), current: form === 'matrix' },
   ];
   return (
     <Page title="Federation" actions={count > 1 && <Tabs label="Form" tabs={tabs} />}>
-      <Loaded live={live}>{(status) => <Whole status={status} form={form} />}</Loaded>
+      <Loaded live={live}>
+        {(status) => <Whole status={status} form={isStar && form !== 'matrix' ? 'hubs' : form} />}
+      </Loaded>
     </Page>
   );
 }
@@ -42,7 +48,8 @@ function Whole({ status, form }: { readonly status: Federation; readonly form: s
   const ways = waysOf(status);
   const chosen = ways.find(({ from, to }) => from === parameter('from') && to === parameter('to'));
   const hasGateways = status.Datacenters.some(({ Gateways }) => Gateways.length > 0);
-  const Form = ways.length === 0 ? Alone : form === 'matrix' ? Matrix : Drawing;
+  const Form =
+    ways.length === 0 ? Alone : form === 'matrix' ? Matrix : form === 'hubs' ? Hubs : Drawing;
   return (
     <>
       <div class="federation">
