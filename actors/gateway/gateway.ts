@@ -21,6 +21,18 @@ import type { Log } from '../../src/world/log/log.ts';
 import type { Listener, Network, World } from '../../src/world/world.ts';
 import { type TunnelSettings, Ways } from './ways.ts';
 
+/** Where several datacenters share one host, a tunnel must be seen to come from its gateway. */
+function fromOwnLoopback(
+  world: TunnelSettings['world'],
+  own: readonly Address[],
+): TunnelSettings['world'] {
+  const sourceAddress = own.find(({ host }) => isLoopback(host))?.host;
+  if (sourceAddress === undefined) return world;
+  const connectTcp: Network['connectTcp'] = (to) =>
+    world.network.connectTcp(isLoopback(to.host) ? { ...to, sourceAddress } : to);
+  return { ...world, network: { ...world.network, connectTcp } };
+}
+
 export interface GatewayDeps {
   readonly world: Pick<World, 'network' | 'clock'>;
   readonly post: Post<'gateway'>;
@@ -68,6 +80,7 @@ export function createGatewayActor(deps: GatewayDeps): {
     const made = new Ways(
       {
         ...tunnels,
+        world: fromOwnLoopback(tunnels.world, deps.own),
         parent: self,
         log: log.child('ways'),
         arrived: (stream, trail) => proxy.accept(stream, trail),

@@ -63,6 +63,11 @@ again. Ctrl-C stops all processes and removes their files.`,
         fallback: '1',
       },
       {
+        name: 'spokes',
+        kind: 'int',
+        help: 'How many datacenters only dial out; by default one, and with Envoys none.',
+      },
+      {
         name: 'network',
         kind: 'string',
         help: `First two bytes of the loopback addresses, or ${ONE_ADDRESS} to use only that one.`,
@@ -97,6 +102,12 @@ async function run(
   const envoy = wantsEnvoy ? await namedEnvoy(flags, terminal, world.disk) : undefined;
   const datacenters = count(flags, 'datacenters', 2, DATACENTERS_MAX);
   const servers = count(flags, 'servers', 1, SERVERS_MAX);
+  const spokesMax = wantsEnvoy ? 0 : datacenters - 1;
+  const spokes = flags.int('spokes') ?? Math.min(1, spokesMax);
+  if (spokes < 0 || spokes > spokesMax) {
+    const why = wantsEnvoy ? 'Envoys have no tunnels' : 'the first datacenter is dialed';
+    throw new CommandError(`-spokes must be from 0 to ${spokesMax}, since ${why}`);
+  }
   const network = await networkOf(flags, world);
   const mode = flags.bool('once') ? 'once' : 'stay';
   const suffix = Buffer.from(world.random.bytes(FOLDER_NAME_BYTES)).toString('hex');
@@ -105,6 +116,7 @@ async function run(
     network,
     datacenters,
     servers,
+    spokes,
     folder,
     encrypt: Buffer.from(world.random.bytes(GOSSIP_KEY_BYTES)).toString('base64'),
     inspect: flags.bool('inspect') || (mode === 'stay' && 'first'),

@@ -25,6 +25,8 @@ export interface DemoSettings {
   readonly datacenters: number;
   /** Number of servers per datacenter. */
   readonly servers: number;
+  /** How many of the last datacenters only dial out; none when absent. Envoys cannot. */
+  readonly spokes?: number;
   /** Folder for certificates, data and logs. */
   readonly folder: string;
   /** Gossip key, base64. */
@@ -59,7 +61,7 @@ export interface DemoGateway {
   readonly address: string;
   /** The address for servers of the same datacenter. */
   readonly lan: string;
-  /** The address for other datacenters; the only one that they can reach. */
+  /** The address for other datacenters; the only one that they can reach. '' if it only dials out. */
   readonly wan: string;
   readonly inspector: string | null;
   readonly args: readonly string[];
@@ -238,7 +240,14 @@ function allowedOnly({ network, envoy }: DemoSettings, dcNumber: number): object
 
 function planGateway(settings: DemoSettings, dc: string, dcNumber: number): DemoGateway {
   const host = demoHost(settings.network, dcNumber, HOSTS.gateway);
-  const [lan, wan] = [host.text('gatewayLan'), host.text('gatewayWan')];
+  const { folder, datacenters, spokes = 0 } = settings;
+  const lan = host.text('gatewayLan');
+  const wan = dcNumber > datacenters - spokes ? '' : host.text('gatewayWan');
+  const tunnels = [
+    `-tunnel-ca-file=${demoCaPaths(folder).certFile}`,
+    `-tunnel-cert-file=${certificatePath(folder, `${dc}-server1`, 'cert')}`,
+    `-tunnel-key-file=${certificatePath(folder, `${dc}-server1`, 'key')}`,
+  ];
   // Envoy has its own admin port instead.
   const isInspected = settings.inspect === true && settings.envoy === undefined;
   const inspected = isInspected ? inspection(host) : NOT_INSPECTED;
@@ -256,7 +265,8 @@ function planGateway(settings: DemoSettings, dc: string, dcNumber: number): Demo
       '-register',
       '-expose-servers',
       `-address=${lan}`,
-      `-wan-address=${wan}`,
+      wan === '' ? '-dial-out' : `-wan-address=${wan}`,
+      ...(spokes > 0 ? tunnels : []),
       ...inspected.args,
     ],
   };

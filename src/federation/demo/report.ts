@@ -75,7 +75,9 @@ function suggestions(plan: DemoPlan, program: string, pids: ReadonlyMap<string, 
     return `  ${commandLine(programCommand('curl', upstream.url))}   # ${caller} calls ${called}, through both gateways\n`;
   });
   const api = { 'http-addr': last.http };
-  const ways = plan.gateways.map((gateway) => `  ${gateway.dc}: ${gateway.wan}\n`).join('');
+  const ways = plan.gateways
+    .map((gateway) => `  ${gateway.dc}: ${gateway.wan || 'none, it only dials out'}\n`)
+    .join('');
   const inspector = first.inspector === null ? '' : `Its actors:  ${first.inspector}\n`;
   const choices = plan.gateways.map(({ dc }, at) => `${at + 1} for ${dc}`).join(', ');
   return `

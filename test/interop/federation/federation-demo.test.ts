@@ -185,7 +185,8 @@ describe('the demo finds a port in use', () => {
     ['1.1', 8302],
     ['2.1', 8500],
     ['1.100', 8443],
-    ['2.100', 8444],
+    ['1.100', 8444],
+    ['2.100', 8443],
   ] as const;
   for (const [host, port] of taken) {
     test(`${host}:${port}`, async () => {
