@@ -39,6 +39,8 @@ export interface LabGateway {
   readonly log: ReturnType<typeof createMemoryLog>;
   /** Addresses to which its firewall drops new connections. */
   readonly blocked: Set<string>;
+  /** Its timers, and what it has written to the tunnels that it accepted. */
+  readonly work: { timers: number; writes: number; bytes: number };
   identity: TlsIdentity;
   process: GatewayProcess | undefined;
 }
@@ -122,6 +124,7 @@ export class WayLab {
         host: this.simulation.host({ name, addresses }),
         log: createMemoryLog(),
         blocked: new Set(),
+        work: { timers: 0, writes: 0, bytes: 0 },
         identity: identityOf(`gateway.${datacenter}.consul`),
         process: undefined,
       };
@@ -144,11 +147,29 @@ export class WayLab {
   }
 
   start(gateway: LabGateway): void {
-    const { name, kind, lan, wan, log, blocked } = gateway;
-    const { network } = gateway.host.world;
+    const { name, kind, lan, wan, log, blocked, work } = gateway;
+    const { network, clock } = gateway.host.world;
     const connectTcp: typeof network.connectTcp = (to) =>
       network.connectTcp(blocked.has(to.host) ? { ...to, host: BLACK_HOLE } : to);
-    const world: World = { ...gateway.host.world, network: { ...network, connectTcp } };
+    const tlsServer: typeof network.tlsServer = async (plain, options) => {
+      const stream = await network.tlsServer(plain, options);
+      const write = stream.write.bind(stream);
+      stream.write = (chunk) => {
+        work.writes += 1;
+        work.bytes += chunk.length;
+        return write(chunk);
+      };
+      return stream;
+    };
+    const setTimeout: typeof clock.setTimeout = (...timer) => {
+      work.timers += 1;
+      return clock.setTimeout(...timer);
+    };
+    const world: World = {
+      ...gateway.host.world,
+      clock: Object.assign(Object.create(clock), { setTimeout }),
+      network: { ...network, connectTcp, tlsServer },
+    };
     const dialsOut = kind === 'dials out';
     const places = (dialsOut ? [lan] : [lan, wan]).map((host) => ({ host, port: PORT }));
     const trust = {

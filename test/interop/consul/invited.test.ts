@@ -1,5 +1,5 @@
 // A real Consul joins with the files of `federation invite -for-consul`, and also reaches a
-// datacenter that is invited after its files were written.
+// datacenter that is invited after its files were written and only dials out.
 
 import { afterEach, describe, expect, test } from 'vitest';
 import { consulPeer, newerConsulPeer, pathOr, todaysConsulPeer } from '../peers/find.ts';
@@ -49,9 +49,14 @@ describe.each([
 
       await hosts
         .host('north')
-        .start(`-join=${await east.output('federation invite north')} ${place(NORTH)}`);
+        .start(`-join=${await east.output('federation invite north')} -address=${NORTH}`);
       await untilReaches(WEST, 'north', token).catch(logged);
       await untilReaches(NORTH, 'west', token).catch(logged);
+      await east.output('federation shape -relays=east');
+      await until('the copy of the shape', READY_MS, async () => {
+        const url = `http://${WEST}:8500/v1/config/service-resolver/federation-shape`;
+        return (await fetch(url, { headers: { 'X-Consul-Token': token } })).ok;
+      }).catch(logged);
       await until('the copy of the policies', READY_MS, async () => {
         const answer = await fetch(`http://${WEST}:8500/v1/acl/policies`, {
           headers: { 'X-Consul-Token': token },
