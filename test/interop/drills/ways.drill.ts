@@ -138,7 +138,7 @@ describe.skipIf(!HAS_NAMESPACES)('in namespaces', () => {
       );
     const gateways = [gateway(444), gateway(445)];
     const accepted = ({ lines }: (typeof gateways)[number]) =>
-      lines.filter((line) => /tunnel accepted.*(shop|plant)/.test(line));
+      lines.filter((line) => line.includes('tunnel accepted') && /shop|plant/.test(line));
     await until('the tunnels', READY_MS, () => gateways.every((one) => accepted(one).length >= 2));
     // The gateway in the server cannot be killed alone, so the spokes must use the two others.
     hub.shell('nft add rule ip site cuts iifname eth0 tcp dport 443 reject with tcp reset');
