@@ -71,9 +71,9 @@ describe.skipIf(!consul).each(PAIRS)(
       ] as const) {
         await until(`all imports from ${name}`, 10 * LIMIT_MS, async () => {
           await new Promise((resolve) => setTimeout(resolve, 500));
-          return (
-            Object.keys(await ask(server, 'GET', `catalog/services?peer=${name}`)).length > MANY
-          );
+          // Consul ignores `peer` in the catalog's lists.
+          const all = await ask(server, 'GET', `internal/ui/services?peer=${name}`);
+          return all.length >= MANY;
         });
       }
       figure(
