@@ -30,7 +30,7 @@ for (const [at, program] of ['', ...(consul ? [consul] : [])].entries()) {
     await exportTo(east, 'to-b', ['*']);
     const began = performance.now();
     await peer(east, west);
-    while ((await ask(west, 'GET', 'internal/ui/services?peer=to-a')).length <= SERVICES) {
+    while ((await ask(west, 'GET', 'internal/ui/services?peer=to-a'))?.length !== SERVICES + 1) {
       await pause(100);
     }
     const firstMs = performance.now() - began;

@@ -73,7 +73,7 @@ describe.skipIf(!consul).each(PAIRS)(
           await new Promise((resolve) => setTimeout(resolve, 500));
           // Consul ignores `peer` in the catalog's lists.
           const all = await ask(server, 'GET', `internal/ui/services?peer=${name}`);
-          return all.length >= MANY;
+          return all?.length >= MANY;
         });
       }
       figure(
