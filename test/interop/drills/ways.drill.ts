@@ -92,7 +92,9 @@ describe.skipIf(!HAS_NAMESPACES)('in namespaces', () => {
       for (const text of [STOCK, 'GET /', 'stock.default', 'server.plant', token]) {
         expect(packets.includes(text), text).toBe(false);
       }
-      figure(await shop.host.output(`federation status -token=${token}`));
+      // Connections from before the new address fail once.
+      const status = () => shop.host.run(`federation status -token=${token}`);
+      await until('a healthy status', READY_MS, async () => (await status()).code === 0);
     },
   );
 
