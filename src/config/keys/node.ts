@@ -21,6 +21,7 @@ import { nodeMeta } from './rules.ts';
 const PARTS = 'actors/assembly/agent-parts.ts';
 const START = 'actors/assembly/start.ts';
 const SERVER = 'actors/assembly/server-parts.ts';
+const BOOTSTRAP = 'actors/assembly/writer-specs.ts';
 const LOCAL = 'actors/assembly/local-parts.ts';
 const NO_SEGMENTS = refused('Network segments are not supported in this version of Consul');
 const FIXED = 'the program sets it itself, as in Consul';
@@ -29,11 +30,11 @@ export const NODE_KEYS = {
   server: bool(false, atStart(START, '`true` runs a server, `false` a client agent')),
   bootstrap: bool(
     false,
-    atStart(SERVER, 'the server elects itself without waiting for others; for a single server'),
+    atStart(BOOTSTRAP, 'the server elects itself without waiting for others; for a single server'),
   ),
   bootstrap_expect: int(
     0,
-    atStart(SERVER, 'number of servers to wait for before the first election'),
+    atStart(BOOTSTRAP, 'number of servers to wait for before the first election'),
   ),
   datacenter: text('dc1', atStart(SERVER, 'datacenter of the agent'), { defaultIf: 'empty' }),
   primary_datacenter: text(

@@ -3,7 +3,6 @@
  * configuration of other proxies is generated from it.
  */
 
-import type { GatewayPeers } from '../../mesh/xds/mesh-gateway/peers.ts';
 import type { Shape } from '../../model/shape.ts';
 import { newestIndex, type ServiceInstance } from './instances.ts';
 import type { PeerTargets } from './peer-routes.ts';
@@ -39,8 +38,6 @@ interface ServiceParts {
   readonly serviceNames?: readonly string[];
   /** For the built-in gateway. */
   readonly peerTargets?: PeerTargets;
-  /** The same for an Envoy. */
-  readonly peers?: GatewayPeers;
   readonly resolvers: ReadonlyMap<string, Resolver>;
   /** The `Config` of `proxy-defaults`. */
   readonly proxyDefaults: Readonly<Record<string, unknown>>;

@@ -5,12 +5,12 @@
  */
 
 import { type ConfigEntryRow, isShared } from '../../model/config-entry.ts';
-import { joinedPrimary } from '../../state/fsm/primary-join.ts';
 import { SERVICE_INTENTIONS } from '../../state/store/read/intentions.ts';
 import {
   configEntries,
   federationState,
   intentionsAreConfigEntries,
+  joinedPrimary,
   systemMetadata,
 } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';

@@ -8,8 +8,11 @@
  */
 
 import type { PrimaryStamp } from '../../model/primary-stamp.ts';
-import { joinedPrimary } from '../../state/fsm/primary-join.ts';
-import { caConfiguration, caProviderStates } from '../../state/store/read/small-tables.ts';
+import {
+  caConfiguration,
+  caProviderStates,
+  joinedPrimary,
+} from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { type Followed, followedIn, type Lineage, type Refused } from './identity.ts';
 

@@ -19,12 +19,8 @@ import {
   gatewayPath,
   usableHops,
 } from '../failover-paths.ts';
-import type {
-  PeerTrust,
-  QueryUpstream,
-  ServiceUpstream,
-  UpstreamState,
-} from '../xds/sidecar/state.ts';
+import type { QueryUpstream, ServiceUpstream, UpstreamState } from '../xds/sidecar/state.ts';
+import type { PeerTrust } from '../xds/sidecar/tls.ts';
 
 /** An instance, or a gateway that leads to instances. */
 export interface Hop extends Address {

@@ -11,6 +11,7 @@ import {
   NO_SERVICES,
 } from '../../federation/gateway/snapshot.ts';
 import { DEFAULT_SHAPE } from '../../model/shape.ts';
+import type { GatewayPeers } from '../xds/mesh-gateway/peers.ts';
 import {
   type Follow,
   GatheredReads,
@@ -18,6 +19,9 @@ import {
   type Watch,
   type WatchListener,
 } from './gathered-reads.ts';
+
+/** Only an Envoy follows `peers`. */
+type WatchedGateway = GatewaySnapshot & { readonly peers?: GatewayPeers };
 
 type Instances = readonly ServiceInstance[];
 
@@ -42,7 +46,7 @@ export interface ServiceReads extends MeshReads {
   readonly proxyDefaults: Follow<GatewaySnapshot['proxyDefaults']>;
   /** The instances that accept mesh traffic for a service. */
   readonly instancesOf: (service: string) => Follow<Instances>;
-  readonly forPeers?: Follow<NonNullable<GatewaySnapshot['peers']>>;
+  readonly forPeers?: Follow<GatewayPeers>;
   readonly remoteDatacenters: Follow<readonly string[]>;
   /** The gateways of a remote datacenter, by a query to that datacenter. */
   readonly gatewaysOf: (datacenter: string) => Follow<Instances>;
@@ -59,18 +63,18 @@ export interface GatewayWatchOptions {
 
 export function watchGateway(
   options: GatewayWatchOptions,
-  listener: WatchListener<GatewaySnapshot>,
+  listener: WatchListener<WatchedGateway>,
 ): Watch {
   return new GatewayWatch(options, listener).reads;
 }
 
 class GatewayWatch {
   readonly reads: GatheredReads;
-  readonly #known: { -readonly [Part in keyof GatewaySnapshot]: GatewaySnapshot[Part] };
+  readonly #known: { -readonly [Part in keyof WatchedGateway]: WatchedGateway[Part] };
   readonly #services = new Map<string, Instances>();
   readonly #remoteGateways = new Map<string, Instances>();
 
-  constructor(options: GatewayWatchOptions, listener: WatchListener<GatewaySnapshot>) {
+  constructor(options: GatewayWatchOptions, listener: WatchListener<WatchedGateway>) {
     const { exposesServers, reads, services, mesh } = options;
     this.#known = {
       ...NO_SERVICES,
@@ -146,9 +150,9 @@ class GatewayWatch {
     });
   }
 
-  #follow<Part extends keyof GatewaySnapshot>(
+  #follow<Part extends keyof WatchedGateway>(
     part: Part,
-    follow: Follow<GatewaySnapshot[Part]>,
+    follow: Follow<WatchedGateway[Part]>,
   ): void {
     this.reads.begin(part, follow, (value) => {
       this.#known[part] = value;

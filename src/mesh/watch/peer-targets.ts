@@ -11,7 +11,8 @@ import {
 } from '../../model/discovery-chain.ts';
 import { isNameOfPeer, type PeerRoots } from '../../model/peering.ts';
 import { Settings } from '../xds/settings.ts';
-import type { PeerTrust, ServiceUpstream } from '../xds/sidecar/state.ts';
+import type { ServiceUpstream } from '../xds/sidecar/state.ts';
+import type { PeerTrust } from '../xds/sidecar/tls.ts';
 import type { Follow, GatheredReads } from './gathered-reads.ts';
 
 const CONNECT_TIMEOUT_MS = 5_000;

@@ -19,9 +19,13 @@ import { PrimaryStamp } from '../../model/primary-stamp.ts';
 import { randomUuid } from '../../model/uuid.ts';
 import type { Consensus } from '../../state/consensus.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
-import { joinedPrimary, recordJoined } from '../../state/fsm/primary-join.ts';
+import { recordJoined } from '../../state/fsm/primary-join.ts';
 import { policies, tokenBySecret } from '../../state/store/read/acl.ts';
-import { caConfiguration, federationStates } from '../../state/store/read/small-tables.ts';
+import {
+  caConfiguration,
+  federationStates,
+  joinedPrimary,
+} from '../../state/store/read/small-tables.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { ACL_BOOTSTRAP_ROW } from '../../state/store/write/acl.ts';

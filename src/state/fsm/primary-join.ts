@@ -8,22 +8,15 @@
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import { SystemMetadataEntry, SystemMetadataRequest } from '../../model/system-metadata.ts';
 import { type BlockingDeps, blockingQuery } from '../store/blocking-query.ts';
-import { systemMetadata } from '../store/read/small-tables.ts';
+import { JOINED_ROW, joinedPrimary, systemMetadata } from '../store/read/small-tables.ts';
 import type { StoreReader } from '../store/view.ts';
 import { COMMAND_TYPES } from './command-types.ts';
 import type { RaftApply } from './raft-apply.ts';
-
-const JOINED_ROW = 'replication-source';
 
 /** A local object that the primary does not have, or has with other content. */
 export interface Loss {
   readonly kind: 'config entry' | 'policy' | 'role' | 'token';
   readonly name: string;
-}
-
-/** Empty in a former secondary that is a primary now; `undefined` if it has never joined one. */
-export function joinedPrimary(reader: StoreReader): string | undefined {
-  return systemMetadata(reader, JOINED_ROW).result?.Value;
 }
 
 export function hasJoined(reader: StoreReader, primary: string): boolean {

@@ -5,9 +5,11 @@ import type { GatewaySnapshot, Subset } from '../../../federation/gateway/snapsh
 import { CHECK_SERVICE_NODE_FIELDS } from '../../../model/filter/fields.ts';
 import { compileFilter } from '../../../model/filter/filter.ts';
 import type { GatewayProxy } from '../gateway/options.ts';
+import type { GatewayPeers } from './peers.ts';
 
 export interface MeshGatewayState extends Omit<GatewaySnapshot, 'proxyDefaults'> {
   readonly proxy: GatewayProxy;
+  readonly peers?: GatewayPeers;
 }
 
 export const NO_SUBSET: Subset = { filter: '', onlyPassing: false };

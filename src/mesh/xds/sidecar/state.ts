@@ -7,7 +7,7 @@ import type { CompiledDiscoveryChain, DiscoveryTarget } from '../../../model/dis
 import type { Intention } from '../../../model/intention.ts';
 import type { PeerRoots } from '../../../model/peering.ts';
 import type { OpaqueSettings } from '../settings.ts';
-import type { MeshCertificate } from './tls.ts';
+import type { MeshCertificate, PeerTrust } from './tls.ts';
 
 export interface SidecarState {
   readonly datacenter: string;
@@ -107,12 +107,6 @@ export interface ServiceUpstream extends Upstream {
   readonly peers?: ReadonlyMap<string, PeerTrust>;
   /** The mesh gateways that the chain needs, by datacenter. */
   readonly gateways: ReadonlyMap<string, readonly ServiceInstance[]>;
-}
-
-/** The certificate of a peer's service has one of these roots, and one of these identities. */
-export interface PeerTrust {
-  readonly rootsPem: readonly string[];
-  readonly uris: readonly string[];
 }
 
 export interface QueryUpstream extends Upstream {

@@ -7,7 +7,6 @@ import { CIPHER_SUITES, type MeshEntry, type MeshTls } from '../../../model/conf
 import type { PeerRoots } from '../../../model/peering.ts';
 import { type Extension, extension } from '../envoy.ts';
 import { isHttp, isHttp2 } from './options.ts';
-import type { PeerTrust } from './state.ts';
 
 export interface MeshCertificate {
   /** The certificate and its intermediates, as PEM. */
@@ -15,6 +14,12 @@ export interface MeshCertificate {
   readonly keyPem: string;
   /** All root certificates of the cluster: there are several while the CA is being rotated. */
   readonly rootsPem: string;
+}
+
+/** The certificate of a peer's service has one of these roots, and one of these identities. */
+export interface PeerTrust {
+  readonly rootsPem: readonly string[];
+  readonly uris: readonly string[];
 }
 
 interface TlsSource {

@@ -124,6 +124,13 @@ export function systemMetadataEntries(
   return whole(reader, systemMetadataTable);
 }
 
+export const JOINED_ROW = 'replication-source';
+
+/** Empty in a former secondary that is a primary now; `undefined` if it has never joined one. */
+export function joinedPrimary(reader: StoreReader): string | undefined {
+  return systemMetadata(reader, JOINED_ROW).result?.Value;
+}
+
 function single<Row>(reader: StoreReader, table: Table<Row>, key: string): Indexed<Row | null> {
   const row = reader.first(table, key);
   return { index: maxIndex(reader.unwatched, table.name), result: row ?? null };
