@@ -24,7 +24,7 @@ const FILES: Readonly<Record<string, string>> = {
     subsets "v1" { filter = "Service.Meta.version != \`<2\`" }
     subsets "v2" { only_passing = true }
   `,
-  'peer.hcl': 'kind = "service-resolver"\nname = "web"\nredirect { service = "db" peer = "p" }\n',
+  'typo.hcl': 'kind = "service-resolver"\nname = "web"\nredirect { service = "db" pier = "p" }\n',
   'cut.json': '{"Kind": "service-resolver",',
 };
 
@@ -93,7 +93,7 @@ it('reads files with Windows line ends and encodings', async () => {
 });
 
 it.each([
-  ['peer.hcl', /: 1 error occurred:\n\t\* invalid config key "Redirect.peer"/],
+  ['typo.hcl', /: 1 error occurred:\n\t\* invalid config key "Redirect.pier"/],
   ['cut.json', /^Failed to decode config entry input: /],
   ['none.hcl', /^Failed to load data: Failed to read file: open none.hcl: no such file/],
 ])('rejects %s before it sends anything', async (file, text) => {

@@ -41,7 +41,7 @@ function accessOf(method: RpcMethod<unknown, unknown>): 'read' | 'write' {
     return routeOf(method, decode(method.request, EMPTY_MAP)).access;
   } catch {
     // This request needs a type, or is a text: it has none of the fields of a read.
-    return routeOf(method, null).access;
+    return routeOf(method, {}).access;
   }
 }
 

@@ -58,7 +58,9 @@ function send(at: Member, [line, body]: Write, seen: Call[] = []) {
   const [method = '', path = ''] = line
     .replace(/\{(\w+)\}/, (_, name) => names[name] ?? '')
     .split(' ');
-  const target = at === 'secondary' ? `${path}${path.includes('?') ? '&' : '?'}dc=dc1` : path;
+  // A datacenter has its own peerings, and refuses `dc` for them.
+  const isForPrimary = at === 'secondary' && !path.startsWith('/v1/peering/');
+  const target = isForPrimary ? `${path}${path.includes('?') ? '&' : '?'}dc=dc1` : path;
   const { context } = cluster.agents[at];
   const watched = { ...context, rpc: recording(context.rpc, seen) };
   return cluster.simulation.settle(answerOf({ context: watched }, method, target, { token, body }));

@@ -122,6 +122,7 @@ describe('the tree of an agent', () => {
           http-listener
           own-sidecars
           watches
+          server-certificate
         supervisor.joiners  one-for-one, 5
           retry-join.lan
           retry-join.wan
