@@ -33,7 +33,8 @@ export interface RequestLimitDeps {
 const BURST_S = 10;
 
 /** Operators need these even, and above all, when a server has too many requests. */
-const EXEMPT = /^(?:Operator|Status)\.|\.OperatorService\//;
+const EXEMPT =
+  /^(?:Operator|Status)\.|\.OperatorService\/|^(?:Membership|Secrets)\.(?:Exchange|Expel|Verdict|Rotate)$/;
 
 /** All other methods are reads. */
 const WRITES: ReadonlySet<string> = new Set([
@@ -51,6 +52,8 @@ const WRITES: ReadonlySet<string> = new Set([
   'ACL.TokenDelete',
   'ACL.TokenSet',
   'AutoEncrypt.Sign',
+  'Backup.Order',
+  'Backup.Shelf',
   'Catalog.Deregister',
   'Catalog.Register',
   'ConfigEntry.Apply',
@@ -62,6 +65,8 @@ const WRITES: ReadonlySet<string> = new Set([
   'FederationState.Apply',
   'FederationState.Delete',
   'FederationState.Push',
+  'HostAccess.Permit',
+  'HostAccess.Revoke',
   'Intention.Apply',
   'Internal.AssignManualServiceVIPs',
   'Internal.EventFire',
@@ -70,9 +75,15 @@ const WRITES: ReadonlySet<string> = new Set([
   'Invitation.Redeem',
   'Invitation.Revoke',
   'KVS.Apply',
+  'Membership.Enrol',
+  'Peering.Delete',
+  'Peering.Establish',
+  'Peering.ExchangeSecret',
+  'Peering.GenerateToken',
   'PreparedQuery.Apply',
   'Session.Apply',
   'Session.Renew',
+  'Traffic.Report',
   'Txn.Apply',
 ]);
 
