@@ -102,7 +102,7 @@ function shape(text: string): string {
       // Each line of `info` has a name and a value that differs from run to run.
       .replace(/^(\t\w+ =).*$/gm, '$1')
       // Servers announce one feature of their own among Consul's tags.
-      .replace(/ft_(mesh|read|status)=1,/g, '')
+      .replace(/ft_(mesh|peer|read|status)=1,/g, '')
       // Later versions of Consul add the version to the metadata of a node.
       .replace(/, consul-version=[\d.]+|,\n +"consul-version": "[\d.]+"/g, '')
       .replace(/ +$/gm, '')

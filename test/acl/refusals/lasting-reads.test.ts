@@ -30,7 +30,9 @@ const TARGETS: Readonly<Record<string, readonly string[]>> = {
 };
 /** These send their own test below, or no JSON. */
 const STREAMS = ['/v1/agent/monitor', '/v1/agent/metrics/stream'];
-const SKIPPED = [...STREAMS, '/v1/snapshot', '/v1/agent/host', '/v1/operator/keyring'];
+/** The same for all callers; it describes commands for secrets. */
+const MANUAL = '/v1/openapi.json';
+const SKIPPED = [...STREAMS, MANUAL, '/v1/snapshot', '/v1/agent/host', '/v1/operator/keyring'];
 
 const READS = HTTP_ROUTE_TABLE.routes
   .filter(
