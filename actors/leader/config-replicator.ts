@@ -7,7 +7,7 @@ import { reachConfigEntries } from '../../src/federation/replication/config-deto
 import { configReplicationSteps } from '../../src/federation/replication/config-entries.ts';
 import { RemoteACLAuthorizationRequest } from '../../src/model/acl-rpc.ts';
 import { CONFIG_ENTRY_KINDS, type ConfigEntryRow, MESH } from '../../src/model/config-entry.ts';
-import { FOREIGN_KINDS } from '../../src/model/config-entry-foreign.ts';
+import { EDGE_KINDS } from '../../src/model/config-entry-edge.ts';
 import { ConfigEntryListAllRequest } from '../../src/model/config-entry-rpc.ts';
 import type { Member } from '../../src/model/member.ts';
 import { featureOfKind, olderServersViolation } from '../../src/model/server-versions.ts';
@@ -46,7 +46,7 @@ export async function primaryEntries(
 ): Promise<{ readonly index: number; readonly rows: readonly ConfigEntryRow[] }> {
   const request = ConfigEntryListAllRequest.of({
     Datacenter: primaryDatacenter,
-    Kinds: [...CONFIG_ENTRY_KINDS, MESH, ...FOREIGN_KINDS.keys()],
+    Kinds: [...CONFIG_ENTRY_KINDS, MESH, ...EDGE_KINDS.keys()],
     AllowStale: true,
     MinQueryIndex: minIndex,
     Token: token(),

@@ -7,6 +7,7 @@ import { type Actor, type AnyActorRef, createActor } from 'xstate';
 import type { proxyWatchMachine } from '../../machines/mesh/proxy-watch.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { sameValue } from '../../src/base/same-value.ts';
+import { watchApiGateway } from '../../src/mesh/watch/api-gateway-watch.ts';
 import { watchEnvoyGateway } from '../../src/mesh/watch/envoy-gateway.ts';
 import { watchIngressGateway } from '../../src/mesh/watch/ingress-watch.ts';
 import { watchSidecar } from '../../src/mesh/watch/sidecar-watch.ts';
@@ -25,6 +26,7 @@ const WATCHES: ReadonlyMap<string, ProxyWatch> = new Map([
   ['mesh-gateway', watchEnvoyGateway],
   ['terminating-gateway', watchTerminatingGateway],
   ['ingress-gateway', watchIngressGateway],
+  ['api-gateway', watchApiGateway],
   ['connect-proxy', watchSidecar],
 ]);
 

@@ -22,7 +22,7 @@ export const GATEWAY_FLAGS: readonly FlagSpec[] = [
   {
     name: 'gateway',
     kind: 'string',
-    help: 'Kind of the gateway: `mesh`; with Envoy also `ingress` or `terminating`.',
+    help: 'Kind of the gateway: `mesh`; with Envoy also `api`, `ingress` or `terminating`.',
   },
   { name: 'mesh-gateway', kind: 'bool', help: 'Old form of -gateway=mesh.' },
   {
@@ -61,7 +61,7 @@ export const GATEWAY_FLAGS: readonly FlagSpec[] = [
 ];
 
 export interface GatewayOptions {
-  /** `mesh`, `terminating`, `ingress`; '' for a proxy that is no gateway. */
+  /** `mesh`, `terminating`, `ingress`, `api`; '' for a proxy that is no gateway. */
   readonly kind: string;
   readonly registers: boolean;
 }
@@ -80,9 +80,8 @@ export function checkGatewayFlags(flags: Flags): GatewayOptions {
     if (kind !== 'mesh') throw refusal("'-expose-servers' can only be used for mesh gateways");
     if (!registers) throw refusal("'-expose-servers' requires '-register'");
   }
-  if (kind === 'api') throw refusal('mobius has no API gateways: use -gateway=ingress');
-  if (kind !== '' && !['terminating', 'mesh', 'ingress'].includes(kind)) {
-    throw refusal('Gateway must be one of: terminating, mesh, or ingress');
+  if (kind !== '' && !['api', 'terminating', 'mesh', 'ingress'].includes(kind)) {
+    throw refusal('Gateway must be one of: api, terminating, mesh, or ingress');
   }
   if (kind === '' && registers) throw refusal('Auto-Registration can only be used for gateways');
   return { kind, registers };

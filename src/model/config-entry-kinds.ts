@@ -3,10 +3,20 @@
 import type { Codec } from '../wire/msgpack/codec.ts';
 import { type MsgpackAny, MsgpackReader } from '../wire/msgpack/reader.ts';
 import { decode, encode } from '../wire/msgpack/schema.ts';
+import * as api from './api-gateway/entries.ts';
+import {
+  certificateViolation,
+  gatewayViolation,
+  normalizedCertificate,
+  normalizedGateway,
+  normalizedHttpRoute,
+  routeViolation,
+  withParents,
+} from './api-gateway/rules.ts';
 import { type ConfigEntryRow, configEntryRow, EXPORTED_SERVICES, MESH } from './config-entry.ts';
 import { ProxyDefaultsEntry, ServiceDefaultsEntry } from './config-entry-defaults.ts';
 import { proxyDefaultsViolation, serviceDefaultsViolation } from './config-entry-defaults-rules.ts';
-import { FOREIGN_KINDS } from './config-entry-foreign.ts';
+import { EDGE_KINDS } from './config-entry-edge.ts';
 import { MeshEntry, meshViolation } from './config-entry-mesh.ts';
 import { metaViolation } from './config-entry-meta-rules.ts';
 import { resolverViolation } from './config-entry-resolver-rules.ts';
@@ -17,6 +27,7 @@ import {
   ServiceSplitterEntry,
 } from './config-entry-routing.ts';
 import { normalizedSplitter, splitterViolation } from './config-entry-splitter-rules.ts';
+import { providerViolation } from './envoy/jwt-providers.ts';
 import { ExportedServicesEntry, exportsViolation } from './exported-services.ts';
 import { IngressGatewayEntry, TerminatingGatewayEntry } from './gateway-entries.ts';
 import {
@@ -25,7 +36,9 @@ import {
   terminatingViolation,
 } from './gateway-entry-rules.ts';
 import { ServiceIntentions } from './intention.ts';
+import { requirementViolation } from './intention-jwt.ts';
 import { normalizedSources, sourcesViolation } from './intention-rules.ts';
+import { JWT_PROVIDER, JwtProviderEntry, normalizedProvider } from './jwt-provider.ts';
 import { BOOKKEEPING, isMap, laterPaths, saysNothing } from './later-fields.ts';
 import { normalizedUpstreams } from './upstream-settings.ts';
 
@@ -59,6 +72,7 @@ function kind<Entry extends AnyEntry>(
   };
   const unknown = (body: Uint8Array): readonly string[] => {
     const entry = decode(codec, body);
+    if (EDGE_KINDS.has(Kind)) return laterPaths(entry);
     const known = new MsgpackReader(encode(codec, entry)).any();
     const kept = Kind === 'service-intentions' ? laterPaths(entry) : [];
     return [...unknownSettings(new MsgpackReader(body).any(), known), ...kept];
@@ -97,18 +111,22 @@ const KINDS: ReadonlyMap<string, EntryKind> = new Map([
       ...entry,
       Sources: normalizedSources(entry.Name, entry.Sources ?? [], 'without IDs'),
     }),
-    ({ Name, Sources }) => sourcesViolation(Name, Sources ?? [], 'without IDs'),
+    ({ Name, Sources, JWT }) =>
+      sourcesViolation(Name, Sources ?? [], 'without IDs') ?? requirementViolation({ JWT }),
   ),
   kind(EXPORTED_SERVICES, ExportedServicesEntry, unchanged, exportsViolation),
   kind(MESH, MeshEntry, (entry) => ({ ...entry, Name: MESH }), meshViolation),
+  kind(api.API_GATEWAY, api.ApiGatewayEntry, normalizedGateway, gatewayViolation),
+  kind(api.HTTP_ROUTE, api.HttpRouteEntry, normalizedHttpRoute, routeViolation),
+  kind(api.TCP_ROUTE, api.TcpRouteEntry, withParents, routeViolation),
+  kind(api.INLINE_CERTIFICATE, api.CertificateEntry, normalizedCertificate, certificateViolation),
+  kind(api.FILE_CERTIFICATE, api.CertificateEntry, unchanged, certificateViolation),
+  kind(JWT_PROVIDER, JwtProviderEntry, normalizedProvider, providerViolation),
 ]);
 
 /** A client's entry in the form in which it is stored, or the reason why it is refused. */
 export function keptEntry(row: ConfigEntryRow): ConfigEntryRow | string {
-  const foreign = FOREIGN_KINDS.get(row.Kind);
-  if (foreign !== undefined) {
-    return row.Name === '' ? 'Name is required' : configEntryRow(foreign.normalized(row.body));
-  }
+  if (EDGE_KINDS.has(row.Kind) && row.Name === '') return 'Name is required';
   const entryKind = KINDS.get(row.Kind);
   if (entryKind === undefined) return `invalid config entry kind: ${row.Kind}`;
   const prepared = entryKind.prepare(row.body);

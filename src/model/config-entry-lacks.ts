@@ -7,10 +7,7 @@ const THROUGH_CONSUL = 'for proxies of Consul, write the entry through an agent 
 
 /** The rest of the sentence `invalid config entry kind: KIND`. */
 export function whyNoKind(kind: string): string {
-  if (/^((bound-)?api-gateway|(http|tcp)-route|(inline|file-system)-certificate)$/.test(kind)) {
-    return `; mobius has no API gateways: use ingress-gateway, or, ${THROUGH_CONSUL}`;
-  }
-  if (kind === 'jwt-provider') return `; the proxies of mobius check no JWTs: ${THROUGH_CONSUL}`;
+  if (kind === 'bound-api-gateway') return '; the servers write it: write an api-gateway entry';
   return kind === 'sameness-group' ? '; sameness groups are a consul enterprise feature' : '';
 }
 
@@ -21,7 +18,7 @@ const REASONS: ReadonlyMap<string, string> = new Map([
   ['ratelimits', 'rate limits of services are a consul enterprise feature'],
   ['regions', 'failover by region is a consul enterprise feature'],
   ['peer', "set it in the upstream of the proxy's registration"],
-  ['jwt', `the proxies of mobius check no JWTs: ${THROUGH_CONSUL}`],
+  ['jwt', 'JWTs are required in service-intentions, for the entry or for a permission'],
 ]);
 
 export function invalidKey(path: string): string {

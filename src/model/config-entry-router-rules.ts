@@ -50,7 +50,7 @@ const RETRY_CONDITIONS: ReadonlySet<string> = new Set([
   'unavailable',
 ]);
 
-function destinationViolation(destination: RouteDestination): string | null {
+export function destinationViolation(destination: RouteDestination): string | null {
   const unknown = destination.RetryOn?.find((one) => !RETRY_CONDITIONS.has(one));
   if (unknown !== undefined)
     return `contains an invalid retry condition: ${JSON.stringify(unknown)}`;

@@ -8,8 +8,8 @@ import { MalformedError, type MsgpackAny, MsgpackReader } from '../wire/msgpack/
 import { encode, str, struct, type TypeOf } from '../wire/msgpack/schema.ts';
 import { MsgpackWriter } from '../wire/msgpack/writer.ts';
 import { RaftIndex } from './blocks.ts';
-import { FOREIGN_KINDS } from './config-entry-foreign.ts';
-import { foreignValue } from './config-entry-foreign-fields.ts';
+import { EDGE_KINDS } from './config-entry-edge.ts';
+import { edgeValue } from './config-entry-edge-fields.ts';
 
 /** The kind whose entry is encoded as a raw value in the request. */
 const PROXY_DEFAULTS = 'proxy-defaults';
@@ -37,7 +37,7 @@ const SAMENESS_GROUP = 'sameness-group';
 
 /** Whether entries of the kind may exist: servers of later versions in the cluster write them. */
 export function isReadableKind(kind: string): boolean {
-  return isConfigEntryKind(kind) || FOREIGN_KINDS.has(kind) || kind === SAMENESS_GROUP;
+  return isConfigEntryKind(kind) || kind === SAMENESS_GROUP;
 }
 
 /** Whether entries of the kind have an effect here. */
@@ -45,6 +45,7 @@ export function isConfigEntryKind(kind: string): boolean {
   return (
     kind === MESH ||
     kind === EXPORTED_SERVICES ||
+    EDGE_KINDS.has(kind) ||
     (CONFIG_ENTRY_KINDS as readonly string[]).includes(kind)
   );
 }
@@ -78,7 +79,7 @@ type EntryHead = TypeOf<typeof EntryHead>;
 /** The entry's fields as plain values, with the indexes of the row. */
 export function configEntryFields(row: ConfigEntryRow): Readonly<Record<string, MsgpackAny>> {
   const reader = new MsgpackReader(row.body);
-  const fields = FOREIGN_KINDS.has(row.Kind) ? foreignValue(reader) : reader.any();
+  const fields = EDGE_KINDS.has(row.Kind) ? edgeValue(reader) : reader.any();
   const { CreateIndex, ModifyIndex } = row;
   return { ...(fields as Readonly<Record<string, MsgpackAny>>), CreateIndex, ModifyIndex };
 }

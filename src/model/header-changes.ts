@@ -46,6 +46,10 @@ export function bothChanges(
 /** A header name (RFC 9110, 5.1). */
 const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
 
+export function isHeaderName(name: string): boolean {
+  return TOKEN.test(name);
+}
+
 /** Envoy would refuse all routes of a listener for one header that it cannot change. */
 export function headerChangesViolation(place: WithHeaderChanges): string | null {
   return violation('request', place.RequestHeaders) ?? violation('response', place.ResponseHeaders);

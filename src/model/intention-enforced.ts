@@ -1,14 +1,15 @@
 /**
  * Intentions as they are enforced. One that was copied or restored from a later Consul may have a
- * condition that is unknown here, such as a required JWT. Without the condition it would allow
- * more than its author meant, so it denies.
+ * condition that is unknown here. Without the condition it would allow more than its author meant,
+ * so it denies. So does one that still requires a JWT: only Envoy can turn that into a rule.
  */
 
 import { headerConditions } from './http-match-rules.ts';
 import type { Intention, IntentionPermission } from './intention.ts';
+import { providersIn } from './intention-jwt.ts';
 import { laterPaths } from './later-fields.ts';
 
-const DENY_ALL: IntentionPermission = { Action: 'deny', HTTP: null };
+const DENY_ALL: IntentionPermission = { Action: 'deny', HTTP: null, JWT: null };
 
 /** Those whose sources are in `peer`, or in this mesh: the same name is another service in each. */
 export function enforcedIntentions(
@@ -18,7 +19,7 @@ export function enforcedIntentions(
   return intentions.filter(({ SourcePeer }) => SourcePeer.toLowerCase() === peer).map(enforced);
 }
 
-/** The unknown fields that make intentions deny: `web => api: Permissions[0].JWT`. */
+/** The unknown fields that make intentions deny: `web => api: Permissions[0].HTTP.Query`. */
 export function unknownConditions(intentions: readonly Intention[]): readonly string[] {
   return intentions.flatMap((one) =>
     laterPaths(one).map((path) => `${one.SourceName} => ${one.DestinationName}: ${path}`),
@@ -30,6 +31,7 @@ function enforced(intention: Intention): Intention {
   const permissions = intention.Permissions ?? [];
   const isKnown =
     intention.later === undefined &&
+    providersIn(intention).length + laterPaths(intention.JWT).length === 0 &&
     ['', 'consul'].includes(intention.SourceType) &&
     (permissions.length > 0 || isAction(intention.Action));
   if (!isKnown) return { ...intention, Action: 'deny', Permissions: null };
@@ -50,7 +52,7 @@ export function denyingFrom(
 function isKnownPermission(permission: IntentionPermission): boolean {
   return (
     isAction(permission.Action) &&
-    laterPaths(permission).length === 0 &&
+    providersIn(permission).length + laterPaths(permission).length === 0 &&
     (permission.HTTP?.Header ?? []).every((test) => headerConditions(test) === 1)
   );
 }

@@ -3,6 +3,7 @@
 import { joinedErrors } from '../base/errors/joined.ts';
 import { headersViolation, methodsViolation } from './http-match-rules.ts';
 import type { Intention, IntentionPermission, SourceIntention } from './intention.ts';
+import { requirementViolation } from './intention-jwt.ts';
 
 export const ANY_SERVICE = '*';
 const DESCRIPTION_BYTES_MAX = 512;
@@ -125,9 +126,11 @@ function sourceViolation(
   return null;
 }
 
-function ruleViolation({ Action, HTTP }: IntentionPermission): string | null {
+function ruleViolation({ Action, HTTP, JWT }: IntentionPermission): string | null {
   if (!isAction(Action)) return "Action must be set to 'allow' or 'deny'";
   if (HTTP === null) return 'HTTP is required';
+  const required = requirementViolation({ JWT });
+  if (required !== null) return required;
   for (const part of ['PathExact', 'PathPrefix'] as const) {
     if (HTTP[part] !== '' && !HTTP[part].startsWith('/')) {
       return `HTTP.${part} doesn't start with '/': ${JSON.stringify(HTTP[part])}`;

@@ -15,7 +15,7 @@ import { sequence } from '../wire/msgpack/sequence.ts';
 import { time } from '../wire/msgpack/time.ts';
 import { QueryMeta, QueryOptions, RaftIndex, WriteRequest } from './blocks.ts';
 import { ServiceName } from './catalog.ts';
-import { keepingLater } from './later-fields.ts';
+import { keepingLater, openRecord } from './later-fields.ts';
 import { field, optional, record } from './record.ts';
 
 const IntentionHTTPHeaderPermission = keepingLater(
@@ -42,10 +42,32 @@ export const IntentionHTTPPermission = keepingLater(
   }),
 );
 
+const RequiredProvider = openRecord('IntentionJWTProvider', {
+  Name: optional(str),
+  /** The claim at each `Path` must be the text `Value`. */
+  VerifyClaims: optional(
+    slice(
+      openRecord('IntentionJWTClaimVerification', {
+        Path: optional(slice(str)),
+        Value: optional(str),
+      }),
+    ),
+  ),
+});
+
+/** A request needs a token of one of the providers. */
+const JwtRequirement = openRecord('IntentionJWTRequirement', {
+  Providers: optional(slice(RequiredProvider)),
+});
+export type JwtRequirement = TypeOf<typeof JwtRequirement>;
+
+const JWT = field(pointer(JwtRequirement), { since: '1.16', filter: false });
+
 export const IntentionPermission = keepingLater(
   record('IntentionPermission', {
     Action: str,
     HTTP: optional(pointer(IntentionHTTPPermission)),
+    JWT,
   }),
 );
 export type IntentionPermission = TypeOf<typeof IntentionPermission>;
@@ -66,6 +88,8 @@ export const Intention = keepingLater(
       SourceType: str,
       Action: optional(str),
       Permissions: optional(slice(IntentionPermission), { filter: false }),
+      /** That of the entry: it applies to all sources. */
+      JWT,
       DefaultAddr: field(str, { internal: true }),
       DefaultPort: field(i64, { internal: true }),
       Meta: optional(map(str)),
@@ -105,6 +129,7 @@ export const ServiceIntentions = keepingLater(
     Kind: str,
     Name: str,
     Sources: field(slice(SourceIntention), { neverNull: true }),
+    JWT,
     Meta: optional(map(str)),
     ...RaftIndex.fields,
   }),

@@ -4,8 +4,9 @@
  */
 
 import type { MsgpackAny } from '../wire/msgpack/reader.ts';
+import type { FieldCodecs, StructOf } from '../wire/msgpack/schema.ts';
 import { UNKNOWN, type UnknownFields } from '../wire/msgpack/unknown-fields.ts';
-import type { RecordCodec } from './record.ts';
+import { type RecordCodec, record } from './record.ts';
 
 /** The msgpack of each unknown field that has a value, by its name. */
 export type LaterFields = UnknownFields;
@@ -37,6 +38,14 @@ export function keepingLater<T extends object>(known: RecordCodec<T>): RecordCod
       );
     },
   };
+}
+
+/** Describes a record that keeps later fields. */
+export function openRecord<F extends FieldCodecs>(
+  name: string,
+  fields: F,
+): RecordCodec<StructOf<F> & WithLater> {
+  return keepingLater(record(name, fields));
 }
 
 function withLater<T extends object>(value: T): T & WithLater {

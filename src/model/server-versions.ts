@@ -3,7 +3,7 @@
 import { decode } from '../wire/msgpack/schema.ts';
 import { type ConfigEntryRow, EXPORTED_SERVICES, MESH } from './config-entry.ts';
 import { DefaultsEntry } from './config-entry-defaults.ts';
-import { FOREIGN_KINDS } from './config-entry-foreign.ts';
+import { EDGE_KINDS } from './config-entry-edge.ts';
 import { ServiceResolverEntry } from './config-entry-routing.ts';
 import { serverOfMember } from './consul-tags.ts';
 import { type IntentionPermission, ServiceIntentions } from './intention.ts';
@@ -67,7 +67,7 @@ export const PEERING: MeshFeature = { name: 'cluster peering', since: 14, tag: '
 export function featureOfKind(kind: string): MeshFeature | undefined {
   if (kind === 'service-intentions') return INTENTION_ENTRIES;
   if (kind === EXPORTED_SERVICES) return PEERING;
-  const since = kind === MESH ? MESH_SINCE : FOREIGN_KINDS.get(kind)?.since;
+  const since = kind === MESH ? MESH_SINCE : EDGE_KINDS.get(kind);
   return since === undefined ? undefined : { name: `the config entry "${kind}"`, since };
 }
 

@@ -43,6 +43,7 @@ function kindViolations(service: NodeService): readonly string[] {
     case 'mesh-gateway':
     case 'terminating-gateway':
     case 'ingress-gateway':
+    case 'api-gateway':
       return gatewayViolations(service, service.Kind);
     default:
       return [];
@@ -164,7 +165,7 @@ function exposeViolations(paths: readonly ExposePath[]): string[] {
 function gatewayViolations(service: NodeService, kind: string): string[] {
   const proxy = service.Proxy;
   const found: string[] = [];
-  if (service.Port === 0 && kind !== 'ingress-gateway') {
+  if (service.Port === 0 && kind !== 'ingress-gateway' && kind !== 'api-gateway') {
     found.push(`Port must be non-zero for a ${kind}`);
   }
   if (service.Connect.SidecarService !== null) {

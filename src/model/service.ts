@@ -95,7 +95,8 @@ export type ServiceKind =
   | 'connect-proxy'
   | 'mesh-gateway'
   | 'terminating-gateway'
-  | 'ingress-gateway';
+  | 'ingress-gateway'
+  | 'api-gateway';
 
 export const NodeService = record(
   'NodeService',
@@ -155,6 +156,7 @@ export const PROXY_KINDS: ReadonlySet<string> = new Set<ServiceKind>([
   'mesh-gateway',
   'terminating-gateway',
   'ingress-gateway',
+  'api-gateway',
 ]);
 
 /** The instance as clients see it, many of which know only `Port`. */

@@ -154,7 +154,7 @@ export function healthViolation(check: PassiveHealthCheck): string | null {
   return (check.BaseEjectionTime ?? 0) < 0 ? wrong('base_ejection_time cannot be negative') : null;
 }
 
-function limitsViolation(limits: UpstreamLimits): string | null {
+export function limitsViolation(limits: UpstreamLimits): string | null {
   const negative = (value: number | null): boolean => value !== null && value < 0;
   if (negative(limits.MaxConnections)) return 'max connections cannot be negative';
   if (negative(limits.MaxPendingRequests)) return 'max pending requests cannot be negative';

@@ -255,7 +255,7 @@ it('registers an ingress gateway, whose check is answered by the listener for /r
 });
 
 it.each([
-  ['-gateway=api', 'mobius has no API gateways'],
+  ['-gateway=edge', 'one of: api, terminating, mesh, or ingress'],
   ['-proxy-id=p -node-name=n', 'consul-dataplane'],
   ['-proxy-id=p -partition=other', '-partition must be "default"'],
   ['-proxy-id=web', 'Service web is not a Connect proxy or gateway'],

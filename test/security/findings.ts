@@ -130,7 +130,7 @@ export const FINDINGS: Readonly<Record<string, Finding>> = {
     'a terminating gateway sends no server name; it and API gateways do not normalize paths',
     [GATEWAYS, 'GH-12672'],
     [GATEWAYS, 'CVE-2024-10005'],
-    [PREMISES, 'configures no API gateway'],
+    ['mesh/xds/api-gateway.test.ts', 'normalizes paths before it routes'],
   ),
 
   go: none(

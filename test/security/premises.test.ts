@@ -74,10 +74,4 @@ describe('a server', () => {
     }
     expect(CONFIG_KEYS.get('audit.enabled')?.use.kind).toBe('enterprise');
   });
-
-  it('configures no API gateway', async () => {
-    const gateway = { Kind: 'api-gateway', Name: 'edge' };
-    expect(await ask('PUT', 'agent/service/register', gateway)).toContain('no API gateways');
-    expect(await ask('PUT', 'config', gateway)).toContain('no API gateways');
-  });
 });

@@ -6,10 +6,7 @@
 import type { NodeService, Upstream } from '../../model/catalog.ts';
 import { about, portViolation } from '../../model/envoy/values.ts';
 
-const NO_API_GATEWAYS = 'mobius has no API gateways: use the kind ingress-gateway';
-
 export function unservedSettings({ Kind, Port, SocketPath, Proxy: proxy }: NodeService): string[] {
-  if (Kind === 'api-gateway') return [NO_API_GATEWAYS];
   const { Mode, TransparentProxy, EnvoyExtensions, AccessLogs, Upstreams } = proxy;
   const outboundPort = TransparentProxy?.OutboundListenerPort ?? 0;
   const badPort = about('Proxy.TransparentProxy.OutboundListenerPort', portViolation(outboundPort));

@@ -192,7 +192,7 @@ function checkOwnFlags(flags: Flags): boolean {
   if (kind === '' && !flags.string('proxy-id')) {
     throw refusal('No proxy ID specified. One of -proxy-id, -sidecar-for, or -gateway is required');
   }
-  if (kind === 'terminating' || kind === 'ingress') {
+  if (kind !== '' && kind !== 'mesh') {
     throw refusal(`The built-in gateway is a mesh gateway; -gateway=${kind} needs an Envoy`);
   }
   if (flags.rest.length > 0) {

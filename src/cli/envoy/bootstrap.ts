@@ -91,11 +91,12 @@ async function proxyDefaults(api: AgentApi, terminal: Terminal): Promise<ProxyDe
   }
 }
 
-/** An ingress gateway has no listener at its registered port, so its check is answered there. */
+/** Ingress and API gateways have no listener at their registered port: it answers their check. */
 async function readyAddress(flags: Flags, world: World): Promise<IpAndPort | null> {
   const host = flags.string('envoy-ready-bind-address');
   const asked = host ? { host, port: portOf(flags, 'envoy-ready-bind-port') } : null;
-  const at = asked ?? (flags.string('gateway') === 'ingress' ? lanAddressOf(flags, world) : null);
+  const isAtEdge = ['ingress', 'api'].includes(flags.string('gateway') ?? '');
+  const at = asked ?? (isAtEdge ? lanAddressOf(flags, world) : null);
   return at && resolved(joinHostPort(at.host || '127.0.0.1', at.port), 'ready', world.network);
 }
 

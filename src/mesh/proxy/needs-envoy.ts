@@ -37,7 +37,11 @@ export function envoyPartsOf(chain: CompiledDiscoveryChain): readonly string[] {
   return [...new Set(parts.flatMap((part) => part || []))];
 }
 
-const intention = z.object({ SourceName: z.string(), Permissions: z.nullish(z.array(z.any())) });
+const intention = z.object({
+  SourceName: z.string(),
+  Permissions: z.nullish(z.array(z.any())),
+  JWT: z.nullish(z.object({ Providers: z.nullish(z.array(z.any())) })),
+});
 const matches = z.record(z.string(), z.nullable(z.array(intention)));
 const defaults = z.object({
   AccessLogs: z.nullish(z.object({ Enabled: z.optional(z.boolean()) })),
@@ -66,8 +70,11 @@ export async function envoyEntries(
       api('GET /v1/connect/intentions/match', { stale: true, by: 'destination', name: service }),
       (body) =>
         (matches.parse(body)[service] ?? [])
-          .filter(({ Permissions }) => (Permissions ?? []).length > 0)
-          .map(({ SourceName }) => `the permissions of ${SourceName}: its connections are denied`),
+          .filter(({ Permissions, JWT }) => Permissions?.length || JWT?.Providers?.length)
+          .map(
+            ({ SourceName, JWT }) =>
+              `the ${JWT ? 'JWT' : 'permissions'} of ${SourceName}: its connections are denied`,
+          ),
     )),
     ...(await read(
       api('GET /v1/config/{kind}/{name}', { kind: 'proxy-defaults', name: 'global', stale: true }),

@@ -1,14 +1,16 @@
 /** What a proxy needs to act as a service: the roots, a certificate, and the intentions. */
 
 import type { IssuedCert } from '../../model/connect-ca.ts';
-import { type Intention, IntentionQueryRequest } from '../../model/intention.ts';
+import { IntentionQueryRequest } from '../../model/intention.ts';
 import { unknownConditions } from '../../model/intention-enforced.ts';
+import type { ProvidedIntention } from '../../model/intention-jwt.ts';
 import type { PeerRoots } from '../../model/peering.ts';
 import { CONNECT_CA_ROOTS } from '../../rpc/methods/connect-ca.ts';
 import { INTENTION_MATCH } from '../../rpc/methods/intention.ts';
 import { PEERING_TRUST_BUNDLES } from '../../rpc/methods/peering.ts';
 import type { MeshCertificate } from '../xds/sidecar/tls.ts';
 import { keepCertificate } from './certificate.ts';
+import { withProviders } from './edge-entries.ts';
 import type { Follow } from './gathered-reads.ts';
 import { localRead, query, type WatchDeps } from './watch.ts';
 
@@ -72,11 +74,11 @@ export function intentionsTo(
   deps: WatchDeps,
   service: string,
   proxy: string,
-): Follow<readonly Intention[]> {
+): Follow<readonly ProvidedIntention[]> {
   const Match = { Type: 'destination', Entries: [{ Namespace: 'default', Name: service }] };
   const request = { ...IntentionQueryRequest.zero(), ...localRead(deps), Match };
   let logged = '';
-  return query(deps, INTENTION_MATCH, request, ({ Matches }) => {
+  const follow = query(deps, INTENTION_MATCH, request, ({ Matches }) => {
     const intentions = Matches?.[0] ?? [];
     const fields = unknownConditions(intentions);
     if (fields.length > 0 && fields.join() !== logged) {
@@ -86,6 +88,7 @@ export function intentionsTo(
     logged = fields.join();
     return intentions;
   });
+  return withProviders(deps, follow);
 }
 
 function withNewline(pem: string): string {

@@ -48,6 +48,9 @@ const MESSAGES = {
   'envoy/extensions/filters/http/header_to_metadata/v3/header_to_metadata.proto': [
     'envoy.extensions.filters.http.header_to_metadata.v3.Config',
   ],
+  'envoy/extensions/filters/http/jwt_authn/v3/config.proto': [
+    'envoy.extensions.filters.http.jwt_authn.v3.JwtAuthentication',
+  ],
   'envoy/extensions/filters/http/rbac/v3/rbac.proto': [
     'envoy.extensions.filters.http.rbac.v3.RBAC',
   ],
@@ -80,6 +83,7 @@ const MESSAGES = {
   ],
   'envoy/extensions/transport_sockets/tls/v3/tls.proto': [
     'envoy.extensions.transport_sockets.tls.v3.DownstreamTlsContext',
+    'envoy.extensions.transport_sockets.tls.v3.Secret',
     'envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext',
   ],
   'envoy/extensions/transport_sockets/tls/v3/tls_spiffe_validator_config.proto': [

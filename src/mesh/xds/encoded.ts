@@ -9,6 +9,7 @@ import {
   LISTENER_TYPE,
   type ProxyResources,
   ROUTE_TYPE,
+  SECRET_TYPE,
 } from './envoy.ts';
 
 export interface EncodedResource {
@@ -50,15 +51,18 @@ function encode(type: string, name: string, resource: object): EncodedResource {
 
 /** Encodes all resources. Types that have not changed since `before` keep their map. */
 export function encodeResources(
-  { clusters, endpoints, listeners, routes }: ProxyResources,
+  { clusters, endpoints, listeners, routes, secrets }: ProxyResources,
   before: ResourceSet = new Map(),
 ): ResourceSet {
-  const set: readonly (readonly [string, readonly EncodedResource[]])[] = [
+  const set: (readonly [string, readonly EncodedResource[]])[] = [
     [CLUSTER_TYPE, clusters.map((one) => encode(CLUSTER_TYPE, one.name, one))],
     [ENDPOINT_TYPE, endpoints.map((one) => encode(ENDPOINT_TYPE, one.clusterName, one))],
     [LISTENER_TYPE, listeners.map((one) => encode(LISTENER_TYPE, one.name, one))],
     [ROUTE_TYPE, routes.map((one) => encode(ROUTE_TYPE, one.name, one))],
   ];
+  if (secrets !== undefined) {
+    set.push([SECRET_TYPE, secrets.map((one) => encode(SECRET_TYPE, one.name, one))]);
+  }
   return new Map(set.map(([type, list]) => [type, keepEqual(before.get(type), list)]));
 }
 

@@ -203,12 +203,19 @@ export interface RouteAction {
     | undefined;
 }
 
+/** A certificate that listeners ask for by its name (SDS). */
+export interface Secret {
+  readonly name: string;
+  readonly tlsCertificate: object;
+}
+
 /** The complete configuration of one proxy. Users may write their own clusters and listeners. */
 export interface ProxyResources {
   readonly clusters: readonly (Cluster | WrittenByUser)[];
   readonly endpoints: readonly ClusterLoadAssignment[];
   readonly listeners: readonly (Listener | WrittenByUser)[];
   readonly routes: readonly RouteConfiguration[];
+  readonly secrets?: readonly Secret[];
   readonly omissions?: readonly Omission[];
 }
 

@@ -4,6 +4,7 @@ import { joinedErrors } from '../../base/errors/joined.ts';
 import { JsonDecodeError, type JsonValue, VALUES_MAX } from '../../base/json/parse.ts';
 import { parseHcl } from '../../base/text/hcl.ts';
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
+import * as api from '../api-gateway/entries.ts';
 import { EXPORTED_SERVICES, MESH } from '../config-entry.ts';
 import { ProxyDefaultsEntry, ServiceDefaultsEntry } from '../config-entry-defaults.ts';
 import { invalidKey, lackedSettings, whyNoKind } from '../config-entry-lacks.ts';
@@ -15,6 +16,8 @@ import {
 } from '../config-entry-routing.ts';
 import { ExportedServicesEntry } from '../exported-services.ts';
 import { IngressGatewayEntry, TerminatingGatewayEntry } from '../gateway-entries.ts';
+import { JWT_PROVIDER, JwtProviderEntry } from '../jwt-provider.ts';
+import type { RecordCodec } from '../record.ts';
 import * as input from './input.ts';
 import { serviceIntentionsInput } from './intention.ts';
 import { inputOf } from './record-input.ts';
@@ -28,6 +31,14 @@ export type DecodedEntry = Readonly<Record<string, MsgpackAny>> & {
   readonly Kind: string;
   readonly Name: string;
 };
+
+/** An entry that was read may be written again, but its status is not the client's to set. */
+function withoutStatus(
+  codec: typeof api.ApiGatewayEntry | typeof api.HttpRouteEntry | typeof api.TcpRouteEntry,
+): input.JsonInput<DecodedEntry> {
+  const read = inputOf(codec as RecordCodec<{ Kind: string; Name: string; Status: unknown }>);
+  return input.into(read, ({ Status: _, ...said }) => said);
+}
 
 const INPUTS: ReadonlyMap<string, input.JsonInput<DecodedEntry>> = new Map<
   string,
@@ -43,6 +54,12 @@ const INPUTS: ReadonlyMap<string, input.JsonInput<DecodedEntry>> = new Map<
   ['service-intentions', serviceIntentionsInput],
   [EXPORTED_SERVICES, inputOf(ExportedServicesEntry)],
   [MESH, input.into(inputOf(MeshEntry), (entry) => ({ ...entry, Name: MESH }))],
+  [api.API_GATEWAY, withoutStatus(api.ApiGatewayEntry)],
+  [api.HTTP_ROUTE, withoutStatus(api.HttpRouteEntry)],
+  [api.TCP_ROUTE, withoutStatus(api.TcpRouteEntry)],
+  [api.INLINE_CERTIFICATE, inputOf(api.CertificateEntry)],
+  [api.FILE_CERTIFICATE, inputOf(api.CertificateEntry)],
+  [JWT_PROVIDER, inputOf(JwtProviderEntry)],
 ]);
 
 /** Throws a `JsonDecodeError` with Consul's text, which lists every unknown setting. */

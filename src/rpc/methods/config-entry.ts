@@ -14,7 +14,12 @@ import {
 } from '../../model/config-entry-rpc.ts';
 import { bool } from '../../wire/msgpack/schema.ts';
 import type { RpcMethod } from '../method.ts';
-import { entryReadRights, entryWriteRights, mayReadEntry } from '../permits/config-entry.ts';
+import {
+  entryReadRights,
+  entryWriteRights,
+  mayGetEntry,
+  mayReadEntry,
+} from '../permits/config-entry.ts';
 
 const staysLocal = (request: ConfigEntryRequest): boolean => !isShared(request);
 
@@ -50,7 +55,7 @@ export const CONFIG_ENTRY_GET: RpcMethod<ConfigEntryQuery, ConfigEntryResponse> 
   name: 'ConfigEntry.Get',
   request: ConfigEntryQuery,
   reply: ConfigEntryResponse,
-  needs: { rights: ({ Kind, Name }) => entryReadRights(Kind, Name) },
+  needs: { rights: ({ Kind, Name }) => entryReadRights(Kind, Name), permits: mayGetEntry },
 };
 
 export const CONFIG_ENTRY_LIST_ALL: RpcMethod<

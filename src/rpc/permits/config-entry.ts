@@ -1,9 +1,20 @@
 /** The rights that are required to read and write config entries, by kind. */
 
-import { isShapeEntry } from '../../model/shape.ts';
 import type { Authorizer } from '../../acl/authorizer.ts';
+import { entryIn } from '../../model/api-gateway/binding.ts';
+import {
+  API_GATEWAY,
+  ApiGatewayEntry,
+  certificatesOf,
+  entryKey,
+  INLINE_CERTIFICATE,
+} from '../../model/api-gateway/entries.ts';
 import type { ConfigEntryRow } from '../../model/config-entry.ts';
 import { linkedServices } from '../../model/discovery-chain/links.ts';
+import { JWT_PROVIDER } from '../../model/jwt-provider.ts';
+import { isShapeEntry } from '../../model/shape.ts';
+import { configEntries } from '../../state/store/read/small-tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
 import type { Demand } from '../needs.ts';
 
 /**
@@ -36,12 +47,35 @@ export function entryReadRights(kind: string, name: string): readonly Demand[] {
     return [['service:read', name]];
   }
   if (MESH_KINDS.has(kind)) return [['mesh:read']];
-  if (kind === 'jwt-provider') return [['service:write-any']];
   return [];
 }
 
 export function mayReadEntry(may: Authorizer, { Kind, Name }: ConfigEntryRow): boolean {
-  return entryReadRights(Kind, Name).every(([right, name]) => may.allows(right, name));
+  const rights = entryReadRights(Kind, Name);
+  return rights.every(([right, name]) => may.allows(right, name)) && mayReadKind(may, Kind);
+}
+
+/**
+ * Rights of which one is needed besides `entryReadRights`. The token of every API gateway has
+ * `mesh:read`, so that alone does not show private keys.
+ */
+function mayReadKind(may: Authorizer, kind: string): boolean {
+  if (kind === JWT_PROVIDER) return may.allows('service:write-any') || may.allows('mesh:read');
+  if (kind !== INLINE_CERTIFICATE) return true;
+  return may.allows('mesh:write') || may.allows('operator:read') || may.allows('acl:write');
+}
+
+/** An API gateway also gets the keys of its own listeners. */
+export function mayGetEntry(
+  asked: Pick<ConfigEntryRow, 'Kind' | 'Name'>,
+  may: Authorizer,
+  stored: StoreReader,
+): boolean {
+  if (mayReadKind(may, asked.Kind)) return true;
+  return configEntries(stored, API_GATEWAY)
+    .result.flatMap((row) => entryIn(ApiGatewayEntry, row))
+    .filter((gateway) => certificatesOf(gateway).some((one) => entryKey(one) === entryKey(asked)))
+    .some(({ Name }) => may.allows('service:write', Name));
 }
 
 export function entryWriteRights(entry: ConfigEntryRow): readonly Demand[] {

@@ -1,31 +1,25 @@
 /** Brings config entries from clients into their stored form, and rejects invalid ones. */
 
 import { joinedErrors } from '../../base/errors/joined.ts';
-import {
-  ConfigEntryRequest,
-  type ConfigEntryRow,
-  configEntryFields,
-  isConfigEntryKind,
-} from '../../model/config-entry.ts';
-import { BINDING_KINDS, bindingChanges } from '../../model/config-entry-binding.ts';
+import { type ConfigEntryRow, configEntryFields } from '../../model/config-entry.ts';
+import { EDGE_KINDS } from '../../model/config-entry-edge.ts';
 import { keptEntry, laterSettings } from '../../model/config-entry-kinds.ts';
 import { invalidKey, lackedSettings } from '../../model/config-entry-lacks.ts';
 import { entryViolation } from '../../model/envoy/entries.ts';
-import { jwtProvidersOf } from '../../model/intention-jwt.ts';
+import { ServiceIntentions } from '../../model/intention.ts';
+import { providersOfEntry } from '../../model/intention-jwt.ts';
+import { JWT_PROVIDER } from '../../model/jwt-provider.ts';
 import { type MeshFeature, olderServersViolation } from '../../model/server-versions.ts';
 import { RpcError } from '../../rpc/method.ts';
-import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { configEntries, configEntry, SERVICE_INTENTIONS } from '../../state/store/index.ts';
+import { decode } from '../../wire/msgpack/schema.ts';
 import type { Needs } from './deps.ts';
-
-/** Intentions keep this condition for Consul's proxies. At those of mobius it denies. */
-const JWT = /^(Sources\[\d+\]\.Permissions\[\d+\]\.)?JWT$/;
 
 export type ConfigWriteDeps = Needs<'datacenter' | 'store' | 'log' | 'raftApply' | 'lanMembers'>;
 
 /** Throws an `RpcError` for an invalid entry. Keeps `ModifyIndex`, which check-and-set compares. */
 export function preparedEntry(row: ConfigEntryRow): ConfigEntryRow {
-  const unknown = laterSettings(row).filter((path) => !JWT.test(path));
+  const unknown = EDGE_KINDS.has(row.Kind) ? [] : laterSettings(row);
   if (unknown.length > 0) {
     throw new RpcError(joinedErrors(unknown.map(invalidKey)));
   }
@@ -44,45 +38,31 @@ export function requireFeature(deps: Needs<'lanMembers'>, feature: MeshFeature |
 
 /** Only agents of Consul send such entries: the API of mobius refuses them. */
 export function warnOfForeign({ log }: ConfigWriteDeps, row: ConfigEntryRow): void {
-  if (isConfigEntryKind(row.Kind) && lackedSettings(configEntryFields(row)).length === 0) return;
+  const isEdge = EDGE_KINDS.has(row.Kind);
+  if ((isEdge ? laterSettings(row) : lackedSettings(configEntryFields(row))).length === 0) return;
   const text = 'config entry is stored, but takes full effect only on agents of Consul';
   log.warn(text, { kind: row.Kind, name: row.Name });
 }
 
-/** A secondary datacenter of Consul could not copy intentions that name an unknown provider. */
-export function requireJwtProviders({ store }: ConfigWriteDeps, row: ConfigEntryRow): void {
-  if (row.Kind !== SERVICE_INTENTIONS) return;
-  for (const name of jwtProvidersOf(row)) {
-    if (configEntry(store.view(), 'jwt-provider', name).result !== null) continue;
+export function jwtProvidersOf({ Kind, body }: ConfigEntryRow): readonly string[] {
+  return Kind === SERVICE_INTENTIONS ? providersOfEntry(decode(ServiceIntentions, body)) : [];
+}
+
+/** An intention that names an unknown provider would deny, and Consul could not replicate it. */
+export function requireJwtProviders({ store }: Needs<'store'>, names: readonly string[]): void {
+  for (const name of names) {
+    if (configEntry(store.view(), JWT_PROVIDER, name).result !== null) continue;
     throw new RpcError(`Referenced JWT Provider does not exist. Provider Name: ${name}`);
   }
 }
 
 export function refuseUsedProvider({ store }: ConfigWriteDeps, name: string): void {
   const rows = configEntries(store.view(), SERVICE_INTENTIONS).result;
-  const user = rows.find((row) => jwtProvidersOf(row).includes(name));
+  const isMeant = (one: string): boolean => one.toLowerCase() === name.toLowerCase();
+  const user = rows.find((row) => jwtProvidersOf(row).some(isMeant));
   if (user === undefined) return;
   const [provider, service] = [JSON.stringify(name), JSON.stringify(user.Name)];
   throw new RpcError(
     `the intentions of ${service} use the jwt-provider ${provider}: change them first`,
   );
-}
-
-/** Other writes may come between two rounds; the last of them finishes the work. */
-const BINDING_ROUNDS_MAX = 3;
-
-/** Updates the bound entries of API gateways after a write or deletion of this kind. */
-export async function bindGateways(deps: ConfigWriteDeps, kind: string): Promise<void> {
-  if (!BINDING_KINDS.includes(kind)) return;
-  for (let round = 0; round < BINDING_ROUNDS_MAX; round++) {
-    const view = deps.store.view();
-    const changes = bindingChanges((one) => configEntries(view, one).result);
-    if (changes.length === 0) return;
-    await Promise.all(
-      changes.map(({ Op, Entry }) => {
-        const command = { Kind: Entry.Kind, Datacenter: deps.datacenter, Op, Token: '', Entry };
-        return deps.raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, command);
-      }),
-    );
-  }
 }

@@ -1,7 +1,8 @@
 /** `ConfigEntry.*` on a server. Writes run in the primary datacenter, except those of exports. */
 
 import { shapeViolation } from '../../federation/ways/stored.ts';
-import { isShapeEntry } from '../../model/shape.ts';
+import { BOUND_GATEWAY } from '../../model/api-gateway/entries.ts';
+import { withStoredStatus } from '../../model/api-gateway/status.ts';
 import {
   CONFIG_ENTRY_KINDS,
   ConfigEntryRequest,
@@ -9,13 +10,12 @@ import {
   isConfigEntryKind,
   isReadableKind,
 } from '../../model/config-entry.ts';
-import { BOUND_GATEWAY } from '../../model/config-entry-binding.ts';
 import { ServiceDefaultsEntry } from '../../model/config-entry-defaults.ts';
-import { FOREIGN_KINDS } from '../../model/config-entry-foreign.ts';
 import { whyNoKind } from '../../model/config-entry-lacks.ts';
 import { filterFields } from '../../model/filter/fields.ts';
 import { compileFilter, type Predicate } from '../../model/filter/filter.ts';
 import { DELETE_CAS, featureOfEntry, featureOfKind } from '../../model/server-versions.ts';
+import { isShapeEntry } from '../../model/shape.ts';
 import { unknownMethodText } from '../../rpc/errors.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/config-entry.ts';
@@ -29,8 +29,9 @@ import {
   SERVICE_INTENTIONS,
 } from '../../state/store/index.ts';
 import { decode } from '../../wire/msgpack/schema.ts';
+import { bindGateways } from './api-gateway-status.ts';
 import {
-  bindGateways,
+  jwtProvidersOf,
   preparedEntry,
   refuseUsedProvider,
   requireFeature,
@@ -126,9 +127,11 @@ export function configEntryEndpoints(deps: ConfigEntryDeps): readonly ServedMeth
 /** The command for the log. Rejects with an `RpcError` for a request that must not get there. */
 async function upsertCommand(deps: ConfigEntryDeps, request: ConfigEntryRequest) {
   requireKind(request);
-  const Entry = preparedEntry(request.Entry);
+  const prepared = preparedEntry(request.Entry);
+  const stored = configEntry(deps.store.view(), prepared.Kind, prepared.Name).result;
+  const Entry = withStoredStatus(prepared, stored);
   requireFeature(deps, featureOfEntry(Entry));
-  requireJwtProviders(deps, Entry);
+  requireJwtProviders(deps, jwtProvidersOf(Entry));
   const violation = isShapeEntry(Entry) ? shapeViolation(Entry, deps.datacenter) : undefined;
   if (violation !== undefined) throw new RpcError(`Bad request: invalid shape: ${violation}`);
   if (request.Kind === SERVICE_INTENTIONS) await intentionsMayChange(deps);
@@ -163,8 +166,7 @@ async function refusalOf(deps: ConfigEntryDeps, request: ConfigEntryRequest): Pr
 
 /** Consul's servers decode the entry by the kind of the request, and ours by its own. */
 function requireKind({ Kind, Entry }: ConfigEntryRequest): void {
-  const isStored = isConfigEntryKind(Kind) || (FOREIGN_KINDS.has(Kind) && Kind !== BOUND_GATEWAY);
-  if (!isStored) throw invalidKind(Kind);
+  if (!isConfigEntryKind(Kind) || Kind === BOUND_GATEWAY) throw invalidKind(Kind);
   if (Entry.Kind !== Kind) throw invalidKind(Entry.Kind);
 }
 
@@ -173,7 +175,5 @@ function requireReadableKind(kind: string): void {
 }
 
 function invalidKind(kind: string): RpcError {
-  return new RpcError(
-    `invalid config entry kind: ${kind}${FOREIGN_KINDS.has(kind) ? '' : whyNoKind(kind)}`,
-  );
+  return new RpcError(`invalid config entry kind: ${kind}${whyNoKind(kind)}`);
 }

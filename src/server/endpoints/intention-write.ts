@@ -12,6 +12,7 @@ import {
   IntentionRequest,
   SourceIntention,
 } from '../../model/intention.ts';
+import { providersIn, providersOfIntention } from '../../model/intention-jwt.ts';
 import { legacyViolation } from '../../model/intention-rules.ts';
 import { laterPaths } from '../../model/later-fields.ts';
 import { featureOfRules } from '../../model/server-versions.ts';
@@ -26,7 +27,7 @@ import {
   serviceIntentions,
 } from '../../state/store/index.ts';
 import { goTimeFromUnixMs } from '../../wire/msgpack/time.ts';
-import { requireFeature } from './config-entry-write.ts';
+import { requireFeature, requireJwtProviders } from './config-entry-write.ts';
 import type { Needs, WriteDeps } from './deps.ts';
 import { leadingCurrent } from './read.ts';
 
@@ -51,6 +52,14 @@ export async function applyIntention(
   const unknown = [...(options.SourcePeer === '' ? [] : ['SourcePeer']), ...laterPaths(options)];
   if (unknown.length > 0) {
     throw new RpcError(`intentions with ${unknown.join(', ')} are not supported`);
+  }
+  if (request.Op !== 'delete') {
+    if (providersIn(options).length > 0) {
+      throw new RpcError(
+        'intentions with JWT are not supported one by one: it applies to all sources, so set it in the entry service-intentions',
+      );
+    }
+    requireJwtProviders(deps, providersOfIntention(options));
   }
   requireFeature(deps, featureOfRules(options.Permissions ?? []));
   await intentionsMayChange(deps);

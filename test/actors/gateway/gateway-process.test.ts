@@ -195,7 +195,7 @@ describe('connect gateway', () => {
       "'-expose-servers' can only be used for mesh gateways",
     ],
     ['-gateway=mesh -expose-servers', "'-expose-servers' requires '-register'"],
-    ['-gateway=x', 'Gateway must be one of: terminating, mesh, or ingress'],
+    ['-gateway=x', 'Gateway must be one of: api, terminating, mesh, or ingress'],
     ['-register -proxy-id=x', 'Auto-Registration can only be used for gateways'],
     [
       '-gateway=terminating',

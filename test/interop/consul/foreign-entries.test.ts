@@ -79,7 +79,7 @@ describe.skipIf(consul === null)('a secondary of Consul', { timeout: 3 * READY_M
   test('writes entries that the API of mobius refuses, and all datacenters have them', async () => {
     for (const entry of ENTRIES) {
       const refusal = await ask(PRIMARY, 'PUT', '/v1/config', entry);
-      const isOurs = 'Mode' in entry || 'Destination' in entry;
+      const isOurs = !('EnvoyExtensions' in entry);
       expect(refusal.text).toContain(
         isOurs ? 'true' : 'write the entry through an agent of Consul',
       );
@@ -100,9 +100,9 @@ describe.skipIf(consul === null)('a secondary of Consul', { timeout: 3 * READY_M
     };
     expect((await ask(THEIRS, 'PUT', '/v1/config', changed)).text).toBe('true');
     await soon(async () => expect(await read(THEIRS, changed)).toMatchObject(changed));
-    // The secondary's own controller agrees with the binding, and adds what follows from it.
+    // The secondary's own controller agrees with the binding.
     await soon(async () => expect(await read(THEIRS, BOUND)).toMatchObject({ ...BOUND, Services }));
-    expect(await read(PRIMARY, BOUND)).toMatchObject(BOUND);
+    expect(await read(PRIMARY, BOUND)).toMatchObject({ ...BOUND, Services });
   });
 });
 

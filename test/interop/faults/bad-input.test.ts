@@ -171,7 +171,7 @@ const REFUSALS: readonly Refusal[] = [
   {
     name: 'a gateway of an unknown kind',
     args: () => [...gateway, '-gateway=nonsense', '-register'],
-    says: /^==> Gateway must be one of: terminating, mesh, or ingress$/,
+    says: /^==> Gateway must be one of: api, terminating, mesh, or ingress$/,
   },
   {
     name: 'a gateway with a port that is none',

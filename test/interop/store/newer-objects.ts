@@ -82,7 +82,7 @@ const ENTRIES = [
   },
 ];
 
-/** mobius lacks what these are for, and only keeps them. */
+/** These are written through Consul. */
 export const ENTRIES_OF_CONSUL = [
   {
     Kind: 'exported-services',

@@ -9,6 +9,7 @@ import { type Message, messageOf, numberOf, textOf } from '../../../src/wire/pro
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import type { Http2Client } from '../../../src/world/world.ts';
 import { answerOf, ROOT } from '../../support/acl-agent.ts';
+import { certificateFor, to } from '../../support/api-gateways.ts';
 import {
   BOOTSTRAP,
   bearerToken,
@@ -245,4 +246,26 @@ describe('a proxy of the catalog', () => {
     expect(textIn(lacking, LISTENER_TYPE)).toContain('10.1.1.1');
     expect(textIn(lacking, LISTENER_TYPE)).not.toContain('PRIVATE KEY');
   });
+});
+
+it('an API gateway of the catalog gets its routes and its key with the token of its template', async () => {
+  const Service = { Kind: 'api-gateway', Service: 'edge', Address: '10.1.0.9' };
+  await write('catalog/register', { Node: POD_NODE, SkipNodeUpdate: true, Service });
+  const TemplatedPolicies = [
+    { TemplateName: 'builtin/api-gateway', TemplateVariables: { Name: 'edge' } },
+  ];
+  const proxy = await envoy('edge', (await write('acl/token', { TemplatedPolicies })).SecretID);
+  const Listeners = [
+    { Name: 'db', Port: 5432, Protocol: 'tcp', TLS: { Certificates: to('db.test') } },
+  ];
+  await write('config', certificateFor('db.test'));
+  await write('config', { Kind: 'api-gateway', Name: 'edge', Listeners });
+  await write('config', {
+    Kind: 'tcp-route',
+    Name: 'db',
+    Parents: to('edge'),
+    Services: to('store'),
+  });
+  await simulation.run(3_000);
+  expect([...(proxy.has.get(LISTENER_TYPE)?.keys() ?? [])]).toEqual(['tcp:10.1.0.9:5432']);
 });

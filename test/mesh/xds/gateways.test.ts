@@ -239,9 +239,7 @@ const sidecar = (proxy: object) => ({
 });
 
 it.each([
-  ['agent/service/register', { Kind: 'api-gateway', Name: 'a' }, 'mobius has no API gateways'],
-  ['config', { Kind: 'api-gateway', Name: 'a' }, 'mobius has no API gateways'],
-  ['config', { Kind: 'http-route', Name: 'a' }, 'mobius has no API gateways'],
+  ['config', { Kind: 'bound-api-gateway', Name: 'a' }, 'write an api-gateway entry'],
   [
     'agent/service/register',
     sidecar({

@@ -108,6 +108,7 @@ export function intention(
     SourceName: source,
     Action,
     Precedence: precedence,
-    Permissions: Permissions.length === 0 ? null : Permissions,
+    Permissions:
+      Permissions.length === 0 ? null : Permissions.map((one) => ({ ...one, JWT: null })),
   });
 }

@@ -65,7 +65,7 @@ test('the entry for the whole mesh is found by its kind, because it has no name 
 });
 
 test('entries for API gateways are stored whole, with the defaults that a primary gives them', async () => {
-  const Services = [{ Name: 'web', Weight: 2, Limits: { MaxConnections: 3 } }];
+  const Services = [{ Name: 'web', Weight: 2, Limits: { MaxConnections: 3 }, Later: { On: true } }];
   const Rules = [{ Matches: [{ Method: 'get' }], Services }];
   await write({ Kind: 'http-route', Name: 'shop', Hash: 7, Parents: [{ Name: 'edge' }], Rules });
   const route = await stored('http-route', 'shop');
@@ -75,7 +75,12 @@ test('entries for API gateways are stored whole, with the defaults that a primar
   });
   // A secondary of Consul skips a change if the hash stays the same.
   expect(route).not.toHaveProperty('Hash');
-  await write({ Kind: 'file-system-certificate', Name: 'shop', Certificate: '/shop.pem' });
+  await write({
+    Kind: 'file-system-certificate',
+    Name: 'shop',
+    Certificate: '/shop.pem',
+    PrivateKey: '/shop.key',
+  });
   expect(await stored('file-system-certificate', 'shop')).toMatchObject({
     Certificate: '/shop.pem',
   });
@@ -84,7 +89,12 @@ test('entries for API gateways are stored whole, with the defaults that a primar
 });
 
 test('intentions keep a required JWT, whose provider must exist as long as they do', async () => {
-  const provider = { Kind: 'jwt-provider', Name: 'okta', Issuer: 'me' };
+  const provider = {
+    Kind: 'jwt-provider',
+    Name: 'okta',
+    Issuer: 'me',
+    JSONWebKeySet: { Local: { Filename: '/keys.json' } },
+  };
   const JWT = { Providers: [{ Name: 'okta' }] };
   const intentions = {
     Kind: 'service-intentions',
@@ -135,20 +145,33 @@ test('agents of Consul get the modes and extensions of both kinds of defaults', 
 });
 
 test('an API gateway has a bound entry with the routes and certificates of each listener', async () => {
-  const Certificates = [{ Name: 'there' }, { Name: 'missing' }];
+  const Certificates = [{ Kind: 'file-system-certificate', Name: 'there' }, { Name: 'missing' }];
   const Listeners = [
-    { Name: 'shop', Protocol: 'HTTP', Hostname: '*.shop.example', TLS: { Certificates } },
-    { Name: 'all', Protocol: 'http' },
-    { Name: 'db', Protocol: 'tcp' },
+    {
+      Name: 'shop',
+      Port: 443,
+      Protocol: 'HTTP',
+      Hostname: '*.shop.example',
+      TLS: { Certificates },
+    },
+    { Name: 'all', Port: 80, Protocol: 'http' },
+    { Name: 'db', Port: 5432, Protocol: 'tcp' },
   ];
   const Parents = [{ Name: 'front' }];
-  await write({ Kind: 'http-route', Name: 'a', Parents, Hostnames: ['www.shop.example'] });
+  await write({ Kind: 'service-defaults', Name: 'site', Protocol: 'http' });
+  const route = { Kind: 'http-route', Rules: [{ Services: [{ Name: 'site' }] }] };
+  await write({ ...route, Name: 'a', Parents, Hostnames: ['www.shop.example'] });
   await write({ Kind: 'api-gateway', Name: 'front', Listeners });
-  await write({ Kind: 'inline-certificate', Name: 'there' });
-  await write({ Kind: 'http-route', Name: 'b', Parents, Hostnames: ['other.example'] });
-  await write({ Kind: 'http-route', Name: 'c', Parents: [{ Name: 'front', SectionName: 'shop' }] });
-  await write({ Kind: 'http-route', Name: 'd', Parents: [{ Name: 'back' }] });
-  await write({ Kind: 'tcp-route', Name: 'e', Parents });
+  await write({
+    Kind: 'file-system-certificate',
+    Name: 'there',
+    Certificate: '/c',
+    PrivateKey: '/k',
+  });
+  await write({ ...route, Name: 'b', Parents, Hostnames: ['other.example'] });
+  await write({ ...route, Name: 'c', Parents: [{ Name: 'front', SectionName: 'shop' }] });
+  await write({ ...route, Name: 'd', Parents: [{ Name: 'back' }] });
+  await write({ Kind: 'tcp-route', Name: 'e', Parents, Services: [{ Name: 'db' }] });
   const named = (...names: readonly string[]) => names.map((Name) => ({ Name }));
   expect(await stored('bound-api-gateway', 'front')).toMatchObject({
     Listeners: [

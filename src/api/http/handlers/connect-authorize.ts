@@ -98,7 +98,8 @@ function decisionOf(intention: Intention | undefined, context: HttpContext) {
   const requests = (intention.Permissions ?? []).length;
   const { SourceNS, SourceName, DestinationNS, DestinationName, ID, Precedence, Action } =
     intention;
-  const what = requests > 0 ? `Permissions: ${requests}` : `Action: ${Action.toUpperCase()}`;
+  const action = `Action: ${Action.toUpperCase()}${intention.JWT ? ', only Envoy checks its JWT' : ''}`;
+  const what = requests > 0 ? `Permissions: ${requests}` : action;
   const id = ID === '' ? '' : `ID: ${ID}, `;
   const names = `${SourceNS}/${SourceName} => ${DestinationNS}/${DestinationName}`;
   return {

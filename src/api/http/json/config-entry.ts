@@ -1,5 +1,6 @@
 /** Config entries as JSON. */
 
+import * as api from '../../../model/api-gateway/entries.ts';
 import { type ConfigEntryRow, configEntryFields } from '../../../model/config-entry.ts';
 import { ProxyDefaultsEntry, ServiceDefaultsEntry } from '../../../model/config-entry-defaults.ts';
 import { laterSettings } from '../../../model/config-entry-kinds.ts';
@@ -14,6 +15,7 @@ import { IngressGatewayEntry, TerminatingGatewayEntry } from '../../../model/gat
 import { ServiceIntentions } from '../../../model/intention.ts';
 import { any, type JsonOutput } from '../../../model/json/output.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
+import { JWT_PROVIDER, JwtProviderEntry } from '../../../model/jwt-provider.ts';
 import type { RecordCodec } from '../../../model/record.ts';
 import { decode } from '../../../wire/msgpack/schema.ts';
 import { shownLater } from './later-entries.ts';
@@ -38,6 +40,12 @@ const KINDS: ReadonlyMap<string, RowText> = new Map([
   ['service-intentions', shown(ServiceIntentions)],
   ['exported-services', shown(ExportedServicesEntry)],
   ['mesh', shown(MeshEntry)],
+  [api.API_GATEWAY, shown(api.ApiGatewayEntry)],
+  [api.HTTP_ROUTE, shown(api.HttpRouteEntry)],
+  [api.TCP_ROUTE, shown(api.TcpRouteEntry)],
+  [api.INLINE_CERTIFICATE, shown(api.CertificateEntry)],
+  [api.FILE_CERTIFICATE, shown(api.CertificateEntry)],
+  [JWT_PROVIDER, shown(JwtProviderEntry)],
 ]);
 
 export const configEntryJson: JsonOutput<ConfigEntryRow> = {

@@ -4,7 +4,7 @@
  */
 
 import { goDurationText } from '../../../base/go/duration.ts';
-import { FOREIGN_KINDS } from '../../../model/config-entry-foreign.ts';
+import { EDGE_KINDS } from '../../../model/config-entry-edge.ts';
 import { float32 } from '../../../model/json/output.ts';
 import type { MsgpackAny } from '../../../wire/msgpack/reader.ts';
 
@@ -18,7 +18,7 @@ type Fields = Readonly<Record<string, MsgpackAny>>;
 
 export function shownLater(entry: Fields & { readonly Kind: string }): MsgpackAny {
   // The kinds for API gateways and JWTs show their durations as numbers.
-  return shown(entry, FOREIGN_KINDS.has(entry.Kind) ? NO_NAMES : DURATIONS);
+  return shown(entry, EDGE_KINDS.has(entry.Kind) ? NO_NAMES : DURATIONS);
 }
 
 function shown(value: MsgpackAny, durations: ReadonlySet<string>): MsgpackAny {

@@ -9,6 +9,7 @@ import { logOmissions } from '../access-logs.ts';
 import { upstreamClusters } from '../sidecar/clusters.ts';
 import type { LastingResources } from '../sidecar/resources.ts';
 import { servableUpstreams } from '../sidecar/servable.ts';
+import type { CallerState } from '../sidecar/state.ts';
 import { ingressListeners } from './listeners.ts';
 import { ingressRoutes } from './routes.ts';
 import { type IngressState, routedPorts } from './state.ts';
@@ -25,7 +26,7 @@ export function lastingIngressResources(state: IngressState): LastingResources {
 }
 
 /** The chains of several services may lead to one cluster. It has the limits of its own service. */
-function distinctClusters(state: IngressState): LastingResources['clusters'] {
+export function distinctClusters(state: CallerState): LastingResources['clusters'] {
   const clusters = new Map<string, LastingResources['clusters'][number]>();
   for (const upstream of state.upstreams) {
     for (const cluster of upstreamClusters({ ...state, upstreams: [upstream] })) {

@@ -32,7 +32,7 @@ export interface GatewayPeers {
   readonly exports?: CallerState;
 }
 
-export interface PeerResources extends Omit<Required<ProxyResources>, 'listeners'> {
+export interface PeerResources extends Omit<Required<ProxyResources>, 'listeners' | 'secrets'> {
   readonly chains: readonly FilterChain[];
 }
 

@@ -26,6 +26,7 @@ import {
   httpFilter,
   routesTo,
 } from './http.ts';
+import { tokenFilters } from './jwt.ts';
 import { normalized, normalizing } from './normalization.ts';
 import { isHttp, type SidecarOptions } from './options.ts';
 import { oneDomainOnly } from './peer-access.ts';
@@ -106,7 +107,11 @@ function toServiceByHttp(state: SidecarState, options: SidecarOptions): Extensio
       requestMs: localRequestTimeoutMs,
       idleMs: localIdleTimeoutMs,
     }),
-    before: [requestAccess(state), ...(tellsCaller ? [CALLER_TO_METADATA] : [])],
+    before: [
+      ...tokenFilters(state.intentions),
+      requestAccess(state),
+      ...(tellsCaller ? [CALLER_TO_METADATA] : []),
+    ],
     forwardsCertificate: tellsCaller,
     ...httpSettings(options),
   });
@@ -159,7 +164,7 @@ function guardedFilter(state: SidecarState, filter: Extension): Extension {
     typedConfig: {
       ...filter.typedConfig,
       ...normalizing(manager, state.mesh),
-      httpFilters: [requestAccess(state), ...others],
+      httpFilters: [...tokenFilters(state.intentions), requestAccess(state), ...others],
     },
   };
 }

@@ -15,6 +15,7 @@ import { ANY_SERVICE } from '../../../model/intention-rules.ts';
 import type { PeerRoots } from '../../../model/peering.ts';
 import { type Extension, extension, type Omission } from '../envoy.ts';
 import { escaped, headerMatcher, methodMatcher, regex } from '../matchers.ts';
+import { type TokenPermission, withTokenRules } from './jwt.ts';
 import { ownGateway, peerIdentity } from './peer-access.ts';
 import type { IntentionsDefault } from './state.ts';
 
@@ -39,8 +40,9 @@ export function connectionAccess(rules: AccessRules): Extension {
 
 /** Decides for each request. */
 export function requestAccess(rules: AccessRules): Extension {
+  const intentions = rules.intentions.map((one) => withTokenRules(one, rules.intentionsDefault));
   return extension('envoy.filters.http.rbac', 'envoy.extensions.filters.http.rbac.v3.RBAC', {
-    rules: accessRules(rules, 'requests'),
+    rules: accessRules({ ...rules, intentions }, 'requests'),
   });
 }
 
@@ -188,14 +190,15 @@ function listedPermissions(
   });
 }
 
-function permissionOf({ HTTP }: IntentionPermission): object {
-  if (HTTP === null) return EVERYTHING;
+function permissionOf({ HTTP, token }: TokenPermission): object {
+  if (HTTP === null) return token ?? EVERYTHING;
   const path = pathTest(HTTP);
   const methods = HTTP.Methods ?? [];
   return allOf([
     ...(path === undefined ? [] : [{ urlPath: { path } }]),
     ...(HTTP.Header ?? []).map((test) => ({ header: headerMatcher(test) })),
     ...(methods.length === 0 ? [] : [{ header: methodMatcher(methods) }]),
+    ...(token === undefined ? [] : [token]),
   ]);
 }
 

@@ -7,6 +7,7 @@ import { exitEndpoints, exitsOf } from '../transparent/destinations.ts';
 import { outboundResources } from '../transparent/outbound.ts';
 import { sidecarClusters } from './clusters.ts';
 import { sidecarEndpoints } from './endpoints.ts';
+import { keyClusters, tokenOmissions } from './jwt.ts';
 import { sidecarListeners } from './listeners.ts';
 import { readSidecarOptions } from './options.ts';
 import { accessOmissions } from './rbac.ts';
@@ -48,13 +49,18 @@ export function lastingResources(wanted: SidecarState): LastingResources {
   const options = readSidecarOptions(state.proxy.config);
   const outbound = state.transparent && outboundResources(state, state.transparent, options);
   return {
-    clusters: [...sidecarClusters(state, options), ...(outbound?.clusters ?? [])],
+    clusters: [
+      ...sidecarClusters(state, options),
+      ...(outbound?.clusters ?? []),
+      ...keyClusters(state.intentions),
+    ],
     listeners: [...sidecarListeners(state, options), ...(outbound?.listeners ?? [])],
     routes: [...sidecarRoutes(state), ...(outbound?.routes ?? [])],
     omissions: [
       ...(outbound?.omissions ?? []),
       ...omissions,
       ...accessOmissions(state.intentions),
+      ...tokenOmissions(state.intentions, options.protocol),
       ...logOmissions(state.proxy.accessLogs),
     ],
   };

@@ -62,7 +62,7 @@ export function routesOf(chain: CompiledDiscoveryChain): readonly Route[] {
   }));
 }
 
-function headersOf(place: WithHeaderChanges | null | undefined): HeaderOptions {
+export function headersOf(place: WithHeaderChanges | null | undefined): HeaderOptions {
   return place && changesHeaders(place) ? headerOptions(place) : {};
 }
 
@@ -107,7 +107,7 @@ function sharesOf(
   }));
 }
 
-function treatmentOf(destination: RouteDestination): Partial<RouteAction> {
+export function treatmentOf(destination: RouteDestination): Partial<RouteAction> {
   const { PrefixRewrite, RequestTimeout, IdleTimeout } = destination;
   const retryPolicy = retriesOf(destination);
   return {
@@ -134,7 +134,7 @@ function retriesOf(destination: RouteDestination): RouteAction['retryPolicy'] {
   };
 }
 
-function matchOf(http: HttpRouteMatch | null): RouteMatch {
+export function matchOf(http: HttpRouteMatch | null): RouteMatch {
   if (http === null) return EVERYTHING;
   const methods = http.Methods ?? [];
   const headers = [

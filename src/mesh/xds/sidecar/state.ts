@@ -4,7 +4,7 @@ import type { ServiceInstance } from '../../../federation/gateway/instances.ts';
 import type { AccessLogs } from '../../../model/access-logs.ts';
 import type { MeshEntry } from '../../../model/config-entry-mesh.ts';
 import type { CompiledDiscoveryChain, DiscoveryTarget } from '../../../model/discovery-chain.ts';
-import type { Intention } from '../../../model/intention.ts';
+import type { ProvidedIntention } from '../../../model/intention-jwt.ts';
 import type { PeerRoots } from '../../../model/peering.ts';
 import type { OpaqueSettings } from '../settings.ts';
 import type { MeshCertificate, PeerTrust } from './tls.ts';
@@ -17,7 +17,7 @@ export interface SidecarState {
   /** Those that the service is exported to. */
   readonly peers?: readonly PeerRoots[];
   /** All that match the service, in any order. */
-  readonly intentions: readonly Intention[];
+  readonly intentions: readonly ProvidedIntention[];
   /** Applies if no intention matches. */
   readonly intentionsDefault: IntentionsDefault;
   /** Absent: the defaults apply. */

@@ -18,6 +18,7 @@ import type { GatewayOptions } from '../gateway/options.ts';
 import { statisticsName } from '../names.ts';
 import { hashPolicies } from '../sidecar/balancing.ts';
 import { type HttpSettings, httpFilter } from '../sidecar/http.ts';
+import { tokenFilters } from '../sidecar/jwt.ts';
 import { normalized } from '../sidecar/normalization.ts';
 import { isHttp, readSidecarOptions } from '../sidecar/options.ts';
 import { httpSettings } from '../sidecar/public-listener.ts';
@@ -67,7 +68,7 @@ function filtersOf(
     protocol,
     statPrefix,
     routes: name,
-    before: [requestAccess(rules)],
+    before: [...tokenFilters(intentions), requestAccess(rules)],
     forwardsCertificate: !mesh?.HTTP?.SanitizeXForwardedClientCert,
     ...http,
   });

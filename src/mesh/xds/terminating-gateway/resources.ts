@@ -4,6 +4,7 @@ import { logOmissions } from '../access-logs.ts';
 import type { ProxyResources } from '../envoy.ts';
 import { readGatewayOptions } from '../gateway/options.ts';
 import { withHostNames } from '../host-names.ts';
+import { keyClusters, tokenOmissions } from '../sidecar/jwt.ts';
 import { accessOmissions } from '../sidecar/rbac.ts';
 import type { LastingResources } from '../sidecar/resources.ts';
 import { externalCluster, externalEndpoints } from './clusters.ts';
@@ -15,12 +16,16 @@ export function lastingTerminatingResources(state: TerminatingState): LastingRes
   const options = readGatewayOptions(state.proxy.config);
   const { kept: destinations, omissions } = destinationsOf(state);
   return {
-    clusters: destinations.map((one) => externalCluster(one, options)),
+    clusters: [
+      ...destinations.map((one) => externalCluster(one, options)),
+      ...keyClusters(state.services.flatMap(({ intentions }) => intentions)),
+    ],
     listeners: terminatingListeners(state, destinations, options),
     routes: destinations.flatMap(terminatingRoutes),
     omissions: [
       ...omissions,
       ...state.services.flatMap(({ intentions }) => accessOmissions(intentions)),
+      ...state.services.flatMap(({ intentions, protocol }) => tokenOmissions(intentions, protocol)),
       ...logOmissions(state.accessLogs),
     ],
   };

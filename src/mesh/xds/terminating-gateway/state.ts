@@ -14,7 +14,7 @@ import {
   wildcardViolation,
 } from '../../../model/envoy/values.ts';
 import type { LinkedService } from '../../../model/gateway-entries.ts';
-import type { Intention } from '../../../model/intention.ts';
+import type { ProvidedIntention } from '../../../model/intention-jwt.ts';
 import type { GatewayProxy } from '../gateway/options.ts';
 import { destinationName, serviceName } from '../names.ts';
 import { failureOf, type Sorted, servicePart, sortedOut } from '../omissions.ts';
@@ -40,7 +40,7 @@ export interface ExternalService {
   readonly link: LinkedService;
   readonly protocol: string;
   readonly certificate: MeshCertificate;
-  readonly intentions: readonly Intention[];
+  readonly intentions: readonly ProvidedIntention[];
   readonly resolver: ServiceResolverEntry | undefined;
   readonly instances: readonly ServiceInstance[];
   readonly outside?: OutsideAddresses | undefined;

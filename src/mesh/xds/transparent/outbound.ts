@@ -37,7 +37,7 @@ export function outboundResources(
   state: SidecarState,
   { outboundPort }: Transparency,
   options: SidecarOptions,
-): Required<Omit<ProxyResources, 'endpoints'>> {
+): Required<Omit<ProxyResources, 'endpoints' | 'secrets'>> {
   const http = httpSettings(options);
   const claims = addressClaims(state);
   const inMesh = claims.map(({ upstream, direct, addresses }) => ({

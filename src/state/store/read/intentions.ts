@@ -157,6 +157,7 @@ function intentionOf(entry: ServiceIntentions, source: SourceIntention): Intenti
     SourceType: source.Type,
     Action: source.Action,
     Permissions: source.Permissions,
+    JWT: entry.JWT,
     DefaultAddr: '',
     DefaultPort: 0,
     Meta: source.LegacyID === '' ? entry.Meta : source.LegacyMeta,

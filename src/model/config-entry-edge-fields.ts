@@ -10,12 +10,12 @@ const ServiceKey = struct({ Name: str });
 /** Deeper than any field of these kinds. */
 const DEPTH_MAX = 16;
 
-export function foreignValue(reader: MsgpackReader, depth = 0): MsgpackAny {
+export function edgeValue(reader: MsgpackReader, depth = 0): MsgpackAny {
   const kind = depth < DEPTH_MAX ? reader.peek() : null;
   if (kind === 'array') {
     const items: MsgpackAny[] = [];
     for (let left = reader.arrayHeader(); left > 0; left--)
-      items.push(foreignValue(reader, depth + 1));
+      items.push(edgeValue(reader, depth + 1));
     return items;
   }
   if (kind !== 'map') return reader.any();
@@ -26,7 +26,7 @@ export function foreignValue(reader: MsgpackReader, depth = 0): MsgpackAny {
     const isTime = depth === 3 && key === 'LastTransitionTime' && reader.peek() !== 'nil';
     fields.push([
       key,
-      isTime ? timeJson.text(time.decode(reader)).slice(1, -1) : foreignValue(reader, depth + 1),
+      isTime ? timeJson.text(time.decode(reader)).slice(1, -1) : edgeValue(reader, depth + 1),
     ]);
   }
   return Object.fromEntries(fields);
