@@ -23,6 +23,7 @@ const LONG = FILES.filter(
       'test/federation/members.test.ts',
       'test/federation/moves.test.ts',
       'test/federation/primary.test.ts',
+      'test/federation/secrets/permits.test.ts',
       'test/machines/gossip/pools.test.ts',
       'test/mesh/dataplane/balance.test.ts',
       'test/mesh/dataplane/served.test.ts',

@@ -8,7 +8,7 @@ import { ACL_DISABLED, PERMISSION_DENIED } from '../../acl/errors.ts';
 import { DISCOVERY_POLICY, type PolicyContent } from '../../federation/joining/access.ts';
 import {
   ACLPolicyBatchDeleteRequest,
-  ACLToken,
+  type ACLToken,
   ACLTokenBatchDeleteRequest,
 } from '../../model/acl.ts';
 import {
@@ -29,9 +29,8 @@ import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { exactIntention } from '../../state/store/index.ts';
 import { policyByName, tokens } from '../../state/store/read/acl.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { writePolicy } from '../joining/access-writes.ts';
+import { createManagedToken, writePolicy } from '../joining/access-writes.ts';
 import type { JoinDeps } from '../joining/host.ts';
-import { newToken, storedToken } from './acl/tokens.ts';
 import { applyIntention } from './intention-write.ts';
 import { readable } from './read.ts';
 
@@ -107,8 +106,8 @@ async function permit(deps: JoinDeps, { Use, Allow, Renews }: PermitRequest): Pr
       (await writePolicy(deps, DISCOVERY_POLICY)),
   ];
   const Policies = links.map(({ ID }) => ({ ID, Name: '' }));
-  const wanted = ACLToken.of({ Description: hostUseDescription(Use), Policies });
-  return shown(Use, await storedToken(deps, newToken(deps, deps.store.view(), wanted)));
+  const Description = hostUseDescription(Use);
+  return shown(Use, await createManagedToken(deps, { Description, Policies }));
 }
 
 /** Throws if one of them has an intention that says something else: that is never replaced. */
