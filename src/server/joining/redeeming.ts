@@ -19,9 +19,11 @@ import {
 import { JoinRefusal, nameViolation } from '../../federation/joining/invitation.ts';
 import { passesFor } from '../../federation/members/passes.ts';
 import { digestOf, expulsionsIn, writeMember } from '../../federation/members/records.ts';
-import { ACLTokenBatchDeleteRequest } from '../../model/acl.ts';
+import { ACLPolicyBatchDeleteRequest, ACLTokenBatchDeleteRequest } from '../../model/acl.ts';
+import { hostUseOf } from '../../model/host-access.ts';
 import { Grant, type RedeemReply, type RedeemRequest } from '../../model/invitation.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { policies } from '../../state/store/read/acl.ts';
 import { PkiError } from '../../wire/tls/pki/pki-error.ts';
 import { readRequest } from '../../wire/tls/pki/request.ts';
 import { admitDatacenter } from '../primary/removals.ts';
@@ -112,6 +114,7 @@ async function bind(host: Host, record: InvitationRecord, used: User) {
   if (why !== undefined) throw new JoinRefusal(why);
   if (record.used !== undefined) return;
   await deleteFormerTokens(deps, record);
+  if (kind === 'datacenter') await deleteFormerPermits(deps, name);
   await storeInvitation(deps.raftApply, { ...record, used });
   deps.log.info('invitation used', { id, kind, name, node: used.node });
 }
@@ -137,6 +140,15 @@ async function deleteFormerTokens(deps: JoinDeps, { kind, name }: InvitationReco
     .map(({ AccessorID }) => AccessorID);
   if (TokenIDs.length === 0) return;
   await deps.raftApply(COMMAND_TYPES.ACLTokenDelete, ACLTokenBatchDeleteRequest, { TokenIDs });
+}
+
+/** A host of the new datacenter could fetch a token for each permit with its name. */
+async function deleteFormerPermits(deps: JoinDeps, datacenter: string) {
+  const PolicyIDs = policies(deps.store.view())
+    .result.filter(({ Description }) => hostUseOf(Description)?.Datacenter === datacenter)
+    .map(({ ID }) => ID);
+  if (PolicyIDs.length === 0) return;
+  await deps.raftApply(COMMAND_TYPES.ACLPolicyDelete, ACLPolicyBatchDeleteRequest, { PolicyIDs });
 }
 
 function commonGrant(host: Host): Partial<Grant> {

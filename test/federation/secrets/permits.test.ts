@@ -2,7 +2,8 @@
 
 import { expect, test } from 'vitest';
 import { SECOND_MS } from '../../../src/base/time.ts';
-import { Scene } from '../../simulation/rotation/scene.ts';
+import { PATH, Scene } from '../../simulation/rotation/scene.ts';
+import { InvitedHost } from '../../support/invited-hosts.ts';
 import { useRepeatableSignatures } from '../../support/repeatable.ts';
 
 useRepeatableSignatures();
@@ -29,4 +30,25 @@ test('the token of a permit that is given after a rotation stays', LIMIT, async 
   expect(await described(scene, 'tokens', 'api on app')).toEqual(made);
   await scene.rotate(east, 'parts=tokens');
   expect(await described(scene, 'tokens', 'api on app')).toEqual([]);
+});
+
+async function withRemovedWest(): Promise<Scene> {
+  const scene = await Scene.of(1, ['east-1', 'west-1']);
+  const east = scene.host('east-1');
+  for (const dc of ['east', 'west'])
+    await scene.json(east, 'PUT', `/v1/operator/permits?node=app&service=api&dc=${dc}`);
+  scene.host('west-1').crash();
+  await scene.json(east, 'PUT', `${PATH}/remove?name=west`);
+  await east.until(scene.token, `${PATH}/progress`, (text) => JSON.parse(text).Phase === 'done');
+  return scene;
+}
+
+test('a datacenter inherits no permits from a former one of its name', LIMIT, async () => {
+  const scene = await withRemovedWest();
+  const other = new InvitedHost(scene.simulation, 'west-9', '10.9.0.1', 'gateway');
+  const invitation = await scene.host('east-1').invite(scene.token, 'name=west');
+  await scene.simulation.settle(other.redeem(invitation));
+  expect(await described(scene, 'policies', 'api on app')).toMatchObject([
+    { Description: 'Datacenter east: service api on app' },
+  ]);
 });
