@@ -5,7 +5,7 @@
 
 import { SECOND_MS } from '../../base/time.ts';
 import { charterIn, generationOf } from '../../federation/charter/charter.ts';
-import { trustedAuthorities } from '../../federation/joining/access.ts';
+import { datacenterOfToken, trustedAuthorities } from '../../federation/joining/access.ts';
 import { pinOf } from '../../federation/joining/authority.ts';
 import { writeRecord } from '../../federation/replication/identity.ts';
 import {
@@ -147,10 +147,17 @@ function factsOfPhase(
   };
 }
 
-/** After the old agent tokens are gone, with which these could be fetched again. */
+/**
+ * After the old agent tokens are gone, with which these could be fetched again. The tokens that a
+ * removal has left go with those of the primary: every server knows them, and one may write ACLs.
+ */
 function deleteDerived(deps: SecretsDeps, { datacenters }: Rotation): Promise<void> {
-  const derived = allTokens(deps.store.view()).filter((token) =>
-    datacenters.includes(datacenterOfDerived(token) ?? ''),
+  const view = deps.store.view();
+  const removed = datacenters.includes(deps.datacenter) ? charterIn(view).Removed : [];
+  const derived = allTokens(view).filter(
+    (token) =>
+      [...datacenters, ...removed].includes(datacenterOfDerived(token) ?? '') ||
+      removed.includes(datacenterOfToken(token) ?? ''),
   );
   return deleteTokens(deps, derived);
 }

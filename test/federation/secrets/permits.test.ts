@@ -52,3 +52,10 @@ test('a datacenter inherits no permits from a former one of its name', LIMIT, as
     { Description: 'Datacenter east: service api on app' },
   ]);
 });
+
+test('a rotation ends the tokens of a removed datacenter', LIMIT, async () => {
+  const scene = await withRemovedWest();
+  expect(await described(scene, 'tokens', 'Datacenter west: replication')).toHaveLength(1);
+  await scene.rotate(scene.host('east-1'), 'parts=tokens');
+  expect(await described(scene, 'tokens', 'Datacenter west')).toEqual([]);
+});
