@@ -2,6 +2,10 @@
 
 import { X509Certificate } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { DAY_MS } from '../../src/base/time.ts';
+import { createAuthority, signAgent } from '../../src/federation/joining/authority.ts';
+import { successorOf } from '../../src/federation/secrets/succession.ts';
+import { createKey } from '../../src/wire/tls/pki/keys.ts';
 import type { ByteStream, TlsClientOptions, TlsServerOptions } from '../../src/world/world.ts';
 import {
   authority,
@@ -89,6 +93,26 @@ export function tlsCompliance(name: string, open: OpenBench): void {
             .toLowerCase(),
         },
       });
+    });
+
+    it('names the trusted authority as the root, also if the chain leads further', async () => {
+      const { random, clock } = bench.world;
+      const making = { random, nowMs: clock.now() };
+      const place = { datacenter: 'dc1', rotation: '' };
+      const first = createAuthority('dc1', making);
+      const second = successorOf(first, place, making);
+      const third = successorOf(second, place, making);
+      const { spki, pem: keyPem } = createKey(random);
+      const subject = { role: 'server', datacenter: 'dc1', node: 'one', spki } as const;
+      const certPem = signAgent(subject, DAY_MS, third, making);
+      for (const trusted of [first, second, third]) {
+        const options = { caPem: [authority, trusted.certPem], identity: { certPem, keyPem } };
+        const { client, server } = await handshake(bench, options, options);
+        const { fingerprint256 } = new X509Certificate(trusted.certPem);
+        const root = fingerprint256.replaceAll(':', '').toLowerCase();
+        for (const side of [client, server])
+          expect(opened(side).tls?.peer?.rootFingerprint).toBe(root);
+      }
     });
 
     it('carries bytes both ways, half-closes, and resets', async () => {

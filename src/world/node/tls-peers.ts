@@ -26,6 +26,7 @@ export interface VerifiedPeer {
 export function readPeer(
   socket: TLSSocket,
   known: Map<string, VerifiedPeer>,
+  caPem: readonly string[],
 ): VerifiedPeer | undefined {
   const leaf = socket.getPeerCertificate();
   if (!leaf.fingerprint256) return undefined;
@@ -41,7 +42,7 @@ export function readPeer(
     serialNumber: leaf.serialNumber,
     fingerprint,
     der: leaf.raw,
-    rootFingerprint: hexOf(chain.at(-1) ?? leaf),
+    rootFingerprint: hexOf(rootOf(chain, caPem) ?? leaf),
     extendedKeyUsage: leaf.ext_key_usage ?? [],
   };
   const peer = { certificate, untilMs: Math.min(...chain.map((one) => Date.parse(one.valid_to))) };
@@ -87,8 +88,31 @@ function namesOf(certificate: NodeCertificate, kind: 'DNS:' | 'URI:'): readonly 
   return names.filter((name) => name.startsWith(kind)).map((name) => name.slice(kind.length));
 }
 
+/**
+ * Node follows all that the peer has sent. So the chain of an authority that another has signed too
+ * leads past the trusted certificate, towards a root that this side may not have.
+ */
+function rootOf(chain: readonly DetailedPeerCertificate[], caPem: readonly string[]) {
+  const last = chain.at(-1);
+  if (last?.issuerCertificate === last) return last;
+  const trusted = (caPem.join('\n').match(CERTIFICATE_BLOCK) ?? []).flatMap((block) => {
+    try {
+      return new X509Certificate(block);
+    } catch {
+      // OpenSSL cannot use it either.
+      return [];
+    }
+  });
+  for (const { raw } of chain) {
+    const link = new X509Certificate(raw);
+    const root = trusted.find((one) => link.checkIssued(one) && link.verify(one.publicKey));
+    if (root !== undefined) return root;
+  }
+  return last;
+}
+
 /** From the leaf to the root, which is its own issuer. */
-function chainOf(leaf: DetailedPeerCertificate): readonly NodeCertificate[] {
+function chainOf(leaf: DetailedPeerCertificate): readonly DetailedPeerCertificate[] {
   const chain = [leaf];
   for (let last = leaf; chain.length < CHAIN_MAX; last = last.issuerCertificate) {
     if (last.issuerCertificate === undefined || last.issuerCertificate === last) break;

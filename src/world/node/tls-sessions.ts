@@ -34,11 +34,12 @@ export class ServerSessions {
   /** Each runs one handshake at a time. */
   readonly #idle: Server[] = [];
   readonly #peers = new Map<string, VerifiedPeer>();
+  readonly #caPem: readonly string[];
   #untilMs: number;
 
-  /** `pems`: the roots, and the server's own chain. */
-  constructor(pems: readonly string[]) {
-    this.#untilMs = Math.min(Date.now() + SESSION_MS, nextExpiryOf(pems));
+  constructor(caPem: readonly string[], ownChain: string) {
+    this.#caPem = caPem;
+    this.#untilMs = Math.min(Date.now() + SESSION_MS, nextExpiryOf([...caPem, ownChain]));
   }
 
   /** Then a new object takes over, and clients fall back to full handshakes. */
@@ -57,7 +58,7 @@ export class ServerSessions {
   /** The client of a completed handshake, or why its session does not count. */
   peerOf(socket: TLSSocket): PeerCertificate | TlsError | undefined {
     if (!socket.isSessionReused()) {
-      const peer = readPeer(socket, this.#peers);
+      const peer = readPeer(socket, this.#peers, this.#caPem);
       this.#untilMs = Math.min(this.#untilMs, peer?.untilMs ?? this.#untilMs);
       return peer?.certificate;
     }
@@ -107,11 +108,13 @@ export class ClientSessions {
   readonly #kept = new Map<string, KeptSession>();
   readonly #peers = new Map<string, VerifiedPeer>();
   readonly #pems: readonly string[];
+  readonly #caPem: readonly string[];
   #nextExpiryMs = 0;
 
-  /** `pems`: the roots, and the client's own chain. They are parsed for the first session. */
-  constructor(pems: readonly string[]) {
-    this.#pems = pems;
+  /** The certificates are parsed for the first session. */
+  constructor(caPem: readonly string[], ownChain: string) {
+    this.#caPem = caPem;
+    this.#pems = [...caPem, ownChain];
   }
 
   /** The session to offer to this destination. */
@@ -123,7 +126,7 @@ export class ClientSessions {
   /** The server of a full handshake. */
   peerOf(socket: TLSSocket): VerifiedPeer | undefined {
     if (this.#peers.size >= PEERS_MAX) this.#peers.clear();
-    return readPeer(socket, this.#peers);
+    return readPeer(socket, this.#peers, this.#caPem);
   }
 
   /**

@@ -124,7 +124,7 @@ export class TlsContexts {
   client(options: TlsClientOptions, stream: ByteStream): Client {
     const key = [...options.caPem, options.identity?.certPem, options.identity?.keyPem].join('|');
     return remember(this.#clients, `${options.minVersion}|${options.ciphers}|${key}`, () => ({
-      sessions: new ClientSessions([...options.caPem, options.identity?.certPem ?? '']),
+      sessions: new ClientSessions(options.caPem, options.identity?.certPem ?? ''),
       context: orBadIdentity(stream, () =>
         createSecureContext({
           ca: trustAnchors(options.caPem),
@@ -144,7 +144,7 @@ export class TlsContexts {
     return remember(
       this.#servers,
       key,
-      () => new ServerSessions([...options.caPem, options.identity.certPem]),
+      () => new ServerSessions(options.caPem, options.identity.certPem),
     );
   }
 }
