@@ -23,7 +23,9 @@ export function outdated<Backup extends { readonly atMs: number }>(
     const span = `${spanMs} ${Math.floor(atMs / spanMs)}`;
     return !taken.has(span) && Boolean(taken.add(span));
   };
+  // Those from a clock that was ahead must not take the places of the newest.
   return newestFirst
+    .filter(({ atMs }) => atMs <= nowMs)
     .slice(NEWEST_KEPT)
     .reverse()
     .filter((backup) => !isKept(backup));

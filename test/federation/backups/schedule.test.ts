@@ -54,6 +54,12 @@ describe('thinning', () => {
     expect(Math.max(...ages)).toBeLessThanOrEqual(30 * DAY_MS);
   });
 
+  it('leaves the new ones after a clock that was ahead has been set right', () => {
+    const ahead = [5, 4, 3, 2, 1].map((hours) => ({ atMs: NOW + DAY_MS + hours * HOUR_MS }));
+    const since = [3, 2, 1].map((seconds) => ({ atMs: NOW + seconds * SECOND_MS }));
+    expect(outdated([...ahead, ...since], NOW + 4 * SECOND_MS, DAY_MS)).toEqual([]);
+  });
+
   it('leaves five if the clock jumps by years', () => {
     const backups = Array.from({ length: 9 }, (_, at) => ({ atMs: NOW - at * HOUR_MS }));
     expect(outdated(backups, NOW + 900 * DAY_MS, DAY_MS)).toEqual(backups.slice(5).reverse());
