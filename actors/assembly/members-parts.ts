@@ -6,6 +6,7 @@ import { exposures, exposureWarning } from '../../src/federation/members/exposur
 import { invitedDatacenters } from '../../src/federation/members/holders.ts';
 import { expulsionsIn } from '../../src/federation/members/records.ts';
 import { foreignDatacenters } from '../../src/federation/replication/announcement.ts';
+import { allUnderstand } from '../../src/federation/support.ts';
 import { serverOfMember } from '../../src/model/consul-tags.ts';
 import { STATUS_PING } from '../../src/rpc/methods/status.ts';
 import type { Needs, WriteDeps } from '../../src/server/endpoints/deps.ts';
@@ -50,6 +51,7 @@ export function membersParts(
       const all = new Set([...routed, ...invitedDatacenters(view)]);
       return [...all].filter((name) => !without.includes(name)).sort();
     },
+    mayRecord: () => allUnderstand(views.lan, datacenter, 'ft_si'),
     token: () => replicationToken(base),
     ping: (member, signal) => {
       const address = { address: member.address, port: serverOfMember(member)?.port ?? 0 };

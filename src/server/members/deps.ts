@@ -27,6 +27,8 @@ export interface MembersDeps {
   readonly others: () => readonly string[];
   /** Those with a server of Consul, which logs an error for each method that it lacks. */
   readonly foreign: () => readonly string[];
+  /** Whether all servers can store system metadata; those of Consul 1.8 would crash. */
+  readonly mayRecord: () => boolean;
   /** The secret of the replication token. */
   readonly token: () => string;
   /** Rejects if that server of this datacenter does not answer. */

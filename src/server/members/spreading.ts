@@ -18,6 +18,11 @@ export async function takeExpulsions(
   const { store, raftApply, log } = deps;
   const missing = () => newExpulsions(expulsionsIn(store.view()), offered);
   if (missing().length > 0) {
+    if (!deps.mayRecord()) {
+      throw new Error(
+        `${deps.datacenter} cannot store an expulsion while it has servers of Consul 1.8`,
+      );
+    }
     await inMembersTurn(store, async () => {
       await deps.consensus.barrier();
       for (const expulsion of missing()) {
