@@ -277,3 +277,21 @@ describe('what has happened since the backup', { timeout: 120_000 }, () => {
     await scene.expectWhole();
   });
 });
+
+test('a hub is not told to fetch its backups through its own gateway', {
+  timeout: 120_000,
+}, async () => {
+  const simulation = createSimulation({ seed: 1 });
+  const hub = hostsOf(simulation)('hub-1', '10.1.0.11');
+  const recipient = 'age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p';
+  hub.settings.set('backup.recipients', [recipient]);
+  const shop = new InvitedHost(simulation, 'shop-1', '10.2.0.11', 'dials out');
+  const token = await hub.found('hub', DAY_MS);
+  await shop.join(await hub.invite(token, 'name=shop'));
+  await hub.until(token, '/v1/federation/status', (text) => JSON.parse(text).Healthy);
+  const published = (text: string) => text.includes('10.1.0.11') && !text.includes('critical');
+  await hub.until(token, '/v1/internal/federation-state/shop', published);
+  const { status, text } = await hub.ask(token, 'PUT', '/v1/operator/backups?add-keeper=shop');
+  expect(status, text).toBe(200);
+  expect(JSON.parse(text).RestoreFrom).toEqual([]);
+});

@@ -136,7 +136,14 @@ async function chooseKeeper(session: Session): Promise<number> {
   const recipients = needsKey ? await recipientsOf(session) : undefined;
   const code = await order(session, { 'add-keeper': keeper, recipients });
   const from = (await status(api)).RestoreFrom.find((one) => one.startsWith(`${keeper}@`));
-  if (code !== 0 || from === undefined) return code;
+  if (code !== 0) return code;
+  if (from === undefined) {
+    const fetch = printable(commandLine(mobius('backup fetch', {}, Datacenter)));
+    terminal.out(
+      `If ${Datacenter} is lost, no gateway leads to ${keeper}. Run there, for a file that -restore takes: ${fetch}\n`,
+    );
+    return 0;
+  }
   const restore = mobius('start', {
     restore: from,
     datacenter: Datacenter,

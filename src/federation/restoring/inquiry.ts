@@ -97,7 +97,8 @@ export async function askOthers(
     else {
       throw new RestoreRefusal(
         `no other datacenter answers (${texts('silent')}), so ${lost} may be alive, and the backup ` +
-          'may lack members. Run this again when one does. If all are lost too, add -force',
+          'may lack members. Run this again when one does. If all are lost too, or only dial out ' +
+          `to ${lost}, add -force`,
       );
     }
   }

@@ -13,6 +13,7 @@ import {
 } from '../../federation/backups/settings.ts';
 import type { BackupSource } from '../../federation/backups/store.ts';
 import { carriesServers, wanAddress } from '../../federation/gateway-addresses.ts';
+import { dialsOut } from '../../federation/ways/marks.ts';
 import {
   type BackupOrder,
   type BackupQuery,
@@ -63,6 +64,9 @@ export function backupEndpoints(deps: BackupEndpointDeps): readonly ServedMethod
 function statusOf({ store, settings, datacenter }: BackupDeps): BackupStatus {
   const view = store.view();
   const [orders, result] = [ordersIn(view), resultIn(view)];
+  const gatewaysOf = (name: string) => federationState(view, name).result?.MeshGateways ?? [];
+  // A keeper that only dials out may publish one of these, which is lost with this datacenter.
+  const own = gatewaysOf(datacenter).map(wanAddress);
   return {
     Datacenter: datacenter,
     Enabled: settings.enabled,
@@ -71,8 +75,9 @@ function statusOf({ store, settings, datacenter }: BackupDeps): BackupStatus {
     Served: result?.served ?? 0,
     Stores: settings.enabled ? storeStatuses(view, settings) : [],
     RestoreFrom: orders.keepers.flatMap((keeper) =>
-      (federationState(view, keeper).result?.MeshGateways ?? [])
+      gatewaysOf(keeper)
         .filter(carriesServers)
+        .filter((gateway) => !dialsOut(gateway.Service) || !own.includes(wanAddress(gateway)))
         .map((gateway) => `${keeper}@${wanAddress(gateway)}`),
     ),
   };
