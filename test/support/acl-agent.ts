@@ -25,6 +25,8 @@ const CONFIG = `
 export interface RequestOptions {
   readonly token?: string;
   readonly body?: unknown;
+  /** The address of the client; 127.0.0.1 unless given. */
+  readonly from?: string;
   /** Gets the pieces of a stream. The answer comes when the stream has ended. */
   readonly heard?: (text: string) => void;
 }
@@ -92,13 +94,13 @@ export async function answerOf(
   { context }: Pick<RunningAgent, 'context'>,
   method: string,
   target: string,
-  { token, body: given, heard }: RequestOptions,
+  { token, body: given, heard, from = '127.0.0.1' }: RequestOptions,
 ): Promise<Answered> {
   const text = given === undefined || typeof given === 'string' ? given : JSON.stringify(given);
   const body = Buffer.from(text ?? '');
   const { signal } = new AbortController();
   const raw = {
-    ...{ method, target, signal, closing: signal, remoteAddress: '127.0.0.1' },
+    ...{ method, target, signal, closing: signal, remoteAddress: from },
     headers: token === undefined ? {} : { 'x-consul-token': token },
     contentLength: body.length,
     body: async () => body,

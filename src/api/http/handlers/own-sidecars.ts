@@ -28,6 +28,7 @@ import {
   serviceNameViolation,
 } from '../../../model/host-access.ts';
 import { intentionsDefault } from '../../../model/intention-default.ts';
+import { isLoopback } from '../../../model/ip.ts';
 import { list, object, str } from '../../../model/json/output.ts';
 import { inputOf } from '../../../model/json/record-input.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
@@ -39,7 +40,7 @@ import type { HttpContext, OwnSidecars } from '../context.ts';
 import type { AllRoutes } from '../inner-read.ts';
 import { badRequest, HttpError, type HttpRequest, jsonAnswer } from '../message.ts';
 import { routesOf } from '../operation.ts';
-import { tokenOf } from '../options.ts';
+import { requestToken, tokenOf } from '../options.ts';
 import { ownApiClient } from '../own-api.ts';
 import { text } from '../parameters.ts';
 import { decodedBody } from './body.ts';
@@ -112,8 +113,10 @@ async function callerOf(http: HttpRequest, { acls, agent }: HttpContext): Promis
   if (acls === undefined) return { token };
   const may = await acls.resolve(token);
   const digest = (secret: string) => createHash('sha256').update(secret).digest();
+  // The default token may be the same one, and then proves nothing.
   const isAgent =
-    token !== '' && timingSafeEqual(digest(token), digest(acls.tokens.secret('agent')));
+    requestToken(http) !== '' &&
+    timingSafeEqual(digest(token), digest(acls.tokens.secret('agent')));
   if (isAgent || may.allows('acl:write') || may.allows('agent:write', agent.own.node)) {
     return { token, may, isAgent };
   }
@@ -121,6 +124,18 @@ async function callerOf(http: HttpRequest, { acls, agent }: HttpContext): Promis
     403,
     `Permission denied: this needs agent:write on ${agent.own.node}, or acl:write. ` +
       'On a host of "start", run the command without a token, as a user who can read the data directory.',
+  );
+}
+
+/** A port of 127.0.0.1 is often guarded by nothing else, so an open API must not give it away. */
+function requireNearOrKnown(http: HttpRequest, { acls }: HttpContext): void {
+  const isNear = http.remoteAddress === '' || isLoopback(http.remoteAddress);
+  if (isNear || (acls !== undefined && requestToken(http) !== '')) return;
+  const other = acls === undefined ? 'turn on ACLs' : 'name a token';
+  throw new HttpError(
+    403,
+    'Permission denied: without a token, only this host can expose its ports. ' +
+      `Run the command there with -http-addr at 127.0.0.1, or ${other}.`,
   );
 }
 
@@ -167,6 +182,7 @@ function requireUnused({ local }: HttpContext, ...ids: readonly string[]): void 
 
 async function expose(http: HttpRequest, context: HttpContext, Service: string) {
   const caller = await callerOf(http, context);
+  requireNearOrKnown(http, context);
   const { Port, Allow } = await decodedBody(http, exposureInput);
   refuse(ownNameViolation(Service), portViolation(Port), callersViolation(Allow ?? []));
   const host = hostOf(context);

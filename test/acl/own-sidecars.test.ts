@@ -1,0 +1,48 @@
+/** Goal: an API that is open to other hosts does not open the ports of 127.0.0.1 to them. */
+
+import { expect, it } from 'vitest';
+import { createSimulation } from '../../src/world/simulated/simulation.ts';
+import { answerOf, type RequestOptions, ROOT } from '../support/acl-agent.ts';
+import { Site } from '../support/sites.ts';
+
+async function agentWith(acl: object) {
+  const site = new Site(createSimulation({ seed: 1 }), { datacenter: 'east', number: 1 });
+  site.settings = { acl };
+  await site.start();
+  await site.until('a root', async () =>
+    (await site.ask('GET', '/v1/connect/ca/roots')).text.includes('BEGIN CERTIFICATE'),
+  );
+  const statusOf = async (method: string, path: string, options: RequestOptions) =>
+    (await site.simulation.settle(answerOf(site.agent, method, path, options), 60_000)).status;
+  const expose = (options: RequestOptions) =>
+    statusOf('PUT', '/v1/agent/expose/db', { body: { Port: 6379 }, ...options });
+  return { site, statusOf, expose };
+}
+
+const from = '10.1.0.99';
+const tokens = { initial_management: ROOT, agent: ROOT };
+
+it('without ACLs, only the host itself exposes a port', async () => {
+  const { expose } = await agentWith({ enabled: false });
+  expect(await expose({ from })).toBe(403);
+  expect(await expose({ from, token: 'any' })).toBe(403);
+  expect(await expose({})).toBe(200);
+}, 30_000);
+
+it('another host needs a token, also if ACLs allow by default', async () => {
+  const { expose } = await agentWith({ enabled: true, default_policy: 'allow', tokens });
+  expect(await expose({ from })).toBe(403);
+  expect(await expose({ from, token: ROOT })).toBe(200);
+}, 30_000);
+
+it('a request without a token is not that of the agent, whatever the default token is', async () => {
+  const { site, statusOf } = await agentWith({ enabled: true, default_policy: 'deny', tokens });
+  const NodeIdentities = [{ NodeName: site.names[0], Datacenter: 'east' }];
+  const { SecretID: token } = await site.json<{ SecretID: string }>('PUT', '/v1/acl/token', {
+    NodeIdentities,
+  });
+  for (const name of ['agent', 'default'])
+    await site.json('PUT', `/v1/agent/token/${name}`, { Token: token });
+  expect(await statusOf('GET', '/v1/agent/sidecars', {})).toBe(403);
+  expect(await statusOf('GET', '/v1/agent/sidecars', { token })).toBe(200);
+}, 30_000);
