@@ -8,7 +8,8 @@ const named = (principalName: object) => ({ authenticated: { principalName } });
 
 /**
  * Envoy takes the roots by the first URI of a certificate, but its rules match any name in it. So a
- * certificate of a peer that also names another trust domain is refused.
+ * certificate of a peer that also names another trust domain is refused. The slashes matter: a peer
+ * chooses its domain, which may be the beginning of another one.
  */
 export function oneDomainOnly(
   callers: readonly PeerRoots[],
@@ -16,8 +17,8 @@ export function oneDomainOnly(
 ): readonly Extension[] {
   const principals = callers.flatMap(({ TrustDomain }) => {
     const others = [...new Set(known)].filter((one) => one !== TrustDomain);
-    const ids = others.map((one) => named({ contains: `spiffe://${one}` }));
-    const own = named({ prefix: `spiffe://${TrustDomain}` });
+    const ids = others.map((one) => named({ contains: `spiffe://${one}/` }));
+    const own = named({ prefix: `spiffe://${TrustDomain}/` });
     return ids.length === 0 ? [] : [{ andIds: { ids: [own, { orIds: { ids } }] } }];
   });
   if (principals.length === 0) return [];
