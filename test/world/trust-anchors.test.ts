@@ -1,11 +1,17 @@
 /** Goal: an intermediate alone is enough to trust its certificates, and no others, as in Go. */
 
+import { X509Certificate } from 'node:crypto';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { createIntermediateRequest, signIntermediate } from '../../src/server/ca/certificates.ts';
 import { HttpClient } from '../../src/wire/http/client.ts';
-import { createCertificate, type Issued } from '../../src/wire/tls/pki/certificate.ts';
+import {
+  createCa,
+  createCertificate,
+  type Issued,
+  signAgain,
+} from '../../src/wire/tls/pki/certificate.ts';
 import { createKey } from '../../src/wire/tls/pki/keys.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { streamPair } from '../compliance/bench.ts';
@@ -90,4 +96,27 @@ it('commands accept an agent with such a certificate', async () => {
     server.close();
   });
   expect(await client.request({ method: 'GET', path: '/v1/' })).toMatchObject({ status: 200 });
+});
+
+it('names the trusted root, although the chain has a copy that a forgotten root has signed', async () => {
+  const [forgotten, root] = [createCa({ days: 2 }, making), createCa({ days: 2 }, making)];
+  const certificate = new X509Certificate(root.certPem);
+  const period = { notBeforeMs: making.nowMs - 60_000, notAfterMs: making.nowMs + 86_400_000 };
+  const copy = signAgain(certificate, period, forgotten, world.random);
+  const leaf = leafOf(root);
+  const both = {
+    caPem: [testCa.certPem, root.certPem],
+    identity: { ...leaf, certPem: `${leaf.certPem}${copy}` },
+    minVersion: 'TLSv1.2',
+    handshakeTimeoutMs: 20_000,
+  } as const;
+  const pair = await streamPair({ world, settle: (one) => one, folder: '', close: async () => {} });
+  const sides = await Promise.all([
+    world.network.tlsClient(pair.client, { ...both, verify: 'chain' }),
+    world.network.tlsServer(pair.server, { ...both, clientCertificate: 'require' }),
+  ]);
+  for (const side of sides) side.destroy();
+  await pair.close();
+  const wanted = certificate.fingerprint256.replaceAll(':', '').toLowerCase();
+  expect(sides.map(({ tls }) => tls?.peer?.rootFingerprint)).toEqual([wanted, wanted]);
 });
