@@ -4,7 +4,6 @@
  * `children`.
  */
 
-import { apartRefusal } from '../../src/federation/ways/stored.ts';
 import { receiversOf } from '../../machines/routes.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
@@ -17,6 +16,7 @@ import { createGatewayPicker, type FailoverPicker } from '../../src/federation/g
 import { claimName } from '../../src/federation/name-claim.ts';
 import { Copies } from '../../src/federation/replication/copies.ts';
 import type { StatusSources } from '../../src/federation/status/server-report.ts';
+import { apartRefusal } from '../../src/federation/ways/stored.ts';
 import { faultOf } from '../../src/rpc/errors.ts';
 import type { Guard } from '../../src/rpc/guard.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';

@@ -2,11 +2,11 @@
 
 import { EMPTY_LOCAL_VIEW, type LocalView } from '../../src/agent/local/definitions.ts';
 import type { Concealed } from '../../src/base/concealed.ts';
-import { NO_WAYS, type WaysView } from '../../src/federation/ways/view.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { Fault } from '../../src/federation/diagnosis/fault.types.ts';
 import type { LinksView } from '../../src/federation/links/view.ts';
 import type { PrimaryConflict } from '../../src/federation/replication/conflict.ts';
+import { NO_WAYS, type WaysView } from '../../src/federation/ways/view.ts';
 import type { SidecarState } from '../../src/mesh/own/registrations.ts';
 import type { CoordinatesView, MembersView } from '../../src/model/member.ts';
 import type { AutopilotState } from '../../src/model/operator.ts';

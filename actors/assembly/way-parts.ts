@@ -1,15 +1,15 @@
 /** What an agent has to do with the tunnels and relays of its gateways. */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import { detourWarnings } from '../../src/federation/ways/view.ts';
-import type { StoreSource } from '../../src/state/store/store.ts';
-import { createWayWatchActor } from '../federation/way-watch.ts';
-import { child } from './child.ts';
 import { removalRefusal } from '../../src/federation/charter/refusal.ts';
 import type { GatewayChoices } from '../../src/federation/gateway-choices.ts';
 import { withSpareProxy } from '../../src/federation/ways/far-dial.ts';
 import type { TunnelTrust } from '../../src/federation/ways/tunnel.ts';
+import { detourWarnings } from '../../src/federation/ways/view.ts';
+import type { StoreSource } from '../../src/state/store/store.ts';
 import type { TlsFacts } from '../../src/world/world.ts';
+import { createWayWatchActor } from '../federation/way-watch.ts';
+import { child } from './child.ts';
 import type { Foundation } from './foundation.ts';
 
 /** The certificate of the agent, and the members as its server port knows them. */

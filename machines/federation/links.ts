@@ -4,11 +4,11 @@
  * federation state that this server has not seen since its start.
  */
 
+import { fromCallback, setup } from 'xstate';
+import { sameValue } from '../../src/base/same-value.ts';
 import { passiveDatacenters, passiveLink } from '../../src/federation/links/passive.ts';
 import type { Link } from '../../src/federation/links/view.ts';
 import { NO_WAYS, type WaysView } from '../../src/federation/ways/view.ts';
-import { fromCallback, setup } from 'xstate';
-import { sameValue } from '../../src/base/same-value.ts';
 import { serverOfMember } from '../../src/model/consul-tags.ts';
 import type { MembersView } from '../../src/model/member.ts';
 import type { Message } from '../messages.ts';

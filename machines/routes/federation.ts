@@ -3,9 +3,9 @@
  * datacenter, and whether the path through the local ones works.
  */
 
-import type { WaysView } from '../../src/federation/ways/view.ts';
 import type { GatewayChoices } from '../../src/federation/gateway-choices.ts';
 import type { LinksView } from '../../src/federation/links/view.ts';
+import type { WaysView } from '../../src/federation/ways/view.ts';
 import type { RouteShape } from './shape.ts';
 
 export interface FederationMessages {

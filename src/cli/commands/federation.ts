@@ -1,6 +1,5 @@
 /** The commands that begin with `federation`. */
 
-import { federationShapeCommand } from './federation-shape.ts';
 import type { World } from '../../world/world.ts';
 import type { Command } from '../command.ts';
 import { federationAddressCommand } from './federation-address.ts';
@@ -9,6 +8,7 @@ import { federationExplainCommand } from './federation-explain.ts';
 import { invitationCommands } from './federation-invite.ts';
 import { memberCommands } from './federation-members.ts';
 import { federationRotateCommand } from './federation-rotate.ts';
+import { federationShapeCommand } from './federation-shape.ts';
 import { federationStatusCommand } from './federation-status.ts';
 
 export function federationCommands(world: World): readonly Command[] {

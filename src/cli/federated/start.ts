@@ -1,6 +1,5 @@
 /** `start` for a node of a federation: sets it up once, then runs the agent and its gateway. */
 
-import { wayGauges } from '../../federation/ways/metrics.ts';
 import { resolve } from 'node:path';
 import type { RunningAgent } from '../../../actors/assembly/start.ts';
 import type { GatewayProcess } from '../../../actors/gateway/gateway-process.ts';
@@ -11,6 +10,7 @@ import { type ReadAgain, readAgain } from '../../config/reload.ts';
 import { withBackups } from '../../federation/backups/settings.ts';
 import { hasGateway, type ManagedNode } from '../../federation/joining/node-folder.ts';
 import { nodeSettings } from '../../federation/joining/settings.ts';
+import { wayGauges } from '../../federation/ways/metrics.ts';
 import { HttpClient } from '../../wire/http/client.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { World } from '../../world/world.ts';

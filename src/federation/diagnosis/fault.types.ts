@@ -1,5 +1,5 @@
-import type { WayReport } from '../../wire/tunnel/messages.ts';
 import type { Remedy } from '../../base/shell/remedy.ts';
+import type { WayReport } from '../../wire/tunnel/messages.ts';
 
 /** The steps of the way from one datacenter to another, in their order. */
 export const HOPS = [

@@ -7,7 +7,6 @@ import {
   runAt,
   type ShellCommand,
 } from '../../base/shell/command.ts';
-import { wayFault } from '../ways/view.ts';
 import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import { quotedInSentence } from '../../base/shell/words.ts';
 import { splitHostPort } from '../../base/text/host-port.ts';
@@ -18,6 +17,7 @@ import {
   type GatewayTrouble,
 } from '../../wire/wanfed/inquiry.ts';
 import { wanLeave } from '../links/faults.ts';
+import { wayFault } from '../ways/view.ts';
 import type { Dialed, Fault } from './fault.types.ts';
 import type { Trace } from './trace.ts';
 

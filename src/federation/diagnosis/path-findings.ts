@@ -1,6 +1,5 @@
 /** Judges the connections of one survey: addresses, TCP, gateways, TLS, calls, large packets. */
 
-import { reportOfSurvey } from '../ways/view.ts';
 import { isIP } from 'node:net';
 import { sameValue } from '../../base/same-value.ts';
 import { mobius, runAt } from '../../base/shell/command.ts';
@@ -11,6 +10,7 @@ import type { PathProbe, Survey } from '../../model/federation-explain.ts';
 import { type ConnectResult, decodeNotes, type GatewayNote } from '../../wire/wanfed/inquiry.ts';
 import { TlsError, type TlsFailure } from '../../world/errors.ts';
 import { explainRemedy } from '../links/faults.ts';
+import { reportOfSurvey } from '../ways/view.ts';
 import { certificateText, trustFault } from './certificate-findings.ts';
 import { faultOfDial } from './fault.ts';
 import { type Dialed, type Fault, HOPS, type Hop } from './fault.types.ts';

@@ -1,12 +1,12 @@
 /** Adds the reason of the gateways to each handshake through them that gets no answer. */
 
-import type { WaysView } from '../ways/view.ts';
 import type { HandshakeWatch } from '../../rpc/gateway-dial.ts';
 import { federationState } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { World } from '../../world/world.ts';
 import { wanAddress } from '../gateway-addresses.ts';
 import type { GatewayChoices } from '../gateway-choices.ts';
+import type { WaysView } from '../ways/view.ts';
 import { faultOfDial } from './fault.ts';
 import { traced } from './trace.ts';
 

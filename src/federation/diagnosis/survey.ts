@@ -1,6 +1,5 @@
 /** Walks from this server to another datacenter on every way that it knows, all at once. */
 
-import type { WaysView } from '../ways/view.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
@@ -14,6 +13,7 @@ import { federationStates } from '../../state/store/read/small-tables.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import { pause } from '../../world/pause.ts';
 import { isDiscovery } from '../gateway-address.ts';
+import type { WaysView } from '../ways/view.ts';
 import { type GossipKeys, probeGossip } from './gossip-probe.ts';
 import { probePath, type Way } from './probe.ts';
 import { gatewayFacts, serverNames, serversIn } from './profile.ts';

@@ -1,6 +1,5 @@
 /** Derives one cause and one remedy from what both datacenters have observed. Pure. */
 
-import { wayFault } from '../ways/view.ts';
 import { advice, sentRemedy } from '../../base/shell/remedy.ts';
 import {
   Explanation,
@@ -9,6 +8,7 @@ import {
   type Survey,
 } from '../../model/federation-explain.ts';
 import { timeText } from '../links/faults.ts';
+import { wayFault } from '../ways/view.ts';
 import { ownCertificateFindings } from './certificate-findings.ts';
 import {
   agreementFindings,

@@ -1,9 +1,9 @@
 /** Serves the counters of the built-in gateway to Prometheus. A gateway has no other HTTP API. */
 
-import { type WayFigures, wayGauges } from '../ways/metrics.ts';
 import { Metrics } from '../../world/metrics/metrics.ts';
 import { PROMETHEUS_TYPE, prometheusText } from '../../world/metrics/prometheus.ts';
 import type { ByteStream, Clock, Endpoint, Listener, World } from '../../world/world.ts';
+import { type WayFigures, wayGauges } from '../ways/metrics.ts';
 import type { GatewayCounters, RefusalReason } from './counters.ts';
 
 const HEAD_BYTES_MAX = 8192;

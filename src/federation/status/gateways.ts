@@ -1,6 +1,5 @@
 /** The mesh gateways of a datacenter: their checks, and whether they accept connections. */
 
-import { dialsOut } from '../ways/marks.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { mobius, runAt } from '../../base/shell/command.ts';
 import { advice, type Remedy } from '../../base/shell/remedy.ts';
@@ -11,6 +10,7 @@ import { HEALTH_CRITICAL } from '../../model/health-check.ts';
 import type { World } from '../../world/world.ts';
 import { gatewayPodRemedy, isKubernetesNode } from '../diagnosis/path-faults.ts';
 import { lanAddress, wanAddress } from '../gateway-addresses.ts';
+import { dialsOut } from '../ways/marks.ts';
 import { finding, PASSING } from './findings.ts';
 
 /** TCP has sent its request twice more by then. */

@@ -1,6 +1,5 @@
 /** What one server knows of its federation. Status, checks and metrics are all made of this. */
 
-import type { WaysView } from '../ways/view.ts';
 import { advice } from '../../base/shell/remedy.ts';
 import { MINUTE_MS, SECOND_MS } from '../../base/time.ts';
 import type { CheckServiceNode } from '../../model/catalog.ts';
@@ -25,6 +24,7 @@ import { explainRemedy, sameNameFault } from '../links/faults.ts';
 import type { Link, LinksView } from '../links/view.ts';
 import type { PrimaryConflict } from '../replication/conflict.ts';
 import type { CopyStatus as Copy } from '../replication/copies.ts';
+import type { WaysView } from '../ways/view.ts';
 import { certificateStatus, configuredLifetimes, meshLifetimes } from './certificates.ts';
 import { finding, optionalTime, PASSING, sentence } from './findings.ts';
 import { type GatewayDials, gatewayStatuses } from './gateways.ts';

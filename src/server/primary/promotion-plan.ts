@@ -1,6 +1,5 @@
 /** What a promotion would do, and why it cannot be done. Nothing is written here. */
 
-import { promotionRefusals } from '../../federation/ways/stored.ts';
 import { type Change, departureIn } from '../../federation/charter/change.ts';
 import { charterIn, generationOf } from '../../federation/charter/charter.ts';
 import { isNewer } from '../../federation/charter/order.ts';
@@ -9,6 +8,7 @@ import { timeText } from '../../federation/links/faults.ts';
 import { REPLICATED_TOKENS } from '../../federation/replication/acl.ts';
 import { identityConflict } from '../../federation/replication/conflict.ts';
 import { knownPrimary } from '../../federation/replication/identity.ts';
+import { promotionRefusals } from '../../federation/ways/stored.ts';
 import { crossSigns, readProviderConfig } from '../../model/ca/provider-config.ts';
 import type { Move } from '../../model/charter.ts';
 import type { ChangePlan, CopyPosition } from '../../model/federation-change.ts';

@@ -1,10 +1,10 @@
 /** What a removal would do, and what the datacenter still holds afterwards. Nothing is written here. */
 
-import { removalRefusals } from '../../federation/ways/stored.ts';
 import { GLOBAL_MANAGEMENT } from '../../acl/builtin.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { gatewayPolicy, isTokenOf } from '../../federation/joining/access.ts';
 import { REPLICATED_TOKENS } from '../../federation/replication/acl.ts';
+import { removalRefusals } from '../../federation/ways/stored.ts';
 import type { ACLToken } from '../../model/acl.ts';
 import { configEntryFields } from '../../model/config-entry.ts';
 import type { ChangeRequest } from '../../model/federation-change.ts';
