@@ -25,6 +25,7 @@ interface Intention {
   readonly Description?: string;
   readonly SourceNS?: string;
   readonly SourceName: string;
+  readonly SourcePeer?: string;
   readonly DestinationNS?: string;
   readonly DestinationName: string;
   readonly Action?: string;
@@ -330,13 +331,15 @@ async function list(api: AgentApi, _flags: Flags, terminal: Terminal): Promise<n
       terminal.err('There are no intentions.\n');
     return NO_ANSWER;
   }
-  const rows = intentions.map(({ ID, SourceName, Action, DestinationName, Precedence }) => [
-    ID ?? '',
-    SourceName,
-    Action ?? '',
-    DestinationName,
-    String(Precedence ?? 0),
-  ]);
+  const rows = intentions.map(
+    ({ ID, SourceName, SourcePeer, Action, DestinationName, Precedence }) => [
+      ID ?? '',
+      inPeer(SourcePeer, SourceName),
+      Action ?? '',
+      DestinationName,
+      String(Precedence ?? 0),
+    ],
+  );
   terminal.out(`${columns([['ID', 'Source', 'Action', 'Destination', 'Precedence'], ...rows])}\n`);
   return 0;
 }
@@ -353,12 +356,16 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
   return 0;
 }
 
+function inPeer(peer: string | undefined, source: string): string {
+  return peer ? `peer:${peer}/${source}` : source;
+}
+
 /** Source and destination, with the namespace unless it is the default one. */
 function sidesOf(intention: Intention): readonly [string, string] {
   const side = (namespace: string | undefined, name: string): string =>
     namespace && namespace !== DEFAULT_NAMESPACE ? `${namespace}/${name}` : name;
   return [
-    side(intention.SourceNS, intention.SourceName),
+    inPeer(intention.SourcePeer, side(intention.SourceNS, intention.SourceName)),
     side(intention.DestinationNS, intention.DestinationName),
   ];
 }

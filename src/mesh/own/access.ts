@@ -153,7 +153,7 @@ async function onceLinked<T>(clock: Clock, call: () => Promise<T>): Promise<T> {
   }
 }
 
-/** Those that apply to calls of the service, the one with the highest precedence first. */
+/** Those that apply to calls from this mesh, the one with the highest precedence first. */
 export async function intentionsTo(
   { rpc, agent }: Host,
   Token: string,
@@ -161,7 +161,8 @@ export async function intentionsTo(
 ): Promise<readonly Intention[]> {
   const Match = { Type: 'destination', Entries: [{ Namespace: 'default', Name }] };
   const request = IntentionQueryRequest.of({ Datacenter: agent.own.datacenter, Token, Match });
-  return (await rpc.call(INTENTION_MATCH, request)).Matches?.[0] ?? [];
+  const all = (await rpc.call(INTENTION_MATCH, request)).Matches?.[0] ?? [];
+  return all.filter(({ SourcePeer }) => SourcePeer === '');
 }
 
 function exact(all: readonly Intention[], source: string, destination: string) {

@@ -242,6 +242,7 @@ function startService(service: string, node: string, port: string): Remedy {
 
 const intentionRow = z.object({
   SourceName: z.string(),
+  SourcePeer: z.optional(z.string()),
   DestinationName: z.string(),
   Action: z.optional(z.string()),
 });
@@ -252,7 +253,7 @@ async function intention(walk: Walk, name: string): Promise<void> {
     api('GET /v1/connect/intentions/match', { by: 'destination', name }),
   );
   const matches = z.record(z.string(), z.nullable(z.array(intentionRow))).parse(body)[name];
-  const found = matches?.find(({ SourceName }) => [As, '*'].includes(SourceName));
+  const found = matches?.find((one) => !one.SourcePeer && [As, '*'].includes(one.SourceName));
   const by = found
     ? `the intention ${found.SourceName} => ${found.DestinationName}`
     : 'the default';

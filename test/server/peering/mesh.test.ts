@@ -3,7 +3,9 @@
 import { beforeAll, expect, it } from 'vitest';
 import { requestAccess } from '../../../src/mesh/xds/sidecar/rbac.ts';
 import { Intention } from '../../../src/model/intention.ts';
+import { INTERNAL_INTENTION_UPSTREAMS } from '../../../src/rpc/methods/internal.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
+import { ROOT } from '../../support/acl-agent.ts';
 import { cluster, exportsEntry, peer, registration, shows } from '../../support/peers.ts';
 import type { Site } from '../../support/sites.ts';
 
@@ -87,4 +89,28 @@ it("denies a peer's requests by its certificate and by the header of the gateway
     /orIds.*authenticated.*svc\/to-b.*gateway\/mesh.*x-forwarded-client-cert.*svc\/to-b/,
   );
   expect(rules).not.toContain('to-c');
+});
+
+it("takes no intention of a peer's service for that of the local one", async () => {
+  for (const [Name, ofPeer, local] of [
+    ['open', 'deny', 'allow'],
+    ['shut', 'allow', 'deny'],
+  ] as const) {
+    await east.json('PUT', '/v1/catalog/register', registration('n1', { Service: Name }));
+    const Sources = [
+      { Name: 'till', Peer: 'to-b', Action: ofPeer },
+      { Name: '*', Action: local },
+    ];
+    await write(east, { Kind: 'service-intentions', Name, Sources });
+  }
+  const { rpc } = east.agent.context;
+  const zero = INTERNAL_INTENTION_UPSTREAMS.request.zero();
+  const asked = { ...zero, Datacenter: 'east', ServiceName: 'till', Token: ROOT };
+  const { Services } = await east.simulation.settle(rpc.call(INTERNAL_INTENTION_UPSTREAMS, asked));
+  const upstreams = Array.from(Services ?? [], ({ Name }) => Name);
+  expect([upstreams.includes('open'), upstreams.includes('shut')]).toEqual([true, false]);
+  const reached = await east.json('PUT', '/v1/agent/reach/7000', { As: 'till', Service: 'shut' });
+  expect(reached).toMatchObject({ Denied: true });
+  const exposed = await east.json('PUT', '/v1/agent/expose/shut', { Port: 5432 });
+  expect(exposed).toMatchObject({ Callers: [] });
 });

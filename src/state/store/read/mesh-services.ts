@@ -69,7 +69,9 @@ function allowedFor(
   candidates: readonly string[],
 ): Indexed<readonly ServiceName[]> {
   const { index, result } = intentions(reader);
-  const ofSource = result.filter(({ SourceName }) => [source, ANY_SERVICE].includes(SourceName));
+  const ofSource = result.filter(
+    ({ SourceName, SourcePeer }) => SourcePeer === '' && [source, ANY_SERVICE].includes(SourceName),
+  );
   const isAllowed = (name: string): boolean => {
     const deciding = ofSource.find(({ DestinationName }) =>
       [name, ANY_SERVICE].includes(DestinationName),

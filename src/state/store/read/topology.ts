@@ -101,7 +101,8 @@ export function gatewayIntentions(
     const matches = matchingIntentions(reader, 'destination', Service.Name);
     index = Math.max(index, matches.index);
     for (const intention of matches.result) {
-      found.set(`${intention.SourceName}\0${intention.DestinationName}`, intention);
+      const { SourcePeer, SourceName, DestinationName } = intention;
+      found.set(`${SourcePeer}\0${SourceName}\0${DestinationName}`, intention);
     }
   }
   return { index, result: [...found.values()] };

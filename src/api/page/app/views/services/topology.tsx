@@ -29,6 +29,7 @@ interface Neighbours {
 
 interface Intention {
   readonly SourceName: string;
+  readonly SourcePeer?: string;
   readonly DestinationName: string;
   readonly Action?: string;
 }
@@ -71,7 +72,9 @@ function decisionOf(
   if (all === undefined) return { health: 'unknown', text: 'intention not known' };
   const found = all.find(
     (one) =>
-      [source, '*'].includes(one.SourceName) && [destination, '*'].includes(one.DestinationName),
+      !one.SourcePeer &&
+      [source, '*'].includes(one.SourceName) &&
+      [destination, '*'].includes(one.DestinationName),
   );
   const by = found ? `by ${found.SourceName} → ${found.DestinationName}` : 'by default';
   const action = found ? found.Action : settings.defaultPolicy;
