@@ -21,14 +21,22 @@ export function withProxy<Given extends FarWorld>(world: Given): Given {
 
 /**
  * For servers, which dial the primary themselves until their gateway can. The variable may be meant
- * for their checks, so the proxy is only the second choice.
+ * for their checks, so the proxy is only the second choice, and none at all while the direct way
+ * works: one that inspects TLS answers at once, and would win every race against a far primary.
  */
 export function withSpareProxy(world: World, isFar: (address: string) => boolean): World {
   if (!world.proxies?.https) return world;
   const { network, clock } = world;
+  const reached = new Set<string>();
   const connectTcp = (to: ConnectOptions): Promise<ByteStream> => {
     const direct = network.connectTcp(to);
-    if (!isFar(joinHostPort(to.host, to.port))) return direct;
+    const address = joinHostPort(to.host, to.port);
+    if (!isFar(address)) return direct;
+    void direct.then(
+      () => reached.add(address),
+      () => reached.delete(address),
+    );
+    if (reached.has(address)) return direct;
     let winner: ByteStream | undefined;
     const take = (stream: ByteStream): ByteStream => {
       winner ??= stream;
