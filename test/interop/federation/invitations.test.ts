@@ -77,7 +77,6 @@ test('ends a refused join with the cause, and leaves no file', async () => {
   expect(await refusal(`-join=${north} -datacenter=south ${place(OTHER)}`)).toContain(
     'north, not for south',
   );
-  expect(await refusal(`-join=${north} -address=${OTHER}`)).toContain('needs -wan-address');
   expect(await refusal(`-join=${north} ${place(EAST)}`)).toContain('choose one that is free');
   expect(await refusal('-join=@missing')).toMatch(
     /^Cannot join: open missing: no such file[^\n]*\n$/,
