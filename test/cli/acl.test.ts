@@ -165,6 +165,21 @@ it('binds logins to templated policies and to policies, and names their tokens',
   );
 });
 
+it.each([
+  ['token read', 'self?'],
+  ['token clone', 'self#'],
+  ['policy read', 'name/global-management?'],
+  ['role update', 'a b'],
+  ['binding-rule delete', '../'],
+])('acl %s takes no text for an ID only because of its length: %s', async (words, start) => {
+  const id = start.padEnd(36, 'a');
+  expect(await run(`consul acl ${words} '-id=${id}'`)).toEqual({
+    exit: 1,
+    stdout: '',
+    stderr: expect.stringContaining(`ID with prefix: ${id}`),
+  });
+});
+
 it('reports that ACLs are disabled', async () => {
   const open = await startBoxedServer();
   await disk.writeFileAtomic('good.hcl', Buffer.from('some token'));

@@ -39,7 +39,9 @@ export async function openSession(
   let ended: Promise<void> | undefined;
   const end = async (): Promise<void> => {
     over.abort();
-    await ask({ method: 'PUT', path: `/v1/session/destroy/${id}` }).catch(() => {});
+    await ask({ method: 'PUT', path: `/v1/session/destroy/${encodeURIComponent(id)}` }).catch(
+      () => {},
+    );
   };
   return {
     id,
@@ -67,7 +69,7 @@ async function renew(
     try {
       const answer = await ask({
         method: 'PUT',
-        path: `/v1/session/renew/${id}`,
+        path: `/v1/session/renew/${encodeURIComponent(id)}`,
         signal: over,
       });
       if (answer.status === 404) return;

@@ -116,7 +116,9 @@ async function ruleId(api: AgentApi, flags: Flags, refusal: string): Promise<str
 }
 
 async function ruleAt(api: AgentApi, id: string, refusal: string): Promise<Row> {
-  const row = await attempt(refusal, () => readOptional(api, `/v1/acl/binding-rule/${id}`));
+  const row = await attempt(refusal, () =>
+    readOptional(api, `/v1/acl/binding-rule/${encodeURIComponent(id)}`),
+  );
   if (row !== null) return row;
   throw new CommandError(`Binding rule not found with ID ${JSON.stringify(id)}`);
 }
@@ -179,7 +181,10 @@ function updateCommand(disk: Disk): Command {
       }
       const base = flags.bool('no-merge') ? { ID: id, AuthMethod, BindType: 'service' } : before;
       return attempt(`Error updating binding rule ${JSON.stringify(id)}`, () =>
-        writeRow(api, `/v1/acl/binding-rule/${id}`, { ...base, ...said(flags) }),
+        writeRow(api, `/v1/acl/binding-rule/${encodeURIComponent(id)}`, {
+          ...base,
+          ...said(flags),
+        }),
       );
     },
   });

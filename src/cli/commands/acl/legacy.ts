@@ -14,7 +14,7 @@ export async function legacyRules(
   const row = await attempt('Error reading token', async () =>
     by === 'secret'
       ? readRow(api, '/v1/acl/token/self', { token: given })
-      : readRow(api, `/v1/acl/token/${await wholeId(api, TOKENS, given)}`),
+      : readRow(api, `/v1/acl/token/${encodeURIComponent(await wholeId(api, TOKENS, given))}`),
   );
   const rules = textIn(row, 'Rules');
   if (rules === '') throw new CommandError('Token is not a legacy token with rules');

@@ -193,12 +193,13 @@ export const POLICIES: IdKind = {
 export const ROLES: IdKind = { list: '/v1/acl/roles', field: 'ID', word: 'role' };
 export const RULES: IdKind = { list: '/v1/acl/binding-rules', field: 'ID', word: 'rule' };
 
-const UUID_LENGTH = 36;
+/** Other texts of this length could name another route, such as `name/…` below `policy/`. */
+const WHOLE_ID = /^[0-9a-f-]{36}$/i;
 
 /** Completes an ID prefix. Rejects with a CommandError if no ID, or more than one, matches. */
 export async function wholeId(api: AgentApi, kind: IdKind, beginning: string): Promise<string> {
   if (kind.builtin?.[0] === beginning) return kind.builtin[1];
-  if (beginning.length === UUID_LENGTH) return beginning;
+  if (WHOLE_ID.test(beginning)) return beginning;
   const ids = (await readRows(api, kind.list)).map((row) => textIn(row, kind.field));
   const [found, ...others] = ids.filter((id) => id.startsWith(beginning));
   if (found === undefined) {

@@ -78,7 +78,7 @@ export function policyCommands(disk: Disk): readonly Command[] {
       run: async (api, flags) => {
         const id = await policyId(api, flags);
         const refusal = `Error reading policy ${JSON.stringify(id)}`;
-        return attempt(refusal, () => readRow(api, `/v1/acl/policy/${id}`));
+        return attempt(refusal, () => readRow(api, `/v1/acl/policy/${encodeURIComponent(id)}`));
       },
     }),
     listing(disk, LIST_SHAPE, 'policy', {
@@ -163,7 +163,7 @@ function updateCommand(disk: Disk): Command {
           ),
         }),
       };
-      const path = `/v1/acl/policy/${ID}`;
+      const path = `/v1/acl/policy/${encodeURIComponent(ID)}`;
       const named = JSON.stringify(ID);
       const before = flags.bool('no-merge')
         ? {}

@@ -90,7 +90,9 @@ async function namedRole(api: AgentApi, flags: Flags): Promise<Row> {
   const key = byId
     ? await attempt('Error determining role ID', () => wholeId(api, ROLES, given))
     : given;
-  const path = byId ? `/v1/acl/role/${key}` : `/v1/acl/role/name/${encodeURIComponent(key)}`;
+  const path = byId
+    ? `/v1/acl/role/${encodeURIComponent(key)}`
+    : `/v1/acl/role/name/${encodeURIComponent(key)}`;
   const named = JSON.stringify(key);
   const row = await attempt(`Error reading role ${named}`, () => readOptional(api, path));
   if (row === null) throw new CommandError(`Role not found with ${byId ? 'ID' : 'name'} ${named}`);
@@ -147,7 +149,7 @@ function updateCommand(disk: Disk): Command {
       const given = required(flags, ['id'], refusal);
       formatOf(flags);
       const ID = await attempt('Error determining role ID', () => wholeId(api, ROLES, given));
-      const path = `/v1/acl/role/${ID}`;
+      const path = `/v1/acl/role/${encodeURIComponent(ID)}`;
       const before = await attempt('Error when retrieving current role', () =>
         readOptional(api, path),
       );

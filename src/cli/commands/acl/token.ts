@@ -157,7 +157,7 @@ export function tokenCommands(disk: Disk): readonly Command[] {
         formatOf(flags);
         const given = { Description: flags.string('description') ?? '' };
         const row = await attempt('Error cloning token', () =>
-          writeRow(api, `/v1/acl/token/${id}/clone`, given),
+          writeRow(api, `/v1/acl/token/${encodeURIComponent(id)}/clone`, given),
         );
         printOne(terminal, flags, TOKEN_SHAPE, row);
         return 0;
@@ -201,7 +201,9 @@ function readCommand(disk: Disk): Command {
       const id = isSelf ? 'self' : await tokenId(api, flags, 'Must specify the -id parameter');
       const refusal = `Error reading token${isSelf ? '' : ` ${JSON.stringify(id)}`}`;
       const query = isExpanded ? { expanded: 'true' } : {};
-      const row = await attempt(refusal, () => readRow(api, `/v1/acl/token/${id}`, query));
+      const row = await attempt(refusal, () =>
+        readRow(api, `/v1/acl/token/${encodeURIComponent(id)}`, query),
+      );
       if (isExpanded) printOne(terminal, flags, EXPANDED_SHAPE, withWholePolicies(row));
       else printOne(terminal, flags, TOKEN_SHAPE, row);
       return 0;
@@ -283,7 +285,7 @@ function updateCommand(disk: Disk): Command {
       const id = await tokenId(api, flags, refusal);
       formatOf(flags);
       const before = await attempt('Error when retrieving current token', () =>
-        readRow(api, `/v1/acl/token/${id}`),
+        readRow(api, `/v1/acl/token/${encodeURIComponent(id)}`),
       );
       if (flags.bool('upgrade-legacy') && textIn(before, 'Rules') === '') {
         throw new CommandError(LEGACY_NOW);
@@ -298,7 +300,7 @@ function updateCommand(disk: Disk): Command {
         ...(await templateField(disk, flags, before)),
       };
       return attempt(`Failed to update token ${id}`, () =>
-        writeRow(api, `/v1/acl/token/${id}`, token),
+        writeRow(api, `/v1/acl/token/${encodeURIComponent(id)}`, token),
       );
     },
   });
