@@ -38,6 +38,7 @@ export async function runCommandLine(
     return outcome.help ? 0 : (command.badFlagsCode ?? 1);
   }
   if (kind === 'pair' && !rest.includes('--')) warnOfFlag(command, outcome.flags.rest[1], terminal);
+  if (command.parameters === '') warnOfIgnoredFlags(command, outcome.flags.rest, terminal);
   try {
     const scope = otherScope(command, outcome.flags);
     if (scope !== undefined) throw new CommandError(scope);
@@ -51,11 +52,26 @@ export async function runCommandLine(
   }
 }
 
-/** Prints only the name: the value may be a token. */
-function warnOfFlag({ flags }: Command, second: string | undefined, terminal: Terminal): void {
-  const name = /^--?([^=]+)/.exec(second ?? '')?.[1];
-  if (!flags.some((flag) => flag.name === name)) return;
-  terminal.err(`Warning: -${name} is the second argument here. As a flag, put it first.\n`);
+/** The command's flag that `word` looks like. Warnings print only this: a value may be a token. */
+function flagIn({ flags }: Command, word = ''): string | undefined {
+  const name = /^--?([^=]+)/.exec(word)?.[1];
+  return flags.some((flag) => flag.name === name) ? `-${name}` : undefined;
+}
+
+function warnOfFlag(command: Command, second: string | undefined, terminal: Terminal): void {
+  const flag = flagIn(command, second);
+  if (flag === undefined) return;
+  terminal.err(`Warning: ${flag} is the second argument here. As a flag, put it first.\n`);
+}
+
+/** In a command without arguments, a stray word ends the flags, as in Go: `-stale true -token=…`. */
+function warnOfIgnoredFlags(command: Command, rest: readonly string[], terminal: Terminal): void {
+  const ignored = rest.flatMap((word) => flagIn(command, word) ?? []);
+  if (ignored.length === 0) return;
+  terminal.err(
+    `Warning: this command takes no arguments, and ignores the flags after one: ${ignored.join(', ')}. ` +
+      'Remove the argument, or join it to its flag with "=".\n',
+  );
 }
 
 /** Flags that stand for a command, as in Consul. */

@@ -76,6 +76,16 @@ it('warns of a value that looks like a flag, without printing it', async () => {
   );
 });
 
+it('warns of the flags that a stray word cuts off, without printing their values', async () => {
+  expect(await run('acl token list -meta true -token=secret --datacenter west')).toEqual({
+    exit: 0,
+    stdout: 'true -token=secret --datacenter west|meta',
+    stderr:
+      'Warning: this command takes no arguments, and ignores the flags after one: -token, ' +
+      '-datacenter. Remove the argument, or join it to its flag with "=".',
+  });
+});
+
 it('refuses a mistyped flag after the only argument', async () => {
   const { exit, stdout, stderr } = await run('kv delete key -datcenter=west');
   expect([exit, stdout, stderr.split('\n')[1]]).toEqual([1, '', 'Did you mean: -datacenter']);
