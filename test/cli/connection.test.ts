@@ -8,6 +8,7 @@ import { configEntryCommands } from '../../src/cli/commands/config-entry.ts';
 import { connectEnvoyCommand } from '../../src/cli/commands/connect-envoy.ts';
 import { intentionCommands } from '../../src/cli/commands/intention.ts';
 import { kvCommands } from '../../src/cli/commands/kv.ts';
+import { rttCommand } from '../../src/cli/commands/rtt.ts';
 import { watchCommand } from '../../src/cli/commands/watch.ts';
 import { connectionOf, DEFAULT_API } from '../../src/cli/connection.ts';
 import { Flags } from '../../src/config/flag-syntax.ts';
@@ -45,6 +46,7 @@ function run(line: string, environment: Texts = {}) {
     ...[catalogCommands, clusterCommands, configEntryCommands].flatMap((of) => of(disk)),
     ...[intentionCommands, kvCommands, loginCommands].flatMap((of) => of(disk)),
     connectEnvoyCommand(world),
+    rttCommand(disk),
     watchCommand(world, () => {}),
   ];
   return runLine(commands, line, environment);
@@ -104,6 +106,7 @@ describe('beside a running node', () => {
     ['kv export', 0, '[]\n', 'keys'],
     ['config list -kind=service-defaults', 0, '', 'services'],
     ['intention list', 2, '', 'intentions'],
+    ['rtt web-1 db-1', 1, '', 'nodes'],
     ['watch -type=nodes', 0, '[]\n', 'nodes'],
   ])('%s without a token says why it is empty', async (line, exit, stdout, what) => {
     const seen = await run(`${line} -data-dir=invited`);
@@ -111,6 +114,11 @@ describe('beside a running node', () => {
     expect(seen.stderr).toContain(
       `ACLs may have emptied this list: a request without a token may not read all ${what}.`,
     );
+  });
+
+  it('does not stop the node when `leave` is given the name of another', async () => {
+    const { exit, stderr } = await run('leave web-3');
+    expect([exit, stderr]).toEqual([1, expect.stringMatching(/^leave takes no arguments/)]);
   });
 
   it('does not blame ACLs if the token may read everything', async () => {

@@ -88,7 +88,13 @@ function poolCommands(withApi: WithApi): readonly Command[] {
       examples: [''],
       parameters: '',
       flags: AGENT_FLAGS,
-      run: withApi(async (api, _flags, terminal) => {
+      run: withApi(async (api, flags, terminal) => {
+        if (flags.rest.length > 0) {
+          throw new UsageError(
+            'leave takes no arguments: it stops the agent that it asks. Name another with ' +
+              '-http-addr, or use force-leave for one that has failed.',
+          );
+        }
         await attempt('Error leaving', () => api.send('PUT /v1/agent/leave'));
         terminal.out('Graceful leave complete\n');
         return 0;

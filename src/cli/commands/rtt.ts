@@ -6,6 +6,7 @@ import { roundTripSeconds } from '../../model/round-trip.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, withAgentApi } from '../agent-api.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import { warnIfHidden } from '../hidden-lists.ts';
 
 /** A node's coordinate in one network segment, as the API returns it. */
 interface Entry {
@@ -54,6 +55,7 @@ async function rtt(api: AgentApi, flags: Flags, terminal: Terminal): Promise<num
   const missing = pair.indexOf(undefined);
   const [a, b] = pair;
   if (a === undefined || b === undefined) {
+    if (pool === 'LAN') await warnIfHidden(api, terminal, ['node']);
     throw new CommandError(
       `Could not find a coordinate for node ${JSON.stringify(names[missing as 0 | 1])}`,
     );
