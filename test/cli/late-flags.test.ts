@@ -91,6 +91,9 @@ it('refuses a mistyped flag after the only argument', async () => {
   expect([exit, stdout, stderr.split('\n')[1]]).toEqual([1, '', 'Did you mean: -datacenter']);
 });
 
-it.each(['kv get key -h', 'help kv put key', 'help lock jobs'])('%s only helps', async (line) => {
-  expect((await run(line)).stdout).toMatch(/^Usage: /);
-});
+it.each(['kv get key -h', 'intention delete web db -h', 'help kv put key', 'help lock jobs'])(
+  '%s only helps',
+  async (line) => {
+    expect((await run(line)).stdout).toMatch(/^Usage: /);
+  },
+);

@@ -187,6 +187,17 @@ it('gives its type to its field of the plan, and its name to the compiler', () =
   expect([plan.gossip.lan.probeTimeoutMs, plan.gossip.wan.probeTimeoutMs]).toEqual([500, 1500]);
 });
 
+it.each([
+  'autopilot.max_trailing_logs',
+  'dns_config.a_record_limit',
+  'dns_config.udp_answer_limit',
+])('applies the rule in the row of %s', (key) => {
+  const issuesOf = (value: number): string =>
+    JSON.stringify(buildPlan(new Map([[key, value]]), 'normal', HOST).issues);
+  expect(issuesOf(-1)).toContain(`${key} cannot be -1.`);
+  expect(issuesOf(0)).not.toContain(key);
+});
+
 it('is added as CONTRIBUTING.md shows: only its row names the field of the example', () => {
   const [, section = ''] =
     /## Add a configuration key(.*?)\n## /s.exec(readFileSync('CONTRIBUTING.md', 'utf8')) ?? [];

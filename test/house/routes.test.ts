@@ -86,6 +86,14 @@ it('lists no route twice, and says why each exists in one line', () => {
   expect(unexplained).toEqual([]);
 });
 
+it.each(['tokens.changed', 'certificates.reloaded'])(
+  'sends %s to each duty that waits for the primary',
+  (message) => {
+    const receivers = (sent: string) => routes.flatMap(({ type, to }) => (type === sent ? to : []));
+    expect(receivers(message)).toEqual(expect.arrayContaining(receivers('primary.recovered')));
+  },
+);
+
 it('has a route for every message that is declared', () => {
   expectTypeOf<Exclude<MessageType, Route['type']>>().toEqualTypeOf<never>();
 });

@@ -8,7 +8,7 @@ import { referencePage } from '../../../src/api/http/openapi/reference.ts';
 import { routesOf } from '../../../src/api/http/operation.ts';
 import { API_ROUTES, HTTP_ROUTE_TABLE } from '../../../src/api/http/routes.ts';
 import { api } from '../../../src/wire/http/api.ts';
-import { startAclAgent } from '../../support/acl-agent.ts';
+import { ROOT, startAclAgent } from '../../support/acl-agent.ts';
 
 const document = openApiDocument(API_ROUTES);
 
@@ -66,6 +66,26 @@ it('refuses an operation of the agent that does not state its rights', () => {
     'GET /v1/agent/new does not say what rights it needs',
   );
 });
+
+it('asks for each of the rights that an operation names', async () => {
+  const agent = await startAclAgent('');
+  const statusWith = async (...kinds: readonly string[]): Promise<number> => {
+    const Name = kinds.join('-');
+    const Rules = kinds.map((kind) => `${kind}_prefix "" { policy = "read" }`).join('\n');
+    await agent.ask('PUT', '/v1/acl/policy', { token: ROOT, body: { Name, Rules } });
+    const body = { Policies: [{ Name }] };
+    const made = await agent.ask('PUT', '/v1/acl/token', { token: ROOT, body });
+    const token = JSON.parse(made.text).SecretID;
+    return (await agent.ask('GET', '/v1/internal/ui/metrics-proxy/x', { token })).status;
+  };
+  try {
+    expect(await statusWith('node')).toBe(403);
+    expect(await statusWith('service')).toBe(403);
+    expect(await statusWith('node', 'service')).toBe(404);
+  } finally {
+    await agent.stop();
+  }
+}, 60_000);
 
 it('escapes the names and parameters of a client, and leaves out those without a value', () => {
   const values = { query: 'a/b?', stale: true, cached: false, dc: '', near: 'x&y', limit: 0 };
