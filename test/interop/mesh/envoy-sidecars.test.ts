@@ -146,6 +146,8 @@ describe.skipIf(envoy === null)('a service in dc1 calls one in dc2 through Envoy
     await until('one usable gateway', HEALED_LIMIT_MS, async () => (await usable()).length === 1);
     federation.up('dc2-gateway');
     await until('two usable gateways', HEALED_LIMIT_MS, async () => (await usable()).length === 2);
+    // The agent that restarts below begins with its replicated list of the gateways of dc2.
+    await until('two replicated gateways', HEALED_LIMIT_MS, () => areReplicated(federation));
     await federation.kill('dc2-gateway-1');
     expect(await failures(2_000)).toEqual([]);
 
@@ -190,6 +192,15 @@ async function usable(): Promise<readonly string[]> {
   const answer = await fetch(`http://${NETWORK}.1.100:19000/clusters`);
   const endpoint = /^dc2\.internal\..*::(.*:\d+)::health_flags::healthy$/gm;
   return [...(await answer.text()).matchAll(endpoint)].map(([, address = '']) => address);
+}
+
+/** Whether the federation state in dc1 has both gateways of dc2 as healthy. */
+async function areReplicated(federation: RunningFederation): Promise<boolean> {
+  const path = '/v1/internal/federation-states/mesh-gateways';
+  const { text } = await federation.ask(federation.server(1), path);
+  const gateways: readonly { Checks: readonly { Status: string }[] }[] = JSON.parse(text).dc2 ?? [];
+  const healthy = gateways.filter(({ Checks }) => Checks.every((one) => one.Status === 'passing'));
+  return healthy.length === 2;
 }
 
 function refusals(federation: RunningFederation): readonly string[] {
