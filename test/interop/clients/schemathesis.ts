@@ -19,10 +19,10 @@ import { killProgram, startCommand } from '../program.ts';
 
 /** Writes that make a server dial an address, stop, or leave its cluster; and endless answers. */
 const LEFT_OUT = [
-  '^/v1/agent/(join|leave|force-leave|reload|token|(check|service)/register|monitor|metrics/stream)',
+  '^/v1/agent/(expose|reach|join|leave|force-leave|reload|token|(check|service)/register|monitor|metrics/stream)',
   '^/v1/acl/(auth-method($|/)|login)',
   '^/v1/connect/ca/configuration',
-  '^/v1/operator/(federation|primary-join|keyring|raft/(peer|transfer-leader))',
+  '^/v1/operator/(backups|federation|primary-join|keyring|raft/(peer|transfer-leader))',
   '^/v1/(federation/explain|peering/|snapshot|watch)',
 ].join('|');
 const TOKEN = '5ec2e700-0000-4000-8000-00000000000a';
