@@ -1,4 +1,4 @@
-/** Keeps expelled nodes out of the TLS connections between agents, whoever has dialed. */
+/** Keeps expelled nodes out of the TLS connections between agents, in both directions. */
 
 import { X509Certificate } from 'node:crypto';
 import { textOf } from '../../src/base/errors/text.ts';

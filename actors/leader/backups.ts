@@ -24,7 +24,7 @@ import { child } from '../assembly/child.ts';
 /** Longest wait for a change of the store. The clock and the gossip key are read again after it. */
 const LOOK_MS = 10 * SECOND_MS;
 const PAUSE_MS = 100;
-/** The rows that say who belongs to the federation, and with which secrets. */
+/** The rows with the members of the federation and their secrets. */
 const MEMBERSHIP_ROW = /^(agent-ca|members-(?!secret-backup)|federation-charter$)/;
 
 export interface BackupDutyDeps extends Omit<MakingDeps, 'signal'>, Pick<SetupDeps, 'lanMembers'> {

@@ -251,7 +251,7 @@ export interface PoolState {
   readonly barred: Barred;
   /** Short IDs of the servers that a restored one has replaced. */
   readonly replaced: readonly string[];
-  /** Datacenters whose members are neither probed nor told anything. */
+  /** Datacenters whose members get neither probes nor gossip. */
   readonly apart: readonly string[];
   /** Another member has the name of this node, and the pool did not decide for this node. */
   readonly ousted: boolean;

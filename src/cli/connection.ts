@@ -98,7 +98,7 @@ interface StartedNode {
   readonly tokenFile: string;
   /** '' on an invited node. */
   readonly token: string;
-  /** Whoever reads the directory has it anyway. That of a server can create every other token. */
+  /** It is in the data directory anyway. The token of a server can create every other token. */
   readonly ownToken: string;
 }
 

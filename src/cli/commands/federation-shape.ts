@@ -1,4 +1,4 @@
-/** `federation shape`: shows and changes who relays, and which pairs talk how. */
+/** `federation shape`: shows and changes the relays, and the way of each pair. */
 
 import * as z from 'zod/mini';
 import { textOf } from '../../base/errors/text.ts';

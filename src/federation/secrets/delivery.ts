@@ -25,7 +25,7 @@ const secret = z.optional(z.string());
 
 export const Delivery = z.object({
   ...KeptSecrets.shape,
-  /** A digest of the rest. Only who could decrypt it can confirm it. Empty if no leader has sent it. */
+  /** A digest of the rest. A node must decrypt the rest to confirm it. Empty if no leader has sent it. */
   stamp: z.string(),
   tokens: z.object({ agent: secret, gateway: secret, replication: secret, management: secret }),
   /** For a client agent: the authority that signs now, and a certificate from it. */

@@ -252,7 +252,7 @@ function untilChanged<Part>(round: Round<Part, unknown>, wait: Wait): Promise<vo
   });
 }
 
-/** Keeps the parts current, and shows each state to all who wait, until the round is over. */
+/** Keeps the parts current, and shows each state to all waiting clients, until the round is over. */
 async function keepLooking<Part>(round: Round<Part, unknown>): Promise<void> {
   const { gathering, following, over } = round;
   while (!over.signal.aborted) {

@@ -139,7 +139,7 @@ function requireNearOrKnown(http: HttpRequest, { acls }: HttpContext): void {
   );
 }
 
-/** For a sidecar that runs: whoever could have started it. */
+/** For a running sidecar: the same rights as for starting it. */
 function requireControl({ may, isAgent }: SidecarCaller, { As }: OwnSidecar): void {
   if (isAgent || may === undefined || may.allows('acl:write') || may.allows('service:write', As))
     return;
