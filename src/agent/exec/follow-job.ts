@@ -41,7 +41,7 @@ export async function followJob(options: FollowJob): Promise<JobCounts> {
     if (waitMs <= 0) return counts;
     const read = await kv.keys(folder, { waitMs, signal, ...(index !== undefined && { index }) });
     index = read.index;
-    for (const key of read.found.filter((one) => !seen.has(one))) {
+    for (const key of exitsLast(read.found.filter((one) => !seen.has(one)))) {
       seen.add(key);
       const news = await newsOf(kv, key, key.slice(folder.length));
       if (news === undefined) continue;
@@ -54,6 +54,12 @@ export async function followJob(options: FollowJob): Promise<JobCounts> {
       newsAt = clock.monotonic();
     }
   }
+}
+
+/** Keys come sorted, `exit` before `out/`, although a node writes its exit code after its output. */
+function exitsLast(keys: readonly string[]): string[] {
+  const isExit = (key: string): boolean => key.endsWith(`/${EXIT_KEY}`);
+  return [...keys.filter((key) => !isExit(key)), ...keys.filter(isExit)];
 }
 
 /** `undefined` when the key is of no known kind or has been deleted. */
