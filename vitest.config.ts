@@ -51,9 +51,11 @@ const sharingModules = (name: string, files: readonly string[]) => ({
 export default defineConfig({
   test: {
     globalSetup: ['./src/mesh/xds/build-messages.mjs'],
-    testTimeout: 30_000,
-    // The default of one second is too short on a busy machine.
-    expect: { poll: { timeout: 20_000 } },
+    setupFiles: ['./test/support/property-seed.ts'],
+    // These limits only end what hangs: a busy machine may need ten times as long as an idle one.
+    testTimeout: 120_000,
+    hookTimeout: 120_000,
+    expect: { poll: { timeout: 60_000 } },
     // Vitest leaves one core idle, which is half of a small machine.
     maxWorkers: '100%',
     // Simulations allocate much that lives briefly: this saves an eighth of their time.
