@@ -14,12 +14,11 @@ import {
   startHttpProfile,
   startKeyringProfile,
 } from './agents.ts';
-import { isLaterInEntries } from './later-entries.ts';
 import { loadRecording, type Recording } from './recording.ts';
-import { type FileResult, replay } from './replay.ts';
+import { type FileResult, isOfLaterVersion, replay } from './replay.ts';
 import { replayFailures, replayTable } from './table.ts';
 
-const FILE_TIMEOUT_MS = 240_000;
+const FILE_TIMEOUT_MS = 600_000;
 
 interface AgentRun {
   readonly start: () => Promise<RunningAgents>;
@@ -85,12 +84,9 @@ const OPEN: Readonly<Record<string, readonly string[]>> = {
   '31-http-config': ['ui metrics proxy off'],
 };
 
-/** Later versions of Consul also return the last error, if the first attempts failed. */
-const LATER_FIELD = '$.LastErrorMessage is not expected';
-
 /** Consul 1.9.1 guessed the type of raw values, and answered refused keyring calls with 500. */
 function isMended(exchange: string, difference: string): boolean {
-  if (isLaterInEntries(difference)) return true;
+  if (isOfLaterVersion(difference)) return true;
   if (exchange.startsWith('keyring ')) return difference === 'status 403, expected 500';
   // Consul has stored this default since 1.11.
   if (exchange === 'configuration') return difference === '$.Config.RootCertTTL is not expected';
@@ -106,6 +102,11 @@ const SYNCED: Readonly<Record<string, readonly string[]>> = {
   '06-agent-services-checks': ['ttl state in catalog'],
   // The CA is created after the election.
   '14-connect-ca': ['roots'],
+  // The leader copies its gateways into the state; the recording only pauses for that.
+  '16-federation-states': [
+    'mesh gateway without the wan federation mark is listed too',
+    'blocking get wakes up when a gateway appears',
+  ],
   '05-agent': ['maintenance check in catalog', 'maintenance check gone'],
   '08-session': ['check going critical destroys the session'],
 };
@@ -158,9 +159,7 @@ describe('a real agent', () => {
         .filter((exchange) => !open.includes(exchange.name))
         .map((exchange) => ({
           ...exchange,
-          differences: exchange.differences.filter(
-            (one) => one !== LATER_FIELD && !isMended(exchange.name, one),
-          ),
+          differences: exchange.differences.filter((one) => !isMended(exchange.name, one)),
         }));
       expect(replayFailures({ ...result, exchanges: rest })).toBe('');
       const met = result.exchanges.filter(

@@ -10,7 +10,7 @@ import { sendRequest } from './client.ts';
 import type { Target } from './replay.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
-const READY_TIMEOUT_MS = 40_000;
+const READY_TIMEOUT_MS = 120_000;
 const LOG_CHARACTERS_MAX = 4_000;
 
 const PORT_NAMES = ['http', 'dns', 'server', 'serf_lan', 'serf_wan', 'grpc'] as const;

@@ -24,9 +24,9 @@ import { loadRecording } from './recording.ts';
 import { replay } from './replay.ts';
 import { replayFailures, replayTable } from './table.ts';
 
-const START_TIMEOUT_MS = 120_000;
+const START_TIMEOUT_MS = 600_000;
 /** Time until the members have exchanged their state. */
-const SETTLE_MS = 15_000;
+const SETTLE_MS = 60_000;
 
 let servers: WanAgents;
 let client: RunningAgents;
@@ -163,8 +163,13 @@ const STEPS: readonly string[] = [
   ...['force-leave-prune', 'members-after-prune', 'leave-dc2', 'members-wan-after-leave'],
 ];
 
-/** Repeated until the output is right, because other members receive the change later. */
-const SETTLED = ['members-failed', 'watch-event', 'rtt', 'catalog-nodes-near'];
+/** Repeated until the output is right: these only read what arrives by gossip, or in batches. */
+const SETTLED = /^(members|catalog|rtt|keyring-list|watch-event|watch-nodes)/;
+/**
+ * The order of the first is that of equal distances, which an agent's own coordinate ends. The
+ * second follows the restore of a snapshot, which may be older than the batch of coordinates.
+ */
+const PLACED = ['catalog-nodes-near', 'rtt'];
 /** Lines in any order. */
 const UNORDERED = ['keyring-list-two'];
 
@@ -184,14 +189,15 @@ it.each(STEPS)(
       stdout: inOrder(shape(recorded.stdout.replaceAll('1.9.1', CONSUL_VERSION))),
       stderr: shape(recorded.stderr),
     };
-    const giveUpAt = performance.now() + (SETTLED.includes(name) ? SETTLE_MS : 0);
+    const giveUpAt = performance.now() + (SETTLED.test(name) ? SETTLE_MS : 0);
     for (;;) {
-      const seen = await run(line, input === '' ? '' : `${input}\n`);
+      // By default, a job that takes two seconds sends a heartbeat, or is given up.
+      const patient = line.replace(' exec ', ' exec -wait=6s ');
+      const seen = await run(patient, input === '' ? '' : `${input}\n`);
       const ours = { ...seen, stdout: inOrder(seen.stdout) };
       const same = JSON.stringify(ours) === JSON.stringify(wanted);
       if (!same && performance.now() < giveUpAt) {
-        // The recorded order is that of equal distances, which an agent's own coordinate ends.
-        if (name === 'catalog-nodes-near') await placeBoth();
+        if (PLACED.includes(name)) await placeBoth();
         await new Promise((resolve) => setTimeout(resolve, 100));
         continue;
       }

@@ -31,6 +31,10 @@ export interface FileResult {
 }
 
 const RETRY_PAUSE_MS = 100;
+/** The recordings are of an idle machine. On a busy one, an answer may take this much longer. */
+const ANSWER_LATER_MS = 5_000;
+/** The same for a change that the agent makes in the background. */
+const CHANGE_LATER_MS = 30_000;
 const KIB512 = 'a'.repeat(524_288);
 
 /** Runs all exchanges of a file in order, then its teardown. */
@@ -38,10 +42,31 @@ export async function replay(recording: Recording, target: Target): Promise<File
   const run = new Run(target);
   const exchanges: ExchangeResult[] = [];
   for (const exchange of recording.exchanges) {
-    exchanges.push({ name: exchange.name, differences: await run.exchange(exchange) });
+    exchanges.push({ name: exchange.name, differences: await run.exchange(patient(exchange)) });
   }
   for (const request of recording.teardown) await run.send(request);
   return { group: recording.group, exchanges };
+}
+
+/** A query that must end before its wait is over gets more of both, so that this still shows. */
+function patient(exchange: RecordedExchange): RecordedExchange {
+  const { request, max_ms, retry_ms } = exchange;
+  const path = request.path.replace(/\bwait=(\d+)s\b/, (recorded, seconds: string) =>
+    max_ms !== undefined && max_ms < Number(seconds) * 1000
+      ? `wait=${Number(seconds) + ANSWER_LATER_MS / 1000}s`
+      : recorded,
+  );
+  return {
+    ...exchange,
+    request: { ...request, path },
+    ...(max_ms !== undefined && { max_ms: max_ms + ANSWER_LATER_MS }),
+    ...(retry_ms !== undefined && { retry_ms: retry_ms + CHANGE_LATER_MS }),
+  };
+}
+
+/** Later versions also return the last error of a replication, if its first attempts failed. */
+export function isOfLaterVersion(difference: string): boolean {
+  return difference === '$.LastErrorMessage is not expected' || isLaterInEntries(difference);
 }
 
 export function passed(result: FileResult): number {
@@ -82,7 +107,7 @@ class Run {
     for (;;) {
       const found = await this.#once(exchange);
       // No wait ends the differences of later versions.
-      if (found.every(isLaterInEntries) || performance.now() >= giveUpAt) return found;
+      if (found.every(isOfLaterVersion) || performance.now() >= giveUpAt) return found;
       await pause(RETRY_PAUSE_MS);
     }
   }
