@@ -65,7 +65,7 @@ async function news(asked: Promise<Answered | undefined>, index: number, keys: r
 beforeAll(async () => {
   agent = await startAclAgent();
   for (const key of ['a', 'b', 'c']) await write(`/v1/kv/${key}`, key);
-}, 60_000);
+});
 afterAll(() => agent.stop());
 
 describe('a blocking query for a filtered list', () => {

@@ -27,13 +27,13 @@ it('without ACLs, only the host itself exposes a port', async () => {
   expect(await expose({ from })).toBe(403);
   expect(await expose({ from, token: 'any' })).toBe(403);
   expect(await expose({})).toBe(200);
-}, 30_000);
+});
 
 it('another host needs a token, also if ACLs allow by default', async () => {
   const { expose } = await agentWith({ enabled: true, default_policy: 'allow', tokens });
   expect(await expose({ from })).toBe(403);
   expect(await expose({ from, token: ROOT })).toBe(200);
-}, 30_000);
+});
 
 it('a request without a token is not that of the agent, whatever the default token is', async () => {
   const { site, statusOf } = await agentWith({ enabled: true, default_policy: 'deny', tokens });
@@ -45,4 +45,4 @@ it('a request without a token is not that of the agent, whatever the default tok
     await site.json('PUT', `/v1/agent/token/${name}`, { Token: token });
   expect(await statusOf('GET', '/v1/agent/sidecars', {})).toBe(403);
   expect(await statusOf('GET', '/v1/agent/sidecars', { token })).toBe(200);
-}, 30_000);
+});

@@ -66,7 +66,7 @@ beforeAll(async () => {
   await write('/v1/acl/role', { Name: 'mark-id', Description: MARK });
   await write('/v1/acl/token', { SecretID: ANYBODY });
   await agent.simulation.run(3_000);
-}, 60_000);
+});
 
 afterAll(() => agent.stop());
 

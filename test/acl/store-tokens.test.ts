@@ -12,6 +12,7 @@ import {
   setTokens,
 } from '../../src/state/store/write/acl.ts';
 import { goTimeFromUnixMs } from '../../src/wire/msgpack/time.ts';
+import { collectGarbage } from '../support/garbage.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { StoreHarness } from '../support/store-harness.ts';
 
@@ -80,6 +81,7 @@ it('costs tokens with a large shared policy about as much as tokens with a small
     store.publish();
     const clock = new ManualClock();
     const tokens = new StoreTokens({ store, clock, datacenter: 'dc1', defaultPolicy: 'deny' });
+    collectGarbage();
     const before = process.cpuUsage();
     const allowed = all.filter(({ SecretID }) =>
       tokens.resolve(SecretID).allows('service:write', 's0'),

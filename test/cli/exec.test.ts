@@ -48,7 +48,7 @@ it('requires a program, as recorded', async () => {
 it('prints the output of a node, as recorded, and removes all keys', async () => {
   nodes = ['golden1'];
   const { command, exit, stdout } = readRecordedRun('exec-node');
-  expect(await run(command.replace('exec', 'exec -wait=1s'))).toEqual({
+  expect(await run(command.replace('exec', 'exec -wait=4s'))).toEqual({
     exit,
     stdout,
     stderr: '',
@@ -58,13 +58,13 @@ it('prints the output of a node, as recorded, and removes all keys', async () =>
 
 it('runs on several nodes, with scripts and arguments, and prints all output', async () => {
   nodes = ['a', 'b'];
-  const seen = await run('exec -wait=1s -', '#!/bin/sh\nseq 1 3000');
+  const seen = await run('exec -wait=4s -', '#!/bin/sh\nseq 1 3000');
   expect(seen.exit).toBe(0);
   expect(seen.stdout).toContain('2 / 2 node(s) completed / acknowledged');
   const said = seen.stdout.match(/^ {4}a: ?.*$/gm)?.map((line) => line.slice(6).trim());
   expect(said?.join('').length).toBe(Array.from({ length: 3000 }, (_, i) => i + 1).join('').length);
   nodes = ['a'];
-  const plain = await run('exec -wait=1s -shell=false echo $HOME');
+  const plain = await run('exec -wait=4s -shell=false echo $HOME');
   expect(plain.stdout).toContain('a: $HOME\n');
   nodes = [];
   expect(await run('exec -wait=50ms true')).toMatchObject({

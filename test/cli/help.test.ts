@@ -39,7 +39,7 @@ beforeAll(async () => {
         }),
       ),
     }));
-}, 60_000);
+});
 
 it('--help fits 24 lines of 80 columns, and has every first word under a subject', () => {
   const lines = printed('--help').trimEnd().split('\n');

@@ -172,7 +172,7 @@ describe('a node of a federation', () => {
 
     await expect.poll(start(file).fieldsOf('ready')).toMatchObject({ gateway, data: 'continued' });
     await expect.poll(() => throughGateway(OWN, header)).toBe(JOIN_ALPN);
-  }, 120_000);
+  });
 
   it.each([
     [`-wan-address=${OWN}`, /^No private IPv4 .* with -address\. This host has 203\.0\.113\.5\.$/],

@@ -18,15 +18,16 @@ export function clockCompliance(name: string, open: OpenBench): void {
       const begin = clock.monotonic();
       await bench.settle(
         new Promise<void>((resolve) => {
-          clock.setTimeout(() => resolve(), 30);
-          clock.setTimeout(note('b1'), 10);
+          // Far apart: a real process can lose the processor between two of these lines.
+          clock.setTimeout(() => resolve(), 2_000);
+          clock.setTimeout(note('b1'), 1_000);
           clock.setTimeout(note('a'), 2);
-          clock.setTimeout(note('b2'), 10);
+          clock.setTimeout(note('b2'), 1_000);
           clock.clearTimeout(clock.setTimeout(note('never'), 5));
         }),
       );
       expect(fired).toEqual(['a', 'b1', 'b2']);
-      expect(clock.monotonic() - begin).toBeGreaterThanOrEqual(29);
+      expect(clock.monotonic() - begin).toBeGreaterThanOrEqual(1_999);
     });
 
     it('does not fire a timer of two months at once', async () => {

@@ -3,7 +3,10 @@
 import { expect, test } from 'vitest';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { ROOT } from '../support/acl-agent.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { aclSettings, Site } from '../support/sites.ts';
+
+useRepeatableSignatures();
 
 const OFF = { connect: { enabled: false } };
 const UNSET = { connect: {} };

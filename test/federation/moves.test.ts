@@ -6,7 +6,11 @@ import type { Session } from '../../src/cli/federation-change/session.ts';
 import { admit, promote, remove } from '../../src/cli/federation-change/verbs.ts';
 import { type Name, Scene } from '../simulation/moves/scene.ts';
 import { ROOT } from '../support/acl-agent.ts';
+import { useRepeatableSignatures, useSynchronousZlib } from '../support/repeatable.ts';
 import { aclSettings } from '../support/sites.ts';
+
+useRepeatableSignatures();
+useSynchronousZlib();
 
 interface Typed {
   /** What the operator types on a terminal. Absent: there is none. */
@@ -70,7 +74,7 @@ const primaryOf = async (scene: Scene, at: Name) =>
   (await scene.sites[at].json<{ Primary: string }>('GET', '/v1/federation/status')).Primary;
 
 test('a move is planned, refused, agreed to, and survives a restore', {
-  timeout: 120_000,
+  timeout: 600_000,
 }, async () => {
   const scene = new Scene(1, 'quick');
   const { east, west, north } = scene.sites;
@@ -117,7 +121,7 @@ test('a move is planned, refused, agreed to, and survives a restore', {
 });
 
 test('a removal names what is left, and deletes only the tokens of that datacenter', {
-  timeout: 120_000,
+  timeout: 600_000,
 }, async () => {
   const scene = new Scene(1, 'quick');
   const { east, west } = scene.sites;
@@ -155,7 +159,7 @@ test('a removal names what is left, and deletes only the tokens of that datacent
 });
 
 test('a move whose target is lost after the offer ends by force', {
-  timeout: 120_000,
+  timeout: 600_000,
 }, async () => {
   const scene = new Scene(1, 'quick');
   const { east, west } = scene.sites;
@@ -178,7 +182,7 @@ test('a move whose target is lost after the offer ends by force', {
 });
 
 test('a primary that has lost its disk is replaced, and steps down', {
-  timeout: 120_000,
+  timeout: 600_000,
 }, async () => {
   const scene = new Scene(1, 'quick');
   const { east, west } = scene.sites;

@@ -10,7 +10,10 @@ import { configEntries } from '../../src/state/store/read/small-tables.ts';
 import { any, encode } from '../../src/wire/msgpack/schema.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { aclDatacenters } from '../support/acl-datacenters.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
 import { Site } from '../support/sites.ts';
+
+useRepeatableSignatures();
 
 const OLD_TAGS = { build: '1.8.7:', ft_mesh: '0' };
 const DEFAULTS = { Kind: 'service-defaults', Name: 'db' };

@@ -7,6 +7,9 @@ import { lowDisk } from '../../src/federation/status/disk.ts';
 import { createMemoryLog } from '../../src/world/log/log.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { answerOf, ROOT, startOn } from '../support/acl-agent.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
+
+useRepeatableSignatures();
 
 const ID = '00000000-0000-4000-8000-000000000001';
 

@@ -7,9 +7,13 @@ import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import { encodeCommand } from '../../src/state/fsm/raft-apply.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { answerOf, ROOT } from '../support/acl-agent.ts';
+import { useRepeatableSignatures, useSynchronousZlib } from '../support/repeatable.ts';
 import { aclSettings, restoreSnapshot, Site, saveSnapshot } from '../support/sites.ts';
 import { WholeFederation } from '../support/whole/federation.ts';
 import type { Dc } from '../support/whole/plan.ts';
+
+useRepeatableSignatures();
+useSynchronousZlib();
 
 const CHECK = '/v1/connect/intentions/check?source=web&destination=db&stale';
 const JOIN = '/v1/operator/primary-join';

@@ -10,6 +10,9 @@ import { LinkStatus, ServerReport } from '../../src/model/federation-status.ts';
 import { createMemoryLog } from '../../src/world/log/log.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { answerOf, ROOT, startOn } from '../support/acl-agent.ts';
+import { useRepeatableSignatures } from '../support/repeatable.ts';
+
+useRepeatableSignatures();
 
 const RECOVERY = '5ec2e700-0000-4000-8000-00000000000b';
 const PATH = '/v1/federation/status';

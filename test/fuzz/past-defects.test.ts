@@ -26,7 +26,7 @@ import { packed, unpacked } from '../support/archives.ts';
 import { vectorFile } from '../support/vectors.ts';
 
 // Each of these took minutes or hours: the test would fail by its timeout.
-describe('time', () => {
+describe('time', { timeout: 30_000 }, () => {
   it('a duration of digits without a unit is rejected at once', () => {
     expect(parseGoDuration('3'.repeat(500_000))).toBeNull();
     expect(parseGoDuration('1.5h.5s')).toBe(5_400_500_000_000);

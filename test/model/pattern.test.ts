@@ -5,6 +5,7 @@ import { RE2JS } from 're2js';
 import { expect, test } from 'vitest';
 import { compilePattern, patternOrNull } from '../../src/model/pattern.ts';
 import { expandedSize } from '../../src/model/pattern-size.ts';
+import { collectGarbage } from '../support/garbage.ts';
 
 function matches(expression: string, text: string): boolean {
   return compilePattern(expression).matches(text);
@@ -48,6 +49,7 @@ test('takes linear time where a backtracking engine would take exponential time'
 test('refuses what would take long to compile, without compiling it', () => {
   const large = [`(${'é'.repeat(1000)}){1000}`, `(${'[^b]'.repeat(250)}){0,1000}`];
   for (const source of [...large, 'a{1000}'.repeat(146)]) {
+    collectGarbage();
     const started = process.cpuUsage();
     expect(patternOrNull(source)).toBeNull();
     expect(process.cpuUsage(started).user).toBeLessThan(100_000);
@@ -97,7 +99,7 @@ test('never takes an expression for larger than it is', () => {
   expect(compiled.filter(({ least, size }) => least > size)).toEqual([]);
 });
 
-test('rejects a class that is not closed without backtracking', () => {
+test('rejects a class that is not closed without backtracking', { timeout: 30_000 }, () => {
   // If each escape had two meanings, this would take minutes.
   expect(patternOrNull(`[${'\\a'.repeat(34)}`)).toBeNull();
 });

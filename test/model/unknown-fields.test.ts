@@ -28,7 +28,7 @@ import { UNKNOWN, unknownOf } from '../../src/wire/msgpack/unknown-fields.ts';
 import { createMemoryLog, type MemoryLog } from '../../src/world/log/log.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { ROOT } from '../support/acl-agent.ts';
-import { type AclCluster, START_MS, startAclCluster } from '../support/acl-cluster.ts';
+import { type AclCluster, startAclCluster } from '../support/acl-cluster.ts';
 import { aclDatacenters } from '../support/acl-datacenters.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { StoreHarness } from '../support/store-harness.ts';
@@ -50,7 +50,7 @@ const linesAbout = (log: MemoryLog, field: string) =>
 let cluster: AclCluster;
 beforeAll(async () => {
   cluster = await startAclCluster();
-}, START_MS);
+});
 afterAll(() => cluster.stop());
 
 /** From the other datacenter, so that the call is forwarded. */

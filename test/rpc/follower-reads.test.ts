@@ -11,7 +11,7 @@ import type { RpcServerEntry } from '../../src/rpc/router-view.ts';
 import { statusEndpoints } from '../../src/server/endpoints/status.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import { ROOT } from '../support/acl-agent.ts';
-import { type AclCluster, START_MS, startAclCluster } from '../support/acl-cluster.ts';
+import { type AclCluster, startAclCluster } from '../support/acl-cluster.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { simulatedServer } from '../support/simulated-server.ts';
 
@@ -176,7 +176,7 @@ describe('whole agents', () => {
   let cluster: AclCluster;
   beforeAll(async () => {
     cluster = await startAclCluster();
-  }, START_MS);
+  });
   afterAll(() => cluster.stop());
 
   it('answer each write’s next read with it, and with the leader’s headers', async () => {

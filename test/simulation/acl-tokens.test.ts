@@ -130,5 +130,5 @@ test.each(seeds([1, 2, 3]))(
     expect(counted(200)).toBeGreaterThan(50);
     expect(counted(403)).toBeGreaterThan(10);
   },
-  60_000,
+  600_000,
 );

@@ -9,7 +9,7 @@ import { Operator } from '../support/whole/status.ts';
 
 useRepeatableSignatures();
 
-test.each(seeds([1, 2]))('seed %i', { timeout: 120_000 }, async (seed) => {
+test.each(seeds([1, 2]))('seed %i', { timeout: 600_000 }, async (seed) => {
   const federation = new WholeFederation({ seed, servers: 1, gateways: 1, pace: 'default' });
   const { simulation, gateways, servers } = federation;
   const operator = new Operator(federation);

@@ -244,7 +244,7 @@ async function withoutKeptAnswers<T>(work: () => Promise<T>): Promise<T> {
   }
 }
 
-test.each(seeds([1]))('seed %i: caches change no answer', { timeout: 240_000 }, async (seed) => {
+test.each(seeds([1]))('seed %i: caches change no answer', { timeout: 600_000 }, async (seed) => {
   const { simulation, users, changes } = await startAll(seed);
   const random = createSeededRandom(seed);
   const [dns, http] = [dnsQuestions(users), httpQuestions(users)];

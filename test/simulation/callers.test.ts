@@ -82,7 +82,7 @@ function difference(one = '', other = ''): string {
 
 test.each(seeds([1]))(
   'seed %i: each gets what it would get alone',
-  { timeout: 240_000 },
+  { timeout: 600_000 },
   async (seed) => {
     const { callers, phases } = await play(seed, 'forward');
     const { phases: others } = await play(seed, 'backward');

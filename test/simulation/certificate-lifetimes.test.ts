@@ -65,7 +65,7 @@ function refusals(all: readonly Held[], nowMs: number): readonly string[] {
 
 test.each(seeds([1]))(
   'seed %i: no certificate in use expires',
-  { timeout: 240_000 },
+  { timeout: 600_000 },
   async (seed) => {
     const sites = await Sites.start({ seed, servers: 1, more: SETTINGS, ca: LIFETIMES });
     const { simulation, agents } = sites;

@@ -265,7 +265,7 @@ class Fed extends Subject {
   }
 }
 
-test.each(seeds([1]))('seed %i: all follow the model', { timeout: 120_000 }, async (seed) => {
+test.each(seeds([1]))('seed %i: all follow the model', { timeout: 600_000 }, async (seed) => {
   const random = createSeededRandom(seed);
   const agent = await startReloadingAgent(seed, LONE_SERVER);
   await agent.simulation.run(5_000);

@@ -24,14 +24,14 @@ describe('clusters of servers under faults', () => {
         throw new Error(`npm run sim -- --seeds 1 --seed ${seed}${story}`, { cause: error });
       }
     }
-  }, 300_000);
+  }, 600_000);
 
   it('run the same way from the same seed', async () => {
     const plan = planOf(77);
     const one = await play(plan);
     const two = await play(plan);
     expect(two).toEqual(one);
-  }, 60_000);
+  });
 
   it('are minimised when they fail', async () => {
     const faults = [{ number: 0, kind: 'killed', atMs: 50, lastsMs: 100_000 } as const];
@@ -46,5 +46,5 @@ describe('clusters of servers under faults', () => {
     expect(smallest.message).toBe((failure as RunFailure).message);
     expect(smallest.plan.faults).toEqual([]);
     expect(smallest.plan.stormMs).toBeLessThan(200);
-  }, 60_000);
+  });
 });

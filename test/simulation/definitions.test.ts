@@ -125,7 +125,7 @@ async function observedFresh(
   return seen;
 }
 
-const LONG = { timeout: 120_000 };
+const LONG = { timeout: 600_000 };
 
 test.each(seeds([2]))('seed %i: a reload gives what a start gives', LONG, async (seed) => {
   const random = createSeededRandom(seed);

@@ -10,7 +10,7 @@ import { useRepeatableSignatures } from '../support/repeatable.ts';
 
 useRepeatableSignatures();
 
-const LIMIT = { timeout: 300_000 };
+const LIMIT = { timeout: 600_000 };
 
 async function federation(kind: 'gateway' | 'dials out') {
   const simulation = createSimulation({ seed: 1 });

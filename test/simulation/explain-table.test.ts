@@ -13,8 +13,8 @@ describe.each(seeds([1]))('explain names the cause, and its remedy heals, seed %
   beforeAll(async () => {
     lab = new SimulatedLab(seed, { servers: 1, gateways: 1, pace: 'default' });
     await lab.build();
-  }, 60_000);
+  });
 
   for (const row of [...ROWS, MAINTENANCE])
-    it(`when ${row.name}`, async () => void (await playRow(lab, row)), 60_000);
+    it(`when ${row.name}`, async () => void (await playRow(lab, row)));
 });

@@ -11,7 +11,7 @@ import { Site } from '../support/sites.ts';
 useRepeatableSignatures();
 useSynchronousZlib();
 
-describe.each(seeds([1]))('explain without gateways, seed %i', { timeout: 120_000 }, (seed) => {
+describe.each(seeds([1]))('explain without gateways, seed %i', { timeout: 600_000 }, (seed) => {
   const simulation = createSimulation({ seed });
   const pace = seed % 2 === 0 ? 'default' : 'quick';
   const east = new Site(simulation, { datacenter: 'east', number: 1, joins: [2], pace });

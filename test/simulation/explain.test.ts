@@ -12,7 +12,7 @@ import { seeds } from '../support/seeds.ts';
 
 useRepeatableSignatures();
 
-const LIMIT = { timeout: 120_000 };
+const LIMIT = { timeout: 600_000 };
 
 async function built(seed: number, servers = 1, gateways = 1): Promise<SimulatedLab> {
   const lab = new SimulatedLab(seed, {

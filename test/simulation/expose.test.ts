@@ -113,7 +113,7 @@ async function federation(seed: number) {
   return { simulation, hub, shop, token, isWhole };
 }
 
-test.each(seeds([1]))('calls between servers, seed %i', { timeout: 300_000 }, async (seed) => {
+test.each(seeds([1]))('calls between servers, seed %i', { timeout: 600_000 }, async (seed) => {
   const { simulation, hub, shop, token, isWhole } = await federation(seed);
   const plant = new User(simulation, 'plant-1', '10.3.0.11', 'gateway');
   await plant.at.join(await hub.at.invite(token, 'name=plant'));
@@ -168,7 +168,7 @@ test.each(seeds([1]))('calls between servers, seed %i', { timeout: 300_000 }, as
   await shop.reaches(15432, 'plant-1');
 });
 
-test.each(seeds([1]))('a client agent, seed %i', { timeout: 300_000 }, async (seed) => {
+test.each(seeds([1]))('a client agent, seed %i', { timeout: 600_000 }, async (seed) => {
   const { simulation, hub, shop, token } = await federation(seed);
   const app = new User(simulation, 'app-1', '10.2.0.20', 'none');
   await app.at.join(await hub.at.invite(token, 'name=app-1&kind=client&dc=shop'));

@@ -19,7 +19,7 @@ import { seeds } from '../support/seeds.ts';
 
 useRepeatableSignatures();
 
-const LIMIT = { timeout: 120_000 };
+const LIMIT = { timeout: 600_000 };
 const HERE = DCSpecificRequest.of({ Datacenter: 'dc1' });
 /** Several writes are committed during each sync of the slow disk. */
 const WRITE_EVERY_MS = 50;

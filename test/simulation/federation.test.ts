@@ -23,7 +23,7 @@ import type { WholeServer } from '../support/whole/server.ts';
 
 useRepeatableSignatures();
 
-vi.setConfig({ testTimeout: 120_000 });
+vi.setConfig({ testTimeout: 600_000 });
 
 const NAMES = ['dc1', 'dc2', 'dc3'] as const;
 

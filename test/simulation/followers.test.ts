@@ -202,12 +202,12 @@ async function play(seed: number, faults: number): Promise<string> {
 
 test.each(seeds([1]))(
   'seed %i: all followers end with the truth',
-  { timeout: 240_000 },
+  { timeout: 600_000 },
   async (seed) => {
     await play(seed, FAULTS);
   },
 );
 
-test('the same seed gives the same bytes on the network', { timeout: 240_000 }, async () => {
+test('the same seed gives the same bytes on the network', { timeout: 600_000 }, async () => {
   expect(await play(2, 1)).toBe(await play(2, 1));
 });

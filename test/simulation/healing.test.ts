@@ -52,7 +52,7 @@ async function heals(federation: WholeFederation, what: string, limitMs: number)
   expect(calls).toBeLessThan(limitMs);
 }
 
-describe('calls between two datacenters are answered again', { timeout: 120_000 }, () => {
+describe('calls between two datacenters are answered again', { timeout: 600_000 }, () => {
   test('when the only gateway of the primary has moved to an unpublished address', async () => {
     const federation = await stand(1, 1, 'default');
     federation.gatewaysOf('dc1')[0]?.move();

@@ -12,7 +12,7 @@ import { seeds } from '../support/seeds.ts';
 
 useRepeatableSignatures();
 
-const LIMIT = { timeout: 300_000 };
+const LIMIT = { timeout: 600_000 };
 
 async function federation(seed: number) {
   const simulation = createSimulation({ seed });

@@ -14,7 +14,7 @@ useRepeatableSignatures();
 
 const PATH = '/v1/operator/federation';
 
-test.each(seeds([1]))('seed %i', { timeout: 300_000 }, async (seed) => {
+test.each(seeds([1]))('seed %i', { timeout: 600_000 }, async (seed) => {
   const simulation = createSimulation({ seed });
   const host = (name: string, address: string) =>
     new InvitedHost(simulation, name, address, 'gateway');

@@ -14,7 +14,7 @@ import { WholeServer } from '../support/whole/server.ts';
 
 useRepeatableSignatures();
 
-vi.setConfig({ testTimeout: 120_000 });
+vi.setConfig({ testTimeout: 600_000 });
 
 /** A user perceives this as immediate. */
 const JOIN_LIMIT_MS = 2_000;

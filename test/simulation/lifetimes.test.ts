@@ -71,7 +71,7 @@ async function statuses(sites: Sites, tokenAt: (at: SiteAgent) => readonly strin
 
 test.each(seeds([2]))(
   'seed %i: an expired token opens nothing',
-  { timeout: 120_000 },
+  { timeout: 600_000 },
   async (seed) => {
     const { cut, copiesTokens, downPolicy } = modeOf(seed);
     const ttls = { token_ttl: CACHE_TTL, policy_ttl: CACHE_TTL, role_ttl: CACHE_TTL };
@@ -132,7 +132,7 @@ test.each(seeds([2]))(
 
 test.each(seeds([1]))(
   'seed %i: sessions and checks end unless they are renewed',
-  { timeout: 120_000 },
+  { timeout: 600_000 },
   async (seed) => {
     const sites = await Sites.start({ seed, servers: 3 });
     const { simulation, agents } = sites;

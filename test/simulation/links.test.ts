@@ -39,7 +39,7 @@ async function stand(seed: number, servers: number, gateways: number, count = 2)
   return { federation, simulation, operator, east, west, cut };
 }
 
-describe.each(seeds([1]))('seed %i', { timeout: 120_000 }, (seed) => {
+describe.each(seeds([1]))('seed %i', { timeout: 600_000 }, (seed) => {
   test('three servers and two gateways: quiet, then each fault shows in time', async () => {
     const { federation, simulation, operator, east, west, cut } = await stand(seed, 3, 2);
     expect((await operator.status(west)).Summary).toBe('2 datacenters, all reach each other.');

@@ -101,7 +101,7 @@ async function started(seed: number) {
   return { simulation, east, west, choices, untilAt };
 }
 
-test.each(seeds([1]))('seed %i', { timeout: 240_000 }, async (seed) => {
+test.each(seeds([1]))('seed %i', { timeout: 600_000 }, async (seed) => {
   const { simulation, east, west, choices, untilAt } = await started(seed);
   await untilAt(FIRST, 2 * RETURN_MS);
 

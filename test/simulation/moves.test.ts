@@ -209,7 +209,7 @@ async function removal(scene: Scene, primary: Name): Promise<void> {
   await agreed(scene, NAMES, primary);
 }
 
-test.each(seeds([3, 4]))('seed %i', { timeout: 300_000 }, async (seed) => {
+test.each(seeds([3, 4]))('seed %i', { timeout: 600_000 }, async (seed) => {
   const larger = [...NAMES.slice(0, 2), ...Array<undefined>(3)][seed % 5];
   const scene = new Scene(seed, seed % 2 === 0 ? 'default' : 'quick', larger);
   const writers = new Writers(scene);

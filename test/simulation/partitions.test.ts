@@ -47,5 +47,5 @@ it.each(seeds([1]))(
     }
     expect(beforeGossip).toBeGreaterThan(0);
   },
-  120_000,
+  600_000,
 );

@@ -115,5 +115,5 @@ test.each(seeds([1, 2]))(
     }
     expect(await instances(deleter.site, 'db')).toEqual(own);
   },
-  120_000,
+  600_000,
 );

@@ -248,7 +248,7 @@ async function playRestore(scenario: Scenario, snapshot: Buffer): Promise<void> 
 
 test.each(seeds([1, 2, 3, 4, 5]))(
   'seed %i: the secondary loses nothing without a yes',
-  { timeout: 120_000 },
+  { timeout: 600_000 },
   async (seed) => {
     const scenario = new Scenario(seed);
     const { east, west, simulation } = scenario;

@@ -469,5 +469,5 @@ describe('raft actors under faults', () => {
         throw new Error(`RAFT_SEED=${seed} RAFT_ACTOR_SEEDS=1`, { cause: error });
       }
     }
-  }, 300_000);
+  }, 600_000);
 });

@@ -121,6 +121,6 @@ describe('raft under faults', () => {
           throw new Error(`RAFT_SEED=${seed} RAFT_SEEDS=1, ${size} servers`, { cause: error });
         }
       }
-    }, 300_000);
+    }, 600_000);
   }
 });

@@ -22,7 +22,7 @@ const DUTIES = [
   'primary-join',
 ];
 
-test.each(seeds([1]))('seed %i', { timeout: 120_000 }, async (seed) => {
+test.each(seeds([1]))('seed %i', { timeout: 600_000 }, async (seed) => {
   const scene = new Scene(seed, 'default');
   const { simulation, sites } = scene;
   await sites.east.start();

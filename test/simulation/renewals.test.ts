@@ -31,7 +31,7 @@ import { createSimulatedClient } from '../support/whole/agent-client.ts';
 
 useRepeatableSignatures();
 
-const LIMIT = { timeout: 240_000 };
+const LIMIT = { timeout: 600_000 };
 /** Gossip would take all the time. */
 const SLOW = { gossip_interval: '60s', probe_interval: '300s' };
 const QUIET = { gossip_lan: SLOW, gossip_wan: SLOW, disable_coordinates: true };

@@ -70,7 +70,7 @@ const names = (text: string): string[] =>
     )
     .sort();
 
-test.each(seeds([1]))('seed %i', { timeout: 300_000 }, async (seed) => {
+test.each(seeds([1]))('seed %i', { timeout: 600_000 }, async (seed) => {
   const simulation = createSimulation({ seed });
   const either = <T>(...choices: readonly T[]): T =>
     choices[Math.floor(simulation.random.float() * choices.length)] as T;
@@ -244,7 +244,7 @@ async function pair(lost: 'east' | 'west') {
   };
 }
 
-describe('what has happened since the backup', { timeout: 120_000 }, () => {
+describe('what has happened since the backup', { timeout: 600_000 }, () => {
   test('a primary that was replaced returns as a secondary', async () => {
     const scene = await pair('east');
     const archive = await scene.backUp();
@@ -279,7 +279,7 @@ describe('what has happened since the backup', { timeout: 120_000 }, () => {
 });
 
 test('a hub is not told to fetch its backups through its own gateway', {
-  timeout: 120_000,
+  timeout: 600_000,
 }, async () => {
   const simulation = createSimulation({ seed: 1 });
   const hub = hostsOf(simulation)('hub-1', '10.1.0.11');

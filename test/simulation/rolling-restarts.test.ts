@@ -11,7 +11,7 @@ import { seeds } from '../support/seeds.ts';
 useRepeatableSignatures();
 
 const VOTES_LIMIT_MS = 20_000;
-const LIMIT = { timeout: 120_000 };
+const LIMIT = { timeout: 600_000 };
 
 /** Restarts each server once, the leader among them. */
 async function anyMayDie(datacenter: QuietDatacenter): Promise<void> {

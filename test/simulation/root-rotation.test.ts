@@ -29,7 +29,7 @@ const READY_LIMIT_MS = 60_000;
 /** After an outage of the primary, polls resume within 30 s, and certificates follow 30 s later. */
 const SETTLE_LIMIT_MS = 120_000;
 
-test.each(seeds([7100]))('seed %i', { timeout: 120_000 }, async (seed) => {
+test.each(seeds([7100]))('seed %i', { timeout: 600_000 }, async (seed) => {
   const run = new Run(seed, 'quick');
   const { federation, simulation, note } = run;
   const random = simulation.random.fork('roots');

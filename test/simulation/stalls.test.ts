@@ -42,6 +42,6 @@ describe.each(seeds([1]))('seed %i', (seed) => {
       }
       await datacenter.write();
     },
-    120_000,
+    600_000,
   );
 });

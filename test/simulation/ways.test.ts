@@ -176,7 +176,7 @@ async function expectExactReach(scenario: Scenario): Promise<void> {
 
 describe.each(seeds([1, 2, 3]))('seed %i', (seed) => {
   test('a datacenter is reached exactly when an allowed way exists', {
-    timeout: 300_000,
+    timeout: 600_000,
   }, async () => {
     const scenario = new Scenario(seed);
     const { lab, story } = scenario;

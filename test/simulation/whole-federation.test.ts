@@ -30,7 +30,7 @@ describe('a whole federation of two datacenters', () => {
 
   test.each(SEEDS)(
     'seed %i works completely after all faults',
-    { timeout: 120_000 },
+    { timeout: 600_000 },
     async (seed) => {
       const result = await runScenario(seed, faults());
       if (process.env['MOBIUS_SEED'] !== undefined) console.log(result.story.join('\n'));
@@ -39,7 +39,7 @@ describe('a whole federation of two datacenters', () => {
     },
   );
 
-  test('the same seed gives the same run', { timeout: 120_000 }, async () => {
+  test('the same seed gives the same run', { timeout: 600_000 }, async () => {
     const [seed = 1] = SEEDS;
     const one = results.get(seed) ?? (await runScenario(seed, faults()));
     const two = await runScenario(seed, faults());

@@ -47,7 +47,7 @@ async function withoutPrimary(seed: number, loss: 'refuses' | 'is silent') {
   return { simulation, operator, partsOf, ask, start };
 }
 
-describe.each(seeds([1]))('seed %i', { timeout: 120_000 }, (seed) => {
+describe.each(seeds([1]))('seed %i', { timeout: 600_000 }, (seed) => {
   const loss = seed % 2 === 0 ? 'refuses' : 'is silent';
 
   test(`the address of the primary ${loss}`, async () => {

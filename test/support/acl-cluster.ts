@@ -24,9 +24,6 @@ const MEMBERS = {
   ],
 } as const;
 
-/** Time for a hook that starts the cluster, on a busy machine. */
-export const START_MS = 60_000;
-
 export type Member = keyof typeof MEMBERS;
 
 export interface TestToken {

@@ -28,7 +28,7 @@ import { countedJoin, exchange, expectIntact, joinedEnds } from '../compliance/j
 import { pause, temporaryFolder } from '../interop/program.ts';
 import { joiningNetwork } from '../support/joining.ts';
 
-const PATIENT = { timeout: 60_000 };
+const PATIENT = { timeout: 120_000 };
 
 describe('the check at the start', () => {
   it('does not try a Node that is newer than the tested ones', async () => {

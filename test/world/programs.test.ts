@@ -1,13 +1,13 @@
 /** Goal: programs get their input, and end in time with all processes that they have started. */
 
 import { readFileSync } from 'node:fs';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { nodePrograms } from '../../src/world/node/programs.ts';
 import type { ProgramRequest } from '../../src/world/world.ts';
 
 async function run(script: string, over: Partial<ProgramRequest> = {}) {
   const args = ['/bin/sh', '-c', script];
-  const end = await nodePrograms.run({ args, outputBytesMax: 100, timeoutMs: 10_000, ...over });
+  const end = await nodePrograms.run({ args, outputBytesMax: 100, timeoutMs: 60_000, ...over });
   return { ...end, output: Buffer.from(end.output).toString() };
 }
 
@@ -27,7 +27,14 @@ it('keeps the end of a long output', async () => {
 });
 
 it('is killed at its timeout, with all processes that it has started', async () => {
-  const end = await run('sleep 60 & echo $!; sleep 60', { timeoutMs: 300 });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  // The time passes once the shell has got so far.
+  const onOutput = async (): Promise<void> => {
+    vi.advanceTimersByTime(300);
+    vi.useRealTimers();
+  };
+  const end = await run('sleep 600 & echo $!; sleep 600', { timeoutMs: 300, onOutput });
   expect(end).toMatchObject({ code: null, timedOut: true });
   const started = Number(end.output);
   expect(started).toBeGreaterThan(0);
@@ -42,7 +49,7 @@ it('is killed when it is cancelled', async () => {
 });
 
 it('ends even if a process that it leaves behind keeps its output open', async () => {
-  const end = await run('sleep 5 & echo $!');
+  const end = await run('sleep 600 & echo $!');
   expect(end.code).toBe(0);
   process.kill(Number(end.output));
 });

@@ -26,6 +26,10 @@ it('keeps a copy intact until it is given back, in at most twice its size', () =
 });
 
 it('uses a buffer again', () => {
+  // Earlier tests of this process may have left no room for another spare one.
+  for (let size = 16_384; size <= READ_BYTES; size *= 2) {
+    for (let count = 0; count < 8; count += 1) borrowCopy(SOURCE.subarray(0, size));
+  }
   const first = borrowCopy(SOURCE.subarray(0, 100_000));
   giveBack(first);
   expect(borrowCopy(SOURCE.subarray(0, 120_000)).buffer).toBe(first.buffer);

@@ -6,12 +6,10 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { HTTP_ROUTE_TABLE } from '../../../src/api/http/routes.ts';
 import type { Answered } from '../../support/acl-agent.ts';
-import {
-  type AclCluster,
-  type Member,
-  START_MS,
-  startAclCluster,
-} from '../../support/acl-cluster.ts';
+import { type AclCluster, type Member, startAclCluster } from '../../support/acl-cluster.ts';
+import { useRepeatableSignatures } from '../../support/repeatable.ts';
+
+useRepeatableSignatures();
 
 const RULES = `acl = "read"\noperator = "read"\nservice "secret" { policy = "write" }
   ${['agent', 'event', 'key', 'node', 'query', 'service', 'session']
@@ -78,7 +76,7 @@ beforeAll(async () => {
   const ttls = ['token', 'policy', 'role'].map((of) => `${of}_ttl = "${TOKEN_TTL_MS}ms"`);
   cluster = await startAclCluster(`acl { ${ttls.join(', ')} }`);
   await cluster.root('POST /v1/query', { Name: 'secret', Service: { Service: 'secret' } });
-}, START_MS);
+});
 afterAll(() => cluster.stop());
 
 describe.each<Member>(['leader', 'follower', 'client', 'secondary'])('at the %s', (at) => {

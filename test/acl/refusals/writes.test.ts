@@ -15,12 +15,8 @@ import type { CASignRequest } from '../../../src/model/connect-ca.ts';
 import { callerBy, type RpcCaller, type RpcMethod, routeOf } from '../../../src/rpc/method.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
 import { answerOf, ROOT } from '../../support/acl-agent.ts';
-import {
-  type AclCluster,
-  type Member,
-  START_MS,
-  startAclCluster,
-} from '../../support/acl-cluster.ts';
+import { type AclCluster, type Member, startAclCluster } from '../../support/acl-cluster.ts';
+import { useRepeatableSignatures } from '../../support/repeatable.ts';
 import {
   type Call,
   callsOnly,
@@ -30,6 +26,8 @@ import {
   WRITES,
   type Write,
 } from './writes.ts';
+
+useRepeatableSignatures();
 
 const REFUSAL = /Permission denied|denied due to ACLs/;
 const STATE = [
@@ -93,7 +91,7 @@ beforeAll(async () => {
     ...seen.filter(([method, request]) => routeOf(method, request).access === 'write'),
     ...callsOnly(CSR),
   ];
-}, START_MS);
+});
 afterAll(() => cluster.stop());
 
 it.each<Member>(['leader', 'follower', 'client', 'secondary'])(

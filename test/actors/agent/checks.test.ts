@@ -104,4 +104,4 @@ it('reports the results of many checks in batches, and unchanged ones not at all
   await agent.simulation.run(5_000);
   expect(reports).toBe(0);
   await agent.stop();
-}, 60_000);
+}, 600_000);

@@ -64,4 +64,4 @@ it('servers that all restart at new addresses elect a leader, which stores them'
   for (const [at, host] of hosts.entries()) await simulation.settle(start(host, at + 1, 1));
   await simulation.runUntil(ledAt(1), LIMIT_MS);
   expect(views.size).toBe(3);
-}, 60_000);
+});

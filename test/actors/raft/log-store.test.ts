@@ -299,7 +299,7 @@ describe('the write-ahead log', () => {
       expect(entries.map((one) => one.Index)).toEqual(entries.map((_, at) => at + 1));
       await store.close();
     }
-  }, 60_000);
+  });
 });
 
 /** Runs a writer and kills it once it has acknowledged `count` entries; returns their number. */

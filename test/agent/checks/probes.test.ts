@@ -22,7 +22,7 @@ afterEach(() => {
 });
 
 async function run(described: object, outputBytesMax = 4096, tls: ProbeTls = { caPem: [] }) {
-  const body = { Name: 'c', Interval: '10s', Timeout: '2s', ...described };
+  const body = { Name: 'c', Interval: '10s', Timeout: '60s', ...described };
   const own = { id: 'c', name: 'c', serviceId: '', token: '', origin: 'client' } as const;
   const input = decodeJson(checkRegistrationInput, JSON.stringify(body));
   const definition = checkDefinition(input, own);
@@ -42,9 +42,9 @@ it('runs programs, and takes their exit code as the status', async () => {
   expect(await script('echo fine')).toEqual({ status: 'passing', output: 'fine\n' });
   expect(await script('echo so so >&2; exit 1')).toEqual({ status: 'warning', output: 'so so\n' });
   expect(await script('exit 2')).toEqual({ status: 'critical', output: '' });
-  expect(await script('echo begun; sleep 9', { Timeout: '500ms' })).toEqual({
+  expect(await script('echo begun; sleep 60', { Timeout: '3s' })).toEqual({
     status: 'critical',
-    output: 'Timed out (500ms) running check\n\nbegun\n',
+    output: 'Timed out (3s) running check\n\nbegun\n',
     counts: 'at once',
   });
   expect(await run({ Args: ['/bin/sh', '-c', 'echo 0123456789'] }, 5)).toEqual({
@@ -177,7 +177,9 @@ it('goes by the status when the body is cut off or never ends', async () => {
   const endless = await raw((socket) => socket.write(begun));
   const silent = await raw(() => {});
   const results = await Promise.all(
-    [reset, endless, silent].map((port) => run({ HTTP: `http://127.0.0.1:${port}/` })),
+    [reset, endless, silent].map((port) =>
+      run({ HTTP: `http://127.0.0.1:${port}/`, Timeout: '5s' }),
+    ),
   );
   expect(results.map(({ status }) => status)).toEqual(['passing', 'passing', 'critical']);
   expect(results[2]?.output).toContain('context deadline exceeded');
@@ -199,7 +201,7 @@ it('passes a TCP check with TLS only after the handshake', async () => {
   closers.push(() => server.close());
   const TCP = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const status = async (more: object) => {
-    const described = { TCP, TCPUseTLS: true, Timeout: '20s', ...more };
+    const described = { TCP, TCPUseTLS: true, ...more };
     return (await run(described, 4096, { caPem: [testCa.certPem] })).status;
   };
   expect(await status({ TLSServerName: 'db.example' })).toBe('passing');

@@ -166,7 +166,7 @@ it('ignores no parameter in silence', async () => {
   }
   for (const spy of spies) spy.mockRestore();
   expect(silent).toEqual([]);
-}, 60_000);
+});
 
 /** Their effect does not show in these requests, but in the tests of their routes. */
 const OTHERWISE: readonly string[] = [

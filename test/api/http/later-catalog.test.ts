@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ServiceSpecificRequest } from '../../../src/model/catalog.ts';
 import { CATALOG_VIRTUAL_IP } from '../../../src/rpc/methods/catalog.ts';
 import { ROOT } from '../../support/acl-agent.ts';
-import { type AclCluster, START_MS, startAclCluster } from '../../support/acl-cluster.ts';
+import { type AclCluster, startAclCluster } from '../../support/acl-cluster.ts';
 
 const SYNC_MS = 5_000;
 const Ports = [
@@ -16,7 +16,7 @@ const EXTERNAL = { Node: 'external', Address: '10.9.0.1' };
 let cluster: AclCluster;
 beforeAll(async () => {
   cluster = await startAclCluster('locality { region = "north" }');
-}, START_MS);
+});
 afterAll(() => cluster.stop());
 
 const root = <T = unknown>(line: string, body?: unknown) => cluster.root<T>(line, body, 'client');

@@ -5,7 +5,7 @@ import { ServiceSpecificRequest } from '../../../src/model/catalog.ts';
 import * as tags from '../../../src/model/consul-tags.ts';
 import { CATALOG_VIRTUAL_IP } from '../../../src/rpc/methods/catalog.ts';
 import { ROOT } from '../../support/acl-agent.ts';
-import { type AclCluster, START_MS, startAclCluster } from '../../support/acl-cluster.ts';
+import { type AclCluster, startAclCluster } from '../../support/acl-cluster.ts';
 
 const NODE = { Node: 'external', Address: '10.9.0.1' };
 const Check = { Node: 'external', CheckID: 'held', Name: 'held', Type: 'session' };
@@ -26,7 +26,7 @@ beforeAll(async () => {
   });
   cluster = await startAclCluster();
   await cluster.root('PUT /v1/catalog/register', NODE);
-}, START_MS);
+});
 afterAll(async () => {
   vi.restoreAllMocks();
   await cluster.stop();

@@ -40,7 +40,7 @@ it('is served without a token', async () => {
   } finally {
     await agent.stop();
   }
-}, 60_000);
+});
 
 it.each([
   ['docs/reference/http-operations.md', referencePage],
@@ -85,7 +85,7 @@ it('asks for each of the rights that an operation names', async () => {
   } finally {
     await agent.stop();
   }
-}, 60_000);
+});
 
 it('escapes the names and parameters of a client, and leaves out those without a value', () => {
   const values = { query: 'a/b?', stale: true, cached: false, dc: '', near: 'x&y', limit: 0 };

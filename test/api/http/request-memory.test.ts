@@ -86,13 +86,11 @@ async function listen(over: 'plain' | 'tls'): Promise<void> {
   });
 }
 
-const POLL = { timeout: 20_000 };
-
 afterEach(async () => {
   if (sockets.length === 0) return;
   for (const socket of sockets.splice(0)) socket.destroy();
   await server.close();
-  await expect.poll(() => [memory.bytes, waiting], POLL).toEqual([0, 0]);
+  await expect.poll(() => [memory.bytes, waiting]).toEqual([0, 0]);
 });
 
 /** Resolves with the first bytes of the response. */
@@ -119,18 +117,18 @@ it.each([
 it('ends a large request for a small one, and refuses another large one', async () => {
   await listen('plain');
   const large = send(`GET /v1/wait?bytes=${LIMIT - 2 * REQUEST_BYTES - 1_000}`);
-  await expect.poll(() => waiting, POLL).toBe(1);
+  await expect.poll(() => waiting).toBe(1);
   expect(await send(`GET /v1/wait?bytes=${LIMIT / 2}`)).toMatch(/^HTTP\/1.1 429 /);
   expect(await send('GET /v1/size')).toMatch(/^HTTP\/1.1 200 /);
   expect(await large).toMatch(/^HTTP\/1.1 429 /);
-  await expect.poll(() => waiting, POLL).toBe(0);
+  await expect.poll(() => waiting).toBe(0);
 });
 
 it('counts nothing of a large request after its response, nor an upload that has been read', async () => {
   await listen('plain');
   expect(await send(`PUT /v1/size?${'a'.repeat(20_000)}`, body(100_000))).toMatch(/100000$/);
   expect(await send('PUT /v1/upload', body(3 * LIMIT))).toMatch(`${3 * LIMIT}`);
-  await expect.poll(() => memory.bytes, POLL).toBeLessThan(3 * REQUEST_BYTES);
+  await expect.poll(() => memory.bytes).toBeLessThan(3 * REQUEST_BYTES);
 });
 
 it('counts requests over HTTP/2 too', async () => {
@@ -147,9 +145,9 @@ it('counts requests over HTTP/2 too', async () => {
     return head[':status'];
   };
   const large = status(`/v1/wait?bytes=${LIMIT - 3 * REQUEST_BYTES}`);
-  await expect.poll(() => waiting, POLL).toBe(1);
+  await expect.poll(() => waiting).toBe(1);
   expect([await status('/v1/size', 'a'), await large]).toEqual([200, 429]);
   expect(await status(`/v1/size?${'a'.repeat(50_000)}`)).toBe(429);
   expect(await status('/v1/size', '{'.repeat(20_000))).toBe(429);
-  await expect.poll(() => memory.bytes, POLL).toBe(REQUEST_BYTES);
+  await expect.poll(() => memory.bytes).toBe(REQUEST_BYTES);
 });

@@ -106,7 +106,7 @@ beforeAll(async () => {
   await start(3, 'datacenter = "dc2" bootstrap = true retry_join_wan = ["10.9.0.1"]');
   await until('GET /v1/catalog/nodes', ({ body }) => body.includes('"s2"'));
   await until('GET /v1/catalog/nodes?dc=dc2', ({ body }) => body.includes('"s3"'));
-}, 60_000);
+});
 
 it('session_ttl_min: a session may not have a shorter TTL', async () => {
   const short = await ask('PUT /v1/session/create', '{"TTL": "15s"}');

@@ -161,9 +161,9 @@ describe('HTTPS', () => {
     const { endpoint } = await listen({ tls });
     const session = http2.connect(`https://127.0.0.1:${endpoint.port}`, { ca: testCa.certPem });
     const streams = Array.from({ length: 50 }, () => session.request({ ':path': '/v1/wait' }));
-    await expect.poll(() => waiting.length, { timeout: 10_000 }).toBe(streams.length);
+    await expect.poll(() => waiting.length).toBe(streams.length);
     for (const stream of streams) stream.close(http2.constants.NGHTTP2_CANCEL);
-    await expect.poll(() => gone, { timeout: 10_000 }).toBe(streams.length);
+    await expect.poll(() => gone).toBe(streams.length);
     session.destroy();
   });
 });

@@ -30,7 +30,7 @@ beforeAll(async () => {
   agent = await startReloadingAgent(1, SETTINGS, { inspectAt: { address: '127.0.0.1', port: 0 } });
   if (agent.running.inspector === undefined) throw new Error('there is no inspector');
   viewer = new TestViewer(agent.running.inspector, '/stream');
-}, 60_000);
+});
 
 afterAll(async () => {
   viewer.close();

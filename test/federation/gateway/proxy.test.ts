@@ -11,9 +11,11 @@ import { buildRoutes } from '../../../src/federation/gateway/routes.ts';
 import { createMemoryLog } from '../../../src/world/log/log.ts';
 import { nodeClock } from '../../../src/world/node/clock.ts';
 import type { Clock } from '../../../src/world/world.ts';
+import { collectGarbage } from '../../support/garbage.ts';
 import { gateway, server, snapshot } from '../../support/instances.ts';
 import { type JoinPath, joiningNetwork } from '../../support/joining.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
+import { reservePort } from '../../support/reserved-port.ts';
 import { testCa, testCertificate } from '../../support/tls-files.ts';
 
 const NAME = 's1.server.dc1.consul';
@@ -151,9 +153,9 @@ describe.each(['direct', 'plain'] as const)('the gateway with %s streams', (path
   });
 
   it('tries the next address when one does not answer', async () => {
-    const dead = await listen(net.createServer());
-    await cleanups.pop()?.();
-    const { port, proxy } = await open([dead, await tlsServer(echo)]);
+    const ports = [await reservePort(), await tlsServer(echo)];
+    // The clock stands still, so the time for which the first address is avoided does not end.
+    const { port, proxy } = await openOn(path, ports, {}, new ManualClock());
     const sockets = await Promise.all([0, 1, 2, 3].map(() => connect(port, 'server.dc1.consul')));
     for (const socket of sockets) expect(await ask(socket, 'x')).toBe('x');
     expect(proxy.counters.connectFailures).toBeGreaterThan(0);
@@ -180,12 +182,16 @@ describe.each(['direct', 'plain'] as const)('the gateway with %s streams', (path
   });
 
   it('rejects connections without TLS, without a name, or without any data', async () => {
-    const { port, proxy } = await open([await tlsServer(echo)], { helloTimeoutMs: 50 });
+    const clock = new ManualClock();
+    const { port, proxy } = await openOn(path, [await tlsServer(echo)], {}, clock);
     const plain = net.connect(port, '127.0.0.1');
     plain.write('GET / HTTP/1.1\r\n\r\n');
     await closed(plain);
     await closed(tls.connect({ host: '127.0.0.1', port, servername: '' }));
-    await closed(net.connect(port, '127.0.0.1'));
+    const silent = closed(net.connect(port, '127.0.0.1'));
+    await expect.poll(() => proxy.counters.accepted).toBe(3);
+    await clock.advance(GATEWAY_LIMITS.helloTimeoutMs);
+    await silent;
     const left = net.connect(port, '127.0.0.1');
     left.end(Buffer.from([22]));
     await closed(left);
@@ -195,13 +201,11 @@ describe.each(['direct', 'plain'] as const)('the gateway with %s streams', (path
       timeout: 1,
       gone: 1,
     });
-    expect(proxy.counters.active).toBe(0);
+    await expect.poll(() => proxy.counters.active).toBe(0);
   });
 
   it('closes a connection when no target can be reached, and logs why', async () => {
-    const dead = await listen(net.createServer());
-    await cleanups.pop()?.();
-    const { port, proxy, log } = await open([dead]);
+    const { port, proxy, log } = await open([await reservePort()]);
     await closed(tls.connect({ host: '127.0.0.1', port, servername: NAME }));
     expect(proxy.counters.refused.unreachable).toBe(1);
     expect(log.lines.at(-1)?.text).toBe(`waits for ${NAME}`);
@@ -279,6 +283,8 @@ describe.each(['direct', 'plain'] as const)('the gateway with %s streams', (path
     for (let left = TOTAL; left > 0; left -= chunk.length) {
       sent.update(chunk);
       if (!socket.write(chunk)) await once(socket, 'drain');
+      // Otherwise chunks that nothing holds would count until the collector happens to run.
+      collectGarbage({ type: 'minor' });
       buffersMax = Math.max(buffersMax, process.memoryUsage().arrayBuffers - before);
     }
     socket.end();

@@ -15,6 +15,9 @@ import { TlsError } from '../../../src/world/errors.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import type { ByteStream, World } from '../../../src/world/world.ts';
 import { INVITATIONS, InvitedHost } from '../../support/invited-hosts.ts';
+import { useRepeatableSignatures } from '../../support/repeatable.ts';
+
+useRepeatableSignatures();
 
 const simulation = createSimulation({ seed: 1 });
 const east = new InvitedHost(simulation, 'east-1', '10.1.0.11', 'gateway');
@@ -23,7 +26,7 @@ let hosts = 0;
 
 beforeAll(async () => {
   token = await east.found('east', 90 * DAY_MS);
-}, 120_000);
+});
 
 function newHost(name = `host-${hosts + 1}`): InvitedHost {
   hosts += 1;
@@ -197,7 +200,7 @@ it('repeats a join that was cut off at any moment, with one set of tokens', asyn
     expect((await read('/v1/acl/tokens')).split(`"Datacenter cut-${cutMs}: `).length - 1).toBe(3);
   }
   expect([...seen]).toEqual(['open', 'used', 'complete']);
-}, 120_000);
+});
 
 it('does not repeat a join after the token of the host was deleted', async () => {
   const host = newHost('dismissed');

@@ -10,6 +10,9 @@ import * as makers from '../../../src/server/joining/maker.ts';
 import type { Maker } from '../../../src/server/joining/records.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import { INVITATIONS, InvitedHost } from '../../support/invited-hosts.ts';
+import { useRepeatableSignatures } from '../../support/repeatable.ts';
+
+useRepeatableSignatures();
 
 const PATH = '/v1/operator/federation';
 const RIGHTS = { Policies: [{ Name: 'federation-replication' }] };
@@ -65,9 +68,9 @@ beforeAll(async () => {
   await east.until(root, '/v1/agent/members?wan=1', (text) =>
     JSON.parse(text).every(({ Tags }: { readonly Tags: object }) => 'primary' in Tags),
   );
-}, 120_000);
+});
 
-describe('an invitation ends', { timeout: 60_000 }, () => {
+describe('an invitation ends', () => {
   it.each([
     ['datacenter', 'global', east],
     ['client', 'local', east],

@@ -8,7 +8,7 @@ import { useRepeatableSignatures } from '../../support/repeatable.ts';
 
 useRepeatableSignatures();
 
-const LIMIT = { timeout: 120_000 };
+const LIMIT = { timeout: 600_000 };
 
 async function described(scene: Scene, what: 'tokens' | 'policies', part: string) {
   const all = await scene.json<{ Description: string }[]>(

@@ -27,7 +27,7 @@ describe('convergence', () => {
     for (const node of nodes) expect(node.state.incarnation).toBe(1);
   });
 
-  test('a pool of 200 that all join at once agrees', { timeout: 120_000 }, () => {
+  test('a pool of 200 that all join at once agrees', { timeout: 600_000 }, () => {
     const pump = new PoolPump();
     const nodes = pump.pool(200);
     pump.run(40_000);

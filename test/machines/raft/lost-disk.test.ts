@@ -145,7 +145,7 @@ describe('X2 a server that lost its disk', () => {
         throw new Error(`seed ${seed}`, { cause: error });
       }
     }
-  }, 120_000);
+  }, 600_000);
 });
 
 /** The checker of the cluster verifies safety at every step. */

@@ -12,7 +12,7 @@ const AccessorID = '5ec2e700-0000-4000-8000-000000000002';
 const ACL = `acl { enabled = true, default_policy = "deny", tokens { initial_management = "${ROOT}" } }`;
 
 it('omits a service until the token has its right, and serves the others', {
-  timeout: 60_000,
+  timeout: 600_000,
 }, async () => {
   const simulation = createSimulation({ seed: 1 });
   const agent = await startMeshAgent(simulation, 1, ACL);

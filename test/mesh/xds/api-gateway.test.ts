@@ -85,7 +85,7 @@ beforeAll(async () => {
     httpRoute('safe', 'secure', BLUE),
     tcpRoute('first'),
   );
-}, 60_000);
+});
 
 describe('an API gateway', () => {
   it('has its rules in the order of Consul 1.16, and its weights', () => {

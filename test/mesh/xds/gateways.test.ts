@@ -25,7 +25,7 @@ let envoy: SimulatedEnvoy;
 beforeAll(async () => {
   agent = await startMeshAgent(simulation);
   envoy = new SimulatedEnvoy(await agent.connect(), 'gateway');
-}, 60_000);
+});
 
 let registered = '';
 

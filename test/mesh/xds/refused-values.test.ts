@@ -81,7 +81,7 @@ beforeAll(async () => {
   await register({ ID: 'far', Service: 'good', Port: 70_000 });
   await register({ ID: 'odd', Service: 'good', Address: 'fe80::1%none' });
   for (const node of ['s*', 'S1.twice', 's1.twice']) await register({ Service: 'consul' }, node);
-}, 60_000);
+});
 
 describe('a write', () => {
   it.each([

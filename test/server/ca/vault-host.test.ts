@@ -39,11 +39,13 @@ const answer: RequestListener = async (request, response) => {
   const { method, url = '', headers, socket } = request;
   const client = (socket as Partial<TLSSocket>).getPeerCertificate?.().subject?.CN;
   const namespace = headers['x-vault-namespace'];
+  // Its client gives up at any moment, and the request may arrive during the next test.
+  if (url === '/v1/silent') return;
   seen.push({ method, url, body: await text(request), client, namespace });
   const [, status, to] = /^\/v1\/(30\d)\/(.*)/.exec(url) ?? [];
   if (status)
     response.writeHead(Number(status), { Location: to === 'plain' ? plain : `/v1/${to}` });
-  if (url !== '/v1/silent') response.end('{"auth":{"client_token":"t","lease_duration":60}}');
+  response.end('{"auth":{"client_token":"t","lease_duration":60}}');
 };
 const tls = {
   cert: VAULT.certPem,

@@ -73,7 +73,7 @@ beforeAll(async () => {
   await call(catalog.CATALOG_REGISTER, RegisterRequest.of(request));
   await put('service-defaults', 'web', { Protocol: 'http' });
   await put('service-defaults', 'db', { Protocol: 'tcp' });
-}, 60_000);
+});
 
 test('HealthFilterType leaves out instances by their checks and those of their nodes', async () => {
   // Answers are cached from the second time on.

@@ -12,7 +12,10 @@ import {
   shows,
   tokenOf,
 } from '../../support/peers.ts';
+import { useRepeatableSignatures } from '../../support/repeatable.ts';
 import type { Site } from '../../support/sites.ts';
+
+useRepeatableSignatures();
 
 const simulation = createSimulation({ seed: 1 });
 let east: Site;
@@ -36,7 +39,7 @@ beforeAll(async () => {
   await east.json('PUT', '/v1/config', exportsEntry('to-b', ['db']));
   await peer(east, west);
   await shows(west, '/v1/health/service/db?peer=to-a', /overall-check/);
-}, 30_000);
+});
 
 async function tokenWith(Rules: string): Promise<string> {
   const Name = `p${Rules.length}`;

@@ -7,7 +7,10 @@ import { INTERNAL_INTENTION_UPSTREAMS } from '../../../src/rpc/methods/internal.
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import { ROOT } from '../../support/acl-agent.ts';
 import { cluster, exportsEntry, peer, registration, shows } from '../../support/peers.ts';
+import { useRepeatableSignatures } from '../../support/repeatable.ts';
 import type { Site } from '../../support/sites.ts';
+
+useRepeatableSignatures();
 
 let east: Site;
 let west: Site;
@@ -26,7 +29,7 @@ beforeAll(async () => {
   );
   await write(east, exportsEntry('to-b', ['api']));
   await peer(east, west);
-}, 30_000);
+});
 
 it('gives the roots of a peer only to the services that are exported to it', async () => {
   await shows(east, '/v1/internal/peering/roots?service=api', /"to-b"/);

@@ -357,7 +357,7 @@ describe('the server port', () => {
   });
 
   it('closes a connection without data, and forgets clients that disconnect', async () => {
-    const fixture = await open({ handshakeTimeoutMs: 500 });
+    const fixture = await open({ handshakeTimeoutMs: 3_000 });
     const leaving = await fixture.connect();
     leaving.destroy();
     const silent = collect(await fixture.connect());
@@ -402,8 +402,10 @@ describe('the server port', () => {
         }),
       );
     }
-    sweep();
-    await until(() => fixture.counts.unsortedNow === 0 && fixture.counts.openNow === 0);
+    const { counts } = fixture;
+    // Clients that disconnect at once do not wait until they are accepted.
+    const isOver = () => counts.accepted >= 1000 && counts.unsortedNow + counts.openNow === 0;
+    await until(() => sweep() || isOver());
     expect(fixture.counts.accepted).toBe(1000);
     expect(fixture.log.lines.length).toBeLessThan(500);
     const stream = await fixture.connect();

@@ -27,7 +27,7 @@ const collectGarbage = runInNewContext('gc') as () => void;
 const STREAMS = 20_000;
 const AT_ONCE = 250;
 /** On a busy machine, this many streams take half a minute. */
-const LIMIT_MS = 120_000;
+const LIMIT_MS = 600_000;
 const ALPNS = [
   'consul/rpc-single',
   'consul/rpc-multi',

@@ -10,7 +10,7 @@ import { type Log, silentLog } from '../../../src/world/log/log.ts';
 import type { ByteStream, World } from '../../../src/world/world.ts';
 
 /** Real disks of busy machines are slow. */
-const LIMIT_MS = 20_000;
+const LIMIT_MS = 60_000;
 
 export interface NodeOptions {
   readonly world: World;

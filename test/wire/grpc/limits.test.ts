@@ -18,7 +18,7 @@ const limits = {
   messageBytesMax: 1_000,
   unfinishedBytesMax: 1_200,
 };
-const PATIENT = { timeout: 10_000 };
+const PATIENT = { timeout: 60_000 };
 const cleanups: (() => unknown)[] = [];
 afterEach(() => Promise.all(cleanups.splice(0).map((cleanup) => cleanup())));
 

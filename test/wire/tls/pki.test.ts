@@ -97,7 +97,8 @@ describe('certificates', () => {
   ] as const)('looks to openssl exactly as the recorded one does: %s', (name, request) => {
     const path = write(name, createCertificate(request, ca, making));
     expect(opensslText(path)).toBe(recorded(name));
-    const verified = execFileSync('openssl', ['verify', '-CAfile', caPath, path]);
+    const then = ['-attime', String(Math.ceil(making.nowMs / 1000))];
+    const verified = execFileSync('openssl', ['verify', ...then, '-CAfile', caPath, path]);
     expect(verified.toString()).toContain('OK');
   });
 

@@ -6,13 +6,13 @@ import { configEntryRow } from '../../../../src/model/config-entry.ts';
 import { CONFIG_ENTRY_DELETE } from '../../../../src/rpc/methods/config-entry.ts';
 import { any, encode } from '../../../../src/wire/msgpack/schema.ts';
 import { ROOT } from '../../../support/acl-agent.ts';
-import { type AclCluster, START_MS, startAclCluster } from '../../../support/acl-cluster.ts';
+import { type AclCluster, startAclCluster } from '../../../support/acl-cluster.ts';
 import { olderServers } from './older-servers.ts';
 
 let cluster: AclCluster;
 beforeAll(async () => {
   cluster = await startAclCluster();
-}, START_MS);
+});
 afterAll(() => cluster.stop());
 
 const sendToOlder = olderServers(() => cluster);

@@ -9,19 +9,14 @@ import type {
   Watch,
 } from '../../../../src/api/http/watch/protocol.ts';
 import { ROOT } from '../../../support/acl-agent.ts';
-import {
-  type AclCluster,
-  type Member,
-  START_MS,
-  startAclCluster,
-} from '../../../support/acl-cluster.ts';
+import { type AclCluster, type Member, startAclCluster } from '../../../support/acl-cluster.ts';
 import { olderServers } from './older-servers.ts';
 import { openStream } from './stream.ts';
 
 let cluster: AclCluster;
 beforeAll(async () => {
   cluster = await startAclCluster();
-}, START_MS);
+});
 afterAll(() => cluster.stop());
 
 const sendToOlder = olderServers(() => cluster);
