@@ -20,7 +20,8 @@ const STEP_LIMIT_MS = 60_000;
 const ROUND_LIMIT_MS = AGENTS * STEP_LIMIT_MS;
 const DOWN_MS = 1_000;
 const QUIET_MS = 5_000;
-const REPAIR_LIMIT_MS = 45_000;
+/** A comparison that meets a connection to the killed leader fails, and is repeated within 30 s. */
+const REPAIR_LIMIT_MS = 70_000;
 const FAILURE_LIMIT_MS = 60_000;
 const SAMPLE_MS = 200;
 
@@ -180,7 +181,7 @@ describe.skipIf(CONSUL === null).each(VARIANTS)('$title', (variant) => {
   });
 
   test('differences in the catalog are repaired in both directions', {
-    timeout: 2 * REPAIR_LIMIT_MS,
+    timeout: 2 * REPAIR_LIMIT_MS + READY_LIMIT_MS,
   }, async () => {
     const client = datacenter.clients[0];
     const leader = await datacenter.leader();
@@ -197,8 +198,18 @@ describe.skipIf(CONSUL === null).each(VARIANTS)('$title', (variant) => {
       }),
     ];
     for (const { status, text } of await Promise.all(drift)) expect(status, text).toBe(200);
+    // An agent compares with any server, so each must have applied the differences.
+    for (const each of datacenter.servers) {
+      await until(`the differences at ${each.name}`, STEP_LIMIT_MS, async () => {
+        const services = await each.ask(`/v1/catalog/node/${client.name}?stale`);
+        const checks = await each.ask(`/v1/health/node/${client.name}?stale`);
+        return /^(?!.*"web").*"ghost"/s.test(services.text) && checks.text.includes('ghost-check');
+      });
+    }
     // Agents compare everything when there is a new leader, and otherwise only from time to time.
     await leader.end('SIGKILL');
+    await datacenter.leader();
+    await pause(DOWN_MS);
     leader.start();
     await untilEqual(
       'the services as the agent has them',
