@@ -80,7 +80,10 @@ describe.skipIf(CONSUL === null)('sidecar proxies beside a real Consul', () => {
       const registered = await near.put('/v1/agent/service/register', {
         Name: web,
         Port: 80,
-        Connect: { SidecarService: { Proxy: { Upstreams } } },
+        // By default it would take port 21000 of every address, which other tests use meanwhile.
+        Connect: {
+          SidecarService: { Address: near.address, Port: ports.public, Proxy: { Upstreams } },
+        },
       });
       expect(registered.status, registered.text).toBe(200);
       run(caller, near, `-sidecar-for=${web}`);

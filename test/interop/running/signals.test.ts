@@ -23,7 +23,7 @@ let agent: Program;
 beforeAll(async () => {
   agent = start(withConfig(serverConfig(1, { connect: { enabled: true }, ports: { grpc: 8502 } })));
   await leads(1);
-  const web = { Name: 'web', Port: 8080, Connect: { SidecarService: {} } };
+  const web = { Name: 'web', Port: 8080, Connect: { SidecarService: { Address: ADDRESS } } };
   await fetch(url(1, '/v1/agent/service/register'), { method: 'PUT', body: JSON.stringify(web) });
 }, LIMIT_MS);
 
