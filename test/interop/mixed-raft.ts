@@ -4,7 +4,8 @@ import { until } from './program.ts';
 import { COMPACTING, holds, leaderOf, leads, numbered, writeAll } from './raft-group.ts';
 import { consulServer, type HttpServer, ourServer, type ServerName } from './raft-server.ts';
 
-export const SETTLE_LIMIT_MS = 20_000;
+/** Consul can wait 10 s on a silent connection, and pause as long before it tries the next. */
+export const SETTLE_LIMIT_MS = 45_000;
 /** Consul holds a write that it has forwarded to a silent leader for as long as the caller waits. */
 export const WRITE_LIMIT_MS = 2_000;
 /** A member that was declared dead may be found alive only at the next exchange of state, in 30 s. */

@@ -5,6 +5,8 @@ import { until } from './program.ts';
 import type { HttpServer, ServerName } from './raft-server.ts';
 
 const WRITERS = 32;
+/** A leader in Go can wait 10 s on a silent connection, and pause as long before it tries the next. */
+const LIMIT_MS = 45_000;
 
 /** Frequent snapshots, and few trailing log entries. */
 export const COMPACTING = {
@@ -24,7 +26,7 @@ export function numbered(prefix: string, count: number): ReadonlyMap<string, str
 /** Waits until one server leads and all of these are in its term; returns the leader. */
 export async function leaderOf(
   servers: readonly RaftServer[],
-  limitMs = 20_000,
+  limitMs = LIMIT_MS,
 ): Promise<RaftServer> {
   let leader: RaftServer | undefined;
   let standings: readonly Awaited<ReturnType<RaftServer['standing']>>[] = [];
@@ -39,7 +41,7 @@ export async function leaderOf(
   return leader as RaftServer;
 }
 
-export async function leads(server: RaftServer, limitMs = 20_000): Promise<void> {
+export async function leads(server: RaftServer, limitMs = LIMIT_MS): Promise<void> {
   await until(`${server.name.node} leads`, limitMs, async () => {
     return (await server.standing()).state === 'Leader';
   });
@@ -47,7 +49,7 @@ export async function leads(server: RaftServer, limitMs = 20_000): Promise<void>
 
 /** Waits until a server has a snapshot, taken or received, with a higher index than `index`. */
 export async function snapshotBehind(server: RaftServer, index: number): Promise<void> {
-  await until(`a snapshot of ${server.name.node} behind ${index}`, 20_000, async () => {
+  await until(`a snapshot of ${server.name.node} behind ${index}`, LIMIT_MS, async () => {
     return (await server.standing()).snapshotIndex > index;
   });
 }
@@ -57,7 +59,7 @@ export async function holds(
   server: RaftServer,
   prefix: string,
   keys: ReadonlyMap<string, string>,
-  limitMs = 20_000,
+  limitMs = LIMIT_MS,
 ): Promise<void> {
   let missing: readonly string[] = [];
   await until(`${server.name.node} holds all of ${prefix}`, limitMs, async () => {

@@ -4,7 +4,8 @@ import { expect } from 'vitest';
 import type { Agent } from '../mixed-datacenter.ts';
 import { until } from '../program.ts';
 
-const CHANGE_LIMIT_MS = 30_000;
+/** After a sync that has failed, an agent makes the next one 15 to 30 s later. */
+const CHANGE_LIMIT_MS = 60_000;
 
 export interface Check {
   readonly Node: string;

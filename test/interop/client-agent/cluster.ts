@@ -6,11 +6,13 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Agent, MixedDatacenter } from '../mixed-datacenter.ts';
 import { isConsulSince } from '../peers/find.ts';
-import { until } from '../program.ts';
+import { pause, until } from '../program.ts';
 import { untilEqual } from './catalog.ts';
 
-const COORDINATES_LIMIT_MS = 60_000;
-const WATCH_LIMIT_MS = 15_000;
+/** An agent sends its coordinate every 15 to 30 s, and the first may find no leader. */
+const COORDINATES_LIMIT_MS = 120_000;
+/** An event that gossip did not bring to a member comes with an exchange of state, every 30 s. */
+const WATCH_LIMIT_MS = 70_000;
 
 const rows = (text: string): readonly string[] =>
   text
@@ -79,7 +81,7 @@ export function clusterTests(datacenter: () => MixedDatacenter): void {
   });
 
   test('the coordinates of all agents are available', {
-    timeout: COORDINATES_LIMIT_MS,
+    timeout: 2 * COORDINATES_LIMIT_MS,
   }, async () => {
     const { agents } = datacenter();
     const names = agents.map(({ name }) => name).toSorted();
@@ -94,9 +96,14 @@ export function clusterTests(datacenter: () => MixedDatacenter): void {
         names,
         COORDINATES_LIMIT_MS,
       );
-      const rtt = await agent.succeed('rtt', 'client1', 'client2');
-      const estimate = /client1 <-> client2 rtt: ([\d.]+) ms \(using LAN coordinates\)/.exec(rtt);
-      expect(Number(estimate?.[1]), rtt).toBeLessThan(50);
+      let rtt = '';
+      // The first coordinates rest on few probes, made while all agents were starting.
+      await until('an estimate below 50 ms', COORDINATES_LIMIT_MS, async () => {
+        if (rtt !== '') await pause(2_000);
+        rtt = await agent.succeed('rtt', 'client1', 'client2');
+        const estimate = /client1 <-> client2 rtt: ([\d.]+) ms \(using LAN coordinates\)/.exec(rtt);
+        return Number(estimate?.[1]) < 50;
+      }).catch((error: Error) => expect.fail(`${error.message}: ${rtt}`));
       expect(await agent.succeed('rtt', 'server1')).toContain(`server1 <-> ${agent.name} rtt`);
     }
   });
@@ -129,7 +136,8 @@ export function clusterTests(datacenter: () => MixedDatacenter): void {
       await client.succeed('event', '-name=unheard', '-node=^server', 'to servers');
       const heard = async (agent: Agent): Promise<number> =>
         (await agent.json<unknown[]>('/v1/event/list?name=unheard')).length;
-      await untilEqual('the filtered events', () => Promise.all(both().map(heard)), [1, 1]);
+      const counts = () => Promise.all(both().map(heard));
+      await untilEqual('the filtered events', counts, [1, 1], WATCH_LIMIT_MS);
       await client.succeed('services', 'deregister', '-id=watched');
     } finally {
       for (const stop of stops) stop();

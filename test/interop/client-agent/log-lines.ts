@@ -9,6 +9,7 @@ const EXPLAINED: readonly (readonly [why: string, line: RegExp])[] = [
   ['the tests ask for the keys of a pool that has none', /Keyring is empty/],
   ['after a restored snapshot a leader has no log for those behind it', /failed to get log/],
   ['our agents reset the stream of a query whose asker is gone', /cannot decode.*connection reset/],
+  ['on a busy machine an agent answers a probe too late', /Failed fallback ping: .*i\/o timeout/],
   ['its own warning about script checks', /enable-script-checks/],
   ['ends a connection that was still in use when all were stopped', /use of closed network/],
 ];

@@ -3,13 +3,25 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Agent, MixedDatacenter } from '../mixed-datacenter.ts';
+import type { Agent, MixedDatacenter, Outcome } from '../mixed-datacenter.ts';
 import { isConsulSince } from '../peers/find.ts';
 import { servicesOf, untilEqual } from './catalog.ts';
 
 const NEXT_KEY = Buffer.alloc(32, 9).toString('base64');
 /** A server that resets the connection after its answer truncates about one of 75 snapshots. */
 const SAVES = 30;
+const QUERIES_MAX = 4;
+
+/**
+ * Among five agents, about one query in 200 misses one of them: each passes it on four times, to
+ * members that it picks at random. Only that failure is answered as an operator would, by repeating.
+ */
+async function keyring(agent: Agent, ...args: readonly string[]): Promise<Outcome> {
+  for (let queries = 1; ; queries++) {
+    const outcome = await agent.consul('keyring', ...args);
+    if (queries === QUERIES_MAX || !outcome.err.includes('nodes reported success')) return outcome;
+  }
+}
 
 export function operationTests(datacenter: () => MixedDatacenter): void {
   const agents = (): { client: Agent; server: Agent } => {
@@ -104,13 +116,18 @@ export function operationTests(datacenter: () => MixedDatacenter): void {
     }
     // Client agents of Consul forward these requests since 1.12.
     const forwarded = client.maker === 'mobius';
-    const { out, err } = await client.consul('keyring', '-list');
+    const { out, err } = await keyring(client, '-list');
     expect(out + err).toContain(forwarded ? encrypt : 'must run against a server node');
-    expect(await server.succeed('keyring', '-list')).toContain(encrypt);
-    await server.succeed('keyring', '-install', NEXT_KEY);
-    await server.succeed('keyring', '-use', NEXT_KEY);
-    await server.succeed('keyring', '-remove', encrypt);
-    const left = await server.succeed('keyring', '-list');
+    const succeed = async (...args: readonly string[]): Promise<string> => {
+      const outcome = await keyring(server, ...args);
+      expect(outcome.code, outcome.err).toBe(0);
+      return outcome.out;
+    };
+    expect(await succeed('-list')).toContain(encrypt);
+    await succeed('-install', NEXT_KEY);
+    await succeed('-use', NEXT_KEY);
+    await succeed('-remove', encrypt);
+    const left = await succeed('-list');
     expect(left).toContain(NEXT_KEY);
     expect(left).not.toContain(encrypt);
     await datacenter().healthy();

@@ -115,7 +115,7 @@ export function storageTests(datacenter: () => MixedDatacenter): void {
     const session = await sessionOf(client, {
       Name: 'short',
       TTL: `${SESSION_TTL_MS / 1000}s`,
-      LockDelay: '2s',
+      LockDelay: '6s',
     });
     const next = await sessionOf(other, { Name: 'next', LockDelay: '0s' });
     const take = async (agent: Agent, id: string): Promise<string> =>
@@ -134,7 +134,7 @@ export function storageTests(datacenter: () => MixedDatacenter): void {
     );
     expect(performance.now() - beganAt).toBeGreaterThan(SESSION_TTL_MS - 500);
     expect(await take(other, next)).toBe('false');
-    await until('the end of the lock delay', 10_000, async () => {
+    await until('the end of the lock delay', 30_000, async () => {
       await pause(100);
       return (await take(other, next)) === 'true';
     });
@@ -179,7 +179,8 @@ export function storageTests(datacenter: () => MixedDatacenter): void {
     const beganAt = performance.now();
     await other.put('/v1/kv/awaited', 'two');
     const woken = await waiting;
-    expect(performance.now() - beganAt).toBeLessThan(3_000);
+    // Well before the end of its wait, at which it would return the new value too.
+    expect(performance.now() - beganAt).toBeLessThan(10_000);
     expect(JSON.parse(woken.text)).toMatchObject([{ Value: 'dHdv' }]);
     expect(Number(woken.headers.get('x-consul-index'))).toBeGreaterThan(Number(index));
     const now = woken.headers.get('x-consul-index');

@@ -22,8 +22,8 @@ const installed = CONSUL !== '';
 
 const BUNDLE = fileURLToPath(new URL('../../../dist/main.js', import.meta.url));
 const ROOT = '5ec2e700-0000-4000-8000-000000000001';
-/** A Consul client checks at this interval whether its servers support its ACLs. */
-const READY_MS = 45_000;
+/** A Consul client checks whether its servers support its ACLs, with pauses that grow to 30 s. */
+const READY_MS = 70_000;
 const TTL = '1s';
 const FORGOTTEN_MS = 5_000;
 

@@ -18,9 +18,9 @@ const CONSUL = pathOr('ACLs with a real Consul', consulPeer()) ?? '';
 const installed = CONSUL !== '';
 
 const ROOT = '5ec2e700-0000-4000-8000-000000000001';
-const READY_MS = 60_000;
-/** New tokens are replicated after 0.05 s, and after up to 1.2 s for each fifth in a row. */
-const SOON_MS = 5_000;
+const READY_MS = 150_000;
+/** Replication takes up to 1.2 s. This stays below the 30 s for which a token is cached. */
+const SOON_MS = 20_000;
 /** How long a server that cannot reach the primary tries other paths. */
 const CUT_MS = 20_000;
 
@@ -30,6 +30,8 @@ interface Token {
 }
 interface Status {
   readonly Running: boolean;
+  readonly ReplicatedIndex: number;
+  readonly ReplicatedRoleIndex: number;
   readonly ReplicatedTokenIndex: number;
 }
 
@@ -67,8 +69,10 @@ describe.skipIf(!installed).each<[string, readonly [Program, Program]]>([
     federation = startMixedFederation({ consul: CONSUL, programs, rootToken: ROOT });
     ({ primary, secondary } = federation);
     await untilHolds(secondary, '/v1/acl/replication', (body) => {
-      const { Running, ReplicatedTokenIndex } = body as Status;
-      return Running && ReplicatedTokenIndex > 0;
+      // Policies, roles and tokens each have their own pause after the failures of the start.
+      const { Running, ReplicatedIndex, ReplicatedRoleIndex, ReplicatedTokenIndex } =
+        body as Status;
+      return Running && Math.min(ReplicatedIndex, ReplicatedRoleIndex, ReplicatedTokenIndex) > 0;
     });
     for (const datacenter of [primary, secondary]) {
       await untilHolds(datacenter, '/v1/internal/federation-states', (body) => {
@@ -142,6 +146,6 @@ describe.skipIf(!installed).each<[string, readonly [Program, Program]]>([
       await put<Token>(secondary, '/v1/acl/token', { Local: true });
       expect((await ask(secondary, '/v1/acl/token', '{}')).status).toBe(500);
     },
-    CUT_MS,
+    SOON_MS + CUT_MS,
   );
 });

@@ -11,7 +11,8 @@ import { until } from '../program.ts';
 
 const CONSUL = pathOr('certificates from servers, with a real Consul', consulPeer());
 const READY_LIMIT_MS = 90_000;
-const SYNC_LIMIT_MS = 15_000;
+/** The first sync may find no leader, and the next one follows 15 to 30 s later. */
+const SYNC_LIMIT_MS = 60_000;
 
 interface Variant {
   readonly title: string;

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Agent, MixedDatacenter } from '../mixed-datacenter.ts';
 import { consulPeer, pathOr } from '../peers/find.ts';
+import { until } from '../program.ts';
 
 const CONSUL = pathOr('locks beside a real Consul', consulPeer());
 const BUNDLE = fileURLToPath(new URL('../../../dist/main.js', import.meta.url));
@@ -47,15 +48,15 @@ describe.skipIf(CONSUL === null)('beside the command line of Consul', () => {
     async (holder, other, places) => {
       const key = `locks/${holder}-${places}`;
       const begun = `${key}-begun`;
-      const wait = `for n in 1 2 3 4 5 6 7 8 9 10; do sleep 0.5; curl -sf ${server.http}/v1/kv/${key}-end && exit; done`;
+      const wait = `for n in $(seq 100); do sleep 0.5; curl -sf ${server.http}/v1/kv/${key}-end && exit; done`;
       const tell = `curl -s -X PUT ${server.http}/v1/kv/${begun}-$$ && ${wait}`;
       const held = Array.from({ length: places }, () =>
         run(holder, 'lock', `-n=${places}`, key, tell),
       );
-      for (;;) {
+      await until('all places taken', LIMIT_MS, async () => {
         const { status, text } = await server.ask(`/v1/kv/${begun}?keys`);
-        if (status === 200 && (JSON.parse(text) as readonly string[]).length === places) break;
-      }
+        return status === 200 && (JSON.parse(text) as readonly string[]).length === places;
+      });
       const refused = await run(
         other,
         'lock',

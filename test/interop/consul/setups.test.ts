@@ -38,7 +38,7 @@ const RUNS = [
 type Run = (typeof RUNS)[number];
 const START_LIMIT_MS = 30_000;
 /** It takes a while until checks, watches and the catalog are equal. */
-const SAME_LIMIT_MS = 15_000;
+const SAME_LIMIT_MS = 45_000;
 const LOOK_AGAIN_MS = 200;
 const ALWAYS_ASKED = ['GET /v1/agent/services', 'GET /v1/agent/checks'];
 

@@ -50,11 +50,11 @@ async function entries(address: string): Promise<readonly Entry[]> {
   return (await answer.json()) as readonly Entry[];
 }
 
+/** A session needs the check of its node, which a leader registers after it has begun to write. */
 async function leads(address: string): Promise<boolean> {
-  const leader = await fetch(`${base(address)}/v1/status/leader`).catch(() => undefined);
-  return (
-    (await leader?.text()) !== undefined && (await put(address, '/v1/kv/first', '')).status === 200
-  );
+  const checks = await fetch(`${base(address)}/v1/health/state/passing`).catch(() => undefined);
+  if (!(await checks?.text())?.includes('serfHealth')) return false;
+  return (await put(address, '/v1/kv/first', '')).status === 200;
 }
 
 /** All kinds of keys: no value, all bytes, all bits of flags, locked, not ASCII, large, many. */
@@ -124,7 +124,7 @@ describe.skipIf(!installed)('snapshot archives', () => {
     await fill(THEIRS, 'theirs');
     theirs = await entries(THEIRS);
     expect(consul('snapshot', 'save', file('theirs.snap'))).toMatchObject({ status: 0 });
-  }, WAIT_MS);
+  }, 4 * WAIT_MS);
 
   afterAll(async () => {
     for (const program of programs) await killProgram(program);

@@ -56,8 +56,11 @@ federation('two single servers', (lab) => {
     expect(fault.Remedy).toContain('If east has a new address');
     await lab.follow(fault, { 'HOST:PORT': lab.wanAddress('east-1', 2) });
     await lab.healed();
-    const states = JSON.stringify(await lab.ask('west-1', '/v1/internal/federation-states'));
-    expect(states).not.toContain('given-address');
+    // Federation states are replicated apart from config entries, with pauses of their own.
+    await lab.eventually(async () => {
+      const states = JSON.stringify(await lab.ask('west-1', '/v1/internal/federation-states'));
+      expect(states).not.toContain('given-address');
+    });
   });
 });
 

@@ -132,7 +132,11 @@ test('a copy of "federation" and "snapshot restore" make a whole node on a new h
   for (const name of ['consul', 'db', 'mesh-gateway']) {
     await expect.poll(() => listed(address, path(name)), soon).toEqual([`south-1 ${address}`]);
   }
-  expect(await ask(address, path('mesh-gateway'))).not.toContain(`"${at('64.1')}"`);
+  // The address of the node and that of its gateway are separate writes.
+  await expect
+    .poll(() => ask(address, path('mesh-gateway')), soon)
+    .not.toContain(`"${at('64.1')}"`);
+  expect(await listed(address, path('mesh-gateway'))).toEqual([`south-1 ${address}`]);
 });
 
 test('a server without a federation returns from its own backups', async () => {

@@ -81,6 +81,7 @@ test('no call fails in a rotation, and the old tokens and certificates are refus
   });
   const { SecretID: caller } = (await made.json()) as { SecretID: string };
   await untilReaches(APP, 'east', caller);
+  await untilReaches(EAST, 'west', caller);
   const old = [east.managementToken(), ...[east, west, app].flatMap(tokensOf)];
   const identity = () => ({ cert: file(west, 'agent.pem'), key: file(west, 'agent-key.pem') });
   const [oldIdentity, oldSnapshot] = [identity(), await (await ask(EAST, '/v1/snapshot')).blob()];

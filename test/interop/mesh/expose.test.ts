@@ -82,7 +82,8 @@ test('a call is allowed, refused, restarted and failed over', { timeout: 600_000
   const refused = await app.run(`reach -as=till stock ${guest}`);
   const remedy = /"mobius (permit [^"]*)"/.exec(refused.stderr)?.[1] ?? refused.stderr;
   expect(await plant.output(remedy)).toContain('app-1 may now');
-  expect(await plant.output('permit')).toMatch(/plant +app-1 +till/);
+  // The permit is written in the hub, and listed from the copy in the plant.
+  await expect.poll(() => plant.output('permit'), PATIENT).toMatch(/plant +app-1 +till/);
   await app.output(`reach -as=till stock ${guest}`);
   await expect.poll(() => call(guest), PATIENT).toBe('plant');
 

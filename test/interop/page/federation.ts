@@ -90,9 +90,10 @@ export function federationTests(lab: PageLab): void {
     } finally {
       lab.federation.up('dc2-gateway');
     }
+    // If gossip has given the other server up meanwhile, it looks for it only every 30 s.
+    await lab.federation.healthy(120_000);
     await page.getByRole('heading', { name: ALL_WELL }).waitFor();
     await page.getByRole('link', { name: /^dc1 to dc2: [\d.]+ ms$/ }).waitFor();
     await list.getByRole('link', { name: 'cedar' }).waitFor();
-    await lab.federation.healthy(60_000);
   });
 }
