@@ -128,7 +128,9 @@ function filesSeen(folder: string, pid: string, below = ''): VisibleState {
       const content = plain ? readFileSync(join(folder, path), 'utf8') : '';
       const kind = status.isSocket() ? 'socket' : 'file';
       const mode = (status.mode & 0o777).toString(8);
-      seen[shown] = `${kind} ${mode} ${readable(content).replace(pid, 'PID')}`;
+      // The digits may also be part of a random key.
+      const text = content.trim() === pid ? content.replace(pid, 'PID') : readable(content);
+      seen[shown] = `${kind} ${mode} ${text}`;
     }
   }
   return seen;
