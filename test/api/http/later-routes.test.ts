@@ -62,11 +62,17 @@ it('counts what is in the catalog', async () => {
 
 it.each([
   ['PUT', 'peering/x', 405, 'method PUT not allowed'],
-  ['GET', 'internal/ui/exported-services', 500, 'must provide PeerName'],
+  ['GET', 'internal/ui/exported-services', 400, 'must provide PeerName: add ?peer=NAME'],
   ['GET', 'internal/ui/exported-services?peer=x', 200, []],
   ['GET', 'agent/version', 200, expect.objectContaining({ HumanVersion: '2.0.0' })],
   ['POST', 'operator/raft/transfer-leader', 500, 'cannot find peer'],
   ['POST', 'operator/raft/transfer-leader?id=abc', 500, 'Could not find address for server id abc'],
 ])('%s %s', async (method, path, status, body) => {
   expect(await ask(method, path)).toMatchObject({ status, body });
+});
+
+it("refuses to deregister a peer's node as the caller's mistake, and keeps the local one", async () => {
+  const refused = await ask('PUT', 'catalog/deregister', { Node: 'n1', PeerName: 'other' });
+  expect(refused).toMatchObject({ status: 400, body: expect.stringContaining('PeerName') });
+  expect((await ask('GET', 'catalog/node/n1')).body).not.toBeNull();
 });

@@ -70,8 +70,9 @@ async function forward(
 
 const findings = new Map<string, { readonly cause: string; readonly text: string }>();
 const consulsCauses = new Set<string>();
-/** The words of an error, up to the first value that it quotes. */
-const causeOf = (body: Buffer): string => /^[a-z ]*/i.exec(String(body))?.[0] ?? '';
+/** The words of an error, up to the first value that it quotes. Of a list of errors, the first. */
+const causeOf = (body: Buffer): string =>
+  /^(?:\d+ errors? occurred:\s+\* )?([a-z ]*)/i.exec(String(body))?.[1] ?? '';
 const counts = { requests: 0, failedInBoth: 0, unanswered: 0 };
 const relay = createServer(async (asked, response) => {
   const body = await buffer(asked);

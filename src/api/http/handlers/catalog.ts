@@ -79,7 +79,10 @@ export const CATALOG_ROUTES = [
       says: 'Removes a node, a service or a check from the catalog.',
       rpc: method.CATALOG_DEREGISTER,
       body: deregisterInput,
-      fields: completedBody,
+      fields: (asked) => {
+        if (!asked.body.PeerName) return completedBody(asked);
+        throw new HttpError(400, 'Only a peer removes what it exports: leave PeerName empty');
+      },
       reply: TRUE,
     }),
     'GET /v1/catalog/datacenters': {

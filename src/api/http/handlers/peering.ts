@@ -159,11 +159,12 @@ export const PEERING_ROUTES = routesOf(
       says: 'Lists the services for one peer.',
       parameters: { peer: text('The name of the peer.') },
       rpc: INTERNAL_EXPORTED_SERVICES_FOR_PEER,
-      fields: ({ http, context }) => ({
-        ...{ ServiceKind: '', UseServiceKind: false, NodesOnly: false },
-        Source: querySource(http, context.agent.own),
-        ...peerField(http),
-      }),
+      fields: ({ http, context }) => {
+        const peer = peerField(http);
+        if (peer.PeerName === '') throw badRequest('must provide PeerName: add ?peer=NAME');
+        const Source = querySource(http, context.agent.own);
+        return { ServiceKind: '', UseServiceKind: false, NodesOnly: false, Source, ...peer };
+      },
       reply: list(serviceSummaryJson),
       shows: ({ Services }, http, { agent }) => {
         const summaries = new Summaries();
