@@ -14,6 +14,7 @@ import { splitHostPort } from '../../src/base/text/host-port.ts';
 import { proofOf, renewalInMs, signAgent } from '../../src/federation/joining/authority.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
 import { passesOf } from '../../src/federation/members/passes.ts';
+import { serverMembers } from '../../src/model/member.ts';
 import { callInsecure } from '../../src/rpc/client/insecure.ts';
 import { INVITATION_RENEW } from '../../src/rpc/methods/invitation.ts';
 import { serverAddresses } from '../../src/server/joining/host.ts';
@@ -80,7 +81,7 @@ async function askServers(
     AllowStale: true,
   };
   const failures: string[] = [];
-  for (const server of serverAddresses(views.lan?.members.values() ?? [], 'server')) {
+  for (const server of serverAddresses(serverMembers(views.lan), 'server')) {
     const { host: address, port } = splitHostPort(server);
     try {
       return await callInsecure(deps, { address, port }, INVITATION_RENEW, request);

@@ -13,6 +13,7 @@ import { trustedAuthorities } from '../../src/federation/joining/access.ts';
 import type { ManagedNode } from '../../src/federation/joining/node-folder.ts';
 import { factsIn, merged } from '../../src/federation/secrets/facts.ts';
 import { type Authority, presentTrust, succeeds } from '../../src/federation/secrets/succession.ts';
+import { serverMembers } from '../../src/model/member.ts';
 import { serverAddresses } from '../../src/server/joining/host.ts';
 import { storedAuthority } from '../../src/server/joining/records.ts';
 import { blockingQuery } from '../../src/state/store/blocking-query.ts';
@@ -92,7 +93,9 @@ class FolderKeeper {
   async keepServers(): Promise<void> {
     const members = this.#base.views.lan?.members;
     if (members === undefined || members === this.#seen.members) return;
-    const others = [...members.values()].filter(({ name }) => name !== this.#node.record.node);
+    const others = serverMembers(this.#base.views.lan).filter(
+      ({ name }) => name !== this.#node.record.node,
+    );
     const servers = serverAddresses(others, 'gossip');
     const serverPorts = serverAddresses(others, 'server');
     if (servers.length > 0) await this.#node.change({ servers, serverPorts });

@@ -2,6 +2,7 @@
 
 import { NS_PER_MS, SECOND_MS } from '../../src/base/time.ts';
 import { membershipOf, mergedExpulsions } from '../../src/federation/members/records.ts';
+import { serverMembers } from '../../src/model/member.ts';
 import { type Membership, MembershipRequest } from '../../src/model/membership.ts';
 import { MEMBERSHIP_READ } from '../../src/rpc/methods/membership.ts';
 import { within } from '../../src/server/members/deps.ts';
@@ -42,8 +43,7 @@ export function clientRead(
   const { plan, views, world } = base;
   const { clock } = world;
   const asked = { Datacenter: plan.datacenter, Node: plan.node.name, AllowStale: true };
-  const inGossip = () =>
-    [...(views.lan?.members.values() ?? [])].filter(({ tags }) => tags['role'] === 'consul');
+  const inGossip = () => serverMembers(views.lan);
   const untilNews = async (signal: AbortSignal): Promise<undefined> => {
     const before = inGossip();
     for (let seen = views.lan; !signal.aborted; seen = views.lan) {

@@ -5,7 +5,7 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { joinHostPort, splitHostPort } from '../../src/base/text/host-port.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import { serverOfMember } from '../../src/model/consul-tags.ts';
-import type { MembersView } from '../../src/model/member.ts';
+import { type MembersView, serverMembers } from '../../src/model/member.ts';
 import { olderServersViolation, SYSTEM_METADATA } from '../../src/model/server-versions.ts';
 import { Session, SessionRequest } from '../../src/model/session.ts';
 import type { Dialer } from '../../src/rpc/dialer.ts';
@@ -91,7 +91,7 @@ export function consensusParts(base: Foundation, fsm: Fsm, dialer: Dialer): Cons
 function sparingOlderServers({ views }: Foundation, raftApply: RaftApply): RaftApply {
   return (type, codec, request) => {
     if (type !== COMMAND_TYPES.SystemMetadata) return raftApply(type, codec, request);
-    const violation = olderServersViolation(views.lan?.members.values() ?? [], SYSTEM_METADATA);
+    const violation = olderServersViolation(serverMembers(views.lan), SYSTEM_METADATA);
     return violation === null
       ? raftApply(type, codec, request)
       : Promise.reject(new Error(violation));
@@ -133,7 +133,7 @@ function raftTarget(base: Foundation, peer: { readonly id: string; readonly addr
 }
 
 function livingAddressOf(lan: MembersView | undefined, id: string): Endpoint | undefined {
-  for (const member of lan?.members.values() ?? []) {
+  for (const member of serverMembers(lan)) {
     if (member.status !== 'alive' || member.tags['id'] !== id) continue;
     const server = serverOfMember(member);
     if (server !== null) return { address: server.address, port: server.port };

@@ -6,6 +6,7 @@ import { joinHostPort } from '../../src/base/text/host-port.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { StatusSources } from '../../src/federation/status/server-report.ts';
 import { serverOfMember } from '../../src/model/consul-tags.ts';
+import { serverMembers } from '../../src/model/member.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import type { RouterView } from '../../src/rpc/router-view.ts';
 import type { InsecureDeps } from '../../src/server/endpoints/auto-encrypt.ts';
@@ -86,7 +87,10 @@ export function endpointDeps(sources: EndpointSources): PortDeps {
     datacenters: () => knownDatacenters(base, sources.router()),
     isCutOff: (name) => sources.router().down?.has(name) ?? false,
     serverName: (address) => serverNameAt(base, address),
-    lanMembers: () => base.views.lan?.members.values() ?? [],
+    lanMembers: (needed) =>
+      needed === 'servers'
+        ? serverMembers(base.views.lan)
+        : (base.views.lan?.members.values() ?? []),
     federationStatesSupported: () => base.views.federationStatesSupported,
     fireEvent: (name, payload) => fireEvent(post, name, payload),
     keys: keyRings(base.plan, post),
@@ -174,7 +178,7 @@ function knownDatacenters(base: Foundation, router: RouterView): readonly string
 }
 
 function serverNameAt(base: Foundation, address: string): string | null {
-  for (const member of base.views.lan?.members.values() ?? []) {
+  for (const member of serverMembers(base.views.lan)) {
     const server = serverOfMember(member);
     if (server !== null && joinHostPort(server.address, server.port) === address)
       return server.name;

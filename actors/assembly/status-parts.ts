@@ -4,7 +4,7 @@ import { joinHostPort } from '../../src/base/text/host-port.ts';
 import { GatewayDials } from '../../src/federation/status/gateways.ts';
 import type { StatusSources } from '../../src/federation/status/server-report.ts';
 import { type ServerFacts, serverOfMember } from '../../src/model/consul-tags.ts';
-import type { MembersView } from '../../src/model/member.ts';
+import { type MembersView, serverMembers } from '../../src/model/member.ts';
 import { RpcError } from '../../src/rpc/method.ts';
 import { isVoter } from '../../src/wire/raft/servers.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
@@ -12,13 +12,13 @@ import type { Foundation } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 import { gatewayTokenLost } from './warning-parts.ts';
 
-/** A LAN pool may have thousands of members, and is read every second. */
+/** The LAN pool is read every second. */
 const SERVERS = new WeakMap<MembersView, readonly ServerFacts[]>();
 
 function serversIn(view: MembersView | undefined): readonly ServerFacts[] {
   if (view === undefined) return [];
   const found =
-    SERVERS.get(view) ?? [...view.members.values()].flatMap((one) => serverOfMember(one) ?? []);
+    SERVERS.get(view) ?? serverMembers(view).flatMap((one) => serverOfMember(one) ?? []);
   SERVERS.set(view, found);
   return found;
 }

@@ -4,6 +4,7 @@
  */
 
 import type { ExchangeAnswer, ExchangeOrder } from '../../machines/gossip/effects.ts';
+import type { OwnTable } from '../../machines/gossip/state.ts';
 import type { GossipPeer } from '../../machines/routes/gossip.ts';
 import type { KeyRing } from '../../src/wire/gossip/keyring.ts';
 import { NONCE_BYTES } from '../../src/wire/gossip/seal.ts';
@@ -14,6 +15,7 @@ import {
   wrapStream,
 } from '../../src/wire/gossip/stream.ts';
 import type { ByteStream, Endpoint, TimerId, World } from '../../src/world/world.ts';
+import { TableWork } from './table-work.ts';
 
 /** Concurrent exchanges that peers have opened. Further streams are closed at once. */
 const SERVED_MAX = 127;
@@ -35,6 +37,8 @@ export interface ExchangeListener {
   requested(id: number, from: Endpoint, message: StreamMessage): void;
   /** A peer has sent something invalid. */
   refused(from: Endpoint, error: string): void;
+  /** Work that was done in turns has thrown. Its exchange ends by its timeout. */
+  crashed(error: unknown): void;
   /** Asks the transport for a stream; `use` or `fail` follows. */
   open(id: number, to: GossipPeer, timeoutMs: number): void;
 }
@@ -57,12 +61,16 @@ export class Exchanges {
   readonly #listener: ExchangeListener;
   readonly #outgoing = new Map<number, Outgoing>();
   readonly #served = new Map<number, Served>();
+  readonly #tables: TableWork;
   #servedIds = 0;
 
   constructor(world: World, rules: ExchangeRules, listener: ExchangeListener) {
     this.#world = world;
     this.#rules = rules;
     this.#listener = listener;
+    this.#tables = new TableWork(world.clock, rules.compression, (error) =>
+      listener.crashed(error),
+    );
   }
 
   /** Exchanges in progress. */
@@ -85,17 +93,16 @@ export class Exchanges {
       return;
     }
     exchange.stream = stream;
-    const parser = this.#parser('acceptor', keyRing);
-    stream.listen({
-      data: (chunk) => {
-        const progress = parser.feed(chunk);
-        if (progress.state === 'done') this.#answered(id, progress.message);
-        else if (progress.state === 'failed') this.fail(id, progress.error);
+    const isOpen = (): boolean => this.#outgoing.get(id) === exchange;
+    this.#tables.listen(stream, this.#parser('acceptor', keyRing), isOpen, {
+      read: (outcome) => {
+        if (outcome.state === 'done') this.#answered(id, outcome.message);
+        else this.fail(id, outcome.error);
       },
-      end: () => this.fail(id, 'EOF'),
+      cutShort: () => this.fail(id, 'EOF'),
       closed: (error) => this.fail(id, error?.message ?? 'EOF'),
     });
-    stream.write(this.#wrap(exchange.order.bytes, 'dialer', keyRing));
+    this.#wrap(exchange.order.bytes, 'dialer', keyRing, isOpen, (bytes) => stream.write(bytes));
   }
 
   /** Ends an exchange with an error. */
@@ -127,21 +134,12 @@ export class Exchanges {
     const end = (): void => this.#endServed(id);
     const timer = this.#world.clock.setTimeout(end, this.#rules.streamTimeoutMs);
     this.#served.set(id, { stream, timer, keyRing });
-    const parser = this.#parser('dialer', keyRing);
-    let heard = false;
-    stream.listen({
-      data: (chunk) => {
-        if (heard) return;
-        const progress = parser.feed(chunk);
-        if (progress.state === 'incomplete') return;
-        heard = true;
-        if (progress.state === 'done') {
-          this.#listener.requested(id, stream.remote, progress.message);
-        } else this.#refuse(id, progress.error, progress.tell);
+    this.#tables.listen(stream, this.#parser('dialer', keyRing), () => this.#served.has(id), {
+      read: (outcome) => {
+        if (outcome.state === 'done') this.#listener.requested(id, stream.remote, outcome.message);
+        else this.#refuse(id, outcome.error, outcome.tell);
       },
-      end: () => {
-        if (!heard) end();
-      },
+      cutShort: end,
       closed: end,
     });
   }
@@ -151,7 +149,7 @@ export class Exchanges {
     const served = this.#served.get(answer.id);
     if (served === undefined) return;
     if (answer.bytes === null) this.#endServed(answer.id);
-    else this.#sayLast(served, answer.bytes);
+    else this.#sayLast(answer.id, served, answer.bytes);
   }
 
   #refuse(id: number, error: string, tell: boolean): void {
@@ -159,15 +157,18 @@ export class Exchanges {
     if (served === undefined) return;
     this.#listener.refused(served.stream.remote, error);
     if (!tell) this.#endServed(id);
-    else this.#sayLast(served, encodeStreamMessage({ kind: 'err', text: error }));
+    else this.#sayLast(id, served, encodeStreamMessage({ kind: 'err', text: error }));
   }
 
   /**
    * Sends the last message. The stream is closed when the peer closes it too, or after the timeout.
    */
-  #sayLast(served: Served, bytes: Buffer): void {
-    served.stream.write(this.#wrap(bytes, 'acceptor', served.keyRing));
-    served.stream.end();
+  #sayLast(id: number, { stream, keyRing }: Served, message: Buffer | OwnTable): void {
+    const isOpen = (): boolean => this.#served.has(id);
+    this.#wrap(message, 'acceptor', keyRing, isOpen, (bytes) => {
+      stream.write(bytes);
+      stream.end();
+    });
   }
 
   #endServed(id: number): void {
@@ -189,14 +190,22 @@ export class Exchanges {
     return new StreamParser({ label, peer, keys: keyRing.keys, plaintext: incomingPlaintext });
   }
 
-  #wrap(plain: Buffer, side: 'dialer' | 'acceptor', keyRing: KeyRing): Buffer {
-    const { label, compression, outgoing } = this.#rules;
+  /** Calls `write` at once, or for a large table later, if the exchange is still open then. */
+  #wrap(
+    message: Buffer | OwnTable,
+    side: 'dialer' | 'acceptor',
+    keyRing: KeyRing,
+    isOpen: () => boolean,
+    write: (bytes: Buffer) => void,
+  ): void {
+    const { label, outgoing } = this.#rules;
     const key = outgoing === 'encrypt' ? keyRing.keys[0] : undefined;
-    return wrapStream(plain, {
-      label,
-      side,
-      compression: compression === 'on' ? 'always' : 'never',
-      seal: key === undefined ? null : { key, nonce: this.#world.random.bytes(NONCE_BYTES) },
-    });
+    const send = (body: Buffer, compression: 'always' | 'never'): void => {
+      const seal = key === undefined ? null : { key, nonce: this.#world.random.bytes(NONCE_BYTES) };
+      write(wrapStream(body, { label, side, compression, seal }));
+    };
+    if ('nodes' in message) {
+      this.#tables.encode(message, { isOpen, send: (body) => send(body, 'never') });
+    } else send(message, this.#rules.compression === 'on' ? 'always' : 'never');
   }
 }

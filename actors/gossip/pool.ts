@@ -159,6 +159,7 @@ class PoolRuntime {
         requested: (id, from, message) =>
           this.#send({ type: 'exchange.requested', id, from, message }),
         refused: (from, error) => this.#send({ type: 'exchange.refused', from, error }),
+        crashed: (error) => deps.log.error('an exchange of gossip state failed', { error }),
         open: (id, to, timeoutMs) => deps.outputs.openStream(id, to, timeoutMs),
       },
     );

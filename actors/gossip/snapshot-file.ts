@@ -1,11 +1,11 @@
 /** serf's snapshot file. Lines are appended, and the file is rewritten when it is too long. */
 
 import {
-  applySnapshotLine,
   EMPTY_SNAPSHOT,
   parseSnapshot,
   renderSnapshot,
   renderSnapshotLine,
+  SnapshotContent,
   type SnapshotFacts,
   type SnapshotLine,
 } from '../../src/wire/gossip/snapshot.ts';
@@ -40,7 +40,7 @@ export interface SnapshotFileOptions {
 
 export class SnapshotFile {
   readonly #options: SnapshotFileOptions;
-  #facts: SnapshotFacts;
+  readonly #content: SnapshotContent;
   #waiting: string[] = [];
   #timer: TimerId | null = null;
   #file: DiskFile | null = null;
@@ -50,17 +50,17 @@ export class SnapshotFile {
 
   constructor(options: SnapshotFileOptions) {
     this.#options = options;
-    this.#facts = options.facts;
+    this.#content = new SnapshotContent(options.facts, options.afterLeave);
   }
 
   /** The content of the file, with the lines that are not written yet. */
   get facts(): SnapshotFacts {
-    return this.#facts;
+    return this.#content.facts();
   }
 
   append(lines: readonly SnapshotLine[]): void {
     for (const line of lines) {
-      this.#facts = applySnapshotLine(this.#facts, line, this.#options.afterLeave);
+      this.#content.apply(line);
       this.#waiting.push(`${renderSnapshotLine(line)}\n`);
     }
     if (this.#waiting.length > WAITING_MAX) {
@@ -79,7 +79,7 @@ export class SnapshotFile {
     const text = this.#waiting.join('');
     this.#waiting = [];
     try {
-      const limit = Math.max(COMPACT_BYTES_MIN, BYTES_A_NODE * this.#facts.alive.size);
+      const limit = Math.max(COMPACT_BYTES_MIN, BYTES_A_NODE * this.#content.aliveCount);
       if (this.#needsCompaction || this.#bytes + text.length > limit) await this.#compact();
       else await this.#extend(Buffer.from(text));
     } catch (error) {
@@ -101,7 +101,7 @@ export class SnapshotFile {
   async #compact(): Promise<void> {
     await this.#file?.close();
     this.#file = null;
-    const content = Buffer.from(renderSnapshot(this.#facts));
+    const content = Buffer.from(renderSnapshot(this.facts));
     await this.#options.world.disk.writeFileAtomic(this.#options.path, content);
     this.#bytes = content.length;
     this.#needsCompaction = false;

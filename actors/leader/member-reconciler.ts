@@ -2,12 +2,20 @@
 
 import { fromPromise } from 'xstate';
 import {
+  FULL_PASS_MS,
   memberReconcilerMachine,
+  type Reconciled,
   type ReconcilePass,
 } from '../../machines/leader/member-reconciler.ts';
 import type { CatalogChange, DeregisterRequest, RegisterRequest } from '../../src/model/catalog.ts';
 import { serverOfMember } from '../../src/model/consul-tags.ts';
-import type { Member, MembersView } from '../../src/model/member.ts';
+import {
+  changedBetween,
+  hasServerRole,
+  type Member,
+  type MembersView,
+  serverMembers,
+} from '../../src/model/member.ts';
 import {
   type CatalogLookup,
   catalogDifference,
@@ -24,6 +32,9 @@ import type { Consensus } from '../../src/state/consensus.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { Turns } from '../../src/world/turns.ts';
 import type { Clock } from '../../src/world/world.ts';
+
+/** Writes for the members of a large pool that go to raft together, and so share an fsync. */
+const WRITES_TOGETHER = 64;
 
 export interface MemberReconcilerDeps {
   readonly log: Log;
@@ -43,7 +54,9 @@ export interface MemberReconcilerDeps {
 export function createMemberReconcilerActor(deps: MemberReconcilerDeps) {
   return memberReconcilerMachine.provide({
     actors: {
-      pass: fromPromise<void, ReconcilePass>(({ input, signal }) => runPass(deps, input, signal)),
+      pass: fromPromise<Reconciled | undefined, ReconcilePass>(({ input, signal }) =>
+        runPass(deps, input, signal),
+      ),
     },
     actions: {
       announceFailure: (_, { error }) => deps.log.error('failed to reconcile', { error }),
@@ -55,18 +68,52 @@ async function runPass(
   deps: MemberReconcilerDeps,
   pass: ReconcilePass,
   signal: AbortSignal,
-): Promise<void> {
-  if (pass.view === undefined) return;
-  const pool = serversOf(pass.view);
+): Promise<Reconciled | undefined> {
+  const { view, gathered, last } = pass;
+  if (view === undefined) return undefined;
+  const nowMs = deps.clock.monotonic();
+  const isRecent = last?.gathered === gathered && nowMs - last.fullMs < FULL_PASS_MS;
+  const changed = isRecent ? changedBetween(last.view, view) : undefined;
+  const pool = serversOf(view);
   const turns = new Turns(deps.clock);
-  for (const member of pass.view.members.values()) {
+  for (const member of view.digest?.servers ?? view.members.values()) {
     if (turns.over) await turns.next();
-    if (signal.aborted) return;
+    if (signal.aborted) return undefined;
     if (deps.isExpelled?.(member.tags['id'] ?? '')) continue;
     await reconcileRaft(deps, member, pool);
     await write(deps, catalogDifference(member, deps.lookup, deps));
   }
-  if (pass.gathered) await removeForgotten(deps, pass.view, signal);
+  if (view.digest !== undefined) await reconcileClients(deps, view, changed, signal);
+  const isLeftOver = (name: string): boolean =>
+    !view.members.has(name) && forgottenDifference(name, deps.lookup(name), deps) !== undefined;
+  if (gathered && (changed === undefined || [...changed].some(isLeftOver))) {
+    await removeForgotten(deps, view, signal);
+  }
+  return { view, gathered, fullMs: changed === undefined ? nowMs : (last?.fullMs ?? nowMs) };
+}
+
+/** A write that fails does not keep the other members waiting: the pass fails at its end. */
+async function reconcileClients(
+  deps: MemberReconcilerDeps,
+  { members }: MembersView,
+  changed: ReadonlySet<string> | undefined,
+  signal: AbortSignal,
+): Promise<void> {
+  const turns = new Turns(deps.clock);
+  const errors: unknown[] = [];
+  const writes: Promise<unknown>[] = [];
+  for (const name of changed ?? members.keys()) {
+    if (writes.length === WRITES_TOGETHER) await Promise.all(writes.splice(0));
+    if (turns.over) await turns.next();
+    if (signal.aborted) return;
+    const member = members.get(name);
+    if (member === undefined || hasServerRole(member)) continue;
+    if (deps.isExpelled?.(member.tags['id'] ?? '')) continue;
+    const change = catalogDifference(member, deps.lookup, deps);
+    if (change !== undefined) writes.push(write(deps, change).catch((error) => errors.push(error)));
+  }
+  await Promise.all(writes);
+  if (errors.length > 0) throw errors[0];
 }
 
 /**
@@ -99,7 +146,7 @@ interface PoolServers {
 function serversOf(view: MembersView): PoolServers {
   const present = new Set<string>();
   const bootstrap: string[] = [];
-  for (const member of view.members.values()) {
+  for (const member of serverMembers(view)) {
     const server = serverOfMember(member);
     if (server === null) continue;
     if (member.status !== 'left') present.add(server.id);

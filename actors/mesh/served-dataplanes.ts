@@ -35,7 +35,12 @@ export function serveDataplanes(
   given: Omit<CatalogProxiesDeps, 'store' | 'whole'>,
 ): ServedDataplanes {
   const { store, consensus } = endpoints;
-  const deps = { ...given, store, consensus, lanMembers: () => endpoints.lanMembers?.() ?? [] };
+  const deps = {
+    ...given,
+    store,
+    consensus,
+    lanMembers: () => endpoints.lanMembers?.('servers') ?? [],
+  };
   return {
     answer: answerWith({
       ...aclService(deps),

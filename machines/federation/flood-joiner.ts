@@ -5,7 +5,7 @@
 
 import { fromPromise, setup } from 'xstate';
 import { joinHostPort } from '../../src/base/text/host-port.ts';
-import type { Member, MembersView } from '../../src/model/member.ts';
+import { type Member, type MembersView, serverMembers } from '../../src/model/member.ts';
 import type { Message } from '../messages.ts';
 
 /** Time between two comparisons of the pools, as in Consul 1.8. */
@@ -37,7 +37,7 @@ export function missingInWan(context: FloodContext): {
   const targets: FloodTarget[] = [];
   const unjoinable: string[] = [];
   if (lan === undefined || wan === undefined) return { targets, unjoinable };
-  for (const member of lan.members.values()) {
+  for (const member of serverMembers(lan)) {
     if (!isServer(member, datacenter) || member.status !== 'alive') continue;
     const name = `${member.name}.${datacenter}`;
     if (wan.members.has(name)) continue;

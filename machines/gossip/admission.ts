@@ -20,6 +20,7 @@ export type Admission =
 export interface Candidate {
   readonly name: string;
   readonly address: string;
+  readonly port: number;
   readonly tags: Readonly<Record<string, string>>;
   readonly left: boolean;
 }

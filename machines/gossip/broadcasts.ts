@@ -1,23 +1,27 @@
 /**
  * The queue of broadcasts. Each is sent a number of times that grows with the logarithm of the
- * pool's size. Those with the fewest transmissions are sent first, then the longest, then the
- * newest. A message that does not fit into the packet is skipped. The queue is immutable and
- * sorted.
+ * pool's size. The queue is immutable.
  */
 
-export interface Broadcast {
-  /** Grows with each broadcast of the pool. */
-  readonly id: number;
-  /** A newer broadcast with the same key replaces this one; null: never replaced. */
-  readonly key: string | null;
-  /** The encoded message. */
-  readonly bytes: Uint8Array;
-  readonly transmits: number;
-  /** ID of the wait that ends with this broadcast; 0: none. */
-  readonly wait: number;
+import {
+  type Broadcast,
+  type BroadcastTree,
+  current,
+  fitting,
+  inserted,
+  lastOf,
+  removed,
+} from './broadcast-tree.ts';
+import { CopyOnWriteMap } from './copy-on-write-map.ts';
+
+export interface BroadcastQueue {
+  readonly length: number;
+  readonly tree: BroadcastTree;
+  /** As they were added. */
+  readonly byKey: ReadonlyMap<string, Broadcast>;
 }
 
-export type BroadcastQueue = readonly Broadcast[];
+export const NO_BROADCASTS: BroadcastQueue = { length: 0, tree: null, byKey: new Map() };
 
 /** The queue after a change, and the waits for the broadcasts that are over. */
 export interface QueueChange {
@@ -30,30 +34,27 @@ export function retransmitLimit(mult: number, nodes: number): number {
   return mult * Math.ceil(Math.log10(nodes + 1));
 }
 
-function compare(a: Broadcast, b: Broadcast): number {
-  return a.transmits - b.transmits || b.bytes.length - a.bytes.length || b.id - a.id;
+function waitsOf(over: readonly Broadcast[]): readonly number[] {
+  return over.filter(({ wait }) => wait !== 0).map(({ wait }) => wait);
 }
 
-function insert(queue: Broadcast[], item: Broadcast): void {
-  let low = 0;
-  let high = queue.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compare(queue[middle] as Broadcast, item) < 0) low = middle + 1;
-    else high = middle;
-  }
-  queue.splice(low, 0, item);
+/** The queue that is left of `queue` with `tree`, which lacks the broadcasts that are `over`. */
+function without(queue: BroadcastQueue, tree: BroadcastTree, over: readonly Broadcast[]) {
+  const byKey = new CopyOnWriteMap(queue.byKey);
+  for (const { key } of over) if (key !== null) byKey.delete(key);
+  return { length: queue.length - over.length, tree, byKey: byKey.current };
 }
 
 export function enqueue(queue: BroadcastQueue, item: Broadcast): QueueChange {
-  const ended: number[] = [];
-  const rest: Broadcast[] = [];
-  for (const other of queue) {
-    if (item.key === null || other.key !== item.key) rest.push(other);
-    else if (other.wait !== 0) ended.push(other.wait);
-  }
-  insert(rest, item);
-  return { queue: rest, ended };
+  const first = item.key === null ? undefined : queue.byKey.get(item.key);
+  const replaced = first && current(queue.tree, first);
+  const byKey = new CopyOnWriteMap(queue.byKey);
+  if (item.key !== null) byKey.set(item.key, item);
+  const tree = inserted(replaced ? removed(queue.tree, replaced) : queue.tree, item);
+  return {
+    queue: { length: queue.length + (replaced ? 0 : 1), tree, byKey: byKey.current },
+    ended: replaced ? waitsOf([replaced]) : [],
+  };
 }
 
 export interface Taken extends QueueChange {
@@ -72,33 +73,31 @@ export function take(
   limit: number,
   countMax: number,
 ): Taken {
+  const sent = fitting(queue.tree, bytesMax, overhead, countMax);
+  if (sent.length === 0) return { queue, ended: [], messages: [], bytes: 0 };
+  // In a small pool, all messages usually fit.
+  let tree = sent.length === queue.length ? null : sent.reduce(removed, queue.tree);
   const messages: Uint8Array[] = [];
-  const ended: number[] = [];
-  const kept: Broadcast[] = [];
-  const sent: Broadcast[] = [];
+  const over: Broadcast[] = [];
   let bytes = 0;
-  for (const item of queue) {
-    const size = item.bytes.length + overhead;
-    if (bytes + size > bytesMax || messages.length >= countMax) {
-      kept.push(item);
-      continue;
-    }
-    bytes += size;
+  for (const item of sent) {
+    bytes += item.bytes.length + overhead;
     messages.push(item.bytes);
-    if (item.transmits + 1 < limit) sent.push({ ...item, transmits: item.transmits + 1 });
-    else if (item.wait !== 0) ended.push(item.wait);
+    if (item.transmits + 1 >= limit) over.push(item);
+    else tree = inserted(tree, { ...item, transmits: item.transmits + 1 });
   }
-  if (messages.length === 0) return { queue, ended, messages, bytes };
-  for (const item of sent) insert(kept, item);
-  return { queue: kept, ended, messages, bytes };
+  return { queue: without(queue, tree, over), ended: waitsOf(over), messages, bytes };
 }
 
 /** Drops messages beyond `countMax` from the end of the queue: the most sent, shortest, oldest. */
 export function prune(queue: BroadcastQueue, countMax: number): QueueChange {
   if (queue.length <= countMax) return { queue, ended: [] };
-  const dropped = queue.slice(countMax);
-  return {
-    queue: queue.slice(0, countMax),
-    ended: dropped.flatMap((item) => (item.wait === 0 ? [] : [item.wait])),
-  };
+  const over: Broadcast[] = [];
+  let { tree } = queue;
+  while (queue.length - over.length > countMax && tree !== null) {
+    const last = lastOf(tree);
+    over.push(last);
+    tree = removed(tree, last);
+  }
+  return { queue: without(queue, tree, over), ended: waitsOf(over.reverse()) };
 }

@@ -5,7 +5,7 @@ import { LayeredMap } from './layered-map.ts';
  * while those of the previous state stay unchanged. Values are immutable.
  */
 export class CopyOnWriteMap<K, V> {
-  readonly #base: ReadonlyMap<K, V>;
+  #base: ReadonlyMap<K, V>;
   #own: Map<K, V> | LayeredMap<K, V> | null = null;
 
   constructor(base: ReadonlyMap<K, V>) {
@@ -17,8 +17,11 @@ export class CopyOnWriteMap<K, V> {
     return this.#own ?? this.#base;
   }
 
-  get changed(): boolean {
-    return this.#own !== null;
+  /** The current map, to be kept: the next write goes to a copy. */
+  frozen(): ReadonlyMap<K, V> {
+    this.#base = this.current;
+    this.#own = null;
+    return this.#base;
   }
 
   get size(): number {

@@ -7,6 +7,7 @@ import type { LogFields, LogLevel } from '../../src/world/log/log.ts';
 import type { Reply } from '../messages.ts';
 import type { GossipPeer } from '../routes/gossip.ts';
 import type { ReceivedQuery } from './serf-requests.ts';
+import type { OwnTable } from './state.ts';
 
 /** A packet that is not encrypted yet. */
 export interface PlainPacket {
@@ -22,13 +23,13 @@ export interface ExchangeOrder {
   readonly id: number;
   readonly to: GossipPeer;
   readonly timeoutMs: number;
-  readonly bytes: Buffer;
+  readonly bytes: Buffer | OwnTable;
 }
 
 /** Send `bytes` on a stream that a peer opened, and close it; null: only close it. */
 export interface ExchangeAnswer {
   readonly id: number;
-  readonly bytes: Buffer | null;
+  readonly bytes: Buffer | OwnTable | null;
 }
 
 /** Addresses of a join to resolve. */

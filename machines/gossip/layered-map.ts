@@ -10,10 +10,13 @@ type Changes<K, V> = ReadonlyMap<K, V | typeof GONE>;
 
 /** Tables up to this size are copied completely: that is as fast, and reads are faster. */
 const COPIED_MAX = 32;
-/**
- * Changes that a layer copies from the previous one. With more of them, a plain map is made first.
- */
+/** Changes that a layer copies from the previous one. With more of them, a new layer begins. */
 const CARRIED_MAX = 32;
+/**
+ * A layer is merged into the one below unless that is this many times as large. So there are few
+ * layers, and a change is copied only a few times for each of them.
+ */
+const GROWTH = 8;
 
 export class LayeredMap<K, V> implements ReadonlyMap<K, V> {
   readonly #below: ReadonlyMap<K, V>;
@@ -33,8 +36,23 @@ export class LayeredMap<K, V> implements ReadonlyMap<K, V> {
     if (!(base instanceof LayeredMap)) return new LayeredMap(base, new Map(), size);
     const layered: LayeredMap<K, V> = base;
     const carried = layered.#changes;
-    if (carried.size > CARRIED_MAX) return new LayeredMap(new Map(layered), new Map(), size);
+    if (carried.size > CARRIED_MAX) return new LayeredMap(layered.#settled(), new Map(), size);
     return new LayeredMap(layered.#below, carried, size);
+  }
+
+  /** The same entries, in layers that each are much smaller than the one below. */
+  #settled(): ReadonlyMap<K, V> {
+    const below = this.#below;
+    const weight = this.#changes.size * GROWTH;
+    if (!(below instanceof LayeredMap)) return weight < below.size ? this : new Map(this);
+    const lower: LayeredMap<K, V> = below;
+    if (weight < lower.#changes.size) return this;
+    const merged = new LayeredMap(lower.#below, lower.#changes, lower.#size);
+    for (const [key, value] of this.#changes) {
+      if (value === GONE) merged.delete(key);
+      else merged.set(key, value);
+    }
+    return merged.#settled();
   }
 
   get size(): number {

@@ -5,6 +5,7 @@ import type { KeyRing } from '../../src/wire/gossip/keyring.ts';
 import { encodeTags } from '../../src/wire/gossip/serf.ts';
 import type { SnapshotFacts } from '../../src/wire/gossip/snapshot.ts';
 import type { GossipPeer } from '../routes/gossip.ts';
+import { NO_BROADCASTS } from './broadcasts.ts';
 import type { PoolConfig } from './config.ts';
 import { aliveNode, VERSIONS_BYTES } from './nodes.ts';
 import type { PoolState } from './state.ts';
@@ -45,8 +46,9 @@ export function initialState(input: PoolInput): PoolState {
     relays: new Map(),
     exchanges: new Map(),
     joins: new Map(),
+    merges: [],
     nextId: 1,
-    queue: [],
+    queue: NO_BROADCASTS,
     probeAtMs: nowMs,
     gossipAtMs: nowMs,
     syncAtMs: nowMs,
@@ -66,9 +68,9 @@ export function initialState(input: PoolInput): PoolState {
     queries: new Map(),
     open: new Map(),
     waits: new Map(),
-    intentQueue: [],
-    queryQueue: [],
-    eventQueue: [],
+    intentQueue: NO_BROADCASTS,
+    queryQueue: NO_BROADCASTS,
+    eventQueue: NO_BROADCASTS,
     missing: [],
     excluded: [],
     barred: { ids: [], admitted: null },
@@ -82,6 +84,7 @@ export function initialState(input: PoolInput): PoolState {
     toldCoordinates: null,
     coordinatesAtMs: nowMs,
     viewVersion: 0,
+    digest: null,
     counts: { packetsUnreadable: 0, messagesDropped: 0, probesFailed: 0, refutations: 0 },
     logs: { sinceMs: nowMs, lines: 0, dropped: 0 },
     conflicted: false,

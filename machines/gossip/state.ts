@@ -4,9 +4,17 @@
  * what it changes. Times are monotonic milliseconds, taken from the events.
  */
 
-import type { Coordinate, CoordinatesView, Duplicate, Member } from '../../src/model/member.ts';
+import type {
+  Coordinate,
+  CoordinatesView,
+  Duplicate,
+  Member,
+  PoolDigest,
+} from '../../src/model/member.ts';
 import type { KeyRing } from '../../src/wire/gossip/keyring.ts';
 import type { Query } from '../../src/wire/gossip/serf.ts';
+import type { PushPull } from '../../src/wire/gossip/stream.ts';
+import type { Endpoint } from '../../src/world/world.ts';
 import type { Reply } from '../messages.ts';
 import type {
   Barred,
@@ -15,6 +23,7 @@ import type {
   KeyOperation,
   KeyOutcome,
 } from '../routes/gossip.ts';
+import type { Candidate } from './admission.ts';
 import type { BroadcastQueue } from './broadcasts.ts';
 import type { PoolConfig } from './config.ts';
 import type { QueryOutcome } from './serf-requests.ts';
@@ -93,6 +102,19 @@ export interface Join {
   /** `rejoin`: members of a snapshot, until one answers. `reconnect`: a failed member. */
   readonly cause: 'command' | 'rejoin' | 'reconnect';
   readonly reply: Reply<JoinOutcome> | null;
+}
+
+/** The table of a peer, while it is merged. */
+export interface Merge {
+  readonly remote: PushPull;
+  readonly purpose: 'join' | 'sync';
+  readonly oldEvents: Join['oldEvents'];
+  /** The stream of this node, or the peer that has opened one. */
+  readonly source: Exclude<Exchange, { readonly purpose: 'ping' }> | Endpoint;
+  readonly stage: 'versions' | 'candidates' | 'admission' | 'nodes' | 'serf';
+  /** Nodes that this stage has handled. */
+  readonly at: number;
+  readonly candidates: readonly (readonly Candidate[])[];
 }
 
 /** What serf stores about a member, besides the published `Member`. */
@@ -204,6 +226,8 @@ export interface PoolState {
   readonly relays: ReadonlyMap<number, Relay>;
   readonly exchanges: ReadonlyMap<number, Exchange>;
   readonly joins: ReadonlyMap<number, Join>;
+  /** Large tables. Each tick merges a part of the first. */
+  readonly merges: readonly Merge[];
   readonly nextId: number;
   readonly queue: BroadcastQueue;
   readonly probeAtMs: number;
@@ -241,6 +265,7 @@ export interface PoolState {
   readonly toldCoordinates: CoordinatesView | null;
   readonly coordinatesAtMs: number;
   readonly viewVersion: number;
+  readonly digest: PoolDigest | null;
   readonly counts: PoolCounts;
   readonly logs: LogAllowance;
   /** Another member has claimed the name of this node. The pool must be asked about it. */
@@ -255,4 +280,13 @@ export interface PoolState {
   readonly apart: readonly string[];
   /** Another member has the name of this node, and the pool did not decide for this node. */
   readonly ousted: boolean;
+}
+
+/** What a push/pull sends, before it is encoded. */
+export interface OwnTable
+  extends Pick<
+    PoolState,
+    'nodes' | 'members' | 'facts' | 'eventSlots' | 'clock' | 'eventClock' | 'queryClock'
+  > {
+  readonly join: boolean;
 }

@@ -5,79 +5,28 @@
 
 import { joinHostPort } from '../../src/base/text/host-port.ts';
 import { joinTargetText } from '../../src/federation/join-addresses.ts';
-import { bytesToIp, ipToBytes } from '../../src/wire/gossip/address.ts';
-import { NODE_STATE, type PushNodeState } from '../../src/wire/gossip/messages.ts';
-import { decodeTags, encodeSerf, readSerf } from '../../src/wire/gossip/serf.ts';
-import {
-  encodeStreamMessage,
-  type PushPull,
-  type StreamMessage,
-} from '../../src/wire/gossip/stream.ts';
+import { SMALL_POOL_MAX } from '../../src/model/member.ts';
+import { encodeStreamMessage, type StreamMessage } from '../../src/wire/gossip/stream.ts';
 import type { Endpoint } from '../../src/world/world.ts';
 import type { Reply } from '../messages.ts';
 import type { GossipPeer, JoinOutcome } from '../routes/gossip.ts';
-import { refusalOf } from './admission.ts';
-import { noteIfOwnId } from './duplicates.ts';
 import { answering, refusing } from './effects.ts';
-import { witnessed } from './lamport.ts';
-import { aliveNode, deadNode, detailsProblem, suspectNode } from './nodes.ts';
+import { mergePart } from './merge.ts';
 import { peerOf } from './outbox.ts';
+import { ownTable } from './own-table.ts';
 import { isForUs, streamPingAnswered } from './probe.ts';
 import { randomNodes } from './random-nodes.ts';
-import { userEvent } from './serf-events.ts';
-import { broadcastJoin, intentTimeSeen, leaveIntent, witnessClock } from './serf-members.ts';
-import type { Join } from './state.ts';
+import { broadcastJoin } from './serf-members.ts';
+import type { Join, Merge } from './state.ts';
 import { noteUnreached } from './unreached-peers.ts';
-import { versionsRefusal } from './versions.ts';
 import type { Work } from './work.ts';
 
 /** Concurrent streams of a join; further addresses wait. */
 const JOIN_STREAMS_MAX = 8;
 /** Concurrent joins; further ones are refused. */
 const JOINS_MAX = 64;
-const NO_BYTES = new Uint8Array(0);
-
-/** The whole table and serf's state, to be sent over a stream. */
-function localState(work: Work, join: boolean): PushPull {
-  const nodes = work.nodes.values().map(
-    (node): PushNodeState => ({
-      Name: node.name,
-      Addr: ipToBytes(node.address),
-      Port: node.port,
-      Meta: node.meta,
-      Incarnation: node.incarnation,
-      State: NODE_STATE[node.state],
-      Vsn: node.versions,
-    }),
-  );
-  return { kind: 'pushPull', join, nodes, userState: serfState(work) };
-}
-
-function serfState(work: Work): Buffer {
-  const { clock, eventClock, queryClock } = work.values;
-  const StatusLTimes: Record<string, bigint> = {};
-  for (const [name, facts] of work.facts.current) StatusLTimes[name] = facts.statusTime;
-  const LeftMembers: string[] = [];
-  for (const member of work.members.current.values()) {
-    if (member.status === 'left') LeftMembers.push(member.name);
-  }
-  // Real members send all slots of their ring, used or not; receivers skip the unused ones.
-  const Events = work.eventSlots.values().map((slot) => ({
-    LTime: slot.ltime,
-    Events: slot.events.map((event) => ({ Name: event.name, Payload: event.payload })),
-  }));
-  return encodeSerf({
-    kind: 'pushPull',
-    body: {
-      LTime: clock,
-      StatusLTimes,
-      LeftMembers,
-      EventLTime: eventClock,
-      Events,
-      QueryLTime: queryClock,
-    },
-  });
-}
+/** Large tables that wait. Further ones are dropped, unless a join of this node asked for them. */
+const MERGES_MAX = 8;
 
 /** Starts the periodic exchange with one random member. */
 export function startSync(work: Work): void {
@@ -92,7 +41,7 @@ export function startSync(work: Work): void {
 
 function openExchange(work: Work, id: number, to: GossipPeer, join: boolean): void {
   const { streamTimeoutMs } = work.config.timing;
-  const bytes = encodeStreamMessage(localState(work, join));
+  const bytes = ownTable(work, join);
   work.effects.exchanges.push({ id, to, timeoutMs: streamTimeoutMs, bytes });
 }
 
@@ -218,12 +167,10 @@ export function exchangeAnswered(work: Work, id: number, message: StreamMessage)
     return;
   }
   const join = exchange.purpose === 'join' ? work.joins.get(exchange.joinId) : undefined;
-  const error =
-    message.kind === 'pushPull'
-      ? mergeState(work, message, exchange.purpose, join?.oldEvents ?? 'replay')
-      : `received unexpected message of kind ${message.kind}`;
-  if (exchange.purpose === 'join') joinProgressed(work, exchange.joinId, exchange.peer, error);
-  else if (error !== null) logFailure(work, exchange.peer, error);
+  if (message.kind === 'pushPull') {
+    const oldEvents = join?.oldEvents ?? 'replay';
+    beginMerge(work, { remote: message, purpose: exchange.purpose, oldEvents, source: exchange });
+  } else endMerge(work, exchange, `received unexpected message of kind ${message.kind}`);
 }
 
 /** Called when a stream of this node could not be opened, or brought no answer. */
@@ -261,14 +208,10 @@ export function exchangeRequested(
     work.effects.answers.push({ id, bytes });
   };
   if (message.kind === 'pushPull') {
-    answer(localState(work, message.join));
-    const error = mergeState(work, message, message.join ? 'join' : 'sync', 'replay');
-    if (error !== null) {
-      work.log(
-        'error',
-        `Failed push/pull merge: ${error} from=${joinHostPort(from.address, from.port)}`,
-      );
-    }
+    work.effects.answers.push({ id, bytes: ownTable(work, message.join) });
+    const purpose = message.join ? 'join' : 'sync';
+    const source = { address: from.address, port: from.port };
+    beginMerge(work, { remote: message, purpose, oldEvents: 'replay', source });
   } else if (message.kind === 'ping') {
     const forUs = isForUs(work, message.body);
     const body = { SeqNo: message.body.SeqNo, Payload: null };
@@ -276,91 +219,35 @@ export function exchangeRequested(
   } else answer(null);
 }
 
-/** Merges the table and serf state of a peer. Returns the reason when all of it is refused. */
-function mergeState(
-  work: Work,
-  remote: PushPull,
-  purpose: 'join' | 'sync',
-  oldEvents: Join['oldEvents'],
-): string | null {
-  const refusal = versionsRefusal(work, remote.nodes) ?? admissionRefusal(work, remote, purpose);
-  if (refusal !== null) return refusal;
-  for (const node of remote.nodes) mergeNode(work, node);
-  if (remote.userState.length > 0) {
-    mergeSerf(work, remote.userState, purpose === 'join' && oldEvents === 'ignore');
-  }
-  return null;
+/** A small table is merged at once, a large one by the next ticks. */
+function beginMerge(work: Work, start: Omit<Merge, 'stage' | 'at' | 'candidates'>): void {
+  const merge: Merge = { ...start, stage: 'versions', at: 0, candidates: [] };
+  const { merges } = work.values;
+  if (merge.remote.nodes.length <= SMALL_POOL_MAX) {
+    let rest = mergePart(work, merge);
+    while ('stage' in rest) rest = mergePart(work, rest);
+    endMerge(work, merge.source, rest.refusal);
+  } else if (merges.length < MERGES_MAX || 'joinId' in merge.source) {
+    work.values.merges = [...merges, merge];
+  } else endMerge(work, merge.source, `${MERGES_MAX} other tables are waiting to be merged`);
 }
 
-function mergeNode(work: Work, node: PushNodeState): void {
-  const { Name, Incarnation } = node;
-  switch (node.State) {
-    case NODE_STATE.alive: {
-      const { Addr, Port, Meta, Vsn } = node;
-      aliveNode(work, { Incarnation, Node: Name, Addr, Port, Meta, Vsn }, 'pool');
-      return;
-    }
-    case NODE_STATE.left:
-      deadNode(work, { Incarnation, Node: Name, From: Name }, 0);
-      return;
-    case NODE_STATE.dead:
-    case NODE_STATE.suspect:
-      // Never marked as dead at once, so that the node has time to refute it.
-      suspectNode(work, { Incarnation, Node: Name, From: work.config.name });
-  }
+/** Merges the next part of the large table that has waited longest. */
+export function advanceMerge(work: Work): void {
+  if (work.values.merges.length === 0) return;
+  const [merge, ...others] = work.values.merges;
+  if (merge === undefined) return;
+  const rest = mergePart(work, merge);
+  work.values.merges = 'stage' in rest ? [rest, ...others] : others;
+  if ('refusal' in rest) endMerge(work, merge.source, rest.refusal);
 }
 
-function admissionRefusal(work: Work, remote: PushPull, purpose: 'join' | 'sync'): string | null {
-  if (purpose !== 'join' || work.config.admission.kind === 'anyone') return null;
-  for (const { Addr, Meta } of remote.nodes) {
-    const problem = detailsProblem(Addr ?? NO_BYTES, Meta ?? NO_BYTES);
-    if (problem !== null) return problem;
-  }
-  const candidates = remote.nodes.map((node) => ({
-    name: node.Name,
-    address: bytesToIp(node.Addr ?? NO_BYTES) ?? '',
-    port: node.Port,
-    tags: decodeTags(node.Meta ?? NO_BYTES),
-    left: node.State === NODE_STATE.left,
-  }));
-  const refusal = refusalOf(work.config.admission, candidates);
-  if (refusal !== null) for (const one of candidates) if (!one.left) noteIfOwnId(work, one);
-  return refusal;
-}
-
-function mergeSerf(work: Work, userState: Uint8Array, ignoreOld: boolean): void {
-  const read = readSerf(userState);
-  if (!read.ok || read.value.kind !== 'pushPull') {
-    work.count('messagesDropped');
-    work.log('error', 'Failed to decode remote state', {
-      error: read.ok ? 'wrong type' : read.error,
-    });
-    return;
-  }
-  const { body } = read.value;
-  if (body.LTime > 0n) witnessClock(work, body.LTime - 1n);
-  const { values } = work;
-  if (body.EventLTime > 0n) values.eventClock = witnessed(values.eventClock, body.EventLTime - 1n);
-  if (body.QueryLTime > 0n) values.queryClock = witnessed(values.queryClock, body.QueryLTime - 1n);
-
-  const times = body.StatusLTimes ?? {};
-  const left = new Set(body.LeftMembers ?? []);
-  // The Lamport time of the leave is not sent. It is later than that of the last known intent.
-  for (const Node of left) {
-    leaveIntent(work, { LTime: (times[Node] ?? 0n) + 1n, Node, Prune: false });
-  }
-  for (const [Node, LTime] of Object.entries(times)) {
-    if (!left.has(Node)) intentTimeSeen(work, { LTime, Node });
-  }
-  if (ignoreOld && body.EventLTime > values.eventMin) values.eventMin = body.EventLTime;
-  for (const slot of body.Events ?? []) {
-    for (const event of slot?.Events ?? []) {
-      userEvent(work, {
-        LTime: slot?.LTime ?? 0n,
-        Name: event.Name,
-        Payload: event.Payload,
-        CC: false,
-      });
-    }
+function endMerge(work: Work, source: Merge['source'], error: string | null): void {
+  if ('joinId' in source) joinProgressed(work, source.joinId, source.peer, error);
+  else if (error === null) return;
+  else if ('peer' in source) logFailure(work, source.peer, error);
+  else {
+    const from = joinHostPort(source.address, source.port);
+    work.log('error', `Failed push/pull merge: ${error} from=${from}`);
   }
 }

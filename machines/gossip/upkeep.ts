@@ -11,7 +11,7 @@ import { expireSuspicions } from './nodes.ts';
 import { advanceProbe, expireRelays, probeNext } from './probe.ts';
 import { eraseMember } from './serf-members.ts';
 import { expireQueries } from './serf-queries.ts';
-import { joinPeers, startSync } from './sync.ts';
+import { advanceMerge, joinPeers, startSync } from './sync.ts';
 import { stillUnreached } from './unreached-peers.ts';
 import { endWait, type Work } from './work.ts';
 
@@ -45,6 +45,7 @@ export function advance(work: Work): void {
     values.reconnectAtMs = nextTime(values.reconnectAtMs, serf.reconnectIntervalMs, work.now);
     reconnect(work);
   }
+  advanceMerge(work);
   expireQueries(work);
   for (const [id, wait] of work.waits.entries()) {
     if (wait.deadlineMs <= work.now) endWait(work, id, 'timeout');
@@ -140,6 +141,7 @@ export function dueMs(work: Work): number {
   const at = (time: number): void => {
     if (time < due) due = time;
   };
+  if (values.merges.length > 0) at(work.now);
   // A node that is alone has nobody to probe, and its broadcasts stay queued for ever.
   const hasPeers = work.nodes.size > 1;
   if (values.probe !== null) {

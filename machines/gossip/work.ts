@@ -15,6 +15,7 @@ import { drawOf, nextState } from '../../src/world/mulberry32.ts';
 import { type BroadcastQueue, enqueue, type QueueChange } from './broadcasts.ts';
 import type { PoolConfig } from './config.ts';
 import { CopyOnWriteMap } from './copy-on-write-map.ts';
+import { nextDigest } from './digest.ts';
 import { type Effects, noEffects, type SealKey } from './effects.ts';
 import type { Node, PoolCounts, PoolState, Wait } from './state.ts';
 
@@ -102,6 +103,8 @@ export class Work {
     const { duplicates } = this.values;
     if (this.changes.length > 0 || duplicates !== this.#duplicates) {
       this.values.viewVersion += 1;
+      const digest = nextDigest(this.values.digest, this.members.current, this.changes);
+      this.values.digest = digest;
       this.effects.view = {
         pool: this.config.pool,
         self: this.config.name,
@@ -109,6 +112,7 @@ export class Work {
         members: this.members.current,
         changes: this.changes,
         ...(duplicates.length > 0 && { duplicates }),
+        ...(digest !== null && { digest }),
       };
     }
     const next = this.#next;

@@ -2,9 +2,10 @@
  * Keeps the catalog and the raft configuration in line with the LAN pool: a duty of the leader. It
  * runs a pass at each change of the pool and, since former leaders may have missed changes, once at
  * its start and every minute. One pass runs at a time; changes during a pass cause another.
+ * In a large pool, the pass for a change visits only the servers and the members that changed.
  */
 
-import { fromPromise, setup } from 'xstate';
+import { assign, fromPromise, setup } from 'xstate';
 import type { MembersView } from '../../src/model/member.ts';
 import type { Message } from '../messages.ts';
 
@@ -21,11 +22,21 @@ export const GATHERING_MS = 300_000;
 
 export type ReconcilerEvent = Message<'lan-members.changed'>;
 
+/** The result of a pass. */
+export interface Reconciled {
+  readonly view: MembersView;
+  readonly gathered: boolean;
+  /** When the latest pass over all members began, on the monotonic clock. */
+  readonly fullMs: number;
+}
+
 /** The input of a pass. */
 export interface ReconcilePass {
   readonly view: MembersView | undefined;
   /** Whether the pool had time to become complete: nodes missing in it are gone. */
   readonly gathered: boolean;
+  /** Of the latest pass that has succeeded. */
+  readonly last: Reconciled | undefined;
 }
 
 export interface ReconcilerContext extends ReconcilePass {
@@ -36,8 +47,7 @@ export interface ReconcilerContext extends ReconcilePass {
 const s = setup({
   types: { context: {} as ReconcilerContext, events: {} as ReconcilerEvent },
   actors: {
-    /** One pass over all members. */
-    pass: fromPromise<void, ReconcilePass>(async () => {}),
+    pass: fromPromise<Reconciled | undefined, ReconcilePass>(async () => undefined),
   },
   actions: { announceFailure: (_, _params: { readonly error: unknown }) => {} },
   guards: {
@@ -55,7 +65,7 @@ const beginPass = s.assign({ dirty: false });
 
 export const memberReconcilerMachine = s.createMachine({
   id: 'member-reconciler',
-  context: { view: undefined, dirty: false, gathered: false },
+  context: { view: undefined, dirty: false, gathered: false, last: undefined },
   initial: 'uninformed',
   options: { maxIterations: 1000 },
   states: {
@@ -82,8 +92,8 @@ export const memberReconcilerMachine = s.createMachine({
           entry: beginPass,
           invoke: {
             src: 'pass',
-            input: ({ context: { view, gathered } }) => ({ view, gathered }),
-            onDone: 'idle',
+            input: ({ context: { view, gathered, last } }) => ({ view, gathered, last }),
+            onDone: { target: 'idle', actions: assign({ last: ({ event }) => event.output }) },
             onError: {
               target: 'pausing',
               actions: { type: 'announceFailure', params: ({ event }) => ({ error: event.error }) },

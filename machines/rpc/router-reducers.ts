@@ -6,7 +6,7 @@
 import { splitHostPort } from '../../src/base/text/host-port.ts';
 import { timeText } from '../../src/federation/links/faults.ts';
 import type { LinksView } from '../../src/federation/links/view.ts';
-import type { Member } from '../../src/model/member.ts';
+import { type Member, serverMembers } from '../../src/model/member.ts';
 import type { DatacenterView, RouterView, RpcServerEntry } from '../../src/rpc/router-view.ts';
 import { endpointText } from '../../src/world/errors.ts';
 import { nextRandom } from '../../src/world/mulberry32.ts';
@@ -41,7 +41,7 @@ function serversByDatacenter(context: RouterContext): ReadonlyMap<string, Server
     all.set(server.datacenter, servers);
     (member.status === 'alive' ? servers.alive : servers.unavailable).push(server);
   };
-  for (const member of context.lan?.members.values() ?? []) add(member, context.datacenter);
+  for (const member of serverMembers(context.lan)) add(member, context.datacenter);
   for (const member of context.wan?.members.values() ?? []) add(member, '');
   return all;
 }
@@ -88,7 +88,7 @@ function leaderOf({ raft, lan, datacenter }: RouterContext): Leader | undefined 
   const { id, address } = raft.leader;
   const byAddress: Leader[] = [];
   const byId: Leader[] = [];
-  for (const member of lan?.members.values() ?? []) {
+  for (const member of serverMembers(lan)) {
     const server = serverOf(member, datacenter);
     if (server === undefined) continue;
     const found = { server, alive: member.status === 'alive' };

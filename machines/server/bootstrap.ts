@@ -10,7 +10,7 @@ import { setup } from 'xstate';
 import { joinHostPort } from '../../src/base/text/host-port.ts';
 import { doubledPauseMs } from '../../src/base/time.ts';
 import { serverOfMember } from '../../src/model/consul-tags.ts';
-import type { MembersView } from '../../src/model/member.ts';
+import { type MembersView, serverMembers } from '../../src/model/member.ts';
 import type { Message } from '../messages.ts';
 
 /** Attempts to query the other servers before the failure is logged; the pause doubles from 1 s. */
@@ -88,7 +88,7 @@ export function objection(expect: number, candidates: readonly Candidate[]): Obj
 /** Alive servers of `datacenter`. Others could not answer whether they belong to a cluster. */
 export function candidatesOf(view: MembersView, datacenter: string): readonly Candidate[] {
   const candidates: Candidate[] = [];
-  for (const member of view.members.values()) {
+  for (const member of serverMembers(view)) {
     const server = member.status === 'alive' ? serverOfMember(member) : null;
     if (server === null || server.datacenter !== datacenter) continue;
     candidates.push({

@@ -1,6 +1,6 @@
 /** Determines whether all servers of a datacenter support federation states. */
 
-import type { MembersView } from '../model/member.ts';
+import { type MembersView, serverMembers } from '../model/member.ts';
 
 /** Serf tag of servers that support them (since Consul 1.8). */
 const SUPPORT_TAG = 'ft_fs';
@@ -12,8 +12,8 @@ export function allUnderstand(
   tag = SUPPORT_TAG,
 ): boolean {
   let found = false;
-  for (const { tags, status } of view?.members.values() ?? []) {
-    if (tags['role'] !== 'consul' || tags['dc'] !== datacenter) continue;
+  for (const { tags, status } of serverMembers(view)) {
+    if (tags['dc'] !== datacenter) continue;
     if (status === 'left' || status === 'leaving') continue;
     if (tags[tag] !== '1') return false;
     found = true;

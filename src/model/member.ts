@@ -56,6 +56,38 @@ export interface MembersView {
   readonly changes: readonly MemberChange[];
   /** The latest few; absent if there has been none. */
   readonly duplicates?: readonly Duplicate[];
+  /** Absent in a small pool. */
+  readonly digest?: PoolDigest;
+}
+
+/** A pool of up to this many members is read, sent and merged in one piece. */
+export const SMALL_POOL_MAX = 256;
+
+/** Spares the readers of a large pool a visit of all members for each change. */
+export interface PoolDigest {
+  readonly servers: readonly Member[];
+  /** The latest changes, in order, also those of earlier views. */
+  readonly recent: readonly MemberChange[];
+}
+
+export function hasServerRole({ tags }: Member): boolean {
+  return tags['role'] === 'consul';
+}
+
+/** The members with the role of a server, in any status. */
+export function serverMembers(view: MembersView | null | undefined): readonly Member[] {
+  return view?.digest?.servers ?? [...(view?.members.values() ?? [])].filter(hasServerRole);
+}
+
+/** Names of the members that changed between two views; `undefined`: any of them may have. */
+export function changedBetween(
+  earlier: MembersView | undefined,
+  later: MembersView | undefined,
+): ReadonlySet<string> | undefined {
+  const last = earlier?.digest?.recent.at(-1);
+  const recent = later?.digest?.recent ?? [];
+  const at = last === undefined ? -1 : recent.lastIndexOf(last);
+  return at < 0 ? undefined : new Set(recent.slice(at + 1).map(({ member }) => member.name));
 }
 
 /** A serf user event, delivered at most once. */

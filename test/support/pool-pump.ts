@@ -20,6 +20,7 @@ import {
   type SnapshotLine,
 } from '../../src/wire/gossip/snapshot.ts';
 import { readStream } from '../../src/wire/gossip/stream.ts';
+import { bytesOf } from './large-pool.ts';
 
 interface Scheduled {
   readonly atMs: number;
@@ -165,7 +166,8 @@ export class PoolPump {
       const nonce = Buffer.alloc(NONCE_BYTES, this.packets & 0xff);
       this.#sendPacket(node, to, key === undefined ? bytes : seal(key, nonce, bytes));
     }
-    for (const order of effects.exchanges) this.#exchange(node, order.id, order.to, order.bytes);
+    for (const order of effects.exchanges)
+      this.#exchange(node, order.id, order.to, bytesOf(order.bytes));
     for (const { joinId, addresses } of effects.resolves) {
       const peers = addresses.map((text) => {
         const { name, host, port } = parseJoinAddress(text, node.config.port);
@@ -176,7 +178,8 @@ export class PoolPump {
       );
     }
     const answers = effects.answers.splice(0);
-    for (const answer of answers) this.#answers.get(answer.id)?.(answer.bytes);
+    for (const answer of answers)
+      this.#answers.get(answer.id)?.(answer.bytes && bytesOf(answer.bytes));
   }
 
   #sendPacket(from: PumpedNode, to: GossipPeer, bytes: Uint8Array): void {

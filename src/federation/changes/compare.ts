@@ -7,7 +7,7 @@ import type { State, Subject } from './subjects.ts';
 export class Comparison {
   readonly #subject: Subject;
   #version: readonly unknown[] = [];
-  #states: ReadonlyMap<string, State> = new Map();
+  #states = new Map<string, State>();
 
   constructor(subject: Subject) {
     this.#subject = subject;
@@ -17,6 +17,11 @@ export class Comparison {
   *changes(): Steps<readonly NewChange[]> {
     const version = this.#subject.version();
     if (version.every((value, at) => value === this.#version[at])) return [];
+    const few = this.#subject.since?.(this.#version);
+    if (few !== undefined) {
+      this.#version = version;
+      return [...few].flatMap(([key, state]) => this.#replace(key, state));
+    }
     const states = new Map<string, State>();
     const changed: State[] = [];
     for (const state of this.#subject.states()) {
@@ -31,5 +36,17 @@ export class Comparison {
     }
     [this.#version, this.#states] = [version, states];
     return changed;
+  }
+
+  #replace(key: string, state: State | null): readonly State[] {
+    const last = this.#states.get(key);
+    if (state !== null) {
+      this.#states.set(key, state);
+      return last?.stage === state.stage ? [] : [state];
+    }
+    if (last === undefined) return [];
+    this.#states.delete(key);
+    const gone = this.#subject.gone(last);
+    return gone === null ? [] : [{ ...last, ...gone }];
   }
 }

@@ -2,7 +2,12 @@
 
 import type { HealthCheck } from '../../model/health-check.ts';
 import { HEALTH_CRITICAL, HEALTH_PASSING, HEALTH_WARNING } from '../../model/health-check.ts';
-import type { MembersView, PoolKind } from '../../model/member.ts';
+import {
+  changedBetween,
+  type Member,
+  type MembersView,
+  type PoolKind,
+} from '../../model/member.ts';
 import { checksInState, checksOf } from '../../state/store/read/health.ts';
 import { federationStates } from '../../state/store/read/small-tables.ts';
 import { gatewayStatuses } from '../status/gateways.ts';
@@ -24,6 +29,11 @@ export interface Subject {
   /** The states are read again only when one of these values is another. */
   version(): readonly unknown[];
   states(): Iterable<State>;
+  /**
+   * By key, the states that may have changed since an earlier version; `null` for one that is no
+   * longer listed. `undefined`: all must be read.
+   */
+  since?(version: readonly unknown[]): ReadonlyMap<string, State | null> | undefined;
   /** The change when a state is no longer listed; `null` if that is none. */
   gone(last: State): Pick<NewChange, 'Health' | 'Text'> | null;
 }
@@ -60,18 +70,33 @@ const MEMBER_STAGES: Readonly<Record<string, readonly [health: string, words: st
 };
 
 function members(sources: ChangeSources, pool: PoolKind): Subject {
+  const stateOf = ({ name, status, tags }: Member): State | null => {
+    const Datacenter = tags['dc'] ?? sources.datacenter;
+    if (pool === 'wan' && Datacenter === sources.datacenter) return null;
+    const Node = pool === 'wan' ? name.slice(0, -Datacenter.length - 1) : name;
+    const [Health, stage] = MEMBER_STAGES[status] ?? [HEALTH_WARNING, 'has left'];
+    const Text = `${Node} of ${Datacenter} ${stage}.`;
+    const Kind = 'member';
+    return { Datacenter, Kind, Name: Node, Node, Service: '', Health, Text, key: name, stage };
+  };
   return {
     version: () => [sources.members(pool)],
     *states() {
-      for (const { name, status, tags } of sources.members(pool)?.members.values() ?? []) {
-        const Datacenter = tags['dc'] ?? sources.datacenter;
-        if (pool === 'wan' && Datacenter === sources.datacenter) continue;
-        const Node = pool === 'wan' ? name.slice(0, -Datacenter.length - 1) : name;
-        const [Health, stage] = MEMBER_STAGES[status] ?? [HEALTH_WARNING, 'has left'];
-        const Text = `${Node} of ${Datacenter} ${stage}.`;
-        const about = { Datacenter, Kind: 'member', Name: Node, Node, Service: '' };
-        yield { ...about, Health, Text, key: name, stage };
+      for (const member of sources.members(pool)?.members.values() ?? []) {
+        const state = stateOf(member);
+        if (state !== null) yield state;
       }
+    },
+    since([earlier]) {
+      const view = sources.members(pool);
+      const names = changedBetween(earlier as MembersView | undefined, view);
+      if (names === undefined) return undefined;
+      const states = new Map<string, State | null>();
+      for (const name of names) {
+        const member = view?.members.get(name);
+        states.set(name, member === undefined ? null : stateOf(member));
+      }
+      return states;
     },
     gone: () => null,
   };

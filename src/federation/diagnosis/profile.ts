@@ -5,7 +5,7 @@ import type { CheckServiceNode } from '../../model/catalog.ts';
 import { serverOfMember } from '../../model/consul-tags.ts';
 import type { CertificateFacts, GatewayFacts, ServerName } from '../../model/federation-explain.ts';
 import { HEALTH_CRITICAL } from '../../model/health-check.ts';
-import type { MembersView } from '../../model/member.ts';
+import { type MembersView, serverMembers } from '../../model/member.ts';
 import { summaryOf } from '../../world/certificate-summary.ts';
 import { BLOCKED_META } from '../gateway/registration.ts';
 import { FEDERATION_META, lanAddress, STARTED_META, wanAddress } from '../gateway-addresses.ts';
@@ -34,7 +34,7 @@ export function gatewayFacts(entry: CheckServiceNode): GatewayFacts {
  * in the WAN pool, where gossip is slower, and must not be taken for another group.
  */
 export function serversIn(pool: MembersView | undefined) {
-  return [...(pool?.members.values() ?? [])]
+  return serverMembers(pool)
     .flatMap((member) => serverOfMember(member) ?? [])
     .filter(({ status }) => pool?.pool === 'lan' || status === 'alive' || status === 'failed');
 }

@@ -37,7 +37,7 @@ export function readyServers(deps: ServerListDeps): readonly ReadyServer[] {
   const { peers } = deps.consensus.view();
   const voters = new Set(peers.filter(({ voter }) => voter).map(({ id }) => id));
   const ready: ReadyServer[] = [];
-  for (const member of deps.lanMembers?.() ?? []) {
+  for (const member of deps.lanMembers?.('servers') ?? []) {
     const server = member.status === 'alive' ? serverOfMember(member) : null;
     if (server === null || !voters.has(server.id)) continue;
     const { id, address, version } = server;

@@ -2,7 +2,7 @@
 
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { serverOfMember } from '../../model/consul-tags.ts';
-import type { MembersView } from '../../model/member.ts';
+import { type MembersView, serverMembers } from '../../model/member.ts';
 import type { KnownServer } from './state.ts';
 
 /** `metaOf` returns the metadata of a node by its ID. */
@@ -12,7 +12,7 @@ export function knownServers(
   metaOf: (id: string) => KnownServer['meta'] | undefined,
 ): ReadonlyMap<string, KnownServer> {
   const known = new Map<string, KnownServer>();
-  for (const member of lan?.members.values() ?? []) {
+  for (const member of serverMembers(lan)) {
     const server = serverOfMember(member);
     if (server === null || server.datacenter !== datacenter) continue;
     // A server that is leaving must not be treated as dead.

@@ -32,7 +32,7 @@ export function preparedEntry(row: ConfigEntryRow): ConfigEntryRow {
 
 /** Throws an `RpcError` while a server of this datacenter does not know the feature. */
 export function requireFeature(deps: Needs<'lanMembers'>, feature: MeshFeature | undefined): void {
-  const violation = olderServersViolation(deps.lanMembers?.() ?? [], feature);
+  const violation = olderServersViolation(deps.lanMembers?.('servers') ?? [], feature);
   if (violation !== null) throw new RpcError(violation);
 }
 

@@ -198,8 +198,11 @@ interface SharedDeps extends ReadDeps {
   lockDelayMs(key: string): number;
   /** Names of all known datacenters, nearest first, including the local one. */
   datacenters(): readonly string[];
-  /** The members of the LAN pool; absent: this server is alone. */
-  lanMembers?(): Iterable<Member>;
+  /**
+   * The members of the LAN pool; absent: this server is alone. With `servers`, the others may be
+   * left out.
+   */
+  lanMembers?(needed?: 'servers'): Iterable<Member>;
 }
 
 export type Needs<Name extends keyof SharedDeps> = Pick<SharedDeps, Name>;

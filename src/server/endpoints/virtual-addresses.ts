@@ -71,7 +71,10 @@ function isOwed(deps: AddressDeps, service: string, peer = ''): boolean {
   const view = catalogReader(deps.store.view(), peer);
   const isInMesh =
     entryWithAddress(view, service) !== undefined || instancesWithAddress(view, service).length > 0;
-  return isInMesh && olderServersViolation(deps.lanMembers?.() ?? [], ASSIGNED_ADDRESSES) === null;
+  return (
+    isInMesh &&
+    olderServersViolation(deps.lanMembers?.('servers') ?? [], ASSIGNED_ADDRESSES) === null
+  );
 }
 
 /**

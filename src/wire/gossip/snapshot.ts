@@ -67,46 +67,61 @@ export function parseSnapshotLine(text: string): SnapshotLine | null {
   }
 }
 
-/** Applies one more line. `leave` clears everything unless `afterLeave` is `rejoin`. */
-export function applySnapshotLine(
-  facts: SnapshotFacts,
-  line: SnapshotLine,
-  afterLeave: 'forget' | 'rejoin',
-): SnapshotFacts {
-  switch (line.kind) {
-    case 'alive':
-      return { ...facts, alive: new Map(facts.alive).set(line.name, line.address) };
-    case 'not-alive': {
-      const alive = new Map(facts.alive);
-      alive.delete(line.name);
-      return { ...facts, alive };
+/** The facts of a file, to which lines are added one by one. */
+export class SnapshotContent {
+  readonly #afterLeave: 'forget' | 'rejoin';
+  readonly #alive: Map<string, string>;
+  #clocks: Omit<SnapshotFacts, 'alive'>;
+
+  constructor(facts: SnapshotFacts, afterLeave: 'forget' | 'rejoin') {
+    this.#afterLeave = afterLeave;
+    this.#alive = new Map(facts.alive);
+    this.#clocks = facts;
+  }
+
+  get aliveCount(): number {
+    return this.#alive.size;
+  }
+
+  /** A copy, which later lines do not change. */
+  facts(): SnapshotFacts {
+    return { ...this.#clocks, alive: new Map(this.#alive) };
+  }
+
+  /** `leave` clears everything unless `afterLeave` is `rejoin`. */
+  apply(line: SnapshotLine): void {
+    switch (line.kind) {
+      case 'alive':
+        this.#alive.set(line.name, line.address);
+        return;
+      case 'not-alive':
+        this.#alive.delete(line.name);
+        return;
+      case 'leave':
+        if (this.#afterLeave === 'rejoin') return;
+        this.#alive.clear();
+        this.#clocks = EMPTY_SNAPSHOT;
+        return;
+      default:
+        this.#clocks = { ...this.#clocks, [CLOCKS[line.kind]]: line.value };
     }
-    case 'clock':
-      return { ...facts, clock: line.value };
-    case 'event-clock':
-      return { ...facts, eventClock: line.value };
-    case 'query-clock':
-      return { ...facts, queryClock: line.value };
-    case 'leave':
-      return afterLeave === 'rejoin' ? facts : EMPTY_SNAPSHOT;
   }
 }
 
+const CLOCKS = {
+  clock: 'clock',
+  'event-clock': 'eventClock',
+  'query-clock': 'queryClock',
+} as const;
+
 /** Parses a whole file. An incomplete last line is used if it can be parsed. */
 export function parseSnapshot(text: string, afterLeave: 'forget' | 'rejoin'): SnapshotFacts {
-  const alive = new Map<string, string>();
-  let facts: SnapshotFacts = EMPTY_SNAPSHOT;
+  const content = new SnapshotContent(EMPTY_SNAPSHOT, afterLeave);
   for (const raw of text.split('\n')) {
     const line = parseSnapshotLine(raw);
-    if (line === null) continue;
-    if (line.kind === 'alive') alive.set(line.name, line.address);
-    else if (line.kind === 'not-alive') alive.delete(line.name);
-    else {
-      if (line.kind === 'leave' && afterLeave === 'forget') alive.clear();
-      facts = applySnapshotLine(facts, line, afterLeave);
-    }
+    if (line !== null) content.apply(line);
   }
-  return { ...facts, alive };
+  return content.facts();
 }
 
 /** The shortest file with the same content. */

@@ -5,6 +5,7 @@
  * by the counts in its header.
  */
 
+import { atOnce, type Steps } from '../../world/turns.ts';
 import type { Codec } from '../msgpack/codec.ts';
 import { IncompleteError, MalformedError, MsgpackReader } from '../msgpack/reader.ts';
 import { ValueScanner } from '../msgpack/scanner.ts';
@@ -29,6 +30,10 @@ export const STREAM_BYTES_MAX = 20 * 1024 * 1024;
 /** Limit of node states in one push/pull, far beyond the pool sizes that gossip is suited for. */
 const NODES_MAX = 100_000;
 const FRAME_HEADER_BYTES = 5;
+/** Node states that are encoded or decoded in one step. */
+const NODES_A_STEP = 256;
+/** From this size on, decompressing is a step of its own. */
+const LONG_BYTES = 64 * 1024;
 
 export interface PushPull {
   readonly kind: 'pushPull';
@@ -49,7 +54,9 @@ export type StreamMessage =
 export function encodeStreamMessage(message: StreamMessage): Buffer {
   switch (message.kind) {
     case 'pushPull':
-      return encodePushPull(message);
+      return atOnce(
+        pushPullSteps(message.join, message.nodes.length, message.nodes, message.userState),
+      );
     case 'ping':
       return encodeTyped(MESSAGE_TYPE.ping, Ping, message.body);
     case 'ackResp':
@@ -66,16 +73,22 @@ export function encodeStreamMessage(message: StreamMessage): Buffer {
   }
 }
 
-function encodePushPull(message: PushPull): Buffer {
+/** Encodes a push/pull of `count` nodes. */
+export function* pushPullSteps(
+  join: boolean,
+  count: number,
+  nodes: Iterable<PushNodeState>,
+  userState: Uint8Array,
+): Steps<Buffer> {
   const writer = new MsgpackWriter();
   writer.bytes(Buffer.of(MESSAGE_TYPE.pushPull));
-  PushPullHeader.encode(writer, {
-    Nodes: message.nodes.length,
-    UserStateLen: message.userState.length,
-    Join: message.join,
-  });
-  for (const node of message.nodes) PushNodeState.encode(writer, node);
-  writer.bytes(message.userState);
+  PushPullHeader.encode(writer, { Nodes: count, UserStateLen: userState.length, Join: join });
+  let written = 0;
+  for (const node of nodes) {
+    if (written++ % NODES_A_STEP === 0) yield;
+    PushNodeState.encode(writer, node);
+  }
+  writer.bytes(userState);
   return writer.finish();
 }
 
@@ -148,12 +161,17 @@ export class StreamParser {
   }
 
   feed(chunk: Uint8Array): StreamProgress {
+    return atOnce(this.read(chunk));
+  }
+
+  /** The same in steps; a small table takes only one. The next chunk must wait for the last step. */
+  *read(chunk: Uint8Array): Steps<StreamProgress> {
     if (this.#stage === 'over') return this.#outcome;
     if (this.#length + chunk.length > STREAM_BYTES_MAX + FRAME_HEADER_BYTES + 257) {
       return this.#end(tooLarge(this.#length + chunk.length));
     }
     this.#append(chunk);
-    const progress = this.#advance();
+    const progress = yield* this.#advance();
     return progress.state === 'incomplete' ? progress : this.#end(progress);
   }
 
@@ -176,7 +194,7 @@ export class StreamParser {
     this.#length = needed;
   }
 
-  #advance(): StreamProgress {
+  *#advance(): Steps<StreamProgress> {
     const data = this.#buffer.subarray(0, this.#length);
     if (this.#stage === 'label') {
       const progress = this.#readLabel(data);
@@ -184,11 +202,11 @@ export class StreamParser {
       this.#stage = 'frame';
     }
     if (this.#stage === 'frame') {
-      const progress = this.#readFrame(data);
+      const progress = yield* this.#readFrame(data);
       if (progress !== null) return progress;
       this.#stage = 'body';
     }
-    return this.#body.parse(data, this.#offset, 'more may come');
+    return yield* this.#body.parse(data, this.#offset, 'more may come');
   }
 
   /** Consumes the label; null when done. */
@@ -208,7 +226,7 @@ export class StreamParser {
   }
 
   /** Decrypts an encrypted body; null when the body that follows is plaintext. */
-  #readFrame(data: Buffer): StreamProgress | null {
+  *#readFrame(data: Buffer): Steps<StreamProgress | null> {
     const type = data[this.#offset];
     if (type === undefined) return INCOMPLETE;
     const { keys, plaintext, label } = this.#rules;
@@ -229,7 +247,7 @@ export class StreamParser {
     const associated = Buffer.concat([header, Buffer.from(label)]);
     const opened = open(keys, data.subarray(start + FRAME_HEADER_BYTES, end), associated);
     if (!opened.ok) return failed(opened.error, 'tell');
-    return this.#body.parse(opened.value, 0, 'complete');
+    return yield* this.#body.parse(opened.value, 0, 'complete');
   }
 }
 
@@ -268,14 +286,14 @@ class BodyParser {
   readonly #nodes: PushNodeState[] = [];
   #next = 0;
 
-  parse(data: Buffer, start: number, supply: Supply): StreamProgress {
+  *parse(data: Buffer, start: number, supply: Supply): Steps<StreamProgress> {
     const type = data[start];
     if (type === undefined) {
       return supply === 'complete' ? failed('empty message', 'silent') : INCOMPLETE;
     }
     this.#scannedTo = Math.max(this.#scannedTo, start + 1);
     try {
-      return this.#message(data, start, type, supply);
+      return yield* this.#message(data, start, type, supply);
     } catch (error) {
       if (error instanceof IncompleteError) {
         return supply === 'complete' ? failed(error.message, 'tell') : INCOMPLETE;
@@ -293,14 +311,14 @@ class BodyParser {
     return this.#scanner.done;
   }
 
-  #message(data: Buffer, start: number, type: number, supply: Supply): StreamProgress {
+  *#message(data: Buffer, start: number, type: number, supply: Supply): Steps<StreamProgress> {
     const begins = this.#header === null && STREAM_TYPES.has(type);
     if (begins && supply !== 'complete' && !this.#isWhole(data)) return INCOMPLETE;
     switch (type) {
       case MESSAGE_TYPE.compress:
-        return this.#compressed(data, start);
+        return yield* this.#compressed(data, start);
       case MESSAGE_TYPE.pushPull:
-        return this.#pushPull(data, start + 1, supply);
+        return yield* this.#pushPull(data, start + 1, supply);
       case MESSAGE_TYPE.user:
         return user(data, start + 1, supply);
       case MESSAGE_TYPE.ping:
@@ -314,14 +332,16 @@ class BodyParser {
     }
   }
 
-  #compressed(data: Buffer, start: number): StreamProgress {
+  *#compressed(data: Buffer, start: number): Steps<StreamProgress> {
+    if (data.length >= LONG_BYTES) yield;
     const inner: Read<Buffer> = decompress(data.subarray(start), STREAM_BYTES_MAX);
     if (!inner.ok) return failed(inner.error, 'tell');
     if (inner.value[0] === MESSAGE_TYPE.compress) return failed('compressed twice', 'silent');
-    return new BodyParser().parse(inner.value, 0, 'complete');
+    if (data.length >= LONG_BYTES) yield;
+    return yield* new BodyParser().parse(inner.value, 0, 'complete');
   }
 
-  #pushPull(data: Buffer, start: number, supply: Supply): StreamProgress {
+  *#pushPull(data: Buffer, start: number, supply: Supply): Steps<StreamProgress> {
     if (this.#header === null) {
       const reader = new MsgpackReader(data, start);
       const header = PushPullHeader.decode(reader);
@@ -336,6 +356,7 @@ class BodyParser {
       const reader = new MsgpackReader(data, this.#next);
       this.#nodes.push(PushNodeState.decode(reader));
       this.#goOn(reader.offset);
+      if (this.#nodes.length % NODES_A_STEP === 0 && this.#nodes.length < Nodes) yield;
     }
     const end = this.#next + UserStateLen;
     if (data.length < end) {

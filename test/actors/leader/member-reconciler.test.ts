@@ -3,10 +3,11 @@
 import { expect, test } from 'vitest';
 import { createActor } from 'xstate';
 import { createMemberReconcilerActor } from '../../../actors/leader/member-reconciler.ts';
+import { nextDigest } from '../../../machines/gossip/digest.ts';
 import { FULL_PASS_MS, GATHERING_MS } from '../../../machines/leader/member-reconciler.ts';
 import { Node } from '../../../src/model/catalog.ts';
 import { HealthCheck } from '../../../src/model/health-check.ts';
-import type { Member, MemberStatus } from '../../../src/model/member.ts';
+import type { Member, MemberChange, MemberStatus, PoolDigest } from '../../../src/model/member.ts';
 import type { CatalogFacts } from '../../../src/server/reconcile/catalog-difference.ts';
 import type { RaftServer } from '../../../src/wire/raft/servers.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
@@ -41,6 +42,7 @@ function lead(
 ) {
   const raft: string[] = [];
   const written: string[] = [];
+  const looked: string[] = [];
   const servers = ['1', '2'].map(
     (id): RaftServer => ({ id, address: `10.0.0.${id}:8300`, suffrage: 'voter' }),
   );
@@ -56,22 +58,35 @@ function lead(
       removeServer: async (id) => void raft.push(`remove ${id}`),
     },
     catalogNodes: () => [...catalog.keys()],
-    lookup: (node) =>
-      catalog.get(node) ?? { node: undefined, serfCheck: undefined, consulService: undefined },
-    register: async ({ Node }) => void written.push(`register ${Node}`),
+    lookup: (node) => {
+      looked.push(node);
+      return (
+        catalog.get(node) ?? { node: undefined, serfCheck: undefined, consulService: undefined }
+      );
+    },
+    register: async ({ Node }) => {
+      if (Node === 'refused') throw new Error('the name is reserved');
+      written.push(`register ${Node}`);
+    },
     deregister: async ({ Node }) => {
       written.push(`deregister ${Node}`);
       catalog.delete(Node);
     },
   });
   const actor = createActor(logic, { clock }).start();
-  const hear = (version: number, present: readonly Member[]): void => {
+  let digest: PoolDigest | null = null;
+  const hear = (version: number, present: readonly Member[], changes: MemberChange[] = []) => {
     const known = new Map(present.map((member) => [member.name, member]));
-    const view = { pool: 'lan', self: 's1', version, members: known, changes: [] } as const;
-    actor.send({ type: 'lan-members.changed', view });
+    const view = { pool: 'lan', self: 's1', version, members: known, changes } as const;
+    digest = nextDigest(digest, known, changes);
+    actor.send({ type: 'lan-members.changed', view: { ...view, ...(digest && { digest }) } });
   };
-  hear(1, members);
-  return { clock, raft, written, hear };
+  hear(
+    1,
+    members,
+    members.map((member) => ({ kind: 'join', member })),
+  );
+  return { clock, raft, written, looked, hear };
 }
 
 test('a server that returns with another name keeps its place in raft', async () => {
@@ -121,4 +136,46 @@ test('a node that was never in gossip is left alone', async () => {
   const { clock, written } = lead([], new Map([['printer', known('printer', 'by others')]]));
   await clock.advance(GATHERING_MS + FULL_PASS_MS);
   expect(written).toEqual([]);
+});
+
+/** A leader whose catalog has all of `count` alive clients. */
+async function leadMany(count: number) {
+  const members = Array.from({ length: count }, (_, at) => client(`n${at}`, 'alive'));
+  const catalog = new Map(members.map(({ name }) => [name, known(name, 'by gossip')]));
+  const leader = lead(members, catalog);
+  await leader.clock.advance(GATHERING_MS + 1);
+  leader.looked.length = 0;
+  return { ...leader, members, catalog };
+}
+
+test.each([300, 3_000])('of %i members, only the one that has failed is visited', async (count) => {
+  const { clock, written, looked, hear, members } = await leadMany(count);
+  const member = client('n7', 'failed');
+  hear(2, members.with(7, member), [{ kind: 'failed', member }]);
+  await clock.advance(1);
+  expect([looked, written]).toEqual([['n7'], ['register n7']]);
+});
+
+test('a member that a large pool drops is removed at once', async () => {
+  const { clock, written, hear, members } = await leadMany(300);
+  hear(2, members.slice(1), [{ kind: 'reap', member: client('n0', 'failed') }]);
+  await clock.advance(1);
+  expect(written).toEqual(['deregister n0']);
+});
+
+test('steady changes of a large pool do not put off the pass over all members', async () => {
+  const { clock, written, hear, members, catalog } = await leadMany(300);
+  catalog.delete('n9');
+  for (let second = 0; second <= FULL_PASS_MS / 1_000; second += 10) {
+    hear(2 + second, members, [{ kind: 'update', member: client('n0', 'alive') }]);
+    await clock.advance(10_000);
+  }
+  expect(written).toEqual(['register n9']);
+});
+
+test('in a large pool, a member that cannot be registered keeps no other out', async () => {
+  const others = Array.from({ length: 300 }, (_, at) => client(`n${at}`, 'alive'));
+  const { clock, written } = lead([client('refused', 'alive'), ...others]);
+  await clock.advance(1);
+  expect(written).toHaveLength(300);
 });

@@ -195,7 +195,7 @@ describe('messages that cannot be forwarded', () => {
     const body = { LTime: 4n, Name: 'big', Payload: Buffer.alloc(2_000), CC: false };
     const effects = member.hear(serf({ kind: 'userEvent', body }));
     expect(effects.events).toHaveLength(1);
-    expect(member.state.eventQueue).toEqual([]);
+    expect(member.state.eventQueue).toHaveLength(0);
   });
 
   test('only query responses are relayed (3.9)', () => {

@@ -25,6 +25,7 @@ import {
 } from '../../../src/wire/gossip/serf.ts';
 import { readStream } from '../../../src/wire/gossip/stream.ts';
 import { decode } from '../../../src/wire/msgpack/schema.ts';
+import { bytesOf } from '../../support/large-pool.ts';
 import { asking, LoneMember } from '../../support/lone-member.ts';
 
 /** Why a real member would crash, in bytes of a packet as we send it; `null` if it would not. */
@@ -235,9 +236,9 @@ test('a member survives all input, and forwards nothing that would crash others'
       for (const { packets, exchanges, answers } of member.effects) {
         sent += packets.length + exchanges.length + answers.length;
         for (const { bytes } of packets) expect(harmOfPacket(bytes)).toBeNull();
-        for (const { bytes } of exchanges) expect(harmOfStream(bytes)).toBeNull();
+        for (const { bytes } of exchanges) expect(harmOfStream(bytesOf(bytes))).toBeNull();
         for (const { bytes } of answers) {
-          if (bytes !== null) expect(harmOfStream(bytes)).toBeNull();
+          if (bytes !== null) expect(harmOfStream(bytesOf(bytes))).toBeNull();
         }
       }
     }),

@@ -53,3 +53,25 @@ test('equals a plain map, through generations of writes', () => {
     ),
   );
 });
+
+test('equals a plain map when it is large enough for several layers', () => {
+  const plain = new Map(Array.from({ length: 5_000 }, (_, at) => [at, at]));
+  let map: ReadonlyMap<number, number> = new Map(plain);
+  const kept: (readonly [ReadonlyMap<number, number>, ReadonlyMap<number, number>])[] = [];
+  const writes = fc.sample(fc.nat(6_000), { numRuns: 3_000, seed: 1, unbiased: true });
+  for (const [at, key] of writes.entries()) {
+    const next: Map<number, number> | LayeredMap<number, number> = LayeredMap.over(map);
+    for (const one of [next, plain]) {
+      if (at % 3 === 0) one.delete(key);
+      else one.set(key, -at);
+    }
+    map = next;
+    if (at % 500 === 499) kept.push([map, new Map(plain)]);
+  }
+  const text = (one: ReadonlyMap<number, number>) =>
+    `${one.size} ${[...one].sort(([a], [b]) => a - b)}`;
+  for (const [layered, expected] of kept) {
+    expect(text(layered)).toBe(text(expected));
+    expect(writes.filter((key) => layered.get(key) !== expected.get(key))).toEqual([]);
+  }
+});

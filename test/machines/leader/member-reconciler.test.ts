@@ -3,6 +3,7 @@ import type { AnyMachineSnapshot } from 'xstate';
 import { createActor, fromPromise } from 'xstate';
 import {
   memberReconcilerMachine,
+  type Reconciled,
   type ReconcilePass,
   type ReconcilerContext,
 } from '../../../machines/leader/member-reconciler.ts';
@@ -35,9 +36,9 @@ test('the model reaches every state and transition of the reconciler', () => {
 test('changes during a pass cause one more', async () => {
   const passes: ReconcilePass[] = [];
   const ends: (() => void)[] = [];
-  const pass = fromPromise<void, ReconcilePass>(({ input }) => {
+  const pass = fromPromise<Reconciled | undefined, ReconcilePass>(({ input }) => {
     passes.push(input);
-    return new Promise((resolve) => ends.push(resolve));
+    return new Promise((resolve) => ends.push(() => resolve(undefined)));
   });
   const finish = async (): Promise<void> => {
     ends.at(-1)?.();

@@ -1,0 +1,129 @@
+/** Merges the table and the serf state of a peer, in stages that each take a short time. */
+
+import { SMALL_POOL_MAX } from '../../src/model/member.ts';
+import { bytesToIp } from '../../src/wire/gossip/address.ts';
+import { NODE_STATE, type PushNodeState } from '../../src/wire/gossip/messages.ts';
+import { decodeTags, readSerf } from '../../src/wire/gossip/serf.ts';
+import { type Candidate, refusalOf } from './admission.ts';
+import { noteIfOwnId } from './duplicates.ts';
+import { witnessed } from './lamport.ts';
+import { aliveNode, deadNode, detailsProblem, suspectNode } from './nodes.ts';
+import { userEvent } from './serf-events.ts';
+import { intentTimeSeen, leaveIntent, witnessClock } from './serf-members.ts';
+import type { Merge } from './state.ts';
+import { versionsRefusal } from './versions.ts';
+import type { Work } from './work.ts';
+
+const NO_BYTES = new Uint8Array(0);
+
+/** The end of a merge. With a refusal, nothing of the table was taken. */
+export interface Merged {
+  readonly refusal: string | null;
+}
+
+/** Does the next part of a merge. Returns what is left of it, or its end. */
+export function mergePart(work: Work, merge: Merge): Merge | Merged {
+  const { remote, purpose, at } = merge;
+  const nodes = remote.nodes.slice(at, at + SMALL_POOL_MAX);
+  const onward = (stage: Merge['stage']): Merge =>
+    at + nodes.length < remote.nodes.length
+      ? { ...merge, at: at + nodes.length }
+      : { ...merge, stage, at: 0 };
+  switch (merge.stage) {
+    case 'versions': {
+      const refusal = versionsRefusal(work, remote.nodes);
+      if (refusal !== null) return { refusal };
+      const isChecked = purpose === 'join' && work.config.admission.kind !== 'anyone';
+      return { ...merge, stage: isChecked ? 'candidates' : 'nodes' };
+    }
+    case 'candidates':
+      for (const { Addr, Meta } of nodes) {
+        const refusal = detailsProblem(Addr ?? NO_BYTES, Meta ?? NO_BYTES);
+        if (refusal !== null) return { refusal };
+      }
+      return { ...onward('admission'), candidates: [...merge.candidates, nodes.map(candidateOf)] };
+    case 'admission': {
+      const refusal = admissionRefusal(work, merge.candidates.flat());
+      return refusal === null ? { ...merge, stage: 'nodes', candidates: [] } : { refusal };
+    }
+    case 'nodes':
+      for (const node of nodes) mergeNode(work, node);
+      return onward('serf');
+    case 'serf':
+      if (remote.userState.length > 0) {
+        mergeSerf(work, remote.userState, purpose === 'join' && merge.oldEvents === 'ignore');
+      }
+      return { refusal: null };
+  }
+}
+
+function candidateOf(node: PushNodeState): Candidate {
+  return {
+    name: node.Name,
+    address: bytesToIp(node.Addr ?? NO_BYTES) ?? '',
+    port: node.Port,
+    tags: decodeTags(node.Meta ?? NO_BYTES),
+    left: node.State === NODE_STATE.left,
+  };
+}
+
+function admissionRefusal(work: Work, candidates: readonly Candidate[]): string | null {
+  const refusal = refusalOf(work.config.admission, candidates);
+  if (refusal !== null) for (const one of candidates) if (!one.left) noteIfOwnId(work, one);
+  return refusal;
+}
+
+function mergeNode(work: Work, node: PushNodeState): void {
+  const { Name, Incarnation } = node;
+  switch (node.State) {
+    case NODE_STATE.alive: {
+      const { Addr, Port, Meta, Vsn } = node;
+      aliveNode(work, { Incarnation, Node: Name, Addr, Port, Meta, Vsn }, 'pool');
+      return;
+    }
+    case NODE_STATE.left:
+      deadNode(work, { Incarnation, Node: Name, From: Name }, 0);
+      return;
+    case NODE_STATE.dead:
+    case NODE_STATE.suspect:
+      // Never marked as dead at once, so that the node has time to refute it.
+      suspectNode(work, { Incarnation, Node: Name, From: work.config.name });
+  }
+}
+
+function mergeSerf(work: Work, userState: Uint8Array, ignoreOld: boolean): void {
+  const read = readSerf(userState);
+  if (!read.ok || read.value.kind !== 'pushPull') {
+    work.count('messagesDropped');
+    work.log('error', 'Failed to decode remote state', {
+      error: read.ok ? 'wrong type' : read.error,
+    });
+    return;
+  }
+  const { body } = read.value;
+  if (body.LTime > 0n) witnessClock(work, body.LTime - 1n);
+  const { values } = work;
+  if (body.EventLTime > 0n) values.eventClock = witnessed(values.eventClock, body.EventLTime - 1n);
+  if (body.QueryLTime > 0n) values.queryClock = witnessed(values.queryClock, body.QueryLTime - 1n);
+
+  const times = body.StatusLTimes ?? {};
+  const left = new Set(body.LeftMembers ?? []);
+  // The Lamport time of the leave is not sent. It is later than that of the last known intent.
+  for (const Node of left) {
+    leaveIntent(work, { LTime: (times[Node] ?? 0n) + 1n, Node, Prune: false });
+  }
+  for (const [Node, LTime] of Object.entries(times)) {
+    if (!left.has(Node)) intentTimeSeen(work, { LTime, Node });
+  }
+  if (ignoreOld && body.EventLTime > values.eventMin) values.eventMin = body.EventLTime;
+  for (const slot of body.Events ?? []) {
+    for (const event of slot?.Events ?? []) {
+      userEvent(work, {
+        LTime: slot?.LTime ?? 0n,
+        Name: event.Name,
+        Payload: event.Payload,
+        CC: false,
+      });
+    }
+  }
+}
