@@ -3,7 +3,8 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { beforeAll, expect, it } from 'vitest';
-import { type FlagKind, parseFlags } from '../../src/config/flag-syntax.ts';
+import { checkGatewayFlags } from '../../src/cli/gateway-flags.ts';
+import { type FlagKind, Flags, parseFlags } from '../../src/config/flag-syntax.ts';
 import { buildProgram } from '../replay/agents.ts';
 import { ROOT } from '../support/bundle.ts';
 
@@ -72,6 +73,16 @@ it('the examples use only flags that their commands have', () => {
     ),
   );
   expect(refused).toEqual([]);
+});
+
+it('the example of the built-in gateway has flags that go together', () => {
+  const { flags = [], examples = [] } =
+    helps.find(({ command }) => command === 'connect gateway') ?? {};
+  const options = examples.map((line) => {
+    const parsed = parseFlags(flags, line.trim().split(' '), 'several');
+    return parsed.ok && checkGatewayFlags(new Flags(parsed.flags));
+  });
+  expect(options).toEqual([{ kind: 'mesh', registers: true }]);
 });
 
 it('the manual has the current help of all commands (npm run readme writes it)', () => {

@@ -80,7 +80,7 @@ server name in their TLS handshake. It decrypts nothing.
 Run it beside an agent that you have configured yourself. "mobius start
 -wan-address" has a gateway of its own.`,
     examples: [
-      '-register -expose-servers -address=10.1.0.11:8443 -wan-address=east.example.com:8443',
+      '-gateway=mesh -register -expose-servers -address=10.1.0.11:8443 -wan-address=east.example.com:8443',
     ],
     parameters: '',
     flags: [...FLAGS, ...AGENT_FLAGS],

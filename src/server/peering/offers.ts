@@ -108,7 +108,7 @@ function offerViolation({ store }: WriteDeps, manual: readonly string[]): string
     return 'the mesh has no certificate authority yet: try again';
   if (manual.length > 0 || ownAddresses(view).length > 0) return null;
   if (!peersThroughGateways(view)) return 'the catalog lists no server yet: try again';
-  const start = inSentence(mobius('connect gateway', { register: true }));
+  const start = inSentence(mobius('connect gateway', { gateway: 'mesh', register: true }));
   return `servers are configured to PeerThroughMeshGateways, but no mesh gateway instances are registered: run ${start}`;
 }
 
