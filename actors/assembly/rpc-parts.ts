@@ -8,7 +8,7 @@ import { RpcPool } from '../../src/rpc/client/pool.ts';
 import { createDialer, type Dialer } from '../../src/rpc/dialer.ts';
 import { FollowerReads } from '../../src/rpc/follower-reads.ts';
 import type { ForwarderOptions } from '../../src/rpc/forwarder.ts';
-import { RpcError } from '../../src/rpc/method.ts';
+import { RpcError, type ServedMethod } from '../../src/rpc/method.ts';
 import type { RpcServerEntry } from '../../src/rpc/router-view.ts';
 import { RequestLimit } from '../../src/rpc/server/request-limit.ts';
 import { RpcServer } from '../../src/rpc/server/server.ts';
@@ -55,6 +55,10 @@ export function serverRpcParts(
   const pool = poolOf(base, dialer);
   const leaving = acls === null ? undefined : tokenStripper(raft.store);
   const limit = requestLimit(base, () => router.view().leading);
+  const outsideRefusal = ({ method }: ServedMethod, request: unknown, peer?: TlsFacts) =>
+    method.notFromOutside && base.managed && !base.tls.isOfOwnAgent(peer)
+      ? method.notFromOutside(request)
+      : undefined;
   const server: RpcServer = new RpcServer({
     clock: base.world.clock,
     methods: [],
@@ -62,7 +66,7 @@ export function serverRpcParts(
     admit: (method, remote) => limit.admit(method, remote),
     dispatch: (served, request, origin) => {
       base.metrics.count('rpc.request');
-      const refusal = refusalOf(origin.tls);
+      const refusal = refusalOf(origin.tls) ?? outsideRefusal(served, request, origin.tls);
       if (refusal !== undefined) return Promise.reject(new RpcError(refusal));
       return router.forwarder.dispatch(served, request, origin);
     },

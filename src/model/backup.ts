@@ -48,6 +48,12 @@ export const StoredBackup = struct({
 });
 export type StoredBackup = TypeOf<typeof StoredBackup>;
 
+/** Why another datacenter than its owner must not get this backup. */
+export function plainBackupRefusal({ Name }: StoredBackup, owner: string): string | undefined {
+  if (Name.endsWith('.age')) return undefined;
+  return `Permission denied: ${Name} is not encrypted, so only agents of ${owner} get it`;
+}
+
 export const StoreContent = struct({ Store: str, Error: str, Backups: list(StoredBackup) });
 export type StoreContent = TypeOf<typeof StoreContent>;
 

@@ -26,6 +26,11 @@ export interface RpcMethod<Request, Reply> {
   readonly feature?: string;
   /** The form in which Consul has it. Servers without `feature` are called that way. */
   readonly grpc?: GrpcForm;
+  /**
+   * Under `start`: why another datacenter must not ask this, whatever its token. The first server that
+   * it reaches refuses, since the leader cannot tell who has asked.
+   */
+  readonly notFromOutside?: (request: Request) => string | undefined;
 }
 
 /** The fields of the messages have the names of those in request and reply. */

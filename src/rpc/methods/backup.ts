@@ -4,6 +4,7 @@ import {
   BackupOrder,
   BackupQuery,
   BackupStatus,
+  plainBackupRefusal,
   ShelfReply,
   ShelfRequest,
   StoreContent,
@@ -21,12 +22,16 @@ export const BACKUP_STATUS: RpcMethod<DCSpecificRequest, BackupStatus> = {
   needs: { rights: () => [['operator:read']] },
 };
 
-/** The holder of a recovery key can read all tokens. */
+/** The holder of a recovery key can read all tokens, and the key of the datacenter's CA. */
 export const BACKUP_ORDER: RpcMethod<BackupOrder, BackupStatus> = {
   name: 'Backup.Order',
   request: BackupOrder,
   reply: BackupStatus,
   needs: { rights: () => [['operator:write'], ['acl:write']] },
+  notFromOutside: ({ Datacenter, Recipients }) =>
+    Recipients.length === 0
+      ? undefined
+      : `Permission denied: a recovery key opens the certificate authority of ${Datacenter}, so only its own agents can set one: run this on a host of ${Datacenter}`,
 };
 
 /** Any server answers this and the next: backups are needed most when there is no leader. */
@@ -46,6 +51,7 @@ export const BACKUP_READ: RpcMethod<BackupQuery, Uint8Array | null> = {
   feature: 'status',
   needs: { rights: () => [['acl:write']] },
   routing: { to: 'datacenter' },
+  notFromOutside: ({ Datacenter, Backup }) => plainBackupRefusal(Backup, Datacenter),
 };
 
 /** The caller's certificate must be that of a server of the owner. */

@@ -2,7 +2,7 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import { storeStatuses } from '../../federation/backups/health.ts';
-import { ENCRYPTED_ENDING, factsOf, newestFirst } from '../../federation/backups/names.ts';
+import { factsOf, newestFirst } from '../../federation/backups/names.ts';
 import { ordersIn, resultIn, writeOrders } from '../../federation/backups/records.ts';
 import {
   KEPT,
@@ -18,6 +18,7 @@ import {
   type BackupOrder,
   type BackupQuery,
   type BackupStatus,
+  plainBackupRefusal,
   REFUSED_ORDER,
   ShelfReply,
   type StoreContent,
@@ -162,11 +163,8 @@ async function readPiece(deps: BackupEndpointDeps, query: BackupQuery, { tls }: 
   if (factsOf(Backup.Name) === undefined) throw new RpcError('that is not the name of a backup');
   const isForeign = ({ name }: { readonly name: string }): boolean =>
     name !== datacenter && (name === From || (tls !== undefined && deps.isServerOf(tls, name)));
-  if (!Backup.Name.endsWith(ENCRYPTED_ENDING) && deps.router().datacenters.some(isForeign)) {
-    throw new RpcError(
-      `Permission denied: ${Backup.Name} is not encrypted, so only agents of ${datacenter} get it`,
-    );
-  }
+  const refusal = plainBackupRefusal(Backup, datacenter);
+  if (refusal && deps.router().datacenters.some(isForeign)) throw new RpcError(refusal);
   const isElsewhere = keeperOf(Store) === undefined && Store !== 's3' && Backup.Node !== deps.node;
   if (Here || !isElsewhere) return sourceNamed(deps, Store).piece(Backup, Offset);
   const server = serverNamed(deps, Backup.Node);

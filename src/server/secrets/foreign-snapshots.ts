@@ -3,7 +3,6 @@
  * server that the caller reaches removes them, since the leader cannot tell who has asked.
  */
 
-import { DOMAIN } from '../../federation/joining/authority.ts';
 import { isSecretRow } from '../../federation/members/records.ts';
 import { SNAPSHOT_SAVE } from '../../model/operator.ts';
 import type { SnapshotSpool } from '../../rpc/snapshot-spool.ts';
@@ -12,23 +11,18 @@ import { packArchive } from '../../state/fsm/archive/pack.ts';
 import { readArchive } from '../../state/fsm/archive/read.ts';
 import { rewriteState } from '../../state/fsm/rewrite.ts';
 import { paced } from '../../world/turns.ts';
-import type { Clock, TlsFacts } from '../../world/world.ts';
+import type { Clock } from '../../world/world.ts';
 
 export interface ForeignSnapshotDeps {
-  readonly datacenter: string;
   readonly spool: SnapshotSpool;
   readonly clock: Clock;
 }
 
-/** `snapshots` as the peer with this certificate gets them. */
-export function snapshotsFor(
+/** `snapshots` as another datacenter gets them. */
+export function foreignSnapshots(
   deps: ForeignSnapshotDeps,
   snapshots: SnapshotCaller,
-  peer: TlsFacts | undefined,
 ): SnapshotCaller {
-  const { datacenter } = deps;
-  const ownNames = ['server', 'client'].map((role) => `${role}.${datacenter}.${DOMAIN}`);
-  if (peer?.peer?.dnsNames.some((name) => ownNames.includes(name))) return snapshots;
   return {
     ...snapshots,
     async exchange(request, ...more) {

@@ -273,6 +273,14 @@ export class TlsConfigurator {
     return named && proven && usages.includes(CLIENT_AUTH_OID);
   }
 
+  /** Whether the peer is a server or a client agent of the local datacenter, by a configured CA. */
+  isOfOwnAgent(tls: TlsFacts | undefined): boolean {
+    const server = this.serverName(this.#settings.datacenter).toLowerCase();
+    const own = [server, server.replace(/^server/, 'client')];
+    const named = (tls?.peer?.dnsNames ?? []).some((name) => own.includes(name.toLowerCase()));
+    return named && this.#isOfConfiguredCa(tls?.peer?.rootFingerprint);
+  }
+
   /**
    * Returns why a peer must not use raft; `undefined` if it may. If server names are verified, only
    * servers of this datacenter may use raft, otherwise every peer with a certificate of a

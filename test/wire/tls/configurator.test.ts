@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { TlsConfigurator, type TlsSettings } from '../../../src/wire/tls/configurator.ts';
+import {
+  fingerprintsOf,
+  TlsConfigurator,
+  type TlsSettings,
+} from '../../../src/wire/tls/configurator.ts';
 import { tlsProblem } from '../../../src/wire/tls/material.ts';
 import { CA, identity, SETTINGS } from '../../support/port-fixture.ts';
 
@@ -86,6 +90,25 @@ describe('TLS rules', () => {
     if (!allowed) expect(refusal).toMatch(/^AuthorizeServerConn failed certificate validation for/);
     // Certificates of a company's CA need no server names if names are not verified.
     expect(configurator({ verifyServerHostname: false }).raftRefusal(tls)).toBeUndefined();
+  });
+
+  it.each([
+    ['server.dc1.consul', 'configured', true],
+    ['client.dc1.consul', 'configured', true],
+    ['client.dc2.consul', 'configured', false],
+    // All datacenters can read the keys of the mesh.
+    ['client.dc1.consul', 'mesh', false],
+  ])('take %s of the %s CA for a local agent: %s', (name, issuer, isOwn) => {
+    const rootFingerprint = issuer === 'mesh' ? 'another' : (fingerprintsOf(CA)[0] ?? '');
+    const peer = {
+      commonName: '',
+      dnsNames: [name],
+      fingerprint: '',
+      extendedKeyUsage: [],
+      rootFingerprint,
+    };
+    const tls = new TlsConfigurator(SETTINGS, MATERIAL, () => ['a root of the mesh']);
+    expect(tls.isOfOwnAgent({ alpn: null, servername: null, peer })).toBe(isOwn);
   });
 });
 
