@@ -8,14 +8,16 @@ import { GLOBAL_MANAGEMENT } from '../../acl/builtin.ts';
 import type { ACLPolicy, ACLToken } from '../../model/acl.ts';
 import { policyHash, tokenHash } from '../../model/acl-hash.ts';
 import type { FederationState } from '../../model/federation-state.ts';
+import { hostUseOf } from '../../model/host-access.ts';
 import type { Expulsion } from '../../model/membership.ts';
 import type { SystemMetadataEntry } from '../../model/system-metadata.ts';
+import { policyByName } from '../../state/store/read/acl.ts';
 import { systemMetadata } from '../../state/store/read/small-tables.ts';
 import * as tables from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { CHARTER_ROW, charterIn } from '../charter/charter.ts';
 import { isNewer, isSameMove } from '../charter/order.ts';
-import { authorityPolicy } from '../joining/access.ts';
+import { authorityPolicy, DISCOVERY_POLICY } from '../joining/access.ts';
 import { recordIn } from '../replication/identity.ts';
 import { holderOf, invitedDatacenters } from './holders.ts';
 import {
@@ -29,8 +31,9 @@ import {
   retiredIn,
 } from './records.ts';
 
-const PRESENT_WINS = /^(members-|agent-ca)/;
-const ONLY_PRESENT = /^(upkeep-|invitation-)/;
+/** The store finds a row in any letter case. */
+const PRESENT_WINS = /^(members-|agent-ca)/i;
+const ONLY_PRESENT = /^(upkeep-|invitation-)/i;
 const ONLY_GROWS = /^members-(expelled|retired)-/;
 const MANAGED_POLICY = /^(agent-ca-|federation-(replication$|discovery$|gateway-))/;
 /** That of the token in `management.token`. */
@@ -117,11 +120,11 @@ function restoredPolicies({ present, snapshot, expulsions, removed }: Facts) {
     MANAGED_POLICY.test(policy.Name) || holderOf(policy) !== undefined;
   const ended = new Set(expulsions.flatMap(({ Policies }) => Policies));
   const ofRemoved = new Set(removed.map((name) => authorityPolicy(name, '').Name));
+  const isRevoked = revokedRule(present, snapshot);
   const before = snapshot
     .scan(tables.aclPoliciesTable, '')
-    .filter(
-      (policy) => !(isManaged(policy) && ended.has(policy.ID)) && !ofRemoved.has(policy.Name),
-    );
+    .filter((policy) => !(isManaged(policy) && ended.has(policy.ID)) && !isRevoked(policy))
+    .filter(({ Name }) => !ofRemoved.has(Name));
   const ids = new Map(before.map(({ Name, ID }) => [Name.toLowerCase(), ID]));
   const renamed = new Map<string, string>();
   const kept = present
@@ -134,6 +137,17 @@ function restoredPolicies({ present, snapshot, expulsions, removed }: Facts) {
       return { ...policy, ID, Hash: policyHash({ ...policy, ID }) };
     });
   return { policies: lastOfEach([...before, ...kept], ({ ID }) => ID), renamed };
+}
+
+/**
+ * Whether a policy of the snapshot is a permit that has been taken back. A store that was founded
+ * again lacks all permits; it is known by another ID of the policy that their tokens share.
+ */
+function revokedRule(present: StoreReader, snapshot: StoreReader): (policy: ACLPolicy) => boolean {
+  const sharedId = (reader: StoreReader) => policyByName(reader, DISCOVERY_POLICY.Name).result?.ID;
+  const isContinued = sharedId(present) === sharedId(snapshot);
+  return ({ Name, Description }) =>
+    isContinued && hostUseOf(Description) !== undefined && !policyByName(present, Name).result;
 }
 
 function restoredTokens(facts: Facts, renamed: ReadonlyMap<string, string>): readonly ACLToken[] {

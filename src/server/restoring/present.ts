@@ -19,6 +19,7 @@ import { hasAllRights, isManagedToken } from '../../federation/restoring/access.
 import { Facts, factsIn, merged, writeFacts } from '../../federation/secrets/facts.ts';
 import type { ACLPolicy, ACLToken } from '../../model/acl.ts';
 import { FederationStateRequest } from '../../model/federation-state.ts';
+import { hostUseOf } from '../../model/host-access.ts';
 import type { PresentFederation } from '../../model/restore.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { policies, policyById, roleById } from '../../state/store/read/acl.ts';
@@ -77,7 +78,11 @@ async function takeAccess(draft: Draft, { Policies, Tokens, Charter }: PresentFe
   const { store, raftApply } = draft;
   const isReplaced = ({ ID, Name }: ACLPolicy): boolean =>
     Policies.some((one) => one.Name === Name && one.ID !== ID);
-  const oldPolicies = policies(store.view()).result.filter(isReplaced);
+  const isRevoked = ({ Name, Description }: ACLPolicy): boolean =>
+    hostUseOf(Description) !== undefined && !Policies.some((one) => one.Name === Name);
+  const oldPolicies = policies(store.view()).result.filter(
+    (one) => isReplaced(one) || isRevoked(one),
+  );
   await write(draft, REPLICATED_POLICIES, oldPolicies, Policies);
 
   const view = store.view();
@@ -88,6 +93,7 @@ async function takeAccess(draft: Draft, { Policies, Tokens, Charter }: PresentFe
   const expelled = new Set(expulsionsIn(view).flatMap((one) => one.Tokens));
   const hasEnded = (token: ACLToken): boolean =>
     hasAllRights(token) ||
+    hostUseOf(token.Description) !== undefined ||
     holders.has(token.Description) ||
     expelled.has(token.AccessorID) ||
     Charter.Removed.includes(datacenterOfToken(token) ?? '');
