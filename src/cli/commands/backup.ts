@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { blank, commandLine, mobius } from '../../base/shell/command.ts';
 import { printable } from '../../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
-import { ENCRYPTED_ENDING, newestFirst } from '../../federation/backups/names.ts';
+import { doubtAboutNewest, ENCRYPTED_ENDING, newestFirst } from '../../federation/backups/names.ts';
 import { decrypted } from '../../wire/age.ts';
 import type { ValuesOf } from '../../wire/http/api.ts';
 import { FileAppender } from '../../world/file-pieces.ts';
@@ -64,7 +64,7 @@ export function backupCommands(world: World): readonly Command[] {
 The copies go through the gateways. If the datacenter has no recovery key yet,
 it gets that of recovery.key, which is made when missing. Keep that file away
 from the servers: without it no copy can be restored.`,
-      examples: ['west', '-datacenter=west east', '-stop west'],
+      examples: ['west', '-recovery-key=east.key west', '-stop west'],
       parameters: 'DATACENTER',
       flags: [
         { name: 'stop', kind: 'bool', help: 'Send no more copies. Those that it has stay.' },
@@ -76,7 +76,9 @@ from the servers: without it no copy can be restored.`,
     {
       path: ['backup', 'key'],
       synopsis: 'Sets the recovery key, to which copies of backups are encrypted',
-      explanation: 'Earlier backups still need the key of their time.',
+      explanation: `
+Run it on a host of that datacenter. Earlier backups still need the key of
+their time.`,
       examples: ['', '-recovery-key=new.key'],
       parameters: '',
       flags: [...KEY_FLAGS, ...COMMON],
@@ -215,11 +217,14 @@ async function fetchBackup(session: Session): Promise<number> {
   const wanted = onlyArgument(flags, 'backup or datacenter');
   const keyFile = flags.string('recovery-key');
   const keys = keyFile === undefined ? undefined : await readRecoveryKeys(disk, keyFile);
-  const found = (await allBackups(session)).backups.find(
+  const fitting = (await allBackups(session)).backups.filter(
     ({ Name, Store, datacenter }) =>
       (Name === wanted || datacenter === wanted.toLowerCase()) &&
       Store === (flags.string('store') ?? Store),
   );
+  const doubt = doubtAboutNewest(fitting, '');
+  if (doubt !== undefined) throw new CommandError(`${doubt}.`);
+  const [found] = fitting;
   if (found === undefined) {
     throw new CommandError(`There is no such backup: "mobius backup list" shows all.`);
   }

@@ -39,3 +39,29 @@ export function newestFirst<File extends { readonly Name: string }>(
     })
     .sort((a, b) => b.atMs - a.atMs || b.index - a.index);
 }
+
+/** `start -restore` raises the index by more. Beyond it, a datacenter is not an empty one. */
+const USED_INDEX = 1_000_000;
+
+/**
+ * Why the newest of a datacenter's backups may not be the one with its data. The index only grows,
+ * also with a restore, so one that falls shows an empty start or a wrong clock. `place` is put
+ * before the names.
+ */
+export function doubtAboutNewest(
+  ownNewestFirst: readonly (BackupFacts & { readonly Name: string })[],
+  place: string,
+): string | undefined {
+  const [newest] = ownNewestFirst;
+  const fall = ownNewestFirst.findIndex(
+    (one, at) => one.index > (ownNewestFirst[at - 1] ?? one).index,
+  );
+  if (newest === undefined || fall < 0) return undefined;
+  const fullest = ownNewestFirst.slice(fall).reduce((a, b) => (b.index > a.index ? b : a));
+  if (newest.index >= Math.max(USED_INDEX, fullest.index)) return undefined;
+  return (
+    `${newest.datacenter} was started again without its data, or its clock was wrong, so the newest ` +
+    `backup may be empty. Name one: ${place}${fullest.Name} has the most writes from before that, ` +
+    `and ${place}${newest.Name} is the newest`
+  );
+}

@@ -8,7 +8,7 @@ import { type StoredBackup, TicketRequest } from '../../model/backup.ts';
 import { filePieces } from '../../world/file-pieces.ts';
 import type { Disk, World } from '../../world/world.ts';
 import { BackupDirectory } from '../backups/directory.ts';
-import { factsOf, newestFirst } from '../backups/names.ts';
+import { type BackupFacts, doubtAboutNewest, factsOf, newestFirst } from '../backups/names.ts';
 import { type S3Settings, s3Store } from '../backups/s3.ts';
 import { type BackupSource, piecesOf } from '../backups/store.ts';
 import { ticketFor } from '../backups/tickets.ts';
@@ -116,7 +116,7 @@ function keeperAt(
 }
 
 /** The backup to restore, and the one before it. */
-function chosen<Backup extends StoredBackup & { readonly datacenter: string }>(
+function chosen<Backup extends StoredBackup & BackupFacts>(
   place: string,
   all: readonly Backup[],
   wanted: string | undefined,
@@ -127,6 +127,8 @@ function chosen<Backup extends StoredBackup & { readonly datacenter: string }>(
     throw new RestoreRefusal(`${place} has backups of ${names.join(', ')}: add -datacenter`);
   }
   const own = all.filter((backup) => backup.datacenter === (datacenter ?? backup.datacenter));
+  const doubt = wanted === undefined ? doubtAboutNewest(own, `${place}/`) : undefined;
+  if (doubt !== undefined) throw new RestoreRefusal(doubt);
   const at = own.findIndex(({ Name }) => Name === (wanted ?? Name));
   const backup = own[at];
   if (backup !== undefined) return [backup, own.slice(at).find(({ Name }) => Name !== backup.Name)];

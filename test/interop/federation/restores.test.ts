@@ -53,7 +53,8 @@ beforeAll(async () => {
 afterAll(() => hosts.close());
 
 test('one command sends encrypted backups to another datacenter', async () => {
-  const said = await east.output('backup to -datacenter=west east');
+  const said = await west.output(`backup to -http-addr=${WEST}:8500 -token=${token} east`);
+  copyFileSync(join(west.folder, 'recovery.key'), join(east.folder, 'recovery.key'));
   expect(said).toMatch(/^datacenter:east +saved and verified west-\w+-\d+\.snap\.age$/m);
   expect(said).toContain(`mobius start -restore=east@${EAST}:8443 -datacenter=west`);
   const shelf = join(east.folder, 'mobius-data/backups/kept/west');
@@ -147,7 +148,7 @@ test('a server without a federation returns from its own backups', async () => {
   expect(await lone.output(`backup now ${agent}`)).toMatch(/^local +saved and verified dc1-/);
   await killProgram(server);
   rmSync(join(lone.folder, 'mobius-data/raft'), { recursive: true });
-  writeFileSync(join(lone.folder, 'mobius-data/backups/dc1-20990101T000000Z-9.snap'), 'damaged');
+  writeFileSync(join(lone.folder, 'mobius-data/backups/dc1-20990101T000000Z-9999.snap'), 'damaged');
 
   const damaged = await lone.run(`start -restore=mobius-data/backups ${address}`);
   const earlier = /cannot be read: .*The backup before it is (\S+\.snap)/.exec(damaged.stderr);
