@@ -129,8 +129,9 @@ function recordedNodes(deps: MembersDeps): readonly RecordedNode[] {
     ...expulsionsIn(view)
       .filter(({ Datacenter }) => Datacenter === deps.datacenter)
       .sort((a, b) => a.AtMs - b.AtMs)
-      .map(({ Node, Role, Key, AtMs }) => ({
-        Node,
+      .map(({ Node, NodeID, Role, Key, AtMs }) => ({
+        // A restore knows a server that is newer than its backup only by its ID.
+        Node: Node || NodeID,
         Role,
         State: 'expelled',
         Key,

@@ -2,7 +2,12 @@
 
 import { charterIn } from '../../federation/charter/charter.ts';
 import { invitedDatacenters } from '../../federation/members/holders.ts';
-import { expulsionsIn, membersIn, newExpulsions } from '../../federation/members/records.ts';
+import {
+  expulsionsIn,
+  memberIn,
+  membersIn,
+  newExpulsions,
+} from '../../federation/members/records.ts';
 import type { RestoredTables } from '../../federation/members/restoring.ts';
 import { REPLICATED_TOKENS } from '../../federation/replication/acl.ts';
 import type { ACLToken } from '../../model/acl.ts';
@@ -38,6 +43,7 @@ export function* restorePlan(given: Comparison): Steps<RestorePlan> {
     Changes: changes.filter(({ Returning, Changed, Lost }) => Returning + Changed + Lost > 0),
     Kept: keptLines(given),
     Warnings: [
+      ...(scope === 'all' ? foreignLines(given) : []),
       ...(scope === 'copies'
         ? ['The snapshot is of a secondary, so only what that had replicated is restored.']
         : []),
@@ -46,6 +52,15 @@ export function* restorePlan(given: Comparison): Steps<RestorePlan> {
         : `Config entries, policies, roles and global tokens are then replicated from ${primary} again.`,
     ],
   };
+}
+
+function foreignLines({ datacenter, snapshot }: Comparison): readonly string[] {
+  const [node] = snapshot.rows(tables.nodesTable);
+  const owner = node?.Datacenter.toLowerCase() || datacenter;
+  if (owner === datacenter.toLowerCase()) return [];
+  return [
+    `The snapshot is of ${owner}, not of ${datacenter}: its keys and catalog replace those here.`,
+  ];
 }
 
 function* ownChanges(given: Comparison): Steps<readonly RestoreChange[]> {
@@ -170,7 +185,7 @@ function keptLines({ present, snapshot, kept }: Comparison): readonly string[] {
     'Nodes that were expelled since stay out': newExpulsions(
       expulsionsIn(snapshot),
       expulsionsIn(present),
-    ).map(({ Node }) => Node),
+    ).map(({ Node, NodeID }) => (memberIn(present, Node) ? `the former ${Node}` : Node || NodeID)),
     'Tokens that were replaced or ended stay invalid': ended.map(REPLICATED_TOKENS.title),
   };
   return [

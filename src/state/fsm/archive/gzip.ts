@@ -41,6 +41,9 @@ export async function gzipHeader(source: ByteSource): Promise<Buffer> {
   const header = await source.exactly(HEADER_BYTES);
   if (header.length === 0) throw new DecodeError('EOF');
   if (header.length < HEADER_BYTES) throw new DecodeError('unexpected EOF');
+  if (header.toString('latin1') === 'age-encryp') {
+    throw new DecodeError('it is encrypted: fetch it with -recovery-key, or decrypt it with age');
+  }
   if (header[0] !== 0x1f || header[1] !== 0x8b || header[2] !== DEFLATE) {
     throw new DecodeError('gzip: invalid header');
   }
