@@ -10,6 +10,7 @@ import { DAY_MS, SECOND_MS } from '../../src/base/time.ts';
 import { BackupDirectory } from '../../src/federation/backups/directory.ts';
 import { newestFirst } from '../../src/federation/backups/names.ts';
 import type { Invitation } from '../../src/federation/joining/invitation.ts';
+import { ManagedNode } from '../../src/federation/joining/node-folder.ts';
 import { openDraft } from '../../src/server/restoring/draft.ts';
 import { createSimulation, type Simulation } from '../../src/world/simulated/simulation.ts';
 import { InvitedHost } from '../support/invited-hosts.ts';
@@ -37,7 +38,8 @@ async function restore(successor: Successor, archive: Uint8Array) {
     yield archive;
   })();
   const place = { datacenter, node, address, wanAddress: `${address}:8443` };
-  const federation = { place, invitation, silence: 'refuse' } as const;
+  const listenAt = async () => [{ host: address, port: 8443 }];
+  const federation = { place, invitation, listenAt, silence: 'refuse' } as const;
   const draft = await openDraft(world, chunks, '/data/restore.tmp');
   await restoreDirectory(world, draft, { folder: '/data', source: 'backup', address, federation });
 }
@@ -207,7 +209,7 @@ async function pair(lost: 'east' | 'west') {
   const tokenOf = async ({ files }: InvitedHost) =>
     (await simulation.settle(files.read('managementToken'))).trim();
   return {
-    ...{ simulation, first },
+    ...{ simulation, first, other, bare },
     invitation: () => other.invite(token, `name=${lost}`),
     async backUp(): Promise<Uint8Array> {
       const { Ordered } = JSON.parse((await first.ask(token, 'PUT', '/v1/operator/backups')).text);
@@ -225,7 +227,7 @@ async function pair(lost: 'east' | 'west') {
       token = await tokenOf(east);
       await east.until(token, `${path}/rotation`, isDone);
     },
-    restore(archive: Uint8Array, more: Pick<Successor, 'invitation'> = {}): Promise<void> {
+    restore(archive: Uint8Array, more: Partial<Successor> = {}): Promise<void> {
       const successor = { on: bare, datacenter: lost, node: 'new', address: '10.9.0.1', ...more };
       return simulation.settle(restore(successor, archive));
     },
@@ -243,6 +245,36 @@ async function pair(lost: 'east' | 'west') {
     token: () => token,
   };
 }
+
+const permit = (service: string): string => `/v1/operator/permits?node=app&service=${service}`;
+
+/** The services of the permits, by their policies and then by their tokens. */
+async function permitted(at: InvitedHost, token: string): Promise<readonly string[]> {
+  const policies = await at.ask(token, 'GET', '/v1/acl/policies');
+  const tokens = await at.ask(token, 'GET', '/v1/acl/tokens');
+  return (policies.text + tokens.text).match(/(?<=: service )\w+/g) ?? [];
+}
+
+test('"snapshot restore" brings back a permit only into a store that was lost', {
+  timeout: 120_000,
+}, async () => {
+  const simulation = createSimulation({ seed: 1 });
+  const east = hostsOf(simulation)('east-1', '10.1.0.11');
+  const token = await east.found('east', DAY_MS);
+  await east.ask(token, 'PUT', permit('api'));
+  await simulation.run(75 * SECOND_MS);
+  const archive = Buffer.from((await simulation.settle(newestBackup([east])))?.archive ?? []);
+  const restored = async () => {
+    expect(await east.ask(token, 'PUT', '/v1/snapshot', archive)).toMatchObject({ status: 200 });
+    return permitted(east, token);
+  };
+  east.crash();
+  await simulation.settle(east.host.world.disk.remove('/data/raft'));
+  await east.start();
+  expect(await restored()).toContain('api');
+  await east.ask(token, 'DELETE', permit('api'));
+  expect(await restored()).toEqual([]);
+});
 
 describe('what has happened since the backup', { timeout: 600_000 }, () => {
   test('a primary that was replaced returns as a secondary', async () => {
@@ -266,6 +298,20 @@ describe('what has happened since the backup', { timeout: 600_000 }, () => {
     expect(await scene.statusWith(replaced)).toBe(403);
   });
 
+  test('a restored primary revives no permit that was taken back', async () => {
+    const scene = await pair('east');
+    const { first, other, bare } = scene;
+    for (const name of ['kept', 'revoked']) await first.ask(scene.token(), 'PUT', permit(name));
+    const archive = await scene.backUp();
+    await first.ask(scene.token(), 'DELETE', permit('revoked'));
+    await scene.simulation.run(20 * SECOND_MS);
+    expect(await permitted(other, scene.token())).toEqual(['kept', 'kept']);
+    first.crash();
+    await scene.restore(archive);
+    await bare.start();
+    expect(await permitted(bare, scene.token())).toEqual(['kept', 'kept']);
+  });
+
   test('a backup of a replaced certificate authority needs a new invitation', async () => {
     const scene = await pair('west');
     const archive = await scene.backUp();
@@ -277,6 +323,108 @@ describe('what has happened since the backup', { timeout: 600_000 }, () => {
     await scene.expectWhole();
   });
 });
+
+test('a snapshot from before the loss is planned and restored on the new host', {
+  timeout: 120_000,
+}, async () => {
+  const scene = await pair('west');
+  const { first, other, bare, simulation } = scene;
+  const [archive, token] = [Buffer.from(await scene.backUp()), scene.token()];
+  first.crash();
+  await scene.restore(archive, { node: first.name });
+  await scene.expectWhole();
+  const planned = async (of: Uint8Array | undefined) =>
+    (await bare.ask(token, 'PUT', '/v1/snapshot/plan', Buffer.from(of ?? []))).text;
+  const ofEast = (await simulation.settle(newestBackup([other])))?.archive;
+  expect(await planned(ofEast)).toContain('The snapshot is of east, not of west');
+  expect(await planned(Buffer.from('age-encryption.org/v1\n'))).toContain('it is encrypted');
+  const plan = await planned(archive);
+  expect(plan).toContain('stay out: the former west-1.');
+  expect(plan).not.toContain('The snapshot is of');
+
+  expect(await bare.ask(token, 'PUT', '/v1/snapshot', archive)).toMatchObject({ status: 200 });
+  const restoredMs = simulation.nowMs;
+  await other.until(token, '/v1/catalog/service/mesh-gateway?dc=west', (text) =>
+    text.includes('"ServiceAddress":"10.9.0.1"'),
+  );
+  expect(simulation.nowMs - restoredMs).toBeLessThan(10 * SECOND_MS);
+});
+
+test('another datacenter gets no backup with the key of the certificate authority', {
+  timeout: 120_000,
+}, async () => {
+  const scene = await pair('east');
+  const { first: east, other: west, simulation } = scene;
+  const host = hostsOf(simulation);
+  const [second, app] = [host('east-2', '10.1.0.12', 'none'), host('app', '10.1.0.20', 'none')];
+  await second.join(await east.invite(scene.token(), 'kind=server&name=east-2'));
+  await app.join(await east.invite(scene.token(), 'kind=client&name=app'));
+  const token = (await simulation.settle(ManagedNode.open(west.files)))?.record.replicationToken;
+  const ask = (at: InvitedHost, method: 'GET' | 'PUT', path: string) =>
+    at.ask(token ?? '', method, `/v1/operator/backups${path}&dc=east`);
+  // The leader refuses this one without the library of age, which needs real time.
+  const order = '?recipients=AGE-SECRET-KEY-1';
+  for (const own of [second, app]) expect((await ask(own, 'PUT', order)).status).toBe(400);
+  const refusal = { status: 403, text: expect.stringContaining('run this on a host of east') };
+  expect(await ask(west, 'PUT', order)).toEqual(refusal);
+  expect((await ask(west, 'PUT', '?')).status).toBe(200);
+
+  await scene.backUp();
+  const file = `/file?name=${(await simulation.settle(newestBackup([east])))?.Name}`;
+  expect((await ask(app, 'GET', file)).status).toBe(200);
+  expect((await ask(west, 'GET', file)).status).toBe(403);
+
+  const made = async (what: string, body: object) =>
+    JSON.parse(
+      (await east.ask(scene.token(), 'PUT', `/v1/acl/${what}`, JSON.stringify(body))).text,
+    );
+  await made('policy', { Name: 'operator', Rules: 'operator = "write"\nacl = "read"' });
+  const { SecretID } = await made('token', { Policies: [{ Name: 'operator' }] });
+  expect(await east.ask(SecretID, 'GET', `/v1/operator/backups${file}`)).toMatchObject({
+    status: 403,
+    text: expect.stringContaining('acl:write'),
+  });
+});
+
+test.each(['its address', 'a new address'])(
+  'a hub whose peers dial out returns at %s',
+  {
+    timeout: 120_000,
+  },
+  async (where) => {
+    const simulation = createSimulation({ seed: 1 });
+    const host = hostsOf(simulation);
+    const [hub, bare] = [host('hub-1', '10.1.0.11'), host('bare', '10.9.0.1')];
+    const [shop, late] = ['shop', 'late'].map(
+      (name, at) => new InvitedHost(simulation, `${name}-1`, `10.${2 + at}.0.11`, 'dials out'),
+    ) as [InvitedHost, InvitedHost];
+    const token = await hub.found('hub', DAY_MS);
+    await shop.join(await hub.invite(token, 'name=shop'));
+    await simulation.run(75 * SECOND_MS);
+    const archive = (await simulation.settle(newestBackup([hub])))?.archive ?? Buffer.of();
+    await late.join(await hub.invite(token, 'name=late'));
+    await shop.until(token, '/v1/catalog/nodes?dc=late');
+    await simulation.run(20 * SECOND_MS);
+    hub.crash();
+
+    const on = where === 'its address' ? hub : bare;
+    const successor = { on, datacenter: 'hub', node: 'new', address: on.address };
+    await simulation.settle(on.host.world.disk.remove('/data'));
+    if (on === bare) {
+      await expect(simulation.settle(restore(successor, archive))).rejects.toThrow(
+        'set-address hub',
+      );
+      const path = '/v1/operator/federation/address?name=hub&address=10.9.0.1:8443';
+      for (const spoke of [shop, late]) {
+        expect(await spoke.ask(token, 'PUT', path)).toMatchObject({ status: 200 });
+      }
+    }
+    await simulation.settle(restore(successor, archive));
+    await on.start();
+    for (const name of ['shop', 'late']) await on.until(token, `/v1/catalog/nodes?dc=${name}`);
+    await late.until(token, '/v1/catalog/nodes?dc=hub', (text) => text.includes('"new"'));
+  },
+);
 
 test('a hub is not told to fetch its backups through its own gateway', {
   timeout: 600_000,

@@ -71,7 +71,9 @@ async function checkListener(network: Network, { host, port }: Address, flag: st
  */
 export async function placeGateway(
   world: Pick<World, 'network' | 'clock'>,
-  { addresses: { bind, advertiseLan } }: AgentPlan,
+  {
+    addresses: { bind, advertiseLan },
+  }: { readonly addresses: Pick<AgentPlan['addresses'], 'bind' | 'advertiseLan'> },
   options: AddressOptions,
 ): Promise<GatewayPlace> {
   const { network } = world;

@@ -22,6 +22,7 @@ import type { StartSurroundings } from '../agent-process.ts';
 import { CommandError } from '../command.ts';
 import { DEFAULT_KEY_FILE, readRecoveryKeys } from '../recovery-key.ts';
 import { FEDERATION_FLAGS } from './flags.ts';
+import { placeGateway } from './gateway-place.ts';
 import { loadNodePlan } from './plan.ts';
 import { checkedOptions, invitationOf, placeOf, type StartOrder } from './prepare.ts';
 
@@ -177,7 +178,10 @@ async function federationOrder(
     );
   }
   const place = { ...given, ...options, datacenter };
-  return { place, invitation, silence: flags.bool('force') ? 'force' : 'refuse' };
+  const bind = place.address || '0.0.0.0';
+  const listenAt = async () =>
+    (await placeGateway(world, { addresses: { bind, advertiseLan: bind } }, place)).listenAt;
+  return { place, invitation, listenAt, silence: flags.bool('force') ? 'force' : 'refuse' };
 }
 
 /** Without a federation, `start` runs `dc1` without ACLs. */

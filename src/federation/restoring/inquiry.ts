@@ -15,12 +15,13 @@ import { DIAL_KINDS } from '../../rpc/dialer.ts';
 import { isUnknownMethod } from '../../rpc/errors.ts';
 import { RESTORE_ASK } from '../../rpc/methods/restore.ts';
 import { pause } from '../../world/pause.ts';
-import type { TlsClientOptions, TlsIdentity, World } from '../../world/world.ts';
+import type { ByteStream, TlsClientOptions, TlsIdentity, World } from '../../world/world.ts';
 import { isNewer } from '../charter/order.ts';
 import { wanAddress } from '../gateway-addresses.ts';
 import { DOMAIN } from '../joining/authority.ts';
 import { JOIN_ALPN } from '../joining/channel.ts';
 import { RestoreRefusal } from './refusal.ts';
+import { type SpokeOrder, Spokes } from './spokes.ts';
 
 const CONNECT_MS = 3 * SECOND_MS;
 /** Covers an election in the other datacenter, or the start of its gateway. */
@@ -33,6 +34,7 @@ export interface Inquiry {
   readonly lost: string;
   /** Gateways of the other datacenters. */
   readonly others: ReadonlyMap<string, readonly string[]>;
+  readonly spokes: SpokeOrder;
   readonly caPem: readonly string[];
   readonly identity: TlsIdentity;
   /** `force`: go on if none of them answers. */
@@ -56,7 +58,8 @@ export async function refuseIfRunning(
   caPem: readonly string[],
 ): Promise<void> {
   const probes = addresses.map(async (address) => {
-    (await dial(world, address, lost, { caPem, alpn: [JOIN_ALPN] })).destroy();
+    const plain = await connect(world, address);
+    (await secured(world, plain, lost, { caPem, alpn: [JOIN_ALPN] })).destroy();
     return address;
   });
   const address = await Promise.any(probes).catch(() => undefined);
@@ -79,10 +82,18 @@ export async function askOthers(
   world: InquiryWorld,
   inquiry: Inquiry,
 ): Promise<readonly PresentFederation[]> {
+  if (inquiry.others.size === 0) return [];
+  const spokes = new Spokes(world, inquiry.lost, inquiry.spokes);
+  return askInRounds(world, inquiry, spokes).finally(() => spokes.close());
+}
+
+async function askInRounds(world: InquiryWorld, inquiry: Inquiry, spokes: Spokes) {
   const { lost, others, silence } = inquiry;
-  if (others.size === 0) return [];
+  const hasSpokes = inquiry.spokes.names.length > 0;
   for (let round = 1; ; round += 1) {
-    const outcomes = await Promise.all([...others].map((other) => ask(world, inquiry, ...other)));
+    const outcomes = await Promise.all(
+      [...others].map((other) => ask(world, inquiry, spokes, ...other)),
+    );
     const answers = outcomes.flatMap((one) => (one.kind === 'answered' ? one.present : []));
     const witness = answers.find(({ Alive }) => Alive !== '');
     if (witness) throw stillRuns(lost, `${witness.Datacenter} reaches its server ${witness.Alive}`);
@@ -90,18 +101,23 @@ export async function askOthers(
       printable(outcomes.flatMap((one) => (one.kind === kind ? one.text : [])).join('; '));
     // One that refuses may know of a change that the others have not heard of yet.
     if (answers.length > 0 && texts('refused') === '') return answers.sort(newestFirst);
-    if (round < ROUNDS) await pause(world.clock, ROUND_PAUSE_MS);
+    const arrivals = round < ROUNDS && hasSpokes && answers.length === 0 && spokes.arrivals();
+    if (round < ROUNDS) await Promise.all([pause(world.clock, ROUND_PAUSE_MS), arrivals]);
     else if (answers.some(({ IsPrimary }) => IsPrimary)) return answers.sort(newestFirst);
     else if (texts('refused') !== '') throw tooOld(lost, texts('refused'));
     else if (silence === 'force') return [];
-    else {
-      throw new RestoreRefusal(
-        `no other datacenter answers (${texts('silent')}), so ${lost} may be alive, and the backup ` +
-          'may lack members. Run this again when one does. If all are lost too, or only dial out ' +
-          `to ${lost}, add -force`,
-      );
-    }
+    else throw noAnswer(inquiry, texts('silent'));
   }
+}
+
+function noAnswer({ lost, spokes }: Inquiry, failures: string): RestoreRefusal {
+  const tell = inSentence(mobius('federation set-address', {}, lost, blank('HOST:PORT')));
+  const forSpokes = `If -wan-address is new, do so while ${tell} waits in a datacenter that only dials out. `;
+  return new RestoreRefusal(
+    `no other datacenter answers (${failures}), so ${lost} may be alive, and the backup may lack ` +
+      `members. Run this again when one does. ${spokes.names.length > 0 ? forSpokes : ''}` +
+      'If all are lost too, add -force',
+  );
 }
 
 function newestFirst(a: PresentFederation, b: PresentFederation): number {
@@ -131,18 +147,19 @@ export function needsInvitation(lost: string, causeAndOtherWay: string): Restore
 
 async function ask(
   world: InquiryWorld,
-  { lost, caPem, identity }: Inquiry,
+  { lost, caPem, identity, spokes: { names } }: Inquiry,
+  spokes: Spokes,
   datacenter: string,
   gateways: readonly string[],
 ): Promise<Outcome> {
   const options = { caPem, identity, alpn: [DIAL_KINDS['rpc-single'].alpn] };
-  const askAt = async (address: string): Promise<Outcome> => {
+  const askBy = async (way: string, open: () => Promise<ByteStream>): Promise<Outcome> => {
     const failed = (kind: 'refused' | 'silent', error: unknown): Outcome => {
-      return { kind, text: `${datacenter} at ${address}: ${textOf(error)}` };
+      return { kind, text: `${datacenter} ${way}: ${textOf(error)}` };
     };
     let isReached = false;
     try {
-      const stream = await dial(world, address, datacenter, options);
+      const stream = await secured(world, await open(), datacenter, options);
       isReached = true;
       const present = await exchangeOnce(stream, world.clock, RESTORE_ASK, { Lost: lost });
       return { kind: 'answered', present };
@@ -151,7 +168,10 @@ async function ask(
       return failed(isReached && !NO_VERDICT.test(textOf(error)) ? 'refused' : 'silent', error);
     }
   };
-  const outcomes = await Promise.all(gateways.map(askAt));
+  const outcomes = await Promise.all([
+    ...(names.includes(datacenter) ? [askBy('only dials out', () => spokes.open(datacenter))] : []),
+    ...gateways.map((address) => askBy(`at ${address}`, () => connect(world, address))),
+  ]);
   const best = (kind: Outcome['kind']) => outcomes.find((one) => one.kind === kind);
   const none = { kind: 'silent', text: `${datacenter} has no gateway` } as const;
   return best('answered') ?? best('refused') ?? best('silent') ?? none;
@@ -160,13 +180,16 @@ async function ask(
 /** Errors of a server that has accepted the certificate, and cannot answer now. */
 const NO_VERDICT = /leader|deadline|rpc error/i;
 
-async function dial(
+function connect({ network }: InquiryWorld, address: string): Promise<ByteStream> {
+  return network.connectTcp({ ...splitHostPort(address), timeoutMs: CONNECT_MS });
+}
+
+function secured(
   { network }: InquiryWorld,
-  address: string,
+  plain: ByteStream,
   datacenter: string,
   options: Pick<TlsClientOptions, 'caPem' | 'identity' | 'alpn'>,
 ) {
-  const plain = await network.connectTcp({ ...splitHostPort(address), timeoutMs: CONNECT_MS });
   return network.tlsClient(plain, {
     ...options,
     servername: `server.${datacenter}.${DOMAIN}`,

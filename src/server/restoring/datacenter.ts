@@ -12,6 +12,7 @@ import { CERTIFICATE_LIFE_MS, signAgent } from '../../federation/joining/authori
 import type { Invitation } from '../../federation/joining/invitation.ts';
 import { ManagedNode, type NodeFolder } from '../../federation/joining/node-folder.ts';
 import { join, newGossipKey, type Place } from '../../federation/joining/setup.ts';
+import { certificateRefusal } from '../../federation/members/check.ts';
 import { passesFor } from '../../federation/members/passes.ts';
 import { expulsionsIn } from '../../federation/members/records.ts';
 import { followedIn } from '../../federation/replication/identity.ts';
@@ -21,8 +22,11 @@ import {
   needsInvitation,
   refuseIfRunning,
 } from '../../federation/restoring/inquiry.ts';
+import type { SpokeOrder } from '../../federation/restoring/spokes.ts';
 import { factsIn } from '../../federation/secrets/facts.ts';
 import { type Authority, presentTrust, succeeds } from '../../federation/secrets/succession.ts';
+import { dialsOut } from '../../federation/ways/marks.ts';
+import type { TunnelTrust } from '../../federation/ways/tunnel.ts';
 import { shortId } from '../../model/consul-tags.ts';
 import type { PresentFederation } from '../../model/restore.ts';
 import { checksOf, listNodes } from '../../state/store/index.ts';
@@ -49,6 +53,8 @@ export interface RestoreOrder {
   readonly place: Place;
   readonly invitation: Invitation | undefined;
   readonly silence: 'refuse' | 'force';
+  /** Where the gateway of the new server will listen. */
+  readonly listenAt: SpokeOrder['listenAt'];
 }
 
 /** Who the new server is in the federation. */
@@ -77,7 +83,7 @@ export async function restoreDatacenter(
   world: Pick<World, 'network' | 'clock' | 'random'>,
   files: NodeFolder,
   draft: Draft,
-  { place, invitation, silence }: RestoreOrder,
+  { place, invitation, silence, listenAt }: RestoreOrder,
 ): Promise<ReadonlyMap<string, string>> {
   const { datacenter, node } = place;
   const { store, meta } = draft;
@@ -94,7 +100,9 @@ export async function restoreDatacenter(
   const standing =
     'caPem' in own ? own : await running.then(() => invited(world, files, place, own));
   const others = otherDatacenters(view, datacenter, standing);
-  const asked = askOthers(world, { ...standing, lost: datacenter, others, silence });
+  const names = [...others.keys()].filter((name) => place.wanAddress !== '' && isSpoke(view, name));
+  const spokes = { names, trust: tunnelTrust(view, standing), listenAt };
+  const asked = askOthers(world, { ...standing, lost: datacenter, others, spokes, silence });
   await Promise.allSettled([running, asked]);
   const answers = await running.then(() => asked);
 
@@ -188,6 +196,25 @@ function otherDatacenters(view: StoreReader, datacenter: string, standing: Stand
   const all = new Map(states);
   all.set(primary, [...new Set([...(all.get(primary) ?? []), ...primaryGateways])]);
   return new Map([...all].filter(([name]) => name !== datacenter && !Removed.includes(name)));
+}
+
+function isSpoke(view: StoreReader, name: string): boolean {
+  const gateways = federationState(view, name).result?.MeshGateways ?? [];
+  return gateways.some(({ Service }) => dialsOut(Service));
+}
+
+/** Any host can dial this one, also one that was expelled. */
+function tunnelTrust(view: StoreReader, { caPem, identity }: Standing): TunnelTrust {
+  const facts = {
+    expulsions: expulsionsIn(view),
+    trusted: caPem,
+    ofMesh: [],
+    isClient: () => false,
+  };
+  return {
+    material: async () => ({ caPem, identity }),
+    refusal: ({ peer }) => peer?.der && certificateRefusal(new X509Certificate(peer.der), facts),
+  };
 }
 
 interface NodeFacts extends Standing {

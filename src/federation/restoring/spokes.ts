@@ -1,0 +1,130 @@
+/**
+ * A datacenter that only dials out cannot be asked about its lost hub. But it keeps dialing that, so
+ * the new host listens where its gateway will, and asks through the tunnels that arrive.
+ */
+
+import { textOf } from '../../base/errors/text.ts';
+import { SECOND_MS } from '../../base/time.ts';
+import { datacenterOf, TUNNEL_ALPN } from '../../wire/tunnel/messages.ts';
+import { discard } from '../../world/join.ts';
+import type { JoinListener } from '../../world/join-types.ts';
+import { pauseUnless } from '../../world/pause.ts';
+import type { ByteStream, Listener, World } from '../../world/world.ts';
+import { ClientHelloReader } from '../gateway/client-hello.ts';
+import type { Address } from '../gateway/instances.ts';
+import { readProxyHeader } from '../gateway/proxy-header.ts';
+import { DOMAIN } from '../joining/authority.ts';
+import { acceptTunnel, type Tunnel, type TunnelOwner, type TunnelTrust } from '../ways/tunnel.ts';
+
+/** A gateway pauses for up to 4 s between two dials. */
+const WAIT_MS = 6 * SECOND_MS;
+
+const UNCOUNTED: JoinListener = { forward: () => {}, backward: () => {}, closed: () => {} };
+
+export interface SpokeOrder {
+  /** The datacenters that only dial out. */
+  readonly names: readonly string[];
+  readonly trust: TunnelTrust;
+  readonly listenAt: () => Promise<readonly Address[]>;
+}
+
+export class Spokes {
+  readonly #world: Pick<World, 'network' | 'clock'>;
+  readonly #order: SpokeOrder;
+  readonly #owner: TunnelOwner;
+  readonly #listeners: Listener[] = [];
+  readonly #accepted: ByteStream[] = [];
+  readonly #tunnels = new Set<Tunnel>();
+  readonly #allHere = new AbortController();
+  #trouble = '';
+
+  constructor(world: Pick<World, 'network' | 'clock'>, hub: string, order: SpokeOrder) {
+    this.#world = world;
+    this.#order = order;
+    this.#owner = {
+      trust: order.trust,
+      clock: world.clock,
+      greeting: { id: `${hub}/0000000000`, role: 'gateway' },
+      domain: DOMAIN,
+      objection: ({ id }) =>
+        order.names.includes(datacenterOf(id)) ? undefined : `${hub} is being restored`,
+      message: () => {},
+      opened: (_, stream) => discard(stream),
+      changed: (tunnel) => {
+        if (tunnel.error === undefined) this.#tunnels.add(tunnel);
+        else this.#tunnels.delete(tunnel);
+        if (order.names.every((name) => this.#tunnelOf(name))) this.#allHere.abort();
+      },
+    };
+  }
+
+  /** Resolves when all have dialed this host, or have had the time to. */
+  async arrivals(): Promise<void> {
+    const { network, clock } = this.#world;
+    try {
+      const addresses = this.#listeners.length === 0 ? await this.#order.listenAt() : [];
+      for (const { host: address, port } of addresses) {
+        const accept = (stream: ByteStream): void => void this.#accept(stream);
+        this.#listeners.push(await network.listenTcp({ address, port }, accept));
+      }
+    } catch (error) {
+      this.#trouble = textOf(error);
+    }
+    await pauseUnless(this.#allHere.signal, clock, WAIT_MS);
+  }
+
+  /** A connection to the gateway of that datacenter. It passes a local port: TLS needs a socket. */
+  async open(name: string): Promise<ByteStream> {
+    const { network } = this.#world;
+    const tunnel = this.#tunnelOf(name);
+    if (tunnel === undefined) {
+      throw new Error(`it has no tunnel to this host${this.#trouble && ` (${this.#trouble})`}`);
+    }
+    const listener = await network.listenTcp({ address: '127.0.0.1', port: 0 }, (near) => {
+      const far = tunnel.session.open([this.#owner.greeting.id]);
+      if (far instanceof Error) discard(near);
+      else network.join(near, far, UNCOUNTED);
+    });
+    this.#listeners.push(listener);
+    const { address: host, port } = listener.endpoint;
+    return network.connectTcp({ host, port, timeoutMs: WAIT_MS });
+  }
+
+  async close(): Promise<void> {
+    const closed = this.#listeners.map((listener) => listener.close());
+    for (const tunnel of [...this.#tunnels]) tunnel.close('the inquiry is over');
+    for (const stream of this.#accepted) stream.destroy();
+    await Promise.all(closed);
+  }
+
+  #tunnelOf(name: string): Tunnel | undefined {
+    return [...this.#tunnels].findLast((tunnel) => tunnel.datacenter === name);
+  }
+
+  async #accept(stream: ByteStream): Promise<void> {
+    this.#accepted.push(stream);
+    if (!(await asksForTunnel(stream))) return discard(stream);
+    await acceptTunnel(this.#world.network, this.#owner, stream).catch((error: unknown) => {
+      this.#trouble = `one from ${stream.remote.address} has failed: ${textOf(error)}`;
+    });
+  }
+}
+
+/** Leaves the ClientHello unread. A load balancer's header is dropped: only the certificate counts. */
+function asksForTunnel(stream: ByteStream): Promise<boolean> {
+  return new Promise((resolve) => {
+    let bytes = Buffer.of();
+    const data = (chunk: Uint8Array): void => {
+      bytes = Buffer.concat([bytes, chunk]);
+      const header = readProxyHeader(bytes);
+      if (header.state === 'incomplete') return;
+      const hello = bytes.subarray(header.state === 'complete' ? header.length : 0);
+      const outcome = new ClientHelloReader().push(hello);
+      if (outcome.state === 'incomplete') return;
+      stream.pause();
+      stream.unshift(hello);
+      resolve(outcome.state === 'complete' && outcome.hello.alpn.includes(TUNNEL_ALPN));
+    };
+    stream.listen({ data, end: () => resolve(false), closed: () => resolve(false) });
+  });
+}
