@@ -35,14 +35,16 @@ import { LineageKeeper } from '../primary/lineage.ts';
 import type { Draft } from './draft.ts';
 import { deregisterServers, lostServers } from './servers.ts';
 
-export async function forgetRows({ store, raftApply }: Draft, names: RegExp): Promise<void> {
+type Rows = Pick<Draft, 'store' | 'raftApply'>;
+
+export async function forgetRows({ store, raftApply }: Rows, names: RegExp): Promise<void> {
   for (const { Key } of systemMetadataEntries(store.view()).result) {
     if (names.test(Key)) await writeRecord(raftApply, Key, null);
   }
 }
 
 /** Invitations may have been used since, and a change that was under way has ended somehow. */
-export async function forgetUnfinished(draft: Draft): Promise<void> {
+export async function forgetUnfinished(draft: Rows): Promise<void> {
   const { store, raftApply } = draft;
   const orders = ordersIn(store.view());
   await forgetRows(draft, /^(upkeep|invitation)-/);

@@ -11,11 +11,20 @@ import { HOUR_MS, MINUTE_MS } from '../../../src/base/time.ts';
 import { readRecoveryKeys } from '../../../src/cli/recovery-key.ts';
 import { buildPlan } from '../../../src/config/build.ts';
 import { backupGauges, backupWarnings } from '../../../src/federation/backups/health.ts';
-import { writeResult } from '../../../src/federation/backups/records.ts';
-import { BackupOrder, ShelfRequest, type StoreStatus } from '../../../src/model/backup.ts';
+import { ordersIn, writeOrders, writeResult } from '../../../src/federation/backups/records.ts';
+import { writeRecord } from '../../../src/federation/replication/identity.ts';
+import {
+  BackupOrder,
+  ShelfRequest,
+  type StoreStatus,
+  TicketRequest,
+} from '../../../src/model/backup.ts';
 import { OwnCall } from '../../../src/rpc/method.ts';
 import { makeBackup } from '../../../src/server/backups/making.ts';
 import { backupEndpoints } from '../../../src/server/endpoints/backups.ts';
+import { restoreEndpoint } from '../../../src/server/endpoints/restore.ts';
+import { storedInvitations } from '../../../src/server/joining/records.ts';
+import { forgetUnfinished } from '../../../src/server/restoring/succession.ts';
 import { Fsm } from '../../../src/state/fsm/fsm.ts';
 import { createRaftApply } from '../../../src/state/fsm/raft-apply.ts';
 import { decrypted, newIdentity, recipientOf } from '../../../src/wire/age.ts';
@@ -150,6 +159,24 @@ it('warns of backups that are missing, failing or old', async () => {
   expect(gauges.map(({ value }) => value)).toEqual([3600, 0, 3600, 1]);
 });
 
+describe('a restored datacenter', () => {
+  it('goes on with its keepers and recovery keys', async () => {
+    const deps = leader([]);
+    const orders = { recipients: [recipient], keepers: ['west'] };
+    await writeOrders(deps.raftApply, { ...orders, ordered: 3 });
+    await forgetUnfinished(deps);
+    expect(ordersIn(deps.store.view())).toEqual({ ...orders, ordered: 0 });
+  });
+
+  it('has no invitation, which may have been used since', async () => {
+    const deps = leader([]);
+    await writeRecord(deps.raftApply, 'invitation-0123456789ab', { name: 'north' });
+    expect(storedInvitations(deps.store.view())).toHaveLength(1);
+    await forgetUnfinished(deps);
+    expect(storedInvitations(deps.store.view())).toEqual([]);
+  });
+});
+
 describe('refusals', () => {
   function call(name: string, request: unknown, caller = '') {
     const isServerOf = (_: unknown, datacenter: string) => datacenter === caller;
@@ -164,6 +191,27 @@ describe('refusals', () => {
     const request = ShelfRequest.of({ Op: 'list', Owner: 'west' });
     await expect(call('Backup.Shelf', request, 'north')).rejects.toThrow('kept only for a server');
     expect(await call('Backup.Shelf', request, 'west')).toMatchObject({ Backups: [] });
+  });
+
+  it('a host without a ticket reads no kept backup', async () => {
+    const Backup = { Name: 'west-20270101T000000Z-1.snap.age', Bytes: 1, Node: 'east-1' };
+    await world.disk.makeDirectory(join(folder, 'backups/kept/west'));
+    writeFileSync(join(folder, 'backups/kept/west', Backup.Name), 'x');
+    const request = TicketRequest.of({ Ticket: 'another', Backup });
+    await expect(call('Backup.ByTicket', request)).rejects.toThrow('is not that of this backup');
+  });
+
+  it('only the lost datacenter learns the present secrets', async () => {
+    const { handle } = restoreEndpoint({
+      ...leader([]),
+      isServerOf: (_, datacenter) => datacenter === 'north',
+      status: { servers: () => [], primaryDatacenter: 'east', clock: world.clock },
+      inviting: undefined,
+      untilReadable: async () => {},
+    });
+    const tls = { alpn: null, servername: null };
+    const origin = { remote: null, signal: new AbortController().signal, tls };
+    await expect(handle({ Lost: 'west' }, origin)).rejects.toThrow('only a server of the lost');
   });
 
   it.each([
