@@ -36,6 +36,7 @@ const LONG = FILES.filter(
       'test/server/port/alpn-listener.test.ts',
       'test/server/port/hostile-streams.test.ts',
       'test/state/fsm/archive.test.ts',
+      'test/state/store/followed-lists.test.ts',
       'test/state/store/packed/packed-tree.test.ts',
       'test/world/direct-streams.test.ts',
       'test/world/folder-lock.test.ts',

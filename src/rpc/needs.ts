@@ -6,6 +6,7 @@
 
 import type { Authorizer, Right } from '../acl/authorizer.ts';
 import { PERMISSION_DENIED } from '../acl/errors.ts';
+import { itemMemoOf, withItemMemo } from '../base/item-memo.ts';
 import { memoize, memoized } from '../base/memoize.ts';
 import type { StoreReader } from '../state/store/view.ts';
 import type { Sequence } from '../wire/msgpack/sequence.ts';
@@ -100,7 +101,7 @@ export function* shownRows<Row>(
     if (passes(row)) kept.push(row);
     yield;
   }
-  return kept.length === rows.length ? rows : kept;
+  return kept.length === rows.length ? rows : withItemMemo(kept, itemMemoOf(rows));
 }
 
 function* passing<Row>(rows: Iterable<Row>, passes: (row: Row) => boolean): IterableIterator<Row> {

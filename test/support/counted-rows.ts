@@ -8,8 +8,11 @@ import type { WorkingClock } from './working-clock.ts';
 export class CountedStore implements StoreSource {
   /** The largest number of rows that were read in one turn. */
   mostInTurn = 0;
+  /** All rows that were read. */
+  total = 0;
   readonly #store: StoreSource;
   readonly #clock: WorkingClock;
+  #latest: { readonly of: StoreView; readonly view: StoreView } | undefined;
   #turn = 0;
   #inTurn = 0;
 
@@ -19,9 +22,12 @@ export class CountedStore implements StoreSource {
   }
 
   view(): StoreView {
-    const { trees, appliedIndex, restores } = this.#store.view();
+    const view = this.#store.view();
+    if (this.#latest?.of === view) return this.#latest.view;
+    const { trees, appliedIndex, restores } = view;
     const counted = trees.map((tree) => new CountedRows(tree as LongRows<unknown>, this.#count));
-    return new StoreView(counted, appliedIndex, restores);
+    this.#latest = { of: view, view: new StoreView(counted, appliedIndex, restores) };
+    return this.#latest.view;
   }
 
   watch(...watch: Parameters<StoreSource['watch']>): () => void {
@@ -32,7 +38,12 @@ export class CountedStore implements StoreSource {
     return this.#store.keep(...keep);
   }
 
+  follow(...follow: Parameters<StoreSource['follow']>): () => void {
+    return this.#store.follow(...follow);
+  }
+
   readonly #count = (rows: number): void => {
+    this.total += rows;
     if (this.#turn !== this.#clock.turns) this.#inTurn = 0;
     this.#turn = this.#clock.turns;
     this.#inTurn += rows;

@@ -1,5 +1,6 @@
 /** Reads the catalog for DNS, with the RPCs of the HTTP API and the configured consistency. */
 
+import { itemMemoOf, withItemMemo } from '../../base/item-memo.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
 import type { CheckServiceNode, Node, ServiceNode } from '../../model/catalog.ts';
@@ -14,6 +15,7 @@ import {
 } from '../../rpc/methods/catalog.ts';
 import { HEALTH_SERVICE_NODES } from '../../rpc/methods/health.ts';
 import { PREPARED_QUERY_EXECUTE } from '../../rpc/methods/prepared-query.ts';
+import { atOnceOrInTurns, type Steps } from '../../world/turns.ts';
 import { cachedFor } from '../http/cache-rights.ts';
 import type { DnsContext } from './context.ts';
 import type { ServiceQuestion } from './question-name.ts';
@@ -70,7 +72,12 @@ export class CatalogReads {
       PeerName: asked.peer ?? '',
     };
     const { Nodes } = await this.#read(HEALTH_SERVICE_NODES, request, 'kept fresh');
-    return [...(Nodes ?? [])].filter((entry) => isUsable(entry, this.#settings.onlyPassing));
+    return this.inTurns(usableOf(Nodes ?? [], this.#settings));
+  }
+
+  /** Runs long work on what was read. */
+  inTurns<T>(steps: Steps<T>): T | Promise<T> {
+    return atOnceOrInTurns(steps, this.#context.world.clock, this.#ended.signal);
   }
 
   /** `null` when there is no such node. */
@@ -194,6 +201,22 @@ export class CatalogReads {
     );
     return found.value;
   }
+}
+
+/** Instances that are examined in one step. */
+export const INSTANCES_IN_STEP = 32;
+
+function* usableOf(
+  entries: Iterable<CheckServiceNode>,
+  { onlyPassing }: DnsSettings,
+): Steps<readonly CheckServiceNode[]> {
+  const usable: CheckServiceNode[] = [];
+  let seen = 0;
+  for (const entry of entries) {
+    if (isUsable(entry, onlyPassing)) usable.push(entry);
+    if (++seen % INSTANCES_IN_STEP === 0) yield;
+  }
+  return withItemMemo(usable, itemMemoOf(entries));
 }
 
 /** No check may be critical; with `only_passing` every check must pass. */

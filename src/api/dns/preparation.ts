@@ -2,6 +2,7 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import { parseGoDurationMs } from '../../base/go/duration.ts';
+import { itemMemoOf, withItemMemo } from '../../base/item-memo.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import type { CheckServiceNode, Node } from '../../model/catalog.ts';
 import { NO_PATH_TO_DATACENTER } from '../../rpc/errors.ts';
@@ -9,9 +10,16 @@ import { QUERY_NOT_FOUND } from '../../rpc/methods/prepared-query.ts';
 import { RCODE, TYPE } from '../../wire/dns/constants.ts';
 import { addressRecord, type DnsRecord, pointingRecord } from '../../wire/dns/message.ts';
 import { nameOf } from '../../wire/dns/name.ts';
+import type { Steps } from '../../world/turns.ts';
 import { addressBytes, addressText, namedPort, reversedAddress } from './addresses.ts';
-import type { CatalogReads } from './catalog-reads.ts';
-import { type Choice, choiceOf, type InstanceQuestion, nameToResolve } from './instance-records.ts';
+import { type CatalogReads, INSTANCES_IN_STEP } from './catalog-reads.ts';
+import {
+  type Choice,
+  choiceOf,
+  type InstanceQuestion,
+  nameToResolve,
+  type Resolved,
+} from './instance-records.ts';
 import { nodeRecords } from './node-records.ts';
 import { nodeTexts } from './node-texts.ts';
 import { Draw, type FixedAnswer, fixedAnswer, type NameServer, type Prepared } from './prepared.ts';
@@ -89,6 +97,7 @@ async function serviceAnswer(
       ? all
       : all.filter(({ Service }) => Service !== null && namedPort(Service, port) !== undefined);
   if (entries.length === 0) return NO_SUCH_NAME;
+  withItemMemo(entries, itemMemoOf(all));
   const ttl = deps.settings.serviceTtl(asked.service);
   const where = asked.peer === undefined ? datacenter : '';
   const choices = await choicesOf(deps, question, entries, { datacenter: where, port, ttl });
@@ -126,13 +135,13 @@ async function queryAnswer(
 }
 
 async function choicesOf(
-  { settings, resolve }: PreparationDeps,
+  { settings, reads, resolve }: PreparationDeps,
   { name, type, depth, behindAliasMax }: PlainQuestion,
   entries: readonly CheckServiceNode[],
   { datacenter, port, ttl }: Pick<InstanceQuestion, 'datacenter' | 'port' | 'ttl'>,
 ): Promise<readonly Choice[]> {
   const asked: InstanceQuestion = { name, type, datacenter, port, ttl, settings };
-  const names = new Set(entries.flatMap((entry) => nameToResolve(entry, asked) ?? []));
+  const { offers, names } = await reads.inTurns(offersOf(entries, asked));
   const resolved = new Map<string, readonly DnsRecord[]>();
   for (const one of names) {
     const found = await resolve(one, depth);
@@ -143,11 +152,45 @@ async function choicesOf(
     );
   }
   const choices = new Map<string, Choice>();
-  for (const entry of entries) {
-    const choice = choiceOf(entry, asked, resolved);
+  for (const [at, offer] of offers.entries()) {
+    const entry = entries[at] as CheckServiceNode;
+    const choice = typeof offer === 'string' ? choiceOf(entry, asked, resolved) : offer;
     if (choice !== null && !choices.has(choice.key)) choices.set(choice.key, choice);
   }
   return type === TYPE.SRV ? [...choices.values()] : addressesFirst([...choices.values()]);
+}
+
+/** The choice of an instance, or the name that must be resolved for it. */
+type Offer = Choice | string | null;
+
+const NOTHING_RESOLVED: Resolved = new Map();
+/** Estimated size of a record, bytes. */
+const RECORD_BYTES = 512;
+
+/** Of a list that is kept up to date, records are made only for new instances. */
+function* offersOf(
+  entries: readonly CheckServiceNode[],
+  asked: InstanceQuestion,
+): Steps<{ readonly offers: readonly Offer[]; readonly names: ReadonlySet<string> }> {
+  const { settings: maker, ...others } = asked;
+  const derive = (entry: CheckServiceNode): Offer =>
+    nameToResolve(entry, asked) ?? choiceOf(entry, asked, NOTHING_RESOLVED);
+  const memo = itemMemoOf(entries);
+  const offerOf =
+    memo?.deriving({ maker, key: JSON.stringify(others), derive, bytesOf: offerBytes }) ?? derive;
+  const offers: Offer[] = [];
+  const names = new Set<string>();
+  for (const entry of entries) {
+    const offer = offerOf(entry);
+    if (typeof offer === 'string') names.add(offer);
+    if (offers.push(offer) % INSTANCES_IN_STEP === 0) yield;
+  }
+  return { offers, names };
+}
+
+function offerBytes(offer: Offer): number {
+  if (offer === null || typeof offer === 'string') return 0;
+  return RECORD_BYTES * (offer.answers.length + offer.additionals.length);
 }
 
 const ADDRESSING = new Set<number>([TYPE.A, TYPE.AAAA, TYPE.CNAME]);

@@ -81,8 +81,12 @@ export class Summaries {
     return this.#at.has(name);
   }
 
+  isProxied(name: string): boolean {
+    return this.proxied.has(name);
+  }
+
   *[Symbol.iterator](): IterableIterator<ServiceSummary> {
-    for (const name of this.names) yield this.#summary(name);
+    for (const name of this.names) yield this.summary(name);
   }
 
   /** Names in the order in which they were added. */
@@ -193,7 +197,8 @@ export class Summaries {
     return status === HEALTH_CRITICAL ? this.#critical : null;
   }
 
-  #summary(Name: string): ServiceSummary {
+  /** `Name` must be one of `names`. */
+  summary(Name: string): ServiceSummary {
     const at = this.#at.get(Name) as number;
     const InstanceCount = this.#instances[at] as number;
     const nodes = this.#nodes[at] as string | string[];
@@ -237,13 +242,18 @@ export function* summarize(
     if (Node === null || Service === null) continue;
     found.addInstance(Node, Service);
     found.count(Service.Service, Node.Node, Service.ID, Checks ?? []);
-    if (Service.Kind !== CONNECT_PROXY) continue;
-    const destination = Service.Proxy.DestinationServiceName;
+    const destination = destinationOf(Service);
+    if (destination === null) continue;
     found.proxied.add(destination);
     found.count(destination, Node.Node, Service.ID, Checks ?? []);
   }
   found.names = yield* sortedTexts(found.found());
   return found;
+}
+
+/** The service for which the checks of a proxy also count; `null` for other instances. */
+export function destinationOf({ Kind, Proxy: proxy }: NodeService): string | null {
+  return Kind === CONNECT_PROXY ? proxy.DestinationServiceName : null;
 }
 
 /** Whether the topology view shows a service as an item of its own. */

@@ -6,6 +6,7 @@
  */
 
 import { goDurationText } from '../../base/go/duration.ts';
+import { itemMemoOf } from '../../base/item-memo.ts';
 import { jsonString } from '../../base/text/json-escape.ts';
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
 import { isEmpty as isEmptySequence, type Sequence } from '../../wire/msgpack/sequence.ts';
@@ -184,16 +185,33 @@ export function sequence<T>(
 
 /** Short items are joined, because each step of a generator takes as long as writing some fields. */
 function* shortItems<T>(item: JsonOutput<T>, items: Sequence<T>): Generator<string> {
+  const textOf = keptTexts(item, items);
   let text = '[';
   let before = '';
   for (const one of items) {
-    text += before + item.text(one);
+    text += before + (textOf === undefined ? item.text(one) : textOf(one));
     before = ',';
     if (text.length < PIECE_CHARACTERS) continue;
     yield text;
     text = '';
   }
   yield `${text}]`;
+}
+
+/** For a list that is kept up to date: only its new items are written. */
+function keptTexts<T>(item: JsonOutput<T>, items: Sequence<T>): ((one: T) => string) | undefined {
+  return itemMemoOf(items)?.deriving({
+    maker: item,
+    key: '',
+    derive: (one: T) => item.text(one),
+    bytesOf: flatBytes,
+  });
+}
+
+/** Counting also makes V8 join the pieces of the text, which take many times its size. */
+function flatBytes(text: string): number {
+  const bytes = Buffer.byteLength(text);
+  return bytes === text.length ? bytes : 2 * text.length;
 }
 
 function* longItems<T>(item: JsonOutput<T>, items: Sequence<T>): Generator<string> {

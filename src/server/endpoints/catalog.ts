@@ -17,6 +17,7 @@ import { compileFilter } from '../../model/filter/filter.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/catalog.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { followedLists } from '../../state/store/followed-lists.ts';
 import {
   gatewayServices,
   listNodes,
@@ -34,7 +35,7 @@ import { preparedRegistration, refusePeer, requireKnownCheck } from './catalog-w
 import type { Needs, WriteDeps } from './deps.ts';
 import { answerList } from './list.ts';
 import { inCatalogRow, inService, withMergedSettings } from './merged-settings.ts';
-import { answerRead, questionOf, withSteps } from './read.ts';
+import { answerRead, questionOf } from './read.ts';
 
 type CatalogDeps = WriteDeps & Needs<'datacenters' | 'lanMembers'>;
 
@@ -77,22 +78,27 @@ function catalogLists(deps: CatalogDeps): readonly ServedMethod[] {
     ),
 
     serve(method.CATALOG_LIST_SERVICES, (request, origin) => {
-      const { NodeMetaFilters: nodeMeta, Filter } = request;
+      const { NodeMetaFilters: nodeMeta, Filter, PeerName: peer = '' } = request;
+      const question = questionOf('services', nodeMeta, Filter);
       const passes = Filter === '' ? null : compileFilter<ServiceNode>(Filter, SERVICE_NODE_FIELDS);
       const read = (reader: StoreReader) => {
-        const { index, result } = listServices(reader, { nodeMeta, passes });
-        return { index, result: withSteps(result, (Services) => ({ Services })) };
+        const { index, result: list } = listServices(reader, { nodeMeta, passes });
+        const asked = { question, peer, view: deps.store.view(), list };
+        return { index, result: tagsOf(followedLists(deps.store).read(asked)) };
       };
       return answerRead(deps, request, origin, read, {
-        question: questionOf('services', nodeMeta, Filter),
+        question,
         bytesOf: ({ Services }) => Services.size * SERVICE_BYTES,
       });
     }),
 
     serve(method.CATALOG_SERVICE_LIST, async (request, origin) =>
       answerRead(deps, request, origin, (reader) => {
-        const { index, result } = listServices(reader, { nodeMeta: request.NodeMetaFilters });
-        return { index, result: namesOf(result) };
+        const { NodeMetaFilters: nodeMeta, PeerName: peer = '' } = request;
+        const { index, result: list } = listServices(reader, { nodeMeta });
+        const question = questionOf('services', nodeMeta, '');
+        const asked = { question, peer, view: deps.store.view(), list };
+        return { index, result: namesOf(followedLists(deps.store).read(asked)) };
       }),
     ),
 
@@ -124,8 +130,21 @@ function catalogLists(deps: CatalogDeps): readonly ServedMethod[] {
   ];
 }
 
-function* namesOf(services: Steps<ReadonlyMap<string, unknown>>) {
-  const names = yield* sortedTexts((yield* services).keys());
+type NamesWithTags = Steps<readonly (readonly [string, readonly string[]])[]>;
+
+/** Names that are added to a map in one step. */
+const NAMES_IN_STEP = 256;
+
+function* tagsOf(services: NamesWithTags) {
+  const Services = new Map<string, readonly string[]>();
+  for (const [name, tags] of yield* services) {
+    if (Services.set(name, tags).size % NAMES_IN_STEP === 0) yield;
+  }
+  return { Services };
+}
+
+function* namesOf(services: NamesWithTags) {
+  const names = yield* sortedTexts((yield* services).map(([name]) => name));
   const named = Selection.of(names).map((Name) => ({ Name }));
   return { Services: yield* named.collect() };
 }

@@ -12,10 +12,12 @@ import type { EventFireRequest, EventFireResponse } from '../../model/event.ts';
 import { CHECK_SERVICE_NODE_FIELDS, NODE_INFO_FIELDS } from '../../model/filter/fields.ts';
 import { compileFilter } from '../../model/filter/filter.ts';
 import { intentionsDefault } from '../../model/intention-default.ts';
+import type { OfPeer } from '../../model/peer-name.ts';
 import type { ServiceTopology } from '../../model/topology.ts';
 import { RpcError, type RpcOrigin, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as coordinate from '../../rpc/methods/coordinate.ts';
 import * as method from '../../rpc/methods/internal.ts';
+import { FOLLOWED_ITEMS_MAX, followedLists } from '../../state/store/followed-lists.ts';
 import {
   coordinates,
   gatewayIntentions,
@@ -31,9 +33,10 @@ import {
 } from '../../state/store/index.ts';
 import { TERMINATING_GATEWAY } from '../../state/store/read/gateways.ts';
 import { gatewayInstances } from '../../state/store/read/health.ts';
+import { servicesTable } from '../../state/store/tables.ts';
 import type { Needs, ReadDeps } from './deps.ts';
-import { answerList, collected } from './list.ts';
-import { answerRead, queryMeta, withSteps } from './read.ts';
+import { answerList, followed } from './list.ts';
+import { answerRead, queryMeta, questionOf, withSteps } from './read.ts';
 
 /** Dimensions of a coordinate. */
 const DIMENSIONS = 8;
@@ -133,14 +136,18 @@ export function internalEndpoints(deps: InternalDeps): readonly ServedMethod[] {
 
 async function answerServiceDump(
   deps: InternalDeps,
-  request: ServiceDumpRequest,
+  request: OfPeer<ServiceDumpRequest>,
   origin: RpcOrigin,
 ): Promise<IndexedNodesWithGateways> {
   const passes = compileFilter<CheckServiceNode>(request.Filter, CHECK_SERVICE_NODE_FIELDS);
+  const { UseServiceKind, ServiceKind, Filter, PeerName: peer = '' } = request;
+  const question = questionOf('dump', UseServiceKind, ServiceKind, Filter);
+  const isWatched = request.MinQueryIndex > 0 || followedLists(deps.store).has({ question, peer });
+  const isFollowed = isWatched && deps.store.view().count(servicesTable) <= FOLLOWED_ITEMS_MAX;
   // Instances are joined with their nodes while the response is written: 50,000 joined ones are
   // much work for the garbage collector. Not for other servers, which need their number first,
   // nor for watches of gateways, which would keep an old state of the store in memory.
-  const isLazy = request.Filter === '' && !request.UseServiceKind && origin.remote === null;
+  const isLazy = !isFollowed && Filter === '' && !UseServiceKind && origin.remote === null;
   type Found = Pick<IndexedNodesWithGateways, 'Nodes' | 'Gateways'>;
   return answerRead<Found>(deps, request, origin, (reader) => {
     const { index, result } = request.UseServiceKind
@@ -148,14 +155,18 @@ async function answerServiceDump(
       : serviceDump(reader);
     const gateways = request.NodesOnly ? { index: 0, result: [] } : gatewayServices(reader);
     const Gateways = gateways.result.length === 0 ? null : gateways.result;
+    const asked = { question, peer, view: deps.store.view() };
+    const rows = { rows: result, passes, nodeOf: nodeOfInstance };
     return {
       index: Math.max(index, gateways.index),
       result: isLazy
         ? { Nodes: result, Gateways }
-        : withSteps(collected(result, passes), (Nodes) => ({ Nodes, Gateways })),
+        : withSteps(followed(deps, asked, rows), (Nodes) => ({ Nodes, Gateways })),
     };
   });
 }
+
+const nodeOfInstance = ({ Node }: CheckServiceNode): string => Node?.Node ?? '';
 
 async function fireEvent(
   deps: InternalDeps,

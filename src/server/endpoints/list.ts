@@ -3,13 +3,17 @@
  * are completed, filtered, and sorted by distance if requested, in several turns of the event loop.
  */
 
+import { itemMemoOf, withItemMemo } from '../../base/item-memo.ts';
 import type { QueryMeta, QueryOptions, QuerySource } from '../../model/blocks.ts';
 import type { ObjectShape } from '../../model/filter/fields.ts';
 import { compileFilter, type Predicate } from '../../model/filter/filter.ts';
+import type { OfPeer } from '../../model/peer-name.ts';
 import type { RpcOrigin } from '../../rpc/method.ts';
 import type { Indexed } from '../../state/store/blocking-query.ts';
+import { followedLists, ITEM_BYTES, type ListQuestion } from '../../state/store/followed-lists.ts';
+import { partedByNode } from '../../state/store/parts.ts';
 import { Selection } from '../../state/store/selection.ts';
-import type { StoreReader } from '../../state/store/view.ts';
+import type { StoreReader, StoreView } from '../../state/store/view.ts';
 import type { Steps } from '../../world/turns.ts';
 import type { ReadDeps } from './deps.ts';
 import { sortNear } from './near.ts';
@@ -20,7 +24,7 @@ export interface ListRead<Name extends string, Row> {
   readonly as: Name;
   /** The fields that a filter may use. */
   readonly fields: ObjectShape;
-  /** The node of a row, if the list can be sorted by distance. */
+  /** The node of a row, if the list can be sorted by distance and kept up to date by node. */
   readonly nodeOf?: (row: Row) => string;
   /** The cache key of the rows before they are filtered; absent: responses are not cached. */
   readonly question?: string;
@@ -35,43 +39,67 @@ type ListReply<Name extends string, Row> = { readonly [N in Name]: readonly Row[
 
 export function answerList<Name extends string, Row>(
   deps: ReadDeps,
-  request: QueryOptions & { readonly Source?: QuerySource },
+  request: OfPeer<QueryOptions> & { readonly Source?: QuerySource },
   origin: RpcOrigin,
   list: ListRead<Name, Row>,
 ): (ListReply<Name, Row> & QueryMeta) | Promise<ListReply<Name, Row> & QueryMeta> {
   const passes = request.Filter === '' ? null : compileFilter<Row>(request.Filter, list.fields);
+  const { nodeOf } = list;
+  const { Source, Filter, PeerName: peer = '' } = request;
+  const question =
+    list.question === undefined || Filter === ''
+      ? list.question
+      : questionOf('filtered', list.question, Filter);
   const read = (reader: StoreReader): Indexed<Steps<ListReply<Name, Row>>> => {
     const { index, result } = list.rows(reader);
-    return { index, result: reply(reader, result) };
+    return { index, result: reply(reader, deps.store.view(), result) };
   };
-  return answerRead(deps, request, origin, read, keepingOf(request, list));
+  return answerRead(deps, request, origin, read, keepingOf(question, Source, list));
 
-  function* reply(reader: StoreReader, rows: Iterable<Row>): Steps<ListReply<Name, Row>> {
-    const kept = yield* collected(rows, passes);
-    const { nodeOf } = list;
-    const { Source } = request;
+  function* reply(
+    reader: StoreReader,
+    view: StoreView,
+    rows: Iterable<Row>,
+  ): Steps<ListReply<Name, Row>> {
+    const kept = yield* question === undefined || nodeOf === undefined
+      ? collected(rows, passes)
+      : followed(deps, { question, peer, view }, { rows, passes, nodeOf });
     const sorted =
       nodeOf === undefined || Source === undefined
         ? kept
         : yield* sortNear(reader, Source, deps.datacenter, kept, nodeOf);
+    if (sorted !== kept) withItemMemo(sorted, itemMemoOf(kept));
     return { [list.as]: sorted } as ListReply<Name, Row>;
   }
 }
 
-/** Estimated size of a row that is joined from rows of the store, bytes. */
-const ROW_BYTES = 256;
-
 /** Distances change at any time, so lists that are sorted by them are not cached. */
 function keepingOf<Name extends string, Row>(
-  { Filter, Source }: QueryOptions & { readonly Source?: QuerySource },
-  { as, question, nodeOf }: ListRead<Name, Row>,
+  question: string | undefined,
+  Source: QuerySource | undefined,
+  { as, nodeOf }: ListRead<Name, Row>,
 ): Keeping<ListReply<Name, Row>> | undefined {
   const sorted = nodeOf !== undefined && Source !== undefined && Source.Node !== '';
   if (question === undefined || sorted) return undefined;
-  return {
-    question: Filter === '' ? question : questionOf('filtered', question, Filter),
-    bytesOf: (reply) => reply[as].length * ROW_BYTES,
-  };
+  return { question, bytesOf: (reply) => reply[as].length * ITEM_BYTES };
+}
+
+interface FilteredRows<Row> {
+  readonly rows: Iterable<Row>;
+  readonly passes: Predicate<Row> | null;
+  readonly nodeOf: (row: Row) => string;
+}
+
+/** Like `collected`. If the rows allow it, only the nodes that have changed are read again. */
+export function followed<Row>(
+  { store }: Pick<ReadDeps, 'store'>,
+  { question, peer, view }: Omit<ListQuestion<Row>, 'list'>,
+  { rows, passes, nodeOf }: FilteredRows<Row>,
+): Steps<readonly Row[]> {
+  const all = Selection.of(rows);
+  const list = partedByNode(passes === null ? all : all.filter(passes), nodeOf);
+  if (list === undefined) return collected(rows, passes);
+  return followedLists(store).read({ question, peer, view, list });
 }
 
 /** The items that pass; `null` lets all pass. */

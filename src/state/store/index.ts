@@ -3,7 +3,8 @@
  * them in a transaction, all or nothing (transaction.ts, write/). A batch of commands is published
  * as one immutable view, which wakes the queries that wait for a change in it (store.ts, watch.ts).
  * Reads are functions over a view that return `{index, result}` (read/). A blocking query runs a
- * read again when something that it read has changed (blocking-query.ts).
+ * read again when something that it read has changed (blocking-query.ts). Of a long list of the
+ * catalog, only the parts that have changed are read again (followed-lists.ts).
  */
 
 export * from './blocking-query.ts';

@@ -33,6 +33,15 @@ export function catalogWriter(tx: Transaction, peer: string): CatalogWriter {
   return peer === '' ? tx : new PeerWriter(tx, peer);
 }
 
+/** The key of an index row of the catalog; `peer` is empty for this cluster. */
+export function catalogRowKey(peer: string, name: string): string {
+  return nameKey(peer === '' ? name : peerRowName(peer, name));
+}
+
+function peerRowName(peer: string, name: string): string {
+  return `peer.${peer}:${name}`;
+}
+
 /** Imports have no sessions and no coordinates: writes of those need a local writer. */
 export function isLocal(catalog: CatalogWriter): catalog is Transaction {
   return catalog instanceof Transaction;
@@ -106,6 +115,11 @@ class PeerReader implements StoreReader {
     return own === undefined ? [] : this.#reader.lookup(own, this.keyOf(key));
   }
 
+  lookupUnder<Row>(index: TableIndex<Row>, key: string, prefix: string): Iterable<Row> {
+    const own = imported(index);
+    return own ? this.#reader.lookupUnder(own, this.keyOf(key), this.keyOf(prefix)) : [];
+  }
+
   rows<Row>(from: Source<Row>, prefix = ''): Iterable<Row> {
     const own = imported(from);
     return own === undefined ? [] : this.#reader.rows(own, this.keyOf(prefix));
@@ -122,7 +136,7 @@ class PeerReader implements StoreReader {
   }
 
   protected rowName(name: string): string {
-    return `peer.${this.#peer}:${name}`;
+    return peerRowName(this.#peer, name);
   }
 }
 

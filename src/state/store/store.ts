@@ -9,7 +9,7 @@ import type { RowTree } from './rows.ts';
 import { layout } from './tables.ts';
 import { type Changes, type Effects, StoreError, Transaction } from './transaction.ts';
 import { StoreView } from './view.ts';
-import { WaiterMap, type Wake, type WatchSet } from './watch.ts';
+import { type Touched, WaiterMap, type Wake, type WatchSet } from './watch.ts';
 
 /** What readers need of a store. */
 export interface StoreSource {
@@ -26,7 +26,14 @@ export interface StoreSource {
    * evicts cached answers. Returns a function that cancels the watch.
    */
   keep(watches: WatchSet, drop: () => void): () => void;
+  /**
+   * Calls `changed` for each new view, before any reader can see it, with the keys that were written
+   * one by one (not those of `removeUnder`). Returns a function that ends the calls.
+   */
+  follow(changed: Follower): () => void;
 }
+
+type Follower = (touched: Touched | 'restored') => void;
 
 export interface DryRunStore {
   /** Applies a command and undoes it at once. No reader sees it. */
@@ -50,6 +57,7 @@ export class Store implements StoreSource, DryRunStore {
   readonly #near = new WaiterMap(Infinity);
   /** Separate from the waiters, which may wake later: a cached answer must be evicted at once. */
   readonly #kept = new WaiterMap();
+  readonly #followers = new Set<Follower>();
 
   view(): StoreView {
     return this.#view;
@@ -72,6 +80,11 @@ export class Store implements StoreSource, DryRunStore {
 
   keep(watches: WatchSet, drop: () => void): () => void {
     return this.#kept.add(watches, drop);
+  }
+
+  follow(changed: Follower): () => void {
+    this.#followers.add(changed);
+    return () => this.#followers.delete(changed);
   }
 
   /** Number of readers that wait. */
@@ -140,6 +153,7 @@ export class Store implements StoreSource, DryRunStore {
       trees[slot] = (this.#trees[slot] as RowTree<unknown>).freeze();
     });
     this.#view = new StoreView(trees, this.#appliedIndex, this.#restores);
+    for (const changed of this.#followers) changed(keys);
     this.#kept.wake(keys, deletions);
     this.#waiters.wake(keys, deletions);
     this.#near.wake(keys, deletions);
@@ -176,6 +190,7 @@ export class Store implements StoreSource, DryRunStore {
     this.#hidden = false;
     this.#restores += 1;
     this.#view = this.#wholeView();
+    for (const changed of this.#followers) changed('restored');
     this.#kept.wakeRestored();
     this.#waiters.wakeRestored();
   }

@@ -20,6 +20,8 @@ export interface StoreReader {
   range<Row>(table: LongTable<Row>, prefix: string): RowRange<Row>;
   /** All rows found by `key` in a lookup, in order of primary keys. */
   lookup<Row>(index: TableIndex<Row>, key: string): Row[];
+  /** Those of them whose primary key starts with `prefix`, read lazily. */
+  lookupUnder<Row>(index: TableIndex<Row>, key: string, prefix: string): Iterable<Row>;
   /**
    * All rows of a table or lookup whose keys in it start with `prefix`, in order of these keys.
    * They are read lazily, so a list of all rows can be read in several turns.
@@ -64,6 +66,10 @@ export class TreeReader<Tree extends Rows<unknown> = Rows<unknown>> implements S
   lookup<Row>(index: TableIndex<Row>, key: string): Row[] {
     const prefix = key + SEPARATOR;
     return this.#rows<Row>(index.slot).scan(prefix, prefix.length);
+  }
+
+  lookupUnder<Row>(index: TableIndex<Row>, key: string, prefix: string): Iterable<Row> {
+    return this.rows(index, key + SEPARATOR + prefix);
   }
 
   indexRow(name: string): number | undefined {
@@ -141,6 +147,10 @@ export class WatchingReader implements StoreReader {
   lookup<Row>(index: TableIndex<Row>, key: string): Row[] {
     this.#watches.prefix(index.slot, key + SEPARATOR);
     return this.unwatched.lookup(index, key);
+  }
+
+  lookupUnder<Row>(index: TableIndex<Row>, key: string, prefix: string): Iterable<Row> {
+    return this.rows(index, key + SEPARATOR + prefix);
   }
 
   rows<Row>(from: Table<Row> | TableIndex<Row>, prefix = ''): Iterable<Row> {

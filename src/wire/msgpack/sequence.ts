@@ -3,10 +3,11 @@
  * items are created while they are iterated, again for each iteration.
  */
 
+import { itemMemoOf } from '../../base/item-memo.ts';
 import { atOnce } from '../../world/turns.ts';
 import type { Codec, CodecSteps } from './codec.ts';
 import { MsgpackReader } from './reader.ts';
-import { ENTRY_BYTES, map, slice, sliceHeader } from './schema.ts';
+import { ENTRY_BYTES, encode, map, slice, sliceHeader } from './schema.ts';
 
 /** Short items are handled together until they reach this size: a step costs as much as an item. */
 const STEP_BYTES = 2_048;
@@ -50,8 +51,10 @@ function sequenceSteps<T>(item: Codec<T>): CodecSteps<Sequence<T> | null> {
       // A list of unknown length is filtered, and may take long to find each of its items.
       const stepBytes = value.length === undefined || item.steps !== undefined ? 0 : STEP_BYTES;
       let stepEnd = writer.length + stepBytes;
+      const bytesOf = item.steps === undefined ? keptBytes(item, value) : undefined;
       for (const element of value) {
-        if (item.steps === undefined) item.encode(writer, element);
+        if (bytesOf !== undefined) writer.bytes(bytesOf(element));
+        else if (item.steps === undefined) item.encode(writer, element);
         else yield* item.steps.encode(writer, element);
         if (stepBytes > 0 && writer.length < stepEnd) continue;
         yield;
@@ -71,6 +74,24 @@ function sequenceSteps<T>(item: Codec<T>): CodecSteps<Sequence<T> | null> {
       return new EncodedSequence(item, reader.bytes, from, length);
     },
   };
+}
+
+/** For a list that is kept up to date: only its new items are encoded. */
+function keptBytes<T>(item: Codec<T>, items: Sequence<T>): ((one: T) => Uint8Array) | undefined {
+  return itemMemoOf(items)?.deriving({
+    maker: item,
+    key: '',
+    // A copy, because a short encoding keeps the whole pool that it is part of in memory.
+    derive: (one: T) => new Uint8Array(encode(item, one)),
+    bytesOf: sizeOfCopy,
+  });
+}
+
+/** Size of a typed array and its buffer without their content. */
+const COPY_BYTES = 200;
+
+function sizeOfCopy(bytes: Uint8Array): number {
+  return COPY_BYTES + bytes.length;
 }
 
 function* counted(items: Iterable<unknown>): Generator<undefined, number> {

@@ -58,6 +58,7 @@ function forgetful(store: StoreSource): StoreSource {
     view: () => store.view(),
     watch: (watches, wake) => store.watch(watches, wake),
     keep: (watches, drop) => store.keep(watches, drop),
+    follow: (changed) => store.follow(changed),
   };
 }
 

@@ -106,7 +106,7 @@ describe('the list of services', () => {
       store.node(node);
       store.service(node, { Service, Tags });
     }
-    expect(atOnce(listServices(store.view).result)).toEqual(
+    expect(new Map(atOnce(listServices(store.view).result.all()))).toEqual(
       new Map([
         ['db', []],
         ['web', ['a', 'b', 'c']],

@@ -161,9 +161,11 @@ describe('the store', () => {
           expect(JSON.stringify(contentOf(view))).toBe(content);
         }
         for (const [k] of model.keys) expect(kvGet(store.view, k).result?.Key).toBe(k);
-        expect([...atOnce(listServices(store.view).result).keys()].sort()).toEqual(
-          [...new Set(model.services.values())].sort(),
-        );
+        expect(
+          atOnce(listServices(store.view).result.all())
+            .map(([name]) => name)
+            .sort(),
+        ).toEqual([...new Set(model.services.values())].sort());
       }),
       { numRuns: 150 },
     );

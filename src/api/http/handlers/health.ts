@@ -1,6 +1,7 @@
 /** `/v1/health/…` */
 
 import { parseGoBool } from '../../../base/go/bool.ts';
+import { itemMemoOf, withItemMemo } from '../../../base/item-memo.ts';
 import { memoize, memoized } from '../../../base/memoize.ts';
 import type {
   CheckServiceNode,
@@ -120,7 +121,7 @@ function passing(nodes: Entries, clock: Clock): Entries | Promise<Entries> {
   if (known !== undefined) return known;
   return after(atOnceOrInTurns(passingOnly(nodes), clock), (found) => {
     memoize(nodes, passingOnly, found, found.length * REFERENCE_BYTES);
-    return found;
+    return withItemMemo(found, itemMemoOf(nodes));
   });
 }
 

@@ -11,6 +11,7 @@ import { BY_REGISTRATION, IntentionDecisionSummary } from '../../../model/topolo
 import * as method from '../../../rpc/methods/internal.ts';
 import { inTurns, type Steps } from '../../../world/turns.ts';
 import type { HttpContext } from '../context.ts';
+import { followedSummaries, type ServiceSummaries } from '../followed-summaries.ts';
 import {
   type LinkedService,
   type ListedService,
@@ -31,7 +32,7 @@ import {
 import { LIST_FILTER, PEER, READ, text } from '../parameters.ts';
 import { read } from '../plain-operations.ts';
 import { answerRead } from '../read.ts';
-import { isShownInTopology, type Summaries, summarize } from '../ui-summary.ts';
+import { isShownInTopology, summarize } from '../ui-summary.ts';
 
 const UI_READ = { failedMeta: 'sent' } as const;
 const TOPOLOGY_KINDS = ['', 'ingress-gateway'];
@@ -97,7 +98,7 @@ async function services(http: HttpRequest, context: HttpContext): Promise<HttpAn
       Source: querySource(http, context.agent.own),
     }),
     answer: async ({ Nodes, Gateways }, headers, clock) => {
-      const summaries = await inTurns(summarize(Nodes ?? []), clock, http.signal);
+      const summaries = await inTurns(followedSummaries(Nodes ?? []), clock, http.signal);
       const listed =
         summaries.names.length === 0
           ? null
@@ -109,7 +110,7 @@ async function services(http: HttpRequest, context: HttpContext): Promise<HttpAn
 
 /** A gateway without instances does not count, even if its config entry lists services. */
 function* listedOf(
-  summaries: Summaries,
+  summaries: ServiceSummaries,
   links: Iterable<GatewayService>,
   PeerName: string,
 ): IterableIterator<ListedService> {
@@ -139,7 +140,7 @@ function* listedOf(
       },
       ConnectNative: summary.ConnectNative,
       PeerName,
-      ConnectedWithProxy: summaries.proxied.has(Name),
+      ConnectedWithProxy: summaries.isProxied(Name),
       ConnectedWithGateway: InstanceCount > 0 && withGateway.has(Name),
     };
   }

@@ -9,7 +9,15 @@ import {
 } from '../../../model/catalog.ts';
 import type { Steps } from '../../../world/turns.ts';
 import type { Indexed } from '../blocking-query.ts';
-import { type MissingServiceTables, maxIndex, onNode, serviceIndex } from '../index-rows.ts';
+import {
+  kindRowName,
+  type MissingServiceTables,
+  maxIndex,
+  onNode,
+  serviceIndex,
+  serviceRowName,
+} from '../index-rows.ts';
+import { foundByNode, type PartedList, rowsOfPart } from '../parts.ts';
 import { Selection } from '../selection.ts';
 import { compoundKey, nameKey } from '../table.ts';
 import { nodesTable, type ServiceRow, servicesTable } from '../tables.ts';
@@ -51,9 +59,18 @@ export function listNodes(
   options: { readonly nodeMeta?: TextMap | null } = {},
 ): Indexed<Selection<Node>> {
   const index = maxIndex(reader, nodesTable.name);
-  const nodes = Selection.of(reader.unwatched.rows(nodesTable));
+  const quiet = reader.unwatched;
+  const nodes = Selection.byNode(quiet.rows(nodesTable), {
+    changesWith: [nodesTable.name],
+    on(key) {
+      const node = quiet.first(nodesTable, key);
+      return [...(node === undefined ? [] : [node]), ...rowsOfPart(quiet, nodesTable, key)];
+    },
+  });
   return { index, result: nodes.filter((node) => hasMeta(node.Meta, options.nodeMeta)) };
 }
+
+type NameWithTags = readonly [name: string, tags: readonly string[]];
 
 /**
  * Service names, each with its sorted tags. Only instances count that are on nodes with the pairs
@@ -68,11 +85,9 @@ export function listServices(
     readonly nodeMeta?: TextMap | null;
     readonly passes?: ((instance: ServiceNode) => boolean) | null;
   } = {},
-): Indexed<Steps<ReadonlyMap<string, readonly string[]>>> {
+): Indexed<PartedList<NameWithTags>> {
   const filtered = passes || (nodeMeta && Object.keys(nodeMeta).length > 0);
-  const index = filtered
-    ? maxIndex(reader, servicesTable.name, nodesTable.name)
-    : maxIndex(reader, servicesTable.name);
+  const changesWith = filtered ? [servicesTable.name, nodesTable.name] : [servicesTable.name];
   const quiet = reader.unwatched;
   const hasPairs = onNodesWith(quiet, nodeMeta);
   const isWanted = (row: ServiceRow): boolean => {
@@ -82,22 +97,32 @@ export function listServices(
     return node !== undefined && passes(serviceNode(node, row.service));
   };
   // Read in order of names, so that a later sort finds them almost sorted.
-  return { index, result: tagsByName(quiet.rows(servicesTable.by.name), isWanted) };
+  const result: PartedList<NameWithTags> = {
+    by: 'service',
+    changesWith,
+    nameOf: ([name]) => name,
+    all: () => tagsByName(quiet.rows(servicesTable.by.name), isWanted),
+    part: (key) => tagsByName(rowsOfPart(quiet, servicesTable.by.name, key), isWanted),
+  };
+  return { index: maxIndex(reader, ...changesWith), result };
 }
 
 function* tagsByName(
   rows: Iterable<ServiceRow>,
   isWanted: (row: ServiceRow) => boolean,
-): Steps<ReadonlyMap<string, readonly string[]>> {
-  const found = new Map<string, readonly string[]>();
+): Steps<readonly NameWithTags[]> {
+  const found: NameWithTags[] = [];
+  const places = new Map<string, number>();
   let name: string | undefined;
   // Most instances of a service have the same tags: a set is made only when they differ.
   let tags: readonly string[] | Set<string> = [];
   const finish = (): void => {
     if (name === undefined) return;
     // Instances of names that differ only in case are mixed.
-    const before = found.get(name);
-    found.set(name, inOrder(before === undefined ? tags : [...before, ...tags]));
+    const at = places.get(name) ?? found.length;
+    const before = found[at]?.[1];
+    found[at] = [name, inOrder(before === undefined ? tags : [...before, ...tags])];
+    places.set(name, at);
   };
   for (const row of rows) {
     yield;
@@ -209,9 +234,10 @@ export function serviceRows(
   tables: MissingServiceTables,
 ): ServiceRows {
   if (options.connect === true) return connectRows(reader, options.service, tables);
-  const prefix = compoundKey(nameKey(options.service), '');
-  const exists = reader.unwatched.hasUnder(servicesTable.by.name, prefix);
-  const rows = Selection.of(reader.unwatched.rows(servicesTable.by.name, prefix));
+  const quiet = reader.unwatched;
+  const key = nameKey(options.service);
+  const exists = quiet.hasUnder(servicesTable.by.name, compoundKey(key, ''));
+  const rows = foundByNode(quiet, servicesTable.by.name, key, [serviceRowName(key)]);
   const tags = options.tags ?? [];
   return {
     index: serviceIndex(reader, options.service, exists, tables),
@@ -235,7 +261,11 @@ function connectRows(
     // The lookup above already watches for a first proxy.
     index = Math.max(index, serviceIndex(reader.unwatched, service, false, tables));
   }
-  return { index, rows: Selection.of(rows) };
+  if (gateways.rows.length > 0) return { index, rows: Selection.of(rows) };
+  // Proxies may have any name, and native instances have that of the service.
+  const changesWith = [kindRowName('connect-proxy'), serviceRowName(service)];
+  const { connect } = servicesTable.by;
+  return { index, rows: foundByNode(reader.unwatched, connect, nameKey(service), changesWith) };
 }
 
 /** A node and its instances; `nameOrId` may also be a prefix that exactly one node ID has. */

@@ -9,6 +9,7 @@ import {
 import { FEDERATION_CHECK, HEALTH_ANY, type HealthCheck } from '../../../model/health-check.ts';
 import type { Indexed } from '../blocking-query.ts';
 import { kindRowName, maxIndex, onNode, serviceIndex } from '../index-rows.ts';
+import { allByNode, foundByNode, rowsOfPart } from '../parts.ts';
 import { Selection } from '../selection.ts';
 import { compoundKey, nameKey } from '../table.ts';
 import { checksTable, nodesTable, type ServiceRow, servicesTable } from '../tables.ts';
@@ -99,6 +100,10 @@ export function nodeChecks(reader: StoreReader, node: string): Indexed<readonly 
   return { index: maxIndex(reader.unwatched, checksTable.name), result };
 }
 
+/** What a list of checks changes with, without and with a filter by the meta pairs of nodes. */
+const CHECKS = [checksTable.name];
+const CHECKS_AND_NODES = [checksTable.name, nodesTable.name];
+
 /** Checks of a service's instances, read lazily. */
 export function serviceChecks(
   reader: StoreReader,
@@ -106,7 +111,8 @@ export function serviceChecks(
   options: { readonly nodeMeta?: TextMap | null } = {},
 ): Indexed<Iterable<HealthCheck>> {
   const filtered = options.nodeMeta && Object.keys(options.nodeMeta).length > 0;
-  const checks = reader.rows(checksTable.by.service, compoundKey(nameKey(service), ''));
+  const changesWith = filtered ? CHECKS_AND_NODES : CHECKS;
+  const checks = foundByNode(reader, checksTable.by.service, nameKey(service), changesWith);
   if (!filtered) return { index: maxIndex(reader.unwatched, checksTable.name), result: checks };
   const index = serviceIndex(reader, service, true, 'health');
   return { index, result: ofNodesWith(reader.unwatched, checks, options.nodeMeta) };
@@ -118,11 +124,12 @@ export function checksInState(
   state: string,
   options: { readonly nodeMeta?: TextMap | null } = {},
 ): Indexed<Iterable<HealthCheck>> {
+  const filtered = options.nodeMeta && Object.keys(options.nodeMeta).length > 0;
+  const changesWith = filtered ? CHECKS_AND_NODES : CHECKS;
   const checks =
     state === HEALTH_ANY
-      ? reader.rows(checksTable)
-      : reader.rows(checksTable.by.status, compoundKey(state, ''));
-  const filtered = options.nodeMeta && Object.keys(options.nodeMeta).length > 0;
+      ? allByNode(reader, checksTable, changesWith)
+      : foundByNode(reader, checksTable.by.status, state, changesWith);
   if (!filtered) return { index: maxIndex(reader.unwatched, checksTable.name), result: checks };
   const index = Math.max(
     maxIndex(reader.unwatched, checksTable.name),
@@ -162,10 +169,13 @@ function infoOf(reader: StoreReader, name: string): NodeInfo {
 
 /** Every instance with its node and checks. They are joined during each iteration. */
 export function serviceDump(reader: StoreReader): Indexed<Iterable<CheckServiceNode>> {
-  const index = maxIndex(reader, nodesTable.name, servicesTable.name, checksTable.name);
+  const changesWith = [nodesTable.name, servicesTable.name, checksTable.name];
   const quiet = reader.unwatched;
-  const rows = { [Symbol.iterator]: () => quiet.rows(servicesTable)[Symbol.iterator]() };
-  return { index, result: joined(quiet, rows) };
+  const rows = Selection.byNode(
+    { [Symbol.iterator]: () => quiet.rows(servicesTable)[Symbol.iterator]() },
+    { changesWith, on: (node) => rowsOfPart(quiet, servicesTable, node) },
+  );
+  return { index: maxIndex(reader, ...changesWith), result: joined(quiet, rows) };
 }
 
 /** Every instance of a kind (`''` is a typical service) with its node and checks. */
@@ -183,7 +193,7 @@ export function instancesOfKind(
   kind: string,
 ): Indexed<Selection<CheckServiceNode>> {
   const index = maxIndex(reader, kindRowName(kind));
-  const rows = reader.unwatched.rows(servicesTable.by.kind, compoundKey(kind, ''));
+  const rows = foundByNode(reader.unwatched, servicesTable.by.kind, kind, [kindRowName(kind)]);
   return { index, result: joined(reader.unwatched, rows) };
 }
 

@@ -8,7 +8,7 @@ import type { CatalogWriter } from '../peer-catalog.ts';
 import { nodeByName } from '../read/catalog.ts';
 import { checksOf } from '../read/health.ts';
 import { same } from '../same.ts';
-import { nameKey } from '../table.ts';
+import { compoundKey, nameKey } from '../table.ts';
 import { checksTable, servicesTable } from '../tables.ts';
 import { deleteCheck } from './check.ts';
 import { MISSING_KEY, MISSING_NODE, quoted, refuse } from './errors.ts';
@@ -98,7 +98,7 @@ function hasUpstreams(service: NodeService | undefined): boolean {
 
 /** Updates the index row of a name that lost an instance, or removes it after the last one. */
 function leaveName(tx: CatalogWriter, service: string): void {
-  if (tx.lookup(servicesTable.by.name, nameKey(service)).length > 0) {
+  if (tx.hasUnder(servicesTable.by.name, compoundKey(nameKey(service), ''))) {
     tx.bump(serviceRowName(service));
     return;
   }

@@ -1,0 +1,245 @@
+/**
+ * Keeps long lists of the catalog up to date. A list is remembered with the view that it was read
+ * from. The next read asks the journal which of its parts have changed since then, reads only those,
+ * and takes all other items as they are. Nothing is done for a list until it is read again.
+ */
+
+import { ItemMemo, withItemMemo } from '../../base/item-memo.ts';
+import type { Steps } from '../../world/turns.ts';
+import { Journal } from './journal.ts';
+import { type PartedList, partKey } from './parts.ts';
+import { same } from './same.ts';
+import type { StoreSource } from './store.ts';
+import type { StoreView } from './view.ts';
+import type { Touched } from './watch.ts';
+
+/**
+ * Maximum size of all lists and of what is derived from their items. Beyond it those that were read
+ * longest ago are dropped. The items of one list may take half of it, and so may its derived values.
+ */
+export const FOLLOWED_BYTES_MAX = 64 * 1024 * 1024;
+/** Estimated size of an item that is joined from rows of the store. */
+export const ITEM_BYTES = 256;
+export const FOLLOWED_ITEMS_MAX = FOLLOWED_BYTES_MAX / 2 / ITEM_BYTES;
+/** A list that is made from so few rows is quicker to read than to keep. */
+const FEW_ROWS_MAX = 16;
+/** Size of a list without its items and its question. */
+const LIST_BYTES = 1024;
+
+export interface ListQuestion<Item> {
+  /** Identifies everything that the items depend on, except for the peer. */
+  readonly question: string;
+  /** Empty for the catalog of this cluster. */
+  readonly peer: string;
+  /** The view that `list` reads. */
+  readonly view: StoreView;
+  readonly list: PartedList<Item>;
+}
+
+interface Version<Item> {
+  /** Number of its view. */
+  readonly view: number;
+  readonly items: readonly Item[];
+  /** Rows that were examined when the whole list was last read. */
+  readonly rows: number;
+}
+
+interface Followed {
+  version: Version<unknown>;
+  readonly memo: ItemMemo;
+  listBytes: number;
+  memoBytes: number;
+}
+
+class FollowedLists {
+  readonly #store: StoreSource;
+  /** By peer and question; the one that was read longest ago is the first. */
+  readonly #lists = new Map<string, Followed>();
+  /** Absent while no list is followed: writes then cost nothing more. */
+  #journal: Journal | undefined;
+  #unfollow = (): void => {};
+  #bytes = 0;
+
+  constructor(store: StoreSource) {
+    this.#store = store;
+  }
+
+  /** Size of all lists. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  has(asked: Pick<ListQuestion<unknown>, 'question' | 'peer'>): boolean {
+    return this.#lists.has(keyOf(asked));
+  }
+
+  /** The same items as those of `list.all()`. */
+  *read<Item>(asked: ListQuestion<Item>): Steps<readonly Item[]> {
+    const { list, view, peer } = asked;
+    const known = this.#lists.size === 0 ? undefined : this.#lists.get(keyOf(asked));
+    const before = known?.version as Version<Item> | undefined;
+    if (before === undefined || before.view > view.number) return yield* this.#readAll(asked);
+    const changed = this.#journal?.changedParts(list, peer, { from: before.view, to: view.number });
+    if (changed === undefined || changed.size > Math.max(before.rows, before.items.length)) {
+      return yield* this.#readAll(asked);
+    }
+    const { items, gone } = yield* updated(before.items, changed, list);
+    const memo = this.#keep(asked, { view: view.number, items, rows: before.rows })?.memo;
+    memo?.forget(gone, items.length);
+    // A copy, because what is memoized for a whole response must not live as long as the list.
+    return withItemMemo(items.slice(), memo);
+  }
+
+  *#readAll<Item>(asked: ListQuestion<Item>): Steps<readonly Item[]> {
+    const steps = asked.list.all();
+    for (let rows = 0; ; rows++) {
+      const step = steps.next();
+      if (step.done === true) {
+        if (rows <= FEW_ROWS_MAX) return step.value;
+        this.#keep(asked, { view: asked.view.number, items: step.value, rows })?.memo.clear();
+        return step.value.slice();
+      }
+      // Before the first pause, so that no change is missed.
+      if (rows === FEW_ROWS_MAX) this.#follow();
+      if (rows >= FEW_ROWS_MAX) yield;
+    }
+  }
+
+  /** Keeps a version unless a later one is kept, it is too long, or changes after it are unknown. */
+  #keep<Item>(asked: ListQuestion<Item>, version: Version<Item>): Followed | undefined {
+    const key = keyOf(asked);
+    const known = this.#lists.get(key);
+    if (version.view < Math.max(this.#journal?.since ?? Infinity, known?.version.view ?? 0)) {
+      return undefined;
+    }
+    if (version.items.length > FOLLOWED_ITEMS_MAX) {
+      this.#drop(key);
+      return undefined;
+    }
+    const followed = known ?? this.#newList(key, version);
+    const bytes = LIST_BYTES + 2 * key.length + version.items.length * ITEM_BYTES;
+    this.#lists.delete(key);
+    this.#lists.set(key, followed);
+    followed.version = version;
+    this.#bytes += bytes - followed.listBytes;
+    followed.listBytes = bytes;
+    this.#makeRoom();
+    return followed;
+  }
+
+  /** A function of its own, so that the memo keeps neither a view nor the first version. */
+  #newList(key: string, version: Version<unknown>): Followed {
+    const memo: ItemMemo = new ItemMemo((bytes) => this.#growMemo(key, memo, bytes));
+    return { version, memo, listBytes: 0, memoBytes: 0 };
+  }
+
+  #growMemo(key: string, memo: ItemMemo, bytes: number): boolean {
+    const followed = this.#lists.get(key);
+    if (followed?.memo !== memo || followed.memoBytes + bytes > FOLLOWED_BYTES_MAX / 2)
+      return false;
+    followed.memoBytes += bytes;
+    this.#bytes += bytes;
+    if (bytes > 0) this.#makeRoom();
+    return this.#lists.has(key);
+  }
+
+  #makeRoom(): void {
+    if (this.#bytes <= FOLLOWED_BYTES_MAX) return;
+    for (const oldest of this.#lists.keys()) {
+      this.#drop(oldest);
+      if (this.#bytes <= FOLLOWED_BYTES_MAX) return;
+    }
+  }
+
+  #drop(key: string): void {
+    const followed = this.#lists.get(key);
+    if (followed === undefined) return;
+    this.#lists.delete(key);
+    this.#bytes -= followed.listBytes + followed.memoBytes;
+    followed.memo.clear();
+  }
+
+  #follow(): void {
+    if (this.#journal !== undefined) return;
+    const journal = new Journal(this.#store.view().number);
+    this.#journal = journal;
+    this.#unfollow = this.#store.follow((touched) => this.#changed(journal, touched));
+  }
+
+  /** Lists that the journal no longer reaches are dropped, and with them the rows that they keep. */
+  #changed(journal: Journal, touched: Touched | 'restored'): void {
+    const before = journal.since;
+    if (touched !== 'restored') journal.add(this.#store.view().number, touched);
+    const since = touched === 'restored' ? Infinity : journal.since;
+    if (since === before) return;
+    for (const [key, { version }] of this.#lists) if (version.view < since) this.#drop(key);
+    if (this.#lists.size > 0) return;
+    this.#unfollow();
+    this.#journal = undefined;
+  }
+}
+
+function keyOf({ question, peer }: Pick<ListQuestion<unknown>, 'question' | 'peer'>): string {
+  return peer === '' ? question : JSON.stringify(['peer', peer, question]);
+}
+
+/** Pieces of a list that are joined by one call, whose arguments must fit on the stack. */
+const JOINED_AT_ONCE = 4096;
+
+/** Reads the changed parts again. An item that is equal to the one before stays the same object. */
+function* updated<Item>(
+  before: readonly Item[],
+  changed: ReadonlySet<string>,
+  list: PartedList<Item>,
+): Steps<{ readonly items: readonly Item[]; readonly gone: readonly Item[] }> {
+  const pieces: (readonly Item[])[] = [];
+  const gone: Item[] = [];
+  let taken = 0;
+  for (const key of [...changed].sort()) {
+    const from = firstWith(before, taken, (item) => partKey(list.nameOf(item)) >= key);
+    const to = firstWith(before, from, (item) => partKey(list.nameOf(item)) > key);
+    const old = before.slice(from, to);
+    const found = yield* list.part(key);
+    const part = found.map((item, at) => (same(item, old[at]) ? (old[at] as Item) : item));
+    const replaced = old.filter((item, at) => item !== part[at]);
+    yield;
+    if (replaced.length === 0 && part.length === old.length) continue;
+    for (const item of replaced) gone.push(item);
+    pieces.push(before.slice(taken, from), part);
+    taken = to;
+  }
+  if (pieces.length === 0) return { items: before, gone };
+  pieces.push(before.slice(taken));
+  let items: Item[] = [];
+  for (let at = 0; at < pieces.length; at += JOINED_AT_ONCE) {
+    items = items.concat(...pieces.slice(at, at + JOINED_AT_ONCE));
+  }
+  return { items, gone };
+}
+
+/** The first position from `start` on whose item passes; all items after it must pass too. */
+function firstWith<Item>(
+  items: readonly Item[],
+  start: number,
+  passes: (item: Item) => boolean,
+): number {
+  let [low, high] = [start, items.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (passes(items[middle] as Item)) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}
+
+const BY_STORE = new WeakMap<StoreSource, FollowedLists>();
+
+/** The lists that belong to a store. */
+export function followedLists(store: StoreSource): FollowedLists {
+  let lists = BY_STORE.get(store);
+  if (lists === undefined) {
+    lists = new FollowedLists(store);
+    BY_STORE.set(store, lists);
+  }
+  return lists;
+}

@@ -1,0 +1,166 @@
+/**
+ * A change costs what it changes. The work for the next answer is counted in a small catalog and in
+ * one of ten times that size: rows read from the store, bytes encoded, and DNS records made.
+ */
+
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { PolicyAuthorizer } from '../../../src/acl/authorizer.ts';
+import { parseRules } from '../../../src/acl/parse.ts';
+import {
+  catalogServiceJson,
+  healthCheckJson,
+  nodeJson,
+  serviceEntryJson,
+} from '../../../src/api/http/json/objects.ts';
+import { Summaries } from '../../../src/api/http/ui-summary.ts';
+import {
+  CheckServiceNode,
+  NodeService,
+  ServiceSpecificRequest,
+} from '../../../src/model/catalog.ts';
+import { HealthCheck } from '../../../src/model/health-check.ts';
+import { HEALTH_SERVICE_NODES } from '../../../src/rpc/methods/health.ts';
+import { ObjectTree } from '../../../src/state/store/object-tree.ts';
+import { CatalogReaders } from '../../support/catalog-readers.ts';
+import { CountedStore } from '../../support/counted-rows.ts';
+import { StoreHarness } from '../../support/store-harness.ts';
+import { WorkingClock } from '../../support/working-clock.ts';
+
+const SMALL = 40;
+const RULES = `node_prefix "" { policy = "read" } node "n1000" { policy = "deny" }
+  service_prefix "" { policy = "read" }`;
+const RIGHTS = new Map([['', new PolicyAuthorizer([parseRules(RULES)], 'deny')]]);
+
+/** `web` runs on each node, and each other service on 20 of them. */
+function catalogOf(nodes: number): StoreHarness {
+  const store = new StoreHarness();
+  // Indexes have the same number of digits in both catalogs.
+  store.index = 10_000;
+  for (let at = 0; at < nodes; at++) {
+    for (const ID of ['web', `small-${Math.floor(at / 20)}`]) {
+      const Node = `n${1000 + at}`;
+      store.node(Node, {
+        Address: `10.0.${at >> 8}.${at & 255}`,
+        Service: NodeService.of({ ID, Service: ID, Tags: [`t${at % 2}`] }),
+        Check: HealthCheck.of({ Node, CheckID: ID, ServiceID: ID, Status: 'passing' }),
+      });
+    }
+  }
+  return store;
+}
+
+const CATALOGS = [catalogOf(SMALL), catalogOf(10 * SMALL)] as const;
+
+type Change = (store: StoreHarness, round: number) => unknown;
+type Ask = (readers: CatalogReaders) => Promise<unknown>;
+
+const checkOf =
+  (ID: string): Change =>
+  (store, round) =>
+    store.check('n1007', { CheckID: ID, ServiceID: ID, Output: `${round}` });
+const instanceOf =
+  (Service: string): Change =>
+  (store, Port) =>
+    store.service('n1007', { Service, Port, Tags: ['t1'] });
+const nodeChange: Change = (store, round) => store.node('n1007', { Address: `10.9.9.${round}` });
+
+/** Starts to count what is derived from items. */
+function spied(): () => Readonly<Record<string, number>> {
+  const outputs = [serviceEntryJson, catalogServiceJson, healthCheckJson, nodeJson];
+  const texts = outputs.map((output) => vi.spyOn(output, 'text'));
+  const encoded = vi.spyOn(CheckServiceNode, 'encode');
+  const summed = vi.spyOn(Summaries.prototype, 'addInstance');
+  // The key of each address record is made by it.
+  const texted = vi.spyOn(Buffer.prototype, 'toString');
+  return () => ({
+    jsonBytes: texts.flatMap(({ mock }) => mock.results.map(({ value }) => value)).join('').length,
+    encoded: encoded.mock.calls.length,
+    summed: summed.mock.calls.length,
+    records: texted.mock.calls.filter(([encoding]) => encoding === 'hex').length,
+  });
+}
+
+async function workOf(harness: StoreHarness, change: Change, ask: Ask) {
+  const store = new CountedStore(harness.store, new WorkingClock());
+  const readers = new CatalogReaders(store, RIGHTS);
+  // The first answer reads the list, and the second keeps what it derives from each item.
+  for (const round of [1, 2]) {
+    change(harness, round);
+    await ask(readers);
+  }
+  change(harness, 3);
+  store.total = 0;
+  const derived = spied();
+  await ask(readers);
+  const work = { rows: store.total, ...derived() };
+  vi.restoreAllMocks();
+  return work;
+}
+
+afterEach(() => vi.restoreAllMocks());
+
+describe('the work for an answer after one change does not grow with the catalog', () => {
+  async function expectSameWork(change: Change, ask: Ask, counted: string): Promise<void> {
+    const small = await workOf(CATALOGS[0], change, ask);
+    expect(await workOf(CATALOGS[1], change, ask)).toEqual(small);
+    expect(small).not.toMatchObject({ [counted]: 0 });
+    expect(small.rows).toBeLessThan(SMALL);
+  }
+
+  it.each<[string, Change, string]>([
+    ['health/service/web', checkOf('web'), 'jsonBytes'],
+    ['health/service/web?passing', checkOf('web'), 'jsonBytes'],
+    ['health/service/web?near=n1001', nodeChange, 'jsonBytes'],
+    ['health/service/web?tag=t1', checkOf('web'), 'jsonBytes'],
+    ['health/service/web?tag=t0', checkOf('web'), 'rows'],
+    ['health/service/web?filter=Node.Node==n1007', checkOf('web'), 'jsonBytes'],
+    ['health/service/web?filter=Node.Node==n1008', checkOf('web'), 'rows'],
+    ['health/checks/web', checkOf('web'), 'jsonBytes'],
+    ['health/state/any', checkOf('web'), 'jsonBytes'],
+    ['health/state/passing', checkOf('web'), 'jsonBytes'],
+    ['health/node/n1007', checkOf('web'), 'jsonBytes'],
+    ['catalog/node/n1007', instanceOf('web'), 'rows'],
+    ['catalog/nodes', nodeChange, 'jsonBytes'],
+    ['catalog/service/web', instanceOf('web'), 'jsonBytes'],
+    ['catalog/services', instanceOf('small-0'), 'rows'],
+    ['internal/ui/services?index=1', checkOf('small-0'), 'summed'],
+  ])('%s', (path, change, counted) =>
+    expectSameWork(change, (readers) => readers.http(`/v1/${path}`), counted),
+  );
+
+  it('for a client agent', () => {
+    const request = ServiceSpecificRequest.of({ ServiceName: 'web' });
+    const ask: Ask = (readers) => readers.rpc(HEALTH_SERVICE_NODES, request);
+    return expectSameWork(checkOf('web'), ask, 'encoded');
+  });
+
+  it('by DNS', () => {
+    const ask: Ask = (readers) =>
+      readers.dns({ name: 'web.service.consul', type: 'A', over: 'udp' });
+    return expectSameWork(checkOf('web'), ask, 'records');
+  });
+});
+
+it('changes of other services add no work for a list', async () => {
+  const ask: Ask = (readers) => readers.http('/v1/health/service/web');
+  const amongOthers: Change = (store, round) => {
+    for (let at = 1000; at < 1020; at++) {
+      store.check(`n${at}`, { CheckID: 'small-0', ServiceID: 'small-0', Output: `${round}` });
+    }
+    checkOf('web')(store, round);
+  };
+  const alone = await workOf(CATALOGS[0], checkOf('web'), ask);
+  expect(await workOf(CATALOGS[0], amongOthers, ask)).toEqual(alone);
+});
+
+it('the removal of an instance does not read the others of its service', () => {
+  const [small, large] = CATALOGS.map((store) => {
+    store.service('n1007', { Service: 'web', ID: 'second' });
+    const scans = vi.spyOn(ObjectTree.prototype, 'scan');
+    store.deregister({ Node: 'n1007', ServiceID: 'second' });
+    const rows = scans.mock.results.flatMap(({ value }) => value).length;
+    scans.mockRestore();
+    return rows;
+  });
+  expect(large).toBe(small);
+});
