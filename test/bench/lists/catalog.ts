@@ -3,7 +3,7 @@
 import type { HttpServer } from '../../interop/raft-server.ts';
 
 /** Consul's limit of operations in one transaction. */
-const OPERATIONS_MAX = 64;
+export const OPERATIONS_MAX = 64;
 const WRITERS = 8;
 
 /**
@@ -64,7 +64,7 @@ function nodeName(at: number): string {
   return `node-${String(at).padStart(4, '0')}`;
 }
 
-function* inGroups(
+export function* inGroups(
   count: number,
   size: number,
   operation: (at: number) => object,
@@ -75,7 +75,7 @@ function* inGroups(
   }
 }
 
-async function writeAll(
+export async function writeAll(
   server: HttpServer,
   transactions: Iterator<readonly object[]> & Iterable<readonly object[]>,
 ): Promise<void> {
