@@ -7,13 +7,13 @@ import { describe, expect, it } from 'vitest';
 import { PolicyAuthorizer } from '../../../src/acl/authorizer.ts';
 import { parseRules } from '../../../src/acl/parse.ts';
 import { itemMemoOf } from '../../../src/base/item-memo.ts';
+import { DCSpecificRequest } from '../../../src/model/blocks.ts';
 import {
   ConnectProxyConfig,
   NodeService,
   ServiceDumpRequest,
   ServiceSpecificRequest,
 } from '../../../src/model/catalog.ts';
-import { DCSpecificRequest } from '../../../src/model/blocks.ts';
 import { HealthCheck } from '../../../src/model/health-check.ts';
 import { CATALOG_LIST_SERVICES } from '../../../src/rpc/methods/catalog.ts';
 import { HEALTH_SERVICE_NODES } from '../../../src/rpc/methods/health.ts';
