@@ -147,6 +147,7 @@ async function answerServiceDump(
   // Instances are joined with their nodes while the response is written: 50,000 joined ones are
   // much work for the garbage collector. Not for other servers, which need their number first,
   // nor for watches of gateways, which would keep an old state of the store in memory.
+  // A watched list is joined only once, and then kept up to date.
   const isLazy = !isFollowed && Filter === '' && !UseServiceKind && origin.remote === null;
   type Found = Pick<IndexedNodesWithGateways, 'Nodes' | 'Gateways'>;
   return answerRead<Found>(deps, request, origin, (reader) => {

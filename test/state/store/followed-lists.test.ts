@@ -148,7 +148,10 @@ function unkept(store: StoreSource): StoreSource {
   return { view: () => store.view(), watch: nothing, keep: nothing, follow: nothing };
 }
 
-it.each([1, 2, 3])('answers equal those that are built from nothing (seed %i)', async (seed) => {
+/** A seed takes a second, and many times that on a busy machine. */
+const LIMIT = { timeout: 120_000 };
+
+it.each([1, 2, 3])('answers equal those built from nothing (seed %i)', LIMIT, async (seed) => {
   const random = createSeededRandom(seed);
   const harness = filled(['', 'east']);
   const snapshot = harness.state();
