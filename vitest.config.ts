@@ -21,6 +21,7 @@ const LONG = FILES.filter(
       'test/api/inspector/inspector.test.ts',
       'test/cli/exec.test.ts',
       'test/compliance/node-world.test.ts',
+      'test/federation/followed-trust.test.ts',
       'test/federation/gateway/proxy.test.ts',
       'test/federation/joining/makers.test.ts',
       'test/federation/members.test.ts',

@@ -1,13 +1,12 @@
 /** What an agent has to do with the tunnels and relays of its gateways. */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import { removalRefusal } from '../../src/federation/charter/refusal.ts';
 import type { GatewayChoices } from '../../src/federation/gateway-choices.ts';
+import { removedOthers, tunnelRemoval } from '../../src/federation/members/barred.ts';
 import { withSpareProxy } from '../../src/federation/ways/far-dial.ts';
 import type { TunnelTrust } from '../../src/federation/ways/tunnel.ts';
 import { detourWarnings } from '../../src/federation/ways/view.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
-import type { TlsFacts } from '../../src/world/world.ts';
 import { createWayWatchActor } from '../federation/way-watch.ts';
 import { child } from './child.ts';
 import type { Foundation } from './foundation.ts';
@@ -19,16 +18,15 @@ export function tunnelTrust({
   fsm,
   refusalOfPeer,
 }: Foundation): TunnelTrust {
-  const isServerOf = (peer: TlsFacts, name: string): boolean => tls.isServerOf(peer, name);
   return {
     material: async () => {
       const { caPem, identity } = tls.configured();
       if (identity === undefined) throw new Error('the agent has no certificate');
       return { caPem, identity };
     },
-    refusal: (peer) =>
-      refusalOfPeer(peer.peer) ??
-      (fsm && removalRefusal({ datacenter, isServerOf, stored: () => fsm.store.view() }, peer)),
+    refusal: ({ peer }, named) =>
+      refusalOfPeer(peer) ??
+      (fsm && tunnelRemoval(removedOthers(fsm.store.view(), datacenter), named)),
   };
 }
 

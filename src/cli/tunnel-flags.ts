@@ -1,11 +1,11 @@
 /** The flags that give `connect gateway` a certificate, and with it tunnels and relays. */
 
-import type { TunnelSettings } from '../../actors/gateway/ways.ts';
 import { fileErrorText } from '../base/errors/file.ts';
 import { textOf } from '../base/errors/text.ts';
 import { textOfFile } from '../base/text/file.ts';
 import { keyFits, readCertificate } from '../config/certificates.ts';
 import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
+import type { TunnelTrust } from '../federation/ways/tunnel.ts';
 import { proxyFor } from '../wire/http/proxy-choice.ts';
 import type { World } from '../world/world.ts';
 import { refusal } from './gateway-flags.ts';
@@ -27,8 +27,12 @@ export const TUNNEL_FLAGS: readonly FlagSpec[] = [
   { name: FILES[2], kind: 'string', help: 'The key of that certificate.' },
 ];
 
+export interface TunnelFlags extends Pick<TunnelTrust, 'material'> {
+  readonly dialsOut: boolean;
+}
+
 /** `undefined` without these flags. */
-export async function tunnelsOf(flags: Flags, world: World): Promise<TunnelSettings | undefined> {
+export async function tunnelsOf(flags: Flags, world: World): Promise<TunnelFlags | undefined> {
   const dialsOut = flags.bool('dial-out');
   const missing = FILES.filter((name) => !flags.string(name));
   if (!dialsOut && missing.length === FILES.length) return undefined;
@@ -60,5 +64,5 @@ export async function tunnelsOf(flags: Flags, world: World): Promise<TunnelSetti
   } catch (error) {
     throw refusal(textOf(error), error);
   }
-  return { world, dialsOut, trust: { material, refusal: () => undefined } };
+  return { dialsOut, material };
 }

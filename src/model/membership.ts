@@ -51,6 +51,27 @@ export const Membership = struct({
 });
 export type Membership = TypeOf<typeof Membership>;
 
+/** What the check of a certificate needs of an expulsion. It names no node and no token. */
+const BarredKey = record('BarredKey', {
+  Datacenter: str,
+  Key: str,
+  /** These are the fields of the seal; empty without one. */
+  PublicKey: str,
+  Authorities: list(str),
+  Servers: list(str),
+});
+
+/** Whom the gateways of a datacenter refuse. */
+export const Barred = record('Barred', {
+  /** Other datacenters that were removed. */
+  Removed: list(str),
+  Expelled: list(BarredKey),
+});
+export type Barred = TypeOf<typeof Barred>;
+
+export const IndexedBarred = struct({ Barred, ...QueryMeta.fields });
+export type IndexedBarred = TypeOf<typeof IndexedBarred>;
+
 export const Enrolment = struct({
   Datacenter: str,
   Node: str,

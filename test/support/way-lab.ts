@@ -174,8 +174,8 @@ export class WayLab {
     const places = (dialsOut ? [lan] : [lan, wan]).map((host) => ({ host, port: PORT }));
     const trust = {
       material: async () => ({ caPem: [AUTHORITY.pem], identity: gateway.identity }),
-      refusal: ({ peer }: NonNullable<ByteStream['tls']>) =>
-        this.removed.has(peer?.commonName.split('.')[1] ?? '') ? 'it was removed' : undefined,
+      refusal: (_: unknown, datacenter: string) =>
+        this.removed.has(datacenter) ? 'it was removed' : undefined,
     };
     const request = {
       service: 'mesh-gateway',

@@ -13,6 +13,7 @@ import { type AgentClient, createAgentClient } from '../../federation/gateway/ag
 import type { Address } from '../../federation/gateway/instances.ts';
 import { listenForScrapes } from '../../federation/gateway/metrics.ts';
 import { listenAddresses, type Registration } from '../../federation/gateway/registration.ts';
+import { followedTrust } from '../../federation/ways/followed-trust.ts';
 import { checkFreePort } from '../../world/free-port.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { Endpoint, World } from '../../world/world.ts';
@@ -104,6 +105,7 @@ Run it beside an agent that you have configured yourself. "mobius start
       const scrapesAt = await scrapeAddress(flags, world);
       const inspector = await openInspector(flags, { world, log: log.child('inspector'), bus });
       const inspect = inspector === undefined ? {} : { inspect: inspector.inspect };
+      const ended = new AbortController();
       const gateway = startGatewayProcess({
         world,
         log,
@@ -111,7 +113,11 @@ Run it beside an agent that you have configured yourself. "mobius start
         drainMs,
         cores,
         proxySenders,
-        tunnels,
+        tunnels: tunnels && {
+          world,
+          dialsOut: tunnels.dialsOut,
+          trust: followedTrust({ client, clock: world.clock, log }, tunnels.material, ended.signal),
+        },
         bus,
         ...inspect,
         ...setup,
@@ -124,6 +130,7 @@ Run it beside an agent that you have configured yourself. "mobius start
       } catch (error) {
         throw refusal(failureText(error), error);
       } finally {
+        ended.abort();
         await inspector?.close();
         await scrapes?.close();
         client.close();

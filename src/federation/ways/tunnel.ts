@@ -17,8 +17,8 @@ const HANDSHAKE_MS = 10_000;
 export interface TunnelTrust {
   /** Asked for each tunnel, since certificates are renewed. */
   material(): Promise<Required<ListenerMaterial>>;
-  /** Why the holder of a certificate of a trusted CA is no member. */
-  refusal(peer: TlsFacts): string | undefined;
+  /** Why the holder of a certificate of a trusted CA is no member. It names `datacenter`. */
+  refusal(peer: TlsFacts, datacenter: string): string | undefined;
 }
 
 export type Greeting = Omit<Extract<TunnelMessage, { type: 'hello' }>, 'type'>;
@@ -83,7 +83,7 @@ function refusalOf(owner: TunnelOwner, tls: TlsFacts | undefined, datacenter: st
   const isNamed = names.some((name) =>
     wanted.some((one) => one.toLowerCase() === name.toLowerCase()),
   );
-  if (tls !== undefined && isNamed) return owner.trust.refusal(tls);
+  if (tls !== undefined && isNamed) return owner.trust.refusal(tls, datacenter);
   return `the certificate is for ${printable(names.join(', ')) || 'no name'}, not for ${wanted.join(' or ')}`;
 }
 

@@ -8,6 +8,7 @@ import {
   ExpelRequest,
   Expulsion,
   ExpulsionExchange,
+  IndexedBarred,
   Membership,
   MembershipRequest,
   RecordedNode,
@@ -23,6 +24,14 @@ export const MEMBERSHIP_READ: RpcMethod<MembershipRequest, Membership> = {
   name: 'Membership.Read',
   request: MembershipRequest,
   reply: Membership,
+  needs: NOTHING,
+};
+
+/** For gateways. The reply has only public keys, their digests, and names of datacenters. */
+export const MEMBERSHIP_BARRED: RpcMethod<DCSpecificRequest, IndexedBarred> = {
+  name: 'Membership.Barred',
+  request: DCSpecificRequest,
+  reply: IndexedBarred,
   needs: NOTHING,
 };
 

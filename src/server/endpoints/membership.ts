@@ -2,6 +2,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import { inSentence, mobius } from '../../base/shell/command.ts';
+import { barredIn } from '../../federation/members/barred.ts';
 import { expelledText, spkiIn } from '../../federation/members/check.ts';
 import {
   type Expelling,
@@ -42,6 +43,9 @@ export function membershipEndpoints(
   return [
     serve(method.MEMBERSHIP_READ, (request, origin) =>
       answerRead(reading, request, origin, (reader) => membershipOf(reader, request.Node)),
+    ),
+    serve(method.MEMBERSHIP_BARRED, (request, origin) =>
+      answerRead(reading, request, origin, (reader) => barredIn(reader, deps.datacenter)),
     ),
     serve(method.MEMBERSHIP_ENROL, (request) =>
       inTurn(() => enrol(deps, request)).then(() => ({})),
@@ -87,7 +91,11 @@ async function expel(
     const { Node, Role } = running.expulsion;
     if (Node === request.Node) return { Role, Progress: progressOf(running, waiting()) };
     const command = inSentence(mobius('federation expel', { datacenter: deps.datacenter }, Node));
-    return { Refusals: [`${command} is under way. Run it again to wait for its end.`] };
+    return {
+      Refusals: [
+        `${Node} is still being expelled, and nodes are expelled one at a time. Try again when that has ended: ${command} waits for it.`,
+      ],
+    };
   }
   const { expulsion, ...plan } = await planExpulsion(deps, request);
   if (request.Plan || expulsion === undefined || plan.Refusals?.length) return plan;

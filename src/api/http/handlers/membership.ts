@@ -1,16 +1,16 @@
-/** `/v1/operator/federation/{expel,members}` */
+/** `/v1/operator/federation/{expel,members}`, and what gateways read of the members. */
 
 import { ChangeProgress } from '../../../model/federation-change.ts';
 import { list } from '../../../model/json/output.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
-import { ExpelPlan, ExpelRequest, RecordedNode } from '../../../model/membership.ts';
+import { Barred, ExpelPlan, ExpelRequest, RecordedNode } from '../../../model/membership.ts';
 import * as method from '../../../rpc/methods/membership.ts';
 import type { HttpContext } from '../context.ts';
 import { type HttpAnswer, type HttpRequest, jsonAnswer, prefixedBadRequest } from '../message.ts';
 import { routesOf } from '../operation.ts';
-import { written } from '../options.ts';
+import { wholeDatacenter, written } from '../options.ts';
 import { DC, flag, text } from '../parameters.ts';
-import { ask } from '../plain-operations.ts';
+import { ask, read } from '../plain-operations.ts';
 import { CONFLICT, isSet } from './federation-change.ts';
 
 const planJson = jsonOf(ExpelPlan);
@@ -20,6 +20,13 @@ export const MEMBERSHIP_ROUTES = routesOf({
     says: 'Lists the members of a datacenter, and the nodes that it has expelled.',
     rpc: method.MEMBERSHIP_LIST,
     reply: list(jsonOf(RecordedNode)),
+  }),
+  'GET /v1/internal/barred': read({
+    says: 'Lists the removed datacenters and the expelled keys, which gateways refuse.',
+    rpc: method.MEMBERSHIP_BARRED,
+    fields: ({ http, context }) => wholeDatacenter(http, context),
+    reply: jsonOf(Barred),
+    shows: (reply) => reply.Barred,
   }),
   'PUT /v1/operator/federation/expel': {
     says: 'Expels a server or a client agent.',

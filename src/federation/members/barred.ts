@@ -1,0 +1,34 @@
+/** Whom the tunnels of a datacenter refuse, as its servers have it in their store. */
+
+import type { Barred } from '../../model/membership.ts';
+import { systemMetadata } from '../../state/store/read/small-tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { CHARTER_ROW, charterIn } from '../charter/charter.ts';
+import { removedText } from '../charter/refusal.ts';
+import { expulsionsIn, membershipIndex } from './records.ts';
+
+const NO_SEAL = { PublicKey: '', Authorities: [], Servers: [] };
+
+/** A removed datacenter goes on alone, and its gateways still serve its own servers. */
+export function removedOthers(reader: StoreReader, own: string): readonly string[] {
+  return charterIn(reader).Removed.filter((name) => name !== own);
+}
+
+export function barredIn(reader: StoreReader, own: string) {
+  const barred: Barred = {
+    Removed: removedOthers(reader, own),
+    Expelled: expulsionsIn(reader).map(({ Datacenter, Key, Seal }) => ({
+      Datacenter,
+      Key,
+      ...(Seal ?? NO_SEAL),
+    })),
+  };
+  const charterIndex = systemMetadata(reader, CHARTER_ROW).result?.ModifyIndex ?? 0;
+  return { index: Math.max(membershipIndex(reader, ''), charterIndex), result: { Barred: barred } };
+}
+
+/** `datacenter`: the one that the other end of a tunnel has proved, as a server or as a gateway. */
+export function tunnelRemoval(removed: readonly string[], datacenter: string): string | undefined {
+  const name = removed.find((one) => one.toLowerCase() === datacenter.toLowerCase());
+  return name && removedText(name);
+}
