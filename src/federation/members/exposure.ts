@@ -18,6 +18,11 @@ export function authorityKeysIn(reader: StoreReader): readonly string[] {
   return [...new Set(rows.flatMap(keysOf))];
 }
 
+/** Digest of the key that signs for the agents of this datacenter now. */
+export function signingKeyIn(reader: StoreReader): string {
+  return keysOf(recordIn(reader, 'agent-ca'))[0] ?? '';
+}
+
 function keysOf(value: unknown): readonly string[] {
   if (typeof value !== 'object' || value === null) return [];
   if (!('certPem' in value && 'keyPem' in value)) return Object.values(value).flatMap(keysOf);
@@ -36,7 +41,7 @@ export function exposures(
 ): readonly Expulsion[] {
   const own = expulsionsIn(reader).filter(({ Datacenter }) => Datacenter === datacenter);
   if (own.length === 0) return own;
-  const [authority = ''] = keysOf(recordIn(reader, 'agent-ca'));
+  const authority = signingKeyIn(reader);
   return own.filter(
     (one) =>
       knowsGossipKey(one, gossipKeys) ||

@@ -27,6 +27,15 @@ export async function createSealKey(raftApply: WriteCommand, random: Random): Pr
   return key.publicKey;
 }
 
+/** The public keys of the seals whose passes are given out. */
+export function sealKeysIn(reader: StoreReader): readonly string[] {
+  return recordsIn<SealKey>(reader, SEAL_PREFIX).map(({ publicKey }) => publicKey);
+}
+
+export function deleteSealKey(raftApply: WriteCommand, publicKey: string): Promise<void> {
+  return writeRecord(raftApply, SEAL_PREFIX + digestOf(publicKey), null);
+}
+
 /** One pass for each seal of this datacenter. Only a member may get them. */
 export function passesFor(reader: StoreReader, spki: Uint8Array): readonly string[] {
   return recordsIn<SealKey>(reader, SEAL_PREFIX).map(({ publicKey, keyPem }) => {

@@ -102,7 +102,7 @@ export function mergedExpulsions(
   return [...new Map([...known, ...added].map((one) => [one.ID, one])).values()];
 }
 
-/** No restore brings back a token with one of these secrets. */
+/** No restore brings back a token with one of these secrets. For expulsions and lost servers. */
 export async function retireSecrets(
   raftApply: WriteCommand,
   secrets: readonly string[],
@@ -120,6 +120,16 @@ export function retiredIn(reader: StoreReader): readonly string[] {
 /** A restore keeps this token, although its description is not that of a managed one. */
 export function keepToken(raftApply: WriteCommand, accessorId: string): Promise<void> {
   return writeRecord(raftApply, KEPT_PREFIX + accessorId, [accessorId]);
+}
+
+export async function forgetKeptTokens(
+  raftApply: WriteCommand,
+  reader: StoreReader,
+  accessorIds: readonly string[],
+): Promise<void> {
+  for (const id of keptTokensIn(reader).filter((one) => accessorIds.includes(one))) {
+    await writeRecord(raftApply, KEPT_PREFIX + id, null);
+  }
 }
 
 /** Accessor IDs. */

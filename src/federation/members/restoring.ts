@@ -19,6 +19,8 @@ import { CHARTER_ROW, charterIn } from '../charter/charter.ts';
 import { isNewer, isSameMove } from '../charter/order.ts';
 import { authorityPolicy, DISCOVERY_POLICY } from '../joining/access.ts';
 import { recordIn } from '../replication/identity.ts';
+import { factsIn } from '../secrets/facts.ts';
+import { isSuperseded } from '../secrets/managed-tokens.ts';
 import { holderOf, invitedDatacenters } from './holders.ts';
 import {
   digestOf,
@@ -184,8 +186,9 @@ function overRule(facts: Facts, kept: readonly ACLToken[]): (token: ACLToken) =>
   const ended = new Set(expulsions.flatMap(({ Tokens }) => Tokens));
   const described = new Set(kept.map(({ Description }) => Description));
   const invited = invitedDatacenters(present);
+  const rotated = factsIn(present);
   return (token) => {
-    if (ended.has(token.AccessorID)) return true;
+    if (ended.has(token.AccessorID) || isSuperseded(rotated, token)) return true;
     const holder = holderOf(token);
     if (holder === undefined) return false;
     const { datacenter, node } = holder;

@@ -30,6 +30,12 @@ export function markedAccessor(facts: Facts, Description: string, random: Random
   return mark === undefined ? '' : mark + randomUuid(random).slice(mark.length);
 }
 
+/** Whether a rotation has asked to replace the token. It takes no record of single tokens. */
+export function isSuperseded(facts: Facts, { Description, AccessorID }: ACLToken): boolean {
+  if (!isManaged({ Description })) return false;
+  return !AccessorID.startsWith(factFor(facts, Description)?.mark ?? '');
+}
+
 function factFor(facts: Facts, Description: string): TokensFact | undefined {
   if (Description === MANAGEMENT_DESCRIPTION) return facts.management;
   return factsOf(facts, datacenterOfToken({ Description }) ?? '')?.tokens;

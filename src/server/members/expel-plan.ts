@@ -4,6 +4,7 @@ import { inSentence, mobius } from '../../base/shell/command.ts';
 import { GATEWAY_KIND } from '../../federation/gateway-addresses.ts';
 import { needsSeal } from '../../federation/members/expelling.ts';
 import { exposures } from '../../federation/members/exposure.ts';
+import { limitRefusal } from '../../federation/members/limits.ts';
 import { digestOf, expulsionsIn, keyOf, memberIn } from '../../federation/members/records.ts';
 import { serverOfMember } from '../../model/consul-tags.ts';
 import type { Member } from '../../model/member.ts';
@@ -46,6 +47,7 @@ export async function planExpulsion(
     Role: expulsion.Role,
     Refusals: [
       majorityRefusal(name, remaining) ?? [],
+      limitRefusal(view, expulsion) ?? [],
       shutOut.length === 0 || Force
         ? []
         : `${shutOutText} A node of "mobius start" is recorded when it runs this release: upgrade or start them first, or add -force.`,

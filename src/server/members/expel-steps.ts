@@ -9,7 +9,8 @@ import {
   writeExpelling,
 } from '../../federation/members/expelling.ts';
 import { authorityKeysIn } from '../../federation/members/exposure.ts';
-import { createSealKey } from '../../federation/members/passes.ts';
+import { surplusSealKeys } from '../../federation/members/limits.ts';
+import { createSealKey, deleteSealKey } from '../../federation/members/passes.ts';
 import {
   expulsionsIn,
   keyOf,
@@ -89,6 +90,7 @@ const clearing: Step = async (deps, expulsion) => {
 const sealing: Step = async ({ store, raftApply, random }, expulsion) => {
   const view = store.view();
   if (expulsionsIn(view).find(({ ID }) => ID === expulsion.ID)?.Seal) return { phase: 'spreading' };
+  for (const key of surplusSealKeys(view)) await deleteSealKey(raftApply, key);
   const Seal = {
     PublicKey: await createSealKey(raftApply, random),
     Authorities: authorityKeysIn(view),

@@ -2,7 +2,7 @@
 
 import { charterIn } from '../../federation/charter/charter.ts';
 import { authorityPolicy, tokenDescription } from '../../federation/joining/access.ts';
-import { keepToken, membersIn, retireSecrets } from '../../federation/members/records.ts';
+import { forgetKeptTokens, keepToken, membersIn } from '../../federation/members/records.ts';
 import { factsIn } from '../../federation/secrets/facts.ts';
 import { MANAGEMENT_DESCRIPTION, ManagedTokens } from '../../federation/secrets/managed-tokens.ts';
 import { type ACLToken, ACLTokenBatchDeleteRequest } from '../../model/acl.ts';
@@ -81,15 +81,12 @@ export function deletableTokens(deps: SecretsDeps, tokens: ManagedTokens): reado
   return tokens.replaced().filter(({ Local }) => Local || writesGlobally(deps));
 }
 
+/** They leave no record: a restore knows them by the mark that they lack. */
 export async function deleteTokens(deps: SecretsDeps, tokens: readonly ACLToken[]): Promise<void> {
-  const { raftApply } = deps;
+  const { raftApply, store } = deps;
   for (let at = 0; at < tokens.length; at += DELETIONS_MAX) {
-    const some = tokens.slice(at, at + DELETIONS_MAX);
-    await retireSecrets(
-      raftApply,
-      some.map(({ SecretID }) => SecretID),
-    );
-    const TokenIDs = some.map(({ AccessorID }) => AccessorID);
+    const TokenIDs = tokens.slice(at, at + DELETIONS_MAX).map(({ AccessorID }) => AccessorID);
+    await forgetKeptTokens(raftApply, store.view(), TokenIDs);
     await raftApply(COMMAND_TYPES.ACLTokenDelete, ACLTokenBatchDeleteRequest, { TokenIDs });
   }
 }

@@ -1,0 +1,48 @@
+/** Keeps the membership record from growing without end. */
+
+import { inSentence, mobius } from '../../base/shell/command.ts';
+import type { Expulsion } from '../../model/membership.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { needsSeal } from './expelling.ts';
+import { signingKeyIn } from './exposure.ts';
+import { sealKeysIn } from './passes.ts';
+import { expulsionsIn } from './records.ts';
+
+/** Each adds a pass of 130 bytes to every certificate that its datacenter signs. */
+const SEALS_MAX = 32;
+/**
+ * In the whole federation. None can be forgotten, since any datacenter or snapshot would bring it
+ * back. Client agents cannot use up the room that a stolen server needs.
+ */
+const EXPULSIONS_MAX = { client: 4_000, server: 5_000 } as const;
+
+/**
+ * The keys of seals that must go before there is one more, the oldest first. A seal of a replaced
+ * certificate authority matters only to hosts that have been away since before the replacement.
+ */
+export function surplusSealKeys(reader: StoreReader): readonly string[] {
+  const all = sealKeysIn(reader);
+  if (all.length < SEALS_MAX) return [];
+  const signing = signingKeyIn(reader);
+  const sealed = new Map(expulsionsIn(reader).map((one) => [one.Seal?.PublicKey, one]));
+  // A leader that failed between its two writes has left a key without an expulsion.
+  const madeAtMs = (key: string): number => sealed.get(key)?.AtMs ?? 0;
+  return all
+    .filter((key) => !sealed.get(key)?.Seal?.Authorities.includes(signing))
+    .sort((a, b) => madeAtMs(a) - madeAtMs(b))
+    .slice(0, all.length + 1 - SEALS_MAX);
+}
+
+/** `undefined` if the record has room for this expulsion. */
+export function limitRefusal(reader: StoreReader, expulsion: Expulsion): string | undefined {
+  const { Datacenter, Node, Role } = expulsion;
+  const count = expulsionsIn(reader).length;
+  if (count >= EXPULSIONS_MAX[Role === 'server' ? 'server' : 'client']) {
+    const leave = inSentence(mobius('force-leave', { prune: true }, Node));
+    return `The federation has ${count} expulsions, and takes no more of a ${Role}. Stop ${Node}, erase its data directory, and run ${leave}.`;
+  }
+  const needed = sealKeysIn(reader).length - surplusSealKeys(reader).length;
+  if (!needsSeal(expulsion) || needed < SEALS_MAX) return undefined;
+  const rotate = inSentence(mobius('federation rotate', { 'agent-ca': true }, Datacenter));
+  return `${needed} expelled nodes may know the key of the certificate authority of ${Datacenter}, which is the limit. Run ${rotate} first.`;
+}
