@@ -17,6 +17,7 @@ import { claimName } from '../../src/federation/name-claim.ts';
 import { Copies } from '../../src/federation/replication/copies.ts';
 import type { StatusSources } from '../../src/federation/status/server-report.ts';
 import { apartRefusal } from '../../src/federation/ways/stored.ts';
+import { serverMembers } from '../../src/model/member.ts';
 import { faultOf } from '../../src/rpc/errors.ts';
 import type { Guard } from '../../src/rpc/guard.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';
@@ -28,6 +29,7 @@ import { guardedAll, serverEndpoints } from '../../src/server/endpoints/index.ts
 import { readable } from '../../src/server/endpoints/read.ts';
 import { RemoteCalls } from '../../src/server/grpc/remote-calls.ts';
 import { serverPortGrpc } from '../../src/server/grpc/services.ts';
+import { HandshakeQueue } from '../../src/server/port/handshake-queue.ts';
 import type { Consensus } from '../../src/state/consensus.ts';
 import type { Fsm } from '../../src/state/fsm/fsm.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
@@ -398,6 +400,15 @@ function grpcServer(base: Foundation, rpc: ServerRpcParts, deps: PortDeps): Grpc
 const noGrpc = (): Promise<void> =>
   Promise.reject(new Error('gRPC conn opened but gRPC RPC is disabled'));
 
+/** A server that has just started knows the others only from raft. */
+function isServerAt({ views }: Foundation, { consensus }: PortDeps, address: string): boolean {
+  const prefix = address.includes(':') ? `[${address}]:` : `${address}:`;
+  return (
+    serverMembers(views.lan).some((server) => server.address === address) ||
+    consensus.view().peers.some((peer) => peer.address.startsWith(prefix))
+  );
+}
+
 function portSpec(
   base: Foundation,
   rpc: ServerParts['rpc'] & Pick<ConsensusParts, 'spool'>,
@@ -427,6 +438,9 @@ function portSpec(
       reconfigure: (read) => {
         limits = read.limits;
       },
+      handshakes: new HandshakeQueue(base.world.clock, (address) =>
+        isServerAt(base, deps, address),
+      ),
       perClientMax: () => limits.rpcMaxConnsPerClient,
       handshakeTimeoutMs: plan.limits.rpcHandshakeTimeoutMs,
       counts: publishedPortCounts(base.metrics, createPortCounts()),

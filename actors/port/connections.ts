@@ -15,6 +15,7 @@ import type { Post } from '../../machines/routes.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { JOIN_ALPN } from '../../src/federation/joining/channel.ts';
 import type { PeerPort } from '../../src/server/peering/accept.ts';
+import { type HandshakeQueue, TOO_MANY_HANDSHAKES } from '../../src/server/port/handshake-queue.ts';
 import { helloOf } from '../../src/server/port/hello.ts';
 import { receivePackets } from '../../src/server/port/packet-link.ts';
 import { refusalLog } from '../../src/server/port/refusal-log.ts';
@@ -98,6 +99,8 @@ export interface PortConnectionsOptions {
   readonly serveJoin?: ((stream: ByteStream) => Promise<void>) | undefined;
   /** Serves other clusters, which are known by their server name. Absent: they are refused. */
   readonly peers?: PeerPort | undefined;
+  /** For the handshakes of the local datacenter. Absent: all begin at once. */
+  readonly handshakes?: HandshakeQueue;
   readonly gossip: 'taken' | 'refused';
   readonly perClientMax?: () => number;
   readonly handshakeTimeoutMs?: number;
@@ -115,7 +118,7 @@ interface Unsorted {
   /** The wrapper of the stream that was handed over. */
   watched: WatchedStream | undefined;
   readonly send: (event: ConnectionEvent) => void;
-  readonly timer: TimerId;
+  timer: TimerId;
 }
 
 export class PortConnections {
@@ -145,9 +148,10 @@ export class PortConnections {
   }
 
   accept(stream: ByteStream): void {
-    const { counts, clock } = this.#options;
+    const { counts, handshakes } = this.#options;
     counts.accepted += 1;
-    if (this.#unsorted.size >= UNSORTED_MAX) {
+    handshakes?.arrived();
+    if (this.#unsorted.size - (handshakes?.waiting ?? 0) >= UNSORTED_MAX) {
       counts.refused += 1;
       this.#logRefusal(stream.remote, `${UNSORTED_MAX} connections wait to be sorted`);
       stream.destroy();
@@ -164,10 +168,7 @@ export class PortConnections {
     const send = (event: ConnectionEvent): void => {
       if (this.#unsorted.has(id)) actor.send(event);
     };
-    const timer = clock.setTimeout(
-      () => send({ type: 'deadline.passed' }),
-      this.#options.handshakeTimeoutMs ?? HANDSHAKE_TIMEOUT_MS,
-    );
+    const timer = this.#deadline(send);
     this.#unsorted.set(id, {
       stream,
       head: undefined,
@@ -193,6 +194,11 @@ export class PortConnections {
       this.#logRefusal(stream.remote, refusal);
       stream.destroy();
     }
+  }
+
+  #deadline(send: Unsorted['send']): TimerId {
+    const { clock, handshakeTimeoutMs = HANDSHAKE_TIMEOUT_MS } = this.#options;
+    return clock.setTimeout(() => send({ type: 'deadline.passed' }), handshakeTimeoutMs);
   }
 
   #rules(): PortRules {
@@ -238,6 +244,9 @@ export class PortConnections {
   async #startTls(id: number, connection: Unsorted, mode: TlsMode): Promise<void> {
     const { tls, network } = this.#options;
     const timeoutMs = this.#options.handshakeTimeoutMs ?? HANDSHAKE_TIMEOUT_MS;
+    const { address } = connection.stream.remote;
+    const turn = mode === 'native' || (this.#options.handshakes?.enter(address) ?? true);
+    if (turn !== true && !(await this.#waitFor(turn, id, connection))) return;
     giveBack(connection, mode === 'native' ? 0 : 1);
     const left = (): void => connection.send({ type: 'peer.left' });
     const { serveJoin, peers } = this.#options;
@@ -273,6 +282,16 @@ export class PortConnections {
       const text = textOf(error);
       connection.send({ type: 'tls.failed', text });
     }
+  }
+
+  /** Whether the handshake may begin now. The wait does not count for the peer's deadline. */
+  async #waitFor(turn: false | Promise<boolean>, id: number, connection: Unsorted) {
+    this.#options.clock.clearTimeout(connection.timer);
+    const isAdmitted = await turn;
+    if (!this.#unsorted.has(id)) return false;
+    connection.timer = this.#deadline(connection.send);
+    if (!isAdmitted) connection.send({ type: 'tls.failed', text: TOO_MANY_HANDSHAKES });
+    return isAdmitted;
   }
 
   #raftRefusal(connection: Unsorted): { readonly raftRefusal?: string } {

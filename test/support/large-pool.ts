@@ -18,7 +18,7 @@ export function agentName(number: number): string {
   return `agent-${number}`;
 }
 
-function agentId(number: number): string {
+export function agentId(number: number): string {
   const scattered = (Math.imul(number + 1, 0x9e37_79b1) >>> 0).toString(16).padStart(8, '0');
   return `${scattered}-0000-4000-8000-${String(number).padStart(12, '0')}`;
 }

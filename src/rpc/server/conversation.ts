@@ -22,6 +22,7 @@ import { ValueSplitter } from '../../wire/rpc/values.ts';
 import { after, caught } from '../../world/maybe-promise.ts';
 import type { ByteStream, Clock, Endpoint, TlsFacts } from '../../world/world.ts';
 import { WritePace } from '../../world/write-pace.ts';
+import { SERVER_RATE_EXCEEDED } from '../errors.ts';
 import { hopsOf } from '../hops.ts';
 import { withKeptEncodings } from '../kept-encoding.ts';
 import { encodedSlices } from '../long-values.ts';
@@ -35,6 +36,8 @@ import { NO_ROOM, type RequestRoom } from './request-room.ts';
  */
 const PIPELINED_BYTES_MAX = 65_536;
 
+export const OVERLOADED = `${SERVER_RATE_EXCEEDED}: this server gets more requests than it can answer in time`;
+
 type Slices = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 export interface ConversationOptions {
@@ -42,6 +45,8 @@ export interface ConversationOptions {
   readonly clock: Clock;
   /** Called with the method's name before a request is decoded. Throws to reject the request. */
   readonly admit?: (method: string, remote: Endpoint) => void;
+  /** Whether there is time for a request; absent: there always is. */
+  readonly inTurn?: (header: RequestHeader, bodyBytes: number) => boolean | Promise<boolean>;
   readonly unknownField?: UnknownFieldLog;
   /** Shared by all conversations; absent: no limit but that of one request. */
   readonly room?: RequestRoom;
@@ -146,8 +151,22 @@ class Conversation {
     const header = this.#header;
     this.#header = undefined;
     this.#busy = true;
-    void this.#answer(header, bytes);
+    const turn = this.#options.inTurn?.(header, bytes.length) ?? true;
+    void (turn === true ? this.#answer(header, bytes) : this.#answerLater(turn, header, bytes));
     return false;
+  }
+
+  async #answerLater(
+    turn: false | Promise<boolean>,
+    header: RequestHeader,
+    body: Buffer,
+  ): Promise<void> {
+    const isAdmitted = await turn;
+    if (this.#over) return;
+    if (!isAdmitted) return this.#fail(header, OVERLOADED);
+    void this.#answer(header, body);
+    // The peer has left while its query waited for its turn.
+    if (this.#ended && this.#blockingQuery) this.#abort.abort();
   }
 
   #readHeader(bytes: Buffer): boolean {

@@ -1,6 +1,7 @@
 /** The memory that the streams, requests and gRPC calls of the server port may take together. */
 
 import { heapBytesMax } from '../../world/heap.ts';
+import { SERVER_RATE_EXCEEDED } from '../errors.ts';
 
 /** The open requests of the HTTP API may take as much again. */
 const PART_OF_HEAP = 1 / 4;
@@ -20,8 +21,8 @@ const USUAL_STREAMS_MAX = 64;
  */
 const EXCESS = { lasting: 0, stream: 1 / 8, short: 1 / 4 } as const;
 
-export const NO_ROOM =
-  'the open requests of this server have reached their memory limit: send this one again later, or give the server a larger heap (--max-old-space-size)';
+/** Agents, also Consul's, repeat a call at another server if its error has this beginning. */
+export const NO_ROOM = `${SERVER_RATE_EXCEEDED}: the open requests of this server have reached their memory limit, which a larger heap (--max-old-space-size) raises`;
 
 export class RequestRoom {
   readonly #bytesMax: number;

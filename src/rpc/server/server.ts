@@ -5,11 +5,15 @@
  */
 
 import { UnfinishedMessages } from '../../wire/grpc/budget.ts';
+import type { RequestHeader } from '../../wire/rpc/headers.ts';
 import { YamuxSession } from '../../wire/yamux/session.ts';
 import type { ByteStream, Clock } from '../../world/world.ts';
+import { hopsOf } from '../hops.ts';
 import type { RpcOrigin, ServedMethod } from '../method.ts';
 import { type ConversationOptions, serveConversation } from './conversation.ts';
+import { Intake, type IntakeRules } from './intake.ts';
 import { RpcRegistry } from './registry.ts';
+import { requestKind } from './request-limit.ts';
 import { RequestRoom, STREAM_BYTES } from './request-room.ts';
 
 /**
@@ -17,6 +21,13 @@ import { RequestRoom, STREAM_BYTES } from './request-room.ts';
  * the most is closed. Enough for four of the largest requests at a time.
  */
 const UNFINISHED_BYTES_MAX = 256 * 1024 * 1024;
+
+/** With more sessions than this, the requests of agents take turns with raft and gossip. */
+const FEW_SESSIONS_MAX = 128;
+/** Agents repeat a refused call only within 7 s of its start (`performance.rpc_hold_timeout`). */
+const REQUEST_INTAKE: IntakeRules = { eachTurn: 32, waitingMax: 32_768, waitMsMax: 3_000 };
+/** Longer requests do not wait, because only decoded ones count for the memory limit. */
+const WAITING_BYTES_MAX = 4 * 1024;
 
 export interface RpcServerOptions {
   readonly clock: Clock;
@@ -53,6 +64,7 @@ export class RpcServer {
   readonly #clock: Clock;
   readonly #checks: Pick<ConversationOptions, 'admit' | 'unknownField'>;
   readonly #dispatch: NonNullable<RpcServerOptions['dispatch']>;
+  readonly #intake: Intake;
   readonly #sessions = new Set<YamuxSession>();
   readonly #singles = new Set<ByteStream>();
   readonly #unfinished = new UnfinishedMessages(UNFINISHED_BYTES_MAX);
@@ -63,6 +75,7 @@ export class RpcServer {
     this.insecureRegistry = new RpcRegistry(options.insecureMethods);
     this.room = options.room ?? new RequestRoom();
     this.#clock = options.clock;
+    this.#intake = new Intake(options.clock, REQUEST_INTAKE);
     const { admit, unknownField } = options;
     this.#checks = { ...(admit && { admit }), ...(unknownField && { unknownField }) };
     this.#dispatch =
@@ -138,11 +151,19 @@ export class RpcServer {
     };
   }
 
+  /** The calls of servers and of operators go first. */
+  readonly #inTurn = (header: RequestHeader, bodyBytes: number): boolean | Promise<boolean> => {
+    if (this.#sessions.size <= FEW_SESSIONS_MAX || bodyBytes > WAITING_BYTES_MAX) return true;
+    if (hopsOf(header.Seq) > 0 || requestKind(header.ServiceMethod) === 'exempt') return true;
+    return this.#intake.enter();
+  };
+
   #converse(stream: ByteStream, more: Partial<ConversationOptions>): void {
     serveConversation(stream, {
       registry: this.registry,
       clock: this.#clock,
       room: this.room,
+      inTurn: this.#inTurn,
       ...this.#checks,
       dispatch: this.#dispatch,
       answered: (_method, error) => {

@@ -18,6 +18,9 @@ import type { ApiListener, ApiListenOptions, Endpoint, TlsServerOptions } from '
 import { SESSION_MEGABYTES_MAX } from './http2-server.ts';
 import { openAt } from './wildcard.ts';
 
+/** The system lowers it to its own limit, which Go uses too. Node's default is 511. */
+const BACKLOG = 65_535;
+
 /** After this silence of a client, TCP checks whether it is still connected (Consul). */
 const SILENT_CLIENT_MS = 30_000;
 
@@ -118,7 +121,9 @@ export async function listen(server: Server, at: Endpoint | SocketFile): Promise
     }
   };
   if (!('path' in at)) {
-    await openAt(at.address, (host) => open({ host, port: at.port }, `tcp ${endpointText(at)}`));
+    await openAt(at.address, (host) =>
+      open({ host, port: at.port, backlog: BACKLOG }, `tcp ${endpointText(at)}`),
+    );
     const { address, port } = server.address() as AddressInfo;
     return { address: isUnspecified(address) ? at.address : address, port };
   }

@@ -24,8 +24,11 @@ const SEQUENCE = Buffer.of(0x30, 0x82);
 const OWN_LIFETIME = Buffer.of(0x02, 2, SESSION_SECONDS >> 8, SESSION_SECONDS & 0xff);
 /** Above this number of peers or destinations, all sessions end. */
 const PEERS_MAX = 4_096;
-/** Idle servers that are kept for each set of options. */
-const IDLE_SERVERS_MAX = 8;
+/**
+ * Idle servers that are kept for each set of options. Each parses the certificates again, and with too
+ * few of them a crowd of agents would need one for nearly every connection.
+ */
+const IDLE_SERVERS_MAX = 256;
 const TICKET_KEY_BYTES = 48;
 
 /** The sessions that one set of server options has granted. They end together, with their key. */

@@ -1,0 +1,134 @@
+// A server with many agents takes their work in turns, and refuses what would wait too long.
+
+import { expect, test } from 'vitest';
+import { SERVER_RATE_EXCEEDED } from '../../src/rpc/errors.ts';
+import { withHops } from '../../src/rpc/hops.ts';
+import { OVERLOADED } from '../../src/rpc/server/conversation.ts';
+import { Intake } from '../../src/rpc/server/intake.ts';
+import { NO_ROOM } from '../../src/rpc/server/request-room.ts';
+import { RpcServer } from '../../src/rpc/server/server.ts';
+import { HandshakeQueue } from '../../src/server/port/handshake-queue.ts';
+import { encode } from '../../src/wire/msgpack/schema.ts';
+import { encodeRequest } from '../../src/wire/rpc/headers.ts';
+import { encodeHeader, FLAG, FRAME } from '../../src/wire/yamux/frames.ts';
+import type { TimerId } from '../../src/world/world.ts';
+import { ManualClock } from '../support/manual-clock.ts';
+import { ECHO, echo, echoMethods } from '../support/rpc-fixture.ts';
+import { collect, settle, streamPair } from '../support/stream-pair.ts';
+
+/** Each call of `turn` is one turn of the event loop. */
+class TurnClock extends ManualClock {
+  #next: (() => void)[] = [];
+
+  override setTimeout(fn: () => void, timeoutMs: number): TimerId {
+    if (timeoutMs > 0) return super.setTimeout(fn, timeoutMs);
+    this.#next.push(fn);
+    return -1;
+  }
+
+  get isIdle(): boolean {
+    return this.#next.length === 0;
+  }
+
+  async turn(): Promise<void> {
+    for (const fn of this.#next.splice(0)) fn();
+    await settle();
+  }
+}
+
+/** A server at which `count` agents each have sent a request in the same turn. */
+async function crowd(count: number) {
+  const clock = new TurnClock();
+  const handled: string[] = [];
+  const server = new RpcServer({
+    clock,
+    methods: echoMethods(),
+    dispatch: async (_, request) => {
+      handled.push((request as { Text: string }).Text);
+      return { Text: '', Server: '' };
+    },
+  });
+  const connect = () => {
+    const [near, far] = streamPair();
+    server.serveMulti(far);
+    return { near, got: collect(near) };
+  };
+  const send = ({ near }: ReturnType<typeof connect>, text: string, Seq = 1): void => {
+    const bytes = encodeRequest(
+      { ServiceMethod: ECHO.name, Seq },
+      encode(ECHO.request, echo(text)),
+    );
+    near.write(Buffer.concat([encodeHeader(FRAME.data, FLAG.syn, 1, bytes.length), bytes]));
+  };
+  const agents = Array.from({ length: count }, connect);
+  for (const [at, agent] of agents.entries()) send(agent, `agent ${at}`);
+  await settle();
+  return { clock, handled, agents, connect, send };
+}
+
+test('a few agents are all served at once', async () => {
+  const { handled, clock } = await crowd(100);
+  expect([handled.length, clock.isIdle]).toEqual([100, true]);
+});
+
+test.each([150, 1_500])('of %i agents, 32 are served in a turn, in order', async (count) => {
+  const { clock, handled, agents } = await crowd(count);
+  const inTurns = [handled.length];
+  while (!clock.isIdle) {
+    const before = handled.length;
+    await clock.turn();
+    inTurns.push(handled.length - before);
+  }
+  expect(Math.max(...inTurns)).toBe(32);
+  expect(handled).toEqual(agents.map((_, at) => `agent ${at}`));
+});
+
+test('a call that a server has forwarded goes first', async () => {
+  const { handled, connect, send } = await crowd(200);
+  send(connect(), 'forwarded', withHops(1, 1));
+  await settle();
+  expect(handled.slice(32)).toEqual(['forwarded']);
+});
+
+test('what has waited for seconds is not done, and gets the error that agents retry', async () => {
+  const { clock, handled, agents } = await crowd(200);
+  await clock.advance(3_001);
+  while (!clock.isIdle) await clock.turn();
+  expect(handled).toHaveLength(32);
+  expect(agents.filter(({ got }) => got.bytes().includes(OVERLOADED))).toHaveLength(168);
+  for (const text of [OVERLOADED, NO_ROOM]) expect(text).toContain(SERVER_RATE_EXCEEDED);
+});
+
+test('the request of an agent that has left is not done', async () => {
+  const { clock, handled, agents } = await crowd(200);
+  agents[199]?.near.destroy();
+  await settle();
+  while (!clock.isIdle) await clock.turn();
+  expect(handled.at(-1)).toBe('agent 198');
+});
+
+test('a full queue refuses at once', () => {
+  const intake = new Intake(new TurnClock(), { eachTurn: 1, waitingMax: 1, waitMsMax: 1 });
+  const answers = [intake.enter(), intake.enter(), intake.enter()];
+  expect(answers).toEqual([true, expect.any(Promise), false]);
+});
+
+test('in a crowd, connections are accepted before handshakes begin, and servers do not wait', async () => {
+  const clock = new TurnClock();
+  const queue = new HandshakeQueue(clock, (address) => address === '10.0.0.1');
+  let begun = 0;
+  for (let agent = 0; agent < 64 + 170; agent++) {
+    queue.arrived();
+    void Promise.resolve(queue.enter('10.0.1.1')).then((may) => {
+      begun += Number(may);
+    });
+    await clock.turn();
+  }
+  expect(begun).toBe(64 + 20);
+  expect(queue.enter('10.0.0.1')).toBe(true);
+  while (!clock.isIdle) await clock.turn();
+  expect(begun).toBe(64 + 170);
+  await clock.advance(1_000);
+  queue.arrived();
+  expect([queue.enter('10.0.1.1'), clock.isIdle]).toEqual([true, true]);
+});
