@@ -12,3 +12,9 @@ export function ipFamily(text: string): 0 | 4 | 6 {
 export function isLoopback(address: string): boolean {
   return ipaddr.isValid(address) && ipaddr.process(address).range() === 'loopback';
 }
+
+/** Who a limit counts for. With IPv6, one host can send from a whole network of 64 bits. */
+export function senderOf(address: string): string {
+  if (!ipaddr.IPv6.isValid(address)) return address;
+  return ipaddr.IPv6.parse(address).parts.slice(0, 4).join(':');
+}

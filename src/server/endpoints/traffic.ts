@@ -3,6 +3,7 @@
  * has them all within half a minute.
  */
 
+import { FairShare } from '../../base/fair-share.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import { type Calls, REPORTED_CALLS_MAX, type TrafficReport } from '../../model/traffic.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
@@ -12,11 +13,12 @@ import type { ReadDeps } from './deps.ts';
 
 /** Three times the longest pause between two reports of a proxy. */
 const KEPT_MS = 90 * SECOND_MS;
-/** Beyond this, the reports that are oldest are forgotten. */
+/** Beyond this, the service with the most rows loses its oldest reports. */
 const ROWS_MAX = 50_000;
 const TEXT_MAX = 300;
 
 interface Kept {
+  readonly service: string;
   readonly atMs: number;
   readonly calls: readonly Calls[];
 }
@@ -24,25 +26,27 @@ interface Kept {
 export function trafficEndpoints(deps: ReadDeps): readonly ServedMethod[] {
   /** The oldest first. */
   const reports = new Map<string, Kept>();
-  let rows = 0;
-  const forget = (key: string): void => {
-    rows -= reports.get(key)?.calls.length ?? 0;
+  const rows = new FairShare<string>(ROWS_MAX);
+  const forget = (service: string, key: string): void => {
+    rows.remove(service, key);
     reports.delete(key);
   };
   const expire = (): void => {
-    for (const [key, { atMs }] of reports) {
-      if (rows <= ROWS_MAX && deps.clock.monotonic() - atMs < KEPT_MS) return;
-      forget(key);
+    for (const [key, { service, atMs }] of reports) {
+      if (deps.clock.monotonic() - atMs < KEPT_MS) return;
+      forget(service, key);
     }
   };
   return [
     serve(TRAFFIC_REPORT, ({ Node, Report }) => {
       const calls = checked(deps, Node, Report);
-      const key = JSON.stringify([Node, Report.Service, Report.ID]);
-      forget(key);
-      if (calls.length > 0) reports.set(key, { atMs: deps.clock.monotonic(), calls });
-      rows += calls.length;
+      const { Service: service, ID } = Report;
+      const key = JSON.stringify([Node, service, ID]);
+      forget(service, key);
       expire();
+      if (calls.length === 0) return true;
+      reports.set(key, { service, atMs: deps.clock.monotonic(), calls });
+      for (const evicted of rows.add(service, key, calls.length)) reports.delete(evicted);
       return true;
     }),
     serve(TRAFFIC_OF_SERVICE, ({ Service }) => {

@@ -1,0 +1,43 @@
+/** Goal: a service reports only its own end of a call, and cannot push out the rows of others. */
+
+import { expect, test } from 'vitest';
+import { Calls, REPORTED_CALLS_MAX } from '../../../src/model/traffic.ts';
+import { TRAFFIC_OF_SERVICE, TRAFFIC_REPORT } from '../../../src/rpc/methods/traffic.ts';
+import { trafficEndpoints } from '../../../src/server/endpoints/traffic.ts';
+import { simulatedServer } from '../../support/simulated-server.ts';
+
+function leader() {
+  const served = trafficEndpoints(simulatedServer());
+  const origin = { remote: null, signal: new AbortController().signal };
+  const call = async (wanted: object, request: object) =>
+    served.find(({ method }) => method === wanted)?.handle(request, origin);
+  return {
+    report: (Service: string, ID: string, rows: readonly Partial<Calls>[]) =>
+      call(TRAFFIC_REPORT, {
+        Node: 'app-1',
+        Report: { Service, ID, Calls: rows.map((row) => Calls.of(row)) },
+      }),
+    callsOf: async (Service: string) => (await call(TRAFFIC_OF_SERVICE, { Service })) as Calls[],
+  };
+}
+
+test('a service that reports without end loses its own rows', async () => {
+  const { report, callsOf } = leader();
+  await report('till', '', [{ SeenBy: 'caller', Destination: 'stock', Connections: 7 }]);
+  const rows = Array(REPORTED_CALLS_MAX).fill({ SeenBy: 'caller', Connections: 1 });
+  for (let proxy = 0; proxy < 250; proxy += 1) await report('noisy', `${proxy}`, rows);
+  expect(await callsOf('stock')).toMatchObject([{ Source: 'till', Connections: 7 }]);
+  expect(await callsOf('noisy')).toMatchObject([{ Connections: 195 * REPORTED_CALLS_MAX }]);
+});
+
+test('a service reports neither in the name of another, nor as a gateway', async () => {
+  const { report, callsOf } = leader();
+  const call = { Source: 'till', Destination: 'stock' };
+  await report(
+    'guest',
+    '',
+    ['caller', 'service', 'gateway'].map((SeenBy) => ({ ...call, SeenBy })),
+  );
+  expect(await callsOf('stock')).toMatchObject([{ SeenBy: 'caller', Source: 'guest' }]);
+  expect(await callsOf('till')).toMatchObject([{ SeenBy: 'service', Destination: 'guest' }]);
+});
