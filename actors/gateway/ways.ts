@@ -5,6 +5,7 @@
 
 import type { AnyActorRef } from 'xstate';
 import { textOf } from '../../src/base/errors/text.ts';
+import { FairShare } from '../../src/base/fair-share.ts';
 import type { Address } from '../../src/federation/gateway/instances.ts';
 import type {
   Hop,
@@ -38,6 +39,7 @@ import {
   type TunnelOwner,
   type TunnelTrust,
 } from '../../src/federation/ways/tunnel.ts';
+import { senderOf } from '../../src/model/ip.ts';
 import { mayConnect } from '../../src/model/shape.ts';
 import { datacenterOf, TRAIL_MAX, type WayReport } from '../../src/wire/tunnel/messages.ts';
 import { discard } from '../../src/world/join.ts';
@@ -53,7 +55,7 @@ const TELL_MS = 20;
 /** A stalled peer silences all paths to it within this time. None must count as the one that works. */
 const DROP_MS = 1_200;
 const MEMBERSHIP_MS = 5_000;
-/** Further tunnels are turned away until one of these has been established or refused. */
+/** Anybody can begin one. Beyond this, the sender with the most loses its oldest. */
 const HANDSHAKES_MAX = 256;
 
 export interface TunnelSettings {
@@ -86,10 +88,10 @@ export class Ways implements WayFinder, Surroundings {
   readonly #ways = new Map<string, Way>();
   readonly #touched = new Set<string>();
   readonly #timers = new Map<string, TimerId>();
+  readonly #handshakes = new FairShare<ByteStream>(HANDSHAKES_MAX);
   #kept = new Map<string, KeptTunnel[]>();
   #layout: Layout;
   #published: Entrance | undefined;
-  #handshakes = 0;
   #life: 'open' | 'leaving' | 'closed' = 'open';
 
   constructor(deps: WaysDeps, layout: Layout) {
@@ -216,20 +218,17 @@ export class Ways implements WayFinder, Surroundings {
       ?.dialFailed(error);
   }
 
-  acceptTunnel(stream: ByteStream): void {
-    const from = stream.remote.address;
-    const refused = (reason: string): void => this.#warn('tunnel refused', from, { from, reason });
-    if (this.#handshakes >= HANDSHAKES_MAX) {
-      refused(`${HANDSHAKES_MAX} others are being opened`);
-      discard(stream);
-      return;
-    }
-    this.#handshakes += 1;
-    void acceptTunnel(this.#deps.world.network, this.#owner, stream)
-      .catch((error) => refused(textOf(error)))
-      .finally(() => {
-        this.#handshakes -= 1;
-      });
+  acceptTunnel(stream: ByteStream, from: string): void {
+    const sender = senderOf(from);
+    for (const evicted of this.#handshakes.add(sender, stream)) evicted.destroy();
+    void acceptTunnel(this.#deps.world.network, this.#owner, stream).then(
+      () => this.#handshakes.remove(sender, stream),
+      (error) => {
+        const isEvicted = !this.#handshakes.remove(sender, stream);
+        const reason = isEvicted ? `${HANDSHAKES_MAX} others are being opened` : textOf(error);
+        this.#warn('tunnel refused', from, { from, reason });
+      },
+    );
   }
 
   // Tunnels.

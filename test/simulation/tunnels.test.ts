@@ -3,6 +3,8 @@
 import { describe, expect, test } from 'vitest';
 import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
 import type { Shape } from '../../src/model/shape.ts';
+import { TUNNEL_ALPN } from '../../src/wire/tunnel/messages.ts';
+import { encodeClientHello } from '../../src/world/simulated/client-hello.ts';
 import { type Call, type GatewayKind, identityOf, WayLab } from '../support/way-lab.ts';
 
 const MB = 1_000_000;
@@ -207,6 +209,34 @@ describe('a tunnel is refused', () => {
     await lab.simulation.run(6 * SECOND_MS);
     expect([call.isClosed, ...(await lab.reach([['hub-1', 'shop']]))]).toEqual([true, false]);
   });
+});
+
+test('strangers who begin handshakes and then wait keep no member out', async () => {
+  const lab = await labOf({ hub: ['accepts'] });
+  const { simulation } = lab;
+  const addresses = [{ address: '198.18.9.9', segment: 'wan' }];
+  const { network } = simulation.host({ name: 'stranger', addresses }).world;
+  const hello = encodeClientHello(
+    { servername: 'server.hub.consul', alpn: [TUNNEL_ALPN], versions: ['TLSv1.3'] },
+    new Uint8Array(32),
+  );
+  let open = 0;
+  const begin = async (): Promise<void> => {
+    const to = { host: lab.gateway('hub-1').wan, port: 8443, timeoutMs: SECOND_MS };
+    const stream = await network.connectTcp(to);
+    open += 1;
+    stream.listen({ data: () => {}, end: () => stream.destroy(), closed: () => void open-- });
+    stream.write(hello);
+  };
+  const crowd = () => simulation.settle(Promise.all(Array.from({ length: 300 }, begin)));
+  await crowd();
+  // So many arrive during the member's handshake that it would be the oldest.
+  simulation.network.link('hub-1', 'shop-1', { latencyMs: [100, 100] });
+  lab.add('shop', 'dials out');
+  await simulation.run(350);
+  await crowd();
+  await simulation.run(400);
+  expect([lab.way('hub-1', 'shop')?.kind, open]).toEqual(['tunnel', 255]);
 });
 
 describe('a relay', () => {

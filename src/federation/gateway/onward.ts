@@ -47,8 +47,8 @@ export interface WayFinder {
   /** `undefined` unless the connection is from another datacenter. */
   slotFor(trail: Trail): RelaySlot | undefined;
   dialFailed(to: string, address: Address, error: Error): void;
-  /** `stream` has its ClientHello unread. */
-  acceptTunnel(stream: ByteStream): void;
+  /** `stream` has its ClientHello unread. `from` is the address of the client. */
+  acceptTunnel(stream: ByteStream, from: string): void;
 }
 
 export interface OnwardOptions {

@@ -358,7 +358,7 @@ class Connection implements JoinListener, Caller {
     if (ways === undefined || this.#reader === undefined || this.#trail.length > 0) return false;
     this.#over = true;
     this.#near.unshift(this.#reader.bytes);
-    ways.acceptTunnel(this.#near);
+    ways.acceptTunnel(this.#near, this.from);
     this.closed();
     return true;
   }

@@ -64,10 +64,11 @@ export async function acceptTunnel(
   owner: TunnelOwner,
   stream: ByteStream,
 ): Promise<Tunnel> {
-  const options = {
-    ...tlsOptions(await owner.trust.material()),
-    clientCertificate: 'require',
-  } as const;
+  const material = await owner.trust.material().catch((error: unknown) => {
+    stream.destroy();
+    throw error;
+  });
+  const options = { ...tlsOptions(material), clientCertificate: 'require' } as const;
   return established(owner, await network.tlsServer(stream, options), undefined);
 }
 

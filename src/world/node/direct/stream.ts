@@ -35,6 +35,7 @@ export class DirectStream implements ByteStream {
   #pendingBytes = 0;
   #life: 'open' | 'closing' | 'closed' | 'reported' = 'open';
   #error: Error | undefined;
+  #released: Socket | undefined;
 
   constructor(handle: Handle) {
     this.#handle = handle;
@@ -75,7 +76,10 @@ export class DirectStream implements ByteStream {
     return this.#handle;
   }
 
-  /** Makes a socket of the handle, with the bytes that are held. The listener is not called again. */
+  /**
+   * Makes a socket of the handle, with the bytes that are held. The listener is not called again.
+   * As with a plain stream, `destroy` still closes it.
+   */
   release(): Socket {
     const handle = this.#life === 'open' ? this.surrender() : undefined;
     const options = { handle, allowHalfOpen: true, manualStart: true, pauseOnCreate: true };
@@ -84,6 +88,7 @@ export class DirectStream implements ByteStream {
     if (handle === undefined) socket.destroy();
     this.#held = undefined;
     this.#life = 'reported';
+    this.#released = socket;
     return socket;
   }
 
@@ -131,6 +136,7 @@ export class DirectStream implements ByteStream {
   }
 
   destroy(error?: Error): void {
+    this.#released?.destroy();
     if (this.#life !== 'open') return;
     this.#life = 'closing';
     this.#error = error;
