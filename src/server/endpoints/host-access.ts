@@ -1,11 +1,16 @@
 /**
  * `HostAccess.…` on a server. Only `acl:write` makes a permit. With its own token a host gets the
- * tokens of the permits that it has, and one for DNS, which only reads; it writes no intention.
+ * tokens of the permits that it has, and a host of `start` one for DNS, which only reads. It writes
+ * no intention.
  */
 
 import { createHash } from 'node:crypto';
 import { ACL_DISABLED, PERMISSION_DENIED } from '../../acl/errors.ts';
-import { DISCOVERY_POLICY, type PolicyContent } from '../../federation/joining/access.ts';
+import {
+  DISCOVERY_POLICY,
+  type PolicyContent,
+  tokenDescription,
+} from '../../federation/joining/access.ts';
 import {
   ACLPolicyBatchDeleteRequest,
   type ACLToken,
@@ -129,13 +134,26 @@ async function revoke(deps: JoinDeps, use: HostUse): Promise<boolean> {
   return true;
 }
 
+/** What a host gets is global and never expires. No operator has granted the one for DNS. */
+function holderRefusal(token: ACLToken | null | undefined, use: HostUse): string | undefined {
+  const { Datacenter, Node, Service } = use;
+  const isOfNode = token?.NodeIdentities?.some(
+    (one) => one.NodeName === Node && one.Datacenter === Datacenter,
+  );
+  if (!token || !isOfNode) return `this is not the token of ${Node}`;
+  if (token.ExpirationTime || token.AuthMethod) {
+    return 'a token that expires, or is from a login, gets no lasting one';
+  }
+  const isManaged = token.Description === tokenDescription(Datacenter, `agent ${Node}`);
+  if (Service !== '' || isManaged) return undefined;
+  return `only the token that "start" has made for ${Node} gets one for DNS`;
+}
+
 async function ownToken(deps: JoinDeps, request: HostTokenRequest): Promise<HostToken> {
   if (deps.acls === null) throw new RpcError(ACL_DISABLED);
   const Use = { ...request.Use, Datacenter: deps.datacenter };
-  const isOfNode = (await deps.acls.tokenOf(request.Token))?.NodeIdentities?.some(
-    ({ NodeName, Datacenter }) => NodeName === Use.Node && Datacenter === Use.Datacenter,
-  );
-  if (!isOfNode) throw new RpcError(`${PERMISSION_DENIED}: this is not the token of ${Use.Node}`);
+  const refusal = holderRefusal(await deps.acls.tokenOf(request.Token), Use);
+  if (refusal !== undefined) throw new RpcError(`${PERMISSION_DENIED}: ${refusal}`);
   const [known] = stored(deps.store.view(), Use).own;
   if (known !== undefined) return shown(Use, known);
   // Only servers of `start` act for their hosts.
