@@ -1,6 +1,7 @@
 /** The views of a server that its status, checks and metrics are read from. */
 
 import { joinHostPort } from '../../src/base/text/host-port.ts';
+import { hasGateway } from '../../src/federation/joining/node-folder.ts';
 import { GatewayDials } from '../../src/federation/status/gateways.ts';
 import type { StatusSources } from '../../src/federation/status/server-report.ts';
 import { type ServerFacts, serverOfMember } from '../../src/model/consul-tags.ts';
@@ -45,6 +46,7 @@ export function statusSources(
       Renews: managed !== undefined,
       DataDir: managed?.record.paths?.dataDir ?? '',
       ConfigFiles: managed?.record.paths?.configFiles ?? [],
+      RunsGateway: managed !== undefined && hasGateway(managed.record),
       GatewayTokenLost: isTokenLost(),
     }),
     throughGateways: plan.connect.meshGatewayWanFederation,

@@ -58,6 +58,8 @@ export const ServerProfile = struct({
   /** The flags with which `mobius start` runs it, as absolute paths; empty under `agent`. */
   DataDir: str,
   ConfigFiles: list(str),
+  /** It runs a gateway in its own process, which may not be registered yet. */
+  RunsGateway: bool,
   /** A gateway is registered at it with a token that no longer exists. */
   GatewayTokenLost: bool,
   /** The servers in its LAN pool. */

@@ -94,6 +94,11 @@ export class InvitedHost {
 
   /** Resolves when the node is ready; the caller runs the simulation. */
   async begin(): Promise<void> {
+    await (await this.beginAgent())();
+  }
+
+  /** The first half of `begin`. Resolves with the second, which starts the gateway. */
+  async beginAgent(): Promise<() => Promise<void>> {
     const { world } = this.host;
     const { log, files } = this;
     const managed = await ManagedNode.open(files);
@@ -109,11 +114,13 @@ export class InvitedHost {
     this.#running = { agent, gone };
     const waiting = { agent, record: managed.record, clock: world.clock, log, signal: gone.signal };
     await untilTokenIsKnown(waiting);
-    if (!hasGateway(managed.record)) return;
-    const client = followingToken(this.#client(''), () => files.read('gatewayToken'));
-    const place = await placeGateway(world, plan, managed.record);
-    startOwnGateway({ world, log, place, client, trust: agent.tunnelTrust });
-    await untilGatewayListens(waiting);
+    return async () => {
+      if (!hasGateway(managed.record)) return;
+      const client = followingToken(this.#client(''), () => files.read('gatewayToken'));
+      const place = await placeGateway(world, plan, managed.record);
+      startOwnGateway({ world, log, place, client, trust: agent.tunnelTrust });
+      await untilGatewayListens(waiting);
+    };
   }
 
   crash(): void {

@@ -17,7 +17,7 @@ import { setAddressCommand, troubleFault } from './path-faults.ts';
 
 export type ServerSetup = Pick<
   ServerProfile,
-  'Node' | 'Renews' | 'DataDir' | 'ConfigFiles' | 'GatewayTokenLost'
+  'Node' | 'Renews' | 'DataDir' | 'ConfigFiles' | 'RunsGateway' | 'GatewayTokenLost'
 >;
 
 /** What is known of the datacenter in which a remedy is applied. */
@@ -57,12 +57,14 @@ export function fittingRemedy(fault: Case, whole: Setup): Remedy | undefined {
 }
 
 function startRemedy({ id, address, peer }: Case, setup: Setup): Remedy | undefined {
-  const { datacenter, primary, gateways } = setup;
+  const { datacenter, primary, gateways, server } = setup;
   const holder = gateways.find(({ Started }) => Started)?.Node;
-  const published = (wan: CommandFlags[string]) => restart(setup, holder, { 'wan-address': wan });
+  const published = (wan: CommandFlags[string]) =>
+    onlyDialsOut(setup) ? tunnelRemedy(datacenter) : restart(setup, holder, { 'wan-address': wan });
   const invite = (name: string) => mobius('federation invite', {}, blank(name));
   switch (id) {
     case 'gateway.none':
+      if (server?.RunsGateway) return startingRemedy(server.Node);
       return advice`Give a server of ${datacenter} a gateway. ${addGateway(setup)}`;
     case 'gateway.down':
       return downRemedy(setup, holder);
@@ -96,6 +98,7 @@ function startRemedy({ id, address, peer }: Case, setup: Setup): Remedy | undefi
     case 'tls.not-a-gateway':
       return published(HOST_PORT);
     case 'tcp.unreachable':
+      if (onlyDialsOut(setup)) return tunnelRemedy(datacenter);
       return advice`Add a route, or publish an address that the others can reach. ${published(HOST_PORT)}${movedRemedy(datacenter, peer)}`;
     case 'route.other-datacenter':
       if (address === undefined || peer === undefined) return published(HOST_PORT);
@@ -110,6 +113,18 @@ function startRemedy({ id, address, peer }: Case, setup: Setup): Remedy | undefi
   }
 }
 
+function onlyDialsOut({ gateways }: Setup): boolean {
+  return gateways.length > 0 && gateways.every(({ DialsOut }) => DialsOut);
+}
+
+function startingRemedy(node: string): Remedy {
+  return advice`Wait a minute: the gateway of ${node} starts after its server. If this stays, the log of ${node} says what it waits for.`;
+}
+
+function tunnelRemedy(datacenter: string): Remedy {
+  return advice`${datacenter} only dials out, and has an address once it has a tunnel to a relay. If this stays, ${runAt({ datacenter }, mobius('federation status'))} there shows what it cannot connect to.`;
+}
+
 function downRemedy(setup: Setup, holder: string | undefined): Remedy {
   const { server, gateways } = setup;
   const start = advice`Start ${holder ?? 'its server'} again: the gateway runs in its process. If it runs, read its log.`;
@@ -119,12 +134,10 @@ function downRemedy(setup: Setup, holder: string | undefined): Remedy {
 
 /** On the server that has described the datacenter, and of the kind that the datacenter has. */
 export function addGateway(setup: Setup): Remedy {
-  const { gateways, server } = setup;
-  const dialsOut = gateways.length > 0 && gateways.every(({ DialsOut }) => DialsOut);
   return restart(
     setup,
-    server?.Node,
-    dialsOut ? { 'dial-out': true } : { 'wan-address': HOST_PORT },
+    setup.server?.Node,
+    onlyDialsOut(setup) ? { 'dial-out': true } : { 'wan-address': HOST_PORT },
   );
 }
 
