@@ -78,7 +78,12 @@ export function startGatewayProcess(deps: GatewayProcessDeps): GatewayProcess {
     log,
     watch: (_, listener) =>
       watchGateway(
-        { exposesServers: deps.exposesServers, reads: agent, mesh: agent.mesh },
+        {
+          exposesServers: deps.exposesServers,
+          reads: agent,
+          mesh: agent.mesh,
+          shape: tunnels && agent.mesh.shape,
+        },
         listener,
       ),
     publish: (_, snapshot) => post.send('gateway', { type: 'gateway-snapshot.changed', snapshot }),

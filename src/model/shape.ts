@@ -1,9 +1,10 @@
 /**
  * The shape of a federation: who relays, and which pairs talk only through a relay, or not at all.
- * It is the metadata of a config entry of a kind that every Consul replicates. Not part of Consul.
+ * It is the metadata of a config entry. Every Consul replicates that kind, and lets only operators
+ * write it, so a primary that knows no shapes guards it too. Not part of Consul.
  */
 
-export const SHAPE_KIND = 'service-resolver';
+export const SHAPE_KIND = 'ingress-gateway';
 export const SHAPE_NAME = 'federation-shape';
 
 /** Consul's limits for metadata. */

@@ -34,7 +34,7 @@ async function federation(kind: 'gateway' | 'dials out') {
         as,
         'PUT',
         '/v1/config',
-        JSON.stringify({ Kind: 'service-resolver', Name: 'federation-shape', Meta }),
+        JSON.stringify({ Kind: 'ingress-gateway', Name: 'federation-shape', Meta }),
       ),
     explain: (at: InvitedHost) =>
       read<Explanation>(at, '/v1/federation/explain?from=shop&to=plant'),
@@ -92,6 +92,34 @@ test(
   },
 );
 
+test('while a spoke starts, nobody is told to give it an address or a gateway', LIMIT, async () => {
+  const simulation = createSimulation({ seed: 1 });
+  const hub = new InvitedHost(simulation, 'hub-1', '10.1.0.11', 'gateway');
+  const shop = new InvitedHost(simulation, 'shop-1', '10.2.0.11', 'dials out');
+  const token = await hub.found('hub', DAY_MS);
+  await simulation.settle(shop.redeem(await hub.invite(token, 'name=shop')));
+  const said: string[] = [];
+  const listen = async (): Promise<void> => {
+    for (const at of [hub, shop]) {
+      for (const path of ['status', 'explain?from=shop&to=hub', 'explain?from=hub&to=shop']) {
+        said.push((await at.ask(token, 'GET', `/v1/federation/${path}`)).text);
+      }
+    }
+  };
+  const startGateway = await simulation.settle(shop.beginAgent(), MINUTE_MS);
+  await simulation.run(10 * SECOND_MS);
+  await listen();
+  expect(said.join()).toContain('the gateway of shop-1 starts after its server');
+  // It is registered, and has no tunnel yet.
+  simulation.network.link('hub-1', 'shop-1', { latencyMs: [300, 300] });
+  void startGateway();
+  for (let round = 0; round < 3; round += 1) await listen();
+  said.push(JSON.stringify([hub, shop].map(({ log }) => log.lines)));
+  expect(
+    said.flatMap((text) => text.match(/.{0,200}(-wan-address|-dial-out).{0,40}/g) ?? []),
+  ).toEqual([]);
+});
+
 test(
   'a pair that is meant to be apart is not red, and gossip does not suspect it',
   LIMIT,
@@ -111,7 +139,21 @@ test(
     expect((await declare({ apart: 'shop:plant' }, JSON.parse(made.text).SecretID)).status).toBe(
       403,
     );
-    expect((await declare({ apart: 'shop:plant' })).status).toBe(200);
+    await hub.ask(
+      token,
+      'PUT',
+      '/v1/acl/policy',
+      '{"Name":"ops","Rules":"operator = \\"write\\""}',
+    );
+    const operator = await hub.ask(token, 'PUT', '/v1/acl/token', '{"Policies":[{"Name":"ops"}]}');
+    const { SecretID } = JSON.parse(operator.text);
+    expect((await declare({ apart: 'shop:plant' }, SecretID)).status).toBe(200);
+    const entry = '/v1/config/ingress-gateway/federation-shape';
+    expect((await hub.ask(SecretID, 'GET', entry)).text).toContain('shop:plant');
+    expect((await hub.ask('', 'GET', entry)).status).toBe(403);
+    // Under a primary that knows no shapes, the token of a service could write this one.
+    const resolver = { Kind: 'service-resolver', Name: 'federation-shape', Meta: { relays: '' } };
+    expect((await hub.ask(token, 'PUT', '/v1/config', JSON.stringify(resolver))).status).toBe(200);
     await simulation.run(2 * MINUTE_MS);
 
     for (const at of [hub, shop]) {

@@ -7,8 +7,8 @@ import { type GatewayProcess, startGatewayProcess } from '../../actors/gateway/g
 import type { AgentClient } from '../../src/federation/gateway/agent-client.ts';
 import type { ServiceInstance } from '../../src/federation/gateway/instances.ts';
 import { makeRegistration, type Registration } from '../../src/federation/gateway/registration.ts';
-import type { InstancesByDatacenter, Resolver } from '../../src/federation/gateway/snapshot.ts';
-import { DEFAULT_SHAPE, SHAPE_NAME, type Shape } from '../../src/model/shape.ts';
+import type { InstancesByDatacenter } from '../../src/federation/gateway/snapshot.ts';
+import { DEFAULT_SHAPE, type Shape } from '../../src/model/shape.ts';
 import type { WayReport } from '../../src/wire/tunnel/messages.ts';
 import { createMemoryLog } from '../../src/world/log/log.ts';
 import { simulatedAuthority } from '../../src/world/simulated/certificates.ts';
@@ -86,7 +86,7 @@ export class WayLab {
   readonly removed = new Set<string>();
   readonly #servers = new Map<string, { readonly host: SimulatedHost; readonly address: string }>();
   readonly #catalog = new Followed<InstancesByDatacenter>(new Map());
-  readonly #resolvers = new Followed<ReadonlyMap<string, Resolver>>(new Map());
+  readonly #shape = new Followed(DEFAULT_SHAPE);
 
   constructor(seed: number) {
     this.simulation = createSimulation({ seed });
@@ -140,10 +140,7 @@ export class WayLab {
   }
 
   declare(given: Partial<Shape>): void {
-    const loadBalancer = { policy: '', choiceCount: 0 };
-    const shape = { ...DEFAULT_SHAPE, ...given };
-    const entry = { defaultSubset: '', subsets: {}, connectTimeoutMs: 0, loadBalancer, shape };
-    this.#resolvers.set(new Map([[SHAPE_NAME, entry]]));
+    this.#shape.set({ ...DEFAULT_SHAPE, ...given });
   }
 
   start(gateway: LabGateway): void {
@@ -286,7 +283,8 @@ export class WayLab {
       watchGateways: this.#catalog.follow,
       mesh: {
         trustDomain: fixed(''),
-        resolvers: this.#resolvers.follow,
+        resolvers: fixed(new Map()),
+        shape: this.#shape.follow,
         serviceNames: fixed([]),
         problem: () => '',
         instances: never,

@@ -2,7 +2,7 @@
 
 import * as z from 'zod/mini';
 import { textOf } from '../../base/errors/text.ts';
-import { readShape, SHAPE_NAME } from '../../model/shape.ts';
+import { readShape, SHAPE_KIND, SHAPE_NAME, type Shape } from '../../model/shape.ts';
 import type { AgentHttp, Outages } from '../../wire/http/agent-client.ts';
 import { api } from '../../wire/http/api.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
@@ -17,6 +17,7 @@ export interface MeshClient {
   readonly trustDomain: Watch<string>;
   readonly resolvers: Watch<ReadonlyMap<string, Resolver>>;
   readonly serviceNames: Watch<readonly string[]>;
+  readonly shape: Watch<Shape>;
   readonly peers?: Watch<PeerTargets>;
   /** Why one of these watches fails now; '' if none does. */
   problem(): string;
@@ -43,9 +44,11 @@ const resolvers = z.nullable(
       Name: z.string(),
       DefaultSubset: z.optional(z.string()),
       Subsets: z.nullish(z.record(z.string(), subset)),
-      Meta: z.nullish(z.record(z.string(), z.unknown())),
     }),
   ),
+);
+const described = z.nullable(
+  z.array(z.object({ Name: z.string(), Meta: z.nullish(z.record(z.string(), z.unknown())) })),
 );
 
 export function createMeshClient(agent: AgentHttp): MeshClient {
@@ -73,6 +76,7 @@ export function createMeshClient(agent: AgentHttp): MeshClient {
       (body) => Object.keys(names.parse(body) ?? {}),
       NAMES_PAUSE_MS,
     ),
+    shape: watch(api('GET /v1/config/{kind}', { kind: SHAPE_KIND, stale: true }), parseShape),
     // An agent of Consul has no such route, which is no problem for anything else.
     peers: (changed) =>
       agent.watch(
@@ -100,10 +104,15 @@ export function createMeshClient(agent: AgentHttp): MeshClient {
   };
 }
 
+function parseShape(body: unknown): Shape {
+  const entry = described.parse(body)?.find(({ Name }) => Name.toLowerCase() === SHAPE_NAME);
+  return readShape(entry?.Meta ?? {}).shape;
+}
+
 /** Only the subsets: the built-in gateway has its own timeouts and order of instances. */
 function parseResolvers(body: unknown): ReadonlyMap<string, Resolver> {
   return new Map(
-    (resolvers.parse(body) ?? []).map(({ Name, DefaultSubset = '', Subsets, Meta }) => {
+    (resolvers.parse(body) ?? []).map(({ Name, DefaultSubset = '', Subsets }) => {
       const subsets = Object.entries(Subsets ?? {}).map(
         ([name, { Filter = '', OnlyPassing = false }]) =>
           [name, { filter: Filter, onlyPassing: OnlyPassing }] as const,
@@ -113,7 +122,6 @@ function parseResolvers(body: unknown): ReadonlyMap<string, Resolver> {
         subsets: Object.fromEntries(subsets),
         connectTimeoutMs: 0,
         loadBalancer: { policy: '', choiceCount: 0 },
-        ...(Name.toLowerCase() === SHAPE_NAME && { shape: readShape(Meta ?? {}).shape }),
       };
       return [Name, resolver];
     }),

@@ -19,8 +19,6 @@ export interface Resolver {
    * `ring_hash` and `maglev` have no effect: they depend on requests, which a gateway never sees.
    */
   readonly loadBalancer: { readonly policy: string; readonly choiceCount: number };
-  /** Only in the entry that holds the shape of the federation. */
-  readonly shape?: Shape;
 }
 
 export interface Subset {
@@ -58,7 +56,7 @@ export interface GatewaySnapshot extends ServiceParts {
   readonly domain: string;
   /** As the agent was configured. */
   readonly primary?: string;
-  /** Absent until it has been read, and for an Envoy. */
+  /** Absent until it has been read, and for a gateway without tunnels. */
   readonly shape?: Shape;
   /** Whether the gateway forwards traffic to servers (`consul-wan-federation`). */
   readonly exposesServers: boolean;

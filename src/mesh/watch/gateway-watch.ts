@@ -10,7 +10,7 @@ import {
   type InstancesByDatacenter,
   NO_SERVICES,
 } from '../../federation/gateway/snapshot.ts';
-import { DEFAULT_SHAPE } from '../../model/shape.ts';
+import type { Shape } from '../../model/shape.ts';
 import type { GatewayPeers } from '../xds/mesh-gateway/peers.ts';
 import {
   type Follow,
@@ -59,6 +59,8 @@ export interface GatewayWatchOptions {
   readonly services?: ServiceReads;
   /** In place of `services`: the traffic of servers waits for none of these reads. */
   readonly mesh?: MeshReads;
+  /** Only a gateway with tunnels needs it. */
+  readonly shape?: Follow<Shape> | undefined;
 }
 
 export function watchGateway(
@@ -75,7 +77,7 @@ class GatewayWatch {
   readonly #remoteGateways = new Map<string, Instances>();
 
   constructor(options: GatewayWatchOptions, listener: WatchListener<WatchedGateway>) {
-    const { exposesServers, reads, services, mesh } = options;
+    const { exposesServers, reads, services, mesh, shape } = options;
     this.#known = {
       ...NO_SERVICES,
       datacenter: '',
@@ -99,6 +101,7 @@ class GatewayWatch {
       this.reads.begin('agent', reads.watchAgent, (facts) => Object.assign(this.#known, facts));
       if (services !== undefined) this.#followServices(services);
       if (mesh !== undefined) this.#followMesh(mesh);
+      if (shape !== undefined) this.#followShape(shape);
       if (exposesServers) this.#follow('servers', reads.watchServers);
       if (exposesServers) this.#follow('federationGateways', reads.watchGateways);
       else if (mesh !== undefined) this.#followStates(reads);
@@ -132,8 +135,6 @@ class GatewayWatch {
   #followMesh(reads: MeshReads): void {
     this.reads.begin('mesh resolvers', reads.resolvers, (resolvers) => {
       this.#known.resolvers = resolvers;
-      this.#known.shape =
-        [...resolvers.values()].find(({ shape }) => shape)?.shape ?? DEFAULT_SHAPE;
       this.reads.begin('mesh roots', reads.trustDomain, (trustDomain) => {
         this.#known.trustDomain = trustDomain;
       });
@@ -142,6 +143,12 @@ class GatewayWatch {
       this.#known.serviceNames = names;
     });
     if (reads.peers !== undefined) this.#follow('peerTargets', reads.peers);
+  }
+
+  #followShape(follow: Follow<Shape>): void {
+    this.reads.begin('mesh shape', follow, (shape) => {
+      this.#known.shape = shape;
+    });
   }
 
   #followStates(reads: GatewayReads): void {

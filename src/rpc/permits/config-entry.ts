@@ -42,6 +42,7 @@ const MESH_KINDS: ReadonlySet<string> = new Set([
 ]);
 
 export function entryReadRights(kind: string, name: string): readonly Demand[] {
+  if (isShapeEntry({ Kind: kind, Name: name })) return [];
   if (kind === 'service-intentions') return [['intention:read', name]];
   if (kind === 'service-defaults' || CHAIN_KINDS.has(kind) || GATEWAY_KINDS.has(kind)) {
     return [['service:read', name]];
@@ -50,16 +51,18 @@ export function entryReadRights(kind: string, name: string): readonly Demand[] {
   return [];
 }
 
-export function mayReadEntry(may: Authorizer, { Kind, Name }: ConfigEntryRow): boolean {
-  const rights = entryReadRights(Kind, Name);
-  return rights.every(([right, name]) => may.allows(right, name)) && mayReadKind(may, Kind);
+export function mayReadEntry(may: Authorizer, entry: ConfigEntryRow): boolean {
+  const rights = entryReadRights(entry.Kind, entry.Name);
+  return rights.every(([right, name]) => may.allows(right, name)) && hasOneRight(may, entry);
 }
 
 /**
  * Rights of which one is needed besides `entryReadRights`. The token of every API gateway has
  * `mesh:read`, so that alone does not show private keys.
  */
-function mayReadKind(may: Authorizer, kind: string): boolean {
+function hasOneRight(may: Authorizer, entry: Pick<ConfigEntryRow, 'Kind' | 'Name'>): boolean {
+  const { Kind: kind, Name } = entry;
+  if (isShapeEntry(entry)) return may.allows('service:read', Name) || may.allows('operator:read');
   if (kind === JWT_PROVIDER) return may.allows('service:write-any') || may.allows('mesh:read');
   if (kind !== INLINE_CERTIFICATE) return true;
   return may.allows('mesh:write') || may.allows('operator:read') || may.allows('acl:write');
@@ -71,7 +74,7 @@ export function mayGetEntry(
   may: Authorizer,
   stored: StoreReader,
 ): boolean {
-  if (mayReadKind(may, asked.Kind)) return true;
+  if (hasOneRight(may, asked)) return true;
   return configEntries(stored, API_GATEWAY)
     .result.flatMap((row) => entryIn(ApiGatewayEntry, row))
     .filter((gateway) => certificatesOf(gateway).some((one) => entryKey(one) === entryKey(asked)))

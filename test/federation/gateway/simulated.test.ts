@@ -40,6 +40,7 @@ class KnownAgent implements AgentClient {
     trustDomain: () => () => {},
     resolvers: () => () => {},
     serviceNames: () => () => {},
+    shape: () => () => {},
     problem: () => '',
     instances: () => new Promise(() => {}),
     mayRead: () => new Promise(() => {}),

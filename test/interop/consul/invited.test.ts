@@ -54,7 +54,7 @@ describe.each([
       await untilReaches(NORTH, 'west', token).catch(logged);
       await east.output('federation shape -relays=east');
       await until('the copy of the shape', READY_MS, async () => {
-        const url = `http://${WEST}:8500/v1/config/service-resolver/federation-shape`;
+        const url = `http://${WEST}:8500/v1/config/ingress-gateway/federation-shape`;
         return (await fetch(url, { headers: { 'X-Consul-Token': token } })).ok;
       }).catch(logged);
       await until('the copy of the policies', READY_MS, async () => {
