@@ -37,9 +37,9 @@ export function otherIntentionText(source: string, destination: string): string 
   return `The call ${source} => ${destination} ${OTHER_INTENTION}. To allow it, first run ${remove}.`;
 }
 
-/** Of the policy and of its token. */
+/** Of the policy and of its token. The catalog ignores the letter case of a node, and so does this. */
 export function hostUseDescription({ Datacenter, Node, Service }: HostUse): string {
-  return `Datacenter ${Datacenter}: ${Service === '' ? 'dns' : `service ${Service}`} on ${Node}`;
+  return `Datacenter ${Datacenter}: ${Service === '' ? 'dns' : `service ${Service}`} on ${Node.toLowerCase()}`;
 }
 
 export function hostUseOf(description: string): HostUse | undefined {

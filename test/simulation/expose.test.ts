@@ -192,7 +192,7 @@ test.each(seeds([1]))('a client agent, seed %i', { timeout: 600_000 }, async (se
   await refusal('/v1/operator/permits?node=app-1&service=api');
   await shop.make('/v1/operator/permits?node=app-2&service=api');
   await refusal('/v1/agent/expose/api', { Port: 9090 });
-  await shop.make('/v1/operator/permits?node=app-1&service=api&allow=web');
+  await shop.make('/v1/operator/permits?node=App-1&service=api&allow=web');
   expect(await refusal('/v1/agent/expose/api', { Port: 9090, Allow: ['*'] })).toContain(
     'who calls',
   );
