@@ -149,13 +149,18 @@ async function nearestTarget(walk: Walk, dialer: UpstreamDialer, identity: Proxy
     }
   }
   const expose = mobius('expose', { allow: As }, Service, blank('PORT'));
+  // A server that starts while it is cut off lists no other datacenter.
+  const elsewhere =
+    Datacenter === '' && names.length === 1
+      ? advice` ${walk.datacenter} knows no other datacenter now: if there is one, ${mobius('federation status')} on a server says why.`
+      : advice``;
   throw (
     failures.find(({ hop }) => hop.Hop !== 'link') ??
     failures[0] ??
     new FailedHop(
       'catalog',
       `${Service} has no instance with a sidecar in ${names.join(', ')}`,
-      advice`Check the name, or run ${expose} on the host of the service.`,
+      advice`Check the name, or run ${expose} on the host of the service.${elsewhere}`,
     )
   );
 }
