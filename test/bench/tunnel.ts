@@ -2,7 +2,8 @@
  * A spoke's tunnel beside the direct way between two gateways, and beside `ssh -R`. Plain bytes
  * follow a real ClientHello, from the hub to a service of the other datacenter. Then, on a path of
  * 85 ms and 100 Mbit/s: a read of the spoke's catalog while a transfer fills the tunnel, and while a
- * reader stalls. `mesh/turns.ts` has the variables for samples and rows.
+ * reader stalls. The argument `short` or `long` selects one path.
+ * `mesh/turns.ts` has the variables for samples and rows.
  */
 
 import { connect, createServer, type Socket } from 'node:net';
@@ -105,7 +106,8 @@ async function onLongPath(): Promise<void> {
       received += chunk.length;
     });
   }).listen(9000, addressOf(5));
-  const row = async (title: string): Promise<void> => {
+  /** Resolves with the MB/s of the transfer. */
+  const row = async (title: string): Promise<number> => {
     await pause(4 * SAMPLE_MS);
     const [times, beganMs, before] = [[] as number[], performance.now(), received];
     while (performance.now() < beganMs + 5 * SAMPLE_MS) {
@@ -118,6 +120,7 @@ async function onLongPath(): Promise<void> {
     const rate = (received - before) / (performance.now() - beganMs) / 1000;
     const trips = [median(times), Math.max(...times)].map((ms) => (ms / ROUND_TRIP_MS).toFixed(2));
     process.stdout.write(`| ${title} | ${trips.join(' | ')} | ${rate.toFixed(1)} |\n`);
+    return rate;
   };
   process.stdout.write(
     `\n| A read at ${ROUND_TRIP_MS} ms | Round trips | At most | MB/s of ${BYTES_PER_MS / 1000} |\n| --- | --- | --- | --- |\n`,
@@ -125,17 +128,21 @@ async function onLongPath(): Promise<void> {
   await row('idle');
   const sender = connect(8443, hub.address);
   const chunk = Buffer.alloc(1024 * 1024);
-  sender
-    .on('drain', () => sender.write(chunk))
-    .write(Buffer.concat([Buffer.from(hello, 'hex'), chunk]));
-  await row('a transfer fills the tunnel');
+  // A write that the system takes whole is followed by no `drain`.
+  const fill = (): void => {
+    while (sender.write(chunk));
+  };
+  sender.on('drain', fill).write(Buffer.from(hello, 'hex'));
+  fill();
+  if ((await row('a transfer fills the tunnel')) === 0) throw new Error('the transfer has stopped');
   reader?.pause();
   await row('its reader stalls');
 }
 
 try {
-  await compare();
-  await onLongPath();
+  const [part] = process.argv.slice(2);
+  if (part !== 'long') await compare();
+  if (part !== 'short') await onLongPath();
 } finally {
   await hosts.close();
 }
