@@ -199,5 +199,9 @@ test(
     simulation.network.heal();
     await simulation.run(15 * SECOND_MS);
     expect(await link('shop', 'plant')).toMatchObject({ State: 'up', Way: 'direct' });
+
+    await declare({ relays: 'plant', through: 'x:y' });
+    const removal = await hub.ask(token, 'PUT', '/v1/operator/federation/remove?name=plant&plan');
+    expect(removal.text).toContain('plant is the only relay');
   },
 );

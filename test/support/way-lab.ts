@@ -79,6 +79,10 @@ export function identityOf(name: string): TlsIdentity {
   return AUTHORITY.issue({ commonName: name });
 }
 
+export function materialOf(name: string) {
+  return { caPem: [AUTHORITY.pem], identity: identityOf(name) };
+}
+
 export class WayLab {
   readonly simulation: Simulation;
   readonly gateways: LabGateway[] = [];
