@@ -62,7 +62,9 @@ test('spokes call each other after rotate, restarts, promote and the removal of 
   await Promise.all([2, 3].map((spoke) => untilReaches(at(spoke), 'west', token)));
   await hub.output('federation promote -yes west');
   await callsPass('a promotion');
-  await west.output(`federation remove -data-dir=mobius-data -token=${token} -yes -delete-tokens hub`);
+  await west.output(
+    `federation remove -data-dir=mobius-data -token=${token} -yes -delete-tokens hub`,
+  );
   await killProgram(second);
   await callsPass('the removal of the hub');
 });
