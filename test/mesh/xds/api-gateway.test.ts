@@ -111,6 +111,15 @@ describe('an API gateway', () => {
 
   it('normalizes paths before it routes', () => expect(all('normalizePath')).toEqual([true]));
 
+  it('rewrites no path into one that leaves the new prefix', async () => {
+    const rule = { Matches: [path('/v1')], Filters: { URLRewrite: { Path: '/open/' } } };
+    await write(httpRoute('inner', 'web', [{ ...rule, Services: to('blue') }]));
+    const matches = all('match').filter((match) => JSON.stringify(match).includes('/v1'));
+    await agent.write('config/http-route/inner', undefined, 'DELETE');
+    await write();
+    expect(matches).toEqual([{ prefix: '/v1/' }, { path: '/v1' }]);
+  });
+
   it('closes only the listener whose certificate is missing', async () => {
     expect(ports()).toEqual([7070, 8080]);
     expect(await faults('api-gateway/edge')).toContain(

@@ -72,11 +72,16 @@ function precedence(a: HttpMatch, b: HttpMatch): number {
   );
 }
 
-/** Envoy replaces a prefix as text: `/v1` by `/` would turn `/v1/x` into `//x`. */
+/**
+ * Envoy replaces a prefix as text: `/v1` by `/` would turn `/v1/x` into `//x`, and `/v1` by `/open/`
+ * would turn `/v1../admin` into `/open/../admin`.
+ */
 function withOneSlash(route: Route): readonly Route[] {
-  const { prefix = '/' } = route.match;
-  if (prefix.endsWith('/') || !route.route?.prefixRewrite?.endsWith('/')) return [route];
-  return [{ ...route, match: { ...route.match, prefix: `${prefix}/` } }, route];
+  const { prefix = '/', ...others } = route.match;
+  const rewrite = route.route?.prefixRewrite;
+  if (prefix.endsWith('/') || !rewrite?.endsWith('/')) return [route];
+  const rest = rewrite === '/' ? route : { ...route, match: { ...others, path: prefix } };
+  return [{ ...route, match: { ...others, prefix: `${prefix}/` } }, rest];
 }
 
 function actionOf(rule: HttpRule, chains: Chains): Omit<Route, 'match'> {
