@@ -67,9 +67,18 @@ async function exportService(api: AgentApi, flags: Flags, terminal: Terminal): P
     terminal.out(
       `Successfully exported service ${JSON.stringify(name)} to cluster peers ${JSON.stringify(given)}\n`,
     );
+    for (const peer of flags.string('datacenter') ? [] : await unknownPeers(api, peers)) {
+      terminal.err(`There is no peering named ${JSON.stringify(peer)} yet.\n`);
+    }
     return 0;
   }
   throw new CommandError('Config entry was changed during update. Please try again');
+}
+
+async function unknownPeers(api: AgentApi, names: readonly string[]): Promise<readonly string[]> {
+  // An export does not need the right to read peerings.
+  const known = await api.read('GET /v1/peerings').catch(() => null);
+  return known === null ? [] : names.filter((name) => !known.some(({ Name }) => Name === name));
 }
 
 async function storedEntry(api: AgentApi): Promise<Entry> {
