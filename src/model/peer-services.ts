@@ -24,7 +24,7 @@ export const PeerRoute = record('PeerRoute', {
   /** An exported service whose requests an Envoy routes, and the peer that may send them. */
   Service: optional(str),
   Peer: optional(str),
-  /** Why the built-in gateway cannot carry them. */
+  /** Why no gateway carries them; with `Service`, why the built-in one cannot. */
   Refusal: optional(str),
 });
 export type PeerRoute = TypeOf<typeof PeerRoute>;

@@ -19,6 +19,7 @@ import {
   TerminatingGatewayEntry,
 } from '../gateway-entries.ts';
 import { ServiceIntentions } from '../intention.ts';
+import { destinationsViolation } from '../peer-destinations.ts';
 import { formatViolation } from './format.ts';
 import {
   balancerViolation,
@@ -65,8 +66,10 @@ export function entryViolation({ Kind, body }: ConfigEntryRow): Violation {
         'ExternalSNI',
         serverNameViolation(decode(ServiceDefaultsEntry, body).ExternalSNI),
       );
-    case 'proxy-defaults':
-      return logFormatViolation(decode(ProxyDefaultsEntry, body).AccessLogs);
+    case 'proxy-defaults': {
+      const { AccessLogs: logs, Config } = decode(ProxyDefaultsEntry, body);
+      return logFormatViolation(logs) ?? destinationsViolation(Config);
+    }
     case 'ingress-gateway':
       return aboutEach(
         'Listeners',

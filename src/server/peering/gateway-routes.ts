@@ -1,7 +1,7 @@
 /** What mesh gateways carry for peers: their streams, and calls of services. */
 
 import { textOf } from '../../base/errors/text.ts';
-import { wanAddress } from '../../federation/gateway-addresses.ts';
+import { GATEWAY_KIND, wanAddress } from '../../federation/gateway-addresses.ts';
 import { CONSUL_SERVICE } from '../../model/catalog.ts';
 import { isHttpLike } from '../../model/discovery-chain/protocol.ts';
 import { DiscoveryChainRequest } from '../../model/discovery-chain.ts';
@@ -27,9 +27,11 @@ import {
   trustBundles,
   trustDomainIn,
 } from '../../state/store/read/peering.ts';
+import { configEntriesTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Steps } from '../../world/turns.ts';
 import { serverAddresses } from './addresses.ts';
+import { withOpenDestinations } from './destinations.ts';
 
 const PROXY = 'connect-proxy';
 
@@ -44,7 +46,14 @@ export function gatewayRoutes(
   const index = Math.max(
     exports.index,
     bundles.index,
-    all.length === 0 ? 0 : maxIndex(reader, serviceRowName(CONSUL_SERVICE)),
+    all.length === 0
+      ? 0
+      : maxIndex(
+          reader,
+          serviceRowName(CONSUL_SERVICE),
+          kindRowName(GATEWAY_KIND),
+          configEntriesTable.name,
+        ),
     ...all.map(({ Name }) => maxIndex(catalogReader(reader, Name), kindRowName(PROXY))),
   );
   const quiet = reader.unwatched;
@@ -57,7 +66,7 @@ export function gatewayRoutes(
       }
     }
     for (const bundle of bundles.result) found.push(...(yield* importRoutes(quiet, bundle)));
-    return found;
+    return yield* withOpenDestinations(quiet, found);
   }
   return { index, result: routes() };
 }

@@ -51,6 +51,12 @@ export function peerResources(wanted: GatewayPeers, options: GatewayOptions): Pe
   const http = httpResources({ ...wanted, routes });
   return {
     ...http,
+    omissions: [
+      ...http.omissions,
+      ...routes.flatMap(({ Names, Service, Refusal: reason }) =>
+        reason && !Service ? [{ part: `the route ${JSON.stringify(Names[0])}`, reason }] : [],
+      ),
+    ],
     clusters: [
       ...remote.map(({ name }) => ({
         ...byStream(name, options.connectTimeoutMs),
