@@ -73,6 +73,8 @@ export const Peering = message({
   Remote: [17, nested(RemoteInfo)],
   /** If there are any, only these are dialed. */
   ManualServerAddresses: [18, texts],
+  /** The end of the last token. A leader of Consul keeps this for a later one, so it names its secret. */
+  TokenEnd: [1000, nested(message({ SecretDigest: [1, text], At: [2, timestamp] }))],
 });
 export type Peering = MessageValue<typeof Peering>;
 
@@ -129,6 +131,9 @@ export function isNameOfPeer(
 ): boolean {
   return serverName.endsWith(`.external.${TrustDomain}`);
 }
+
+/** In `Meta` of a peering: the trust domain that the peer may have although it is in use here. */
+export const SHARED_DOMAIN_META = 'shared-trust-domain';
 
 /** Ends the name of the proxies that stand for the gateways of the exporter. */
 export const PROXY_SUFFIX = '-sidecar-proxy';

@@ -4,6 +4,7 @@ import { textOf } from '../../base/errors/text.ts';
 import { blank, mobius } from '../../base/shell/command.ts';
 import { advice, type Remedy } from '../../base/shell/remedy.ts';
 import { printable } from '../../base/text/printable.ts';
+import { SHARED_DOMAIN_META } from '../../model/peering.ts';
 import { GrpcError } from '../../wire/grpc/status.ts';
 import { TlsError } from '../../world/errors.ts';
 
@@ -85,10 +86,13 @@ export function silentFault(name: string, address: string): PeerFault {
 }
 
 export function refusedImportFault(name: string, resource: string, why: string): PeerFault {
+  const remedy = why.includes(`${SHARED_DOMAIN_META}=`)
+    ? advice`Its services are imported, but the mesh does not trust it. Only if both are datacenters of one federation, make and use a new token, and give that pair as -meta here.`
+    : advice`Ask its operators to correct that, or to export less. All else is imported.`;
   return {
     id: 'peering.import-refused',
     cause: `What the peer ${name} sends for ${quoted(resource)} is refused: ${quoted(why)}.`,
-    remedy: advice`Ask its operators to correct that, or to export less. All else is imported.`,
+    remedy,
   };
 }
 

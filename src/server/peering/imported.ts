@@ -1,7 +1,12 @@
 /** Reads the resources of a peer, and refuses what it has no right to say. */
 
 import { isHttpLike } from '../../model/discovery-chain/protocol.ts';
-import { type Peering, PROXY_SUFFIX, TrustBundle } from '../../model/peering.ts';
+import {
+  type Peering,
+  PROXY_SUFFIX,
+  SHARED_DOMAIN_META,
+  TrustBundle,
+} from '../../model/peering.ts';
 import {
   ADDRESSES_MAX,
   addressesViolation,
@@ -120,13 +125,13 @@ export function readBundle(PeerName: string, content: Uint8Array): TrustBundle {
 }
 
 /**
- * A peer names its trust domain itself. Datacenters of one federation share theirs, so a domain that
- * is taken is not refused; but only its first holder can add a root to it. Roots are public, so that
- * having some of them proves nothing.
+ * A peer names its trust domain itself, and its intentions apply to all services of that domain.
+ * Roots are public, so having them proves nothing. Datacenters of one federation do share a domain:
+ * an operator must say so, and even then only the first holder can add a root.
  */
 export function bundleViolation(
   reader: StoreReader,
-  { Name, PeerServerName }: Peering,
+  { Name, PeerServerName, Meta }: Peering,
   { TrustDomain: domain, RootPEMs }: TrustBundle,
   stream: 'first after a token' | 'later',
 ): string | null {
@@ -143,7 +148,10 @@ export function bundleViolation(
   if (!isOwn && (holder === undefined || holder.PeerName === Name)) return null;
   const roots = isOwn ? caRoots(reader).result.map(({ RootCert }) => RootCert) : holder?.RootPEMs;
   const known = new Set((roots ?? []).map(fingerprintOf));
-  if (RootPEMs.every((pem) => known.has(fingerprintOf(pem)))) return null;
   const owner = isOwn ? 'this cluster' : `the peer ${holder?.PeerName}`;
-  return `it claims the trust domain of ${owner} with other roots`;
+  if (!RootPEMs.every((pem) => known.has(fingerprintOf(pem)))) {
+    return `it claims the trust domain of ${owner} with other roots`;
+  }
+  if (before?.TrustDomain === domain || Meta?.[SHARED_DOMAIN_META] === domain) return null;
+  return `it claims the trust domain of ${owner}, without ${SHARED_DOMAIN_META}=${domain}`;
 }

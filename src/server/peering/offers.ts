@@ -1,6 +1,8 @@
 /** Begins a peering: one side makes a token, and the other spends it. All reject with an `RpcError`. */
 
+import { createHash } from 'node:crypto';
 import { inSentence, mobius } from '../../base/shell/command.ts';
+import { DAY_MS, SECOND_MS } from '../../base/time.ts';
 import { nodeMetaViolation } from '../../model/metadata.ts';
 import {
   dials,
@@ -10,6 +12,7 @@ import {
   peeringServerName,
   peerNameViolation,
   RemoteInfo,
+  SHARED_DOMAIN_META,
 } from '../../model/peering.ts';
 import {
   addressesViolation,
@@ -34,6 +37,7 @@ import {
 } from '../../state/store/read/peering.ts';
 import { caRoots } from '../../state/store/read/small-tables.ts';
 import { StoreError } from '../../state/store/transaction.ts';
+import { goTimeFromUnixMs } from '../../wire/msgpack/time.ts';
 import { pause } from '../../world/pause.ts';
 import type { WriteDeps } from '../endpoints/deps.ts';
 import { isSecret } from './accept.ts';
@@ -47,6 +51,11 @@ const LOOK_MS = 50;
 /** Local gateways learn of a new peer within this time; until then they would be passed by. */
 const GATEWAYS_LEARN_MS = 1_000;
 
+/** Tokens travel by mail and chat, and stay there. */
+const TOKEN_DAYS = 7;
+/** `/v1/peering/NAME` could neither read nor delete a peering with such a name. */
+const ROUTE_NAMES = ['token', 'establish'];
+
 async function briefly({ clock }: WriteDeps, holds: () => boolean): Promise<void> {
   const giveUpAt = clock.monotonic() + WAIT_MS;
   while (!holds() && clock.monotonic() < giveUpAt) await pause(clock, LOOK_MS);
@@ -56,6 +65,9 @@ function requireValid({ PeerName, Meta }: Pick<TokenRequest, 'PeerName' | 'Meta'
   const meta = nodeMetaViolation(Meta);
   const violation = peerNameViolation(PeerName) ?? (meta && `meta tags failed validation: ${meta}`);
   if (violation !== null) throw new RpcError(violation);
+  if (ROUTE_NAMES.includes(PeerName)) {
+    throw new RpcError(`${PeerName} is not a valid peer name: the API uses it, so choose another`);
+  }
 }
 
 /** The peering of this name, if there is one and it can have this role. */
@@ -86,10 +98,10 @@ export async function generateToken(deps: WriteDeps, request: TokenRequest): Pro
   const before = await existing(deps, Name, 'accepts');
   const peering = before ?? Peering.of({ ID: randomUuid(random), Name, Meta });
   const EstablishmentSecret = randomUuid(random);
-  await writePeering(deps, { ...peering, State: PEERING_STATE.PENDING }, [
-    'token',
-    EstablishmentSecret,
-  ]);
+  const At = goTimeFromUnixMs(deps.clock.now() + TOKEN_DAYS * DAY_MS);
+  const TokenEnd = { SecretDigest: digestOf(EstablishmentSecret), At };
+  const offered = { ...withSharedDomain(peering, Meta), State: PEERING_STATE.PENDING, TokenEnd };
+  await writePeering(deps, offered, ['token', EstablishmentSecret]);
   const view = store.view();
   return encodePeeringToken({
     CA: caRoots(view).result.map(({ RootCert }) => `${RootCert.trimEnd()}\n`),
@@ -100,6 +112,16 @@ export async function generateToken(deps: WriteDeps, request: TokenRequest): Pro
     EstablishmentSecret,
     Remote: RemoteInfo.of({ Partition: 'default', Datacenter: datacenter }),
   });
+}
+
+/** As in Consul, a later token leaves `Meta` as it is, except for this key. */
+function withSharedDomain(peering: Peering, given: TokenRequest['Meta']): Peering {
+  const domain = given?.[SHARED_DOMAIN_META];
+  return domain ? { ...peering, Meta: { ...peering.Meta, [SHARED_DOMAIN_META]: domain } } : peering;
+}
+
+function digestOf(secret: string): string {
+  return createHash('sha256').update(secret).digest('hex');
 }
 
 function offerViolation({ store }: WriteDeps, manual: readonly string[]): string | null {
@@ -118,6 +140,10 @@ export async function spendToken(deps: WriteDeps, request: ExchangeRequest): Pro
   const peering = peeringById(view, id);
   if (!peering || !isLive(peering) || !isSecret(given, peeringSecrets(view, id).establishment)) {
     throw new RpcError(WRONG_ESTABLISHMENT_SECRET);
+  }
+  const end = peering.TokenEnd?.SecretDigest === digestOf(given) ? peering.TokenEnd.At : null;
+  if (end !== null && end.unixSeconds * SECOND_MS <= deps.clock.now()) {
+    throw new RpcError(`${WRONG_ESTABLISHMENT_SECRET}: the token is older than ${TOKEN_DAYS} days`);
   }
   const pending = randomUuid(deps.random);
   await writeSecrets(deps, id, ['exchange', given, pending]).catch((cause: unknown) => {

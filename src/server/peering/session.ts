@@ -16,6 +16,7 @@ import type { StreamFacts } from './view.ts';
 
 /** Heartbeats in which the peer has acknowledged nothing, although responses wait for that. */
 const STALLED_BEATS_MAX = 8;
+const ROOTS_REFUSED = 'the list of peerings there shows why';
 const KNOWN_TYPES: readonly string[] = Object.values(RESOURCE);
 
 export interface SessionDeps extends Needs<'store' | 'raftApply' | 'clock' | 'datacenter'> {
@@ -162,7 +163,9 @@ export class Session {
   #answer({ Nonce: ResponseNonce, ResourceURL }: Response, refusal: string | undefined): void {
     if (ResponseNonce === '') return;
     const Code = GRPC_CODES.indexOf('InvalidArgument');
-    const error = refusal === undefined ? null : { Code, Message: quoted(refusal) };
+    // The reason for roots can name another peer.
+    const Message = ResourceURL === RESOURCE.roots ? ROOTS_REFUSED : quoted(refusal ?? '');
+    const error = refusal === undefined ? null : { Code, Message };
     this.#start.link.send(
       frameOf({ request: Request.of({ ResponseNonce, ResourceURL, Error: error }) }),
     );
