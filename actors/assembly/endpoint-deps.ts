@@ -91,6 +91,7 @@ export function endpointDeps(sources: EndpointSources): PortDeps {
       needed === 'servers'
         ? serverMembers(base.views.lan)
         : (base.views.lan?.members.values() ?? []),
+    wanMembers: () => base.views.wan?.members.values() ?? [],
     federationStatesSupported: () => base.views.federationStatesSupported,
     fireEvent: (name, payload) => fireEvent(post, name, payload),
     keys: keyRings(base.plan, post),

@@ -4,9 +4,11 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { Warning } from '../../src/federation/status/warnings.ts';
 import { isLive } from '../../src/model/peering.ts';
 import { createPeerPort, type PeerPort } from '../../src/server/peering/accept.ts';
+import { misreadingWarnings } from '../../src/server/peering/older-members.ts';
 import type { PeeringsView } from '../../src/server/peering/view.ts';
 import { peerings } from '../../src/state/store/read/peering.ts';
 import type { GaugeValue } from '../../src/world/metrics/metrics.ts';
+import { besideConsulSpec } from '../peering/beside-consul.ts';
 import { createPeeringsActor } from '../peering/peerings.ts';
 import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
@@ -15,12 +17,13 @@ import type { Foundation } from './foundation.ts';
 
 export interface PeeringParts {
   readonly duties: readonly ChildSpec[];
+  readonly children: readonly ChildSpec[];
   readonly port: PeerPort | undefined;
 }
 
 export function peeringParts(base: Foundation, raft: ConsensusParts, deps: PortDeps): PeeringParts {
   const { plan, world, views, bus, log } = base;
-  if (!plan.connect.peering) return { duties: [], port: undefined };
+  if (!plan.connect.peering) return { duties: [], children: [], port: undefined };
   const { datacenter } = plan;
   const { network, clock } = world;
   const { store, raftApply, consensus } = raft;
@@ -32,6 +35,15 @@ export function peeringParts(base: Foundation, raft: ConsensusParts, deps: PortD
     publish: base.own('peerings'),
   });
   base.warnings.derive('peerings', () => warningsOf(views.peerings), 'leader');
+  base.warnings.derive(
+    'intentions of peers',
+    () =>
+      misreadingWarnings(store.view(), [
+        ...(deps.lanMembers?.() ?? []),
+        ...(deps.wanMembers?.() ?? []),
+      ]),
+    'leader',
+  );
   base.metrics.gauges(() => [
     {
       name: 'state.peerings',
@@ -47,7 +59,7 @@ export function peeringParts(base: Foundation, raft: ConsensusParts, deps: PortD
     identity: () => views.serverIdentity?.value,
     accepted: (stream) => post.send('peerings', { type: 'peer-stream.accepted', ...stream }),
   });
-  return { duties: [child('peerings', logic)], port };
+  return { duties: [child('peerings', logic)], children: [besideConsulSpec(base, deps)], port };
 }
 
 function warningsOf(view: PeeringsView): readonly Warning[] {

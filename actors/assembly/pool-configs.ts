@@ -74,6 +74,13 @@ function tuned(timing: PoolTiming, tuning: GossipTuning): PoolTiming {
   return { ...timing, ...tuning };
 }
 
+/** Peers dial this port at the advertised address. Without it they take the server port. */
+function portForPeers({ connect, ports, addresses }: AgentPlan): number | null {
+  const reached = ['0.0.0.0', '::', addresses.advertiseLan];
+  const isReached = addresses.grpcTls.some((one) => reached.includes(one));
+  return connect.peering && isReached ? ports.grpcTls : null;
+}
+
 function tagsOf(plan: AgentPlan, nodeId: string, pool: 'lan' | 'wan') {
   const facts = {
     datacenter: plan.datacenter,
@@ -98,7 +105,7 @@ function tagsOf(plan: AgentPlan, nodeId: string, pool: 'lan' | 'wan') {
       readReplica: false,
       useTls: plan.tls.caFile !== undefined || plan.tls.caPath !== undefined,
       grpcPort: null,
-      grpcTlsPort: null,
+      grpcTlsPort: pool === 'lan' ? portForPeers(plan) : null,
     },
     pool,
   );

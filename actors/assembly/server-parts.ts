@@ -175,6 +175,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
         addServerMetrics(base.metrics, status, () => base.views.autopilot),
       ),
       precautionsSpec(base, status),
+      ...peering.children,
       changeLogSpec(
         base.log.child('change-log'),
         { ...status, members: (pool) => base.views[pool] },

@@ -15,6 +15,7 @@ import { reasonOf } from '../../src/rpc/errors.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { ACL_AUTHORIZE } from '../../src/rpc/methods/acl.ts';
 import { CONFIG_ENTRY_LIST_ALL } from '../../src/rpc/methods/config-entry.ts';
+import { hasPeerSource, misreadingViolation } from '../../src/server/peering/older-members.ts';
 import { closeOlderIntentions } from '../../src/state/fsm/intention-format.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import { SERVICE_INTENTIONS } from '../../src/state/store/read/intentions.ts';
@@ -92,6 +93,8 @@ function heldKinds(
     const reason = olderServersViolation(deps.lanMembers?.() ?? [], featureOfKind(kind));
     if (reason !== null) held.set(kind, reason);
   }
+  const misread = entries.some(hasPeerSource) && misreadingViolation(deps.lanMembers?.() ?? []);
+  if (misread) held.set(SERVICE_INTENTIONS, `${misread}. Upgrade or remove them first`);
   return held;
 }
 

@@ -8,10 +8,9 @@ import {
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { Concealed } from '../../src/base/concealed.ts';
 import { renewalInMs } from '../../src/federation/joining/authority.ts';
-import { dials } from '../../src/model/peering.ts';
 import { type AuthorityDeps, activeRoot } from '../../src/server/ca/authority.ts';
 import { signServerCertificate } from '../../src/server/ca/server-certificate.ts';
-import { peerings } from '../../src/state/store/read/peering.ts';
+import { acceptsPeers } from '../../src/server/peering/beside-consul.ts';
 import { caRoots } from '../../src/state/store/read/small-tables.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';
 import { caWorld } from '../assembly/ca-world.ts';
@@ -32,8 +31,7 @@ export function serverCertificateSpecs(
   const isForPort = plan.ports.grpcTls !== null && !hasOwn;
   if (!plan.connect.enabled || !(isForPort || plan.connect.peering)) return [];
   const publish = base.own('serverIdentity');
-  const isWanted = (reader: StoreReader): boolean =>
-    isForPort || peerings(reader).result.some((one) => !dials(one));
+  const isWanted = (reader: StoreReader): boolean => isForPort || acceptsPeers(reader);
   const { clock, random } = base.world;
   const deps = {
     store,

@@ -15,4 +15,10 @@ export const PEERING_ROUTES = [
     to: 'peerings',
     why: 'the chart of the peering takes the stream, in place of an earlier one',
   },
+  {
+    from: 'beside-consul',
+    type: 'tags.set',
+    to: 'gossip.lan',
+    why: 'the port for peers, which a leader of Consul passes on to them',
+  },
 ] as const satisfies readonly RouteShape[];

@@ -36,6 +36,8 @@ export interface GuardDeps {
    * if it already is.
    */
   untilCurrent(request: unknown): Promise<void> | null;
+  /** Whether the request proves its right in another way than by a token of the ACL system. */
+  readonly isProven?: ((request: unknown) => boolean) | undefined;
 }
 
 export function guarded(served: ServedMethod, guard: Guard, deps: GuardDeps): ServedMethod {
@@ -46,7 +48,7 @@ export function guarded(served: ServedMethod, guard: Guard, deps: GuardDeps): Se
   /** `null`: the method ignores tokens. */
   function allowed(request: unknown): Authorizer | null | Promise<Authorizer> {
     const demands = needs.rights === undefined ? [] : needs.rights(request, guard.settings);
-    if (demands === null) return null;
+    if (demands === null || deps.isProven?.(request)) return null;
     const pending = deps.untilCurrent(request);
     const resolved =
       pending === null

@@ -16,6 +16,7 @@ const MACHINE_OF: Readonly<Record<string, string>> = {
   'acl-role-replicator': 'replicator',
   'acl-token-replicator': 'replicator',
   membership: 'periodic-duty',
+  'beside-consul': 'periodic-duty',
   'gossip.lan': 'gossip-pool',
   'gossip.wan': 'gossip-pool',
   'retry-join.lan': 'retry-join',

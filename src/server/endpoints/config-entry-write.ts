@@ -13,6 +13,7 @@ import { type MeshFeature, olderServersViolation } from '../../model/server-vers
 import { RpcError } from '../../rpc/method.ts';
 import { configEntries, configEntry, SERVICE_INTENTIONS } from '../../state/store/index.ts';
 import { decode } from '../../wire/msgpack/schema.ts';
+import { hasPeerSource, misreadingViolation } from '../peering/older-members.ts';
 import type { Needs } from './deps.ts';
 
 export type ConfigWriteDeps = Needs<'datacenter' | 'store' | 'log' | 'raftApply' | 'lanMembers'>;
@@ -34,6 +35,19 @@ export function preparedEntry(row: ConfigEntryRow): ConfigEntryRow {
 export function requireFeature(deps: Needs<'lanMembers'>, feature: MeshFeature | undefined): void {
   const violation = olderServersViolation(deps.lanMembers?.('servers') ?? [], feature);
   if (violation !== null) throw new RpcError(violation);
+}
+
+/** Throws an `RpcError` while a member of either pool would take a peer's service for a local one. */
+export function requirePeersKnown(
+  deps: Needs<'lanMembers' | 'wanMembers'>,
+  row: ConfigEntryRow,
+): void {
+  if (!hasPeerSource(row)) return;
+  const violation = misreadingViolation([
+    ...(deps.lanMembers?.() ?? []),
+    ...(deps.wanMembers?.() ?? []),
+  ]);
+  if (violation !== null) throw new RpcError(`${violation}. Upgrade or remove them first`);
 }
 
 /** Only agents of Consul send such entries: the API of mobius refuses them. */

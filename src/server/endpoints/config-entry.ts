@@ -29,6 +29,7 @@ import {
   SERVICE_INTENTIONS,
 } from '../../state/store/index.ts';
 import { decode } from '../../wire/msgpack/schema.ts';
+import { entriesFor } from '../peering/older-members.ts';
 import { bindGateways } from './api-gateway-status.ts';
 import {
   jwtProvidersOf,
@@ -36,6 +37,7 @@ import {
   refuseUsedProvider,
   requireFeature,
   requireJwtProviders,
+  requirePeersKnown,
   warnOfForeign,
 } from './config-entry-write.ts';
 import type { Needs, WriteDeps } from './deps.ts';
@@ -49,7 +51,7 @@ const KINDS_BY_DEFAULT: ReadonlySet<string> = new Set(
 
 const SERVICE_DEFAULTS_FIELDS = filterFields(ServiceDefaultsEntry);
 
-type ConfigEntryDeps = WriteDeps & Needs<'log' | 'lanMembers'>;
+type ConfigEntryDeps = WriteDeps & Needs<'log' | 'lanMembers' | 'wanMembers'>;
 
 /** As in Consul, only `service-defaults` can be filtered. */
 function entryFilter({
@@ -118,7 +120,8 @@ export function configEntryEndpoints(deps: ConfigEntryDeps): readonly ServedMeth
       const kinds = named.length === 0 ? KINDS_BY_DEFAULT : new Set(named);
       return answerRead(deps, request, origin, (reader) => {
         const { index, result } = configEntries(reader);
-        return { index, result: { Entries: result.filter((entry) => kinds.has(entry.Kind)) } };
+        const asked = result.filter((entry) => kinds.has(entry.Kind));
+        return { index, result: { Entries: entriesFor(kinds, asked) } };
       });
     }),
   ];
@@ -131,6 +134,7 @@ async function upsertCommand(deps: ConfigEntryDeps, request: ConfigEntryRequest)
   const stored = configEntry(deps.store.view(), prepared.Kind, prepared.Name).result;
   const Entry = withStoredStatus(prepared, stored);
   requireFeature(deps, featureOfEntry(Entry));
+  requirePeersKnown(deps, Entry);
   requireJwtProviders(deps, jwtProvidersOf(Entry));
   const violation = isShapeEntry(Entry) ? shapeViolation(Entry, deps.datacenter) : undefined;
   if (violation !== undefined) throw new RpcError(`Bad request: invalid shape: ${violation}`);

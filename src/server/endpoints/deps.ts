@@ -203,6 +203,7 @@ interface SharedDeps extends ReadDeps {
    * left out.
    */
   lanMembers?(needed?: 'servers'): Iterable<Member>;
+  wanMembers?(): Iterable<Member>;
 }
 
 export type Needs<Name extends keyof SharedDeps> = Pick<SharedDeps, Name>;

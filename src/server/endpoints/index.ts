@@ -1,8 +1,11 @@
 /** All RPC methods of a server, bound to their dependencies. */
 
+import type { CASignRequest } from '../../model/connect-ca.ts';
 import { RightsWatch } from '../../rpc/changed-rights.ts';
 import { guarded } from '../../rpc/guard.ts';
 import type { ServedMethod } from '../../rpc/method.ts';
+import { CONNECT_CA_SIGN } from '../../rpc/methods/connect-ca.ts';
+import { isConsulServerAsking } from '../peering/beside-consul.ts';
 import { explainEndpoints } from './acl/explain.ts';
 import { aclEndpoints } from './acl/index.ts';
 import { withPrimary } from './acl-routing.ts';
@@ -79,7 +82,7 @@ export function serverEndpoints(deps: EndpointDeps): readonly ServedMethod[] {
 
 /** The same methods, with ACL checks of their callers. */
 export function guardedAll(
-  deps: ReadDeps & Needs<'acls'>,
+  deps: ReadDeps & Needs<'acls' | 'lanMembers'>,
   methods: readonly ServedMethod[],
 ): readonly ServedMethod[] {
   const { acls, store, clock } = deps;
@@ -89,5 +92,9 @@ export function guardedAll(
     return untilReadable(deps, { AllowStale, RequireConsistent: false });
   };
   const rights = new RightsWatch({ store, clock, resolve: (secret) => acls.resolve(secret) });
-  return methods.map((served) => guarded(served, acls, { store, clock, rights, untilCurrent }));
+  const isServer = (request: unknown) => isConsulServerAsking(deps, request as CASignRequest);
+  return methods.map((served) => {
+    const isProven = served.method.name === CONNECT_CA_SIGN.name ? isServer : undefined;
+    return guarded(served, acls, { store, clock, rights, untilCurrent, isProven });
+  });
 }

@@ -1,0 +1,44 @@
+/** Every few seconds on each server that accepts peers: provides what servers of Consul need for that. */
+
+import { fromPromise } from 'xstate';
+import { periodicDutyMachine } from '../../machines/leader/periodic-duty.ts';
+import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { SECOND_MS } from '../../src/base/time.ts';
+import {
+  acceptsPeers,
+  provideServerToken,
+  tagsForPeers,
+} from '../../src/server/peering/beside-consul.ts';
+import { untilNextBeat } from '../../src/world/pause.ts';
+import { child } from '../assembly/child.ts';
+import type { PortDeps } from '../assembly/endpoint-deps.ts';
+import type { Foundation } from '../assembly/foundation.ts';
+
+const LOOK_EVERY_MS = 5 * SECOND_MS;
+const SET_TIMEOUT_MS = 10 * SECOND_MS;
+
+export function besideConsulSpec({ plan, views, bus, log }: Foundation, deps: PortDeps): ChildSpec {
+  const post = bus.postFor('beside-consul');
+  const look = async (): Promise<void> => {
+    const members = views.lan?.members;
+    const own = members?.get(plan.node.name);
+    if (!members || own?.status !== 'alive' || !acceptsPeers(deps.store.view())) return;
+    if (plan.acls.enabled && deps.consensus.view().readyForConsistentReads) {
+      await provideServerToken(deps);
+    }
+    const tags = tagsForPeers(own, members.values());
+    if (tags === null) return;
+    await post.ask('gossip.lan', { type: 'tags.set', tags }, { timeoutMs: SET_TIMEOUT_MS });
+  };
+  const logic = periodicDutyMachine.provide({
+    actors: { run: fromPromise(look) },
+    delays: { interval: () => untilNextBeat(deps.clock, LOOK_EVERY_MS) },
+    actions: {
+      announceFailure: (_, { error }) =>
+        log
+          .child('peering')
+          .warn('failed to prepare servers of Consul for peers, will retry', { error }),
+    },
+  });
+  return child('beside-consul', logic, { input: { intervalMs: LOOK_EVERY_MS } });
+}

@@ -1,0 +1,62 @@
+/** What servers of Consul need of this one, so that their raft group can accept peers under any leader. */
+
+import { requestedIdentity } from '../../model/ca/identity.ts';
+import type { CASignRequest } from '../../model/connect-ca.ts';
+import { serverOfMember, type Tags } from '../../model/consul-tags.ts';
+import type { Member } from '../../model/member.ts';
+import { dials } from '../../model/peering.ts';
+import { SystemMetadataEntry, SystemMetadataRequest } from '../../model/system-metadata.ts';
+import { randomUuid } from '../../model/uuid.ts';
+import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { peerings } from '../../state/store/read/peering.ts';
+import { systemMetadata } from '../../state/store/read/small-tables.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import type { Needs } from '../endpoints/deps.ts';
+import { isSecret } from './accept.ts';
+
+/** A server of Consul asks for its certificate with this secret, and not at all without it. */
+const SERVER_TOKEN = 'server-management-token';
+
+function hasConsulServer(members: Iterable<Member>): boolean {
+  return [...members].some((member) => {
+    const server = member.status === 'alive' ? serverOfMember(member) : null;
+    return server !== null && server.features['mesh'] === undefined && server.grpcTlsPort > 0;
+  });
+}
+
+export function acceptsPeers(reader: StoreReader): boolean {
+  return peerings(reader).result.some((one) => !dials(one));
+}
+
+/** Consul gives that secret all rights. Here it gets a server's certificate, and only beside Consul. */
+export function isConsulServerAsking(
+  { store, lanMembers }: Needs<'store' | 'lanMembers'>,
+  { CSR, Token }: CASignRequest,
+): boolean {
+  const stored = systemMetadata(store.view(), SERVER_TOKEN).result?.Value ?? '';
+  return (
+    isSecret(Token, stored) &&
+    requestedIdentity(CSR)?.kind === 'server' &&
+    hasConsulServer(lanMembers?.() ?? [])
+  );
+}
+
+/** For a group that no server of Consul has led since it has ACLs. */
+export async function provideServerToken(
+  deps: Needs<'store' | 'lanMembers' | 'raftApply' | 'random'>,
+): Promise<void> {
+  if (systemMetadata(deps.store.view(), SERVER_TOKEN).result !== null) return;
+  if (!hasConsulServer(deps.lanMembers?.() ?? [])) return;
+  const Entry = SystemMetadataEntry.of({ Key: SERVER_TOKEN, Value: randomUuid(deps.random) });
+  const request = SystemMetadataRequest.of({ Op: 'upsert', Entry });
+  await deps.raftApply(COMMAND_TYPES.SystemMetadata, SystemMetadataRequest, request);
+}
+
+/**
+ * A leader of Consul tells peers only the servers with the tag `grpc_tls_port`, and they would never
+ * find a leader without it. The server port takes peers too. `null` if the tags can stay.
+ */
+export function tagsForPeers(own: Member, members: Iterable<Member>): Tags | null {
+  if (own.tags['grpc_tls_port'] !== undefined || !hasConsulServer(members)) return null;
+  return { ...own.tags, grpc_tls_port: own.tags['port'] ?? '' };
+}

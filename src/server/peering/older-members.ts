@@ -1,0 +1,58 @@
+/** Consul before 1.13 drops `Peer` from a source, and applies the intention to the local service. */
+
+import { advice } from '../../base/shell/remedy.ts';
+import type { Warning } from '../../federation/status/warnings.ts';
+import type { ConfigEntryRow } from '../../model/config-entry.ts';
+import { ServiceIntentions } from '../../model/intention.ts';
+import type { Member } from '../../model/member.ts';
+import { configEntries, SERVICE_INTENTIONS } from '../../state/store/index.ts';
+import type { StoreReader } from '../../state/store/view.ts';
+import { decode, encode } from '../../wire/msgpack/schema.ts';
+
+const BEFORE_PEERS = /^(0\.|1\.(\d|1[0-2])\.)/;
+const NAMED_MAX = 10;
+
+export function hasPeerSource({ Kind, body }: ConfigEntryRow): boolean {
+  if (Kind !== SERVICE_INTENTIONS) return false;
+  return (decode(ServiceIntentions, body).Sources ?? []).some(({ Peer }) => Peer !== '');
+}
+
+/** Client agents count too: they decide for their proxies. `null` if there is no such member. */
+export function misreadingViolation(members: Iterable<Member>): string | null {
+  const names = [...members]
+    .filter(({ status, tags }) => status !== 'left' && BEFORE_PEERS.test(tags['build'] ?? ''))
+    .map(({ name }) => name)
+    .sort();
+  if (names.length === 0) return null;
+  const named = names.slice(0, NAMED_MAX).join(', ') + (names.length > NAMED_MAX ? ', …' : '');
+  return `these agents would apply an intention with Peer to the local service of that name: ${named}`;
+}
+
+/** For members that have joined after such an intention was written. */
+export function misreadingWarnings(
+  reader: StoreReader,
+  members: Iterable<Member>,
+): readonly Warning[] {
+  const violation = misreadingViolation(members);
+  if (violation === null) return [];
+  const entry = configEntries(reader, SERVICE_INTENTIONS).result.find(hasPeerSource);
+  if (entry === undefined) return [];
+  const cause = `The intentions of ${JSON.stringify(entry.Name)} name a peer, and ${violation}.`;
+  const remedy = advice`Upgrade or remove these agents, or take such sources out of the intentions.`;
+  return [{ kind: 'peering.older-agents', cause, remedy }];
+}
+
+/** What a secondary gets that asks for these kinds. One that knows no later kind has no peers. */
+export function entriesFor(
+  kinds: ReadonlySet<string>,
+  entries: readonly ConfigEntryRow[],
+): readonly ConfigEntryRow[] {
+  if (kinds.has('exported-services') || kinds.has('api-gateway')) return entries;
+  return entries.flatMap((row) => {
+    if (!hasPeerSource(row)) return [row];
+    const entry = decode(ServiceIntentions, row.body);
+    const Sources = (entry.Sources ?? []).filter(({ Peer }) => Peer === '');
+    const body = encode(ServiceIntentions, { ...entry, Sources });
+    return Sources.length === 0 ? [] : [{ ...row, body }];
+  });
+}
