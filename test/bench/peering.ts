@@ -1,5 +1,5 @@
 /**
- * Two peers of mobius, and two of Consul (`CONSUL_BIN_TODAY`): the time until `SERVICES` services
+ * Two peers of mobius, and two of Consul (`CONSUL_BIN_TODAY`, else `CONSUL_BIN_NEW`): the time until `SERVICES` services
  * (5,000) are imported, and then from a change until the peer shows it. Run `npm run build` first.
  */
 
@@ -16,7 +16,7 @@ import { pause, temporaryFolder } from '../interop/program.ts';
 
 const SERVICES = Number(process.env['SERVICES'] ?? 5_000);
 const CHANGES = 50;
-const consul = process.env['CONSUL_BIN_TODAY'];
+const consul = process.env['CONSUL_BIN_TODAY'] ?? process.env['CONSUL_BIN_NEW'];
 
 for (const [at, program] of ['', ...(consul ? [consul] : [])].entries()) {
   const folder = temporaryFolder();

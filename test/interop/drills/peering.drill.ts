@@ -119,6 +119,8 @@ describe.skipIf(!consul).each(['accepts', 'dials'])('a raft group of both that %
   test('keeps a peering that Consul has made, under either leader and through either server', async () => {
     await peer(...sides(second));
     await exchange(...sides(second), 10);
+    // The servers of mobius name their ports within seconds of the first token.
+    if (role === 'accepts') await shows(far, 'peering/to-a', /(:8300".*){2}/s);
     await lead(second);
     await exchange(...sides(first), 20);
     await lead(first);
@@ -135,5 +137,37 @@ describe.skipIf(!consul).each(['accepts', 'dials'])('a raft group of both that %
     await lead(first);
     await exchange(...sides(second), 60);
     await unpeer(second, name, far, theirs);
+  });
+});
+
+describe.skipIf(!consul)('with ACLs, in a group that mobius has always led', () => {
+  const folder = temporaryFolder();
+  // The helpers send no token. A secret that is unknown is refused under either policy.
+  const acl = { enabled: true, default_policy: 'allow' };
+  const leader = peerServer(folder.path, '', [92, 1], { acl, bootstrap: true });
+  const follower = peerServer(folder.path, consul, [92, 2], {
+    acl,
+    retry_join: [leader.name.host],
+  });
+  const far = peerServer(folder.path, '', [92, 9], { bootstrap: true, datacenter: 'far' });
+
+  afterAll(async () => {
+    await Promise.all([far, leader, follower].map((server) => server.kill()));
+    folder.remove();
+  });
+
+  test('a follower of Consul gets its certificate, and takes a token', async () => {
+    await started(far, leader, follower);
+    await until('the token is spent at the follower', LIMIT_MS, async () => {
+      const ServerExternalAddresses = [`${follower.name.host}:8503`];
+      const token = await ask(leader, 'POST', 'peering/token', {
+        PeerName: 'to-b',
+        ServerExternalAddresses,
+      });
+      return ask(far, 'POST', 'peering/establish', { PeerName: 'to-a', ...token }).then(
+        () => true,
+        () => false,
+      );
+    });
   });
 });

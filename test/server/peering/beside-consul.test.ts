@@ -1,0 +1,142 @@
+/** Goal: agents of Consul get what they need for peers, and nothing that they would misread. */
+
+import { expect, it } from 'vitest';
+import { configEntryRow } from '../../../src/model/config-entry.ts';
+import { ConfigEntryListAllRequest } from '../../../src/model/config-entry-rpc.ts';
+import { CASignRequest } from '../../../src/model/connect-ca.ts';
+import { serverTags } from '../../../src/model/consul-tags.ts';
+import { ServiceIntentions } from '../../../src/model/intention.ts';
+import type { Member } from '../../../src/model/member.ts';
+import type { RpcMethod, ServedMethod } from '../../../src/rpc/method.ts';
+import {
+  CONFIG_ENTRY_APPLY,
+  CONFIG_ENTRY_LIST_ALL,
+} from '../../../src/rpc/methods/config-entry.ts';
+import { CONNECT_CA_SIGN } from '../../../src/rpc/methods/connect-ca.ts';
+import { serverEndpoints } from '../../../src/server/endpoints/index.ts';
+import { provideServerToken, tagsForPeers } from '../../../src/server/peering/beside-consul.ts';
+import { misreadingWarnings } from '../../../src/server/peering/older-members.ts';
+import { trustDomainIn } from '../../../src/state/store/read/peering.ts';
+import { systemMetadata } from '../../../src/state/store/read/small-tables.ts';
+import { any, decode, encode } from '../../../src/wire/msgpack/schema.ts';
+import { sequence } from '../../../src/wire/tls/pki/der.ts';
+import { createKey } from '../../../src/wire/tls/pki/keys.ts';
+import { createRequest } from '../../../src/wire/tls/pki/request.ts';
+import { extension, OID, uriName } from '../../../src/wire/tls/pki/x509.ts';
+import { PeeredServer } from '../../support/peer-streams.ts';
+
+const OWN_TAGS = serverTags(
+  {
+    ...{ datacenter: 'dc1', nodeId: 'id', build: '2.0.0:', acls: 'enabled', port: 8300 },
+    ...{ wanJoinPort: null, bootstrap: false, bootstrapExpect: 0, readReplica: false },
+    ...{ useTls: false, grpcPort: null, grpcTlsPort: null },
+  },
+  'lan',
+);
+const { ft_mesh: _, ...CONSUL_TAGS } = OWN_TAGS;
+const member = (name: string, tags: Member['tags']) =>
+  ({ name, address: '10.0.0.2', port: 8301, status: 'alive', tags }) as Member;
+const own = member('own', OWN_TAGS);
+const consul = member('new', { ...CONSUL_TAGS, build: '1.16.4:', grpc_tls_port: '8503' });
+const old = member('old', { role: 'node', build: '1.9.1:' });
+
+async function call<Request, Reply>(
+  server: PeeredServer,
+  { name }: RpcMethod<Request, Reply>,
+  request: Request,
+) {
+  const { handle } = serverEndpoints(server.deps).find(
+    ({ method }) => method.name === name,
+  ) as ServedMethod;
+  const origin = { signal: new AbortController().signal } as Parameters<typeof handle>[1];
+  return (await handle(request, origin)) as Reply;
+}
+
+function intend(
+  server: PeeredServer,
+  Name: string,
+  ...sources: readonly { Name: string; Peer?: string }[]
+) {
+  const Sources = sources.map((one) => ({ ...one, Action: 'allow' }));
+  const Entry = configEntryRow(encode(any, { Kind: 'service-intentions', Name, Sources }));
+  return call(server, CONFIG_ENTRY_APPLY, {
+    Kind: Entry.Kind,
+    Datacenter: 'dc1',
+    Op: 'upsert',
+    Token: '',
+    Entry,
+  });
+}
+
+it.each(['lanMembers', 'wanMembers'])(
+  'writes no intention of a peer while Consul 1.9 is among the %s',
+  async (pool) => {
+    const server = new PeeredServer({ [pool]: () => [own, consul, old] });
+    await expect(intend(server, 'db', { Name: 'web', Peer: 'p' })).rejects.toThrow(
+      'of that name: old. Upgrade',
+    );
+    expect(await intend(server, 'db', { Name: 'web' })).toBe(true);
+  },
+);
+
+it('warns of a Consul 1.9 that joins later, and replicates only local sources to it', async () => {
+  const server = new PeeredServer({ lanMembers: () => [own, consul, { ...old, status: 'left' }] });
+  expect(misreadingWarnings(server.state.view, [old])).toEqual([]);
+  await intend(server, 'api', { Name: 'web', Peer: 'p' });
+  await intend(server, 'db', { Name: 'web', Peer: 'p' }, { Name: 'api' });
+  expect(misreadingWarnings(server.state.view, [old])).toMatchObject([
+    { kind: 'peering.older-agents' },
+  ]);
+  const replicated = async (...later: readonly string[]) => {
+    const request = ConfigEntryListAllRequest.of({ Kinds: ['service-intentions', ...later] });
+    const { Entries } = await call(server, CONFIG_ENTRY_LIST_ALL, request);
+    return Entries.map(
+      ({ Name, body }) =>
+        `${Name} ${decode(ServiceIntentions, body)
+          .Sources?.map((one) => one.Name)
+          .sort()}`,
+    );
+  };
+  expect(await replicated()).toEqual(['db api']);
+  expect(await replicated('exported-services')).toEqual(['api web', 'db api,web']);
+});
+
+it("signs only a server's certificate for the secret of Consul's servers, and only beside one", async () => {
+  let members = [own];
+  const resolve = () => Promise.reject(new Error('ACL not found'));
+  const server = new PeeredServer({
+    lanMembers: () => members,
+    acls: { resolve },
+    connect: { enabled: true, primary: true },
+  });
+  const { deps, state } = server;
+  await server.createAuthority();
+  const secret = () => systemMetadata(state.view, 'server-management-token').result?.Value ?? '';
+  const sign = (path: string, Token: string) => {
+    const names = sequence(uriName(`spiffe://${trustDomainIn(state.view)}/${path}`));
+    const CSR = createRequest(sequence(), createKey(deps.random), [
+      extension(OID.subjectAltName, names),
+    ]);
+    return server.simulation.settle(
+      call(server, CONNECT_CA_SIGN, CASignRequest.of({ CSR, Token })),
+    );
+  };
+  const SERVER = 'agent/server/dc/dc1';
+  await provideServerToken(deps);
+  expect(secret()).toBe('');
+  members = [own, consul];
+  await expect(sign(SERVER, '')).rejects.toThrow('ACL not found');
+  await provideServerToken(deps);
+  expect((await sign(SERVER, secret())).CertPEM).toContain('BEGIN CERTIFICATE');
+  await expect(sign(SERVER, 'another')).rejects.toThrow('ACL not found');
+  await expect(sign('ns/default/dc/dc1/svc/db', secret())).rejects.toThrow('ACL not found');
+  members = [own];
+  await expect(sign(SERVER, secret())).rejects.toThrow('ACL not found');
+});
+
+it('names its server port for peers once a server of Consul could lead', () => {
+  expect(tagsForPeers(own, [own, old])).toBeNull();
+  const tags = tagsForPeers(own, [own, consul]);
+  expect(tags).toEqual({ ...OWN_TAGS, grpc_tls_port: '8300' });
+  expect(tagsForPeers({ ...own, tags: tags ?? {} }, [consul])).toBeNull();
+});
