@@ -89,7 +89,11 @@ describe.skipIf(!consul).each(['accepts', 'dials'])('a raft group of both that %
   const far = peerServer(folder.path, consul, [group, 9], { bootstrap: true, datacenter: 'far' });
   const first = peerServer(folder.path, consul, [group, 1], { bootstrap: true });
   const joining = { retry_join: [first.name.host], autopilot: { server_stabilization_time: '1s' } };
-  const ours = [2, 3].map((number) => peerServer(folder.path, '', [group, number], joining));
+  // Consul tells a peer of a changed port only on a new stream, so these have theirs from the start.
+  const ports = { dns: -1, serf_wan: -1, grpc_tls: 8503 };
+  const ours = [2, 3].map((number) =>
+    peerServer(folder.path, '', [group, number], { ...joining, ports }),
+  );
   const [second] = ours as [HttpServer];
   const sides = (near: HttpServer) =>
     role === 'accepts' ? ([near, far] as const) : ([far, near] as const);
@@ -119,8 +123,6 @@ describe.skipIf(!consul).each(['accepts', 'dials'])('a raft group of both that %
   test('keeps a peering that Consul has made, under either leader and through either server', async () => {
     await peer(...sides(second));
     await exchange(...sides(second), 10);
-    // The servers of mobius name their ports within seconds of the first token.
-    if (role === 'accepts') await shows(far, 'peering/to-a', /(:8300".*){2}/s);
     await lead(second);
     await exchange(...sides(first), 20);
     await lead(first);
