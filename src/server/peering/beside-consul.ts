@@ -37,7 +37,7 @@ export function isConsulServerAsking(
   return (
     isSecret(Token, stored) &&
     requestedIdentity(CSR)?.kind === 'server' &&
-    hasConsulServer(lanMembers?.() ?? [])
+    hasConsulServer(lanMembers?.('servers') ?? [])
   );
 }
 
@@ -46,7 +46,7 @@ export async function provideServerToken(
   deps: Needs<'store' | 'lanMembers' | 'raftApply' | 'random'>,
 ): Promise<void> {
   if (systemMetadata(deps.store.view(), SERVER_TOKEN).result !== null) return;
-  if (!hasConsulServer(deps.lanMembers?.() ?? [])) return;
+  if (!hasConsulServer(deps.lanMembers?.('servers') ?? [])) return;
   const Entry = SystemMetadataEntry.of({ Key: SERVER_TOKEN, Value: randomUuid(deps.random) });
   const request = SystemMetadataRequest.of({ Op: 'upsert', Entry });
   await deps.raftApply(COMMAND_TYPES.SystemMetadata, SystemMetadataRequest, request);
