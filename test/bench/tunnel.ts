@@ -137,6 +137,7 @@ async function onLongPath(): Promise<void> {
   if ((await row('a transfer fills the tunnel')) === 0) throw new Error('the transfer has stopped');
   reader?.pause();
   await row('its reader stalls');
+  sender.destroy();
 }
 
 try {
