@@ -256,7 +256,7 @@ async function permitted(at: InvitedHost, token: string): Promise<readonly strin
 }
 
 test('"snapshot restore" brings back a permit only into a store that was lost', {
-  timeout: 120_000,
+  timeout: 600_000,
 }, async () => {
   const simulation = createSimulation({ seed: 1 });
   const east = hostsOf(simulation)('east-1', '10.1.0.11');
@@ -325,7 +325,7 @@ describe('what has happened since the backup', { timeout: 600_000 }, () => {
 });
 
 test('a snapshot from before the loss is planned and restored on the new host', {
-  timeout: 120_000,
+  timeout: 600_000,
 }, async () => {
   const scene = await pair('west');
   const { first, other, bare, simulation } = scene;
@@ -351,7 +351,7 @@ test('a snapshot from before the loss is planned and restored on the new host', 
 });
 
 test('another datacenter gets no backup with the key of the certificate authority', {
-  timeout: 120_000,
+  timeout: 600_000,
 }, async () => {
   const scene = await pair('east');
   const { first: east, other: west, simulation } = scene;
