@@ -105,6 +105,7 @@ describe('the tree of an agent', () => {
           charter-watch
           upkeep
           precautions
+          beside-consul
           change-log
           leader-duties
           alpn-listener
