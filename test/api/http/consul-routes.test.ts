@@ -45,6 +45,7 @@ const COMMON = {
 };
 /** Parameters without which a route does nothing. */
 const REQUIRED: Readonly<Record<string, string>> = {
+  '/v1/internal/ui/exported-services': 'peer=other',
   '/v1/agent/maintenance': 'enable=false',
   '/v1/agent/service/maintenance/': 'enable=false',
   '/v1/connect/intentions/check': 'source=a&destination=b',
