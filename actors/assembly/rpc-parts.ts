@@ -18,6 +18,7 @@ import type { StoredAcls } from '../agent/acls.ts';
 import { createRpcRouterActor, type RpcRouter } from '../rpc/rpc-router.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import type { Foundation } from './foundation.ts';
+import { isServerAt } from './known-servers.ts';
 
 export interface RpcParts {
   readonly dialer: Dialer;
@@ -64,6 +65,8 @@ export function serverRpcParts(
     methods: [],
     unknownField: unknownFieldLog(base.log.child('rpc')),
     admit: (method, remote) => limit.admit(method, remote),
+    isServerAt: (address) =>
+      isServerAt(base.views, raft.consensus.view().configuration.servers, address),
     dispatch: (served, request, origin) => {
       base.metrics.count('rpc.request');
       const refusal = refusalOf(origin.tls) ?? outsideRefusal(served, request, origin.tls);

@@ -17,7 +17,6 @@ import { claimName } from '../../src/federation/name-claim.ts';
 import { Copies } from '../../src/federation/replication/copies.ts';
 import type { StatusSources } from '../../src/federation/status/server-report.ts';
 import { apartRefusal } from '../../src/federation/ways/stored.ts';
-import { serverMembers } from '../../src/model/member.ts';
 import { faultOf } from '../../src/rpc/errors.ts';
 import type { Guard } from '../../src/rpc/guard.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';
@@ -64,6 +63,7 @@ import { endpointDeps, type PortDeps } from './endpoint-deps.ts';
 import { explainMethods } from './explain-parts.ts';
 import { federationParts } from './federation-parts.ts';
 import { type Foundation, worldAccepting } from './foundation.ts';
+import { isServerAt } from './known-servers.ts';
 import { leaderSpec, storeDuties } from './leader-parts.ts';
 import { linksSpec } from './link-parts.ts';
 import { joinService, withFounding } from './managed-parts.ts';
@@ -401,15 +401,6 @@ function grpcServer(base: Foundation, rpc: ServerRpcParts, deps: PortDeps): Grpc
 const noGrpc = (): Promise<void> =>
   Promise.reject(new Error('gRPC conn opened but gRPC RPC is disabled'));
 
-/** A server that has just started knows the others only from raft. */
-function isServerAt({ views }: Foundation, { consensus }: PortDeps, address: string): boolean {
-  const prefix = address.includes(':') ? `[${address}]:` : `${address}:`;
-  return (
-    serverMembers(views.lan).some((server) => server.address === address) ||
-    consensus.view().peers.some((peer) => peer.address.startsWith(prefix))
-  );
-}
-
 function portSpec(
   base: Foundation,
   rpc: ServerParts['rpc'] & Pick<ConsensusParts, 'spool'>,
@@ -440,7 +431,7 @@ function portSpec(
         limits = read.limits;
       },
       handshakes: new HandshakeQueue(base.world.clock, (address) =>
-        isServerAt(base, deps, address),
+        isServerAt(base.views, deps.consensus.view().peers, address),
       ),
       perClientMax: () => limits.rpcMaxConnsPerClient,
       handshakeTimeoutMs: plan.limits.rpcHandshakeTimeoutMs,

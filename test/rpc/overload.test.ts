@@ -37,12 +37,13 @@ class TurnClock extends ManualClock {
 }
 
 /** A server at which `count` agents each have sent a request in the same turn. */
-async function crowd(count: number) {
+async function crowd(count: number, isServerAt = () => false) {
   const clock = new TurnClock();
   const handled: string[] = [];
   const server = new RpcServer({
     clock,
     methods: echoMethods(),
+    isServerAt,
     dispatch: async (_, request) => {
       handled.push((request as { Text: string }).Text);
       return { Text: '', Server: '' };
@@ -88,6 +89,15 @@ test('a call that a server has forwarded goes first', async () => {
   send(connect(), 'forwarded', withHops(1, 1));
   await settle();
   expect(handled.slice(32)).toEqual(['forwarded']);
+});
+
+test('so does a call from the address of a server, which Consul does not mark', async () => {
+  let isServer = false;
+  const { handled, connect, send } = await crowd(200, () => isServer);
+  isServer = true;
+  send(connect(), 'of Consul');
+  await settle();
+  expect(handled.slice(32)).toEqual(['of Consul']);
 });
 
 test('what has waited for seconds is not done, and gets the error that agents retry', async () => {

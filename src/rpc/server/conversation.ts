@@ -46,7 +46,11 @@ export interface ConversationOptions {
   /** Called with the method's name before a request is decoded. Throws to reject the request. */
   readonly admit?: (method: string, remote: Endpoint) => void;
   /** Whether there is time for a request; absent: there always is. */
-  readonly inTurn?: (header: RequestHeader, bodyBytes: number) => boolean | Promise<boolean>;
+  readonly inTurn?: (
+    header: RequestHeader,
+    bodyBytes: number,
+    remote: Endpoint,
+  ) => boolean | Promise<boolean>;
   readonly unknownField?: UnknownFieldLog;
   /** Shared by all conversations; absent: no limit but that of one request. */
   readonly room?: RequestRoom;
@@ -151,7 +155,7 @@ class Conversation {
     const header = this.#header;
     this.#header = undefined;
     this.#busy = true;
-    const turn = this.#options.inTurn?.(header, bytes.length) ?? true;
+    const turn = this.#options.inTurn?.(header, bytes.length, this.#stream.remote) ?? true;
     void (turn === true ? this.#answer(header, bytes) : this.#answerLater(turn, header, bytes));
     return false;
   }

@@ -5,7 +5,6 @@
  */
 
 import { UnfinishedMessages } from '../../wire/grpc/budget.ts';
-import type { RequestHeader } from '../../wire/rpc/headers.ts';
 import { YamuxSession } from '../../wire/yamux/session.ts';
 import type { ByteStream, Clock } from '../../world/world.ts';
 import { hopsOf } from '../hops.ts';
@@ -37,6 +36,8 @@ export interface RpcServerOptions {
   /** Called before a request is decoded. Throws to reject the request. */
   readonly admit?: NonNullable<ConversationOptions['admit']>;
   readonly unknownField?: NonNullable<ConversationOptions['unknownField']>;
+  /** Whether a server has this address. Consul's do not mark the calls that they forward. */
+  readonly isServerAt?: (address: string) => boolean;
   /** Default: a part of the heap. */
   readonly room?: RequestRoom;
   /** Answers a request, or forwards it. Default: calls the method's own handler. */
@@ -65,12 +66,14 @@ export class RpcServer {
   readonly #checks: Pick<ConversationOptions, 'admit' | 'unknownField'>;
   readonly #dispatch: NonNullable<RpcServerOptions['dispatch']>;
   readonly #intake: Intake;
+  readonly #isServerAt: RpcServerOptions['isServerAt'];
   readonly #sessions = new Set<YamuxSession>();
   readonly #singles = new Set<ByteStream>();
   readonly #unfinished = new UnfinishedMessages(UNFINISHED_BYTES_MAX);
   #counts = { connections: 0, sessions: 0, streams: 0, calls: 0, failedCalls: 0 };
 
   constructor(options: RpcServerOptions) {
+    this.#isServerAt = options.isServerAt;
     this.registry = new RpcRegistry(options.methods);
     this.insecureRegistry = new RpcRegistry(options.insecureMethods);
     this.room = options.room ?? new RequestRoom();
@@ -152,10 +155,10 @@ export class RpcServer {
   }
 
   /** The calls of servers and of operators go first. */
-  readonly #inTurn = (header: RequestHeader, bodyBytes: number): boolean | Promise<boolean> => {
+  readonly #inTurn: NonNullable<ConversationOptions['inTurn']> = (header, bodyBytes, remote) => {
     if (this.#sessions.size <= FEW_SESSIONS_MAX || bodyBytes > WAITING_BYTES_MAX) return true;
     if (hopsOf(header.Seq) > 0 || requestKind(header.ServiceMethod) === 'exempt') return true;
-    return this.#intake.enter();
+    return this.#isServerAt?.(remote.address) || this.#intake.enter();
   };
 
   #converse(stream: ByteStream, more: Partial<ConversationOptions>): void {
