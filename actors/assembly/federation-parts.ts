@@ -6,7 +6,6 @@ import type { PrimaryEpoch } from '../../src/federation/charter/role.ts';
 import { AclReplicationState } from '../../src/federation/replication/acl-status.ts';
 import type { Copies } from '../../src/federation/replication/copies.ts';
 import { configInFile } from '../../src/model/ca/provider-config.ts';
-import { serverMembers } from '../../src/model/member.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import type { ReplicatedAcls, ReplicationFacts } from '../../src/server/endpoints/deps.ts';
 import type { Loss } from '../../src/state/fsm/primary-join.ts';
@@ -85,7 +84,8 @@ function partsOfEpoch({ base, rpc, primary, copies, ...lasting }: Lasting, epoch
   const publishLosses = join.own('losses');
   const acls = isPrimary ? undefined : replicatedAcls(base, epoch);
   const entries = plan.definitions.configEntries;
-  const lanMembers = () => serverMembers(base.views.lan);
+  // Client agents too: an older one would misread some intentions.
+  const lanMembers = () => base.views.lan?.members.values() ?? [];
   const hasEntries = entries.length > 0 && isPrimary && role.configured === datacenter;
   const duties = (): readonly ChildSpec[] => [
     ...(plan.connect.enabled ? authorityDuties(base, raft, checked, copies) : []),

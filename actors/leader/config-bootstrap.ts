@@ -6,6 +6,7 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { ConfigEntryRequest, type ConfigEntryRow } from '../../src/model/config-entry.ts';
 import type { Member } from '../../src/model/member.ts';
 import { featureOfEntry, olderServersViolation } from '../../src/model/server-versions.ts';
+import { hasPeerSource, misreadingViolation } from '../../src/server/peering/older-members.ts';
 import { writeInAnyOrder } from '../../src/state/fsm/any-order.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import { closeOlderIntentions } from '../../src/state/fsm/intention-format.ts';
@@ -52,7 +53,8 @@ async function writeMissing(deps: ConfigBootstrapDeps, signal: AbortSignal): Pro
     ({ Kind, Name }) => configEntry(store.view(), Kind, Name).result === null,
   );
   const violationOf = (entry: ConfigEntryRow): string | null =>
-    olderServersViolation(deps.lanMembers?.() ?? [], featureOfEntry(entry));
+    olderServersViolation(deps.lanMembers?.() ?? [], featureOfEntry(entry)) ??
+    (hasPeerSource(entry) ? misreadingViolation(deps.lanMembers?.() ?? []) : null);
   const known = missing.filter((entry) => violationOf(entry) === null);
   const [violation] = missing.flatMap((entry) => violationOf(entry) ?? []);
   if (known.some(({ Kind }) => Kind === SERVICE_INTENTIONS)) await closeOlderIntentions(deps);

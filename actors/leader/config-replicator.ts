@@ -86,14 +86,16 @@ async function requireFullSight(
 /** The kinds among the entries that a server of this datacenter does not know, with the reason. */
 function heldKinds(
   deps: ConfigReplicatorDeps,
-  entries: readonly ConfigEntryRow[],
+  due: ReturnType<typeof configReplicationSteps>,
 ): ReadonlyMap<string, string> {
   const held = new Map<string, string>();
-  for (const kind of new Set(entries.map(({ Kind }) => Kind))) {
+  for (const kind of new Set(due.map(({ entry }) => entry.Kind))) {
     const reason = olderServersViolation(deps.lanMembers?.() ?? [], featureOfKind(kind));
     if (reason !== null) held.set(kind, reason);
   }
-  const misread = entries.some(hasPeerSource) && misreadingViolation(deps.lanMembers?.() ?? []);
+  // Deleting such an intention is the remedy, so that is never held.
+  const namesPeer = due.some(({ op, entry }) => op !== 'delete' && hasPeerSource(entry));
+  const misread = namesPeer && misreadingViolation(deps.lanMembers?.() ?? []);
   if (misread) held.set(SERVICE_INTENTIONS, `${misread}. Upgrade or remove them first`);
   return held;
 }
@@ -107,10 +109,7 @@ async function apply(
 ): Promise<void> {
   const local = configEntries(deps.store.view()).result;
   const due = configReplicationSteps(remote, local, lastIndex);
-  const held = heldKinds(
-    deps,
-    due.map(({ entry }) => entry),
-  );
+  const held = heldKinds(deps, due);
   const steps = due.filter(({ entry }) => !held.has(entry.Kind));
   for (const [kind, reason] of held) {
     if (kind === SERVICE_INTENTIONS) continue;

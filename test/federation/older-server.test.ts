@@ -71,3 +71,24 @@ test('intentions wait for the upgrade as a failure of replication, other entries
   await simulation.run(10_000);
   expect(kinds()).toEqual([DEFAULTS.Kind, INTENTIONS.Kind]);
 });
+
+test("a peer's intention can be deleted after an agent has joined that misreads it", async () => {
+  const simulation = createSimulation({ seed: 1 });
+  const [primary, secondary] = await simulation.settle(aclDatacenters(simulation));
+  const Sources = [{ Name: 'web', Peer: 'partner', Action: 'allow' }];
+  const Entry = configEntryRow(encode(any, { ...INTENTIONS, Sources }));
+  const replicatedAfter = async (Op: string) => {
+    const request = { Kind: Entry.Kind, Datacenter: '', Op, Token: '', Entry };
+    await primary.raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, request);
+    await simulation.run(10_000);
+    return configEntries(secondary.fsm.store.view()).result.length;
+  };
+  secondary.lead();
+  expect(await replicatedAfter('upsert')).toBe(1);
+  const oldTags = { role: 'node', build: '1.9.1:' };
+  secondary.lanMembers = [
+    { name: 'old', status: 'alive', address: '', tags: oldTags } as unknown as Member,
+  ];
+  expect(await replicatedAfter('delete')).toBe(0);
+  expect(await replicatedAfter('upsert')).toBe(0);
+});

@@ -96,3 +96,14 @@ test('intentions wait for a server of Consul 1.8, and other entries do not', asy
   expect(configEntries(store.view).result.map(({ Kind }) => Kind)).toEqual(['service-defaults']);
   expect(intentionsAreConfigEntries(store.view)).toBe(false);
 });
+
+test("a peer's intention waits for a client agent that would take it for a local one", async () => {
+  const store = new StoreHarness();
+  const tags = { role: 'node', build: '1.9.1:' };
+  const old = { name: 'old', status: 'alive', address: '', tags } as unknown as Member;
+  const Sources = [{ Name: 'api', Peer: 'partner', Action: 'allow' }];
+  const actor = bootstrapOf(store, [{ Kind: 'service-intentions', Name: 'web', Sources }], [old]);
+  await waitFor(actor, (one) => one.matches('backingOff'));
+  actor.stop();
+  expect(configEntries(store.view).result).toEqual([]);
+});
