@@ -1,5 +1,6 @@
 /** The dependencies of a server's RPC endpoints, taken from the parts that own them. */
 
+import { consulSettings } from '../../machines/raft/limits.ts';
 import type { Post } from '../../machines/routes.ts';
 import { datacenterMaps, datacenterOrder } from '../../src/agent/datacenter-order.ts';
 import { joinHostPort } from '../../src/base/text/host-port.ts';
@@ -54,6 +55,7 @@ export type PortDeps = EndpointDeps & InsecureDeps;
 
 export function endpointDeps(sources: EndpointSources): PortDeps {
   const { base, consensus, lockDelays } = sources;
+  const { electionTimeoutMs } = consulSettings(base.plan.raft.multiplier);
   const post = base.bus.postFor('agent');
   return {
     ...endpointSettings(base),
@@ -75,7 +77,7 @@ export function endpointDeps(sources: EndpointSources): PortDeps {
     raftApply: sources.raftApply,
     consensus: {
       view: () => consensusView(base, consensus),
-      restored: caughtUpSinceStart(consensus, base.views, base.world.clock),
+      restored: caughtUpSinceStart(consensus, base.views, base.world.clock, electionTimeoutMs),
       holdsLease: () => consensus.holdsLease(),
       verifyLeader: () => consensus.verifyLeader(),
       removeServer: (id) => consensus.removeServer(id, { prevIndex: 0 }),

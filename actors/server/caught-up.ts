@@ -11,13 +11,21 @@ import type { AgentViews } from '../assembly/views.ts';
 /** Without a leader, a server uses what its store has from this time after its start on. */
 const LEADERLESS_MS = 7_000;
 
-/** Returns the function that says whether the store may be read. */
+/** A follower stands for election after at most two timeouts, and may need a second round. */
+const TIMEOUTS_OF_AN_ELECTION = 4;
+
+/**
+ * Returns the function that says whether the store may be read. With `electionTimeoutMs` it outwaits
+ * the election that follows when this server was the leader.
+ */
 export function caughtUpSinceStart(
   consensus: Pick<Consensus, 'view'>,
   views: Pick<AgentViews, 'readyForConsistentReads'>,
   clock: Pick<Clock, 'monotonic'>,
+  electionTimeoutMs = 0,
 ): () => boolean {
-  const waitsUntilMs = clock.monotonic() + LEADERLESS_MS;
+  const waitsUntilMs =
+    clock.monotonic() + Math.max(LEADERLESS_MS, TIMEOUTS_OF_AN_ELECTION * electionTimeoutMs);
   let caughtUp = false;
   return () => {
     const raft = consensus.view();

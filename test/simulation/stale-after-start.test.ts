@@ -22,7 +22,8 @@ async function firstAnswer({ agent, host }: QuietServer): Promise<number> {
   }
 }
 
-describe.each(seeds([1]))('seed %i, at default settings', (seed) => {
+// With the second seed, the election after the leader's restart takes more than seven seconds.
+describe.each(seeds([1, 11_081_161]))('seed %i, at default settings', (seed) => {
   it.each([1, 3])('each of %i servers has its keys in its first stale answer', async (count) => {
     const datacenter = await QuietDatacenter.start(seed, count);
     await datacenter.write();
