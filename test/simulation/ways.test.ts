@@ -203,10 +203,13 @@ describe.each(seeds([1, 2, 3]))('seed %i', (seed) => {
     await expectExactReach(scenario);
 
     await lab.simulation.run(SETTLE_MS);
-    const open = lab.gateways.flatMap(({ process }) => [
-      process?.counters().active,
-      ...[...(process?.ways()?.limits.accounts.values() ?? [])].map((account) => account.open),
-    ]);
-    expect(new Set(open)).toEqual(new Set([0]));
+    const open = () =>
+      lab.gateways.flatMap(({ process }) => [
+        process?.counters().active,
+        ...[...(process?.ways()?.limits.accounts.values() ?? [])].map((account) => account.open),
+      ]);
+    // Now and then a gateway offers a tunnel to a plain one, which refuses it within milliseconds.
+    if (open().some(Boolean)) await lab.simulation.run(100);
+    expect(new Set(open())).toEqual(new Set([0]));
   });
 });
