@@ -159,6 +159,11 @@ describe.skipIf(CONSUL === null).each(VARIANTS)('$title', (variant) => {
       agent.start();
       const beganAt = performance.now();
       await datacenter.healthy(STEP_LIMIT_MS);
+      // A check begins as critical, and the catalog may still have its status from before the end.
+      await until(`the first results of ${agent.name}`, STEP_LIMIT_MS, async () => {
+        const { status, text } = await agent.ask('/v1/agent/checks');
+        return status === 200 && !text.includes('"critical"');
+      });
       await allPassing();
       restarting = null;
       slowest.push(`${agent.name} ${signal} ${Math.round(performance.now() - beganAt)} ms`);
