@@ -1,9 +1,35 @@
-/** Prints one plain line at the end of a run, for scripts that read the log. */
+/**
+ * Ends a run with its failures in short and one plain line, for those who see only the end of a log
+ * and for scripts that read it.
+ */
 
 import type { Reporter, TestModule } from 'vitest/node';
 
+const MESSAGE_MAX = 700;
+
+interface Thrown {
+  readonly message: string;
+  readonly stack?: string;
+}
+
+function failure(subject: string, { message, stack = '' }: Thrown): string {
+  const places = [...stack.matchAll(/^ +at .*\/(test\/[^\s:]+:\d+)/gm)].map(([, place]) => place);
+  return `FAILED: ${subject}\n  ${message.slice(0, MESSAGE_MAX)}\n  ${places.join(' < ')}\n`;
+}
+
+function failuresOf(module: TestModule): readonly string[] {
+  const file = module.relativeModuleId;
+  const outsideTests = [module, ...module.children.allSuites()].flatMap((part) => part.errors());
+  return [
+    ...outsideTests.map((error) => failure(file, error)),
+    ...[...module.children.allTests('failed')].flatMap((test) =>
+      (test.result().errors ?? []).map((error) => failure(`${file} > ${test.fullName}`, error)),
+    ),
+  ];
+}
+
 export default class SummaryReporter implements Reporter {
-  onTestRunEnd(modules: readonly TestModule[]): void {
+  onTestRunEnd(modules: readonly TestModule[], unhandled: readonly Thrown[]): void {
     const counts = { passed: 0, failed: 0, skipped: 0 };
     for (const module of modules) {
       let tests = 0;
@@ -16,7 +42,13 @@ export default class SummaryReporter implements Reporter {
       // A file that fails to load has no tests, but counts as a failure.
       if (tests === 0 && module.state() === 'failed') counts.failed += 1;
     }
+    const failures = [
+      ...modules.flatMap(failuresOf),
+      ...unhandled.map((error) => failure('outside of all tests', error)),
+    ];
     const { passed, failed, skipped } = counts;
-    process.stdout.write(`\n${passed} passed, ${failed} failed, ${skipped} skipped\n`);
+    process.stdout.write(
+      `${failures.join('')}\n${passed} passed, ${failed} failed, ${skipped} skipped\n`,
+    );
   }
 }
