@@ -80,6 +80,7 @@ export function createLocalServicesActor(given: LocalServicesDeps) {
         );
       },
       armFullSync: ({ self }, delay) => upkeep.sendLater('full-sync.due', delay, self),
+      armEarlySync: ({ self }, delay) => upkeep.sendLater('early-sync.due', delay, self),
       armOutputs: ({ self }, delay) => {
         if (!upkeep.waitsFor('outputs.due')) upkeep.sendLater('outputs.due', delay, self);
       },

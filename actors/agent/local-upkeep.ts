@@ -22,7 +22,7 @@ export interface Recipient {
   send(event: LocalServicesEvent): void;
 }
 
-type TimerEvent = 'full-sync.due' | 'outputs.due';
+type TimerEvent = 'full-sync.due' | 'early-sync.due' | 'outputs.due';
 
 export interface Delay {
   readonly afterMs: number;

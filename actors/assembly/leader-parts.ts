@@ -78,16 +78,20 @@ export function storeDuties(base: Foundation, raft: ConsensusParts): readonly Ch
   ];
 }
 
-/** After a restore. Agents compare their services with the catalog when a leader is announced. */
+/** Agents compare their services with the catalog when a leader is announced. */
+export async function announceLeader({ plan, bus }: Foundation): Promise<void> {
+  const event = { name: NEW_LEADER_EVENT, payload: Buffer.from(plan.node.name), coalesce: false };
+  const question = { type: 'user-event.fire', ...event } as const;
+  await bus.postFor('agent').ask('gossip.lan', question, { timeoutMs: FIRE_TIMEOUT_MS });
+}
+
+/** After a restore. */
 export function ownEntryKeeper(base: Foundation, { store, raftApply }: ConsensusParts) {
-  const { plan, bus, views } = base;
+  const { plan, views } = base;
   const deps = { datacenter: plan.datacenter, raftApply, lookup: catalogLookup(store) };
   return async (): Promise<void> => {
     const own = views.lan?.members.get(plan.node.name);
-    if (own === undefined || !(await reclaimOwnEntry(deps, own))) return;
-    const event = { name: NEW_LEADER_EVENT, payload: Buffer.from(own.name), coalesce: false };
-    const limit = { timeoutMs: FIRE_TIMEOUT_MS };
-    await bus.postFor('agent').ask('gossip.lan', { type: 'user-event.fire', ...event }, limit);
+    if (own !== undefined && (await reclaimOwnEntry(deps, own))) await announceLeader(base);
   };
 }
 

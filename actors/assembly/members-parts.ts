@@ -19,6 +19,7 @@ import { expulsionDuty } from '../leader/expulsion.ts';
 import { memberUpkeepDuty } from '../leader/member-upkeep.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import { type Foundation, replicationToken } from './foundation.ts';
+import { announceLeader } from './leader-parts.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 
 /** Serves the methods, and returns what makes the duties for each leadership. */
@@ -66,7 +67,8 @@ export function membersParts(
   const methods = membershipEndpoints(deps, endpoints, () => views.expulsionWaitsFor);
   for (const method of guardedAll(endpoints, methods)) server.registry.add(method);
   server.insecureRegistry.add(verdictEndpoint(deps));
-  return () => (managed === undefined ? [] : [expulsion, memberUpkeepDuty(deps, kept)]);
+  const upkeep = { ...deps, kept, announceLeader: () => announceLeader(base) };
+  return () => (managed === undefined ? [] : [expulsion, memberUpkeepDuty(upkeep)]);
 }
 
 /** For the server port. */

@@ -27,8 +27,14 @@ interface Peer {
   readonly nextMs: number;
 }
 
-/** `kept`: the expulsions in this server's directory, which a store that was founded again lacks. */
-export function memberUpkeepDuty(deps: MembersDeps, kept: () => readonly Expulsion[]): ChildSpec {
+export interface MemberUpkeepDeps extends MembersDeps {
+  /** The expulsions in this server's directory, which a store that was founded again lacks. */
+  readonly kept: () => readonly Expulsion[];
+  /** Makes all agents compare their services with the catalog. */
+  readonly announceLeader: () => Promise<void>;
+}
+
+export function memberUpkeepDuty(deps: MemberUpkeepDeps): ChildSpec {
   const { store, clock, log } = deps;
   const peers = new Map<string, Peer>();
   const exchange = async (name: string): Promise<void> => {
@@ -47,10 +53,10 @@ export function memberUpkeepDuty(deps: MembersDeps, kept: () => readonly Expulsi
   };
   const round = async (): Promise<void> => {
     if (storedAuthority(store.view(), 'agent-ca') === undefined) return;
-    await takeExpulsions(deps, kept());
+    await takeExpulsions(deps, deps.kept());
     if (expulsionsIn(store.view()).length > 0)
       await inMembersTurn(store, () => clearExpelled(deps));
-    await clearFormerHosts(deps);
+    if (await clearFormerHosts(deps)) await deps.announceLeader();
     const foreign = deps.foreign();
     await Promise.all(
       deps.others().flatMap((name) => (foreign.includes(name) ? [] : exchange(name))),

@@ -77,6 +77,7 @@ export type LocalServicesEvent =
   /** The settings that the servers add to a proxy have changed. */
   | { readonly type: 'central.changed'; readonly id: string; readonly settings: CentralSettings }
   | { readonly type: 'full-sync.due' }
+  | { readonly type: 'early-sync.due' }
   | { readonly type: 'outputs.due' }
   | { readonly type: 'remote.read'; readonly copy: RemoteCopy }
   | { readonly type: 'remote.failed'; readonly error: Error }

@@ -64,6 +64,8 @@ const localSetup = setup({
     write: (_, _params: { readonly writes: readonly SyncWrite[] }) => {},
     /** Send `full-sync.due` after `afterMs` and up to `spreadMs` more; replaces a running timer. */
     armFullSync: (_, _params: { readonly afterMs: number; readonly spreadMs: number }) => {},
+    /** The same for `early-sync.due`, whose own timer a comparison that ends does not replace. */
+    armEarlySync: (_, _params: { readonly afterMs: number; readonly spreadMs: number }) => {},
     /** Send `outputs.due` after `afterMs` and up to `spreadMs` more; keeps a running timer. */
     armOutputs: (_, _params: { readonly afterMs: number; readonly spreadMs: number }) => {},
     /** Publish the view, to the API and to the pool of checks. */
@@ -169,22 +171,25 @@ function localCheck(state: LocalState, id: string): LocalCheck {
   return local;
 }
 
-function armed(afterMs: number, spreadMs: number | ((nodes: number) => number)) {
+function armed(pauseMs: number) {
   return {
     type: 'armFullSync',
     params: ({ context: { nodes } }: { context: LocalServicesContext }) => ({
-      afterMs,
-      spreadMs: (typeof spreadMs === 'number' ? spreadMs : spreadMs(nodes)) * syncScale(nodes),
+      afterMs: pauseMs,
+      spreadMs: pauseMs * syncScale(nodes),
     }),
   } as const;
 }
 
-const armRegular = armed(FULL_SYNC_MS, FULL_SYNC_MS);
-const armRetry = armed(FULL_SYNC_RETRY_MS, FULL_SYNC_RETRY_MS);
-const armSoon = armed(
-  0,
-  (nodes) => Math.min(nodes, SPREAD_NODES_MAX) * SERVER_UP_SPREAD_PER_NODE_MS,
-);
+const armRegular = armed(FULL_SYNC_MS);
+const armRetry = armed(FULL_SYNC_RETRY_MS);
+const armSoon = {
+  type: 'armEarlySync',
+  params: ({ context: { nodes } }: { context: LocalServicesContext }) => ({
+    afterMs: 0,
+    spreadMs: Math.min(nodes, SPREAD_NODES_MAX) * SERVER_UP_SPREAD_PER_NODE_MS * syncScale(nodes),
+  }),
+} as const;
 /** A changed output is written after half of the configured wait, plus a random part of it. */
 const armOutputs = {
   type: 'armOutputs',
@@ -281,6 +286,7 @@ export const localServicesMachine = localSetup.createMachine({
     },
     'outputs.due': { actions: [take] },
     'full-sync.due': { actions: [wantFullSync] },
+    'early-sync.due': { actions: [wantFullSync] },
     'tokens.changed': { actions: [wantFullSync] },
     'lan-members.changed': [
       { guard: 'serverJoined', actions: [noteMembers, armSoon] },

@@ -43,12 +43,25 @@ export interface RemoteCopy {
  * so an entry with a pending change is still written, even if the copy looks the same.
  */
 export function withRemote(state: LocalState, facts: NodeFacts, remote: RemoteCopy): LocalState {
+  // What a former host has left under this name may be deleted by the leader at any moment.
+  const isFormer = remote.node !== null && remote.node.ID !== '' && remote.node.ID !== facts.id;
+  const own = isFormer
+    ? { ...state, services: unwritten(state.services), checks: unwritten(state.checks) }
+    : state;
   return {
     ...state,
     nodeSynced: isSameNode(facts, remote.node),
-    services: comparedServices(state, remote.services),
-    checks: comparedChecks(state, remote.checks),
+    services: comparedServices(own, remote.services),
+    checks: comparedChecks(own, remote.checks),
   };
+}
+
+function unwritten<Entry extends ServiceEntry | CheckEntry>(
+  entries: ReadonlyMap<string, Entry>,
+): ReadonlyMap<string, Entry> {
+  return new Map(
+    [...entries].map(([id, entry]) => [id, entry.local ? { ...entry, sync: 'pending' } : entry]),
+  );
 }
 
 /** Marks the node for a new write if its metadata has changed. */

@@ -111,15 +111,20 @@ async function clearAccess({ store, raftApply, role }: MembersDeps, expulsion: E
 
 /**
  * A snapshot may have the name of a member under the node ID of a former host. That entry is
- * healthy for ever, and the catalog would refuse the living node.
+ * healthy for ever, and the catalog would refuse the living node. Resolves with whether an entry
+ * was removed.
  */
-export async function clearFormerHosts(deps: MembersDeps): Promise<void> {
+export async function clearFormerHosts(deps: MembersDeps): Promise<boolean> {
+  let isCleared = false;
   for (const { name, status, tags } of deps.lan().values()) {
     const view = deps.store.view();
     const id = nodeByName(view, name)?.ID;
     const isOther = id && tags['id'] && id !== tags['id'];
-    if (isOther && status === 'alive' && memberIn(view, name)) await deregister(deps, name);
+    if (!isOther || status !== 'alive' || !memberIn(view, name)) continue;
+    await deregister(deps, name);
+    isCleared = true;
   }
+  return isCleared;
 }
 
 export async function deregister(deps: MembersDeps, Node: string): Promise<void> {

@@ -28,7 +28,7 @@ import {
 import { isDirty, localView } from '../../../src/agent/local/state.ts';
 import type { NodeFacts, SyncWrite } from '../../../src/agent/local/sync.ts';
 import { pendingWrites } from '../../../src/agent/local/sync.ts';
-import { Node, NodeService } from '../../../src/model/catalog.ts';
+import { Node, NodeService, type RegisterRequest } from '../../../src/model/catalog.ts';
 import { HealthCheck } from '../../../src/model/health-check.ts';
 import type { Member, MembersView } from '../../../src/model/member.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
@@ -172,6 +172,7 @@ it('reaches every state and transition', () => {
         { type: 'service.doomed', id: 'web' },
         { type: 'outputs.due' },
         { type: 'full-sync.due' },
+        { type: 'early-sync.due' },
         { type: 'tokens.changed' },
         { type: 'lan-members.changed', view: members('join', 'consul') },
         { type: 'lan-members.changed', view: members('failed', 'node') },
@@ -190,6 +191,7 @@ it('reaches every state and transition', () => {
 function start() {
   const writes: (readonly SyncWrite[])[] = [];
   const armed: { afterMs: number; spreadMs: number }[] = [];
+  const early: typeof armed = [];
   let reads = 0;
   const actor = createActor(
     localServicesMachine.provide({
@@ -203,6 +205,9 @@ function start() {
         armFullSync: (_, params) => {
           armed.push(params);
         },
+        armEarlySync: (_, params) => {
+          early.push(params);
+        },
       },
     }),
     {
@@ -211,7 +216,7 @@ function start() {
     },
   );
   actor.start();
-  return { actor, writes, armed, reads: () => reads };
+  return { actor, writes, armed, early, reads: () => reads };
 }
 
 describe('anti-entropy', () => {
@@ -329,22 +334,50 @@ describe('anti-entropy', () => {
   });
 
   it('compares soon after a server joins or becomes the leader', () => {
-    const { actor, armed } = start();
+    const { actor, early } = start();
     actor.send({ type: 'lan-members.changed', view: members('join', 'consul') });
     actor.send({ type: 'lan-members.changed', view: members('failed', 'consul') });
     actor.send({ type: 'leader.reported', node: 's1' });
     const soon = { afterMs: 0, spreadMs: SERVER_UP_SPREAD_PER_NODE_MS };
-    expect(armed).toEqual([soon, soon]);
+    expect(early).toEqual([soon, soon]);
+  });
+
+  it('compares again for a leader that was announced during a comparison', () => {
+    const { actor, armed, early, reads } = start();
+    actor.send({ type: 'leader.reported', node: 's1' });
+    actor.send({ type: 'remote.read', copy: EMPTY_COPY });
+    actor.send({ type: 'writes.done', written: [], error: null });
+    expect([early.length, armed.length, reads()]).toEqual([1, 1, 1]);
+    actor.send({ type: 'early-sync.due' });
+    expect(reads()).toBe(2);
+  });
+
+  it('writes all its services if the catalog has them under a former node ID', () => {
+    const { actor, writes } = start();
+    actor.send(REGISTER);
+    actor.send({ type: 'remote.read', copy: EMPTY_COPY });
+    actor.send({ type: 'writes.done', written: writes[0] ?? [], error: null });
+    const [first] = writes[0] ?? [];
+    const { Service, Check } = first?.request as RegisterRequest;
+    const rows = { services: Service ? [Service] : [], checks: Check ? [Check] : [] };
+    const writtenFor = (ID: string) => {
+      actor.send({ type: 'full-sync.due' });
+      actor.send({ type: 'remote.read', copy: { node: { ...SYNCED_NODE, ID }, ...rows } });
+      const last = writes.at(-1) ?? [];
+      actor.send({ type: 'writes.done', written: last, error: null });
+      return last.map((write) => write.kind === 'register' && (write.service?.id ?? 'node'));
+    };
+    expect([writtenFor('id'), writtenFor('former')]).toEqual([[], ['node', 'web']]);
   });
 
   it('spreads these comparisons over more time in larger pools', () => {
-    const { actor, armed } = start();
+    const { actor, early } = start();
     const view = members('join', 'consul');
     const [node] = view.members.values();
     const many = Array.from({ length: 100 }, (_, n) => [`n${n}`, node] as const);
     const pool = { ...view, members: new Map(many) } as typeof view;
     actor.send({ type: 'lan-members.changed', view: pool });
-    expect(armed).toEqual([{ afterMs: 0, spreadMs: 100 * SERVER_UP_SPREAD_PER_NODE_MS }]);
+    expect(early).toEqual([{ afterMs: 0, spreadMs: 100 * SERVER_UP_SPREAD_PER_NODE_MS }]);
   });
 
   it('compares less often in large pools', () => {
