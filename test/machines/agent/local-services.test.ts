@@ -28,7 +28,7 @@ import {
 import { isDirty, localView } from '../../../src/agent/local/state.ts';
 import type { NodeFacts, SyncWrite } from '../../../src/agent/local/sync.ts';
 import { pendingWrites } from '../../../src/agent/local/sync.ts';
-import { Node, NodeService, type RegisterRequest } from '../../../src/model/catalog.ts';
+import { Node, NodeService, RegisterRequest } from '../../../src/model/catalog.ts';
 import { HealthCheck } from '../../../src/model/health-check.ts';
 import type { Member, MembersView } from '../../../src/model/member.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
@@ -357,8 +357,7 @@ describe('anti-entropy', () => {
     actor.send(REGISTER);
     actor.send({ type: 'remote.read', copy: EMPTY_COPY });
     actor.send({ type: 'writes.done', written: writes[0] ?? [], error: null });
-    const [first] = writes[0] ?? [];
-    const { Service, Check } = first?.request as RegisterRequest;
+    const { Service, Check } = RegisterRequest.of({ ...writes[0]?.[0]?.request });
     const rows = { services: Service ? [Service] : [], checks: Check ? [Check] : [] };
     const writtenFor = (ID: string) => {
       actor.send({ type: 'full-sync.due' });
