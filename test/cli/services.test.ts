@@ -25,6 +25,7 @@ afterAll(async () => {
 const FILES: Readonly<Record<string, string>> = {
   'svc.hcl': 'services { id = "web-1" name = "web" port = 80 }\nservices { name = "api" }',
   'svc.json': '{"service": {"name": "db", "check": {"ttl": "10s"}}}',
+  'beside.hcl': 'service { name = "shop" }\ncheck { name = "nightly" ttl = "25h" }',
   'bad.json': '{"service": {"nam": "web"}}',
   'front.json':
     '{"service":{"name":"front","port":9090,"connect":{"sidecar_service":{"proxy":{"upstreams":' +
@@ -81,6 +82,14 @@ it('registers all services of a file, in a form that an old agent accepts', asyn
   });
   await run('services register svc.json');
   expect(await agent('/v1/agent/checks')).toMatchObject({ 'service:db': { Type: 'ttl' } });
+});
+
+it('warns that it leaves out a check which belongs to no service', async () => {
+  expect(await run('services register beside.hcl')).toEqual({
+    exit: 0,
+    stdout: 'Registered service: shop\n',
+    stderr: expect.stringContaining('leaves out each "check" that stands outside a "service"'),
+  });
 });
 
 it('registers with all flags', async () => {

@@ -132,6 +132,10 @@ function serviceAddress(text: string): Body {
   return { Address: found[1] ?? found[2] ?? '', Port: Number(found[3]) };
 }
 
+const CHECKS_LEFT_OUT =
+  'Warning: this command leaves out each "check" that stands outside a "service". ' +
+  'Move it into its service, or give the file to the agent with -config-file.';
+
 /** The services defined in configuration files, which are parsed as the agent parses them. */
 async function servicesInFiles(
   paths: readonly string[],
@@ -143,7 +147,9 @@ async function servicesInFiles(
   const loaded = await loadPlan(request, world, hostname);
   if (!loaded.ok) throw new CommandError(`Error: ${loaded.text}`);
   for (const warning of loaded.warnings) terminal.err(`${warning}\n`);
-  return loaded.plan.definitions.services.map((service: ServiceDescription) => ({
+  const { services, checks } = loaded.plan.definitions;
+  if (checks.length > 0) terminal.err(`${CHECKS_LEFT_OUT}\n`);
+  return services.map((service: ServiceDescription) => ({
     ...filled(service),
     ID: service.ID,
     Name: service.Name,
