@@ -11,20 +11,17 @@
  * once its first wait has ended, so the heap grows a little until each missing key had an answer.
  */
 
-import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { setup as build } from '../interop/build.ts';
-import { pause, temporaryFolder, until } from '../interop/program.ts';
+import { pause, temporaryFolder } from '../interop/program.ts';
 import { leaderOf } from '../interop/raft-group.ts';
 import { type HttpServer, ourServer, serverName } from '../interop/raft-server.ts';
 import { cpuNs, residentMib } from './gossip/usage.ts';
+import { watchHeaps } from './waits/live-heap.ts';
 
 const WATCHERS = Number(process.env['MOBIUS_BENCH_WATCHERS'] ?? 15_000);
 const SECONDS = Number(process.env['MOBIUS_BENCH_SECONDS'] ?? 300);
 const RATE = Number(process.env['MOBIUS_BENCH_RATE'] ?? 50);
-const HEAP = fileURLToPath(new URL('waits/heap.cjs', import.meta.url));
 const GROUP = 92;
 const ROWS = 5;
 /** Connections opened at the same time, and keys in a transaction. */
@@ -74,16 +71,6 @@ async function writeFor(servers: readonly HttpServer[], seconds: number): Promis
     await pause(Math.max(0, beganAt + (1000 * n) / RATE - performance.now()));
   }
 }
-
-async function liveHeapMib(pid: number): Promise<number> {
-  const file = join(folder.path, `heap-${pid}`);
-  rmSync(file, { force: true });
-  process.kill(pid, 'SIGURG');
-  await until('the size of the heap', LIMIT_MS, () => existsSync(file) && sizeIn(file) > 0);
-  return sizeIn(file) / 2 ** 20;
-}
-
-const sizeIn = (file: string): number => Number(readFileSync(file, 'utf8'));
 
 function tell(...cells: readonly string[]): void {
   process.stdout.write(`${cells.map((cell) => cell.padStart(16)).join('')}\n`);
@@ -136,8 +123,7 @@ async function measure(servers: readonly [HttpServer, HttpServer]): Promise<bool
 }
 
 build();
-process.env['NODE_OPTIONS'] = `--max-old-space-size=512 --require "${HEAP}"`;
-process.env['MOBIUS_BENCH_FOLDER'] = folder.path;
+const liveHeapMib = watchHeaps(folder.path, '--max-old-space-size=512');
 const settings = {
   bootstrap: true,
   log_level: 'warn',

@@ -128,7 +128,10 @@ export function folderPage(disk: Pick<Disk, 'readFile'>, folder: string): PageSo
       const headers = { ...SAFE, 'Content-Type': typeOf(file), 'Cache-Control': 'no-cache' };
       return { status: 200, headers, body };
     }
-    return textAnswer(404, 'The directory of ui_config.dir has neither this file nor an index.html');
+    return textAnswer(
+      404,
+      'The directory of ui_config.dir has neither this file nor an index.html',
+    );
   };
 }
 
