@@ -56,9 +56,11 @@ export function serverRpcParts(
   const pool = poolOf(base, dialer);
   const leaving = acls === null ? undefined : tokenStripper(raft.store);
   const limit = requestLimit(base, () => router.view().leading);
+  const isPrimary = (peer?: TlsFacts): boolean =>
+    peer !== undefined && base.tls.isServerOf(peer, base.role.primaryDatacenter);
   const outsideRefusal = ({ method }: ServedMethod, request: unknown, peer?: TlsFacts) =>
     method.notFromOutside && base.managed && !base.tls.isOfOwnAgent(peer)
-      ? method.notFromOutside(request)
+      ? method.notFromOutside(request, isPrimary(peer))
       : undefined;
   const server: RpcServer = new RpcServer({
     clock: base.world.clock,

@@ -28,9 +28,10 @@ export interface RpcMethod<Request, Reply> {
   readonly grpc?: GrpcForm;
   /**
    * Under `start`: why another datacenter must not ask this, whatever its token. The first server that
-   * it reaches refuses, since the leader cannot tell who has asked.
+   * it reaches refuses, since the leader cannot tell who has asked. `isPrimary`: the caller has the
+   * certificate of a server of the primary.
    */
-  readonly notFromOutside?: (request: Request) => string | undefined;
+  readonly notFromOutside?: (request: Request, isPrimary: boolean) => string | undefined;
 }
 
 /** The fields of the messages have the names of those in request and reply. */

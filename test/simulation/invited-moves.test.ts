@@ -65,7 +65,9 @@ test.each(seeds([1]))('seed %i', { timeout: 600_000 }, async (seed) => {
   await north.until(token, '/v1/catalog/nodes?dc=east', (text) => text.includes(again.name));
 
   const second = new InvitedHost(simulation, 'west-2', '10.2.0.12', 'none');
-  await second.join(await north.invite(token, 'name=west-2&kind=server&dc=west'));
+  const query = 'name=west-2&kind=server&dc=west';
+  await expect(north.invite(token, query)).rejects.toThrow('run this on a host of west');
+  await second.join(await west.invite(token, query));
   await copiesWrite(second, again, 'grown');
 
   // Its settings name `east` as the primary, and the gateway of the host that was removed.

@@ -17,16 +17,23 @@ import { type Needs, NOTHING } from '../needs.ts';
 /** An invited server reads all tokens. */
 const INVITES: Needs<unknown, never> = { rights: () => [['operator:write'], ['acl:write']] };
 
+/** Every datacenter can make any token, so the caller's certificate decides too. */
 export const INVITE_NODE: RpcMethod<InviteRequest, InviteReply> = {
   name: 'Invitation.InviteNode',
   request: InviteRequest,
   reply: InviteReply,
   needs: INVITES,
+  notFromOutside: ({ Datacenter }, isPrimary) =>
+    isPrimary
+      ? undefined
+      : `Permission denied: a node of ${Datacenter} can read the key of its certificate authority, so only ${Datacenter} and the primary may invite one: run this on a host of ${Datacenter}`,
 };
 
 export const INVITE_DATACENTER: RpcMethod<InviteRequest, InviteReply> = {
-  ...INVITE_NODE,
   name: 'Invitation.InviteDatacenter',
+  request: InviteRequest,
+  reply: InviteReply,
+  needs: INVITES,
   routing: { to: 'primary', access: 'write' },
 };
 

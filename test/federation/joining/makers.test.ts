@@ -70,6 +70,20 @@ beforeAll(async () => {
   );
 });
 
+it.each(['server', 'client'])('no secondary invites a %s into another datacenter', async (kind) => {
+  const invited = (at: InvitedHost, dc: string) =>
+    at.ask(root, 'PUT', `${INVITATIONS}?name=${at.name}-${kind}&kind=${kind}&dc=${dc}`);
+  for (const dc of ['east', 'south']) {
+    const text = expect.stringContaining(`run this on a host of ${dc}`);
+    expect(await invited(west, dc)).toEqual({ status: 403, text });
+  }
+  for (const at of [east, west]) {
+    const { status, text } = await invited(at, 'west');
+    expect(status, text).toBe(200);
+    await json(west, 'DELETE', `${INVITATIONS}?id=${JSON.parse(text).ID}`);
+  }
+});
+
 describe('an invitation ends', () => {
   it.each([
     ['datacenter', 'global', east],
