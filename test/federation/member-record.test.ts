@@ -9,12 +9,16 @@ import {
   memberIn,
   mergedExpulsions,
   writeExpulsion,
+  writeMember,
 } from '../../src/federation/members/records.ts';
 import { restoredTables } from '../../src/federation/members/restoring.ts';
+import { writeRecord } from '../../src/federation/replication/identity.ts';
 import { writeFacts } from '../../src/federation/secrets/facts.ts';
 import { ManagedTokens } from '../../src/federation/secrets/managed-tokens.ts';
+import type { Member } from '../../src/model/member.ts';
 import { ExpelRequest, Expulsion } from '../../src/model/membership.ts';
 import { allTokens, createManagedToken } from '../../src/server/joining/access-writes.ts';
+import { storeAuthority } from '../../src/server/joining/records.ts';
 import { enrol } from '../../src/server/members/enrolling.ts';
 import { planExpulsion } from '../../src/server/members/expel-plan.ts';
 import { renewalRefusal } from '../../src/server/members/renewal.ts';
@@ -56,9 +60,56 @@ describe('after the expulsion of a server', () => {
 test('a member gets a new certificate only for its recorded key', async () => {
   const record = await MemberRecord.found();
   const { spki } = await record.admit('app', 'client');
-  const refusal = (key: Buffer) => renewalRefusal(record.state.view, 'east', 'app', key);
+  const refusal = (key: Buffer) => renewalRefusal(record.state.view, 'east', 'app', key, []);
   expect(refusal(spki)).toBeUndefined();
   expect(refusal(record.key().spki)).toBe('the member app has another key');
+});
+
+test('a token gets a certificate for an unrecorded name only if that client agent runs', async () => {
+  const record = await MemberRecord.found();
+  const refusal = (...lan: readonly object[]) =>
+    renewalRefusal(record.state.view, 'east', 'app', record.key().spki, lan as Member[]);
+  const app = { name: 'app', status: 'alive', tags: { role: 'node' } };
+  expect(refusal(app)).toBeUndefined();
+  for (const lan of [[], [{ ...app, name: 'other' }], [{ ...app, status: 'failed' }]]) {
+    expect(refusal(...lan)).toBe('east has no member named app');
+  }
+});
+
+test('a snapshot brings members only if it has the key of the certificate authority', async () => {
+  const { state, raftApply, authority } = await MemberRecord.found();
+  const present = state.view;
+  await writeMember(raftApply, { name: 'app', role: 'server', spki: '', sinceMs: 0 });
+  await writeRecord(raftApply, 'up\u212aeep-secret-backup-orders', {});
+  const restored = () =>
+    restoredTables({ datacenter: 'east', present, snapshot: state.view, caller: '' }).metadata.map(
+      ({ Key }) => Key,
+    );
+  expect(restored()).toEqual(['agent-ca', 'members-node-app']);
+  await storeAuthority(raftApply, 'agent-ca', { ...authority, keyPem: 'unknown' });
+  expect(restored()).toEqual(['agent-ca']);
+});
+
+describe('a node with a new key', () => {
+  async function enrolled(former: 'server' | 'client', name: string) {
+    const record = await MemberRecord.found();
+    const { certPem } = await record.admit('app', former);
+    const Description = 'Datacenter east: agent app';
+    const { SecretID: AgentToken } = await createManagedToken(record.deps, { Description });
+    const { spki, pem } = record.key();
+    const Certificate = record.sign(name, 'client', spki);
+    const request = { Datacenter: 'east', Node: 'app', Certificate, AgentToken };
+    await enrol(record.deps, { ...request, CSR: proofOf(pem) });
+    return [record.refusal(certPem), record.refusal(Certificate)];
+  }
+
+  test('ends its former key', async () => {
+    expect(await enrolled('client', 'app')).toEqual(['app was expelled from east', undefined]);
+  });
+
+  test("does not take a server's name by a token alone", async () => {
+    await expect(enrolled('server', 'other')).rejects.toThrow('another host has that name');
+  });
 });
 
 test('a node is recorded only if it has the key of its certificate', async () => {

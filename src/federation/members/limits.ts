@@ -33,11 +33,15 @@ export function surplusSealKeys(reader: StoreReader): readonly string[] {
     .slice(0, all.length + 1 - SEALS_MAX);
 }
 
+export function isFull(reader: StoreReader, role: string): boolean {
+  return expulsionsIn(reader).length >= EXPULSIONS_MAX[role === 'server' ? 'server' : 'client'];
+}
+
 /** `undefined` if the record has room for this expulsion. */
 export function limitRefusal(reader: StoreReader, expulsion: Expulsion): string | undefined {
   const { Datacenter, Node, Role } = expulsion;
-  const count = expulsionsIn(reader).length;
-  if (count >= EXPULSIONS_MAX[Role === 'server' ? 'server' : 'client']) {
+  if (isFull(reader, Role)) {
+    const count = expulsionsIn(reader).length;
     const leave = inSentence(mobius('force-leave', { prune: true }, Node));
     return `The federation has ${count} expulsions, and takes no more of a ${Role}. Stop ${Node}, erase its data directory, and run ${leave}.`;
   }

@@ -83,12 +83,15 @@ export function restoredTables(restoring: Restoring): RestoredTables {
 function restoredMetadata(facts: Facts): readonly SystemMetadataEntry[] {
   const { present, snapshot, expulsions } = facts;
   const authority = (reader: StoreReader) =>
-    (recordIn(reader, 'agent-ca') as { readonly certPem: string } | null)?.certPem;
-  // Otherwise they are the nodes and keys of another datacenter, or have been replaced.
+    (recordIn(reader, 'agent-ca') as { readonly keyPem: string } | null)?.keyPem;
+  // Otherwise they are the nodes and keys of another datacenter, or have been replaced. The private
+  // key decides: every datacenter has the certificate, and a token with which to restore.
   const isSameAuthority = authority(present) === authority(snapshot);
   const returns = ({ Key }: SystemMetadataEntry): boolean => {
-    if (ONLY_PRESENT.test(Key)) return false;
-    if (!PRESENT_WINS.test(Key) || ONLY_GROWS.test(Key)) return true;
+    // As the store does it: a pattern would miss the Kelvin sign.
+    const name = Key.toLowerCase();
+    if (ONLY_PRESENT.test(name)) return false;
+    if (!PRESENT_WINS.test(name) || ONLY_GROWS.test(Key)) return true;
     return isSameAuthority;
   };
   const isExpelledNode = ({ Key, Value }: SystemMetadataEntry): boolean =>

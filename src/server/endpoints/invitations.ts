@@ -55,7 +55,7 @@ export function renewalEndpoint(deps: JoinDeps): ServedMethod {
     const { datacenter, random, clock } = deps;
     const view = deps.store.view();
     const { spki } = readRequest(CSR);
-    const refusal = renewalRefusal(view, datacenter, node, spki);
+    const refusal = renewalRefusal(view, datacenter, node, spki, deps.lanMembers?.() ?? []);
     if (refusal !== undefined) throw new RpcError(refusal);
     const passes = memberIn(view, node) === undefined ? [] : passesFor(view, spki);
     const subject = { role: 'client', datacenter, node, spki, passes } as const;

@@ -23,9 +23,12 @@ import { ACLPolicyBatchDeleteRequest, ACLTokenBatchDeleteRequest } from '../../m
 import { hostUseOf } from '../../model/host-access.ts';
 import { Grant, type RedeemReply, type RedeemRequest } from '../../model/invitation.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
+import { nodeByName } from '../../state/store/index.ts';
 import { policies } from '../../state/store/read/acl.ts';
 import { PkiError } from '../../wire/tls/pki/pki-error.ts';
 import { readRequest } from '../../wire/tls/pki/request.ts';
+import { isMadeFor } from '../members/clearing.ts';
+import { endFormerHolder } from '../members/replacing.ts';
 import { admitDatacenter } from '../primary/removals.ts';
 import { allTokens, writeDatacenterAccess, writeNodeToken } from './access-writes.ts';
 import type { JoinDeps } from './host.ts';
@@ -54,7 +57,7 @@ export async function redeemInvitation(host: Host, request: RedeemRequest): Prom
       throw new JoinRefusal('this host has the key of an expelled node: use an empty directory');
     }
     const used = { node: request.Node, keyHash: hashOf(spki) };
-    await bind(host, record, used);
+    await bind(host, record, used, spki);
     const own =
       record.kind === 'datacenter'
         ? await datacenterGrant(host, request)
@@ -99,7 +102,7 @@ function provenKey({ kind, name }: InvitationRecord, request: RedeemRequest): Bu
   throw new JoinRefusal(`the CA of a new datacenter must be limited to the names of ${name}`);
 }
 
-async function bind(host: Host, record: InvitationRecord, used: User) {
+async function bind(host: Host, record: InvitationRecord, used: User, spki: Buffer) {
   const { deps } = host;
   const { id, kind, name } = record;
   const refused = (why: string) => new JoinRefusal(`the invitation ${why}; ${ASK_AGAIN}`);
@@ -113,6 +116,7 @@ async function bind(host: Host, record: InvitationRecord, used: User) {
   const why = obstacle(host, kind, name);
   if (why !== undefined) throw new JoinRefusal(why);
   if (record.used !== undefined) return;
+  if (kind !== 'datacenter') await endFormerHolder(deps, name, spki, belongingsOf(deps, name));
   await deleteFormerTokens(deps, record);
   if (kind === 'datacenter') await deleteFormerPermits(deps, name);
   await storeInvitation(deps.raftApply, { ...record, used });
@@ -128,6 +132,18 @@ function isRepetition(deps: JoinDeps, record: InvitationRecord, { node, keyHash 
   return (
     !record.granted || allTokens(deps.store.view()).some(({ Description }) => Description === own)
   );
+}
+
+/** Those of the former host, since the new one has not started yet. */
+function belongingsOf(deps: JoinDeps, Node: string) {
+  const view = deps.store.view();
+  const inGossip = [...(deps.lanMembers?.() ?? [])].find(({ name }) => name === Node);
+  return {
+    NodeID: inGossip?.tags['id'] ?? nodeByName(view, Node)?.ID ?? '',
+    Tokens: allTokens(view)
+      .filter((token) => isMadeFor({ Datacenter: deps.datacenter, Node }, token))
+      .map(({ AccessorID }) => AccessorID),
+  };
 }
 
 /** A former holder of the name keeps no rights. */

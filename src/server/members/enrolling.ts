@@ -15,6 +15,7 @@ import { tokenBySecret } from '../../state/store/read/acl.ts';
 import { readRequest } from '../../wire/tls/pki/request.ts';
 import { storedAuthority } from '../joining/records.ts';
 import type { MembersDeps } from './deps.ts';
+import { endFormerHolder } from './replacing.ts';
 
 export async function enrol(deps: MembersDeps, request: Enrolment): Promise<void> {
   const { store, datacenter } = deps;
@@ -46,8 +47,12 @@ export async function enrol(deps: MembersDeps, request: Enrolment): Promise<void
     token?.Description === tokenDescription(datacenter, `agent ${name}`) ||
     token?.NodeIdentities?.some((one) => one.NodeName === name && one.Datacenter === datacenter);
   // Earlier releases name only servers in certificates, and record no invitation's key.
-  if (!hasToken && before !== undefined) throw refused('another host has that name');
+  if (before !== undefined && !(hasToken && (isNamed || before.role === 'client'))) {
+    throw refused('another host has that name');
+  }
   if (!isNamed && !(hasToken && role === 'client')) throw refused('it has not proved its name');
+  // Gossip and tokens may be those of the new host already, so only the key is refused.
+  await endFormerHolder(deps, name, key, {});
   await writeMember(deps.raftApply, { name, role, spki, sinceMs: Math.floor(deps.clock.now()) });
   deps.log.info('node recorded as a member', { node: name, role });
 }

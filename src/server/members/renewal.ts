@@ -2,6 +2,8 @@
 
 import { expelledText } from '../../federation/members/check.ts';
 import { digestOf, expulsionsIn, keyOf, memberIn } from '../../federation/members/records.ts';
+import { serverOfMember } from '../../model/consul-tags.ts';
+import type { Member } from '../../model/member.ts';
 import { nodeByName } from '../../state/store/index.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 
@@ -11,6 +13,7 @@ export function renewalRefusal(
   datacenter: string,
   node: string,
   spki: Uint8Array,
+  lan: Iterable<Member>,
 ): string | undefined {
   const key = digestOf(spki);
   const expulsions = expulsionsIn(reader).filter(({ Datacenter }) => Datacenter === datacenter);
@@ -20,7 +23,10 @@ export function renewalRefusal(
   if (member !== undefined) {
     return keyOf(member) === key ? undefined : `the member ${node} has another key`;
   }
-  // A node of an earlier release is not in the record.
-  const isKnown = expulsions.length === 0 || nodeByName(reader, node) !== undefined;
+  // A node of an earlier release is not in the record. It has found this server by gossip.
+  const isRunning = [...lan].some(
+    (one) => one.name === node && one.status === 'alive' && serverOfMember(one) === null,
+  );
+  const isKnown = isRunning && (expulsions.length === 0 || nodeByName(reader, node) !== undefined);
   return isKnown ? undefined : `${datacenter} has no member named ${node}`;
 }
