@@ -4,7 +4,6 @@ import { commandLine } from '../../base/shell/command.ts';
 import { rotationAfter } from '../../federation/members/exposure.ts';
 import type { ExpelPlan } from '../../model/membership.ts';
 import type { Query } from '../agent-api.ts';
-import { CommandError } from '../command.ts';
 import { section } from './plan-text.ts';
 import { type RotateSession, rotate } from './rotate.ts';
 import { agrees, askFor, confirm, follow, type Session, unlessRefused } from './session.ts';
@@ -41,7 +40,6 @@ async function takeOut(session: Session): Promise<ExpelPlan> {
   if (plan.Progress === null) {
     terminal.out(section('Steps:', plan.Steps) + section('Warnings:', plan.Warnings) + secrets);
     if (flags.bool('plan')) return plan;
-    await refuseOwnAgent(session, plan.RunsIn);
     await confirm(session, `Expel ${name} from ${plan.RunsIn}? This cannot be undone.`);
     plan = await request(query);
   } else if (flags.bool('plan')) {
@@ -56,17 +54,4 @@ async function takeOut(session: Session): Promise<ExpelPlan> {
     );
   }
   return plan;
-}
-
-/** That agent could not report how it has ended. */
-async function refuseOwnAgent({ api, name }: Session, datacenter: string): Promise<void> {
-  const { status, body } = await api.ask({ method: 'GET', path: '/v1/agent/self' });
-  if (status !== 200) return;
-  const { Config } = JSON.parse(body.toString('utf8')) as {
-    readonly Config: { readonly NodeName: string; readonly Datacenter: string };
-  };
-  if (Config.NodeName !== name || Config.Datacenter !== datacenter) return;
-  throw new CommandError(
-    `Nothing was changed: this command talks to ${name} itself. Run it on another host.`,
-  );
 }

@@ -53,7 +53,19 @@ async function expel(http: HttpRequest, context: HttpContext): Promise<HttpAnswe
   if (Node === '') throw prefixedBadRequest('Must specify ?name with the node');
   const wanted = { Node, Plan: isSet(http, 'plan'), Force: isSet(http, 'force') };
   const request = ExpelRequest.of({ ...written(http, context), ...wanted });
-  const plan = await context.rpc.call(method.MEMBERSHIP_EXPEL, request, http.signal);
+  const plan = await planOf(request, http, context);
   const answer = jsonAnswer(planJson.text(plan));
   return plan.Refusals.length > 0 ? { ...answer, status: CONFLICT } : answer;
+}
+
+/** An agent does not expel itself: it could not report how that has ended. */
+async function planOf(request: ExpelRequest, http: HttpRequest, { rpc, agent }: HttpContext) {
+  const { node, datacenter } = agent.own;
+  const isOwn =
+    request.Node.toLowerCase() === node.toLowerCase() &&
+    request.Datacenter.toLowerCase() === datacenter.toLowerCase();
+  const asked = isOwn ? { ...request, Plan: true } : request;
+  const plan = await rpc.call(method.MEMBERSHIP_EXPEL, asked, http.signal);
+  if (!isOwn || plan.Refusals.length > 0) return plan;
+  return { ...plan, Refusals: [`This command talks to ${node} itself. Run it on another host.`] };
 }
