@@ -19,8 +19,16 @@ export function explainMethods(
   { plan, role, clusterWorld: world, tls, views, tokens }: Foundation,
   { store, consensus }: ConsensusParts,
   { dialer, pool, router }: ServerRpcParts,
-  { copies, conflicts, server }: Pick<StatusSources, 'copies' | 'conflicts' | 'server'>,
+  status: Pick<StatusSources, 'copies' | 'conflicts' | 'server' | 'mayShowLost'>,
 ): readonly ServedMethod[] {
+  const { copies, conflicts, server, mayShowLost } = status;
+  const ownServers = () => {
+    const own = serverNames(views.lan, plan.datacenter);
+    const lost = (mayShowLost() ? serverNames(views.wan, plan.datacenter) : [])
+      .filter(({ ID }) => !own.some((one) => one.ID === ID))
+      .map((one) => ({ ...one, Alive: false }));
+    return [...own, ...lost];
+  };
   return federationExplainEndpoints({
     world,
     tls,
@@ -43,7 +51,7 @@ export function explainMethods(
       HasLeader: consensus.view().leader !== undefined,
       NowMs: world.clock.now(),
       Certificate: ownCertificate(tls.configured().identity?.certPem),
-      Servers: serverNames(views.lan, plan.datacenter),
+      Servers: ownServers(),
       Gateways: serviceDumpByKind(store.view(), GATEWAY_KIND).result.map(gatewayFacts),
     }),
     wan: () => views.wan,

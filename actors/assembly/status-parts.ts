@@ -1,6 +1,7 @@
 /** The views of a server that its status, checks and metrics are read from. */
 
 import { joinHostPort } from '../../src/base/text/host-port.ts';
+import { MINUTE_MS } from '../../src/base/time.ts';
 import { hasGateway } from '../../src/federation/joining/node-folder.ts';
 import { GatewayDials } from '../../src/federation/status/gateways.ts';
 import type { StatusSources } from '../../src/federation/status/server-report.ts';
@@ -12,6 +13,9 @@ import type { ConsensusParts } from './consensus-parts.ts';
 import type { Foundation } from './foundation.ts';
 import type { ServerRpcParts } from './rpc-parts.ts';
 import { gatewayTokenLost } from './warning-parts.ts';
+
+/** The longest that the WAN pool suspects a member, at its default settings. */
+const WAN_FAILURE_MS = 3 * MINUTE_MS;
 
 /** The LAN pool is read every second. */
 const SERVERS = new WeakMap<MembersView, readonly ServerFacts[]>();
@@ -34,6 +38,7 @@ export function statusSources(
   const { datacenter } = plan;
   const node = plan.node.name;
   const isTokenLost = gatewayTokenLost(base, { store, consensus });
+  const startedMs = world.clock.monotonic();
   return {
     datacenter,
     get primaryDatacenter() {
@@ -76,6 +81,9 @@ export function statusSources(
       ...consensus.view().configuration.servers.map(({ address }) => address),
       ...serversIn(views.lan).map(({ address, port }) => joinHostPort(address, port)),
     ],
+    // A recovery by peers.json and a restore both leave a snapshot; a new group has none.
+    mayShowLost: () =>
+      consensus.view().snapshotIndex > 0 && world.clock.monotonic() - startedMs < WAN_FAILURE_MS,
     callServer: async (name, method, request, signal) => {
       const own = router.view().datacenters.find((known) => known.name === datacenter);
       const server = own?.servers.find((known) => known.node === name);

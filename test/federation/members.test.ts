@@ -59,7 +59,7 @@ describe('federation expel', () => {
     await scene.json(second, 'PUT', '/v1/kv/later', 'secret');
 
     await west.start();
-    await west.until(scene.token, '/v1/agent/members?wan', (text) => !text.includes('east-1'));
+    await west.until(scene.token, '/v1/agent/members?wan=1', (text) => !text.includes('east-1'));
     const impostor = await scene.impostor(first, 'east-9');
     await scene.switchOn(impostor, 20);
     for (const identity of [own, ...forged]) {
@@ -98,6 +98,7 @@ describe('federation expel', () => {
     expect(plan).toMatchObject({ Role: 'client', Refusals: [], Progress: null });
     expect(plan.Steps.join(' ')).toContain(`Invitations are revoked: ${open.id}`);
     expect(await statusWith(token, east)).toBe(200);
+    await expect(scene.expel(other, 'APP-2')).rejects.toThrow('talks to app-2 itself');
     await scene.expel(other, 'app-1');
     await scene.switchOn(app, 20);
 
@@ -126,6 +127,68 @@ describe('federation expel', () => {
     await scene.expel(east, 'east-3');
     await scene.untilVoters(east, ['east-1', 'east-2']);
   });
+});
+
+test('the former host of a name that is invited again stays out', LONG, async () => {
+  const scene = new MemberScene(8);
+  const first = await scene.found('east-1', 'east');
+  const second = await scene.add(first, 'server', 'east-2');
+  const third = await scene.add(first, 'server', 'east-3');
+  const app = await scene.add(first, 'client', 'app-1');
+  await scene.untilVoters(first, ['east-1', 'east-2', 'east-3']);
+  await scene.untilRecorded(first, ['app-1', 'east-1', 'east-2', 'east-3']);
+  for (const host of [first, app]) host.crash();
+  await second.until(scene.token, '/v1/agent/members', (text) => {
+    const members = JSON.parse(text) as readonly { readonly Status: number }[];
+    return members.filter(({ Status }) => Status === 1).length === 2;
+  });
+  const server = await scene.add(second, 'server', 'east-1', 'east-1b');
+  const client = await scene.add(second, 'client', 'app-1', 'app-1b');
+  for (const host of [first, app]) await scene.switchOn(host, 5);
+
+  await scene.untilVoters(second, ['east-1', 'east-2', 'east-3']);
+  const servers = [server, second, third];
+  for (const host of [first, app]) {
+    expect(await scene.accepting(await scene.identity(host), servers)).toEqual([]);
+    expect(await statusWith(await scene.agentToken(host), second)).toBe(403);
+  }
+  for (const host of [server, client]) {
+    expect(await scene.accepting(await scene.identity(host), servers)).toHaveLength(3);
+    expect(await statusWith(await scene.agentToken(host), host)).toBe(200);
+  }
+  const addresses = [...servers, client].map(({ address }) => address);
+  await scene.untilListed(second, '/v1/agent/members', 'Addr', addresses);
+  await scene.untilListed(second, '/v1/catalog/nodes', 'Address', addresses);
+});
+
+test('servers that a recovery by peers.json has dropped are no second group', LONG, async () => {
+  const scene = new MemberScene(9);
+  const east = await scene.found('east-1', 'east');
+  const lost = await scene.add(east, 'server', 'east-2');
+  const west = await scene.add(east, 'datacenter', 'west-1');
+  await scene.untilVoters(east, ['east-1', 'east-2']);
+  await west.until(scene.token, '/v1/agent/members?wan=1', (text) => text.includes('east-2'));
+  const peers = JSON.stringify([{ id: east.agent?.nodeId, address: `${east.address}:8300` }]);
+  for (const host of [east, lost]) host.crash();
+  const { disk } = east.host.world;
+  await scene.simulation.settle(disk.writeFileAtomic('/data/raft/peers.json', Buffer.from(peers)));
+  await east.start();
+  const isShownAlive = (text: string) =>
+    (JSON.parse(text) as readonly { readonly Name: string; readonly Status: number }[]).some(
+      ({ Name, Status }) => Name === 'east-2.east' && Status === 1,
+    );
+  await east.until(scene.token, '/v1/agent/members?wan=1', isShownAlive);
+  await west.until(scene.token, '/v1/catalog/nodes?dc=east');
+  for (const [at, path] of [
+    [east, '/v1/federation/status'],
+    [west, '/v1/federation/explain?to=east'],
+  ] as const) {
+    const { status, text } = await at.ask(scene.token, 'GET', path);
+    expect([status, text]).toEqual([200, expect.not.stringContaining('Two groups')]);
+  }
+  expect(isShownAlive((await east.ask(scene.token, 'GET', '/v1/agent/members?wan=1')).text)).toBe(
+    true,
+  );
 });
 
 describe('snapshot restore', () => {

@@ -62,6 +62,8 @@ export interface StatusSources extends SetupSources {
   ownIds(): ReadonlySet<string>;
   /** `ip:port` of the same servers. */
   ownAddresses(): readonly string[];
+  /** Whether the WAN pool may still show dead servers as alive that raft and the LAN pool have lost. */
+  mayShowLost(): boolean;
   /** Calls one server of this datacenter; fails without a call if it is too old to report. */
   callServer<Request, Reply>(
     node: string,
@@ -206,7 +208,7 @@ function disagreements(sources: StatusSources): readonly Finding[] {
   const strangers = sources
     .servers('wan')
     .filter((one) => one.datacenter === datacenter && one.status === 'alive' && !ids.has(one.id));
-  if (strangers.length === 0) return conflicts;
+  if (strangers.length === 0 || sources.mayShowLost()) return conflicts;
   const fault = sameNameFault(datacenter, namesOf(sources.servers('lan')), namesOf(strangers));
   return [...conflicts, finding('critical', fault)];
 }
