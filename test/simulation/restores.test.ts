@@ -287,6 +287,29 @@ describe('what has happened since the backup', { timeout: 600_000 }, () => {
     await scene.expectWhole();
   });
 
+  test('a restored primary is followed, although it had another leader since', async () => {
+    const scene = await pair('east');
+    const { first, other } = scene;
+    const archive = await scene.backUp();
+    first.crash();
+    await first.start();
+    await first.ask(
+      scene.token(),
+      'PUT',
+      '/v1/config',
+      '{"Kind":"service-defaults","Name":"lost"}',
+    );
+    await other.until(scene.token(), '/v1/config/service-defaults/lost');
+    first.crash();
+    await scene.restore(archive);
+    await scene.expectWhole();
+    await other.until(
+      scene.token(),
+      '/v1/config/service-defaults',
+      (text) => !text.includes('lost'),
+    );
+  });
+
   test('a restored primary revives no replaced secret', async () => {
     const scene = await pair('east');
     await scene.rotate('gossip-key,tokens,agent-ca');
