@@ -1,7 +1,7 @@
 // Three datacenters that `start` of an earlier release has made are upgraded host by host under
-// calls. Then they restore, and expel a server.
+// calls. Then they restore, expel a server, replace their secrets, and bring a lost one back.
 
-import { writeFileSync } from 'node:fs';
+import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { earlierMobiusPeer, pathOr } from '../peers/find.ts';
@@ -32,14 +32,18 @@ class Node {
   }
 
   async start(program: string, ...flags: readonly string[]): Promise<void> {
-    this.#program?.child.kill('SIGTERM');
-    await this.#program?.ended;
+    await this.stop('SIGTERM');
     const words = [process.execPath, program, 'start', '-config-file=quick.json', ...flags];
     const started = this.host.launch(words);
     this.#program = started;
     await until(`the start of ${this.name}`, READY_MS, () =>
       started.lines.some((line) => line.includes('"msg":"ready"')),
     );
+  }
+
+  async stop(signal: NodeJS.Signals): Promise<void> {
+    this.#program?.child.kill(signal);
+    await this.#program?.ended;
   }
 
   get place(): readonly string[] {
@@ -133,4 +137,21 @@ test.skipIf(!earlier)('three datacenters of an earlier mobius', async () => {
   }
   await app.start(BUNDLE);
   await untilWhole(2);
+
+  const former = headers();
+  expect(await run('federation rotate -yes')).toContain('The secrets are replaced');
+  await untilWhole(2);
+  const self = await fetch(`http://${west.address}:8500/v1/acl/token/self`, { headers: former });
+  expect(self.status).toBe(403);
+
+  const atWest = `-http-addr=${west.address}:8500 -token=${first.host.managementToken()}`;
+  await run(`kv put ${atWest} kept west`);
+  await run(`backup to ${atWest} north`);
+  await west.stop('SIGKILL');
+  const heir = new Node('west-2', 'west', 2);
+  copyFileSync(join(first.host.folder, 'recovery.key'), join(heir.host.folder, 'recovery.key'));
+  const source = [`-restore=north@${north.address}:8443`, '-datacenter=west'];
+  await heir.start(BUNDLE, ...source, ...heir.place);
+  await untilWhole(2);
+  expect(await run('kv get -datacenter=west kept')).toBe('west');
 });
