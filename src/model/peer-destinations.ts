@@ -1,13 +1,14 @@
 /**
- * Which of the addresses that a peer names a mesh gateway may dial. Whoever reaches a gateway can
- * use its routes, so each such address is open to the peer itself. It must lead nowhere that the
- * peer could not reach without the gateway.
+ * Which of the addresses that a peer names a mesh gateway may dial, and for which callers. A gateway
+ * sees no certificate, so a peer could name any host and then call it through the gateway. Only
+ * callers in the local networks may use such a route. A load balancer can hide a caller's address,
+ * so the destinations are limited too.
  */
 
 import ipaddr from 'ipaddr.js';
 import { ipFamily } from './ip.ts';
 
-/** In `Config` of `proxy-defaults`: networks, addresses and names. If set, only these are dialed. */
+/** In `Config` of `proxy-defaults`: networks, addresses and names. If set, only these are dialed, for any caller. */
 export const DESTINATIONS_KEY = 'peer_destinations';
 
 /** From the inside to the outside. A name can resolve to anything. */
@@ -28,6 +29,16 @@ function zoneOf(host: string): Zone {
   if (range === 'loopback') return 'host';
   if (['private', 'uniqueLocal', 'carrierGradeNat'].includes(range)) return 'private';
   return range === 'unicast' || DOCUMENTATION.test(hostKey(host)) ? 'public' : 'special';
+}
+
+/** The network that counts as local if this host is; `null` for a name. Public neighbours are strangers. */
+export function networkOf(host: string): string | null {
+  if (ipFamily(host) === 0) return null;
+  const address = ipaddr.process(host);
+  const zone = zoneOf(host);
+  const bits = address.kind() === 'ipv6' ? 64 : zone === 'host' ? 8 : zone === 'private' ? 24 : 32;
+  const bytes = address.toByteArray().map((byte, at) => (at < bits / 8 ? byte : 0));
+  return `${ipaddr.fromByteArray(bytes)}/${bits}`;
 }
 
 /** Where peers come from, by the hosts at which they reach this datacenter. */

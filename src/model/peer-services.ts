@@ -19,6 +19,8 @@ export const PeerRoute = record('PeerRoute', {
   Servers: optional(list(str)),
   /** Servers or gateways of a peer, `host:port`. */
   Remote: optional(list(str)),
+  /** The networks from which `Remote` may be called, as `networkOf` writes them. Empty: all. */
+  Callers: optional(list(str)),
   /** The server name that an exported service has in this datacenter. */
   Local: optional(str),
   /** An exported service whose requests an Envoy routes, and the peer that may send them. */

@@ -9,6 +9,7 @@ export type PeerTarget =
   | {
       readonly leads: 'to all servers' | 'to another datacenter';
       readonly addresses: readonly Address[];
+      readonly callers?: ReadonlySet<string>;
     }
   | { readonly local: string }
   | { readonly refusal: string };
@@ -22,6 +23,7 @@ const routes = z.array(
     Names: z.array(z.string()),
     Servers: texts,
     Remote: texts,
+    Callers: texts,
     Local: z.optional(z.string()),
     Refusal: z.optional(z.string()),
   }),
@@ -29,10 +31,13 @@ const routes = z.array(
 
 export function parsePeerRoutes(body: unknown): PeerTargets {
   const targets = new Map<string, PeerTarget>();
-  for (const { Names, Servers, Remote, Local, Refusal } of routes.parse(body)) {
+  for (const { Names, Servers, Remote, Callers, Local, Refusal } of routes.parse(body)) {
     const addresses = (Servers ?? Remote ?? []).flatMap(addressOf);
     const leads = Servers === undefined ? 'to another datacenter' : 'to all servers';
-    const known = Local ? { local: Local.toLowerCase() } : ({ leads, addresses } as const);
+    const limit = Callers?.length ? { callers: new Set(Callers) } : {};
+    const known = Local
+      ? { local: Local.toLowerCase() }
+      : ({ leads, addresses, ...limit } as const);
     const target = Refusal ? { refusal: Refusal } : known;
     for (const name of Names.map((one) => one.toLowerCase())) {
       if (!targets.has(name)) targets.set(name, target);

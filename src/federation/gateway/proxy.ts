@@ -4,6 +4,7 @@
  * cannot decrypt the traffic. It also answers inquiries about its routes.
  */
 
+import { DESTINATIONS_KEY, networkOf } from '../../model/peer-destinations.ts';
 import { TUNNEL_ALPN } from '../../wire/tunnel/messages.ts';
 import {
   encodeNote,
@@ -99,7 +100,7 @@ export class GatewayProxy {
       candidates: this.#candidates,
       outages: this.#outages,
       routeFor: (hello, caller) => this.#routeFor(hello, caller),
-      answerTo: (question, obstacle) => this.#answerTo(question, obstacle),
+      answerTo: (question, caller, obstacle) => this.#answerTo(question, caller, obstacle),
       complain: this.#warn,
       finished: (connection) => this.#forget(connection),
     };
@@ -166,7 +167,7 @@ export class GatewayProxy {
       return 'no name';
     }
     const route = findRoute(this.#routes, hello.serverName);
-    if (route !== undefined) return route;
+    if (route !== undefined) return this.#mayUse(route, caller) ? route : 'no way';
     // Servers dial a new datacenter before its gateways are known, and log it if that lasts.
     const ofServer = hello.alpn.some((protocol) => protocol.startsWith('consul/'));
     const tell = ofServer ? this.#mention : this.#warn;
@@ -179,9 +180,20 @@ export class GatewayProxy {
     return 'unknown name';
   }
 
+  #mayUse({ name, callers }: Route, { from, isTunneled }: Caller): boolean {
+    if (callers === undefined || (!isTunneled && callers.has(networkOf(from) ?? ''))) return true;
+    this.#warn('connection refused: only the networks of the local catalog may call a peer', from, {
+      name,
+      from,
+      remedy: `If that caller is yours, list the peer's gateways in Config.${DESTINATIONS_KEY} of proxy-defaults`,
+    });
+    return false;
+  }
+
   /** With an `obstacle`, the connection may use no route. */
-  #answerTo(question: Question, obstacle: GatewayTrouble | undefined): Answer {
-    const route = obstacle ? undefined : findRoute(this.#routes, question.serverName ?? '');
+  #answerTo(question: Question, caller: Caller, obstacle: GatewayTrouble | undefined): Answer {
+    const found = obstacle ? undefined : findRoute(this.#routes, question.serverName ?? '');
+    const route = found && this.#mayUse(found, caller) ? found : undefined;
     const trouble = obstacle ?? this.#options.trouble?.() ?? 'none';
     return { route, note: noteFor(question, this.#identity, route, trouble) };
   }
@@ -199,8 +211,9 @@ export class GatewayProxy {
 }
 
 interface Caller {
-  /** The address of the client, for the log. */
+  /** The address of the client, or of the gateway whose tunnel has brought the connection. */
   readonly from: string;
+  readonly isTunneled: boolean;
 }
 
 interface Answer {
@@ -214,7 +227,7 @@ interface ConnectionOptions extends GatewayProxyOptions {
   readonly candidates: Candidates;
   readonly outages: RouteOutages;
   routeFor(hello: ClientHello, caller: Caller): Route | RefusalReason;
-  answerTo(question: Question, obstacle: GatewayTrouble | undefined): Answer;
+  answerTo(question: Question, caller: Caller, obstacle: GatewayTrouble | undefined): Answer;
   complain(text: string, subject: string, fields: Readonly<Record<string, unknown>>): void;
   finished(connection: Connection): void;
 }
@@ -248,6 +261,10 @@ class Connection implements JoinListener, Caller {
 
   get from(): string {
     return this.#source ?? this.#near.remote.address;
+  }
+
+  get isTunneled(): boolean {
+    return this.#trail.length > 0;
   }
 
   start(): void {
@@ -324,7 +341,7 @@ class Connection implements JoinListener, Caller {
     if (from !== undefined) {
       const question = { from, serverName: outcome.hello.serverName };
       const obstacle = this.#isUnlisted ? 'proxy-header' : undefined;
-      void this.#answer(this.#options.answerTo(question, obstacle));
+      void this.#answer(this.#options.answerTo(question, this, obstacle));
       return;
     }
     if (this.#isUnlisted) {

@@ -30,6 +30,8 @@ export interface Route {
   readonly weights?: readonly number[];
   /** Tried if no healthy address responds, since the health information may be outdated. */
   readonly unhealthy: readonly Address[];
+  /** The networks from which it may be used; absent: all. */
+  readonly callers?: ReadonlySet<string>;
 }
 
 export interface RouteTable {
@@ -70,6 +72,7 @@ export function buildRoutes(
       leads: target.leads,
       healthy: target.addresses.filter(notOwn),
       unhealthy: [],
+      ...(target.callers && { callers: target.callers }),
     });
   }
   if (!snapshot.exposesServers) return { exact, below };

@@ -8,10 +8,12 @@ import {
   hostKey,
   isListed,
   listedDestinations,
+  networkOf,
   zoneOfPeers,
   zoneViolation,
 } from '../../model/peer-destinations.ts';
 import { PeerRoute } from '../../model/peer-services.ts';
+import { maxIndex } from '../../state/store/index-rows.ts';
 import { serviceDumpByKind } from '../../state/store/read/health.ts';
 import { configEntry } from '../../state/store/read/small-tables.ts';
 import { nodesTable, servicesTable } from '../../state/store/tables.ts';
@@ -22,7 +24,16 @@ import { serverAddresses } from './addresses.ts';
 import { quoted } from './faults.ts';
 
 type Place = ReturnType<typeof splitHostPort>;
-type Check = (place: Place) => string | null;
+
+interface Rules {
+  readonly check: (place: Place) => string | null;
+  readonly Callers: readonly string[];
+}
+
+/** Of the local catalog, if the rules depend on it. */
+export function destinationsIndex(reader: StoreReader): number {
+  return listedIn(reader) === null ? maxIndex(reader, nodesTable.name, servicesTable.name) : 0;
+}
 
 /** The routes without the addresses that are closed to peers. One that has none left says why. */
 export function* withOpenDestinations(
@@ -30,7 +41,7 @@ export function* withOpenDestinations(
   routes: readonly PeerRoute[],
 ): Steps<readonly PeerRoute[]> {
   if (routes.every(({ Remote }) => Remote.length === 0)) return routes;
-  const check = yield* checkIn(reader);
+  const { check, Callers } = yield* rulesIn(reader);
   const violationOf = (address: string): string | null => {
     const [place] = placesOf(address);
     return place === undefined ? 'is no address' : check(place);
@@ -43,7 +54,8 @@ export function* withOpenDestinations(
       yield;
     }
     const [first] = route.Remote;
-    if (first === undefined || Remote.length > 0) checked.push({ ...route, Remote });
+    if (first === undefined) checked.push(route);
+    else if (Remote.length > 0) checked.push({ ...route, Remote, Callers });
     else {
       const Refusal = `a peer names ${quoted(first)}, which ${violationOf(first)}: if that is its gateway, list it in Config.${DESTINATIONS_KEY} of proxy-defaults`;
       checked.push(PeerRoute.of({ Names: route.Names, Refusal }));
@@ -52,20 +64,34 @@ export function* withOpenDestinations(
   return checked;
 }
 
-function* checkIn(reader: StoreReader): Steps<Check> {
+function listedIn(reader: StoreReader): readonly string[] | null {
   const defaults = configEntry(reader, 'proxy-defaults', 'global').result;
-  const listed = listedDestinations(defaults && decode(ProxyDefaultsEntry, defaults.body).Config);
-  if (listed !== null) return ({ host }) => (isListed(host, listed) ? null : 'is not listed');
+  return listedDestinations(defaults && decode(ProxyDefaultsEntry, defaults.body).Config);
+}
+
+function* rulesIn(reader: StoreReader): Steps<Rules> {
+  const listed = listedIn(reader);
+  if (listed !== null) {
+    return { check: ({ host }) => (isListed(host, listed) ? null : 'is not listed'), Callers: [] };
+  }
   const gateways = serviceDumpByKind(reader, GATEWAY_KIND).result.map(wanAddress);
   const entrances = gateways.length > 0 ? gateways : serverAddresses(reader, 'wan');
   const from = zoneOfPeers(entrances.flatMap(placesOf).map(({ host }) => host));
   const own = yield* ownPorts(reader);
-  return ({ host, port }) => {
+  const networks = new Set<string>();
+  for (const host of own.keys()) {
+    const network = networkOf(host);
+    if (network !== null) networks.add(network);
+    yield;
+  }
+  const check: Rules['check'] = ({ host, port }) => {
+    if (networks.size === 0) return 'no address of the local catalog may call';
     const ports = own.get(hostKey(host));
     // Clusters that share one machine differ only in their ports.
     const isOwn = from === 'host' ? ports?.has(port) : ports !== undefined;
     return isOwn ? 'is in the catalog of this datacenter' : zoneViolation(host, from);
   };
+  return { check, Callers: [...networks].sort() };
 }
 
 /** The hosts of the local catalog, each with the ports of its services. */
@@ -78,9 +104,10 @@ function* ownPorts(reader: StoreReader): Steps<ReadonlyMap<string, ReadonlySet<n
     ports.set(key, (ports.get(key) ?? new Set<number>()).add(port));
   };
   const hosts = new Map<string, string>();
-  for (const { Node, Address } of reader.rows(nodesTable)) {
+  for (const { Node, Address, TaggedAddresses } of reader.rows(nodesTable)) {
     hosts.set(Node, Address);
     add(Address, 0);
+    for (const tag of ['lan_ipv4', 'lan_ipv6']) add(TaggedAddresses?.[tag] || Address, 0);
     yield;
   }
   for (const { node, service } of reader.rows(servicesTable)) {

@@ -31,7 +31,7 @@ import { configEntriesTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Steps } from '../../world/turns.ts';
 import { serverAddresses } from './addresses.ts';
-import { withOpenDestinations } from './destinations.ts';
+import { destinationsIndex, withOpenDestinations } from './destinations.ts';
 
 const PROXY = 'connect-proxy';
 
@@ -43,6 +43,11 @@ export function gatewayRoutes(
   const all = peerings(reader).result.filter(isLive);
   const exports = meshExports(reader);
   const bundles = trustBundles(reader);
+  const importsIndex = Math.max(
+    0,
+    ...all.map(({ Name }) => maxIndex(catalogReader(reader, Name), kindRowName(PROXY))),
+  );
+  const mayDial = importsIndex > 0 || (all.length > 0 && peersThroughGateways(reader));
   const index = Math.max(
     exports.index,
     bundles.index,
@@ -54,7 +59,8 @@ export function gatewayRoutes(
           kindRowName(GATEWAY_KIND),
           configEntriesTable.name,
         ),
-    ...all.map(({ Name }) => maxIndex(catalogReader(reader, Name), kindRowName(PROXY))),
+    importsIndex,
+    mayDial ? destinationsIndex(reader) : 0,
   );
   const quiet = reader.unwatched;
   function* routes(): Steps<readonly PeerRoute[]> {

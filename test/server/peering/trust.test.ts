@@ -1,7 +1,12 @@
 /** Goal: neither a peer nor a token for one gets more than an operator has meant to give. */
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { DAY_MS } from '../../../src/base/time.ts';
+import { parsePeerRoutes } from '../../../src/federation/gateway/peer-routes.ts';
+import { GatewayProxy } from '../../../src/federation/gateway/proxy.ts';
+import { buildRoutes } from '../../../src/federation/gateway/routes.ts';
+import type { GatewayOptions } from '../../../src/mesh/xds/gateway/options.ts';
+import { peerResources } from '../../../src/mesh/xds/mesh-gateway/peers.ts';
 import { CheckServiceNode, Node, NodeService } from '../../../src/model/catalog.ts';
 import { ConfigEntryRequest, configEntryRow } from '../../../src/model/config-entry.ts';
 import { entryViolation } from '../../../src/model/envoy/entries.ts';
@@ -14,8 +19,13 @@ import { writePeering } from '../../../src/server/peering/writes.ts';
 import { COMMAND_TYPES } from '../../../src/state/fsm/command-types.ts';
 import { peeringByName, trustBundles } from '../../../src/state/store/read/peering.ts';
 import { any, encode } from '../../../src/wire/msgpack/schema.ts';
+import { encodeInquiry } from '../../../src/wire/wanfed/inquiry.ts';
+import { silentLog } from '../../../src/world/log/log.ts';
+import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import { atOnce } from '../../../src/world/turns.ts';
 import { certificateFor } from '../../support/api-gateways.ts';
+import { clientHello } from '../../support/client-hello.ts';
+import { snapshot } from '../../support/instances.ts';
 import { PeeredServer, type PlayedPeer } from '../../support/peer-streams.ts';
 
 const [ONE, TWO] = [certificateFor('one').Certificate, certificateFor('two').Certificate];
@@ -93,13 +103,14 @@ describe('a token', () => {
 });
 
 describe('the gateways', () => {
+  const IMPORT = 'api.external.b.consul';
   const defaults = (peer_destinations: string | readonly string[]) =>
     configEntryRow(
       encode(any, { Kind: 'proxy-defaults', Name: 'global', Config: { peer_destinations } }),
     );
 
   /** The local catalog has a node at 10.0.0.1, and a service at 127.0.0.1:5432. */
-  async function routeTo(own: string, Address: string, listed?: readonly string[], Port = 8443) {
+  async function importing(own: string, Address: string, listed?: readonly string[], Port = 8443) {
     const server = new PeeredServer();
     const { state } = server;
     state.node('n1');
@@ -113,7 +124,7 @@ describe('the gateways', () => {
     const peer = await server.stream('p');
     await claim(peer, 'b.consul', ONE);
     const zero = NodeService.zero();
-    const PeerMeta = { SNI: ['api.external.b.consul'], SpiffeID: ['spiffe://b'], Protocol: '' };
+    const PeerMeta = { SNI: [IMPORT], SpiffeID: ['spiffe://b'], Protocol: '' };
     const Service = NodeService.of({
       ...{ Kind: 'connect-proxy', ID: 'x', Service: 'api-sidecar-proxy', Address, Port },
       Proxy: { ...zero.Proxy, DestinationServiceName: 'api' },
@@ -121,7 +132,13 @@ describe('the gateways', () => {
     });
     const proxy = CheckServiceNode.of({ Node: Node.of({ Node: 'far', Address }), Service });
     await peer.offer(RESOURCE.service, Service.Service, encodeInstances([proxy]));
-    const [route] = atOnce(gatewayRoutes(state.view, 'dc1').result);
+    return server;
+  }
+
+  const routesOf = ({ state }: PeeredServer) => atOnce(gatewayRoutes(state.view, 'dc1').result);
+
+  async function routeTo(...given: Parameters<typeof importing>) {
+    const [route] = routesOf(await importing(...given));
     return route?.Remote.length === 0 ? route.Refusal : route && 'dialed';
   }
 
@@ -156,6 +173,57 @@ describe('the gateways', () => {
     ['fd00::1', 'is not listed'],
   ])('with a list, when a peer names %s: %s', async (named, outcome) => {
     expect(await routeTo('203.0.113.1', named, ['10.7.0.0/16', '*.far.test'])).toContain(outcome);
+  });
+
+  /** Whether a built-in gateway with these routes dials, for a call and for an inquiry. */
+  async function dialsFor(from: string, server: PeeredServer): Promise<readonly boolean[]> {
+    const simulation = createSimulation({ seed: 1 });
+    const hostAt = (address: string) =>
+      simulation.host({ name: address, addresses: [{ address, segment: 'all' }] }).world;
+    const [{ clock, network }, caller] = [hostAt('10.0.0.2'), hostAt(from)];
+    const connectTcp = vi.fn(() => Promise.reject(new Error('refused')));
+    const proxy = new GatewayProxy({ clock, network: { ...network, connectTcp }, log: silentLog });
+    const sent = routesOf(server).map(({ Names, Remote, Callers }) => ({ Names, Remote, Callers }));
+    proxy.update(buildRoutes({ ...snapshot({}), peerTargets: parsePeerRoutes(sent) }, []));
+    const at = { address: '10.0.0.2', port: 443 };
+    await simulation.settle(network.listenTcp(at, (stream) => proxy.accept(stream)));
+    const dials: boolean[] = [];
+    for (const hello of [await clientHello(IMPORT), encodeInquiry('dc1', IMPORT)]) {
+      connectTcp.mockClear();
+      const to = { host: at.address, port: at.port, timeoutMs: 1_000 };
+      (await simulation.settle(caller.network.connectTcp(to))).write(hello);
+      await simulation.run(1_000);
+      dials.push(connectTcp.mock.calls.length > 0);
+    }
+    return dials;
+  }
+
+  it.each([
+    ['10.0.0.77', undefined, true],
+    ['10.0.1.77', undefined, false],
+    ['203.0.113.9', undefined, false],
+    ['203.0.113.9', ['10.7.0.0/16'], true],
+  ])('dial a peer for a caller at %s, with the list %j: %s', async (from, listed, isDialed) => {
+    const server = await importing('10.0.0.2', '10.7.0.1', listed);
+    expect(await dialsFor(from, server)).toEqual([isDialed, isDialed]);
+  });
+
+  it('learn of new local networks, also as Envoys', async () => {
+    const server = await importing('10.0.0.2', '10.7.0.1');
+    const { state } = server;
+    const before = gatewayRoutes(state.view, 'dc1').index;
+    for (const Address of ['203.0.113.9', 'fd00:0:0:7::1', 'db.test']) {
+      state.service('n1', { ID: Address, Service: 'web', Address, Port: 80 });
+    }
+    expect(gatewayRoutes(state.view, 'dc1').index).toBeGreaterThan(before);
+    const options = { connectTimeoutMs: 5_000 } as GatewayOptions;
+    const [chain] = peerResources({ routes: routesOf(server), peers: [] }, options).chains;
+    expect(chain?.filterChainMatch?.sourcePrefixRanges).toEqual([
+      { addressPrefix: '10.0.0.0', prefixLen: { value: 24 } },
+      { addressPrefix: '127.0.0.0', prefixLen: { value: 8 } },
+      { addressPrefix: '203.0.113.9', prefixLen: { value: 32 } },
+      { addressPrefix: 'fd00:0:0:7::', prefixLen: { value: 64 } },
+    ]);
   });
 
   it.each([['10.7.0.0/16'], [['10.7.0.0/33']], [['far.test:8443']], [['10.7']]])(

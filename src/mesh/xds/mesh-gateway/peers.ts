@@ -102,8 +102,16 @@ function withDistinctNames(routes: readonly PeerRoute[]): readonly PeerRoute[] {
     .filter(({ Names }) => Names.length > 0);
 }
 
-function passing({ Names }: PeerRoute, cluster: string, statPrefix: string): FilterChain {
-  return { filterChainMatch: { serverNames: Names }, filters: [tcpProxy(cluster, statPrefix)] };
+/** Envoy tries no other chain for a name that has matched, so it closes the connections of other callers. */
+function passing({ Names, Callers }: PeerRoute, cluster: string, statPrefix: string): FilterChain {
+  const sourcePrefixRanges = Callers.map((network) => {
+    const [addressPrefix = '', bits] = network.split('/');
+    return { addressPrefix, prefixLen: { value: Number(bits) } };
+  });
+  return {
+    filterChainMatch: { serverNames: Names, ...(Callers.length > 0 && { sourcePrefixRanges }) },
+    filters: [tcpProxy(cluster, statPrefix)],
+  };
 }
 
 function httpResources({ routes, peers, exports }: GatewayPeers): PeerResources {
