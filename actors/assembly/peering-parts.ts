@@ -4,6 +4,7 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import type { Warning } from '../../src/federation/status/warnings.ts';
 import { isLive } from '../../src/model/peering.ts';
 import { createPeerPort, type PeerPort } from '../../src/server/peering/accept.ts';
+import { portWarnings } from '../../src/server/peering/beside-consul.ts';
 import { misreadingWarnings } from '../../src/server/peering/older-members.ts';
 import type { PeeringsView } from '../../src/server/peering/view.ts';
 import { peerings } from '../../src/state/store/read/peering.ts';
@@ -43,6 +44,9 @@ export function peeringParts(base: Foundation, raft: ConsensusParts, deps: PortD
         ...(deps.wanMembers?.() ?? []),
       ]),
     'leader',
+  );
+  base.warnings.derive('port for peers', () =>
+    portWarnings(store.view(), plan.node.name, [...(deps.lanMembers?.('servers') ?? [])]),
   );
   base.metrics.gauges(() => [
     {

@@ -3,9 +3,11 @@
 import { fromPromise } from 'xstate';
 import { periodicDutyMachine } from '../../machines/leader/periodic-duty.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { remedyText } from '../../src/base/shell/remedy.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
 import {
   acceptsPeers,
+  portWarnings,
   provideServerToken,
   tagsForPeers,
 } from '../../src/server/peering/beside-consul.ts';
@@ -28,6 +30,8 @@ export function besideConsulSpec({ plan, views, bus, log }: Foundation, deps: Po
     }
     const tags = tagsForPeers(own, members.values());
     if (tags === null) return;
+    const [warning] = portWarnings(deps.store.view(), own.name, [...members.values()]);
+    if (warning) log.child('peering').warn(warning.cause, { remedy: remedyText(warning.remedy) });
     await post.ask('gossip.lan', { type: 'tags.set', tags }, { timeoutMs: SET_TIMEOUT_MS });
   };
   const logic = periodicDutyMachine.provide({

@@ -121,7 +121,7 @@ export function configEntryEndpoints(deps: ConfigEntryDeps): readonly ServedMeth
       return answerRead(deps, request, origin, (reader) => {
         const { index, result } = configEntries(reader);
         const asked = result.filter((entry) => kinds.has(entry.Kind));
-        return { index, result: { Entries: entriesFor(kinds, asked) } };
+        return { index, result: { Entries: entriesFor(kinds, asked, deps.wanMembers?.() ?? []) } };
       });
     }),
   ];

@@ -1,5 +1,7 @@
 /** What servers of Consul need of this one, so that their raft group can accept peers under any leader. */
 
+import { advice } from '../../base/shell/remedy.ts';
+import type { Warning } from '../../federation/status/warnings.ts';
 import { requestedIdentity } from '../../model/ca/identity.ts';
 import type { CASignRequest } from '../../model/connect-ca.ts';
 import { serverOfMember, type Tags } from '../../model/consul-tags.ts';
@@ -59,4 +61,17 @@ export async function provideServerToken(
 export function tagsForPeers(own: Member, members: Iterable<Member>): Tags | null {
   if (own.tags['grpc_tls_port'] !== undefined || !hasConsulServer(members)) return null;
   return { ...own.tags, grpc_tls_port: own.tags['port'] ?? '' };
+}
+
+/** The tag comes too late for a token or a stream that a leader of Consul has made before it. */
+export function portWarnings(
+  reader: StoreReader,
+  node: string,
+  servers: readonly Member[],
+): readonly Warning[] {
+  const { port, grpc_tls_port = port } = servers.find(({ name }) => name === node)?.tags ?? {};
+  if (grpc_tls_port !== port || !hasConsulServer(servers) || !acceptsPeers(reader)) return [];
+  const cause = `${node} has no gRPC port for peers, so a leader of Consul may not have told them of it.`;
+  const remedy = advice`Set ports.grpc_tls on ${node}, at its advertised address. Give a new token to a peer that finds no leader.`;
+  return [{ kind: 'peering.server-without-port', cause, remedy }];
 }

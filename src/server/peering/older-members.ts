@@ -5,11 +5,14 @@ import type { Warning } from '../../federation/status/warnings.ts';
 import type { ConfigEntryRow } from '../../model/config-entry.ts';
 import { ServiceIntentions } from '../../model/intention.ts';
 import type { Member } from '../../model/member.ts';
+import { RpcError } from '../../rpc/method.ts';
 import { configEntries, SERVICE_INTENTIONS } from '../../state/store/index.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { decode, encode } from '../../wire/msgpack/schema.ts';
 
 const BEFORE_PEERS = /^(0\.|1\.(\d|1[0-2])\.)/;
+/** These ask for the same kinds as 1.11 and 1.12, and know peers. */
+const FIRST_WITH_PEERS = /^1\.1[34]\./;
 const NAMED_MAX = 10;
 
 export function hasPeerSource({ Kind, body }: ConfigEntryRow): boolean {
@@ -42,12 +45,35 @@ export function misreadingWarnings(
   return [{ kind: 'peering.older-agents', cause, remedy }];
 }
 
+/**
+ * Consul 1.11 to 1.14 ask alike, so the versions in the WAN pool tell whether the caller knows peers.
+ * Throws an `RpcError` if they do not, and either answer could allow too much.
+ */
+function isAskedWithPeers(entries: readonly ConfigEntryRow[], wan: Iterable<Member>): boolean {
+  const members = [...wan].filter(({ status }) => status !== 'left');
+  const violation = misreadingViolation(members);
+  const hasLater = members.some(({ tags }) => FIRST_WITH_PEERS.test(tags['build'] ?? ''));
+  if (violation === null) {
+    if (hasLater) return true;
+    throw new RpcError('intentions name a peer, and the WAN pool does not show your version yet');
+  }
+  if (!hasLater || !entries.some(limitsPeer)) return false;
+  throw new RpcError(`${violation}. Upgrade or remove them first`);
+}
+
+function limitsPeer({ Kind, body }: ConfigEntryRow): boolean {
+  const sources = Kind === SERVICE_INTENTIONS ? decode(ServiceIntentions, body).Sources : null;
+  return (sources ?? []).some(({ Peer, Action }) => Peer !== '' && Action !== 'allow');
+}
+
 /** What a secondary gets that asks for these kinds. One that knows no later kind has no peers. */
 export function entriesFor(
   kinds: ReadonlySet<string>,
   entries: readonly ConfigEntryRow[],
+  wan: Iterable<Member>,
 ): readonly ConfigEntryRow[] {
-  if (kinds.has('exported-services') || kinds.has('api-gateway')) return entries;
+  if (kinds.has('api-gateway') || !entries.some(hasPeerSource)) return entries;
+  if (kinds.has('exported-services') && isAskedWithPeers(entries, wan)) return entries;
   return entries.flatMap((row) => {
     if (!hasPeerSource(row)) return [row];
     const entry = decode(ServiceIntentions, row.body);

@@ -1,6 +1,7 @@
 /** Goal: agents of Consul get what they need for peers, and nothing that they would misread. */
 
 import { expect, it } from 'vitest';
+import { remedyText } from '../../../src/base/shell/remedy.ts';
 import { configEntryRow } from '../../../src/model/config-entry.ts';
 import { ConfigEntryListAllRequest } from '../../../src/model/config-entry-rpc.ts';
 import { CASignRequest } from '../../../src/model/connect-ca.ts';
@@ -14,7 +15,12 @@ import {
 } from '../../../src/rpc/methods/config-entry.ts';
 import { CONNECT_CA_SIGN } from '../../../src/rpc/methods/connect-ca.ts';
 import { serverEndpoints } from '../../../src/server/endpoints/index.ts';
-import { provideServerToken, tagsForPeers } from '../../../src/server/peering/beside-consul.ts';
+import {
+  portWarnings,
+  provideServerToken,
+  tagsForPeers,
+} from '../../../src/server/peering/beside-consul.ts';
+import { generateToken } from '../../../src/server/peering/offers.ts';
 import { misreadingWarnings } from '../../../src/server/peering/older-members.ts';
 import { trustDomainIn } from '../../../src/state/store/read/peering.ts';
 import { systemMetadata } from '../../../src/state/store/read/small-tables.ts';
@@ -55,9 +61,9 @@ async function call<Request, Reply>(
 function intend(
   server: PeeredServer,
   Name: string,
-  ...sources: readonly { Name: string; Peer?: string }[]
+  ...sources: readonly { Name: string; Peer?: string; Action?: string }[]
 ) {
-  const Sources = sources.map((one) => ({ ...one, Action: 'allow' }));
+  const Sources = sources.map((one) => ({ Action: 'allow', ...one }));
   const Entry = configEntryRow(encode(any, { Kind: 'service-intentions', Name, Sources }));
   return call(server, CONFIG_ENTRY_APPLY, {
     Kind: Entry.Kind,
@@ -65,6 +71,15 @@ function intend(
     Op: 'upsert',
     Token: '',
     Entry,
+  });
+}
+
+async function replicated(server: PeeredServer, ...later: readonly string[]) {
+  const request = ConfigEntryListAllRequest.of({ Kinds: ['service-intentions', ...later] });
+  const { Entries } = await call(server, CONFIG_ENTRY_LIST_ALL, request);
+  return Entries.map(({ Name, body }) => {
+    const sources = decode(ServiceIntentions, body).Sources ?? [];
+    return `${Name} ${sources.map((one) => one.Name).sort()}`;
   });
 }
 
@@ -87,18 +102,24 @@ it('warns of a Consul 1.9 that joins later, and replicates only local sources to
   expect(misreadingWarnings(server.state.view, [old])).toMatchObject([
     { kind: 'peering.older-agents' },
   ]);
-  const replicated = async (...later: readonly string[]) => {
-    const request = ConfigEntryListAllRequest.of({ Kinds: ['service-intentions', ...later] });
-    const { Entries } = await call(server, CONFIG_ENTRY_LIST_ALL, request);
-    return Entries.map(
-      ({ Name, body }) =>
-        `${Name} ${decode(ServiceIntentions, body)
-          .Sources?.map((one) => one.Name)
-          .sort()}`,
-    );
-  };
-  expect(await replicated()).toEqual(['db api']);
-  expect(await replicated('exported-services')).toEqual(['api web', 'db api,web']);
+  expect(await replicated(server)).toEqual(['db api']);
+  expect(await replicated(server, 'api-gateway')).toEqual(['api web', 'db api,web']);
+});
+
+it.each([
+  [['1.11.11'], 'allow', /^db api$/],
+  [['1.12.9'], 'deny', /^db api$/],
+  [['1.13.0'], 'allow', /^db api,web$/],
+  [['1.14.4'], 'deny', /^db api,web$/],
+  [['1.12.9', '1.14.4'], 'allow', /^db api$/],
+  [['1.12.9', '1.14.4'], 'deny', /of that name: 1.12.9. Upgrade/],
+  [[], 'allow', /does not show your version yet/],
+])('secondaries of %j that join after a peer got %s', async (versions, Action, outcome) => {
+  const wan = [own];
+  const server = new PeeredServer({ wanMembers: () => wan });
+  await intend(server, 'db', { Name: 'web', Peer: 'p', Action }, { Name: 'api' });
+  wan.push(...versions.map((one) => member(one, { ...CONSUL_TAGS, build: `${one}:` })));
+  expect(await replicated(server, 'exported-services').then(String, String)).toMatch(outcome);
 });
 
 it("signs only a server's certificate for the secret of Consul's servers, and only beside one", async () => {
@@ -139,4 +160,19 @@ it('names its server port for peers once a server of Consul could lead', () => {
   const tags = tagsForPeers(own, [own, consul]);
   expect(tags).toEqual({ ...OWN_TAGS, grpc_tls_port: '8300' });
   expect(tagsForPeers({ ...own, tags: tags ?? {} }, [consul])).toBeNull();
+});
+
+it('names ports.grpc_tls for each server without it, while a group with Consul accepts peers', async () => {
+  const server = new PeeredServer();
+  await server.createAuthority();
+  const tagged = (grpc_tls_port: string) => member('own', { ...OWN_TAGS, grpc_tls_port });
+  const remedies = (...members: readonly Member[]) =>
+    portWarnings(server.state.view, 'own', members).map(({ remedy }) => remedyText(remedy));
+  expect(remedies(own, consul)).toEqual([]);
+  const request = { PeerName: 'p', Meta: {}, ServerExternalAddresses: ['a.test:1'], Token: '' };
+  await generateToken(server.deps, request);
+  expect([remedies(own), remedies(tagged('8503'), consul)]).toEqual([[], []]);
+  for (const without of [own, tagged('8300')]) {
+    expect(remedies(without, consul).join()).toContain('Set ports.grpc_tls on own');
+  }
 });
