@@ -4,6 +4,8 @@
  * write it, so a primary that knows no shapes guards it too. Not part of Consul.
  */
 
+import { nearest } from '../base/text/suggest.ts';
+
 export const SHAPE_KIND = 'ingress-gateway';
 export const SHAPE_NAME = 'federation-shape';
 
@@ -41,6 +43,18 @@ export function patternViolation(text: string): string | undefined {
 
 function matches(pattern: string, name: string): boolean {
   return pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : pattern === name;
+}
+
+/** The first of the patterns that stands for none of the datacenters. */
+export function unknownViolation(
+  patterns: readonly string[],
+  datacenters: readonly string[],
+): string | undefined {
+  const known = datacenters.map((name) => name.toLowerCase());
+  const unknown = patterns.find((pattern) => !known.some((name) => matches(pattern, name)));
+  if (unknown === undefined) return undefined;
+  const meant = nearest(unknown, known);
+  return `the federation has no datacenter ${unknown}${meant ? `, but ${meant}` : ''}`;
 }
 
 export function isDeclaredRelay({ relays = [] }: Shape, name: string): boolean {

@@ -13,6 +13,7 @@ import {
   SHAPE_NAME,
   type Shape,
   shapeMeta,
+  unknownViolation,
 } from '../../model/shape.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi, attempt, unlessMissing, withAgentApi } from '../agent-api.ts';
@@ -45,6 +46,17 @@ const FLAGS: readonly FlagSpec[] = [
   { name: 'reset', kind: 'bool', help: 'Forget the present shape before the other flags apply.' },
 ];
 
+const PLANNED: FlagSpec = {
+  name: 'planned',
+  kind: 'bool',
+  help: 'Accept the names of datacenters that have not joined yet.',
+};
+
+const Status = z.object({
+  Primary: z.string(),
+  Datacenters: z.nullish(z.array(z.object({ Name: z.string() }))),
+});
+
 const Entry = z.object({
   Meta: z.nullish(z.record(z.string(), z.string())),
   ModifyIndex: z.number(),
@@ -68,7 +80,7 @@ A change needs a token with operator:write.`,
       "-apart='shop-*:shop-*' -relay-rate=10MB",
     ],
     parameters: '',
-    flags: [...FLAGS, ...AGENT_FLAGS],
+    flags: [...FLAGS, PLANNED, ...AGENT_FLAGS],
     run: (flags, terminal) => {
       if (flags.rest.length > 0) throw new UsageError('This command takes no arguments.');
       return withAgentApi(disk, run)(flags, terminal);
@@ -84,14 +96,32 @@ async function run(api: AgentApi, flags: Flags, terminal: Terminal): Promise<num
     terminal.out(shapeText(shape));
     return 0;
   }
-  const shape = await attempt('Error changing the shape', () => change(api, flags));
-  const known = await api.read('GET /v1/catalog/datacenters');
-  const named = new Set([...(shape.relays ?? []), ...shape.through.flat(), ...shape.apart.flat()]);
-  for (const name of [...named].filter((one) => !one.endsWith('*') && !known.includes(one))) {
-    terminal.err(`Warning: the federation has no datacenter ${name} yet.\n`);
-  }
+  const shape = await attempt('Error changing the shape', async () => {
+    const body = await api.send('GET /v1/federation/status');
+    const { Primary, Datacenters } = Status.parse(JSON.parse(body.toString('utf8')));
+    const known = [
+      ...(Datacenters ?? []).map(({ Name }) => Name),
+      ...(await api.read('GET /v1/catalog/datacenters')),
+    ];
+    if (!flags.bool('planned')) requireKnown(flags, known);
+    const made = await change(api, flags, Primary);
+    const named = new Set([...(made.relays ?? []), ...made.through.flat(), ...made.apart.flat()]);
+    for (const violation of [...named].flatMap((one) => unknownViolation([one], known) ?? [])) {
+      terminal.err(`Warning: ${printable(violation)}.\n`);
+    }
+    return made;
+  });
   terminal.out(shapeText(shape));
   return 0;
+}
+
+/** A mistyped relay would cut off all spokes, and a mistyped pair would go on talking. */
+function requireKnown(flags: Flags, known: readonly string[]): void {
+  const relays = flags.has('relays') ? relaysOf(flags.string('relays') ?? '') : [];
+  const pairs = [...pairsOf(flags, 'through'), ...pairsOf(flags, 'apart')];
+  const violation = unknownViolation([...(relays ?? []), ...pairs.flat()], known);
+  if (violation === undefined) return;
+  throw new CommandError(`${printable(violation)}. For one that joins later, add -planned.`);
 }
 
 async function storedEntry(api: AgentApi, dc: string | undefined) {
@@ -104,11 +134,9 @@ async function storedEntry(api: AgentApi, dc: string | undefined) {
 }
 
 /** Indexes differ between datacenters, so the entry is read where it is written. */
-async function change(api: AgentApi, flags: Flags): Promise<Shape> {
-  const status = await api.send('GET /v1/federation/status');
-  const { Primary } = z.object({ Primary: z.string() }).parse(JSON.parse(status.toString('utf8')));
+async function change(api: AgentApi, flags: Flags, primary: string): Promise<Shape> {
   for (let tries = 1; tries <= TRIES_MAX; tries += 1) {
-    const stored = await storedEntry(api, Primary);
+    const stored = await storedEntry(api, primary);
     const shape = changed(
       flags.bool('reset') ? DEFAULT_SHAPE : readShape(stored?.Meta ?? {}).shape,
       flags,

@@ -109,10 +109,14 @@ describe.skipIf(!HAS_NAMESPACES)('in namespaces', () => {
       east: [east, '-wan-address=east.example.com:443'],
       west: [west, '-wan-address=west.example.com:443'],
     });
-    figure(await east.host.output(`federation shape -token=${token} -relays=hub`));
+    const shape = (flags: string) => east.host.run(`federation shape -token=${token} ${flags}`);
+    await msUntilRead(east, 'west', token);
+    expect((await shape('-relays=hbu')).stderr).toContain('no datacenter hbu, but hub');
+    expect((await shape('-apart=east:north')).code).toBe(1);
+    expect((await shape('-apart=east:north -planned')).code).toBe(0);
+    expect((await shape('-reset -relays=hub')).code).toBe(0);
     const way = async () =>
       (await east.host.run(`federation explain -token=${token} east west`)).stdout;
-    await msUntilRead(east, 'west', token);
     await pause(5_000);
     const heal = cut(east, west);
     const tookMs = await msUntilRead(east, 'west', token);
