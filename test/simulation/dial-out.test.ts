@@ -89,6 +89,14 @@ test(
     expect((await shop.ask(token, 'GET', '/v1/catalog/nodes?dc=plant')).text).toContain(cause);
     await plant.start();
     await hub.until(token, '/v1/federation/status', (text) => text.includes('"Healthy":true'));
+
+    // Long enough for the pauses between dials to reach their limit.
+    hub.crash();
+    await simulation.run(25 * SECOND_MS);
+    await hub.start();
+    const backMs = simulation.nowMs;
+    await shop.until(token, '/v1/catalog/nodes?dc=plant');
+    expect(simulation.nowMs - backMs).toBeLessThan(10 * SECOND_MS);
   },
 );
 

@@ -2,7 +2,7 @@
 
 import { createServer, type Server } from 'node:http';
 import { afterAll, beforeAll, describe, test } from 'vitest';
-import { ask, exportTo, peer, peerServer, started } from '../peer-lab.ts';
+import { ask, exportTo, peer, peerServer, shows, started } from '../peer-lab.ts';
 import { envoyPeer, newerConsulPeer, pathOr } from '../peers/find.ts';
 import {
   killProgram,
@@ -100,14 +100,19 @@ describe.skipIf(!envoy).each(SETUPS)('with $name', (setup) => {
     proxy(server, host, 'proxy', [`-sidecar-for=${Name}`]);
   }
 
-  async function answers(upstream: number, path: string, wanted: RegExp): Promise<void> {
+  async function answers(
+    upstream: number,
+    path: string,
+    wanted: RegExp,
+    caller = 20,
+  ): Promise<void> {
     let last = '';
     const options = () => ({
       headers: { connection: 'close' },
       signal: AbortSignal.timeout(3_000),
     });
     await until(`the answer ${wanted}`, LIMIT_MS, async () => {
-      last = await fetch(`http://${hostOf(20)}:${9191 + upstream}${path}`, options()).then(
+      last = await fetch(`http://${hostOf(caller)}:${9191 + upstream}${path}`, options()).then(
         (answer) => answer.text(),
         () => 'closed',
       );
@@ -195,4 +200,19 @@ describe.skipIf(!envoy).each(SETUPS)('with $name', (setup) => {
       await answers(1, '/old', /^shop at 11/);
     },
   );
+
+  test('a service whose certificate has a new root is called by one that has a new root too', async () => {
+    for (const server of [east, west]) {
+      const Config = { PrivateKeyType: 'ec', PrivateKeyBits: 384 };
+      await ask(server, 'PUT', 'connect/ca/configuration', { Provider: 'consul', Config });
+      await shows(server, 'connect/ca/roots', /("RootCert".*){2}/s);
+    }
+    await shows(east, 'peering/to-b', /(BEGIN CERTIFICATE.*){2}/s);
+    await shows(west, 'peering/to-a', /(BEGIN CERTIFICATE.*){2}/s);
+    await exportTo(east, 'to-b', ['api', 'shop', 'late']);
+    await service(east, 12, 'late');
+    await service(west, 21, 'fresh', [{ DestinationName: 'late', DestinationPeer: 'to-a' }]);
+    await answers(0, '/', /^late at 12/, 21);
+    await answers(0, '/', /^api at 10/);
+  });
 });

@@ -1,5 +1,6 @@
 /** Goal: mobius peers with the Consul of `CONSUL_BIN_NEW` in either role, and shares a raft group with it. */
 
+import { Resolver } from 'node:dns/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import {
   ask,
@@ -34,6 +35,7 @@ describe.skipIf(!consul).each(PAIRS)(
       peerServer(folder.path, kind === 'Consul' ? consul : '', [group, number], {
         bootstrap: true,
         datacenter,
+        ports: { serf_wan: -1, ...(kind === 'Consul' && { grpc_tls: 8503 }) },
       });
     const [east, west] = [serverOf(accepts, 1, 'east'), serverOf(dials, 2, 'west')];
 
@@ -50,6 +52,22 @@ describe.skipIf(!consul).each(PAIRS)(
         await server.kill();
         await started(server);
         await exchange(east, west, 20 + 2 * at);
+      }
+    });
+
+    test('DNS answers for the imports', async () => {
+      for (const [server, name, port] of [
+        [west, 'to-a', 22],
+        [east, 'to-b', 23],
+      ] as const) {
+        const names = new Resolver();
+        names.setServers([`${server.name.host}:8600`]);
+        expect(await names.resolve4(`db.service.${name}.peer.consul`)).toEqual(['127.0.0.9']);
+        for (const service of ['db', '_db._tcp']) {
+          const found = await names.resolveSrv(`${service}.service.${name}.peer.consul`);
+          expect(found).toMatchObject([{ port }]);
+          expect(await names.resolve4(found[0]?.name ?? '')).toEqual(['127.0.0.9']);
+        }
       }
     });
 
