@@ -1,7 +1,12 @@
 /** Goal: services call those of a peer through either kind of sidecar and gateway, as far as intentions allow. */
 
+import { execFileSync } from 'node:child_process';
+import { generateKeyPairSync } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
-import { afterAll, beforeAll, describe, test } from 'vitest';
+import { request } from 'node:https';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ask, exportTo, peer, peerServer, shows, started } from '../peer-lab.ts';
 import { envoyPeer, newerConsulPeer, pathOr } from '../peers/find.ts';
 import {
@@ -215,4 +220,48 @@ describe.skipIf(!envoy).each(SETUPS)('with $name', (setup) => {
     await answers(0, '/', /^late at 12/, 21);
     await answers(0, '/', /^api at 10/);
   });
+
+  test.skipIf([setup.east, setup.west].includes('consul'))(
+    "a sidecar refuses the peer's certificate for a local service",
+    async () => {
+      const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+      const key = pair.privateKey.export({ type: 'sec1', format: 'pem' }).toString();
+      const Config = { PrivateKey: key };
+      await ask(west, 'PUT', 'connect/ca/configuration', { Provider: 'consul', Config });
+      await shows(east, 'peering/to-b', /(BEGIN CERTIFICATE.*){3}/s);
+      const [ours, theirs] = await Promise.all(
+        [east, west].map((server) => ask(server, 'GET', 'connect/ca/roots')),
+      );
+      const root = theirs.Roots.find(({ Active }: { Active: boolean }) => Active);
+      writeFileSync(join(folder.path, 'root.pem'), root.RootCert);
+      writeFileSync(join(folder.path, 'key.pem'), key);
+      const callAs = (domain: string, datacenter: string) => {
+        // Envoy refuses a certificate whose key usage is not limited.
+        const extensions = [
+          'basicConstraints=CA:FALSE',
+          'keyUsage=digitalSignature',
+          `subjectAltName=URI:spiffe://${domain}/ns/default/dc/${datacenter}/svc/web`,
+        ].flatMap((one) => ['-addext', one]);
+        const words = 'req -x509 -key key.pem -CA root.pem -CAkey key.pem -subj /CN=web'.split(' ');
+        const cert = execFileSync('openssl', [...words, ...extensions], { cwd: folder.path });
+        const sidecar = { host: hostOf(10), port: 21_000, rejectUnauthorized: false };
+        return new Promise<string>((resolve) => {
+          request({ ...sidecar, cert, key, agent: false }, async (answer) =>
+            resolve((await answer.toArray()).join('')),
+          )
+            .on('error', () => resolve('closed'))
+            .end();
+        });
+      };
+      await intend(
+        'api',
+        { Name: 'web', Action: 'allow' },
+        { Name: 'web', Peer: 'to-b', Action: 'allow' },
+      );
+      await expect
+        .poll(() => callAs(theirs.TrustDomain, 'west'), { timeout: LIMIT_MS, interval: 200 })
+        .toBe('api at 10');
+      expect(await callAs(ours.TrustDomain, 'east')).toBe('closed');
+    },
+  );
 });
