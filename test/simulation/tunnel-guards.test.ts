@@ -72,6 +72,19 @@ test('an offer in the name of a relay attracts no calls', async () => {
   expect(lab.way('hub-1', 'plant')?.kind).toBe('none');
 });
 
+test('a gateway takes no path that leads through itself', async () => {
+  const { lab, tunnel } = await tunnelOfShop();
+  lab.declare({ relays: ['hub', 'shop'] });
+  lab.stop(lab.gateway('plant-1'), 'kill');
+  const wayAfter = async (path: string[]) => {
+    tunnel.session.send({ type: 'offers', set: [['plant', path]], gone: [] });
+    await lab.simulation.run(SECOND_MS);
+    return lab.way('hub-1', 'plant')?.kind;
+  };
+  expect(await wayAfter([OWN, tunnel.peer.id])).toBe('none');
+  expect(await wayAfter([OWN])).toBe('relayed');
+});
+
 test('only local servers get the ways of a gateway', async () => {
   await expect(tunnelOfShop('server')).rejects.toThrow('only servers of hub may ask for its ways');
 });

@@ -76,6 +76,20 @@ describe('a link between two datacenters is cut without a word', () => {
     expect(await recoveryMs(lab, 'east-1', 'west')).toBeLessThan(SECOND_MS);
   });
 
+  test('a spoke in the federation does not make the others relay for each other', async () => {
+    const lab = await labOf({ ...TRIANGLE, shop: ['dials out'] });
+    lab.simulation.network.partition('east-1', 'west-1');
+    await lab.simulation.run(10 * SECOND_MS);
+    const reached = await lab.reach(
+      [
+        ['east-1', 'west'],
+        ['east-1', 'shop'],
+      ],
+      8 * SECOND_MS,
+    );
+    expect(reached).toEqual([false, true]);
+  });
+
   test('a link that comes and goes is taken ever more rarely, and at last for good', async () => {
     const lab = await labOf(TRIANGLE, { relays: ['north'] });
     const returns: boolean[] = [];
