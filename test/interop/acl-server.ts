@@ -1,12 +1,11 @@
 // One server with ACLs and default policy `deny`, a process of mobius or of a real Consul.
 
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { Maker } from './mixed-datacenter.ts';
-import { killProgram, NETWORK, type Program, startCommand, until } from './program.ts';
+import { killProgram, NETWORK, type Program, until } from './program.ts';
+import { realAgent } from './real-agent.ts';
 
-const BUNDLE = fileURLToPath(new URL('../../dist/main.js', import.meta.url));
 const START_LIMIT_MS = 60_000;
 const REPEATED = /reset index: (\d+)/;
 
@@ -40,25 +39,18 @@ export class AclServer {
     this.maker = maker;
     this.address = `${NETWORK}.${subnet}.1`;
     this.#data = join(folder, `${maker}-${subnet}`);
-    mkdirSync(this.#data);
-    const config = {
-      node_name: 'server1',
-      data_dir: this.#data,
+    const settings = {
       server: true,
       bootstrap: true,
-      bind_addr: this.address,
-      client_addr: this.address,
-      disable_update_check: true,
       connect: { enabled: true },
       ports: { dns: -1, grpc: -1, serf_wan: -1 },
       performance: { raft_multiplier: 1 },
       acl: { enabled: true, default_policy: 'deny' },
       ...more,
     };
-    writeFileSync(`${this.#data}.json`, JSON.stringify(config));
-    const [command = '', ...first] = maker === 'consul' ? [consul] : [process.execPath, BUNDLE];
-    const all = [...first, 'agent', `-config-file=${this.#data}.json`, ...args];
-    this.program = startCommand(command, all, env);
+    const place = { node: 'server1', address: this.address, dataDir: this.#data };
+    const setup = { ...place, consul: maker === 'consul' ? consul : null, settings };
+    this.program = realAgent(setup, args, env);
   }
 
   /** Resolves when the server enforces ACLs. */

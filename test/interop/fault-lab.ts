@@ -4,7 +4,6 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, mkdtempSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { Explanation } from '../../src/model/federation-explain.ts';
 import { HttpClient } from '../../src/wire/http/client.ts';
 import { createNodeRandom } from '../../src/world/node/random.ts';
@@ -27,8 +26,8 @@ import {
   temporaryFolder,
   until,
 } from './program.ts';
+import { MOBIUS } from './real-agent.ts';
 
-const MOBIUS = [process.execPath, fileURLToPath(new URL('../../dist/main.js', import.meta.url))];
 const ENVIRONMENT = { ...process.env, CHECKPOINT_DISABLE: '1', NO_COLOR: '1' };
 const GRPC_PORT = 8502;
 const ADMIN_PORT = 19_000;

@@ -2,18 +2,17 @@
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { createCa, createCertificate, type Issued } from '../../src/wire/tls/pki/certificate.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { AUTHORIZATION, introToken } from './intro-tokens.ts';
 import { NETWORK, pause, temporaryFolder, until } from './program.ts';
+import { agentCommand, type Command } from './real-agent.ts';
 
 export type Maker = 'mobius' | 'consul';
 export type Role = 'server' | 'client';
 
-const BUNDLE = fileURLToPath(new URL('../../dist/main.js', import.meta.url));
 const DATACENTER = 'dc1';
 const LAN_PORT = 8301;
 const READY_LIMIT_MS = 60_000;
@@ -64,7 +63,7 @@ export class Agent {
   readonly address: string;
   /** All its output, of all runs. */
   readonly lines: string[] = [];
-  readonly #command: readonly string[];
+  readonly #command: Command;
   readonly #consul: string;
   #child: ChildProcess | null = null;
   #ended: Promise<void> = Promise.resolve();
@@ -72,7 +71,7 @@ export class Agent {
   constructor(
     facts: Pick<Agent, 'name' | 'maker' | 'role' | 'address'> & {
       readonly consul: string;
-      readonly configPath: string;
+      readonly command: Command;
     },
   ) {
     this.name = facts.name;
@@ -80,8 +79,7 @@ export class Agent {
     this.role = facts.role;
     this.address = facts.address;
     this.#consul = facts.consul;
-    const program = facts.maker === 'consul' ? [facts.consul] : [process.execPath, BUNDLE];
-    this.#command = [...program, 'agent', `-config-file=${facts.configPath}`];
+    this.#command = facts.command;
   }
 
   get http(): string {
@@ -94,7 +92,7 @@ export class Agent {
 
   start(): void {
     if (this.running) throw new Error(`${this.name} runs already`);
-    const [program = '', ...args] = this.#command;
+    const [program, ...args] = this.#command;
     const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] });
     this.#child = child;
     running.add(child);
@@ -271,20 +269,13 @@ export class MixedDatacenter {
     const { consul, subnet, servers } = this.#options;
     const name = `${role}${number}`;
     const address = `${NETWORK}.${subnet}.${role === 'server' ? number : 100 + number}`;
-    const configPath = join(this.folder, `${name}.json`);
-    mkdirSync(join(this.folder, name));
     const isSent = this.#options.security === 'given' && role === 'client' && number > 1;
-    const config = {
-      node_name: name,
+    const settings = {
       datacenter: DATACENTER,
-      data_dir: join(this.folder, name),
       ...(role === 'server' ? { server: true, bootstrap_expect: servers.length } : {}),
-      bind_addr: address,
-      client_addr: address,
       ...(isSent ? {} : { retry_join: this.#servers.map((at) => `${at}:${LAN_PORT}`) }),
       retry_interval: '1s',
       enable_script_checks: true,
-      disable_update_check: true,
       connect: { enabled: true },
       log_level: 'info',
       performance: { ...timersOf(subnet), leave_drain_time: '1s' },
@@ -293,8 +284,13 @@ export class MixedDatacenter {
       ...this.#tls(name, role, number),
       ...(role === 'client' ? this.#options.clientSettings : {}),
     };
-    writeFileSync(configPath, JSON.stringify(config));
-    return new Agent({ name, maker, role, address, consul, configPath });
+    const place = { node: name, address, dataDir: join(this.folder, name) };
+    const command = agentCommand({
+      ...place,
+      consul: maker === 'consul' ? consul : null,
+      settings,
+    });
+    return new Agent({ name, maker, role, address, consul, command });
   }
 
   get #servers(): readonly string[] {

@@ -1,8 +1,8 @@
 // A server of a raft cluster for tests, and servers with Consul's HTTP API: ours and real ones.
 
-import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { killProgram, NETWORK, type Program, startCommand, startProgram } from './program.ts';
+import { killProgram, NETWORK, type Program, startCommand } from './program.ts';
+import { type AgentSetup, agentCommand } from './real-agent.ts';
 
 const ANSWER_LIMIT_MS = 15_000;
 const LEAVE_LIMIT_MS = 40_000;
@@ -191,11 +191,7 @@ export function ourServer(
   more: object,
   build?: string,
 ): HttpServer {
-  const file = configFile(folder, name, more);
-  const args = ['agent', '-config-file', file];
-  return new HttpServer(name, () =>
-    build === undefined ? startProgram(args) : startCommand(process.execPath, [build, ...args]),
-  );
+  return serverOf(folder, name, more, { build });
 }
 
 /** A real Consul server, with all its files below `folder`. */
@@ -205,27 +201,25 @@ export function consulServer(
   name: ServerName,
   more: object,
 ): HttpServer {
-  const file = configFile(folder, name, { disable_update_check: true, ...more });
-  return new HttpServer(name, () => startCommand(consul, ['agent', '-config-file', file]));
+  return serverOf(folder, name, more, { consul });
 }
 
-function configFile(folder: string, name: ServerName, more: object): string {
-  const data = join(folder, name.node);
-  mkdirSync(data);
-  const file = join(folder, `${name.node}.json`);
-  const config = {
+function serverOf(
+  folder: string,
+  name: ServerName,
+  more: object,
+  maker: Pick<AgentSetup, 'consul' | 'build'>,
+): HttpServer {
+  const settings = {
     server: true,
-    node_name: name.node,
     node_id: name.id,
     datacenter: 'dc1',
-    data_dir: data,
-    bind_addr: name.host,
-    client_addr: name.host,
     ports: { dns: -1 },
     ...more,
   };
-  writeFileSync(file, JSON.stringify(config));
-  return file;
+  const place = { node: name.node, address: name.host, dataDir: join(folder, name.node) };
+  const [program, ...args] = agentCommand({ ...maker, ...place, settings });
+  return new HttpServer(name, () => startCommand(program, args));
 }
 
 export function textOf(base64: string | null): string {

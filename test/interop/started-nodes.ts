@@ -3,10 +3,9 @@
 import { spawn } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { killProgram, type Program, startCommand, temporaryFolder, until } from './program.ts';
+import { MOBIUS } from './real-agent.ts';
 
-const MOBIUS = [process.execPath, fileURLToPath(new URL('../../dist/main.js', import.meta.url))];
 const ENVIRONMENT = {
   ...Object.fromEntries(
     Object.entries(process.env).filter(([name]) => !name.startsWith('CONSUL_HTTP')),

@@ -3,24 +3,15 @@
  * has its rights at the agent, and loses them soon after it is deleted.
  */
 
-import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
 import { consulPeer, pathOr } from '../peers/find.ts';
-import {
-  killProgram,
-  NETWORK,
-  type Program,
-  startCommand,
-  temporaryFolder,
-  until,
-} from '../program.ts';
+import { killProgram, NETWORK, type Program, temporaryFolder, until } from '../program.ts';
+import { realAgent } from '../real-agent.ts';
 
 const CONSUL = pathOr('client agents with ACLs', consulPeer()) ?? '';
 const installed = CONSUL !== '';
 
-const BUNDLE = fileURLToPath(new URL('../../../dist/main.js', import.meta.url));
 const ROOT = '5ec2e700-0000-4000-8000-000000000001';
 /** A Consul client checks whether its servers support its ACLs, with pauses that grow to 30 s. */
 const READY_MS = 70_000;
@@ -33,26 +24,19 @@ const running: Program[] = [];
 
 /** Starts an agent at address `number`; 1 is the server. Returns the URL of its API. */
 function start(maker: Maker, subnet: number, number: number): string {
-  const data = join(folder.path, `${subnet}-${number}`);
-  mkdirSync(data);
+  const dataDir = join(folder.path, `${subnet}-${number}`);
   const [address, server] = [`${NETWORK}.${subnet}.${number}`, `${NETWORK}.${subnet}.1`];
   const isServer = number === 1;
   const tokens = { agent: ROOT, ...(isServer && { master: ROOT }) };
   const ttls = { token_ttl: TTL, policy_ttl: TTL, role_ttl: TTL };
-  const config = {
-    node_name: `agent${number}`,
-    data_dir: data,
+  const settings = {
     server: isServer,
     ...(isServer ? { bootstrap_expect: 1 } : { retry_join: [server], retry_interval: '1s' }),
-    bind_addr: address,
-    client_addr: address,
-    disable_update_check: true,
     ports: { dns: -1 },
     acl: { enabled: true, default_policy: 'deny', ...ttls, tokens },
   };
-  writeFileSync(`${data}.json`, JSON.stringify(config));
-  const [program = '', ...args] = maker === 'consul' ? [CONSUL] : [process.execPath, BUNDLE];
-  running.push(startCommand(program, [...args, 'agent', `-config-file=${data}.json`]));
+  const consul = maker === 'consul' ? CONSUL : null;
+  running.push(realAgent({ consul, node: `agent${number}`, address, dataDir, settings }));
   return `http://${address}:8500`;
 }
 

@@ -3,8 +3,7 @@
  * identities, and every question about their names, by the endpoint that Consul's own UI uses.
  */
 
-import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
@@ -21,6 +20,8 @@ import {
   textOf,
 } from '../../acl/random-policies.ts';
 import { recordedConsul, todaysConsul } from '../peers/reference.ts';
+import { killProgram, type Program } from '../program.ts';
+import { LONE_SERVER, realAgent } from '../real-agent.ts';
 
 /** Only the Consul of today has templated policies. */
 const TODAY = process.env['CONSUL_BIN_TODAY'];
@@ -40,7 +41,7 @@ const SEED = Number(process.env['ACL_SEED'] ?? 17);
 const QUESTIONS_MAX = 64;
 
 const folder = mkdtempSync(join(tmpdir(), 'mobius-consul-acl-'));
-const processes: ChildProcess[] = [];
+const processes: Program[] = [];
 
 function ask<Answer>(method: string, path: string, token: string, body: unknown) {
   return reference.answer([method, path, token, body], () =>
@@ -167,21 +168,14 @@ const linksTo = (rows: readonly { readonly ID: string }[]) =>
 
 beforeAll(async () => {
   if (reference.consul === null) return;
-  const file = join(folder, 'config.json');
   const ports = { dns: -1, grpc: -1, https: -1, serf_wan: -1, server: 18_314, serf_lan: 18_315 };
-  const config = {
-    data_dir: join(folder, 'data'),
-    server: true,
-    bootstrap_expect: 1,
-    bind_addr: '127.0.0.1',
+  const settings = {
+    ...LONE_SERVER,
     acl: { enabled: true, default_policy: 'deny', tokens: { master: ROOT } },
     ports: { ...ports, http: 18_512 },
   };
-  writeFileSync(file, JSON.stringify(config));
-  const env = { ...process.env, CHECKPOINT_DISABLE: '1' };
-  processes.push(
-    spawn(reference.consul, ['agent', `-config-file=${file}`], { stdio: 'ignore', env }),
-  );
+  const place = { node: 'real', address: '127.0.0.1', dataDir: join(folder, 'data') };
+  processes.push(realAgent({ ...place, consul: reference.consul, settings }));
   const end = Date.now() + WAIT_MS;
   const ready = (): Promise<boolean> =>
     send('GET', '/v1/acl/policies', ROOT, undefined).then(
@@ -194,8 +188,8 @@ beforeAll(async () => {
   }
 });
 
-afterAll(() => {
-  for (const child of processes) child.kill('SIGKILL');
+afterAll(async () => {
+  await Promise.all(processes.map(killProgram));
   rmSync(folder, { recursive: true, force: true });
 });
 

@@ -4,20 +4,13 @@
  * rotated.
  */
 
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { consulPeer, pathOr } from '../peers/find.ts';
-import {
-  killProgram,
-  NETWORK,
-  type Program,
-  startProgram,
-  temporaryFolder,
-  until,
-} from '../program.ts';
+import { killProgram, NETWORK, type Program, temporaryFolder, until } from '../program.ts';
+import { realAgent } from '../real-agent.ts';
 
 const CONSUL = pathOr('a real client agent', consulPeer()) ?? '';
 const installed = CONSUL !== '';
@@ -28,24 +21,12 @@ const SECOND_KEY = Buffer.alloc(32, 2).toString('base64');
 const SERVER = `${NETWORK}.61.1`;
 const CLIENT = `${NETWORK}.61.2`;
 const folder = temporaryFolder();
-const clientLog: string[] = [];
 let server: Program;
-let client: ChildProcess;
+let client: Program;
 
-function configOf(node: string, address: string, more: object): string {
-  const path = join(folder.path, `${node}.json`);
-  const config = {
-    datacenter: 'dc1',
-    node_name: node,
-    data_dir: join(folder.path, node),
-    bind_addr: address,
-    client_addr: address,
-    encrypt: FIRST_KEY,
-    connect: { enabled: true },
-    ...more,
-  };
-  writeFileSync(path, JSON.stringify(config));
-  return path;
+function start(consul: string | null, node: string, address: string, more: object): Program {
+  const settings = { datacenter: 'dc1', encrypt: FIRST_KEY, connect: { enabled: true }, ...more };
+  return realAgent({ consul, node, address, dataDir: join(folder.path, node), settings });
 }
 
 const base = (address: string): string => `http://${address}:8500`;
@@ -68,19 +49,15 @@ function consul(at: string, ...args: readonly string[]): string {
 describe.skipIf(!installed)('a real client agent on our server', () => {
   beforeAll(async () => {
     const settings = { server: true, bootstrap: true, ports: { dns: -1, grpc: -1 } };
-    server = startProgram(['agent', '-config-file', configOf('ours', SERVER, settings)]);
+    server = start(null, 'ours', SERVER, settings);
     const joining = {
       retry_join: [SERVER],
       retry_interval: '1s',
       ports: { dns: -1, grpc: 8502 },
       // The default only since 1.9.
       enable_central_service_config: true,
-      disable_update_check: true,
     };
-    client = spawn(CONSUL, ['agent', '-config-file', configOf('theirs', CLIENT, joining)]);
-    for (const stream of [client.stdout, client.stderr]) {
-      stream?.on('data', (chunk: Buffer) => clientLog.push(...String(chunk).split('\n')));
-    }
+    client = start(CONSUL, 'theirs', CLIENT, joining);
     await until('the client in the catalog', WAIT_MS, async () => {
       const nodes = await ask('/v1/catalog/nodes').catch(() => []);
       return (nodes as readonly unknown[]).length === 2;
@@ -88,7 +65,7 @@ describe.skipIf(!installed)('a real client agent on our server', () => {
   }, WAIT_MS);
 
   afterAll(async () => {
-    client?.kill('SIGKILL');
+    if (client !== undefined) await killProgram(client);
     if (server !== undefined) await killProgram(server);
     folder.remove();
   });
@@ -109,7 +86,7 @@ describe.skipIf(!installed)('a real client agent on our server', () => {
         return JSON.stringify(sidecar).includes('"protocol":"http"');
       });
       expect(await ask('/v1/discovery-chain/db')).toMatchObject({ Chain: { Protocol: 'http' } });
-      const wrong = clientLog.filter((line) => /ERROR.*(RPC failed|watch error)/.test(line));
+      const wrong = client.lines.filter((line) => /ERROR.*(RPC failed|watch error)/.test(line));
       expect(wrong).toEqual([]);
     },
     WAIT_MS,

@@ -1,14 +1,12 @@
 /** `lock` of our command line and of a real Consul exclude each other. */
 
 import { execFile } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Agent, MixedDatacenter } from '../mixed-datacenter.ts';
 import { consulPeer, pathOr } from '../peers/find.ts';
-import { until } from '../program.ts';
+import { BUNDLE, until } from '../program.ts';
 
 const CONSUL = pathOr('locks beside a real Consul', consulPeer());
-const BUNDLE = fileURLToPath(new URL('../../../dist/main.js', import.meta.url));
 const LIMIT_MS = 60_000;
 
 describe.skipIf(CONSUL === null)('beside the command line of Consul', () => {

@@ -4,9 +4,7 @@
  */
 
 import { Resolver } from 'node:dns/promises';
-import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
 import {
   consulPeer,
@@ -15,16 +13,9 @@ import {
   pathOr,
   todaysConsulPeer,
 } from '../peers/find.ts';
-import {
-  killProgram,
-  NETWORK,
-  type Program,
-  startCommand,
-  temporaryFolder,
-  until,
-} from '../program.ts';
+import { killProgram, NETWORK, type Program, temporaryFolder, until } from '../program.ts';
+import { realAgent } from '../real-agent.ts';
 
-const BUNDLE = fileURLToPath(new URL('../../../dist/main.js', import.meta.url));
 const ROOT = '5ec2e700-0000-4000-8000-000000000001';
 const READY_MS = 60_000;
 
@@ -45,13 +36,10 @@ afterAll(async () => {
   folder.remove();
 });
 
-function start(command: readonly string[], address: string, more: object): Program {
-  const data = join(folder.path, address);
-  mkdirSync(data);
+function start(consul: string | null, address: string, more: object): Program {
   const tokens = { agent: ROOT, default: ROOT, replication: ROOT, master: ROOT };
-  const config = {
-    ...{ node_name: `n${address.split('.').at(-1)}`, data_dir: data, disable_update_check: true },
-    ...{ bind_addr: address, client_addr: address, primary_datacenter: 'dc1' },
+  const settings = {
+    primary_datacenter: 'dc1',
     ...{ connect: { enabled: true }, performance: { raft_multiplier: 1 } },
     acl: {
       enabled: true,
@@ -63,9 +51,8 @@ function start(command: readonly string[], address: string, more: object): Progr
     },
     ...more,
   };
-  writeFileSync(`${data}.json`, JSON.stringify(config));
-  const [program = '', ...args] = command;
-  const started = startCommand(program, [...args, 'agent', `-config-file=${data}.json`]);
+  const [node, dataDir] = [`n${address.split('.').at(-1)}`, join(folder.path, address)];
+  const started = realAgent({ consul, node, address, dataDir, settings });
   running.push(started);
   return started;
 }
@@ -135,7 +122,7 @@ describe.each(CONSULS)('the Consul of $variable', ({ consul, subnet }) => {
         (at) => `${NETWORK}.${subnet}.${at}`,
       );
       const leads = { server: true, bootstrap_expect: 1 };
-      const server = start([process.execPath, BUNDLE], first, leads);
+      const server = start(null, first, leads);
       const ask = async (at: string, line: string, body?: unknown) => {
         const [method = '', path = ''] = line.split(' ');
         const sent = body === undefined ? {} : { body: JSON.stringify(body) };
@@ -150,8 +137,8 @@ describe.each(CONSULS)('the Consul of $variable', ({ consul, subnet }) => {
         );
       await answers(first, 'catalog/nodes', 'n1');
       const others = [
-        start([consul ?? ''], client, { retry_join: [first] }),
-        start([consul ?? ''], far, { ...leads, datacenter: 'dc2', retry_join_wan: [first] }),
+        start(consul ?? '', client, { retry_join: [first] }),
+        start(consul ?? '', far, { ...leads, datacenter: 'dc2', retry_join_wan: [first] }),
       ];
       await answers(client, 'acl/token/self', ROOT);
       // Consul 1.9 knows no rights until it has seen that its servers support its ACLs.

@@ -1,8 +1,8 @@
 // Our gossip members in the pools of a real Consul server: as clients and servers, accepted and
 // rejected, with its events and its key ring.
 
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -19,7 +19,8 @@ import {
 import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import { type GossipMember, startGossipMember } from '../../support/gossip-member.ts';
 import { consulPeer, pathOr } from '../peers/find.ts';
-import { NETWORK, until } from '../program.ts';
+import { killProgram, NETWORK, type Program, until } from '../program.ts';
+import { LONE_SERVER, realAgent } from '../real-agent.ts';
 
 const consulPath = pathOr('gossip with a real Consul', consulPeer());
 const run = promisify(execFile);
@@ -37,7 +38,7 @@ const OUR_ID = '22222222-2222-2222-2222-222222222222';
 const addressOf = (number: number): string => `${NETWORK}.50.${number}`;
 const folder = mkdtempSync(join(tmpdir(), 'mobius-consul-gossip-'));
 const members: GossipMember[] = [];
-const processes: ChildProcess[] = [];
+const processes: Program[] = [];
 
 interface Consul {
   readonly address: string;
@@ -52,30 +53,20 @@ interface Consul {
 /** Starts a server that is alone in its datacenter, and waits until it is the leader. */
 async function startConsul(name: string, number: number): Promise<Consul> {
   const address = addressOf(number);
-  const config = {
-    server: true,
-    bootstrap_expect: 1,
-    node_name: name,
+  const settings = {
+    ...LONE_SERVER,
     node_id: CONSUL_ID,
-    data_dir: join(folder, name),
-    bind_addr: address,
-    client_addr: address,
     encrypt: KEY,
     log_level: 'DEBUG',
     ports: { dns: -1, grpc: -1, https: -1 },
   };
-  const file = join(folder, `${name}.json`);
-  writeFileSync(file, JSON.stringify(config));
-  const child = spawn(consulPath ?? '', ['agent', `-config-file=${file}`]);
-  processes.push(child);
-  const lines: string[] = [];
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.on('data', (chunk: Buffer) => lines.push(...chunk.toString('utf8').split('\n')));
-  }
+  const dataDir = join(folder, name);
+  const server = realAgent({ consul: consulPath ?? '', node: name, address, dataDir, settings });
+  processes.push(server);
   const at = `${address}:${HTTP_PORT}`;
   const consul: Consul = {
     address,
-    lines,
+    lines: server.lines,
     cli: async (command, ...words) => {
       return (await run(consulPath ?? '', [command, `-http-addr=${at}`, ...words])).stdout;
     },
@@ -158,9 +149,9 @@ async function isListed(
   return pattern.test(await consul.cli('members', ...flags));
 }
 
-afterAll(() => {
+afterAll(async () => {
   for (const member of members) member.kill();
-  for (const child of processes) child.kill('SIGKILL');
+  await Promise.all(processes.map(killProgram));
   rmSync(folder, { recursive: true, force: true });
 });
 

@@ -1,18 +1,10 @@
 // The routes that mobius adds, at its client agent with servers of Consul; and `cas` the other way.
 
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { consulPeer, newerConsulPeer, pathOr } from '../peers/find.ts';
-import {
-  killProgram,
-  NETWORK,
-  type Program,
-  startCommand,
-  startProgram,
-  temporaryFolder,
-  until,
-} from '../program.ts';
+import { killProgram, NETWORK, type Program, temporaryFolder, until } from '../program.ts';
+import { realAgent } from '../real-agent.ts';
 
 const OLD = pathOr('own routes with servers of Consul 1.9', consulPeer());
 const NEW = pathOr('own routes with a newer Consul', newerConsulPeer());
@@ -29,13 +21,9 @@ afterAll(async () => {
 /** Starts a server and a client agent; `null` stands for mobius. Returns a call of the client. */
 function datacenter(number: number, server: string | null, client: string | null) {
   const [first, second] = [`${NETWORK}.48.${number}1`, `${NETWORK}.48.${number}2`];
-  const start = (binary: string | null, address: string, role: object): void => {
-    const file = join(temporary.path, `${address}.json`);
-    const place = { data_dir: `${file}.data`, bind_addr: address, client_addr: address };
-    const name = { node_name: `n${address.slice(-2)}`, disable_update_check: true };
-    writeFileSync(file, JSON.stringify({ ...role, ...place, ...name }));
-    const args = ['agent', '-config-file', file];
-    programs.push(binary === null ? startProgram(args) : startCommand(binary, args));
+  const start = (consul: string | null, address: string, settings: object): void => {
+    const [node, dataDir] = [`n${address.slice(-2)}`, join(temporary.path, address)];
+    programs.push(realAgent({ consul, node, address, dataDir, settings }));
   };
   const ask = (method: string, path: string, body: string | null = null) =>
     fetch(`http://${second}:8500/v1/${path}`, { method, body });

@@ -1,7 +1,6 @@
 // The page of Consul 1.16 as a client: its files come from a real Consul, and /v1 from mobius.
 
 import { randomUUID } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
 import { createServer, request } from 'node:http';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
@@ -9,15 +8,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CONSUL_VERSION } from '../../../src/base/version.ts';
 import { CHROMIUM, openTab, startBrowser } from '../page/browser.ts';
 import { newerConsulPeer, pathOr } from '../peers/find.ts';
-import {
-  killProgram,
-  NETWORK,
-  type Program,
-  startCommand,
-  startProgram,
-  temporaryFolder,
-  until,
-} from '../program.ts';
+import { killProgram, NETWORK, type Program, temporaryFolder, until } from '../program.ts';
+import { LONE_SERVER, realAgent } from '../real-agent.ts';
 
 const CONSUL = pathOr('the page of a real Consul', newerConsulPeer()) ?? '';
 const [REAL, OURS, FRONT] = [`${NETWORK}.47.1`, `${NETWORK}.47.2`, `${NETWORK}.47.3`];
@@ -46,17 +38,16 @@ const front = createServer((asked, answer) => {
   asked.pipe(passed);
 });
 
-function agentArgs(address: string): readonly string[] {
-  const file = join(temporary.path, `${address}.json`);
+function startServer(consul: string | null, address: string): Program {
   const tokens = { initial_management: TOKEN, agent: TOKEN };
-  const config = {
-    ...{ server: true, bootstrap_expect: 1, node_name: 'n1', disable_update_check: true },
-    ...{ data_dir: join(temporary.path, address), bind_addr: address, client_addr: address },
-    ...{ connect: { enabled: true }, ui_config: { enabled: address === REAL } },
+  const settings = {
+    ...LONE_SERVER,
+    connect: { enabled: true },
+    ui_config: { enabled: address === REAL },
     acl: { enabled: true, default_policy: 'deny', tokens },
   };
-  writeFileSync(file, JSON.stringify(config));
-  return ['agent', '-config-file', file];
+  const dataDir = join(temporary.path, address);
+  return realAgent({ consul, node: 'n1', address, dataDir, settings });
 }
 
 async function put(path: string, body: unknown): Promise<{ readonly ID?: string }> {
@@ -148,11 +139,7 @@ const MENU = [
 
 describe.skipIf(CONSUL === '' || CHROMIUM === undefined)("Consul's own page", () => {
   beforeAll(async () => {
-    const environment = { ...process.env, CHECKPOINT_DISABLE: '1' };
-    programs.push(
-      startCommand(CONSUL, agentArgs(REAL), environment),
-      startProgram(agentArgs(OURS)),
-    );
+    programs.push(startServer(CONSUL, REAL), startServer(null, OURS));
     await new Promise<void>((resolve) => front.listen(8500, FRONT, resolve));
     const works = (asked: Promise<unknown>) =>
       asked.then(

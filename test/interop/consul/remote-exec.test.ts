@@ -4,13 +4,12 @@
  */
 
 import { execFile } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Agent, type Maker, MixedDatacenter } from '../mixed-datacenter.ts';
 import { consulPeer, pathOr } from '../peers/find.ts';
+import { BUNDLE } from '../program.ts';
 
 const CONSUL = pathOr('remote programs beside a real Consul', consulPeer());
-const BUNDLE = fileURLToPath(new URL('../../../dist/main.js', import.meta.url));
 const LIMIT_MS = 120_000;
 /** The command ends after this time without output. A busy machine needs more than the default. */
 const QUIET = '-wait=8s';

@@ -4,8 +4,7 @@
  * server port.
  */
 
-import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -27,27 +26,25 @@ import { startGossipMember } from '../../support/gossip-member.ts';
 import { CA, identity, SETTINGS } from '../../support/port-fixture.ts';
 import { collect } from '../../support/stream-pair.ts';
 import { consulPeer, pathOr } from '../peers/find.ts';
+import { killProgram, type Program } from '../program.ts';
+import { LONE_SERVER, realAgent } from '../real-agent.ts';
 
 const CONSUL = pathOr('calls to and from a real Consul', consulPeer()) ?? '';
 const installed = CONSUL !== '';
 
 const WAIT_MS = 40_000;
 const folder = mkdtempSync(join(tmpdir(), 'mobius-consul-rpc-'));
-const processes: ChildProcess[] = [];
+const processes: Program[] = [];
 const world = createNodeWorld();
 
 const vectors = (name: string): string =>
   new URL(`../../vectors/tls/${name}`, import.meta.url).pathname;
 
-function startConsul(name: string, config: object): { readonly output: string[] } {
-  const file = join(folder, `${name}.json`);
-  writeFileSync(file, JSON.stringify({ node_name: name, data_dir: join(folder, name), ...config }));
-  const child = spawn(CONSUL, ['agent', `-config-file=${file}`]);
-  processes.push(child);
-  const output: string[] = [];
-  child.stdout.on('data', (chunk) => output.push(String(chunk)));
-  child.stderr.on('data', (chunk) => output.push(String(chunk)));
-  return { output };
+function startConsul(node: string, settings: object): Program {
+  const dataDir = join(folder, node);
+  const agent = realAgent({ consul: CONSUL, node, address: '127.0.0.1', dataDir, settings });
+  processes.push(agent);
+  return agent;
 }
 
 async function until(what: string, done: () => Promise<boolean>): Promise<void> {
@@ -61,8 +58,8 @@ async function until(what: string, done: () => Promise<boolean>): Promise<void> 
 const noPorts = { dns: -1, grpc: -1, https: -1, serf_wan: -1 };
 const inDc1 = DCSpecificRequest.of({ Datacenter: 'dc1' });
 
-afterAll(() => {
-  for (const child of processes) child.kill('SIGKILL');
+afterAll(async () => {
+  await Promise.all(processes.map(killProgram));
   rmSync(folder, { recursive: true, force: true });
 });
 
@@ -95,9 +92,7 @@ describe.skipIf(!installed)('our calls to a real server', () => {
 
   beforeAll(async () => {
     startConsul('node1', {
-      server: true,
-      bootstrap_expect: 1,
-      bind_addr: '127.0.0.1',
+      ...LONE_SERVER,
       ports: { ...noPorts, server: 18_300, serf_lan: 18_301, http: 18_500 },
       ca_file: vectors('ca.pem'),
       cert_file: vectors('server.pem'),
@@ -240,7 +235,6 @@ describe.skipIf(!installed)('a real client agent with our server', () => {
       },
     });
     const agent = startConsul('client1', {
-      bind_addr: '127.0.0.1',
       ports: { ...noPorts, server: 18_310, serf_lan: 18_311, http: 18_510 },
       retry_join: [`127.0.0.1:${member.transport.endpoint.port}`],
       retry_interval: '1s',
@@ -273,7 +267,7 @@ describe.skipIf(!installed)('a real client agent with our server', () => {
       expect(registered).toContain('n1');
       expect(rpc.counts().sessions).toBe(1);
     } catch (error) {
-      throw new Error(`${String(error)}\n${agent.output.join('').slice(-2000)}`, { cause: error });
+      throw new Error(`${String(error)}\n${agent.lines.join('\n').slice(-2000)}`, { cause: error });
     } finally {
       member.kill();
       rpc.close();

@@ -1,15 +1,8 @@
 /** A server of Consul and one of mobius, each alone in its datacenter. */
 
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  killProgram,
-  type Program,
-  startCommand,
-  startProgram,
-  temporaryFolder,
-  until,
-} from '../program.ts';
+import { killProgram, type Program, temporaryFolder, until } from '../program.ts';
+import { LONE_SERVER, realAgent } from '../real-agent.ts';
 
 export type Json =
   | null
@@ -38,26 +31,15 @@ export class Servers {
   readonly #programs: Program[] = [];
 
   /** `consul`: its path, or `null` for mobius. Resolves to the trust domain. */
-  async start(address: string, consul: string | null, settings: object = {}): Promise<string> {
-    const file = join(this.#folder.path, `${address}.json`);
-    const config = {
-      server: true,
-      bootstrap_expect: 1,
-      node_name: 'n1',
-      data_dir: join(this.#folder.path, address),
-      bind_addr: address,
-      client_addr: address,
+  async start(address: string, consul: string | null, more: object = {}): Promise<string> {
+    const settings = {
+      ...LONE_SERVER,
       connect: { enabled: true },
-      disable_update_check: true,
       performance: { raft_multiplier: 1 },
-      ...settings,
+      ...more,
     };
-    writeFileSync(file, JSON.stringify(config));
-    const args = ['agent', '-config-file', file];
-    const environment = { ...process.env, CHECKPOINT_DISABLE: '1' };
-    this.#programs.push(
-      consul === null ? startProgram(args) : startCommand(consul, args, environment),
-    );
+    const dataDir = join(this.#folder.path, address);
+    this.#programs.push(realAgent({ consul, node: 'n1', address, dataDir, settings }));
     let domain = '';
     await until(`${address} has an authority`, READY_MS, async () => {
       const roots = await ask(address, 'GET', '/v1/connect/ca/roots').catch(() => null);

@@ -16,10 +16,10 @@ import {
   NETWORK,
   type Program,
   pause,
-  startProgram,
   temporaryFolder,
   until,
 } from '../program.ts';
+import { LONE_SERVER, realAgent } from '../real-agent.ts';
 
 const STREAMS = Number(process.env['MOBIUS_INTEROP_STREAMS'] ?? 100_000);
 const WARM_UP = Math.floor(STREAMS / 5);
@@ -57,13 +57,8 @@ beforeAll(async () => {
     writeFileSync(path, content);
     return path;
   };
-  const config = {
-    server: true,
-    bootstrap_expect: 1,
-    node_name: 'n1',
-    data_dir: join(temporary.path, 'data'),
-    bind_addr: ADDRESS,
-    client_addr: ADDRESS,
+  const settings = {
+    ...LONE_SERVER,
     ca_file: file('ca.pem', ca.certPem),
     cert_file: file('cert.pem', issued.certPem),
     key_file: file('key.pem', issued.keyPem),
@@ -73,7 +68,8 @@ beforeAll(async () => {
     connect: { enabled: true, enable_mesh_gateway_wan_federation: true },
     performance: { raft_multiplier: 1 },
   };
-  server = startProgram(['agent', '-config-file', file('config.json', JSON.stringify(config))]);
+  const dataDir = join(temporary.path, 'data');
+  server = realAgent({ node: 'n1', address: ADDRESS, dataDir, settings });
   await until('the server leads', 20_000, healthy);
 });
 

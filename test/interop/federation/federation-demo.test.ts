@@ -3,9 +3,9 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
+  BUNDLE,
   figure,
   killProgram,
   NETWORK,
@@ -20,7 +20,6 @@ import {
 } from '../program.ts';
 
 const ERROR_LEVEL = 50;
-const BUNDLE = fileURLToPath(new URL('../../../dist/main.js', import.meta.url));
 /** Starts a command in a network of its own whose only address is 127.0.0.1, as on macOS. */
 const ONE_ADDRESS = [
   ...['-rn', 'sh', '-c'],

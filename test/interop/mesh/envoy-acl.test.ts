@@ -4,7 +4,7 @@
  * whose token lacks a right, or is deleted, gets no further configuration.
  */
 
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { createServer, request } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -17,6 +17,7 @@ import {
   temporaryFolder,
   until,
 } from '../program.ts';
+import { realAgent } from '../real-agent.ts';
 import { envoyArgs } from '../running-federation.ts';
 
 const envoy = pathOr('Envoys with ACLs', envoyPeer());
@@ -48,17 +49,11 @@ function run(args: readonly string[]): Program {
 
 function startAgent(dc: number): Program {
   const address = `${NETWORK}.${dc}.1`;
-  const data = join(folder.path, `dc${dc}`);
-  mkdirSync(data);
-  const config = {
+  const settings = {
     datacenter: `dc${dc}`,
     primary_datacenter: 'dc1',
-    node_name: 'server',
-    data_dir: data,
     server: true,
     bootstrap: true,
-    bind_addr: address,
-    client_addr: address,
     ...(dc !== 1 && { retry_join_wan: [`${NETWORK}.1.1`], retry_interval_wan: '1s' }),
     connect: { enabled: true },
     ports: { dns: -1, grpc: 8502 },
@@ -70,8 +65,10 @@ function startAgent(dc: number): Program {
       tokens: { initial_management: ROOT, agent: ROOT, replication: ROOT },
     },
   };
-  writeFileSync(`${data}.json`, JSON.stringify(config));
-  return run(['agent', `-config-file=${data}.json`]);
+  const dataDir = join(folder.path, `dc${dc}`);
+  const agent = realAgent({ node: 'server', address, dataDir, settings });
+  running.push(agent);
+  return agent;
 }
 
 async function ask(dc: number, method: string, path: string, token: string, body?: object) {

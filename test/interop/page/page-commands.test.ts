@@ -3,7 +3,6 @@
 import { execFile } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
 import { readdirSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { base64Of } from '../../../src/api/page/app/editor/bytes.ts';
@@ -31,9 +30,8 @@ import { stepsCommand } from '../../../src/api/page/app/views/keys/commands.ts';
 import { pairsOf } from '../../../src/api/page/app/views/keys/pairs.ts';
 import { moving, writing } from '../../../src/api/page/app/views/keys/plan.ts';
 import { AclServer } from '../acl-server.ts';
-import { temporaryFolder } from '../program.ts';
+import { BUNDLE, temporaryFolder } from '../program.ts';
 
-const BUNDLE = fileURLToPath(new URL('../../../dist/main.js', import.meta.url));
 /** A shell that expands any part of this text changes it, or leaves a file. */
 const ODD = `it's "$HOME" \`touch made\` $(touch made) * ! \\ ; ä`;
 

@@ -1,12 +1,11 @@
 /** A lone server of Consul whose store is compared with ours. */
 
-import { spawn } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MsgpackReader } from '../../../src/wire/msgpack/reader.ts';
 import { unpacked } from '../../support/archives.ts';
 import type { Reference } from '../peers/reference.ts';
-import { temporaryFolder, until } from '../program.ts';
+import { killProgram, temporaryFolder, until } from '../program.ts';
+import { LONE_SERVER, realAgent } from '../real-agent.ts';
 
 export const HTTP = 'http://127.0.0.1:18510';
 const WAIT_MS = 90_000;
@@ -14,25 +13,17 @@ const WAIT_MS = 90_000;
 /** Returns a function that ends the server. */
 export async function startRealServer(consul: string, more: object): Promise<() => Promise<void>> {
   const folder = temporaryFolder();
-  const file = join(folder.path, 'config.json');
   const ports = { dns: -1, grpc: -1, https: -1, serf_wan: -1, server: 18_310, serf_lan: 18_311 };
-  const config = {
-    node_name: 'real',
-    data_dir: join(folder.path, 'data'),
-    server: true,
-    bootstrap_expect: 1,
-    bind_addr: '127.0.0.1',
+  const settings = {
+    ...LONE_SERVER,
     disable_coordinates: true,
-    disable_update_check: true,
     ports: { ...ports, http: 18_510 },
     ...more,
   };
-  writeFileSync(file, JSON.stringify(config));
-  const child = spawn(consul, ['agent', `-config-file=${file}`], { stdio: 'ignore' });
-  const closed = new Promise((resolve) => child.once('close', resolve));
+  const dataDir = join(folder.path, 'data');
+  const server = realAgent({ consul, node: 'real', address: '127.0.0.1', dataDir, settings });
   const stop = async (): Promise<void> => {
-    child.kill('SIGKILL');
-    await closed;
+    await killProgram(server);
     folder.remove();
   };
   await until('the real server is ready', WAIT_MS, () => isReady().catch(() => false)).catch(
