@@ -142,7 +142,8 @@ async function buildBundle() {
     minifyWhitespace: true,
     legalComments: 'none',
     define: {
-      FIRST_WORDS: JSON.stringify(commandLoaders().map(({ words }) => words)),
+      // As text: esbuild would put an array into a module, which every other one would load.
+      FIRST_WORDS: JSON.stringify(JSON.stringify(commandLoaders().map(({ words }) => words))),
       // XState and others check this to leave their development warnings out.
       'process.env.NODE_ENV': '"production"',
       // msgpackr would search for a native module at each start; the bundle contains none.

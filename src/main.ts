@@ -34,6 +34,7 @@ const program = programName(process.argv[1] ?? '', process.cwd());
 async function agentSurroundings(): Promise<AgentSurroundings> {
   const { openProcessLog } = await import('./cli/process-log.ts');
   const { lockFolder } = await import('./world/node/folder-lock.ts');
+  const { setOptimizer } = await import('./world/node/engine.ts');
   return {
     world,
     hostname: hostname(),
@@ -45,6 +46,7 @@ async function agentSurroundings(): Promise<AgentSurroundings> {
     printMetrics: (text) => void process.stderr.write(text),
     openLog: (settings) => openProcessLog(process.stdout, world.clock, settings),
     abort: () => process.exit(1),
+    built: () => setOptimizer('on'),
   };
 }
 
@@ -155,8 +157,9 @@ const LOADERS: readonly CommandLoader['load'][] = [
 ];
 
 /** The first words of each loader's commands. Without the build, all commands are loaded. */
-declare const FIRST_WORDS: readonly (readonly string[])[] | undefined;
-const firstWords = typeof FIRST_WORDS === 'undefined' ? [] : FIRST_WORDS;
+declare const FIRST_WORDS: string | undefined;
+const firstWords: readonly (readonly string[])[] =
+  typeof FIRST_WORDS === 'undefined' ? [] : JSON.parse(FIRST_WORDS);
 const loaders = LOADERS.map((load, at) => ({ words: firstWords[at] ?? [], load }));
 
 // Only a child of the demo has an IPC channel. When the demo is gone, the child must end itself.

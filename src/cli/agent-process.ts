@@ -34,6 +34,8 @@ export interface AgentSurroundings {
   readonly openLog: (settings: ProcessLogSettings) => ProcessLog;
   /** Ends the process immediately; called at a second signal during a shutdown. */
   readonly abort: () => void;
+  /** Called when the actors have been built. */
+  readonly built?: () => void;
 }
 
 export interface StartSurroundings extends AgentSurroundings {
@@ -76,6 +78,7 @@ export async function runAgent(surroundings: AgentSurroundings, run: AgentRun): 
       ...(inspectAt === undefined ? {} : { inspectAt }),
     });
     const agent = await unlessInterrupted(starting, signals, log);
+    surroundings.built?.();
     if (folder.problem !== undefined) {
       log.warn(folder.problem.text, { error: folder.problem.cause });
     }

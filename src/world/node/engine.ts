@@ -42,8 +42,19 @@ export function tuneForStart(): void {
   setFlagsFromString(`--semi-space-growth-factor=${NEW_SPACE_GROWTH}`);
 }
 
+/**
+ * Building the charts and records runs some functions often enough for V8 to optimize them, although
+ * nothing calls them afterwards. That costs tens of milliseconds of CPU time.
+ */
+export function setOptimizer(state: 'on' | 'off'): void {
+  if (!process.versions.node.startsWith('20.')) return;
+  const { setFlagsFromString } = process.getBuiltinModule('node:v8');
+  setFlagsFromString(state === 'on' ? '--turbofan' : '--no-turbofan');
+}
+
 /** Called after the start, which would take twice as long if its code were optimized, too. */
 export function tuneForRequests(): void {
+  setOptimizer('on');
   const { setFlagsFromString } = process.getBuiltinModule('node:v8');
   // Later versions of Node do not have this flag, and would print an error.
   if (process.versions.node.startsWith('20.')) {

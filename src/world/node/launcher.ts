@@ -20,7 +20,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Script } from 'node:vm';
-import { tuneForRequests, tuneForStart } from './engine.ts';
+import { setOptimizer, tuneForRequests, tuneForStart } from './engine.ts';
 import { unsupported } from './supported.ts';
 
 /** Digest of the bundle, for the name of the cache file: V8 itself only compares source lengths. */
@@ -71,6 +71,8 @@ function startWhole(): void {
   if (cachedData === undefined || script.cachedDataRejected === true) keepLater(script, places);
   // Runs after the timer of `keepLater`: a cache file is valid only with the flags of the start.
   setTimeout(tuneForRequests, STARTED_MS).unref();
+  // Until the actors are built (`main.ts`), or at most until `tuneForRequests`.
+  if (word === 'agent' || word === 'start') setOptimizer('off');
   script.runInThisContext()(module.exports, require, module);
 }
 
@@ -108,6 +110,8 @@ function keepLater(script: Script, places: readonly string[]): void {
   const keep = (): void => {
     if (isKept) return;
     isKept = true;
+    // The next start accepts the file only if the flags are those with which it reads it.
+    setOptimizer('on');
     const compiled = script.createCachedData();
     places.some((place) => written(place, compiled));
   };
