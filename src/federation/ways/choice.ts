@@ -40,7 +40,7 @@ function allowed(layout: Layout, to: string, trail: Trail, legs: readonly Leg[])
   );
 }
 
-export interface Wish {
+export interface HopRequest {
   readonly to: string;
   readonly trail: Trail;
   /** Those of the route, best first. */
@@ -54,11 +54,11 @@ export interface Wish {
 /** `legs` are best first. */
 export function chooseHops(
   around: Surroundings,
-  wish: Wish,
+  request: HopRequest,
   legs: readonly Leg[],
 ): readonly Hop[] | 'none' {
   const { layout, id } = around;
-  const { to, trail, addresses, use, turn } = wish;
+  const { to, trail, addresses, use, turn } = request;
   const possible = allowed(layout, to, trail, legs);
   const heard = possible.filter(({ isSilent }) => !isSilent);
   const tunnelHop = (among: readonly Leg[]): readonly Hop[] => {
