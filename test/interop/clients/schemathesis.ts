@@ -9,10 +9,12 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readdirSync, readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
+import type { Recording } from '../../replay/recording.ts';
 import * as lone from '../lone-server.ts';
 import { consulPeer, pathOr, pythonPackages } from '../peers/find.ts';
 import { killProgram, startCommand } from '../program.ts';
@@ -69,10 +71,18 @@ async function forward(
 }
 
 const findings = new Map<string, { readonly cause: string; readonly text: string }>();
-const consulsCauses = new Set<string>();
 /** The words of an error, up to the first value that it quotes. Of a list of errors, the first. */
-const causeOf = (body: Buffer): string =>
+const causeOf = (body: unknown): string =>
   /^(?:\d+ errors? occurred:\s+\* )?([a-z ]*)/i.exec(String(body))?.[1] ?? '';
+const RECORDINGS = new URL('../../vectors/http/', import.meta.url);
+/** Begins with the recorded ones: with ACLs, Consul hides some causes behind a 403 for every token. */
+const consulsCauses = new Set(
+  readdirSync(RECORDINGS).flatMap((file) => {
+    const { exchanges }: Recording = JSON.parse(readFileSync(new URL(file, RECORDINGS), 'utf8'));
+    const failed = exchanges.filter(({ response }) => response.status === 500);
+    return failed.map(({ response }) => causeOf(response.body));
+  }),
+);
 const counts = { requests: 0, failedInBoth: 0, unanswered: 0 };
 const relay = createServer(async (asked, response) => {
   const body = await buffer(asked);
