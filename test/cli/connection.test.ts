@@ -9,6 +9,7 @@ import { connectEnvoyCommand } from '../../src/cli/commands/connect-envoy.ts';
 import { intentionCommands } from '../../src/cli/commands/intention.ts';
 import { kvCommands } from '../../src/cli/commands/kv.ts';
 import { rttCommand } from '../../src/cli/commands/rtt.ts';
+import { serviceCommands } from '../../src/cli/commands/services.ts';
 import { watchCommand } from '../../src/cli/commands/watch.ts';
 import { connectionOf, DEFAULT_API } from '../../src/cli/connection.ts';
 import { Flags } from '../../src/config/flag-syntax.ts';
@@ -47,6 +48,7 @@ function run(line: string, environment: Texts = {}) {
     ...[intentionCommands, kvCommands, loginCommands].flatMap((of) => of(disk)),
     connectEnvoyCommand(world),
     rttCommand(disk),
+    ...serviceCommands(world, 'host'),
     watchCommand(world, () => {}),
   ];
   return runLine(commands, line, environment);
@@ -107,6 +109,7 @@ describe('beside a running node', () => {
     ['config list -kind=service-defaults', 0, '', 'services'],
     ['intention list', 2, '', 'intentions'],
     ['rtt web-1 db-1', 1, '', 'nodes'],
+    ['maint', 0, '', 'nodes'],
     ['watch -type=nodes', 0, '[]\n', 'nodes'],
   ])('%s without a token says why it is empty', async (line, exit, stdout, what) => {
     const seen = await run(`${line} -data-dir=invited`);

@@ -198,6 +198,27 @@ it.each([
   expect(issuesOf(0)).not.toContain(key);
 });
 
+it.each<[SettingKey, number | readonly string[]]>([
+  ['backup.interval', 9_999],
+  ['backup.max_age', 0],
+  ['backup.keeper_max_mb', -1],
+  ['check_output_max_size', 0],
+  ['cache.entry_fetch_rate', 0],
+  ['cache.entry_fetch_max_burst', 0],
+  ['retry_max', -1],
+  ['raft_protocol', 2],
+  ['performance.raft_multiplier', 11],
+  ['serf_lan_allowed_cidrs', ['10.0.0.0/33']],
+  ['serf_wan_allowed_cidrs', ['10.0.0.0/33']],
+  ['server_allowed_cidrs', ['10.0.0.0/33']],
+  ['http_config.allow_write_http_from', ['10.0.0.0/33']],
+])('refuses %s = %j', (key, value) => {
+  const issuesOf = (given: Fragment): string =>
+    JSON.stringify(buildPlan(given, 'normal', HOST).issues);
+  expect(issuesOf(new Map([[key, value]]))).toContain(key);
+  expect(issuesOf(new Map())).not.toContain(key);
+});
+
 it('is added as CONTRIBUTING.md shows: only its row names the field of the example', () => {
   const [, section = ''] =
     /## Add a configuration key(.*?)\n## /s.exec(readFileSync('CONTRIBUTING.md', 'utf8')) ?? [];

@@ -1,3 +1,5 @@
+import { readdirSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { PolicyAuthorizer, type Right } from '../../src/acl/authorizer.ts';
 import { parseRules } from '../../src/acl/parse.ts';
@@ -5,11 +7,7 @@ import { IndexedKeyList, KeyListRequest } from '../../src/model/kv.ts';
 import { SnapshotRequest } from '../../src/model/operator.ts';
 import { guarded } from '../../src/rpc/guard.ts';
 import { serve } from '../../src/rpc/method.ts';
-import * as acl from '../../src/rpc/methods/acl.ts';
-import * as discoveryChain from '../../src/rpc/methods/discovery-chain.ts';
 import { KVS_LIST_KEYS } from '../../src/rpc/methods/kvs.ts';
-import * as preparedQuery from '../../src/rpc/methods/prepared-query.ts';
-import * as txn from '../../src/rpc/methods/txn.ts';
 import type { Demand } from '../../src/rpc/needs.ts';
 import { createSnapshots } from '../../src/rpc/snapshots.ts';
 import { ManualClock } from '../support/manual-clock.ts';
@@ -18,12 +16,14 @@ import { type AnyMethod, RPC_METHODS } from '../support/rpc-methods.ts';
 import { StoreHarness } from '../support/store-harness.ts';
 import { WorkingClock } from '../support/working-clock.ts';
 
-const METHODS: readonly AnyMethod[] = [
-  ...RPC_METHODS,
-  ...[acl, discoveryChain, preparedQuery, txn].flatMap(
-    (module) => Object.values(module) as unknown as readonly AnyMethod[],
-  ),
-].filter((method) => typeof method === 'object' && 'needs' in method);
+const DIRECTORY = new URL('../../src/rpc/methods/', import.meta.url);
+/** Of all files, so that the methods of a new subject cannot be forgotten. */
+const modules: readonly Readonly<Record<string, AnyMethod>>[] = await Promise.all(
+  readdirSync(DIRECTORY).map((file) => import(fileURLToPath(new URL(file, DIRECTORY)))),
+);
+const METHODS = [...new Set([...RPC_METHODS, ...modules.flatMap(Object.values)])].filter(
+  (method): method is AnyMethod => typeof method === 'object' && 'needs' in method,
+);
 
 const ORIGIN = { remote: null, signal: new AbortController().signal };
 const UNCHANGING = { watch: () => () => {} };
@@ -104,21 +104,63 @@ it('only these methods are answered with any token', () => {
   expect([...new Set(open.map(({ name }) => name))].sort()).toEqual([
     'ACL.Authorize',
     'ACL.BootstrapTokens',
+    'ACL.Get',
     'ACL.Login',
     'ACL.Logout',
     'ACL.PolicyResolve',
     'ACL.ReplicationStatus',
     'ACL.RoleResolve',
     'ACL.TokenRead',
+    'AutoConfig.InitialConfiguration',
+    'Backup.ByTicket',
+    'Backup.Shelf',
     'Catalog.ListDatacenters',
     'ConnectCA.Roots',
     'Coordinate.ListDatacenters',
     'FederationState.Push',
+    'Invitation.Redeem',
+    'Membership.Barred',
+    'Membership.Enrol',
+    'Membership.Read',
+    'Membership.Verdict',
+    'Operator.FederationCopies',
+    'Operator.FederationEcho',
+    'Operator.FederationExplainOwn',
+    'Operator.FederationSurvey',
+    'Operator.OwnStatus',
+    'Peering.ExchangeSecret',
+    'Restore.Ask',
+    'Secrets.Exchange',
+    'Secrets.Fetch',
+    'Secrets.Recover',
+    'Status.Certificates',
+    'Status.ClaimName',
     'Status.Leader',
     'Status.Peers',
     'Status.Ping',
     'Status.RaftStats',
     'Status.ReadPosition',
+    'Status.Standing',
+  ]);
+});
+
+it('these methods need several rights at once', () => {
+  const several = METHODS.flatMap((method) => {
+    const rights = new Set((demandsOf(method) ?? []).map(([right]) => right));
+    return rights.size > 1 ? `${method.name}: ${[...rights].join(' ')}` : [];
+  });
+  expect([...new Set(several)].sort()).toEqual([
+    'Backup.Order: operator:write acl:write',
+    'Invitation.InviteDatacenter: operator:write acl:write',
+    'Invitation.InviteNode: operator:write acl:write',
+    'Membership.Exchange: operator:write acl:write',
+    'Membership.Expel: operator:write acl:write',
+    'Operator.FederationAdmit: operator:write acl:write',
+    'Operator.FederationPromote: operator:write acl:write',
+    'Operator.FederationRemove: operator:write acl:write',
+    'Operator.FederationTakeOver: operator:write acl:write',
+    'Secrets.Progress: operator:read acl:read',
+    'Secrets.Rotate: operator:write acl:write keyring:write',
   ]);
 });
 

@@ -9,7 +9,7 @@ export function policyFor(demands: readonly Demand[]): string {
       const [resource = '', access = ''] = right.split(':');
       if (access === 'read-all') return `${resource}_prefix "" { policy = "read" }`;
       const level = access.startsWith('write-') ? 'write' : access;
-      if (['acl', 'keyring', 'operator', 'mesh'].includes(resource))
+      if (['acl', 'keyring', 'operator', 'mesh', 'peering'].includes(resource))
         return `${resource} = "${level}"`;
       const label = access === 'write-prefix' ? 'key_prefix' : resource;
       const of = JSON.stringify(name);
