@@ -7,8 +7,17 @@ import * as input from './input.ts';
 
 type FieldsOf<T> = { readonly [Name in keyof T]: JsonInput<T[Name]> };
 
+/** A record such as a service is part of dozens of others, which share its reader. */
+const RECORDS = new WeakMap<object, JsonInput<object>>();
+
 /** Reads a whole record. Its `internal` fields, which JSON does not have, get their zero value. */
 export function inputOf<T extends object>(codec: RecordCodec<T>): JsonInput<T> {
+  const made = RECORDS.get(codec) ?? recordInput(codec);
+  RECORDS.set(codec, made);
+  return made as JsonInput<T>;
+}
+
+function recordInput<T extends object>(codec: RecordCodec<T>): JsonInput<T> {
   const { name, fields, unknownKeys = 'refuse' } = recordOf(codec);
   const read = input.object(inputFields(codec), { name, unknown: unknownKeys }) as JsonInput<T>;
   const isWhole = fields.every(({ notes }) => notes.internal !== true);

@@ -24,9 +24,12 @@ type RowText = (row: ConfigEntryRow) => string;
 
 /** The JSON of an entry, with the indexes of its row. */
 function shown<Entry extends object>(codec: RecordCodec<Entry>): RowText {
-  const out = jsonOf(codec);
-  return ({ Kind, Name, CreateIndex, ModifyIndex, body }) =>
-    out.text({ ...decode(codec, body), Kind, Name, CreateIndex, ModifyIndex });
+  // Made at its first use: most agents never show most kinds.
+  let out: JsonOutput<Entry> | undefined;
+  return ({ Kind, Name, CreateIndex, ModifyIndex, body }) => {
+    out ??= jsonOf(codec);
+    return out.text({ ...decode(codec, body), Kind, Name, CreateIndex, ModifyIndex });
+  };
 }
 
 const KINDS: ReadonlyMap<string, RowText> = new Map([
