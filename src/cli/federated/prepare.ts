@@ -107,6 +107,8 @@ async function newNode(
     throw new CommandError('The first datacenter needs -wan-address: the others dial it.');
   }
   if (invitation === undefined) return found(world, files, place, lifeMs);
+  // If it is left of the former holder of this name, the others refuse that ID from now on.
+  if (invitation.kind !== 'datacenter') await world.disk.remove(`${folder}/node-id`);
   const isFar = invitation.kind === 'datacenter' && place.dialsOut;
   return join(isFar ? withProxy(world) : world, files, place, invitation).catch(
     (error: unknown) => {

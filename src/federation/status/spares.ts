@@ -43,7 +43,7 @@ function serverWarning({ setup, isFederated, autopilot }: Spares): readonly Warn
       ? `${datacenter} has one server, and stops if it fails.`
       : `${datacenter} has two servers, and stops if either fails.`,
     server?.Renews
-      ? advice`Grow it to three, two of them with a gateway: ${invite} invites one.`
+      ? advice`Grow it to three, two of them with a gateway: ${runAt({ datacenter }, invite)} there invites one.`
       : advice`Grow it to three: start more servers with retry_join.`,
   );
 }
