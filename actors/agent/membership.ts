@@ -58,7 +58,11 @@ export function membershipSpec(
     const found = await read(seen.index, signal);
     const before = node.record.expulsions ?? [];
     const expulsions = mergedExpulsions(before, found.Expulsions);
-    if (expulsions !== before) await node.change({ expulsions });
+    if (expulsions !== before) {
+      await node.change({ expulsions });
+      // A blocking query at an expelled server would wait for minutes, and believe its answer.
+      rpc.pool.closeTo((peer) => base.refusalOfPeer(peer) !== undefined);
+    }
     tellGossip();
     if (found.Key !== ownKey(base)) await enrol(base, node, rpc.router.forwarder, signal);
     seen.index = found.Index;

@@ -129,6 +129,28 @@ describe('federation expel', () => {
   });
 });
 
+test('a secondary stops waiting at an expelled server that still runs', LONG, async () => {
+  const scene = new MemberScene(1);
+  const east = await scene.found('east-1', 'east');
+  await scene.add(east, 'server', 'east-2');
+  const west = await scene.add(east, 'datacenter', 'west-1');
+  const app = await scene.add(east, 'client', 'app-1');
+  await app.until(scene.token, '/v1/catalog/nodes?dc=west');
+  await scene.untilVoters(east, ['east-1', 'east-2']);
+  await scene.expel(east, 'east-2');
+  const made = await scene.json<{ SecretID: string }>(east, 'PUT', '/v1/acl/token', '{}');
+  await scene.json(east, 'PUT', '/v1/config', '{"Kind":"service-defaults","Name":"web"}');
+  await scene.json(east, 'PUT', '/v1/acl/policy', '{"Name":"later"}');
+  await scene.simulation.run(10 * SECOND_MS);
+  for (const [path, text] of [
+    ['/v1/acl/tokens', made.SecretID],
+    ['/v1/acl/policies', '"later"'],
+    ['/v1/config/service-defaults', '"web"'],
+  ] as const) {
+    expect((await west.ask(scene.token, 'GET', path)).text).toContain(text);
+  }
+});
+
 test('the former host of a name that is invited again stays out', LONG, async () => {
   const scene = new MemberScene(8);
   const first = await scene.found('east-1', 'east');

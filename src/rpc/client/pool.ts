@@ -9,7 +9,7 @@ import { encode } from '../../wire/msgpack/schema.ts';
 import { encodeRequest } from '../../wire/rpc/headers.ts';
 import { YamuxSession } from '../../wire/yamux/session.ts';
 import { endpointText } from '../../world/errors.ts';
-import type { Clock, Network, TimerId } from '../../world/world.ts';
+import type { Clock, Network, PeerCertificate, TimerId } from '../../world/world.ts';
 import type { Dialer } from '../dialer.ts';
 import {
   FAILED_TO_GET_CONN,
@@ -75,6 +75,7 @@ export interface CallOptions {
 interface PooledSession {
   readonly key: string;
   readonly datacenter: string;
+  readonly peer: PeerCertificate | undefined;
   readonly session: YamuxSession;
   readonly idle: CallStream[];
   /** How long the session is kept without calls. */
@@ -211,6 +212,13 @@ export class RpcPool {
   serverLost(server: RpcServerEntry): void {
     const pooled = this.#sessions.get(keyOf(server));
     if (pooled !== undefined) this.#retire(pooled);
+  }
+
+  /** Ends the connections to these servers, and the calls that wait there. */
+  closeTo(isRefused: (peer: PeerCertificate | undefined) => boolean): void {
+    for (const pooled of [...this.#sessions.values(), ...this.#retired]) {
+      if (isRefused(pooled.peer)) this.#drop(pooled);
+    }
   }
 
   /** The connection that calls to this server use, if there is one. It counts as used. */
@@ -360,6 +368,7 @@ export class RpcPool {
     const pooled: PooledSession = {
       key: keyOf(server),
       datacenter: server.datacenter,
+      peer: connection.tls?.peer,
       session,
       idle: [],
       idleMs: this.#isRemote(server) ? IDLE_REMOTE_SESSION_MS : IDLE_SESSION_MS,
