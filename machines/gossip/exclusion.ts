@@ -1,7 +1,7 @@
 /** Keeps removed datacenters and expelled nodes out of the pool, whether they are alive or not. */
 
 import type { Barred } from '../routes/gossip.ts';
-import { deadNode } from './nodes.ts';
+import { markLeft } from './nodes.ts';
 import { broadcastLeave, eraseMember } from './serf-members.ts';
 import type { Work } from './work.ts';
 
@@ -19,8 +19,7 @@ export function bar(work: Work, { ids, admitted }: Barred): void {
 function drop(work: Work, tag: string, values: readonly string[]): void {
   for (const { name, tags } of [...work.members.current.values()]) {
     if (name === work.config.name || !values.includes(tags[tag] ?? '')) continue;
-    const Incarnation = work.nodes.get(name)?.incarnation ?? 0;
-    deadNode(work, { Incarnation, Node: name, From: name }, 0);
+    markLeft(work, name);
     broadcastLeave(work, name, true, 0);
     eraseMember(work, name);
   }

@@ -145,10 +145,17 @@ export function aliveNode(work: Work, alive: Alive, origin: 'bootstrap' | 'pool'
 }
 
 /** The intent is for members that do not know the tag of a restored server. */
-function drop(work: Work, { name, incarnation }: Node): void {
-  deadNode(work, { Incarnation: incarnation, Node: name, From: name }, 0);
+function drop(work: Work, { name }: Node): void {
+  markLeft(work, name);
   if (work.values.tags['role'] === 'consul') broadcastLeave(work, name, true, 0);
   eraseMember(work, name);
+}
+
+/** Also a node that has failed before, whose name no other address could otherwise take for a while. */
+export function markLeft(work: Work, name: string): void {
+  const known = work.nodes.get(name);
+  if (known?.state === 'dead') work.nodes.set(name, { ...known, state: 'left' });
+  else deadNode(work, { Incarnation: known?.incarnation ?? 0, Node: name, From: name }, 0);
 }
 
 /** Whether an alive message has nothing new, like most of them. It is then dropped unchecked. */
