@@ -10,15 +10,19 @@
  * `MOBIUS_BENCH_NODE_OPTIONS` are for our servers, such as `--max-old-space-size=256`.
  */
 
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { NETWORK, pause, temporaryFolder, until } from '../interop/program.ts';
 import { leaderOf } from '../interop/raft-group.ts';
 import { type HttpServer, serverName } from '../interop/raft-server.ts';
-import { testCa, testCertificate } from '../support/tls-files.ts';
 import { StandInAgents } from './crowds/agents.ts';
 import { StandInMembers } from './crowds/members.ts';
-import { allRegistered, compare, type Sample, type Starter, watchTurns } from './crowds/table.ts';
+import {
+  allRegistered,
+  compare,
+  type Sample,
+  type Starter,
+  tlsSettings,
+  watchTurns,
+} from './crowds/table.ts';
 import { cpuNs, residentMib } from './gossip/usage.ts';
 
 const AGENTS = Number(process.env['MOBIUS_BENCH_AGENTS'] ?? 5_000);
@@ -28,15 +32,6 @@ const LIMIT_MS = 180_000;
 /** For the last watches to begin. */
 const SETTLE_MS = 1_000;
 
-function tlsSettings(folder: string): object {
-  const { certPem, keyPem } = testCertificate('server.dc1.consul');
-  const files = Object.entries({ ca_file: testCa.certPem, cert_file: certPem, key_file: keyPem });
-  for (const [name, pem] of files) writeFileSync(join(folder, name), pem);
-  const paths = Object.fromEntries(files.map(([name]) => [name, join(folder, name)]));
-  const checks = { verify_incoming: true, verify_outgoing: true, verify_server_hostname: true };
-  return { tls: { internal_rpc: { ...paths, ...checks } } };
-}
-
 async function sample(starter: Starter): Promise<Sample> {
   const temporary = temporaryFolder();
   const names = [1, 2, 3].map((number) => serverName(62, number));
@@ -45,7 +40,7 @@ async function sample(starter: Starter): Promise<Sample> {
     retry_join: names.map(({ host }) => host),
     retry_interval: '1s',
     log_level: 'warn',
-    ...tlsSettings(temporary.path),
+    ...tlsSettings(temporary.path, 'server.dc1.consul'),
   };
   const servers = names.map((name) => starter(temporary.path, name, settings));
   const members = new StandInMembers(MEMBERS_HOST, AGENTS);

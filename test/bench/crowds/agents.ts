@@ -3,6 +3,7 @@
  * agent that has lost its server: anti-entropy, its coordinate, and its watches.
  */
 
+import tls from 'node:tls';
 import { NodeSpecificRequest } from '../../../src/model/blocks.ts';
 import {
   NodeService,
@@ -24,6 +25,9 @@ import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import { NETWORK, pause } from '../../interop/program.ts';
 import { agentId, agentName } from '../../support/large-pool.ts';
 import { testCa, testCertificate } from '../../support/tls-files.ts';
+
+// As Consul's agents offer them. A host's `openssl.cnf` may put P-384 first, which is far slower.
+tls.DEFAULT_ECDH_CURVE = 'X25519:P-256:P-384:P-521';
 
 const { network, clock } = createNodeWorld();
 const Datacenter = 'dc1';

@@ -9,10 +9,19 @@ const CAPTURE = fileURLToPath(new URL('../../interop/peers/capture.py', import.m
 
 /** Nanoseconds that the threads of a process have run so far. */
 export function cpuNs(pid: number): number {
+  return scheduled(pid, 0);
+}
+
+/** How often the threads of a process have been given a core so far. */
+export function wakeUps(pid: number): number {
+  return scheduled(pid, 2);
+}
+
+function scheduled(pid: number, column: number): number {
   const folder = `/proc/${pid}/task`;
   let sum = 0;
   for (const thread of readdirSync(folder)) {
-    sum += Number(readFileSync(`${folder}/${thread}/schedstat`, 'utf8').split(' ')[0]);
+    sum += Number(readFileSync(`${folder}/${thread}/schedstat`, 'utf8').split(' ')[column]);
   }
   return sum;
 }
