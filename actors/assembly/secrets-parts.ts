@@ -17,6 +17,7 @@ export function secretsParts(
   { pool, router, server }: ServerRpcParts,
   given: PortDeps & Pick<SecretsDeps, 'barrier'>,
 ): () => readonly ChildSpec[] {
+  const confirmed = new Map<string, string>();
   const deps: SecretsDeps | undefined = managed && {
     ...given,
     node: managed,
@@ -26,11 +27,11 @@ export function secretsParts(
     log: log.child('secrets'),
     router: () => router.view(),
     isServerOf: (peer, datacenter) => tls.isServerOf(peer, datacenter),
-    confirmed: new Map(),
+    confirmedBy: (node) => confirmed.get(node),
   };
   for (const method of guardedAll(
     given,
-    secretsEndpoints(deps, () => views.rotationWaitsFor),
+    secretsEndpoints(deps, () => views.rotationWaitsFor, confirmed),
   )) {
     server.registry.add(timedMethod(method, metrics, world.clock));
   }

@@ -18,10 +18,15 @@ const BY_HAND =
   'The servers of the primary were set up by hand, so "start" manages none of their secrets. ' +
   'docs/operate/by-hand/rotate.md says how to replace them.';
 
-/** `waiting`: what the running rotation waits for; only the leader's memory has it. */
+/**
+ * `waiting`: what the running rotation waits for; only the leader's memory has it. `confirmed`: the
+ * stamps by node, which `Secrets.Fetch` alone writes. It is no published view, since a copy for each
+ * node would make a rotation quadratic.
+ */
 export function secretsEndpoints(
   deps: SecretsDeps | undefined,
   waiting: () => string,
+  confirmed: Map<string, string>,
 ): readonly ServedMethod[] {
   if (deps === undefined) {
     return [
@@ -30,7 +35,9 @@ export function secretsEndpoints(
     ];
   }
   return [
-    serve(method.SECRETS_FETCH, (request, { signal }) => answerFetch(deps, request, signal)),
+    serve(method.SECRETS_FETCH, (request, { signal }) =>
+      answerFetch(deps, confirmed, request, signal),
+    ),
     serve(method.SECRETS_EXCHANGE, (request, origin) => answerExchange(deps, request, origin)),
     serve(method.SECRETS_ROTATE, (request, { signal }) => rotate(deps, request, waiting, signal)),
     serve(method.SECRETS_PROGRESS, async () => {

@@ -105,6 +105,7 @@ export function deliveryFor(deps: SecretsDeps, view: StoreReader, member: Member
 /** On the leader. Waits while the node has the present delivery. */
 export async function answerFetch(
   deps: SecretsDeps,
+  confirmed: Map<string, string>,
   { Node, Have, MinQueryIndex, MaxQueryTime }: FetchRequest,
   signal: AbortSignal,
 ): Promise<FetchReply> {
@@ -115,7 +116,7 @@ export async function answerFetch(
     if (member === undefined) throw noMember(deps, Node);
     const delivery = deliveryFor(deps, view, member);
     const hasIt = delivery.stamp === Have;
-    if (hasIt) deps.confirmed.set(Node, Have);
+    if (hasIt) confirmed.set(Node, Have);
     const waits = hasIt && MinQueryIndex > 0;
     return { index: waits ? 1 : 2, result: hasIt ? undefined : { member, delivery } };
   });

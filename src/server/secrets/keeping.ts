@@ -34,8 +34,8 @@ export interface SecretsDeps extends TokenDeps, Pick<AuthorityDeps, 'world'> {
     readonly links: LinksView;
     readonly lanKeys: readonly Uint8Array[];
   };
-  /** By node, the stamp that it has last confirmed to this server. It wakes nobody. */
-  readonly confirmed: Map<string, string>;
+  /** The stamp that a node has last confirmed to this server. */
+  readonly confirmedBy: (node: string) => string | undefined;
 }
 
 const inFactsTurn = serializer();

@@ -61,7 +61,7 @@ export function pendingNodes(deps: SecretsDeps): readonly string[] {
   return aliveIn(deps.views.lan)
     .filter(takesPart)
     .flatMap(({ name }) => memberIn(view, name) ?? [])
-    .filter((member) => deps.confirmed.get(member.name) !== deliveryFor(deps, view, member).stamp)
+    .filter((member) => deps.confirmedBy(member.name) !== deliveryFor(deps, view, member).stamp)
     .map(({ name }) => name);
 }
 
