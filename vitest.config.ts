@@ -31,6 +31,7 @@ const LONG = FILES.filter(
       'test/fuzz/past-defects.test.ts',
       'test/machines/gossip/pools.test.ts',
       'test/mesh/dataplane/balance.test.ts',
+      'test/mesh/dataplane/rights.test.ts',
       'test/mesh/dataplane/served.test.ts',
       'test/rpc/conversation.test.ts',
       'test/security/kept-texts.test.ts',

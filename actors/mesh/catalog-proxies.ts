@@ -31,6 +31,8 @@ export interface CatalogProxiesDeps
   readonly acls?: TokenResolver;
 }
 
+type Changed = Parameters<ProxySource['follow']>[0];
+
 interface Asking {
   readonly node: string;
   readonly id: string;
@@ -96,7 +98,7 @@ export class CatalogProxies {
       refusal: () => this.#refusal(asking),
       follow: (changed, doubted) => {
         const followed = this.#byKey.get(keyOf(asking)) ?? this.#start(asking);
-        const unfollow = this.#proxies.follow(followed.name, changed);
+        const unfollow = this.#proxies.follow(followed.name, this.#ifCurrent(followed, changed));
         followed.doubters.add(doubted);
         void this.#readRights(followed);
         return () => {
@@ -155,9 +157,33 @@ export class CatalogProxies {
     this.#serve(followed);
   }
 
-  async #readRights(followed: Followed): Promise<void> {
+  /**
+   * Drops a configuration that was filtered with earlier rights, and has a new one made. The watch of
+   * rights looks only after a pause, and misses tokens that are stored in another datacenter.
+   */
+  #ifCurrent(followed: Followed, changed: Changed): Changed {
     const { acls } = this.#deps;
-    const may = await rightsOf(acls, followed.token).catch(() => undefined);
+    if (acls === undefined) return changed;
+    // In sequence, so that an older configuration never follows a newer one.
+    let passed = Promise.resolve();
+    return (resources) => {
+      const { may, token } = followed;
+      passed = passed.then(async () => {
+        const now = await rightsOf(acls, token).catch(() => undefined);
+        // The stream refuses a token that is not valid, and says why.
+        if (now === may || now === undefined) changed(resources);
+        else this.#takeRights(followed, now);
+      });
+    };
+  }
+
+  async #readRights(followed: Followed): Promise<void> {
+    const may = await rightsOf(this.#deps.acls, followed.token).catch(() => undefined);
+    this.#takeRights(followed, may);
+  }
+
+  #takeRights(followed: Followed, may: Authorizer | undefined): void {
+    const { acls } = this.#deps;
     if (!this.#lasts(followed)) return;
     followed.unwatchRights();
     if (may !== undefined && acls !== undefined) {
