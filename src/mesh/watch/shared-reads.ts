@@ -28,6 +28,8 @@ const RETRY_MAX_MS = 1_000;
 const LOGGED_FROM_FAILURE = 5;
 
 interface Followed {
+  /** The one copy that is kept: each follower brings a text of its own. */
+  readonly key: string;
   latest: { readonly answer: unknown } | undefined;
   readonly followers: Set<(answer: never) => void>;
   readonly stop: AbortController;
@@ -93,7 +95,9 @@ export class SharedReads {
     method: RpcMethod<Request, Reply>,
     request: Request,
   ): Reply | undefined {
-    const state = this.#followed.get(keyOf(method, request))?.latest?.answer;
+    const text = TEXTS.get(request) ?? JSON.stringify(request);
+    TEXTS.set(request, text);
+    const state = this.#followed.get(keyOf(method, request, text))?.latest?.answer;
     return (state as OverLink<Reply> | undefined)?.answer;
   }
 
@@ -113,6 +117,7 @@ export class SharedReads {
   share<Answer>(key: string, changed: (answer: Answer) => void, keep: Keep<Answer>): () => void {
     const known = this.#followed.get(key);
     const followed = known ?? {
+      key,
       latest: undefined,
       followers: new Set(),
       stop: new AbortController(),
@@ -127,8 +132,8 @@ export class SharedReads {
     if (followed.latest !== undefined) changed(followed.latest.answer as Answer);
     return () => {
       followed.followers.delete(follower);
-      if (followed.followers.size > 0 || this.#followed.get(key) !== followed) return;
-      this.#followed.delete(key);
+      if (followed.followers.size > 0 || this.#followed.get(followed.key) !== followed) return;
+      this.#followed.delete(followed.key);
       followed.stop.abort(new Error('no proxy needs this read any more'));
     };
   }
@@ -214,12 +219,14 @@ function subjectOf(method: { readonly name: string }, request: object): object {
   return { question: method.name, datacenter: Datacenter, of: ServiceName ?? Name };
 }
 
-/** By request, which is immutable. */
+/** Of the requests that `latest` is asked for again and again. They are immutable. */
 const TEXTS = new WeakMap<object, string>();
 
-function keyOf(method: { readonly name: string }, request: object): string {
-  const text = TEXTS.get(request) ?? JSON.stringify(request);
-  TEXTS.set(request, text);
+function keyOf(
+  method: { readonly name: string },
+  request: object,
+  text = JSON.stringify(request),
+): string {
   return `${method.name} ${text}`;
 }
 

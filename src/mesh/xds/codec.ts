@@ -29,3 +29,11 @@ export function encodeResource(url: string, resource: object): Uint8Array {
   const type = typeOf(url);
   return type.encode(type.fromObject(resource)).finish();
 }
+
+/** For bytes that are kept: a small buffer is a part of Node's pool, and keeps 8 KB of it alive. */
+export function unpooled(bytes: Uint8Array): Uint8Array {
+  if (bytes.length === bytes.buffer.byteLength) return bytes;
+  const copy = Buffer.allocUnsafeSlow(bytes.length);
+  copy.set(bytes);
+  return copy;
+}

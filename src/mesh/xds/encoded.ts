@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { Memo } from '../../base/memoize.ts';
-import { encodeResource } from './codec.ts';
+import { encodeResource, unpooled } from './codec.ts';
 import {
   CLUSTER_TYPE,
   ENDPOINT_TYPE,
@@ -36,7 +36,7 @@ const ENCODED = new Memo<object, EncodedResource>();
 
 function encode(type: string, name: string, resource: object): EncodedResource {
   return ENCODED.from(resource, type, () => {
-    const bytes = encodeResource(type, resource);
+    const bytes = unpooled(encodeResource(type, resource));
     const digest = createHash('sha256').update(bytes).digest();
     const version = digest.toString('hex', 0, VERSION_BYTES);
     return {

@@ -8,7 +8,7 @@ import protobuf from 'protobufjs';
 import { framed } from '../../wire/grpc/frames.ts';
 import type { AnswerCall, GrpcStream } from '../../wire/grpc/server.ts';
 import type { GrpcCode } from '../../wire/grpc/status.ts';
-import { typeOf } from './codec.ts';
+import { typeOf, unpooled } from './codec.ts';
 import type { EncodedResource } from './encoded.ts';
 import type { ExchangeForm, ProxyRequest, ProxyResponse } from './protocol.ts';
 
@@ -151,7 +151,7 @@ function deltaPart(type: string, encoded: EncodedResource): Uint8Array {
   if (known !== undefined) return known;
   const { name, version, bytes } = encoded;
   const resources = [{ name, version, resource: { type_url: type, value: bytes } }];
-  const part = typeOf(DELTA_RESPONSE).encode({ resources }).finish();
+  const part = unpooled(typeOf(DELTA_RESPONSE).encode({ resources }).finish());
   DELTA_PARTS.set(encoded, part);
   return part;
 }

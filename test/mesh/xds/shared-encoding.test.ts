@@ -47,3 +47,10 @@ it('a new instance changes only the endpoints', () => {
   expect(after.get(CLUSTER_TYPE)).toBe(before.get(CLUSTER_TYPE));
   expect(after.get(ENDPOINT_TYPE)).not.toBe(before.get(ENDPOINT_TYPE));
 });
+
+it('a resource keeps no more memory alive than its own bytes', () => {
+  const set = encodeResources(sidecarResources(stateOf(21_000, answer(9090))));
+  const all = [...set.values()].flatMap((ofType) => [...ofType.values()]);
+  expect(all.length).toBeGreaterThan(3);
+  for (const { name, bytes } of all) expect(bytes.buffer.byteLength, name).toBe(bytes.length);
+});
