@@ -2,6 +2,7 @@
 
 import { createServer, type Server } from 'node:net';
 import { dirname } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { demoCaPaths } from '../../src/federation/demo/plan.ts';
 import { type Message, messageOf, textOf } from '../../src/wire/protobuf.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
@@ -23,6 +24,7 @@ import { RunningFederation } from './running-federation.ts';
 
 const POD_ROOT = '5ec2e700-0000-4000-8000-0000000000d0';
 export const DNS_PORT = 8653;
+const RETRY_MS = 500;
 
 export interface PodOptions {
   /** Of each datacenter. */
@@ -169,16 +171,23 @@ export class PodLab {
   }
 
   /** Makes the calls of a dataplane in their order, and starts an Envoy with the token. */
-  async envoy({ dc, service, id, address }: Planned): Promise<void> {
+  async envoy({ dc, service, id, address, isGlobal }: Planned): Promise<void> {
     const { address: server } = this.federation.server(dc);
     const { network } = createNodeWorld();
     const stream = await network.connectTcp({ host: server, port: 8502, timeoutMs: PATIENT_MS });
     const client = await network.http2Client(stream);
     const call = async (method: string, request: Message, secret = ''): Promise<Message> => {
-      const { code, text, reply } = await unaryCall(client, method, request, secret);
-      return code === 'OK' ? reply : this.fail(`${method}: ${code} ${text}`);
+      let last = await unaryCall(client, method, request, secret);
+      // A dataplane repeats all calls but this one.
+      const giveUpAt = Date.now() + (method === BOOTSTRAP ? 0 : PATIENT_MS);
+      while (last.code !== 'OK' && Date.now() < giveUpAt) {
+        await setTimeout(RETRY_MS);
+        last = await unaryCall(client, method, request, secret);
+      }
+      return last.code === 'OK' ? last.reply : this.fail(`${method}: ${last.code} ${last.text}`);
     };
-    const login = await call(LOGIN, fields({ 1: 'pods', 2: bearerToken(service, Date.now()) }));
+    const where = isGlobal ? { 1: 'gateways', 6: 'dc1' } : { 1: 'pods' };
+    const login = await call(LOGIN, fields({ ...where, 2: bearerToken(service, Date.now()) }));
     const token = textOf(messageOf(login, 1) ?? [], 2);
     await call(FEATURES, [], token);
     const cluster = textOf(await call(BOOTSTRAP, fields({ 2: POD_NODE, 3: id }), token), 2);
@@ -186,6 +195,12 @@ export class PodLab {
     const ca = demoCaPaths(this.federation.plan.settings.folder).certFile;
     const flags = envoyFlags({ id, address, server, cluster, token, ca });
     this.#programs.set(`dc${dc} ${id}`, startCommand(this.#options.envoy, flags));
+  }
+
+  async end({ dc, id }: Planned): Promise<void> {
+    const program = this.#programs.get(`dc${dc} ${id}`);
+    program?.child.kill('SIGTERM');
+    await program?.ended;
   }
 
   allow(source: string, Name: string, Action = 'allow'): Promise<void> {
