@@ -3,12 +3,13 @@
 import { beforeAll, expect, it } from 'vitest';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import type { Http2Client } from '../../../src/world/world.ts';
-import { answerOf, ROOT } from '../../support/acl-agent.ts';
-import { POD_NODE, type Pod, podRegistrations } from '../../support/dataplane-calls.ts';
+import { ROOT } from '../../support/acl-agent.ts';
+import { POD_NODE } from '../../support/dataplane-calls.ts';
 import { type MeshAgent, startMeshAgent } from '../../support/mesh-agents.ts';
 import { useSynchronousZlib } from '../../support/repeatable.ts';
 import { SimulatedEnvoy } from '../../support/simulated-envoy.ts';
 import { restoreSnapshot, saveSnapshot } from '../../support/sites.ts';
+import { rootWrites } from './root-writes.ts';
 
 useSynchronousZlib();
 
@@ -20,16 +21,7 @@ let agent: MeshAgent;
 let client: Http2Client;
 let policies = 0;
 
-async function write(path: string, body?: object, method = 'PUT') {
-  const asked = answerOf(agent.running, method, `/v1/${path}`, { token: ROOT, body });
-  const { status, text } = await simulation.settle(asked);
-  expect(status, text).toBe(200);
-  return JSON.parse(text);
-}
-
-async function register(pod: Pod): Promise<void> {
-  for (const body of podRegistrations(pod)) await write('catalog/register', body);
-}
+const { write, register } = rootWrites(simulation, () => agent);
 
 /** A token with a policy of its own. */
 async function tokenWith(...rules: readonly string[]) {

@@ -8,7 +8,7 @@ import { ENDPOINT_TYPE, LISTENER_TYPE } from '../../../src/mesh/xds/envoy.ts';
 import { type Message, messageOf, numberOf, textOf } from '../../../src/wire/protobuf.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
 import type { Http2Client } from '../../../src/world/world.ts';
-import { answerOf, ROOT } from '../../support/acl-agent.ts';
+import { ROOT } from '../../support/acl-agent.ts';
 import { certificateFor, to } from '../../support/api-gateways.ts';
 import {
   BOOTSTRAP,
@@ -21,29 +21,19 @@ import {
   loginWrites,
   openCall,
   POD_NODE,
-  type Pod,
-  podRegistrations,
   unaryCall,
   WATCH_SERVERS,
 } from '../../support/dataplane-calls.ts';
 import { type MeshAgent, startMeshAgent } from '../../support/mesh-agents.ts';
 import { SimulatedEnvoy } from '../../support/simulated-envoy.ts';
+import { rootWrites } from './root-writes.ts';
 
 const simulation = createSimulation({ seed: 1 });
 const UNKNOWN = '00000000-1111-4111-8111-000000000000';
 let agent: MeshAgent;
 let client: Http2Client;
 
-async function write(path: string, body?: object, method = 'PUT') {
-  const asked = answerOf(agent.running, method, `/v1/${path}`, { token: ROOT, body });
-  const { status, text } = await simulation.settle(asked);
-  expect(status, text).toBe(200);
-  return JSON.parse(text);
-}
-
-async function register(pod: Pod): Promise<void> {
-  for (const body of podRegistrations(pod)) await write('catalog/register', body);
-}
+const { write, register } = rootWrites(simulation, () => agent);
 
 /** A login's signature is verified in real time, for which simulated time does not wait. */
 async function call(method: string, request: Message, token = '') {
