@@ -91,6 +91,11 @@ const PAGE = `key={{ key "tpl/name" }} default={{ keyOrDefault "tpl/none" "fallb
 {{ range nodes }}node {{ .Node }} {{ end }}
 `;
 
+// Each query of the page has a watch of its own, and the page is rendered after any of them, so a
+// change has arrived only when all queries that it touches show it.
+const FIRST_PAGE = /service web [\s\S]*web web .* passing[\s\S]*tagged web\n.* consul web\n/;
+const SECOND_PAGE = /second[\s\S]*web web2 [\s\S]*tagged web2\n.* consul web web\n/;
+
 describe.skipIf(TEMPLATE === null)('consul-template', () => {
   test('renders, and follows changes', { timeout: LIMIT_MS }, async () => {
     const template = join(temporary.path, 'page.tpl');
@@ -107,11 +112,11 @@ describe.skipIf(TEMPLATE === null)('consul-template', () => {
         const program = startCommand(TEMPLATE ?? '', args);
         try {
           const limit = LIMIT_MS / 4;
-          await until('the page is rendered', limit, () => /web .* passing/.test(shown()));
+          await until('the page is rendered', limit, () => FIRST_PAGE.test(shown()));
           const before = shown();
           await agent.put('/v1/kv/tpl/name', 'second');
           await agent.put('/v1/agent/service/register', { ...web, ID: 'web2', Name: 'web' });
-          await until('the page follows', limit, () => /second[\s\S]*web web2/.test(shown()));
+          await until('the page follows', limit, () => SECOND_PAGE.test(shown()));
           return withoutPlace(`${before}---\n${shown()}`, agent);
         } finally {
           await killProgram(program);
