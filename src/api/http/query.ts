@@ -74,7 +74,10 @@ function unescapeQuery(text: string): string | null {
 
 /** Decodes `%xx`; invalid UTF-8 becomes U+FFFD. `null` when an escape is malformed. */
 export function percentDecode(text: string): string | null {
-  return text.includes('%') ? (percentBytes(text)?.toString('utf8') ?? null) : text;
+  if (!text.includes('%')) return text;
+  // V8's decoder is several times as fast, but throws for bytes that are not UTF-8.
+  if (!/%(?![0-7][0-9a-fA-F])/.test(text)) return decodeURIComponent(text);
+  return percentBytes(text)?.toString('utf8') ?? null;
 }
 
 /** Decodes `%xx`; `null` when an escape is malformed. */

@@ -6,6 +6,8 @@
 
 /** A larger batch saves no more time, and its first client would wait longer. */
 export const BATCH_MAX = 32;
+/** Further requests wait for the next turn, so that a crowd of clients does not delay raft and gossip. */
+export const BATCHES_PER_TURN = 3;
 
 export interface BatchedConnection {
   /** Handles the requests that have arrived, and holds back their responses. */
@@ -15,7 +17,9 @@ export interface BatchedConnection {
 
 export class RequestBatch {
   readonly #afterTurn: (run: () => void) => void;
-  #connections: BatchedConnection[] = [];
+  /** In the order of their arrival. */
+  readonly #waiting = new Set<BatchedConnection>();
+  #batchesLeft = BATCHES_PER_TURN;
   #isOpen = false;
   #latest: BatchedConnection | undefined;
 
@@ -38,19 +42,25 @@ export class RequestBatch {
       this.#afterTurn(this.#close);
       return false;
     }
-    if (this.#connections.length === BATCH_MAX) this.#run();
-    this.#connections.push(connection);
+    if (this.#waiting.size >= BATCH_MAX && this.#batchesLeft > 0) this.#run();
+    this.#waiting.add(connection);
     return true;
   }
 
   readonly #close = (): void => {
-    this.#isOpen = false;
-    if (this.#connections.length > 0) this.#run();
+    while (this.#waiting.size > 0 && this.#batchesLeft > 0) this.#run();
+    this.#batchesLeft = BATCHES_PER_TURN;
+    this.#isOpen = this.#waiting.size > 0;
+    if (this.#isOpen) this.#afterTurn(this.#close);
   };
 
   #run(): void {
-    const connections = this.#connections;
-    this.#connections = [];
+    this.#batchesLeft -= 1;
+    const connections: BatchedConnection[] = [];
+    for (const connection of this.#waiting) {
+      this.#waiting.delete(connection);
+      if (connections.push(connection) === BATCH_MAX) break;
+    }
     for (const connection of connections) connection.readBatched();
     for (const connection of connections) connection.sendHeld();
   }

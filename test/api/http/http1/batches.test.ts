@@ -6,7 +6,11 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Serve } from '../../../../src/api/http/exchange.ts';
 import { Http1Connection } from '../../../../src/api/http/http1/connection.ts';
-import { BATCH_MAX, RequestBatch } from '../../../../src/api/http/http1/request-batch.ts';
+import {
+  BATCH_MAX,
+  BATCHES_PER_TURN,
+  RequestBatch,
+} from '../../../../src/api/http/http1/request-batch.ts';
 import { type HttpAnswer, textAnswer } from '../../../../src/api/http/message.ts';
 
 const get = (path: string): string => `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`;
@@ -77,6 +81,24 @@ describe('requests of one turn', () => {
     expect(client.received).toHaveLength(0);
     server.connect().send(get('/c'));
     expect(client.received).toHaveLength(1);
+  });
+
+  it.each([500, 5_000])('are spread over turns, in order, if %i arrive at once', (count) => {
+    const server = new Server();
+    const handled = () => server.events.splice(0).filter((event) => event.startsWith('handled'));
+    const paths = Array.from({ length: count }, (_, at) => `/${at}`);
+    for (const path of paths) server.connect().send(get(path));
+    server.endTurn();
+    const all = handled();
+    expect(all).toHaveLength(1 + BATCHES_PER_TURN * BATCH_MAX);
+    server.connect().send(get('/late'));
+    while (all.length <= count) {
+      server.endTurn();
+      const turn = handled();
+      expect(turn).toHaveLength(Math.min(BATCHES_PER_TURN * BATCH_MAX, count + 1 - all.length));
+      all.push(...turn);
+    }
+    expect(all).toEqual([...paths, '/late'].map((path) => `handled ${path}`));
   });
 
   it.each(['client', 'server'])('are answered if the %s ends the connection', (side) => {
