@@ -1,10 +1,11 @@
 /** `/v1/agent/self`: name, configuration and statistics of this agent. */
 
-import { arch, cpus, platform } from 'node:os';
+import { arch, availableParallelism, platform } from 'node:os';
 import type { PoolFigures } from '../../machines/routes/gossip.ts';
 import { catalogMeta } from '../../src/agent/local/sync.ts';
 import type { AgentSelf } from '../../src/api/http/agent-facts.ts';
 import { debugConfig } from '../../src/api/http/debug-config.ts';
+import { Memo } from '../../src/base/memoize.ts';
 import { CONSUL_VERSION } from '../../src/base/version.ts';
 import type { RaftView } from '../../src/state/consensus.ts';
 import { votersOf } from '../../src/wire/raft/servers.ts';
@@ -33,6 +34,9 @@ export interface SelfSources {
   readonly known: () => { readonly datacenters: number; readonly servers: number };
 }
 
+/** A built-in gateway asks its agent every few seconds. */
+const DEBUG_CONFIGS = new Memo<AgentBase['plan'], ReturnType<typeof debugConfig>>();
+
 type Section = Readonly<Record<string, string>>;
 
 /** `meta`: the node's metadata, as of the last reload. */
@@ -50,7 +54,7 @@ export function agentSelf(
     nodeId: base.nodeId,
     server: plan.role === 'server',
     debugConfig: {
-      ...debugConfig(plan, base.nodeId),
+      ...DEBUG_CONFIGS.from(plan, base.nodeId, () => debugConfig(plan, base.nodeId)),
       PrimaryDatacenter: base.role.primaryDatacenter,
     },
     coordinate: plan.disableCoordinates ? null : (views.lanCoordinates?.own ?? null),
@@ -138,7 +142,7 @@ function contactText(ms: number): string {
 }
 
 function runtimeSection(): Section {
-  const count = String(cpus().length);
+  const count = String(availableParallelism());
   return {
     arch: arch() === 'x64' ? 'amd64' : arch(),
     cpu_count: count,

@@ -39,7 +39,7 @@ export function peeringParts(base: Foundation, raft: ConsensusParts, deps: PortD
   base.warnings.derive(
     'intentions of peers',
     () =>
-      misreadingWarnings(store.view(), [
+      misreadingWarnings(store.view(), () => [
         ...(deps.lanMembers?.() ?? []),
         ...(deps.wanMembers?.() ?? []),
       ]),

@@ -5,6 +5,7 @@ import { periodicDutyMachine } from '../../machines/leader/periodic-duty.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { remedyText } from '../../src/base/shell/remedy.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
+import { serverMembers } from '../../src/model/member.ts';
 import {
   acceptsPeers,
   portWarnings,
@@ -22,15 +23,15 @@ const SET_TIMEOUT_MS = 10 * SECOND_MS;
 export function besideConsulSpec({ plan, views, bus, log }: Foundation, deps: PortDeps): ChildSpec {
   const post = bus.postFor('beside-consul');
   const look = async (): Promise<void> => {
-    const members = views.lan?.members;
-    const own = members?.get(plan.node.name);
-    if (!members || own?.status !== 'alive' || !acceptsPeers(deps.store.view())) return;
+    const servers = serverMembers(views.lan);
+    const own = views.lan?.members.get(plan.node.name);
+    if (own?.status !== 'alive' || !acceptsPeers(deps.store.view())) return;
     if (plan.acls.enabled && deps.consensus.view().readyForConsistentReads) {
       await provideServerToken(deps);
     }
-    const tags = tagsForPeers(own, members.values());
+    const tags = tagsForPeers(own, servers);
     if (tags === null) return;
-    const [warning] = portWarnings(deps.store.view(), own.name, [...members.values()]);
+    const [warning] = portWarnings(deps.store.view(), own.name, servers);
     if (warning) log.child('peering').warn(warning.cause, { remedy: remedyText(warning.remedy) });
     await post.ask('gossip.lan', { type: 'tags.set', tags }, { timeoutMs: SET_TIMEOUT_MS });
   };

@@ -1,5 +1,6 @@
 /** Consul before 1.13 drops `Peer` from a source, and applies the intention to the local service. */
 
+import { Memo } from '../../base/memoize.ts';
 import { advice } from '../../base/shell/remedy.ts';
 import type { Warning } from '../../federation/status/warnings.ts';
 import type { ConfigEntryRow } from '../../model/config-entry.ts';
@@ -7,7 +8,7 @@ import { ServiceIntentions } from '../../model/intention.ts';
 import type { Member } from '../../model/member.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { configEntries, SERVICE_INTENTIONS } from '../../state/store/index.ts';
-import type { StoreReader } from '../../state/store/view.ts';
+import type { StoreView } from '../../state/store/view.ts';
 import { decode, encode } from '../../wire/msgpack/schema.ts';
 
 const BEFORE_PEERS = /^(0\.|1\.(\d|1[0-2])\.)/;
@@ -15,9 +16,16 @@ const BEFORE_PEERS = /^(0\.|1\.(\d|1[0-2])\.)/;
 const FIRST_WITH_PEERS = /^1\.1[34]\./;
 const NAMED_MAX = 10;
 
+const NAMES_PEER = new WeakMap<Uint8Array, boolean>();
+const NAMING_PEERS = new Memo<StoreView, readonly ConfigEntryRow[]>();
+
 export function hasPeerSource({ Kind, body }: ConfigEntryRow): boolean {
   if (Kind !== SERVICE_INTENTIONS) return false;
-  return (decode(ServiceIntentions, body).Sources ?? []).some(({ Peer }) => Peer !== '');
+  const namesPeer =
+    NAMES_PEER.get(body) ??
+    (decode(ServiceIntentions, body).Sources ?? []).some(({ Peer }) => Peer !== '');
+  NAMES_PEER.set(body, namesPeer);
+  return namesPeer;
 }
 
 /** Client agents count too: they decide for their proxies. `null` if there is no such member. */
@@ -33,13 +41,15 @@ export function misreadingViolation(members: Iterable<Member>): string | null {
 
 /** For members that have joined after such an intention was written. */
 export function misreadingWarnings(
-  reader: StoreReader,
-  members: Iterable<Member>,
+  reader: StoreView,
+  members: () => Iterable<Member>,
 ): readonly Warning[] {
-  const violation = misreadingViolation(members);
-  if (violation === null) return [];
-  const entry = configEntries(reader, SERVICE_INTENTIONS).result.find(hasPeerSource);
-  if (entry === undefined) return [];
+  // Asked every second, so the members of a large pool are visited only if they matter.
+  const [entry] = NAMING_PEERS.from(reader, '', () =>
+    configEntries(reader, SERVICE_INTENTIONS).result.filter(hasPeerSource),
+  );
+  const violation = entry === undefined ? null : misreadingViolation(members());
+  if (entry === undefined || violation === null) return [];
   const cause = `The intentions of ${JSON.stringify(entry.Name)} name a peer, and ${violation}.`;
   const remedy = advice`Upgrade or remove these agents, or take such sources out of the intentions.`;
   return [{ kind: 'peering.older-agents', cause, remedy }];

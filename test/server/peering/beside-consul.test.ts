@@ -96,10 +96,11 @@ it.each(['lanMembers', 'wanMembers'])(
 
 it('warns of a Consul 1.9 that joins later, and replicates only local sources to it', async () => {
   const server = new PeeredServer({ lanMembers: () => [own, consul, { ...old, status: 'left' }] });
-  expect(misreadingWarnings(server.state.view, [old])).toEqual([]);
+  const unvisited = () => expect.unreachable('no intention names a peer');
+  expect(misreadingWarnings(server.state.view, unvisited)).toEqual([]);
   await intend(server, 'api', { Name: 'web', Peer: 'p' });
   await intend(server, 'db', { Name: 'web', Peer: 'p' }, { Name: 'api' });
-  expect(misreadingWarnings(server.state.view, [old])).toMatchObject([
+  expect(misreadingWarnings(server.state.view, () => [old])).toMatchObject([
     { kind: 'peering.older-agents' },
   ]);
   expect(await replicated(server)).toEqual(['db api']);
