@@ -1,6 +1,6 @@
 /**
  * What ACLs cost: reads with a token of ten policies, on one server with ACLs and on one without.
- * With `CONSUL_BIN_TODAY` two Consul servers are measured too.
+ * With `CONSUL_BIN_NEW` two Consul servers are measured too.
  *
  *     npm run bench -- acls
  *
@@ -8,7 +8,7 @@
  */
 
 import { setup as build } from '../interop/build.ts';
-import { pathOr, todaysConsulPeer } from '../interop/peers/find.ts';
+import { benchConsulPeer, pathOr } from '../interop/peers/find.ts';
 import { temporaryFolder, until } from '../interop/program.ts';
 import { consulServer, type HttpServer, ourServer, serverName } from '../interop/raft-server.ts';
 import { ACL_ROWS, INSTANCES, instance, TOKEN, VALUES } from './reads/rows.ts';
@@ -70,7 +70,7 @@ try {
     await start('mobius with ACLs', null, ACLS),
     await start('mobius without', null, null),
   ];
-  const consul = pathOr("Consul's figures", todaysConsulPeer());
+  const consul = pathOr("Consul's figures", benchConsulPeer());
   if (consul !== null) {
     programs.push(await start('Consul with ACLs', consul, ACLS));
     programs.push(await start('Consul without', consul, null));

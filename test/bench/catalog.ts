@@ -1,18 +1,18 @@
 /**
  * Measures what one change costs a server with a large catalog, for each kind of watcher. With
- * `CONSUL_BIN_NEW` Consul is measured too, and with `MOBIUS_BIN_EARLIER` another build, in turns.
+ * `CONSUL_BIN_NEW` Consul is measured too, and with `MOBIUS_BENCH_OTHER` another build, in turns.
  *
- *     npm run bench -- catalog [--nodes 5000] [--samples 5] [--only TEXT]
+ *     npm run bench -- catalog [--nodes 5000] [--samples 5] [--warm 3] [--only TEXT]
  *
- * A figure is the median of the samples, after one that warms the server up. `--only` selects the
- * rows whose name contains the text.
+ * A figure is the median of the samples. Before them, each server gets the same changes for `--warm`
+ * seconds, and at least one sample of them. `--only` selects the rows whose name contains the text.
  */
 
 import { Resolver } from 'node:dns/promises';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { setup as build } from '../interop/build.ts';
-import { earlierMobiusPeer, newerConsulPeer, pathOr } from '../interop/peers/find.ts';
+import { newerConsulPeer, pathOr } from '../interop/peers/find.ts';
 import { pause, temporaryFolder } from '../interop/program.ts';
 import { leaderOf } from '../interop/raft-group.ts';
 import { consulServer, type HttpServer, ourServer, serverName } from '../interop/raft-server.ts';
@@ -34,6 +34,7 @@ const { values } = parseArgs({
   options: {
     nodes: { type: 'string', default: '5000' },
     samples: { type: 'string', default: '5' },
+    warm: { type: 'string', default: '3' },
     only: { type: 'string', default: '' },
   },
 });
@@ -103,6 +104,10 @@ async function medians(
     watched: new Watched(server, row),
     found: [] as number[],
   }));
+  for (const { watched } of all) {
+    const warmAtMs = performance.now() + Number(values.warm) * 1_000;
+    while (performance.now() < warmAtMs) await watched.change(1);
+  }
   for (let round = 0; round <= Number(values.samples); round++) {
     for (const { watched, found } of all) found.push(await sample(watched, row));
   }
@@ -169,9 +174,9 @@ const settings = {
   ports: { dns: DNS_PORT },
 };
 const programs = new Map([['mobius', ourServer(folder.path, serverName(GROUP, 1), settings)]]);
-const earlier = earlierMobiusPeer();
-if ('path' in earlier) {
-  programs.set('earlier', ourServer(folder.path, serverName(GROUP, 2), settings, earlier.path));
+const other = process.env['MOBIUS_BENCH_OTHER'];
+if (other !== undefined) {
+  programs.set('other build', ourServer(folder.path, serverName(GROUP, 2), settings, other));
 }
 const consul = pathOr("Consul's figures", newerConsulPeer());
 if (consul !== null) {

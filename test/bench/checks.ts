@@ -1,6 +1,6 @@
 /**
  * A thousand checks of mixed kinds on one agent, each every 10 s: how late they run, and what that
- * costs. With `CONSUL_BIN_TODAY` Consul is measured too, in the same run.
+ * costs. With `CONSUL_BIN_NEW` Consul is measured too, in the same run.
  *
  *     npm run bench -- checks
  *
@@ -9,7 +9,7 @@
  */
 
 import { setup as build } from '../interop/build.ts';
-import { pathOr, todaysConsulPeer } from '../interop/peers/find.ts';
+import { benchConsulPeer, pathOr } from '../interop/peers/find.ts';
 import { pause, temporaryFolder } from '../interop/program.ts';
 import { leaderOf } from '../interop/raft-group.ts';
 import { consulServer, ourServer, serverName } from '../interop/raft-server.ts';
@@ -62,7 +62,7 @@ function tell(line: string): void {
 
 build();
 await measure('mobius', 1, ourServer);
-const consul = pathOr("Consul's figures", todaysConsulPeer());
+const consul = pathOr("Consul's figures", benchConsulPeer());
 if (consul !== null) {
   await measure('Consul', 2, (folder, name, more) => consulServer(consul, folder, name, more));
 }

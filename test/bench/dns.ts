@@ -1,6 +1,6 @@
 /**
  * DNS queries per second, and what they cost: a client with 64 queries in flight asks a server for
- * a service with 40 instances. With `CONSUL_BIN_TODAY` Consul is measured too.
+ * a service with 40 instances. With `CONSUL_BIN_NEW` Consul is measured too.
  *
  *     npm run bench -- dns
  *
@@ -9,7 +9,7 @@
 
 import { createSocket } from 'node:dgram';
 import { setup as build } from '../interop/build.ts';
-import { pathOr, todaysConsulPeer } from '../interop/peers/find.ts';
+import { benchConsulPeer, pathOr } from '../interop/peers/find.ts';
 import { temporaryFolder, until } from '../interop/program.ts';
 import { consulServer, type HttpServer, ourServer, serverName } from '../interop/raft-server.ts';
 import { questionBytes } from '../support/dns-messages.ts';
@@ -120,7 +120,7 @@ function compare(ours: readonly Figures[], theirs: readonly Figures[]): void {
 
 build();
 const folder = temporaryFolder();
-const consul = pathOr("Consul's figures", todaysConsulPeer());
+const consul = pathOr("Consul's figures", benchConsulPeer());
 try {
   const ours = await measure('mobius', ourServer(folder.path, serverName(66, 1), SETTINGS));
   if (consul !== null) {

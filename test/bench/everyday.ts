@@ -1,6 +1,6 @@
 /**
  * Work that no cache helps with, in a datacenter as it is run in production: a mix of requests at
- * the top rate and at a low one, a long list, and an agent that does nothing. `CONSUL_BIN_TODAY` is
+ * the top rate and at a low one, a long list, and an agent that does nothing. `CONSUL_BIN_NEW` is
  * the Consul to measure too.
  *
  *     npm run bench -- everyday
@@ -12,15 +12,15 @@
  */
 
 import { setup as build } from '../interop/build.ts';
-import { pathOr, todaysConsulPeer } from '../interop/peers/find.ts';
+import { benchConsulPeer, pathOr } from '../interop/peers/find.ts';
+import { BUNDLE } from '../interop/program.ts';
 import { Datacenter } from './everyday/datacenter.ts';
 import { ROWS } from './everyday/rows.ts';
 import { OTHER_BUILD, printRows } from './everyday/turns.ts';
-import { BUNDLE } from './raft/pools.ts';
 
 build();
 const other = process.env['MOBIUS_BENCH_OTHER'];
-const consul = pathOr("Consul's figures", todaysConsulPeer());
+const consul = pathOr("Consul's figures", benchConsulPeer());
 const datacenters = [
   new Datacenter('mobius', [process.execPath, BUNDLE], 41),
   ...(other ? [new Datacenter(OTHER_BUILD, [process.execPath, other], 42)] : []),

@@ -2,7 +2,7 @@
  * How long writes fail after the leader crashes, and whether the short timeouts that make this
  * quick cause needless elections. Three servers on loopback get many writes for a while, and the
  * new terms in that time are counted. Then the leader is killed (SIGKILL) repeatedly, and a client
- * writes through one of the others until a write is acknowledged. With `CONSUL_BIN_TODAY` Consul is
+ * writes through one of the others until a write is acknowledged. With `CONSUL_BIN_NEW` Consul is
  * measured too, in the same run; both at raft_multiplier 1.
  *
  * `MOBIUS_BENCH_KILLS` (default 20) is the number of kills for each program, `MOBIUS_BENCH_LOAD_S`
@@ -10,7 +10,7 @@
  */
 
 import { setup as build } from '../interop/build.ts';
-import { pathOr, todaysConsulPeer } from '../interop/peers/find.ts';
+import { benchConsulPeer, pathOr } from '../interop/peers/find.ts';
 import { pause, temporaryFolder } from '../interop/program.ts';
 import { configured, leaderOf } from '../interop/raft-group.ts';
 import {
@@ -114,7 +114,7 @@ function tell(title: string, sorted: readonly number[]): void {
 
 build();
 const ours = await measure('mobius', 61, ourServer);
-const consul = pathOr("Consul's figures", todaysConsulPeer());
+const consul = pathOr("Consul's figures", benchConsulPeer());
 if (consul !== null) {
   const theirs = await measure('consul', 62, (folder, name, more) => {
     return consulServer(consul, folder, name, more);

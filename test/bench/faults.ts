@@ -1,6 +1,6 @@
 /**
  * How long a federation takes to recover from faults, and how soon a new datacenter is part of it.
- * Every scenario is played with our servers and, with `CONSUL_BIN_TODAY`, with Consul's, in turns, behind
+ * Every scenario is played with our servers and, with `CONSUL_BIN_NEW`, with Consul's, in turns, behind
  * the same gateways.
  *
  *     npm run bench -- faults --only joining,gateway-replaced --rounds 3
@@ -12,7 +12,7 @@
 
 import { parseArgs } from 'node:util';
 import { setup as build } from '../interop/build.ts';
-import { pathOr, todaysConsulPeer } from '../interop/peers/find.ts';
+import { benchConsulPeer, pathOr } from '../interop/peers/find.ts';
 import { type Measured, scenarios } from './faults/scenarios.ts';
 import { type Row, tableOf } from './faults/table.ts';
 
@@ -41,7 +41,7 @@ if (unknown.length > 0) {
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
 
 build();
-const consul = programs.includes('consul') ? pathOr("Consul's figures", todaysConsulPeer()) : null;
+const consul = programs.includes('consul') ? pathOr("Consul's figures", benchConsulPeer()) : null;
 const rows: Row[] = [];
 for (const name of names) rows.push(await measure(name));
 process.stdout.write(`\nseconds, median (range)\n${tableOf(rows)}`);

@@ -1,6 +1,6 @@
 /**
  * Transactions and large values, written over 16 connections to the leader of three servers, with
- * fsync. Beside etcd, and the Consul of `CONSUL_BIN_TODAY`.
+ * fsync. Beside etcd, and the Consul of `CONSUL_BIN_NEW`.
  *
  *     npm run bench -- large-writes
  *
@@ -9,14 +9,14 @@
  */
 
 import { setup as build } from '../interop/build.ts';
-import { debianPeer, pathOr, todaysConsulPeer } from '../interop/peers/find.ts';
+import { benchConsulPeer, debianPeer, pathOr } from '../interop/peers/find.ts';
 import { OTHER_BUILD, printRows } from './everyday/turns.ts';
 import { ROWS, warmUp } from './large-writes/rows.ts';
 import { consulKind, etcdKind, mobiusKind, otherBuildKind, startPool } from './raft/pools.ts';
 
 build();
 const other = process.env['MOBIUS_BENCH_OTHER'];
-const consul = pathOr("Consul's figures", todaysConsulPeer());
+const consul = pathOr("Consul's figures", benchConsulPeer());
 const etcd = pathOr("etcd's figures", debianPeer('etcd-server', 'etcd'));
 const kinds = [
   { title: 'mobius', kind: mobiusKind(process.env['MOBIUS_BENCH_PROFILE']) },

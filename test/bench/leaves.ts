@@ -1,5 +1,5 @@
 /**
- * Certificates at a client agent, beside Consul (`CONSUL_BIN_TODAY`): new leaves for a second, and
+ * Certificates at a client agent, beside Consul (`CONSUL_BIN_NEW`): new leaves for a second, and
  * the time until 300 proxies, each of its own service, have their endpoints again after all have
  * disconnected. Bare programs show Node's ceiling. The CPU time is that of server and client agent.
  * `mesh/turns.ts` has the variables for samples and rows.
@@ -8,7 +8,7 @@
 import { Agent, get } from 'node:http';
 import { pause } from '../interop/program.ts';
 import { cpuNs } from './gossip/usage.ts';
-import { MOBIUS, onNewestNode, register, startMesh, todaysConsul } from './mesh/agents.ts';
+import { consulProducts, MOBIUS, onNewestNode, register, startMesh } from './mesh/agents.ts';
 import { type Agents, BARE, startBareAgents } from './mesh/bare-agent.ts';
 import { printRows, type Row, SAMPLE_MS } from './mesh/turns.ts';
 import { ManyProxies } from './proxies/many-proxies.ts';
@@ -83,6 +83,6 @@ const RECONNECTION: Row<Agents> = {
   },
 };
 
-const meshes = await Promise.all([MOBIUS, ...onNewestNode(), ...todaysConsul()].map(startMesh));
+const meshes = await Promise.all([MOBIUS, ...onNewestNode(), ...consulProducts()].map(startMesh));
 await printRows([...meshes, await startBareAgents()], [RECONNECTION, LEAVES]);
 process.exit(0);

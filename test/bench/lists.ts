@@ -1,7 +1,7 @@
 /**
  * Measures how much lists of the whole catalog delay other requests: three servers with 50,000
  * services on 100 nodes; four clients list them, two at the leader and two at the followers, while one more
- * client writes and another reads a single key. With `CONSUL_BIN_TODAY` Consul is measured too.
+ * client writes and another reads a single key. With `CONSUL_BIN_NEW` Consul is measured too.
  *
  *     npm run bench -- lists
  *
@@ -12,7 +12,7 @@
 
 import { fileURLToPath } from 'node:url';
 import { setup as build } from '../interop/build.ts';
-import { pathOr, todaysConsulPeer } from '../interop/peers/find.ts';
+import { benchConsulPeer, pathOr } from '../interop/peers/find.ts';
 import { pause, temporaryFolder } from '../interop/program.ts';
 import { leaderOf } from '../interop/raft-group.ts';
 import { consulServer, type HttpServer, ourServer, serverName } from '../interop/raft-server.ts';
@@ -124,7 +124,7 @@ function tell(line: string): void {
 }
 
 build();
-const consul = pathOr("Consul's figures", todaysConsulPeer());
+const consul = pathOr("Consul's figures", benchConsulPeer());
 for (const [at, multiplier] of MULTIPLIERS.entries()) {
   process.env['NODE_OPTIONS'] = `--require ${TURNS}`;
   await measure('mobius', 71 + at, multiplier, ourServer);

@@ -1,23 +1,83 @@
-/** `npm run bench -- NAME [OPTIONS]`: runs one benchmark; without a name, lists all of them. */
+/**
+ * `npm run bench -- NAME [--beside COMMIT] [OPTIONS]`: runs one benchmark; without a name, lists all
+ * of them. `--beside` builds an earlier commit, and measures it too.
+ */
 
-import { spawnSync } from 'node:child_process';
-import { readdirSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { temporaryFolder } from '../interop/program.ts';
 
-const folder = fileURLToPath(new URL('.', import.meta.url));
-const names = readdirSync(folder)
+const ROOT = fileURLToPath(new URL('../../', import.meta.url));
+/** These take another build as a column of their tables, and alternate between the two. */
+const ALTERNATING = new Set(['catalog', 'everyday', 'large-writes', 'reads', 'starts']);
+/** These import the code that they measure, so an earlier commit must run its own benchmark. */
+const IMPORTING = new Set([
+  'gossip',
+  'raft-single',
+  'raft-three',
+  'rpc-echo',
+  'sim',
+  'store-million',
+]);
+
+const scriptOf = (root: string, name: string): string => join(root, 'test/bench', `${name}.ts`);
+
+/** Returns the exit code. */
+function run(root: string, name: string, args: readonly string[], variables = {}): number {
+  const tsx = createRequire(import.meta.url).resolve('tsx/cli');
+  const options = { cwd: root, env: { ...process.env, ...variables }, stdio: 'inherit' } as const;
+  return spawnSync(process.execPath, [tsx, scriptOf(root, name), ...args], options).status ?? 1;
+}
+
+function refuse(why: string): number {
+  process.stderr.write(`${why}\n`);
+  return 1;
+}
+
+function runBeside(commit: string, name: string, args: readonly string[]): number {
+  const earlier = temporaryFolder();
+  try {
+    const archive = join(earlier.path, 'commit.tar');
+    const packing = ['archive', `--output=${archive}`, '--end-of-options', commit];
+    if (spawnSync('git', packing, { cwd: ROOT, stdio: 'inherit' }).status !== 0) {
+      return refuse(`--beside needs a commit of this repository, not ${JSON.stringify(commit)}`);
+    }
+    const there = (program: string, ...words: readonly string[]) =>
+      execFileSync(program, words, { cwd: earlier.path, stdio: ['ignore', 'ignore', 'inherit'] });
+    there('tar', '-xf', archive);
+    if (IMPORTING.has(name) && !existsSync(scriptOf(earlier.path, name))) {
+      return refuse(`${commit} has no benchmark ${name}: take a later commit`);
+    }
+    there('npm', 'ci', '--prefer-offline');
+    there('npm', 'run', 'build');
+    const program = join(earlier.path, 'dist/main.js');
+    if (ALTERNATING.has(name)) return run(ROOT, name, args, { MOBIUS_BENCH_OTHER: program });
+    process.stdout.write(`## ${commit}\n\n`);
+    const code = IMPORTING.has(name)
+      ? run(earlier.path, name, args)
+      : run(ROOT, name, args, { MOBIUS_BENCH_PROGRAM: program });
+    process.stdout.write('\n## This tree\n\n');
+    return run(ROOT, name, args) || code;
+  } finally {
+    earlier.remove();
+  }
+}
+
+const names = readdirSync(join(ROOT, 'test/bench'))
   .filter((file) => file.endsWith('.ts') && file !== 'main.ts')
   .map((file) => file.replace(/\.ts$/, ''));
-const name = process.argv[2];
+const [name, ...args] = process.argv.slice(2);
+const besideAt = args.indexOf('--beside');
 
 if (name === undefined || !names.includes(name)) {
   process.stdout.write(`${names.map((one) => `npm run bench -- ${one}`).join('\n')}\n`);
   process.exitCode = name === undefined ? 0 : 1;
+} else if (besideAt < 0) {
+  process.exitCode = run(ROOT, name, args);
 } else {
-  const tsx = createRequire(import.meta.url).resolve('tsx/cli');
-  const run = spawnSync(process.execPath, [tsx, `${folder}${name}.ts`, ...process.argv.slice(3)], {
-    stdio: 'inherit',
-  });
-  process.exitCode = run.status ?? 1;
+  const [, commit = ''] = args.splice(besideAt, 2);
+  process.exitCode = runBeside(commit, name, args);
 }

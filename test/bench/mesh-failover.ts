@@ -1,7 +1,7 @@
 /**
  * How long callers need to reach a failover datacenter. A service in dc1 calls one in dc2, which
  * fails over to dc3. The only gateway of dc2 is killed (SIGKILL), and later started again. Each
- * datacenter has one server. With `CONSUL_BIN_TODAY`, Consul is measured too.
+ * datacenter has one server. With `CONSUL_BIN_NEW`, Consul is measured too.
  *
  * Arguments select among `built-in`, `envoy` and `consul`. `MOBIUS_BENCH_KILLS` (default 3) is the
  * number of kills, `MOBIUS_BENCH_LIMIT_S` (default 180) the longest wait for a failover.
@@ -9,7 +9,7 @@
 
 import { setup as build } from '../interop/build.ts';
 import { MeshLab, type Place, type ProxyKind } from '../interop/mesh-lab.ts';
-import { envoyPeer, pathOr, todaysConsulPeer } from '../interop/peers/find.ts';
+import { benchConsulPeer, envoyPeer, pathOr } from '../interop/peers/find.ts';
 import { pause } from '../interop/program.ts';
 
 const KILLS = Number(process.env['MOBIUS_BENCH_KILLS'] ?? 3);
@@ -57,6 +57,6 @@ const envoy = pathOr('failover in the mesh', envoyPeer());
 if (envoy !== null) {
   if (wanted('built-in')) await measure('mobius, built-in proxies', 'built-in', envoy);
   if (wanted('envoy')) await measure('mobius, Envoys', 'envoy', envoy);
-  const consul = wanted('consul') ? pathOr("Consul's figures", todaysConsulPeer()) : null;
+  const consul = wanted('consul') ? pathOr("Consul's figures", benchConsulPeer()) : null;
   if (consul !== null) await measure('Consul, Envoys', 'envoy', envoy, consul);
 }

@@ -1,6 +1,6 @@
 /**
  * The list of services in Chromium with an empty cache, beside the page of the Consul in
- * `CONSUL_BIN_TODAY`. `MOBIUS_BENCH_SERVICES` and `MOBIUS_BENCH_SAMPLES` change the size. Exits with 1
+ * `CONSUL_BIN_NEW`. `MOBIUS_BENCH_SERVICES` and `MOBIUS_BENCH_SAMPLES` change the size. Exits with 1
  * if a figure is beyond its limit.
  */
 
@@ -114,7 +114,7 @@ function report(samples: readonly (readonly Sample[])[]): boolean {
 
 execFileSync(process.execPath, ['src/build.mjs', '--if-needed'], { stdio: 'inherit' });
 const folder = temporaryFolder();
-const consul = process.env['CONSUL_BIN_TODAY'];
+const consul = process.env['CONSUL_BIN_NEW'];
 const servers = [
   ourServer(folder.path, serverName(GROUP, 1), SETTINGS),
   ...(consul ? [consulServer(consul, folder.path, serverName(GROUP, 2), SETTINGS)] : []),

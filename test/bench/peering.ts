@@ -1,5 +1,5 @@
 /**
- * Two peers of mobius, and two of Consul (`CONSUL_BIN_TODAY`, else `CONSUL_BIN_NEW`): the time until
+ * Two peers of mobius, and two of Consul (`CONSUL_BIN_NEW`, else `CONSUL_BIN_NEW`): the time until
  * `SERVICES` services (5,000) are imported, and then from a change of health until a blocking query at
  * the peer has it. The programs take turns; figures are medians.
  *
@@ -26,7 +26,7 @@ const CHANGES = 100;
 const SAMPLES = 5;
 /** For the blocking query to arrive before the change. */
 const SETTLE_MS = 10;
-const consul = process.env['CONSUL_BIN_TODAY'] ?? process.env['CONSUL_BIN_NEW'];
+const consul = process.env['CONSUL_BIN_NEW'] ?? process.env['CONSUL_BIN_NEW'];
 
 type Pair = readonly [east: HttpServer, west: HttpServer];
 

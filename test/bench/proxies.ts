@@ -1,6 +1,6 @@
 /**
  * Many proxies on one agent, and one endpoint that changes: how long until the last proxy has it,
- * and what that costs. `CONSUL_BIN_TODAY` is the path of a Consul to measure too. `npm
+ * and what that costs. `CONSUL_BIN_NEW` is the path of a Consul to measure too. `npm
  * run bench -- proxies [--proxies=1000] [--changes=10]`
  */
 
@@ -32,6 +32,6 @@ process.stdout.write(
   `${values.proxies} proxies on one agent, ${values.changes} changes of one endpoint\n`,
 );
 await play(crowd, 'mobius', `${NETWORK}.7.1`, builtMobius());
-const consul = process.env['CONSUL_BIN_TODAY'];
+const consul = process.env['CONSUL_BIN_NEW'];
 if (consul) await play(crowd, 'consul', `${NETWORK}.7.2`, [consul]);
 process.exit(0);

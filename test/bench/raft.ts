@@ -11,7 +11,7 @@
  */
 
 import { loadavg } from 'node:os';
-import { debianPeer, pathOr, todaysConsulPeer } from '../interop/peers/find.ts';
+import { benchConsulPeer, debianPeer, pathOr } from '../interop/peers/find.ts';
 import { measureFailover } from './raft/failover.ts';
 import { failoverLine, loadRow, loadTable, type Row } from './raft/figures.ts';
 import { runLoad } from './raft/load.ts';
@@ -52,7 +52,7 @@ async function measure(kind: Kind): Promise<void> {
 }
 
 const kinds: Kind[] = [mobiusKind(profileFolder)];
-const consulPath = pathOr("Consul's figures", todaysConsulPeer());
+const consulPath = pathOr("Consul's figures", benchConsulPeer());
 if (consulPath !== null) kinds.push(consulKind(consulPath));
 const etcdPath = pathOr("etcd's figures", debianPeer('etcd-server', 'etcd'));
 if (etcdPath !== null) kinds.push(etcdKind(etcdPath));

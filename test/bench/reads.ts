@@ -1,7 +1,7 @@
 /**
  * Cost of small requests: reads of KV, health and catalog, and writes for comparison, on one server
  * with 1,000 services. The programs are measured in turns, by one client process; the
- * figures are medians. With `CONSUL_BIN_TODAY` Consul is measured too.
+ * figures are medians. With `CONSUL_BIN_NEW` Consul is measured too.
  *
  *     npm run bench -- reads
  *

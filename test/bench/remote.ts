@@ -1,6 +1,6 @@
 /**
  * Cost of requests for another datacenter: reads and writes of a key through two gateways. Consul
- * (`CONSUL_BIN_TODAY`) and this program run behind the same kind of gateways, and are measured
+ * (`CONSUL_BIN_NEW`) and this program run behind the same kind of gateways, and are measured
  * in turns.
  *
  *     npm run bench -- remote
@@ -10,7 +10,7 @@
  */
 
 import { setup as build } from '../interop/build.ts';
-import { pathOr, todaysConsulPeer } from '../interop/peers/find.ts';
+import { benchConsulPeer, pathOr } from '../interop/peers/find.ts';
 import { Federation } from './faults/federation.ts';
 import { REMOTE_ROWS, VALUES } from './reads/rows.ts';
 import { type Measured, printTable } from './reads/samples.ts';
@@ -32,7 +32,7 @@ async function start(title: string, consul: string | null): Promise<Measured> {
 }
 
 try {
-  const consul = pathOr("Consul's figures", todaysConsulPeer());
+  const consul = pathOr("Consul's figures", benchConsulPeer());
   const programs = [await start('mobius', null)];
   if (consul !== null) programs.push(await start('Consul', consul));
   await printTable(REMOTE_ROWS, programs);

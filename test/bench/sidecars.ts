@@ -1,11 +1,12 @@
 /**
- * A pair of built-in sidecars beside a pair of Consul's own (`CONSUL_BIN_TODAY`), with mutual TLS.
+ * A pair of built-in sidecars beside a pair of Consul's own (`CONSUL_BIN_NEW`), with mutual TLS.
  * A bare pair shows Node's ceiling. The CPU time is that of the sidecars. `mesh/turns.ts` has the variables for samples and rows.
  */
 
 import { NETWORK, until } from '../interop/program.ts';
 import { testCa, testCertificate } from '../support/tls-files.ts';
 import {
+  consulProducts,
   listening,
   MOBIUS,
   onNewestNode,
@@ -13,7 +14,6 @@ import {
   register,
   startBare,
   startMesh,
-  todaysConsul,
 } from './mesh/agents.ts';
 import { bytesRow, DIALS_ROW, send, type Way } from './mesh/traffic.ts';
 import { printRows } from './mesh/turns.ts';
@@ -55,6 +55,6 @@ async function startBarePair(): Promise<Way> {
   return { title: 'bare Node', side: 'ours', to, service, hello: '', pids };
 }
 
-const ways = await Promise.all([MOBIUS, ...onNewestNode(), ...todaysConsul()].map(startPair));
+const ways = await Promise.all([MOBIUS, ...onNewestNode(), ...consulProducts()].map(startPair));
 await printRows([...ways, await startBarePair()], [bytesRow(1), bytesRow(32), DIALS_ROW]);
 process.exit(0);

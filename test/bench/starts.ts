@@ -1,6 +1,6 @@
 /**
  * How long commands and servers take to start: CPU time, and time until the end, the first answer or
- * the first write. All settings have their defaults. With `CONSUL_BIN_TODAY` Consul is measured too. The
+ * the first write. All settings have their defaults. With `CONSUL_BIN_NEW` Consul is measured too. The
  * programs are started in turns; the figures are medians.
  *
  *     npm run bench -- starts
@@ -13,10 +13,9 @@
 import { readdirSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { dirname } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { setup as build } from '../interop/build.ts';
-import { pathOr, todaysConsulPeer } from '../interop/peers/find.ts';
-import { until } from '../interop/program.ts';
+import { benchConsulPeer, pathOr } from '../interop/peers/find.ts';
+import { BUNDLE, until } from '../interop/program.ts';
 import {
   type Figures,
   type Row,
@@ -28,7 +27,6 @@ import {
 
 const ROUNDS = Number(process.env['MOBIUS_BENCH_ROUNDS'] ?? 12);
 const OTHER = process.env['MOBIUS_BENCH_OTHER'];
-const BUNDLE = fileURLToPath(new URL('../../dist/main.js', import.meta.url));
 /** An agent writes its compiled code for later starts when it has run for some seconds. */
 const CACHED_LIMIT_MS = 60_000;
 
@@ -50,7 +48,7 @@ async function measure(row: Row, programs: readonly Started[]): Promise<string> 
 // With this variable Node parses a file of certificates before it runs any program.
 delete process.env['NODE_EXTRA_CA_CERTS'];
 build();
-const consul = pathOr("Consul's figures", todaysConsulPeer());
+const consul = pathOr("Consul's figures", benchConsulPeer());
 const programs: readonly Started[] = [
   { title: 'mobius', command: [process.execPath, BUNDLE] },
   ...(OTHER ? [{ title: 'another build', command: [process.execPath, OTHER] } as const] : []),

@@ -10,7 +10,10 @@ import { fileURLToPath } from 'node:url';
 /** First two bytes of all addresses: they separate several runs on one machine, and a demo. */
 export const NETWORK = process.env['MOBIUS_INTEROP_NETWORK'] ?? `127.${101 + (process.pid % 150)}`;
 
-export const BUNDLE = fileURLToPath(new URL('../../dist/main.js', import.meta.url));
+/** `npm run bench -- NAME --beside COMMIT` measures another build in place of this one. */
+export const BUNDLE =
+  process.env['MOBIUS_BENCH_PROGRAM'] ??
+  fileURLToPath(new URL('../../dist/main.js', import.meta.url));
 const LINES_MAX = 50_000;
 
 export interface Ending {

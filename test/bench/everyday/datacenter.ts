@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import {
+  BUNDLE,
   killProgram,
   NETWORK,
   type Program,
@@ -14,7 +15,6 @@ import {
   temporaryFolder,
   until,
 } from '../../interop/program.ts';
-import { BUNDLE } from '../raft/pools.ts';
 import { HTTPS_PORT } from '../reads/connection.ts';
 import { fill, MANAGEMENT_TOKEN } from './mix.ts';
 

@@ -5,7 +5,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { setup as build } from '../../interop/build.ts';
-import { NODE_LTS, nodePeer, pathOr, todaysConsulPeer } from '../../interop/peers/find.ts';
+import { benchConsulPeer, NODE_LTS, nodePeer, pathOr } from '../../interop/peers/find.ts';
 import {
   BUNDLE,
   NETWORK,
@@ -59,8 +59,8 @@ export function onNewestNode(): readonly Product[] {
   return node ? [{ title: `on Node ${NODE_LTS}`, side: 'ours', command: [node, BUNDLE] }] : [];
 }
 
-export function todaysConsul(): readonly Product[] {
-  const consul = pathOr("Consul's figures", todaysConsulPeer());
+export function consulProducts(): readonly Product[] {
+  const consul = pathOr("Consul's figures", benchConsulPeer());
   return consul ? [{ title: 'Consul', side: 'peer', command: [consul] }] : [];
 }
 

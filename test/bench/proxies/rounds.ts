@@ -1,13 +1,11 @@
 /** Starts one agent, connects many proxies to it, and changes an endpoint that all of them have. */
 
-import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { fileURLToPath } from 'node:url';
-import { killProgram, type Program, startCommand, until } from '../../interop/program.ts';
+import { setup as build } from '../../interop/build.ts';
+import { BUNDLE, killProgram, type Program, startCommand, until } from '../../interop/program.ts';
 import { cpuNs, residentMib } from '../gossip/usage.ts';
 import { ManyProxies } from './many-proxies.ts';
 
-const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const START_MS = 30_000;
 const CONNECT_MS = 120_000;
 const CHANGE_MS = 60_000;
@@ -38,8 +36,8 @@ const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout
 
 /** The command that starts mobius. */
 export function builtMobius(): readonly string[] {
-  execFileSync(process.execPath, ['src/build.mjs', '--if-needed'], { cwd: ROOT });
-  return [process.execPath, `${ROOT}dist/main.js`];
+  build();
+  return [process.execPath, BUNDLE];
 }
 
 export async function put(host: string, path: string, body: object): Promise<void> {

@@ -2,8 +2,8 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import {
+  BUNDLE,
   killProgram,
   NETWORK,
   type Program,
@@ -16,7 +16,6 @@ import type { Door } from './write-request.ts';
 const SERVERS = [1, 2, 3];
 const ELECTION_LIMIT_MS = 60_000;
 const ENDING_LIMIT_MS = 15_000;
-export const BUNDLE = fileURLToPath(new URL('../../../dist/main.js', import.meta.url));
 const ETCD_CLIENT_PORT = 2379;
 const ETCD_PEER_PORT = 2380;
 

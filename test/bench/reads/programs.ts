@@ -1,6 +1,6 @@
 /** One server of each available program, all with the same settings and the same catalog. */
 
-import { pathOr, todaysConsulPeer } from '../../interop/peers/find.ts';
+import { benchConsulPeer, pathOr } from '../../interop/peers/find.ts';
 import { temporaryFolder } from '../../interop/program.ts';
 import { leaderOf } from '../../interop/raft-group.ts';
 import { consulServer, type HttpServer, ourServer, serverName } from '../../interop/raft-server.ts';
@@ -37,7 +37,7 @@ export async function startPrograms(connectionsMax = 1_000): Promise<{
     const server = ourServer(folder.path, serverName(GROUP, 2), settings, other);
     programs.push({ title: 'another build', server });
   }
-  const consul = pathOr("Consul's figures", todaysConsulPeer());
+  const consul = pathOr("Consul's figures", benchConsulPeer());
   if (consul !== null) {
     const name = serverName(GROUP, programs.length + 1);
     programs.push({ title: 'Consul', server: consulServer(consul, folder.path, name, settings) });

@@ -216,6 +216,11 @@ export function todaysConsulPeer(): Peer {
   return consulIn('CONSUL_BIN_TODAY');
 }
 
+/** The Consul of benchmarks that any release since 1.16 can run: `CONSUL_BIN_TODAY`, else `CONSUL_BIN_NEW`. */
+export function benchConsulPeer(): Peer {
+  return process.env['CONSUL_BIN_TODAY'] === undefined ? newerConsulPeer() : todaysConsulPeer();
+}
+
 /** A build of an earlier release: the path of its program is in `MOBIUS_BIN_EARLIER`. */
 export function earlierMobiusPeer(): Peer {
   const path = process.env['MOBIUS_BIN_EARLIER'];
