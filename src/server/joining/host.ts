@@ -18,7 +18,7 @@ import { storedAuthority } from './records.ts';
 export interface JoinDeps
   extends TokenDeps,
     Needs<'replication' | 'rpc' | 'log' | 'datacenters' | 'lanMembers'> {
-  /** Absent on servers that were set up by hand. */
+  /** Absent on servers that were set up by hand, or by `start` without `-wan-address`. */
   readonly inviting?: InvitingFacts | undefined;
 }
 
@@ -32,9 +32,10 @@ export function hostOf(deps: JoinDeps): Host {
   const { inviting, datacenter } = deps;
   if (inviting === undefined) {
     throw new RpcError(
-      `invitations need servers that were set up by "mobius start -wan-address" or by an ` +
-        `invitation, and this one of ${datacenter} was set up by hand: it has no certificate ` +
-        'authority with which to sign for a new host. Give that host a certificate from your own ' +
+      `this server of ${datacenter} has no certificate authority with which to sign for a new ` +
+        'host. If it runs "mobius start" without -wan-address, it cannot grow: begin again with ' +
+        'that flag and an empty -data-dir, and move the keys with "kv export" and "kv import". ' +
+        'If it was set up by hand, give the new host a certificate from your own authority ' +
         '("mobius tls cert create"), the gossip key and tokens, and run "mobius agent" there',
     );
   }
