@@ -211,6 +211,9 @@ function maintCommand({ disk }: FileWorld): Command {
     path: ['maint'],
     synopsis: 'Turns maintenance mode of the node or a service on or off, or shows it',
     group: 'Services',
+    explanation: `During maintenance, DNS and the mesh leave out the service, or all services of
+the node. It lasts through restarts. With ACLs, the token needs "write" for
+the service or the node, as one with -service-identity or -node-identity has.`,
     examples: ['-enable -reason="new disk"', '-disable'],
     parameters: '',
     flags: [

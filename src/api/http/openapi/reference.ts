@@ -11,6 +11,8 @@ const HEAD = `# HTTP operations
 \`GET /v1/openapi.json\` and \`mobius openapi\` give the same as an OpenAPI 3.1 document, with the meaning of each parameter and the
 schemas of bodies and replies. [HTTP API](http-api.md) explains the routes that only mobius has.
 
+Send a token as the header \`X-Consul-Token: SECRET\` or \`Authorization: Bearer SECRET\`.
+
 All operations take \`token\` and \`pretty\`. Servers check the rights for each RPC method; the last column also has those that the
 agent checks itself. "Blocking read" stands for these parameters:
 
