@@ -30,7 +30,7 @@ const SCRAPES_AT = `${NETWORK}.2.102:9102`;
 const LIMIT_MS = 30_000;
 
 const RULES =
-  /```yaml\n([^`]*)```/.exec(readFileSync('docs/reference/metrics.md', 'utf8'))?.[1] ?? '';
+  /```yaml\n(groups:[^`]*)```/.exec(readFileSync('docs/reference/metrics.md', 'utf8'))?.[1] ?? '';
 
 describe('three servers and two gateways in each datacenter', { timeout: 120_000 }, () => {
   let standing: RunningFederation;
