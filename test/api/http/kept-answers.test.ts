@@ -16,6 +16,7 @@ import { type RawRequest, serveRequest } from '../../../src/api/http/serve.ts';
 import { ConnectProxyConfig, ServiceSpecificRequest } from '../../../src/model/catalog.ts';
 import { KEPT_BYTES_MAX, keptAnswers } from '../../../src/rpc/kept-answers.ts';
 import { OwnCall, type RpcCaller } from '../../../src/rpc/method.ts';
+import { CATALOG_SERVICE_NODES } from '../../../src/rpc/methods/catalog.ts';
 import { HEALTH_SERVICE_NODES } from '../../../src/rpc/methods/health.ts';
 import { catalogEndpoints } from '../../../src/server/endpoints/catalog.ts';
 import { healthEndpoints } from '../../../src/server/endpoints/health.ts';
@@ -205,6 +206,31 @@ describe('cached responses', () => {
       );
     },
   );
+
+  it('follow the node of a check whose instance has got another name', async () => {
+    const harness = new StoreHarness();
+    for (const n of ['n1', 'n2']) harness.service(n, { ID: 'one', Service: 'web' });
+    harness.check('n1', { CheckID: 'alive', ServiceID: 'one' });
+    harness.service('n1', { ID: 'one', Service: 'db' });
+    const keeping = callerOf(harness.store, 'open');
+    const target = '/v1/health/checks/web?node-meta=k:v';
+    for (let again = 0; again < 2; again++) await ask(keeping, target, '');
+    harness.node('n1', { NodeMeta: { k: 'v' } });
+    expect(await ask(keeping, target, '')).toMatchObject({
+      body: expect.stringContaining('alive'),
+    });
+  });
+
+  it('follow the node of an instance that is found by its address', async () => {
+    const harness = new StoreHarness();
+    harness.service('n1', { Service: 'web', Address: '10.1.0.1' });
+    const rpc = callerOf(harness.store, 'open');
+    const request = ServiceSpecificRequest.of({ ServiceAddress: '10.1.0.1' });
+    for (let again = 0; again < 2; again++) await rpc.call(CATALOG_SERVICE_NODES, request);
+    harness.node('n1', { Address: '10.0.0.9' });
+    const { ServiceNodes } = await rpc.call(CATALOG_SERVICE_NODES, request);
+    expect(ServiceNodes).toMatchObject([{ Address: '10.0.0.9' }]);
+  });
 
   it('are shared by all callers that one change wakes', async () => {
     const harness = new StoreHarness();

@@ -198,6 +198,8 @@ export function serviceNodesAt(
   nodeMeta?: TextMap | null,
 ): Indexed<Selection<ServiceNode>> {
   const rows = Selection.of(reader.rows(servicesTable)).filter((row) => isAt(row, address));
+  // Evicts a cached answer when a node changes.
+  reader.unwatched.indexRow(nodesTable.name);
   // Consul returns no index here, so clients cannot block on this query.
   return { index: 0, result: merged(reader.unwatched, rows, nodeMeta) };
 }

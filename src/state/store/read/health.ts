@@ -114,6 +114,8 @@ export function serviceChecks(
   const changesWith = filtered ? CHECKS_AND_NODES : CHECKS;
   const checks = foundByNode(reader, checksTable.by.service, nameKey(service), changesWith);
   if (!filtered) return { index: maxIndex(reader.unwatched, checksTable.name), result: checks };
+  // Evicts a cached answer: a check keeps the former name of its instance, whose index may stay.
+  reader.unwatched.indexRow(nodesTable.name);
   const index = serviceIndex(reader, service, true, 'health');
   return { index, result: ofNodesWith(reader.unwatched, checks, options.nodeMeta) };
 }
