@@ -53,7 +53,7 @@ function federation(count: number) {
     values.set(peer, value);
     for (const wake of wakers) wake();
   };
-  return { clock, work, read, change };
+  return { clock, work, read, change, values };
 }
 
 async function workOfOneChange(peers: number, clients: number) {
@@ -89,6 +89,21 @@ it('in a large federation only the datacenter that has changed reports again', a
     waiting = read((await waiting).index);
   }
   expect(work.reports - before).toBe(3);
+});
+
+it('a fault that only a plain read has seen ends for those who wait', async () => {
+  const { clock, read, change, values } = federation(100);
+  const first = read((await read()).index);
+  await clock.advance(100);
+  // The peer has not looked at its own state again, so its waiting query knows nothing of this.
+  values.set('region-101', 2);
+  await read();
+  await clock.advance(100);
+  const seen = [await first];
+  void read(seen[0]?.index).then((answer) => seen.push(answer));
+  change('region-101', 1);
+  await clock.advance(100);
+  expect(seen.map(({ status }) => status)).toEqual([101, 100]);
 });
 
 it('a token does not get what another one has fetched', async () => {

@@ -13,7 +13,7 @@ import { encodeRequest } from '../../src/wire/rpc/headers.ts';
 import { encodeHeader, FLAG, FRAME } from '../../src/wire/yamux/frames.ts';
 import type { TimerId } from '../../src/world/world.ts';
 import { ManualClock } from '../support/manual-clock.ts';
-import { ECHO, echo, echoMethods } from '../support/rpc-fixture.ts';
+import { ECHO, type EchoArgs, echo, echoMethods } from '../support/rpc-fixture.ts';
 import { collect, settle, streamPair } from '../support/stream-pair.ts';
 
 /** Each call of `turn` is one turn of the event loop. */
@@ -40,12 +40,15 @@ class TurnClock extends ManualClock {
 async function crowd(count: number, isServerAt = () => false) {
   const clock = new TurnClock();
   const handled: string[] = [];
+  const blocked: AbortSignal[] = [];
   const server = new RpcServer({
     clock,
     methods: echoMethods(),
     isServerAt,
-    dispatch: async (_, request) => {
-      handled.push((request as { Text: string }).Text);
+    dispatch: async (_, request, { signal }) => {
+      const { Text, MinQueryIndex } = request as EchoArgs;
+      handled.push(Text);
+      if (MinQueryIndex > 0) await new Promise(() => blocked.push(signal));
       return { Text: '', Server: '' };
     },
   });
@@ -54,17 +57,22 @@ async function crowd(count: number, isServerAt = () => false) {
     server.serveMulti(far);
     return { near, got: collect(near) };
   };
-  const send = ({ near }: ReturnType<typeof connect>, text: string, Seq = 1): void => {
+  const send = (
+    { near }: ReturnType<typeof connect>,
+    text: string,
+    Seq = 1,
+    MinQueryIndex = 0,
+  ): void => {
     const bytes = encodeRequest(
       { ServiceMethod: ECHO.name, Seq },
-      encode(ECHO.request, echo(text)),
+      encode(ECHO.request, echo(text, { MinQueryIndex })),
     );
     near.write(Buffer.concat([encodeHeader(FRAME.data, FLAG.syn, 1, bytes.length), bytes]));
   };
   const agents = Array.from({ length: count }, connect);
   for (const [at, agent] of agents.entries()) send(agent, `agent ${at}`);
   await settle();
-  return { clock, handled, agents, connect, send };
+  return { clock, handled, blocked, agents, connect, send };
 }
 
 test('a few agents are all served at once', async () => {
@@ -115,6 +123,16 @@ test('the request of an agent that has left is not done', async () => {
   await settle();
   while (!clock.isIdle) await clock.turn();
   expect(handled.at(-1)).toBe('agent 198');
+});
+
+test('a blocking query that is given up while it waits for its turn does not block', async () => {
+  const { clock, blocked, connect, send } = await crowd(200);
+  const [leaving, staying] = [connect(), connect()];
+  for (const agent of [leaving, staying]) send(agent, 'watch', 1, 7);
+  leaving.near.write(encodeHeader(FRAME.windowUpdate, FLAG.fin, 1, 0));
+  await settle();
+  while (!clock.isIdle) await clock.turn();
+  expect(blocked.map(({ aborted }) => aborted)).toEqual([true, false]);
 });
 
 test('a full queue refuses at once', () => {
