@@ -10,8 +10,13 @@ const SIGNAL_EXIT = 128;
 /** Passed on. At SIGUSR1, Envoy opens its access logs again. */
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR1'] as const;
 
-/** Arguments with which the caller decides about hot restarts. */
-const HOT_RESTART = /^--(restart-epoch|disable-hot-restart)(=|$)/;
+/** Arguments that Envoy gets unless the caller has decided: it refuses a flag that is given twice. */
+const DEFAULT_ARGS = [
+  // Without this flag, two Envoys on one host take each other for a restart.
+  { args: ['--disable-hot-restart'], unless: /^--(restart-epoch|disable-hot-restart)(=|$)/ },
+  // An open HTTP connection keeps the intentions with which it began, by default for minutes.
+  { args: ['--drain-strategy', 'immediate'], unless: /^--drain-strategy([= ]|$)/ },
+];
 
 /** The first `envoy` in the folders of `path`; `undefined` if there is none. */
 export async function findEnvoy(path: string, disk: Disk): Promise<string | undefined> {
@@ -97,9 +102,10 @@ function guard(pid: number): () => void {
 /** Runs Envoy until it ends, and resolves to its exit code. */
 export async function runEnvoy({ binary, bootstrap, args }: EnvoyRun): Promise<number> {
   const feeder = await feed(bootstrap);
-  // Without this flag, two Envoys on one host take each other for a restart. Envoy refuses it twice.
-  const restarts = args.some((arg) => HOT_RESTART.test(arg)) ? [] : ['--disable-hot-restart'];
-  const child = spawn(binary, ['--config-path', feeder.path, ...restarts, ...args], {
+  const defaults = DEFAULT_ARGS.flatMap((one) =>
+    args.some((arg) => one.unless.test(arg)) ? [] : one.args,
+  );
+  const child = spawn(binary, ['--config-path', feeder.path, ...defaults, ...args], {
     stdio: 'inherit',
   });
   const endGuard = child.pid === undefined ? () => {} : guard(child.pid);

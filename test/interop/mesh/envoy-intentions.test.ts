@@ -2,7 +2,7 @@
 // treats requests as the config entries say.
 
 import { createServer } from 'node:http';
-import { request } from 'node:https';
+import { Agent, request } from 'node:https';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { HTTP_FILTER_TYPE } from '../../../src/mesh/xds/sidecar/http.ts';
 import { envoyPeer, pathOr } from '../peers/find.ts';
@@ -67,6 +67,11 @@ function register(Config: object = {}, Upstreams: readonly object[] = []): Promi
     Port: 9090,
     Connect: { SidecarService },
   });
+}
+
+async function drainingChains(): Promise<number> {
+  const answer = await fetch(`http://${API}:19000/stats?filter=total_filter_chains_draining`);
+  return Number((await answer.text()).split(':')[1]);
 }
 
 async function expectAdminDenied(): Promise<void> {
@@ -148,6 +153,25 @@ describe.skipIf(envoy === null)('a sidecar', { timeout: 2 * LIMIT_MS }, () => {
     const leaf = await fetch(`http://${AGENT}:8500/v1/agent/connect/ca/leaf/other`);
     const { CertPEM: cert, PrivateKeyPEM: key } = (await leaf.json()) as typeof web;
     expect(await ask('/open', {}, { cert, key })).toBe(DENIED);
+  });
+
+  test('ends an open connection after its next request, when its intention changes', async () => {
+    const leaf = await fetch(`http://${AGENT}:8500/v1/agent/connect/ca/leaf/former`);
+    const { CertPEM: cert, PrivateKeyPEM: key } = (await leaf.json()) as typeof web;
+    const intend = async (Action: string, text: string): Promise<void> => {
+      const before = await drainingChains();
+      await put('connect/intentions/exact?source=former&destination=api', { Action });
+      await until('the drain', LIMIT_MS, async () => (await drainingChains()) > before);
+      await until(text, LIMIT_MS, async () => (await ask('/', {}, { cert, key })) === text);
+    };
+    const open = { cert, key, agent: new Agent({ keepAlive: true }) };
+    await intend('allow', '200 /');
+    expect(await ask('/', {}, open)).toBe('200 /');
+    await intend('deny', DENIED);
+    // Envoy closes a connection only with a response.
+    await ask('/', {}, open);
+    expect(await ask('/', {}, open)).toBe(DENIED);
+    open.agent.destroy();
   });
 
   test('follows the mesh entry', async () => {
