@@ -1,4 +1,4 @@
-/** `ui`, and `-datacenter=all`, against an agent with prepared answers. */
+/** `ui`, `catalog health` and `-datacenter=all`, against an agent with prepared answers. */
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -33,6 +33,37 @@ async function run(line: string, hasBrowser = true) {
   const exit = await runCommandLine('mobius', commands, line.split(' '), terminal);
   return { exit, out: terminal.stdout(), err: terminal.stderr() };
 }
+
+describe('catalog health', () => {
+  const check = (Status: string, Output = '', Notes = '') => ({ Name: 'c', Status, Output, Notes });
+  const instance = (ID: string, Address: string, ...Checks: readonly object[]) => ({
+    Node: { Node: 'n1', Address: '10.0.0.1', Datacenter: 'east' },
+    Service: { ID, Address, Port: 80 },
+    Checks,
+  });
+
+  it('shows each instance with its worst check, on one line', async () => {
+    const instances = [
+      instance('a', '', check('passing', 'fine')),
+      instance('b', '::1', check('warning', 'slow'), check('critical', 'no\nanswer\n')),
+      instance('c', '10.0.0.2', check('passing'), check('warning', '', 'a note')),
+    ];
+    answers = { '/v1/health/service/web': [200, instances] };
+    expect((await run('catalog health web')).out.replace(/ +/g, ' ').split('\n')).toEqual([
+      'Node ID Address Health DC Cause',
+      'n1 a 10.0.0.1:80 passing east -',
+      'n1 b [::1]:80 critical east c: no answer',
+      'n1 c 10.0.0.2:80 warning east c: a note',
+      '',
+    ]);
+  });
+
+  it('says so if there is no instance, or no name', async () => {
+    answers = { '/v1/health/service/web': [200, []] };
+    expect((await run('catalog health web')).err).toBe('No instance of "web" was found.\n');
+    expect(await run('catalog health')).toMatchObject({ exit: 1, out: '' });
+  });
+});
 
 describe('ui', () => {
   beforeEach(() => {

@@ -1,4 +1,4 @@
-/** `catalog datacenters|nodes|services` */
+/** `catalog datacenters|health|nodes|services` */
 
 import type { Flags } from '../../config/flag-syntax.ts';
 import type { Disk } from '../../world/world.ts';
@@ -18,6 +18,7 @@ import {
 import { columns } from '../columns.ts';
 import type { Command } from '../command.ts';
 import { warnIfHidden } from '../hidden-lists.ts';
+import { healthCommand } from './catalog-health.ts';
 
 const COMMON = [...AGENT_FLAGS, ...ALL_DATACENTERS_FLAGS];
 /** Number of characters of a node ID in the short table. */
@@ -35,7 +36,7 @@ interface CatalogNode {
 
 /** Commands that read the catalog. */
 export function catalogCommands(disk: Disk): readonly Command[] {
-  return [datacenters(disk), nodes(disk), services(disk)];
+  return [datacenters(disk), healthCommand(disk), nodes(disk), services(disk)];
 }
 
 function datacenters(disk: Disk): Command {
@@ -60,6 +61,9 @@ function nodes(disk: Disk): Command {
   return {
     path: ['catalog', 'nodes'],
     synopsis: 'Lists the nodes of a datacenter',
+    explanation: `
+Lists healthy and unhealthy ones alike; "mobius catalog health" tells them
+apart. Nodes and services that the token may not read are left out.`,
     examples: ['-service=web', '-datacenter=west'],
     parameters: '',
     flags: [
