@@ -80,3 +80,13 @@ it('distinguishes an error from a denial', async () => {
   expect((await run('intention check a')).exit).toBe(2);
   expect((await run('intention check -http-addr=127.34.0.1:1 a b')).exit).toBe(2);
 });
+
+it('points to the help if a config entry has the intentions of the destination', async () => {
+  const Sources = [{ Name: 'till', Action: 'allow' }];
+  const body = JSON.stringify({ Kind: 'service-intentions', Name: 'stock', Sources });
+  await fetch(`${server.target.baseUrl}/v1/config`, { method: 'PUT', body });
+  expect(await run('consul intention create web stock')).toMatchObject({
+    exit: 1,
+    stderr: expect.stringContaining('Add the source to that entry'),
+  });
+});

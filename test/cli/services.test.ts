@@ -92,6 +92,14 @@ it('warns that it leaves out a check which belongs to no service', async () => {
   });
 });
 
+it('points to -id if a service is named in place of a file', async () => {
+  expect(await run('services deregister web')).toMatchObject({
+    exit: 1,
+    stderr: expect.stringMatching(/Open failed on web.*\n.*use -id=ID/),
+  });
+  expect((await run('services deregister bad.json')).stderr).not.toContain('-id=ID');
+});
+
 it('registers with all flags', async () => {
   const line =
     'services register -name=x -id=x1 -address=10.0.0.9 -tagged-address=lan=10.0.0.8:81 -tag=a -tag=b';

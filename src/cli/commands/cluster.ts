@@ -140,6 +140,13 @@ function agentCommands(withApi: WithApi): readonly Command[] {
       path: ['event'],
       synopsis: 'Fires a user event',
       group: 'Data',
+      explanation: `
+An event is a short message to the agents of a datacenter. It travels by
+gossip, so an agent that is down may miss it. Receive it with "mobius watch
+-type=event -name=deploy PROGRAM". That also runs the program at its start,
+with the earlier events that the agent remembers, or with an empty list.
+
+The token needs a rule such as event "deploy" { policy = "write" }.`,
       examples: ['-name=deploy -service=web v2'],
       parameters: '[PAYLOAD]',
       flags: [

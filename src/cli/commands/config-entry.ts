@@ -103,6 +103,13 @@ function writeCommand(disk: Disk, flags: readonly FlagSpec[]): Command {
   return {
     path: ['config', 'write'],
     synopsis: 'Creates or changes a config entry from HCL or JSON',
+    explanation: `
+Replaces the whole entry with this Kind and Name, in all datacenters. To
+change one field, edit what "mobius config read" prints, and write that.
+
+The defaults, router, splitter and resolver of a service need "write" for that
+service, and its intentions need intentions = "write" in that rule. Entries
+for the whole mesh and for gateways need mesh = "write".`,
     examples: ['web-defaults.hcl'],
     parameters: '<file, or - for standard input>',
     flags: [

@@ -25,6 +25,24 @@ export function connectEnvoyCommand(world: World): Command {
   return {
     path: ['connect', 'envoy'],
     synopsis: 'Runs or configures Envoy as a proxy or gateway',
+    explanation: `
+Needs an Envoy on the PATH, and an agent with ports { grpc = 8502 }, which
+"mobius start" takes from a -config-file. A second Envoy on a host needs its
+own -admin-bind. Arguments after -- go to the Envoy, which also gets
+--disable-hot-restart unless they have --restart-epoch.
+
+With ACLs, name a token that may write the service or the gateway, such as one
+of "mobius acl token create -service-identity=web": management.token is not
+used. Unless it may also read the agent, port 8502 is assumed.
+
+-grpc-addr=https://HOST:PORT verifies the agent by -grpc-ca-file (also
+CONSUL_GRPC_CACERT), or else by -ca-file. unix://PATH uses TLS only with the
+first. -grpc-ca-path and -ca-path work likewise.
+
+With -admin-bind=IP:0 the system selects the port. Metrics and /ready then
+answer 503, since they come from that interface. Clients of metrics over TLS
+need no certificate. -bootstrap does not wait for the agent, except for 10 s
+with -register.`,
     examples: ['-sidecar-for=web', '-gateway=mesh -register -address=10.1.0.11:8443'],
     parameters: '[-- arguments for Envoy]',
     argumentKind: 'verbatim',

@@ -79,7 +79,15 @@ Forwards the connections of servers and services between datacenters, by the
 server name in their TLS handshake. It decrypts nothing.
 
 Run it beside an agent that you have configured yourself. "mobius start
--wan-address" has a gateway of its own.`,
+-wan-address" has a gateway of its own.
+
+Without -address it listens on port 8443 of all addresses. A second gateway of
+one agent needs its own -proxy-id.
+
+While it is busy for 70 % of its time, it moves connections with many bytes to
+worker processes, up to -cores processes in all. One connection never uses
+more than one core. A worker takes about 45 MB, and ends after a minute
+without connections. If one fails, only its connections are closed.`,
     examples: [
       '-gateway=mesh -register -expose-servers -address=10.1.0.11:8443 -wan-address=east.example.com:8443',
     ],

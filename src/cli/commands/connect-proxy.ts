@@ -88,7 +88,15 @@ Encrypts the TCP connections of a service, and accepts only the callers that
 intentions allow. Routes and intentions by HTTP path need an Envoy.
 
 With -sidecar-for, all settings come from the registration of the service.
-With -service and -upstream, a program that is not registered calls others.`,
+With -service and -upstream, a program that is not registered calls others.
+
+The token needs "write" for the service, with -register also for NAME-proxy.
+
+Two of these proxies resume their TLS sessions; intentions still apply to each
+connection. A session ends within an hour, when a certificate or root of
+either side expires, and when either side gets a new certificate or other
+roots. Sessions with other programs are never resumed: Consul's own proxy
+would then skip its intentions.`,
     examples: ['-sidecar-for=web', '-service=web -upstream=db:5432'],
     parameters: '',
     flags: [...FLAGS, ...AGENT_FLAGS],

@@ -28,7 +28,12 @@ cause and one remedy. Apply the remedy and run it again: of several faults,
 it names the one to mend first.
 
 A datacenter that has never joined knows no token. Run the command on one of
-its servers, with the token of acl.tokens.agent_recovery.`,
+its servers, with the token of acl.tokens.agent_recovery.
+
+The exit code is 0 if nothing is wrong, 2 if something is, and 1 if the agent
+gave no explanation. One dead gateway or server among several also gives 2;
+the cause then ends with "east still reaches west". The answer comes within
+10 s. The token needs operator = "read".`,
     examples: ['east west', '-json -token="$RECOVERY_TOKEN" west east'],
     parameters: 'FROM TO',
     argumentKind: 'several',

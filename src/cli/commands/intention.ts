@@ -96,6 +96,20 @@ function createCommand(disk: Disk): Command {
   return {
     path: ['intention', 'create'],
     synopsis: 'Allows or denies connections from one service to another',
+    explanation: `
+SOURCE and DESTINATION are names of services, or * for all. An exact name has
+precedence over *. For the destination db, the token needs this rule, which a
+service identity lacks:
+
+    service "db" { policy = "read" intentions = "write" }
+
+It is refused once "mobius expose -allow", the web page or "mobius config
+write" has written the intentions of DESTINATION. Then repeat "mobius expose"
+with another -allow, or add the source to that config entry:
+
+    mobius config read -kind=service-intentions -name=db |
+      jq '.Sources += [{Name: "web", Action: "allow"}]' |
+      mobius config write -`,
     examples: ['web db', "-deny '*' db"],
     parameters: 'SOURCE DESTINATION | -file FILE...',
     argumentKind: 'pair',
@@ -122,12 +136,20 @@ function createCommand(disk: Disk): Command {
         const text = described(intention);
         await attempt(`Error creating intention ${JSON.stringify(text)}`, () =>
           api.send('POST /v1/connect/intentions', {}, JSON.stringify(intention)),
-        );
+        ).catch(hintAtEntry);
         terminal.out(`Created: ${text}\n`);
       }
       return 0;
     }),
   };
+}
+
+/** Consul's refusal names no way on, and `expose` leads to it. */
+function hintAtEntry(error: unknown): never {
+  if (!(error instanceof CommandError && error.message.includes('use legacy intention API')))
+    throw error;
+  const hint = 'Add the source to that entry: "mobius intention create -h" says how.';
+  throw new CommandError(`${error.message}\n${hint}`, { cause: error });
 }
 
 /** The intentions given by arguments or files. */

@@ -48,6 +48,9 @@ function getCommand(disk: Disk): Command {
     path: ['kv', 'get'],
     synopsis: 'Reads a key, or all keys below a prefix',
     group: 'Data',
+    explanation: `
+The token needs a rule such as key_prefix "shop/" { policy = "read" }. Lists
+leave out the keys that it may not read. "mobius watch" waits for changes.`,
     examples: ['shop/price', '-recurse shop/'],
     parameters: '[KEY_OR_PREFIX]',
     flags: [
@@ -80,6 +83,12 @@ function putCommand(disk: Disk): Command {
   return {
     path: ['kv', 'put'],
     synopsis: 'Writes a key',
+    explanation: `
+A value is any bytes, by default at most 512 KiB. Each datacenter has its own
+keys. The token needs a rule such as key_prefix "shop/" { policy = "write" }.
+
+To overwrite no change of another client, give -cas and the ModifyIndex that
+"mobius kv get -detailed" has shown. With 0, the key must not exist yet.`,
     examples: ['shop/price 12', 'shop/logo @logo.png', '-cas -modify-index=42 shop/price 13'],
     parameters: 'KEY [DATA | @FILE | -]',
     argumentKind: 'pair',

@@ -43,7 +43,15 @@ Waits for the lock at a key prefix, runs the program, and releases the lock.
 Locks are shared with "consul lock".
 
 If the lock is lost, the program gets SIGTERM, and SIGKILL five seconds later.
-With -child-exit-code, the command exits with 2 if the program fails.`,
+With -child-exit-code, the command exits with 2 if the program fails.
+
+To elect a leader, run the same command on several hosts of a datacenter: one
+runs the program, and another takes over when it ends. For the prefix
+"backup", the token needs these rules:
+
+    key_prefix "backup/" { policy = "write" }
+    session_prefix ""    { policy = "write" }
+    agent_prefix ""      { policy = "read" }`,
     examples: ["backup 'pg_dump shop > shop.sql'", '-n=3 workers ./worker'],
     parameters: 'PREFIX PROGRAM...',
     argumentKind: 'verbatim',

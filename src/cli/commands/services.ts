@@ -27,7 +27,25 @@ export function serviceCommands(world: FileWorld, hostname: string): readonly Co
       path: ['services', 'register'],
       synopsis: 'Registers services with the local agent',
       group: 'Services',
-      examples: ['-name=web -port=8080', 'web.hcl'],
+      explanation: `
+Run it on the host of the service, which then stays registered through
+restarts. To change it, register it again. Instances on one host need an -id
+each. A health check needs a file, such as web.hcl:
+
+    service {
+      name = "web"
+      port = 8080
+      tags = ["v1"]
+      check { http = "http://127.0.0.1:8080/health" interval = "10s" }
+    }
+
+"mobius catalog health web" shows the result. The token needs "write" for the
+service, as one of "mobius acl token create -service-identity=web" has.
+
+For a service on a host without an agent, such as a hosted database, give its
+-address, or "address" in the file. It then counts as unhealthy while this
+agent is down.`,
+      examples: ['-name=web -port=8080', 'web.hcl', '-name=db -address=db.example.com -port=5432'],
       parameters: '[FILE...]',
       argumentKind: 'several',
       flags: [...flags, ...REGISTER_FLAGS],
@@ -44,14 +62,20 @@ export function serviceCommands(world: FileWorld, hostname: string): readonly Co
     {
       path: ['services', 'deregister'],
       synopsis: 'Deregisters services from the local agent',
-      examples: ['-id=web'],
+      explanation: `
+Run it at the agent that has the service. Give the ID, which is the name
+unless the registration has set another, or the file that registered it. The
+token needs "write" for the service.`,
+      examples: ['-id=web', 'web.hcl'],
       parameters: '[FILE...]',
       argumentKind: 'several',
       flags: [...flags, { name: 'id', kind: 'string', help: 'ID of the service to deregister.' }],
       run: async (given, terminal) => {
         const ids = given.has('id')
           ? [given.string('id') ?? '']
-          : (await inFiles(filesOr(given, 'id'), terminal)).map(({ ID, Name }) => ID || Name);
+          : (await inFiles(filesOr(given, 'id'), terminal).catch(hintAtId)).map(
+              ({ ID, Name }) => ID || Name,
+            );
         return withAgentApi(world.disk, (api) => deregister(api, ids, terminal))(given, terminal);
       },
     },
@@ -88,6 +112,13 @@ function filesOr({ rest }: Flags, instead: 'id' | 'name'): readonly string[] {
       ? 'Service registration requires at least one argument or flags.'
       : 'Service deregistration requires at least one argument or -id.',
   );
+}
+
+/** An argument that is no file is most often the name of a service. */
+function hintAtId(error: unknown): never {
+  if (!(error instanceof CommandError && error.message.includes('Open failed on'))) throw error;
+  const hint = 'Arguments are files. To name a service, use -id=ID.';
+  throw new CommandError(`${error.message}\n${hint}`, { cause: error });
 }
 
 /** A registration, or a part of one, as the HTTP API accepts it. */

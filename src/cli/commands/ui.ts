@@ -16,6 +16,13 @@ export function uiCommand(disk: Disk, openBrowser: OpenBrowser): Command {
     path: ['ui'],
     synopsis: 'Opens the web page of an agent, logged in with your token',
     group: 'Start',
+    explanation: `
+Gives the browser, or the program in BROWSER, a code that logs in once. While
+the browser starts, other users of the machine can see the code in the list of
+processes; -print avoids that.
+
+From another machine, forward the port with "ssh -L 8500:127.0.0.1:8500 HOST",
+and open the address that "mobius ui -print" prints on that host.`,
     examples: ['', '-print -http-addr=10.0.0.5:8500'],
     parameters: '',
     flags: [

@@ -6,7 +6,7 @@ import { type AgentApi, attempt, withAgentApi } from '../../agent-api.ts';
 import type { Command, Terminal } from '../../command.ts';
 import { ACL_FLAGS, FORMAT, META, printList, printOne, type Row, type Shape } from './objects.ts';
 
-interface Spec<Result> extends Pick<Command, 'path' | 'synopsis' | 'examples'> {
+interface Spec<Result> extends Pick<Command, 'path' | 'synopsis' | 'explanation' | 'examples'> {
   /** Its own flags, without those of the connection and the output. */
   readonly flags?: readonly FlagSpec[];
   run(api: AgentApi, flags: Flags, terminal: Terminal): Promise<Result>;

@@ -111,6 +111,17 @@ function createCommand(disk: Disk): Command {
   return printing(disk, POLICY_SHAPE, {
     path: ['acl', 'policy', 'create'],
     synopsis: 'Creates a policy',
+    explanation: `
+A policy is a list of rules. It has no effect until a token or a role names
+it, as in "mobius acl token create -policy-name=deploy". deploy.hcl could be:
+
+    key_prefix "shop/" { policy = "write" }
+    service "shop"     { policy = "write" }
+    node_prefix ""     { policy = "read" }
+    operator = "read"
+
+"write" includes "read". If a refusal names 'agent:read' on "east-1", the rule
+for it is agent "east-1" { policy = "read" }.`,
     examples: [
       '-name=deploy -rules=@deploy.hcl',
       '-name=readers -rules=\'key_prefix "" { policy = "read" }\'',

@@ -215,6 +215,14 @@ function createCommand(disk: Disk): Command {
   return printing(disk, TOKEN_SHAPE, {
     path: ['acl', 'token', 'create'],
     synopsis: 'Creates a token',
+    explanation: `
+Prints the SecretID, which programs send, and the AccessorID, which names the
+token in other commands. Commands take the secret from CONSUL_HTTP_TOKEN, and
+the HTTP API from the header X-Consul-Token.
+
+A service identity may register that service and its sidecar, and read all
+services and nodes. A node identity is for an agent. Other rights come from
+policies: see "mobius acl policy create". Your own token needs acl = "write".`,
     examples: ['-service-identity=web', '-policy-name=deploy -expires-ttl=1h'],
     flags: [
       NAME,
