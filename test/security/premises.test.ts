@@ -74,4 +74,12 @@ describe('a server', () => {
     }
     expect(CONFIG_KEYS.get('audit.enabled')?.use.kind).toBe('enterprise');
   });
+
+  it.each([
+    ['PUT', 'catalog/register', '{"Node":"n","Address":"10.0.0.1"}'],
+    ['PUT', 'catalog/deregister', '{"Node":"n"}'],
+    ['GET', 'agent/connect/ca/leaf/web', undefined],
+  ])('refuses %s %s in a namespace', async (method, path, body) => {
+    expect(await ask(method, `${path}?ns=team`, body)).toMatch(/^400 .*Namespaces/);
+  });
 });

@@ -16,6 +16,8 @@ export const EVERYWHERE = ['token', 'pretty', 'partition', 'sameness-group'];
 /** The client chooses the names, so the header has limits. */
 const SHOWN = { namesMax: 8, lengthMax: 64 };
 const NOTHING: readonly string[] = [];
+/** Routes that would act on the default namespace in place of the one that `ns` names. */
+const NAMESPACED = /^\/v1\/(acl\/|catalog\/(de)?register$|agent\/connect\/ca\/leaf\/)/;
 
 export interface Parameter {
   /** `flag`: its presence counts. `texts`: it may be repeated. */
@@ -76,7 +78,7 @@ export function ignoredParameters(
     if (name === 'peer') throw refusal(name, `${method} ${path} has no data of peers`);
     if (name === 'cas' && method !== 'GET')
       throw refusal(name, `${method} ${path} compares no index`);
-    if (name === 'ns' && value !== 'default' && path.startsWith('/v1/acl/')) refuseNamespace(http);
+    if (name === 'ns' && value !== 'default' && NAMESPACED.test(path)) refuseNamespace(http);
     ignored ??= [];
     // The escapes keep line breaks out of the header.
     if (ignored.length < SHOWN.namesMax) ignored.push(escaped(name));
