@@ -7,6 +7,7 @@
 import { fromPromise, setup } from 'xstate';
 import { textOf } from '../../src/base/errors/text.ts';
 import { doubledPauseMs } from '../../src/base/time.ts';
+import { REST_MS } from './certificate-renewal.ts';
 
 /** Pause after a failure: doubled each time, up to the maximum. */
 export const PAUSE_FIRST_MS = 1000;
@@ -70,7 +71,7 @@ const s = setup({
 
 const noteRenewed = s.assign(({ event }) => {
   const { output } = event as unknown as { readonly output: AutoEncryptInput };
-  return { renewInMs: output.renewInMs, renewFailures: 0 };
+  return { renewInMs: Math.max(output.renewInMs, REST_MS), renewFailures: 0 };
 });
 
 const noteRenewFailure = s.assign(({ context, event }) => {

@@ -71,6 +71,9 @@ export async function signService(
   return { ...issued, PrivateKeyPEM: key.pem };
 }
 
+/** Least time between two renewals: on a clock that is far ahead, each new certificate is overdue. */
+const RENEWAL_REST_MS = 5_000;
+
 /**
  * Resolves when the certificate should be replaced: because of its age, or because the CA key
  * changed. Rejects when the signal is aborted.
@@ -96,7 +99,8 @@ export function whenDue(
       if (replaced !== undefined) clock.clearTimeout(replaced);
       replaced = undefined;
     };
-    const old = clock.setTimeout(end, renewInMs(CertPEM, clock.now(), random));
+    const dueInMs = renewInMs(CertPEM, clock.now(), random);
+    const old = clock.setTimeout(end, Math.max(dueInMs, RENEWAL_REST_MS));
     const unwatchClock = onClockSetBack(clock, () => {
       if (periodOf(CertPEM).fromMs > clock.now()) end();
     });

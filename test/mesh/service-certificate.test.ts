@@ -53,7 +53,7 @@ function servers(clock: ManualClock) {
   return { rpc, rotate };
 }
 
-async function held() {
+async function held(ageMs = 0) {
   const clock = new ManualClock();
   const { rpc, rotate } = servers(clock);
   const deps = {
@@ -65,6 +65,7 @@ async function held() {
   };
   const { signal } = new AbortController();
   const certificate = await signService(deps, 'web', signal);
+  if (ageMs > 0) await clock.advance(ageMs);
   let due = false;
   void whenDue(deps, certificate, signal).then(() => {
     due = true;
@@ -94,5 +95,13 @@ it('is renewed within half a minute after a change of the CA key', async () => {
   expect(isDue()).toBe(false);
   rotate();
   await clock.advance(30_000);
+  expect(isDue()).toBe(true);
+});
+
+it('is renewed only after a rest if it is overdue when it arrives', async () => {
+  const { clock, isDue } = await held(4 * DAY_MS);
+  await clock.advance(4_000);
+  expect(isDue()).toBe(false);
+  await clock.advance(1_000);
   expect(isDue()).toBe(true);
 });

@@ -6,6 +6,7 @@ import {
   ROUND_PAUSE_MS,
   SPREAD_MS,
 } from '../../../machines/agent/auto-encrypt.ts';
+import { REST_MS } from '../../../machines/agent/certificate-renewal.ts';
 import { modelTest } from '../../support/model-test.ts';
 
 test('the model reaches every state and transition', () => {
@@ -72,5 +73,22 @@ test('a certificate is renewed when it is due, and soon after its CA was replace
   clock.increment(60_000);
   await settled();
   expect(asked.filter((what) => what === 'renew')).toHaveLength(3);
+  actor.stop();
+});
+
+test('a new certificate that is already overdue is renewed only after a rest', async () => {
+  const clock = new SimulatedClock();
+  let renewals = 0;
+  const renew = fromPromise(async () => {
+    renewals += 1;
+    return { renewInMs: 0 };
+  });
+  const logic = autoEncryptMachine.provide({ actors: { renew } });
+  const actor = createActor(logic, { clock, input: { renewInMs: 0 } }).start();
+  for (let ms = 0; ms < 2 * REST_MS; ms += 100) {
+    clock.increment(100);
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+  expect(renewals).toBe(2);
   actor.stop();
 });
