@@ -7,7 +7,14 @@
 import { clientHello } from '../support/client-hello.ts';
 import { listening, MOBIUS, register, startBare, startMesh } from './mesh/agents.ts';
 import { type Forwarding, startEnvoy, startHaproxy } from './mesh/gateway-peers.ts';
-import { bytesRow, DIALS_ROW, memoryRow, ROUND_TRIP_ROW, type Way } from './mesh/traffic.ts';
+import {
+  bytesRow,
+  DIALS_ROW,
+  memoryRow,
+  ROUND_TRIP_ROW,
+  SMALL_MESSAGES_ROW,
+  type Way,
+} from './mesh/traffic.ts';
 import { printRows } from './mesh/turns.ts';
 
 const HELD = 5_000;
@@ -51,6 +58,7 @@ await printRows(ways, [
   bytesRow(1),
   bytesRow(32),
   ROUND_TRIP_ROW,
+  SMALL_MESSAGES_ROW,
   DIALS_ROW,
   memoryRow(HELD),
   bytesRow(1, ', afterwards'),

@@ -79,6 +79,12 @@ export const ROUND_TRIP_ROW: Row<Way> = {
   },
 };
 
+export const SMALL_MESSAGES_ROW: Row<Way> = {
+  title: 'Small messages/s on 32',
+  better: 'more',
+  sample: (way) => send(way, 'trips', 32),
+};
+
 export const DIALS_ROW: Row<Way> = {
   title: 'New connections/s',
   better: 'more',
