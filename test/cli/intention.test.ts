@@ -87,6 +87,9 @@ it('points to the help if a config entry has the intentions of the destination',
   await fetch(`${server.target.baseUrl}/v1/config`, { method: 'PUT', body });
   expect(await run('consul intention create web stock')).toMatchObject({
     exit: 1,
-    stderr: expect.stringContaining('Add the source to that entry'),
+    stderr: expect.stringContaining('"mobius intention create -h" says how to add it'),
   });
+  expect((await run('intention create -deny till stock')).stderr).toContain('add -replace');
+  expect((await run('intention create -replace -deny till stock')).exit).toBe(0);
+  expect((await run('intention check till stock')).stdout).toBe('Denied\n');
 });

@@ -17,7 +17,7 @@ type Rows = readonly (readonly [label: string, text: string])[];
 const ALLOW: FlagSpec = {
   name: 'allow',
   kind: 'list',
-  help: 'Services that may call it, with commas between them; * is all. Earlier ones stay allowed.',
+  help: 'Services that may call it, with commas between them; * is all. Earlier ones stay allowed, until `intention delete`.',
 };
 
 export function exposeCommands(disk: Disk): readonly Command[] {

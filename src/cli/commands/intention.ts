@@ -103,14 +103,17 @@ service identity lacks:
 
     service "db" { policy = "read" intentions = "write" }
 
-It is refused once "mobius expose -allow", the web page or "mobius config
-write" has written the intentions of DESTINATION. Then repeat "mobius expose"
-with another -allow, or add the source to that config entry:
+To change an existing intention, add -replace. "mobius intention delete"
+removes one, and leaves the decision to one with * or to the default.
+
+A new source is refused once "mobius expose -allow", the web page or "mobius
+config write" has written the intentions of DESTINATION. Then repeat "mobius
+expose" with another -allow, or add the source to that config entry:
 
     mobius config read -kind=service-intentions -name=db |
       jq '.Sources += [{Name: "web", Action: "allow"}]' |
       mobius config write -`,
-    examples: ['web db', "-deny '*' db"],
+    examples: ['web db', "-deny '*' db", '-replace -deny web db'],
     parameters: 'SOURCE DESTINATION | -file FILE...',
     argumentKind: 'pair',
     flags: [
@@ -148,7 +151,8 @@ with another -allow, or add the source to that config entry:
 function hintAtEntry(error: unknown): never {
   if (!(error instanceof CommandError && error.message.includes('use legacy intention API')))
     throw error;
-  const hint = 'Add the source to that entry: "mobius intention create -h" says how.';
+  const hint =
+    'If that entry has the source, add -replace. If not, "mobius intention create -h" says how to add it.';
   throw new CommandError(`${error.message}\n${hint}`, { cause: error });
 }
 

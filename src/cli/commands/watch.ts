@@ -52,14 +52,14 @@ export function watchCommand(world: World, onInterrupt: (stop: () => void) => vo
     explanation: `
 Without a program, prints the present answer as JSON and exits. A program
 runs at once and after each change, with that JSON on standard input. Values
-of keys and payloads of events are in base64 there. If the program fails, the
-watch ends.
+of keys and payloads of events are in base64 there, and a missing key is null.
+If the program fails, the watch ends.
 
 The token needs "read" for what is watched: the key, the event, or the service
 and its nodes.`,
     examples: [
       '-type=service -service=web ./write-upstreams',
-      "-type=key -key=shop/config 'jq -r .Value | base64 -d > shop.conf'",
+      `-type=key -key=shop/config 'jq -r ".Value // empty" | base64 -d > shop.conf'`,
       '-type=event -name=deploy ./deploy',
       '-type=checks -state=critical',
     ],
