@@ -24,7 +24,7 @@ const consul = pathOr("Consul's figures", benchConsulPeer());
 const datacenters = [
   new Datacenter('mobius', [process.execPath, BUNDLE], 41),
   ...(other ? [new Datacenter(OTHER_BUILD, [process.execPath, other], 42)] : []),
-  ...(consul === null ? [] : [new Datacenter('Consul 2', [consul], 43)]),
+  ...(consul === null ? [] : [new Datacenter('Consul', [consul], 43)]),
 ];
 try {
   await Promise.all(datacenters.map((datacenter) => datacenter.start()));

@@ -21,7 +21,7 @@ const etcd = pathOr("etcd's figures", debianPeer('etcd-server', 'etcd'));
 const kinds = [
   { title: 'mobius', kind: mobiusKind(process.env['MOBIUS_BENCH_PROFILE']) },
   ...(other ? [{ title: OTHER_BUILD, kind: otherBuildKind(other) }] : []),
-  ...(consul === null ? [] : [{ title: 'Consul 2', kind: consulKind(consul) }]),
+  ...(consul === null ? [] : [{ title: 'Consul', kind: consulKind(consul) }]),
   ...(etcd === null ? [] : [{ title: 'etcd', kind: etcdKind(etcd) }]),
 ];
 const programs = await Promise.all(
