@@ -23,12 +23,12 @@ const SET_TIMEOUT_MS = 10 * SECOND_MS;
 export function besideConsulSpec({ plan, views, bus, log }: Foundation, deps: PortDeps): ChildSpec {
   const post = bus.postFor('beside-consul');
   const look = async (): Promise<void> => {
-    const servers = serverMembers(views.lan);
     const own = views.lan?.members.get(plan.node.name);
     if (own?.status !== 'alive' || !acceptsPeers(deps.store.view())) return;
     if (plan.acls.enabled && deps.consensus.view().readyForConsistentReads) {
       await provideServerToken(deps);
     }
+    const servers = serverMembers(views.lan);
     const tags = tagsForPeers(own, servers);
     if (tags === null) return;
     const [warning] = portWarnings(deps.store.view(), own.name, servers);
