@@ -55,11 +55,8 @@ export function wholeStore(catalog: CatalogWriter): Transaction {
 type Source<Row> = Table<Row> | TableIndex<Row>;
 
 function pairs<Row>(local: Table<Row>, imported: Table<Row>): [number, unknown][] {
-  const lookups = local.indexes.map(({ slot }, at): [number, unknown] => [
-    slot,
-    imported.indexes[at],
-  ]);
-  return [[local.slot, imported], ...lookups];
+  const treesOf = (table: Table<Row>) => [table, ...table.indexes, ...table.groupings];
+  return treesOf(local).map(({ slot }, at) => [slot, treesOf(imported)[at]]);
 }
 
 /** The tables and lookups of imports, by the slots of the local ones. */

@@ -25,6 +25,24 @@ export interface Table<Row> {
   readonly slot: number;
   key(row: Row): string;
   readonly indexes: readonly TableIndex<Row>[];
+  /** A table that has some cannot be emptied by `removeUnder`. */
+  readonly groupings: readonly Grouping<Row, unknown>[];
+}
+
+/** The rows of a table that have one value in common. */
+export interface Group<Value> {
+  readonly key: string;
+  readonly value: Value;
+  readonly rows: number;
+}
+
+/**
+ * The different values among the rows of another table, such as the tags of a service, so that they
+ * can be read without reading each row. Like a lookup it follows each write, and is in no snapshot.
+ */
+export interface Grouping<Row, Value> extends Table<Group<Value>> {
+  /** Equal keys must have equal values. `undefined` leaves the row out. */
+  groupOf(row: Row): Omit<Group<Value>, 'rows'> | undefined;
 }
 
 /** A table that may have a million rows: they are kept as bytes. */
@@ -50,7 +68,14 @@ export class Layout {
       const keys = (indexes as Record<Names, (row: Row) => readonly string[]>)[indexName];
       by[indexName] = { name: `${name}.${indexName}`, slot: takeSlot(), keys };
     }
-    return { name, slot, key, indexes: Object.values(by), by };
+    return { name, slot, key, indexes: Object.values(by), groupings: [], by };
+  }
+
+  grouping<Row, Value>(
+    name: string,
+    groupOf: Grouping<Row, Value>['groupOf'],
+  ): Grouping<Row, Value> {
+    return { ...this.table<Group<Value>>(name, ({ key }) => key), groupOf };
   }
 
   longTable<Row, Names extends string = never>(

@@ -33,6 +33,8 @@ export interface ServiceRow {
   readonly service: NodeService;
 }
 
+export type NameWithTags = readonly [name: string, tags: readonly string[]];
+
 /** A session bound to a check of its node. */
 export interface SessionCheck {
   readonly node: string;
@@ -55,31 +57,48 @@ export const nodesTable = layout.table<Node, 'uuid'>('nodes', (row) => nameKey(r
   uuid: (row) => (row.ID === '' ? [] : [nameKey(row.ID)]),
 });
 
-export const servicesTable = layout.table<ServiceRow, 'name' | 'connect' | 'kind'>(
-  'services',
-  (row) => compoundKey(nameKey(row.node), nameKey(row.service.ID)),
-  {
-    name: (row) => [nameKey(row.service.Service)],
-    connect: connectKeys,
-    kind: (row) => [row.service.Kind],
-  },
-);
+/** The different lists of tags of each service name, by that name. */
+export const serviceTags = layout.grouping('service-tags', ({ service }: ServiceRow) => {
+  const value: NameWithTags = [service.Service, service.Tags ?? []];
+  return { key: compoundKey(nameKey(service.Service), JSON.stringify(value)), value };
+});
+
+/** The names of the instances by which the mesh reaches a service, by that service. */
+export const connectNames = layout.grouping('connect-names', (row: ServiceRow) => {
+  const [reached] = connectKeys(row);
+  if (reached === undefined) return undefined;
+  const value = nameKey(row.service.Service);
+  return { key: compoundKey(reached, JSON.stringify(value)), value };
+});
+
+export const servicesTable = {
+  ...layout.table<ServiceRow, 'name' | 'connect' | 'kind'>(
+    'services',
+    (row) => compoundKey(nameKey(row.node), nameKey(row.service.ID)),
+    {
+      name: (row) => [nameKey(row.service.Service)],
+      connect: connectKeys,
+      kind: (row) => [row.service.Kind],
+    },
+  ),
+  groupings: [serviceTags, connectNames],
+};
 
 function connectKeys({ service }: ServiceRow): readonly string[] {
   if (service.Kind === 'connect-proxy') return [nameKey(service.Proxy.DestinationServiceName)];
   return service.Connect.Native ? [nameKey(service.Service)] : [];
 }
 
-export const checksTable = layout.table<
-  HealthCheck,
-  'service' | 'status' | 'nodeService' | 'serviceChecksOfNode'
->('checks', (row) => compoundKey(nameKey(row.Node), nameKey(row.CheckID)), {
-  service: (row) => (row.ServiceID === '' ? [] : [nameKey(row.ServiceName)]),
-  status: (row) => [row.Status],
-  /** Checks of one instance or, with an empty service ID, of the node itself. */
-  nodeService: (row) => [compoundKey(nameKey(row.Node), nameKey(row.ServiceID))],
-  serviceChecksOfNode: (row) => (row.ServiceID === '' ? [] : [nameKey(row.Node)]),
-});
+export const checksTable = layout.table<HealthCheck, 'service' | 'status' | 'nodeService'>(
+  'checks',
+  (row) => compoundKey(nameKey(row.Node), nameKey(row.CheckID)),
+  {
+    service: (row) => (row.ServiceID === '' ? [] : [nameKey(row.ServiceName)]),
+    status: (row) => [row.Status],
+    /** Checks of one instance or, with an empty service ID, of the node itself. */
+    nodeService: (row) => [compoundKey(nameKey(row.Node), nameKey(row.ServiceID))],
+  },
+);
 
 /**
  * The table for the imports of all peers: the keys and lookups of `local`, each after the name of
@@ -91,11 +110,18 @@ function importsLike<Row>(local: Table<Row>, peerOf: (row: Row) => string): Tabl
     name,
     (row: Row) => keys(row).map((key) => ofPeer(row, key)),
   ]);
-  return layout.table<Row, string>(
+  const groupings = local.groupings.map(({ name, groupOf }) =>
+    layout.grouping(`imported-${name}`, (row: Row) => {
+      const group = groupOf(row);
+      return group && { key: ofPeer(row, group.key), value: group.value };
+    }),
+  );
+  const table = layout.table<Row, string>(
     `imported-${local.name}`,
     (row) => ofPeer(row, local.key(row)),
     Object.fromEntries(lookups),
   );
+  return { ...table, groupings };
 }
 
 export const importedNodesTable = importsLike(nodesTable, (row) => row.PeerName);

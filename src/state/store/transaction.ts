@@ -4,7 +4,7 @@
  */
 
 import type { Rows, RowTree } from './rows.ts';
-import { nameKey, SEPARATOR, type Table } from './table.ts';
+import { type Group, type Grouping, nameKey, SEPARATOR, type Table } from './table.ts';
 import { indexTable } from './tables.ts';
 import { TreeReader } from './view.ts';
 import type { Deletion } from './watch.ts';
@@ -76,7 +76,8 @@ export class Transaction extends TreeReader<RowTree<unknown>> {
 
   /** Removes all rows whose key starts with `prefix`, however many; false when there are none. */
   removeUnder<Row>(table: Table<Row>, prefix: string): boolean {
-    const { slot, indexes } = table;
+    const { slot, indexes, groupings } = table;
+    if (groupings.length > 0) throw new RangeError(`rows of ${table.name} are removed one by one`);
     const tree = this.#tree(slot);
     if (!tree.hasUnder(prefix)) return false;
     const before = tree.freeze();
@@ -158,6 +159,22 @@ export class Transaction extends TreeReader<RowTree<unknown>> {
       }
       for (const indexKey of keysAfter) this.#set(index.slot, indexKey + SEPARATOR + key, after);
     }
+    for (const grouping of table.groupings) {
+      const left = before === undefined ? undefined : grouping.groupOf(before);
+      const joined = after === undefined ? undefined : grouping.groupOf(after);
+      if (left?.key === joined?.key) continue;
+      if (left !== undefined) this.#count(grouping, left, -1);
+      if (joined !== undefined) this.#count(grouping, joined, 1);
+    }
+  }
+
+  #count<Row>(
+    grouping: Grouping<Row, unknown>,
+    { key, value }: Omit<Group<unknown>, 'rows'>,
+    sign: 1 | -1,
+  ): void {
+    const rows = (this.first(grouping, key)?.rows ?? 0) + sign;
+    this.#set(grouping.slot, key, rows === 0 ? undefined : { key, value, rows });
   }
 
   #set(slot: number, key: string, row: unknown): void {

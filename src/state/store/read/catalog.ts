@@ -17,10 +17,17 @@ import {
   serviceIndex,
   serviceRowName,
 } from '../index-rows.ts';
-import { foundByNode, type PartedList, rowsOfPart } from '../parts.ts';
+import { allByNode, foundByNode, type PartedList, rowsOfPart } from '../parts.ts';
 import { Selection } from '../selection.ts';
 import { compoundKey, nameKey } from '../table.ts';
-import { nodesTable, type ServiceRow, servicesTable } from '../tables.ts';
+import {
+  connectNames,
+  type NameWithTags,
+  nodesTable,
+  type ServiceRow,
+  servicesTable,
+  serviceTags,
+} from '../tables.ts';
 import type { StoreReader } from '../view.ts';
 import { gatewaysBefore, TERMINATING_GATEWAY } from './gateways.ts';
 
@@ -70,8 +77,6 @@ export function listNodes(
   return { index, result: nodes.filter((node) => hasMeta(node.Meta, options.nodeMeta)) };
 }
 
-type NameWithTags = readonly [name: string, tags: readonly string[]];
-
 /**
  * Service names, each with its sorted tags. Only instances count that are on nodes with the pairs
  * of `nodeMeta`, and for which `passes` holds.
@@ -96,20 +101,26 @@ export function listServices(
     const node = nodeByName(quiet, row.node);
     return node !== undefined && passes(serviceNode(node, row.service));
   };
+  const under = (prefix: string) =>
+    filtered
+      ? tagsByName(quiet.rows(servicesTable.by.name, prefix), (row) =>
+          isWanted(row) ? [row.service.Service, row.service.Tags ?? []] : undefined,
+        )
+      : tagsByName(quiet.rows(serviceTags, prefix), ({ value }) => value);
   // Read in order of names, so that a later sort finds them almost sorted.
   const result: PartedList<NameWithTags> = {
     by: 'service',
     changesWith,
     nameOf: ([name]) => name,
-    all: () => tagsByName(quiet.rows(servicesTable.by.name), isWanted),
-    part: (key) => tagsByName(rowsOfPart(quiet, servicesTable.by.name, key), isWanted),
+    all: () => under(''),
+    part: (key) => under(compoundKey(key, '')),
   };
   return { index: maxIndex(reader, ...changesWith), result };
 }
 
-function* tagsByName(
-  rows: Iterable<ServiceRow>,
-  isWanted: (row: ServiceRow) => boolean,
+function* tagsByName<Row>(
+  rows: Iterable<Row>,
+  tagsOf: (row: Row) => NameWithTags | undefined,
 ): Steps<readonly NameWithTags[]> {
   const found: NameWithTags[] = [];
   const places = new Map<string, number>();
@@ -126,12 +137,12 @@ function* tagsByName(
   };
   for (const row of rows) {
     yield;
-    if (!isWanted(row)) continue;
-    const { service } = row;
-    const more = service.Tags ?? [];
-    if (service.Service !== name) {
+    const tagged = tagsOf(row);
+    if (tagged === undefined) continue;
+    const [service, more] = tagged;
+    if (service !== name) {
       finish();
-      name = service.Service;
+      name = service;
       tags = more;
     } else if (tags instanceof Set) for (const tag of more) tags.add(tag);
     else if (!isSame(tags, more)) tags = new Set([...tags, ...more]);
@@ -197,7 +208,8 @@ export function serviceNodesAt(
   address: string,
   nodeMeta?: TextMap | null,
 ): Indexed<Selection<ServiceNode>> {
-  const rows = Selection.of(reader.rows(servicesTable)).filter((row) => isAt(row, address));
+  const changesWith = [servicesTable.name, nodesTable.name];
+  const rows = allByNode(reader, servicesTable, changesWith).filter((row) => isAt(row, address));
   // Evicts a cached answer when a node changes.
   reader.unwatched.indexRow(nodesTable.name);
   // Consul returns no index here, so clients cannot block on this query.
@@ -247,7 +259,7 @@ export function serviceRows(
   };
 }
 
-/** The rows are looked up at once: the index depends on the names of all proxies. */
+/** The index depends on the names of all proxies. */
 function connectRows(
   reader: StoreReader,
   service: string,
@@ -255,19 +267,25 @@ function connectRows(
 ): ServiceRows {
   // In the mesh, terminating gateways take the place of the services behind them.
   const gateways = gatewaysBefore(reader, service, TERMINATING_GATEWAY, tables);
-  const rows = reader.lookup(servicesTable.by.connect, nameKey(service)).concat(gateways.rows);
-  const names = new Set(rows.map((row) => row.service.Service));
+  const key = nameKey(service);
+  const names = new Set(gateways.rows.map((row) => row.service.Service));
+  for (const { value } of reader.scan(connectNames, compoundKey(key, ''))) names.add(value);
   let index = gateways.index;
   for (const name of names) index = Math.max(index, serviceIndex(reader, name, true, tables));
   if (names.size === 0) {
-    // The lookup above already watches for a first proxy.
+    // The scan above already watches for a first proxy.
     index = Math.max(index, serviceIndex(reader.unwatched, service, false, tables));
   }
-  if (gateways.rows.length > 0) return { index, rows: Selection.of(rows) };
+  const { connect } = servicesTable.by;
+  if (gateways.rows.length > 0) {
+    return {
+      index,
+      rows: Selection.of(reader.unwatched.lookup(connect, key).concat(gateways.rows)),
+    };
+  }
   // Proxies may have any name, and native instances have that of the service.
   const changesWith = [kindRowName('connect-proxy'), serviceRowName(service)];
-  const { connect } = servicesTable.by;
-  return { index, rows: foundByNode(reader.unwatched, connect, nameKey(service), changesWith) };
+  return { index, rows: foundByNode(reader.unwatched, connect, key, changesWith) };
 }
 
 /** A node and its instances; `nameOrId` may also be a prefix that exactly one node ID has. */
