@@ -22,6 +22,7 @@ export interface Derivation<Item, Value> {
 }
 
 type Name = Omit<Derivation<unknown, unknown>, 'derive'>;
+type Owner = Pick<Name, 'maker' | 'key'>;
 
 interface Kind extends Name {
   readonly values: Map<unknown, unknown>;
@@ -53,17 +54,26 @@ export class ItemMemo {
     };
   }
 
-  /** The value that `maker` has left for the next version of the list. */
-  left<Value>(maker: object): Value | undefined {
-    return this.#find(maker, '')?.values.get(maker) as Value | undefined;
+  /** The value that was left for the next version of the list. */
+  left<Value>({ maker, key }: Owner): Value | undefined {
+    return this.#find(maker, key)?.values.get(maker) as Value | undefined;
   }
 
-  leave<Value>(maker: object, value: Value, bytes: number): void {
-    const kind = this.#kindOf({ maker, key: '', bytesOf: noBytes });
+  /** The same, and removes it. */
+  take<Value>(owner: Owner): Value | undefined {
+    const value = this.left<Value>(owner);
+    if (value !== undefined) this.#empty(this.#find(owner.maker, owner.key) as Kind);
+    return value;
+  }
+
+  /** Returns false if there is no room for it. */
+  leave<Value>({ maker, key }: Owner, value: Value, bytes: number): boolean {
+    const kind = this.#kindOf({ maker, key, bytesOf: noBytes });
     this.#empty(kind);
-    if (!this.#grow(bytes)) return;
+    if (!this.#grow(bytes)) return false;
     kind.values.set(maker, value);
     kind.bytes = bytes;
+    return true;
   }
 
   /**

@@ -59,7 +59,7 @@ export function memoize(part: object, maker: object, value: unknown, bytes: numb
   if (value !== part) startMemoizing(value, grow);
 }
 
-/** Counts more memory for a value that was stored before it was complete. */
-export function countMemoized(part: object, bytes: number): void {
-  SIZES.get(part)?.(bytes);
+/** Counts more memory for a value that grows. Returns false if its answer is not cached. */
+export function countMemoized(part: object, bytes: number): boolean {
+  return SIZES.get(part)?.(bytes) ?? false;
 }

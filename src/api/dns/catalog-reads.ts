@@ -1,10 +1,8 @@
 /** Reads the catalog for DNS, with the RPCs of the HTTP API and the configured consistency. */
 
-import { itemMemoOf, withItemMemo } from '../../base/item-memo.ts';
 import { NS_PER_MS } from '../../base/time.ts';
 import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
 import type { CheckServiceNode, Node, ServiceNode } from '../../model/catalog.ts';
-import { isOutOfService } from '../../model/health-check.ts';
 import type { PreparedQueryExecuteResponse } from '../../model/prepared-query.ts';
 import type { RpcMethod } from '../../rpc/method.ts';
 import {
@@ -58,8 +56,8 @@ export class CatalogReads {
     this.#ended.abort(new Error('DNS is shutting down'));
   }
 
-  /** The usable instances, in no particular order. */
-  async instances(asked: Omit<ServiceQuestion, 'kind'>): Promise<readonly CheckServiceNode[]> {
+  /** The instances of any health, in no particular order. */
+  async instances(asked: Omit<ServiceQuestion, 'kind'>): Promise<Iterable<CheckServiceNode>> {
     const request = {
       ...this.#options(),
       ...ANY_SERVICE,
@@ -72,7 +70,7 @@ export class CatalogReads {
       PeerName: asked.peer ?? '',
     };
     const { Nodes } = await this.#read(HEALTH_SERVICE_NODES, request, 'kept fresh');
-    return this.inTurns(usableOf(Nodes ?? [], this.#settings));
+    return Nodes ?? [];
   }
 
   /** Runs long work on what was read. */
@@ -201,27 +199,4 @@ export class CatalogReads {
     );
     return found.value;
   }
-}
-
-/** Instances that are examined in one step. */
-export const INSTANCES_IN_STEP = 32;
-
-function* usableOf(
-  entries: Iterable<CheckServiceNode>,
-  { onlyPassing }: DnsSettings,
-): Steps<readonly CheckServiceNode[]> {
-  const usable: CheckServiceNode[] = [];
-  let seen = 0;
-  for (const entry of entries) {
-    if (isUsable(entry, onlyPassing)) usable.push(entry);
-    if (++seen % INSTANCES_IN_STEP === 0) yield;
-  }
-  return withItemMemo(usable, itemMemoOf(entries));
-}
-
-/** No check may be critical; with `only_passing` every check must pass. */
-function isUsable({ Checks }: CheckServiceNode, onlyPassing: boolean): boolean {
-  return (Checks ?? []).every(
-    ({ Status }) => !isOutOfService(Status) && (!onlyPassing || Status === 'passing'),
-  );
 }

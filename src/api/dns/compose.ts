@@ -20,6 +20,8 @@ import {
 const STREAM_ANSWERS_MAX = 4096;
 const STREAM_SERVICES_MAX = 1024;
 const NAME_SERVERS_MAX = 3;
+/** An alias whose two names are both compressed. */
+const RECORD_BYTES_MIN = 14;
 
 export interface Reception {
   readonly question: Question;
@@ -76,7 +78,8 @@ function composeService(
   const small = datagramBytes !== null && datagramBytes <= UDP_BYTES_DEFAULT;
   const datagramMax = Math.min(UDP_ANSWERS_MAX, settings.udpAnswerLimit);
   const streamMax = type === TYPE.SRV ? STREAM_SERVICES_MAX : STREAM_ANSWERS_MAX;
-  const transportMax = small ? datagramMax : datagramBytes === null ? streamMax : Infinity;
+  const fitsMax = datagramBytes === null ? streamMax : Math.ceil(datagramBytes / RECORD_BYTES_MIN);
+  const transportMax = small ? datagramMax : fitsMax;
   const chosen = choices.take(Math.min(wanted, Math.max(transportMax, 1)), random);
   const aliased = type !== TYPE.SRV && chosen[0]?.answers[0]?.type === TYPE.CNAME;
   const used = aliased ? chosen.slice(0, 1) : chosen;

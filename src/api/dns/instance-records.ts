@@ -156,10 +156,7 @@ function targetOf(place: Place, nodeName: DnsName | null, asked: InstanceQuestio
 
 const MAINTENANCE = /^(_node_maintenance$|_service_maintenance:)/;
 
-/**
- * By the checks of the node and of the instance. Catalog reads have already left out instances with
- * critical checks.
- */
+/** By the checks of the node and of the instance. */
 function weightOf({ Service, Checks }: CheckServiceNode): number {
   const { Passing, Warning } = Service?.Weights ?? { Passing: 1, Warning: 1 };
   const own = (Checks ?? []).filter(

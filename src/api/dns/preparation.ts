@@ -2,17 +2,16 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import { parseGoDurationMs } from '../../base/go/duration.ts';
-import { itemMemoOf, withItemMemo } from '../../base/item-memo.ts';
 import { SECOND_MS } from '../../base/time.ts';
-import type { CheckServiceNode, Node } from '../../model/catalog.ts';
+import type { CheckServiceNode } from '../../model/catalog.ts';
 import { NO_PATH_TO_DATACENTER } from '../../rpc/errors.ts';
 import { QUERY_NOT_FOUND } from '../../rpc/methods/prepared-query.ts';
 import { RCODE, TYPE } from '../../wire/dns/constants.ts';
 import { addressRecord, type DnsRecord, pointingRecord } from '../../wire/dns/message.ts';
 import { nameOf } from '../../wire/dns/name.ts';
 import type { Steps } from '../../world/turns.ts';
-import { addressBytes, addressText, namedPort, reversedAddress } from './addresses.ts';
-import { type CatalogReads, INSTANCES_IN_STEP } from './catalog-reads.ts';
+import { addressBytes } from './addresses.ts';
+import type { CatalogReads } from './catalog-reads.ts';
 import {
   type Choice,
   choiceOf,
@@ -22,8 +21,9 @@ import {
 } from './instance-records.ts';
 import { nodeRecords } from './node-records.ts';
 import { nodeTexts } from './node-texts.ts';
-import { Draw, type FixedAnswer, fixedAnswer, type NameServer, type Prepared } from './prepared.ts';
+import { Draw, fixedAnswer, type NameServer, type Prepared } from './prepared.ts';
 import type { QuestionName, ServiceQuestion } from './question-name.ts';
+import { isUsable, serviceChoices } from './service-choices.ts';
 import type { DnsSettings } from './settings.ts';
 
 /** The service that all servers are instances of. */
@@ -89,18 +89,18 @@ async function serviceAnswer(
   question: PlainQuestion,
   asked: ServiceQuestion,
 ): Promise<Prepared> {
-  const { datacenter, port } = asked;
-  const all = await deps.reads.instances(asked);
-  // Only SRV records have a port.
-  const entries =
-    port === undefined || question.type !== TYPE.SRV
-      ? all
-      : all.filter(({ Service }) => Service !== null && namedPort(Service, port) !== undefined);
-  if (entries.length === 0) return NO_SUCH_NAME;
-  withItemMemo(entries, itemMemoOf(all));
-  const ttl = deps.settings.serviceTtl(asked.service);
-  const where = asked.peer === undefined ? datacenter : '';
-  const choices = await choicesOf(deps, question, entries, { datacenter: where, port, ttl });
+  const { settings, reads } = deps;
+  const { name, type } = question;
+  const datacenter = asked.peer === undefined ? asked.datacenter : '';
+  const where = { datacenter, port: asked.port, ttl: settings.serviceTtl(asked.service) };
+  const { usable, choices, named } = await reads.inTurns(
+    serviceChoices(await reads.instances(asked), { name, type, settings, ...where }),
+  );
+  if (usable === 0) return NO_SUCH_NAME;
+  // See `addressesFirst`.
+  if (named.length > 0 && (type === TYPE.SRV || choices.length === 0)) {
+    for (const choice of await choicesOf(deps, question, named, where)) choices.push(choice);
+  }
   return { kind: 'service', choices: new Draw(choices, 'random'), scope: 'everybody' };
 }
 
@@ -141,9 +141,8 @@ async function choicesOf(
   { datacenter, port, ttl }: Pick<InstanceQuestion, 'datacenter' | 'port' | 'ttl'>,
 ): Promise<readonly Choice[]> {
   const asked: InstanceQuestion = { name, type, datacenter, port, ttl, settings };
-  const { offers, names } = await reads.inTurns(offersOf(entries, asked));
   const resolved = new Map<string, readonly DnsRecord[]>();
-  for (const one of names) {
+  for (const one of await reads.inTurns(namesToResolve(entries, asked))) {
     const found = await resolve(one, depth);
     const useful = found.filter((record) => ADDRESSING.has(record.type)).slice(0, behindAliasMax);
     resolved.set(
@@ -151,46 +150,35 @@ async function choicesOf(
       useful.map((record) => ({ ...record, ttl })),
     );
   }
-  const choices = new Map<string, Choice>();
-  for (const [at, offer] of offers.entries()) {
-    const entry = entries[at] as CheckServiceNode;
-    const choice = typeof offer === 'string' ? choiceOf(entry, asked, resolved) : offer;
-    if (choice !== null && !choices.has(choice.key)) choices.set(choice.key, choice);
-  }
-  return type === TYPE.SRV ? [...choices.values()] : addressesFirst([...choices.values()]);
+  const choices = await reads.inTurns(differentChoices(entries, asked, resolved));
+  return type === TYPE.SRV ? choices : addressesFirst(choices);
 }
 
-/** The choice of an instance, or the name that must be resolved for it. */
-type Offer = Choice | string | null;
-
-const NOTHING_RESOLVED: Resolved = new Map();
-/** Estimated size of a record, bytes. */
-const RECORD_BYTES = 512;
-
-/** Of a list that is kept up to date, records are made only for new instances. */
-function* offersOf(
+function* namesToResolve(
   entries: readonly CheckServiceNode[],
   asked: InstanceQuestion,
-): Steps<{ readonly offers: readonly Offer[]; readonly names: ReadonlySet<string> }> {
-  const { settings: maker, ...others } = asked;
-  const derive = (entry: CheckServiceNode): Offer =>
-    nameToResolve(entry, asked) ?? choiceOf(entry, asked, NOTHING_RESOLVED);
-  const memo = itemMemoOf(entries);
-  const offerOf =
-    memo?.deriving({ maker, key: JSON.stringify(others), derive, bytesOf: offerBytes }) ?? derive;
-  const offers: Offer[] = [];
+): Steps<ReadonlySet<string>> {
   const names = new Set<string>();
   for (const entry of entries) {
-    const offer = offerOf(entry);
-    if (typeof offer === 'string') names.add(offer);
-    if (offers.push(offer) % INSTANCES_IN_STEP === 0) yield;
+    const name = nameToResolve(entry, asked);
+    if (name !== null) names.add(name);
+    yield;
   }
-  return { offers, names };
+  return names;
 }
 
-function offerBytes(offer: Offer): number {
-  if (offer === null || typeof offer === 'string') return 0;
-  return RECORD_BYTES * (offer.answers.length + offer.additionals.length);
+function* differentChoices(
+  entries: readonly CheckServiceNode[],
+  asked: InstanceQuestion,
+  resolved: Resolved,
+): Steps<readonly Choice[]> {
+  const choices = new Map<string, Choice>();
+  for (const entry of entries) {
+    const choice = choiceOf(entry, asked, resolved);
+    if (choice !== null && !choices.has(choice.key)) choices.set(choice.key, choice);
+    yield;
+  }
+  return [...choices.values()];
 }
 
 const ADDRESSING = new Set<number>([TYPE.A, TYPE.AAAA, TYPE.CNAME]);
@@ -235,8 +223,9 @@ export async function prepareServers({
   const asked = { service: SERVERS, tag: '', datacenter, instances: 'plain' } as const;
   const servers: NameServer[] = [];
   try {
-    for (const { Node: node } of await reads.instances(asked)) {
-      if (node === null || !HOST_NAME.test(node.Node)) continue;
+    for (const instance of await reads.instances(asked)) {
+      const node = instance.Node;
+      if (node === null || !isUsable(instance, settings) || !HOST_NAME.test(node.Node)) continue;
       const name = nameOf(`${node.Node}.node.${node.Datacenter}.${domain}`.toLowerCase());
       if (name === null) continue;
       const owner = { ttl, name };
@@ -253,41 +242,4 @@ export async function prepareServers({
     failed(error);
   }
   return { kind: 'servers', servers: new Draw(servers, 'random') };
-}
-
-/** Finds the node with an address, else an instance with it; `null` when there is neither. */
-export async function preparePointer(
-  { settings, reads }: Pick<PreparationDeps, 'settings' | 'reads'>,
-  name: string,
-  nodesByAddress: () => Promise<ReadonlyMap<string, string>>,
-): Promise<FixedAnswer | null> {
-  const address = reversedAddress(name);
-  if (address === null) return null;
-  const { datacenter, domain } = settings;
-  const node = (await nodesByAddress()).get(address);
-  if (node !== undefined) return pointerTo(`${node}.node.${datacenter}.${domain}`);
-  for (const instance of await reads.instancesAt(address)) {
-    const { ServiceName: service, ServiceAddress: own, Datacenter: where } = instance;
-    // The result also includes instances that have it only as a tagged address.
-    if (own === address) return pointerTo(`${service}.service.${where}.${domain}`);
-  }
-  return null;
-}
-
-function pointerTo(text: string): FixedAnswer | null {
-  const target = nameOf(text);
-  if (target === null) return null;
-  return fixedAnswer(RCODE.ok, { answers: [pointingRecord(TYPE.PTR, { ttl: 0 }, target)] });
-}
-
-/** Names of nodes by address. If several nodes have the same address, the first name is used. */
-export function byAddress(nodes: Iterable<Node>): ReadonlyMap<string, string> {
-  const names = new Map<string, string>();
-  for (const { Node: name, Address } of nodes) {
-    const bytes = addressBytes(Address);
-    if (bytes === null) continue;
-    const address = addressText(bytes);
-    if (!names.has(address)) names.set(address, name);
-  }
-  return names;
 }

@@ -12,13 +12,12 @@ import { AnswerMemory } from './answer-memory.ts';
 import { CatalogReads } from './catalog-reads.ts';
 import { type ComposeDeps, compose } from './compose.ts';
 import type { DnsContext } from './context.ts';
+import { preparePointer } from './pointers.ts';
 import {
-  byAddress,
   NO_SUCH_NAME,
   type PlainQuestion,
   type PreparationDeps,
   prepare,
-  preparePointer,
   prepareServers,
 } from './preparation.ts';
 import { type FixedAnswer, fixedAnswer, type Prepared } from './prepared.ts';
@@ -63,8 +62,6 @@ export class Responder {
   readonly #writer = new MessageWriter();
   readonly #memory: AnswerMemory<Prepared>;
   readonly #pointers: AnswerMemory<FixedAnswer | null>;
-  /** The names of all nodes by their addresses, cached under one key. */
-  readonly #nodes: AnswerMemory<ReadonlyMap<string, string>>;
   readonly #composing: ComposeDeps;
   /** The same with `alt_domain` as the domain; `null` without one. */
   readonly #composingAlt: ComposeDeps | null;
@@ -80,7 +77,6 @@ export class Responder {
     const changes = (settings.allowStale ? version : null) ?? ALWAYS_ANOTHER;
     this.#memory = new AnswerMemory(clock, changes);
     this.#pointers = new AnswerMemory(clock, changes);
-    this.#nodes = new AnswerMemory(clock, changes);
     this.#repeats = new Repeats(clock);
     this.#composing = {
       settings,
@@ -204,12 +200,8 @@ export class Responder {
   }
 
   #pointer(name: string): Promise<FixedAnswer | null> {
-    const always = (): boolean => true;
-    const nodes = async (): Promise<ReadonlyMap<string, string>> =>
-      this.#nodes.get('') ??
-      this.#nodes.make('', async () => byAddress(await this.#reads.nodes()), always);
-    const deps = { settings: this.#settings, reads: this.#reads };
-    return this.#pointers.make(name, () => preparePointer(deps, name, nodes), always);
+    const find = () => preparePointer(this.#settings, this.#reads, name);
+    return this.#pointers.make(name, find, () => true);
   }
 
   async #forward(request: Request, bytes: Uint8Array, client: Client): Promise<Answer> {

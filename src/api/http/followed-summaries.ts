@@ -2,7 +2,7 @@
 
 import { itemMemoOf } from '../../base/item-memo.ts';
 import type { CheckServiceNode } from '../../model/catalog.ts';
-import { partKey } from '../../state/store/parts.ts';
+import { listChanges } from '../../state/store/list-changes.ts';
 import { sortedTexts } from '../../world/sorted-texts.ts';
 import type { Steps } from '../../world/turns.ts';
 import { destinationOf, type ServiceSummary, summarize } from './ui-summary.ts';
@@ -33,6 +33,7 @@ interface Version {
   readonly byName: ReadonlyMap<string, Summed>;
 }
 
+const OWNER = { maker: followedSummaries, key: '' };
 const EMPTY: Version = { instances: [], names: [], byName: new Map() };
 
 /**
@@ -42,13 +43,9 @@ const EMPTY: Version = { instances: [], names: [], byName: new Map() };
 export function* followedSummaries(dump: Iterable<CheckServiceNode>): Steps<ServiceSummaries> {
   const memo = itemMemoOf(dump);
   if (memo === undefined || !Array.isArray(dump)) return yield* summarize(dump);
-  const version = yield* updated(memo.left<Version>(followedSummaries) ?? EMPTY, dump);
+  const version = yield* updated(memo.left<Version>(OWNER) ?? EMPTY, dump);
   const { names, byName } = version;
-  memo.leave(
-    followedSummaries,
-    version,
-    names.length * SERVICE_BYTES + dump.length * INSTANCE_BYTES,
-  );
+  memo.leave(OWNER, version, names.length * SERVICE_BYTES + dump.length * INSTANCE_BYTES);
   return {
     names,
     has: (name) => byName.has(name),
@@ -77,33 +74,15 @@ function* updated(before: Version, instances: Instances): Steps<Version> {
   return { instances, names, byName };
 }
 
-/** The services of instances that only one of two lists has. Both are sorted by node. */
+/** The services of instances that only one of two lists has. */
 function* changedServices(before: Instances, after: Instances): Steps<ReadonlySet<string>> {
-  const changed = new Set<string>();
-  let [inBefore, inAfter] = [0, 0];
-  for (let step = 1; inBefore < before.length || inAfter < after.length; step++) {
-    if (step % STEP === 0) yield;
-    const [old, current] = [before[inBefore], after[inAfter]];
-    const order = old === current ? 0 : byNode(old, current);
-    if (old !== current && order <= 0) addServices(changed, old);
-    if (old !== current && order >= 0) addServices(changed, current);
-    if (order <= 0) inBefore += 1;
-    if (order >= 0) inAfter += 1;
+  const { gone, added } = yield* listChanges(before, after);
+  const names = new Set<string>();
+  for (const [at, { Service }] of gone.concat(added).entries()) {
+    if (at % STEP === 0) yield;
+    if (Service !== null) names.add(Service.Service).add(destinationOf(Service) ?? Service.Service);
   }
-  return changed;
-}
-
-/** The end of a list comes last. */
-function byNode(one: CheckServiceNode | undefined, other: CheckServiceNode | undefined): number {
-  if (one === undefined || other === undefined) return one === undefined ? 1 : -1;
-  const [first, second] = [partKey(one.Node?.Node ?? ''), partKey(other.Node?.Node ?? '')];
-  return first === second ? 0 : first < second ? -1 : 1;
-}
-
-function addServices(names: Set<string>, instance: CheckServiceNode | undefined): void {
-  const service = instance?.Service;
-  if (!service) return;
-  names.add(service.Service).add(destinationOf(service) ?? service.Service);
+  return names;
 }
 
 /** The instances of these services, and their proxies. */

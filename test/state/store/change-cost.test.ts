@@ -6,6 +6,8 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { PolicyAuthorizer } from '../../../src/acl/authorizer.ts';
 import { parseRules } from '../../../src/acl/parse.ts';
+import * as addresses from '../../../src/api/dns/addresses.ts';
+import { Draw } from '../../../src/api/dns/prepared.ts';
 import {
   catalogServiceJson,
   healthCheckJson,
@@ -15,11 +17,15 @@ import {
 import { Summaries } from '../../../src/api/http/ui-summary.ts';
 import {
   CheckServiceNode,
+  ConnectProxyConfig,
   NodeService,
   ServiceSpecificRequest,
 } from '../../../src/model/catalog.ts';
+import * as health from '../../../src/model/health-check.ts';
 import { HealthCheck } from '../../../src/model/health-check.ts';
 import { HEALTH_SERVICE_NODES } from '../../../src/rpc/methods/health.ts';
+import { followedLists } from '../../../src/state/store/followed-lists.ts';
+import { JOURNAL_BYTES_MAX } from '../../../src/state/store/journal.ts';
 import { ObjectTree } from '../../../src/state/store/object-tree.ts';
 import { CatalogReaders } from '../../support/catalog-readers.ts';
 import { CountedStore } from '../../support/counted-rows.ts';
@@ -31,7 +37,12 @@ const RULES = `node_prefix "" { policy = "read" } node "n1000" { policy = "deny"
   service_prefix "" { policy = "read" }`;
 const RIGHTS = new Map([['', new PolicyAuthorizer([parseRules(RULES)], 'deny')]]);
 
-/** `web` runs on each node, and each other service on 20 of them. */
+function proxyOn(store: StoreHarness, node: string, Port: number): void {
+  const proxy = ConnectProxyConfig.of({ DestinationServiceName: 'web' });
+  store.service(node, { Kind: 'connect-proxy', Service: 'web-proxy', Port, Proxy: proxy });
+}
+
+/** `web` runs on each node with its proxy, and each other service on 20 of them. */
 function catalogOf(nodes: number): StoreHarness {
   const store = new StoreHarness();
   // Indexes have the same number of digits in both catalogs.
@@ -41,10 +52,11 @@ function catalogOf(nodes: number): StoreHarness {
       const Node = `n${1000 + at}`;
       store.node(Node, {
         Address: `10.0.${at >> 8}.${at & 255}`,
-        Service: NodeService.of({ ID, Service: ID, Tags: [`t${at % 2}`] }),
+        Service: NodeService.of({ ID, Service: ID, Tags: [`t${at % 2}`, `zone-${at % 5}`] }),
         Check: HealthCheck.of({ Node, CheckID: ID, ServiceID: ID, Status: 'passing' }),
       });
     }
+    proxyOn(store, `n${1000 + at}`, 0);
   }
   return store;
 }
@@ -62,6 +74,7 @@ const instanceOf =
   (Service: string): Change =>
   (store, Port) =>
     store.service('n1007', { Service, Port, Tags: ['t1'] });
+const proxyChange: Change = (store, round) => proxyOn(store, 'n1007', round);
 const nodeChange: Change = (store, round) => store.node('n1007', { Address: `10.9.9.${round}` });
 
 /** Starts to count what is derived from items. */
@@ -72,7 +85,13 @@ function spied(): () => Readonly<Record<string, number>> {
   const summed = vi.spyOn(Summaries.prototype, 'addInstance');
   // The key of each address record is made by it.
   const texted = vi.spyOn(Buffer.prototype, 'toString');
+  const examined = vi.spyOn(health, 'isOutOfService');
+  const parsed = vi.spyOn(addresses, 'addressBytes');
+  const drawn = vi.spyOn(Draw.prototype, 'take');
   return () => ({
+    examined: examined.mock.calls.length,
+    parsed: parsed.mock.calls.length,
+    drawn: drawn.mock.results.flatMap(({ value }) => value).length,
     jsonBytes: texts.flatMap(({ mock }) => mock.results.map(({ value }) => value)).join('').length,
     encoded: encoded.mock.calls.length,
     summed: summed.mock.calls.length,
@@ -123,6 +142,9 @@ describe('the work for an answer after one change does not grow with the catalog
     ['catalog/nodes', nodeChange, 'jsonBytes'],
     ['catalog/service/web', instanceOf('web'), 'jsonBytes'],
     ['catalog/services', instanceOf('small-0'), 'rows'],
+    ['catalog/services', instanceOf('web'), 'rows'],
+    ['health/connect/web', proxyChange, 'jsonBytes'],
+    ['catalog/connect/web', proxyChange, 'jsonBytes'],
     ['internal/ui/services?index=1', checkOf('small-0'), 'summed'],
   ])('%s', (path, change, counted) =>
     expectSameWork(change, (readers) => readers.http(`/v1/${path}`), counted),
@@ -134,11 +156,17 @@ describe('the work for an answer after one change does not grow with the catalog
     return expectSameWork(checkOf('web'), ask, 'encoded');
   });
 
-  it('by DNS', () => {
-    const ask: Ask = (readers) =>
-      readers.dns({ name: 'web.service.consul', type: 'A', over: 'udp' });
-    return expectSameWork(checkOf('web'), ask, 'records');
-  });
+  const web = { name: 'web.service.consul', over: 'udp' } as const;
+  it.each<[Parameters<CatalogReaders['dns']>[0], Change, string]>([
+    [{ ...web, type: 'A' }, checkOf('web'), 'records'],
+    [{ ...web, type: 'AAAA' }, checkOf('web'), 'examined'],
+    [{ ...web, type: 'SRV' }, nodeChange, 'examined'],
+    [{ ...web, type: 'A', udpBytes: 520 }, checkOf('web'), 'drawn'],
+    [{ name: '3.0.0.10.in-addr.arpa', type: 'PTR' }, nodeChange, 'parsed'],
+    [{ name: '1.7.7.10.in-addr.arpa', type: 'PTR' }, instanceOf('web'), 'rows'],
+  ])('by DNS: %j', (asking, change, counted) =>
+    expectSameWork(change, (readers) => readers.dns(asking), counted),
+  );
 });
 
 it('changes of other services add no work for a list', async () => {
@@ -151,6 +179,20 @@ it('changes of other services add no work for a list', async () => {
   };
   const alone = await workOf(CATALOGS[0], checkOf('web'), ask);
   expect(await workOf(CATALOGS[0], amongOthers, ask)).toEqual(alone);
+});
+
+it('DNS examines no instance of an unchanged service, also after the journal has moved on', async () => {
+  const store = catalogOf(SMALL);
+  const readers = new CatalogReaders(store.store, RIGHTS);
+  const ask = () => readers.dns({ name: 'web.service.consul', type: 'A' });
+  const first = await ask();
+  await ask();
+  store.node('x'.repeat(JOURNAL_BYTES_MAX));
+  expect(followedLists(store.store).bytes).toBe(0);
+  await ask();
+  const derived = spied();
+  expect(await ask()).toBe(first);
+  expect(derived()).toMatchObject({ examined: 0 });
 });
 
 it('the removal of an instance does not read the others of its service', () => {

@@ -21,9 +21,12 @@ import { INTERNAL_SERVICE_DUMP } from '../../../src/rpc/methods/internal.ts';
 import { FOLLOWED_BYTES_MAX, followedLists } from '../../../src/state/store/followed-lists.ts';
 import { JOURNAL_BYTES_MAX } from '../../../src/state/store/journal.ts';
 import { partedByNode } from '../../../src/state/store/parts.ts';
+import { listServices } from '../../../src/state/store/read/catalog.ts';
 import { checkServiceNodes, serviceInstances } from '../../../src/state/store/read/health.ts';
 import { same } from '../../../src/state/store/same.ts';
 import type { StoreSource } from '../../../src/state/store/store.ts';
+import { importedServicesTable, servicesTable } from '../../../src/state/store/tables.ts';
+import { deleteService } from '../../../src/state/store/write/service.ts';
 import { createSeededRandom, type SeededRandom } from '../../../src/world/simulated/random.ts';
 import { atOnce } from '../../../src/world/turns.ts';
 import { CatalogReaders } from '../../support/catalog-readers.ts';
@@ -79,6 +82,8 @@ const QUESTIONS: readonly (readonly [string, Question])[] = [
   ['names', (r, Token) => r.rpc(CATALOG_LIST_SERVICES, DCSpecificRequest.of({ Token }))],
   ['A', (r, token) => r.dns({ name: 'web.service.consul', type: 'A' }, token)],
   ['SRV', (r, token) => r.dns({ name: 'web.service.consul', type: 'SRV' }, token)],
+  ['node at', (r, token) => r.dns({ name: '1.0.2.10.in-addr.arpa', type: 'PTR' }, token)],
+  ['service at', (r, token) => r.dns({ name: '1.0.1.10.in-addr.arpa', type: 'PTR' }, token)],
   ['SRV by tag', (r, token) => r.dns({ name: 'a.web.service.consul', type: 'SRV' }, token)],
 ];
 
@@ -114,6 +119,7 @@ function randomWrite(store: StoreHarness, random: SeededRandom, PeerName: string
       Service: any(...NAMES),
       Tags: any(null, ['a'], ['B', 'a']),
       Port: any(0, 1),
+      Weights: { Passing: any(1, 5), Warning: 2 },
       Address: any('', '10.1.0.1', 'n2.node.consul'),
       ...any({}, {}, { Connect }, proxy('web'), proxy('db')),
     });
@@ -170,6 +176,33 @@ it.each([1, 2, 3])('answers equal those built from nothing (seed %i)', LIMIT, as
     if (round === 8) await harness.fsm.restore(once(snapshot), harness.index);
     for (let left = 5; left > 0; left--)
       randomWrite(harness, random, pick(random, ['', '', 'east']));
+  }
+});
+
+it('the groups of instances equal a count of the rows, also after undone writes and a restore', async () => {
+  const random = createSeededRandom(5);
+  const harness = filled(['', 'east']);
+  for (let round = 1; round <= 200; round++) {
+    if (round === 100) await harness.fsm.restore(once(harness.state()), harness.index);
+    harness.store.dryRun((tx) => deleteService(tx, pick(random, NODES), pick(random, IDS)));
+    randomWrite(harness, random, pick(random, ['', 'east']));
+    if (round % 10 > 0) continue;
+    for (const table of [servicesTable, importedServicesTable]) {
+      for (const grouping of table.groupings) {
+        const counted: Record<string, number> = {};
+        for (const { key } of harness.view
+          .scan(table, '')
+          .flatMap((row) => grouping.groupOf(row) ?? [])) {
+          counted[key] = (counted[key] ?? 0) + 1;
+        }
+        const kept = harness.view.scan(grouping, '').map(({ key, rows }) => [key, rows]);
+        expect(Object.fromEntries(kept), `${grouping.name}, round ${round}`).toEqual(counted);
+      }
+    }
+    // A filter makes it read each instance.
+    const names = (passes: (() => true) | null) =>
+      new Map(atOnce(listServices(harness.view, { passes }).result.all()));
+    expect(names(null)).toEqual(names(() => true));
   }
 });
 
