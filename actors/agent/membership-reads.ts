@@ -9,6 +9,7 @@ import { within } from '../../src/server/members/deps.ts';
 import { blockingQuery } from '../../src/state/store/blocking-query.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import { pauseUnless } from '../../src/world/pause.ts';
+import { anySignal } from '../../src/world/signals.ts';
 import type { AgentBase } from '../assembly/foundation.ts';
 import type { RpcParts } from '../assembly/rpc-parts.ts';
 
@@ -67,7 +68,7 @@ export function clientRead(
   };
   return async (MinQueryIndex, given) => {
     const over = new AbortController();
-    const signal = AbortSignal.any([given, over.signal]);
+    const signal = anySignal(given, over.signal);
     const MaxQueryTime = CLIENT_WAIT_MS * NS_PER_MS;
     const request = MembershipRequest.of({ ...asked, MinQueryIndex, MaxQueryTime });
     const waiting = rpc.router.forwarder.call(MEMBERSHIP_READ, request, signal);

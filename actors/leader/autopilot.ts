@@ -27,6 +27,7 @@ import { autopilotConfiguration } from '../../src/state/store/index.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { pause } from '../../src/world/pause.ts';
+import { anySignal } from '../../src/world/signals.ts';
 import type { Clock } from '../../src/world/world.ts';
 
 /** Half of the interval between updates. */
@@ -171,7 +172,7 @@ async function ask(
   if (signal.aborted) return null;
   const late = new AbortController();
   const timer = clock.setTimeout(() => late.abort(), STATS_TIMEOUT_MS);
-  const told = await statsOf(server, AbortSignal.any([signal, late.signal])).catch(() => null);
+  const told = await statsOf(server, anySignal(signal, late.signal)).catch(() => null);
   clock.clearTimeout(timer);
   return told;
 }

@@ -46,6 +46,7 @@ import { configEntries } from '../../src/state/store/read/small-tables.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';
 import type { GoTime } from '../../src/wire/msgpack/time.ts';
 import { pauseUnless } from '../../src/world/pause.ts';
+import { anySignal } from '../../src/world/signals.ts';
 import { primaryOf } from './acl-replicators.ts';
 import { primaryEntries } from './config-replicator.ts';
 import { type ReplicatorDeps, requireToken } from './replicator.ts';
@@ -94,7 +95,7 @@ export function createPrimaryJoinActor(deps: PrimaryJoinDeps): typeof primaryJoi
       ),
       resolved: fromPromise(async ({ signal }) => {
         const done = new AbortController();
-        void probe(deps, AbortSignal.any([signal, done.signal]));
+        void probe(deps, anySignal(signal, done.signal));
         await whenRecorded(deps, (reader) => !isRefused(reader), signal);
         done.abort();
       }),

@@ -6,6 +6,7 @@
 import { textOf } from '../base/errors/text.ts';
 import type { QueryOptions } from '../model/blocks.ts';
 import { caught } from '../world/maybe-promise.ts';
+import { WaitController } from '../world/signals.ts';
 import type { Clock, Random } from '../world/world.ts';
 import type { CallControl, RpcPool } from './client/pool.ts';
 import {
@@ -282,7 +283,7 @@ export class RpcForwarder implements RpcCaller {
     origin: RpcOrigin,
     local: (from: RpcOrigin) => Reply | Promise<Reply>,
   ): Promise<Reply> {
-    const over = new AbortController();
+    const over = new WaitController();
     const left = (): void => over.abort(origin.signal.reason);
     const deposed = (): void => over.abort(new RpcError(NO_LEADER));
     if (origin.signal.aborted) left();

@@ -10,6 +10,7 @@ import { accessorIn } from '../acl/store-tokens.ts';
 import { textOf } from '../base/errors/text.ts';
 import type { StoreSource } from '../state/store/store.ts';
 import { after } from '../world/maybe-promise.ts';
+import { WaitController } from '../world/signals.ts';
 import { inTurns, type Steps } from '../world/turns.ts';
 import type { Clock } from '../world/world.ts';
 import { FilteredAnswers, type RightsWatch } from './changed-rights.ts';
@@ -120,7 +121,7 @@ export function guarded(served: ServedMethod, guard: Guard, deps: GuardDeps): Se
 
   async function unlessRightsChange(request: unknown, origin: RpcOrigin, may: Authorizer) {
     const { signal } = origin;
-    const over = new AbortController();
+    const over = new WaitController();
     const left = (): void => over.abort(signal.reason);
     const unwatch = deps.rights.watch(tokenOf(request), may, () => over.abort(RIGHTS_CHANGED));
     if (signal.aborted) left();

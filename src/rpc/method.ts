@@ -8,6 +8,7 @@ import { NS_PER_MS } from '../base/time.ts';
 import type { QueryOptions } from '../model/blocks.ts';
 import type { Codec } from '../wire/msgpack/codec.ts';
 import type { Message } from '../wire/protobuf-message.ts';
+import { WaitController } from '../world/signals.ts';
 import type { Endpoint, TlsFacts } from '../world/world.ts';
 import type { Needs } from './needs.ts';
 
@@ -188,7 +189,7 @@ export class OwnCall implements RpcOrigin {
   }
 
   get signal(): AbortSignal {
-    this.#by ??= new AbortController().signal;
+    this.#by ??= new WaitController().signal;
     return 'signal' in this.#by ? this.#by.signal : this.#by;
   }
 }
@@ -216,7 +217,7 @@ export function routeOf<Request>(method: RpcMethod<Request, unknown>, request: R
     allowStale: fields.AllowStale === true && routing?.staleness === undefined,
   };
   if (!blocking) return route;
-  return { ...route, blockingMs: blockingLimitMs(Number(fields.MaxQueryTime ?? 0)) };
+  return { blockingMs: blockingLimitMs(Number(fields.MaxQueryTime ?? 0)), ...route };
 }
 
 function blockingLimitMs(maxQueryTimeNs: number): number {

@@ -59,9 +59,9 @@ export class CatalogReads {
   /** The instances of any health, in no particular order. */
   async instances(asked: Omit<ServiceQuestion, 'kind'>): Promise<Iterable<CheckServiceNode>> {
     const request = {
+      Datacenter: asked.datacenter,
       ...this.#options(),
       ...ANY_SERVICE,
-      Datacenter: asked.datacenter,
       ServiceName: asked.service,
       ServiceTags: [asked.tag],
       TagFilter: asked.tag !== '',
@@ -80,7 +80,7 @@ export class CatalogReads {
 
   /** `null` when there is no such node. */
   async node(name: string, datacenter: string, PeerName = ''): Promise<Node | null> {
-    const request = { ...this.#options(), Datacenter: datacenter, Node: name, PeerName };
+    const request = { Datacenter: datacenter, Node: name, PeerName, ...this.#options() };
     const { NodeServices } = await this.#read(CATALOG_NODE_SERVICES, request, 'kept fresh');
     return NodeServices?.Node ?? null;
   }

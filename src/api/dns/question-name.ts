@@ -89,7 +89,7 @@ export function parseQuestionName(
   const imported = place.peer === undefined ? undefined : { peer: place.peer };
   if (imported && place.dc !== undefined) return NO_SUCH_NAME;
   if (kind === 'service')
-    return { ...serviceOf(before), kind, datacenter, port, instances: 'plain', ...imported };
+    return { kind, ...serviceOf(before), datacenter, port, instances: 'plain', ...imported };
   if (port !== undefined) return NO_SUCH_NAME;
   if (kind === 'node') return { kind, node: before.join('.'), datacenter, ...imported };
   if (imported) return NO_SUCH_NAME;

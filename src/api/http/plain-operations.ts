@@ -88,7 +88,7 @@ export function call<Request, Reply, Body = undefined>(
     parameters: { ...DC, ...described.parameters },
     async handler(http, context, name) {
       const body = (input && (await decodedBody(http, input, unreadable))) as Body;
-      const request = { ...written(http, context), ...fields({ http, context, name, body }) };
+      const request = Object.assign(written(http, context), fields({ http, context, name, body }));
       const reply = await context.rpc.call(rpc, request as Request, http.signal);
       return output === undefined ? emptyAnswer() : jsonAnswer(output.text(reply));
     },

@@ -102,7 +102,7 @@ async function answerCached<Request extends QueryOptions, Reply extends QueryMet
   options: ReadOptions,
 ): Promise<HttpAnswer> {
   const { reply, headers } = await askCache(http, context, read, request, options);
-  const all = { ...headersOf(reply, read, request), ...headers };
+  const all = Object.assign(headersOf(reply, read, request), headers);
   return read.answer(reply, all, context.clock, http, context);
 }
 
@@ -112,7 +112,7 @@ function headersOf(
   request: QueryOptions,
 ): Readonly<Record<string, string>> {
   const headers = metaHeaders(reply);
-  return consistency === undefined ? headers : { ...headers, ...consistencyHeader(request) };
+  return consistency === undefined ? headers : Object.assign(headers, consistencyHeader(request));
 }
 
 function isTooStale({ LastContact }: QueryMeta, request: QueryOptions): boolean {

@@ -13,6 +13,7 @@ import type { QueryMeta, QueryOptions } from '../../model/blocks.ts';
 import { askBy, type RpcCaller, type RpcMethod } from '../../rpc/method.ts';
 import { after, caught } from '../../world/maybe-promise.ts';
 import { pause } from '../../world/pause.ts';
+import { WaitController } from '../../world/signals.ts';
 import { Turns } from '../../world/turns.ts';
 import type { Clock, TimerId } from '../../world/world.ts';
 import type { HttpRequest } from './message.ts';
@@ -113,7 +114,7 @@ class SharedWait<Request extends QueryOptions, Reply extends QueryMeta> {
   readonly #question: Question<Request, Reply>;
   readonly #ended: () => void;
   readonly #members = new Set<Member<Reply>>();
-  readonly #over = new AbortController();
+  readonly #over = new WaitController();
   #isOver = false;
 
   /** `ended` is called before the first member is answered: later requests must not join. */

@@ -1,5 +1,6 @@
 /** Waits inside this process until the state that a request asks for has changed. */
 
+import { WaitController } from '../../world/signals.ts';
 import type { HttpContext } from './context.ts';
 import type { HttpRequest } from './message.ts';
 
@@ -11,7 +12,7 @@ export async function whileOpen<T>(
   http: Pick<HttpRequest, 'signal' | 'closing' | 'onDisconnect'>,
   wait: (over: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const over = new AbortController();
+  const over = new WaitController();
   const stopWatching = onDisconnect(http, () => over.abort(new Error('client disconnected')));
   const stopWaiting = onClosing(http.closing, () => over.abort(http.closing.reason));
   try {

@@ -20,7 +20,8 @@ export function reachable<T, Items extends Iterable<T> | null>(
   items: Items,
   translate: (item: T) => T,
 ): Items | Iterable<T> {
-  return items === null || !isAbroad(http, context) ? items : translated(items, translate);
+  if (items === null || !isAbroad(http, context)) return items;
+  return { [Symbol.iterator]: () => translated(items, translate) };
 }
 
 /** Whether addresses of the requested datacenter must be translated. */
@@ -64,12 +65,8 @@ export function wanInstance(entry: CheckServiceNode): CheckServiceNode {
   };
 }
 
-function translated<T>(items: Iterable<T>, translate: (item: T) => T): Iterable<T> {
-  return {
-    *[Symbol.iterator]() {
-      for (const item of items) yield translate(item);
-    },
-  };
+function* translated<T>(items: Iterable<T>, translate: (item: T) => T): Iterator<T> {
+  for (const item of items) yield translate(item);
 }
 
 type Places = Readonly<Record<string, ServiceAddress>> | null;

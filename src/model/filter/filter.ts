@@ -38,7 +38,7 @@ function compile(tree: FilterTree, shape: ObjectShape, patterns: Patterns): Test
       return (value) => !inner(value);
     }
     case 'match':
-      return along(tree.selector, 0, shape, { ...tree, patterns });
+      return along(tree.selector, 0, shape, { patterns, ...tree });
   }
 }
 

@@ -20,6 +20,7 @@ import {
 } from '../../wire/rpc/headers.ts';
 import { ValueSplitter } from '../../wire/rpc/values.ts';
 import { after, caught } from '../../world/maybe-promise.ts';
+import { WaitController } from '../../world/signals.ts';
 import type { ByteStream, Clock, Endpoint, TlsFacts } from '../../world/world.ts';
 import { WritePace } from '../../world/write-pace.ts';
 import { SERVER_RATE_EXCEEDED } from '../errors.ts';
@@ -81,7 +82,7 @@ class Conversation {
   readonly #stream: ByteStream;
   readonly #options: ConversationOptions;
   readonly #splitter: ValueSplitter;
-  #abort = new AbortController();
+  #abort = new WaitController();
   #header: RequestHeader | undefined;
   #busy = false;
   #blockingQuery = false;

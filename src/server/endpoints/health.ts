@@ -31,20 +31,20 @@ export function healthEndpoints(deps: ReadDeps): readonly ServedMethod[] {
       const { State, NodeMetaFilters: nodeMeta } = request;
       const rows = (reader: StoreReader) => checksInState(reader, State, { nodeMeta });
       const question = questionOf('checks in state', State, nodeMeta);
-      return answerList(deps, request, origin, { ...checks, nodeOf, question, rows });
+      return answerList(deps, request, origin, { nodeOf, question, rows, ...checks });
     }),
 
     serve(method.HEALTH_NODE_CHECKS, (request, origin) => {
       const rows = (reader: StoreReader) => nodeChecks(reader, request.Node);
       const question = questionOf('checks on', request.Node);
-      return answerList(deps, request, origin, { ...checks, question, rows });
+      return answerList(deps, request, origin, { question, rows, ...checks });
     }),
 
     serve(method.HEALTH_SERVICE_CHECKS, (request, origin) => {
       const { ServiceName, NodeMetaFilters: nodeMeta } = request;
       const rows = (reader: StoreReader) => serviceChecks(reader, ServiceName, { nodeMeta });
       const question = questionOf('checks of', ServiceName, nodeMeta);
-      return answerList(deps, request, origin, { ...checks, nodeOf, question, rows });
+      return answerList(deps, request, origin, { nodeOf, question, rows, ...checks });
     }),
 
     serve(method.HEALTH_SERVICE_NODES, (request, origin) => {

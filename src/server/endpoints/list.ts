@@ -13,7 +13,7 @@ import type { Indexed } from '../../state/store/blocking-query.ts';
 import { followedLists, ITEM_BYTES, type ListQuestion } from '../../state/store/followed-lists.ts';
 import { partedByNode } from '../../state/store/parts.ts';
 import { Selection } from '../../state/store/selection.ts';
-import type { StoreReader, StoreView } from '../../state/store/view.ts';
+import type { StoreReader } from '../../state/store/view.ts';
 import type { Steps } from '../../world/turns.ts';
 import type { ReadDeps } from './deps.ts';
 import { sortNear } from './near.ts';
@@ -51,26 +51,28 @@ export function answerList<Name extends string, Row>(
       ? list.question
       : questionOf('filtered', list.question, Filter);
   const read = (reader: StoreReader): Indexed<Steps<ListReply<Name, Row>>> => {
-    const { index, result } = list.rows(reader);
-    return { index, result: reply(reader, deps.store.view(), result) };
+    const { index, result: rows } = list.rows(reader);
+    const found =
+      question === undefined || nodeOf === undefined
+        ? collected(rows, passes)
+        : followed(deps, { question, peer, view: deps.store.view() }, { rows, passes, nodeOf });
+    const near =
+      nodeOf && Source?.Node
+        ? (all: readonly Row[]) => sortNear(reader, Source, deps.datacenter, all, nodeOf)
+        : undefined;
+    return { index, result: replyWith(list.as, found, near) };
   };
   return answerRead(deps, request, origin, read, keepingOf(question, Source, list));
+}
 
-  function* reply(
-    reader: StoreReader,
-    view: StoreView,
-    rows: Iterable<Row>,
-  ): Steps<ListReply<Name, Row>> {
-    const kept = yield* question === undefined || nodeOf === undefined
-      ? collected(rows, passes)
-      : followed(deps, { question, peer, view }, { rows, passes, nodeOf });
-    const sorted =
-      nodeOf === undefined || Source === undefined
-        ? kept
-        : yield* sortNear(reader, Source, deps.datacenter, kept, nodeOf);
-    if (sorted !== kept) withItemMemo(sorted, itemMemoOf(kept));
-    return { [list.as]: sorted } as ListReply<Name, Row>;
-  }
+function* replyWith<Name extends string, Row>(
+  name: Name,
+  found: Steps<readonly Row[]>,
+  sort: ((rows: readonly Row[]) => Steps<readonly Row[]>) | undefined,
+): Steps<ListReply<Name, Row>> {
+  const rows = yield* found;
+  const sorted = sort === undefined ? rows : withItemMemo(yield* sort(rows), itemMemoOf(rows));
+  return { [name]: sorted } as ListReply<Name, Row>;
 }
 
 /** Distances change at any time, so lists that are sorted by them are not cached. */
@@ -91,15 +93,15 @@ interface FilteredRows<Row> {
 }
 
 /** Like `collected`. If the rows allow it, only the nodes that have changed are read again. */
-export function followed<Row>(
+export function* followed<Row>(
   { store }: Pick<ReadDeps, 'store'>,
   { question, peer, view }: Omit<ListQuestion<Row>, 'list'>,
   { rows, passes, nodeOf }: FilteredRows<Row>,
 ): Steps<readonly Row[]> {
   const all = Selection.of(rows);
   const list = partedByNode(passes === null ? all : all.filter(passes), nodeOf);
-  if (list === undefined) return collected(rows, passes);
-  return followedLists(store).read({ question, peer, view, list });
+  if (list === undefined) return yield* collected(rows, passes);
+  return yield* followedLists(store).read({ question, peer, view, list });
 }
 
 /** The items that pass; `null` lets all pass. */

@@ -17,6 +17,7 @@ import type { RaftApply } from '../../state/fsm/raft-apply.ts';
 import { tokenByAccessor } from '../../state/store/read/acl.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import type { StoreReader } from '../../state/store/view.ts';
+import { anySignal } from '../../world/signals.ts';
 import type { Clock, Random } from '../../world/world.ts';
 
 const HOLD_MS = 15_000;
@@ -99,7 +100,7 @@ async function whenOpen(deps: FenceDeps, signal: AbortSignal): Promise<void> {
   const late = new AbortController();
   const timer = clock.setTimeout(() => late.abort(), HOLD_MS);
   try {
-    const either = AbortSignal.any([signal, late.signal]);
+    const either = anySignal(signal, late.signal);
     await whenRecorded(deps, (reader) => !isClosed(role, reader), either);
   } catch (cause) {
     const target = departureIn(store.view())?.name ?? role.datacenter;

@@ -13,6 +13,7 @@ import { STATUS_STANDING } from '../../rpc/methods/federation-change.ts';
 import { tokenBySecret } from '../../state/store/read/acl.ts';
 import { caRoots } from '../../state/store/read/small-tables.ts';
 import type { StoreSource } from '../../state/store/store.ts';
+import { anySignal } from '../../world/signals.ts';
 import type { Clock } from '../../world/world.ts';
 import { comingRoot } from '../ca/handover.ts';
 import { offerIn, type Succession } from './succession.ts';
@@ -47,7 +48,7 @@ export async function askStanding(
     late.signal.addEventListener('abort', () => reject(new Error(text)));
   });
   try {
-    const either = AbortSignal.any([signal, late.signal]);
+    const either = anySignal(signal, late.signal);
     return await Promise.race([
       ended,
       rpc.call(STATUS_STANDING, StandingRequest.of(request), either),

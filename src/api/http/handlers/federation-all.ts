@@ -4,6 +4,7 @@ import { parseGoDuration } from '../../../base/go/duration.ts';
 import { NS_PER_MS } from '../../../base/time.ts';
 import { any, int, list, object, omit, str } from '../../../model/json/output.ts';
 import { pauseUnless } from '../../../world/pause.ts';
+import { anySignal } from '../../../world/signals.ts';
 import type { Clock } from '../../../world/world.ts';
 import {
   type AllRoutes,
@@ -110,7 +111,7 @@ async function itemOf(
   const failed = (failure: ReadFailure) =>
     JSON.stringify({ Datacenter, Error: failure } satisfies DatacenterAnswer);
   const done = new AbortController();
-  const signal = AbortSignal.any([over, done.signal]);
+  const signal = anySignal(over, done.signal);
   try {
     const answer = await Promise.race([
       reads.read(target + encodeURIComponent(Datacenter), signal),

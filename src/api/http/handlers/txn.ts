@@ -62,8 +62,8 @@ async function write(
   const reply = await context.rpc.call(
     method.TXN_APPLY,
     {
-      ...written(http, context),
       Ops: ops,
+      ...written(http, context),
     },
     http.signal,
   );
