@@ -8,6 +8,7 @@ import { type Answer, sendRequest } from './client.ts';
 import { differences } from './compare.ts';
 import { withAclsOf19 } from './later-acls.ts';
 import { isLaterInEntries } from './later-entries.ts';
+import { withLaterIds } from './later-ids.ts';
 import { parsePath, valueAt } from './paths.ts';
 import type { RecordedExchange, RecordedRequest, Recording } from './recording.ts';
 
@@ -86,7 +87,7 @@ class Run {
   async exchange(exchange: RecordedExchange): Promise<readonly string[]> {
     try {
       for (const request of exchange.setup) await this.#setUp(request);
-      return await this.#attempt(exchange);
+      return await this.#attempt(withLaterIds(exchange));
     } catch (error) {
       return [error instanceof Error ? error.message : String(error)];
     }

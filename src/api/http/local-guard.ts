@@ -27,6 +27,12 @@ export class LocalRefusal extends HttpError {
   }
 }
 
+/** Status and text of Consul 1.16. */
+export function unknownId(kind: 'service' | 'check', id: string): HttpError {
+  const advice = `Ensure that the ${kind} ID is passed, not the ${kind} name.`;
+  return new HttpError(404, `Unknown ${kind} ID ${JSON.stringify(id)}. ${advice}`);
+}
+
 export function guardedLocal(local: LocalServices, may: Authorizer, node: string): LocalServices {
   const require = (right: Right, name: string, shown = name): void => {
     if (!may.allows(right, name)) throw new LocalRefusal(right, shown);
@@ -56,7 +62,7 @@ export function guardedLocal(local: LocalServices, may: Authorizer, node: string
   };
   const requireKnownCheck = (id: string): void => {
     const known = local.view().checks.get(id);
-    if (known === undefined) throw new HttpError(500, `Unknown check ${JSON.stringify(id)}`);
+    if (known === undefined) throw unknownId('check', id);
     requireCheck(known.check.ServiceID);
   };
   return {
@@ -72,9 +78,7 @@ export function guardedLocal(local: LocalServices, may: Authorizer, node: string
     },
     async deregisterService(id) {
       const known = local.view().services.get(id);
-      if (known === undefined) {
-        throw new HttpError(500, `Unknown service {${JSON.stringify(id)} {}}`);
-      }
+      if (known === undefined) throw unknownId('service', id);
       require('service:write', known.service.Service);
       return local.deregisterService(id);
     },

@@ -10,10 +10,12 @@ import type { HealthCheck } from '../../../model/health-check.ts';
 import { map } from '../../../model/json/output.ts';
 import type { HttpContext } from '../context.ts';
 import { healthCheckJson } from '../json/objects.ts';
+import { unknownId } from '../local-guard.ts';
 import {
   badRequest,
   emptyAnswer,
   type HttpAnswer,
+  HttpError,
   type HttpRequest,
   jsonAnswer,
 } from '../message.ts';
@@ -94,15 +96,13 @@ async function register(http: HttpRequest, { local }: HttpContext): Promise<Http
   if (violation !== null) throw badRequest(`Invalid check: ${violation}`);
   const token = requestToken(http) || body.Token;
   const id = body.ID || body.Name;
-  await local.registerCheck(
-    checkDefinition(body, {
-      id,
-      name: body.Name,
-      serviceId: body.ServiceID,
-      token,
-      origin: 'client',
-    }),
-  );
+  const serviceId = body.ServiceID;
+  const check = checkDefinition(body, { id, name: body.Name, serviceId, token, origin: 'client' });
+  await local.registerCheck(check).catch((error: unknown) => {
+    const isKnown = serviceId === '' || local.view().services.has(serviceId);
+    if (isKnown || error instanceof HttpError) throw error;
+    throw new HttpError(404, `ServiceID ${JSON.stringify(serviceId)} does not exist`);
+  });
   return emptyAnswer();
 }
 
@@ -121,7 +121,9 @@ function feed(status: string): Operation {
     says: `Sets a TTL check to ${status}.`,
     parameters: { note: text('The output of the check.') },
     async handler(http, { local }, id) {
-      await local.updateTtl(id, status, http.query.get('note'));
+      const note = http.query.get('note');
+      if (!local.view().checks.has(id)) throw unknownId('check', id);
+      await local.updateTtl(id, status, note);
       return emptyAnswer();
     },
   };
@@ -134,6 +136,7 @@ async function update(
 ): Promise<HttpAnswer> {
   const body = await decodedBody(http, ttlUpdateInput);
   if (!STATUSES.has(body.Status)) throw badRequest(`Invalid check status: '${body.Status}'`);
+  if (!local.view().checks.has(name)) throw unknownId('check', name);
   await local.updateTtl(name, body.Status, body.Output);
   return emptyAnswer();
 }
