@@ -81,15 +81,18 @@ it('distinguishes an error from a denial', async () => {
   expect((await run('intention check -http-addr=127.34.0.1:1 a b')).exit).toBe(2);
 });
 
-it('points to the help if a config entry has the intentions of the destination', async () => {
+it('adds a source to a config entry that has the intentions of the destination', async () => {
   const Sources = [{ Name: 'till', Action: 'allow' }];
   const body = JSON.stringify({ Kind: 'service-intentions', Name: 'stock', Sources });
   await fetch(`${server.target.baseUrl}/v1/config`, { method: 'PUT', body });
-  expect(await run('consul intention create web stock')).toMatchObject({
-    exit: 1,
-    stderr: expect.stringContaining('"mobius intention create -h" says how to add it'),
+  expect((await run('intention create -meta=a=b web stock')).stderr).toContain('Meta');
+  expect(await run('intention create -deny web stock')).toMatchObject({
+    exit: 0,
+    stdout: 'Created: web => stock (deny)\n',
   });
+  expect((await run('intention check web stock')).stdout).toBe('Denied\n');
   expect((await run('intention create -deny till stock')).stderr).toContain('add -replace');
+  expect((await run('intention get till stock')).stdout).toContain('allow');
   expect((await run('intention create -replace -deny till stock')).exit).toBe(0);
   expect((await run('intention check till stock')).stdout).toBe('Denied\n');
 });

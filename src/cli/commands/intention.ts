@@ -104,15 +104,7 @@ service identity lacks:
     service "db" { policy = "read" intentions = "write" }
 
 To change an existing intention, add -replace. "mobius intention delete"
-removes one, and leaves the decision to one with * or to the default.
-
-A new source is refused once "mobius expose -allow", the web page or "mobius
-config write" has written the intentions of DESTINATION. Then repeat "mobius
-expose" with another -allow, or add the source to that config entry:
-
-    mobius config read -kind=service-intentions -name=db |
-      jq '.Sources += [{Name: "web", Action: "allow"}]' |
-      mobius config write -`,
+removes one, and leaves the decision to one with * or to the default.`,
     examples: ['web db', "-deny '*' db", '-replace -deny web db'],
     parameters: 'SOURCE DESTINATION | -file FILE...',
     argumentKind: 'pair',
@@ -138,8 +130,8 @@ expose" with another -allow, or add the source to that config entry:
         if (flags.bool('replace') && (await replace(api, intention))) continue;
         const text = described(intention);
         await attempt(`Error creating intention ${JSON.stringify(text)}`, () =>
-          api.send('POST /v1/connect/intentions', {}, JSON.stringify(intention)),
-        ).catch(hintAtEntry);
+          create(api, intention),
+        );
         terminal.out(`Created: ${text}\n`);
       }
       return 0;
@@ -147,13 +139,22 @@ expose" with another -allow, or add the source to that config entry:
   };
 }
 
-/** Consul's refusal names no way on, and `expose` leads to it. */
-function hintAtEntry(error: unknown): never {
-  if (!(error instanceof CommandError && error.message.includes('use legacy intention API')))
-    throw error;
-  const hint =
-    'If that entry has the source, add -replace. If not, "mobius intention create -h" says how to add it.';
-  throw new CommandError(`${error.message}\n${hint}`, { cause: error });
+/**
+ * An intention gets an ID where it can. Once `expose`, the web page or `config write` has written
+ * those of its destination, it can only be added by its names.
+ */
+async function create(api: AgentApi, intention: Intention): Promise<void> {
+  const body = JSON.stringify(intention);
+  try {
+    await api.send('POST /v1/connect/intentions', {}, body);
+  } catch (cause) {
+    if (!textOf(cause).includes('use legacy intention API')) throw cause;
+    const [source, destination] = sidesOf(intention);
+    if ((await found(api, { source, destination })) !== undefined) {
+      throw new Error('these services have an intention already; add -replace', { cause });
+    }
+    await api.send('PUT /v1/connect/intentions/exact', { source, destination }, body);
+  }
 }
 
 /** The intentions given by arguments or files. */

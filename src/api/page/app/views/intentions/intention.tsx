@@ -235,8 +235,8 @@ function Form({ editing, draft, names }: FormProps) {
           <Notice tone="warning">
             The intentions to {draft.DestinationName} lose their IDs
             {withIds.some(({ LegacyMeta }) => LegacyMeta) && ' and their metadata'}. After that,{' '}
-            <code>mobius intention create</code> cannot add one to this service;{' '}
-            <code>mobius config write</code> can.
+            <code>consul intention create</code> cannot add one to this service;{' '}
+            <code>mobius intention create</code> can.
           </Notice>
         )}
       </Review>
