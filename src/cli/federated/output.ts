@@ -1,9 +1,10 @@
 /** What `start` prints for a node of a federation. */
 
+import { blank, commandLine, mobius } from '../../base/shell/command.ts';
 import { quoted, quotedInSentence } from '../../base/shell/words.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { MOBIUS_VERSION } from '../../base/version.ts';
-import { DEFAULT_API } from '../connection.ts';
+import { DEFAULT_API, DEFAULT_DATA_DIR } from '../connection.ts';
 import { apiOf, type NodeFacts, pageRows, readyFields } from '../first-steps.ts';
 import type { GatewayPlace } from './gateway-place.ts';
 
@@ -14,13 +15,21 @@ export interface FederatedFacts extends NodeFacts {
 }
 
 function suggestions(
-  { program, plan, tokenFile }: FederatedFacts,
+  { program, plan, folder, tokenFile }: FederatedFacts,
   quote: typeof quoted,
 ): readonly string[] {
+  if (tokenFile === undefined) {
+    // Only these work with the node's own token.
+    const at = { 'data-dir': folder !== DEFAULT_DATA_DIR && folder };
+    return [
+      mobius('expose', { ...at, allow: blank('CALLER') }, blank('NAME'), blank('PORT')),
+      mobius('reach', { ...at, as: blank('CALLER') }, blank('NAME'), blank('PORT')),
+    ].map((command) => commandLine(command, program));
+  }
   const api = apiOf(plan);
   return [
     ...(api === DEFAULT_API ? [] : [`export CONSUL_HTTP_ADDR=${quote(api)}`]),
-    `export CONSUL_HTTP_TOKEN_FILE=${quote(tokenFile ?? 'management.token')}`,
+    `export CONSUL_HTTP_TOKEN_FILE=${quote(tokenFile)}`,
     `${program} federation status`,
     `${program} federation invite NAME`,
   ];
@@ -38,13 +47,13 @@ export function federatedWelcome(facts: FederatedFacts): string {
   const rows = [
     ...pageRows(plan),
     ['HTTP API', `${apiOf(plan)} (needs a token)`],
-    ['Web page', `${apiOf(plan)}/ui/`],
+
     ['Gateway', gatewayText(facts)],
     [
       'Token',
       tokenFile
         ? `${tokenFile} has all rights, in every datacenter`
-        : 'copy management.token from the first server of the federation',
+        : 'none here; for commands other than those below, set CONSUL_HTTP_TOKEN to one from the first server',
     ],
     ['Data', `${folder} (${continues ? 'goes on with what was there' : 'new'})`],
     ['Inspector', agent.inspector?.url],
