@@ -61,6 +61,7 @@ const HEALTHY: Readonly<Record<string, object>> = {
             tcp('original-destination'),
           ),
           { name: 'warming:127.0.0.1:1' },
+          { error_state: { details: "cannot bind '0.0.0.0:21000': Address already in use" } },
         ],
       },
       {

@@ -57,7 +57,8 @@ const configDump = z.object({
       dynamic_listeners: z.optional(
         z.array(
           z.object({
-            name: z.string(),
+            // Envoy lists a listener that it has refused without a name.
+            name: z.optional(z.string()),
             active_state: z.optional(z.object({ listener: z.optional(listener) })),
           }),
         ),
@@ -89,7 +90,7 @@ export function parseEnvoyConfig(body: unknown): EnvoyConfig {
   const found = configs.flatMap((one) => one.dynamic_route_configs ?? []);
   return {
     listeners: new Map(
-      listeners.flatMap(({ name, active_state: active }) =>
+      listeners.flatMap(({ name = '', active_state: active }) =>
         active === undefined ? [] : [[name, active.listener?.filter_chains ?? []]],
       ),
     ),
