@@ -2,7 +2,7 @@
 
 import { GLOBAL_MANAGEMENT } from '../../acl/builtin.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
-import { gatewayPolicy, isTokenOf } from '../../federation/joining/access.ts';
+import { gatewayPolicy, isTokenOf, trustedAuthorities } from '../../federation/joining/access.ts';
 import { REPLICATED_TOKENS } from '../../federation/replication/acl.ts';
 import { removalRefusals } from '../../federation/ways/stored.ts';
 import type { ACLToken } from '../../model/acl.ts';
@@ -32,7 +32,9 @@ export async function planRemoval(
     const remedy = 'Make another datacenter the primary first: "mobius federation promote NAME".';
     return { Refusals: [`${name} is the primary. ${remedy}`] };
   }
-  if (![...deps.known(), ...charterIn(store.view()).Removed].includes(name)) {
+  // A datacenter that got its files and never started is known only by its certificate authority.
+  const trusted = trustedAuthorities(store.view(), role.datacenter).keys();
+  if (![...deps.known(), ...trusted, ...charterIn(store.view()).Removed].includes(name)) {
     return { Refusals: [unknownText(deps, name)] };
   }
   if (deps.foreign().includes(role.datacenter)) {

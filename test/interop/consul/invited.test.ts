@@ -12,6 +12,16 @@ const place = (address: string): string => `-address=${address} -wan-address=${a
 let hosts: Hosts | undefined;
 afterEach(() => hosts?.close());
 
+test('files that were never used can be taken back', { timeout: 3 * READY_MS }, async () => {
+  hosts = new Hosts();
+  const east = hosts.host('east');
+  await east.start(`-datacenter=east ${place(EAST)}`);
+  await east.output('federation invite -for-consul=../west west');
+  expect(await east.output('federation remove -yes -delete-tokens west')).toContain('is removed');
+  expect(await east.output('acl token list')).not.toContain('Datacenter west');
+  expect(await east.output('federation rotate -plan -gossip-key')).toContain('Steps:');
+});
+
 describe.each([
   ['Consul 1.8 or 1.9', consulPeer()],
   ['a newer Consul', newerConsulPeer()],
