@@ -14,7 +14,7 @@ export async function refuseLogOfConsul(disk: Disk, directory: string): Promise<
   for (const name of FILES_OF_CONSUL) {
     if (!(await disk.exists(`${directory}/${name}`))) continue;
     throw new Error(
-      `${directory}/${name} is the raft log of Consul, which mobius cannot read. Nothing was ` +
+      `${directory}/${name} is the raft log of Consul, which mobius cannot read. It was not ` +
         'changed. With other servers: let this one leave as Consul, move the directory ' +
         `${directory} away, and start again. If it is the only one: first save a snapshot with ` +
         'Consul, and restore it afterwards (docs/start/migrate-from-consul.md)',

@@ -19,7 +19,6 @@ const OTHER_NAMES = [
   'ca_config.cluster_id',
   'consul_federation_link_up',
   'default_filter_chain',
-  'envoy_telemetry_collector_bind_socket_dir',
   'grpc_use_tls',
   'local_service_address',
   'private_key',

@@ -78,13 +78,13 @@ export async function writeConsulFiles(
 ): Promise<string> {
   const { datacenter, node } = server;
   await writeFiles(disk, folder, filesOf(server));
-  return `Wrote the files of ${datacenter} into ${folder}. They contain keys and tokens. Move the folder to ${node}, and run there:
+  return `Wrote the files of ${datacenter} into ${folder}. They contain keys and tokens. Move the directory to ${node}, and run there:
 
   consul agent -config-file=consul.json -data-dir=data -bind=IP -bootstrap-expect=1
   mobius connect gateway -gateway=mesh -register -expose-servers -address=IP:8443 -wan-address=HOST:8443 -token-file=gateway.token
 
 "consul connect envoy" can be the gateway too, with the same flags, if the agent has a gRPC port.
-The certificate is valid for a year. ${inSentence(mobius('tls cert renew', {}, `${node}.pem`))} in that folder renews it.
+The certificate is valid for a year. ${inSentence(mobius('tls cert renew', {}, `${node}.pem`))} in that directory renews it.
 `;
 }
 

@@ -142,6 +142,6 @@ Pods are anonymous in other datacenters. They find services there only if caller
 
   ${commandLine(anonymous)}
 
-The certificate is valid for a year. ${inSentence(mobius('tls cert renew', {}, 'secret/server.pem'))} in that folder renews it; then replace the secret.
+The certificate is valid for a year. ${inSentence(mobius('tls cert renew', {}, 'secret/server.pem'))} in that directory renews it; then replace the secret.
 `;
 }
