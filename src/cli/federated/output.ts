@@ -47,7 +47,6 @@ export function federatedWelcome(facts: FederatedFacts): string {
   const rows = [
     ...pageRows(plan),
     ['HTTP API', `${apiOf(plan)} (needs a token)`],
-
     ['Gateway', gatewayText(facts)],
     [
       'Token',
