@@ -46,25 +46,29 @@ export interface KeptRead<Found, T extends object> {
 /** The result may still be a promise. */
 type Answer<T> = Indexed<T | Promise<T>>;
 
-class KeptAnswer<T> implements Answer<T> {
+const NOTHING = (): void => {};
+
+/**
+ * Emptied when it is evicted. The maps that refer to it are old objects for V8, so all that it still
+ * refers to would survive until a full garbage collection.
+ */
+class Entry {
   readonly question: string;
-  readonly index: number;
-  result: T | Promise<T>;
+  answer: Answer<unknown> | undefined;
   bytes = 0;
   /** Ends the watch on everything that the answer was read from. */
-  release = (): void => {};
+  release = NOTHING;
 
-  constructor(question: string, index: number, result: T | Promise<T>) {
+  constructor(question: string, answer: Answer<unknown>) {
     this.question = question;
-    this.index = index;
-    this.result = result;
+    this.answer = answer;
   }
 }
 
 class KeptAnswers {
   readonly #store: StoreSource;
   /** By question, the oldest first. */
-  readonly #kept = new Map<string, KeptAnswer<unknown>>();
+  readonly #kept = new Map<string, Entry>();
   readonly #asked = new Set<string>();
   #askedLength = 0;
   #bytes = 0;
@@ -80,7 +84,7 @@ class KeptAnswers {
 
   /** The cached answer, which is what a read would find now. */
   find<T>(question: string): Answer<T> | undefined {
-    return this.#kept.get(question) as KeptAnswer<T> | undefined;
+    return this.#kept.get(question)?.answer as Answer<T> | undefined;
   }
 
   /**
@@ -99,12 +103,13 @@ class KeptAnswers {
     }
     const reader = new ExactReader(view);
     const { index, result } = query(reader, read);
-    const kept = new KeptAnswer(question, index, finish(result));
+    const answer = { index, result: finish(result) };
+    const kept = new Entry(question, answer);
     kept.release = this.#store.keep(reader.watches, () => this.#drop(kept));
     this.#kept.set(question, kept);
     this.grow(kept, ANSWER_BYTES + question.length * QUESTION_BYTES_EACH);
-    void this.#complete(kept, asked.bytesOf);
-    return kept;
+    void this.#complete(kept, answer, asked.bytesOf);
+    return answer;
   }
 
   /** Remembers a question that is new. */
@@ -120,10 +125,11 @@ class KeptAnswers {
   }
 
   /** Adds to the size of an answer. Returns false if the answer has been evicted, now or before. */
-  grow(kept: KeptAnswer<unknown>, bytes: number): boolean {
+  grow(kept: Entry, bytes: number): boolean {
     if (this.#kept.get(kept.question) !== kept) return false;
     kept.bytes += bytes;
     this.#bytes += bytes;
+    if (this.#bytes <= KEPT_BYTES_MAX) return true;
     for (const oldest of this.#kept.values()) {
       if (this.#bytes <= KEPT_BYTES_MAX) break;
       this.#drop(oldest);
@@ -132,26 +138,29 @@ class KeptAnswers {
   }
 
   async #complete<T extends object>(
-    kept: KeptAnswer<T>,
+    kept: Entry,
+    answer: { result: T | Promise<T> },
     bytesOf: (result: T) => number,
   ): Promise<void> {
     try {
-      if (kept.result instanceof Promise) kept.result = await kept.result;
+      if (answer.result instanceof Promise) answer.result = await answer.result;
     } catch {
       // The error goes to the requests that wait for this answer; later ones read again.
       this.#drop(kept);
       return;
     }
-    if (!this.grow(kept, bytesOf(kept.result))) return;
+    if (!this.grow(kept, bytesOf(answer.result))) return;
     const grow = (bytes: number): boolean => this.grow(kept, bytes);
-    for (const part of Object.values(kept.result)) startMemoizing(part, grow);
+    for (const part of Object.values(answer.result)) startMemoizing(part, grow);
   }
 
-  #drop(kept: KeptAnswer<unknown>): void {
+  #drop(kept: Entry): void {
     if (this.#kept.get(kept.question) !== kept) return;
     this.#kept.delete(kept.question);
     this.#bytes -= kept.bytes;
     kept.release();
+    kept.release = NOTHING;
+    kept.answer = undefined;
   }
 }
 

@@ -101,7 +101,7 @@ export function readOptions(
 export function queryIndex(request: HttpRequest): number {
   const text = request.query.get('index');
   if (text === '') return 0;
-  if (!/^\d+$/.test(text) || BigInt(text) > 0xffff_ffff_ffff_ffffn)
+  if (!/^\d+$/.test(text) || (text.length > 19 && BigInt(text) > 0xffff_ffff_ffff_ffffn))
     throw badRequest('Invalid index');
   return Math.min(Number(text), Number.MAX_SAFE_INTEGER);
 }

@@ -83,7 +83,7 @@ export class SharedWaits {
       this.#numbers.of(http.closing),
       rights === null ? 0 : this.#numbers.of(rights),
       method.name,
-      JSON.stringify({ ...request, MaxQueryTime: 0 }),
+      fieldsText(request),
     ].join(' ');
     const found = this.#waits.get(key) as unknown as SharedWait<Request, Reply> | undefined;
     if (found !== undefined) return found.join(http, timeMs);
@@ -93,6 +93,16 @@ export class SharedWaits {
     void wait.run(http.closing);
     return reply;
   }
+}
+
+/** Identifies a request, except for its time. Most fields are empty, and are left out for speed. */
+function fieldsText(request: QueryOptions): string {
+  const fields: unknown[] = [];
+  for (const name in request) {
+    const value = request[name as keyof QueryOptions];
+    if ((value || value === null) && name !== 'MaxQueryTime') fields.push(name, value);
+  }
+  return JSON.stringify(fields);
 }
 
 /** A client that waits. */
@@ -152,7 +162,7 @@ class SharedWait<Request extends QueryOptions, Reply extends QueryMeta> {
       if (!closing.aborted && first !== undefined && this.#remove(first)) first.reject(error);
     }
     stopWatching();
-    await this.#answerAll();
+    if (this.#members.size > 0) await this.#answerAll();
   }
 
   /**

@@ -1,5 +1,6 @@
 /** Turns a filter expression into a predicate over values of a known shape. */
 
+import { detached } from '../../base/text/detached.ts';
 import type { FieldShape, ObjectShape } from './fields.ts';
 import { FilterError, type FilterTree, type MatchOperator, parseFilter } from './parse.ts';
 import { filterPatterns } from './patterns.ts';
@@ -12,11 +13,27 @@ const PREFIX = 'Failed to create boolean expression evaluator: ';
 export function compileFilter<T>(expression: string, shape: ObjectShape): Predicate<T> {
   if (expression === '') return () => true;
   try {
-    return compile(parseFilter(expression), shape, filterPatterns()) as Predicate<T>;
+    return compile(parsed(expression), shape, filterPatterns()) as Predicate<T>;
   } catch (error) {
     if (!(error instanceof FilterError)) throw error;
     throw new FilterError(PREFIX + error.message, { cause: error });
   }
+}
+
+/** A watcher sends its filter again after each change. A full cache is cleared. */
+const PARSED = new Map<string, FilterTree>();
+const PARSED_MAX = 512;
+const PARSED_LENGTH_MAX = 512;
+
+function parsed(expression: string): FilterTree {
+  if (expression.length > PARSED_LENGTH_MAX) return parseFilter(expression);
+  const known = PARSED.get(expression);
+  if (known !== undefined) return known;
+  const text = detached(expression);
+  const tree = parseFilter(text);
+  if (PARSED.size >= PARSED_MAX) PARSED.clear();
+  PARSED.set(text, tree);
+  return tree;
 }
 
 type Test = (value: unknown) => boolean;
