@@ -13,9 +13,9 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { setup as build } from '../interop/build.ts';
 import { newerConsulPeer, pathOr } from '../interop/peers/find.ts';
-import { pause, temporaryFolder } from '../interop/program.ts';
+import { pause, startCommand, temporaryFolder } from '../interop/program.ts';
 import { leaderOf } from '../interop/raft-group.ts';
-import { consulServer, type HttpServer, ourServer, serverName } from '../interop/raft-server.ts';
+import { consulServer, HttpServer, ourServer, serverName } from '../interop/raft-server.ts';
 import { LARGE_SERVICE, LargeCatalog } from './catalog/large.ts';
 import { catalogRows, type Row, smallServicesRow } from './catalog/rows.ts';
 import { Watchers } from './catalog/watchers.ts';
@@ -29,6 +29,8 @@ const SETTLE_MS = 50;
 /** Changes that are written at the same time when their rate is measured. */
 const AT_ONCE = 20;
 const TURNS = fileURLToPath(new URL('lists/turns.cjs', import.meta.url));
+
+const BARE = fileURLToPath(new URL('catalog/bare.cjs', import.meta.url));
 
 const { values } = parseArgs({
   options: {
@@ -132,12 +134,13 @@ async function longestTurnMs(server: HttpServer, row: Row): Promise<number> {
 
 function tell(...cells: readonly (string | number)[]): void {
   const texts = cells.map((cell) =>
-    typeof cell === 'string' ? cell : cell.toFixed(cell < 10 ? 1 : 0),
+    typeof cell === 'string' ? cell : cell.toFixed(cell < 10 ? 2 : 0),
   );
   process.stdout.write(`| ${texts.join(' | ')} |\n`);
 }
 
-async function measure(programs: ReadonlyMap<string, HttpServer>): Promise<void> {
+async function measure(programs: ReadonlyMap<string, HttpServer>, bare: HttpServer): Promise<void> {
+  bare.up();
   const servers = [...programs.values()];
   const [ours] = servers as [HttpServer];
   for (const server of servers) {
@@ -146,8 +149,10 @@ async function measure(programs: ReadonlyMap<string, HttpServer>): Promise<void>
     await catalog.fill(server);
   }
   const rows = catalogRows(catalog).filter(({ name }) => name.includes(values.only));
-  tell(`CPU ms for one change, ${catalog.nodes} nodes`, ...programs.keys());
-  for (const row of rows) tell(row.name, ...(await medians(servers, row, cpuMsOfChange)));
+  tell(`CPU ms for one change, ${catalog.nodes} nodes`, ...programs.keys(), 'bare Node');
+  for (const row of rows) {
+    tell(row.name, ...(await medians(row.bare ? [...servers, bare] : servers, row, cpuMsOfChange)));
+  }
   const small = smallServicesRow(catalog);
   if (small.name.includes(values.only)) {
     tell(`Changes a second: ${small.name}`, ...(await medians(servers, small, changesInSecond)));
@@ -182,9 +187,13 @@ const consul = pathOr("Consul's figures", newerConsulPeer());
 if (consul !== null) {
   programs.set('Consul', consulServer(consul, folder.path, serverName(GROUP, 3), settings));
 }
+const bareName = serverName(GROUP, 4);
+const bare = new HttpServer(bareName, () =>
+  startCommand(process.execPath, [BARE, bareName.host, `${folder.path}/bare.log`]),
+);
 try {
-  await measure(programs);
+  await measure(programs, bare);
 } finally {
-  await Promise.all([...programs.values()].map((server) => server.kill()));
+  await Promise.all([...programs.values(), bare].map((server) => server.kill()));
   folder.remove();
 }

@@ -14,6 +14,8 @@ export interface Row {
   change(at: number): object;
   /** Whether a DNS query follows each change. */
   readonly dns?: true;
+  /** Whether the answers are so small that `bare.cjs` can stand in for a server. */
+  readonly bare?: true;
 }
 
 const times = <T>(length: number, make: (at: number) => T): T[] =>
@@ -47,20 +49,24 @@ export function catalogRows(catalog: LargeCatalog): readonly Row[] {
   const filter = (at: number) => encodeURIComponent(`Node.Node == "${nodeName(at)}"`);
   const small = (at: number) => catalog.placeOfSmall(at % catalog.smallServices);
   return [
-    row('nothing', [], 200),
+    { ...row('nothing', [], 200), bare: true },
     smallServicesRow(catalog),
     {
       name: `${nodes} nodes by one watcher each`,
       paths: times(nodes, (at) => `/v1/health/node/${nodeName(at)}?`),
       woken: 1,
+      bare: true,
       changes: 200,
       change: (at) => catalog.setCheck({ node: at % nodes, slot: 1 }, at),
     },
-    row(
-      'the large service by 20 filters',
-      times(20, (at) => `${large}filter=${filter(at)}`),
-      20,
-    ),
+    {
+      ...row(
+        'the large service by 20 filters',
+        times(20, (at) => `${large}filter=${filter(at)}`),
+        20,
+      ),
+      bare: true,
+    },
     row(
       `… by ${TAGS} tags`,
       times(TAGS, (at) => `${large}tag=tag-${at}`),
@@ -75,9 +81,12 @@ export function catalogRows(catalog: LargeCatalog): readonly Row[] {
     row('catalog/services', ['/v1/catalog/services?'], 5, (at) =>
       catalog.setInstance(small(at), at),
     ),
-    row('health/state/critical', ['/v1/health/state/critical?'], 20, (at) =>
-      catalog.setCheck({ node: 0, slot: 9 }, at, 'critical'),
-    ),
+    {
+      ...row('health/state/critical', ['/v1/health/state/critical?'], 20, (at) =>
+        catalog.setCheck({ node: 0, slot: 9 }, at, 'critical'),
+      ),
+      bare: true,
+    },
     row('health/state/any', ['/v1/health/state/any?'], 2),
     row('internal/ui/services', ['/v1/internal/ui/services?'], 2),
   ];
