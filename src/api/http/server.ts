@@ -3,6 +3,7 @@
  * TLS, which also offers HTTP/2. `Serve` answers their requests.
  */
 
+import { wakeQueue } from '../../state/store/wake-turns.ts';
 import { unmapped } from '../../world/addresses.ts';
 import type { ApiAcceptor, ApiSession } from '../../world/api-sockets.ts';
 import type { ApiListenOptions, Clock, Endpoint, World } from '../../world/world.ts';
@@ -42,7 +43,11 @@ export async function openServer(options: ServerOptions, serve: Serve): Promise<
     headerBytesMax: options.headerBytesMax,
     memory,
     dateLine: createDateLine(clock),
-    batch: new RequestBatch((run) => clock.setTimeout(run, 0)),
+    inTurn: (run: () => void) => wakeQueue(clock).inTurn(run),
+    batch: new RequestBatch(
+      (run) => clock.setTimeout(run, 0),
+      () => clock.monotonic(),
+    ),
   };
   const acceptor: ApiAcceptor = {
     connected: (socket) => clients.count(socket),

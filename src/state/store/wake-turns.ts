@@ -7,8 +7,8 @@
 import { fullBucket, takeToken } from '../../world/token-bucket.ts';
 import type { Clock } from '../../world/world.ts';
 
-/** Readers that are woken in one turn; together they take a few milliseconds. */
-export const WOKEN_PER_TURN = 20;
+/** Readers that are woken in one turn; each may read a list and write its JSON for 2 ms. */
+export const WOKEN_PER_TURN = 10;
 
 /**
  * Readers of missing keys that are woken for a write near their key: this many at once, then at

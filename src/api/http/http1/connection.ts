@@ -55,6 +55,8 @@ export interface Http1Settings {
   readonly dateLine: () => string;
   /** Shared by the connections of a server; absent: each request is handled when it arrives. */
   readonly batch?: RequestBatch;
+  /** Calls back soon, a few in each turn: thousands may disconnect at once. Absent: at once. */
+  readonly inTurn?: (run: () => void) => void;
   /** Shared by all listeners; absent: no limit. */
   readonly memory?: RequestMemory;
 }
@@ -110,7 +112,7 @@ export class Http1Connection implements RequestConnection, BatchedConnection {
     });
     // A socket closes after an error, and `close` is handled below.
     socket.on('error', () => {});
-    socket.on('close', () => this.#closed());
+    socket.on('close', () => this.#closed(settings));
     this.#share = settings.memory?.share(this.remoteAddress, () => this.#giveWay());
     this.#count();
   }
@@ -419,10 +421,10 @@ export class Http1Connection implements RequestConnection, BatchedConnection {
     return true;
   }
 
-  #closed(): void {
+  #closed({ inTurn = (run) => run() }: Http1Settings): void {
     this.#isOver = true;
     this.#share?.release();
-    if (!this.#isAnswered) this.#abort();
+    if (!this.#isAnswered) inTurn(() => this.#abort());
     this.#writer.closed();
   }
 

@@ -9,6 +9,9 @@ export const BATCH_MAX = 32;
 /** Further requests wait for the next turn, so that a crowd of clients does not delay raft and gossip. */
 export const BATCHES_PER_TURN = 3;
 
+/** They also wait once requests have taken this long, as lists do, and code that is not compiled yet. */
+export const BUSY_MS_MAX = 10;
+
 export interface BatchedConnection {
   /** Handles the requests that have arrived, and holds back their responses. */
   readBatched(): void;
@@ -17,15 +20,18 @@ export interface BatchedConnection {
 
 export class RequestBatch {
   readonly #afterTurn: (run: () => void) => void;
+  readonly #nowMs: () => number;
   /** In the order of their arrival. */
   readonly #waiting = new Set<BatchedConnection>();
   #batchesLeft = BATCHES_PER_TURN;
+  #msLeft = BUSY_MS_MAX;
   #isOpen = false;
   #latest: BatchedConnection | undefined;
 
   /** `afterTurn` calls back when all sockets with data have been read. */
-  constructor(afterTurn: (run: () => void) => void) {
+  constructor(afterTurn: (run: () => void) => void, nowMs: () => number) {
     this.#afterTurn = afterTurn;
+    this.#nowMs = nowMs;
   }
 
   /**
@@ -42,26 +48,33 @@ export class RequestBatch {
       this.#afterTurn(this.#close);
       return false;
     }
-    if (this.#waiting.size >= BATCH_MAX && this.#batchesLeft > 0) this.#run();
+    if (this.#waiting.size >= BATCH_MAX && this.#hasRoom()) this.#run();
     this.#waiting.add(connection);
     return true;
   }
 
   readonly #close = (): void => {
-    while (this.#waiting.size > 0 && this.#batchesLeft > 0) this.#run();
+    while (this.#waiting.size > 0 && this.#hasRoom()) this.#run();
     this.#batchesLeft = BATCHES_PER_TURN;
+    this.#msLeft = BUSY_MS_MAX;
     this.#isOpen = this.#waiting.size > 0;
     if (this.#isOpen) this.#afterTurn(this.#close);
   };
 
+  #hasRoom(): boolean {
+    return this.#batchesLeft > 0 && this.#msLeft > 0;
+  }
+
   #run(): void {
     this.#batchesLeft -= 1;
+    const endMs = this.#nowMs() + this.#msLeft;
     const connections: BatchedConnection[] = [];
     for (const connection of this.#waiting) {
       this.#waiting.delete(connection);
-      if (connections.push(connection) === BATCH_MAX) break;
+      connection.readBatched();
+      if (connections.push(connection) === BATCH_MAX || this.#nowMs() >= endMs) break;
     }
-    for (const connection of connections) connection.readBatched();
     for (const connection of connections) connection.sendHeld();
+    this.#msLeft = endMs - this.#nowMs();
   }
 }

@@ -9,6 +9,7 @@ import { Http1Connection } from '../../../../src/api/http/http1/connection.ts';
 import {
   BATCH_MAX,
   BATCHES_PER_TURN,
+  BUSY_MS_MAX,
   RequestBatch,
 } from '../../../../src/api/http/http1/request-batch.ts';
 import { type HttpAnswer, textAnswer } from '../../../../src/api/http/message.ts';
@@ -19,15 +20,20 @@ const get = (path: string): string => `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`;
 class Server {
   /** What handlers and sockets have seen, in order. */
   readonly events: string[] = [];
+  readonly due: (() => void)[] = [];
   date = '';
+  nowMs = 0;
   endTurn = (): void => {};
   answer: Serve['answer'] = ({ target }) => {
     this.events.push(`handled ${target}`);
     return textAnswer(200, target);
   };
-  readonly #batch = new RequestBatch((run) => {
-    this.endTurn = run;
-  });
+  readonly #batch = new RequestBatch(
+    (run) => {
+      this.endTurn = run;
+    },
+    () => this.nowMs,
+  );
 
   connect() {
     const received: string[] = [];
@@ -47,7 +53,12 @@ class Server {
         closing: new AbortController().signal,
         failed: () => {},
       },
-      { headerBytesMax: 1_000, dateLine: () => this.date, batch: this.#batch },
+      {
+        headerBytesMax: 1_000,
+        dateLine: () => this.date,
+        batch: this.#batch,
+        inTurn: (run) => this.due.push(run),
+      },
     );
     const send = (text: string): void => void socket.emit('data', Buffer.from(text));
     return { socket, connection, received, send };
@@ -63,6 +74,17 @@ function waiting() {
   client.send(get('/b'));
   return { server, client };
 }
+
+it('the wait of a client that has disconnected ends in its turn', () => {
+  const server = new Server();
+  server.answer = (raw) => new Promise(() => raw.onDisconnect?.(() => server.events.push('gone')));
+  const client = server.connect();
+  client.send(get('/wait'));
+  client.socket.emit('close');
+  expect(server.events).toEqual([]);
+  for (const run of server.due) run();
+  expect(server.events).toEqual(['gone']);
+});
 
 describe('requests of one turn', () => {
   it('are all handled before they are answered, except for the first', () => {
@@ -99,6 +121,19 @@ describe('requests of one turn', () => {
       all.push(...turn);
     }
     expect(all).toEqual([...paths, '/late'].map((path) => `handled ${path}`));
+  });
+
+  it('are fewer if each takes long', () => {
+    const server = new Server();
+    server.answer = () => {
+      server.nowMs += BUSY_MS_MAX / 5;
+      return textAnswer(200, 'slow');
+    };
+    for (let left = 51; left > 0; left--) server.connect().send(get('/list'));
+    for (let turn = 1; turn <= 10; turn++) {
+      server.endTurn();
+      expect(server.events).toHaveLength(1 + 5 * turn);
+    }
   });
 
   it.each(['client', 'server'])('are answered if the %s ends the connection', (side) => {
