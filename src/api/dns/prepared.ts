@@ -37,12 +37,15 @@ export function fixedAnswer(code: number, given: Partial<FixedAnswer> = {}): Fix
   return { kind: 'fixed', code, answers: [], additionals: [], authority: 'none', ...given };
 }
 
+/** An item, or the function that makes it when it is first drawn. */
+export type Drawable<T> = T | (() => T);
+
 /** A list from which each answer takes some items: random ones, or the first ones. */
-export class Draw<T> {
-  readonly #items: T[];
+export class Draw<T extends object> {
+  readonly #items: Drawable<T>[];
   readonly #order: 'random' | 'given';
 
-  constructor(items: readonly T[], order: 'random' | 'given') {
+  constructor(items: readonly Drawable<T>[], order: 'random' | 'given') {
     this.#items = [...items];
     this.#order = order;
   }
@@ -58,11 +61,15 @@ export class Draw<T> {
     if (this.#order === 'random') {
       for (let at = 0; at < taken && at < items.length - 1; at += 1) {
         const other = at + (random.uint32() % (items.length - at));
-        const kept = items[at] as T;
-        items[at] = items[other] as T;
+        const kept = items[at] as Drawable<T>;
+        items[at] = items[other] as Drawable<T>;
         items[other] = kept;
       }
     }
-    return items.slice(0, taken);
+    for (let at = 0; at < taken; at += 1) {
+      const item = items[at];
+      if (typeof item === 'function') items[at] = item();
+    }
+    return items.slice(0, taken) as T[];
   }
 }

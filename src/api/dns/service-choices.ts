@@ -14,18 +14,25 @@ import {
   nameToResolve,
   type Resolved,
 } from './instance-records.ts';
+import type { Drawable } from './prepared.ts';
 import type { DnsSettings } from './settings.ts';
 
 const NOTHING_RESOLVED: Resolved = new Map();
-/** Estimated sizes of a record, and of the references to an instance. */
+/** Estimated sizes of a record, of a choice without records, and of the references to an instance. */
 const RECORD_BYTES = 512;
+const DEFERRED_BYTES = 256;
 const INSTANCE_BYTES = 64;
+/**
+ * Beyond this size, records are made when they are drawn. A set that outgrows the room of its list
+ * is not kept at all, and would be built again after each change.
+ */
+const RECORDS_KEPT_BYTES_MAX = 8 * 1024 * 1024;
 
 interface ServiceChoices {
   /** Number of usable instances, also of those without an address of the requested type. */
   readonly usable: number;
   /** Of the instances that have an address. Each has another key. */
-  readonly choices: Choice[];
+  readonly choices: Drawable<Choice>[];
   /** The usable instances that have a name instead, which must be resolved for each answer. */
   readonly named: readonly CheckServiceNode[];
 }
@@ -51,6 +58,8 @@ export function isUsable({ Checks }: CheckServiceNode, { onlyPassing }: DnsSetti
 interface Equals {
   /** Position among the choices. */
   at: number;
+  /** Size of the choice. */
+  bytes: number;
   first: CheckServiceNode;
   others?: Set<CheckServiceNode>;
 }
@@ -58,9 +67,11 @@ interface Equals {
 class ChoiceSet implements Aggregate<CheckServiceNode> {
   usable = 0;
   bytes = 0;
-  readonly choices: Choice[] = [];
+  readonly choices: Drawable<Choice>[] = [];
   readonly named = new Set<CheckServiceNode>();
   readonly #byKey = new Map<string, Equals>();
+  /** In the order of `choices`. */
+  readonly #byPosition: Equals[] = [];
   readonly #asked: InstanceQuestion;
 
   constructor(asked: InstanceQuestion) {
@@ -72,12 +83,15 @@ class ChoiceSet implements Aggregate<CheckServiceNode> {
     if (choice === null) return;
     const equals = this.#byKey.get(choice.key);
     if (equals === undefined) {
-      this.#byKey.set(choice.key, { at: this.choices.push(choice) - 1, first: instance });
+      const alone = { at: this.choices.length, bytes: 0, first: instance };
+      this.#byKey.set(choice.key, alone);
+      this.#byPosition.push(alone);
+      this.#show(alone, instance, choice);
       return;
     }
     const isFirst = byId(instance, equals.first) < 0;
     equals.others = (equals.others ?? new Set()).add(isFirst ? equals.first : instance);
-    if (isFirst) this.#show(equals, instance);
+    if (isFirst) this.#show(equals, instance, choice);
   }
 
   remove(instance: CheckServiceNode): void {
@@ -88,14 +102,17 @@ class ChoiceSet implements Aggregate<CheckServiceNode> {
     const next = this.#nextOf(equals);
     if (next !== undefined) {
       equals.others?.delete(next);
-      this.#show(equals, next);
+      this.#show(equals, next, this.#choiceOf(next));
       return;
     }
     this.#byKey.delete(choice.key);
-    const last = this.choices.pop() as Choice;
-    if (equals.at === this.choices.length) return;
-    this.choices[equals.at] = last;
-    (this.#byKey.get(last.key) as Equals).at = equals.at;
+    this.bytes -= equals.bytes;
+    const last = this.#byPosition.pop() as Equals;
+    const lastChoice = this.choices.pop() as Drawable<Choice>;
+    if (last === equals) return;
+    last.at = equals.at;
+    this.#byPosition[last.at] = last;
+    this.choices[last.at] = lastChoice;
   }
 
   /** Thousands of instances may share an address, but only SRV records tell them apart. */
@@ -104,9 +121,18 @@ class ChoiceSet implements Aggregate<CheckServiceNode> {
     return next;
   }
 
-  #show(equals: Equals, instance: CheckServiceNode): void {
+  #show(equals: Equals, instance: CheckServiceNode, choice: Choice): void {
+    const isKept = this.bytes < RECORDS_KEPT_BYTES_MAX;
+    const records = choice.answers.length + choice.additionals.length;
+    const bytes = isKept ? records * RECORD_BYTES : DEFERRED_BYTES;
+    this.bytes += bytes - equals.bytes;
+    equals.bytes = bytes;
     equals.first = instance;
-    this.choices[equals.at] = choiceOf(instance, this.#asked, NOTHING_RESOLVED) as Choice;
+    this.choices[equals.at] = isKept ? choice : () => this.#choiceOf(instance);
+  }
+
+  #choiceOf(instance: CheckServiceNode): Choice {
+    return choiceOf(instance, this.#asked, NOTHING_RESOLVED) as Choice;
   }
 
   /** Returns the choice of an instance that has an address. */
@@ -120,10 +146,7 @@ class ChoiceSet implements Aggregate<CheckServiceNode> {
       else this.named.delete(instance);
       return null;
     }
-    const choice = choiceOf(instance, asked, NOTHING_RESOLVED);
-    const records = choice === null ? 0 : choice.answers.length + choice.additionals.length;
-    this.bytes += sign * records * RECORD_BYTES;
-    return choice;
+    return choiceOf(instance, asked, NOTHING_RESOLVED);
   }
 }
 

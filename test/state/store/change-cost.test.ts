@@ -195,6 +195,24 @@ it('DNS examines no instance of an unchanged service, also after the journal has
   expect(derived()).toMatchObject({ examined: 0 });
 });
 
+it('DNS follows a service whose records are too many to keep', async () => {
+  const store = new StoreHarness();
+  // Each pair is a TXT record beside each SRV record.
+  const NodeMeta = Object.fromEntries(Array.from({ length: 64 }, (_, at) => [`k${at}`, '']));
+  store.node('n1007', { Address: '10.0.0.1', NodeMeta });
+  store.node('n1008', { Address: '10.0.0.2' });
+  for (let Port = 1; Port <= 1000; Port++) {
+    store.service('n1007', { Service: 'web', ID: `web-${Port}`, Port });
+  }
+  const change: Change = (_, Port) => store.service('n1008', { Service: 'web', Port });
+  const ask: Ask = async (readers) =>
+    expect(await readers.dns({ name: 'web.service.consul', type: 'SRV', over: 'udp' })).toMatch(
+      /SRV \w+ n100[78]\.node/,
+    );
+  const work: Readonly<Record<string, number>> = await workOf(store, change, ask);
+  expect(work['parsed']).toBeLessThan(SMALL);
+});
+
 it('the removal of an instance does not read the others of its service', () => {
   const [small, large] = CATALOGS.map((store) => {
     store.service('n1007', { Service: 'web', ID: 'second' });
