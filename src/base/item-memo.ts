@@ -4,7 +4,7 @@
  * new items have to be derived again.
  */
 
-/** Kinds of values for one list. Beyond it the oldest kind is dropped. */
+/** Kinds of values for one list, in each family. Beyond it the oldest kind is dropped. */
 const KINDS_MAX = 8;
 /** Size of an entry without its value, bytes. */
 const ENTRY_BYTES = 80;
@@ -16,13 +16,15 @@ export interface Derivation<Item, Value> {
   /** Together they identify everything besides the item that the value depends on. */
   readonly maker: object;
   readonly key: string;
+  /** Kinds displace only those of their family: many tokens must not displace the JSON. */
+  readonly family?: 'rights' | undefined;
   derive(item: Item): Value;
   /** It is kept, so it must not be a closure of a request. */
   bytesOf(value: Value): number;
 }
 
 type Name = Omit<Derivation<unknown, unknown>, 'derive'>;
-type Owner = Pick<Name, 'maker' | 'key'>;
+export type Owner = Pick<Name, 'maker' | 'key' | 'family'>;
 
 interface Kind extends Name {
   readonly values: Map<unknown, unknown>;
@@ -67,8 +69,8 @@ export class ItemMemo {
   }
 
   /** Returns false if there is no room for it. */
-  leave<Value>({ maker, key }: Owner, value: Value, bytes: number): boolean {
-    const kind = this.#kindOf({ maker, key, bytesOf: noBytes });
+  leave<Value>({ maker, key, family }: Owner, value: Value, bytes: number): boolean {
+    const kind = this.#kindOf({ maker, key, family, bytesOf: noBytes });
     this.#empty(kind);
     if (!this.#grow(bytes)) return false;
     kind.values.set(maker, value);
@@ -102,14 +104,13 @@ export class ItemMemo {
     return this.#kinds.find((kind) => kind.maker === maker && kind.key === key);
   }
 
-  #kindOf({ maker, key, bytesOf }: Name): Kind {
+  #kindOf({ maker, key, family, bytesOf }: Name): Kind {
     const known = this.#find(maker, key);
     if (known !== undefined) return known;
-    const kind = { maker, key, bytesOf, values: new Map(), bytes: 0 };
-    const [oldest, ...others] = this.#kinds;
-    const isFull = oldest !== undefined && this.#kinds.length >= KINDS_MAX;
-    if (isFull) this.#empty(oldest);
-    this.#kinds = [...(isFull ? others : this.#kinds), kind];
+    const kind = { maker, key, family, bytesOf, values: new Map(), bytes: 0 };
+    const dropped = this.#kinds.filter((other) => other.family === family).at(-KINDS_MAX);
+    if (dropped !== undefined) this.#empty(dropped);
+    this.#kinds = [...this.#kinds.filter((other) => other !== dropped), kind];
     return kind;
   }
 

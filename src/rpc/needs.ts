@@ -8,6 +8,7 @@ import type { Authorizer, Right } from '../acl/authorizer.ts';
 import { PERMISSION_DENIED } from '../acl/errors.ts';
 import { itemMemoOf, withItemMemo } from '../base/item-memo.ts';
 import { memoize, memoized } from '../base/memoize.ts';
+import { type Aggregate, aggregated } from '../state/store/list-changes.ts';
 import type { StoreReader } from '../state/store/view.ts';
 import type { Sequence } from '../wire/msgpack/sequence.ts';
 import type { Steps } from '../world/turns.ts';
@@ -61,7 +62,7 @@ export function rowsOf<Request, Reply, Name extends keyof Reply>(
 
   function* filtered(reply: Reply, may: Authorizer, request: Request): Steps<Reply> {
     const rows = reply[name] as Rows | null;
-    const seen = yield* shownRows(rows, (row) => passes(may, row, request));
+    const seen = yield* followedRows(rows, may, (row) => passes(may, row, request));
     if (rows && seen) memoize(rows, may, seen, (seen.length ?? 0) * REFERENCE_BYTES);
     return withRows(reply, seen);
   }
@@ -81,6 +82,50 @@ const FEW_ROWS_MAX = 4;
 
 function isFew<Row>(rows: Sequence<Row> | null): rows is readonly Row[] {
   return Array.isArray(rows) && rows.length <= FEW_ROWS_MAX;
+}
+
+/** Checking so many rows again takes less time than finding those that have changed. */
+const UNFOLLOWED_ROWS_MAX = 16;
+
+/** Of a list that is kept up to date, only new rows are checked. It answers a single question. */
+function* followedRows<Row>(
+  rows: Sequence<Row> | null,
+  may: Authorizer,
+  passes: (row: Row) => boolean,
+): Steps<Sequence<Row> | null> {
+  if (!Array.isArray(rows) || rows.length <= UNFOLLOWED_ROWS_MAX || !itemMemoOf(rows)) {
+    return yield* shownRows(rows, passes);
+  }
+  const empty = () => new HiddenRows(passes);
+  const { hidden } = yield* aggregated(rows, { maker: may, key: '', family: 'rights', empty });
+  if (hidden.size === 0) return rows;
+  return withItemMemo(
+    rows.filter((row) => !hidden.has(row)),
+    itemMemoOf(rows),
+  );
+}
+
+/** Size of a row in the kept version of its list, and in a set. */
+const CHECKED_ROW_BYTES = 40;
+
+class HiddenRows<Row> implements Aggregate<Row> {
+  readonly hidden = new Set<Row>();
+  bytes = 0;
+  readonly #passes: (row: Row) => boolean;
+
+  constructor(passes: (row: Row) => boolean) {
+    this.#passes = passes;
+  }
+
+  add(row: Row): void {
+    this.bytes += CHECKED_ROW_BYTES;
+    if (!this.#passes(row)) this.hidden.add(row);
+  }
+
+  remove(row: Row): void {
+    this.bytes -= CHECKED_ROW_BYTES;
+    this.hidden.delete(row);
+  }
 }
 
 /** Rows that are generated during iteration are not collected: there may be a million. */

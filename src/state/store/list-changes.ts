@@ -3,7 +3,7 @@
  * Items are compared by identity, and a list must not have one twice.
  */
 
-import { ItemMemo, itemMemoOf } from '../../base/item-memo.ts';
+import { ItemMemo, itemMemoOf, type Owner } from '../../base/item-memo.ts';
 import { countMemoized, memoize, memoized } from '../../base/memoize.ts';
 import type { Steps } from '../../world/turns.ts';
 
@@ -78,10 +78,7 @@ export interface Aggregate<Item> {
   readonly bytes: number;
 }
 
-interface Aggregation<Sum> {
-  /** Together they identify everything besides the items that the aggregate depends on. */
-  readonly maker: object;
-  readonly key: string;
+interface Aggregation<Sum> extends Owner {
   empty(): Sum;
 }
 

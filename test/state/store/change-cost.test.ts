@@ -169,6 +169,26 @@ describe('the work for an answer after one change does not grow with the catalog
   );
 });
 
+it('rights are checked only for changed rows, and many tokens do not displace their JSON', async () => {
+  const tokens = Array.from({ length: 12 }, (_, at) => `token-${at}`);
+  const rights = tokens.map(
+    (token) => [token, new PolicyAuthorizer([parseRules(RULES)], 'deny')] as const,
+  );
+  const store = catalogOf(SMALL);
+  const readers = new CatalogReaders(store.store, new Map(rights));
+  const texts = vi.spyOn(serviceEntryJson, 'text');
+  const checks = vi.spyOn(PolicyAuthorizer.prototype, 'allows');
+  for (const [round, token] of [...tokens, 'token-11'].entries()) {
+    checkOf('web')(store, round);
+    vi.clearAllMocks();
+    expect(await readers.http('/v1/health/service/web', token)).not.toContain('n1000');
+    if (round > 1) expect(texts).toHaveBeenCalledTimes(1);
+  }
+  expect(checks.mock.calls.filter(([right]) => right === 'node:read')).toEqual([
+    ['node:read', 'n1007'],
+  ]);
+});
+
 it('changes of other services add no work for a list', async () => {
   const ask: Ask = (readers) => readers.http('/v1/health/service/web');
   const amongOthers: Change = (store, round) => {
