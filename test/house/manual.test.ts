@@ -1,13 +1,15 @@
-/** Goal: the manual names no page, heading, command, flag or key that does not exist, and stays short. */
+/** Goal: the manual names no page, heading, command, flag, key or route that does not exist, and stays short. */
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { expect, it } from 'vitest';
 import { CONFIG_KEYS } from '../../src/config/keys.ts';
+import { parseSource } from '../../src/config/sources.ts';
 import { type Source, sourcesIn } from './sources.ts';
 
 const COMMANDS_PAGE = 'docs/reference/commands.md';
-const GENERATED_PAGES = [COMMANDS_PAGE, 'docs/reference/http-operations.md'];
+const OPERATIONS_PAGE = 'docs/reference/http-operations.md';
+const GENERATED_PAGES = [COMMANDS_PAGE, OPERATIONS_PAGE];
 const GENERATED_TABLES = /<!-- (keys|metrics)\b[\s\S]*?<!-- \/\1 -->/g;
 /** What is written by hand must stay readable as a whole. Words are counted as `wc -w` does. */
 const WRITTEN_WORDS_MAX = 37_097;
@@ -180,5 +182,46 @@ it('every name that looks like a key is one, or is another name that the program
       .flatMap((span) => /^[a-z][a-z\d]*(?:[._][a-z\d]+)+(?=$| = )/.exec(span) ?? [])
       .filter((name) => name.includes('_') || sections.has(name.split('.')[0]))
       .filter((name) => !isKnown(name));
+  expect(faultsIn(manual, unknown)).toEqual([]);
+});
+
+it('every route exists, and has the method that it is given', () => {
+  // `openapi.test.ts` checks that this page is current.
+  const operations = [...read(OPERATIONS_PAGE).text.matchAll(/^\| `(\w+) (\/v1\/[^`]+)`/gm)].map(
+    ([, method, path = '']) => ({
+      method,
+      path,
+      pattern: new RegExp(`^${path.replace(/\{\w+\}/g, '.*')}$`),
+    }),
+  );
+  /** A path that ends with a slash stands for those below it. */
+  const exists = (method: string | undefined, path: string): boolean =>
+    operations
+      .filter((one) => method === undefined || one.method === method)
+      .some((one) => one.pattern.test(path) || (path.endsWith('/') && one.path.startsWith(path)));
+  const unknown = (page: Source) =>
+    [...spansOf(page), ...codeLinesOf(page)]
+      .flatMap((line) => [...line.matchAll(/(?:(GET|PUT|POST|DELETE) \S*?)?(\/v1\/[\w./{}-]*)/g)])
+      .filter(([, method, path = '']) => !exists(method, path.replace(/ROUTE$/, '')))
+      .map(([route]) => route);
+  expect(faultsIn(ownPages, unknown)).toEqual([]);
+});
+
+it("every example of an agent's file has only known keys, with values of their types", () => {
+  const faults = ({ path, text }: Source) =>
+    [...text.matchAll(/^ *```hcl\n([\s\S]*?)^ *```$/gm)]
+      .map(([, code = '']) => code)
+      // Config entries and policies are HCL too.
+      .filter((code) => !/^(Kind +=|\w+ "[^"]*" +\{)/m.test(code))
+      .flatMap((code) => parseSource(path, code, 'hcl').issues)
+      .map((issue) => JSON.stringify(issue));
+  expect(faultsIn(manual, faults)).toEqual([]);
+});
+
+it('every environment variable is one that the program or its tests name', () => {
+  const variablesOf = ({ text }: Source): readonly string[] =>
+    text.match(/\b(CONSUL|MOBIUS|VAULT|AWS)_[A-Z\d_]+/g) ?? [];
+  const known = new Set([...program, ...sourcesIn('test')].flatMap(variablesOf));
+  const unknown = (page: Source) => variablesOf(page).filter((name) => !known.has(name));
   expect(faultsIn(manual, unknown)).toEqual([]);
 });
