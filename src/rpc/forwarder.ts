@@ -355,8 +355,17 @@ export class RpcForwarder implements RpcCaller {
         if (until === undefined || served) until = now + holdMs;
         if (now >= until) throw error;
       }
-      await this.#pause((random.float() * holdMs) / JITTER_DIVISOR, origin.signal);
+      const jitterMs = (random.float() * holdMs) / JITTER_DIVISOR;
+      // `leaderChanged` ends the pause. The attempts of thousands of calls would keep a server too
+      // busy to accept the leader's connection.
+      const leftMs = this.#awaitsLeader() ? until - clock.monotonic() : 0;
+      await this.#pause(leftMs + jitterMs, origin.signal);
     }
+  }
+
+  #awaitsLeader(): boolean {
+    const { leading, leader } = this.#options.view();
+    return this.#options.role === 'server' && !leading && leader === null;
   }
 
   #pause(ms: number, signal: AbortSignal): Promise<void> {

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { EventFireRequest } from '../../src/model/event.ts';
 import { IndexedSessions, SessionSpecificRequest } from '../../src/model/session.ts';
 import { LEADER_RATE_EXCEEDED, SERVER_RATE_EXCEEDED } from '../../src/rpc/errors.ts';
@@ -58,6 +58,7 @@ describe('a call', () => {
     const late = a.forwarder.call(WRITE, write());
     await cluster.clock.advance(3000);
     a.view = { ...empty('dc1'), leader: b.entry };
+    a.forwarder.leaderChanged();
     await cluster.clock.advance(300);
     expect((await late).Server).toBe('b');
     a.view = empty('dc1');
@@ -66,6 +67,16 @@ describe('a call', () => {
     await cluster.clock.advance(20_000);
     expect(await never).toBe('No cluster leader');
     expect(cluster.clock.now() - before).toBe(20_000);
+  });
+
+  it('is not attempted again while no leader is known', async () => {
+    const cluster = new Cluster();
+    const a = cluster.add('a');
+    const timers = vi.spyOn(cluster.clock, 'setTimeout');
+    const held = a.forwarder.call(WRITE, write()).catch(text);
+    await cluster.clock.advance(8_000);
+    expect(await held).toBe('No cluster leader');
+    expect(timers).toHaveBeenCalledTimes(1);
   });
 
   it('is retried if only a leader with too many requests can take it', async () => {
