@@ -4,7 +4,8 @@
  */
 
 import { type AnyActorRef, createActor } from 'xstate';
-import { connectionMachine } from '../../machines/port/connection.ts';
+import { withFastPath } from '../../machines/fast-path.ts';
+import { connectionFastPath, connectionMachine } from '../../machines/port/connection.ts';
 import type {
   ConnectionEvent,
   PortProtocol,
@@ -133,7 +134,7 @@ export class PortConnections {
   constructor(options: PortConnectionsOptions) {
     this.#options = options;
     this.#logRefusal = refusalLog(options.log, options.clock);
-    this.#machine = connectionMachine.provide({
+    this.#machine = withFastPath(connectionMachine, connectionFastPath).provide({
       actions: {
         sniff: (_, { id }) => this.#with(id, (connection) => this.#sniff(connection)),
         startTls: (_, { id, mode }) =>
@@ -265,7 +266,8 @@ export class PortConnections {
       return;
     }
     try {
-      const secure = await network.tlsServer(connection.stream, options);
+      // Neither this program nor Consul resumes a session on this port.
+      const secure = await network.tlsServer(connection.stream, { ...options, sessions: 'none' });
       if (!this.#unsorted.has(id)) {
         secure.destroy();
         return;

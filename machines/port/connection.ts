@@ -8,6 +8,7 @@
  */
 
 import { setup } from 'xstate';
+import type { FastPath } from '../fast-path.ts';
 import type {
   ConnectionContext,
   ConnectionEvent,
@@ -280,3 +281,18 @@ export const connectionMachine = s.createMachine({
     left: { type: 'final', entry: { type: 'forget', params: idOf } },
   },
 });
+
+const BY_TYPE_BYTE = { securing: 'byTypeByte' } as const;
+
+/** The steps of an agent's connection, of which thousands may arrive at once. */
+export const connectionFastPath: FastPath<typeof connectionMachine> = (snapshot, event) => {
+  const { context } = snapshot;
+  const { id, rules } = context;
+  if (event.type === 'tls.established' && snapshot.matches(BY_TYPE_BYTE)) {
+    return { context, orders: [{ type: 'sniff', params: { id } }], target: 'sniffingInside' };
+  }
+  const isFirstByte = event.type === 'byte.seen' && snapshot.value === 'sniffing';
+  if (!isFirstByte || judgeFirstByte(event, rules).do !== 'inner tls') return undefined;
+  const orders = [{ type: 'startTls', params: { id, mode: 'type byte' } }];
+  return { context, orders, target: BY_TYPE_BYTE };
+};

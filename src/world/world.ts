@@ -172,6 +172,8 @@ export interface TlsServerOptions {
   readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
   readonly ciphers?: string;
   readonly handshakeTimeoutMs: number;
+  /** `none`: no session can be resumed. That saves a quarter of a handshake with a client certificate. */
+  readonly sessions?: 'none';
   /** As for a client. */
   readonly lends?: true;
 }

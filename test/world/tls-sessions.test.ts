@@ -119,6 +119,12 @@ describe('a TLS session', () => {
     }
   });
 
+  it('is not resumed by a server that grants none', async () => {
+    const { options, connect } = await pair(authority());
+    options.server = { ...options.server, sessions: 'none' };
+    expect([await connect(), await connect()]).toEqual([FULL, FULL]);
+  });
+
   it('is not offered to another name', async () => {
     const { options, connect } = await pair(authority());
     options.client = { ...options.client, servername: 'other' };

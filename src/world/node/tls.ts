@@ -1,5 +1,6 @@
 /** TLS over an open stream, as client and server. Each kind of failure has its own error. */
 
+import { constants } from 'node:crypto';
 import { isIP, type Socket } from 'node:net';
 import {
   checkServerIdentity,
@@ -160,6 +161,8 @@ function serverOf(
       cert: options.identity.certPem,
       key: options.identity.keyPem,
       ticketKeys,
+      // For each of its two tickets, OpenSSL would parse the client's certificate again.
+      ...(options.sessions === 'none' && { secureOptions: constants.SSL_OP_NO_TICKET }),
       sessionTimeout: SESSION_SECONDS,
       requestCert: options.clientCertificate === 'require',
       rejectUnauthorized: options.clientCertificate === 'require',
@@ -171,9 +174,10 @@ function serverOf(
 }
 
 function serverKey(options: TlsServerOptions): string {
-  const { identity, alpn, minVersion, ciphers, clientCertificate } = options;
+  const { identity, alpn, minVersion, ciphers, clientCertificate, sessions } = options;
   const texts = [...options.caPem, identity.certPem, identity.keyPem];
-  return [minVersion, ciphers, clientCertificate, alpn?.join(',') ?? '-', ...texts].join('|');
+  const rules = [minVersion, ciphers, clientCertificate, sessions, alpn?.join(',') ?? '-'];
+  return [...rules, ...texts].join('|');
 }
 
 /** The cached value for `key`, created if missing. Above the limit the oldest one is evicted. */

@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { connectionMachine, REFUSALS } from '../../../machines/port/connection.ts';
+import {
+  connectionFastPath,
+  connectionMachine,
+  REFUSALS,
+} from '../../../machines/port/connection.ts';
 import type {
   ConnectionEvent,
   ConnectionInput,
@@ -48,6 +52,7 @@ function outcome(input: ConnectionInput, ...events: readonly ConnectionEvent[]):
 
 describe('a connection to the server port', () => {
   it('reaches all states and transitions', () => {
+    const fastTargets = new Set<unknown>();
     const coverage = modelTest(connectionMachine, {
       inputs: [
         rules(),
@@ -64,12 +69,19 @@ describe('a connection to the server port', () => {
         { type: 'deadline.passed' },
         { type: 'peer.left' },
       ],
-      invariant: ({ snapshot }) => {
+      invariant: ({ before, event, snapshot, effects }) => {
+        const fast = connectionFastPath(before as never, event as never);
+        if (fast !== undefined) {
+          fastTargets.add(fast.target);
+          const { context, value: target } = snapshot;
+          expect(fast).toEqual({ context, orders: effects, target });
+        }
         if (snapshot.matches('refused')) expect(snapshot.context.reason).not.toBe('');
         if (snapshot.matches('handedOver')) expect(snapshot.context.protocol).not.toBeNull();
       },
     });
     expect(coverage.missing).toEqual([]);
+    expect(fastTargets.size).toBe(2);
   });
 
   it.each([
