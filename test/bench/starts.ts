@@ -7,12 +7,13 @@
  *
  * Other load of the machine changes CPU times less than times; compare them with that of an empty
  * Node program. `MOBIUS_BENCH_ROUNDS` (default 12) is the number of starts of each kind;
+ * `MOBIUS_BENCH_ROWS=first` (a regular expression) selects rows;
  * `MOBIUS_BENCH_OTHER=…/dist/main.js` is another build to compare with.
  */
 
-import { readdirSync } from 'node:fs';
+import { readdirSync, rmSync } from 'node:fs';
 import { loadavg } from 'node:os';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { setup as build } from '../interop/build.ts';
 import { benchConsulPeer, pathOr } from '../interop/peers/find.ts';
 import { BUNDLE, until } from '../interop/program.ts';
@@ -26,6 +27,7 @@ import {
 } from './starts/rows.ts';
 
 const ROUNDS = Number(process.env['MOBIUS_BENCH_ROUNDS'] ?? 12);
+const WANTED = new RegExp(process.env['MOBIUS_BENCH_ROWS'] ?? '', 'i');
 const OTHER = process.env['MOBIUS_BENCH_OTHER'];
 /** An agent writes its compiled code for later starts when it has run for some seconds. */
 const CACHED_LIMIT_MS = 60_000;
@@ -33,9 +35,17 @@ const CACHED_LIMIT_MS = 60_000;
 const median = (values: readonly number[]): number =>
   values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;
 
+const UNITS = [
+  ['cpuMs', 'ms'],
+  ['tookMs', 'ms'],
+  ['residentMib', 'MiB'],
+] as const;
+
 const shown = (figures: readonly Figures[]): string =>
-  `${median(figures.map(({ cpuMs }) => cpuMs)).toFixed(0)} ms, ` +
-  `${median(figures.map(({ tookMs }) => tookMs)).toFixed(0)} ms`;
+  UNITS.flatMap(([key, unit]) => {
+    const values = figures.flatMap((one) => one[key] ?? []);
+    return values.length === 0 ? [] : `${median(values).toFixed(0)} ${unit}`;
+  }).join(', ');
 
 async function measure(row: Row, programs: readonly Started[]): Promise<string> {
   const found: Figures[][] = programs.map(() => []);
@@ -54,11 +64,15 @@ const programs: readonly Started[] = [
   ...(OTHER ? [{ title: 'another build', command: [process.execPath, OTHER] } as const] : []),
   ...(consul === null ? [] : [{ title: 'Consul', command: [consul] } as const]),
 ];
-const isCached = (file: string): boolean =>
-  readdirSync(dirname(file)).some((name) => /^agent-.*\.cache$/.test(name));
+const cachesOf = (file = ''): readonly string[] =>
+  readdirSync(dirname(file))
+    .filter((name) => /^agent-.*\.cache$/.test(name))
+    .map((name) => join(dirname(file), name));
 for (const { command } of programs.filter(({ title }) => title !== 'Consul')) {
+  // V8 would reject one from a run with other options of Node.
+  for (const cache of cachesOf(command[1])) rmSync(cache);
   const warming = await startAsked({ title: '', command });
-  await until('the cache of compiled code', CACHED_LIMIT_MS, () => isCached(command[1] ?? ''));
+  await until('the cache of compiled code', CACHED_LIMIT_MS, () => cachesOf(command[1]).length > 0);
   await warming.end();
 }
 const asked = await startAsked(programs[0] as Started);
@@ -66,9 +80,10 @@ try {
   const empty = Array.from({ length: ROUNDS }, () => runCommand([process.execPath, '-e', '0']));
   process.stdout.write(`load of the machine before: ${loadavg()[0]?.toFixed(1)}\n`);
   process.stdout.write(`an empty Node program: ${shown(empty)}\n\n`);
-  const heads = programs.map(({ title }) => `${title}: CPU time, time`);
+  const heads = programs.map(({ title }) => `${title}: CPU time, time, memory`);
   process.stdout.write(`| | ${heads.join(' | ')} |\n|---|${heads.map(() => '---:|').join('')}\n`);
-  for (const row of rowsFor(asked.at)) process.stdout.write(await measure(row, programs));
+  const rows = rowsFor(asked.at).filter(({ title }) => WANTED.test(title));
+  for (const row of rows) process.stdout.write(await measure(row, programs));
 } finally {
   await asked.end();
 }

@@ -1,10 +1,10 @@
-/** What is started, and the CPU time and time that this takes. */
+/** What is started, and the CPU time, time and memory that this takes. */
 
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { startCommand, temporaryFolder, until } from '../../interop/program.ts';
 import { HttpServer, serverName } from '../../interop/raft-server.ts';
-import { cpuNs } from '../gossip/usage.ts';
+import { cpuNs, residentMib } from '../gossip/usage.ts';
 
 const GROUP = 92;
 const LIMIT_MS = 60_000;
@@ -21,6 +21,8 @@ export interface Figures {
   /** Of all threads and processes, user and system. */
   readonly cpuMs: number;
   readonly tookMs: number;
+  /** Of all servers, at the end of that time. */
+  readonly residentMib?: number;
 }
 
 export interface Row {
@@ -65,7 +67,8 @@ async function startServers(
     await Promise.all(servers.map((server) => untilDone(() => done(server))));
     const tookMs = performance.now() - beganAt;
     const cpuMs = servers.reduce((sum, { pid }) => sum + cpuNs(pid ?? 0) / 1e6, 0);
-    return { cpuMs, tookMs };
+    const mib = servers.reduce((sum, { pid }) => sum + residentMib(pid ?? 0), 0);
+    return { cpuMs, tookMs, residentMib: mib };
   } finally {
     await Promise.all(servers.map((server) => server.kill()));
     folder.remove();
