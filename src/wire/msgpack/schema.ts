@@ -353,27 +353,29 @@ export function struct<F extends FieldCodecs>(
   options: StructOptions<F> & { readonly name?: string } = {},
 ): StructCodec<StructOf<F>> {
   type T = StructOf<F>;
-  const names = Object.keys(fields);
-  const omitted = new Set<string>(options.omitEmpty ?? []);
-  const sorted = [...names]
-    .sort(bytewise)
-    .map((name) => structField(name, fields[name] as Codec<unknown>, omitted.has(name)));
   const zero = zeroStruct(fields) as () => T;
+  // Built at the first use: a start uses few of the structs.
+  const sorted = () => sortedFields(fields, options.omitEmpty ?? []);
+  let decoder: Codec<Fields>['decode'] | undefined;
   const whole: StructCodec<T> = {
     fields: fields as unknown as StructCodec<T>['fields'],
     zero,
     of: (partial) => Object.assign(zero(), partial),
     isEmpty: () => false,
     encode: structEncoder(sorted) as Codec<T>['encode'],
-    decode: structDecoder(
-      options.name ?? '',
-      fields,
-      sorted,
-      zero as () => Fields,
-    ) as Codec<T>['decode'],
+    decode: (reader) => {
+      decoder ??= structDecoder(options.name ?? '', fields, sorted(), zero as () => Fields);
+      return decoder(reader) as T;
+    },
   };
-  if (sorted.every(({ codec }) => codec.steps === undefined)) return whole;
-  return { ...whole, steps: structSteps(sorted, whole) as CodecSteps<T> };
+  if (Object.values(fields).every((codec) => codec.steps === undefined)) return whole;
+  return { ...whole, steps: structSteps(sorted(), whole) as CodecSteps<T> };
+}
+
+function sortedFields(fields: FieldCodecs, omitted: readonly string[]): readonly StructField[] {
+  return Object.keys(fields)
+    .sort(bytewise)
+    .map((name) => structField(name, fields[name] as Codec<unknown>, omitted.includes(name)));
 }
 
 /** Encoded names of fields. Most are in many structs. */
@@ -400,14 +402,15 @@ function zeroStruct(fields: FieldCodecs): () => Readonly<Fields> {
   };
 }
 
-function structEncoder(sorted: readonly StructField[]): FieldsEncoder {
-  const omittable = sorted.filter(({ omitEmpty }) => omitEmpty);
+function structEncoder(sort: () => readonly StructField[]): FieldsEncoder {
+  let sorted: readonly StructField[] | undefined;
   let uses = 0;
   let encodeFields: FieldsEncoder = (writer, record) => {
+    sorted ??= sort();
     uses += 1;
     if (uses === USES_BEFORE_CODE) encodeFields = generatedEncoder(sorted);
     let left = sorted.length;
-    for (const { name, isEmpty } of omittable) if (isEmpty(record[name])) left -= 1;
+    for (const one of sorted) if (one.omitEmpty && one.isEmpty(record[one.name])) left -= 1;
     const unknown = unknownOf(record);
     if (unknown === undefined) writer.mapHeader(left);
     else headerWithUnknown(writer, left, unknown, sorted);
