@@ -65,6 +65,18 @@ function inAscii(source) {
   return source.replace(/[^\0-\x7f]/g, escaped);
 }
 
+/**
+ * esbuild wraps each module in an object whose one key is the module's path, for which V8 creates
+ * a hidden class. Plain functions load faster. Spaces keep the columns of the source map.
+ */
+function withPlainWrappers(source) {
+  const call = '(0,fn[__getOwnPropNames(fn)[0]])';
+  if (!source.includes(call)) throw new Error('esbuild wraps modules in an unknown way');
+  return source
+    .replace(call, 'fn'.padEnd(call.length))
+    .replace(/=__esm\(\{"[^"]+"\(\)\{/g, (head) => '=__esm(()=>{{'.padEnd(head.length));
+}
+
 /** The first words of the commands in a module, and in those from which it imports commands. */
 function firstWordsIn(path) {
   const text = readFileSync(path, 'utf8');
@@ -164,7 +176,7 @@ async function buildBundle() {
     entryPoints: ['src/world/node/direct/worker-main.ts'],
     outfile: join(commands, 'forwarding-worker.cjs'),
   });
-  const code = inAscii(readFileSync(bundle, 'utf8'));
+  const code = inAscii(withPlainWrappers(readFileSync(bundle, 'utf8')));
   writeFileSync(bundle, code);
   for (const name of readdirSync(dist)) if (name.includes('.cache')) rmSync(join(dist, name));
   const digest = createHash('sha256').update(code).digest('hex').slice(0, 16);
