@@ -12,7 +12,6 @@ import {
   fstatSync,
   mkdirSync,
   openSync,
-  readFileSync,
   readSync,
   renameSync,
   statSync,
@@ -68,6 +67,7 @@ function startWhole(): void {
     filename: bundle,
     ...(cachedData && { cachedData }),
   });
+  if (cachedData !== undefined) release(cachedData);
   if (cachedData === undefined || script.cachedDataRejected === true) keepLater(script, places);
   // Runs after the timer of `keepLater`: a cache file is valid only with the flags of the start.
   setTimeout(tuneForRequests, STARTED_MS).unref();
@@ -76,18 +76,30 @@ function startWhole(): void {
   script.runInThisContext()(module.exports, require, module);
 }
 
-/** Reads the file into its place in the text: joining texts would copy megabytes once more. */
 function asFunction(file: string): string {
-  const [head, tail] = ['(function (exports, require, module) {', '\n})'];
+  const bytes = readBetween('(function (exports, require, module) {', file, '\n})');
+  // The build emits only ASCII, which is read fastest as latin1.
+  const text = bytes.toString('latin1');
+  release(bytes);
+  return text;
+}
+
+/** Reads the file into its place: joining texts would copy megabytes once more. */
+function readBetween(head: string, file: string, tail: string): Buffer<ArrayBuffer> {
   const descriptor = openSync(file, 'r');
-  const bytes = Buffer.allocUnsafeSlow(head.length + fstatSync(descriptor).size + tail.length);
+  const size = head.length + fstatSync(descriptor).size + tail.length;
+  const bytes = Buffer.from(new ArrayBuffer(size, { maxByteLength: size }));
   let end = bytes.write(head);
   for (let read = -1; read !== 0; end += read) {
     read = readSync(descriptor, bytes, end, bytes.length - tail.length - end, null);
   }
   closeSync(descriptor);
-  // The build emits only ASCII, which is read fastest as latin1.
-  return bytes.toString('latin1', 0, end + bytes.write(tail, end));
+  return bytes.subarray(0, end + bytes.write(tail, end));
+}
+
+/** The megabytes would otherwise stay until the first full garbage collection. */
+function release(bytes: Buffer<ArrayBuffer>): void {
+  bytes.buffer.resize(0);
 }
 
 function cacheFolders(): readonly string[] {
@@ -97,9 +109,12 @@ function cacheFolders(): readonly string[] {
 }
 
 /** Only reads files of this user or of the program's owner, because V8 runs their content. */
-function compiledBefore(file: string, owners: readonly (number | undefined)[]): Buffer | undefined {
+function compiledBefore(
+  file: string,
+  owners: readonly (number | undefined)[],
+): Buffer<ArrayBuffer> | undefined {
   try {
-    return owners.includes(statSync(file).uid) ? readFileSync(file) : undefined;
+    return owners.includes(statSync(file).uid) ? readBetween('', file, '') : undefined;
   } catch {
     return undefined;
   }
