@@ -18,7 +18,7 @@ import type { BootstrapReset, ReadDeps, ServerAcls } from '../../src/server/endp
 import { readable } from '../../src/server/endpoints/read.ts';
 import { hasJoined } from '../../src/state/fsm/primary-join.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
-import { pause } from '../../src/world/pause.ts';
+import { sharedWait } from '../../src/world/shared-wait.ts';
 import type { ConsensusParts } from '../assembly/consensus-parts.ts';
 import type { Foundation } from '../assembly/foundation.ts';
 import { type LeaderBarrier, leaderBarrier } from '../leader/initial-acls.ts';
@@ -30,7 +30,6 @@ type TokenResolver = Pick<HttpAcls, 'resolve' | 'accessorOf'>;
 
 /** After this wait, a request gets the rights that the store has by then. */
 const CATCH_UP_MS = 7_000;
-const CATCH_UP_POLL_MS = 20;
 
 /** What a server knows of tokens without asking another one; `null` without ACLs. */
 export function storedAcls({ plan, role, world, log }: Foundation, store: StoreSource) {
@@ -112,11 +111,8 @@ function onceCaughtUp(
   resolve: Guard['resolve'],
 ): Guard['resolve'] {
   const isCaughtUp = caughtUpSinceStart(consensus, views, clock);
-  const later = async (secret: string): Promise<Authorizer> => {
-    const giveUpAt = clock.monotonic() + CATCH_UP_MS;
-    while (!isCaughtUp() && clock.monotonic() < giveUpAt) await pause(clock, CATCH_UP_POLL_MS);
-    return resolve(secret);
-  };
+  const caughtUp = sharedWait(clock, isCaughtUp, CATCH_UP_MS);
+  const later = (secret: string): Promise<Authorizer> => caughtUp().then(() => resolve(secret));
   return (secret) => (isCaughtUp() ? resolve(secret) : later(secret));
 }
 
