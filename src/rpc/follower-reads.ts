@@ -36,8 +36,6 @@ const LEADER_WAIT_MS = 250;
 /** How long reads wait for the own disk. A single short one does not: forwarding it is cheap. */
 const DISK_WAIT_MS = 20;
 
-const AS_LEADER = { LastContact: 0, KnownLeader: true };
-
 interface AclSettings {
   readonly defaultPolicy: string;
   readonly settings: NeedsSettings;
@@ -105,7 +103,8 @@ export class FollowerReads {
       const pending = local(trial);
       const reply = (pending instanceof Promise ? await pending : pending) as Reply & QueryMeta;
       // A later change may not be applied on the leader yet, where the next read could miss it.
-      return trial.isFiltered || reply.Index > index ? undefined : { ...reply, ...AS_LEADER };
+      if (trial.isFiltered || reply.Index > index) return undefined;
+      return { ...reply, LastContact: 0, KnownLeader: true };
     } catch {
       // The leader answers with its own error.
       return undefined;

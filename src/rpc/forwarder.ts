@@ -392,7 +392,7 @@ export class RpcForwarder implements RpcCaller {
   ): Promise<Reply> {
     const hops = (origin.hops ?? 0) + (this.#options.role === 'server' ? 1 : 0);
     try {
-      const options = { signal: origin.signal, hops, ...(control !== undefined && { control }) };
+      const options = { signal: origin.signal, hops, control };
       const reply = await this.#options.pool.call(server, method, request, options);
       this.#noteSuccess(server.datacenter);
       return reply;

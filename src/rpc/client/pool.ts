@@ -67,7 +67,7 @@ export interface CallControl {
 export interface CallOptions {
   /** Ends the call early and destroys its stream. */
   readonly signal?: AbortSignal;
-  readonly control?: CallControl;
+  readonly control?: CallControl | undefined;
   /** How often the call has been forwarded already. */
   readonly hops?: number;
 }

@@ -39,6 +39,9 @@ const PIPELINED_BYTES_MAX = 65_536;
 
 export const OVERLOADED = `${SERVER_RATE_EXCEEDED}: this server gets more requests than it can answer in time`;
 
+/** Without a reason, `abort` would create this error, with its stack, for each stream. */
+const CALLER_LEFT: unknown = AbortSignal.abort().reason;
+
 type Slices = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 export interface ConversationOptions {
@@ -62,7 +65,7 @@ export interface ConversationOptions {
     origin: RpcOrigin,
   ) => Promise<unknown>;
   /** Calls `start` when there is room to encode another response; absent: at once. */
-  readonly whenRoom?: (start: () => void) => void;
+  readonly whenRoom?: (stream: ByteStream, start: () => void) => void;
   /** Reports changes of the number of bytes held for requests that are incomplete or queued. */
   readonly held?: (delta: number) => void;
   /** Called with each response: the method's name and the error text, '' for success. */
@@ -129,7 +132,7 @@ class Conversation {
   #peerEnded(): void {
     this.#ended = true;
     if (!this.#busy) this.#finish();
-    else if (this.#blockingQuery) this.#abort.abort();
+    else if (this.#blockingQuery) this.#abort.abort(CALLER_LEFT);
   }
 
   #hold(bytes: number): void {
@@ -142,7 +145,7 @@ class Conversation {
     this.#over = true;
     this.#pace.end();
     this.#hold(0);
-    this.#abort.abort();
+    this.#abort.abort(CALLER_LEFT);
     this.#options.over?.();
   }
 
@@ -171,7 +174,7 @@ class Conversation {
     if (!isAdmitted) return this.#fail(header, OVERLOADED);
     void this.#answer(header, body);
     // The peer has left while its query waited for its turn.
-    if (this.#ended && this.#blockingQuery) this.#abort.abort();
+    if (this.#ended && this.#blockingQuery) this.#abort.abort(CALLER_LEFT);
   }
 
   #readHeader(bytes: Buffer): boolean {
@@ -221,15 +224,7 @@ class Conversation {
     if (taken === null) return this.#fail(header, NO_ROOM);
     let reply: unknown;
     try {
-      const { signal } = this.#abort;
-      const { tls } = this.#options;
-      const origin = {
-        remote: this.#stream.remote,
-        signal,
-        hops: hopsOf(header.Seq),
-        ...(tls !== undefined && { tls }),
-      };
-      reply = await this.#options.dispatch(found.served, request, origin);
+      reply = await this.#options.dispatch(found.served, request, this.#originOf(header));
     } catch (error) {
       this.#fail(header, error);
       return;
@@ -245,7 +240,16 @@ class Conversation {
     };
     // Many large responses that are not read by the peer would fill the memory.
     if (whenRoom === undefined || this.#over) say();
-    else whenRoom(say);
+    else whenRoom(this.#stream, say);
+  }
+
+  #originOf(header: RequestHeader): RpcOrigin {
+    const { remote } = this.#stream;
+    const { signal } = this.#abort;
+    const { tls } = this.#options;
+    const hops = hopsOf(header.Seq);
+    // Without a spread, which V8 does not optimize after other fields.
+    return tls === undefined ? { remote, signal, hops } : { remote, signal, hops, tls };
   }
 
   /** The error for a request whose unknown fields cannot be accepted, or `null`. */

@@ -104,21 +104,20 @@ export class RpcServer {
     this.#counts.connections += 1;
     this.#counts.sessions += 1;
     const { tls } = connection;
-    const held = this.#counting(() => session.close());
-    const over = (): void => this.room.free(STREAM_BYTES);
-    const session = new YamuxSession({
+    const options = this.#optionsWith({
+      whenRoom: (stream, start) => session.whenRoom(stream, start),
+      held: this.#counting(() => session.close()),
+      over: () => this.room.free(STREAM_BYTES),
+      ...(tls !== undefined && { tls }),
+    });
+    const session: YamuxSession = new YamuxSession({
       connection,
       role: 'server',
       clock: this.#clock,
       accepted: (stream) => {
         if (!this.room.takeStream(session.streamCount - 1)) return stream.destroy();
         this.#counts.streams += 1;
-        this.#converse(stream, {
-          whenRoom: (start) => session.whenRoom(stream, start),
-          held,
-          over,
-          ...(tls !== undefined && { tls }),
-        });
+        serveConversation(stream, options);
       },
       closed: () => this.#sessions.delete(session),
     });
@@ -136,12 +135,13 @@ export class RpcServer {
     this.#counts.connections += 1;
     this.#singles.add(stream);
     const { tls } = stream;
-    this.#converse(stream, {
+    const options = this.#optionsWith({
       registry,
       held: this.#counting(() => stream.destroy()),
       over: () => this.#singles.delete(stream),
       ...(tls !== undefined && { tls }),
     });
+    serveConversation(stream, options);
   }
 
   /** Counts the incomplete requests of one connection, which `end` closes. */
@@ -161,8 +161,8 @@ export class RpcServer {
     return this.#isServerAt?.(remote.address) || this.#intake.enter();
   };
 
-  #converse(stream: ByteStream, more: Partial<ConversationOptions>): void {
-    serveConversation(stream, {
+  #optionsWith(more: Partial<ConversationOptions>): ConversationOptions {
+    return {
       registry: this.registry,
       clock: this.#clock,
       room: this.room,
@@ -174,6 +174,6 @@ export class RpcServer {
         if (error !== '') this.#counts.failedCalls += 1;
       },
       ...more,
-    });
+    };
   }
 }

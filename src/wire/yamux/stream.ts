@@ -4,6 +4,7 @@
  * other.
  */
 
+import { soon } from '../../world/microtask.ts';
 import type { ByteStream, Endpoint, StreamListener, TlsFacts } from '../../world/world.ts';
 import { pushJoined } from '../pieces.ts';
 
@@ -81,7 +82,7 @@ export class YamuxStream implements ByteStream {
   listen(listener: StreamListener): void {
     this.#listener = listener;
     this.#paused = false;
-    queueMicrotask(() => this.#deliver());
+    soon(() => this.#deliver());
   }
 
   unshift(chunk: Uint8Array): void {
@@ -124,7 +125,7 @@ export class YamuxStream implements ByteStream {
   resume(): void {
     if (!this.#paused) return;
     this.#paused = false;
-    queueMicrotask(() => this.#deliver());
+    soon(() => this.#deliver());
   }
 
   /** Whether something can be sent now: the SYN, bytes within the window, or the FIN. */
