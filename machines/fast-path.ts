@@ -11,6 +11,7 @@ import type {
   AnyMachineSnapshot,
   AnyStateMachine,
   EventFromLogic,
+  InputFrom,
   SnapshotFrom,
   StateValue,
 } from 'xstate';
@@ -38,8 +39,17 @@ export type FastPath<M extends AnyStateMachine> = (
   event: EventFromLogic<M>,
 ) => FastStep<SnapshotFrom<M>['context']> | undefined;
 
+/** The start of a machine that is started in thousands. Pure. */
+export type FastStart<M extends AnyStateMachine> = (
+  input: InputFrom<M>,
+) => Required<FastStep<SnapshotFrom<M>['context']>>;
+
 /** The same machine as seen from outside; it takes the fast path where there is one. */
-export function withFastPath<M extends AnyStateMachine>(machine: M, fastPath: FastPath<M>): M {
+export function withFastPath<M extends AnyStateMachine>(
+  machine: M,
+  fastPath: FastPath<M>,
+  fastStart?: FastStart<M>,
+): M {
   const targets = new Map<StateValue, SnapshotFrom<M>>();
   const snapshotIn = (value: StateValue): SnapshotFrom<M> => {
     const known = targets.get(value) ?? machine.resolveState({ value, context: {} });
@@ -54,10 +64,22 @@ export function withFastPath<M extends AnyStateMachine>(machine: M, fastPath: Fa
     return withContext(target === undefined ? snapshot : snapshotIn(target), context);
   };
   const provide: M['provide'] = (implementations) =>
-    withFastPath(machine.provide(implementations), fastPath as FastPath<AnyStateMachine>);
+    withFastPath(
+      machine.provide(implementations),
+      fastPath as FastPath<AnyStateMachine>,
+      fastStart,
+    );
+  const getInitialSnapshot: M['getInitialSnapshot'] = (scope, input) => {
+    if (fastStart === undefined) return machine.getInitialSnapshot(scope, input);
+    const { context, orders, target } = fastStart(input);
+    for (const order of orders)
+      carryOut(machine, order, context, { type: 'xstate.init', input }, scope);
+    return withContext(snapshotIn(target), context);
+  };
   const logic = Object.create(machine) as M;
   Object.defineProperties(logic, {
     transition: { value: transition },
+    getInitialSnapshot: { value: getInitialSnapshot },
     provide: { value: provide },
   });
   return logic;

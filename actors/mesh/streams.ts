@@ -5,6 +5,7 @@ import { withFastPath } from '../../machines/fast-path.ts';
 import {
   type ProxyStreamEvent,
   proxyStreamFastPath,
+  proxyStreamFastStart,
   proxyStreamMachine,
 } from '../../machines/mesh/proxy-stream.ts';
 import { BALANCE_EVERY_MS } from '../../src/mesh/dataplane/balance.ts';
@@ -75,7 +76,11 @@ export class ProxyStreams {
   constructor(options: ProxyStreamsOptions) {
     this.#options = options;
     this.#warn = limitedWarnings(options.log, options.clock);
-    this.#logic = withFastPath(proxyStreamMachine, proxyStreamFastPath).provide({
+    this.#logic = withFastPath(
+      proxyStreamMachine,
+      proxyStreamFastPath,
+      proxyStreamFastStart,
+    ).provide({
       actions: {
         follow: ({ self }) => {
           // XState does not expect an actor to be created inside an action.

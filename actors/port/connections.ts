@@ -5,7 +5,11 @@
 
 import { type AnyActorRef, createActor } from 'xstate';
 import { withFastPath } from '../../machines/fast-path.ts';
-import { connectionFastPath, connectionMachine } from '../../machines/port/connection.ts';
+import {
+  connectionFastPath,
+  connectionFastStart,
+  connectionMachine,
+} from '../../machines/port/connection.ts';
 import type {
   ConnectionEvent,
   PortProtocol,
@@ -134,7 +138,11 @@ export class PortConnections {
   constructor(options: PortConnectionsOptions) {
     this.#options = options;
     this.#logRefusal = refusalLog(options.log, options.clock);
-    this.#machine = withFastPath(connectionMachine, connectionFastPath).provide({
+    this.#machine = withFastPath(
+      connectionMachine,
+      connectionFastPath,
+      connectionFastStart,
+    ).provide({
       actions: {
         sniff: (_, { id }) => this.#with(id, (connection) => this.#sniff(connection)),
         startTls: (_, { id, mode }) =>

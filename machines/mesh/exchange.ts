@@ -235,8 +235,8 @@ export function respond(state: ExchangeState, current: ResourceSet): Step {
   let { sent, starting } = state;
   for (const { type, part, needs } of ORDER) {
     const known = types.get(type);
-    const waits = needs.some((needed) => types.get(needed)?.pending);
-    if (known === undefined || known.pending !== null || waits) continue;
+    if (known === undefined || known.pending !== null) continue;
+    if (needs.some((needed) => types.get(needed)?.pending)) continue;
     const available = resources.get(type) ?? NONE;
     const next =
       state.form === 'changes'
@@ -301,6 +301,7 @@ function nextGroup(known: TypeState, content: Content): Content {
 
 /** The resources that Envoy has begun with, as long as the current ones would stop its start. */
 function safeAtStart(begun: ResourceSet, current: ResourceSet): ResourceSet {
+  if (begun === current) return current;
   const clusters = current.get(CLUSTER_TYPE) ?? NONE;
   for (const { name, discovery } of begun.get(CLUSTER_TYPE)?.values() ?? []) {
     if (clusters.has(name) && clusters.get(name)?.discovery !== discovery) return begun;
@@ -373,7 +374,9 @@ function union(set: ReadonlySet<string>, more: readonly string[]): ReadonlySet<s
 }
 
 function without(set: ReadonlySet<string>, gone: ReadonlySet<string>): ReadonlySet<string> {
-  return gone.size === 0 ? set : new Set([...set].filter((name) => !gone.has(name)));
+  return gone.size === 0 || set.size === 0
+    ? set
+    : new Set([...set].filter((name) => !gone.has(name)));
 }
 
 function withoutKeys<Value>(

@@ -9,7 +9,7 @@ import { setup } from 'xstate';
 import { sameValue } from '../../src/base/same-value.ts';
 import type { ResourceSet } from '../../src/mesh/xds/encoded.ts';
 import type { ExchangeForm, ProxyRequest, ProxyResponse } from '../../src/mesh/xds/protocol.ts';
-import type { FastPath } from '../fast-path.ts';
+import type { FastPath, FastStart } from '../fast-path.ts';
 import {
   type ExchangeState,
   type Refusal,
@@ -117,16 +117,18 @@ const send = {
   }),
 } as const;
 
+const firstContext = (form: ExchangeForm): ProxyStreamContext => ({
+  proxy: '',
+  refusals: [],
+  exchange: startExchange(form),
+  resources: NO_RESOURCES,
+  responses: [],
+});
+
 export const proxyStreamMachine = s.createMachine({
   id: 'proxy-stream',
   options: { maxIterations: 1000 },
-  context: ({ input }) => ({
-    proxy: '',
-    refusals: [],
-    exchange: startExchange(input.form),
-    resources: NO_RESOURCES,
-    responses: [],
-  }),
+  context: ({ input }) => firstContext(input.form),
   on: { 'stream.ended': '.ended' },
   initial: 'nameless',
   states: {
@@ -183,6 +185,12 @@ export const proxyStreamMachine = s.createMachine({
     },
     ended: { type: 'final' },
   },
+});
+
+export const proxyStreamFastStart: FastStart<typeof proxyStreamMachine> = ({ form }) => ({
+  context: firstContext(form),
+  orders: [],
+  target: 'nameless',
 });
 
 const COMPLETE = { configured: 'complete' };

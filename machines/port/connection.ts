@@ -8,7 +8,7 @@
  */
 
 import { setup } from 'xstate';
-import type { FastPath } from '../fast-path.ts';
+import type { FastPath, FastStart } from '../fast-path.ts';
 import type {
   ConnectionContext,
   ConnectionEvent,
@@ -280,6 +280,12 @@ export const connectionMachine = s.createMachine({
     /** The peer closed the connection before its protocol was known. */
     left: { type: 'final', entry: { type: 'forget', params: idOf } },
   },
+});
+
+export const connectionFastStart: FastStart<typeof connectionMachine> = ({ id, rules }) => ({
+  context: { id, rules, protocol: null, reason: '' },
+  orders: [{ type: 'sniff', params: { id } }],
+  target: 'sniffing',
 });
 
 const BY_TYPE_BYTE = { securing: 'byTypeByte' } as const;

@@ -19,7 +19,10 @@ const NAME_LENGTH_MAX = 2_048;
 type Subscriptions = ReadonlyMap<string, { readonly names: ReadonlySet<string> }>;
 
 function textsOf({ type, names, known }: ProxyRequest, proxy: string): readonly string[] {
-  return [proxy, type, ...names, ...Object.keys(known), ...Object.values(known)];
+  const texts = [proxy, type];
+  for (const name of names) texts.push(name);
+  for (const name in known) texts.push(name, known[name] ?? '');
+  return texts;
 }
 
 /** Why a request is refused; `null` if it is within the limits. */

@@ -8,7 +8,9 @@ const HEAD_BYTES = 5;
 export function framed(...parts: readonly Uint8Array[]): Buffer {
   let length = 0;
   for (const part of parts) length += part.length;
-  const head = Buffer.alloc(HEAD_BYTES);
+  // From the pool: `alloc` would create memory of its own for these few bytes.
+  const head = Buffer.allocUnsafe(HEAD_BYTES);
+  head[0] = 0;
   head.writeUInt32BE(length, 1);
   return Buffer.concat([head, ...parts], HEAD_BYTES + length);
 }

@@ -1,7 +1,11 @@
 /** The states of one proxy's stream, and of the pool of streams. */
 
 import { expect, it } from 'vitest';
-import { proxyStreamFastPath, proxyStreamMachine } from '../../../machines/mesh/proxy-stream.ts';
+import {
+  proxyStreamFastPath,
+  proxyStreamFastStart,
+  proxyStreamMachine,
+} from '../../../machines/mesh/proxy-stream.ts';
 import { proxyStreamsMachine } from '../../../machines/mesh/proxy-streams.ts';
 import { CLUSTER_TYPE } from '../../../src/mesh/xds/envoy.ts';
 import type { ProxyRequest } from '../../../src/mesh/xds/protocol.ts';
@@ -100,4 +104,10 @@ it('reports what was rejected, and why, until it is accepted', () => {
   ({ snapshot } = stepper.next(snapshot, better));
   ({ snapshot } = stepper.next(snapshot, request({ nonce: '00000002' })));
   expect(snapshot.value).toEqual({ configured: 'complete' });
+});
+
+it('starts on the fast path as in the chart', () => {
+  const { snapshot, effects } = createStepper(proxyStreamMachine).start({ form: 'changes' });
+  const { context, value: target } = snapshot;
+  expect(proxyStreamFastStart({ form: 'changes' })).toEqual({ context, orders: effects, target });
 });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import {
   connectionFastPath,
+  connectionFastStart,
   connectionMachine,
   REFUSALS,
 } from '../../../machines/port/connection.ts';
@@ -82,6 +83,12 @@ describe('a connection to the server port', () => {
     });
     expect(coverage.missing).toEqual([]);
     expect(fastTargets.size).toBe(2);
+  });
+
+  it('starts on the fast path as in the chart', () => {
+    const { snapshot, effects } = createStepper(connectionMachine).start(rules());
+    const { context, value: target } = snapshot;
+    expect(connectionFastStart(rules())).toEqual({ context, orders: effects, target });
   });
 
   it.each([
