@@ -7,6 +7,7 @@
  *
  * `MOBIUS_BENCH_AGENTS` (default 5000) is the number of agents, `MOBIUS_BENCH_WATCHES` (default 3) that
  * of the blocking queries of each, `MOBIUS_BENCH_SAMPLES` (default 5) that of the runs of each program.
+ * `MOBIUS_BENCH_MOVE=0` leaves out the move: the follower is started again at once.
  * `MOBIUS_BENCH_NODE_OPTIONS` are for our servers, such as `--max-old-space-size=256`.
  */
 
@@ -27,6 +28,7 @@ import { cpuNs, residentMib } from './gossip/usage.ts';
 
 const AGENTS = Number(process.env['MOBIUS_BENCH_AGENTS'] ?? 5_000);
 const WATCHES = Number(process.env['MOBIUS_BENCH_WATCHES'] ?? 3);
+const MOVES = process.env['MOBIUS_BENCH_MOVE'] !== '0';
 const MEMBERS_HOST = `${NETWORK}.62.200`;
 const LIMIT_MS = 180_000;
 /** For the last watches to begin. */
@@ -55,7 +57,7 @@ async function sample(starter: Starter): Promise<Sample> {
     await agents.register(leader.name.host, MEMBERS_HOST);
     const { term } = await leader.standing();
     await follower.kill();
-    const moved = await storm(agents, leader, 'All move to the leader');
+    const moved = MOVES ? await storm(agents, leader, 'All move to the leader') : {};
     agents.disconnect();
     follower.up();
     await until('the restart', LIMIT_MS, async () => (await follower.standing()).state !== '');
@@ -75,7 +77,7 @@ async function storm(agents: StandInAgents, server: HttpServer, title: string): 
   const pid = server.pid ?? 0;
   const longest = await watchTurns(server);
   const { retries, refusedWatches } = agents;
-  const [beganMs, beganNs] = [performance.now(), cpuNs(pid)];
+  const [beganMs, beganNs, ownNs] = [performance.now(), cpuNs(pid), cpuNs(process.pid)];
   await agents.returnTo(server.name.host, LIMIT_MS);
   const tookS = (performance.now() - beganMs) / 1_000;
   process.stderr.write(`${title}: ${tookS.toFixed(1)} s\n`);
@@ -83,6 +85,8 @@ async function storm(agents: StandInAgents, server: HttpServer, title: string): 
   return {
     [`${title}: seconds until all are served`]: tookS,
     [`${title}: CPU s`]: (cpuNs(pid) - beganNs) / 1e9,
+    // They share one thread, which limits the time of any server.
+    [`${title}: CPU s of the stand-ins`]: (cpuNs(process.pid) - ownNs) / 1e9,
     [`${title}: resident MiB`]: residentMib(pid),
     [`${title}: attempts that failed`]: agents.retries - retries,
     [`${title}: watches that were refused`]: agents.refusedWatches - refusedWatches,
