@@ -6,7 +6,7 @@ import type { Metrics } from '../../world/metrics/metrics.ts';
 import type { Clock } from '../../world/world.ts';
 import type { ServedMethod } from '../method.ts';
 
-/** Wraps a method so that its calls are timed and counted. */
+/** Wraps a method so that its calls are timed, and its errors counted. */
 export function timedMethod(served: ServedMethod, metrics: Metrics, clock: Clock): ServedMethod {
   const { method } = served;
   const name = TIMED_METHODS.get(method.name);
@@ -16,7 +16,6 @@ export function timedMethod(served: ServedMethod, metrics: Metrics, clock: Clock
   };
   const counted: ServedMethod['handle'] = (request, origin) => {
     if (origin.remote === null) return served.handle(request, origin);
-    metrics.count('rpc.request');
     return caught(() => served.handle(request, origin), failed);
   };
   if (name === undefined) return { method, handle: counted };
