@@ -25,10 +25,10 @@ const NODE_MODULES = [
 
 /**
  * V8 collects garbage each time that its space for new objects is full, and then enlarges it by
- * this factor, from 1 to 16 MiB. With the default of 2 this happens eight times during the start of
- * an agent, with 16 twice.
+ * this factor, from 1 up to 16 MiB. The default of 2 makes the start of an agent a tenth slower.
+ * With 16 it needs as many collections as with this factor, and 5 MiB more.
  */
-const NEW_SPACE_GROWTH = 16;
+const NEW_SPACE_GROWTH = 11;
 
 /**
  * Bytes of bytecode that a function runs before V8 considers optimizing it. With the default of
