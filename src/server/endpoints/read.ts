@@ -17,6 +17,7 @@ import {
 import { catalogReader } from '../../state/store/peer-catalog.ts';
 import { after } from '../../world/maybe-promise.ts';
 import { pause } from '../../world/pause.ts';
+import { sharedWait } from '../../world/shared-wait.ts';
 import { atOnceOrInTurns, type Steps } from '../../world/turns.ts';
 import type { ConsensusFacts, ReadDeps } from './deps.ts';
 
@@ -27,7 +28,6 @@ const NOT_READY = 'Not ready to serve consistent reads';
  * after that.
  */
 const NOT_RESTORED = 'the state of this server is still being restored';
-const RESTORED_POLL_MS = 20;
 /** How long a new leader may take to be ready for consistent reads (`rpc_hold_timeout`). */
 const READY_TIMEOUT_MS = 7000;
 /** Readiness is checked again after a random part of this. */
@@ -223,13 +223,16 @@ async function consistent(deps: ReadDeps): Promise<void> {
   }
 }
 
+/** By server: thousands of agents may return to it while it starts. */
+const RESTORED_WAITS = new WeakMap<ConsensusFacts, () => Promise<boolean>>();
+
 /** A new process first loads its state from disk; until then an empty store means nothing. */
 async function restored({ clock, consensus }: ReadDeps): Promise<void> {
-  const giveUpAt = clock.monotonic() + READY_TIMEOUT_MS;
-  while (!consensus.restored()) {
-    if (clock.monotonic() >= giveUpAt) throw new RpcError(NOT_RESTORED);
-    await pause(clock, RESTORED_POLL_MS);
-  }
+  const wait =
+    RESTORED_WAITS.get(consensus) ??
+    sharedWait(clock, () => consensus.restored(), READY_TIMEOUT_MS);
+  RESTORED_WAITS.set(consensus, wait);
+  if (!(await wait())) throw new RpcError(NOT_RESTORED);
 }
 
 /**
