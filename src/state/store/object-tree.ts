@@ -3,10 +3,6 @@
 import type { RowTree } from './rows.ts';
 import { emptyTree, keyBehind, type SortedTree } from './sorted-tree.ts';
 
-const BATCH_ROWS = 64;
-
-type Visit<Row> = (key: string, row: Row) => { readonly break: string } | undefined;
-
 export class ObjectTree<Row> implements RowTree<Row> {
   readonly #tree: SortedTree<Row>;
 
@@ -28,22 +24,16 @@ export class ObjectTree<Row> implements RowTree<Row> {
 
   scan(prefix: string): Row[] {
     const rows: Row[] = [];
-    this.#eachUnder(prefix, prefix, (_, row) => {
+    this.#eachUnder(prefix, (_, row) => {
       rows.push(row);
     });
     return rows;
   }
 
-  /** Reads ahead in batches: the tree's own iterator costs more to create than most lists to read. */
   *rows(prefix: string): IterableIterator<Row> {
-    for (let from: string | undefined = prefix; from !== undefined; ) {
-      const batch: Row[] = [];
-      from = this.#eachUnder(prefix, from, (key, row) => {
-        if (batch.length === BATCH_ROWS) return { break: key };
-        batch.push(row);
-        return undefined;
-      });
-      for (const row of batch) yield row;
+    for (const [key, row] of this.#tree.entries(prefix, [])) {
+      if (!key.startsWith(prefix)) return;
+      yield row;
     }
   }
 
@@ -61,7 +51,7 @@ export class ObjectTree<Row> implements RowTree<Row> {
 
   deleteUnder(prefix: string): void {
     const keys: string[] = [];
-    this.#eachUnder(prefix, prefix, (key) => {
+    this.#eachUnder(prefix, (key) => {
       keys.push(key);
     });
     for (const key of keys) this.#tree.delete(key);
@@ -71,13 +61,13 @@ export class ObjectTree<Row> implements RowTree<Row> {
     return new ObjectTree(this.#tree.clone());
   }
 
-  /** Returns the key at which `visit` has stopped. */
-  #eachUnder(prefix: string, from: string, visit: Visit<Row>): string | undefined {
+  #eachUnder(prefix: string, visit: (key: string, row: Row) => void): void {
     const behind = keyBehind(prefix);
-    const end = behind ?? this.#tree.maxKey();
-    if (end === undefined || end < from) return undefined;
-    // The package documents `break` for this method, but its types lack it.
-    const stop: unknown = this.#tree.forRange(from, end, behind === null, visit);
-    return typeof stop === 'string' ? stop : undefined;
+    if (behind !== null) {
+      this.#tree.forRange(prefix, behind, false, visit);
+      return;
+    }
+    const last = this.#tree.maxKey();
+    if (last !== undefined && last >= prefix) this.#tree.forRange(prefix, last, true, visit);
   }
 }
