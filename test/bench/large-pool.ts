@@ -13,12 +13,23 @@ import { leads } from '../interop/raft-group.ts';
 import { type HttpServer, QUICK_ELECTIONS, serverName } from '../interop/raft-server.ts';
 import { agentName } from '../support/large-pool.ts';
 import { StandInMembers } from './crowds/members.ts';
-import { allRegistered, compare, type Sample, type Starter, watchTurns } from './crowds/table.ts';
+import {
+  allRegistered,
+  compare,
+  isWatchedRun,
+  type Sample,
+  type Starter,
+  watchTurns,
+} from './crowds/table.ts';
 import { cpuNs, residentMib } from './gossip/usage.ts';
 
 const SIZES = (process.env['MOBIUS_BENCH_MEMBERS'] ?? '1000,5000').split(',').map(Number);
 const EVENTS = Number(process.env['MOBIUS_BENCH_EVENTS'] ?? 100);
 const EVENT_PAUSE_MS = 100;
+/** Whole seconds, which have the same number of probes and rounds of gossip. */
+const IDLE_MS = 4_000;
+/** What is left of one phase does not count for the next. */
+const SETTLE_MS = 1_000;
 const EXCHANGES = 5;
 /** The table is merged after the answer. */
 const MERGE_MS = 1_000;
@@ -43,7 +54,8 @@ async function sample(count: number, starter: Starter): Promise<Sample> {
         await pause(EVENT_PAUSE_MS);
       }
     });
-    const idle = await cost(server, () => pause(EVENTS * EVENT_PAUSE_MS));
+    const idle = isWatchedRun() ? undefined : await cost(server, () => pause(IDLE_MS));
+    const idleMs = ((idle?.cpuMs ?? Number.NaN) * EVENTS * EVENT_PAUSE_MS) / IDLE_MS;
     const status = members.toggle(host, count - 1);
     await until('the failure in the catalog', 10_000, async () =>
       (await server.ask(`/v1/health/node/${agentName(count - 1)}`)).text.includes(`"${status}"`),
@@ -59,7 +71,7 @@ async function sample(count: number, starter: Starter): Promise<Sample> {
       'Learn and register all, CPU ms': learning.cpuMs,
       '… longest turn, ms': learning.turnMs,
       'One member fails or returns, ten a second, CPU ms': events.cpuMs / EVENTS,
-      '… less the CPU time of an idle server': (events.cpuMs - idle.cpuMs) / EVENTS,
+      '… less the CPU time of an idle server': (events.cpuMs - idleMs) / EVENTS,
       '… longest turn of these, ms': events.turnMs,
       'An exchange without news, CPU ms': exchanges.cpuMs / EXCHANGES,
       '… its longest turn, ms': exchanges.turnMs,
@@ -73,11 +85,12 @@ async function sample(count: number, starter: Starter): Promise<Sample> {
 }
 
 async function cost(server: HttpServer, work: () => Promise<void>) {
-  const longest = await watchTurns(server);
+  const longest = isWatchedRun() ? await watchTurns(server) : undefined;
+  if (longest === undefined) await pause(SETTLE_MS);
   const before = cpuNs(server.pid ?? 0);
   await work();
   const cpuMs = (cpuNs(server.pid ?? 0) - before) / 1e6;
-  return { cpuMs, turnMs: await longest() };
+  return { cpuMs, turnMs: (await longest?.()) ?? Number.NaN };
 }
 
 for (const count of SIZES) await compare(`${count} members`, (starter) => sample(count, starter));

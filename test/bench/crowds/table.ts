@@ -33,6 +33,11 @@ export function tlsSettings(folder: string, ...names: readonly string[]): object
   return { tls: { internal_rpc: { ...paths, ...checks } } };
 }
 
+/** Whether the present run is the one that only measures turns. */
+export function isWatchedRun(): boolean {
+  return process.env['NODE_OPTIONS']?.includes(TURNS) === true;
+}
+
 /** Starts to watch the turns of our server. The result is the longest since then, in ms. */
 export async function watchTurns(server: HttpServer): Promise<() => Promise<number>> {
   const turns = () =>

@@ -9,12 +9,19 @@ function queuedMs() {
   return Number(nanoseconds) / 1e6;
 }
 
+/** A wait between the two readings would be taken off the wrong turn, so they are repeated then. */
+function times() {
+  for (;;) {
+    const [queued, now] = [queuedMs(), performance.now()];
+    if (queuedMs() === queued) return [now, queued];
+  }
+}
+
 let longest = 0;
 let longestOwn = 0;
-let last = performance.now();
-let lastQueued = queuedMs();
+let [last, lastQueued] = times();
 setInterval(() => {
-  const [now, queued] = [performance.now(), queuedMs()];
+  const [now, queued] = times();
   const turn = now - last;
   longest = Math.max(longest, turn);
   longestOwn = Math.max(longestOwn, turn - (queued - lastQueued));
