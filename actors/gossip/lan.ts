@@ -4,6 +4,7 @@ import type { PoolConfig } from '../../machines/gossip/config.ts';
 import type { poolMachine } from '../../machines/gossip/pool.ts';
 import type { ReceivedQuery } from '../../machines/gossip/serf-requests.ts';
 import { type Post, type Route, receiversOf } from '../../machines/routes.ts';
+import type { MembersView } from '../../src/model/member.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { World } from '../../src/world/world.ts';
 import { createPoolActor, type PoolDeps, type PoolFiles } from './pool.ts';
@@ -13,6 +14,29 @@ export type LanListener = Extract<Route, { from: 'gossip.lan'; type: 'lan-member
 
 /** Receivers of coordinates. The bus skips those that do not run on this agent. */
 const COORDINATE_LISTENERS = receiversOf('gossip.lan', 'coordinates.changed');
+
+/** These read only the servers of a view, and the number of its members. */
+const READ_NO_CLIENTS: ReadonlySet<LanListener> = new Set([
+  'coordinate-sender',
+  'federation-support',
+  'flood-joiner',
+  'local-services',
+  'raft-bootstrap',
+  'rpc-router',
+]);
+
+/** The listeners for which `view` has news. In a small pool, these are all. */
+export function concerned(
+  listeners: readonly LanListener[],
+  last: MembersView | undefined,
+  view: MembersView,
+): readonly LanListener[] {
+  const isOfClients =
+    last?.digest !== undefined &&
+    last.digest.servers === view.digest?.servers &&
+    last.members.size === view.members.size;
+  return isOfClients ? listeners.filter((name) => !READ_NO_CLIENTS.has(name)) : listeners;
+}
 
 export interface LanGossipDeps extends Pick<PoolDeps, 'keysChanged'> {
   readonly world: World;
@@ -29,6 +53,7 @@ export interface LanGossipDeps extends Pick<PoolDeps, 'keysChanged'> {
 export function createLanGossipActor(deps: LanGossipDeps): typeof poolMachine {
   const { post, listeners } = deps;
   const transport = 'socket-transport.lan';
+  let last: MembersView | undefined;
   return createPoolActor({
     ...deps,
     outputs: {
@@ -36,7 +61,10 @@ export function createLanGossipActor(deps: LanGossipDeps): typeof poolMachine {
       openStream: (id, to, timeoutMs) =>
         post.send(transport, { type: 'stream.open', id, to, timeoutMs }),
       publish: (view) => {
-        for (const to of listeners) post.send(to, { type: 'lan-members.changed', view });
+        for (const to of concerned(listeners, last, view)) {
+          post.send(to, { type: 'lan-members.changed', view });
+        }
+        last = view;
       },
       publishCoordinates: (view) => {
         for (const to of COORDINATE_LISTENERS) post.send(to, { type: 'coordinates.changed', view });

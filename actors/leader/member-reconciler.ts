@@ -74,15 +74,10 @@ async function runPass(
   const nowMs = deps.clock.monotonic();
   const isRecent = last?.gathered === gathered && nowMs - last.fullMs < FULL_PASS_MS;
   const changed = isRecent ? changedBetween(last.view, view) : undefined;
-  const pool = serversOf(view);
-  const turns = new Turns(deps.clock);
-  for (const member of view.digest?.servers ?? view.members.values()) {
-    if (turns.over) await turns.next();
-    if (signal.aborted) return undefined;
-    if (deps.isExpelled?.(member.tags['id'] ?? '')) continue;
-    await reconcileRaft(deps, member, pool);
-    await write(deps, catalogDifference(member, deps.lookup, deps));
+  if (changed === undefined || last?.view.digest?.servers !== view.digest?.servers) {
+    await reconcileServers(deps, view, signal);
   }
+  if (signal.aborted) return undefined;
   if (view.digest !== undefined) await reconcileClients(deps, view, changed, signal);
   const isLeftOver = (name: string): boolean =>
     !view.members.has(name) && forgottenDifference(name, deps.lookup(name), deps) !== undefined;
@@ -90,6 +85,23 @@ async function runPass(
     await removeForgotten(deps, view, signal);
   }
   return { view, gathered, fullMs: changed === undefined ? nowMs : (last?.fullMs ?? nowMs) };
+}
+
+/** In a small pool, the clients too. */
+async function reconcileServers(
+  deps: MemberReconcilerDeps,
+  view: MembersView,
+  signal: AbortSignal,
+): Promise<void> {
+  const pool = serversOf(view);
+  const turns = new Turns(deps.clock);
+  for (const member of view.digest?.servers ?? view.members.values()) {
+    if (turns.over) await turns.next();
+    if (signal.aborted) return;
+    if (deps.isExpelled?.(member.tags['id'] ?? '')) continue;
+    await reconcileRaft(deps, member, pool);
+    await write(deps, catalogDifference(member, deps.lookup, deps));
+  }
 }
 
 /** A write that fails does not keep the other members waiting: the pass fails at its end. */

@@ -20,6 +20,9 @@ export function nextDigest(
   const recent = (last?.recent ?? []).concat(changes).slice(-RECENT_MAX);
   if (last === null) return { servers: [...members.values()].filter(hasServerRole), recent };
   const servers = new Map(last.servers.map((server) => [server.name, server]));
+  if (!changes.some(({ member }) => hasServerRole(member) || servers.has(member.name))) {
+    return { servers: last.servers, recent };
+  }
   for (const { kind, member } of changes) {
     if (kind !== 'reap' && hasServerRole(member)) servers.set(member.name, member);
     else servers.delete(member.name);

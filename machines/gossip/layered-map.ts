@@ -44,7 +44,7 @@ export class LayeredMap<K, V> implements ReadonlyMap<K, V> {
   #settled(): ReadonlyMap<K, V> {
     const below = this.#below;
     const weight = this.#changes.size * GROWTH;
-    if (!(below instanceof LayeredMap)) return weight < below.size ? this : new Map(this);
+    if (!(below instanceof LayeredMap)) return weight < below.size ? this : this.#flat();
     const lower: LayeredMap<K, V> = below;
     if (weight < lower.#changes.size) return this;
     const merged = new LayeredMap(lower.#below, lower.#changes, lower.#size);
@@ -53,6 +53,17 @@ export class LayeredMap<K, V> implements ReadonlyMap<K, V> {
       else merged.set(key, value);
     }
     return merged.#settled();
+  }
+
+  /** Copies layer by layer: `entries` would look up each key in every layer. */
+  #flat(): Map<K, V> {
+    const all = new Map<K, V>();
+    this.#below.forEach((value, key) => void all.set(key, value));
+    this.#changes.forEach((value, key) => {
+      if (value === GONE) all.delete(key);
+      else all.set(key, value);
+    });
+    return all;
   }
 
   get size(): number {

@@ -3,7 +3,7 @@
 import { SMALL_POOL_MAX } from '../../src/model/member.ts';
 import { bytesToIp } from '../../src/wire/gossip/address.ts';
 import { NODE_STATE, type PushNodeState } from '../../src/wire/gossip/messages.ts';
-import { decodeTags, readSerf } from '../../src/wire/gossip/serf.ts';
+import { decodeTags, type PushPullState, readSerf } from '../../src/wire/gossip/serf.ts';
 import { type Candidate, refusalOf } from './admission.ts';
 import { noteIfOwnId } from './duplicates.ts';
 import { witnessed } from './lamport.ts';
@@ -16,6 +16,10 @@ import type { Work } from './work.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
+/** A new member costs many times as much as a known one, most of all in cold code. */
+export const CHANGES_A_PART = 64;
+const INTENTS_A_PART = 1_024;
+
 /** The end of a merge. With a refusal, nothing of the table was taken. */
 export interface Merged {
   readonly refusal: string | null;
@@ -25,10 +29,8 @@ export interface Merged {
 export function mergePart(work: Work, merge: Merge): Merge | Merged {
   const { remote, purpose, at } = merge;
   const nodes = remote.nodes.slice(at, at + SMALL_POOL_MAX);
-  const onward = (stage: Merge['stage']): Merge =>
-    at + nodes.length < remote.nodes.length
-      ? { ...merge, at: at + nodes.length }
-      : { ...merge, stage, at: 0 };
+  const onward = (stage: Merge['stage'], count = nodes.length): Merge =>
+    at + count < remote.nodes.length ? { ...merge, at: at + count } : { ...merge, stage, at: 0 };
   switch (merge.stage) {
     case 'versions': {
       const refusal = versionsRefusal(work, remote.nodes);
@@ -47,14 +49,26 @@ export function mergePart(work: Work, merge: Merge): Merge | Merged {
       return refusal === null ? { ...merge, stage: 'nodes', candidates: [] } : { refusal };
     }
     case 'nodes':
-      for (const node of nodes) mergeNode(work, node);
-      return onward('serf');
-    case 'serf':
-      if (remote.userState.length > 0) {
-        mergeSerf(work, remote.userState, purpose === 'join' && merge.oldEvents === 'ignore');
-      }
-      return { refusal: null };
+      return onward('serf', mergeNodes(work, nodes));
+    case 'serf': {
+      const serf = beginSerf(work, remote.userState);
+      return { ...merge, stage: 'intents', ...(serf && { serf }) };
+    }
+    case 'intents':
+      return mergeIntents(work, merge);
   }
+}
+
+/** Returns how many of the nodes it has merged. */
+function mergeNodes(work: Work, nodes: readonly PushNodeState[]): number {
+  const changesMax = work.changes.length + CHANGES_A_PART;
+  let count = 0;
+  for (const node of nodes) {
+    if (work.changes.length >= changesMax) break;
+    mergeNode(work, node);
+    count += 1;
+  }
+  return count;
 }
 
 function candidateOf(node: PushNodeState): Candidate {
@@ -91,14 +105,16 @@ function mergeNode(work: Work, node: PushNodeState): void {
   }
 }
 
-function mergeSerf(work: Work, userState: Uint8Array, ignoreOld: boolean): void {
+/** Takes the clocks and the leaves of serf's state. */
+function beginSerf(work: Work, userState: Uint8Array): Merge['serf'] {
+  if (userState.length === 0) return undefined;
   const read = readSerf(userState);
   if (!read.ok || read.value.kind !== 'pushPull') {
     work.count('messagesDropped');
     work.log('error', 'Failed to decode remote state', {
       error: read.ok ? 'wrong type' : read.error,
     });
-    return;
+    return undefined;
   }
   const { body } = read.value;
   if (body.LTime > 0n) witnessClock(work, body.LTime - 1n);
@@ -112,9 +128,24 @@ function mergeSerf(work: Work, userState: Uint8Array, ignoreOld: boolean): void 
   for (const Node of left) {
     leaveIntent(work, { LTime: (times[Node] ?? 0n) + 1n, Node, Prune: false });
   }
-  for (const [Node, LTime] of Object.entries(times)) {
-    if (!left.has(Node)) intentTimeSeen(work, { LTime, Node });
+  return { body, present: Object.keys(times).filter((name) => !left.has(name)) };
+}
+
+function mergeIntents(work: Work, merge: Merge): Merge | Merged {
+  if (merge.serf === undefined) return { refusal: null };
+  const { body, present } = merge.serf;
+  const end = merge.at + INTENTS_A_PART;
+  for (const Node of present.slice(merge.at, end)) {
+    intentTimeSeen(work, { LTime: body.StatusLTimes?.[Node] ?? 0n, Node });
   }
+  if (end < present.length) return { ...merge, at: end };
+  mergeEvents(work, body, merge);
+  return { refusal: null };
+}
+
+function mergeEvents(work: Work, body: PushPullState, { purpose, oldEvents }: Merge): void {
+  const { values } = work;
+  const ignoreOld = purpose === 'join' && oldEvents === 'ignore';
   if (ignoreOld && body.EventLTime > values.eventMin) values.eventMin = body.EventLTime;
   for (const slot of body.Events ?? []) {
     for (const event of slot?.Events ?? []) {

@@ -12,7 +12,7 @@ import type {
   PoolDigest,
 } from '../../src/model/member.ts';
 import type { KeyRing } from '../../src/wire/gossip/keyring.ts';
-import type { Query } from '../../src/wire/gossip/serf.ts';
+import type { PushPullState, Query } from '../../src/wire/gossip/serf.ts';
 import type { PushPull } from '../../src/wire/gossip/stream.ts';
 import type { Endpoint } from '../../src/world/world.ts';
 import type { Reply } from '../messages.ts';
@@ -111,10 +111,12 @@ export interface Merge {
   readonly oldEvents: Join['oldEvents'];
   /** The stream of this node, or the peer that has opened one. */
   readonly source: Exclude<Exchange, { readonly purpose: 'ping' }> | Endpoint;
-  readonly stage: 'versions' | 'candidates' | 'admission' | 'nodes' | 'serf';
-  /** Nodes that this stage has handled. */
+  readonly stage: 'versions' | 'candidates' | 'admission' | 'nodes' | 'serf' | 'intents';
+  /** Nodes or intents that this stage has handled. */
   readonly at: number;
   readonly candidates: readonly (readonly Candidate[])[];
+  /** Decoded by the stage `serf`. `present` are the members that it does not list as left. */
+  readonly serf?: { readonly body: PushPullState; readonly present: readonly string[] };
 }
 
 /** What serf stores about a member, besides the published `Member`. */

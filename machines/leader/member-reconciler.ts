@@ -2,7 +2,7 @@
  * Keeps the catalog and the raft configuration in line with the LAN pool: a duty of the leader. It
  * runs a pass at each change of the pool and, since former leaders may have missed changes, once at
  * its start and every minute. One pass runs at a time; changes during a pass cause another.
- * In a large pool, the pass for a change visits only the servers and the members that changed.
+ * In a large pool, the pass for a change of clients visits only those.
  */
 
 import { assign, fromPromise, setup } from 'xstate';

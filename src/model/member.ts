@@ -65,6 +65,7 @@ export const SMALL_POOL_MAX = 256;
 
 /** Spares the readers of a large pool a visit of all members for each change. */
 export interface PoolDigest {
+  /** The same array until a server changes. */
   readonly servers: readonly Member[];
   /** The latest changes, in order, also those of earlier views. */
   readonly recent: readonly MemberChange[];

@@ -1,6 +1,8 @@
 // What a large pool costs, counted at one size and at ten times that size.
 
 import { describe, expect, test } from 'vitest';
+import { concerned } from '../../../actors/gossip/lan.ts';
+import { CHANGES_A_PART } from '../../../machines/gossip/merge.ts';
 import type { JoinOutcome } from '../../../machines/routes/gossip.ts';
 import { Comparison } from '../../../src/federation/changes/compare.ts';
 import { type ChangeSources, subjectsOf } from '../../../src/federation/changes/subjects.ts';
@@ -50,6 +52,13 @@ function fail(member: LoneMember, number: number): void {
   member.hear(encodeDead({ Incarnation: 1, Node: agentName(number), From: 'another' }));
 }
 
+function announce(member: LoneMember, number: number, role: string, Incarnation: number): void {
+  const meta = encodeTags({ role, dc: 'dc1', id: `${number}` });
+  const { Name: Node, Addr, Port, Vsn } = agentNode(number);
+  const Meta = meta.ok ? meta.value : null;
+  member.hear(encodeAlive({ Incarnation, Node, Addr, Port, Meta, Vsn }));
+}
+
 /** How many entries `work` writes to maps, also by copying one. */
 function mapWrites(work: () => void): number {
   const { set } = Map.prototype;
@@ -82,9 +91,22 @@ describe('learning a pool', () => {
   test('adds few members in each step, and ends with their intents', () => {
     const { effects, state } = poolOf(1_000);
     const added = effects.map(({ view }) => view?.changes.length ?? 0);
-    expect(Math.max(...added)).toBe(SMALL_POOL_MAX);
+    expect(Math.max(...added)).toBe(CHANGES_A_PART);
     expect(state.members.size).toBe(1_001);
     expect(state.facts.get(agentName(999))?.statusTime).toBe(2n);
+  });
+
+  test('takes the intents of a large table in several steps', () => {
+    const member = lanMember();
+    offer(member, agentNodes(1_100));
+    const known = () =>
+      [...member.state.facts.values()].filter((one) => one.statusTime === 2n).length;
+    const counts = new Set<number>();
+    while (member.state.merges.length > 0) {
+      member.feed({ type: 'tick' });
+      counts.add(known());
+    }
+    expect([...counts]).toEqual([0, 1_024, 1_100]);
   });
 
   test('takes one step for a small pool', () => {
@@ -161,6 +183,26 @@ describe('a member that fails', () => {
   });
 });
 
+test('readers of servers get a view only if a server or the size of the pool has changed', () => {
+  const member = poolOf(300);
+  const receivers = (change: () => void) => {
+    const last = viewOf(member);
+    change();
+    return concerned(['agent', 'rpc-router'], last, viewOf(member)).join();
+  };
+  expect(receivers(() => fail(member, 7))).toBe('agent');
+  expect(receivers(() => announce(member, 7, 'node', 2))).toBe('agent');
+  for (const change of [
+    () => announce(member, 400, 'node', 1),
+    () => announce(member, 7, 'consul', 3),
+    () => announce(member, 401, 'consul', 1),
+    () => fail(member, 401),
+    () => announce(member, 7, 'node', 4),
+  ]) {
+    expect(receivers(change)).toBe('agent,rpc-router');
+  }
+});
+
 test('the servers of a large pool follow roles, failures and removals', () => {
   const member = poolOf(300);
   const seen: string[][] = [];
@@ -170,10 +212,7 @@ test('the servers of a large pool follow roles, failures and removals', () => {
     seen.push(serverMembers(view).map(({ name, status }) => `${name} ${status}`));
   };
   const become = (number: number, role: string, Incarnation: number): void => {
-    const meta = encodeTags({ role, dc: 'dc1', id: `${number}` });
-    const { Name: Node, Addr, Port, Vsn } = agentNode(number);
-    const Meta = meta.ok ? meta.value : null;
-    member.hear(encodeAlive({ Incarnation, Node, Addr, Port, Meta, Vsn }));
+    announce(member, number, role, Incarnation);
     note();
   };
   become(5, 'consul', 2);
