@@ -1,7 +1,7 @@
 /** Binds a link to the connections of the RPC pool, and publishes and logs its state. */
 
 import type { AnyActorRef } from 'xstate';
-import { linkMachine } from '../../machines/federation/link.ts';
+import { linkMachine, PING_EVERY_MS } from '../../machines/federation/link.ts';
 import type { LinkContext, LinkEvent, Overlap } from '../../machines/federation/link.types.ts';
 import { type Post, receiversOf } from '../../machines/routes.ts';
 import { goDurationText } from '../../src/base/go/duration.ts';
@@ -23,6 +23,7 @@ import { endpointText } from '../../src/world/errors.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import type { Metrics } from '../../src/world/metrics/metrics.ts';
 import { soon } from '../../src/world/microtask.ts';
+import { untilNextBeat } from '../../src/world/pause.ts';
 import type { Clock } from '../../src/world/world.ts';
 
 export interface LinkDeps {
@@ -72,6 +73,8 @@ export function createLinkActor(deps: LinkDeps) {
     return binding;
   };
   const logic = linkMachine.provide({
+    // All links ping in one wake-up, and none later than it would alone.
+    delays: { pause: () => Math.min(untilNextBeat(deps.clock, PING_EVERY_MS), PING_EVERY_MS) },
     actions: {
       publish: (_, { link }) => publishLink(deps, link),
       ping: (args) => bound(args).ping(),

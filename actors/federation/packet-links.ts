@@ -2,6 +2,7 @@
 
 import { type AnyActorRef, createActor } from 'xstate';
 import {
+  isOverdue,
   type LinkContext,
   type LinkEvent,
   type LinkPacket,
@@ -62,6 +63,7 @@ interface Link {
   readonly name: string;
   readonly target: WanName;
   readonly send: (event: LinkEvent) => void;
+  readonly tick: (nowMs: number) => void;
   stream: ByteStream | undefined;
   via: string;
 }
@@ -138,7 +140,10 @@ export class PacketLinks {
       actor.send(event);
       if (actor.getSnapshot().status !== 'active') this.#remove(link);
     };
-    const link: Link = { name, target, send, stream: undefined, via: '' };
+    const tick = (nowMs: number): void => {
+      if (isOverdue(actor.getSnapshot().context, nowMs)) send({ type: 'ticked', nowMs });
+    };
+    const link: Link = { name, target, send, tick, stream: undefined, via: '' };
     this.#links.set(name, link);
     this.#options.counts.openNow = this.#links.size;
     actor.start();
@@ -221,7 +226,7 @@ export class PacketLinks {
       () => {
         this.#timer = undefined;
         const nowMs = this.#options.clock.monotonic();
-        for (const link of [...this.#links.values()]) link.send({ type: 'ticked', nowMs });
+        for (const link of [...this.#links.values()]) link.tick(nowMs);
         if (this.#links.size > 0) this.#arm();
       },
       untilNextBeat(this.#options.clock, TICK_MS),

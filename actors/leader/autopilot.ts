@@ -1,7 +1,7 @@
 /** Binds autopilot to the servers, raft, the gossip pools and its configuration in the store. */
 
 import { fromPromise } from 'xstate';
-import { autopilotMachine } from '../../machines/leader/autopilot.ts';
+import { autopilotMachine, UPDATE_INTERVAL_MS } from '../../machines/leader/autopilot.ts';
 import type { Post } from '../../machines/routes.ts';
 import type { Publish } from '../../src/base/views.ts';
 import {
@@ -26,7 +26,7 @@ import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
 import { autopilotConfiguration } from '../../src/state/store/index.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { Log } from '../../src/world/log/log.ts';
-import { pause } from '../../src/world/pause.ts';
+import { pause, untilNextBeat } from '../../src/world/pause.ts';
 import { anySignal } from '../../src/world/signals.ts';
 import type { Clock } from '../../src/world/world.ts';
 
@@ -68,6 +68,7 @@ export function createAutopilotActor(deps: AutopilotDeps): typeof autopilotMachi
       }),
       reconcile: fromPromise(() => cleanUp(deps)),
     },
+    delays: { updateInterval: () => untilNextBeat(deps.clock, UPDATE_INTERVAL_MS) },
     actions: {
       forget: () => {
         time = startedTime(deps.clock);

@@ -1,6 +1,6 @@
 /** While this server leads: dials the local gateways, and keeps the checks of the federation. */
 
-import { fromPromise } from 'xstate';
+import { fromCallback, fromPromise } from 'xstate';
 import { federationChecksMachine } from '../../machines/leader/federation-checks.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { textOf } from '../../src/base/errors/text.ts';
@@ -13,15 +13,15 @@ import {
   type StatusSources,
   serverReport,
 } from '../../src/federation/status/server-report.ts';
-import { DeregisterRequest, RegisterRequest } from '../../src/model/catalog.ts';
+import { type CatalogChange, DeregisterRequest, RegisterRequest } from '../../src/model/catalog.ts';
 import type { CertificateStatus, ServerReport } from '../../src/model/federation-status.ts';
 import { isUnknownMethod } from '../../src/rpc/errors.ts';
 import { STATUS_CERTIFICATES } from '../../src/rpc/methods/federation-status.ts';
 import { ConsensusError } from '../../src/state/consensus.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
+import { onBeats } from '../../src/world/beats.ts';
 import type { Log } from '../../src/world/log/log.ts';
-import { pauseUnless, untilNextBeat } from '../../src/world/pause.ts';
 import { child } from '../assembly/child.ts';
 
 /** A refusal on the local network comes at once, and is then part of the same look. */
@@ -38,15 +38,15 @@ export function federationChecksDuty(deps: FederationChecksDeps): ChildSpec {
   const { log, sources, raftApply } = deps;
   const peers = peerCertificates(sources);
   const logChanges = changeLog(log, sources);
-  const look = async (signal: AbortSignal): Promise<void> => {
-    const gateways = sources.links().size === 0 ? [] : localGateways(sources);
-    const dialed = new AbortController();
-    void sources.dials.dial(gateways.map(lanAddress)).finally(() => dialed.abort());
-    if (gateways.length > 0) await pauseUnless(dialed.signal, sources.clock, DIAL_WAIT_MS);
+  const look = async (signal: AbortSignal): Promise<readonly CatalogChange[]> => {
+    await dialGateways(sources);
     const report = serverReport(sources);
-    if (signal.aborted || !report.Leading) return;
+    if (signal.aborted || !report.Leading) return [];
     logChanges(report);
-    const changes = checkChanges(sources.store.view(), sources.datacenter, report, peers());
+    return checkChanges(sources.store.view(), sources.datacenter, report, peers());
+  };
+  const update = async (signal: AbortSignal): Promise<void> => {
+    const changes = await look(signal);
     await Promise.all(
       changes.map(({ kind, request }) =>
         kind === 'register'
@@ -56,8 +56,21 @@ export function federationChecksDuty(deps: FederationChecksDeps): ChildSpec {
     );
   };
   const logic = federationChecksMachine.provide({
-    actors: { update: fromPromise(({ signal }) => look(signal)) },
-    delays: { interval: () => untilNextBeat(sources.clock, SECOND_MS) },
+    actors: {
+      update: fromPromise(({ signal }) => update(signal)),
+      watch: fromCallback(({ sendBack }) => {
+        const outdated = (): void => sendBack({ type: 'outdated' });
+        const run = async (signal: AbortSignal): Promise<void> => {
+          if ((await look(signal)).length > 0) outdated();
+        };
+        // The update meets the same error, and logs it.
+        return onBeats(
+          sources.clock,
+          { intervalMs: SECOND_MS, run, failed: outdated },
+          'next beat',
+        );
+      }),
+    },
     actions: {
       announceFailure: (_, { error }) => {
         // Raft logs its own troubles, and the next leader writes the checks.
@@ -67,6 +80,18 @@ export function federationChecksDuty(deps: FederationChecksDeps): ChildSpec {
     },
   });
   return child('federation-checks', logic);
+}
+
+function dialGateways(sources: StatusSources): Promise<void> {
+  const { clock, dials } = sources;
+  const gateways = sources.links().size === 0 ? [] : localGateways(sources);
+  return new Promise((resolve) => {
+    const timer = clock.setTimeout(() => resolve(), DIAL_WAIT_MS);
+    void dials.dial(gateways.map(lanAddress)).then(() => {
+      clock.clearTimeout(timer);
+      resolve();
+    });
+  });
 }
 
 interface Peer {

@@ -1,7 +1,5 @@
 /** Every few seconds on each server that accepts peers: provides what servers of Consul need for that. */
 
-import { fromPromise } from 'xstate';
-import { periodicDutyMachine } from '../../machines/leader/periodic-duty.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { remedyText } from '../../src/base/shell/remedy.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
@@ -12,10 +10,10 @@ import {
   provideServerToken,
   tagsForPeers,
 } from '../../src/server/peering/beside-consul.ts';
-import { untilNextBeat } from '../../src/world/pause.ts';
 import { child } from '../assembly/child.ts';
 import type { PortDeps } from '../assembly/endpoint-deps.ts';
 import type { Foundation } from '../assembly/foundation.ts';
+import { everyBeat } from '../every-beat.ts';
 
 const LOOK_EVERY_MS = 5 * SECOND_MS;
 const SET_TIMEOUT_MS = 10 * SECOND_MS;
@@ -35,15 +33,13 @@ export function besideConsulSpec({ plan, views, bus, log }: Foundation, deps: Po
     if (warning) log.child('peering').warn(warning.cause, { remedy: remedyText(warning.remedy) });
     await post.ask('gossip.lan', { type: 'tags.set', tags }, { timeoutMs: SET_TIMEOUT_MS });
   };
-  const logic = periodicDutyMachine.provide({
-    actors: { run: fromPromise(look) },
-    delays: { interval: () => untilNextBeat(deps.clock, LOOK_EVERY_MS) },
-    actions: {
-      announceFailure: (_, { error }) =>
-        log
-          .child('peering')
-          .warn('failed to prepare servers of Consul for peers, will retry', { error }),
-    },
+  const logic = everyBeat(deps.clock, {
+    intervalMs: LOOK_EVERY_MS,
+    run: look,
+    failed: (error) =>
+      log
+        .child('peering')
+        .warn('failed to prepare servers of Consul for peers, will retry', { error }),
   });
-  return child('beside-consul', logic, { input: { intervalMs: LOOK_EVERY_MS } });
+  return child('beside-consul', logic);
 }

@@ -1,30 +1,24 @@
 /** Every second on each server: notes what has changed, for `/v1/federation/changes`. */
 
-import { fromPromise } from 'xstate';
-import { periodicDutyMachine } from '../../machines/leader/periodic-duty.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
 import { Comparison } from '../../src/federation/changes/compare.ts';
 import type { ChangeLog } from '../../src/federation/changes/log.ts';
 import { type ChangeSources, subjectsOf } from '../../src/federation/changes/subjects.ts';
 import type { Log } from '../../src/world/log/log.ts';
-import { untilNextBeat } from '../../src/world/pause.ts';
 import { atOnceOrInTurns } from '../../src/world/turns.ts';
 import { child } from '../assembly/child.ts';
+import { everyBeat } from '../every-beat.ts';
 
 export function changeLogSpec(log: Log, sources: ChangeSources, changes: ChangeLog): ChildSpec {
   const comparisons = subjectsOf(sources).map((subject) => new Comparison(subject));
   function* compareAll() {
     for (const comparison of comparisons) changes.add(yield* comparison.changes());
   }
-  const logic = periodicDutyMachine.provide({
-    actors: {
-      run: fromPromise(async ({ signal }) => atOnceOrInTurns(compareAll(), sources.clock, signal)),
-    },
-    delays: { interval: () => untilNextBeat(sources.clock, SECOND_MS) },
-    actions: {
-      announceFailure: (_, { error }) => log.error('failed to note the changes', { error }),
-    },
+  const logic = everyBeat(sources.clock, {
+    intervalMs: SECOND_MS,
+    run: (signal) => atOnceOrInTurns(compareAll(), sources.clock, signal),
+    failed: (error) => log.error('failed to note the changes', { error }),
   });
-  return child('change-log', logic, { input: { intervalMs: SECOND_MS } });
+  return child('change-log', logic);
 }

@@ -1,7 +1,5 @@
 /** On each server: looks for what the next fault would break, and reports it as warnings. */
 
-import { fromPromise } from 'xstate';
-import { periodicDutyMachine } from '../../machines/leader/periodic-duty.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
 import { tracePath } from '../../src/federation/diagnosis/trace.ts';
@@ -11,9 +9,9 @@ import { namesOf, type StatusSources } from '../../src/federation/status/server-
 import { setupOf } from '../../src/federation/status/setups.ts';
 import { gatewayTokenWarning } from '../../src/federation/status/tokens.ts';
 import type { Warning } from '../../src/federation/status/warnings.ts';
-import { untilNextBeat } from '../../src/world/pause.ts';
 import { child } from '../assembly/child.ts';
 import type { Foundation } from '../assembly/foundation.ts';
+import { everyBeat } from '../every-beat.ts';
 
 const LOOK_EVERY_MS = 10 * SECOND_MS;
 /** While nothing points to a fault of the disk. */
@@ -32,12 +30,12 @@ export function precautionsSpec(base: Foundation, sources: StatusSources): Child
   const run = async (): Promise<void> => {
     await Promise.all(looks.map(async ([source, look]) => warnings.set(source, await look())));
   };
-  const logic = periodicDutyMachine.provide({
-    actors: { run: fromPromise(run) },
-    delays: { interval: () => untilNextBeat(sources.clock, LOOK_EVERY_MS) },
-    actions: { announceFailure: (_, { error }) => log.error('failed to look ahead', { error }) },
+  const logic = everyBeat(sources.clock, {
+    intervalMs: LOOK_EVERY_MS,
+    run,
+    failed: (error) => log.error('failed to look ahead', { error }),
   });
-  return child('precautions', logic, { input: { intervalMs: LOOK_EVERY_MS } });
+  return child('precautions', logic);
 }
 
 function diskLook({ plan, world: { disk, clock } }: Foundation, sources: StatusSources): Look {

@@ -1,37 +1,33 @@
 /** Every few seconds on each server: warns of certificates that end, and samples metrics. */
 
-import { fromPromise } from 'xstate';
-import { periodicDutyMachine } from '../../machines/leader/periodic-duty.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { DAY_MS, SECOND_MS } from '../../src/base/time.ts';
-import { type StatusSources, serverReport } from '../../src/federation/status/server-report.ts';
+import { allCertificates, type StatusSources } from '../../src/federation/status/server-report.ts';
 import type { CertificateStatus } from '../../src/model/federation-status.ts';
 import { HEALTH_CRITICAL } from '../../src/model/health-check.ts';
 import type { Log } from '../../src/world/log/log.ts';
-import { untilNextBeat } from '../../src/world/pause.ts';
 import { child } from '../assembly/child.ts';
+import { everyBeat } from '../every-beat.ts';
 
 const LOOK_EVERY_MS = 5 * SECOND_MS;
 
 export function upkeepSpec(log: Log, sources: StatusSources, sample: () => void): ChildSpec {
   /** By kind: the stage that was logged last. */
   const logged = new Map<string, string>();
-  const look = async (): Promise<void> => {
+  const look = (): void => {
     sample();
-    for (const certificate of serverReport(sources).Certificates) {
+    for (const certificate of allCertificates(sources)) {
       const stage = stageOf(certificate, sources.clock.now());
       if (stage !== (logged.get(certificate.Kind) ?? '')) logStage(log, certificate);
       logged.set(certificate.Kind, stage);
     }
   };
-  const logic = periodicDutyMachine.provide({
-    actors: { run: fromPromise(look) },
-    delays: { interval: () => untilNextBeat(sources.clock, LOOK_EVERY_MS) },
-    actions: {
-      announceFailure: (_, { error }) => log.error('failed to read the status', { error }),
-    },
+  const logic = everyBeat(sources.clock, {
+    intervalMs: LOOK_EVERY_MS,
+    run: look,
+    failed: (error) => log.error('failed to read the status', { error }),
   });
-  return child('upkeep', logic, { input: { intervalMs: LOOK_EVERY_MS } });
+  return child('upkeep', logic);
 }
 
 /** Changes 30 days, 7 days and one day before the end, and at the end. Empty before. */

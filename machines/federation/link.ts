@@ -16,7 +16,7 @@ import type { Answer, Link, LinkState } from '../../src/federation/links/view.ts
 import type { LinkContext, LinkEvent, LinkInput, Overlap } from './link.types.ts';
 
 /** These three add up to the time in which a black hole is noticed: less than ten seconds. */
-const PING_EVERY_MS = 7_200;
+export const PING_EVERY_MS = 7_200;
 /** TCP has sent a lost segment twice more by then. */
 const PING_SLOW_MS = 800;
 const VERDICT_MS = 1_700;

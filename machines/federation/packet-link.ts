@@ -117,6 +117,13 @@ function givenUp(context: LinkContext, error: Error): LinkContext {
   return { ...context, queue: [], written: [], outgoing: [], failed };
 }
 
+/** Whether the link is idle or stalled, so that `ticked` has an effect. */
+export function isOverdue({ usedAtMs, congestedAtMs }: LinkContext, nowMs: number): boolean {
+  return congestedAtMs === null
+    ? nowMs - usedAtMs >= LINK_IDLE_MS
+    : nowMs - congestedAtMs >= LINK_STALL_MS;
+}
+
 const s = setup({
   types: {
     context: {} as LinkContext,
@@ -137,10 +144,7 @@ const s = setup({
   guards: {
     mustResend: ({ context, event }) =>
       event.type === 'stream.lost' && lost(context, event.error, event.nowMs).queue.length > 0,
-    idle: ({ context, event }) =>
-      event.type === 'ticked' && event.nowMs - context.usedAtMs >= LINK_IDLE_MS,
-    stalled: ({ context, event }) =>
-      event.type === 'ticked' && event.nowMs - (context.congestedAtMs ?? 0) >= LINK_STALL_MS,
+    overdue: ({ context, event }) => event.type === 'ticked' && isOverdue(context, event.nowMs),
   },
 });
 
@@ -229,7 +233,7 @@ export const packetLinkMachine = s.createMachine({
                 event.type === 'stream.congested' ? { congestedAtMs: event.nowMs } : {},
               ),
             },
-            ticked: { guard: 'idle', target: '#packet-link.gone', actions: 'end' },
+            ticked: { guard: 'overdue', target: '#packet-link.gone', actions: 'end' },
             'path.ended': { target: '#packet-link.gone', actions: 'end' },
           },
         },
@@ -239,7 +243,7 @@ export const packetLinkMachine = s.createMachine({
             'packets.queued': { actions: queue },
             'stream.drained': { target: 'flowing', actions: flush },
             /** `stream.lost` follows. */
-            ticked: { guard: 'stalled', actions: 'drop' },
+            ticked: { guard: 'overdue', actions: 'drop' },
             'path.ended': { actions: 'drop' },
           },
         },

@@ -1,21 +1,27 @@
 /**
- * Keeps the health checks of the federation up to date while this server leads: once a second, and
- * as soon as a link changes its state.
+ * Keeps the health checks of the federation up to date while this server leads: when they are
+ * found outdated, and as soon as a link changes its state.
  */
 
-import { fromPromise, setup } from 'xstate';
-import { SECOND_MS } from '../../src/base/time.ts';
+import { fromCallback, fromPromise, setup } from 'xstate';
 import type { Message } from '../messages.ts';
 
 /** Between two updates that changes of links have caused. */
 const PAUSE_MS = 20;
 
 const s = setup({
-  types: { context: {} as { readonly due: boolean }, events: {} as Message<'link.switched'> },
-  actors: { update: fromPromise<void>(async () => {}) },
+  types: {
+    context: {} as { readonly due: boolean },
+    events: {} as Message<'link.switched'> | { readonly type: 'outdated' },
+  },
+  actors: {
+    update: fromPromise<void>(async () => {}),
+    /** Compares the checks with the status every second, and sends `outdated`. */
+    watch: fromCallback(() => {}),
+  },
   actions: { announceFailure: (_, _params: { readonly error: unknown }) => {} },
   guards: { isDue: ({ context }) => context.due },
-  delays: { interval: SECOND_MS, pause: PAUSE_MS },
+  delays: { pause: PAUSE_MS },
 });
 
 export const federationChecksMachine = s.createMachine({
@@ -36,7 +42,11 @@ export const federationChecksMachine = s.createMachine({
         },
       },
     },
-    waiting: { always: { guard: 'isDue', target: 'pausing' }, after: { interval: 'updating' } },
+    waiting: {
+      invoke: { src: 'watch' },
+      always: { guard: 'isDue', target: 'pausing' },
+      on: { outdated: 'updating' },
+    },
     pausing: { after: { pause: 'updating' } },
   },
 });

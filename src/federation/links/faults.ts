@@ -8,8 +8,17 @@ type Ends = Pick<Dialed, 'from' | 'to'>;
 
 /** `2027-01-01T00:00:00Z`, from Unix milliseconds. */
 export function timeText(unixMs: number): string {
-  return new Date(unixMs).toISOString().replace(/\.\d+Z$/, 'Z');
+  const known = TIME_TEXTS.get(unixMs);
+  if (known !== undefined) return known;
+  if (TIME_TEXTS.size >= TIME_TEXTS_MAX) TIME_TEXTS.clear();
+  const text = new Date(unixMs).toISOString().replace(/\.\d+Z$/, 'Z');
+  TIME_TEXTS.set(unixMs, text);
+  return text;
 }
+
+/** The leader's report has the same times every second. At the limit, all are forgotten. */
+const TIME_TEXTS = new Map<number, string>();
+const TIME_TEXTS_MAX = 1_024;
 
 export function explainRemedy({ from, to }: Ends): Remedy {
   return advice`Run ${mobius('federation explain', {}, from, to)}.`;

@@ -81,7 +81,7 @@ export function serverReport(sources: StatusSources): ServerReport {
     Gateways: ownGateways(sources),
     Links: linkStatuses(sources),
     Copies: copyStatuses(sources),
-    Certificates: [...ownCertificates(sources), ...(Leading ? meshCertificates(sources) : [])],
+    Certificates: allCertificates(sources),
     Findings: [...(Leading ? disagreements(sources) : []), ...voteFindings(sources)].map((one) =>
       withFittingRemedy(sources, one),
     ),
@@ -105,6 +105,10 @@ function ownGateways(sources: StatusSources): readonly GatewayStatus[] {
   return gatewayStatuses(sources.datacenter, localGateways(sources), refusals).map((gateway) =>
     withFittingRemedy(sources, gateway),
   );
+}
+
+export function allCertificates(sources: StatusSources): readonly CertificateStatus[] {
+  return [...ownCertificates(sources), ...(sources.leading() ? meshCertificates(sources) : [])];
 }
 
 export function ownCertificates(sources: StatusSources): readonly CertificateStatus[] {

@@ -42,7 +42,8 @@ test('the checks of the federation are updated again if a link switches during a
   const UPDATE = '0.federation-checks.updating';
   const switched = { type: 'link.switched' };
   modelTest(federationChecksMachine, {
-    events: ({ value }) => (value === 'updating' ? [done(UPDATE), failed(UPDATE)] : [switched]),
+    events: ({ value }) =>
+      value === 'updating' ? [done(UPDATE), failed(UPDATE)] : [switched, { type: 'outdated' }],
   });
   expect(run(federationChecksMachine, [done(UPDATE)]).value).toBe('waiting');
   expect(run(federationChecksMachine, [switched, done(UPDATE)]).value).toBe('pausing');
