@@ -180,7 +180,9 @@ describe.each(seeds([1]))('seed %i', { timeout: 600_000 }, (seed) => {
     await simulation.run(3_000);
     expect((await operator.ask(west, '/v1/config/service-defaults/web')).status).toBe(200);
     await operator.untilHealthy(30_000);
-    await simulation.run(30_000);
+    // The server may have dialed the primary's gateway directly. The local one then gets its next
+    // connection from a push/pull, which comes every minute.
+    await simulation.run(65_000);
     expect(lines.filter(({ text }) => text === 'reaches server.dc1.consul again')).toHaveLength(1);
   });
 
