@@ -154,6 +154,8 @@ const probe = (overlapOf: (context: LinkContext) => Overlap) => [
 const probeOtherWay = probe(() => 'to try other ways');
 /** A host that TCP reaches has the earlier handshake. If it is busy, more would keep it so. */
 const probeAgain = probe(({ fault }) => (fault?.hop === 'tcp' ? 'to notice a return' : 'never'));
+/** Earlier probes may hang on the old way until their time is over. */
+const probeNewWay = probe(() => 'to notice a return');
 const note = s.assign(({ context, event }) => {
   if (event.type === 'gossip.changed') return { gossip: event.gossip };
   if (event.type === 'answered') return withAnswer(context, event.answer);
@@ -239,6 +241,7 @@ export const linkMachine = s.createMachine({
                   { target: 'resting', actions: [note, 'dropSilent', 'announceRecovery'] },
                 ],
                 'connection.busy': 'resting',
+                'way.replaced': { actions: probeNewWay },
                 'probe.failed': [
                   { guard: 'lastProbeFailed', target: '#link.down', actions: countFailure },
                   { actions: countFailure },
@@ -306,6 +309,7 @@ export const linkMachine = s.createMachine({
       on: {
         answered: { target: 'reachable', actions: [note, 'dropSilent', 'announceRecovery'] },
         'probe.failed': { actions: [note, publish('down')] },
+        'way.replaced': { actions: probeNewWay },
         'gossip.changed': [
           { guard: 'hasJoined', target: 'unknown', actions: note },
           { actions: note },

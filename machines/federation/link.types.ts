@@ -37,6 +37,8 @@ export interface LinkContext extends LinkInput {
 export type Overlap = 'to try other ways' | 'to notice a return' | 'never';
 
 export type LinkEvent =
+  /** The local gateways have changed between the direct way and a relay. */
+  | { readonly type: 'way.replaced' }
   | { readonly type: 'gossip.changed'; readonly gossip: GossipFacts }
   | { readonly type: 'gateways.changed' }
   /** A call or a dial of gossip has failed. */

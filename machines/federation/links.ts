@@ -124,6 +124,7 @@ const tryNewWays = s.enqueueActions(({ context, event, enqueue }) => {
   for (const [to, { kind }] of event.ways.reports) {
     const before = context.ways.reports.get(to)?.kind ?? kind;
     if (before === kind || !hasActor(context, to)) continue;
+    if (before !== 'none' && kind !== 'none') enqueue.sendTo(idOf(to), { type: 'way.replaced' });
     enqueue.sendTo(idOf(to), { type: before === 'none' ? 'gateways.changed' : 'connection.lost' });
   }
 });

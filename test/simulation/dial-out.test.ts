@@ -1,6 +1,7 @@
 /** Goal: whole datacenters in the shapes that tunnels and relays allow, as their operators see them. */
 
 import { expect, test } from 'vitest';
+import { PING_EVERY_MS } from '../../machines/federation/link.ts';
 import { DAY_MS, MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
 import type { Explanation } from '../../src/model/federation-explain.ts';
 import type { FederationStatus } from '../../src/model/federation-status.ts';
@@ -213,3 +214,12 @@ test(
     expect(removal.text).toContain('plant is the only relay');
   },
 );
+
+test('a cut costs no more if a ping finds it before the gateway does', LIMIT, async () => {
+  const { simulation, shop, token, declare } = await federation('gateway');
+  await declare({ relays: 'hub', through: 'x:y' });
+  await simulation.run(2 * PING_EVERY_MS - simulation.nowMs - 300);
+  simulation.network.partition('shop-1', 'plant-1');
+  await simulation.run(4.5 * SECOND_MS);
+  expect((await shop.ask(token, 'GET', '/v1/catalog/nodes?dc=plant')).status).toBe(200);
+});

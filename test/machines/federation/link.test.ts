@@ -56,6 +56,7 @@ describe('a link', () => {
         gossip(2, 'b'),
         { type: 'gateways.changed' },
         { type: 'link.doubted' },
+        { type: 'way.replaced' },
         { type: 'connection.busy' },
         { type: 'connection.lost' },
         { type: 'audit.finished', fault: faultOf('tls.expired') } as LinkEvent,
