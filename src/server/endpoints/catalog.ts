@@ -1,5 +1,6 @@
 /** `Catalog.*` on a server. */
 
+import type { DCSpecificRequest } from '../../model/blocks.ts';
 import {
   DeregisterRequest,
   type NodeService,
@@ -14,6 +15,7 @@ import {
   SERVICE_NODE_FIELDS,
 } from '../../model/filter/fields.ts';
 import { compileFilter } from '../../model/filter/filter.ts';
+import type { OfPeer } from '../../model/peer-name.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/catalog.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
@@ -33,7 +35,7 @@ import { sortedTexts } from '../../world/sorted-texts.ts';
 import type { Steps } from '../../world/turns.ts';
 import { preparedRegistration, refusePeer, requireKnownCheck } from './catalog-write.ts';
 import type { Needs, WriteDeps } from './deps.ts';
-import { answerList } from './list.ts';
+import { answerList, followed } from './list.ts';
 import { inCatalogRow, inService, withMergedSettings } from './merged-settings.ts';
 import { answerRead, questionOf } from './read.ts';
 
@@ -78,13 +80,10 @@ function catalogLists(deps: CatalogDeps): readonly ServedMethod[] {
     ),
 
     serve(method.CATALOG_LIST_SERVICES, (request, origin) => {
-      const { NodeMetaFilters: nodeMeta, Filter, PeerName: peer = '' } = request;
-      const question = questionOf('services', nodeMeta, Filter);
-      const passes = Filter === '' ? null : compileFilter<ServiceNode>(Filter, SERVICE_NODE_FIELDS);
+      const { question, names } = serviceNames(deps, request, request.Filter);
       const read = (reader: StoreReader) => {
-        const { index, result: list } = listServices(reader, { nodeMeta, passes });
-        const asked = { question, peer, view: deps.store.view(), list };
-        return { index, result: tagsOf(followedLists(deps.store).read(asked)) };
+        const { index, result } = names(reader);
+        return { index, result: tagsOf(result) };
       };
       return answerRead(deps, request, origin, read, {
         question,
@@ -94,11 +93,8 @@ function catalogLists(deps: CatalogDeps): readonly ServedMethod[] {
 
     serve(method.CATALOG_SERVICE_LIST, async (request, origin) =>
       answerRead(deps, request, origin, (reader) => {
-        const { NodeMetaFilters: nodeMeta, PeerName: peer = '' } = request;
-        const { index, result: list } = listServices(reader, { nodeMeta });
-        const question = questionOf('services', nodeMeta, '');
-        const asked = { question, peer, view: deps.store.view(), list };
-        return { index, result: namesOf(followedLists(deps.store).read(asked)) };
+        const { index, result } = serviceNames(deps, request, '').names(reader);
+        return { index, result: namesOf(result) };
       }),
     ),
 
@@ -131,6 +127,27 @@ function catalogLists(deps: CatalogDeps): readonly ServedMethod[] {
 }
 
 type NamesWithTags = Steps<readonly (readonly [string, readonly string[]])[]>;
+
+function serviceNames(deps: CatalogDeps, request: OfPeer<DCSpecificRequest>, filter: string) {
+  const { NodeMetaFilters: nodeMeta, PeerName: peer = '' } = request;
+  const question = questionOf('services', nodeMeta, filter);
+  const passes = filter === '' ? null : compileFilter<ServiceNode>(filter, SERVICE_NODE_FIELDS);
+  const names = (reader: StoreReader) => {
+    const view = deps.store.view();
+    const { index, result: list } = listServices(reader, {
+      nodeMeta,
+      passes,
+      follow: (name, rows) =>
+        followed(
+          deps,
+          { question: questionOf('counted instances', question, name), peer, view },
+          { rows, passes: null, nodeOf: ({ node }) => node },
+        ),
+    });
+    return { index, result: followedLists(deps.store).read({ question, peer, view, list }) };
+  };
+  return { question, names };
+}
 
 /** Names that are added to a map in one step. */
 const NAMES_IN_STEP = 256;

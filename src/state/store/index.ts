@@ -18,6 +18,7 @@ export * from './read/kv.ts';
 export * from './read/mesh-services.ts';
 export * from './read/prepared-query.ts';
 export * from './read/service-config.ts';
+export { listServices } from './read/service-names.ts';
 export * from './read/small-tables.ts';
 export * from './read/topology.ts';
 export { readTxn } from './read/txn.ts';

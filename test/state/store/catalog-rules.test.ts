@@ -3,12 +3,12 @@
 import { describe, expect, it } from 'vitest';
 import {
   listNodes,
-  listServices,
   nodeByName,
   nodeServices,
   serviceNodesAt,
 } from '../../../src/state/store/read/catalog.ts';
 import { nodeChecks } from '../../../src/state/store/read/health.ts';
+import { listServices } from '../../../src/state/store/read/service-names.ts';
 import { atOnce } from '../../../src/world/turns.ts';
 import { StoreHarness } from '../../support/store-harness.ts';
 

@@ -27,6 +27,7 @@ import { HEALTH_SERVICE_NODES } from '../../../src/rpc/methods/health.ts';
 import { followedLists } from '../../../src/state/store/followed-lists.ts';
 import { JOURNAL_BYTES_MAX } from '../../../src/state/store/journal.ts';
 import { ObjectTree } from '../../../src/state/store/object-tree.ts';
+import { FEW_INSTANCES_MAX } from '../../../src/state/store/read/service-names.ts';
 import { CatalogReaders } from '../../support/catalog-readers.ts';
 import { CountedStore } from '../../support/counted-rows.ts';
 import { StoreHarness } from '../../support/store-harness.ts';
@@ -167,6 +168,13 @@ describe('the work for an answer after one change does not grow with the catalog
   ])('by DNS: %j', (asking, change, counted) =>
     expectSameWork(change, (readers) => readers.dns(asking), counted),
   );
+});
+
+it('filtered names read only the changed instance of a large service', async () => {
+  const ask: Ask = (readers) => readers.http('/v1/catalog/services?filter=ServicePort!=1');
+  const small = await workOf(catalogOf(FEW_INSTANCES_MAX + 1), instanceOf('web'), ask);
+  expect(await workOf(catalogOf(10 * FEW_INSTANCES_MAX), instanceOf('web'), ask)).toEqual(small);
+  expect(small.rows).toBeLessThan(SMALL);
 });
 
 it('rights are checked only for changed rows, and many tokens do not displace their JSON', async () => {

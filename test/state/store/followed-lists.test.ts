@@ -21,8 +21,8 @@ import { INTERNAL_SERVICE_DUMP } from '../../../src/rpc/methods/internal.ts';
 import { FOLLOWED_BYTES_MAX, followedLists } from '../../../src/state/store/followed-lists.ts';
 import { JOURNAL_BYTES_MAX } from '../../../src/state/store/journal.ts';
 import { partedByNode } from '../../../src/state/store/parts.ts';
-import { listServices } from '../../../src/state/store/read/catalog.ts';
 import { checkServiceNodes, serviceInstances } from '../../../src/state/store/read/health.ts';
+import { FEW_INSTANCES_MAX, listServices } from '../../../src/state/store/read/service-names.ts';
 import { same } from '../../../src/state/store/same.ts';
 import type { StoreSource } from '../../../src/state/store/store.ts';
 import { importedServicesTable, servicesTable } from '../../../src/state/store/tables.ts';
@@ -176,6 +176,37 @@ it.each([1, 2, 3])('answers equal those built from nothing (seed %i)', LIMIT, as
     if (round === 8) await harness.fsm.restore(once(snapshot), harness.index);
     for (let left = 5; left > 0; left--)
       randomWrite(harness, random, pick(random, ['', '', 'east']));
+  }
+});
+
+it('filtered names follow the tags of a large service, also through a restore', LIMIT, async () => {
+  const random = createSeededRandom(6);
+  const any = <T>(...choices: T[]): T => pick(random, choices);
+  const harness = new StoreHarness();
+  for (const PeerName of ['', 'east']) {
+    // With the random instances, it crosses the limit in both directions.
+    for (let at = 1; at < FEW_INSTANCES_MAX; at++) {
+      const Service = NodeService.of({ ID: 'web', Service: 'web', Tags: ['usual'] });
+      harness.node(`usual-${at}`, { PeerName, Service });
+    }
+  }
+  const keeping = new CatalogReaders(harness.store, RIGHTS);
+  for (let round = 0; round < 120; round++) {
+    if (round === 60) await harness.fsm.restore(once(harness.state()), harness.index);
+    const [Node, PeerName] = [any('a', 'n1', 'N1', 'zü'), any('', 'east')];
+    const Tags = any(null, ['a'], ['a', 'a'], ['B', 'a'], ['usual']);
+    const name = round % 20 === 0 ? any(...NAMES) : 'web';
+    const Service = NodeService.of({ ID: 'web', Service: name, Tags, Port: any(0, 1) });
+    const node = { PeerName, NodeMeta: { rack: any('0', '1') } };
+    if (round % 7 === 0) harness.deregister({ Node, PeerName });
+    else harness.node(Node, { ...node, Service: any(Service, Service, null) });
+    const fresh = new CatalogReaders(unkept(harness.store), RIGHTS);
+    for (const query of ['node-meta=rack:1', 'filter=ServicePort==0', 'filter=ServicePort==1']) {
+      const [path, token] = [`/v1/catalog/services?${query}&peer=${PeerName}`, any(...TOKENS)];
+      const made = await fresh.http(path, token);
+      expect(made).toMatch(/^200 /);
+      expect(await keeping.http(path, token), `${path} in round ${round}`).toBe(made);
+    }
   }
 });
 

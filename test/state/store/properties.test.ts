@@ -6,8 +6,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { commandOf } from '../../../src/state/fsm/commands.ts';
-import { listNodes, listServices, serviceNodes } from '../../../src/state/store/read/catalog.ts';
+import { listNodes, serviceNodes } from '../../../src/state/store/read/catalog.ts';
 import { kvGet, kvList } from '../../../src/state/store/read/kv.ts';
+import { listServices } from '../../../src/state/store/read/service-names.ts';
 import type { StoreView } from '../../../src/state/store/view.ts';
 import {
   IncompleteError,

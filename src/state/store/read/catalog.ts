@@ -7,7 +7,6 @@ import {
   type ServiceNode,
   serviceNode,
 } from '../../../model/catalog.ts';
-import type { Steps } from '../../../world/turns.ts';
 import type { Indexed } from '../blocking-query.ts';
 import {
   kindRowName,
@@ -17,17 +16,10 @@ import {
   serviceIndex,
   serviceRowName,
 } from '../index-rows.ts';
-import { allByNode, foundByNode, type PartedList, rowsOfPart } from '../parts.ts';
+import { allByNode, foundByNode, rowsOfPart } from '../parts.ts';
 import { Selection } from '../selection.ts';
 import { compoundKey, nameKey } from '../table.ts';
-import {
-  connectNames,
-  type NameWithTags,
-  nodesTable,
-  type ServiceRow,
-  servicesTable,
-  serviceTags,
-} from '../tables.ts';
+import { connectNames, nodesTable, type ServiceRow, servicesTable } from '../tables.ts';
 import type { StoreReader } from '../view.ts';
 import { gatewaysBefore, TERMINATING_GATEWAY } from './gateways.ts';
 
@@ -75,96 +67,6 @@ export function listNodes(
     },
   });
   return { index, result: nodes.filter((node) => hasMeta(node.Meta, options.nodeMeta)) };
-}
-
-/**
- * Service names, each with its sorted tags. Only instances count that are on nodes with the pairs
- * of `nodeMeta`, and for which `passes` holds.
- */
-export function listServices(
-  reader: StoreReader,
-  {
-    nodeMeta,
-    passes,
-  }: {
-    readonly nodeMeta?: TextMap | null;
-    readonly passes?: ((instance: ServiceNode) => boolean) | null;
-  } = {},
-): Indexed<PartedList<NameWithTags>> {
-  const filtered = passes || (nodeMeta && Object.keys(nodeMeta).length > 0);
-  const changesWith = filtered ? [servicesTable.name, nodesTable.name] : [servicesTable.name];
-  const quiet = reader.unwatched;
-  const hasPairs = onNodesWith(quiet, nodeMeta);
-  const isWanted = (row: ServiceRow): boolean => {
-    if (!hasPairs(row.node)) return false;
-    if (!passes) return true;
-    const node = nodeByName(quiet, row.node);
-    return node !== undefined && passes(serviceNode(node, row.service));
-  };
-  const under = (prefix: string) =>
-    filtered
-      ? tagsByName(quiet.rows(servicesTable.by.name, prefix), (row) =>
-          isWanted(row) ? [row.service.Service, row.service.Tags ?? []] : undefined,
-        )
-      : tagsByName(quiet.rows(serviceTags, prefix), ({ value }) => value);
-  // Read in order of names, so that a later sort finds them almost sorted.
-  const result: PartedList<NameWithTags> = {
-    by: 'service',
-    changesWith,
-    nameOf: ([name]) => name,
-    all: () => under(''),
-    part: (key) => under(compoundKey(key, '')),
-  };
-  return { index: maxIndex(reader, ...changesWith), result };
-}
-
-function* tagsByName<Row>(
-  rows: Iterable<Row>,
-  tagsOf: (row: Row) => NameWithTags | undefined,
-): Steps<readonly NameWithTags[]> {
-  const found: NameWithTags[] = [];
-  const places = new Map<string, number>();
-  let name: string | undefined;
-  // Most instances of a service have the same tags: a set is made only when they differ.
-  let tags: readonly string[] | Set<string> = [];
-  const finish = (): void => {
-    if (name === undefined) return;
-    // Instances of names that differ only in case are mixed.
-    const at = places.get(name) ?? found.length;
-    const before = found[at]?.[1];
-    found[at] = [name, inOrder(before === undefined ? tags : [...before, ...tags])];
-    places.set(name, at);
-  };
-  for (const row of rows) {
-    yield;
-    const tagged = tagsOf(row);
-    if (tagged === undefined) continue;
-    const [service, more] = tagged;
-    if (service !== name) {
-      finish();
-      name = service;
-      tags = more;
-    } else if (tags instanceof Set) for (const tag of more) tags.add(tag);
-    else if (!isSame(tags, more)) tags = new Set([...tags, ...more]);
-  }
-  finish();
-  return found;
-}
-
-function isSame(some: readonly string[], others: readonly string[]): boolean {
-  return some.length === others.length && some.every((one, at) => one === others[at]);
-}
-
-/** Sorts the tags without duplicates. Most lists are sorted already, and a set for each is slow. */
-function inOrder(tags: readonly string[] | Set<string>): readonly string[] {
-  return !(tags instanceof Set) && isAscending(tags) ? tags : [...new Set(tags)].sort();
-}
-
-function isAscending(tags: readonly string[]): boolean {
-  for (let at = 1; at < tags.length; at++) {
-    if ((tags[at - 1] as string) >= (tags[at] as string)) return false;
-  }
-  return true;
 }
 
 /** Returns a check for the given meta pairs by node name. Each node is looked up only once. */
