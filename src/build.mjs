@@ -123,7 +123,7 @@ function only(modules) {
  */
 async function buildCommands(build, options) {
   rmSync(commands, { recursive: true, force: true });
-  mkdirSync(commands);
+  mkdirSync(commands, { recursive: true });
   const short = commandLoaders().flatMap(({ words, modules }) =>
     words.filter((word) => !WHOLE.has(word)).map((word) => ({ word, modules })),
   );
@@ -163,9 +163,11 @@ async function buildBundle() {
     },
     logLevel: 'warning',
   };
-  const { metafile } = await build({
+  const { metafile, outputFiles } = await build({
     ...program,
     outfile: bundle,
+    // Another build may run at the same time, so the file must not be read back.
+    write: false,
     sourcemap: 'linked',
     metafile: true,
     plugins: [consolePage, webPage(page)],
@@ -176,8 +178,10 @@ async function buildBundle() {
     entryPoints: ['src/world/node/direct/worker-main.ts'],
     outfile: join(commands, 'forwarding-worker.cjs'),
   });
-  const code = inAscii(withPlainWrappers(readFileSync(bundle, 'utf8')));
+  const built = (ending) => outputFiles.find(({ path }) => path.endsWith(ending)).text;
+  const code = inAscii(withPlainWrappers(built('.cjs')));
   writeFileSync(bundle, code);
+  writeFileSync(`${bundle}.map`, built('.map'));
   for (const name of readdirSync(dist)) if (name.includes('.cache')) rmSync(join(dist, name));
   const digest = createHash('sha256').update(code).digest('hex').slice(0, 16);
   await build({
