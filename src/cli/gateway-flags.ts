@@ -83,7 +83,11 @@ export function checkGatewayFlags(flags: Flags): GatewayOptions {
   if (kind !== '' && !['api', 'terminating', 'mesh', 'ingress'].includes(kind)) {
     throw refusal('Gateway must be one of: api, terminating, mesh, or ingress');
   }
-  if (kind === '' && registers) throw refusal('Auto-Registration can only be used for gateways');
+  if (kind === '' && registers) {
+    throw refusal(
+      'Auto-Registration can only be used for gateways: add -gateway=mesh, or another kind',
+    );
+  }
   return { kind, registers };
 }
 

@@ -196,7 +196,10 @@ describe('connect gateway', () => {
     ],
     ['-gateway=mesh -expose-servers', "'-expose-servers' requires '-register'"],
     ['-gateway=x', 'Gateway must be one of: api, terminating, mesh, or ingress'],
-    ['-register -proxy-id=x', 'Auto-Registration can only be used for gateways'],
+    [
+      '-register -proxy-id=x',
+      'Auto-Registration can only be used for gateways: add -gateway=mesh, or another kind',
+    ],
     [
       '-gateway=terminating',
       'The built-in gateway is a mesh gateway; -gateway=terminating needs an Envoy',
