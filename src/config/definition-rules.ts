@@ -7,9 +7,8 @@ import type { ServiceDescription, SidecarDescription } from '../agent/local/desc
 import { proxyViolations, weightsViolation } from '../agent/local/registration.ts';
 import { joinedErrors } from '../base/errors/joined.ts';
 import { serviceMetaViolation } from '../model/metadata.ts';
+import { MESH_GATEWAY_MODES } from '../model/service-parts.ts';
 import { type ConfigIssue, ruleIssue, valueIssue } from './issues.ts';
-
-const MESH_GATEWAY_MODES: ReadonlySet<string> = new Set(['', 'none', 'local', 'remote']);
 
 export function checkServices(services: readonly ServiceDescription[]): readonly ConfigIssue[] {
   return services.flatMap((service) => {

@@ -1,10 +1,13 @@
 /** Validates `service-defaults` and `proxy-defaults`. */
 
 import { joinedErrors } from '../base/errors/joined.ts';
+import { decode } from '../wire/msgpack/schema.ts';
 import { accessLogsViolation } from './access-logs.ts';
-import type { ProxyDefaultsEntry, ServiceDefaultsEntry } from './config-entry-defaults.ts';
+import type { ConfigEntryRow } from './config-entry.ts';
+import { ProxyDefaultsEntry, ServiceDefaultsEntry } from './config-entry-defaults.ts';
 import { failoverPolicyViolation, localityViolation } from './config-entry-paid.ts';
 import { isPlainIp } from './envoy/values.ts';
+import { MESH_GATEWAY_MODES } from './service-parts.ts';
 import { balanceViolation, upstreamViolations } from './upstream-settings.ts';
 
 /** Envoy refuses a listener with a higher limit. */
@@ -38,6 +41,21 @@ function modesViolation(entry: ServiceDefaultsEntry | ProxyDefaultsEntry): strin
       ? null
       : `Invalid ${name} ${JSON.stringify(entry[name])}. Must be one of "", "${first}", or "${second}".`;
   return oneOf('Mode', 'direct', 'transparent') ?? oneOf('MutualTLSMode', 'strict', 'permissive');
+}
+
+/** For writes only: an agent whose configuration has such an entry must still start. */
+export function gatewayModeViolation(row: ConfigEntryRow): string | null {
+  const modes = withGatewayMode(row).map((settings) => settings?.MeshGateway.Mode ?? '');
+  const unknown = modes.find((mode) => !MESH_GATEWAY_MODES.has(mode));
+  if (unknown === undefined) return null;
+  return `Invalid MeshGateway.Mode ${JSON.stringify(unknown)}. Must be one of "", "none", "local", or "remote".`;
+}
+
+function withGatewayMode({ Kind, body }: ConfigEntryRow) {
+  if (Kind === 'proxy-defaults') return [decode(ProxyDefaultsEntry, body)];
+  if (Kind !== 'service-defaults') return [];
+  const entry = decode(ServiceDefaultsEntry, body);
+  return [entry, entry.UpstreamConfig?.Defaults, ...(entry.UpstreamConfig?.Overrides ?? [])];
 }
 
 function destinationViolation({

@@ -19,7 +19,9 @@ export type Weights = TypeOf<typeof Weights>;
 
 export const DEFAULT_WEIGHTS: Weights = { Passing: 1, Warning: 1 };
 
-/** `Mode`: `''` (default), `none`, `local` or `remote`. */
+/** The empty one leaves the choice to a more general setting. */
+export const MESH_GATEWAY_MODES: ReadonlySet<string> = new Set(['', 'none', 'local', 'remote']);
+
 export const MeshGatewayConfig = record('MeshGatewayConfig', {
   Mode: optional(str, { protobuf: 1 }),
 });

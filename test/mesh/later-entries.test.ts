@@ -61,6 +61,14 @@ it("entries come back as written, with the empty blocks that Terraform's provide
 
 it.each([
   ['defaults', { Mode: 'Direct' }, 'Invalid Mode "Direct"'],
+  ['defaults', { MeshGateway: { Mode: 'Local' } }, 'Invalid MeshGateway.Mode "Local"'],
+  ['defaults', { Kind: 'proxy-defaults', Name: 'global', MeshGateway: { Mode: 'x' } }, 'Mode "x"'],
+  ['defaults', { UpstreamConfig: { Defaults: { MeshGateway: { Mode: 'x' } } } }, 'Mode "x"'],
+  [
+    'defaults',
+    { UpstreamConfig: { Overrides: [{ Name: 'b', MeshGateway: { Mode: 'x' } }] } },
+    'Mode "x"',
+  ],
   ['defaults', { Destination: { Addresses: ['*.example'], Port: 1 } }, 'without wildcards'],
   ['defaults', { Destination: { Addresses: ['a', 'a'], Port: 1 } }, 'Duplicate address'],
   ['defaults', { EnvoyExtensions: [{ Name: 'builtin/lua' }] }, 'EnvoyExtensions cannot be set'],

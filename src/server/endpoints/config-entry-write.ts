@@ -2,6 +2,7 @@
 
 import { joinedErrors } from '../../base/errors/joined.ts';
 import { type ConfigEntryRow, configEntryFields } from '../../model/config-entry.ts';
+import { gatewayModeViolation } from '../../model/config-entry-defaults-rules.ts';
 import { EDGE_KINDS } from '../../model/config-entry-edge.ts';
 import { keptEntry, laterSettings } from '../../model/config-entry-kinds.ts';
 import { invalidKey, lackedSettings } from '../../model/config-entry-lacks.ts';
@@ -26,7 +27,7 @@ export function preparedEntry(row: ConfigEntryRow): ConfigEntryRow {
   }
   const prepared = keptEntry(row);
   if (typeof prepared === 'string') throw new RpcError(prepared);
-  const refused = entryViolation(prepared);
+  const refused = entryViolation(prepared) ?? gatewayModeViolation(prepared);
   if (refused !== null) throw new RpcError(refused);
   return { ...prepared, CreateIndex: 0, ModifyIndex: row.ModifyIndex };
 }

@@ -12,7 +12,7 @@ import {
 } from '../../../model/json/input.ts';
 import { nullable, object } from '../../../model/json/output.ts';
 import { inputOf } from '../../../model/json/record-input.ts';
-import { MeshGatewayConfig } from '../../../model/service-parts.ts';
+import { MESH_GATEWAY_MODES, MeshGatewayConfig } from '../../../model/service-parts.ts';
 import { DISCOVERY_CHAIN_GET } from '../../../rpc/methods/discovery-chain.ts';
 import type { HttpContext } from '../context.ts';
 import { chainJson } from '../json/objects.ts';
@@ -28,8 +28,6 @@ import { refuseNamespace } from '../options.ts';
 import { CACHED, READ, text } from '../parameters.ts';
 import { answerRead } from '../read.ts';
 import { decodedText } from './body.ts';
-
-const MODES: readonly string[] = ['', 'none', 'local', 'remote'];
 
 const overridesInput = objectInput(
   {
@@ -99,7 +97,7 @@ async function overridesOf(http: HttpRequest): Promise<InputOf<typeof overridesI
   const overrides = decodedText(text, overridesInput, (violation) =>
     prefixedBadRequest(violation.replace(/^Request decode failed/, 'Request decoding failed')),
   );
-  if (!MODES.includes(overrides.OverrideMeshGateway.Mode)) {
+  if (!MESH_GATEWAY_MODES.has(overrides.OverrideMeshGateway.Mode)) {
     throw badRequest('Invalid OverrideMeshGateway.Mode parameter');
   }
   return overrides;
