@@ -84,7 +84,8 @@ export const servicesTable = {
   groupings: [serviceTags, connectNames],
 };
 
-function connectKeys({ service }: ServiceRow): readonly string[] {
+/** The service that the mesh reaches through this instance, if any. */
+export function connectKeys({ service }: ServiceRow): readonly string[] {
   if (service.Kind === 'connect-proxy') return [nameKey(service.Proxy.DestinationServiceName)];
   return service.Connect.Native ? [nameKey(service.Service)] : [];
 }

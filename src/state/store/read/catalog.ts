@@ -13,6 +13,7 @@ import {
   type MissingServiceTables,
   maxIndex,
   onNode,
+  SERVICE_LAST_EXTINCTION,
   serviceIndex,
   serviceRowName,
 } from '../index-rows.ts';
@@ -171,12 +172,16 @@ function connectRows(
   const gateways = gatewaysBefore(reader, service, TERMINATING_GATEWAY, tables);
   const key = nameKey(service);
   const names = new Set(gateways.rows.map((row) => row.service.Service));
-  for (const { value } of reader.scan(connectNames, compoundKey(key, ''))) names.add(value);
+  const proxies = reader.scan(connectNames, compoundKey(key, ''));
+  for (const { value } of proxies) names.add(value);
   let index = gateways.index;
   for (const name of names) index = Math.max(index, serviceIndex(reader, name, true, tables));
   if (names.size === 0) {
     // The scan above already watches for a first proxy.
     index = Math.max(index, serviceIndex(reader.unwatched, service, false, tables));
+  } else if (proxies.length === 0) {
+    // Only gateways are left, whose indexes do not show when the last proxy went.
+    index = Math.max(index, maxIndex(reader.unwatched, SERVICE_LAST_EXTINCTION));
   }
   const { connect } = servicesTable.by;
   if (gateways.rows.length > 0) {

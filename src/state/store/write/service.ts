@@ -9,7 +9,13 @@ import { nodeByName } from '../read/catalog.ts';
 import { checksOf } from '../read/health.ts';
 import { same } from '../same.ts';
 import { compoundKey, nameKey } from '../table.ts';
-import { checksTable, servicesTable } from '../tables.ts';
+import {
+  checksTable,
+  connectKeys,
+  connectNames,
+  type ServiceRow,
+  servicesTable,
+} from '../tables.ts';
 import { deleteCheck } from './check.ts';
 import { MISSING_KEY, MISSING_NODE, quoted, refuse } from './errors.ts';
 import { serviceKey } from './keys.ts';
@@ -71,6 +77,7 @@ export function ensureService(tx: CatalogWriter, node: string, given: NodeServic
   // If the instance has a new name or kind, the old name or kind has lost an instance.
   if (before.Kind !== service.Kind) tx.bump(kindRowName(before.Kind));
   if (nameKey(before.Service) !== nameKey(service.Service)) leaveName(tx, before.Service);
+  leaveMesh(tx, { node, service: before });
 }
 
 export function sameService(a: NodeService, b: NodeService): boolean {
@@ -89,6 +96,7 @@ export function deleteService(tx: CatalogWriter, node: string, serviceId: string
   tx.bump(checksTable.name, servicesTable.name, kindRowName(row.service.Kind));
   if (row.service.Kind === PROXY_KIND && hasUpstreams(row.service)) tx.bump(MESH_TOPOLOGY_ROW);
   leaveName(tx, row.service.Service);
+  leaveMesh(tx, row);
   freeAfterInstance(tx, row.service);
 }
 
@@ -104,6 +112,19 @@ function leaveName(tx: CatalogWriter, service: string): void {
   }
   tx.removeIndexRow(serviceRowName(service));
   tx.bump(SERVICE_LAST_EXTINCTION);
+}
+
+/**
+ * The list of a service's proxies has the highest index of their names. A name that has left the
+ * list no longer counts, so another one must carry the change, or watchers would sleep through it.
+ */
+function leaveMesh(tx: CatalogWriter, before: ServiceRow): void {
+  const group = connectNames.groupOf(before);
+  if (group === undefined || tx.first(connectNames, group.key) !== undefined) return;
+  for (const reached of connectKeys(before)) {
+    const [other] = tx.rows(connectNames, compoundKey(reached, ''));
+    tx.bump(other === undefined ? SERVICE_LAST_EXTINCTION : serviceRowName(other.value));
+  }
 }
 
 export function ensureServiceCas(
