@@ -3,10 +3,11 @@
 import { textOf } from '../base/errors/text.ts';
 import { parseJson } from '../base/json/parse.ts';
 import { type ConfigEntryRow, configEntryRow } from '../model/config-entry.ts';
+import { gatewayModeViolation } from '../model/config-entry-defaults-rules.ts';
 import { keptEntry } from '../model/config-entry-kinds.ts';
 import { configEntryOf } from '../model/json/config-entry-input.ts';
 import { any, encode } from '../wire/msgpack/schema.ts';
-import { buildIssue, type ConfigIssue } from './issues.ts';
+import { buildIssue, type ConfigIssue, warning } from './issues.ts';
 
 const KEY = 'config_entries.bootstrap';
 
@@ -17,9 +18,13 @@ export function entriesInFiles(
 ): readonly ConfigEntryRow[] {
   return written.flatMap((one, place) => {
     const entry = entryOrViolation(one);
-    if (typeof entry !== 'string') return [entry];
-    issues.push(buildIssue('config-entry.invalid', `${KEY}[${place}]: ${entry}`, KEY));
-    return [];
+    if (typeof entry === 'string') {
+      issues.push(buildIssue('config-entry.invalid', `${KEY}[${place}]: ${entry}`, KEY));
+      return [];
+    }
+    const mode = gatewayModeViolation(entry);
+    if (mode !== null) issues.push(warning('config-entry.mode', `${KEY}[${place}]: ${mode}`));
+    return [entry];
   });
 }
 

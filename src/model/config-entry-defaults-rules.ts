@@ -43,7 +43,7 @@ function modesViolation(entry: ServiceDefaultsEntry | ProxyDefaultsEntry): strin
   return oneOf('Mode', 'direct', 'transparent') ?? oneOf('MutualTLSMode', 'strict', 'permissive');
 }
 
-/** For writes only: an agent whose configuration has such an entry must still start. */
+/** Refuses a write. In an agent's configuration it is a warning, since the agent must still start. */
 export function gatewayModeViolation(row: ConfigEntryRow): string | null {
   const modes = withGatewayMode(row).map((settings) => settings?.MeshGateway.Mode ?? '');
   const unknown = modes.find((mode) => !MESH_GATEWAY_MODES.has(mode));

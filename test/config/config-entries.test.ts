@@ -28,3 +28,15 @@ test.each([
 ])('rejects %s', (hcl, text) => {
   expect(issuesOf(hcl)).toEqual([text]);
 });
+
+test('keeps an entry with an unknown mode of mesh gateways, and warns about it', () => {
+  const issues: ConfigIssue[] = [];
+  const entry = { kind: 'proxy-defaults', name: 'global', mesh_gateway: { mode: 'locl' } };
+  expect(entriesInFiles([entry], issues)).toHaveLength(1);
+  expect(issues).toMatchObject([
+    {
+      phase: 'warning',
+      text: 'config_entries.bootstrap[0]: Invalid MeshGateway.Mode "locl". Must be one of "", "none", "local", or "remote".',
+    },
+  ]);
+});
