@@ -10,6 +10,7 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -41,6 +42,13 @@ function isFresh() {
   if (!existsSync(launcher)) return false;
   const built = statSync(launcher).mtimeMs;
   return sources.every((name) => newest(join(root, name)) <= built);
+}
+
+/** Another build, or the program itself, may run meanwhile, and must never see half a file. */
+function replace(file, text) {
+  const own = join(dist, `unfinished-${process.pid}`);
+  writeFileSync(own, text);
+  renameSync(own, file);
 }
 
 /** The licences of the bundled packages, which must be distributed with the bundle. */
@@ -122,17 +130,28 @@ function only(modules) {
  * the complete bundle that takes half of a short command's time.
  */
 async function buildCommands(build, options) {
-  rmSync(commands, { recursive: true, force: true });
-  mkdirSync(commands, { recursive: true });
   const short = commandLoaders().flatMap(({ words, modules }) =>
     words.filter((word) => !WHOLE.has(word)).map((word) => ({ word, modules })),
   );
-  for (const { word, modules } of [...short, GATEWAY]) {
-    const outfile = join(commands, `${word}.cjs`);
-    const external = ['../mobius.cjs'];
-    await build({ ...options, outfile, external, plugins: [only(modules), ...options.plugins] });
-    writeFileSync(outfile, inAscii(readFileSync(outfile, 'utf8')));
+  const files = new Map(
+    [...short, GATEWAY].map(({ word, modules }) => [
+      `${word}.cjs`,
+      { external: ['../mobius.cjs'], plugins: [only(modules), ...options.plugins] },
+    ]),
+  );
+  files.set('forwarding-worker.cjs', { entryPoints: ['src/world/node/direct/worker-main.ts'] });
+  mkdirSync(commands, { recursive: true });
+  for (const [name, own] of files) {
+    const outfile = join(commands, name);
+    const { outputFiles } = await build({ ...options, ...own, outfile });
+    replace(outfile, inAscii(outputFiles[0].text));
   }
+  removeFrom(commands, (name) => !files.has(name));
+}
+
+function removeFrom(folder, isStale) {
+  for (const name of readdirSync(folder).filter(isStale))
+    rmSync(join(folder, name), { force: true });
 }
 
 async function buildBundle() {
@@ -143,7 +162,13 @@ async function buildBundle() {
   const { default: buildMessages } = await import('./mesh/xds/build-messages.mjs');
   buildMessages();
   const page = await buildFiles();
-  const common = { absWorkingDir: root, bundle: true, platform: 'node', target: 'node20' };
+  const common = {
+    absWorkingDir: root,
+    bundle: true,
+    platform: 'node',
+    target: 'node20',
+    write: false,
+  };
   const program = {
     ...common,
     entryPoints: ['src/main.ts'],
@@ -166,25 +191,18 @@ async function buildBundle() {
   const { metafile, outputFiles } = await build({
     ...program,
     outfile: bundle,
-    // Another build may run at the same time, so the file must not be read back.
-    write: false,
     sourcemap: 'linked',
     metafile: true,
     plugins: [consolePage, webPage(page)],
   });
   await buildCommands(build, { ...program, plugins: [consolePage] });
-  await build({
-    ...program,
-    entryPoints: ['src/world/node/direct/worker-main.ts'],
-    outfile: join(commands, 'forwarding-worker.cjs'),
-  });
   const built = (ending) => outputFiles.find(({ path }) => path.endsWith(ending)).text;
   const code = inAscii(withPlainWrappers(built('.cjs')));
-  writeFileSync(bundle, code);
-  writeFileSync(`${bundle}.map`, built('.map'));
-  for (const name of readdirSync(dist)) if (name.includes('.cache')) rmSync(join(dist, name));
+  replace(bundle, code);
+  replace(`${bundle}.map`, built('.map'));
+  removeFrom(dist, (name) => name.includes('.cache'));
   const digest = createHash('sha256').update(code).digest('hex').slice(0, 16);
-  await build({
+  const start = await build({
     ...common,
     entryPoints: ['src/world/node/launcher.ts'],
     outfile: launcher,
@@ -193,9 +211,11 @@ async function buildBundle() {
     banner: { js: '#!/usr/bin/env node' },
   });
   // Node loads a CommonJS script faster than a module.
-  writeFileSync(join(dist, 'package.json'), '{"type":"commonjs"}\n');
+  replace(join(dist, 'package.json'), '{"type":"commonjs"}\n');
   const licences = licencesOf([...Object.keys(metafile.inputs), ...page.inputs]);
-  writeFileSync(join(dist, 'licences.txt'), licences.join(`\n${'-'.repeat(80)}\n\n`));
+  replace(join(dist, 'licences.txt'), licences.join(`\n${'-'.repeat(80)}\n\n`));
+  // Last, because its time tells `--if-needed` that the build is complete.
+  replace(launcher, start.outputFiles[0].text);
 }
 
 if (!(process.argv.includes('--if-needed') && isFresh())) {
