@@ -56,6 +56,7 @@ function table(
   });
 }
 
+const ALIVE = 1;
 const READER = `-token=${TOKENS.reader}`;
 
 /** Waits until `federation status` in a site ends with this code and prints this. */
@@ -87,6 +88,11 @@ function askingForeign(site: Site): (lab: ProcessLab) => void {
       );
       expect(asked).toEqual({ code: 1, text: expect.stringContaining('which cannot explain') });
       await lab.stopServer(site, CLIENT);
+      // A later remedy lists the gossip keys, for which every member that counts as alive must answer.
+      await lab.until('the failure of the client agent', async () => {
+        const members: { Status: number }[] = JSON.parse(await lab.must(site, '/v1/agent/members'));
+        return members.filter(({ Status }) => Status === ALIVE).length === 1;
+      });
       // The primary tries a push by itself: earlier releases have that method, but no tag for it.
       const lacking = /can't find (?!method FederationState\.Push)/;
       expect(lab.linesOf(`${site}-1`).filter((line) => lacking.test(line))).toEqual([]);
