@@ -53,7 +53,30 @@ interface Use {
   readonly status: number;
 }
 
-test.each(seeds([1, 2, 3]))(
+/**
+ * The uses of a token that no order of its changes explains. A creation that a partition holds up
+ * may take effect after the deletion, which has then found nothing: such a token stays.
+ */
+function wrongUses(life: Life, all: readonly Use[]): readonly Use[] {
+  const { made, ended } = life;
+  const uses = all.filter((use) => use.life === life);
+  const accepted = uses.filter(({ status }) => status === 200);
+  const existsByMs = Math.min(made.endedMs, ...accepted.map(({ endedMs }) => endedMs));
+  const wrongUntil = (end: Change): readonly Use[] =>
+    uses.filter(({ beganMs, endedMs, status }) => {
+      if (status === 200) return endedMs < made.beganMs || beganMs > end.endedMs;
+      return status === 403 && beganMs > existsByMs && endedMs < end.beganMs;
+    });
+  const wrongIfKept = wrongUntil({ beganMs: Infinity, endedMs: Infinity });
+  if (ended === undefined) return wrongIfKept;
+  const mayBeOvertaken = existsByMs > ended.beganMs;
+  return mayBeOvertaken && wrongIfKept.length === 0 ? [] : wrongUntil(ended);
+}
+
+/** With this seed, a deletion overtakes a creation. */
+const OVERTAKING_SEED = 8529324;
+
+test.each(seeds([1, 2, 3, OVERTAKING_SEED]))(
   'seed %i',
   async (seed) => {
     const simulation = createSimulation({ seed });
@@ -119,11 +142,7 @@ test.each(seeds([1, 2, 3]))(
     await simulation.run(15_000);
     await simulation.settle(Promise.all(agents.map(({ root }) => root.shutdown())));
 
-    const wrong = uses.filter(({ life, beganMs, endedMs, status }) => {
-      const { made: begin, ended: end } = life;
-      if (status === 200) return endedMs < begin.beganMs || beganMs > (end?.endedMs ?? Infinity);
-      return status === 403 && beganMs > begin.endedMs && endedMs < (end?.beganMs ?? Infinity);
-    });
+    const wrong = lives.flatMap((life) => wrongUses(life, uses));
     expect(wrong).toEqual([]);
     const counted = (wanted: number): number =>
       uses.filter(({ status }) => status === wanted).length;
