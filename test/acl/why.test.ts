@@ -69,6 +69,12 @@ Refused to token ${ACCESSOR} (the shop).
   expect(stored.status).toBe(404);
 });
 
+it('names a token without a description by its accessor alone', async () => {
+  const [AccessorID, SecretID] = [ACCESSOR, SECRET].map((id) => id.replace('00-', '99-'));
+  await put('/v1/acl/token', { AccessorID, SecretID });
+  expect(await why(['/v1/kv/app/x'], SecretID)).toContain(`Refused to token ${AccessorID}.\n`);
+});
+
 it('shows what allows something, and what the default policy denies', async () => {
   expect(await why(['KVS.Get', 'app/x'])).toMatch(
     /^Allowed to[\s\S]*allowed {2}key:read on "app\/x"\n {6}by {3}policy "billing": key_prefix "app\/"/,

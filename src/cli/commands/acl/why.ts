@@ -68,7 +68,8 @@ function questionOf(args: readonly string[]): Row {
 }
 
 function prettyAnswer(answer: Row): string {
-  const token = `token ${textIn(answer, 'AccessorID')} (${textIn(answer, 'Description')})`;
+  const description = textIn(answer, 'Description');
+  const token = `token ${textIn(answer, 'AccessorID')}${description && ` (${description})`}`;
   const reasons = rowsIn(answer, 'Reasons');
   const unnamed = Number(answer['Unnamed']);
   const verdict = answer['Allowed'] !== true ? 'Refused' : 'Allowed';
