@@ -1,6 +1,9 @@
 /** Goal: before it validates writes or answers reads, a new leader applies all earlier entries. */
 
 import { expect, test } from 'vitest';
+import { MANAGE_ALL, PolicyAuthorizer } from '../../src/acl/authorizer.ts';
+import { ACLToken, ACLTokenBatchSetRequest } from '../../src/model/acl.ts';
+import { ACLTokenDeleteRequest } from '../../src/model/acl-rpc.ts';
 import { configEntryRow } from '../../src/model/config-entry.ts';
 import {
   Intention,
@@ -11,10 +14,13 @@ import {
 import { DirEntry, KVSRequest } from '../../src/model/kv.ts';
 import { TxnKVOp, TxnOp, TxnReadRequest, TxnRequest } from '../../src/model/txn.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';
+import { ACL_TOKEN_DELETE } from '../../src/rpc/methods/acl.ts';
 import { CONFIG_ENTRY_APPLY, CONFIG_ENTRY_DELETE } from '../../src/rpc/methods/config-entry.ts';
 import { KVS_APPLY } from '../../src/rpc/methods/kvs.ts';
 import { TXN_APPLY, TXN_READ } from '../../src/rpc/methods/txn.ts';
+import { tokenEndpoints } from '../../src/server/endpoints/acl/tokens.ts';
 import { configEntryEndpoints } from '../../src/server/endpoints/config-entry.ts';
+import { guardedAll } from '../../src/server/endpoints/index.ts';
 import { kvsEndpoints } from '../../src/server/endpoints/kvs.ts';
 import { txnEndpoints } from '../../src/server/endpoints/txn.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
@@ -25,6 +31,11 @@ import { StoreHarness } from '../support/store-harness.ts';
 
 const SESSION = '11111111-2222-3333-4444-555555555555';
 const KEY = 'lock';
+const TOKEN = ACLToken.of({
+  AccessorID: 'acce5500-0000-4000-8000-000000000001',
+  SecretID: '5ec2e700-0000-4000-8000-000000000001',
+});
+const DEMOTED = 'demoted';
 
 /** An intention in Consul's format from before they were config entries. */
 const OLDER = IntentionRequest.of({
@@ -32,11 +43,15 @@ const OLDER = IntentionRequest.of({
   Intention: Intention.of({ ID: SESSION, SourceName: 'api', DestinationName: 'web' }),
 });
 
-/** The last entries of the former leader: a session was created, and another one lost the lock. */
+/**
+ * The last entries of the former leader: a session and a token were created, another session lost
+ * the lock, and another token its rights.
+ */
 function newLeader() {
   const harness = new StoreHarness();
   harness.node('n');
   let delayMs = 0;
+  let demoted = MANAGE_ALL;
   const written: unknown[] = [];
   const deps = simulatedServer({
     store: harness.store,
@@ -46,12 +61,16 @@ function newLeader() {
       written.push(request);
       return true;
     },
+    acls: { resolve: (secret) => (secret === DEMOTED ? demoted : MANAGE_ALL) },
     consensus: {
       holdsLease: () => false,
       verifyLeader: async () => {
         harness.session('create', { ID: SESSION, Node: 'n' });
         harness.kv('set', 'told', { text: 'x' });
         harness.apply(COMMAND_TYPES.Intention, IntentionRequest, OLDER);
+        const made = ACLTokenBatchSetRequest.of({ Tokens: [TOKEN] });
+        harness.apply(COMMAND_TYPES.ACLTokenSet, ACLTokenBatchSetRequest, made);
+        demoted = new PolicyAuthorizer([], 'deny');
         delayMs = 15_000;
       },
     },
@@ -88,6 +107,22 @@ test('a transaction with only reads finds writes of the former leader', async ()
   expect(await call(txnEndpoints(deps), TXN_READ.name, request)).toMatchObject({
     Results: [{ KV: { Key: 'told' } }],
   });
+});
+
+test('a token that the former leader created is deleted, not taken for gone', async () => {
+  const { deps, call, written } = newLeader();
+  const request = ACLTokenDeleteRequest.of({ TokenID: TOKEN.AccessorID });
+  await call(guardedAll(deps, tokenEndpoints(deps)), ACL_TOKEN_DELETE.name, request);
+  expect(written).toEqual([{ TokenIDs: [TOKEN.AccessorID] }]);
+});
+
+test('rights that the former leader took away allow no write', async () => {
+  const { deps, call, written } = newLeader();
+  const request = KVSRequest.of({ Op: 'set', DirEnt, Token: DEMOTED });
+  await expect(call(guardedAll(deps, kvsEndpoints(deps)), KVS_APPLY.name, request)).rejects.toThrow(
+    'Permission denied',
+  );
+  expect(written).toEqual([]);
 });
 
 test.each([CONFIG_ENTRY_APPLY, CONFIG_ENTRY_DELETE])(
