@@ -17,10 +17,11 @@ import {
 import type { GossipPeer } from '../routes/gossip.ts';
 import { answering } from './effects.ts';
 import { witnessed } from './lamport.ts';
-import { peerOf, sendSerf } from './outbox.ts';
+import { sendSerf } from './outbox.ts';
 import { conflictMember, judgeConflict } from './serf-conflict.ts';
 import { answerKeyQuery, encodeKeyResponse, keyOperationOf, keyOutcome } from './serf-keys.ts';
 import { broadcastSerf } from './serf-members.ts';
+import { firstId, plannedRepeats, sendDirectly } from './serf-repeats.ts';
 import type { QueryFilter } from './serf-requests.ts';
 import type { RunningQuery } from './state.ts';
 import type { Work } from './work.ts';
@@ -96,30 +97,29 @@ export function startQuery(
   };
   const encoded = encodeSerf({ kind: 'query', body: query });
   if (encoded.length > limit) return `query exceeds limit of ${limit} bytes`;
+  const asked = owner.kind === 'keys' ? aliveOthers(work, owner.without) : [];
   work.queries.set(queryKey(query), {
     ltime: query.LTime,
     id: query.ID,
     deadlineMs: work.now + timeoutMs,
     acks: [],
     responses: [],
+    repeats: owner.kind === 'keys' ? plannedRepeats(work, query, asked, timeoutMs) : null,
     owner,
   });
   queryReceived(work, query);
   broadcastSerf(work, 'queryQueue', encoded);
-  if (owner.kind === 'keys' && owner.without.length > 0) sendAround(work, owner.without, encoded);
+  // A broadcast is sent a few times, to random members. If many of them are cut off, it often misses
+  // one of the rest. So those get the query directly too.
+  if (owner.kind === 'keys' && owner.without.length > 0) sendDirectly(work, asked, query);
   return null;
 }
 
-/**
- * A broadcast is sent a few times, to random members. If many of them are cut off, it often misses
- * one of the rest. So those get the query directly too.
- */
-function sendAround(work: Work, cutOff: readonly string[], query: Uint8Array): void {
-  for (const node of work.nodes.current.values()) {
-    const isAsked = node.state === 'alive' || node.state === 'suspect';
-    if (!isAsked || node.name === work.config.name || cutOff.includes(node.name)) continue;
-    sendSerf(work, peerOf(node), query);
-  }
+function aliveOthers(work: Work, cutOff: readonly string[]): readonly string[] {
+  const skipped = new Set([work.config.name, ...cutOff]);
+  return [...work.nodes.current.values()]
+    .filter(({ name, state }) => (state === 'alive' || state === 'suspect') && !skipped.has(name))
+    .map(({ name }) => name);
 }
 
 /**
@@ -295,7 +295,7 @@ export function relayReceived(work: Work, header: RelayHeader, inner: Uint8Array
 
 /** Collects an answer to a query of this node. */
 export function responseReceived(work: Work, body: QueryResponse): void {
-  const key = queryKey(body);
+  const key = queryKey({ LTime: body.LTime, ID: firstId(work, body) });
   const query = work.queries.get(key);
   if (query === undefined) {
     work.count('messagesDropped');

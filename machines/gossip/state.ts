@@ -153,6 +153,8 @@ export interface RunningQuery {
   readonly deadlineMs: number;
   readonly acks: readonly string[];
   readonly responses: readonly { readonly from: string; readonly payload: Uint8Array }[];
+  /** Only key operations are repeated. */
+  readonly repeats: QueryRepeats | null;
   /** Receiver of the outcome. */
   readonly owner:
     | { readonly kind: 'asker'; readonly reply: Reply<QueryOutcome> }
@@ -164,6 +166,14 @@ export interface RunningQuery {
         readonly reply: Reply<KeyOutcome>;
       }
     | { readonly kind: 'conflict' };
+}
+
+export interface QueryRepeats {
+  /** The query, with the highest ID that it has had. */
+  readonly last: Query;
+  /** The members that must answer. One that joins later must not answer in the place of another. */
+  readonly asked: readonly string[];
+  readonly dueMs: readonly number[];
 }
 
 /** A query of another member that may still be answered. */

@@ -11,6 +11,7 @@ import { expireSuspicions } from './nodes.ts';
 import { advanceProbe, expireRelays, probeNext } from './probe.ts';
 import { eraseMember } from './serf-members.ts';
 import { expireQueries } from './serf-queries.ts';
+import { repeatQueries } from './serf-repeats.ts';
 import { advanceMerge, joinPeers, startSync } from './sync.ts';
 import { stillUnreached } from './unreached-peers.ts';
 import { endWait, type Work } from './work.ts';
@@ -47,6 +48,7 @@ export function advance(work: Work): void {
   }
   advanceMerge(work);
   expireQueries(work);
+  repeatQueries(work);
   for (const [id, wait] of work.waits.entries()) {
     if (wait.deadlineMs <= work.now) endWait(work, id, 'timeout');
   }
@@ -154,7 +156,8 @@ export function dueMs(work: Work): number {
   }
   for (const suspicion of work.suspicions.current.values()) at(suspicion.deadlineMs);
   for (const relay of work.relays.current.values()) at(relay.deadlineMs);
-  for (const query of work.queries.current.values()) at(query.deadlineMs);
+  for (const query of work.queries.current.values())
+    at(query.repeats?.dueMs[0] ?? query.deadlineMs);
   for (const open of work.open.current.values()) at(open.deadlineMs);
   for (const wait of work.waits.current.values()) at(wait.deadlineMs);
   for (const order of work.prunes.current.values()) at(order.dueMs);
