@@ -113,6 +113,11 @@ function comparable(
     );
 }
 
+/** Now and then, Consul's server resets the snapshot connection of its own client agent. */
+function isSnapshotReset({ step, got }: Step): boolean {
+  return step.startsWith('snapshot') && got.includes(':8300: read: connection reset by peer');
+}
+
 describe.skipIf(PEER === null)('the official Go client', () => {
   const ours = new Map<Role, readonly Step[]>();
 
@@ -138,7 +143,8 @@ describe.skipIf(PEER === null)('the official Go client', () => {
         ours.set(role, steps);
         expect(steps.filter(({ ok }) => !ok)).toEqual([]);
       } else {
-        const except = [...Object.values(variant.different).flat(), variant.skip];
+        const reset = steps.filter(isSnapshotReset).map(({ step }) => step);
+        const except = [...Object.values(variant.different).flat(), variant.skip, ...reset];
         expect(comparable(ours.get(role) ?? [], except)).toEqual(comparable(steps, except));
       }
     });

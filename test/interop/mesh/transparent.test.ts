@@ -80,6 +80,16 @@ async function follow(agent: string, seed: number): Promise<SimulatedEnvoy> {
   return new SimulatedEnvoy(await network.http2Client(stream), id, 'changes', '', POD_NODE);
 }
 
+/**
+ * Consul forgets the direct addresses of a listed upstream without an intention if the intentions
+ * arrive after its instances (`PassthroughUpstreams` in agent/proxycfg/connect_proxy.go). A change
+ * of the instances' node brings them back.
+ */
+async function resendInstances(): Promise<void> {
+  const Check = { Name: 'resend', Status: 'passing', Output: String(Date.now()) };
+  await write(THEIRS, [['catalog/register', { Node: POD_NODE, SkipNodeUpdate: true, Check }]]);
+}
+
 beforeAll(async () => {
   const flags = (agent: string) => ['agent', '-dev', `-bind=${agent}`, `-client=${agent}`];
   await started(OURS, startProgram(flags(OURS)));
@@ -105,10 +115,11 @@ test.each(SEEDS)("setup %i gives Consul's resources", async (seed) => {
   };
   // Consul sends its resources in several steps, as its answers arrive.
   let equalSinceMs = Number.POSITIVE_INFINITY;
-  await until('equal resources', SETTLE_LIMIT_MS, () => {
+  await until('equal resources', SETTLE_LIMIT_MS, async () => {
     const [mine, other] = both();
     const isEqual = isDeepStrictEqual(mine, other) && /public_listener/.test(JSON.stringify(mine));
     equalSinceMs = isEqual ? Math.min(equalSinceMs, Date.now()) : Number.POSITIVE_INFINITY;
+    if (!isEqual && theirs !== null) await resendInstances();
     return Date.now() - equalSinceMs >= QUIET_MS;
   }).catch(() => {
     // The assertions show the difference.
