@@ -28,10 +28,7 @@ const commands = join(dist, 'commands');
 /** First words of commands that need most of the program. */
 const WHOLE = new Set(['agent', 'start', 'service', 'demo', 'connect', 'machines', 'routes']);
 /** A gateway runs for long, and the whole program would add half to its memory. */
-const GATEWAY = {
-  word: 'connect-gateway',
-  modules: ['./cli/commands/connect-gateway.ts', './cli/process-log.ts'],
-};
+const GATEWAY = { word: 'connect-gateway', module: './cli/commands/connect-gateway.ts' };
 /** Only a process with `-inspect` loads this file. Its name cannot be the word of a command. */
 const INSPECTOR_FILE = 'inspector.page.cjs';
 /** The program of child processes. The bundle has its text too: see `child-program.ts`. */
@@ -118,13 +115,20 @@ function firstWordsIn(path) {
   return [...own, ...parts.flatMap(([, part]) => firstWordsIn(join(path, '..', part)))];
 }
 
+/** The text of `src/main.ts`: first what is before its loaders, and then each loader. */
+function partsOfMain() {
+  return readFileSync(join(root, 'src/main.ts'), 'utf8').split(/^ {2}async \(\) =>/m);
+}
+
+function modulesLoadedBy(text) {
+  return [...text.matchAll(/import\('([^']+)'\)/g)].map(([, path]) => path);
+}
+
 /** For each of the loaders in `src/main.ts`: its modules, and the first words of its commands. */
 function commandLoaders() {
-  const [, ...loaders] = readFileSync(join(root, 'src/main.ts'), 'utf8').split(
-    /^ {2}async \(\) =>/m,
-  );
+  const [, ...loaders] = partsOfMain();
   return loaders.map((text) => {
-    const modules = [...text.matchAll(/import\('([^']+)'\)/g)].map(([, path]) => path);
+    const modules = modulesLoadedBy(text);
     const words = new Set(modules.flatMap((path) => firstWordsIn(join(root, 'src', path))));
     return { words: [...words], modules };
   });
@@ -139,7 +143,7 @@ function only(modules) {
   return {
     name: 'only',
     setup({ onResolve, onLoad }) {
-      onResolve({ filter: /^\.\/cli\// }, ({ kind, path, importer }) => {
+      onResolve({ filter: /^\.\/(cli|world)\// }, ({ kind, path, importer }) => {
         const isOther = kind === 'dynamic-import' && !modules.includes(path);
         return isOther && importer.endsWith('main.ts') ? { path, namespace: 'other' } : undefined;
       });
@@ -155,11 +159,18 @@ function only(modules) {
  * the complete bundle that takes half of a short command's time.
  */
 async function buildCommands(build, options) {
-  const short = commandLoaders().flatMap(({ words, modules }) =>
-    words.filter((word) => !WHOLE.has(word)).map((word) => ({ word, modules })),
-  );
+  const loaders = commandLoaders();
+  // Several loaders may have commands with one first word, and all of them are loaded for it.
+  const short = [...new Set(loaders.flatMap(({ words }) => words))]
+    .filter((word) => !WHOLE.has(word))
+    .map((word) => ({
+      word,
+      modules: loaders.flatMap(({ words, modules }) => (words.includes(word) ? modules : [])),
+    }));
+  const [surroundings] = partsOfMain();
+  const gateway = { ...GATEWAY, modules: [GATEWAY.module, ...modulesLoadedBy(surroundings)] };
   const files = new Map(
-    [...short, GATEWAY].map(({ word, modules }) => [
+    [...short, gateway].map(({ word, modules }) => [
       `${word}.cjs`,
       { external: ['../mobius.cjs'], plugins: [only(modules), ...options.plugins] },
     ]),
