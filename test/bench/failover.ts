@@ -3,27 +3,23 @@
  * quick cause needless elections. Three servers on loopback get many writes for a while, and the
  * new terms in that time are counted. Then the leader is killed (SIGKILL) repeatedly, and a client
  * writes through one of the others until a write is acknowledged. With `CONSUL_BIN_NEW` Consul is
- * measured too, in the same run; both at raft_multiplier 1.
+ * measured too, in the same run.
  *
  * `MOBIUS_BENCH_KILLS` (default 20) is the number of kills for each program, `MOBIUS_BENCH_LOAD_S`
- * (default 30) the time of load in seconds.
+ * (default 30) the time of load in seconds. `MOBIUS_BENCH_MULTIPLIER` (default 1) is the `raft_multiplier`
+ * of both programs; agents have 5 by default.
  */
 
 import { setup as build } from '../interop/build.ts';
 import { benchConsulPeer, pathOr } from '../interop/peers/find.ts';
 import { pause, temporaryFolder } from '../interop/program.ts';
 import { configured, leaderOf } from '../interop/raft-group.ts';
-import {
-  consulServer,
-  type HttpServer,
-  ourServer,
-  QUICK_ELECTIONS,
-  serverName,
-} from '../interop/raft-server.ts';
+import { consulServer, type HttpServer, ourServer, serverName } from '../interop/raft-server.ts';
 import { runLoad } from './raft/load.ts';
 
 const KILLS = Number(process.env['MOBIUS_BENCH_KILLS'] ?? 20);
 const LOAD_MS = Number(process.env['MOBIUS_BENCH_LOAD_S'] ?? 30) * 1_000;
+const MULTIPLIER = Number(process.env['MOBIUS_BENCH_MULTIPLIER'] ?? 1);
 const CONNECTIONS = 128;
 const WARM_UP_MS = 2_000;
 const LEADER_LIMIT_MS = 60_000;
@@ -38,7 +34,12 @@ async function measure(title: string, group: number, starter: Starter): Promise<
   const temporary = temporaryFolder();
   const names = [1, 2, 3].map((number) => serverName(group, number));
   const join = names.map(({ host }) => host);
-  const more = { ...QUICK_ELECTIONS, bootstrap_expect: 3, retry_join: join, retry_interval: '1s' };
+  const more = {
+    performance: { raft_multiplier: MULTIPLIER },
+    bootstrap_expect: 3,
+    retry_join: join,
+    retry_interval: '1s',
+  };
   const servers = names.map((name) => starter(temporary.path, name, more));
   try {
     for (const server of servers) server.up();
@@ -79,7 +80,7 @@ async function underLoad(servers: readonly HttpServer[]): Promise<string> {
 async function failover(servers: readonly HttpServer[], value: string): Promise<number> {
   const leader = (await leaderOf(servers, LEADER_LIMIT_MS)) as HttpServer;
   const other = servers.find((server) => server !== leader) as HttpServer;
-  // Consul 2 may have removed the server that was killed before, and adds it without a vote.
+  // Consul may have removed the server that was killed before, and adds it without a vote.
   await configured(
     servers,
     servers.map(({ name }) => [name, 'Voter']),
