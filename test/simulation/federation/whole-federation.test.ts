@@ -9,7 +9,7 @@ import { seeds } from '../../support/seeds.ts';
 import { FAULTS, type Fault } from '../../support/whole/faults.ts';
 import { RARE_FAULTS } from '../../support/whole/rare-faults.ts';
 import type { RunResult } from '../../support/whole/run.ts';
-import { isQuiet, runScenario } from '../../support/whole/scenario.ts';
+import { BUSY_WRITES_MIN, isQuiet, runScenario } from '../../support/whole/scenario.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 
 useRepeatableSignatures();
@@ -35,7 +35,7 @@ describe('a whole federation of two datacenters', () => {
       const result = await runScenario(seed, faults());
       if (process.env['MOBIUS_SEED'] !== undefined) console.log(result.story.join('\n'));
       results.set(seed, result);
-      expect(result.acknowledged).toBeGreaterThan(isQuiet(seed) ? 5 : 100);
+      expect(result.acknowledged).toBeGreaterThan(isQuiet(seed) ? 5 : BUSY_WRITES_MIN);
     },
   );
 

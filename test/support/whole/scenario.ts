@@ -12,6 +12,8 @@ import { Writer } from './writer.ts';
 /** From the end of the last fault to a working federation. */
 const HEAL_LIMIT_MS = 180_000;
 const COUNTERS = 2;
+/** A busy run proves too little unless more writes than this are acknowledged. */
+export const BUSY_WRITES_MIN = 100;
 
 /** Half of all runs use the default settings, and half of those have hardly any traffic. */
 export function runScenario(seed: number, faults: readonly Fault[]): Promise<RunResult> {
@@ -37,6 +39,11 @@ async function runBusy(seed: number, pace: Pace, faults: readonly Fault[]): Prom
   const clients = [writer, ...counters];
   for (const client of clients) client.start();
   await injectFaults(federation, faults, simulation.random.fork('faults'), note);
+  // The seed decides how long the faults last, and for how much of that time the servers are off.
+  if (writer.acknowledged.length <= BUSY_WRITES_MIN) {
+    note(`only ${writer.acknowledged.length} writes so far: all faults once more`);
+    await injectFaults(federation, faults, simulation.random.fork('more faults'), note);
+  }
 
   federation.wanLoss(0);
   simulation.network.heal();
