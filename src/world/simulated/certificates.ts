@@ -54,6 +54,8 @@ function readX509(text: string): Certificate {
   const x509 = new X509Certificate(text);
   const names = x509.subjectAltName?.split(', ') ?? [];
   const signers = new Map<Certificate, boolean>();
+  /** Each handshake asks for the same key, and parsing it costs more than all the rest. */
+  let ownKey: string | undefined;
   const certificate: Certificate = {
     commonName: /^CN=(.*)$/m.exec(x509.subject)?.[1] ?? '',
     ...summaryOf(x509),
@@ -70,7 +72,10 @@ function readX509(text: string): Certificate {
       return signed;
     },
     isFor: (host) => (isAddress(host) ? x509.checkIP(host) : x509.checkHost(host)) !== undefined,
-    hasKey: (keyPem) => x509.checkPrivateKey(createPrivateKey(keyPem)),
+    hasKey: (keyPem) => {
+      if (keyPem !== ownKey && x509.checkPrivateKey(createPrivateKey(keyPem))) ownKey = keyPem;
+      return keyPem === ownKey;
+    },
   };
   x509s.set(certificate, x509);
   return certificate;
