@@ -73,6 +73,11 @@ export async function signService(
 
 /** Least time between two renewals: on a clock that is far ahead, each new certificate is overdue. */
 const RENEWAL_REST_MS = 5_000;
+/**
+ * A certificate that is not valid yet was signed by a leader whose clock is ahead, or the clock of
+ * this host is behind. Another one is requested at this interval, until the clocks agree.
+ */
+const EARLY_RETRY_MS = 30_000;
 
 /**
  * Resolves when the certificate should be replaced: because of its age, or because the CA key
@@ -99,10 +104,11 @@ export function whenDue(
       if (replaced !== undefined) clock.clearTimeout(replaced);
       replaced = undefined;
     };
-    const dueInMs = renewInMs(CertPEM, clock.now(), random);
+    const isEarly = (): boolean => periodOf(CertPEM).fromMs > clock.now();
+    const dueInMs = isEarly() ? EARLY_RETRY_MS : renewInMs(CertPEM, clock.now(), random);
     const old = clock.setTimeout(end, Math.max(dueInMs, RENEWAL_REST_MS));
     const unwatchClock = onClockSetBack(clock, () => {
-      if (periodOf(CertPEM).fromMs > clock.now()) end();
+      if (isEarly()) end();
     });
     const unfollow = reads.follow(CONNECT_CA_ROOTS, followedRead(datacenter), (roots) => {
       // The first answer may be older than the certificate.

@@ -17,8 +17,8 @@ import { ManualClock } from '../support/world/manual-clock.ts';
 
 const { random } = createNodeWorld();
 
-/** Servers that sign for three days. */
-function servers(clock: ManualClock) {
+/** Servers that sign for three days, by a clock that is `aheadMs` ahead. */
+function servers(clock: ManualClock, aheadMs: number) {
   const signers = [createKey(random), createKey(random)];
   const subject = sequence(attribute(OID.commonName, 'authority'));
   const waiting: (() => void)[] = [];
@@ -29,7 +29,8 @@ function servers(clock: ManualClock) {
       const signer = signers[state.generation] as CreatedKey;
       if (method.name === 'ConnectCA.Sign') {
         const { spki, uris } = readRequest(CSR);
-        const validity = { notBeforeMs: clock.now(), notAfterMs: clock.now() + 3 * DAY_MS };
+        const nowMs = clock.now() + aheadMs;
+        const validity = { notBeforeMs: nowMs, notAfterMs: nowMs + 3 * DAY_MS };
         const extensions = keyIds(keyIdOf({ spki }), keyIdOf(signer));
         const names = { serial: Uint8Array.of(1), issuer: subject, subject };
         const certificate = { ...names, ...validity, extensions, ownerSpki: spki, signer };
@@ -53,9 +54,9 @@ function servers(clock: ManualClock) {
   return { rpc, rotate };
 }
 
-async function held(ageMs = 0) {
+async function held(ageMs = 0, aheadMs = 0) {
   const clock = new ManualClock();
-  const { rpc, rotate } = servers(clock);
+  const { rpc, rotate } = servers(clock, aheadMs);
   const deps = {
     rpc,
     reads: new SharedReads(rpc, clock, silentLog),
@@ -101,6 +102,14 @@ it('is renewed within half a minute after a change of the CA key', async () => {
 it('is renewed only after a rest if it is overdue when it arrives', async () => {
   const { clock, isDue } = await held(4 * DAY_MS);
   await clock.advance(4_000);
+  expect(isDue()).toBe(false);
+  await clock.advance(1_000);
+  expect(isDue()).toBe(true);
+});
+
+it('is requested again if the clock that has signed it was ahead', async () => {
+  const { clock, isDue } = await held(0, DAY_MS);
+  await clock.advance(29_000);
   expect(isDue()).toBe(false);
   await clock.advance(1_000);
   expect(isDue()).toBe(true);
