@@ -36,6 +36,13 @@ it('names a certificate that is not valid, and the command that makes a new one'
   expect(judged(DAY_MS, 2 * DAY_MS).Fault?.ID).toBe('certificate.not-yet-valid');
 });
 
+it('says how to replace a root of the mesh that a wrong clock has dated ahead', () => {
+  const life = { kind: 'mesh-root', subject: '', fromMs: DAY_MS, untilMs: 9 * DAY_MS } as const;
+  expect(certificateStatus(life, OWNER, 0).Fault?.Remedy).toContain(
+    'mobius federation rotate -mesh-ca',
+  );
+});
+
 it('recommends no command to a server that renews its certificate', () => {
   const life = { kind: 'server', subject: '', fromMs: 0, untilMs: DAY_MS } as const;
   const { Fault } = certificateStatus(life, { ...OWNER, renews: true }, DAY_MS - 1);

@@ -147,7 +147,10 @@ function faultOf({ kind, fromMs, untilMs }: Lifetime, owner: Owner, nowMs: numbe
   if (nowMs > untilMs) return fault('expired', `expired at ${timeText(untilMs)}`, remedy);
   if (nowMs >= fromMs) return fault('expiring', `expires at ${timeText(untilMs)}`, remedy);
   const clocks = advice`Correct the clock of ${owner.node}, or of the host that made the certificate.`;
-  return fault('not-yet-valid', `is valid from ${timeText(fromMs)}`, clocks);
+  // Nothing replaces a root by itself, so correcting the clock that has dated it is not enough.
+  const ofRoot = advice`${clocks} If all clocks are right, no call through the mesh works until then: replace the root with ${mobius('federation rotate', { 'mesh-ca': true })}.`;
+  const todo = kind === 'mesh-root' ? ofRoot : clocks;
+  return fault('not-yet-valid', `is valid from ${timeText(fromMs)}`, todo);
 }
 
 function wordsOf(kind: CertificateKind, { datacenter, node, renews }: Owner) {
